@@ -26,8 +26,8 @@ func (c call) overlaps(start, stop time.Duration) bool {
 	return c.inv.Time <= stop && c.end >= start
 }
 
-// A window is a fault with the time that it was active.
-type window struct {
+// A faultWindow is a fault with the time that it was active.
+type faultWindow struct {
 	harness.FaultRecord
 	Start, Stop time.Duration // since the run began
 	Injected    bool          // if false, Start and Stop are the planned times
@@ -40,19 +40,19 @@ type analysis struct {
 	// Statistics and plots cover all requests.
 	requests       batch.Requests
 	requestCount   int
-	finalReadCount int // set by [analysis.matrix]
+	finalReadCount int // set by [analysis.newFinalStateMatrix]
 	faultTimes     batch.Intervals
 
 	// In a long history, the lines and calls are only those of the keys with anomalies.
-	ops      []harness.Op
-	calls    []call // client operations, in invocation order
-	finals   []call // replica reads of the final phase
-	samples  []call // reads of local copies and owners; shown only as part of anomalies
-	at       map[int]*call
-	windows  []window
-	load     [2]time.Duration // start and end of the load
-	lastLine time.Duration    // time of the history's last line
-	end      time.Duration    // of the history and all phases
+	ops        []harness.Op
+	calls      []call // client operations, in invocation order
+	finalReads []call // replica reads of the final phase
+	samples    []call // reads of local copies and owners; shown only as part of anomalies
+	callByLine map[int]*call
+	windows    []faultWindow
+	load       [2]time.Duration // start and end of the load
+	lastLine   time.Duration    // time of the history's last line
+	end        time.Duration    // of the history and all phases
 	// The store has siblings or contexts. Otherwise a report mentions neither.
 	versioned bool
 }
@@ -82,7 +82,7 @@ func (a *analysis) endOf(r batch.Request) time.Duration {
 func analyse(res harness.Result, h *batch.History) *analysis {
 	a := &analysis{
 		res: res, history: h, requests: h.Requests(), requestCount: h.Requests().Count(),
-		ops: h.Excerpt(res.Findings...), at: make(map[int]*call),
+		ops: h.Excerpt(res.Findings...), callByLine: make(map[int]*call),
 	}
 	outline := h.Outline()
 	if len(outline) > 0 {
@@ -93,77 +93,79 @@ func analyse(res harness.Result, h *batch.History) *analysis {
 	for _, c := range a.callsOf(a.ops) {
 		switch {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
-			a.finals = append(a.finals, c)
+			a.finalReads = append(a.finalReads, c)
 		case c.inv.IsSample():
 			a.samples = append(a.samples, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
 		}
 	}
-	a.index(a.calls)
-	a.index(a.finals)
-	a.index(a.samples)
-	a.bounds()
+	a.indexCalls(a.calls)
+	a.indexCalls(a.finalReads)
+	a.indexCalls(a.samples)
+	a.findLoadBounds()
 	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(outline, func(op harness.Op) bool {
 		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()
 	}) || a.requests.Contains(func(r batch.Request) bool { return r.Done.Siblings > 1 })
 
 	for _, f := range res.Faults {
-		w := a.window(f)
+		w := a.windowOf(f)
 		a.windows = append(a.windows, w)
 		if w.Injected {
 			a.faultTimes.Add(w.Start, w.Stop)
 		}
 	}
-	slices.SortStableFunc(a.windows, func(x, y window) int { return int(x.Start - y.Start) })
+	slices.SortStableFunc(a.windows, func(x, y faultWindow) int { return int(x.Start - y.Start) })
 	return a
 }
 
-func (a *analysis) index(calls []call) {
+func (a *analysis) indexCalls(calls []call) {
 	for i := range calls {
-		a.at[calls[i].inv.Index] = &calls[i]
+		a.callByLine[calls[i].inv.Index] = &calls[i]
 		if calls[i].done.Kind != harness.Info || calls[i].done.Index > 0 {
-			a.at[calls[i].done.Index] = &calls[i]
+			a.callByLine[calls[i].done.Index] = &calls[i]
 		}
 	}
 }
 
-// bounds finds the load phase: recorded, or from the first client call to the last.
-func (a *analysis) bounds() {
+// findLoadBounds finds the load phase: recorded, or from the first client call to the last.
+func (a *analysis) findLoadBounds() {
 	for _, p := range a.res.Phases {
 		if p.Phase == harness.Load {
 			a.load = [2]time.Duration{p.Start, p.End}
 		}
 		a.end = max(a.end, p.End)
 	}
+
 	first, found := a.requests.First()
 	if a.load[1] > a.load[0] || !found {
 		return
 	}
+
 	a.load[0] = first.Inv.Time
 	for r := range a.requests.All() {
 		a.load[1] = max(a.load[1], a.endOf(r))
 	}
 }
 
-// began returns the origin of time axes, which is normally 0. An imported history may use Unix
+// axisOrigin returns the origin of time axes, which is normally 0. An imported history may use Unix
 // time, which would leave such an axis almost empty. Its origin is then the first operation.
-func (a *analysis) began() time.Duration {
+func (a *analysis) axisOrigin() time.Duration {
 	first := a.load[0]
 	for _, w := range a.windows {
 		if w.Injected {
 			first = min(first, w.Start)
 		}
 	}
-	if first < 0 || first > time.Hour && a.busy()-first < first/10 {
+	if first < 0 || first > time.Hour && a.activityEnd()-first < first/10 {
 		return first
 	}
 	return 0
 }
 
-// busy returns when the load and the faults ended. Plots omit the settling and final reads after
-// that.
-func (a *analysis) busy() time.Duration {
+// activityEnd returns when the load and the faults ended. Plots omit the settling and final reads
+// after that.
+func (a *analysis) activityEnd() time.Duration {
 	t := a.load[1]
 	for _, w := range a.windows {
 		if w.Injected {
@@ -176,10 +178,10 @@ func (a *analysis) busy() time.Duration {
 	return t
 }
 
-// window returns when a fault was active. One that was never healed is assumed to last until its
+// windowOf returns when a fault was active. One that was never healed is assumed to last until its
 // planned end, or else the end of the load.
-func (a *analysis) window(f harness.FaultRecord) window {
-	w := window{
+func (a *analysis) windowOf(f harness.FaultRecord) faultWindow {
+	w := faultWindow{
 		FaultRecord: f, Start: f.Evidence.Began(), Stop: f.Evidence.Healed,
 		Injected: f.Evidence.Injected > 0,
 	}

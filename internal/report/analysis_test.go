@@ -20,40 +20,38 @@ func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {
 		h = append(h, harness.Op{
 			Index: p, Process: p, Kind: harness.Invoke, F: harness.Get,
 			Node: node, Time: ms(from),
-		},
-			harness.Op{
-				Index: p + 1, Process: p, Kind: kind, F: harness.Get, Node: node,
-				Time: ms(to),
-			})
+		}, harness.Op{Index: p + 1, Process: p, Kind: kind, F: harness.Get, Node: node, Time: ms(to)})
 	}
+
 	call("n1", 10, 20, harness.OK)    // before
 	call("n1", 90, 110, harness.Fail) // into the fault
 	call("n2", 120, 130, harness.OK)  // during, elsewhere
 	call("n2", 210, 215, harness.OK)  // after, elsewhere
 	call("n1", 220, 250, harness.OK)  // after, at the node
 	a := analyse(harness.Result{Faults: []harness.FaultRecord{{
-		Fault: harness.Fault{
-			ID: "f1", Kind: "pause", Name: "one",
-			Nodes: []harness.NodeID{"n1"},
-		},
+		Fault:    harness.Fault{ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"}},
 		Evidence: harness.Evidence{Injected: ms(100), Healed: ms(200)},
 	}}}, batch.Of(h))
-	rows := a.availability()
+
+	rows := a.availabilityRows()
 	if len(rows) != 3 {
 		t.Fatalf("got %d rows, want outside, during and f1", len(rows))
 	}
-	for i, want := range []tally{{OK: 3}, {OK: 1, Fail: 1}, {OK: 1, Fail: 1}} {
+
+	for i, want := range []outcomeCounts{{OK: 3}, {OK: 1, Fail: 1}, {OK: 1, Fail: 1}} {
 		if rows[i].All != want {
 			t.Errorf("%s: got %+v, want %+v", rows[i].Name, rows[i].All, want)
 		}
 	}
+
 	f1 := rows[2]
-	if f1.Named != (tally{Fail: 1}) || f1.Elsewhere != (tally{OK: 1}) {
+	if f1.Named != (outcomeCounts{Fail: 1}) || f1.Elsewhere != (outcomeCounts{OK: 1}) {
 		t.Errorf("f1: got %+v at its nodes and %+v elsewhere", f1.Named, f1.Elsewhere)
 	}
 	if f1.Recovery != "50.0 ms" {
 		t.Errorf("f1: got first ok after %s, want 50.0 ms, of n1's own", f1.Recovery)
 	}
+
 	lat := a.latencyRows()
 	if len(lat) != 2 || lat[0].Count != 3 || lat[0].Where != "outside faults" ||
 		lat[1].Max < ms(10) || lat[1].Max > ms(11) {
@@ -62,10 +60,10 @@ func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {
 }
 
 func TestOverlappingFaultsGetRowsOfTheirOwn(t *testing.T) {
-	w := func(start, stop time.Duration) window {
-		return window{Start: start * time.Second, Stop: stop * time.Second}
+	w := func(start, stop time.Duration) faultWindow {
+		return faultWindow{Start: start * time.Second, Stop: stop * time.Second}
 	}
-	rows, depth := stack([]window{w(0, 5), w(1, 3), w(2, 9), w(3, 4), w(6, 7)})
+	rows, depth := assignRows([]faultWindow{w(0, 5), w(1, 3), w(2, 9), w(3, 4), w(6, 7)})
 	if want := []int{0, 1, 2, 1, 0}; !slices.Equal(rows, want) || depth != 3 {
 		t.Errorf("got rows %v of %d, want %v of 3", rows, depth, want)
 	}
@@ -75,12 +73,11 @@ func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 	a := analyse(harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{
 		ID:    "f1",
 		Start: 0, Stop: time.Hour,
-	}}}},
-		batch.Of([]harness.Op{{Kind: harness.Invoke, F: harness.Get}, {
-			Index: 1, Kind: harness.OK,
-			F: harness.Get, Time: time.Second,
-		}}))
-	if got := a.availability(); len(got) != 2 || got[0].All.OK != 1 {
+	}}}}, batch.Of([]harness.Op{{Kind: harness.Invoke, F: harness.Get}, {
+		Index: 1, Kind: harness.OK,
+		F: harness.Get, Time: time.Second,
+	}}))
+	if got := a.availabilityRows(); len(got) != 2 || got[0].All.OK != 1 {
 		t.Errorf("got %+v, want the call outside faults and no row for f1", got)
 	}
 	if got := a.faultRows(); got[0].Actual != "never injected" || got[0].Proven {
@@ -90,48 +87,48 @@ func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
 
 func TestFormatting(t *testing.T) {
 	for _, c := range []struct{ got, want string }{
-		{percent(1), "100%"},
-		{percent(0.99999), ">99.9%"},
-		{percent(0.00001), "<0.1%"},
-		{percent(0), "0%"},
-		{percent(0.5), "50.0%"},
-		{thousands(1234567), "1\u2009234\u2009567"},
-		{thousands(-1234), "−1\u2009234"},
-		{thousands(12), "12"},
-		{short(42 * time.Microsecond), "42 µs"},
-		{short(1234 * time.Microsecond), "1.23 ms"},
-		{short(3 * time.Second), "3.00 s"},
+		{formatPercent(1), "100%"},
+		{formatPercent(0.99999), ">99.9%"},
+		{formatPercent(0.00001), "<0.1%"},
+		{formatPercent(0), "0%"},
+		{formatPercent(0.5), "50.0%"},
+		{groupDigits(1234567), "1\u2009234\u2009567"},
+		{groupDigits(-1234), "−1\u2009234"},
+		{groupDigits(12), "12"},
+		{formatDuration(42 * time.Microsecond), "42 µs"},
+		{formatDuration(1234 * time.Microsecond), "1.23 ms"},
+		{formatDuration(3 * time.Second), "3.00 s"},
 		{plaintext.Clip("añb", 2), "a…"},
 		{plaintext.Clip("ab", 2), "ab"},
 		{valueLabel(`{"id":"v1","items":["a","b"]}`), "v1"},
 		{valueText(`{"id":"v1","items":["a","b"]}`), "v1 {a b}"},
 		{valueText(`[1]`), "[1]"},
 		{valueLabel(`{"id":"v1"`), `{"id":"v1"`},
-		{seen(nil), "nothing"},
-		{seen([]harness.Sibling{{Value: "a"}, {Tombstone: true}}), "a, deleted"},
-		{links([]harness.Link{
+		{formatSiblings(nil), "nothing"},
+		{formatSiblings([]harness.Sibling{{Value: "a"}, {Tombstone: true}}), "a, deleted"},
+		{formatLinks([]harness.Link{
 			{From: "n1", To: "n2"},
 			{From: "n2", To: "n1"},
 			{From: "n1", To: "n3"},
 		}), "n1 ⇹ n2; n1 ⇸ n3"},
-		{sides([]harness.Link{
+		{formatPartitionSides([]harness.Link{
 			{From: "n1", To: "n2"},
 			{From: "n2", To: "n1"},
 			{From: "n1", To: "n3"},
 		}), ""},
-		{sides([]harness.Link{
+		{formatPartitionSides([]harness.Link{
 			{From: "n1", To: "n2"},
 			{From: "n3", To: "n2"},
 			{From: "n2", To: "n1"},
 			{From: "n2", To: "n3"},
 		}), "n1 n3 ⇹ n2"},
-		{sides([]harness.Link{
+		{formatPartitionSides([]harness.Link{
 			{From: "n1", To: "n3"},
 			{From: "n1", To: "n4"},
 			{From: "n2", To: "n3"},
 			{From: "n2", To: "n4"},
 		}), "n1 n2 ⇸ n3 n4"},
-		{sides([]harness.Link{{From: "n1", To: "n2"}, {From: "n3", To: "n4"}}), ""},
+		{formatPartitionSides([]harness.Link{{From: "n1", To: "n2"}, {From: "n3", To: "n4"}}), ""},
 	} {
 		if c.got != c.want {
 			t.Errorf("got %q, want %q", c.got, c.want)
@@ -145,14 +142,16 @@ func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 		ID: "f1", Kind: "pause", Name: "one", Start: time.Second, Stop: 2 * time.Second,
 		Nodes: []harness.NodeID{"n1"},
 	}}}}
+
 	p, err := newPage(analyse(res, batch.Of(nil)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if len(p.Faults) != 1 || p.Faults[0].Actual != "never injected" || p.Tiles[2].Value != "0 of 1" ||
-		p.Tiles[2].Class != "bad" {
+	if len(p.Faults) != 1 || p.Faults[0].Actual != "never injected" ||
+		p.Tiles[2].Value != "0 of 1" || p.Tiles[2].Class != "bad" {
 		t.Errorf("got %+v and %+v", p.Faults, p.Tiles)
 	}
+
 	var told strings.Builder
 	if err := Text(&told, res); err != nil || !strings.Contains(told.String(), "never injected") {
 		t.Errorf("%v, told\n%s", err, &told)
@@ -168,7 +167,7 @@ func TestAxesEndAtRoundNumbers(t *testing.T) {
 		{1999, 2000},
 		{12345, 15000},
 	} {
-		if got := niceAbove(c.v); got != c.want {
+		if got := roundUpAxisEnd(c.v); got != c.want {
 			t.Errorf("niceAbove(%v): got %v, want %v", c.v, got, c.want)
 		}
 	}
@@ -189,13 +188,15 @@ func TestGraphConnectsWritesAcrossOmittedOnes(t *testing.T) {
 			inv.Time+time.Millisecond, []byte("t"+value), []harness.Sibling{{Value: value}}
 		h, last = append(h, inv, done), "t"+value
 	}
+
 	a := analyse(harness.Result{}, batch.Of(h))
-	g := &graph{a: a, an: harness.Anomaly{Kind: "divergent", Key: "k", Ops: []int{0, 58}}}
-	g.pick(g.build())
+	g := &causalGraph{a: a, an: harness.Anomaly{Kind: "divergent", Key: "k", Ops: []int{0, 58}}}
+	g.selectWrites(g.buildNodes())
 	g.layout()
 	if len(g.nodes) >= 30 {
 		t.Fatalf("got all %d writes, want a few", len(g.nodes))
 	}
+
 	first, end := g.nodes[0], g.nodes[len(g.nodes)-1]
 	if end.depth <= first.depth || len(g.nodes[1].indirect) != 1 || g.nodes[1].indirect[0] != first {
 		t.Errorf("got %d writes, the last at depth %d after %v: want a chain from the first",
@@ -215,9 +216,10 @@ func TestLanesCountOmittedOperations(t *testing.T) {
 		done.Index, done.Kind, done.Time = inv.Index+1, harness.OK, inv.Time+time.Millisecond
 		h, proof = append(h, inv, done), append(proof, inv.Index)
 	}
+
 	a := analyse(harness.Result{}, batch.Of(h))
 	for left, want := range map[int]bool{0: false, 3: true} {
-		got := string(a.lanes(harness.Anomaly{
+		got := string(a.drawLaneDiagram(harness.Anomaly{
 			Kind: "stale-read", Key: "k",
 			Ops: proof[:laneCallsMax+left],
 		}))
@@ -230,17 +232,17 @@ func TestLanesCountOmittedOperations(t *testing.T) {
 // An edge that passes behind a write would seem to start there, and could make a lost write look
 // like the final value.
 func TestGraphEdgesAvoidOtherWrites(t *testing.T) {
-	from, other, lost := &node{}, &node{depth: 1}, &node{depth: 1, row: 1}
+	from, other, lost := &writeNode{}, &writeNode{depth: 1}, &writeNode{depth: 1, row: 1}
 	for _, c := range []struct {
 		name  string
-		nodes []*node
+		nodes []*writeNode
 		want  string // the edge's y position where it passes the second column
 	}{
-		{"a free row", []*node{from, lost}, "L332.0,45.0 "},
-		{"a row with another write", []*node{from, other, lost}, "L332.0,72.0 "},
+		{"a free row", []*writeNode{from, lost}, "L332.0,45.0 "},
+		{"a row with another write", []*writeNode{from, other, lost}, "L332.0,72.0 "},
 	} {
-		g := &graph{nodes: c.nodes}
-		g.edge(from, 8+2*columnWidth, 99, "")
+		g := &causalGraph{nodes: c.nodes}
+		g.drawEdge(from, 8+2*columnWidth, 99, "")
 		if got := g.d.b.String(); !strings.Contains(got, c.want) {
 			t.Errorf("%s: got %s, want it to have %s", c.name, got, c.want)
 		}
@@ -257,7 +259,7 @@ func TestPartialLastSecondJoinsLastBucket(t *testing.T) {
 			harness.Op{Kind: harness.OK, Time: seconds(float64(i)/10 + 0.05)})
 	}
 	a.requests = batch.Of(h).Requests()
-	rates, most := a.rates(a.buckets())
+	rates, most := a.completionRates(a.newTimeBuckets())
 	if got := rates[harness.OK]; len(got) != 10 || got[0] != 10 || got[9] != 10 || most != 10 {
 		t.Errorf("got rates %v, %v at most; want ten times ten a second", got, most)
 	}
@@ -286,10 +288,10 @@ func TestPlotsAreBoundedWhateverTheTimes(t *testing.T) {
 				}, harness.Op{Index: 2*i + 1, Time: at, Kind: harness.OK, F: harness.Get})
 			}
 			a := analyse(harness.Result{}, batch.Of(h))
-			if b := a.buckets(); b.count > bucketsMax {
+			if b := a.newTimeBuckets(); b.count > bucketsMax {
 				t.Fatalf("%d buckets", b.count)
 			}
-			figures, err := a.figures()
+			figures, err := a.drawPlots()
 			if err != nil || !strings.Contains(string(figures[0].SVG), c.label) {
 				t.Errorf("%v: the axis of time lacks %q", err, c.label)
 			}

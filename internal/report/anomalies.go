@@ -31,6 +31,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 			groups[at].examples = append(groups[at].examples, &f.Anomalies[i])
 		}
 	}
+
 	for i, g := range groups {
 		groups[i].count = max(g.count, f.Counts[g.kind])
 	}
@@ -38,7 +39,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 }
 
 func (g anomalyGroup) title() string {
-	return count(g.count, label.Kind(g.kind), label.Kinds(g.kind))
+	return formatCount(g.count, label.Kind(g.kind), label.Kinds(g.kind))
 }
 
 // anomalyCount is how many anomalies a checker found; it lists only a few of each kind.
@@ -71,18 +72,17 @@ func activeFaults(res harness.Result, an *harness.Anomaly) string {
 		return "none"
 	}
 	if len(names) > faultsNamed {
-		names = append(names[:faultsNamed], "and "+thousands(len(names)-faultsNamed)+" more")
+		names = append(names[:faultsNamed], "and "+groupDigits(len(names)-faultsNamed)+" more")
 	}
 	return strings.Join(names, ", ")
 }
 
-// lead says what happened in the first violation of a run, and in its first crash, which may be the
-// reason for it. It does not repeat the headline.
-func lead(res harness.Result) (sentences []string) {
+// leadSentences says what happened in the first violation of a run, and in its first crash, which
+// may be the reason for it. It does not repeat the headline.
+func leadSentences(res harness.Result) (sentences []string) {
 	first := true
 	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 ||
-			!first && f.Checker != crash.Name {
+		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 || !first && f.Checker != crash.Name {
 			continue
 		}
 		an := &f.Anomalies[0]
@@ -93,8 +93,9 @@ func lead(res harness.Result) (sentences []string) {
 			sentences = append(sentences, "Faults at that time: "+activeFaults(res, an)+".")
 		}
 	}
+
 	head, _ := headline(res)
 	return slices.DeleteFunc(sentences, func(s string) bool {
-		return strings.Contains(brief(head, res.Findings), strings.TrimSuffix(s, "."))
+		return strings.Contains(withoutExample(head, res.Findings), strings.TrimSuffix(s, "."))
 	})
 }

@@ -23,8 +23,8 @@ import (
 func JUnit(w io.Writer, results []harness.Result) error {
 	var suites []*junit.Suite
 	for _, res := range results {
-		s := junit.ForRun(title(res), res)
-		verdict := class(res, res.Verdict)
+		s := junit.ForRun(runTitle(res), res)
+		verdict := verdictClass(res, res.Verdict)
 		for _, f := range res.Findings {
 			s.Add(f.Checker, findingClass(res, f), label.Message(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
@@ -46,8 +46,9 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		if f.Status == statusUndecided || f.Status == statusInBaseline {
 			outcome = label.NotSatisfied // skipped, because nobody has accepted the failure
 		}
-		s.Add(f.Name, outcome, f.Message(), p.text(f))
+		s.Add(f.Name, outcome, f.Message(), p.failureText(f))
 	}
+
 	for _, g := range p.Unnamed() {
 		class := p.ClassOf(g)
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
@@ -58,10 +59,12 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		})
 		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
 	}
+
 	claims := p.Claims()
 	for i := range claims { // a hunt that has passed must have no test with an error
 		claims[i].Unexercised = claims[i].Unexercised || r.Verdict == harness.Valid
 	}
+
 	s.AddClaims(claims)
 	s.Add("all seeds", p.Class(), p.Word()+": "+p.Headline(), HuntText(r))
 	if out := s.Testcases[len(s.Testcases)-1].SystemOut; out != nil { // a pass can have warnings
@@ -75,7 +78,7 @@ const huntTitle = "simulated seeds"
 func findingText(res harness.Result, f harness.Finding) string {
 	var b bytes.Buffer
 	t := &textWriter{w: bufio.NewWriter(&b)}
-	t.finding(res, f)
+	t.writeFinding(res, f)
 	_ = t.w.Flush() // writing to a buffer cannot fail
 	return b.String()
 }
@@ -88,20 +91,24 @@ func Summary(w io.Writer, results []harness.Result) error {
 		if err := Text(&text, res); err != nil {
 			return err
 		}
+
 		first, more := headline(res)
-		reasons := append([]string{brief(first, res.Findings)}, more...)
-		if what := lead(res); len(what) > 0 {
+		reasons := append([]string{withoutExample(first, res.Findings)}, more...)
+		if what := leadSentences(res); len(what) > 0 {
 			reasons = slices.Insert(reasons, 1, strings.Join(what, " "))
 		}
+
 		for _, f := range res.Findings {
 			if outcome := label.Outcome(f); outcome != string(f.Verdict) {
 				reasons = append(reasons, outcome+": "+label.Checker(f.Checker))
 			}
 		}
+
 		for _, warning := range warnings(res) {
 			reasons = append(reasons, "warning: "+warning)
 		}
-		err := summarize(w, title(res), res.Word(), bullets(reasons), text.String())
+
+		err := writeSummarySection(w, runTitle(res), res.Word(), markdownList(reasons), text.String())
 		if err != nil {
 			return err
 		}
@@ -112,20 +119,21 @@ func Summary(w io.Writer, results []harness.Result) error {
 // HuntSummary is [Summary] for many seeds.
 func HuntSummary(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
-	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(),
-		p.Warnings())
-	body := bullets(answer)
+	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
+	body := markdownList(answer)
 	if grid := p.Grid(); grid != nil {
 		body += "\n" + grid.markdown() + "\n"
 	}
+
 	var reasons []string
 	for _, f := range append(p.Failures(), p.Unseen()...) {
 		if f.isOld() {
-			reasons = append(reasons, f.line())
+			reasons = append(reasons, f.summaryLine())
 		} else {
 			reasons = append(reasons, f.Message())
 		}
 	}
+
 	for _, g := range p.Unnamed() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Often(g))
 		if g.End == string(harness.Unknown) && g.Checker != "" {
@@ -133,22 +141,23 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 		}
 		reasons = append(reasons, line)
 	}
+
 	reasons = append(reasons, p.Remarks()...)
-	return summarize(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()),
-		body+bullets(reasons), HuntText(r)+"\n")
+	return writeSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()),
+		body+markdownList(reasons), HuntText(r)+"\n")
 }
 
-// bullets returns the texts that are not empty as a Markdown list.
-func bullets(texts []string) (list string) {
+// markdownList returns the texts that are not empty as a Markdown list.
+func markdownList(texts []string) (list string) {
 	for _, text := range texts {
-		list += prefixed("- ", plaintext.Markdown(strings.ReplaceAll(text, "\n", " ")))
+		list += prefixLines("- ", plaintext.Markdown(strings.ReplaceAll(text, "\n", " ")))
 	}
 	return list
 }
 
-// summarize writes one verdict of a summary. The body is Markdown, and the details are plain text.
-// Both end with a newline.
-func summarize(w io.Writer, title, verdict, body, details string) error {
+// writeSummarySection writes one verdict of a summary. The body is Markdown, and the details are
+// plain text. Both end with a newline.
+func writeSummarySection(w io.Writer, title, verdict, body, details string) error {
 	var b bytes.Buffer
 	fmt.Fprintf(&b, "### %s: %s\n\n%s", plaintext.Markdown(title), verdict, body)
 	fence := fenceFor(details, "```")
@@ -160,8 +169,8 @@ func summarize(w io.Writer, title, verdict, body, details string) error {
 	return nil
 }
 
-// title returns a run's name in a list of runs.
-func title(res harness.Result) string {
+// runTitle returns a run's name in a list of runs.
+func runTitle(res harness.Result) string {
 	name := cmp.Or(res.Plan.Suite, "history")
 	if res.Plan.World != "" {
 		name += " on " + res.Plan.World

@@ -16,6 +16,7 @@ func TestJUnitResultsMatchVerdicts(t *testing.T) {
 		Checker: "lost-write", Verdict: harness.Invalid, Summary: "1 write was lost",
 		Anomalies: []harness.Anomaly{{Kind: "lost-write", Key: "k", Story: []string{"w1 & w2 <met>"}}},
 	}
+
 	fine := harness.Finding{Checker: "replicas", Verdict: harness.Valid, Summary: "all agree"}
 	for _, c := range []struct {
 		name             string
@@ -23,9 +24,7 @@ func TestJUnitResultsMatchVerdicts(t *testing.T) {
 		failures, errors int
 		says             string
 	}{
-		{"valid", harness.Result{
-			Verdict: harness.Valid, Findings: []harness.Finding{fine},
-		}, 0, 0, "all agree"},
+		{"valid", harness.Result{Verdict: harness.Valid, Findings: []harness.Finding{fine}}, 0, 0, "all agree"},
 		{"invalid", harness.Result{
 			Verdict: harness.Invalid, Findings: []harness.Finding{lost, fine},
 		}, 1, 0, "w1 & w2 <met>"},
@@ -54,8 +53,7 @@ func TestJUnitResultsMatchVerdicts(t *testing.T) {
 			if err := xml.Unmarshal(b.Bytes(), &got); err != nil {
 				t.Fatalf("%v\n%s", err, b.Bytes())
 			}
-			if got.Failures != 2*c.failures || got.Errors != 2*c.errors ||
-				got.Tests != 2*(len(c.res.Findings)+1) {
+			if got.Failures != 2*c.failures || got.Errors != 2*c.errors || got.Tests != 2*(len(c.res.Findings)+1) {
 				t.Errorf("got %d tests, %d failures, %d errors; want %d and %d of each run\n%s",
 					got.Tests, got.Failures, got.Errors, c.failures, c.errors, b.Bytes())
 			}
@@ -92,6 +90,7 @@ func TestSummaryEscapesMarkdown(t *testing.T) {
 	if err := Summary(&b, []harness.Result{res}); err != nil {
 		t.Fatal(err)
 	}
+
 	got := b.String()
 	for what, want := range map[string]string{
 		"the verdict":        ": invalid\n",

@@ -30,9 +30,7 @@ func Figures(res harness.Result) []Figure {
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
 		if value != "" && value != "0" && value != "0s" {
-			all = append(all, Figure{
-				group, plaintext.Line(name), plaintext.Line(plaintext.Clip(value, figureMax)),
-			})
+			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Clip(value, figureMax))})
 		}
 	}
 	p := res.Plan
@@ -60,7 +58,7 @@ func Figures(res harness.Result) []Figure {
 		of  string
 		all any
 	}{{"read", p.Read}, {"write", p.Write}, {"store", p.Store}} {
-		for _, field := range setFields(options.all) {
+		for _, field := range nonZeroFields(options.all) {
 			add("settings", options.of+" "+field.Name, field.Value)
 		}
 	}
@@ -70,28 +68,27 @@ func Figures(res harness.Result) []Figure {
 
 	add("result", "verdict", res.Word())
 	reason, _ := headline(res)
-	add("result", "why", brief(reason, res.Findings))
+	add("result", "why", withoutExample(reason, res.Findings))
 	if verified, planned := verifiedFaults(res); planned > 0 {
 		add("result", "faults verified", fmt.Sprintf("%d of %d", verified, planned))
 	}
-	anomalies := anomaliesOf(res)
+	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", label.Kinds(kind), thousands(anomalies[kind]))
+		add("anomalies", label.Kinds(kind), groupDigits(anomalies[kind]))
 	}
-	add("operations", "acknowledged", tally(res.Stats).share())
+	add("operations", "acknowledged", outcomeCounts(res.Stats).formatShare())
 	for _, where := range sidesOfFaults {
-		add("operations", where+" faults", outcomesOf(where, res).share())
+		add("operations", where+" faults", countOutcomes(where, res).formatShare())
 	}
 	if l := res.Latency; l != (harness.Latency{}) {
-		add("latency", "p50", short(l.P50))
-		add("latency", "p99", short(l.P99))
-		add("latency", "p99.9", short(l.P999))
+		add("latency", "p50", formatDuration(l.P50))
+		add("latency", "p99", formatDuration(l.P99))
+		add("latency", "p99.9", formatDuration(l.P999))
 	}
 	return all
 }
 
-// anomaliesOf counts the anomalies of a run by kind.
-func anomaliesOf(res harness.Result) map[string]int {
+func countAnomaliesByKind(res harness.Result) map[string]int {
 	all := map[string]int{}
 	for _, f := range res.Findings {
 		listed := map[string]int{}
@@ -109,54 +106,55 @@ func anomaliesOf(res harness.Result) map[string]int {
 // sidesOfFaults are the parts of a run for which the checker "availability" counts outcomes.
 var sidesOfFaults = []string{"outside", "inside"}
 
-// outcomesOf counts how the operations of runs ended, outside or inside faults.
-func outcomesOf(where string, runs ...harness.Result) (t tally) {
+// countOutcomes counts how the operations of runs ended, outside or inside faults.
+func countOutcomes(where string, runs ...harness.Result) (c outcomeCounts) {
 	for _, res := range runs {
 		for _, f := range res.Findings {
-			t.OK += int(f.Figures["ok/"+where])
-			t.Fail += int(f.Figures["fail/"+where])
-			t.Info += int(f.Figures["info/"+where])
+			c.OK += int(f.Figures["ok/"+where])
+			c.Fail += int(f.Figures["fail/"+where])
+			c.Info += int(f.Figures["info/"+where])
 		}
 	}
-	return t
+	return c
 }
 
 // figureMax is the longest value that is shown, in characters.
 const figureMax = 160
 
-// share formats how many operations were acknowledged, or returns "" if there were none.
-func (t tally) share() string {
-	if t.Total() == 0 {
+// formatShare formats how many operations were acknowledged, or returns "" if there were none.
+func (c outcomeCounts) formatShare() string {
+	if c.Total() == 0 {
 		return ""
 	}
-	return fmt.Sprintf("%s of %s, %s", thousands(t.OK), thousands(t.Total()), t.Percent())
+	return fmt.Sprintf("%s of %s, %s", groupDigits(c.OK), groupDigits(c.Total()), c.Percent())
 }
 
-// groups are the groups of figures in the order in which they are shown.
-var groups = []string{"settings", "result", "anomalies", "operations", "latency"}
+// figureGroups are the groups of figures in the order in which they are shown.
+var figureGroups = []string{"settings", "result", "anomalies", "operations", "latency"}
 
-// A difference is a figure of two runs. A value is empty where the run has no such figure.
-type difference struct{ Group, Name, A, B string }
+// A figureComparison is a figure of two runs. A value is empty where the run has no such figure.
+type figureComparison struct{ Group, Name, A, B string }
 
-// compare joins the figures of two runs.
-func compare(a, b harness.Result) (all []difference) {
+// compareFigures joins the figures of two runs.
+func compareFigures(a, b harness.Result) (all []figureComparison) {
 	at := map[[2]string]int{}
 	for i, res := range []harness.Result{a, b} {
 		for _, f := range Figures(res) {
 			id := [2]string{f.Group, f.Name}
 			if _, ok := at[id]; !ok {
 				at[id] = len(all)
-				all = append(all, difference{Group: f.Group, Name: f.Name})
+				all = append(all, figureComparison{Group: f.Group, Name: f.Name})
 			}
-			if d := &all[at[id]]; i == 0 {
-				d.A = f.Value
+			if c := &all[at[id]]; i == 0 {
+				c.A = f.Value
 			} else {
-				d.B = f.Value
+				c.B = f.Value
 			}
 		}
 	}
-	slices.SortStableFunc(all, func(x, y difference) int {
-		return cmp.Compare(slices.Index(groups, x.Group), slices.Index(groups, y.Group))
+
+	slices.SortStableFunc(all, func(x, y figureComparison) int {
+		return cmp.Compare(slices.Index(figureGroups, x.Group), slices.Index(figureGroups, y.Group))
 	})
 	return all
 }
@@ -165,34 +163,35 @@ func compare(a, b harness.Result) (all []difference) {
 // in which they differ begins with ≠.
 func Compare(w io.Writer, a, b harness.Result) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", title(a), title(b)) // Flush reports errors
+	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", runTitle(a), runTitle(b)) // Flush reports errors
 	if a.Dir != "" && b.Dir != "" {
-		_, _ = fmt.Fprintf(t, "  report\t%s\t%s\n", filepath.Join(a.Dir, IndexFile),
-			filepath.Join(b.Dir, IndexFile))
+		_, _ = fmt.Fprintf(t, "  report\t%s\t%s\n", filepath.Join(a.Dir, IndexFile), filepath.Join(b.Dir, IndexFile))
 	}
+
 	group := ""
 	same := 0
-	for _, d := range compare(a, b) {
-		if d.Group == "settings" && d.A == d.B {
+	for _, c := range compareFigures(a, b) {
+		if c.Group == "settings" && c.A == c.B {
 			same++
 			continue
 		}
-		if d.Group != group {
-			group = d.Group
+		if c.Group != group {
+			group = c.Group
 			_, _ = fmt.Fprintf(t, "%s\t\t\n", group)
 		}
 		mark := " "
-		if d.A != d.B {
+		if c.A != c.B {
 			mark = "≠"
 		}
-		_, _ = fmt.Fprintf(t, "%s %s\t%s\t%s\n", mark, d.Name, cmp.Or(plaintext.Clip(d.A, 60), "–"),
-			cmp.Or(plaintext.Clip(d.B, 60), "–"))
+		_, _ = fmt.Fprintf(t, "%s %s\t%s\t%s\n",
+			mark, c.Name, cmp.Or(plaintext.Clip(c.A, 60), "–"), cmp.Or(plaintext.Clip(c.B, 60), "–"))
 	}
+
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("print comparison: %w", err)
 	}
-	if _, err := fmt.Fprintf(w, "the same in both: %s\n", count(same, "other setting",
-		"other settings")); err != nil {
+	if _, err := fmt.Fprintf(w, "the same in both: %s\n",
+		formatCount(same, "other setting", "other settings")); err != nil {
 		return fmt.Errorf("print comparison: %w", err)
 	}
 	return nil

@@ -27,28 +27,32 @@ type Side struct {
 func Contrast(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, of func(Side) string) {
-		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n", name, plaintext.Line(of(a)),
-			plaintext.Line(of(b))) // Flush reports errors
+		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n",
+			name, plaintext.Line(of(a)), plaintext.Line(of(b))) // Flush reports errors
 	}
 	row("", func(s Side) string { return plaintext.Clip(s.Name, 60) })
 	if a.version() != "" || b.version() != "" {
 		row("version", func(s Side) string { return cmp.Or(s.version(), "–") })
 	}
-	row("verdicts", Side.verdicts)
+
+	row("verdicts", Side.formatVerdicts)
 	kinds := map[string]bool{}
 	for _, res := range slices.Concat(a.Runs, b.Runs) {
-		for kind := range anomaliesOf(res) {
+		for kind := range countAnomaliesByKind(res) {
 			kinds[kind] = true
 		}
 	}
+
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		row(label.Kinds(kind), func(s Side) string { return s.appears(kind) })
+		row(label.Kinds(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
 	}
+
 	for _, where := range sidesOfFaults {
 		row("acknowledged "+where+" faults", func(s Side) string {
-			return outcomesOf(where, s.Runs...).share()
+			return countOutcomes(where, s.Runs...).formatShare()
 		})
 	}
+
 	for _, l := range []struct {
 		name string
 		of   func(harness.Latency) time.Duration
@@ -57,8 +61,9 @@ func Contrast(w io.Writer, a, b Side) error {
 		{"p99", func(l harness.Latency) time.Duration { return l.P99 }},
 		{"p99.9", func(l harness.Latency) time.Duration { return l.P999 }},
 	} {
-		row(l.name, func(s Side) string { return s.middle(l.of) })
+		row(l.name, func(s Side) string { return s.formatMedianLatency(l.of) })
 	}
+
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("print comparison: %w", err)
 	}
@@ -73,7 +78,7 @@ func (s Side) version() string {
 	return s.Runs[0].Plan.Terms.Version
 }
 
-func (s Side) verdicts() string {
+func (s Side) formatVerdicts() string {
 	counts := map[string]int{}
 	for _, res := range s.Runs {
 		counts[res.Word()]++
@@ -85,16 +90,16 @@ func (s Side) verdicts() string {
 	return strings.Join(words, ", ")
 }
 
-// appears formats how many runs had a kind of anomaly, with the 95 % confidence interval of that
-// rate.
-func (s Side) appears(kind string) string {
+// formatAnomalyRate formats how many runs had a kind of anomaly, with the 95 % confidence interval
+// of that rate.
+func (s Side) formatAnomalyRate(kind string) string {
 	n := 0
 	for _, res := range s.Runs {
-		if anomaliesOf(res)[kind] > 0 {
+		if countAnomaliesByKind(res)[kind] > 0 {
 			n++
 		}
 	}
-	text := fmt.Sprintf("in %d of %s", n, count(len(s.Runs), "run", "runs"))
+	text := fmt.Sprintf("in %d of %s", n, formatCount(len(s.Runs), "run", "runs"))
 	if len(s.Runs) < label.IntervalMin {
 		return text
 	}
@@ -102,8 +107,8 @@ func (s Side) appears(kind string) string {
 	return fmt.Sprintf("%s (%.0f to %.0f %%)", text, 100*lo, 100*hi)
 }
 
-// middle formats the median of the runs' latencies, with the minimum and maximum.
-func (s Side) middle(of func(harness.Latency) time.Duration) string {
+// formatMedianLatency formats the median of the runs' latencies, with the minimum and maximum.
+func (s Side) formatMedianLatency(of func(harness.Latency) time.Duration) string {
 	var all []time.Duration
 	for _, res := range s.Runs {
 		if d := of(res.Latency); d > 0 {
@@ -114,5 +119,6 @@ func (s Side) middle(of func(harness.Latency) time.Duration) string {
 		return "–"
 	}
 	slices.Sort(all)
-	return fmt.Sprintf("%s (%s to %s)", short(all[len(all)/2]), short(all[0]), short(all[len(all)-1]))
+	return fmt.Sprintf("%s (%s to %s)",
+		formatDuration(all[len(all)/2]), formatDuration(all[0]), formatDuration(all[len(all)-1]))
 }

@@ -43,36 +43,40 @@ type copiesPicture struct {
 	d       drawing
 }
 
-// copies draws the copies of an anomaly's key, or nothing if none was read.
-func (a *analysis) copies(an harness.Anomaly) template.HTML {
+// drawCopies draws the copies of an anomaly's key, or nothing if none was read.
+func (a *analysis) drawCopies(an harness.Anomaly) template.HTML {
 	p := &copiesPicture{anomaly: an}
 	for _, c := range a.calls {
 		if c.inv.Key == an.Key && c.inv.Changes() && c.outcome() != harness.Fail {
 			p.writes = append(p.writes, c)
 		}
 	}
+
 	reads := a.samples
 	if !a.res.Plan.ThirdParty() && len(reads) > 0 { // the final reads are local, too
-		reads = slices.Concat(reads, a.finals)
+		reads = slices.Concat(reads, a.finalReads)
 	}
+
 	for _, c := range reads {
 		if c.inv.Key == an.Key && c.outcome() == harness.OK {
-			p.add(c)
+			p.addRead(c)
 		}
 	}
 	if len(p.columns) == 0 {
 		return ""
 	}
+
 	slices.Sort(p.nodes)
 	all := len(p.columns)
-	p.choose()
+	p.selectColumns()
 	p.drawFaults(a.windows)
 	p.drawRows()
 	p.drawColumns()
+
 	height := p.rowY(len(p.nodes)) + 22
 	if all > len(p.columns) {
-		p.d.text(copyGutter, height+8, `class="small soft"`,
-			fmt.Sprintf("%d of %d samples are drawn", len(p.columns), all))
+		p.d.text(copyGutter, height+8,
+			`class="small soft"`, fmt.Sprintf("%d of %d samples are drawn", len(p.columns), all))
 		height += 16
 	}
 	return p.d.finish(max(p.columnX(len(p.columns))+10, 480), height, "lanes replicas",
@@ -84,22 +88,24 @@ func (p *copiesPicture) isEvidence(c call) bool {
 		c.done.Index > 0 && slices.Contains(p.anomaly.Ops, c.done.Index)
 }
 
-// add puts a read into the last column, or begins a new one.
-func (p *copiesPicture) add(c call) {
+// addRead puts a read into the last column, or begins a new one.
+func (p *copiesPicture) addRead(c call) {
 	p.owners = append(p.owners, c.done.Owners...)
 	if c.inv.F == harness.Owners {
 		return
 	}
+
 	n, final, last := c.inv.Node, c.inv.Phase == harness.Final, copyReads{at: -1}
 	if len(p.columns) > 0 {
 		last = p.columns[len(p.columns)-1]
 	}
+
 	written := slices.ContainsFunc(p.writesIn(last.at, c.inv.Time), p.isEvidence)
 	if _, again := last.reads[n]; again || last.reads == nil || written || final != last.final ||
 		!final && c.inv.Time > last.at+copySpread {
-		p.columns = append(p.columns,
-			copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
+		p.columns = append(p.columns, copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
 	}
+
 	column := &p.columns[len(p.columns)-1]
 	column.reads[n], column.evidence = c, column.evidence || p.isEvidence(c)
 	if !slices.Contains(p.nodes, n) {
@@ -117,8 +123,9 @@ func (p *copiesPicture) writesIn(from, to time.Duration) (writes []call) {
 	return writes
 }
 
-// choose keeps the columns with evidence, the last one, and the changes that are nearest to them.
-func (p *copiesPicture) choose() {
+// selectColumns keeps the columns with evidence, the last one, and the changes that are nearest to
+// them.
+func (p *copiesPicture) selectColumns() {
 	var changes []copyReads
 	var evidence []int
 	held := make(map[harness.NodeID]string)
@@ -134,6 +141,7 @@ func (p *copiesPicture) choose() {
 			changes = append(changes, column)
 		}
 	}
+
 	last, order := len(changes)-1, make([]int, len(changes))
 	distance := func(i int) int {
 		least := 4 * (last - i) // the end matters less than the evidence
@@ -142,9 +150,11 @@ func (p *copiesPicture) choose() {
 		}
 		return least
 	}
+
 	for i := range order {
 		order[i] = i
 	}
+
 	slices.SortStableFunc(order, func(i, j int) int { return distance(i) - distance(j) })
 	p.columns = nil
 	for _, i := range slices.Sorted(slices.Values(order[:min(len(order), copyColumnsMax)])) {
@@ -152,8 +162,8 @@ func (p *copiesPicture) choose() {
 	}
 }
 
-// elements returns the sorted elements of a copy, if it is one set or list.
-func elements(c call) []string {
+// sortedElements returns the sorted elements of a copy, if it is one set or list.
+func sortedElements(c call) []string {
 	var v struct{ Items []string }
 	if s := c.done.Siblings; len(s) != 1 || !strings.HasPrefix(s[0].Value, `{"items"`) ||
 		json.Unmarshal([]byte(s[0].Value), &v) != nil {
@@ -163,17 +173,17 @@ func elements(c call) []string {
 }
 
 func copyContents(c call) string {
-	return cmp.Or(strings.Join(elements(c), "\n"), harness.SiblingSet(c.done.Siblings))
+	return cmp.Or(strings.Join(sortedElements(c), "\n"), harness.SiblingSet(c.done.Siblings))
 }
 
 func copyLabel(c call) string {
-	text := seen(c.done.Siblings)
+	text := formatSiblings(c.done.Siblings)
 	switch {
 	case len(text) <= copyRunes:
 	case len(c.done.Siblings) > 1:
-		return count(len(c.done.Siblings), "sibling", "siblings")
-	case elements(c) != nil:
-		return count(len(elements(c)), "element", "elements")
+		return formatCount(len(c.done.Siblings), "sibling", "siblings")
+	case sortedElements(c) != nil:
+		return formatCount(len(sortedElements(c)), "element", "elements")
 	}
 	return plaintext.Clip(text, copyRunes)
 }
@@ -183,8 +193,8 @@ func (p *copiesPicture) columnX(i int) float64 { return copyGutter + copyColumn*
 // rowY returns the middle of a node's row. Row -1 has the writes.
 func (p *copiesPicture) rowY(i int) float64 { return p.top + copyRow*float64(i+1) + 20 }
 
-// place returns the boundary between the columns before a time and those after it.
-func (p *copiesPicture) place(t time.Duration) float64 {
+// timeX returns the boundary between the columns before a time and those after it.
+func (p *copiesPicture) timeX(t time.Duration) float64 {
 	i, _ := slices.BinarySearchFunc(p.columns, t, func(c copyReads, t time.Duration) int {
 		return cmp.Compare(c.at, t)
 	})
@@ -192,9 +202,9 @@ func (p *copiesPicture) place(t time.Duration) float64 {
 }
 
 // drawFaults draws the faults that the anomaly names, and the first others between the columns.
-func (p *copiesPicture) drawFaults(windows []window) {
+func (p *copiesPicture) drawFaults(windows []faultWindow) {
 	const most = 4
-	var drawn []window
+	var drawn []faultWindow
 	for _, w := range windows {
 		between := w.Start <= p.columns[len(p.columns)-1].at && w.Stop >= p.columns[0].at
 		named := slices.Contains(p.anomaly.Faults, w.Fault.ID)
@@ -202,21 +212,21 @@ func (p *copiesPicture) drawFaults(windows []window) {
 			drawn = append(drawn, w)
 		}
 	}
+
 	p.top = 4 + 19*float64(len(drawn))
 	for i, w := range drawn {
-		left, right, y := p.place(w.Start)-3, p.place(w.Stop)+3, 14+19*float64(i)
+		left, right, y := p.timeX(w.Start)-3, p.timeX(w.Stop)+3, 14+19*float64(i)
 		name := w.Fault.ID + " " + faultTitle(w.Fault) + " " + nodeList(w.Fault.Nodes)
-		p.d.open("band "+bandRole(w.Fault).name, name+", "+span(w.Start, w.Stop),
-			"#fault-"+w.Fault.ID)
+		p.d.openGroup("band "+bandRole(w.Fault).name, name+", "+formatSpan(w.Start, w.Stop), "#fault-"+w.Fault.ID)
 		p.d.rect(left, y+3, right-left, 3, 1.5, `class="cap"`)
 		for j, n := range p.nodes {
 			if len(w.Fault.Nodes) == 0 || slices.Contains(w.Fault.Nodes, n) {
 				p.d.rect(left, p.rowY(j)-copyRow/2, right-left, copyRow, 0, `class="fill"`)
 			}
 		}
-		room := max(p.columnX(len(p.columns)), 470) - glyph*float64(len(name))
+		room := max(p.columnX(len(p.columns)), 470) - glyphWidth*float64(len(name))
 		p.d.text(max(0, min(left, room)), y, `class="small"`, name)
-		p.d.close(true)
+		p.d.closeGroup(true)
 	}
 }
 
@@ -247,6 +257,7 @@ func (p *copiesPicture) drawColumns() {
 			if !read {
 				continue
 			}
+
 			class := "copy none"
 			if state := copyContents(c); state != "" {
 				if !slices.Contains(states, state) {
@@ -257,13 +268,15 @@ func (p *copiesPicture) drawColumns() {
 			if p.isEvidence(c) {
 				class += " evidence"
 			}
-			p.d.open(class, fmt.Sprintf("#%d: %s held %s at %s", c.inv.Index, n,
-				seen(c.done.Siblings), instant(c.end)), "")
+
+			p.d.openGroup(class, fmt.Sprintf("#%d: %s held %s at %s",
+				c.inv.Index, n, formatSiblings(c.done.Siblings), formatInstant(c.end)), "")
 			p.d.rect(x-copyColumn/2+7, p.rowY(j)-12, copyColumn-14, 24, 4, "")
 			p.d.text(x, p.rowY(j)+4, `class="small mid"`, copyLabel(c))
-			p.d.close(false)
+			p.d.closeGroup(false)
 		}
-		p.d.text(x, p.rowY(len(p.nodes))-2, `class="small soft mid"`, instant(column.at))
+
+		p.d.text(x, p.rowY(len(p.nodes))-2, `class="small soft mid"`, formatInstant(column.at))
 		if column.final {
 			p.d.text(x, p.rowY(len(p.nodes))+12, `class="small soft mid"`, "after the load")
 		}
@@ -275,10 +288,12 @@ func (p *copiesPicture) drawWrites(x float64, writes []call) {
 	if len(writes) == 0 {
 		return
 	}
+
 	w, class := writes[len(writes)-1], "write"
 	if i := slices.IndexFunc(writes, p.isEvidence); i >= 0 {
 		w, class = writes[i], "write lost"
 	}
+
 	label := strings.TrimSpace(w.inv.F + " " + w.inv.Element)
 	if w.inv.Value != "" {
 		label = w.inv.F + " " + valueLabel(w.inv.Value)
@@ -286,11 +301,11 @@ func (p *copiesPicture) drawWrites(x float64, writes []call) {
 	if w.outcome() != harness.OK {
 		label += "?"
 	}
-	p.d.open(class, callTip(w), "")
+
+	p.d.openGroup(class, callTooltip(w), "")
 	p.d.text(x, p.rowY(-1), `class="small mid"`, plaintext.Clip(label, copyRunes+2))
-	p.d.close(false)
+	p.d.closeGroup(false)
 	if len(writes) > 1 {
-		p.d.text(x, p.rowY(-1)+13, `class="small soft mid"`,
-			fmt.Sprintf("and %d more", len(writes)-1))
+		p.d.text(x, p.rowY(-1)+13, `class="small soft mid"`, fmt.Sprintf("and %d more", len(writes)-1))
 	}
 }

@@ -20,14 +20,15 @@ func TestPictureOfCopiesKeepsTheEvidenceAndTheEnd(t *testing.T) {
 			Siblings: []harness.Sibling{{Value: fmt.Sprint("<v", i/4)}},
 		})
 	}
+
 	a := analyse(harness.Result{}, batch.Of(h))
-	got := string(a.copies(harness.Anomaly{Key: "k", Ops: []int{82}}))
+	got := string(a.drawCopies(harness.Anomaly{Key: "k", Ops: []int{82}}))
 	for _, want := range []string{"&lt;v19", "&lt;v49", `evidence"><title>#82: n2`, "8 of 50 samples"} {
 		if !strings.Contains(got, want) || strings.Contains(got, "<v") {
 			t.Fatalf("the picture lacks %q, or does not escape values:\n%s", want, got)
 		}
 	}
-	if a.copies(harness.Anomaly{Key: "other"}) != "" {
+	if a.drawCopies(harness.Anomaly{Key: "other"}) != "" {
 		t.Error("a key without samples has a picture")
 	}
 }

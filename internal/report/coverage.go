@@ -35,12 +35,11 @@ func Coverage(runs []harness.Result) []CoverageRow {
 			s.store = p.Target
 		}
 		if rows[s] == nil {
-			rows[s] = &CoverageRow{
-				Kind: kind, Name: name, Workload: p.Workload, World: p.World, Store: s.store,
-			}
+			rows[s] = &CoverageRow{Kind: kind, Name: name, Workload: p.Workload, World: p.World, Store: s.store}
 		}
 		return rows[s]
 	}
+
 	for _, res := range runs {
 		for _, f := range allFaults(res) {
 			if r := row(res.Plan, f.Fault.Kind, f.Fault.Name); f.Evidence.Proven() {
@@ -55,14 +54,15 @@ func Coverage(runs []harness.Result) []CoverageRow {
 			r.Why = s.Why
 		}
 	}
+
 	out := make([]CoverageRow, 0, len(rows))
 	for _, r := range rows {
 		out = append(out, *r)
 	}
+
 	slices.SortFunc(out, func(a, b CoverageRow) int {
 		return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name),
-			cmp.Compare(a.Workload, b.Workload),
-			cmp.Compare(a.World, b.World), cmp.Compare(a.Store, b.Store))
+			cmp.Compare(a.Workload, b.Workload), cmp.Compare(a.World, b.World), cmp.Compare(a.Store, b.Store))
 	})
 	return out
 }
@@ -70,19 +70,17 @@ func Coverage(runs []harness.Result) []CoverageRow {
 // WriteCoverage prints a table of the rows, and what they add up to.
 func WriteCoverage(w io.Writer, rows []CoverageRow) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	_, _ = fmt.Fprintln(t,
-		"fault\ttarget\tworkload\tcluster\tstore\tinstalled\tindeterminate\tskipped\t")
+	_, _ = fmt.Fprintln(t, "fault\ttarget\tworkload\tcluster\tstore\tinstalled\tindeterminate\tskipped\t")
 	var sum CoverageRow
 	for _, r := range rows {
 		sum.Installed += r.Installed
 		sum.Indeterminate += r.Indeterminate
 		sum.Skipped += r.Skipped
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\t%s\t%s\t%d\t%d\t%d\t%s\n",
-			r.Kind, r.Name, r.Workload, r.World, r.Store, r.Installed, r.Indeterminate, r.Skipped,
-			r.Why)
+			r.Kind, r.Name, r.Workload, r.World, r.Store, r.Installed, r.Indeterminate, r.Skipped, r.Why)
 	}
-	_, _ = fmt.Fprintf(t, "all\t\t\t\t\t%d\t%d\t%d\t\n", sum.Installed, sum.Indeterminate,
-		sum.Skipped)
+
+	_, _ = fmt.Fprintf(t, "all\t\t\t\t\t%d\t%d\t%d\t\n", sum.Installed, sum.Indeterminate, sum.Skipped)
 	if err := t.Flush(); err != nil {
 		return fmt.Errorf("print coverage: %w", err)
 	}

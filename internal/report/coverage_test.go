@@ -20,6 +20,7 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 		}
 		return res
 	}
+
 	a := run("cart", harness.FaultRecord{Fault: fault("f1", "kill", "one"), Evidence: proven},
 		harness.FaultRecord{Fault: fault("f2", "kill", "one")})
 	a.Plan.Schedule = append(a.Plan.Schedule, fault("f3", "pause", "one")) // never begun
@@ -28,35 +29,33 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 		{Kind: "disk", Why: "no tracer"},
 		{Kind: "packet", Name: "narrow", Why: "no queue"},
 	}
+
 	other := run("register", harness.FaultRecord{
 		Fault:    fault("f1", "kill", "one"),
 		Evidence: proven,
 	})
+
 	other.Plan.Target, other.Plan.Terms.Promise = "etcd", harness.Linearizable
 	want := []CoverageRow{
 		{Kind: "disk", Name: "*", Workload: "register", World: "sim", Skipped: 1, Why: "no tracer"},
 		{Kind: "kill", Name: "one", Workload: "cart", World: "sim", Installed: 1, Indeterminate: 1},
 		{Kind: "kill", Name: "one", Workload: "register", World: "sim", Installed: 1},
-		{
-			Kind: "kill", Name: "one", Workload: "register", World: "sim", Store: "etcd",
-			Installed: 1,
-		},
-		{
-			Kind: "packet", Name: "narrow", Workload: "register", World: "sim", Skipped: 1,
-			Why: "no queue",
-		},
+		{Kind: "kill", Name: "one", Workload: "register", World: "sim", Store: "etcd", Installed: 1},
+		{Kind: "packet", Name: "narrow", Workload: "register", World: "sim", Skipped: 1, Why: "no queue"},
 		{Kind: "pause", Name: "one", Workload: "cart", World: "sim", Indeterminate: 1},
 	}
+
 	got := Coverage([]harness.Result{a, b, other})
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %+v\nwant %+v", got, want)
 	}
+
 	var table strings.Builder
 	if err := WriteCoverage(&table, got); err != nil {
 		t.Fatal(err)
 	}
-	last := strings.Fields(table.String()[strings.LastIndex(strings.TrimSpace(table.String()),
-		"\n"):])
+
+	last := strings.Fields(table.String()[strings.LastIndex(strings.TrimSpace(table.String()), "\n"):])
 	if !reflect.DeepEqual(last, []string{"all", "3", "2", "2"}) {
 		t.Errorf("the sum is %v in\n%s", last, &table)
 	}

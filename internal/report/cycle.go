@@ -43,6 +43,7 @@ func newTxnBox(d harness.Dependency, in int, x float64) txnBox {
 		}
 		b.rows = append(b.rows, plaintext.Clip(step, cycleTextMax))
 	}
+
 	for _, row := range b.rows {
 		b.w = max(b.w, 24+7.3*float64(utf8.RuneCountInString(row)))
 	}
@@ -57,6 +58,7 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 	if len(cycle) < 2 || len(cycle) > cycleMax {
 		return ""
 	}
+
 	var d drawing
 	boxes := make([]txnBox, len(cycle))
 	x, bottom := cycleMargin, 0.0
@@ -64,7 +66,7 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 		b := newTxnBox(dep, cycle[(i+len(cycle)-1)%len(cycle)].To, x)
 		boxes[i], x = b, x+b.w+cycleGap
 		bottom = max(bottom, cycleRowY(len(b.rows))+14)
-		d.open("node proof", dep.Name, "")
+		d.openGroup("node proof", dep.Name, "")
 		d.rect(b.x, 10, b.w, cycleRow*float64(len(b.rows))+8, 6, `class="box"`)
 		for row, text := range b.rows {
 			class := "step soft"
@@ -75,8 +77,9 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 			}
 			d.text(b.x+12, cycleRowY(row)+4, `class="`+class+`"`, text)
 		}
-		d.close(false)
+		d.closeGroup(false)
 	}
+
 	for i, dep := range cycle {
 		from, to := boxes[i], boxes[(i+1)%len(boxes)]
 		x1, y1, x2, y2 := from.x+from.w, cycleRowY(from.out), to.x, cycleRowY(to.in)
@@ -84,15 +87,14 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 			x1, y1, (x1+x2)/2, y1, (x1+x2)/2, y2, x2, y2)
 		labelY := (y1+y2)/2 - 7
 		if i == len(cycle)-1 {
-			path = fmt.Sprintf("M%.1f,%.1f h20 V%.1f H%.1f V%.1f H%.1f", x1, y1, bottom, x2-24, y2,
-				x2)
+			path = fmt.Sprintf("M%.1f,%.1f h20 V%.1f H%.1f V%.1f H%.1f", x1, y1, bottom, x2-24, y2, x2)
 			labelY = bottom + 16
 		}
 		class := map[string]string{"ww": "ww", "wr": "wr", "rw": "rw"}[dep.Kind]
-		d.open("dependency "+class, dep.Kind+" "+dep.Key, "")
+		d.openGroup("dependency "+class, dep.Kind+" "+dep.Key, "")
 		d.path(path, `marker-end="url(#arrow)"`)
 		d.text((x1+x2)/2, labelY, `class="mid bold halo"`, dep.Kind+" "+plaintext.Clip(dep.Key, 8))
-		d.close(false)
+		d.closeGroup(false)
 	}
 	return d.finish(x-cycleGap+cycleMargin, bottom+26, "cycle", "the cycle of dependencies")
 }

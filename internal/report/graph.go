@@ -21,15 +21,15 @@ const (
 	rowHeight     = 54.0
 )
 
-// A node is one write of the key.
-type node struct {
+// A writeNode is one write of the key.
+type writeNode struct {
 	c            *call
-	predecessors []*node // direct predecessors: the writes that its context covers
-	next         []*node
-	indirect     []*node // drawn predecessors that are reached only through omitted writes
+	predecessors []*writeNode // direct predecessors: the writes that its context covers
+	successors   []*writeNode
+	indirect     []*writeNode // drawn predecessors that are reached only through omitted writes
 	depth, row   int
 	final        bool // it is in some replica's final state
-	proof        bool
+	isEvidence   bool
 }
 
 // A copyState is a final state of the key, with the nodes that have it.
@@ -38,44 +38,44 @@ type copyState struct {
 	sibs  []harness.Sibling
 }
 
-// graph draws the causal graph of one key. Writes are boxes, with arrows to the writes that
+// causalGraph draws the causal graph of one key. Writes are boxes, with arrows to the writes that
 // superseded them. Final siblings have a thick frame, and a lost write is dashed.
-type graph struct {
+type causalGraph struct {
 	a      *analysis
 	an     harness.Anomaly
-	lost   *node
-	nodes  []*node // the writes that are drawn, in invocation order
+	lost   *writeNode
+	nodes  []*writeNode // the writes that are drawn, in invocation order
 	total  int
 	copies []copyState
 	d      drawing
 }
 
-// graph returns the causal graph of an anomaly's key and its caption, or nothing if the key has no
-// writes.
-func (a *analysis) graph(an harness.Anomaly) (template.HTML, string) {
-	g := &graph{a: a, an: an}
-	all := g.build()
+// drawCausalGraph returns the causal graph of an anomaly's key and its caption, or nothing if the
+// key has no writes.
+func (a *analysis) drawCausalGraph(an harness.Anomaly) (template.HTML, string) {
+	g := &causalGraph{a: a, an: an}
+	all := g.buildNodes()
 	g.total = len(all)
 	if g.total == 0 {
 		return "", ""
 	}
-	g.pick(all)
+
+	g.selectWrites(all)
 	g.layout()
 	width, height := g.draw()
-	caption := fmt.Sprintf("All %s of the key.", count(g.total, "write", "writes"))
+	caption := fmt.Sprintf("All %s of the key.", formatCount(g.total, "write", "writes"))
 	if len(g.nodes) < g.total {
-		caption = fmt.Sprintf(
-			"%d of %s of the key: those of the evidence and their nearest neighbours. A dotted "+
-				"arrow skips some.", len(g.nodes), count(g.total, "write", "writes"))
+		caption = fmt.Sprintf("%d of %s of the key: those of the evidence and their nearest neighbours. A dotted "+
+			"arrow skips some.", len(g.nodes), formatCount(g.total, "write", "writes"))
 	}
 	return g.d.finish(width, height, "graph", "causal graph of key "+an.Key), caption
 }
 
-// build creates a node for each write that may have taken effect. Its predecessors are the writes
-// whose values were returned together with its context.
-func (g *graph) build() []*node {
-	var all []*node
-	byValue := make(map[string]*node)
+// buildNodes creates a node for each write that may have taken effect. Its predecessors are the
+// writes whose values were returned together with its context.
+func (g *causalGraph) buildNodes() []*writeNode {
+	var all []*writeNode
+	byValue := make(map[string]*writeNode)
 	tokens := make(map[string][]harness.Sibling)
 	lost := g.a.lostWrite(g.an)
 	for i := range g.a.calls {
@@ -89,45 +89,50 @@ func (g *graph) build() []*node {
 		if !c.inv.IsWrite() || c.outcome() == harness.Fail {
 			continue
 		}
-		n := &node{c: c}
+
+		n := &writeNode{c: c}
 		if lost == c {
 			g.lost = n
 		}
+
 		all = append(all, n)
 		if c.inv.Value != "" {
 			byValue[c.inv.Value] = n
 		}
 	}
+
 	for _, n := range all {
 		for _, s := range tokens[string(n.c.inv.Context)] {
 			if p := byValue[s.Value]; p != nil && p != n && p.c.inv.Index < n.c.inv.Index {
 				n.predecessors = append(n.predecessors, p)
-				p.next = append(p.next, n)
+				p.successors = append(p.successors, n)
 			}
 		}
 	}
+
 	g.collectFinalStates(byValue)
 	for _, i := range g.an.Ops {
-		if c := g.a.at[i]; c != nil && byValue[c.inv.Value] != nil {
-			byValue[c.inv.Value].proof = true
+		if c := g.a.callByLine[i]; c != nil && byValue[c.inv.Value] != nil {
+			byValue[c.inv.Value].isEvidence = true
 		}
 	}
 	return all
 }
 
 // collectFinalStates groups the replicas by the result of their last final read of the key.
-func (g *graph) collectFinalStates(byValue map[string]*node) {
+func (g *causalGraph) collectFinalStates(byValue map[string]*writeNode) {
 	last := make(map[harness.NodeID]call)
-	for _, c := range g.a.finals {
+	for _, c := range g.a.finalReads {
 		if c.inv.Key == g.an.Key && c.outcome() == harness.OK {
 			last[c.inv.Node] = c
 		}
 	}
+
 	groups := make(map[string]*copyState)
 	var order []string
 	for _, n := range slices.Sorted(maps.Keys(last)) {
 		c := last[n]
-		id := cmp.Or(c.done.State, answered(*c.done))
+		id := cmp.Or(c.done.State, formatResponse(*c.done))
 		if groups[id] == nil {
 			groups[id] = &copyState{sibs: c.done.Siblings}
 			order = append(order, id)
@@ -139,48 +144,55 @@ func (g *graph) collectFinalStates(byValue map[string]*node) {
 			}
 		}
 	}
+
 	for _, id := range order {
 		g.copies = append(g.copies, *groups[id])
 	}
 }
 
-// pick selects the writes to draw: the anomaly's evidence, the final values, and their nearest
-// neighbors.
-func (g *graph) pick(all []*node) {
-	kept := make(map[*node]bool)
-	var near []*node // the selected writes, most important first
-	keep := func(n *node) {
+// selectWrites selects the writes to draw: the anomaly's evidence, the final values, and their
+// nearest neighbors.
+func (g *causalGraph) selectWrites(all []*writeNode) {
+	kept := make(map[*writeNode]bool)
+	var near []*writeNode // the selected writes, most important first
+	keep := func(n *writeNode) {
 		if n != nil && !kept[n] && len(kept) < graphNodesMax {
 			kept[n] = true
 			near = append(near, n)
 		}
 	}
+
 	keep(g.lost)
 	if g.lost != nil {
-		for _, n := range slices.Concat(g.lost.predecessors, g.lost.next) {
+		for _, n := range slices.Concat(g.lost.predecessors, g.lost.successors) {
 			keep(n)
 		}
 	}
+
 	for _, n := range all {
-		if n.proof {
+		if n.isEvidence {
 			keep(n)
 		}
 	}
+
 	for _, n := range all {
 		if n.final {
 			keep(n)
 		}
 	}
+
 	for _, n := range slices.Clone(near) {
 		for _, o := range n.predecessors {
 			keep(o)
 		}
 	}
+
 	if len(all) <= graphNodesMax {
 		for _, n := range all {
 			kept[n] = true
 		}
 	}
+
 	for _, n := range all {
 		if kept[n] {
 			g.nodes = append(g.nodes, n)
@@ -189,13 +201,13 @@ func (g *graph) pick(all []*node) {
 }
 
 // layout places each write one column to the right of its last drawn predecessor.
-func (g *graph) layout() {
-	shown := make(map[*node]bool, len(g.nodes))
+func (g *causalGraph) layout() {
+	shown := make(map[*writeNode]bool, len(g.nodes))
 	rows := make(map[int]int)
 	for _, n := range g.nodes { // in invocation order, so predecessors come first
 		shown[n] = true
 		n.indirect = indirectPredecessors(n, shown)
-		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *node) bool { return !shown[p] })
+		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *writeNode) bool { return !shown[p] })
 		for _, p := range slices.Concat(n.predecessors, n.indirect) {
 			n.depth = max(n.depth, p.depth+1)
 		}
@@ -206,11 +218,11 @@ func (g *graph) layout() {
 
 // indirectPredecessors returns the drawn predecessors that n reaches only through omitted writes.
 // Without edges from them, n would look concurrent with writes that it superseded.
-func indirectPredecessors(n *node, shown map[*node]bool) []*node {
-	var indirect []*node
-	seen := make(map[*node]bool)
-	var walk func(*node)
-	walk = func(o *node) {
+func indirectPredecessors(n *writeNode, shown map[*writeNode]bool) []*writeNode {
+	var indirect []*writeNode
+	seen := make(map[*writeNode]bool)
+	var walk func(*writeNode)
+	walk = func(o *writeNode) {
 		for _, p := range o.predecessors {
 			switch {
 			case seen[p]:
@@ -227,25 +239,27 @@ func indirectPredecessors(n *node, shown map[*node]bool) []*node {
 	return indirect
 }
 
-func (n *node) xy() (x, y float64) {
+func (n *writeNode) xy() (x, y float64) {
 	return 8 + columnWidth*float64(n.depth), 26 + rowHeight*float64(n.row)
 }
 
-func (g *graph) draw() (width, height float64) {
+func (g *causalGraph) draw() (width, height float64) {
 	depth, rows := 0, 0
 	for _, n := range g.nodes {
 		depth, rows = max(depth, n.depth), max(rows, n.row+1)
 	}
+
 	right := 8 + columnWidth*float64(depth+1)
 	for _, n := range g.nodes {
 		x, y := n.xy()
 		for _, p := range n.predecessors {
-			g.edge(p, x, y+nodeHeight/2, `class="edge" marker-end="url(#arrow)"`)
+			g.drawEdge(p, x, y+nodeHeight/2, `class="edge" marker-end="url(#arrow)"`)
 		}
 		for _, p := range n.indirect {
-			g.edge(p, x, y+nodeHeight/2, `class="edge far" marker-end="url(#arrow)"`)
+			g.drawEdge(p, x, y+nodeHeight/2, `class="edge far" marker-end="url(#arrow)"`)
 		}
 	}
+
 	bottom := g.drawCopies(right)
 	for _, n := range g.nodes {
 		g.drawNode(n)
@@ -253,72 +267,79 @@ func (g *graph) draw() (width, height float64) {
 	return right + 226, max(26+rowHeight*float64(rows), bottom) + 8
 }
 
-// edge draws a line from a write to a point in a later column. It must not pass behind another
+// drawEdge draws a line from a write to a point in a later column. It must not pass behind another
 // write, or it would seem to start there. So it follows its own row, or the gap below it, and
 // turns just before the target's column.
-func (g *graph) edge(from *node, x, y float64, attrs string) {
+func (g *causalGraph) drawEdge(from *writeNode, x, y float64, attrs string) {
 	const gap = columnWidth - nodeWidth
 	left, top := from.xy()
 	x1, y1 := left+nodeWidth, top+nodeHeight/2
 	if x-x1 < columnWidth { // to the next column
-		g.d.path(fmt.Sprintf("M%.1f,%.1f %s", x1, y1, bend(x1, y1, x, y)), attrs)
+		g.d.path(fmt.Sprintf("M%.1f,%.1f %s", x1, y1, curvePath(x1, y1, x, y)), attrs)
 		return
 	}
+
 	lane := y1
-	if slices.ContainsFunc(g.nodes, func(n *node) bool {
+	if slices.ContainsFunc(g.nodes, func(n *writeNode) bool {
 		at, _ := n.xy()
 		return n.row == from.row && at > left && at < x
 	}) {
 		lane = top + (nodeHeight+rowHeight)/2
 	}
-	g.d.path(fmt.Sprintf("M%.1f,%.1f %s L%.1f,%.1f %s", x1, y1, bend(x1, y1, x1+gap, lane), x-gap,
-		lane, bend(x-gap, lane, x, y)), attrs)
+
+	g.d.path(fmt.Sprintf("M%.1f,%.1f %s L%.1f,%.1f %s",
+		x1, y1, curvePath(x1, y1, x1+gap, lane), x-gap, lane, curvePath(x-gap, lane, x, y)), attrs)
 }
 
-// bend returns an S-shaped path segment that is horizontal at both ends.
-func bend(x1, y1, x2, y2 float64) string {
+// curvePath returns an S-shaped path segment that is horizontal at both ends.
+func curvePath(x1, y1, x2, y2 float64) string {
 	mid := (x1 + x2) / 2
 	return fmt.Sprintf("C%.1f,%.1f %.1f,%.1f %.1f,%.1f", mid, y1, mid, y2, x2, y2)
 }
 
 // drawCopies draws the last column: the final states of the replicas, and the lost write.
-func (g *graph) drawCopies(x float64) (bottom float64) {
+func (g *causalGraph) drawCopies(x float64) (bottom float64) {
 	y := 26.0
 	heading := "writes, in causal order"
 	if x < 280 { // with one column, the long heading would overlap the next
 		heading = "writes"
 	}
+
 	g.d.text(8, 14, `class="small soft"`, heading)
 	g.d.text(x, 14, `class="small soft"`, "final state of the replicas")
 	if len(g.copies) == 0 {
 		g.d.text(x, y+16, `class="small"`, "(no final reads)")
 	}
+
 	for _, s := range g.copies {
 		h := 26 + 17*float64(max(len(s.sibs), 1))
 		for _, n := range g.nodes {
 			if slices.ContainsFunc(s.sibs, func(b harness.Sibling) bool {
 				return !b.Tombstone && b.Value == n.c.inv.Value
 			}) {
-				g.edge(n, x, y+h/2, `class="edge end" marker-end="url(#arrow)"`)
+				g.drawEdge(n, x, y+h/2, `class="edge end" marker-end="url(#arrow)"`)
 			}
 		}
+
 		g.d.rect(x, y, 210, h, 5, `class="copies"`)
 		g.d.text(x+10, y+17, `class="small bold"`, nodeList(s.nodes))
 		if len(s.sibs) == 0 {
 			g.d.text(x+10, y+34, `class="small"`, "nothing")
 		}
+
 		for i, b := range s.sibs {
-			g.d.text(x+10, y+34+17*float64(i), `class="small"`,
-				plaintext.Clip(versionText(b.Tombstone, b.Value), 30))
+			g.d.text(x+10, y+34+17*float64(i),
+				`class="small"`, plaintext.Clip(versionText(b.Tombstone, b.Value), 30))
 		}
 		y += h + 12
 	}
+
 	if g.lost != nil {
-		g.edge(g.lost, x, y+20, `class="edge lost"`)
+		g.drawEdge(g.lost, x, y+20, `class="edge lost"`)
 		g.d.rect(x, y, 210, 40, 5, `class="copies lost"`)
 		g.d.text(x+10, y+17, `class="small bold"`, "missing")
-		g.d.text(x+10, y+33, `class="small"`, plaintext.Clip(versionText(g.lost.c.inv.F == harness.Delete,
-			g.lost.c.inv.Value), 30))
+		g.d.text(x+10, y+33,
+			`class="small"`, plaintext.Clip(versionText(g.lost.c.inv.F == harness.Delete, g.lost.c.inv.Value), 30))
 		y += 52
 	}
 	return y
@@ -340,22 +361,23 @@ func nodeTitle(op harness.Op) string {
 	return opLabel(op) + ": " + valueLabel(op.Value)
 }
 
-func (g *graph) drawNode(n *node) {
+func (g *causalGraph) drawNode(n *writeNode) {
 	x, y := n.xy()
 	class := []string{"node", string(n.c.outcome())}
 	if n.final {
 		class = append(class, "final")
 	}
-	if n.proof {
+	if n.isEvidence {
 		class = append(class, "proof")
 	}
 	if n == g.lost {
 		class = append(class, "lost")
 	}
-	g.d.open(strings.Join(class, " "), callTip(*n.c), fmt.Sprintf("#op-%d", n.c.inv.Index))
+
+	g.d.openGroup(strings.Join(class, " "), callTooltip(*n.c), fmt.Sprintf("#op-%d", n.c.inv.Index))
 	g.d.rect(x, y, nodeWidth, nodeHeight, 5, `class="box"`)
 	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Clip(nodeTitle(*n.c.inv), 19))
 	by := fmt.Sprintf("#%d client %d, %s", n.c.inv.Index, n.c.inv.Process, n.c.inv.Node)
 	g.d.text(x+9, y+31, `class="small soft"`, plaintext.Clip(by, 20))
-	g.d.close(true)
+	g.d.closeGroup(true)
 }

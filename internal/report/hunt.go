@@ -41,10 +41,10 @@ func (huntPage) ClassOf(g hunt.Group) string {
 
 func (p huntPage) Often(g hunt.Group) string {
 	if p.Plan.Target != "" {
-		return fmt.Sprintf("%d of %s", g.Count, count(p.runs(), "run", "runs"))
+		return fmt.Sprintf("%d of %s", g.Count, formatCount(p.totalRuns(), "run", "runs"))
 	}
 	share := float64(g.Count) / float64(p.Tally.Seeds)
-	return fmt.Sprintf("%s (%s)", count(g.Count, "seed", "seeds"), rarePercent(share))
+	return fmt.Sprintf("%s (%s)", formatCount(g.Count, "seed", "seeds"), formatSmallPercent(share))
 }
 
 func (p huntPage) Since(g hunt.Group) string {
@@ -63,16 +63,17 @@ func (p huntPage) Confidence() string {
 	}
 	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)
 	return fmt.Sprintf("with 95%% confidence, between %s and %s of all seeds fail",
-		rarePercent(lo), rarePercent(hi))
+		formatSmallPercent(lo), formatSmallPercent(hi))
 }
 
-// rarePercent formats a percentage with at least two significant digits, however small it is.
-func rarePercent(share float64) string {
+// formatSmallPercent formats a percentage with at least two significant digits, however small it
+// is.
+func formatSmallPercent(share float64) string {
 	switch {
 	case share < 1e-12: // rounding error
 		return "0%"
 	case share < 0.01:
 		return strconv.FormatFloat(100*share, 'f', -1-int(math.Floor(math.Log10(share))), 64) + "%"
 	}
-	return percent(share)
+	return formatPercent(share)
 }

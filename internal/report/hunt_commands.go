@@ -16,8 +16,8 @@ type huntCommand struct{ Purpose, Line string }
 
 // Command returns a command for a path in the hunt's folder, as typed where the hunt was started.
 func (p huntPage) Command(words, path string) string {
-	return fmt.Sprintf("%s %s %s", plaintext.ShellWord(cmp.Or(p.Program, "cartwheel")), words,
-		plaintext.ShellWord(filepath.Join(p.Folder, path)))
+	return fmt.Sprintf("%s %s %s",
+		plaintext.ShellWord(cmp.Or(p.Program, "cartwheel")), words, plaintext.ShellWord(filepath.Join(p.Folder, path)))
 }
 
 func (p huntPage) commands(f namedFailure) []huntCommand {
@@ -68,23 +68,24 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 
 // Paste returns the lines that accept all new failures of a hunt without a baseline.
 func (p huntPage) Paste() string {
-	return p.acceptance(slices.DeleteFunc(p.Failures(), func(f namedFailure) bool {
+	return p.knownFailureEntries(slices.DeleteFunc(p.Failures(), func(f namedFailure) bool {
 		return f.Status != statusNew
 	})...)
 }
 
-// acceptance returns an entry of the list of known failures for each failure.
-func (p huntPage) acceptance(failures ...namedFailure) string {
+// knownFailureEntries returns an entry of the list of known failures for each failure.
+func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 	if len(failures) == 0 {
 		return ""
 	}
+
 	lines := "# To accept a failure until it is fixed, add its lines to " +
 		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n"
 	example := ""
 	for _, f := range failures {
-		names := namesSeen(f.group)
+		names := acceptingNames(f.group)
 		for _, related := range f.Related {
-			names = append(names, namesSeen(related.group)...)
+			names = append(names, acceptingNames(related.group)...)
 		}
 		lines += failure.Entry(names[0], names[1:]...)
 		if s := failure.Parse(names[0]); example == "" && s.Workload != "" && len(s.Kinds) > 0 {
@@ -92,14 +93,15 @@ func (p huntPage) acceptance(failures ...namedFailure) string {
 			example = s.String()
 		}
 	}
+
 	if example != "" {
 		lines += fmt.Sprintf("# To accept other faults too, write a name such as %q.\n", example)
 	}
 	return lines
 }
 
-// namesSeen returns the narrowest names that accept a group: one for each of its workloads.
-func namesSeen(g hunt.Group) (names []string) {
+// acceptingNames returns the narrowest names that accept a group: one for each of its workloads.
+func acceptingNames(g hunt.Group) (names []string) {
 	if len(g.Workloads) == 0 { // earlier releases did not record them
 		return []string{g.Name}
 	}

@@ -18,17 +18,16 @@ func (p huntPage) Tried() string {
 	var tried []string
 	for _, row := range p.Rows() {
 		if row.Runs > 0 && !strings.Contains(row.Name, "=") {
-			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, count(row.Runs, "run", "runs")))
+			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, formatCount(row.Runs, "run", "runs")))
 		}
 	}
-	return fmt.Sprintf("tried %s under %s", count(p.Tally.Operations, "successful operation",
-		"successful operations"), count(p.Tally.Faults, "verified fault", "verified faults")) +
-		story.With(": ", strings.Join(tried, ", ")) +
-		story.With("; ", p.Tally.Points.String()) + p.coverage()
+	return fmt.Sprintf("tried %s under %s", formatCount(p.Tally.Operations, "successful operation",
+		"successful operations"), formatCount(p.Tally.Faults, "verified fault", "verified faults")) +
+		story.With(": ", strings.Join(tried, ", ")) + story.With("; ", p.Tally.Points.String()) + p.coverageClause()
 }
 
-// omitted returns lines with the workloads and faults that have not run.
-func (p huntPage) omitted() (lines []string) {
+// omittedLines returns lines with the workloads and faults that have not run.
+func (p huntPage) omittedLines() (lines []string) {
 	var untried []string
 	for _, row := range p.Rows() {
 		if row.Runs == 0 {
@@ -36,10 +35,10 @@ func (p huntPage) omitted() (lines []string) {
 		}
 	}
 	if len(untried) > 0 {
-		lines = append(lines, "not tried: "+rowNames(untried))
+		lines = append(lines, "not tried: "+joinRowNames(untried))
 	}
 	if len(p.Plan.Unavailable) > 0 {
-		lines = append(lines, "not possible here: "+rowNames(p.Plan.Unavailable))
+		lines = append(lines, "not possible here: "+joinRowNames(p.Plan.Unavailable))
 	}
 	return lines
 }
@@ -47,7 +46,7 @@ func (p huntPage) omitted() (lines []string) {
 // Remarks returns what the hunt has left out, the store's limits that it has met, and its leads.
 func (p huntPage) Remarks() (remarks []string) {
 	if p.Verdict != harness.Valid { // otherwise Scope has these lines
-		remarks = p.omitted()
+		remarks = p.omittedLines()
 	}
 	remarks = append(remarks, p.uncheckedClaims(false)...)
 	for _, warning := range p.Tally.Warnings {
@@ -56,11 +55,11 @@ func (p huntPage) Remarks() (remarks []string) {
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)
 	}
-	return append(remarks, p.leads()...)
+	return append(remarks, p.leadLines()...)
 }
 
-// rowNames joins names such as "fault clock", without repeating their first word.
-func rowNames(names []string) string {
+// joinRowNames joins names such as "fault clock", without repeating their first word.
+func joinRowNames(names []string) string {
 	var kinds, parts []string
 	byKind := map[string][]string{}
 	for _, name := range names {
@@ -70,6 +69,7 @@ func rowNames(names []string) string {
 		}
 		byKind[kind] = append(byKind[kind], rest)
 	}
+
 	for _, kind := range kinds {
 		list := byKind[kind]
 		if len(list) > 1 {
@@ -80,8 +80,8 @@ func rowNames(names []string) string {
 	return strings.Join(parts, " and ")
 }
 
-// coverage continues a sentence with the share of the combinations that the hunt has had.
-func (p huntPage) coverage() string {
+// coverageClause continues a sentence with the share of the combinations that the hunt has had.
+func (p huntPage) coverageClause() string {
 	all, covered := p.Plan.Combinations, len(p.Tally.Covered)
 	if all == 0 {
 		return ""
@@ -89,8 +89,8 @@ func (p huntPage) coverage() string {
 	return fmt.Sprintf("; covered %d of %d combinations (%d%%)", covered, all, 100*covered/all)
 }
 
-// leads returns a line for each lead, the open ones first.
-func (p huntPage) leads() (lines []string) {
+// leadLines returns a line for each lead, the open ones first.
+func (p huntPage) leadLines() (lines []string) {
 	var followed []string
 	for _, l := range p.Tally.Leads {
 		if l.Run != "" {
@@ -106,25 +106,25 @@ func (p huntPage) leads() (lines []string) {
 	return append(lines, followed...)
 }
 
-// An activity is a row of the table of a hunt's time.
-type activity struct {
+// An activityRow is a row of the table of a hunt's time.
+type activityRow struct {
 	Name  string
 	Time  time.Duration
 	Share string
 }
 
 // Activities says where the time of the runs went, the largest part first.
-func (p huntPage) Activities() (all []activity) {
+func (p huntPage) Activities() (all []activityRow) {
 	var total time.Duration
 	for _, d := range p.Tally.Spent {
 		total += d
 	}
 	for _, name := range slices.Sorted(maps.Keys(p.Tally.Spent)) {
 		d := p.Tally.Spent[name]
-		share := percent(float64(d) / float64(total))
-		all = append(all, activity{name, d.Round(time.Second), share})
+		share := formatPercent(float64(d) / float64(total))
+		all = append(all, activityRow{name, d.Round(time.Second), share})
 	}
-	slices.SortStableFunc(all, func(a, b activity) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(all, func(a, b activityRow) int { return cmp.Compare(b.Time, a.Time) })
 	return all
 }
 

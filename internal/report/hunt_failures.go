@@ -26,7 +26,7 @@ const (
 	statusInBaseline = string(hunt.InBaseline)
 )
 
-func (p huntPage) status(g hunt.Group) string {
+func (p huntPage) failureStatus(g hunt.Group) string {
 	switch {
 	case p.Plan.Known[g.Name] != "":
 		return statusKnown
@@ -67,11 +67,11 @@ func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == s
 // isOld reports whether the failure needs only one line outside of the page.
 func (f namedFailure) isOld() bool { return f.Status == statusInBaseline }
 
-// line returns the one line of an old failure.
-func (f namedFailure) line() string {
+// summaryLine returns the one line of an old failure.
+func (f namedFailure) summaryLine() string {
 	line := f.Title()
 	if len(f.Related) > 0 {
-		line += ", and " + count(len(f.Related), "similar name", "similar names")
+		line += ", and " + formatCount(len(f.Related), "similar name", "similar names")
 	}
 	if failure.IsDegradation(f.Name) { // its name does not say what went wrong
 		line += ": " + strings.Join(f.Example, " ")
@@ -114,13 +114,19 @@ func (f namedFailure) Class() string {
 	return "accepted"
 }
 
-func (p huntPage) named(g hunt.Group) namedFailure {
+func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 	before, seen := p.Plan.SeenBefore(g)
 	f := namedFailure{
-		Name: g.Name, Status: p.status(g), Reason: p.Plan.Known[g.Name], Run: g.First.Run,
-		Evidence: asSentence(g.Comparison.Evidence), Often: p.frequency(g, before),
-		Notes: p.notes(g), group: g,
+		Name:     g.Name,
+		Status:   p.failureStatus(g),
+		Reason:   p.Plan.Known[g.Name],
+		Run:      g.First.Run,
+		Evidence: asSentence(g.Comparison.Evidence),
+		Often:    p.describeFrequency(g, before),
+		Notes:    p.failureNotes(g),
+		group:    g,
 	}
+
 	for _, s := range g.Shapes() {
 		f.Shrunk = cmp.Or(f.Shrunk, s.Shrunk)
 	}
@@ -128,9 +134,10 @@ func (p huntPage) named(g hunt.Group) namedFailure {
 		f.FirstTime = !f.needsAction() && g.Count > 0 && len(p.Plan.Earlier) > 0 && !seen && !p.wasSymptomSeenBefore(g)
 		f.Commands = p.commands(f)
 	}
+
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained
 	// exit has only the exit status, which many bugs share.
-	doubtful := g.What == "unexplained-exit" || p.growth(g) != ""
+	doubtful := g.What == "unexplained-exit" || p.growthWarning(g) != ""
 	if g.Says != "" && (f.Status != statusKnown || doubtful) {
 		f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	}
@@ -152,18 +159,18 @@ func haveSameSymptom(name, other string) bool {
 	return failure.Parse(name).Symptom == failure.Parse(other).Symptom
 }
 
-// frequency says how often, where and since when a failure has occurred.
-func (p huntPage) frequency(g hunt.Group, before hunt.Seen) string {
+// describeFrequency says how often, where and since when a failure has occurred.
+func (p huntPage) describeFrequency(g hunt.Group, before hunt.Seen) string {
 	if g.Count == 0 && g.First.Run != "" { // a degradation, which only its replays count
 		return ""
 	}
 	if g.Count == 0 {
 		return "Carried over from an earlier hunt" + story.With(", and last seen on ", before.Last) + "."
 	}
-	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Often(g), g.First.Seed,
-		g.After.Round(time.Second))
+
+	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Often(g), g.First.Seed, g.After.Round(time.Second))
 	if g.Size > 1 {
-		text += ", with up to " + thousands(g.Size) + " violations in a run"
+		text += ", with up to " + groupDigits(g.Size) + " violations in a run"
 	}
 	if !slices.Equal(g.Workloads, []string{failure.Parse(g.Name).Workload}) {
 		text += story.With(". Workloads: ", strings.TrimPrefix(strings.Join(g.Workloads, ", "), ", "))
@@ -197,7 +204,7 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		maps.DeleteFunc(known, func(name, _ string) bool { return failure.IsDegradation(name) })
 	}
 
-	for _, name := range p.known().Names() { // an entry stands for all its names
+	for _, name := range p.knownFailures().Names() { // an entry stands for all its names
 		delete(earlier, name)
 		delete(earlier, failure.InWorkload(name, ""))
 	}
@@ -206,14 +213,15 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		before, _ := p.Plan.SeenBefore(hunt.Group{Kind: hunt.Kind{Name: name}})
 		all = append(all, namedFailure{
 			Name: name, Status: "not seen" + story.With(" since ", before.Last), Reason: known[name],
-			Often: p.untried(name),
+			Often: p.untriedFaultsNote(name),
 		})
 	}
 	return all
 }
 
-// untried says which of the faults that a failure needs the hunt has not injected, or returns "".
-func (p huntPage) untried(name string) string {
+// untriedFaultsNote says which of the faults that a failure needs the hunt has not injected, or
+// returns "".
+func (p huntPage) untriedFaultsNote(name string) string {
 	kinds := failure.Parse(name).Kinds
 	for row := range p.Tally.Tried {
 		var f harness.Fault
@@ -222,8 +230,7 @@ func (p huntPage) untried(name string) string {
 			return k == failure.Kind(f) || k == "upgrade" && f.Name == k
 		})
 	}
-	return asSentence(story.With("no run had a verified fault of the kind ",
-		strings.Join(kinds, " or ")))
+	return asSentence(story.With("no run had a verified fault of the kind ", strings.Join(kinds, " or ")))
 }
 
 // Unnamed returns the other groups: unknown runs, and those of simulations.

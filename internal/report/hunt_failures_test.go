@@ -25,9 +25,11 @@ func runUnder(kind string, anomalies ...string) harness.Result {
 			Evidence: harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}},
 		}}
 	}
+
 	for checker := range strings.SplitSeq(res.Plan.Workload+"+crashes", "+") {
 		res.Findings = append(res.Findings, harness.Finding{Checker: checker, Verdict: harness.Valid})
 	}
+
 	for _, text := range anomalies {
 		words := strings.Fields(text)
 		res.Findings = append(res.Findings, harness.Finding{
@@ -41,8 +43,7 @@ func runUnder(kind string, anomalies ...string) harness.Result {
 func runsWithOldBugs() []harness.Result {
 	return []harness.Result{
 		runUnder(""),
-		runUnder("kill", "set stale-set a", "register stale-read b", "register lost-write b",
-			"delete lost-write c"),
+		runUnder("kill", "set stale-set a", "register stale-read b", "register lost-write b", "delete lost-write c"),
 		runUnder("partition", "cart duplicate-sibling d", "register lost-write e"),
 	}
 }
@@ -55,6 +56,7 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 	if baseline != "" {
 		r.Verdict, r.Plan.Baseline = harness.Valid, hunt.Baseline{Name: "commit " + baseline, Commit: baseline}
 	}
+
 	triage := failure.Triage{ByWorkload: baseline != ""}
 	for i, res := range runs {
 		failures := triage.Sort(failure.Instances(res, nil))
@@ -74,7 +76,7 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 func huntReports(t *testing.T, r hunt.Result) []string {
 	t.Helper()
 	var summary, xml strings.Builder
-	page, err := fill(HuntFile, huntPage{r})
+	page, err := renderTemplate(HuntFile, huntPage{r})
 	if err := errors.Join(err, HuntSummary(&summary, r), HuntJUnit(&xml, r)); err != nil {
 		t.Fatal(err)
 	}
@@ -104,11 +106,12 @@ func expectNowhere(t *testing.T, r hunt.Result, texts ...string) {
 	}
 }
 
-func TestAHuntBeginsWithItsAnswerItsGridAndLostData(t *testing.T) {
+func TestHuntBeginsWithItsAnswerItsGridAndLostData(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
 	expectInOrder(t, r, "lost-write under kill and 2 other failures are new", "no faults", "whole cluster",
 		"lost-write under kill", "likely cause, since 1 run without faults passed", "lost-write under partition",
 		"stale-read under kill", "on the same key", "duplicate-sibling under", "stale-set under")
+
 	const want = `workload       no faults  kill  partition  power
 cart           ok         ok    NEW        -
 delete         ok         NEW   ok         -
@@ -118,13 +121,14 @@ ttl            -          -     -          -
 unique         ok         ok    ok         -
 whole cluster  ok         ok    ok         -
 `
+
 	if got := HuntText(r); !strings.Contains(got, want) {
 		t.Errorf("got\n%s", got)
 	}
 	expectInOrder(t, huntOf("", runsWithOldBugs()[1]), "may also occur without faults")
 }
 
-func TestTheGridKeepsNamesAsText(t *testing.T) {
+func TestGridKeepsNamesAsText(t *testing.T) {
 	reports := huntReports(t, huntOf("", runUnder("a|<script>", "set phantom k")))
 	if strings.Contains(reports[0], "<script>") || strings.Contains(reports[0], "<broke>") ||
 		!strings.Contains(reports[2], `| no faults | a\|&lt;script> | power |`) {
@@ -132,7 +136,7 @@ func TestTheGridKeepsNamesAsText(t *testing.T) {
 	}
 }
 
-func TestThePrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
+func TestPrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 	runs := append(runsWithOldBugs(), runUnder("disk", "unique lost-write k"))
 	runs[3].Findings[len(runs[3].Findings)-1].Checker = "earlier"
 	file := filepath.Join(t.TempDir(), "known.yaml")
@@ -141,11 +145,13 @@ func TestThePrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 	if err := errors.Join(unwritten, err); err != nil {
 		t.Fatal(err)
 	}
+
 	triage := failure.Triage{Known: known, ByWorkload: true}
 	for _, res := range append(runs, runUnder("power", "register lost-write k"),
 		runUnder("kill", "unique lost-write k"), runUnder("disk", "set lost-write k")) {
 		triage.Sort(failure.Instances(res, nil))
 	}
+
 	want := []string{
 		"lost-write under power in register", "lost-write under kill in unique", "lost-write under disk in set",
 	}
@@ -154,7 +160,7 @@ func TestThePrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 	}
 }
 
-func TestAGreenHuntHidesNothing(t *testing.T) {
+func TestGreenHuntHidesNothing(t *testing.T) {
 	r := huntOf("abc", runsWithOldBugs()...)
 	r.Groups = append(r.Groups, hunt.Group{Kind: hunt.Kind{Name: "crash in f"}})
 	r.Plan.Earlier = map[string]hunt.Seen{}
@@ -162,21 +168,19 @@ func TestAGreenHuntHidesNothing(t *testing.T) {
 		r.Plan.Earlier[g.Name] = hunt.Seen{Last: "2026-01-02"}
 	}
 	expectInOrder(t, r, "NO REGRESSION", "4 failures (1 undecided, 3 already in the baseline); 1 was found",
-		"not tried: fault power",
-		"whole cluster", "crash in f", "Carried over from an earlier hunt",
+		"not tried: fault power", "whole cluster", "crash in f", "Carried over from an earlier hunt",
 		"stale-set under kill in set", "found for the first time", "lost-write under kill in register")
 	expectNowhere(t, r, "VALID", "<failure", "<error", "git bisect", "To accept", "out/index.html", ".//")
 }
 
-func TestARegressionComesFirstWithItsCommands(t *testing.T) {
+func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 	const name, test = "stale-read under kill in register", "out/bisect/stale-read-under-kill-in-register"
 	r := huntOf("abc", runsWithOldBugs()...)
 	r.Verdict, r.Tally.Extra = harness.Invalid, 4
 	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Regression, Evidence: "it recurred"}
-	expectInOrder(t, r, "REGRESSION", name+" is new or far more frequent since commit abc",
-		"It recurred.", "1 of 7 runs", "regress --anomaly '"+name+"' --save out/runs/1 "+test,
-		"git bisect start HEAD abc", "git bisect run cartwheel regress --bisect "+test,
-		`- failure: "`+name, "lost-write under kill in register")
+	expectInOrder(t, r, "REGRESSION", name+" is new or far more frequent since commit abc", "It recurred.",
+		"1 of 7 runs", "regress --anomaly '"+name+"' --save out/runs/1 "+test, "git bisect start HEAD abc",
+		"git bisect run cartwheel regress --bisect "+test, `- failure: "`+name, "lost-write under kill in register")
 	r.Plan.Baseline.Rebuild = "make"
 	expectInOrder(t, r, "git bisect run sh -c 'make || exit 125; cartwheel regress --bisect "+test)
 	r.Groups = r.Groups[1:2]
@@ -184,7 +188,7 @@ func TestARegressionComesFirstWithItsCommands(t *testing.T) {
 	expectNowhere(t, r, "regress --", "export --")
 }
 
-func TestAKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
+func TestKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
 	const name = "lost-write under power in unique"
 	r := huntOf("", runUnder("power", "unique lost-write k"))
 	r.Plan.Earlier = map[string]hunt.Seen{r.Groups[0].Name: {Size: 3}}
@@ -200,7 +204,7 @@ func TestAKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
 	expectNowhere(t, r, "saw at most", "not seen")
 }
 
-func TestAFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
+func TestFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
 	r.Tally.Tried = map[string]hunt.Row{"workload scan": {Runs: 1, Invalid: 1}}
 	r.Tally.Claims = []hunt.ClaimRow{
@@ -212,7 +216,7 @@ func TestAFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 	expectInOrder(t, r, "stale-set under kill", "not checked in any run: merging")
 }
 
-func TestTheVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
+func TestVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
 	r := huntOf("")
 	r.Verdict = harness.Unknown
 	r.Groups = []hunt.Group{{Kind: hunt.Kind{End: "unknown"}, Says: "the load ended; no key was read"}}
@@ -220,7 +224,7 @@ func TestTheVerdictOfAnUnknownHuntHasOnlyTheFirstReason(t *testing.T) {
 	expectNowhere(t, r, "could not be checked: the load ended;")
 }
 
-func TestAnUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
+func TestUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 	for _, c := range []struct {
 		cause, next string
 		change      func(*hunt.Result)

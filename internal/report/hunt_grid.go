@@ -45,14 +45,14 @@ func (p huntPage) Grid() *huntGrid {
 	if len(p.Tally.Grid) == 0 {
 		return nil
 	}
-	workloads, kinds := p.offered(hunt.WorkloadRow("")), p.offered(hunt.FaultRow(""))
+
+	workloads, kinds := p.availableNames(hunt.WorkloadRow("")), p.availableNames(hunt.FaultRow(""))
 	for workload, row := range p.Tally.Grid {
 		workloads, kinds = append(workloads, workload), slices.AppendSeq(kinds, maps.Keys(row))
 	}
+
 	sortedWithout := func(names []string, special string) []string {
-		return slices.DeleteFunc(failure.Union(names), func(name string) bool {
-			return name == special
-		})
+		return slices.DeleteFunc(failure.Union(names), func(name string) bool { return name == special })
 	}
 	g := &huntGrid{Kinds: append([]string{hunt.NoFaults}, sortedWithout(kinds, hunt.NoFaults)...)}
 	failures := p.Failures()
@@ -67,8 +67,8 @@ func (p huntPage) Grid() *huntGrid {
 	return g
 }
 
-// offered returns the available workloads or kinds of fault, given the prefix of their rows.
-func (p huntPage) offered(prefix string) (names []string) {
+// availableNames returns the available workloads or kinds of fault, given the prefix of their rows.
+func (p huntPage) availableNames(prefix string) (names []string) {
 	for _, row := range p.Plan.Offered {
 		if name, ok := strings.CutPrefix(row, prefix); ok {
 			names = append(names, name)
@@ -79,7 +79,7 @@ func (p huntPage) offered(prefix string) (names []string) {
 
 func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 	cell := gridCell{
-		Counts: fmt.Sprintf("%s: %d passed, %d failed", count(c.Runs, "run", "runs"), c.Passed, c.Failed),
+		Counts: fmt.Sprintf("%s: %d passed, %d failed", formatCount(c.Runs, "run", "runs"), c.Passed, c.Failed),
 	}
 	inCell := func(f namedFailure) bool { return slices.Contains(c.Failures, f.Name) }
 	for _, f := range failures {
@@ -87,6 +87,7 @@ func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 			cell.Failures = append(cell.Failures, f)
 		}
 	}
+
 	switch {
 	case slices.ContainsFunc(cell.Failures, namedFailure.FailsHunt):
 		cell.gridMark = markNew
@@ -129,6 +130,7 @@ func (g *huntGrid) lines(escape func(string) string, separator string) (lines []
 		}
 		table = append(table, words)
 	}
+
 	for _, words := range table {
 		for i, word := range words {
 			words[i] = escape(word)

@@ -10,19 +10,22 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// notes returns the sentences that qualify a failure's name and status.
-func (p huntPage) notes(g hunt.Group) []string {
+// failureNotes returns the sentences that qualify a failure's name and status.
+func (p huntPage) failureNotes(g hunt.Group) []string {
 	var notes []string
 	switch {
 	case g.Count == 0:
 	case p.Plan.Known[g.Name] != "":
-		notes = []string{p.growth(g), p.inexactEntry(g), p.missingControl(g.Name)}
+		notes = []string{p.growthWarning(g), p.inexactEntryNote(g), p.missingControlNote(g.Name)}
 		if g.Unsure {
 			notes = append(notes, "This time the anomaly came only after faults, so it may be another bug.")
 		}
 	default:
-		notes = []string{g.Caveat, otherCauses(g), p.needOfFault(g), p.resembles(g), p.novelty(g)}
+		notes = []string{
+			g.Caveat, otherCausesNote(g), p.unprovenFaultNote(g), p.similarFailureNote(g), p.regressionNote(g),
+		}
 	}
+
 	for _, s := range g.Shapes() {
 		notes = append(notes, s.Shape+": "+s.Size)
 	}
@@ -33,47 +36,47 @@ func (p huntPage) notes(g hunt.Group) []string {
 // growthMin. Violations come in bursts, so smaller changes are common.
 const growthFactor, growthMin = 10, 20
 
-// growth warns about an accepted or old failure that is far larger than in earlier hunts.
-func (p huntPage) growth(g hunt.Group) string {
+// growthWarning warns about an accepted or old failure that is far larger than in earlier hunts.
+func (p huntPage) growthWarning(g hunt.Group) string {
 	before, _ := p.Plan.SeenBefore(g)
 	grown := before.Size > 0 && g.Size >= max(growthMin, growthFactor*before.Size)
-	if !grown || failsHunt(p.status(g)) {
+	if !grown || failsHunt(p.failureStatus(g)) {
 		return ""
 	}
 	return fmt.Sprintf("One run had %s violations, but earlier hunts saw at most %s. A new bug may be "+
-		"hiding behind this name.", thousands(g.Size), thousands(before.Size))
+		"hiding behind this name.", groupDigits(g.Size), groupDigits(before.Size))
 }
 
-func (p huntPage) known() failure.Known {
+func (p huntPage) knownFailures() failure.Known {
 	return failure.Known{Failures: p.Plan.Known, Also: p.Plan.Also}
 }
 
-// inexactEntry says if the list has a crash only under a less exact name.
-func (p huntPage) inexactEntry(g hunt.Group) string {
+// inexactEntryNote says if the list has a crash only under a less exact name.
+func (p huntPage) inexactEntryNote(g hunt.Group) string {
 	exact := g.Symptom().String()
-	if len(g.Aliases) == 0 || p.known().Mentions(exact) {
+	if len(g.Aliases) == 0 || p.knownFailures().Mentions(exact) {
 		return ""
 	}
 	return fmt.Sprintf("This entry matches every such crash. The exact name of this one is %q.", exact)
 }
 
-// missingControl says if all runs had the faults that a known failure needs, although other faults
-// were available.
-func (p huntPage) missingControl(name string) string {
+// missingControlNote says if all runs had the faults that a known failure needs, although other
+// faults were available.
+func (p huntPage) missingControlNote(name string) string {
 	kinds := failure.Parse(name).Kinds
 	controlled := func(kind string) bool {
 		return p.Tally.Tried[hunt.FaultRow(kind)].Runs < p.Tally.Seeds-p.Tally.Cut
 	}
 	other := func(kind string) bool { return !slices.Contains(kinds, kind) }
 	if len(kinds) == 0 || slices.ContainsFunc(kinds, controlled) ||
-		!slices.ContainsFunc(p.offered(hunt.FaultRow("")), other) {
+		!slices.ContainsFunc(p.availableNames(hunt.FaultRow("")), other) {
 		return ""
 	}
 	return "Every run had this kind of fault, so this entry may have hidden a new failure."
 }
 
-// otherCauses says if faults that the name does not mention may have caused the failure.
-func otherCauses(g hunt.Group) string {
+// otherCausesNote says if faults that the name does not mention may have caused the failure.
+func otherCausesNote(g hunt.Group) string {
 	switch {
 	case !g.Unsure:
 		return ""
@@ -83,13 +86,14 @@ func otherCauses(g hunt.Group) string {
 	return "Several kinds of fault came before the failure. The name has the closest one."
 }
 
-// needOfFault says if the hunt has not shown that a failure needs the fault in its name.
-func (p huntPage) needOfFault(g hunt.Group) string {
+// unprovenFaultNote says if the hunt has not shown that a failure needs the fault in its name.
+func (p huntPage) unprovenFaultNote(g hunt.Group) string {
 	s := failure.Parse(g.Name)
 	shown := slices.ContainsFunc(g.Samples, func(s hunt.Sample) bool { return s.NeedsFault })
 	if len(s.Kinds) == 0 || shown {
 		return ""
 	}
+
 	sameSymptom := func(name string) bool { return failure.Parse(name).Symptom == s.Symptom }
 	passes := 0
 	for _, workload := range g.Workloads {
@@ -99,20 +103,21 @@ func (p huntPage) needOfFault(g hunt.Group) string {
 		}
 		passes = max(passes, control.Passed)
 	}
+
 	if passes > 0 && (g.Unsure || g.Caveat != "") {
 		return fmt.Sprintf("It probably needs a fault, since %s without faults passed, but no run has shown which.",
-			count(passes, "run", "runs"))
+			formatCount(passes, "run", "runs"))
 	}
 	if passes > 0 {
 		return fmt.Sprintf("The %s fault is the likely cause, since %s without faults passed.",
-			strings.Join(s.Kinds, " or "), count(passes, "run", "runs"))
+			strings.Join(s.Kinds, " or "), formatCount(passes, "run", "runs"))
 	}
 	return "The hunt has not shown that the fault is needed: the failure may also occur without faults."
 }
 
-// resembles names a known failure that has the same symptom as a new one.
-func (p huntPage) resembles(g hunt.Group) string {
-	for _, name := range p.known().Names() {
+// similarFailureNote names a known failure that has the same symptom as a new one.
+func (p huntPage) similarFailureNote(g hunt.Group) string {
+	for _, name := range p.knownFailures().Names() {
 		if failure.Parse(name).Symptom == failure.Parse(g.Name).Symptom {
 			return "It resembles the known " + name + ", but its faults or its workload differ."
 		}
@@ -120,8 +125,8 @@ func (p huntPage) resembles(g hunt.Group) string {
 	return ""
 }
 
-// novelty says whether a failure that no earlier hunt has seen may be a regression.
-func (p huntPage) novelty(g hunt.Group) string {
+// regressionNote says whether a failure that no earlier hunt has seen may be a regression.
+func (p huntPage) regressionNote(g hunt.Group) string {
 	switch _, seen := p.Plan.SeenBefore(g); {
 	case seen, p.hasBaseline(), p.Plan.Image == "", p.Plan.EarlierImage == "":
 		return ""

@@ -14,9 +14,10 @@ func (p huntPage) Failures() (all []namedFailure) {
 	var rest []namedFailure
 	for _, g := range p.Groups {
 		if g.Name != "" {
-			rest = append(rest, p.named(g))
+			rest = append(rest, p.newNamedFailure(g))
 		}
 	}
+
 	slices.SortStableFunc(rest, func(a, b namedFailure) int {
 		return cmp.Or(a.urgency()-b.urgency(), a.severity()-b.severity(), b.group.Size-a.group.Size)
 	})
@@ -24,26 +25,26 @@ func (p huntPage) Failures() (all []namedFailure) {
 		f := rest[0]
 		f.Number, rest = len(all)+1, rest[1:]
 		for {
-			i := slices.IndexFunc(rest, func(other namedFailure) bool { return f.relation(other) != "" })
+			i := slices.IndexFunc(rest, func(other namedFailure) bool { return f.describeRelation(other) != "" })
 			if i < 0 {
 				break
 			}
-			rest[i].Relation = f.relation(rest[i])
+			rest[i].Relation = f.describeRelation(rest[i])
 			f.Related = append(f.Related, rest[i])
 			rest = slices.Delete(rest, i, i+1)
 		}
 		if f.Status == statusRegression {
-			f.Accept = p.acceptance(f)
+			f.Accept = p.knownFailureEntries(f)
 		}
 		all = append(all, f)
 	}
 	return all
 }
 
-// relation says why another name is shown as a part of this failure, or returns "". A name never
-// hides below one with another status, except below the regression that explains it. Known failures
-// stay as the user's list has grouped them.
-func (f namedFailure) relation(other namedFailure) string {
+// describeRelation says why another name is shown as a part of this failure, or returns "". A name
+// never hides below one with another status, except below the regression that explains it. Known
+// failures stay as the user's list has grouped them.
+func (f namedFailure) describeRelation(other namedFailure) string {
 	tied := func(member namedFailure) bool {
 		return member.group.Beside == other.Name || other.group.Beside == member.Name
 	}
@@ -58,7 +59,7 @@ func (f namedFailure) relation(other namedFailure) string {
 	case f.needsAction() && failure.IsDegradation(other.Name) && f.hasSameConditions(other):
 		return "probably the same bug"
 	case !tied(f) && !slices.ContainsFunc(f.Related, tied):
-	case other.anomaly() == "unrecovered":
+	case other.anomalyKind() == "unrecovered":
 		return "after that exit"
 	default:
 		return "on the same key"
@@ -85,9 +86,9 @@ func (f namedFailure) urgency() int {
 // otherAnomalies stands for all anomalies that severities does not list, such as wrong values.
 const otherAnomalies = "*"
 
-// severities lists anomalies from the most to the least harmful: lost data, deleted data that
-// returns, lost copies, crashes, wrong responses, unavailability, and staleness.
-var severities = strings.Fields(`
+// anomaliesBySeverity lists anomalies from the most to the least harmful: lost data, deleted data
+// that returns, lost copies, crashes, wrong responses, unavailability, and staleness.
+var anomaliesBySeverity = strings.Fields(`
 	lost-write lost-element lost-count lost-update unreadable-key buried-write expired-early wrong-balance
 	resurrected returned-element uncovered-value
 	forgotten-write copy-went-back lost-copy missing-replica
@@ -99,15 +100,15 @@ var severities = strings.Fields(`
 
 // severity ranks a failure by its anomaly. Lower comes first.
 func (f namedFailure) severity() int {
-	anomaly := f.anomaly()
+	anomaly := f.anomalyKind()
 	switch {
-	case slices.Contains(severities, anomaly):
+	case slices.Contains(anomaliesBySeverity, anomaly):
 	case strings.HasPrefix(anomaly, "lost-"): // as users' own checkers may report
 		anomaly = "lost-element"
 	default:
 		anomaly = otherAnomalies
 	}
-	return slices.Index(severities, anomaly)
+	return slices.Index(anomaliesBySeverity, anomaly)
 }
 
-func (f namedFailure) anomaly() string { return failure.AnomalyKind(f.Name) }
+func (f namedFailure) anomalyKind() string { return failure.AnomalyKind(f.Name) }

@@ -24,14 +24,17 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 			Count: 3, First: seed, Says: text, Samples: []hunt.Sample{sample},
 		}},
 	}
+
 	dir := t.TempDir()
 	if err := WriteHunt(dir, r); err != nil {
 		t.Fatal(err)
 	}
+
 	page, err := os.ReadFile(filepath.Join(dir, HuntFile))
 	if err != nil || strings.Contains(string(page), text) {
 		t.Fatalf("got %v and\n%s", err, page)
 	}
+
 	for _, want := range []string{
 		"INVALID", "1000000 of 2000000 seeds", "3 seeds (0.00030%)", "missing part numbers: 1",
 		"1 of 1 shrunk, first seed 4711",
@@ -50,19 +53,23 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 			Earlier: map[string]hunt.Seen{"b under kill": {Last: "2026-01-02"}},
 		},
 	}
+
 	for _, name := range []string{"a under power", "a under kill"} {
 		r.Groups = append(r.Groups,
 			hunt.Group{Kind: hunt.Kind{Name: name}, Count: 1, First: hunt.Example{Run: "runs/1"}})
 	}
+
 	var xml, summary strings.Builder
 	dir := t.TempDir()
 	if err := errors.Join(WriteHunt(dir, r), HuntJUnit(&xml, r), HuntSummary(&summary, r)); err != nil {
 		t.Fatal(err)
 	}
+
 	page, _ := os.ReadFile(filepath.Join(dir, HuntFile))
 	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
 		t.Errorf("got %s\n%s", page, &xml)
 	}
+
 	for _, text := range []string{
 		strings.ReplaceAll(string(page), "</span>", ":"), xml.String(), summary.String(),
 	} {
@@ -78,7 +85,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 	}
 }
 
-func TestAHuntSaysWhatItLeftOut(t *testing.T) {
+func TestHuntSaysWhatItLeftOut(t *testing.T) {
 	var r hunt.Result
 	r.Plan.Target, r.Plan.Unavailable = "db", []string{"workload cart", "fault clock", "fault disk"}
 	r.Plan.Offered, r.Tally.Limits = []string{"fault kill"}, []string{"1 MB"}
@@ -87,17 +94,17 @@ func TestAHuntSaysWhatItLeftOut(t *testing.T) {
 		"limit: 1 MB", "followed up: n1 was slow; result: seed 7 was valid")
 }
 
-func TestANewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
+func TestNewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
 	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
 		p := huntPage{hunt.Result{Plan: hunt.Plan{Image: "a", EarlierImage: earlier}}}
-		got := strings.Join(p.named(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
+		got := strings.Join(p.newNamedFailure(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("after %q: got %q", earlier, got)
 		}
 	}
 }
 
-func TestAKnownFailureSaysIfItHadNoControl(t *testing.T) {
+func TestKnownFailureSaysIfItHadNoControl(t *testing.T) {
 	for seeds, notes := range map[int]int{1: 1, 2: 0} {
 		p := huntPage{hunt.Result{
 			Plan: hunt.Plan{
@@ -105,7 +112,8 @@ func TestAKnownFailureSaysIfItHadNoControl(t *testing.T) {
 			},
 			Tally: hunt.Tally{Seeds: seeds, Tried: map[string]hunt.Row{"fault kill": {Runs: 1}}},
 		}}
-		if got := p.named(hunt.Group{Kind: hunt.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
+		if got := p.newNamedFailure(
+			hunt.Group{Kind: hunt.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
 			t.Errorf("after %d runs: got %q", seeds, got)
 		}
 	}

@@ -17,35 +17,38 @@ import (
 func HuntText(r hunt.Result) string {
 	p := huntPage{r}
 	verdict := p.Word() + ": " + p.Headline() + "\n"
-	next, logged := story.With("next: ", p.Next()), loggedText(r.Tally.Logged)
+	next, logged := story.With("next: ", p.Next()), loggedEventsText(r.Tally.Logged)
 	if r.Plan.Target == "" {
-		text := p.unnamedText() + verdict +
-			prefixed("  ", slices.Concat(p.Warnings(), p.Remarks(), []string{next})...)
-		return strings.TrimSuffix(text+prefixed("", logged, p.Confidence()), "\n")
+		text := p.unnamedText() + verdict + prefixLines("  ",
+			slices.Concat(p.Warnings(), p.Remarks(), []string{next})...)
+		return strings.TrimSuffix(text+prefixLines("", logged, p.Confidence()), "\n")
 	}
-	blocks := []string{verdict + prefixed("  ", append(p.Scope(), p.Warnings()...)...)}
+
+	blocks := []string{verdict + prefixLines("  ", append(p.Scope(), p.Warnings()...)...)}
 	if grid := p.Grid(); grid != nil {
 		blocks = append(blocks, grid.text())
 	}
+
 	old, unseen := "", ""
 	for _, f := range p.Failures() {
 		if f.isOld() {
-			old += f.line() + "\n"
+			old += f.summaryLine() + "\n"
 		} else {
-			blocks = append(blocks, f.Title()+"\n"+p.text(f))
+			blocks = append(blocks, f.Title()+"\n"+p.failureText(f))
 		}
 	}
+
 	for _, f := range p.Unseen() {
 		unseen += f.Message() + "\n"
 	}
-	blocks = append(blocks, old, p.Paste(), p.unnamedText(), unseen,
-		prefixed("", p.Tried())+prefixed("  ", p.Remarks()...)+prefixed("", logged),
-		verdict+prefixed("", next))
-	return strings.TrimRight(prefixed("", blocks...), "\n")
+
+	blocks = append(blocks, old, p.Paste(), p.unnamedText(), unseen, prefixLines("", p.Tried())+prefixLines("  ",
+		p.Remarks()...)+prefixLines("", logged), verdict+prefixLines("", next))
+	return strings.TrimRight(prefixLines("", blocks...), "\n")
 }
 
-// prefixed returns each text that is not empty, between a prefix and a line break.
-func prefixed(prefix string, texts ...string) string {
+// prefixLines returns each text that is not empty, between a prefix and a line break.
+func prefixLines(prefix string, texts ...string) string {
 	var b strings.Builder
 	for _, text := range texts {
 		if text != "" {
@@ -55,32 +58,33 @@ func prefixed(prefix string, texts ...string) string {
 	return b.String()
 }
 
-// reportOf returns the path of a run's report, or "" if the run was not kept.
-func (p huntPage) reportOf(run string) string {
+// reportPath returns the path of a run's report, or "" if the run was not kept.
+func (p huntPage) reportPath(run string) string {
 	if run == "" {
 		return ""
 	}
 	return filepath.Join(p.Folder, run, IndexFile)
 }
 
-// text returns the lines below the title of a failure.
-func (p huntPage) text(f namedFailure) string {
+// failureText returns the lines below the title of a failure.
+func (p huntPage) failureText(f namedFailure) string {
 	lines := slices.Concat(f.Example, []string{f.Evidence, f.Often}, f.Notes, []string{
-		story.With("report: ", p.reportOf(f.Run)), story.With("smallest run: ", p.reportOf(f.Shrunk)),
+		story.With("report: ", p.reportPath(f.Run)), story.With("smallest run: ", p.reportPath(f.Shrunk)),
 	})
 	for _, r := range f.Related {
 		if r.group.Size > f.group.Size && !failure.IsDegradation(r.Name) {
-			r.Relation += ", with up to " + thousands(r.group.Size) + " violations"
+			r.Relation += ", with up to " + groupDigits(r.group.Size) + " violations"
 		}
-		lines = append(lines, fmt.Sprintf("also %s: %s (%s)%s", r.Status, r.Name, r.Relation,
-			story.With(": ", p.reportOf(r.Run))))
+		lines = append(lines,
+			fmt.Sprintf("also %s: %s (%s)%s", r.Status, r.Name, r.Relation, story.With(": ", p.reportPath(r.Run))))
 	}
+
 	if f.needsAction() || f.FirstTime {
 		for _, c := range f.Commands {
 			lines = append(lines, c.Purpose+": "+c.Line)
 		}
 	}
-	return prefixed("  ", lines...) + f.Accept // not indented, so that it can be pasted
+	return prefixLines("  ", lines...) + f.Accept // not indented, so that it can be pasted
 }
 
 func (p huntPage) unnamedText() string {
@@ -88,17 +92,14 @@ func (p huntPage) unnamedText() string {
 	for _, g := range p.Unnamed() {
 		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.Since(g))
 		if g.End == string(harness.Unknown) && g.First.Run != "" {
-			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "),
-				p.reportOf(g.First.Run))
+			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "), p.reportPath(g.First.Run))
 		}
 		for _, s := range g.Shapes() {
 			if p.Plan.Target != "" {
-				fmt.Fprintf(&b, "  seed %d: %s: %s%s\n", s.Seed, s.Shape, s.Size,
-					story.With(", in ", s.Shrunk))
+				fmt.Fprintf(&b, "  seed %d: %s: %s%s\n", s.Seed, s.Shape, s.Size, story.With(", in ", s.Shrunk))
 				continue
 			}
-			fmt.Fprintf(&b, "  %s: %d of %d shrunk, first seed %d\n", s.Shape, s.Count, s.Of,
-				s.Seed)
+			fmt.Fprintf(&b, "  %s: %d of %d shrunk, first seed %d\n", s.Shape, s.Count, s.Of, s.Seed)
 		}
 	}
 	return b.String()

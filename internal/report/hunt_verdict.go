@@ -34,8 +34,8 @@ func (p huntPage) Headline() string {
 	switch {
 	case p.Plan.Target == "":
 		_, failures := p.Tally.Word(p.Verdict)
-		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s", p.Tally.Seeds,
-			story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
+		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s",
+			p.Tally.Seeds, story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
 	case p.Verdict == harness.Invalid:
 		return p.whyInvalid()
 	case p.Verdict == harness.Valid:
@@ -53,11 +53,11 @@ func firstLineOf(text string) string {
 func (p huntPage) whyInvalid() string {
 	failing := slices.DeleteFunc(p.Failures(), func(f namedFailure) bool { return !f.FailsHunt() })
 	if len(failing) == 0 {
-		return count(p.Tally.Failures, "run", "runs") + " failed"
+		return formatCount(p.Tally.Failures, "run", "runs") + " failed"
 	}
 	subject := failing[0].Name + " is"
 	if others := len(failing) - 1; others > 0 {
-		subject = failing[0].Name + " and " + count(others, "other failure", "other failures") + " are"
+		subject = failing[0].Name + " and " + formatCount(others, "other failure", "other failures") + " are"
 	}
 	if p.hasBaseline() {
 		return subject + " new or far more frequent since " + p.Plan.Baseline.Name
@@ -68,8 +68,9 @@ func (p huntPage) whyInvalid() string {
 func (p huntPage) whyValid() string {
 	failures := p.Failures()
 	if len(failures) == 0 {
-		return "no failure was found in " + count(p.runs(), "run", "runs")
+		return "no failure was found in " + formatCount(p.totalRuns(), "run", "runs")
 	}
+
 	byStatus, firstTime := map[string]int{}, 0
 	for _, f := range failures {
 		byStatus[f.Status]++
@@ -77,16 +78,18 @@ func (p huntPage) whyValid() string {
 			firstTime++
 		}
 	}
+
 	var counts []string
 	for _, status := range []string{statusUndecided, statusInBaseline, statusKnown} {
 		if n := byStatus[status]; n > 0 {
 			counts = append(counts, fmt.Sprint(n, " ", status))
 		}
 	}
-	text := fmt.Sprintf("the store has %s (%s)", count(len(failures), "failure", "failures"),
-		strings.Join(counts, ", "))
+
+	text := fmt.Sprintf("the store has %s (%s)",
+		formatCount(len(failures), "failure", "failures"), strings.Join(counts, ", "))
 	if firstTime > 0 {
-		text += "; " + count(firstTime, "was", "were") + " found for the first time"
+		text += "; " + formatCount(firstTime, "was", "were") + " found for the first time"
 	}
 	return text
 }
@@ -100,9 +103,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	ofBaseline := slices.IndexFunc(p.Problems, func(problem string) bool {
 		return p.hasBaseline() && strings.Contains(problem, "baseline")
 	})
-	unknown := slices.IndexFunc(p.Groups, func(g hunt.Group) bool {
-		return g.End == string(harness.Unknown)
-	})
+	unknown := slices.IndexFunc(p.Groups, func(g hunt.Group) bool { return g.End == string(harness.Unknown) })
 	missed := slices.IndexFunc(p.Claims(), harness.ClaimResult.Missed)
 	failures := p.Failures()
 
@@ -117,15 +118,15 @@ func (p huntPage) whyUnknown() (cause, next string) {
 		g := p.Groups[unknown]
 		next = "repeat that run alone" + story.With(": ", g.First.Repeat)
 		if g.First.Run != "" {
-			next = "read that run's report, which has the nodes' logs: " + p.reportOf(g.First.Run)
+			next = "read that run's report, which has the nodes' logs: " + p.reportPath(g.First.Run)
 		}
 		// Every checker of every workload may add a reason. The run's own entry lists them all.
 		firstReason, _, _ := strings.Cut(strings.TrimPrefix(g.Says, "UNKNOWN: "), "; ")
-		return fmt.Sprintf("the run of seed %d could not be checked: %s", g.First.Seed,
-			cmp.Or(firstReason, g.What)), next
+		return fmt.Sprintf("the run of seed %d could not be checked: %s",
+			g.First.Seed, cmp.Or(firstReason, g.What)), next
 	case missed >= 0:
-		return fmt.Sprintf("no run could check the claim %q", label.Claim(p.Claims()[missed])),
-			`fix what the line "not checked in any run" reports, or ` + longer
+		return fmt.Sprintf("no run could check the claim %q",
+			label.Claim(p.Claims()[missed])), `fix what the line "not checked in any run" reports, or ` + longer
 	case len(p.Problems) == 0:
 		return "no run completed all its checks", longer
 	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
@@ -149,8 +150,8 @@ func (p huntPage) Next() string {
 	return next
 }
 
-// runs returns the number of runs, including control runs and replays.
-func (p huntPage) runs() int { return p.Tally.Seeds + p.Tally.Extra }
+// totalRuns returns the number of runs, including control runs and replays.
+func (p huntPage) totalRuns() int { return p.Tally.Seeds + p.Tally.Extra }
 
 // Scope returns lines that say how much a hunt on real nodes has tested, and against which
 // baseline.
@@ -163,19 +164,21 @@ func (p huntPage) Scope() (lines []string) {
 			"run the same programs. If the change affects the store, one build was not made from its own "+
 			"code, and this hunt cannot show a regression.")
 	}
+
 	lines = append(lines, p.runCounts())
 	switch b := p.Plan.Baseline; {
 	case b.First:
 		lines = append(lines, "There was no baseline yet, so no failure counts as a regression.")
 	case b.Identical:
-		lines = append(lines, "This build is identical to the baseline, "+b.Name+
-			", so no failure had to be replayed.")
+		lines = append(lines,
+			"This build is identical to the baseline, "+b.Name+", so no failure had to be replayed.")
 	case p.hasBaseline():
 		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
 	}
+
 	lines = append(lines, p.lastGoodLines()...)
 	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
-		lines = append(lines, p.omitted()...)
+		lines = append(lines, p.omittedLines()...)
 	}
 	return lines
 }
@@ -204,29 +207,30 @@ func (p huntPage) lastGoodLines() (lines []string) {
 
 func (p huntPage) runCounts() string {
 	t := p.Tally
-	counts, rest := []string{fmt.Sprint(t.Valid, " valid")}, p.runs()-t.Valid
+	counts, rest := []string{fmt.Sprint(t.Valid, " valid")}, p.totalRuns()-t.Valid
 	add := func(n int, what string) {
 		if n > 0 {
 			counts, rest = append(counts, fmt.Sprint(n, " ", what)), rest-n
 		}
 	}
+
 	add(t.Failures, "failed")
 	add(t.Known, "with known failures")
 	add(t.Unknown-t.Thin, "unknown")
 	add(t.Thin, "only partly checked")
 	add(t.Cut, "cut off")
 	if rest > 0 {
-		counts = append(counts, count(rest, "other control run or replay", "other control runs or replays"))
+		counts = append(counts, formatCount(rest, "other control run or replay", "other control runs or replays"))
 	}
-	return fmt.Sprintf("%s, %s in %v: %s", p.Plan.Target, story.Count(p.runs(), "run", "runs"),
-		p.Took.Round(time.Second), strings.Join(counts, ", "))
+	return fmt.Sprintf("%s, %s in %v: %s",
+		p.Plan.Target, story.Count(p.totalRuns(), "run", "runs"), p.Took.Round(time.Second), strings.Join(counts, ", "))
 }
 
 // Warnings returns what a reader must know before trusting the verdict, apart from the headline.
 func (p huntPage) Warnings() []string {
 	warnings := slices.Concat(p.Problems, p.uncheckedClaims(true))
 	for _, g := range p.Groups {
-		if text := p.growth(g); text != "" {
+		if text := p.growthWarning(g); text != "" {
 			warnings = append(warnings, "warning: "+g.Name+": "+text)
 		}
 	}
@@ -244,8 +248,7 @@ func (p huntPage) Claims() []harness.ClaimResult {
 		// A claim keeps the reason of only one run, which may not have had the claim's workload.
 		rest, needsWorkload := strings.CutPrefix(c.Detail, "only --workload ")
 		workload, _, _ := strings.Cut(rest, " ")
-		return c.Detail == usedInFailedRun ||
-			needsWorkload && p.Tally.Tried[hunt.WorkloadRow(workload)].Invalid > 0
+		return c.Detail == usedInFailedRun || needsWorkload && p.Tally.Tried[hunt.WorkloadRow(workload)].Invalid > 0
 	})
 }
 
@@ -264,6 +267,7 @@ func (p huntPage) uncheckedClaims(missed bool) (lines []string) {
 		}
 		claims[c.Detail] = append(claims[c.Detail], label.Claim(c))
 	}
+
 	for _, why := range reasons {
 		lines = append(lines, "not checked in any run: "+strings.Join(claims[why], ", ")+": "+why)
 	}

@@ -41,34 +41,36 @@ type Issue struct {
 func (i Issue) Write(w io.Writer) error {
 	var b strings.Builder
 	first, more := headline(i.Result)
-	fmt.Fprintf(&b, "# %s\n\n", i.text(brief(first, i.Result.Findings)))
-	i.setup(&b)
+	fmt.Fprintf(&b, "# %s\n\n", i.escapeInline(withoutExample(first, i.Result.Findings)))
+	i.writeSetup(&b)
 	if len(more) > 0 {
 		b.WriteString("\nThe run also reported:\n\n")
-		i.block(&b, "text", brief(strings.Join(more, "\n"), i.Result.Findings))
+		i.writeCodeBlock(&b, "text", withoutExample(strings.Join(more, "\n"), i.Result.Findings))
 	}
+
 	shown := 0
 	for _, f := range i.Result.Findings {
 		for _, g := range groupAnomalies(f) {
 			if f.Verdict == harness.Invalid && len(g.examples) > 0 && shown < issueAnomalies {
-				i.anomaly(&b, g)
+				i.writeAnomaly(&b, g)
 				shown++
 			}
 		}
 	}
-	i.faults(&b)
-	i.command(&b)
+
+	i.writeFaults(&b)
+	i.writeCommand(&b)
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write issue: %w", err)
 	}
 	return nil
 }
 
-func (i Issue) setup(b *strings.Builder) {
+func (i Issue) writeSetup(b *strings.Builder) {
 	p, s := i.Result.Plan, i.Result.Stats
 	item := func(name, value string) { fmt.Fprintf(b, "- **%s:** %s\n", name, value) }
-	item("Store", i.text(p.Target))
-	item("Version", i.text(cmp.Or(p.Terms.Version, "not recorded, please add it")))
+	item("Store", i.escapeInline(p.Target))
+	item("Version", i.escapeInline(cmp.Or(p.Terms.Version, "not recorded, please add it")))
 	var violated []string
 	var besides string
 	for _, f := range i.Result.Findings {
@@ -82,6 +84,7 @@ func (i Issue) setup(b *strings.Builder) {
 			violated = append(violated, f.Properties...)
 		}
 	}
+
 	guarantee := strings.Join(slices.Compact(slices.Sorted(slices.Values(violated))), ", ")
 	if says := p.Terms.Says; says != "" && !strings.HasPrefix(says, guarantee) {
 		guarantee += ", as part of " + says
@@ -93,7 +96,8 @@ func (i Issue) setup(b *strings.Builder) {
 	} else if besides != "" {
 		guarantee += "; " + besides
 	}
-	item("Guarantee violated", i.text(guarantee))
+
+	item("Guarantee violated", i.escapeInline(guarantee))
 	var settings []string
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
 		settings = append(settings, name+"="+p.Terms.Settings[name])
@@ -101,42 +105,48 @@ func (i Issue) setup(b *strings.Builder) {
 	if !p.ThirdParty() {
 		settings = []string{storeOptions(p)}
 	}
-	item("Settings", i.text(cmp.Or(strings.Join(settings, ", "), "none given")))
+
+	item("Settings", i.escapeInline(cmp.Or(strings.Join(settings, ", "), "none given")))
 	if p.Mutant != "" {
-		item("Seeded bug", i.text(p.Mutant))
+		item("Seeded bug", i.escapeInline(p.Mutant))
 	}
-	item("Cluster", i.text(count(len(p.Nodes), "node", "nodes")+" ("+p.World+")"))
+
+	item("Cluster", i.escapeInline(formatCount(len(p.Nodes), "node", "nodes")+" ("+p.World+")"))
 	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d have an "+
-		"unknown outcome", i.text(p.Workload), count(p.Concurrency, "client", "clients"), p.Time,
+		"unknown outcome", i.escapeInline(p.Workload), formatCount(p.Concurrency, "client", "clients"), p.Time,
 		s.OK, s.Fail, s.Info))
-	item("Reported with", i.text(i.Program))
+	item("Reported with", i.escapeInline(i.Program))
 }
 
-func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
+func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
 	an := g.examples[0]
-	fmt.Fprintf(b, "\n## %s\n\n", i.text(g.title()))
+	fmt.Fprintf(b, "\n## %s\n\n", i.escapeInline(g.title()))
 	if len(an.Story) > 0 {
 		story := strings.Join(an.Story, "\n")
 		if an.Site != "" { // it quotes the store's log
 			story = i.MaskError(story)
 		}
-		i.block(b, "text", story)
+		i.writeCodeBlock(b, "text", story)
 		b.WriteString("\n")
 	}
+
 	if active := activeFaults(i.Result, an); active != "" {
-		fmt.Fprintf(b, "Faults at that time: %s\n\n", i.text(active))
+		fmt.Fprintf(b, "Faults at that time: %s\n\n", i.escapeInline(active))
 	}
 	if an.Site != "" { // a crash has its log, and no operations
 		return
 	}
+
 	title, chosen := "The minimal history that shows it", an.Core
-	if len(chosen) == 0 || longCore(*an) {
+	if len(chosen) == 0 || hasLongCounterexample(*an) {
 		title, chosen = "The operations that show it", an.Ops
 	}
+
 	var table strings.Builder
 	shown, omitted := map[bool]int{}, 0 // by whether the checker names the operation
 	cells := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(cells, "index\tstart\tend\tclient\tnode\toperation\toutcome")
+
 	for _, c := range calls.Of(i.History) {
 		among := func(ops []int) bool {
 			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
@@ -147,22 +157,24 @@ func (i Issue) anomaly(b *strings.Builder, g anomalyGroup) {
 			omitted++
 		default:
 			shown[named]++
-			_, _ = fmt.Fprintln(cells, i.row(*c.Inv, *c.Done))
+			_, _ = fmt.Fprintln(cells, i.formatOpRow(*c.Inv, *c.Done))
 		}
 	}
+
 	if _ = cells.Flush(); len(shown) == 0 { // writing to a builder cannot fail
 		return
 	}
 	if omitted > 0 {
 		fmt.Fprintf(&table, "(%d more are in the run's history.jsonl)\n", omitted)
 	}
+
 	fmt.Fprintf(b, "%s, with times in seconds since the load began. `ok` took effect, `fail` did "+
 		"not, and `info` may have:\n\n", title)
-	i.block(b, "text", table.String())
+	i.writeCodeBlock(b, "text", table.String())
 }
 
-// row returns the cells of an operation, with tabs between them.
-func (i Issue) row(inv, done harness.Op) string {
+// formatOpRow returns the cells of an operation, with tabs between them.
+func (i Issue) formatOpRow(inv, done harness.Op) string {
 	client, f, index, end := fmt.Sprint(inv.Process), inv.F, fmt.Sprint(inv.Index), "never"
 	if inv.IsSample() {
 		client = "sample"
@@ -176,6 +188,7 @@ func (i Issue) row(inv, done harness.Op) string {
 		index = fmt.Sprintf("%s,%d", index, done.Index)
 		end = fmt.Sprintf("%.3f", done.Time.Seconds())
 	}
+
 	words := func(all ...string) string {
 		return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), " ")
 	}
@@ -183,10 +196,12 @@ func (i Issue) row(inv, done harness.Op) string {
 	for _, s := range done.Siblings {
 		values = append(values, map[bool]string{true: "deleted", false: s.Value}[s.Tombstone])
 	}
+
 	answer := cmp.Or(string(done.Result), strings.Join(values, ", "))
 	if answer == "" && f == harness.Get && done.Kind == harness.OK {
 		answer = "nothing"
 	}
+
 	cells := []string{
 		index, fmt.Sprintf("%.3f", inv.Time.Seconds()), end, client, string(inv.Node),
 		words(f, keysLabel(inv), inv.Element, inv.Value, string(inv.Args)),
@@ -198,7 +213,7 @@ func (i Issue) row(inv, done harness.Op) string {
 	return strings.Join(cells, "\t")
 }
 
-func (i Issue) faults(b *strings.Builder) {
+func (i Issue) writeFaults(b *strings.Builder) {
 	b.WriteString("\n## Faults\n\n")
 	var lines []string
 	for _, f := range i.Result.Faults {
@@ -206,9 +221,10 @@ func (i Issue) faults(b *strings.Builder) {
 		if !e.Proven() {
 			note = " (not verified)"
 		}
-		lines = append(lines, plaintext.Line(fmt.Sprintf("%s  %.3f to %.3f s  %s%s", f.Fault.ID,
-			e.Injected.Seconds(), e.Healed.Seconds(), i.Mask(Fault(f.Fault)), note)))
+		lines = append(lines, plaintext.Line(fmt.Sprintf("%s  %.3f to %.3f s  %s%s",
+			f.Fault.ID, e.Injected.Seconds(), e.Healed.Seconds(), i.Mask(Fault(f.Fault)), note)))
 	}
+
 	if len(lines) == 0 {
 		b.WriteString("None were injected.\n")
 		return
@@ -216,41 +232,44 @@ func (i Issue) faults(b *strings.Builder) {
 	if more := len(lines) - issueFaults; more > 0 {
 		lines = append(lines[:issueFaults], fmt.Sprintf("and %d more", more))
 	}
-	i.block(b, "text", strings.Join(lines, "\n"))
+	i.writeCodeBlock(b, "text", strings.Join(lines, "\n"))
 }
 
-func (i Issue) command(b *strings.Builder) {
+func (i Issue) writeCommand(b *strings.Builder) {
 	b.WriteString("\n## To reproduce\n\n")
 	if i.Command == "" {
-		fmt.Fprintf(b, "The run was started by a Go program, with the seed %d.\n",
-			i.Result.Plan.Seed)
+		fmt.Fprintf(b, "The run was started by a Go program, with the seed %d.\n", i.Result.Plan.Seed)
 		return
 	}
-	i.block(b, "sh", i.Command)
+
+	i.writeCodeBlock(b, "sh", i.Command)
 	if !harness.Simulated(i.Result.Plan.World) {
 		b.WriteString("\nThis repeats the operations and the faults, but not their timing. " +
 			"Add `--count 10` to see how often it fails.\n")
 	}
+
 	for n, need := range i.Needs {
 		if n == 0 {
 			b.WriteString("\nIt needs these, which are not part of this report:\n\n")
 		}
-		fmt.Fprintf(b, "- %s\n", i.text(need))
+		fmt.Fprintf(b, "- %s\n", i.escapeInline(need))
 	}
+
 	if i.Schedule != "" {
 		b.WriteString("\n<details><summary>schedule.json</summary>\n\n")
-		i.block(b, "json", i.Schedule)
+		i.writeCodeBlock(b, "json", i.Schedule)
 		b.WriteString("\n</details>\n")
 	}
 }
 
-// prose matches text in which GitHub finds no markup, mention, reference, emoji or link.
-var prose = regexp.MustCompile(`^[\pL\pN](?:[\pL\pN ,()%=+'-]|: |\.[ \pN])*\.?$`)
+// plainProse matches text in which GitHub finds no markup, mention, reference, emoji or link.
+var plainProse = regexp.MustCompile(`^[\pL\pN](?:[\pL\pN ,()%=+'-]|: |\.[ \pN])*\.?$`)
 
-// text returns a text for the rest of a line: as it is if it is prose, and otherwise as code.
-func (i Issue) text(s string) string {
+// escapeInline returns a text for the rest of a line: as it is if it is prose, and otherwise as
+// code.
+func (i Issue) escapeInline(s string) string {
 	s = plaintext.Line(i.Mask(s))
-	if s == "" || prose.MatchString(s) && !strings.Contains(s, "www.") {
+	if s == "" || plainProse.MatchString(s) && !strings.Contains(s, "www.") {
 		return s
 	}
 	fence := fenceFor(s, "`")
@@ -260,7 +279,7 @@ func (i Issue) text(s string) string {
 	return fence + " " + s + " " + fence
 }
 
-func (i Issue) block(b *strings.Builder, language, text string) {
+func (i Issue) writeCodeBlock(b *strings.Builder, language, text string) {
 	text = plaintext.Lines(strings.TrimRight(i.Mask(text), "\n"))
 	fmt.Fprintf(b, "%s%s\n%s\n%[1]s\n", fenceFor(text, "```"), language, text)
 }

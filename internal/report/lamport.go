@@ -21,32 +21,32 @@ const (
 	lamportTail = 30 * time.Millisecond
 )
 
-// A lamport is a Lamport diagram of the messages around the first anomaly. Time runs down, each
-// client and node has a lane, and each message is an arrow.
-type lamport struct {
-	a       *analysis
-	focus   trace.Focus
-	proof   map[int]bool // invocations that are the anomaly's evidence
-	linked  map[int]bool // invocations that have a row on the page
-	values  map[string]string
-	ops     []call
-	arrows  []arrow
-	events  []trace.Line
-	bands   []window
-	missing int              // messages about the key that are not drawn
-	calls   map[string]*call // the operation of each client RPC, by call ID
-	proving map[string]bool  // IDs of the RPCs made for an operation of the evidence
+// A lamportDiagram is a Lamport diagram of the messages around the first anomaly. Time runs down,
+// each client and node has a lane, and each message is an arrow.
+type lamportDiagram struct {
+	a            *analysis
+	focus        trace.Focus
+	evidence     map[int]bool // invocations that are the anomaly's evidence
+	linked       map[int]bool // invocations that have a row on the page
+	values       map[string]string
+	ops          []call
+	arrows       []messageArrow
+	events       []trace.Line
+	bands        []faultWindow
+	omitted      int              // messages about the key that are not drawn
+	calls        map[string]*call // the operation of each client RPC, by call ID
+	evidenceRPCs map[string]bool  // IDs of the RPCs made for an operation of the evidence
 
 	clients []int // threads
 	nodes   []harness.NodeID
-	stops   []stop
+	stops   []axisPoint
 	width   float64
 	bottom  float64
 	d       drawing
 }
 
-// An arrow is a message in the diagram.
-type arrow struct {
+// A messageArrow is a message in the diagram.
+type messageArrow struct {
 	trace.Line
 	op    *call // for a client's message: its operation
 	label string
@@ -69,8 +69,8 @@ type kindEntry struct {
 	Shown        bool
 }
 
-// families are the kinds of messages as the legend lists them.
-var families = []struct{ what, class, label string }{
+// messageKinds are the kinds of messages as the legend lists them.
+var messageKinds = []struct{ what, class, label string }{
 	{trace.Client, "client", "client request"},
 	{trace.Forward, "client", ""},
 	{trace.Replicate, "replicate", "replication"},
@@ -83,50 +83,58 @@ var families = []struct{ what, class, label string }{
 	{trace.Look, "noise", ""},
 }
 
-// lamport draws the messages around the first anomaly or, in a run without one, around a hinted
-// write. It returns nil if there is no trace or nothing to draw.
-func (a *analysis) lamport(lines []trace.Line, linked map[int]bool) *lamportView {
+// drawLamportDiagram draws the messages around the first anomaly or, in a run without one, around a
+// hinted write. It returns nil if there is no trace or nothing to draw.
+func (a *analysis) drawLamportDiagram(lines []trace.Line, linked map[int]bool) *lamportView {
 	focus, ok := trace.FocusOf(a.res, a.ops, lines)
 	if !ok {
 		return nil
 	}
-	l := newLamport(a, focus, linked)
-	l.collect(lines)
+
+	l := newLamportDiagram(a, focus, linked)
+	l.collectContents(lines)
 	if len(l.arrows) == 0 {
 		return nil
 	}
-	l.lanesOf()
-	l.axis()
+
+	l.assignLanes()
+	l.layOutTimeAxis()
 	v := &lamportView{
-		Title: "Messages around the first anomaly", Why: focus.Why, Anomaly: len(l.proof) > 0,
-		Legend: l.legend(), Left: l.left(lines),
+		Title: "Messages around the first anomaly", Why: focus.Why, Anomaly: len(l.evidence) > 0,
+		Legend: l.legend(), Left: l.omissionNote(lines),
 	}
 	if !v.Anomaly {
 		v.Title = "Messages between nodes"
 	}
+
 	v.Head, v.Body = l.drawHead(), l.draw()
 	return v
 }
 
-func newLamport(a *analysis, focus trace.Focus, linked map[int]bool) *lamport {
-	return &lamport{
-		a: a, focus: focus, linked: linked,
-		proof: map[int]bool{}, values: map[string]string{}, calls: map[string]*call{},
-		proving: map[string]bool{},
+func newLamportDiagram(a *analysis, focus trace.Focus, linked map[int]bool) *lamportDiagram {
+	return &lamportDiagram{
+		a:            a,
+		focus:        focus,
+		linked:       linked,
+		evidence:     map[int]bool{},
+		values:       map[string]string{},
+		calls:        map[string]*call{},
+		evidenceRPCs: map[string]bool{},
 	}
 }
 
-// collect selects the operations, messages, events and faults to draw.
-func (l *lamport) collect(lines []trace.Line) {
+// collectContents selects the operations, messages, events and faults to draw.
+func (l *lamportDiagram) collectContents(lines []trace.Line) {
 	for _, f := range l.a.res.Findings {
 		for _, an := range f.Anomalies {
-			if f.Verdict == harness.Invalid && len(l.proof) == 0 {
-				for _, i := range l.a.proof(an) {
-					l.proof[i] = true
+			if f.Verdict == harness.Invalid && len(l.evidence) == 0 {
+				for _, i := range l.a.evidenceInvocations(an) {
+					l.evidence[i] = true
 				}
 			}
 		}
 	}
+
 	for _, op := range l.a.ops {
 		for _, s := range op.Siblings {
 			if s.Write != "" && s.Value != "" {
@@ -134,16 +142,19 @@ func (l *lamport) collect(lines []trace.Line) {
 			}
 		}
 	}
+
 	from, to := l.focus.Start, l.focus.Stop+lamportTail
 	for _, c := range l.a.calls {
 		if c.inv.Key == l.focus.Key && c.overlaps(from, l.focus.Stop) {
 			l.ops = append(l.ops, c)
 		}
 	}
+
 	for i := range l.ops {
 		to = max(to, min(l.ops[i].end, l.focus.Stop+time.Second))
 	}
-	var noise, near []arrow
+
+	var noise, near []messageArrow
 	after := map[string]bool{} // RPCs that start after the diagram's end
 	for _, m := range lines {
 		switch {
@@ -154,14 +165,15 @@ func (l *lamport) collect(lines []trace.Line) {
 		case after[m.Call], m.Kind == trace.Request && m.Time > l.focus.Stop:
 			after[m.Call] = true
 		case m.Key == l.focus.Key && m.What != trace.Look:
-			near = append(near, l.arrow(m))
+			near = append(near, l.newArrow(m))
 		case m.Key == "" && len(noise) < noiseMax && m.Time >= from && m.Ended <= to:
-			noise = append(noise, arrow{Line: m, noise: true})
+			noise = append(noise, messageArrow{Line: m, noise: true})
 		}
 	}
-	l.choose(near)
+
+	l.selectArrows(near)
 	l.arrows = append(l.arrows, noise...)
-	l.keepOps()
+	l.dropOpsWithoutArrows()
 	for _, w := range l.a.windows {
 		if w.Injected && w.Start <= to && w.Stop >= from {
 			l.bands = append(l.bands, w)
@@ -169,98 +181,105 @@ func (l *lamport) collect(lines []trace.Line) {
 	}
 }
 
-// arrow builds the arrow for a message, with its label and, for a client's message, its operation.
-func (l *lamport) arrow(m trace.Line) arrow {
-	r := arrow{Line: m, label: l.label(m)}
+// newArrow builds the arrow for a message, with its label and, for a client's message, its
+// operation.
+func (l *lamportDiagram) newArrow(m trace.Line) messageArrow {
+	r := messageArrow{Line: m, label: l.messageLabel(m)}
 	if m.What != trace.Client {
 		return r
 	}
+
 	if m.Kind == trace.Request && l.calls[m.Call] == nil {
 		for i := range l.ops {
 			c := &l.ops[i]
 			// If several match, take the latest: a client sends its request at once.
-			if c.inv.Node == m.To && strings.EqualFold(c.inv.F, m.Method) && c.inv.Time <= m.Time &&
-				m.Time <= c.end {
+			if c.inv.Node == m.To && strings.EqualFold(c.inv.F, m.Method) && c.inv.Time <= m.Time && m.Time <= c.end {
 				l.calls[m.Call] = c
 			}
 		}
 	}
+
 	r.op = l.calls[m.Call]
 	return r
 }
 
-// choose selects as many messages as fit, by priority: those of the evidence, those that repair or
-// hand off the key, other writes, and other reads.
-func (l *lamport) choose(near []arrow) {
-	rank := func(r arrow) int {
+// selectArrows selects as many messages as fit, by priority: those of the evidence, those that
+// repair or hand off the key, other writes, and other reads.
+func (l *lamportDiagram) selectArrows(near []messageArrow) {
+	rank := func(r messageArrow) int {
 		switch {
-		case len(l.proof) == 0 || l.ofProof(r):
+		case len(l.evidence) == 0 || l.isEvidence(r):
 			return 0
 		case r.Method == "ReplicaMerge" && r.What != trace.Replicate:
 			return 1
-		case r.What == trace.Replicate, r.What == trace.Forward, r.Method == "Put",
-			r.Method == "Delete":
+		case r.What == trace.Replicate, r.What == trace.Forward, r.Method == "Put", r.Method == "Delete":
 			return 2
 		}
 		return 3
 	}
+
 	ranks := make(map[string]int, len(near)) // by call ID and kind of message
-	name := func(r arrow) string { return r.Call + r.Kind }
+	name := func(r messageArrow) string { return r.Call + r.Kind }
 	for _, r := range near {
 		ranks[name(r)] = rank(r)
 	}
-	slices.SortStableFunc(near, func(x, y arrow) int { return ranks[name(x)] - ranks[name(y)] })
+
+	slices.SortStableFunc(near, func(x, y messageArrow) int { return ranks[name(x)] - ranks[name(y)] })
 	room := [4]int{messagesMax, messagesMax, othersMax, othersMax}
 	n := map[int]int{}
 	for _, r := range near {
 		n[ranks[name(r)]]++
 	}
+
 	// Draw all of the other writes or reads, or none. A subset would be misleading.
 	for i, fits := 0, 0; i < len(room); i++ {
 		if fits += n[i]; i >= 2 && fits > max(room[i], n[0]+n[1]+othersMax) {
 			room[i] = 0
 		}
 	}
+
 	drawn := near[:0]
 	for _, r := range near {
 		if room[ranks[name(r)]] > 0 && len(drawn) < messagesMax {
 			drawn = append(drawn, r)
 		} else {
-			l.missing++
+			l.omitted++
 		}
 	}
+
 	near = drawn
-	slices.SortStableFunc(near, func(x, y arrow) int { return cmp.Compare(x.Time, y.Time) })
+	slices.SortStableFunc(near, func(x, y messageArrow) int { return cmp.Compare(x.Time, y.Time) })
 	l.arrows = near
 }
 
-// ofProof reports whether a message belongs to an operation of the evidence: it is the client's
+// isEvidence reports whether a message belongs to an operation of the evidence: it is the client's
 // request, a request that the coordinator made for it, or a response to either. It must be called
 // for a request before its response.
-func (l *lamport) ofProof(r arrow) bool {
+func (l *lamportDiagram) isEvidence(r messageArrow) bool {
 	if r.op != nil {
-		return l.proof[r.op.inv.Index]
+		return l.evidence[r.op.inv.Index]
 	}
 	if r.Kind != trace.Request {
-		return l.proving[r.Call]
+		return l.evidenceRPCs[r.Call]
 	}
+
 	for i := range l.ops {
 		c := &l.ops[i]
-		if !l.proof[c.inv.Index] || r.Time < c.inv.Time || r.Time > c.end {
+		if !l.evidence[c.inv.Index] || r.Time < c.inv.Time || r.Time > c.end {
 			continue
 		}
 		served := r.From == c.inv.Node || c.done.Meta != nil && r.From == c.done.Meta.Coordinator
 		forWrite := r.What == trace.Replicate || r.What == trace.Hint || r.What == trace.Forward
 		if served && (c.inv.IsWrite() && forWrite || !c.inv.IsWrite() && r.What == trace.Read) {
-			l.proving[r.Call] = true
+			l.evidenceRPCs[r.Call] = true
 			return true
 		}
 	}
 	return false
 }
 
-// keepOps removes the operations that have no drawn message, unless they are evidence.
-func (l *lamport) keepOps() {
+// dropOpsWithoutArrows removes the operations that have no drawn message, unless they are evidence.
+func (l *lamportDiagram) dropOpsWithoutArrows() {
 	drawn := map[int]bool{}
 	for _, r := range l.arrows {
 		if r.op != nil {
@@ -269,15 +288,15 @@ func (l *lamport) keepOps() {
 	}
 	kept := make([]call, 0, len(l.ops))
 	for _, c := range l.ops { // a new slice: arrows point into the old one
-		if drawn[c.inv.Index] || l.proof[c.inv.Index] {
+		if drawn[c.inv.Index] || l.evidence[c.inv.Index] {
 			kept = append(kept, c)
 		}
 	}
 	l.ops = kept
 }
 
-// label names what a message carries, in a few characters.
-func (l *lamport) label(m trace.Line) string {
+// messageLabel names what a message carries, in a few characters.
+func (l *lamportDiagram) messageLabel(m trace.Line) string {
 	if m.Kind != trace.Request {
 		switch {
 		case m.Kind == trace.Cancel:
@@ -286,30 +305,32 @@ func (l *lamport) label(m trace.Line) string {
 			code, _, _ := strings.Cut(m.Error, ":")
 			return strings.ToLower(code)
 		case m.Method == "Get", m.Method == "ReplicaGet":
-			return l.names(m.Versions)
+			return l.formatVersions(m.Versions)
 		case m.What == trace.Client:
 			return "ok"
 		}
 		return ""
 	}
-	what := l.names(m.Versions)
+
+	what := l.formatVersions(m.Versions)
 	switch m.What {
 	case trace.Hint:
 		return what + " for " + string(m.For)
 	case trace.Read:
 		return "?"
 	case trace.Client, trace.Forward:
-		return strings.TrimSpace(strings.ToLower(m.Method) + " " +
-			map[bool]string{true: what}[m.Method != "Get" && m.Method != "Delete"])
+		return strings.TrimSpace(
+			strings.ToLower(m.Method) + " " + map[bool]string{true: what}[m.Method != "Get" && m.Method != "Delete"])
 	}
+
 	if m.Method == "ReplicaGet" {
 		return "?"
 	}
 	return what
 }
 
-// names formats versions by their values, and abbreviates a long list.
-func (l *lamport) names(vs []harness.Sibling) string {
+// formatVersions formats versions by their values, and abbreviates a long list.
+func (l *lamportDiagram) formatVersions(vs []harness.Sibling) string {
 	const shown = 3
 	known := slices.Clone(vs)
 	for i, v := range known {
@@ -318,17 +339,16 @@ func (l *lamport) names(vs []harness.Sibling) string {
 		}
 	}
 	if len(known) > shown {
-		return plaintext.Clip(seen(known[:shown-1]), 20) + fmt.Sprintf(" +%d", len(known)-shown+1)
+		return plaintext.Clip(formatSiblings(known[:shown-1]), 20) + fmt.Sprintf(" +%d", len(known)-shown+1)
 	}
-	return plaintext.Clip(seen(known), 22)
+	return plaintext.Clip(formatSiblings(known), 22)
 }
 
-// left returns a note on the messages that are not drawn, and on a truncated trace file.
-func (l *lamport) left(lines []trace.Line) string {
+// omissionNote returns a note on the messages that are not drawn, and on a truncated trace file.
+func (l *lamportDiagram) omissionNote(lines []trace.Line) string {
 	var b strings.Builder
-	if l.missing > 0 {
-		more := count(l.missing, "more message about this key is",
-			"more messages about this key are")
+	if l.omitted > 0 {
+		more := formatCount(l.omitted, "more message about this key is", "more messages about this key are")
 		fmt.Fprintf(&b, "%s not drawn. ", more)
 	}
 	for _, m := range lines {
@@ -339,7 +359,7 @@ func (l *lamport) left(lines []trace.Line) string {
 	return strings.TrimSpace(b.String())
 }
 
-func (l *lamport) legend() []kindEntry {
+func (l *lamportDiagram) legend() []kindEntry {
 	var out []kindEntry
 	add := func(class, label string, n int) {
 		for i := range out {
@@ -350,7 +370,8 @@ func (l *lamport) legend() []kindEntry {
 		}
 		out = append(out, kindEntry{Class: class, Label: label, Count: n, Shown: class != "noise"})
 	}
-	for _, f := range families {
+
+	for _, f := range messageKinds {
 		n := 0
 		for _, r := range l.arrows {
 			if r.class() == f.class && r.What == f.what {
@@ -359,6 +380,7 @@ func (l *lamport) legend() []kindEntry {
 		}
 		add(f.class, f.label, n)
 	}
+
 	for _, r := range l.arrows {
 		if r.noise && r.What == trace.Entropy {
 			add("noise", "", 1)
@@ -367,11 +389,11 @@ func (l *lamport) legend() []kindEntry {
 	return slices.DeleteFunc(out, func(e kindEntry) bool { return e.Count == 0 })
 }
 
-func (r arrow) class() string {
+func (r messageArrow) class() string {
 	if r.noise {
 		return "noise"
 	}
-	for _, f := range families {
+	for _, f := range messageKinds {
 		if f.what == r.What {
 			return f.class
 		}

@@ -26,25 +26,27 @@ const (
 	opTextRunes    = 15 // characters that fit beside an operation
 )
 
-// A stop is an instant with its position on the time axis.
-type stop struct {
+// An axisPoint is an instant with its position on the time axis.
+type axisPoint struct {
 	at time.Duration
 	y  float64
 }
 
-// lanesOf determines which clients and nodes get a lane, and the diagram's width.
-func (l *lamport) lanesOf() {
+// assignLanes determines which clients and nodes get a lane, and the diagram's width.
+func (l *lamportDiagram) assignLanes() {
 	for _, c := range l.ops {
 		if t := l.thread(c.inv.Process); !slices.Contains(l.clients, t) {
 			l.clients = append(l.clients, t)
 		}
 	}
+
 	slices.Sort(l.clients)
 	node := func(n harness.NodeID) {
 		if slices.Contains(l.a.res.Plan.Nodes, n) && !slices.Contains(l.nodes, n) {
 			l.nodes = append(l.nodes, n)
 		}
 	}
+
 	for _, r := range l.arrows {
 		if !r.noise {
 			node(r.From)
@@ -52,14 +54,17 @@ func (l *lamport) lanesOf() {
 			node(r.For)
 		}
 	}
+
 	for _, c := range l.ops {
 		node(c.inv.Node)
 	}
+
 	slices.SortFunc(l.nodes, func(x, y harness.NodeID) int {
 		return cmp.Compare(slices.Index(l.a.res.Plan.Nodes, x), slices.Index(l.a.res.Plan.Nodes, y))
 	})
+
 	// Drop messages whose sender or receiver has no lane.
-	l.arrows = slices.DeleteFunc(l.arrows, func(r arrow) bool {
+	l.arrows = slices.DeleteFunc(l.arrows, func(r messageArrow) bool {
 		return l.laneX(r, r.From) == 0 || l.laneX(r, r.To) == 0
 	})
 	rest := lamportWide - lamportGutter - 20
@@ -72,7 +77,7 @@ func (l *lamport) lanesOf() {
 
 // thread returns the thread of a process, which is its lane. After an indeterminate operation a
 // thread continues under a new process number.
-func (l *lamport) thread(process int) int {
+func (l *lamportDiagram) thread(process int) int {
 	if n := l.a.res.Plan.Concurrency; n > 0 {
 		return process % n
 	}
@@ -80,24 +85,24 @@ func (l *lamport) thread(process int) int {
 }
 
 // clientX returns the x position of a client's lane.
-func (l *lamport) clientX(thread int) float64 {
+func (l *lamportDiagram) clientX(thread int) float64 {
 	return lamportGutter + lamportClient*(float64(slices.Index(l.clients, thread))+0.85)
 }
 
 // nodeX returns the x position of a node's lane. Nodes share the width that the clients leave.
-func (l *lamport) nodeX(i int) float64 {
+func (l *lamportDiagram) nodeX(i int) float64 {
 	left := l.nodesX()
 	step := (l.width - left - 10) / float64(max(len(l.nodes), 1))
 	return left + step*(float64(i)+0.5)
 }
 
 // nodesX returns the x position where the nodes' area begins.
-func (l *lamport) nodesX() float64 {
+func (l *lamportDiagram) nodesX() float64 {
 	return lamportGutter + lamportClient*(float64(len(l.clients))+0.15)
 }
 
 // laneX returns the x position of a message's sender or receiver, or 0 if it has no lane.
-func (l *lamport) laneX(r arrow, who harness.NodeID) float64 {
+func (l *lamportDiagram) laneX(r messageArrow, who harness.NodeID) float64 {
 	if i := slices.Index(l.nodes, who); i >= 0 {
 		return l.nodeX(i)
 	}
@@ -116,10 +121,11 @@ func isClient(who harness.NodeID) bool {
 	return ok && err == nil
 }
 
-// axis assigns a y position to every instant. It keeps their order and compresses distances, but
-// leaves enough room for labels.
-func (l *lamport) axis() {
+// layOutTimeAxis assigns a y position to every instant. It keeps their order and compresses
+// distances, but leaves enough room for labels.
+func (l *lamportDiagram) layOutTimeAxis() {
 	need := map[time.Duration][]string{} // the lanes that have a label at each instant
+
 	// leave has the lanes in which an arrow starts, which must be below their last label.
 	leave := map[time.Duration][]string{}
 	add := func(t time.Duration, lane string) { need[t] = append(need[t], lane) }
@@ -138,13 +144,15 @@ func (l *lamport) axis() {
 			add(r.Ended, "")
 		}
 	}
+
 	for _, c := range l.ops {
 		add(c.inv.Time, "client"+strconv.Itoa(l.thread(c.inv.Process)))
-		if c.outcome() != harness.Info || c.end <= l.last() {
+		if c.outcome() != harness.Info || c.end <= l.endTime() {
 			add(c.end, "client"+strconv.Itoa(l.thread(c.inv.Process)))
 		}
 	}
-	first, last := l.focus.Start, l.last()
+
+	first, last := l.focus.Start, l.endTime()
 	for _, w := range l.bands {
 		for _, t := range []time.Duration{w.Start, w.Stop} {
 			if t > first && t < last {
@@ -152,13 +160,15 @@ func (l *lamport) axis() {
 			}
 		}
 	}
+
 	for _, e := range l.events {
 		if e.Node != "" && e.Time > first && e.Time < last {
 			add(e.Time, string(e.Node)+">")
 		}
 	}
+
 	times := slices.Sorted(maps.Keys(need))
-	y, lowest := 18+lamportLabel*float64(max(l.opening()-1, 0)), map[string]float64{}
+	y, lowest := 18+lamportLabel*float64(max(l.countInitialFaults()-1, 0)), map[string]float64{}
 	for i, t := range times {
 		if i > 0 {
 			y += gapHeight(t - times[i-1])
@@ -173,7 +183,7 @@ func (l *lamport) axis() {
 				lowest[lane] = y
 			}
 		}
-		l.stops = append(l.stops, stop{t, y})
+		l.stops = append(l.stops, axisPoint{t, y})
 	}
 	l.bottom = y + 26
 }
@@ -187,8 +197,8 @@ func labelHeight(lane string) float64 {
 	return lamportLabel
 }
 
-// opening counts the faults that were active before the picture begins.
-func (l *lamport) opening() int {
+// countInitialFaults counts the faults that were active before the picture begins.
+func (l *lamportDiagram) countInitialFaults() int {
 	n := 0
 	for _, w := range l.bands {
 		if w.Start <= l.focus.Start {
@@ -208,15 +218,15 @@ func gapHeight(d time.Duration) float64 {
 }
 
 // sideOf identifies the side of a lane that faces another lane.
-func (l *lamport) sideOf(lane, other harness.NodeID, r arrow) string {
+func (l *lamportDiagram) sideOf(lane, other harness.NodeID, r messageArrow) string {
 	if l.laneX(r, other) < l.laneX(r, lane) {
 		return string(lane) + "<"
 	}
 	return string(lane) + ">"
 }
 
-// last returns the time at which the diagram ends.
-func (l *lamport) last() time.Duration {
+// endTime returns the time at which the diagram ends.
+func (l *lamportDiagram) endTime() time.Duration {
 	last := l.focus.Stop
 	for _, r := range l.arrows {
 		if !r.noise && r.Arrived() {
@@ -227,9 +237,9 @@ func (l *lamport) last() time.Duration {
 }
 
 // y returns the position of an instant, interpolated between stops.
-func (l *lamport) y(t time.Duration) float64 {
-	i, exact := slices.BinarySearchFunc(l.stops, t, func(s stop, t time.Duration) int {
-		return cmp.Compare(s.at, t)
+func (l *lamportDiagram) y(t time.Duration) float64 {
+	i, exact := slices.BinarySearchFunc(l.stops, t, func(p axisPoint, t time.Duration) int {
+		return cmp.Compare(p.at, t)
 	})
 	switch {
 	case exact:
@@ -243,8 +253,8 @@ func (l *lamport) y(t time.Duration) float64 {
 	return a.y + (b.y-a.y)*float64(t-a.at)/float64(b.at-a.at)
 }
 
-// happened returns the events of one node, in order.
-func (l *lamport) happened(n harness.NodeID) []trace.Line {
+// eventsOfNode returns the events of one node, in order.
+func (l *lamportDiagram) eventsOfNode(n harness.NodeID) []trace.Line {
 	var out []trace.Line
 	for _, e := range l.events {
 		if e.Node == n {

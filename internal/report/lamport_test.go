@@ -17,9 +17,9 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// A staleRead is a run of three nodes. Client 0 writes v1 at n1, whose message to n3 is lost, and
-// client 1 then reads nothing at n3.
-type staleRead struct {
+// A staleReadRun is a run of three nodes. Client 0 writes v1 at n1, whose message to n3 is lost,
+// and client 1 then reads nothing at n3.
+type staleReadRun struct {
 	res   harness.Result
 	h     []harness.Op
 	lines []trace.Line
@@ -27,11 +27,9 @@ type staleRead struct {
 
 const milli = time.Millisecond
 
-func newStaleRead() *staleRead {
-	s := &staleRead{}
-	op := func(process int, kind harness.Kind, f string, node harness.NodeID, at time.Duration,
-		value string,
-	) {
+func newStaleRead() *staleReadRun {
+	s := &staleReadRun{}
+	op := func(process int, kind harness.Kind, f string, node harness.NodeID, at time.Duration, value string) {
 		o := harness.Op{
 			Index: len(s.h), Time: at, Process: process, Kind: kind, F: f, Key: "k",
 			Node: node, Phase: harness.Load,
@@ -44,6 +42,7 @@ func newStaleRead() *staleRead {
 		}
 		s.h = append(s.h, o)
 	}
+
 	op(0, harness.Invoke, harness.Put, "n1", 10*milli, "v1")
 	op(0, harness.OK, harness.Put, "n1", 20*milli, "v1")
 	op(3, harness.Invoke, harness.Get, "n3", 30*milli, "")
@@ -52,8 +51,7 @@ func newStaleRead() *staleRead {
 	s.message("a", trace.Client, trace.Request, "Put", "c0", "n1", 10, 12, v1)
 	s.message("b", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n2", 13, 15, v1)
 	s.message("b", trace.Replicate, trace.Reply, "ReplicaMerge", "n2", "n1", 16, 18, nil)
-	s.message("c", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n3", 13, 900,
-		v1).Fate = trace.Lost
+	s.message("c", trace.Replicate, trace.Request, "ReplicaMerge", "n1", "n3", 13, 900, v1).Fate = trace.Lost
 	s.message("a", trace.Client, trace.Reply, "Put", "n1", "c0", 18, 20, v1)
 	s.message("d", trace.Client, trace.Request, "Get", "c1", "n3", 30, 33, nil)
 	s.message("d", trace.Client, trace.Reply, "Get", "n3", "c1", 36, 40, nil)
@@ -65,10 +63,12 @@ func newStaleRead() *staleRead {
 		trace.Line{Event: trace.Kill, Node: "n2", Time: 35 * milli, Ended: 35 * milli},
 		trace.Line{Event: trace.Left, Detail: "3 of 12 lines were left out"},
 	)
+
 	f1 := harness.Fault{
 		ID: "f1", Kind: "partition", Name: "one-way", Nodes: []harness.NodeID{"n3"},
 		Links: []harness.Link{{From: "n1", To: "n3"}},
 	}
+
 	s.res = harness.Result{
 		Plan: harness.Plan{
 			Suite: "weak", Nodes: []harness.NodeID{"n1", "n2", "n3"},
@@ -87,8 +87,8 @@ func newStaleRead() *staleRead {
 	return s
 }
 
-func (s *staleRead) message(call, what, kind, method string, from, to harness.NodeID, sent,
-	ended int, vs []harness.Sibling,
+func (s *staleReadRun) message(
+	call, what, kind, method string, from, to harness.NodeID, sent, ended int, vs []harness.Sibling,
 ) *trace.Line {
 	s.lines = append(s.lines, trace.Line{
 		Event: trace.Message, Call: call, What: what, Kind: kind, Method: method, From: from,
@@ -99,7 +99,7 @@ func (s *staleRead) message(call, what, kind, method string, from, to harness.No
 }
 
 // page writes the report of the run with its trace.
-func (s *staleRead) page(t *testing.T) string {
+func (s *staleReadRun) page(t *testing.T) string {
 	t.Helper()
 	dir := t.TempDir()
 	trace.Sort(s.lines)
@@ -109,6 +109,7 @@ func (s *staleRead) page(t *testing.T) string {
 	if err := Write(dir, s.res, s.h); err != nil {
 		t.Fatal(err)
 	}
+
 	data, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	if err != nil {
 		t.Fatal(err)
@@ -116,12 +117,13 @@ func (s *staleRead) page(t *testing.T) string {
 	return string(data)
 }
 
-func TestTheMessagesBehindAnAnomalyAreDrawn(t *testing.T) {
+func TestMessagesBehindAnAnomalyAreDrawn(t *testing.T) {
 	html := newStaleRead().page(t)
 	_, section, ok := strings.Cut(html, `<section id="trace"`)
 	if !ok {
 		t.Fatal("the page has no picture of the messages")
 	}
+
 	section, _, _ = strings.Cut(section, "</section>")
 	for name, want := range map[string]string{
 		"why":                        "stale-read on key k",
@@ -151,22 +153,24 @@ func TestTheMessagesBehindAnAnomalyAreDrawn(t *testing.T) {
 			t.Errorf("%s: the picture lacks %q", name, want)
 		}
 	}
+
 	if n := strings.Count(section, `class="m `); n != 9 {
 		t.Errorf("got %d arrows, want 9: each message once", n)
 	}
 	if !strings.Contains(html, `<a href="#trace">Messages</a>`) {
 		t.Error("the navigation has no link to the diagram")
 	}
+
 	for _, link := range regexp.MustCompile(`href="#([^"]+)"`).FindAllStringSubmatch(html, -1) {
 		if n := strings.Count(html, fmt.Sprintf(`id="%s"`, link[1])); n != 1 {
 			t.Errorf("#%s: got %d targets, want 1", link[1], n)
 		}
 	}
-	wholeXML(t, section)
+	checkWellFormedSVG(t, section)
 }
 
-// wholeXML fails unless every drawing is well-formed.
-func wholeXML(t *testing.T, html string) {
+// checkWellFormedSVG fails unless every drawing is well-formed.
+func checkWellFormedSVG(t *testing.T, html string) {
 	t.Helper()
 	for _, svg := range regexp.MustCompile(`(?s)<svg.*?</svg>`).FindAllString(html, -1) {
 		d := xml.NewDecoder(strings.NewReader(svg))
@@ -183,20 +187,21 @@ func wholeXML(t *testing.T, html string) {
 }
 
 // Arrows may cross, but never run back in time, and what is sent later is drawn lower.
-func TestTimeRunsDown(t *testing.T) {
+func TestLamportTimeAxisRunsDown(t *testing.T) {
 	s := newStaleRead()
 	trace.Sort(s.lines)
 	l := lamportOf(t, s)
 	for i := 1; i < len(l.stops); i++ {
 		if l.stops[i].y <= l.stops[i-1].y || l.stops[i].at <= l.stops[i-1].at {
-			t.Errorf("stop %v at %.1f is not below %v at %.1f", l.stops[i].at, l.stops[i].y,
-				l.stops[i-1].at, l.stops[i-1].y)
+			t.Errorf("stop %v at %.1f is not below %v at %.1f",
+				l.stops[i].at, l.stops[i].y, l.stops[i-1].at, l.stops[i-1].y)
 		}
 	}
+
 	if at := l.y(26 * milli); at <= l.y(25*milli) || at >= l.y(29*milli) {
-		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at,
-			l.y(25*milli), l.y(29*milli))
+		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at, l.y(25*milli), l.y(29*milli))
 	}
+
 	names := map[string][]float64{} // y positions of labels, by lane and side
 	for _, r := range l.arrows {
 		if r.Arrived() && !r.noise && r.label != "" {
@@ -211,17 +216,17 @@ func TestTimeRunsDown(t *testing.T) {
 	}
 }
 
-func lamportOf(t *testing.T, s *staleRead) *lamport {
+func lamportOf(t *testing.T, s *staleReadRun) *lamportDiagram {
 	t.Helper()
 	a := analyse(s.res, batch.Of(s.h))
 	focus, ok := trace.FocusOf(s.res, s.h, s.lines)
 	if !ok {
 		t.Fatal("nothing to look at")
 	}
-	l := newLamport(a, focus, nil)
-	l.collect(s.lines)
-	l.lanesOf()
-	l.axis()
+	l := newLamportDiagram(a, focus, nil)
+	l.collectContents(s.lines)
+	l.assignLanes()
+	l.layOutTimeAxis()
 	return l
 }
 
@@ -234,21 +239,23 @@ func TestEvidenceHasPriorityInLamportDiagram(t *testing.T) {
 		s.message(call, trace.Read, trace.Request, "ReplicaGet", "n2", "n1", 21, 22, nil)
 		s.message(call, trace.Read, trace.Reply, "ReplicaGet", "n1", "n2", 23, 24, nil)
 	}
+
 	trace.Sort(s.lines)
 	l := lamportOf(t, s)
 	kinds := map[string]int{}
 	for _, r := range l.arrows {
 		kinds[r.What]++
 	}
-	if l.missing != 600 || kinds[trace.Read] != 0 || kinds[trace.Client] != 4 ||
+
+	if l.omitted != 600 || kinds[trace.Read] != 0 || kinds[trace.Client] != 4 ||
 		kinds[trace.Replicate] != 3 || kinds[trace.Hint] != 1 {
-		t.Errorf("got %v and %d that are not drawn", kinds, l.missing)
+		t.Errorf("got %v and %d that are not drawn", kinds, l.omitted)
 	}
 }
 
-func TestARunWithoutTraceHasNoPictureOfMessages(t *testing.T) {
+func TestRunWithoutTraceHasNoPictureOfMessages(t *testing.T) {
 	s := newStaleRead()
-	_, html := write(t, s.res, s.h)
+	_, html := writeReport(t, s.res, s.h)
 	if strings.Contains(html, "trace.jsonl") || strings.Contains(html, `id="trace"`) {
 		t.Error("the page mentions a trace although there is none")
 	}
@@ -269,7 +276,7 @@ func TestTraceTextIsEscaped(t *testing.T) {
 	}
 }
 
-func TestADamagedTraceIsAnError(t *testing.T) {
+func TestDamagedTraceIsAnError(t *testing.T) {
 	s, dir := newStaleRead(), t.TempDir()
 	if err := os.WriteFile(filepath.Join(dir, trace.File), []byte("{"), 0o600); err != nil {
 		t.Fatal(err)

@@ -27,19 +27,19 @@ const (
 	laneFinalRunes = 24 // characters that fit there
 )
 
-// lanes is a timeline of one anomaly's evidence. Clients are above and nodes below. Faults are
-// bands, acknowledgements are dots on the nodes, and a colored line follows each context. Time is
-// compressed, but its order is kept.
-type lanes struct {
+// laneDiagram is a timeline of one anomaly's evidence. Clients are above and nodes below. Faults
+// are bands, acknowledgements are dots on the nodes, and a colored line follows each context. Time
+// is compressed, but its order is kept.
+type laneDiagram struct {
 	a       *analysis
 	anomaly harness.Anomaly
 	lost    *call // the lost write, if the anomaly is about one
 	calls   []call
-	left    int // further calls, which are not drawn
+	omitted int // further calls, which are not drawn
 	finals  []call
 	clients []int
 	nodes   []harness.NodeID
-	bands   []window
+	bands   []faultWindow
 	rows    []int
 	depth   int
 	stops   []time.Duration // the instants that have a position on the axis, ascending
@@ -49,17 +49,18 @@ type lanes struct {
 	d       drawing
 }
 
-// lanes draws an anomaly, or nothing if its operations are not in the history.
-func (a *analysis) lanes(an harness.Anomaly) template.HTML {
-	l := &lanes{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
-	l.collect()
+// drawLaneDiagram draws an anomaly, or nothing if its operations are not in the history.
+func (a *analysis) drawLaneDiagram(an harness.Anomaly) template.HTML {
+	l := &laneDiagram{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
+	l.collectContents()
+
 	// The picture of the copies shows a single write with its samples.
-	sampled := func(i int) bool { return a.at[i] != nil && a.at[i].inv.IsSample() }
-	if len(l.calls) == 0 ||
-		len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
+	sampled := func(i int) bool { return a.callByLine[i] != nil && a.callByLine[i].inv.IsSample() }
+	if len(l.calls) == 0 || len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
 		return ""
 	}
-	l.axis()
+
+	l.layOutTimeAxis()
 	l.top = 20 + 19*float64(max(l.depth, 1))
 	l.drawBands()
 	l.drawLanes()
@@ -67,15 +68,16 @@ func (a *analysis) lanes(an harness.Anomaly) template.HTML {
 	for _, c := range l.calls {
 		l.drawCall(c)
 	}
+
 	l.drawFinals()
 	l.drawTicks()
 	height := l.nodeY(len(l.nodes)) + 34
-	if l.left > 0 {
-		l.d.text(laneGutter, height, `class="small soft"`,
-			fmt.Sprintf("%d more calls are not drawn; see the list of evidence",
-				l.left))
+	if l.omitted > 0 {
+		l.d.text(laneGutter, height,
+			`class="small soft"`, fmt.Sprintf("%d more calls are not drawn; see the list of evidence", l.omitted))
 		height += 12
 	}
+
 	label := fmt.Sprintf("time lanes of %s on key %s", an.Kind, an.Key)
 	return l.d.finish(l.width, height, "lanes", label)
 }
@@ -86,20 +88,20 @@ func (a *analysis) lostWrite(an harness.Anomaly) *call {
 		return nil
 	}
 	for _, i := range an.Ops {
-		if c := a.at[i]; c != nil && c.inv.IsWrite() {
+		if c := a.callByLine[i]; c != nil && c.inv.IsWrite() {
 			return c
 		}
 	}
 	return nil
 }
 
-// collect selects what is drawn: the operations of the evidence, the nodes that they touch, and
-// the faults that overlap them.
-func (l *lanes) collect() {
+// collectContents selects what is drawn: the operations of the evidence, the nodes that they touch,
+// and the faults that overlap them.
+func (l *laneDiagram) collectContents() {
 	seen := make(map[int]bool)
 	nodes := make(map[harness.NodeID]bool)
 	for _, i := range l.anomaly.Ops {
-		c := l.a.at[i]
+		c := l.a.callByLine[i]
 		if c == nil || seen[c.inv.Index] || c.inv.IsSample() {
 			continue
 		}
@@ -110,15 +112,17 @@ func (l *lanes) collect() {
 			continue
 		}
 		if len(l.calls) == laneCallsMax {
-			l.left++
+			l.omitted++
 			continue
 		}
 		l.calls = append(l.calls, *c)
 	}
+
 	slices.SortFunc(l.calls, func(x, y call) int { return x.inv.Index - y.inv.Index })
 	if len(l.calls) == 0 {
 		return
 	}
+
 	first, last := l.calls[0].inv.Time, time.Duration(0)
 	for _, c := range l.calls {
 		last = max(last, c.end)
@@ -129,19 +133,19 @@ func (l *lanes) collect() {
 			nodes[r.Node] = true
 		}
 	}
+
 	for _, w := range l.a.windows {
 		// Always draw partitions, and other faults only if one of their nodes has a lane.
-		near := w.Fault.Does(harness.BlocksLinks) || slices.ContainsFunc(w.Fault.Nodes,
-			func(n harness.NodeID) bool {
-				return nodes[n]
-			})
+		near := w.Fault.Does(harness.BlocksLinks) ||
+			slices.ContainsFunc(w.Fault.Nodes, func(n harness.NodeID) bool { return nodes[n] })
 		// The anomaly's own faults may lie between its last call and the final reads.
 		own := slices.Contains(l.anomaly.Faults, w.Fault.ID)
 		if w.Injected && near && (w.Start <= last || own) && w.Stop >= first {
 			l.bands = append(l.bands, w)
 		}
 	}
-	l.rows, l.depth = stack(l.bands)
+
+	l.rows, l.depth = assignRows(l.bands)
 	delete(nodes, "")
 	l.nodes = slices.Sorted(maps.Keys(nodes))
 }
@@ -163,16 +167,18 @@ func acks(c call) []harness.Reply {
 	})
 }
 
-// axis assigns an x position to each instant.
-func (l *lanes) axis() {
+// layOutTimeAxis assigns an x position to each instant.
+func (l *laneDiagram) layOutTimeAxis() {
 	first, last := l.calls[0].inv.Time, time.Duration(0)
 	for _, c := range l.calls {
 		l.stops = append(l.stops, c.inv.Time, c.end)
 		last = max(last, c.end)
 	}
+
 	for _, w := range l.bands {
 		last = max(last, w.Start)
 	}
+
 	for _, w := range l.bands {
 		for _, t := range []time.Duration{w.Start, w.Stop} {
 			if t > first && t <= last {
@@ -180,19 +186,21 @@ func (l *lanes) axis() {
 			}
 		}
 	}
+
 	slices.Sort(l.stops)
 	l.stops = slices.Compact(l.stops)
 	gaps, sum := make([]float64, len(l.stops)), 0.0
 	for i := 1; i < len(l.stops); i++ {
 		gap := l.stops[i] - l.stops[i-1]
-		gaps[i] = min(laneGapMin*(1+0.3*math.Log10(1+float64(gap)/float64(time.Millisecond))),
-			laneGapMax)
+		gaps[i] = min(laneGapMin*(1+0.3*math.Log10(1+float64(gap)/float64(time.Millisecond))), laneGapMax)
 		sum += gaps[i]
 	}
+
 	rest := laneGutter + 26 + 70
 	if len(l.finals) > 0 {
 		rest += laneFinal
 	}
+
 	// Shrink the gaps to avoid scrolling, as long as the labels stay legible.
 	scale := max(min(1, (laneWidth-rest)/max(sum, 1)), 0.6)
 	x := laneGutter + 26
@@ -203,8 +211,8 @@ func (l *lanes) axis() {
 	l.width = max(rest+sum*scale, 640)
 }
 
-// place returns the x position of a fault's start or end, clamped to the diagram.
-func (l *lanes) place(t time.Duration) float64 {
+// timeX returns the x position of a fault's start or end, clamped to the diagram.
+func (l *laneDiagram) timeX(t time.Duration) float64 {
 	if x, ok := l.x[t]; ok {
 		return x
 	}
@@ -214,41 +222,43 @@ func (l *lanes) place(t time.Duration) float64 {
 	return l.x[l.stops[len(l.stops)-1]] + 40
 }
 
-func (l *lanes) clientY(process int) float64 {
+func (l *laneDiagram) clientY(process int) float64 {
 	return l.top + laneHeight*float64(slices.Index(l.clients, process)) + 22
 }
 
-func (l *lanes) nodeY(i int) float64 {
+func (l *laneDiagram) nodeY(i int) float64 {
 	return l.top + laneHeight*float64(len(l.clients)) + 34 + 32*float64(i)
 }
 
-func (l *lanes) drawBands() {
+func (l *laneDiagram) drawBands() {
 	bottom := l.nodeY(len(l.nodes)-1) + 16
 	for i, w := range l.bands {
-		left, right := l.place(w.Start), l.place(w.Stop)
+		left, right := l.timeX(w.Start), l.timeX(w.Stop)
 		y := 14 + 19*float64(l.rows[i])
-		tip := fmt.Sprintf("%s %s, %s, %s", w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault),
-			span(w.Start, w.Stop))
-		l.d.open("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
+		tip := fmt.Sprintf("%s %s, %s, %s",
+			w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
+		l.d.openGroup("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		l.d.rect(left, y+4, right-left, 3, 1.5, `class="cap"`)
-		if concernsAll(w.Fault) {
+		if coversAllNodes(w.Fault) {
 			l.d.rect(left, y+7, right-left, bottom-y-7, 0, `class="fill"`)
 		}
+
 		for j, n := range l.nodes {
-			if !concernsAll(w.Fault) && slices.Contains(w.Fault.Nodes, n) {
+			if !coversAllNodes(w.Fault) && slices.Contains(w.Fault.Nodes, n) {
 				l.d.rect(left, l.nodeY(j)-13, right-left, 26, 3, `class="fill strong"`)
 			}
 		}
+
 		name := w.Fault.ID + " " + faultTitle(w.Fault)
 		if len(w.Fault.Nodes) > 0 {
 			name += " " + nodeList(w.Fault.Nodes)
 		}
-		l.d.text(left+2, y, `class="small"`, plaintext.Clip(name, max(int((l.width-left)/glyph), 4)))
-		l.d.close(true)
+		l.d.text(left+2, y, `class="small"`, plaintext.Clip(name, max(int((l.width-left)/glyphWidth), 4)))
+		l.d.closeGroup(true)
 	}
 }
 
-func (l *lanes) drawLanes() {
+func (l *laneDiagram) drawLanes() {
 	for _, p := range l.clients {
 		y := l.clientY(p)
 		l.d.text(laneGutter-12, y+4, `class="lane end"`, fmt.Sprintf("client %d", p))
@@ -265,33 +275,30 @@ func (l *lanes) drawLanes() {
 
 // drawTokens draws a line for each context, from the read that returned it to the write that sent
 // it.
-func (l *lanes) drawTokens() {
+func (l *laneDiagram) drawTokens() {
 	for _, to := range l.calls {
 		if len(to.inv.Context) == 0 {
 			continue
 		}
-		if from := l.source(to); from != nil {
-			x1, y1, x2, y2 := l.x[from.end], l.clientY(from.inv.Process), l.x[to.inv.Time],
-				l.clientY(to.inv.Process)
+		if from := l.contextSource(to); from != nil {
+			x1, y1, x2, y2 := l.x[from.end], l.clientY(from.inv.Process), l.x[to.inv.Time], l.clientY(to.inv.Process)
 			sag := 16.0
 			if y1 != y2 {
 				sag = 0
 			}
 			l.d.path(fmt.Sprintf("M%.1f,%.1f C%.1f,%.1f %.1f,%.1f %.1f,%.1f", x1, y1+6, x1+24,
-				y1+6+sag, x2-24, y2+6+sag, x2, y2+6),
-				`class="token" marker-end="url(#arrow)"`)
+				y1+6+sag, x2-24, y2+6+sag, x2, y2+6), `class="token" marker-end="url(#arrow)"`)
 		}
 	}
 }
 
-// source finds the latest earlier call that returned a write's context. Several calls may have
-// returned the same context, so it prefers those of the write's own client.
-func (l *lanes) source(to call) *call {
+// contextSource finds the latest earlier call that returned a write's context. Several calls may
+// have returned the same context, so it prefers those of the write's own client.
+func (l *laneDiagram) contextSource(to call) *call {
 	var best *call
 	for i := range l.calls {
 		from := &l.calls[i]
-		if from.end > to.inv.Time || from.inv.Key != to.inv.Key || !bytes.Equal(from.done.Token,
-			to.inv.Context) {
+		if from.end > to.inv.Time || from.inv.Key != to.inv.Key || !bytes.Equal(from.done.Token, to.inv.Context) {
 			continue
 		}
 		if best == nil || best.inv.Process != to.inv.Process || from.inv.Process == to.inv.Process {
@@ -301,29 +308,31 @@ func (l *lanes) source(to call) *call {
 	return best
 }
 
-func (l *lanes) drawCall(c call) {
+func (l *laneDiagram) drawCall(c call) {
 	x1, x2, y := l.x[c.inv.Time], l.x[c.end], l.clientY(c.inv.Process)
 	class := "call " + string(c.outcome())
 	if l.lost != nil && l.lost.inv.Index == c.inv.Index {
 		class += " lost"
 	}
+
 	l.drawReplies(c, x2, y, strings.Contains(class, "lost"))
-	l.d.open(class, callTip(c), fmt.Sprintf("#op-%d", c.inv.Index))
+	l.d.openGroup(class, callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 	l.d.rect(x1, y-7, x2-x1, 14, 4, `class="bar"`)
 	label := fmt.Sprintf("#%d %s %s", c.inv.Index, c.inv.Node, opLabel(*c.inv))
 	if (c.inv.F == harness.Get || len(c.done.Result) > 0) && c.outcome() == harness.OK {
-		label += " → " + answered(*c.done)
+		label += " → " + formatResponse(*c.done)
 	}
 	if c.outcome() != harness.OK {
 		label += " (" + string(c.outcome()) + ")"
 	}
-	l.d.text(x1, y-11, `class="small"`, plaintext.Clip(label, l.room(c)))
-	l.d.close(true)
+
+	l.d.text(x1, y-11, `class="small"`, plaintext.Clip(label, l.labelRoom(c)))
+	l.d.closeGroup(true)
 }
 
 // drawReplies draws the acknowledgements of a write: a dot for an owner, and a ring for a fallback
 // node.
-func (l *lanes) drawReplies(c call, x, y float64, lost bool) {
+func (l *laneDiagram) drawReplies(c call, x, y float64, lost bool) {
 	stoodInFor := map[int][]string{}
 	for _, r := range acks(c) {
 		i := slices.Index(l.nodes, r.Node)
@@ -338,25 +347,28 @@ func (l *lanes) drawReplies(c call, x, y float64, lost bool) {
 			tip += " in place of " + string(r.For)
 			stoodInFor[i] = append(stoodInFor[i], string(r.For))
 		}
-		l.d.open(class, tip, "")
+		l.d.openGroup(class, tip, "")
 		l.d.circle(x, l.nodeY(i), 5, "")
-		l.d.close(false)
+		l.d.closeGroup(false)
 	}
+
 	class := "ack hint"
 	if lost {
 		class += " lost"
 	}
+
 	for i := range l.nodes {
 		if owners := stoodInFor[i]; len(owners) > 0 { // one node can be the fallback for several
-			l.d.open(class, "", "")
+			l.d.openGroup(class, "", "")
 			l.d.text(x+8, l.nodeY(i)-4, `class="small"`, "for "+strings.Join(owners, ", "))
-			l.d.close(false)
+			l.d.closeGroup(false)
 		}
 	}
 }
 
-// room returns how many characters fit between the start of a call and the next one in its lane.
-func (l *lanes) room(c call) int {
+// labelRoom returns how many characters fit between the start of a call and the next one in its
+// lane.
+func (l *laneDiagram) labelRoom(c call) int {
 	end := l.width - 10
 	if len(l.finals) > 0 {
 		end -= laneFinal
@@ -366,13 +378,14 @@ func (l *lanes) room(c call) int {
 			end = min(end, l.x[o.inv.Time])
 		}
 	}
-	return int((end - l.x[c.inv.Time] - 4) / glyph)
+	return int((end - l.x[c.inv.Time] - 4) / glyphWidth)
 }
 
-func (l *lanes) drawFinals() {
+func (l *laneDiagram) drawFinals() {
 	if len(l.finals) == 0 {
 		return
 	}
+
 	x := l.width - laneFinal
 	l.d.line(x-14, l.top, x-14, l.nodeY(len(l.nodes)-1)+16, `class="divide"`)
 	l.d.text(x, l.nodeY(0)-26, `class="small"`, "final reads")
@@ -383,15 +396,15 @@ func (l *lanes) drawFinals() {
 			continue
 		}
 		drawn[c.inv.Node] = true
-		l.d.open("call final "+string(c.outcome()), callTip(c), fmt.Sprintf("#op-%d", c.inv.Index))
+		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 		l.d.rect(x, l.nodeY(i)-11, laneFinal-16, 22, 4, `class="bar"`)
-		l.d.text(x+8, l.nodeY(i)+4, `class="small"`, plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index,
-			answered(*c.done)), laneFinalRunes))
-		l.d.close(true)
+		l.d.text(x+8, l.nodeY(i)+4, `class="small"`,
+			plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, formatResponse(*c.done)), laneFinalRunes))
+		l.d.closeGroup(true)
 	}
 }
 
-func (l *lanes) drawTicks() {
+func (l *laneDiagram) drawTicks() {
 	y := l.nodeY(len(l.nodes)-1) + 30
 	last := -1e9
 	for _, t := range l.stops {
@@ -401,15 +414,15 @@ func (l *lanes) drawTicks() {
 			continue
 		}
 		last = x
-		l.d.text(x, y+2, `class="small soft mid"`, instant(t))
+		l.d.text(x, y+2, `class="small soft mid"`, formatInstant(t))
 	}
 }
 
-func callTip(c call) string {
+func callTooltip(c call) string {
 	s := fmt.Sprintf("#%d %s %s at %s by client %d: %s after %s", c.inv.Index, opLabel(*c.inv),
-		keysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), short(c.latency()))
+		keysLabel(*c.inv), c.inv.Node, c.inv.Process, c.outcome(), formatDuration(c.latency()))
 	if c.outcome() == harness.OK && len(c.done.Siblings)+len(c.done.Result) > 0 {
-		s += ", saw " + answered(*c.done)
+		s += ", saw " + formatResponse(*c.done)
 	}
 	if c.done.Error != "" {
 		s += ", " + c.done.Error

@@ -19,13 +19,13 @@ import (
 
 // writeLogs makes the page of the nodes' logs, and reports whether there is one.
 func writeLogs(dir string, res harness.Result, h []harness.Op) (bool, error) {
-	style, err := files.ReadFile("style.css")
+	style, err := templateFiles.ReadFile("style.css")
 	if err != nil {
 		return false, err
 	}
 	return logs.Write(dir, logs.Page{
 		Title: fmt.Sprintf("%s, seed %d", res.Plan.Suite, res.Plan.Seed), Style: string(style),
-		Marks: marks(res, h),
+		Marks: logMarks(res, h),
 	})
 }
 
@@ -34,7 +34,7 @@ const excerptMargin = time.Second
 
 // addExcerpts shows beside the first example of each kind of anomaly what the nodes have logged
 // about its key, and their errors and restarts, from its first operation to its last.
-func (p *page) addExcerpts(dir string, res harness.Result, h []harness.Op) error {
+func (p *runPage) addExcerpts(dir string, res harness.Result, h []harness.Op) error {
 	var views []*anomalyView
 	var excerpts []*logs.Excerpt
 	for _, f := range p.Findings {
@@ -43,7 +43,7 @@ func (p *page) addExcerpts(dir string, res harness.Result, h []harness.Op) error
 				continue
 			}
 			view := &g.Examples[0]
-			if ops := proofLines(view.Anomaly, h); len(ops) > 0 {
+			if ops := evidenceLines(view.Anomaly, h); len(ops) > 0 {
 				views = append(views, view)
 				excerpts = append(excerpts, &logs.Excerpt{
 					Key:  res.Plan.Terms.Prefix + view.Key,
@@ -52,21 +52,21 @@ func (p *page) addExcerpts(dir string, res harness.Result, h []harness.Op) error
 			}
 		}
 	}
+
 	if len(views) == 0 || !p.Logs {
 		return nil
 	}
+
 	err := logs.Collect(dir, excerpts)
-	restarts := slices.DeleteFunc(marks(res, h), func(m logs.Mark) bool {
-		return m.Class != "process"
-	})
+	restarts := slices.DeleteFunc(logMarks(res, h), func(m logs.Mark) bool { return m.Class != "process" })
 	for i, view := range views {
 		view.Logged = excerpts[i].Lines(restarts)
 	}
 	return err
 }
 
-// marks returns what the page of the logs shows between their lines.
-func marks(res harness.Result, h []harness.Op) []logs.Mark {
+// logMarks returns what the page of the logs shows between their lines.
+func logMarks(res harness.Result, h []harness.Op) []logs.Mark {
 	all := []logs.Mark{{Class: "phase", Text: "the load begins"}}
 	add := func(at time.Duration, class, text string) {
 		all = append(all, logs.Mark{At: at, Class: class, Text: text})
@@ -76,6 +76,7 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 			add(p.Start, "phase", "the "+string(p.Phase)+" phase begins")
 		}
 	}
+
 	for _, op := range h {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
@@ -89,6 +90,7 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 		}
 		add(op.Time, "fault", fmt.Sprintf("%s (%s) %s", op.Fault.ID, Fault(*op.Fault), step))
 	}
+
 	incidents, _ := crash.Incidents(h) // the checker reports the error
 	for _, in := range incidents {
 		what := map[crash.Type]string{
@@ -99,15 +101,16 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 			what += " with " + in.Status
 		}
 		if what != "" && in.Lag > 0 {
-			what += ", within the last " + short(in.Lag)
+			what += ", within the last " + formatDuration(in.Lag)
 		}
 		if what != "" {
 			add(in.At, "process", string(in.Node)+" "+what)
 		}
 	}
+
 	for _, f := range res.Findings {
 		for _, an := range f.Anomalies[:min(len(f.Anomalies), anomaliesMax)] {
-			if op, ok := lastOf(an, h); ok && an.Site == "" && len(an.Story) > 0 {
+			if op, ok := lastEvidenceLine(an, h); ok && an.Site == "" && len(an.Story) > 0 {
 				add(op.Time, "finding", label.Kind(an.Kind)+": "+an.Story[0])
 			}
 		}
@@ -115,10 +118,10 @@ func marks(res harness.Result, h []harness.Op) []logs.Mark {
 	return all
 }
 
-// lastOf returns the history line that dates an anomaly. That is its last operation during the
-// load, if it has one, because a final read only reveals what went wrong earlier.
-func lastOf(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
-	for _, op := range proofLines(an, h) {
+// lastEvidenceLine returns the history line that dates an anomaly. That is its last operation
+// during the load, if it has one, because a final read only reveals what went wrong earlier.
+func lastEvidenceLine(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
+	for _, op := range evidenceLines(an, h) {
 		if !ok || op.Process != harness.FinalProcess {
 			last, ok = op, true
 		}
@@ -126,8 +129,8 @@ func lastOf(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
 	return last, ok
 }
 
-// proofLines returns the history lines that show an anomaly, in order.
-func proofLines(an harness.Anomaly, h []harness.Op) (ops []harness.Op) {
+// evidenceLines returns the history lines that show an anomaly, in order.
+func evidenceLines(an harness.Anomaly, h []harness.Op) (ops []harness.Op) {
 	for _, index := range slices.Sorted(slices.Values(an.Ops)) {
 		i, found := slices.BinarySearchFunc(h, index, func(op harness.Op, index int) int {
 			return cmp.Compare(op.Index, index)
@@ -139,9 +142,9 @@ func proofLines(an harness.Anomaly, h []harness.Op) (ops []harness.Op) {
 	return ops
 }
 
-// moment returns the link to an anomaly in the logs; empty if it has no time.
-func (a *analysis) moment(an harness.Anomaly) string {
-	op, ok := lastOf(an, a.ops)
+// logLink returns the link to an anomaly in the logs; empty if it has no time.
+func (a *analysis) logLink(an harness.Anomaly) string {
+	op, ok := lastEvidenceLine(an, a.ops)
 	if !ok {
 		return ""
 	}
@@ -160,8 +163,8 @@ func lineLink(log, line string) string {
 	return logs.File + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
 }
 
-// cutQuotes separates the sentences of a crash's explanation from the quoted log lines.
-func cutQuotes(an harness.Anomaly) (story, quoted []string) {
+// splitQuotedLogs separates the sentences of a crash's explanation from the quoted log lines.
+func splitQuotedLogs(an harness.Anomaly) (story, quoted []string) {
 	for _, line := range an.Story {
 		if text, is := strings.CutPrefix(line, crash.Quote); is && an.Site != "" {
 			quoted = append(quoted, text)
@@ -173,9 +176,8 @@ func cutQuotes(an harness.Anomaly) (story, quoted []string) {
 }
 
 // Moment returns the link to the first anomaly in the logs, or "".
-func (p *page) Moment() string {
-	if !p.Logs || len(p.Findings) == 0 || len(p.Findings[0].Groups) == 0 ||
-		len(p.Findings[0].Groups[0].Examples) == 0 {
+func (p *runPage) Moment() string {
+	if !p.Logs || len(p.Findings) == 0 || len(p.Findings[0].Groups) == 0 || len(p.Findings[0].Groups[0].Examples) == 0 {
 		return ""
 	}
 	return p.Findings[0].Groups[0].Examples[0].Moment
@@ -196,12 +198,12 @@ func warningViews(res harness.Result) (all []warningView) {
 	return all
 }
 
-// archives lists the data directories that a run has kept, with their sizes.
-func archives(dir string) (all []pair) {
+// dataArchives lists the data directories that a run has kept, with their sizes.
+func dataArchives(dir string) (all []namedValue) {
 	entries, _ := os.ReadDir(filepath.Join(dir, "data")) // most runs have none
 	for _, e := range entries {
 		if info, err := e.Info(); err == nil {
-			all = append(all, pair{e.Name(), thousands(int(info.Size()+999)/1000) + " KB"})
+			all = append(all, namedValue{e.Name(), groupDigits(int(info.Size()+999)/1000) + " KB"})
 		}
 	}
 	return all

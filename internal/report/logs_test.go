@@ -23,6 +23,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	h := crash.Lines("n1", crash.Watch{}, []crash.Incident{
 		{Type: crash.Exception, At: time.Millisecond, Log: "n1.log", Line: 1, Message: "oops"},
 		{
@@ -33,6 +34,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 	for i := range h {
 		h[i].Index = i
 	}
+
 	res := harness.Result{
 		Verdict: harness.Invalid, Findings: []harness.Finding{crash.Checker().Check(t.Context(), h)},
 	}
@@ -40,6 +42,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 	if err := errors.Join(Write(dir, res, h), Summary(&out, []harness.Result{res})); err != nil {
 		t.Fatal(err)
 	}
+
 	page, _ := os.ReadFile(filepath.Join(dir, IndexFile))
 	out.Write(page)
 	for _, want := range []string{
@@ -52,7 +55,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 	}
 }
 
-func TestAStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
+func TestStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 	dir := t.TempDir()
 	_ = os.Mkdir(filepath.Join(dir, "logs"), 0o755) // writing fails then
 	for name, text := range map[string]string{
@@ -64,15 +67,15 @@ func TestAStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	h := append([]harness.Op{
 		{Kind: harness.Invoke, F: harness.Get, Key: "k1", Node: "n1", Time: 5 * time.Second},
 		{Kind: harness.OK, F: harness.Get, Key: "k1", Node: "n1", Time: 6 * time.Second},
-	}, crash.Lines("n1", crash.Watch{}, []crash.Incident{
-		{Type: crash.Start, At: 5500 * time.Millisecond},
-	})...)
+	}, crash.Lines("n1", crash.Watch{}, []crash.Incident{{Type: crash.Start, At: 5500 * time.Millisecond}})...)
 	for i := range h {
 		h[i].Index = i
 	}
+
 	res := harness.Result{Verdict: harness.Invalid, Findings: []harness.Finding{{
 		Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "phantom", Key: "k1", Ops: []int{0, 1}}},
 	}}}
@@ -80,6 +83,7 @@ func TestAStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 	if err := Write(dir, res, h); err != nil {
 		t.Fatal(err)
 	}
+
 	page, _ := os.ReadFile(filepath.Join(dir, IndexFile))
 	const want = "<pre>&#43;5.100 s  n1.log: repaired p-k1 &lt;b&gt;\n&#43;5.500 s  n1 has started\n" +
 		"&#43;5.600 s  n1.log: ERROR: timeout 1</pre>"

@@ -21,6 +21,7 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 		c := finding.NewChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 		return checker.Measured("recency", c).Check(t.Context(), nil)
 	}
+
 	for want, findings := range map[string][]harness.Finding{
 		"valid":         {checked(10)},
 		"measured":      {measured(checked(1))},
@@ -54,14 +55,15 @@ func TestEveryReportLeadsWithWhatHappened(t *testing.T) {
 			Ops:   []int{1, 2}, Core: make([]int, 500),
 		}}}},
 	}}
+
 	var text, summary, xml strings.Builder
 	dir := t.TempDir()
-	written := errors.Join(Text(&text, all[0]), Summary(&summary, all), JUnit(&xml, all),
-		Write(dir, all[0], nil))
+	written := errors.Join(Text(&text, all[0]), Summary(&summary, all), JUnit(&xml, all), Write(dir, all[0], nil))
 	page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	if err := errors.Join(written, err); err != nil {
 		t.Fatal(err)
 	}
+
 	for end, report := range map[string]string{
 		"other reason": text.String(), "<details>": summary.String(), "CDATA": xml.String(),
 		"</header>": string(page),
@@ -71,6 +73,7 @@ func TestEveryReportLeadsWithWhatHappened(t *testing.T) {
 			t.Errorf("a report begins with:\n%s", top)
 		}
 	}
+
 	if !strings.Contains(text.String(), "counterexample: 2 lines") {
 		t.Errorf("the long core is shown:\n%s", &text)
 	}

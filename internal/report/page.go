@@ -26,8 +26,8 @@ const (
 	probesNamed   = 4       // probes listed per phase of a fault; more are only counted
 )
 
-// A page is the data of the template page.html.
-type page struct {
+// A runPage is the data of the template page.html.
+type runPage struct {
 	Res       harness.Result
 	Verdict   string // display name of the verdict
 	Class     string // CSS class of the page and its verdict, see [class]
@@ -35,25 +35,25 @@ type page struct {
 	Lead      []string
 	Reasons   []string // the reasons after the headline
 	Warnings  []warningView
-	Logs      bool   // the folder has a page of the logs
-	Data      []pair // archives of the nodes' data, with their sizes
+	Logs      bool         // the folder has a page of the logs
+	Data      []namedValue // archives of the nodes' data, with their sizes
 	Started   string
-	Tiles     []tile
+	Tiles     []summaryTile
 	Findings  []findingView
-	Pictures  []picture
-	Timeline  *figure // the first plot, which comes before the findings
-	Figures   []figure
+	Pictures  []checkerPicture
+	Timeline  *renderedPlot // the first plot, which comes before the findings
+	Figures   []renderedPlot
 	Versioned bool // see analysis.versioned
 	Latency   []latencyRow
 	Faults    []faultRow
 	Avail     []availabilityRow
 	Siblings  []siblingRow
-	Matrix    *matrix
+	Matrix    *finalStateMatrix
 	Ops       []opRow
 	OpsCut    bool
 	Trace     *lamportView
-	Playback  *playback
-	Stats     tally
+	Playback  *playbackData
+	Stats     outcomeCounts
 	Schedule  string
 	Phases    []phaseRow
 	Store     string   // the store's settings
@@ -61,8 +61,8 @@ type page struct {
 	Beside    []string // other files in the run's folder
 }
 
-// A tile is one figure under the headline.
-type tile struct{ Value, Label, Class string }
+// A summaryTile is one figure under the headline.
+type summaryTile struct{ Value, Label, Class string }
 
 type findingView struct {
 	harness.Finding
@@ -70,7 +70,7 @@ type findingView struct {
 	Class   string
 	Word    string // display name of the verdict
 	ID      string
-	Figures []pair
+	Figures []namedValue
 	Groups  []groupView
 }
 
@@ -84,7 +84,7 @@ type groupView struct {
 // Calm reports whether the finding is valid and has no anomalies, so that it can be folded.
 func (v findingView) Calm() bool { return v.Verdict == harness.Valid && len(v.Anomalies) == 0 }
 
-type pair struct{ Name, Value string }
+type namedValue struct{ Name, Value string }
 
 type anomalyView struct {
 	harness.Anomaly
@@ -96,14 +96,14 @@ type anomalyView struct {
 	Copies  template.HTML
 	Graph   template.HTML
 	Caption string // caption of the graph
-	Core    *coreView
+	Core    *counterexampleView
 	Log     []string // the lines of its story that quote a log
 	Moment  string   // the link to it in the logs
 	Logged  []string // see addExcerpts
 }
 
-// A picture is an HTML page that a checker drew.
-type picture struct {
+// A checkerPicture is an HTML page that a checker drew.
+type checkerPicture struct {
 	Checker, Name, File string
 	// the iframe's srcdoc attribute; empty if it is only linked
 	Frame template.HTMLAttr
@@ -112,62 +112,74 @@ type picture struct {
 
 type phaseRow struct{ Name, Window, Length string }
 
-// live reports whether the run is under way.
-func (p *page) live() bool { return p.Playback != nil && p.Playback.Live }
+// isLive reports whether the run is under way.
+func (p *runPage) isLive() bool { return p.Playback != nil && p.Playback.Live }
 
-func newPage(a *analysis, lines []trace.Line) (*page, error) {
+func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	res := a.res
-	p := &page{
-		Res: res, Verdict: res.Word(), Class: class(res, res.Verdict), Started: "an unknown time",
-		Stats: tally(res.Stats),
-		Store: storeOptions(res.Plan), Lead: lead(res),
+	p := &runPage{
+		Res:     res,
+		Verdict: res.Word(),
+		Class:   verdictClass(res, res.Verdict),
+		Started: "an unknown time",
+		Stats:   outcomeCounts(res.Stats),
+		Store:   storeOptions(res.Plan),
+		Lead:    leadSentences(res),
 	}
+
 	p.Headline, p.Reasons = headline(res)
-	p.Headline = brief(p.Headline, res.Findings)
+	p.Headline = withoutExample(p.Headline, res.Findings)
 	for i, reason := range p.Reasons {
-		p.Reasons[i] = brief(reason, res.Findings)
+		p.Reasons[i] = withoutExample(reason, res.Findings)
 	}
 	if !res.Started.IsZero() {
 		p.Started = res.Started.UTC().Format("2006-01-02 15:04:05 UTC")
 	}
+
 	var err error
-	if p.Figures, err = a.figures(); err != nil {
+	if p.Figures, err = a.drawPlots(); err != nil {
 		return nil, err
 	}
 	if len(p.Figures) > 0 {
 		p.Timeline, p.Figures = &p.Figures[0], p.Figures[1:]
 	}
+
 	schedule, err := json.MarshalIndent(res.Plan.Schedule, "", "  ")
 	if err != nil {
 		return nil, fmt.Errorf("encode schedule: %w", err)
 	}
+
 	p.Schedule = string(schedule)
-	p.Latency, p.Avail = a.latencyRows(), a.availability()
+	p.Latency, p.Avail = a.latencyRows(), a.availabilityRows()
 	if p.Versioned = a.versioned; p.Versioned {
 		p.Siblings = a.siblingRows()
 	}
-	p.Matrix = a.matrix()
-	p.Findings, p.Warnings = a.findings(), warningViews(res)
-	p.Pictures = pictures(res)
+
+	p.Matrix = a.newFinalStateMatrix()
+	p.Findings, p.Warnings = a.findingViews(), warningViews(res)
+	p.Pictures = checkerPictures(res)
 	p.Faults = a.faultRows()
 	p.Ops, p.OpsCut = a.opRows()
 	linked := make(map[int]bool, len(p.Ops))
 	for _, row := range p.Ops {
 		linked[row.Index] = true
 	}
-	p.Trace, p.Playback = a.lamport(lines, linked), a.playback()
+
+	p.Trace, p.Playback = a.drawLamportDiagram(lines, linked), a.newPlayback()
 	for _, ph := range res.Phases {
 		p.Phases = append(p.Phases, phaseRow{
-			string(ph.Phase), span(ph.Start, ph.End),
-			short(ph.End - ph.Start),
+			string(ph.Phase), formatSpan(ph.Start, ph.End),
+			formatDuration(ph.End - ph.Start),
 		})
 	}
-	if p.live() { // a running test has no statistics yet
+
+	if p.isLive() { // a running test has no statistics yet
 		for r := range a.requests.All() {
 			p.Stats.add(r.Done.Kind)
 		}
 	}
-	p.Tiles = a.tiles(p)
+
+	p.Tiles = a.summaryTiles(p)
 	return p, nil
 }
 
@@ -185,58 +197,60 @@ func headline(res harness.Result) (string, []string) {
 	return "Nothing can be said about this run.", nil
 }
 
-// brief removes the example from a reason. Runs stored by earlier releases have such examples.
-func brief(reason string, findings []harness.Finding) string {
+// withoutExample removes the example from a reason. Runs stored by earlier releases have such
+// examples.
+func withoutExample(reason string, findings []harness.Finding) string {
 	for _, f := range findings {
 		reason = label.WithoutExample(reason, f)
 	}
 	return reason
 }
 
-func (a *analysis) tiles(p *page) []tile {
+func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 	verified, planned := verifiedFaults(a.res)
 	anomalies := 0
 	for _, f := range a.res.Findings {
 		anomalies += anomalyCount(f)
 	}
+
 	colour := func(good bool) string {
 		if good {
 			return "good"
 		}
 		return "bad"
 	}
-	tiles := []tile{
-		{thousands(p.Stats.Total()), "operations", ""},
+
+	tiles := []summaryTile{
+		{groupDigits(p.Stats.Total()), "operations", ""},
 		{p.Stats.Percent(), "acknowledged", ""},
 	}
-	if !p.live() {
-		tiles = append(tiles, tile{
-			thousands(anomalies), "anomalies", colour(anomalies == 0 || a.res.Found()),
+	if !p.isLive() {
+		tiles = append(tiles, summaryTile{
+			groupDigits(anomalies), "anomalies", colour(anomalies == 0 || a.res.Found()),
 		})
 	}
-	if planned > 0 && !p.live() {
-		tiles = slices.Insert(tiles, 2, tile{
+
+	if planned > 0 && !p.isLive() {
+		tiles = slices.Insert(tiles, 2, summaryTile{
 			fmt.Sprintf("%d of %d", verified, planned),
 			"faults verified", colour(verified == planned),
 		})
 	}
+
 	if len(p.Avail) > 1 && p.Avail[1].All.Total() > 0 {
-		tiles = append(tiles, tile{p.Avail[1].All.Percent(), "acknowledged during faults", ""})
+		tiles = append(tiles, summaryTile{p.Avail[1].All.Percent(), "acknowledged during faults", ""})
 	}
 	if n := len(p.Siblings); n > 0 {
-		tiles = append(tiles, tile{
-			thousands(p.Siblings[n-1].Siblings), "most siblings in a read",
-			"",
-		})
+		tiles = append(tiles, summaryTile{groupDigits(p.Siblings[n-1].Siblings), "most siblings in a read", ""})
 	}
 	return tiles
 }
 
-// findings lists violations first, then inconclusive checks.
-func (a *analysis) findings() []findingView {
+// findingViews lists violations first, then inconclusive checks.
+func (a *analysis) findingViews() []findingView {
 	rank := map[harness.Verdict]int{harness.Invalid: 0, harness.Unknown: 1, harness.Valid: 2}
 	out := make([]findingView, 0, len(a.res.Findings))
-	numbers := cores(a.res)
+	numbers := numberCounterexamples(a.res)
 	for _, f := range a.res.Findings {
 		v := findingView{
 			Finding: f, Name: label.Checker(f.Checker), Class: findingClass(a.res, f),
@@ -245,23 +259,29 @@ func (a *analysis) findings() []findingView {
 		v.Summary, v.Word = label.Summary(f), classWord(v.Class)
 		v.Class = strings.ReplaceAll(v.Class, " ", "-")
 		for _, k := range slices.Sorted(maps.Keys(f.Figures)) {
-			v.Figures = append(v.Figures, pair{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])})
+			v.Figures = append(v.Figures, namedValue{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])})
 		}
+
 		for _, g := range groupAnomalies(f) {
 			gv := groupView{Kind: g.kind, Title: g.title(), More: g.count - len(g.examples)}
 			for i, an := range g.examples {
 				av := anomalyView{
-					Anomaly: *an, Number: i + 1, Proof: a.proof(*an), Lanes: a.lanes(*an),
-					Copies: a.copies(*an),
-					Active: activeFaults(a.res, an), Drawing: drawCycle(an.Cycle),
+					Anomaly: *an,
+					Number:  i + 1,
+					Proof:   a.evidenceInvocations(*an),
+					Lanes:   a.drawLaneDiagram(*an),
+					Copies:  a.drawCopies(*an),
+					Active:  activeFaults(a.res, an),
+					Drawing: drawCycle(an.Cycle),
 				}
-				av.Story, av.Log = cutQuotes(*an)
-				av.Moment = a.moment(*an)
+
+				av.Story, av.Log = splitQuotedLogs(*an)
+				av.Moment = a.logLink(*an)
 				if a.versioned && an.Site == "" {
-					av.Graph, av.Caption = a.graph(*an)
+					av.Graph, av.Caption = a.drawCausalGraph(*an)
 				}
 				if number := numbers[an]; number > 0 {
-					av.Core = a.core(*an, number)
+					av.Core = a.newCounterexampleView(*an, number)
 				}
 				gv.Examples = append(gv.Examples, av)
 			}
@@ -269,17 +289,19 @@ func (a *analysis) findings() []findingView {
 		}
 		out = append(out, v)
 	}
+
 	slices.SortStableFunc(out, func(x, y findingView) int {
 		return cmp.Compare(rank[x.Verdict], rank[y.Verdict])
 	})
 	return out
 }
 
-// proof returns the invocation indices of an anomaly's operations, without duplicates.
-func (a *analysis) proof(an harness.Anomaly) []int {
+// evidenceInvocations returns the invocation indices of an anomaly's operations, without
+// duplicates.
+func (a *analysis) evidenceInvocations(an harness.Anomaly) []int {
 	var out []int
 	for _, i := range an.Ops {
-		if c := a.at[i]; c != nil && !slices.Contains(out, c.inv.Index) {
+		if c := a.callByLine[i]; c != nil && !slices.Contains(out, c.inv.Index) {
 			out = append(out, c.inv.Index)
 		}
 	}
@@ -288,20 +310,20 @@ func (a *analysis) proof(an harness.Anomaly) []int {
 
 func figureText(v float64) string {
 	if v == float64(int64(v)) {
-		return thousands(int(v))
+		return groupDigits(int(v))
 	}
 	return fmt.Sprintf("%.4g", v)
 }
 
-// pictures collects the checkers' visualizations. The first is named porcupine.html, where users
-// expect it, and any others picture-N.html.
-func pictures(res harness.Result) []picture {
-	var out []picture
+// checkerPictures collects the checkers' visualizations. The first is named porcupine.html, where
+// users expect it, and any others picture-N.html.
+func checkerPictures(res harness.Result) []checkerPicture {
+	var out []checkerPicture
 	for _, f := range res.Findings {
 		if len(f.Picture) == 0 {
 			continue
 		}
-		pic := picture{
+		pic := checkerPicture{
 			Checker: f.Checker, Name: label.Checker(f.Checker), File: "porcupine.html", data: f.Picture,
 		}
 		if len(out) > 0 {

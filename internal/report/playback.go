@@ -14,9 +14,9 @@ const (
 	ringNodesMax    = 40     // more nodes do not fit on the ring
 )
 
-// A playback is the JSON data for animating a run: the state of the cluster and the clients'
+// A playbackData is the JSON data for animating a run: the state of the cluster and the clients'
 // requests. Nodes are indices into Nodes, and times are in milliseconds.
-type playback struct {
+type playbackData struct {
 	Live      bool             `json:"live"` // the run is under way
 	SoFar     string           `json:"so_far,omitempty"`
 	Nodes     []harness.NodeID `json:"nodes"`
@@ -45,15 +45,18 @@ type playbackMark struct {
 // outcomesPlayed lists the outcomes by their index in a playback.
 var outcomesPlayed = []harness.Kind{harness.OK, harness.Fail, harness.Info}
 
-// playback returns nil for a history that has nothing to animate.
-func (a *analysis) playback() *playback {
-	p := &playback{
-		Live:   len(a.res.Phases) == 0 && a.res.Plan.World != "",
-		SoFar:  a.res.SoFar,
-		Nodes:  slices.Clone(a.res.Plan.Nodes),
-		Every:  1 + a.requestCount/playedMax,
-		Faults: []playbackFault{}, Calls: [][4]int64{}, Anomalies: []playbackMark{},
+// newPlayback returns nil for a history that has nothing to animate.
+func (a *analysis) newPlayback() *playbackData {
+	p := &playbackData{
+		Live:      len(a.res.Phases) == 0 && a.res.Plan.World != "",
+		SoFar:     a.res.SoFar,
+		Nodes:     slices.Clone(a.res.Plan.Nodes),
+		Every:     1 + a.requestCount/playedMax,
+		Faults:    []playbackFault{},
+		Calls:     [][4]int64{},
+		Anomalies: []playbackMark{},
 	}
+
 	number := func(n harness.NodeID) int {
 		i := slices.Index(p.Nodes, n)
 		if i < 0 && n != "" && n != harness.Clients { // the node joined during the run
@@ -61,7 +64,8 @@ func (a *analysis) playback() *playback {
 		}
 		return i
 	}
-	began := a.began()
+
+	began := a.axisOrigin()
 	at := func(t time.Duration) int64 { return (t - began).Milliseconds() }
 	i := -1
 	for r := range a.requests.All() {
@@ -73,14 +77,17 @@ func (a *analysis) playback() *playback {
 			})
 		}
 	}
+
 	if len(p.Nodes) == 0 || len(p.Nodes) > ringNodesMax || len(p.Calls) == 0 {
 		return nil
 	}
+
 	for _, f := range allFaults(a.res) {
-		w := a.window(f)
+		w := a.windowOf(f)
 		if !w.Injected && !p.Live {
 			continue
 		}
+
 		injected := playbackFault{
 			From: at(w.Start), To: at(w.Stop), Text: Fault(f.Fault), Kind: f.Fault.Kind,
 			Band: bandRole(f.Fault).name, Nodes: []int{}, Cut: [][2]int{},
@@ -90,6 +97,7 @@ func (a *analysis) playback() *playback {
 				injected.Nodes = append(injected.Nodes, i)
 			}
 		}
+
 		for _, l := range f.Fault.Links {
 			from, to := number(l.From), number(l.To)
 			if from >= 0 && to >= 0 && f.Fault.Does(harness.BlocksLinks) {
@@ -98,17 +106,19 @@ func (a *analysis) playback() *playback {
 		}
 		p.Faults = append(p.Faults, injected)
 	}
+
 	for _, f := range a.res.Findings {
 		for _, an := range f.Anomalies[:min(anomalyMarksMax, len(f.Anomalies))] {
-			if f.Verdict == harness.Invalid && len(an.Ops) > 0 && a.at[an.Ops[0]] != nil {
+			if f.Verdict == harness.Invalid && len(an.Ops) > 0 && a.callByLine[an.Ops[0]] != nil {
 				p.Anomalies = append(p.Anomalies, playbackMark{
-					at(a.at[an.Ops[0]].inv.Time),
+					at(a.callByLine[an.Ops[0]].inv.Time),
 					label.Kind(an.Kind),
 				})
 			}
 		}
 	}
-	p.End = max(at(a.busy()), p.Calls[len(p.Calls)-1][1])
+
+	p.End = max(at(a.activityEnd()), p.Calls[len(p.Calls)-1][1])
 	if p.Live {
 		p.End = at(a.end)
 	}

@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness"
 )
 
-// played returns the data of a page's playback.
-func played(t *testing.T, html string) (p playback) {
+// playbackOf returns the data of a page's playback.
+func playbackOf(t *testing.T, html string) (p playbackData) {
 	t.Helper()
 	data := regexp.MustCompile(`(?s)id="play-data">(.*?)</script>`).FindStringSubmatch(html)
 	if data == nil {
@@ -29,12 +29,12 @@ func played(t *testing.T, html string) (p playback) {
 
 func TestPageContainsPlaybackData(t *testing.T) {
 	f := newFixture()
-	_, html := write(t, f.result(), f.lines)
-	p := played(t, html)
+	_, html := writeReport(t, f.result(), f.lines)
+	p := playbackOf(t, html)
 	if p.Live || !slices.Equal(p.Nodes, fixtureNodes) || len(p.Faults) != len(f.faults) ||
 		len(p.Calls) < 1000 || len(p.Anomalies) == 0 {
-		t.Errorf("live %v, nodes %v, %d faults, %d calls, anomalies %v", p.Live, p.Nodes,
-			len(p.Faults), len(p.Calls), p.Anomalies)
+		t.Errorf("live %v, nodes %v, %d faults, %d calls, anomalies %v",
+			p.Live, p.Nodes, len(p.Faults), len(p.Calls), p.Anomalies)
 	}
 	halves := p.Faults[0]
 	if halves.From != 4000 || halves.To != 9100 || len(halves.Cut) != 12 ||
@@ -51,25 +51,27 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	res := f.result()
 	res = harness.Result{Plan: res.Plan, Started: res.Started, Verdict: harness.Unknown}
 	res.SoFar = "nothing found up to 5s"
-	store(t, dir, res)
-	lines, err := linesOf(f.lines[:500], func(harness.Op) bool { return true })
+	writeRunFolder(t, dir, res)
+
+	lines, err := encodeLines(f.lines[:500], func(harness.Op) bool { return true })
 	if err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(filepath.Join(dir, IndexFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, historyFile), append(lines, `{"ind`...),
-		0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, historyFile), append(lines, `{"ind`...), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	h, err := Handler(root)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/run/?playback", nil))
-	var again playback
+	var again playbackData
 	if err := json.Unmarshal(w.Body.Bytes(), &again); err != nil || !again.Live ||
 		len(again.Calls) < 200 || w.Header().Get("Content-Type") != "application/json" {
 		t.Errorf("the playback alone: %v, live %v, %d calls", err, again.Live, len(again.Calls))
@@ -77,6 +79,7 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	if again.SoFar != res.SoFar {
 		t.Errorf("the checkers have seen %q, want %q", again.SoFar, res.SoFar)
 	}
+
 	w = httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/run/", nil))
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "Live view") {
@@ -88,7 +91,7 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	if strings.Contains(w.Body.String(), "<span>anomalies") {
 		t.Error("anomalies are counted before the run is judged")
 	}
-	if p := played(t, w.Body.String()); !p.Live || len(p.Calls) < 200 {
+	if p := playbackOf(t, w.Body.String()); !p.Live || len(p.Calls) < 200 {
 		t.Errorf("live %v, %d calls", p.Live, len(p.Calls))
 	}
 }

@@ -18,23 +18,23 @@ import (
 // bandLabel is the height that one row of fault names takes at the top of a plot.
 const bandLabel = vg.Length(13)
 
-// bands shades the time of each fault and writes its name at the top. Overlapping
+// faultBands shades the time of each fault and writes its name at the top. Overlapping
 // faults write theirs in different rows.
-type bands struct {
-	windows []window
+type faultBands struct {
+	windows []faultWindow
 	rows    []int // row of each window's name
 	depth   int   // rows in all
 }
 
-func (a *analysis) bands() bands {
-	var injected []window
+func (a *analysis) newFaultBands() faultBands {
+	var injected []faultWindow
 	for _, w := range a.windows {
 		if w.Injected {
 			injected = append(injected, w)
 		}
 	}
-	rows, depth := stack(injected)
-	return bands{injected, rows, depth}
+	rows, depth := assignRows(injected)
+	return faultBands{injected, rows, depth}
 }
 
 // headroomMax caps the space for fault names, however many faults overlap.
@@ -42,11 +42,12 @@ const headroomMax = 2
 
 // headroom is the share of a plot's height to leave free for the names of faults.
 func (a *analysis) headroom() float64 {
-	return min(max(0.06, float64(bandLabel)*(float64(a.bands().depth)+0.5)/260), headroomMax)
+	return min(max(0.06, float64(bandLabel)*(float64(a.newFaultBands().depth)+0.5)/260), headroomMax)
 }
 
-// stack assigns each window the first free row, so that overlapping windows get different rows.
-func stack(ws []window) (rows []int, depth int) {
+// assignRows assigns each window the first free row, so that overlapping windows get different
+// rows.
+func assignRows(ws []faultWindow) (rows []int, depth int) {
 	var free []float64 // when each row is free again
 	for _, w := range ws {
 		row := 0
@@ -62,7 +63,7 @@ func stack(ws []window) (rows []int, depth int) {
 	return rows, len(free)
 }
 
-func (b bands) Plot(c draw.Canvas, p *plot.Plot) {
+func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
 	for i, w := range b.windows {
 		left, right := x(w.Start.Seconds()), x(w.Stop.Seconds())
@@ -81,15 +82,14 @@ func (b bands) Plot(c draw.Canvas, p *plot.Plot) {
 		}
 		room := int((right - left) / 5.2)
 		name := plaintext.Clip(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
-		c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(b.rows[i])},
-			name)
+		c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(b.rows[i])}, name)
 	}
 }
 
-// grid draws a faint line at each labelled tick of the vertical axis.
-type grid struct{}
+// gridLines draws a faint line at each labelled tick of the vertical axis.
+type gridLines struct{}
 
-func (grid) Plot(c draw.Canvas, p *plot.Plot) {
+func (gridLines) Plot(c draw.Canvas, p *plot.Plot) {
 	_, y := p.Transforms(&c)
 	for _, tick := range p.Y.Tick.Marker.Ticks(p.Y.Min, p.Y.Max) {
 		if tick.Label != "" && tick.Value >= p.Y.Min && tick.Value <= p.Y.Max {
@@ -103,39 +103,41 @@ func (grid) Plot(c draw.Canvas, p *plot.Plot) {
 // the plot.
 const marksMax = 12_000
 
-// cloud draws the points of one outcome as a single path, which keeps the page small. Each outcome
-// has its own shape, so that color is not needed. Points in the same grid cell are drawn once, and
-// the grid is coarsened until at most marksMax remain.
-type cloud struct {
+// pointCloud draws the points of one outcome as a single path, which keeps the page small. Each
+// outcome has its own shape, so that color is not needed. Points in the same grid cell are drawn
+// once, and the grid is coarsened until at most marksMax remain.
+type pointCloud struct {
 	kind     harness.Kind
-	ink      role
+	ink      colorRole
 	points   plotter.XYs
 	count    int               // of operations, several of which may share a point
 	occupied map[[2]int32]bool // the cells that have a point
 }
 
-func (cl *cloud) Plot(c draw.Canvas, p *plot.Plot) {
+func (cl *pointCloud) Plot(c draw.Canvas, p *plot.Plot) {
 	x, y := p.Transforms(&c)
 	cells := make([][2]float64, len(cl.points))
 	for i, pt := range cl.points {
 		cells[i] = [2]float64{float64(x(pt.X)), float64(y(pt.Y))}
 	}
+
 	cell := 0.5
 	for ; ; cell *= 1.5 {
-		cells = snap(cells, cell)
+		cells = snapToGrid(cells, cell)
 		if len(cells) <= marksMax {
 			break
 		}
 	}
+
 	var path vg.Path
 	for _, at := range cells {
-		path = mark(path, cl.kind, vg.Point{X: vg.Length(at[0]), Y: vg.Length(at[1])})
+		path = appendMarker(path, cl.kind, vg.Point{X: vg.Length(at[0]), Y: vg.Length(at[1])})
 	}
 	cl.paint(c, path)
 }
 
-// snap moves points to a grid with the given cell size, and removes duplicates.
-func snap(points [][2]float64, cell float64) [][2]float64 {
+// snapToGrid moves points to a grid with the given cell size, and removes duplicates.
+func snapToGrid(points [][2]float64, cell float64) [][2]float64 {
 	seen := make(map[[2]float64]bool, len(points))
 	var out [][2]float64
 	for _, p := range points {
@@ -148,7 +150,7 @@ func snap(points [][2]float64, cell float64) [][2]float64 {
 	return out
 }
 
-func (cl *cloud) paint(c draw.Canvas, path vg.Path) {
+func (cl *pointCloud) paint(c draw.Canvas, path vg.Path) {
 	c.SetColor(cl.ink.ink)
 	if cl.kind == harness.Fail {
 		c.SetLineStyle(draw.LineStyle{Color: cl.ink.ink, Width: 1.2})
@@ -158,7 +160,7 @@ func (cl *cloud) paint(c draw.Canvas, path vg.Path) {
 	c.Fill(path)
 }
 
-func mark(path vg.Path, kind harness.Kind, at vg.Point) vg.Path {
+func appendMarker(path vg.Path, kind harness.Kind, at vg.Point) vg.Path {
 	line := func(d ...vg.Length) {
 		for i := 0; i < len(d); i += 2 {
 			pt := vg.Point{X: at.X + d[i], Y: at.Y + d[i+1]}
@@ -169,6 +171,7 @@ func mark(path vg.Path, kind harness.Kind, at vg.Point) vg.Path {
 			}
 		}
 	}
+
 	switch kind {
 	case harness.OK:
 		line(-1.5, 0, 0, 1.5, 1.5, 0, 0, -1.5)
@@ -183,18 +186,18 @@ func mark(path vg.Path, kind harness.Kind, at vg.Point) vg.Path {
 	return path
 }
 
-// steps draws one value for each bucket as a staircase; NaN leaves a gap.
-type steps struct {
-	buckets
+// stepLine draws one value for each bucket as a staircase; NaN leaves a gap.
+type stepLine struct {
+	timeBuckets
 	values []float64
 	end    float64 // where the last step ends; default: as wide as the others
-	ink    role
+	ink    colorRole
 	width  vg.Length
 }
 
-func (s steps) style() draw.LineStyle { return draw.LineStyle{Color: s.ink.ink, Width: s.width} }
+func (s stepLine) style() draw.LineStyle { return draw.LineStyle{Color: s.ink.ink, Width: s.width} }
 
-func (s steps) Plot(c draw.Canvas, p *plot.Plot) {
+func (s stepLine) Plot(c draw.Canvas, p *plot.Plot) {
 	x, y := p.Transforms(&c)
 	var line []vg.Point
 	for i, v := range s.values {
@@ -209,6 +212,7 @@ func (s steps) Plot(c draw.Canvas, p *plot.Plot) {
 		}
 		line = append(line, vg.Point{X: x(left), Y: y(v)}, vg.Point{X: x(right), Y: y(v)})
 	}
+
 	if len(line) > 0 {
 		c.StrokeLines(s.style(), line)
 	}
@@ -218,7 +222,7 @@ func (s steps) Plot(c draw.Canvas, p *plot.Plot) {
 type secondTicks struct{}
 
 func (secondTicks) Ticks(lo, hi float64) []plot.Tick {
-	ticks := round(0, hi-lo, roundStep((hi-lo)/8, 1))
+	ticks := roundTicks(0, hi-lo, roundStep((hi-lo)/8, 1))
 	for i := range ticks {
 		ticks[i].Value += lo
 	}
@@ -229,13 +233,13 @@ func (secondTicks) Ticks(lo, hi float64) []plot.Tick {
 type countTicks struct{ top float64 }
 
 func (t countTicks) Ticks(lo, _ float64) []plot.Tick {
-	return round(lo, t.top, roundStep(t.top/4, 1))
+	return roundTicks(lo, t.top, roundStep(t.top/4, 1))
 }
 
-func round(lo, hi, step float64) []plot.Tick {
+func roundTicks(lo, hi, step float64) []plot.Tick {
 	var ticks []plot.Tick
 	for v := math.Ceil(lo/step) * step; v <= hi+step/1e6; v += step {
-		ticks = append(ticks, plot.Tick{Value: v, Label: thousands(int(math.Round(v)))})
+		ticks = append(ticks, plot.Tick{Value: v, Label: groupDigits(int(math.Round(v)))})
 	}
 	return ticks
 }
@@ -249,8 +253,8 @@ func roundStep(want, unit float64) float64 {
 	return step
 }
 
-// niceAbove rounds v up to a round number for the end of an axis.
-func niceAbove(v float64) float64 {
+// roundUpAxisEnd rounds v up to a round number for the end of an axis.
+func roundUpAxisEnd(v float64) float64 {
 	step := roundStep(v/4, 1)
 	return math.Ceil(v/step) * step
 }

@@ -34,11 +34,13 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
+
 	a := analyse(res, h)
 	p, err := newPage(a, lines)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
+
 	for _, name := range []string{
 		historyFile, "schedule.json", "verdict.json", "junit.xml",
 		"trace.jsonl", "logs",
@@ -47,27 +49,33 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 			p.Beside = append(p.Beside, name)
 		}
 	}
+
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
+
 	for _, e := range entries {
 		p.About = p.About || e.Name() == storeFile
 		if filepath.Ext(e.Name()) == harness.CaptureExt {
 			p.Beside = append(p.Beside, e.Name())
 		}
 	}
+
 	var logsErr error
 	p.Logs, logsErr = writeLogs(dir, res, a.ops)
 	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, a.ops))
-	p.Data = archives(dir)
-	page, err := fill("page.html", p)
+	p.Data = dataArchives(dir)
+	page, err := renderTemplate("page.html", p)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
-	errs := []error{replace(filepath.Join(dir, IndexFile), page), writeCores(dir, res, a.ops), logsErr}
+
+	errs := []error{
+		writeFileAtomically(filepath.Join(dir, IndexFile), page), writeCounterexamples(dir, res, a.ops), logsErr,
+	}
 	for _, pic := range p.Pictures {
-		errs = append(errs, replace(filepath.Join(dir, pic.File), pic.data))
+		errs = append(errs, writeFileAtomically(filepath.Join(dir, pic.File), pic.data))
 	}
 	return errors.Join(errs...)
 }
@@ -85,15 +93,14 @@ func saveHistory(dir string, h []harness.Op) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}
-	b, err := linesOf(h, func(harness.Op) bool { return true })
+	b, err := encodeLines(h, func(harness.Op) bool { return true })
 	if err != nil {
 		return err
 	}
-	return replace(filepath.Join(dir, historyFile), b)
+	return writeFileAtomically(filepath.Join(dir, historyFile), b)
 }
 
-// replace writes a file atomically.
-func replace(path string, data []byte) error {
+func writeFileAtomically(path string, data []byte) error {
 	if err := renameio.WriteFile(path, data, 0o644, renameio.WithTempDir(filepath.Dir(path))); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}

@@ -22,8 +22,8 @@ import (
 
 var keep = flag.String("keep", "", "folder to leave the fixture's report in, for looking at it")
 
-// write makes a report and returns its page.
-func write(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) {
+// writeReport makes a report and returns its page.
+func writeReport(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) {
 	t.Helper()
 	dir = t.TempDir()
 	if err := Write(dir, res, h); err != nil {
@@ -38,7 +38,7 @@ func write(t *testing.T, res harness.Result, h []harness.Op) (dir, html string) 
 
 func TestWriteBatchesWritesTheSamePageAsWrite(t *testing.T) {
 	f := newFixture()
-	_, want := write(t, f.result(), f.lines)
+	_, want := writeReport(t, f.result(), f.lines)
 
 	dir := t.TempDir()
 	if err := WriteBatches(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
@@ -53,12 +53,13 @@ func TestWriteBatchesWritesTheSamePageAsWrite(t *testing.T) {
 func TestPageContainsAllSections(t *testing.T) {
 	f := newFixture()
 	res := f.result()
-	dir, html := write(t, res, f.lines)
+	dir, html := writeReport(t, res, f.lines)
 	if *keep != "" {
 		if err := Write(*keep, res, f.lines); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	for name, want := range map[string]string{
 		"verdict":             `<b class="verdict">invalid</b>`,
 		"headline":            "An acknowledged write was lost",
@@ -86,9 +87,11 @@ func TestPageContainsAllSections(t *testing.T) {
 			t.Errorf("%s: the page lacks %q", name, want)
 		}
 	}
+
 	if n := strings.Count(html, `class="plot"`); n != 3 {
 		t.Errorf("got %d plots, want 3", n)
 	}
+
 	picture, err := os.ReadFile(filepath.Join(dir, "porcupine.html"))
 	if err != nil || !bytes.Contains(picture, []byte("drawn")) {
 		t.Errorf("porcupine.html: got %q, %v, want the checker's picture", picture, err)
@@ -98,7 +101,7 @@ func TestPageContainsAllSections(t *testing.T) {
 // A link to an operation or a fault must lead somewhere on the page.
 func TestLinksLeadSomewhere(t *testing.T) {
 	f := newFixture()
-	_, html := write(t, f.result(), f.lines)
+	_, html := writeReport(t, f.result(), f.lines)
 	links := regexp.MustCompile(`href="#([^"]+)"`).FindAllStringSubmatch(html, -1)
 	if len(links) < 30 {
 		t.Fatalf("got %d links within the page, want at least those of the proof", len(links))
@@ -113,11 +116,12 @@ func TestLinksLeadSomewhere(t *testing.T) {
 // The page must work offline, and its drawings must be well-formed XML.
 func TestPageIsSelfContained(t *testing.T) {
 	f := newFixture()
-	_, html := write(t, f.result(), f.lines)
+	_, html := writeReport(t, f.result(), f.lines)
 	outside := regexp.MustCompile(`(?:src|href)="(https?:)?//|@import|url\((?:["']?)https?:`)
 	if got := outside.FindString(html); got != "" {
 		t.Errorf("the page asks the network: %q", got)
 	}
+
 	for _, svg := range regexp.MustCompile(`(?s)<svg.*?</svg>`).FindAllString(html, -1) {
 		d := xml.NewDecoder(strings.NewReader(svg))
 		for {
@@ -147,17 +151,20 @@ func TestHostileTextIsShownAsText(t *testing.T) {
 			f.lines[i].Siblings[j].Value += evil
 		}
 	}
+
 	for i := range res.Findings {
 		for j := range res.Findings[i].Anomalies {
 			res.Findings[i].Anomalies[j].Key += evil
 			res.Findings[i].Anomalies[j].Story[0] += evil
 		}
 	}
+
 	for i := range res.Faults {
 		res.Faults[i].Fault.Name += evil
 	}
+
 	res.Reasons[0] += evil
-	_, html := write(t, res, f.lines)
+	_, html := writeReport(t, res, f.lines)
 	if i := strings.Index(html, "<script>alert"); i >= 0 {
 		t.Errorf("markup got through: %q", html[max(0, i-200):i+40])
 	}
@@ -178,10 +185,7 @@ func TestIncompleteResultsStillHaveAPage(t *testing.T) {
 	}{
 		{"nothing at all", harness.Result{Verdict: harness.Unknown}, nil, "Nothing can be said"},
 		{"no history", f.result(), nil, "An acknowledged write was lost"},
-		{
-			"proof that is not in the history", dangling, f.lines[:40],
-			"the two writes are concurrent",
-		},
+		{"proof that is not in the history", dangling, f.lines[:40], "the two writes are concurrent"},
 		{"an invocation only", harness.Result{
 			Verdict: harness.Unknown,
 			Reasons: []string{"killed"},
@@ -194,7 +198,7 @@ func TestIncompleteResultsStillHaveAPage(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if _, html := write(t, c.res, c.h); !strings.Contains(html, c.want) {
+			if _, html := writeReport(t, c.res, c.h); !strings.Contains(html, c.want) {
 				t.Errorf("the page lacks %q", c.want)
 			}
 		})
@@ -205,15 +209,15 @@ func TestIncompleteResultsStillHaveAPage(t *testing.T) {
 // in its header, and once below.
 func TestExplanationAppearsOnce(t *testing.T) {
 	const story = "The milk was acknowledged and is gone."
-	_, html := write(t, harness.Result{
-		Verdict: harness.Invalid, Reasons: []string{"lost-writes: 1 lost-write in 2 writes: " +
-			story},
+	_, html := writeReport(t, harness.Result{
+		Verdict: harness.Invalid, Reasons: []string{"lost-writes: 1 lost-write in 2 writes: " + story},
 		Findings: []harness.Finding{{
 			Checker: "lost-writes", Verdict: harness.Invalid,
 			Summary:   "1 lost-write in 2 writes: " + story,
 			Anomalies: []harness.Anomaly{{Kind: "lost-write", Key: "cart", Story: []string{story}}},
 		}},
 	}, nil)
+
 	for part := range strings.SplitSeq(html, "</header>") {
 		if n := strings.Count(part, story); n != 1 {
 			t.Errorf("got the story %d times, want it once", n)
@@ -233,16 +237,19 @@ func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
 			Story: []string{"A read of " + key + " was stale.", "Details of " + key + "."},
 		}
 	}
+
 	res.Findings = []harness.Finding{{
 		Checker: "steady", Verdict: harness.Invalid, Summary: "7 stale-read in 9 gets",
 		Counts:    map[string]int{"stale-read": 7},
 		Anomalies: []harness.Anomaly{stale("a", "f3"), stale("b")},
 	}}
+
 	var text strings.Builder
 	if err := Text(&text, res); err != nil {
 		t.Fatal(err)
 	}
-	_, html := write(t, res, f.lines)
+
+	_, html := writeReport(t, res, f.lines)
 	for got, wants := range map[string][]string{
 		text.String(): {
 			"faults:", "session guarantees: 7 stale reads in 9 gets",
@@ -274,7 +281,7 @@ func TestPageOmitsSiblingsForStoreWithoutThem(t *testing.T) {
 	for i, op := range f.lines {
 		f.lines[i].Context, f.lines[i].Siblings = nil, op.Siblings[:min(1, len(op.Siblings))]
 	}
-	_, html := write(t, res, f.lines)
+	_, html := writeReport(t, res, f.lines)
 	_, body, _ := strings.Cut(html, "</style>")
 	if got := regexp.MustCompile(`(?i).{0,40}(sibling|context)`).FindString(body); got != "" {
 		t.Errorf("the page says %q", got)
@@ -291,7 +298,8 @@ func TestLongHistoryKeepsThePageSmall(t *testing.T) {
 			long = append(long, op)
 		}
 	}
-	_, html := write(t, f.result(), long)
+
+	_, html := writeReport(t, f.result(), long)
 	if len(html) > 2<<20 {
 		t.Errorf("got a page of %d bytes for %d lines, want at most 2 MiB", len(html), len(long))
 	}
@@ -308,6 +316,7 @@ func TestTextContainsAllSections(t *testing.T) {
 	if err := Text(&buf, res); err != nil {
 		t.Fatal(err)
 	}
+
 	got := buf.String()
 	if !strings.HasPrefix(got, "INVALID: An acknowledged write was lost") {
 		t.Errorf("the verdict does not come first:\n%s", got)
@@ -318,6 +327,7 @@ func TestTextContainsAllSections(t *testing.T) {
 	if strings.Contains(got, "\x1b") {
 		t.Error("colours without a terminal")
 	}
+
 	for _, want := range []string{
 		"the two writes are concurrent", "1 lost write (lost-write):\n  1. key cart:17, value eggs",
 		"evidence: operations ",
@@ -333,10 +343,7 @@ func TestTextContainsAllSections(t *testing.T) {
 
 // A report must say if a bug was seeded, so that nobody takes it for a real one.
 func TestSeededBugIsNamed(t *testing.T) {
-	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{
-		Suite: "cart", World: "sim",
-		Mutant: "M48",
-	}}
+	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{Suite: "cart", World: "sim", Mutant: "M48"}}
 	dir := t.TempDir()
 	var told strings.Builder
 	if err := errors.Join(Write(dir, res, nil), Text(&told, res)); err != nil {
@@ -364,19 +371,21 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 		strings.Contains(told.String(), "INVALID") {
 		t.Errorf("the text says\n%s", &told)
 	}
+
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
-	if err != nil || !strings.Contains(string(page), `<body class="found">`) ||
-		!strings.Contains(string(page), `<b class="verdict">expected failure</b>`) ||
-		strings.Contains(string(page), ">invalid<") {
+	if err != nil || !strings.Contains(string(page), `<body class="found">`) || !strings.Contains(string(page),
+		`<b class="verdict">expected failure</b>`) || strings.Contains(string(page), ">invalid<") {
 		t.Errorf("%v; the page calls it invalid", err)
 	}
-	store(t, filepath.Join(dir, "control"), res)
+
+	writeRunFolder(t, filepath.Join(dir, "control"), res)
 	runs, err := runsIn(os.DirFS(dir))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for only, want := range map[string]int{"found": 1, "invalid": 0, "": 1} {
-		if got := len(list(dir, runs, only).Figures); got != want {
+		if got := len(newRunListPage(dir, runs, only).Figures); got != want {
 			t.Errorf("%d runs are %q, want %d", got, only, want)
 		}
 	}
@@ -407,7 +416,7 @@ func TestTextReportsAWriterThatFails(t *testing.T) {
 	}
 }
 
-func TestAPlanNamesTheKindsThatItsScheduleLacks(t *testing.T) {
+func TestPlanNamesTheKindsThatItsScheduleLacks(t *testing.T) {
 	var buf bytes.Buffer
 	if err := Plan(&buf, harness.Plan{
 		Nemesis:  "power=all,clock=bump,./fault.sh",

@@ -15,9 +15,9 @@ type faultRow struct {
 	harness.FaultRecord
 	Title, Target   string
 	Planned, Actual string
-	Before          probeSum
-	During          probeSum
-	After           probeSum
+	Before          probeSummary
+	During          probeSummary
+	After           probeSummary
 	Failing         []string // probes with an unexpected result
 	MoreFailing     int
 	Proven          bool
@@ -26,14 +26,14 @@ type faultRow struct {
 // Band returns the CSS class of the fault's colour in plots.
 func (r faultRow) Band() string { return bandRole(r.Fault).name }
 
-// A probeSum summarizes the probes before, during or after a fault.
-type probeSum struct {
+// A probeSummary summarizes the probes before, during or after a fault.
+type probeSummary struct {
 	Good, All int
 	What      []string
 }
 
 // Lines lists the probes if there are few, or else counts those with the expected result.
-func (s probeSum) Lines() []string {
+func (s probeSummary) Lines() []string {
 	switch {
 	case s.All == 0:
 		return []string{"–"}
@@ -44,37 +44,40 @@ func (s probeSum) Lines() []string {
 }
 
 // Bad reports whether a probe failed.
-func (s probeSum) Bad() bool { return s.Good < s.All }
+func (s probeSummary) Bad() bool { return s.Good < s.All }
 
 func (a *analysis) faultRows() []faultRow {
 	windows := slices.Clone(a.windows)
 	for _, f := range allFaults(a.res)[len(a.res.Faults):] {
-		windows = append(windows, a.window(f))
+		windows = append(windows, a.windowOf(f))
 	}
+
 	out := make([]faultRow, 0, len(windows))
 	for _, w := range windows {
 		row := faultRow{
-			FaultRecord: w.FaultRecord, Title: faultTitle(w.Fault), Target: faultTarget(w.Fault),
-			Planned: span(w.Fault.Start, w.Fault.Stop), Actual: "never injected",
-			Proven: w.Evidence.Proven(),
+			FaultRecord: w.FaultRecord,
+			Title:       faultTitle(w.Fault),
+			Target:      faultTarget(w.Fault),
+			Planned:     formatSpan(w.Fault.Start, w.Fault.Stop),
+			Actual:      "never injected",
+			Proven:      w.Evidence.Proven(),
 		}
+
 		switch {
 		case w.Injected && w.Evidence.Healed > 0:
-			row.Actual = span(w.Start, w.Stop)
+			row.Actual = formatSpan(w.Start, w.Stop)
 		case w.Injected:
 			row.Actual = fmt.Sprintf("%.2f s – never healed", w.Start.Seconds())
 		}
-		sums := map[string]*probeSum{
-			"before": &row.Before, "during": &row.During,
-			"after": &row.After,
-		}
+
+		sums := map[string]*probeSummary{"before": &row.Before, "during": &row.During, "after": &row.After}
 		for _, p := range w.Evidence.Probes {
 			s := sums[p.When]
 			if s == nil {
 				continue
 			}
 			s.All++
-			s.What = append(s.What, p.What+": "+observed(p))
+			s.What = append(s.What, p.What+": "+formatProbe(p))
 			if p.Want == p.Got {
 				s.Good++
 				continue
@@ -83,16 +86,16 @@ func (a *analysis) faultRows() []faultRow {
 				row.MoreFailing++
 				continue
 			}
-			row.Failing = append(row.Failing, fmt.Sprintf("%s, at %s: %s: %s", p.When,
-				instant(p.Time), p.What, observed(p)))
+			row.Failing = append(row.Failing,
+				fmt.Sprintf("%s, at %s: %s: %s", p.When, formatInstant(p.Time), p.What, formatProbe(p)))
 		}
 		out = append(out, row)
 	}
 	return out
 }
 
-// observed formats a probe's result, and whether it was the expected one.
-func observed(p harness.Probe) string {
+// formatProbe formats a probe's result, and whether it was the expected one.
+func formatProbe(p harness.Probe) string {
 	saw := map[bool]string{true: "yes", false: "no"}[p.Got]
 	if p.Want == p.Got {
 		return saw + " ✓"
@@ -100,8 +103,8 @@ func observed(p harness.Probe) string {
 	return saw + " ✗"
 }
 
-// A matrix shows the final state of each key on each node, where they differ.
-type matrix struct {
+// A finalStateMatrix shows the final state of each key on each node, where they differ.
+type finalStateMatrix struct {
 	Nodes []harness.NodeID
 	Rows  []matrixRow
 	Keys  int // number of keys that were read
@@ -116,9 +119,9 @@ type matrixRow struct {
 // A matrixCell is one copy: equal letters are equal states.
 type matrixCell struct{ Letter, Tip, Class string }
 
-// matrix compares the last final read of each copy. It is nil if none was read.
-func (a *analysis) matrix() *matrix {
-	m := new(matrix)
+// newFinalStateMatrix compares the last final read of each copy. It is nil if none was read.
+func (a *analysis) newFinalStateMatrix() *finalStateMatrix {
+	m := new(finalStateMatrix)
 	for _, op := range a.history.Outline() {
 		if isFinalRead(&op) && !slices.Contains(m.Nodes, op.Node) {
 			m.Nodes = append(m.Nodes, op.Node)
@@ -142,7 +145,7 @@ func isFinalRead(op *harness.Op) bool {
 }
 
 // add adds the final reads of further keys.
-func (m *matrix) add(reads []call) {
+func (m *finalStateMatrix) add(reads []call) {
 	last := make(map[string]map[harness.NodeID]call)
 	for _, c := range reads {
 		if last[c.inv.Key] == nil {
@@ -181,9 +184,7 @@ func haveEqualAnswers(copies map[harness.NodeID]call) bool {
 	return true
 }
 
-func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]call) (row matrixRow,
-	differs bool,
-) {
+func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]call) (row matrixRow, differs bool) {
 	row.Key = key
 	letters := make(map[string]int)
 	for _, n := range nodes {
@@ -193,21 +194,20 @@ func matrixRowOf(key string, nodes []harness.NodeID, copies map[harness.NodeID]c
 			row.Cells = append(row.Cells, matrixCell{Tip: "not an owner", Class: "none"})
 			continue
 		case c.outcome() != harness.OK:
-			row.Cells = append(row.Cells, matrixCell{
-				Letter: "?", Tip: c.done.Error,
-				Class: "unread",
-			})
+			row.Cells = append(row.Cells, matrixCell{Letter: "?", Tip: c.done.Error, Class: "unread"})
 			differs = true
 			continue
 		}
-		id := cmp.Or(c.done.State, answered(*c.done))
+
+		id := cmp.Or(c.done.State, formatResponse(*c.done))
 		if _, ok := letters[id]; !ok {
 			letters[id] = len(letters)
 		}
+
 		i := letters[id]
 		row.Cells = append(row.Cells, matrixCell{
 			Letter: string(rune('A' + i%26)), Class: fmt.Sprintf("s%d", i%4),
-			Tip: fmt.Sprintf("%s: %s", n, answered(*c.done)),
+			Tip: fmt.Sprintf("%s: %s", n, formatResponse(*c.done)),
 		})
 	}
 	return row, differs || len(letters) > 1
@@ -237,14 +237,15 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 			}
 			keys[an.Key] = true
 			for _, op := range an.Ops {
-				if c := a.at[op]; c != nil {
+				if c := a.callByLine[op]; c != nil {
 					proof[c.inv.Index] = true
 				}
 			}
 		}
 	}
+
 	room := opRowsMax - len(proof)
-	for _, list := range [][]call{a.calls, a.finals} {
+	for _, list := range [][]call{a.calls, a.finalReads} {
 		for _, c := range list {
 			is := proof[c.inv.Index]
 			switch {
@@ -260,21 +261,31 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 			rows = append(rows, opRowOf(c, is))
 		}
 	}
+
 	slices.SortFunc(rows, func(x, y opRow) int { return x.Index - y.Index })
 	return rows, cut
 }
 
 func opRowOf(c call, proof bool) opRow {
 	row := opRow{
-		Index: c.inv.Index, Done: c.done.Index, Time: instant(c.inv.Time), Took: short(c.latency()),
-		Process: fmt.Sprint(c.inv.Process), What: opLabel(*c.inv), Key: keysLabel(*c.inv),
-		Node: c.inv.Node, Kind: c.outcome(), Saw: c.done.Error, Proof: proof,
+		Index:   c.inv.Index,
+		Done:    c.done.Index,
+		Time:    formatInstant(c.inv.Time),
+		Took:    formatDuration(c.latency()),
+		Process: fmt.Sprint(c.inv.Process),
+		What:    opLabel(*c.inv),
+		Key:     keysLabel(*c.inv),
+		Node:    c.inv.Node,
+		Kind:    c.outcome(),
+		Saw:     c.done.Error,
+		Proof:   proof,
 	}
 	if c.inv.IsSample() {
 		row.Process = "sample"
 	} else if c.inv.Process == harness.FinalProcess {
 		row.Process = "final"
 	}
+
 	if c.done.Index == 0 {
 		row.Done = c.inv.Index // it never completed
 	}
@@ -282,8 +293,9 @@ func opRowOf(c call, proof bool) opRow {
 		row.Sent = valueText(c.inv.Value)
 	}
 	if c.outcome() == harness.OK && (!c.inv.IsWrite() || len(c.done.Siblings) > 0) {
-		row.Saw = answered(*c.done)
+		row.Saw = formatResponse(*c.done)
 	}
+
 	var parts []string
 	for _, r := range replies(c) {
 		s := string(r.Node) + " " + r.State
@@ -292,6 +304,7 @@ func opRowOf(c call, proof bool) opRow {
 		}
 		parts = append(parts, s)
 	}
+
 	row.Replies = strings.Join(parts, ", ")
 	return row
 }

@@ -24,41 +24,41 @@ const (
 	depthMax = 3    // maximum folder depth of a run; a hunt nests a folder per trial
 )
 
-// A listing is the page of all runs.
-type listing struct {
+// A runListPage is the page of all runs.
+type runListPage struct {
 	Root     string
-	Sections []section
-	Counts   []share // by class
-	Only     string  // the class to filter by; empty for all
-	Left     int     // older runs that are not listed
+	Sections []runSection
+	Counts   []verdictCount // by class
+	Only     string         // the class to filter by; empty for all
+	Left     int            // older runs that are not listed
 	Names    [][2]string
 	Figures  []map[int]string // each run's figure values, by index in Names
 }
 
-// A section has the runs with the same expected verdict.
-type section struct {
+// A runSection has the runs with the same expected verdict.
+type runSection struct {
 	Title, Doc string
-	Groups     []group
+	Groups     []runGroup
 }
 
-// A group has the runs of a workload, the newest first.
-type group struct {
+// A runGroup has the runs of a workload, the newest first.
+type runGroup struct {
 	Workload string
 	Counts   string // "12 runs: 11 valid, 1 unknown"
-	Runs     []listed
+	Runs     []runRow
 }
 
-type share struct {
+type verdictCount struct {
 	Class string
 	Runs  int
 }
 
 // Word is the display name of the class.
-func (s share) Word() string { return classWord(s.Class) }
+func (c verdictCount) Word() string { return classWord(c.Class) }
 
-// A listed is one row in the list of runs. It keeps little of the result, because there may be
+// A runRow is one row in the list of runs. It keeps little of the result, because there may be
 // thousands.
-type listed struct {
+type runRow struct {
 	Link     string // its folder
 	Class    string // see [class]
 	Word     string // display name of the verdict
@@ -75,18 +75,16 @@ type listed struct {
 // file is damaged is unknown.
 func Stored(results string) ([]harness.Result, error) {
 	var all []harness.Result
-	err := eachRun(os.DirFS(results), func(_ string, res harness.Result) {
+	err := forEachRun(os.DirFS(results), func(_ string, res harness.Result) {
 		all = append(all, res)
 	})
-	slices.SortStableFunc(all, func(a, b harness.Result) int {
-		return b.Started.Compare(a.Started)
-	})
+	slices.SortStableFunc(all, func(a, b harness.Result) int { return b.Started.Compare(a.Started) })
 	return all, err
 }
 
-// eachRun calls yield for each run under results, with its folder. Runs that are in progress, were
-// killed or have a damaged verdict file are included as unknown.
-func eachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
+// forEachRun calls yield for each run under results, with its folder. Runs that are in progress,
+// were killed or have a damaged verdict file are included as unknown.
+func forEachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
 	err := fs.WalkDir(results, ".", func(name string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil && name == ".":
@@ -98,6 +96,7 @@ func eachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
 		case d.IsDir() || d.Name() != "verdict.json":
 			return nil
 		}
+
 		var res harness.Result
 		data, err := fs.ReadFile(results, name)
 		if err == nil {
@@ -106,6 +105,7 @@ func eachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
 		if err != nil {
 			res = harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}
 		}
+
 		res.Plan.Suite = cmp.Or(res.Plan.Suite, path.Dir(name))
 		yield(path.Dir(name), res)
 		return nil
@@ -117,47 +117,48 @@ func eachRun(results fs.FS, yield func(dir string, res harness.Result)) error {
 }
 
 // runsIn lists the runs of a folder, newest first.
-func runsIn(results fs.FS) ([]listed, error) {
-	var runs []listed
-	err := eachRun(results, func(dir string, res harness.Result) {
-		run := listed{
-			Link: dir + "/", Class: class(res, res.Verdict), Word: res.Word(), Plan: res.Plan,
-			Started: res.Started, Ops: tally(res.Stats).Total(), figures: Figures(res),
+func runsIn(results fs.FS) ([]runRow, error) {
+	var runs []runRow
+	err := forEachRun(results, func(dir string, res harness.Result) {
+		run := runRow{
+			Link: dir + "/", Class: verdictClass(res, res.Verdict), Word: res.Word(), Plan: res.Plan,
+			Started: res.Started, Ops: outcomeCounts(res.Stats).Total(), figures: Figures(res),
 		}
 		run.Plan.Schedule = nil
 		if len(res.Reasons) > 0 {
-			run.Headline = plaintext.Clip(brief(res.Reasons[0], res.Findings), figureMax)
+			run.Headline = plaintext.Clip(withoutExample(res.Reasons[0], res.Findings), figureMax)
 		}
 		_, err := fs.Stat(results, path.Join(dir, IndexFile))
 		run.page = err == nil
 		runs = append(runs, run)
 	})
-	slices.SortFunc(runs, func(a, b listed) int {
+
+	slices.SortFunc(runs, func(a, b runRow) int {
 		return cmp.Or(b.Started.Compare(a.Started), cmp.Compare(a.Link, b.Link))
 	})
 	return runs, err
 }
 
-// list builds the page's data. If only is set, it includes only the runs of that class.
-func list(root string, runs []listed, only string) listing {
-	l := listing{Root: root, Only: only}
+// newRunListPage builds the page's data. If only is set, it includes only the runs of that class.
+func newRunListPage(root string, runs []runRow, only string) runListPage {
+	l := runListPage{Root: root, Only: only}
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
-		l.Counts = append(l.Counts, share{c, countClass(runs, c)})
+		l.Counts = append(l.Counts, verdictCount{c, countClass(runs, c)})
 	}
 	if only != "" {
-		runs = slices.DeleteFunc(slices.Clone(runs), func(r listed) bool {
-			return r.Class != only
-		})
+		runs = slices.DeleteFunc(slices.Clone(runs), func(r runRow) bool { return r.Class != only })
 	}
+
 	l.Left = max(0, len(runs)-runsMax)
 	runs = runs[:len(runs)-l.Left]
-	sections := []section{
+	sections := []runSection{
 		{Title: "Tests", Doc: "The store is expected to satisfy its guarantees."},
 		{
 			Title: "Controls",
 			Doc:   "These runs are expected to fail. They show that the checkers detect violations.",
 		},
 	}
+
 	places := map[[2]string]int{}
 	for i, r := range runs {
 		r.Place = i
@@ -172,22 +173,25 @@ func list(root string, runs []listed, only string) listing {
 			}
 			values[at] = f.Value
 		}
+
 		l.Figures = append(l.Figures, values)
 		s := &sections[0]
 		if r.Plan.MustFind() {
 			s = &sections[1]
 		}
+
 		name := cmp.Or(r.Plan.Workload, r.Plan.Suite)
-		at := slices.IndexFunc(s.Groups, func(g group) bool { return g.Workload == name })
+		at := slices.IndexFunc(s.Groups, func(g runGroup) bool { return g.Workload == name })
 		if at < 0 {
 			at = len(s.Groups)
-			s.Groups = append(s.Groups, group{Workload: name})
+			s.Groups = append(s.Groups, runGroup{Workload: name})
 		}
 		s.Groups[at].Runs = append(s.Groups[at].Runs, r)
 	}
+
 	for _, s := range sections {
 		for i := range s.Groups {
-			s.Groups[i].Counts = endings(s.Groups[i].Runs)
+			s.Groups[i].Counts = formatVerdictCounts(s.Groups[i].Runs)
 		}
 		if len(s.Groups) > 0 {
 			l.Sections = append(l.Sections, s)
@@ -196,7 +200,7 @@ func list(root string, runs []listed, only string) listing {
 	return l
 }
 
-func countClass(runs []listed, class string) (n int) {
+func countClass(runs []runRow, class string) (n int) {
 	for _, r := range runs {
 		if r.Class == class {
 			n++
@@ -205,22 +209,22 @@ func countClass(runs []listed, class string) (n int) {
 	return n
 }
 
-// endings counts runs by verdict.
-func endings(runs []listed) string {
+// formatVerdictCounts counts runs by verdict.
+func formatVerdictCounts(runs []runRow) string {
 	var parts []string
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
 		if n := countClass(runs, c); n > 0 {
-			parts = append(parts, thousands(n)+" "+classWord(c))
+			parts = append(parts, groupDigits(n)+" "+classWord(c))
 		}
 	}
-	return count(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
+	return formatCount(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
 }
 
 // Store names the store and its version.
-func (r listed) Store() string { return storeName(r.Plan) }
+func (r runRow) Store() string { return storeName(r.Plan) }
 
 // Settings says how the store was configured. A run with a damaged verdict has none.
-func (r listed) Settings() string {
+func (r runRow) Settings() string {
 	if r.Plan.Target == "" {
 		return ""
 	}
@@ -228,7 +232,7 @@ func (r listed) Settings() string {
 }
 
 // When returns when a run began, in UTC as its folder's name does.
-func (r listed) When() string {
+func (r runRow) When() string {
 	if r.Started.IsZero() {
 		return "?"
 	}
@@ -247,20 +251,23 @@ func WriteIndex(results string) (err error) {
 		return fmt.Errorf("list runs: %w", err)
 	}
 	defer func() { err = errors.Join(err, dir.Close()) }() // closing also unlocks it
+
 	// Some file systems have no locks; there the list may lack a run until the next one ends.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	file := filepath.Join(results, IndexFile)
 	if old, err := os.ReadFile(file); err == nil && !bytes.Contains(old, []byte(indexTitle)) {
 		return nil
 	}
+
 	runs, err := runsIn(os.DirFS(results))
 	if err != nil {
 		return err
 	}
+
 	for i := range runs { // without a server, a link to a folder does not open its index
 		if runs[i].page {
 			runs[i].Link += IndexFile
 		}
 	}
-	return writePage(file, "runs.html", list(filepath.Base(results), runs, ""))
+	return writePage(file, "runs.html", newRunListPage(filepath.Base(results), runs, ""))
 }

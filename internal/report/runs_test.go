@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// ofRun returns a result with figures of every group.
-func ofRun(suite string, seed uint64, control bool) harness.Result {
+// exampleResult returns a result with figures of every group.
+func exampleResult(suite string, seed uint64, control bool) harness.Result {
 	res := harness.Result{
 		Plan: harness.Plan{
 			Suite: suite, Workload: suite, Nemesis: "partition", World: "sim", Seed: seed,
@@ -39,13 +39,14 @@ func ofRun(suite string, seed uint64, control bool) harness.Result {
 
 func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 	var b strings.Builder
-	if err := Compare(&b, ofRun("cart", 7, false), ofRun("cart-lww", 7, true)); err != nil {
+	if err := Compare(&b, exampleResult("cart", 7, false), exampleResult("cart-lww", 7, true)); err != nil {
 		t.Fatal(err)
 	}
+
 	got := strings.Join(strings.Fields(b.String()), " ")
 	for _, want := range []string{
 		"≠ workload cart cart-lww", "≠ verdict valid expected failure",
-		"≠ lost writes – " + thousands(1234), "≠ divergent keys – 1",
+		"≠ lost writes – " + groupDigits(1234), "≠ divergent keys – 1",
 		"outside faults 90 of 100, 90.0% 90 of 100, 90.0%",
 		"inside faults 1 of 2, 50.0% 1 of 2, 50.0%",
 		"p50 1.00 ms 1.00 ms", "p99 1.00 s 1.00 s", "p99.9 60.00 s 60.00 s",
@@ -56,29 +57,32 @@ func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 			t.Errorf("no %q in\n%s", want, b.String())
 		}
 	}
+
 	if strings.Contains(got, "seed") {
 		t.Errorf("a setting that is equal in both runs is listed:\n%s", b.String())
 	}
 }
 
-func TestTheListOfRunsNeedsNoServer(t *testing.T) {
+func TestListOfRunsNeedsNoServer(t *testing.T) {
 	dir := t.TempDir()
 	evil := `</script><script>alert(1)</script>`
-	store(t, filepath.Join(dir, "a"), ofRun("cart", 1, false))
-	store(t, filepath.Join(dir, "b"), ofRun("cart-lww", 2, true))
-	other := ofRun(evil, 3, false)
+	writeRunFolder(t, filepath.Join(dir, "a"), exampleResult("cart", 1, false))
+	writeRunFolder(t, filepath.Join(dir, "b"), exampleResult("cart-lww", 2, true))
+	other := exampleResult(evil, 3, false)
 	other.Plan.Target, other.Plan.Terms = "olric", harness.Terms{
 		Promise: "eventual", Version: "0.7", Settings: map[string]string{"quorum": "2"},
 	}
-	store(t, filepath.Join(dir, "c"), other)
+	writeRunFolder(t, filepath.Join(dir, "c"), other)
 	if err := WriteIndex(dir); err != nil {
 		t.Fatal(err)
 	}
+
 	data, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	page := string(data)
 	if err != nil || strings.Contains(page, evil) || strings.Contains(page, ">invalid</a>") {
 		t.Errorf("%v; text of a user is part of the page, or a control run is called invalid", err)
 	}
+
 	rest := page
 	for _, want := range []string{
 		"<h2>Tests", `href="c/index.html"`, `olric 0.7<div class="soft">model eventual, quorum=2<`,
@@ -108,15 +112,16 @@ func TestForeignIndexFileIsNotOverwritten(t *testing.T) {
 }
 
 func TestThousandRunsFitIntoAPage(t *testing.T) {
-	var runs []listed
+	var runs []runRow
 	for i := range runsMax + 5 {
-		res := ofRun("cart", uint64(i), i%2 == 0)
-		runs = append(runs, listed{
-			Link: fmt.Sprint("run-", i, "/"), Class: class(res, res.Verdict), Word: res.Word(),
+		res := exampleResult("cart", uint64(i), i%2 == 0)
+		runs = append(runs, runRow{
+			Link: fmt.Sprint("run-", i, "/"), Class: verdictClass(res, res.Verdict), Word: res.Word(),
 			Plan: res.Plan, Started: res.Started, figures: Figures(res),
 		})
 	}
-	page, err := fill("runs.html", list("results", runs, ""))
+
+	page, err := renderTemplate("runs.html", newRunListPage("results", runs, ""))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -27,6 +27,7 @@ func Handler(results string) (http.Handler, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open results: %w", err)
 	}
+
 	files := http.FileServerFS(root.FS())
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
@@ -35,7 +36,7 @@ func Handler(results string) (http.Handler, error) {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		page, err := fill("runs.html", list(results, runs, r.FormValue("verdict")))
+		page, err := renderTemplate("runs.html", newRunListPage(results, runs, r.FormValue("verdict")))
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -44,12 +45,13 @@ func Handler(results string) (http.Handler, error) {
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		_, _ = w.Write(page) // the browser may be gone
 	})
+
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", staleTime)
 		if dir, is := strings.CutSuffix(r.URL.Path, "/"); is {
-			if res, ops, ok := underWay(r.Context(), root.FS(), strings.TrimPrefix(dir, "/")); ok {
+			if res, ops, ok := readRunInProgress(r.Context(), root.FS(), strings.TrimPrefix(dir, "/")); ok {
 				defer ops.Close()
-				if err := follow(w, res, ops, r.URL.Query().Has("playback")); err != nil {
+				if err := serveRunInProgress(w, res, ops, r.URL.Query().Has("playback")); err != nil {
 					http.Error(w, err.Error(), http.StatusInternalServerError)
 				}
 				return
@@ -64,8 +66,10 @@ func Handler(results string) (http.Handler, error) {
 	return mux, nil
 }
 
-// underWay reads the result and the history so far of a run that has no report yet.
-func underWay(ctx context.Context, results fs.FS, dir string) (res harness.Result, ops *batch.History, ok bool) {
+// readRunInProgress reads the result and the history so far of a run that has no report yet.
+func readRunInProgress(
+	ctx context.Context, results fs.FS, dir string,
+) (res harness.Result, ops *batch.History, ok bool) {
 	if _, err := fs.Stat(results, path.Join(dir, IndexFile)); dir == "" || err == nil {
 		return res, nil, false
 	}
@@ -86,24 +90,27 @@ func underWay(ctx context.Context, results fs.FS, dir string) (res harness.Resul
 	return res, ops, err == nil
 }
 
-// follow serves the page of a run in progress or, if playback is set, only the JSON that the page
-// polls every second.
-func follow(w http.ResponseWriter, res harness.Result, ops *batch.History, playback bool) error {
+// serveRunInProgress serves the page of a run in progress or, if playback is set, only the JSON
+// that the page polls every second.
+func serveRunInProgress(w http.ResponseWriter, res harness.Result, ops *batch.History, playback bool) error {
 	if playback {
 		w.Header().Set("Content-Type", "application/json")
-		return json.NewEncoder(w).Encode(analyse(res, ops).playback())
+		return json.NewEncoder(w).Encode(analyse(res, ops).newPlayback())
 	}
+
 	p, err := newPage(analyse(res, ops), nil)
 	if err != nil {
 		return err
 	}
-	page, err := fill("page.html", p)
+
+	page, err := renderTemplate("page.html", p)
 	if err != nil {
 		return err
 	}
 	if p.Playback == nil { // the nodes are starting, so the page has no polling script yet
 		w.Header().Set("Refresh", "2")
 	}
+
 	w.Header().Set("Content-Type", "text/html; charset=utf-8")
 	_, err = w.Write(page)
 	return err

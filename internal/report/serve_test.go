@@ -13,13 +13,14 @@ import (
 	"cartwheel/harness"
 )
 
-// store writes a run's folder.
-func store(t *testing.T, dir string, res harness.Result) {
+// writeRunFolder writes a run's folder.
+func writeRunFolder(t *testing.T, dir string, res harness.Result) {
 	t.Helper()
 	data, err := json.Marshal(res)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for name, text := range map[string]string{
 		"verdict.json": string(data),
 		"index.html":   "the report of " + dir, "history.jsonl": "{}\n",
@@ -34,11 +35,11 @@ func store(t *testing.T, dir string, res harness.Result) {
 	}
 }
 
-func TestTheIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
+func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	top := t.TempDir()
 	root := filepath.Join(top, "results")
 	at := time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
-	store(t, filepath.Join(root, "a"), harness.Result{
+	writeRunFolder(t, filepath.Join(root, "a"), harness.Result{
 		Plan: harness.Plan{
 			Suite: "cart", Workload: "cart", Nemesis: "partition", World: "sim",
 			Seed: 7, Time: 30 * time.Second,
@@ -46,41 +47,47 @@ func TestTheIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 		Verdict: harness.Valid, Reasons: []string{"nothing was <found>"}, Started: at,
 		Stats: harness.Stats{OK: 1200, Fail: 3, Info: 31},
 	})
-	store(t, filepath.Join(root, "hunt", "M14", "b"), harness.Result{
+
+	writeRunFolder(t, filepath.Join(root, "hunt", "M14", "b"), harness.Result{
 		Plan:    harness.Plan{Suite: "M14", Workload: "cart", World: "docker", Seed: 9},
 		Verdict: harness.Invalid, Started: at.Add(time.Hour),
 	})
-	store(t, filepath.Join(root, "c"), harness.Result{})
-	if err := os.WriteFile(filepath.Join(root, "c", "verdict.json"), []byte("{"),
-		0o644); err != nil {
+
+	writeRunFolder(t, filepath.Join(root, "c"), harness.Result{})
+	if err := os.WriteFile(filepath.Join(root, "c", "verdict.json"), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.WriteFile(filepath.Join(top, "secret"), []byte("secret"), 0o644); err != nil {
 		t.Fatal(err)
 	}
+
 	for link, to := range map[string]string{"latest": "a", "out": "../secret"} {
 		if err := os.Symlink(to, filepath.Join(root, link)); err != nil {
 			t.Fatal(err)
 		}
 	}
+
 	h, err := Handler(root)
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	get := func(url string) (int, string, http.Header) {
 		w := httptest.NewRecorder()
 		h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, url, nil))
 		return w.Code, w.Body.String(), w.Header()
 	}
+
 	_, page, _ := get("/")
 	for _, want := range []string{
 		`href="a/"`, `href="hunt/M14/b/"`, `href="c/"`, "partition", "2026-11-22 21:04:09",
-		"nothing was &lt;found&gt;", thousands(1234), "unexpected end of JSON",
+		"nothing was &lt;found&gt;", groupDigits(1234), "unexpected end of JSON",
 	} {
 		if !strings.Contains(page, want) {
 			t.Errorf("the index has no %q", want)
 		}
 	}
+
 	if strings.Index(page, `href="hunt/M14/b/"`) > strings.Index(page, `href="a/"`) ||
 		strings.Contains(page, `href="latest/"`) {
 		t.Error("the index does not list each run once, newest first")
@@ -89,6 +96,7 @@ func TestTheIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 		!strings.Contains(only, `href="hunt/M14/b/"`) {
 		t.Error("the verdict filter lists the wrong runs")
 	}
+
 	for url, want := range map[string]string{
 		"/a/": "the report of", "/latest/": "the report of",
 		"/a/history.jsonl": "{}",
@@ -98,19 +106,20 @@ func TestTheIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 			t.Errorf("%s: got %d, %q", url, code, body)
 		}
 	}
-	if _, _, head := get("/a/history.jsonl"); !strings.HasPrefix(head.Get("Content-Type"),
-		"text/plain") {
+
+	if _, _, head := get("/a/history.jsonl"); !strings.HasPrefix(head.Get("Content-Type"), "text/plain") {
 		t.Errorf("a history is served as %q", head.Get("Content-Type"))
 	}
+
 	for _, url := range []string{"/out", "/../secret", "/none/"} {
-		if code, body, _ := get(url); code == http.StatusOK || strings.Contains(body, "secret") &&
-			!strings.Contains(body, "/secret") {
+		if code, body, _ := get(url); code == http.StatusOK ||
+			strings.Contains(body, "secret") && !strings.Contains(body, "/secret") {
 			t.Errorf("%s: got %d, %q", url, code, body)
 		}
 	}
 }
 
-func TestAFolderWithoutRunsSaysSo(t *testing.T) {
+func TestFolderWithoutRunsSaysSo(t *testing.T) {
 	h, err := Handler(t.TempDir())
 	if err != nil {
 		t.Fatal(err)

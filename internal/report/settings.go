@@ -23,6 +23,7 @@ func storeOptions(p harness.Plan) string {
 		}
 		return s
 	}
+
 	quorum := func(name string, n int, strict bool) string {
 		s := name + "=default"
 		if n > 0 {
@@ -33,18 +34,21 @@ func storeOptions(p harness.Plan) string {
 		}
 		return s
 	}
+
 	s := quorum("R", p.Read.R, p.Read.Strict) + ", " + quorum("W", p.Write.W, p.Write.Strict)
 	if p.Read.Repair != "" {
 		s += ", repair " + p.Read.Repair
 	}
-	for _, o := range setFields(p.Store) {
+
+	for _, o := range nonZeroFields(p.Store) {
 		s += ", " + strings.ReplaceAll(o.Name, " ", "-") + "=" + o.Value
 	}
 	return s
 }
 
-// setFields lists the fields of a struct of options that are not zero, named after their JSON tags.
-func setFields(options any) (fields []pair) {
+// nonZeroFields lists the fields of a struct of options that are not zero, named after their JSON
+// tags.
+func nonZeroFields(options any) (fields []namedValue) {
 	v := reflect.ValueOf(options)
 	for i := range v.NumField() {
 		name, _, _ := strings.Cut(v.Type().Field(i).Tag.Get("json"), ",")
@@ -52,8 +56,7 @@ func setFields(options any) (fields []pair) {
 			name = "quorum"
 		}
 		if !v.Field(i).IsZero() && name != "-" {
-			fields = append(fields,
-				pair{strings.ReplaceAll(name, "_", " "), fmt.Sprint(v.Field(i).Interface())})
+			fields = append(fields, namedValue{strings.ReplaceAll(name, "_", " "), fmt.Sprint(v.Field(i).Interface())})
 		}
 	}
 	return fields

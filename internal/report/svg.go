@@ -7,8 +7,8 @@ import (
 	"strings"
 )
 
-// glyph is the mean width of a character of the small text in a drawing.
-const glyph = 6.6
+// glyphWidth is the mean width of a character of the small text in a drawing.
+const glyphWidth = 6.6
 
 // A drawing builds an SVG picture. It is styled by class names from the page's style sheet, and
 // escapes all text.
@@ -19,8 +19,7 @@ func (d *drawing) raw(format string, args ...any) { fmt.Fprintf(&d.b, format+"\n
 // rect draws a rectangle. Here and below, attrs is not escaped, so it must not contain text from a
 // history.
 func (d *drawing) rect(x, y, w, h, r float64, attrs string) {
-	d.raw(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="%.1f" %s/>`, x, y, max(w, 0), h,
-		r, attrs)
+	d.raw(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="%.1f" %s/>`, x, y, max(w, 0), h, r, attrs)
 }
 
 func (d *drawing) line(x1, y1, x2, y2 float64, attrs string) {
@@ -37,15 +36,15 @@ func (d *drawing) text(x, y float64, attrs, s string) {
 	d.raw(`<text x="%.1f" y="%.1f" %s>%s</text>`, x, y, attrs, html.EscapeString(s))
 }
 
-// open starts a group with a tooltip and, if href is not empty, makes it a link.
-func (d *drawing) open(class, tip, href string) {
+// openGroup starts a group with a tooltip and, if href is not empty, makes it a link.
+func (d *drawing) openGroup(class, tip, href string) {
 	if href != "" {
 		d.raw(`<a href="%s">`, html.EscapeString(href))
 	}
 	d.raw(`<g class="%s"><title>%s</title>`, class, html.EscapeString(tip))
 }
 
-func (d *drawing) close(linked bool) {
+func (d *drawing) closeGroup(linked bool) {
 	d.raw(`</g>`)
 	if linked {
 		d.raw(`</a>`)

@@ -21,17 +21,19 @@ import (
 // Text prints the result of a run in plain lines: the verdict, the faults, the findings, and the
 // path of the page. The verdict is coloured if w is a terminal.
 func Text(w io.Writer, res harness.Result) error {
-	t := &textWriter{w: bufio.NewWriter(w), colour: terminal(w)}
-	t.verdict(res)
-	t.faults(allFaults(res))
+	t := &textWriter{w: bufio.NewWriter(w), colour: isTerminal(w)}
+	t.writeVerdict(res)
+	t.writeFaults(allFaults(res))
 	for _, f := range res.Findings {
-		t.finding(res, f)
+		t.writeFinding(res, f)
 	}
+
 	for _, c := range label.StatedClaims(res) {
 		t.line("%-8s claim %s: %s", strings.ToUpper(string(c.Outcome)), label.Claim(c), c.Detail)
 	}
-	t.events(res.Events)
-	if text := loggedText(res.Logged); text != "" {
+
+	t.writeEvents(res.Events)
+	if text := loggedEventsText(res.Logged); text != "" {
 		t.line("%s", text)
 	}
 	if res.Plan.Repeat != "" {
@@ -40,13 +42,14 @@ func Text(w io.Writer, res harness.Result) error {
 	if res.Dir != "" {
 		t.line("report: %s", filepath.Join(res.Dir, IndexFile))
 	}
+
 	if err := t.w.Flush(); err != nil {
 		return fmt.Errorf("write report: %w", err)
 	}
 	return nil
 }
 
-func terminal(w io.Writer) bool {
+func isTerminal(w io.Writer) bool {
 	f, ok := w.(*os.File)
 	return ok && term.IsTerminal(int(f.Fd()))
 }
@@ -54,24 +57,25 @@ func terminal(w io.Writer) bool {
 // Plan prints what a run is about to do.
 func Plan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
-	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s", p.Suite,
-		p.Workload, p.Nemesis, p.Seed, storeName(p), p.World,
-		count(len(p.Nodes), "node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time,
-		storeOptions(p))
+	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s",
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeName(p), p.World, formatCount(len(p.Nodes), "node", "nodes"),
+		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
-		t.line("  %-4s %-26s %-16s %s", f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs",
-			f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
+		t.line("  %-4s %-26s %-16s %s",
+			f.ID, faultTitle(f), fmt.Sprintf("%.2fs-%.2fs", f.Start.Seconds(), f.Stop.Seconds()), faultTarget(f))
 	}
+
 	if len(p.Schedule) == 0 {
 		t.line("  no faults planned")
 	}
+
 	for _, s := range p.Skipped {
-		t.line("  left out: %s%s: %s", s.Kind, story.With("=", s.Name),
-			strings.TrimPrefix(s.Why, "nemesis "+s.Kind+": "))
+		t.line("  left out: %s%s: %s",
+			s.Kind, story.With("=", s.Name), strings.TrimPrefix(s.Why, "nemesis "+s.Kind+": "))
 	}
-	for _, kind := range unplanned(p) {
-		t.line("  left out: %s: no such fault fits this schedule; raise --time, or try another seed",
-			kind)
+
+	for _, kind := range unscheduledKinds(p) {
+		t.line("  left out: %s: no such fault fits this schedule; raise --time, or try another seed", kind)
 	}
 	if p.Repeat != "" {
 		t.line("repeat: %s", p.Repeat)
@@ -82,9 +86,9 @@ func Plan(w io.Writer, p harness.Plan) error {
 	return nil
 }
 
-// unplanned returns the kinds and scripts of a composed nemesis that have no fault in its
+// unscheduledKinds returns the kinds and scripts of a composed nemesis that have no fault in its
 // schedule. A fault is dropped if others would prevent its verification.
-func unplanned(p harness.Plan) (kinds []string) {
+func unscheduledKinds(p harness.Plan) (kinds []string) {
 	for name := range strings.SplitSeq(p.Nemesis, ",") {
 		kind, _, _ := strings.Cut(name, "=")
 		if name != p.Nemesis && !slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool {
@@ -107,13 +111,13 @@ func (t *textWriter) line(format string, args ...any) {
 	_, _ = fmt.Fprintln(t.w, plaintext.Line(fmt.Sprintf(format, args...)))
 }
 
-// continued is the prefix of a reason's continuation lines, which may quote the output of other
-// programs.
-const continued = "  | "
+// continuationPrefix is the prefix of a reason's continuation lines, which may quote the output of
+// other programs.
+const continuationPrefix = "  | "
 
-// reasons returns the reasons for a verdict, escaped. A checker's summary is one line even if it
-// quotes a key with a line break.
-func reasons(res harness.Result) (first string, more []string) {
+// escapedReasons returns the reasons for a verdict, escaped. A checker's summary is one line even
+// if it quotes a key with a line break.
+func escapedReasons(res harness.Result) (first string, more []string) {
 	first, more = headline(res)
 	all := append([]string{first}, more...)
 	for i, r := range all {
@@ -122,13 +126,13 @@ func reasons(res harness.Result) (first string, more []string) {
 				r = strings.ReplaceAll(r, summary, plaintext.Line(summary))
 			}
 		}
-		all[i] = plaintext.Indent(r, continued)
+		all[i] = plaintext.Indent(r, continuationPrefix)
 	}
 	return all[0], all[1:]
 }
 
-// word shows a verdict in capitals, in its colour on a terminal.
-func (t *textWriter) word(res harness.Result) string {
+// formatVerdict shows a verdict in capitals, in its colour on a terminal.
+func (t *textWriter) formatVerdict(res harness.Result) string {
 	s := strings.ToUpper(res.Word())
 	if !t.colour {
 		return s
@@ -136,68 +140,74 @@ func (t *textWriter) word(res harness.Result) string {
 	colour := map[string]string{
 		"valid": "32", "found": "32", "invalid": "31",
 		"unknown": "33",
-	}[class(res, res.Verdict)]
+	}[verdictClass(res, res.Verdict)]
 	return "\x1b[1;" + colour + "m" + s + "\x1b[0m"
 }
 
-func (t *textWriter) verdict(res harness.Result) {
-	first, more := reasons(res)
-	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.word(res), first)
-	for _, s := range lead(res) {
+func (t *textWriter) writeVerdict(res harness.Result) {
+	first, more := escapedReasons(res)
+	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.formatVerdict(res), first)
+	for _, s := range leadSentences(res) {
 		t.line("  %s", s)
 	}
+
 	for _, r := range more {
 		_, _ = fmt.Fprintf(t.w, "  %s\n", r)
 	}
+
 	for _, w := range warnings(res) {
 		t.line("  warning: %s", w)
 	}
 	if res.Verdict == harness.Unknown {
 		t.line("  next step: %s", label.NextStep(first))
 	}
+
 	p, s := res.Plan, res.Stats
 	switch {
 	case p.World == "" && p.Suite != "":
-		t.line("checked as %s: %s, %v", p.Suite, count(p.Concurrency, "client", "clients"), p.Time)
+		t.line("checked as %s: %s, %v", p.Suite, formatCount(p.Concurrency, "client", "clients"), p.Time)
 	case p.Suite == "":
-		t.line("the plan is not known; the history shows %s, %s, load %v", count(len(p.Nodes),
-			"node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time)
+		t.line("the plan is not known; the history shows %s, %s, load %v",
+			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
-		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, p.World, p.Seed,
-			count(len(p.Nodes), "node", "nodes"), count(p.Concurrency, "client", "clients"), p.Time,
-			storeOptions(p))
+		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, p.World, p.Seed, formatCount(len(p.Nodes),
+			"node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	}
+
 	if p.Mutant != "" {
 		t.line("bug %s is seeded in the store", p.Mutant)
 	}
-	counts := tally(s)
-	t.line("operations: %d, %d ok, %d fail, %d info (%s acknowledged)", counts.Total(), s.OK, s.Fail,
-		s.Info, counts.Percent())
+
+	counts := outcomeCounts(s)
+	t.line("operations: %d, %d ok, %d fail, %d info (%s acknowledged)",
+		counts.Total(), s.OK, s.Fail, s.Info, counts.Percent())
 }
 
-// finding prints the result of one checker. Of each kind of anomaly it explains the first example
-// in full, and the others in one sentence.
-func (t *textWriter) finding(res harness.Result, f harness.Finding) {
+// writeFinding prints the result of one checker. Of each kind of anomaly it explains the first
+// example in full, and the others in one sentence.
+func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 	word := strings.TrimSuffix(classWord(findingClass(res, f)), " failure") // "expected" fits the column
-	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker),
-		label.Summary(f))
-	numbers := cores(res)
+	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker), label.Summary(f))
+	numbers := numberCounterexamples(res)
 	for _, g := range groupAnomalies(f) {
 		heading := fmt.Sprintf("  %s (%s)", g.title(), g.kind)
 		if g.count > len(g.examples) {
 			heading += ", for example"
 		}
+
 		t.line("%s:", heading)
 		for i, an := range g.examples {
 			about := story.With("key ", an.Key)
 			if an.Element != "" {
 				about = strings.TrimPrefix(about+", value "+story.Value(an.Element), ", ")
 			}
+
 			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, label.Kind(g.kind)))
 			explanation := an.Story
 			if i > 0 {
 				explanation = explanation[:min(1, len(explanation))]
 			}
+
 			for _, s := range explanation {
 				t.line("     %s", s)
 			}
@@ -205,58 +215,61 @@ func (t *textWriter) finding(res harness.Result, f harness.Finding) {
 				t.line("     faults at that time: %s", active)
 			}
 			if i == 0 {
-				t.evidence(res, an, numbers[an])
+				t.writeEvidence(res, an, numbers[an])
 			}
 		}
 	}
 }
 
-// evidence prints the lines of the history that show an anomaly, and names its core.
-func (t *textWriter) evidence(res harness.Result, an *harness.Anomaly, core int) {
-	ops := strings.Trim(fmt.Sprint(an.Ops[:min(len(an.Ops), coreLinesMax)]), "[]")
-	if len(an.Ops) > coreLinesMax {
-		ops += fmt.Sprintf(" and %d more", len(an.Ops)-coreLinesMax)
+// writeEvidence prints the lines of the history that show an anomaly, and names its core.
+func (t *textWriter) writeEvidence(res harness.Result, an *harness.Anomaly, core int) {
+	ops := strings.Trim(fmt.Sprint(an.Ops[:min(len(an.Ops), counterexampleLinesMax)]), "[]")
+	if len(an.Ops) > counterexampleLinesMax {
+		ops += fmt.Sprintf(" and %d more", len(an.Ops)-counterexampleLinesMax)
 	}
-	if longCore(*an) {
-		t.line("     counterexample: %s of the history: %s", count(len(an.Ops), "line", "lines"), ops)
+	if hasLongCounterexample(*an) {
+		t.line("     counterexample: %s of the history: %s", formatCount(len(an.Ops), "line", "lines"), ops)
 		return
 	}
 	if ops != "" {
 		t.line("     evidence: operations %s", ops)
 	}
+
 	if core > 0 {
 		file := ""
 		if res.Dir != "" {
-			file = ", " + filepath.Join(res.Dir, coreFile(core))
+			file = ", " + filepath.Join(res.Dir, counterexampleFile(core))
 		}
-		t.line("     counterexample: %s of the history%s", count(len(an.Core), "line", "lines"), file)
+		t.line("     counterexample: %s of the history%s", formatCount(len(an.Core), "line", "lines"), file)
 	}
 }
 
-func (t *textWriter) faults(faults []harness.FaultRecord) {
+func (t *textWriter) writeFaults(faults []harness.FaultRecord) {
 	if len(faults) == 0 {
 		t.line("faults: none")
 		return
 	}
+
 	t.line("faults:")
 	for _, f := range faults {
 		proof := "verified"
 		if !f.Evidence.Proven() {
 			proof = "NOT VERIFIED"
 		}
+
 		when := "never injected"
 		if f.Evidence.Injected > 0 {
-			when = fmt.Sprintf("%.2fs-%.2fs", f.Evidence.Began().Seconds(),
-				f.Evidence.Healed.Seconds())
+			when = fmt.Sprintf("%.2fs-%.2fs", f.Evidence.Began().Seconds(), f.Evidence.Healed.Seconds())
 		}
 		if f.Evidence.Injected > 0 && f.Evidence.Healed == 0 {
 			when = fmt.Sprintf("%.2fs-(never healed)", f.Evidence.Began().Seconds())
 		}
-		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, faultTitle(f.Fault),
-			when, proof, f.Ops)
+
+		line := fmt.Sprintf("  %-4s %-26s %-16s %-12s %d ops", f.Fault.ID, faultTitle(f.Fault), when, proof, f.Ops)
 		if f.Evidence.Dropped > 0 {
 			line += ", " + story.Count(int(f.Evidence.Dropped), "packet", "packets") + " dropped"
 		}
+
 		t.line("%s, %s", line, faultTarget(f.Fault))
 		for _, p := range f.Evidence.Problems {
 			t.line("       %s", p)
@@ -264,7 +277,7 @@ func (t *textWriter) faults(faults []harness.FaultRecord) {
 	}
 }
 
-func (t *textWriter) events(events []harness.EventRecord) {
+func (t *textWriter) writeEvents(events []harness.EventRecord) {
 	if len(events) == 0 {
 		return
 	}

@@ -18,16 +18,18 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 			"visible_within/16ms": 1, "visible_within_reads/16ms": 1000,
 		},
 	}}}, batch.Of(nil))
-	s, ok := a.visibilityPlot()
-	if !ok || s.plot.X.Max != 3 || s.legend[0].Label != "measured on "+thousands(1010)+" gets" {
-		t.Fatalf("drawn %t, %+v to %v", ok, s.legend, s.plot.X.Max)
+
+	p, ok := a.visibilityPlot()
+	if !ok || p.plot.X.Max != 3 || p.legend[0].Label != "measured on "+groupDigits(1010)+" gets" {
+		t.Fatalf("drawn %t, %+v to %v", ok, p.legend, p.plot.X.Max)
 	}
-	if first := s.plot.X.Tick.Marker.Ticks(0, 3)[0].Label; first != "4 ms" {
+	if first := p.plot.X.Tick.Marker.Ticks(0, 3)[0].Label; first != "4 ms" {
 		t.Errorf("the axis begins at %s, want 4 ms", first)
 	}
-	if len(s.legend) != 1 || strings.Contains(s.caption, "prediction") {
-		t.Errorf("nothing was predicted, but told: %+v, %s", s.legend, s.caption)
+	if len(p.legend) != 1 || strings.Contains(p.caption, "prediction") {
+		t.Errorf("nothing was predicted, but told: %+v, %s", p.legend, p.caption)
 	}
+
 	if v := a.figureNamed("visible_within/8ms"); !math.IsNaN(v) {
 		t.Errorf("a step without gets is %v", v)
 	}
@@ -38,15 +40,15 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 
 // The legend of a prediction must name the quorums that it assumes.
 func TestVisibilityPlotIncludesPrediction(t *testing.T) {
-	s, _ := analyse(harness.Result{Findings: []harness.Finding{{
+	p, _ := analyse(harness.Result{Findings: []harness.Finding{{
 		Checker: "recency",
 		Figures: map[string]float64{
 			"visible_within/4ms": 0.5, "visible_within_reads/4ms": 10, "visible_predicted/4ms": 0.9,
 			"predicted_n": 3, "predicted_r": 1, "predicted_w": 2,
 		},
 	}}}, batch.Of(nil)).visibilityPlot()
-	if len(s.legend) != 2 || !strings.HasSuffix(s.legend[1].Label, "N=3 R=1 W=2") ||
-		s.legend[1].Role == s.legend[0].Role {
-		t.Errorf("told: %+v", s.legend)
+	if len(p.legend) != 2 || !strings.HasSuffix(p.legend[1].Label, "N=3 R=1 W=2") ||
+		p.legend[1].Role == p.legend[0].Role {
+		t.Errorf("told: %+v", p.legend)
 	}
 }

@@ -15,16 +15,15 @@ import (
 func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	res := harness.Result{Verdict: harness.Valid, Logged: []harness.LoggedEvent{
 		{Name: "<b>handoff"},
-		{
-			Name: "election", Count: 3, Log: "n1.log", Line: 7,
-			Under: map[string]int{"kill": 1, "partition": 2},
-		},
+		{Name: "election", Count: 3, Log: "n1.log", Line: 7, Under: map[string]int{"kill": 1, "partition": 2}},
 	}}
+
 	r := hunt.Result{Plan: hunt.Plan{Target: "etcd"}}
 	data, _ := json.Marshal(hunt.RunFinding(res))
 	for range 2 {
 		r.Tally.Add(seeds.Outcome{End: seeds.Passed, Report: seeds.Report{Data: data}})
 	}
+
 	dir := t.TempDir()
 	if err := WriteHunt(dir, r); err != nil {
 		t.Fatal(err)
@@ -32,6 +31,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	if err := Write(dir, res, nil); err != nil {
 		t.Fatal(err)
 	}
+
 	for file, wants := range map[string][]string{
 		IndexFile: {"partition 2, kill 1", "logs.html#line=7&amp;log=n1.log"},
 		HuntFile:  {"partition 4, kill 2"},
@@ -43,6 +43,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 			}
 		}
 	}
+
 	want := "events in the logs: <b>handoff (never); election (partition 4, kill 2)"
 	if got := HuntText(r); !strings.Contains(got, "\n"+want+"\n") {
 		t.Errorf("got %q, want %q", got, want)

@@ -11,22 +11,22 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// A loggedRow is an event of the store's logs, for a page.
-type loggedRow struct {
+// A loggedEventRow is an event of the store's logs, for a page.
+type loggedEventRow struct {
 	harness.LoggedEvent
 	Causes string // the kinds of faults, the most frequent first
 	Link   string // to its first line
 }
 
-func loggedRows(events []harness.LoggedEvent) (rows []loggedRow) {
+func loggedEventRows(events []harness.LoggedEvent) (rows []loggedEventRow) {
 	for _, e := range events {
 		kinds := slices.SortedFunc(maps.Keys(e.Under), func(a, b string) int {
 			return cmp.Or(cmp.Compare(e.Under[b], e.Under[a]), cmp.Compare(a, b))
 		})
 		for i, kind := range kinds {
-			kinds[i] = fmt.Sprintf("%s %s", kind, thousands(e.Under[kind]))
+			kinds[i] = fmt.Sprintf("%s %s", kind, groupDigits(e.Under[kind]))
 		}
-		row := loggedRow{LoggedEvent: e, Causes: strings.Join(kinds, ", ")}
+		row := loggedEventRow{LoggedEvent: e, Causes: strings.Join(kinds, ", ")}
 		if e.Log != "" {
 			row.Link = lineLink(e.Log, fmt.Sprint(e.Line))
 		}
@@ -35,13 +35,13 @@ func loggedRows(events []harness.LoggedEvent) (rows []loggedRow) {
 	return rows
 }
 
-// loggedText returns a line that says which events occurred, or "" if none was looked for.
-func loggedText(events []harness.LoggedEvent) string {
+// loggedEventsText returns a line that says which events occurred, or "" if none was looked for.
+func loggedEventsText(events []harness.LoggedEvent) string {
 	if len(events) == 0 {
 		return ""
 	}
 	var parts []string
-	for _, row := range loggedRows(events) {
+	for _, row := range loggedEventRows(events) {
 		parts = append(parts, fmt.Sprintf("%s (%s)", row.Name, cmp.Or(row.Causes, "never")))
 	}
 	return plaintext.Line("events in the logs: " + strings.Join(parts, "; "))

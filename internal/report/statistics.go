@@ -10,29 +10,28 @@ import (
 	"cartwheel/harness"
 )
 
-// A tally counts outcomes.
-type tally struct{ OK, Fail, Info int }
+type outcomeCounts struct{ OK, Fail, Info int }
 
-func (t *tally) add(k harness.Kind) {
+func (c *outcomeCounts) add(k harness.Kind) {
 	switch k {
 	case harness.OK:
-		t.OK++
+		c.OK++
 	case harness.Fail:
-		t.Fail++
+		c.Fail++
 	default:
-		t.Info++
+		c.Info++
 	}
 }
 
 // Total is how many operations were counted.
-func (t tally) Total() int { return t.OK + t.Fail + t.Info }
+func (c outcomeCounts) Total() int { return c.OK + c.Fail + c.Info }
 
 // Percent is the share that was acknowledged, or a dash.
-func (t tally) Percent() string {
-	if t.Total() == 0 {
+func (c outcomeCounts) Percent() string {
+	if c.Total() == 0 {
 		return "–"
 	}
-	return percent(float64(t.OK) / float64(t.Total()))
+	return formatPercent(float64(c.OK) / float64(c.Total()))
 }
 
 // A latencyRow is a line of the latency table: acknowledged calls of one function.
@@ -51,6 +50,7 @@ func (a *analysis) latencyRows() []latencyRow {
 		f      string
 		inside bool
 	}
+
 	rows := make(map[slot]*latencyRow)
 	for r := range a.requests.All() {
 		if r.Done.Kind != harness.OK {
@@ -69,16 +69,17 @@ func (a *analysis) latencyRows() []latencyRow {
 		us := min(max(r.Latency().Microseconds(), 1), time.Hour.Microseconds())
 		_ = rows[s].histogram.RecordValue(us) // us was clamped to the valid range
 	}
+
 	out := make([]latencyRow, 0, len(rows))
 	for _, r := range rows {
 		q := func(p float64) time.Duration {
 			return time.Duration(r.histogram.ValueAtQuantile(p)) * time.Microsecond
 		}
-		r.Count, r.P50, r.P90, r.P99, r.P999 = r.histogram.TotalCount(), q(50), q(90), q(99),
-			q(99.9)
+		r.Count, r.P50, r.P90, r.P99, r.P999 = r.histogram.TotalCount(), q(50), q(90), q(99), q(99.9)
 		r.Max = time.Duration(r.histogram.Max()) * time.Microsecond
 		out = append(out, *r)
 	}
+
 	slices.SortFunc(out, func(x, y latencyRow) int {
 		return cmp.Or(cmp.Compare(x.F, y.F), cmp.Compare(x.Where, y.Where)*-1)
 	})
@@ -89,16 +90,16 @@ func (a *analysis) latencyRows() []latencyRow {
 type availabilityRow struct {
 	Name, Title string
 	Window      string
-	All         tally
-	Named       tally  // requests to a node that the fault names
-	Elsewhere   tally  // requests to any other node
-	Split       bool   // the fault names nodes
-	Recovery    string // from the heal to the next acknowledged call at a named node
-	Sum         bool   // a summary row, not that of one fault
+	All         outcomeCounts
+	Named       outcomeCounts // requests to a node that the fault names
+	Elsewhere   outcomeCounts // requests to any other node
+	Split       bool          // the fault names nodes
+	Recovery    string        // from the heal to the next acknowledged call at a named node
+	Sum         bool          // a summary row, not that of one fault
 }
 
-// availability counts outcomes outside all faults, inside any, and by fault.
-func (a *analysis) availability() []availabilityRow {
+// availabilityRows counts outcomes outside all faults, inside any, and by fault.
+func (a *analysis) availabilityRows() []availabilityRow {
 	outside := availabilityRow{Name: "outside faults", Sum: true}
 	inside := availabilityRow{Name: "during faults", Sum: true}
 	for r := range a.requests.All() {
@@ -108,6 +109,7 @@ func (a *analysis) availability() []availabilityRow {
 			outside.All.add(r.Done.Kind)
 		}
 	}
+
 	rows := []availabilityRow{outside, inside}
 	for _, w := range a.windows {
 		if !w.Injected {
@@ -115,7 +117,7 @@ func (a *analysis) availability() []availabilityRow {
 		}
 		row := availabilityRow{
 			Name: w.Fault.ID, Title: faultTitle(w.Fault), Split: len(w.Fault.Nodes) > 0,
-			Window: span(w.Start, w.Stop), Recovery: a.recovery(w),
+			Window: formatSpan(w.Start, w.Stop), Recovery: a.formatRecoveryTime(w),
 		}
 		for r := range a.requests.Overlapping(w.Start, w.Stop).All() {
 			row.All.add(r.Done.Kind)
@@ -130,9 +132,9 @@ func (a *analysis) availability() []availabilityRow {
 	return rows
 }
 
-// recovery is the time from a heal to the first call begun and acknowledged after it
+// formatRecoveryTime is the time from a heal to the first call begun and acknowledged after it
 // at a node that the fault names, or at any node if it names none.
-func (a *analysis) recovery(w window) string {
+func (a *analysis) formatRecoveryTime(w faultWindow) string {
 	best := time.Duration(-1)
 	for r := range a.requests.Since(w.Stop).All() {
 		if best >= 0 && r.Inv.Time > w.Stop+best {
@@ -148,10 +150,11 @@ func (a *analysis) recovery(w window) string {
 			best = d
 		}
 	}
+
 	if best < 0 {
 		return "–"
 	}
-	return short(best)
+	return formatDuration(best)
 }
 
 // A siblingRow is a bar of the histogram of siblings per read.
@@ -173,13 +176,15 @@ func (a *analysis) siblingRows() []siblingRow {
 			most = max(most, counts[n])
 		}
 	}
+
 	out := make([]siblingRow, 0, len(counts))
 	for n, reads := range counts {
 		out = append(out, siblingRow{
-			n, reads, percent(float64(reads) / float64(total)),
+			n, reads, formatPercent(float64(reads) / float64(total)),
 			max(1, 100*reads/most),
 		})
 	}
+
 	slices.SortFunc(out, func(x, y siblingRow) int { return x.Siblings - y.Siblings })
 	return out
 }

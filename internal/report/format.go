@@ -13,9 +13,9 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// class returns the verdict of a run or of one of its checkers, or "found" for an expected failure.
-// It names CSS classes and is the value of the index's filter.
-func class(res harness.Result, v harness.Verdict) string {
+// verdictClass returns the verdict of a run or of one of its checkers, or "found" for an expected
+// failure. It names CSS classes and is the value of the index's filter.
+func verdictClass(res harness.Result, v harness.Verdict) string {
 	if v == harness.Invalid && res.Found() {
 		return "found"
 	}
@@ -27,7 +27,7 @@ func findingClass(res harness.Result, f harness.Finding) string {
 	if f.Informational && label.Outcome(f) == string(harness.Valid) {
 		return "measured"
 	}
-	return class(res, harness.Verdict(label.Outcome(f)))
+	return verdictClass(res, harness.Verdict(label.Outcome(f)))
 }
 
 // claimClass is [class] for a claim.
@@ -49,8 +49,8 @@ func classWord(class string) string {
 	return class
 }
 
-// percent formats a fraction. It never rounds to 100% or 0%.
-func percent(share float64) string {
+// formatPercent formats a fraction. It never rounds to 100% or 0%.
+func formatPercent(share float64) string {
 	switch {
 	case share >= 1:
 		return "100%"
@@ -64,8 +64,8 @@ func percent(share float64) string {
 	return fmt.Sprintf("%.1f%%", 100*share)
 }
 
-// short formats a duration with three significant digits.
-func short(d time.Duration) string {
+// formatDuration formats a duration with three significant digits.
+func formatDuration(d time.Duration) string {
 	switch {
 	case d < time.Millisecond:
 		return fmt.Sprintf("%d µs", d.Microseconds())
@@ -81,20 +81,20 @@ func short(d time.Duration) string {
 	return d.Round(time.Second).String()
 }
 
-// instant shows a time since the run began.
-func instant(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
+// formatInstant shows a time since the run began.
+func formatInstant(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
 
-func span(start, stop time.Duration) string {
+func formatSpan(start, stop time.Duration) string {
 	return fmt.Sprintf("%.2f – %.2f s", start.Seconds(), stop.Seconds())
 }
 
-// count is [story.Count] with grouped digits.
-func count(n int, one, many string) string {
-	return strings.Replace(story.Count(n, one, many), fmt.Sprint(n), thousands(n), 1)
+// formatCount is [story.Count] with grouped digits.
+func formatCount(n int, one, many string) string {
+	return strings.Replace(story.Count(n, one, many), fmt.Sprint(n), groupDigits(n), 1)
 }
 
-// thousands groups digits by threes with thin spaces.
-func thousands(n int) string {
+// groupDigits groups digits by threes with thin spaces.
+func groupDigits(n int) string {
 	s := fmt.Sprint(n)
 	neg := strings.HasPrefix(s, "-")
 	s = strings.TrimPrefix(s, "-")
@@ -103,6 +103,7 @@ func thousands(n int) string {
 		groups = append(groups, s[len(s)-3:])
 		s = s[:len(s)-3]
 	}
+
 	groups = append(groups, s)
 	slices.Reverse(groups)
 	out := strings.Join(groups, "\u2009")
@@ -128,9 +129,7 @@ func faultTitle(f harness.Fault) string {
 func allFaults(res harness.Result) []harness.FaultRecord {
 	all := slices.Clone(res.Faults)
 	for _, f := range res.Plan.Schedule {
-		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
-			return r.Fault.ID == f.ID
-		}) {
+		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool { return r.Fault.ID == f.ID }) {
 			all = append(all, harness.FaultRecord{Fault: f})
 		}
 	}
@@ -169,17 +168,19 @@ func faultTarget(f harness.Fault) string {
 
 func faultNodes(f harness.Fault) string {
 	if len(f.Links) > 0 {
-		if split := sides(f.Links); split != "" {
+		if split := formatPartitionSides(f.Links); split != "" {
 			return plaintext.Clip(split, targetMax)
 		}
 	}
+
 	var parts []string
 	if len(f.Nodes) > 0 {
 		parts = append(parts, nodeList(f.Nodes))
 	}
 	if len(f.Links) > 0 {
-		parts = append(parts, links(f.Links))
+		parts = append(parts, formatLinks(f.Links))
 	}
+
 	whom := strings.Join(parts, ": ")
 	if f.Spare != "" {
 		whom = strings.TrimSpace(whom + " +" + string(f.Spare))
@@ -187,9 +188,9 @@ func faultNodes(f harness.Fault) string {
 	return plaintext.Clip(whom, targetMax)
 }
 
-// sides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4 n5",
-// or "n1 n2 ⇸ n3" if it is one way only. It is empty if the links are anything else.
-func sides(ls []harness.Link) string {
+// formatPartitionSides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4
+// n5", or "n1 n2 ⇸ n3" if it is one way only. It is empty if the links are anything else.
+func formatPartitionSides(ls []harness.Link) string {
 	have := make(map[harness.Link]bool, len(ls))
 	out := make(map[harness.NodeID][]harness.NodeID)
 	var froms []harness.NodeID
@@ -203,9 +204,11 @@ func sides(ls []harness.Link) string {
 		}
 		out[l.From] = append(out[l.From], l.To)
 	}
+
 	if len(froms) == 0 {
 		return ""
 	}
+
 	right := out[froms[0]]
 	var left []harness.NodeID
 	for _, n := range froms {
@@ -213,6 +216,7 @@ func sides(ls []harness.Link) string {
 			left = append(left, n)
 		}
 	}
+
 	there, back := 0, 0
 	for _, l := range left {
 		for _, r := range right {
@@ -224,6 +228,7 @@ func sides(ls []harness.Link) string {
 			}
 		}
 	}
+
 	all := len(left) * len(right)
 	switch {
 	case there == all && back == all && len(have) == 2*all:
@@ -242,17 +247,19 @@ func nodeList(nodes []harness.NodeID) string {
 	return strings.Join(s, " ")
 }
 
-// links shows blocked links with both directions folded into one arrow and grouped by
+// formatLinks shows blocked links with both directions folded into one arrow and grouped by
 // their first node: "n1 ⇹ n3 n4; n2 → n5".
-func links(ls []harness.Link) string {
+func formatLinks(ls []harness.Link) string {
 	have := make(map[harness.Link]bool, len(ls))
 	for _, l := range ls {
 		have[l] = true
 	}
+
 	type group struct {
 		from  harness.NodeID
 		arrow string
 	}
+
 	var order []group
 	to := make(map[group][]harness.NodeID)
 	seen := make(map[harness.Link]bool)
@@ -271,6 +278,7 @@ func links(ls []harness.Link) string {
 		}
 		to[g] = append(to[g], l.To)
 	}
+
 	out := make([]string, len(order))
 	for i, g := range order {
 		out[i] = fmt.Sprintf("%s %s %s", g.from, g.arrow, nodeList(to[g]))
@@ -317,8 +325,8 @@ func valueText(value string) string {
 	return v.ID + " {" + strings.Join(v.Items, " ") + "}"
 }
 
-// seen formats the siblings that an operation returned.
-func seen(sibs []harness.Sibling) string {
+// formatSiblings formats the siblings that an operation returned.
+func formatSiblings(sibs []harness.Sibling) string {
 	if len(sibs) == 0 {
 		return "nothing"
 	}
@@ -332,12 +340,12 @@ func seen(sibs []harness.Sibling) string {
 	return strings.Join(out, ", ")
 }
 
-// answered shows the result of a custom function, or else the siblings of an answer.
-func answered(done harness.Op) string {
+// formatResponse shows the result of a custom function, or else the siblings of an answer.
+func formatResponse(done harness.Op) string {
 	if len(done.Result) > 0 {
 		return valueLabel(string(done.Result))
 	}
-	return seen(done.Siblings)
+	return formatSiblings(done.Siblings)
 }
 
 // keysLabel lists the keys of an operation.

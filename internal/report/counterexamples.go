@@ -1,0 +1,96 @@
+package report
+
+import (
+	"bytes"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"os"
+	"path/filepath"
+	"slices"
+
+	"cartwheel/harness"
+)
+
+// counterexampleFile returns the file name of a core: a minimal history that still shows an
+// anomaly.
+func counterexampleFile(number int) string { return fmt.Sprintf("core-%d.jsonl", number) }
+
+// numberCounterexamples numbers the anomalies that have a core, across all findings, starting at 1.
+func numberCounterexamples(res harness.Result) map[*harness.Anomaly]int {
+	out := make(map[*harness.Anomaly]int)
+	for _, f := range res.Findings {
+		for i := range f.Anomalies {
+			if a := &f.Anomalies[i]; len(a.Core) > 0 {
+				out[a] = len(out) + 1
+			}
+		}
+	}
+	return out
+}
+
+// counterexampleLinesMax is the length of the longest core that reports show.
+const counterexampleLinesMax = 40
+
+// hasLongCounterexample reports whether the counterexample to show is the checker's own evidence. A
+// core also has all that those operations depend on, such as every context up to a final value.
+func hasLongCounterexample(an harness.Anomaly) bool {
+	return len(an.Ops) > 0 && len(an.Core) > max(counterexampleLinesMax, len(an.Ops))
+}
+
+// A counterexampleView shows the minimal set of operations that exhibits an anomaly.
+type counterexampleView struct {
+	File string
+	Rows []opRow
+	Of   int  // number of operations in the whole history
+	Long bool // see hasLongCounterexample
+}
+
+func (a *analysis) newCounterexampleView(an harness.Anomaly, number int) *counterexampleView {
+	v := &counterexampleView{
+		File: counterexampleFile(number), Of: a.requestCount + a.finalReadCount, Long: hasLongCounterexample(an),
+	}
+	if v.Long {
+		an.Core = slices.Sorted(slices.Values(a.evidenceInvocations(an)))
+	}
+
+	for _, i := range an.Core {
+		if c := a.callByLine[i]; c != nil && c.inv.Index == i {
+			v.Rows = append(v.Rows, opRowOf(*c, slices.Contains(an.Ops, i) || slices.Contains(an.Ops, c.done.Index)))
+		}
+	}
+
+	if len(v.Rows) == 0 {
+		return nil
+	}
+	return v
+}
+
+// writeCounterexamples writes the core files, replacing those of an earlier report.
+func writeCounterexamples(dir string, res harness.Result, h []harness.Op) error {
+	old, err := filepath.Glob(filepath.Join(dir, "core-*.jsonl"))
+	errs := []error{err}
+	for _, name := range old {
+		errs = append(errs, os.Remove(name))
+	}
+	for a, number := range numberCounterexamples(res) {
+		b, err := encodeLines(h, func(op harness.Op) bool { return slices.Contains(a.Core, op.Index) })
+		errs = append(errs, err, writeFileAtomically(filepath.Join(dir, counterexampleFile(number)), b))
+	}
+	return errors.Join(errs...)
+}
+
+// encodeLines encodes the operations that keep selects as JSON lines.
+func encodeLines(h []harness.Op, keep func(harness.Op) bool) ([]byte, error) {
+	var b bytes.Buffer
+	lines := json.NewEncoder(&b)
+	lines.SetEscapeHTML(false)
+	for _, op := range h {
+		if keep(op) {
+			if err := lines.Encode(op); err != nil {
+				return nil, fmt.Errorf("encode operation %d: %w", op.Index, err)
+			}
+		}
+	}
+	return b.Bytes(), nil
+}
