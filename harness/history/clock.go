@@ -18,12 +18,12 @@ type Clock struct {
 	unit       time.Duration // the unit of the file's times
 	notes      []string
 
-	latest, back time.Duration // the greatest time so far, and the greatest step back from it
-	backLine     int
+	latest, maxStepBack time.Duration // the greatest time so far, and the greatest step back from it
+	maxStepBackLine     int
 }
 
-// since1970 identifies the unit of a Unix timestamp by its magnitude.
-var since1970 = []struct {
+// unixTimeUnits identifies the unit of a Unix timestamp by its magnitude.
+var unixTimeUnits = []struct {
 	from time.Duration // a timestamp of the year 2008; twice this value is in 2046
 	unit time.Duration
 	name string
@@ -38,34 +38,35 @@ var since1970 = []struct {
 func (c *Clock) Set(op *harness.Op) {
 	if c.lines++; c.lines == 1 {
 		c.first, c.unit, c.last = op.Time, 1, -1
-		for _, s := range since1970 {
+		for _, s := range unixTimeUnits {
 			if op.Time >= s.from && op.Time < 2*s.from {
 				c.zero, c.unit = op.Time, s.unit
-				c.notes = append(c.notes, fmt.Sprintf(
-					"times are %s since 1970: they are counted from the first line", s.name))
+				c.notes = append(c.notes,
+					fmt.Sprintf("times are %s since 1970: they are counted from the first line", s.name))
 			}
 		}
 	}
+
 	limit := math.MaxInt64 / 2 / c.unit
 	t := min(max(op.Time-c.zero, -limit), limit) * c.unit
 	if c.lines == 1 || t > c.latest {
 		c.latest = t
-	} else if c.latest-t > c.back {
-		c.back, c.backLine = c.latest-t, op.Line
+	} else if c.latest-t > c.maxStepBack {
+		c.maxStepBack, c.maxStepBackLine = c.latest-t, op.Line
 	}
+
 	c.last = max(t, c.last+1)
 	op.Time = c.last
 }
 
 // StepBack returns the largest step back in time, and the number of the line at which it occurs.
 // by is 0 if the times agree with the order of the lines.
-func (c *Clock) StepBack() (by time.Duration, line int) { return c.back, c.backLine }
+func (c *Clock) StepBack() (by time.Duration, line int) { return c.maxStepBack, c.maxStepBackLine }
 
 // Notes returns remarks on the unit of the times. Call it after the last line.
 func (c *Clock) Notes() []string {
 	took := c.last - max(c.first, 0)
-	if n := time.Duration(c.lines); c.unit == 1 && c.zero == 0 && n >= 100 && took > n &&
-		took < 100*n {
+	if n := time.Duration(c.lines); c.unit == 1 && c.zero == 0 && n >= 100 && took > n && took < 100*n {
 		return append(c.notes, fmt.Sprintf("%d lines within %v: times are read as nanoseconds, "+
 			"but look like another unit; the verdict does not depend on the unit", c.lines, took))
 	}

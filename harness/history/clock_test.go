@@ -36,10 +36,7 @@ func TestClockMakesTimesIncreaseWithTheLines(t *testing.T) {
 		{
 			"a time that is no time",
 			[]time.Duration{ms, math.MaxInt64, 5},
-			[]time.Duration{
-				0, math.MaxInt64 / 2 / 1_000_000 * 1_000_000,
-				math.MaxInt64/2/1_000_000*1_000_000 + 1,
-			},
+			[]time.Duration{0, math.MaxInt64 / 2 / 1_000_000 * 1_000_000, math.MaxInt64/2/1_000_000*1_000_000 + 1},
 			"",
 		},
 	} {
@@ -51,12 +48,12 @@ func TestClockMakesTimesIncreaseWithTheLines(t *testing.T) {
 				clock.Set(&op)
 				got = append(got, op.Time)
 			}
-			if !slices.Equal(got, c.want) ||
-				!strings.Contains(strings.Join(clock.Notes(), "\n"), c.note) {
+			if !slices.Equal(got, c.want) || !strings.Contains(strings.Join(clock.Notes(), "\n"), c.note) {
 				t.Errorf("got %v, %q; want %v, %q", got, clock.Notes(), c.want, c.note)
 			}
 		})
 	}
+
 	var clock Clock
 	for i := range 1000 {
 		clock.Set(&harness.Op{Time: time.Duration(5 * i)}) // a run of 5 s with times in milliseconds

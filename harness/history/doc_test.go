@@ -10,17 +10,19 @@ import (
 )
 
 // The example lines of docs/reference/HISTORY.md together form one history.
-func TestTheDocumentedHistoryIsWellFormed(t *testing.T) {
+func TestDocumentedHistoryIsWellFormed(t *testing.T) {
 	page, err := os.ReadFile("../../docs/reference/HISTORY.md")
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	var lines []string
 	for line := range strings.Lines(string(page)) {
 		if strings.HasPrefix(line, "{") {
 			lines = append(lines, line)
 		}
 	}
+
 	ops, notes, err := Read(strings.NewReader(strings.Join(lines, "")))
 	if err != nil || len(notes) > 0 || len(ops) != 6 {
 		t.Fatalf("%d operations, %v, %v", len(ops), notes, err)
@@ -28,6 +30,7 @@ func TestTheDocumentedHistoryIsWellFormed(t *testing.T) {
 	if err := Validate(ops); err != nil {
 		t.Error(err)
 	}
+
 	for _, name := range fieldsOf() {
 		if !strings.Contains(string(page), "`"+name+"`") {
 			t.Errorf("field %s is not documented", name)

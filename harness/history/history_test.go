@@ -16,7 +16,7 @@ import (
 	"cartwheel/harness"
 )
 
-func ticking(step time.Duration) func() time.Duration {
+func tickingClock(step time.Duration) func() time.Duration {
 	var mu sync.Mutex
 	var t time.Duration
 	return func() time.Duration {
@@ -36,14 +36,15 @@ func TestWriterNumbersLinesAndNeverGoesBackInTime(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
+
 	ops, notes, err := Read(&buf)
 	if err != nil || len(notes) != 0 {
 		t.Fatalf("read: %v, notes %v", err, notes)
 	}
+
 	for i, want := range []time.Duration{5, 5, 9} {
 		if ops[i].Index != i || ops[i].Time != want {
-			t.Errorf("line %d: index %d time %d, want index %d time %d", i, ops[i].Index,
-				ops[i].Time, i, want)
+			t.Errorf("line %d: index %d time %d, want index %d time %d", i, ops[i].Index, ops[i].Time, i, want)
 		}
 	}
 }
@@ -51,10 +52,11 @@ func TestWriterNumbersLinesAndNeverGoesBackInTime(t *testing.T) {
 func TestEveryLineIsInTheFileWhenAppendReturns(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "history.jsonl")
 	var also bytes.Buffer
-	w, err := Create(path, &also, ticking(1))
+	w, err := Create(path, &also, tickingClock(1))
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	for n := 1; n <= 3; n++ {
 		if _, err := w.Append(harness.Op{
 			Kind: harness.Invoke, F: harness.Put, Key: "k",
@@ -62,6 +64,7 @@ func TestEveryLineIsInTheFileWhenAppendReturns(t *testing.T) {
 		}); err != nil {
 			t.Fatal(err)
 		}
+
 		data, err := os.ReadFile(path)
 		if err != nil {
 			t.Fatal(err)
@@ -76,13 +79,14 @@ func TestEveryLineIsInTheFileWhenAppendReturns(t *testing.T) {
 			t.Fatalf("copy differs: %q, file %q", also.Bytes(), data)
 		}
 	}
+
 	if err := errors.Join(w.Close(), w.Close()); err != nil {
 		t.Fatalf("close twice: %v", err)
 	}
 	if _, err := w.Append(harness.Op{}); !errors.Is(err, ErrClosed) {
 		t.Fatalf("append after close: %v, want ErrClosed", err)
 	}
-	if _, err := Create(path, nil, ticking(1)); !errors.Is(err, os.ErrExist) {
+	if _, err := Create(path, nil, tickingClock(1)); !errors.Is(err, os.ErrExist) {
 		t.Fatalf("create over an old history: %v, want an error", err)
 	}
 }
@@ -96,8 +100,8 @@ func (b *brokenDisk) Write(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestAWriteErrorIsPermanent(t *testing.T) {
-	w := NewWriter(&brokenDisk{left: 100}, ticking(1))
+func TestWriteErrorIsPermanent(t *testing.T) {
+	w := NewWriter(&brokenDisk{left: 100}, tickingClock(1))
 	var first error
 	for first == nil {
 		_, first = w.Append(harness.Op{Kind: harness.Invoke, F: harness.Get})
@@ -112,22 +116,20 @@ func TestAWriteErrorIsPermanent(t *testing.T) {
 
 func TestConcurrentAppendsAreSerialized(t *testing.T) {
 	var buf bytes.Buffer
-	w := NewWriter(&buf, ticking(1))
+	w := NewWriter(&buf, tickingClock(1))
 	var wg sync.WaitGroup
 	for p := range 8 {
 		wg.Go(func() {
 			for range 50 {
 				for _, k := range []harness.Kind{harness.Invoke, harness.OK} {
-					if _, err := w.Append(harness.Op{
-						Process: p, Kind: k,
-						F: harness.Get,
-					}); err != nil {
+					if _, err := w.Append(harness.Op{Process: p, Kind: k, F: harness.Get}); err != nil {
 						t.Error(err)
 					}
 				}
 			}
 		})
 	}
+
 	wg.Wait()
 	ops, _, err := Read(&buf)
 	if err != nil || len(ops) != 800 || w.Len() != 800 {
@@ -156,13 +158,11 @@ func TestReadToleratesOnlyATruncatedLastLine(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			ops, notes, err := Read(strings.NewReader(tt.in))
-			if (err != nil) != (tt.wantError != "") || err != nil && !strings.Contains(err.Error(),
-				tt.wantError) {
+			if (err != nil) != (tt.wantError != "") || err != nil && !strings.Contains(err.Error(), tt.wantError) {
 				t.Fatalf("error %v, want %q", err, tt.wantError)
 			}
 			if len(ops) != tt.ops || len(notes) != tt.notes {
-				t.Fatalf("%d ops, notes %q; want %d ops, %d notes", len(ops), notes, tt.ops,
-					tt.notes)
+				t.Fatalf("%d ops, notes %q; want %d ops, %d notes", len(ops), notes, tt.ops, tt.notes)
 			}
 		})
 	}
@@ -178,11 +178,10 @@ func TestReadInvertsWrite(t *testing.T) {
 				harness.Invoke, harness.OK, harness.Fail,
 				harness.Info,
 			}).Draw(t, "kind"),
-			F: rapid.SampledFrom([]string{harness.Get, harness.Put, "partition"}).Draw(t,
-				"f"),
-			Key: text.Draw(t, "key"), Value: text.Draw(t, "value"), Error: text.Draw(t,
-				"error"),
+			F:   rapid.SampledFrom([]string{harness.Get, harness.Put, "partition"}).Draw(t, "f"),
+			Key: text.Draw(t, "key"), Value: text.Draw(t, "value"), Error: text.Draw(t, "error"),
 		}
+
 		if b := rapid.SliceOfN(rapid.Byte(), 0, 5).Draw(t, "context"); len(b) > 0 {
 			o.Context = b
 		}
@@ -192,11 +191,9 @@ func TestReadInvertsWrite(t *testing.T) {
 				{Tombstone: true},
 			}
 		}
+
 		if rapid.Bool().Draw(t, "meta") {
-			o.Meta = &harness.Meta{Coordinator: "n1", Replies: []harness.Reply{{
-				Node:  "n2",
-				State: "ok", RTT: 17,
-			}}}
+			o.Meta = &harness.Meta{Coordinator: "n1", Replies: []harness.Reply{{Node: "n2", State: "ok", RTT: 17}}}
 		}
 		if rapid.Bool().Draw(t, "fault") {
 			o.Fault = &harness.Fault{
@@ -207,9 +204,10 @@ func TestReadInvertsWrite(t *testing.T) {
 		}
 		return o
 	})
+
 	rapid.Check(t, func(t *rapid.T) {
 		var buf bytes.Buffer
-		w := NewWriter(&buf, ticking(7))
+		w := NewWriter(&buf, tickingClock(7))
 		var want []harness.Op
 		for _, o := range rapid.SliceOfN(op, 1, 10).Draw(t, "ops") {
 			written, err := w.Append(o)

@@ -18,8 +18,7 @@ const (
 // Errors for an operation beyond [LineMax] or [DepthMax].
 var (
 	ErrTooLong = fmt.Errorf("longer than %d MiB, the limit for one operation; "+
-		"see docs/reference/HISTORY.md",
-		LineMax>>20)
+		"see docs/reference/HISTORY.md", LineMax>>20)
 	ErrTooDeep = fmt.Errorf("brackets are nested more than %d deep", DepthMax)
 )
 

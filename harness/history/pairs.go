@@ -8,22 +8,22 @@ type Pair struct {
 	Completion int // -1: it never completed, which means the same as Info
 }
 
-// A lane is a sequence of operations that never overlap, so a completion belongs to the last
+// A sequenceID is a sequence of operations that never overlap, so a completion belongs to the last
 // invocation of its lane. Each client process has a lane. So do the injection and the healing of
 // each fault, since faults may overlap, and each copy of a key in the final phase.
-type lane struct {
+type sequenceID struct {
 	process int
 	a, b    string
 }
 
-func laneOf(op *harness.Op) lane {
+func sequenceOf(op *harness.Op) sequenceID {
 	switch {
 	case op.Process == harness.NemesisProcess && op.Fault != nil:
-		return lane{op.Process, op.Fault.ID, op.Action}
+		return sequenceID{op.Process, op.Fault.ID, op.Action}
 	case op.Process == harness.FinalProcess:
-		return lane{op.Process, string(op.Node), op.Key}
+		return sequenceID{op.Process, string(op.Node), op.Key}
 	default:
-		return lane{process: op.Process}
+		return sequenceID{process: op.Process}
 	}
 }
 
@@ -31,18 +31,18 @@ func laneOf(op *harness.Op) lane {
 // valid, see [Validate]. A completion without an invocation is skipped.
 func Pairs(ops []harness.Op) []Pair {
 	pairs := make([]Pair, 0, len(ops)/2)
-	open := make(map[lane]int)
+	open := make(map[sequenceID]int)
 	for i := range ops {
 		op := &ops[i]
-		l := laneOf(op)
+		d := sequenceOf(op)
 		if op.Kind == harness.Invoke {
-			open[l] = len(pairs)
+			open[d] = len(pairs)
 			pairs = append(pairs, Pair{Invoke: i, Completion: -1})
 			continue
 		}
-		if p, ok := open[l]; ok {
+		if p, ok := open[d]; ok {
 			pairs[p].Completion = i
-			delete(open, l)
+			delete(open, d)
 		}
 	}
 	return pairs

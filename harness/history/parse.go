@@ -16,60 +16,62 @@ import (
 	"cartwheel/harness"
 )
 
-// strict makes the parser refuse lines that it would otherwise misread: unknown, misspelled or
-// repeated fields, and text that is not UTF-8. The parser would replace invalid bytes, so two
+// strictOptions makes the parser refuse lines that it would otherwise misread: unknown, misspelled
+// or repeated fields, and text that is not UTF-8. The parser would replace invalid bytes, so two
 // different values could become equal. A null leaves a field unset.
-var strict = json.JoinOptions(
+var strictOptions = json.JoinOptions(
 	json.RejectUnknownMembers(true),
 	jsonv1.FormatDurationAsNano(true),
 	jsonv1.MergeWithLegacySemantics(true),
 )
 
-// unset has a special value in each required field, to find out which are missing. Otherwise a
+// unsetOp has a special value in each required field, to find out which are missing. Otherwise a
 // missing process would be read as process 0.
-var unset = harness.Op{
+var unsetOp = harness.Op{
 	Index: math.MinInt, Time: time.Duration(math.MinInt64), Process: math.MinInt, Kind: "\x00",
 	F: "\x00",
 }
 
 // parse reads one line.
-func (w *words) parse(line []byte) (harness.Op, error) {
-	if w.scan(line, &w.parsed) {
-		return w.parsed, nil
+func (p *lineParser) parse(line []byte) (harness.Op, error) {
+	if p.scan(line, &p.parsed) {
+		return p.parsed, nil
 	}
-	return w.parseStrictly(line)
+	return p.parseStrictly(line)
 }
 
 // parseStrictly reads any line, and defines what a line means.
-func (w *words) parseStrictly(line []byte) (harness.Op, error) {
-	op := &w.parsed
-	*op = unset
-	if err := json.Unmarshal(line, op, strict); err != nil {
-		if tooDeep(line) {
+func (p *lineParser) parseStrictly(line []byte) (harness.Op, error) {
+	op := &p.parsed
+	*op = unsetOp
+	if err := json.Unmarshal(line, op, strictOptions); err != nil {
+		if isTooDeep(line) {
 			return harness.Op{}, ErrTooDeep
 		}
-		return harness.Op{}, readableJSON(err)
+		return harness.Op{}, readableJSONError(err)
 	}
+
 	for _, f := range []struct {
 		name    string
 		missing bool
 	}{
-		{"index", op.Index == unset.Index},
-		{"time", op.Time == unset.Time},
-		{"process", op.Process == unset.Process},
-		{"kind", op.Kind == unset.Kind},
-		{"f", op.F == unset.F},
+		{"index", op.Index == unsetOp.Index},
+		{"time", op.Time == unsetOp.Time},
+		{"process", op.Process == unsetOp.Process},
+		{"kind", op.Kind == unsetOp.Kind},
+		{"f", op.F == unsetOp.F},
 	} {
 		if f.missing {
 			return harness.Op{}, fmt.Errorf("not an operation: field %q is missing", f.name)
 		}
 	}
-	w.share(op)
+
+	p.internStrings(op)
 	return *op, nil
 }
 
-// tooDeep reports whether JSON text, which may be incomplete, is nested deeper than [DepthMax].
-func tooDeep(text []byte) bool {
+// isTooDeep reports whether JSON text, which may be incomplete, is nested deeper than [DepthMax].
+func isTooDeep(text []byte) bool {
 	depth, quoted := 0, false
 	for i := 0; i < len(text) && depth <= DepthMax; i++ {
 		switch c := text[i]; {
@@ -90,8 +92,8 @@ func tooDeep(text []byte) bool {
 // ErrCut means that the input ends in the middle of an operation.
 var ErrCut = errors.New("not an operation: it ends too early")
 
-// readableJSON rewrites an error of the parser for a user who does not know Go.
-func readableJSON(err error) error {
+// readableJSONError rewrites an error of the parser for a user who does not know Go.
+func readableJSONError(err error) error {
 	var wrong *json.SemanticError
 	var broken *jsontext.SyntacticError
 	switch {
@@ -103,14 +105,12 @@ func readableJSON(err error) error {
 		case field == "":
 			return errors.New("not an operation: want a JSON object")
 		case errors.Is(err, json.ErrUnknownName):
-			return fmt.Errorf("not an operation: there is no field %.60q; docs/reference/HISTORY.md lists them",
-				field)
+			return fmt.Errorf("not an operation: there is no field %.60q; docs/reference/HISTORY.md lists them", field)
 		case wrong.Err != nil && wrong.JSONKind == '"':
 			return fmt.Errorf("not an operation: field %q: %w", field, wrong.Err)
 		}
-		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field,
-			strings.TrimSpace(wrong.JSONKind.String()+" "+string(wrong.JSONValue)),
-			jsonType(wrong.GoType))
+		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s",
+			field, strings.TrimSpace(wrong.JSONKind.String()+" "+string(wrong.JSONValue)), jsonType(wrong.GoType))
 	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):
 		return fmt.Errorf("not an operation: field %q is set twice", broken.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
@@ -124,44 +124,47 @@ func readableJSON(err error) error {
 	return fmt.Errorf("not an operation: %w", err)
 }
 
-// wordsMax limits the number of strings in the table, and wordMax the length of each in bytes.
+// internedMax limits the number of strings in the table, and internedLengthMax the length of each
+// in bytes.
 const (
-	wordsMax = 4 << 10
-	wordMax  = 64
+	internedMax       = 4 << 10
+	internedLengthMax = 64
 )
 
-// words saves memory: it keeps one copy of strings that occur often, such as names of functions,
-// keys and nodes. A string replaces the one that has the same hash.
-type words struct {
-	table     [wordsMax]string
+// lineParser saves memory: it keeps one copy of strings that occur often, such as names of
+// functions, keys and nodes. A string replaces the one that has the same hash.
+type lineParser struct {
+	table     [internedMax]string
 	parsed    harness.Op // the last line; a local variable would be allocated for each line
 	unescaped []byte     // reused by the scanner
 }
 
-// share replaces strings of an operation by equal ones from the table.
-func (w *words) share(op *harness.Op) {
-	op.Kind, op.Node, op.Phase = intern(w, op.Kind), intern(w, op.Node), intern(w, op.Phase)
+// internStrings replaces strings of an operation by equal ones from the table.
+func (p *lineParser) internStrings(op *harness.Op) {
+	op.Kind, op.Node, op.Phase = intern(p, op.Kind), intern(p, op.Node), intern(p, op.Phase)
 	for _, s := range []*string{&op.F, &op.Key, &op.Value, &op.Action, &op.Element} {
-		*s = intern(w, *s)
+		*s = intern(p, *s)
 	}
+
 	for i := range op.Siblings {
-		op.Siblings[i].Value = intern(w, op.Siblings[i].Value)
-		op.Siblings[i].Write = intern(w, op.Siblings[i].Write)
+		op.Siblings[i].Value = intern(p, op.Siblings[i].Value)
+		op.Siblings[i].Write = intern(p, op.Siblings[i].Write)
 	}
+
 	if op.Meta != nil {
-		op.Meta.Coordinator = intern(w, op.Meta.Coordinator)
+		op.Meta.Coordinator = intern(p, op.Meta.Coordinator)
 		for i, r := range op.Meta.Replies {
-			op.Meta.Replies[i].Node = intern(w, r.Node)
-			op.Meta.Replies[i].State = intern(w, r.State)
+			op.Meta.Replies[i].Node = intern(p, r.Node)
+			op.Meta.Replies[i].State = intern(p, r.State)
 		}
 	}
 }
 
 // intern returns the table's copy of a string, and adds the string if it is new.
-func intern[S ~string](w *words, s S) S { return S(lookUp(w, string(s))) }
+func intern[S ~string](p *lineParser, s S) S { return S(internText(p, string(s))) }
 
-func lookUp[T string | []byte](w *words, text T) string {
-	if len(text) > wordMax || len(text) == 0 {
+func internText[T string | []byte](p *lineParser, text T) string {
+	if len(text) > internedLengthMax || len(text) == 0 {
 		return string(text)
 	}
 
@@ -170,7 +173,7 @@ func lookUp[T string | []byte](w *words, text T) string {
 		hash = 31*hash + uint(text[i])
 	}
 
-	entry := &w.table[hash%wordsMax]
+	entry := &p.table[hash%internedMax]
 	if *entry != string(text) {
 		*entry = string(text)
 	}

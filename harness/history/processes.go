@@ -13,7 +13,7 @@ type Processes struct {
 	Next int // the next new number; it must exceed every process number in the history
 
 	numbers map[int]int  // the current number of each process of the file
-	gone    map[int]bool // the processes whose last operation is indeterminate
+	retired map[int]bool // the processes whose last operation is indeterminate
 	times   int
 }
 
@@ -23,10 +23,11 @@ func (p *Processes) Set(op *harness.Op) {
 		return
 	}
 	if p.numbers == nil {
-		p.numbers, p.gone = make(map[int]int), make(map[int]bool)
+		p.numbers, p.retired = make(map[int]int), make(map[int]bool)
 	}
+
 	was := op.Process
-	if op.Kind == harness.Invoke && p.gone[was] {
+	if op.Kind == harness.Invoke && p.retired[was] {
 		p.numbers[was] = p.Next
 		p.Next++
 		p.times++
@@ -34,7 +35,7 @@ func (p *Processes) Set(op *harness.Op) {
 	if n, ok := p.numbers[was]; ok {
 		op.Process = n
 	}
-	p.gone[was] = op.Kind == harness.Info
+	p.retired[was] = op.Kind == harness.Info
 }
 
 // Notes reports how often a process was renumbered. Call it after the last line.

@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 )
 
-func TestAProcessIsRenumberedAfterAnIndeterminateOperation(t *testing.T) {
+func TestProcessIsRenumberedAfterAnIndeterminateOperation(t *testing.T) {
 	p := Processes{Next: 9}
 	var got []int
 	for _, op := range []harness.Op{
@@ -25,6 +25,7 @@ func TestAProcessIsRenumberedAfterAnIndeterminateOperation(t *testing.T) {
 		p.Set(&op)
 		got = append(got, op.Process)
 	}
+
 	if want := []int{1, -1, 1, 2, 9, 2, 9, 10, 10, 2}; !slices.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}

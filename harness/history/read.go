@@ -16,12 +16,12 @@ import (
 // A Reader reads a history line by line. Its memory does not grow with the length of the history.
 // It is not safe for concurrent use.
 type Reader struct {
-	in    *Lines
-	words words
-	ops   int
-	bytes int // read so far
-	notes []string
-	err   error // what Next returns once no operation is left
+	in     *Lines
+	parser lineParser
+	ops    int
+	bytes  int // read so far
+	notes  []string
+	err    error // what Next returns once no operation is left
 }
 
 // NewReader reads from r. The caller closes r.
@@ -39,21 +39,22 @@ func (r *Reader) Next() (harness.Op, error) {
 			r.err = fmt.Errorf("history line %d: %w", r.in.Number(), err)
 			break
 		}
+
 		r.bytes += len(line)
 		r.err = err // io.EOF comes with the last line
 		text := bytes.TrimSpace(line)
 		if len(text) == 0 {
 			continue
 		}
-		op, perr := r.words.parse(text)
+
+		op, perr := r.parser.parse(text)
 		switch {
 		case perr == nil:
 			r.ops++
 			op.Line = r.in.Number()
 			return op, nil
 		case err != nil && r.ops > 0 && !jsontext.Value(text).IsValid():
-			r.notes = append(r.notes, fmt.Sprintf("line %d is cut short and was left out: %v",
-				r.in.Number(), perr))
+			r.notes = append(r.notes, fmt.Sprintf("line %d is cut short and was left out: %v", r.in.Number(), perr))
 		default:
 			r.err = fmt.Errorf("history line %d: %w", r.in.Number(), perr)
 		}
@@ -98,10 +99,12 @@ func ReadFile(path string) (ops []harness.Op, notes []string, err error) {
 		return nil, nil, fmt.Errorf("open history: %w", err)
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
+
 	var size int64
 	if info, err := f.Stat(); err == nil {
 		size = info.Size()
 	}
+
 	ops, notes, err = ReadSized(f, size)
 	if err != nil {
 		err = fmt.Errorf("%s: %w", path, err)

@@ -19,21 +19,25 @@ func TestMalformedLinesAreRefusedWithLineAndReason(t *testing.T) {
 	if err != nil || len(files) < 15 {
 		t.Fatalf("%d files, %v", len(files), err)
 	}
+
 	for _, file := range files {
 		t.Run(strings.TrimSuffix(filepath.Base(file), ".jsonl"), func(t *testing.T) {
 			data, err := os.ReadFile(file)
 			if err != nil {
 				t.Fatal(err)
 			}
+
 			head, body, _ := strings.Cut(string(data), "\n")
 			want, ok := strings.CutPrefix(head, "# ")
 			if !ok {
 				t.Fatalf("%s does not begin with what is expected", file)
 			}
+
 			ops, notes, err := Read(strings.NewReader(body))
 			if err == nil {
 				err = Validate(ops)
 			}
+
 			said := strings.Join(notes, "\n")
 			if err != nil {
 				said = err.Error()
@@ -45,9 +49,9 @@ func TestMalformedLinesAreRefusedWithLineAndReason(t *testing.T) {
 	}
 }
 
-type endless struct{ given int }
+type endlessReader struct{ given int }
 
-func (e *endless) Read(p []byte) (int, error) {
+func (e *endlessReader) Read(p []byte) (int, error) {
 	for i := range p {
 		p[i] = 'x'
 	}
@@ -55,8 +59,8 @@ func (e *endless) Read(p []byte) (int, error) {
 	return len(p), nil
 }
 
-func TestAnEndlessLineIsRefused(t *testing.T) {
-	in := &endless{}
+func TestEndlessLineIsRefused(t *testing.T) {
+	in := &endlessReader{}
 	_, _, err := Read(in)
 	if err == nil || !strings.Contains(err.Error(), "line 1: longer than 64 MiB") {
 		t.Errorf("got %v", err)
@@ -66,17 +70,16 @@ func TestAnEndlessLineIsRefused(t *testing.T) {
 	}
 }
 
-func TestALongLineIsRead(t *testing.T) {
+func TestLongLineIsRead(t *testing.T) {
 	value := strings.Repeat("v", 1<<20)
-	line := fmt.Sprintf(`{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","value":%q}`,
-		value)
+	line := fmt.Sprintf(`{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","value":%q}`, value)
 	ops, _, err := Read(strings.NewReader(line + "\n" + line))
 	if err != nil || len(ops) != 2 || ops[1].Value != value {
 		t.Errorf("%d ops, %v", len(ops), err)
 	}
 }
 
-func TestAReadersErrorIsFinal(t *testing.T) {
+func TestReadersErrorIsFinal(t *testing.T) {
 	r := NewReader(strings.NewReader("nonsense\n" +
 		`{"index":0,"time":1,"process":0,"kind":"invoke","f":"get"}`))
 	_, first := r.Next()
@@ -89,7 +92,7 @@ func TestAReadersErrorIsFinal(t *testing.T) {
 func marshal(t testing.TB, op harness.Op) []byte {
 	t.Helper()
 	var buf bytes.Buffer
-	if _, err := NewWriter(&buf, ticking(0)).Append(op); err != nil {
+	if _, err := NewWriter(&buf, tickingClock(0)).Append(op); err != nil {
 		t.Fatal(err)
 	}
 	line := bytes.TrimSpace(buf.Bytes())
@@ -138,6 +141,7 @@ func BenchmarkRead(b *testing.B) {
 		buf.Write(append(marshal(b, inv), '\n'))
 		buf.Write(append(marshal(b, done), '\n'))
 	}
+
 	b.SetBytes(int64(buf.Len()))
 	b.ReportAllocs()
 	n := 0

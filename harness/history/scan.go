@@ -10,8 +10,8 @@ import (
 // scan reads a line several times as fast as parseStrictly, if the line is as a [Writer] writes it
 // and has only the common fields and ASCII text. Otherwise scan returns false, and the strict parser
 // decides. It never accepts a line that the strict parser would refuse or read differently.
-func (w *words) scan(line []byte, op *harness.Op) bool {
-	s := scanner{line: line, words: w}
+func (p *lineParser) scan(line []byte, op *harness.Op) bool {
+	s := scanner{line: line, parser: p}
 	*op = harness.Op{}
 
 	op.Index = s.expect(`{"index":`).int()
@@ -54,7 +54,7 @@ type scanner struct {
 	line   []byte
 	offset int
 	failed bool
-	words  *words
+	parser *lineParser
 }
 
 // skip consumes a literal if the line continues with it.
@@ -98,7 +98,7 @@ func (s *scanner) optionalText(prefix string) string {
 	return s.text()
 }
 
-func (s *scanner) text() string { return lookUp(s.words, s.unquote()) }
+func (s *scanner) text() string { return internText(s.parser, s.unquote()) }
 
 func (s *scanner) base64() []byte {
 	data, err := base64.StdEncoding.AppendDecode(nil, s.unquote())
@@ -110,15 +110,15 @@ func (s *scanner) base64() []byte {
 // are those of quotes and backslashes.
 func (s *scanner) unquote() []byte {
 	rest := s.line[s.offset:]
-	unescaped, from := s.words.unescaped[:0], 0
+	unescaped, from := s.parser.unescaped[:0], 0
 	for i := 0; i < len(rest) && ' ' <= rest[i] && rest[i] <= '~'; i++ {
 		if rest[i] == '"' {
 			s.offset += i + 1
 			if from == 0 {
 				return rest[:i]
 			}
-			s.words.unescaped = append(unescaped, rest[from:i]...)
-			return s.words.unescaped
+			s.parser.unescaped = append(unescaped, rest[from:i]...)
+			return s.parser.unescaped
 		}
 
 		if rest[i] == '\\' {

@@ -20,13 +20,13 @@ var scannedLines = []string{
 
 // scanAndCompare reports whether the scanner accepts a line, which must then mean the same to the
 // strict parser.
-func scanAndCompare(t *testing.T, w *words, line []byte) bool {
+func scanAndCompare(t *testing.T, p *lineParser, line []byte) bool {
 	var got harness.Op
-	if !w.scan(line, &got) {
+	if !p.scan(line, &got) {
 		return false
 	}
 
-	if want, err := w.parseStrictly(line); err != nil || !reflect.DeepEqual(got, want) {
+	if want, err := p.parseStrictly(line); err != nil || !reflect.DeepEqual(got, want) {
 		t.Fatalf("%q: got %+v, want %+v and the error %v", line, got, want, err)
 	}
 	return true
@@ -34,9 +34,9 @@ func scanAndCompare(t *testing.T, w *words, line []byte) bool {
 
 func TestScanAgreesWithTheStrictParser(t *testing.T) {
 	const alphabet = "\"\\{}[],:-019.eEu=AR/ \n\x7f\xff"
-	random, w := rand.New(rand.NewPCG(1, 2)), new(words)
+	random, p := rand.New(rand.NewPCG(1, 2)), new(lineParser)
 	for _, original := range scannedLines {
-		if !scanAndCompare(t, w, []byte(original)) {
+		if !scanAndCompare(t, p, []byte(original)) {
 			t.Errorf("%s: got no scanned line, want one", original)
 		}
 
@@ -47,8 +47,8 @@ func TestScanAgreesWithTheStrictParser(t *testing.T) {
 				inserted := bytes.Repeat([]byte{alphabet[random.IntN(len(alphabet))]}, random.IntN(3))
 				line = slices.Replace(line, at, at+random.IntN(2), inserted...)
 			}
-			scanAndCompare(t, w, line)
-			scanAndCompare(t, w, line[:random.IntN(len(line))])
+			scanAndCompare(t, p, line)
+			scanAndCompare(t, p, line[:random.IntN(len(line))])
 		}
 	}
 }
@@ -57,5 +57,5 @@ func FuzzScan(f *testing.F) {
 	for _, line := range scannedLines {
 		f.Add([]byte(line))
 	}
-	f.Fuzz(func(t *testing.T, line []byte) { scanAndCompare(t, new(words), line) })
+	f.Fuzz(func(t *testing.T, line []byte) { scanAndCompare(t, new(lineParser), line) })
 }

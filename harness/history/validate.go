@@ -34,7 +34,7 @@ func WellFormed(ops []harness.Op) error { return validate(ops, false) }
 
 func validate(ops []harness.Op, unique bool) error {
 	v := NewValidator()
-	v.unique = unique
+	v.uniqueValues = unique
 	for i := range ops {
 		if !v.Add(ops[i]) {
 			break
@@ -43,10 +43,10 @@ func validate(ops []harness.Op, unique bool) error {
 	return v.Err()
 }
 
-type put struct{ key, value string }
+type keyValue struct{ key, value string }
 
-// begun is an invocation without a completion.
-type begun struct {
+// openInvocation is an invocation without a completion.
+type openInvocation struct {
 	line int
 	op   harness.Op
 }
@@ -55,23 +55,23 @@ type begun struct {
 // operations under way, and a few bytes for each process that ended with an Info. It is not safe
 // for concurrent use.
 type Validator struct {
-	unique    bool // no two puts of a key may write the same value
-	line      int  // the current line of the file, or a count if operations have no Line
-	lastIndex int  // of the previous line
-	lastTime  time.Duration
-	open      map[lane]*begun // invocations without completion
-	spare     []*begun        // entries of completed operations, for reuse
-	gone      map[int]int     // client processes that ended with an Info, with its line number
-	values    map[put]int     // the line number of each put
-	phase     int
-	problems  []error
+	uniqueValues bool // no two puts of a key may write the same value
+	line         int  // the current line of the file, or a count if operations have no Line
+	lastIndex    int  // of the previous line
+	lastTime     time.Duration
+	open         map[sequenceID]*openInvocation // invocations without completion
+	spare        []*openInvocation              // entries of completed operations, for reuse
+	retired      map[int]int                    // client processes that ended with an Info, with its line number
+	values       map[keyValue]int               // the line number of each put
+	phase        int
+	problems     []error
 }
 
 // NewValidator returns a Validator for a new history.
 func NewValidator() *Validator {
 	return &Validator{
-		open: make(map[lane]*begun), gone: make(map[int]int),
-		values: make(map[put]int), lastIndex: math.MinInt,
+		open: make(map[sequenceID]*openInvocation), retired: make(map[int]int),
+		values: make(map[keyValue]int), lastIndex: math.MinInt,
 	}
 }
 
@@ -86,6 +86,7 @@ func (v *Validator) Add(op harness.Op) bool {
 	if err := v.check(&op); err != nil {
 		v.problems = append(v.problems, fmt.Errorf("line %d: %w", v.line, err))
 	}
+
 	v.lastIndex, v.lastTime = op.Index, op.Time
 	if len(v.problems) == problemsMax {
 		v.problems = append(v.problems, errors.New("and perhaps more"))
@@ -98,33 +99,36 @@ func (v *Validator) Add(op harness.Op) bool {
 func (v *Validator) Err() error { return errors.Join(v.problems...) }
 
 func (v *Validator) check(op *harness.Op) error {
-	if err := v.order(op); err != nil {
+	if err := v.checkOrder(op); err != nil {
 		return err
 	}
 	if op.F == "" {
 		return errors.New("no function")
 	}
+
 	switch {
 	case op.Process < harness.FinalProcess:
 		return fmt.Errorf("process %d: want -2, -1, or a client from 0", op.Process)
 	case op.Process == harness.NemesisProcess && (op.Fault == nil || op.Fault.ID == ""):
 		return errors.New("a line of the nemesis has no fault")
 	}
+
 	switch op.Kind {
 	case harness.Invoke:
-		return v.invoke(op)
+		return v.checkInvocation(op)
 	case harness.OK, harness.Fail, harness.Info:
-		return v.complete(op)
+		return v.checkCompletion(op)
 	default:
 		return fmt.Errorf("kind %q is none of invoke, ok, fail, info", op.Kind)
 	}
 }
 
-// order checks the index, time and phase of a line against the previous line.
-func (v *Validator) order(op *harness.Op) error {
+// checkOrder checks the index, time and phase of a line against the previous line.
+func (v *Validator) checkOrder(op *harness.Op) error {
 	if op.Time < 0 {
 		return fmt.Errorf("time %d is before the run began", op.Time)
 	}
+
 	var rank int
 	switch op.Phase {
 	case "":
@@ -137,9 +141,11 @@ func (v *Validator) order(op *harness.Op) error {
 	default:
 		return fmt.Errorf("phase %q is none of load, settle, final", op.Phase)
 	}
+
 	if rank < v.phase {
 		return fmt.Errorf("phase %q comes too late", op.Phase)
 	}
+
 	v.phase = rank
 	switch {
 	case op.Index <= v.lastIndex:
@@ -150,47 +156,48 @@ func (v *Validator) order(op *harness.Op) error {
 	return nil
 }
 
-func (v *Validator) invoke(op *harness.Op) error {
-	l := laneOf(op)
-	if b, ok := v.open[l]; ok {
+func (v *Validator) checkInvocation(op *harness.Op) error {
+	d := sequenceOf(op)
+	if o, ok := v.open[d]; ok {
 		return fmt.Errorf("process %d invokes again, but its operation of line %d has not "+
-			"completed", op.Process, b.line)
+			"completed", op.Process, o.line)
 	}
-	if line, ok := v.gone[op.Process]; ok && op.Process >= 0 {
+	if line, ok := v.retired[op.Process]; ok && op.Process >= 0 {
 		return fmt.Errorf("process %d continues after its info in line %d", op.Process, line)
 	}
 	if len(v.spare) == 0 {
-		v.spare = append(v.spare, new(begun))
+		v.spare = append(v.spare, new(openInvocation))
 	}
-	b := v.spare[len(v.spare)-1]
-	b.line, b.op = v.line, *op
-	v.open[l], v.spare = b, v.spare[:len(v.spare)-1]
-	if op.F != harness.Put || !v.unique {
+
+	o := v.spare[len(v.spare)-1]
+	o.line, o.op = v.line, *op
+	v.open[d], v.spare = o, v.spare[:len(v.spare)-1]
+	if op.F != harness.Put || !v.uniqueValues {
 		return nil
 	}
-	p := put{op.Key, op.Value}
-	if line, ok := v.values[p]; ok {
-		return fmt.Errorf("put of %q to key %q repeats line %d: values must be unique", op.Value,
-			op.Key, line)
+
+	k := keyValue{op.Key, op.Value}
+	if line, ok := v.values[k]; ok {
+		return fmt.Errorf("put of %q to key %q repeats line %d: values must be unique", op.Value, op.Key, line)
 	}
-	v.values[p] = v.line
+	v.values[k] = v.line
 	return nil
 }
 
-func (v *Validator) complete(op *harness.Op) error {
-	l := laneOf(op)
-	b, ok := v.open[l]
+func (v *Validator) checkCompletion(op *harness.Op) error {
+	d := sequenceOf(op)
+	o, ok := v.open[d]
 	if !ok {
 		return fmt.Errorf("process %d completes what it never invoked", op.Process)
 	}
-	delete(v.open, l)
-	v.spare = append(v.spare, b)
+
+	delete(v.open, d)
+	v.spare = append(v.spare, o)
 	if op.Kind == harness.Info && op.Process >= 0 {
-		v.gone[op.Process] = v.line
+		v.retired[op.Process] = v.line
 	}
-	if diff := differences(&b.op, op); len(diff) > 0 {
-		return fmt.Errorf("completion does not repeat its invocation of line %d: %s", b.line,
-			strings.Join(diff, ", "))
+	if diff := differingFields(&o.op, op); len(diff) > 0 {
+		return fmt.Errorf("completion does not repeat its invocation of line %d: %s", o.line, strings.Join(diff, ", "))
 	}
 	return nil
 }
@@ -198,19 +205,22 @@ func (v *Validator) complete(op *harness.Op) error {
 // Differences lists the fields in which a completion differs from its invocation, although it
 // should repeat them. Fields that only a completion has, such as siblings and tokens, are not
 // compared.
-func Differences(invoke, completion harness.Op) []string { return differences(&invoke, &completion) }
+func Differences(invoke, completion harness.Op) []string {
+	return differingFields(&invoke, &completion)
+}
 
-func differences(invoke, completion *harness.Op) []string {
+func differingFields(invoke, completion *harness.Op) []string {
 	var diff []string
 	field := func(name, was, is string) {
 		if was != is {
 			diff = append(diff, fmt.Sprintf("%s was %q and is %q", name, was, is))
 		}
 	}
+
 	if invoke.Process != completion.Process {
-		diff = append(diff, fmt.Sprintf("process was %d and is %d", invoke.Process,
-			completion.Process))
+		diff = append(diff, fmt.Sprintf("process was %d and is %d", invoke.Process, completion.Process))
 	}
+
 	field("f", invoke.F, completion.F)
 	field("key", invoke.Key, completion.Key)
 	field("node", string(invoke.Node), string(completion.Node))
@@ -223,6 +233,7 @@ func differences(invoke, completion *harness.Op) []string {
 	if invoke.TTL != completion.TTL {
 		field("ttl", invoke.TTL.String(), completion.TTL.String())
 	}
+
 	was, is := invoke.Page, completion.Page
 	if was != is && (was == nil || is == nil || *was != *is) {
 		diff = append(diff, "page differs")
@@ -231,13 +242,13 @@ func differences(invoke, completion *harness.Op) []string {
 		diff = append(diff, fmt.Sprintf("keys were %q and are %q", invoke.Keys, completion.Keys))
 	}
 	if !bytes.Equal(invoke.Args, completion.Args) {
-		field("args", canonical(invoke.Args), canonical(completion.Args))
+		field("args", canonicalJSON(invoke.Args), canonicalJSON(completion.Args))
 	}
 	return diff
 }
 
-// canonical returns JSON without white space and with sorted names. It returns "" for null.
-func canonical(text []byte) string {
+// canonicalJSON returns JSON without white space and with sorted names. It returns "" for null.
+func canonicalJSON(text []byte) string {
 	v := jsontext.Value(text).Clone()
 	if v.Kind() == 'n' {
 		return ""

@@ -19,31 +19,35 @@ func Values(r io.Reader, yield func(line int, object jsontext.Value) error) erro
 	counted := &lineCounter{in: r}
 	in := jsontext.NewDecoder(counted)
 	for {
-		at := counted.line(in.InputOffset())
+		at := counted.lineAt(in.InputOffset())
 		if in.StackDepth() > DepthMax {
 			return fmt.Errorf("line %d: %w", at, ErrTooDeep)
 		}
+
 		kind := in.PeekKind()
 		if kind == '[' || kind == ']' {
 			if _, err := in.ReadToken(); err != nil {
-				return fmt.Errorf("line %d: %w", at, readableJSON(err))
+				return fmt.Errorf("line %d: %w", at, readableJSONError(err))
 			}
 			continue
 		}
+
 		object, err := in.ReadValue()
 		if errors.Is(err, io.EOF) && in.StackDepth() == 0 {
 			return nil
 		}
+
 		end := in.InputOffset()
 		line := 0
 		if err == nil {
-			line = counted.line(end - int64(len(object)))
+			line = counted.lineAt(end - int64(len(object)))
 		} else {
 			rest := in.UnreadBuffer()
 			object = bytes.TrimLeft(rest, " \t\r\n,")
-			line, err = counted.line(end+int64(len(rest)-len(object))), readableJSON(err)
+			line, err = counted.lineAt(end+int64(len(rest)-len(object))), readableJSONError(err)
 		}
-		if tooDeep(object) {
+
+		if isTooDeep(object) {
 			err = ErrTooDeep
 		}
 		if err != nil {
@@ -57,7 +61,7 @@ func Values(r io.Reader, yield func(line int, object jsontext.Value) error) erro
 
 // CutShort turns the error of [Values] into a note, if the text ends in the middle of an operation
 // and has complete operations before it.
-func CutShort(err error, operations int) (notes []string, rest error) {
+func CutShort(err error, operations int) (notes []string, restErr error) {
 	if operations == 0 || !errors.Is(err, ErrCut) {
 		return nil, err
 	}
@@ -67,9 +71,9 @@ func CutShort(err error, operations int) (notes []string, rest error) {
 
 // ReadValues reads a history whose JSON objects are not one to a line; see [Values].
 func ReadValues(r io.Reader) (ops []harness.Op, err error) {
-	var w words
+	var p lineParser
 	err = Values(r, func(line int, object jsontext.Value) error {
-		op, err := w.parse(object)
+		op, err := p.parse(object)
 		op.Line = line
 		ops = append(ops, op)
 		return err
@@ -81,8 +85,8 @@ func ReadValues(r io.Reader) (ops []harness.Op, err error) {
 // requires.
 func OnLines(head []byte) bool {
 	first, _, whole := bytes.Cut(bytes.TrimLeft(head, " \t\r\n"+ByteOrderMark), []byte("\n"))
-	return !bytes.HasPrefix(first, []byte("[")) && (!whole || jsontext.Value(first).IsValid() ||
-		!bytes.HasPrefix(first, []byte("{")))
+	return !bytes.HasPrefix(first, []byte("[")) &&
+		(!whole || jsontext.Value(first).IsValid() || !bytes.HasPrefix(first, []byte("{")))
 }
 
 // A lineCounter counts the lines of what it reads. It refuses to read more than [LineMax] bytes
@@ -104,8 +108,8 @@ func (c *lineCounter) Read(p []byte) (int, error) {
 	return n, err
 }
 
-// line returns the number of the line that has the byte at an offset. Offsets must not decrease.
-func (c *lineCounter) line(at int64) int {
+// lineAt returns the number of the line that has the byte at an offset. Offsets must not decrease.
+func (c *lineCounter) lineAt(at int64) int {
 	passed := c.ahead[:at-c.at]
 	c.lines += bytes.Count(passed, []byte("\n"))
 	c.at, c.ahead = at, c.ahead[len(passed):]

@@ -62,9 +62,11 @@ func Create(path string, also io.Writer, now func() time.Duration) (*Writer, err
 func (w *Writer) Append(op harness.Op) (harness.Op, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if w.err != nil {
 		return op, w.err
 	}
+
 	op.Index, op.Line = w.next, w.next+1
 	op.Time = max(w.now(), w.last)
 	err := w.enc.Encode(op)
@@ -75,6 +77,7 @@ func (w *Writer) Append(op harness.Op) (harness.Op, error) {
 		w.err = fmt.Errorf("write history line %d: %w", w.next+1, err)
 		return op, w.err
 	}
+
 	w.next++
 	w.last = op.Time
 	return op, nil
@@ -91,9 +94,11 @@ func (w *Writer) Len() int {
 func (w *Writer) Close() error {
 	w.mu.Lock()
 	defer w.mu.Unlock()
+
 	if errors.Is(w.err, ErrClosed) {
 		return nil
 	}
+
 	err := w.err
 	w.err = ErrClosed
 	if serr := w.sync(); serr != nil {
