@@ -8,11 +8,11 @@ import (
 	"cartwheel/harness"
 )
 
-// nowhere is a node ID that does not exist. Calls to an abandoned address go there.
-const nowhere harness.NodeID = "nowhere"
+// nonexistentNode is a node ID that does not exist. Calls to an abandoned address go there.
+const nonexistentNode harness.NodeID = "nowhere"
 
-// moves counts the changes of a machine's address. Each change uses the next port.
-type moves struct{ begun, finished int }
+// addressChanges counts the changes of a machine's address. Each change uses the next port.
+type addressChanges struct{ begun, finished int }
 
 // AddAddress gives a machine a second address at which other nodes can reach it, unless it already
 // has two. It returns the newer address.
@@ -34,26 +34,26 @@ func (c *Cluster) DropAddress(n harness.NodeID) {
 	}
 }
 
-func (c *Cluster) movesOf(n harness.NodeID) moves {
+func (c *Cluster) addressChangesOf(n harness.NodeID) addressChanges {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v := c.nodes[n]; v != nil {
 		return v.moves
 	}
-	return moves{}
+	return addressChanges{}
 }
 
 func (c *Cluster) newestAddress(n harness.NodeID) string {
-	return fmt.Sprintf("%s:%d", n, Port+c.movesOf(n).begun)
+	return fmt.Sprintf("%s:%d", n, Port+c.addressChangesOf(n).begun)
 }
 
-// resolve returns the machine at an address, or false if no machine has ever had that port.
-func (c *Cluster) resolve(address string) (harness.NodeID, bool) {
+// resolveAddress returns the machine at an address, or false if no machine has ever had that port.
+func (c *Cluster) resolveAddress(address string) (harness.NodeID, bool) {
 	host, digits, _ := strings.Cut(address, ":")
 	port, _ := strconv.Atoi(digits) // port 0 matches no machine
-	m := c.movesOf(harness.NodeID(host))
-	if port < Port+m.finished {
-		return nowhere, port >= Port
+	a := c.addressChangesOf(harness.NodeID(host))
+	if port < Port+a.finished {
+		return nonexistentNode, port >= Port
 	}
-	return harness.NodeID(host), port <= Port+m.begun
+	return harness.NodeID(host), port <= Port+a.begun
 }

@@ -27,14 +27,14 @@ type Cluster struct {
 	opts    Options
 	ids     []harness.NodeID
 	begin   time.Time
-	trace   *recorder // nil: nothing is recorded
-	calls   *calls    // records the calls if Options.GRPC is set
-	secrets *secrets  // nil: no TLS
+	trace   *traceRecorder // nil: nothing is recorded
+	calls   *callRecorder  // records the calls if Options.GRPC is set
+	secrets *secrets       // nil: no TLS
 
-	// change is the lock for starting and stopping nodes. It is a channel because those take
+	// lifecycleLock is the lock for starting and stopping nodes. It is a channel because those take
 	// virtual time.
-	change chan struct{}
-	dying  sync.WaitGroup // killed processes that are still being closed
+	lifecycleLock chan struct{}
+	dying         sync.WaitGroup // killed processes that are still being closed
 
 	mu    sync.Mutex                        // never held while waiting
 	net   *wire.Net                         // nil: not running
@@ -62,7 +62,7 @@ func New(o Options) (*Cluster, error) {
 	if err := o.validate(); err != nil {
 		return nil, fmt.Errorf("simulated cluster: %w", err)
 	}
-	c := &Cluster{opts: o, begin: time.Now(), change: make(chan struct{}, 1)}
+	c := &Cluster{opts: o, begin: time.Now(), lifecycleLock: make(chan struct{}, 1)}
 	for i := range o.Nodes {
 		c.ids = append(c.ids, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 	}
@@ -89,7 +89,7 @@ func (c *Cluster) Address(n harness.NodeID) string { return fmt.Sprintf("%s:%d",
 // Conn returns a client's connection to a node, which need not be up. Calls with the same client
 // number share one link to the node.
 func (c *Cluster) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, error) {
-	net, _, err := c.find(n)
+	net, _, err := c.findMachine(n)
 	if err != nil {
 		return nil, fmt.Errorf("connect to %s: %w", n, err)
 	}
@@ -107,8 +107,7 @@ func clientName(client int) harness.NodeID { return harness.NodeID("c" + strconv
 // one group, and "" otherwise. Clients with negative numbers belong to the harness, and no
 // partition affects them.
 func partitionGroup(id harness.NodeID) harness.NodeID {
-	if digits, client := strings.CutPrefix(string(id), "c"); client && !strings.HasPrefix(digits,
-		"-") {
+	if digits, client := strings.CutPrefix(string(id), "c"); client && !strings.HasPrefix(digits, "-") {
 		return harness.Clients
 	}
 	return ""
@@ -116,15 +115,17 @@ func partitionGroup(id harness.NodeID) harness.NodeID {
 
 // Start creates the network and empty disks, and starts every node.
 func (c *Cluster) Start(ctx context.Context) error {
-	defer c.lock()()
+	defer c.lockLifecycle()()
 	if err := ctx.Err(); err != nil {
 		return fmt.Errorf("start: %w", err)
 	}
+
 	c.mu.Lock()
 	if c.net != nil {
 		c.mu.Unlock()
 		return errors.New("start: the cluster is running")
 	}
+
 	if c.opts.GRPC && c.opts.Secure {
 		var err error
 		if c.secrets, err = newSecrets(); err != nil {
@@ -132,16 +133,18 @@ func (c *Cluster) Start(ctx context.Context) error {
 			return fmt.Errorf("start: make certificates: %w", err)
 		}
 	}
+
 	o := c.opts.Wire
 	o.Seed = fate.Hash(c.opts.Seed, 'w')
 	o.Crowd = partitionGroup
 	c.net = wire.New(o)
-	c.trace.started()
+	c.trace.recordNetworkStart()
 	c.nodes = map[harness.NodeID]*machine{}
 	for _, id := range c.ids {
 		c.nodes[id] = newMachine(c, id)
 	}
 	c.mu.Unlock()
+
 	for _, id := range c.ids {
 		if err := c.nodes[id].start(ctx); err != nil {
 			return errors.Join(fmt.Errorf("start %s: %w", id, err), c.stop())
@@ -153,7 +156,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 // Stop stops all nodes, waits for their goroutines and discards their disks. It ignores its
 // context, because anything left running would interfere with the next run.
 func (c *Cluster) Stop(context.Context) error {
-	defer c.lock()()
+	defer c.lockLifecycle()()
 	return c.stop()
 }
 
@@ -163,26 +166,30 @@ func (c *Cluster) stop() error {
 	ids := append(slices.Clone(c.ids), c.added...)
 	c.net, c.conns, c.added = nil, nil, nil // later operations fail with ErrStopped
 	c.mu.Unlock()
+
 	if net == nil {
 		return nil
 	}
+
 	var errs []error
 	for l, conn := range conns {
 		if err := conn.Close(); err != nil {
-			errs = append(errs, fmt.Errorf("close the connection of %s to %s: %w", l.From, l.To,
-				err))
+			errs = append(errs, fmt.Errorf("close the connection of %s to %s: %w", l.From, l.To, err))
 		}
 	}
+
 	for _, id := range slices.Backward(ids) {
 		if err := nodes[id].stop(); err != nil {
 			errs = append(errs, fmt.Errorf("stop %s: %w", id, err))
 		}
 	}
+
 	c.dying.Wait()
 	errs = append(errs, c.secrets.remove())
 	last := net.Tally()
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	c.tally.Packets += last.Packets
 	c.tally.Sum += last.Sum
 	return errors.Join(errs...)
@@ -209,7 +216,7 @@ func (c *Cluster) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
 	v := c.nodes[n]
 	c.mu.Unlock()
 	if v == nil {
-		return fmt.Errorf("logs of %s: %w", n, c.missing(n))
+		return fmt.Errorf("logs of %s: %w", n, c.missingNodeError(n))
 	}
 	if _, err := v.log.WriteTo(w); err != nil {
 		return fmt.Errorf("logs of %s: %w", n, err)
@@ -217,18 +224,18 @@ func (c *Cluster) Logs(_ context.Context, n harness.NodeID, w io.Writer) error {
 	return nil
 }
 
-// lock serializes the operations that start and stop nodes.
-func (c *Cluster) lock() (unlock func()) {
-	c.change <- struct{}{}
-	return func() { <-c.change }
+// lockLifecycle serializes the operations that start and stop nodes.
+func (c *Cluster) lockLifecycle() (unlock func()) {
+	c.lifecycleLock <- struct{}{}
+	return func() { <-c.lifecycleLock }
 }
 
-// find returns the network and a node of a running cluster.
-func (c *Cluster) find(n harness.NodeID) (*wire.Net, *machine, error) {
+// findMachine returns the network and a node of a running cluster.
+func (c *Cluster) findMachine(n harness.NodeID) (*wire.Net, *machine, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if !c.has(n) {
-		return nil, nil, c.missing(n)
+	if !c.hasMachine(n) {
+		return nil, nil, c.missingNodeError(n)
 	}
 	if c.net == nil {
 		return nil, nil, ErrStopped
@@ -236,12 +243,12 @@ func (c *Cluster) find(n harness.NodeID) (*wire.Net, *machine, error) {
 	return c.net, c.nodes[n], nil
 }
 
-// has reports whether there is such a machine. The caller holds c.mu.
-func (c *Cluster) has(n harness.NodeID) bool {
+// hasMachine reports whether there is such a machine. The caller holds c.mu.
+func (c *Cluster) hasMachine(n harness.NodeID) bool {
 	return slices.Contains(c.ids, n) || slices.Contains(c.added, n)
 }
 
-func (c *Cluster) missing(n harness.NodeID) error {
+func (c *Cluster) missingNodeError(n harness.NodeID) error {
 	if slices.Contains(c.ids, n) {
 		return ErrStopped
 	}

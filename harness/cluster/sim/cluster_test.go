@@ -68,6 +68,7 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 		must(t, put(c, "n1", "lost", "1", false))
 		must(t, c.Kill(ctx, "n1"))
 		must(t, c.Kill(ctx, "n1"))
+
 		_, err := get(c, "n1", "safe")
 		if status.Code(errors.Unwrap(err)) != codes.Unavailable {
 			t.Errorf("a dead node: got %v, want Unavailable", err)
@@ -75,6 +76,7 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 		if err := c.Pause(ctx, "n1"); err == nil {
 			t.Error("a dead node was paused")
 		}
+
 		must(t, c.Restart(ctx, "n1"))
 		must(t, c.Restart(ctx, "n1"))
 		for key, want := range map[string]string{"safe": "1", "lost": ""} {
@@ -82,11 +84,13 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 				t.Errorf("%s: got %q, %v, want %q", key, got, err, want)
 			}
 		}
+
 		must(t, put(c, "n1", "lost", "2", false))
 		must(t, c.Terminate(ctx, "n1"))
 		if alive, err := c.Alive(ctx, "n1"); alive || err != nil {
 			t.Errorf("alive %v, %v", alive, err)
 		}
+
 		must(t, c.Restart(ctx, "n1"))
 		if got, err := get(c, "n1", "lost"); got != "2" || err != nil {
 			t.Errorf("after an orderly end: got %q, %v", got, err)
@@ -94,7 +98,7 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 	})
 }
 
-func TestAKillEndsAPause(t *testing.T) {
+func TestKillEndsAPause(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, c *Cluster) {
 		must(t, c.Pause(t.Context(), "n2"))
 		must(t, c.Kill(t.Context(), "n2"))
@@ -107,8 +111,7 @@ func TestDiskLinkAndClockFaultsTakeEffect(t *testing.T) {
 	inBubble(t, Options{}, func(t *testing.T, c *Cluster) {
 		ctx := t.Context()
 		must(t, c.Disturb(ctx, "n1", harness.DiskFault{WriteErrors: 1}))
-		if err := put(c, "n1", "k", "v", true); err == nil || !strings.Contains(err.Error(),
-			disk.ErrIO.Error()) {
+		if err := put(c, "n1", "k", "v", true); err == nil || !strings.Contains(err.Error(), disk.ErrIO.Error()) {
 			t.Errorf("got %v, want a failing disk", err)
 		}
 		must(t, put(c, "n2", "k", "v", true))
@@ -121,16 +124,14 @@ func TestDiskLinkAndClockFaultsTakeEffect(t *testing.T) {
 		var log bytes.Buffer
 		must(t, c.Logs(ctx, "n1", &log))
 		early := time.Now().Add(-time.Hour).Format("2006-01-02T15")
-		if n := strings.Count(log.String(), "msg=opened"); n != 2 || !strings.Contains(log.String(),
-			early) {
+		if n := strings.Count(log.String(), "msg=opened"); n != 2 || !strings.Contains(log.String(), early) {
 			t.Errorf("got %d starts, want 2, the second an hour behind:\n%s", n, &log)
 		}
 
 		links := []harness.Link{{From: "n2", To: "n3"}}
 		must(t, c.Shape(ctx, "f1", links, harness.Shape{Delay: time.Second}))
 		begin := time.Now()
-		if open, err := c.Probe(ctx, links); err != nil || !open[links[0]] ||
-			time.Since(begin) < time.Second {
+		if open, err := c.Probe(ctx, links); err != nil || !open[links[0]] || time.Since(begin) < time.Second {
 			t.Errorf("a slow link: %v, %v after %v", open, err, time.Since(begin))
 		}
 	})
@@ -141,6 +142,7 @@ func TestStoppedClusterRejectsOperations(t *testing.T) {
 		if _, err := New(Options{Nodes: -1}); err == nil {
 			t.Error("New accepted invalid options")
 		}
+
 		c, err := New(Options{Open: openToy})
 		must(t, err)
 		ctx := t.Context()
@@ -153,6 +155,7 @@ func TestStoppedClusterRejectsOperations(t *testing.T) {
 				t.Errorf("%s: got %v, want %v", what, err, ErrStopped)
 			}
 		}
+
 		if err := c.Kill(ctx, "n9"); err == nil || errors.Is(err, ErrStopped) {
 			t.Errorf("kill an unknown node: got %v", err)
 		}
@@ -168,8 +171,7 @@ func TestFailedStartLeaksNoGoroutines(t *testing.T) {
 			return openToy(s)
 		}})
 		must(t, err)
-		if err := c.Start(t.Context()); err == nil || !strings.Contains(err.Error(),
-			"start n3: open: ouch") {
+		if err := c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "start n3: open: ouch") {
 			t.Errorf("got %v", err)
 		}
 		must(t, c.Stop(t.Context())) // a goroutine left behind fails the bubble
@@ -177,9 +179,7 @@ func TestFailedStartLeaksNoGoroutines(t *testing.T) {
 }
 
 func TestLogsKeepTheNewestLines(t *testing.T) {
-	inBubble(t, Options{LogLevel: slog.LevelDebug, LogBytesMax: 4096}, func(t *testing.T,
-		c *Cluster,
-	) {
+	inBubble(t, Options{LogLevel: slog.LevelDebug, LogBytesMax: 4096}, func(t *testing.T, c *Cluster) {
 		time.Sleep(time.Minute)
 		var log bytes.Buffer
 		must(t, c.Logs(t.Context(), "n1", &log))
@@ -205,6 +205,7 @@ func runUnderFaults(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 			{From: "n2", To: "n1"},
 			{From: "n3", To: "n1"},
 		}
+
 		var faults, clients sync.WaitGroup
 		at := func(d time.Duration, f func() error) {
 			faults.Go(func() {
@@ -214,12 +215,14 @@ func runUnderFaults(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 				}
 			})
 		}
+
 		at(1*time.Second, func() error { return c.Cut(ctx, "f1", both) })
 		at(4*time.Second, func() error { return c.Mend(ctx, "f1") })
 		at(2*time.Second, func() error { return c.Kill(ctx, "n4") })
 		at(3*time.Second, func() error { return c.Restart(ctx, "n4") })
 		at(2500*time.Millisecond, func() error { return c.Pause(ctx, "n5") })
 		at(4500*time.Millisecond, func() error { return c.Resume(ctx, "n5") })
+
 		out := make([]string, 5)
 		for i := range out {
 			clients.Go(func() {
@@ -233,6 +236,7 @@ func runUnderFaults(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 				}
 			})
 		}
+
 		clients.Wait()
 		faults.Wait()
 		seen, tally = strings.Join(out, ""), c.Tally()
@@ -242,6 +246,7 @@ func runUnderFaults(t *testing.T, seed uint64) (seen string, tally wire.Tally) {
 
 func TestSameSeedGivesSameRun(t *testing.T) {
 	defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(0))
+
 	sums := map[uint64]bool{}
 	for seed := range uint64(2) {
 		seen, tally := runUnderFaults(t, seed)
@@ -257,6 +262,7 @@ func TestSameSeedGivesSameRun(t *testing.T) {
 			}
 		}
 	}
+
 	if len(sums) != 2 {
 		t.Errorf("2 seeds gave %d distinct runs", len(sums))
 	}

@@ -32,12 +32,12 @@ func readRequest(m wire.Message) trace.Line {
 	case "Put":
 		var r storepb.PutRequest
 		if read(&r) {
-			putLine(&l, &r)
+			fillPutLine(&l, &r)
 		}
 	case "Delete":
 		var r storepb.DeleteRequest
 		if read(&r) {
-			deleteLine(&l, &r)
+			fillDeleteLine(&l, &r)
 		}
 	case "Forward":
 		var r storepb.ForwardRequest
@@ -45,9 +45,9 @@ func readRequest(m wire.Message) trace.Line {
 			break
 		}
 		if d := r.GetDelete(); d != nil {
-			deleteLine(&l, d)
+			fillDeleteLine(&l, d)
 		} else {
-			putLine(&l, r.GetPut())
+			fillPutLine(&l, r.GetPut())
 		}
 	case "ReplicaGet":
 		var r storepb.ReplicaGetRequest
@@ -69,14 +69,14 @@ func readRequest(m wire.Message) trace.Line {
 	return l
 }
 
-func putLine(l *trace.Line, r *storepb.PutRequest) {
+func fillPutLine(l *trace.Line, r *storepb.PutRequest) {
 	l.Key = string(r.GetKey())
-	l.Versions = []harness.Sibling{sibling(r.GetValue(), false, r.GetWriteId())}
+	l.Versions = []harness.Sibling{tracedSibling(r.GetValue(), false, r.GetWriteId())}
 }
 
-func deleteLine(l *trace.Line, r *storepb.DeleteRequest) {
+func fillDeleteLine(l *trace.Line, r *storepb.DeleteRequest) {
 	l.Key = string(r.GetKey())
-	l.Versions = []harness.Sibling{sibling(nil, true, r.GetWriteId())}
+	l.Versions = []harness.Sibling{tracedSibling(nil, true, r.GetWriteId())}
 }
 
 // readReply decodes the reply to a request into a trace line.
@@ -86,6 +86,7 @@ func readReply(m wire.Message, request trace.Line) trace.Line {
 		l.Error = m.Status.Code().String() + ": " + m.Status.Message()
 		return l
 	}
+
 	read := func(p proto.Message) bool { return proto.Unmarshal(m.Body, p) == nil }
 	switch l.Method {
 	case "Get":
@@ -122,7 +123,7 @@ func stateVersions(state []byte) []harness.Sibling {
 	}
 	var out []harness.Sibling
 	for _, s := range set.Siblings() {
-		out = append(out, sibling(s.Value, s.Tombstone, s.WriteID[:]))
+		out = append(out, tracedSibling(s.Value, s.Tombstone, s.WriteID[:]))
 	}
 	return out
 }
@@ -130,12 +131,12 @@ func stateVersions(state []byte) []harness.Sibling {
 func protoVersions(versions []*storepb.Version) []harness.Sibling {
 	var out []harness.Sibling
 	for _, v := range versions {
-		out = append(out, sibling(v.GetValue(), v.GetTombstone(), v.GetWriteId()))
+		out = append(out, tracedSibling(v.GetValue(), v.GetTombstone(), v.GetWriteId()))
 	}
 	return out
 }
 
-func sibling(value []byte, tombstone bool, id []byte) harness.Sibling {
+func tracedSibling(value []byte, tombstone bool, id []byte) harness.Sibling {
 	s := harness.Sibling{Tombstone: tombstone, Write: hex.EncodeToString(id)}
 	if len(value) <= tracedValueBytesMax {
 		s.Value = string(value)

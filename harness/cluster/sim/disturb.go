@@ -22,23 +22,25 @@ func (c *Cluster) Shapes() []string {
 }
 
 // Shape degrades links between nodes, for example by delay or loss.
-func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
-	s harness.Shape,
-) error {
+func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link, s harness.Shape) error {
 	err := s.Valid()
 	if s.Reset != 0 {
 		err = fmt.Errorf("the simulation lacks %s", harness.ShapeReset)
 	}
+
 	var net *wire.Net
 	if err == nil {
-		net, err = c.between(ctx, links)
+		net, err = c.networkForLinks(ctx, links)
 	}
 	if err != nil {
 		return fmt.Errorf("shape links for %s: %w", fault, err)
 	}
+
 	net.Shape(fault, s, links)
-	c.trace.event(trace.Line{
-		Event: trace.Disturb, Fault: fault, Links: slices.Clone(links),
+	c.trace.recordEvent(trace.Line{
+		Event: trace.Disturb,
+		Fault: fault,
+		Links: slices.Clone(links),
 		// Stored traces must repeat to the byte.
 		Detail: strings.Replace(fmt.Sprintf("links: %+v", s), " Reset:0s", "", 1),
 	})
@@ -47,18 +49,18 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 
 // Unshape removes the shaping of one fault.
 func (c *Cluster) Unshape(ctx context.Context, fault string) error {
-	net, err := c.between(ctx, nil)
+	net, err := c.networkForLinks(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("undo the shaping of %s: %w", fault, err)
 	}
 	net.Unshape(fault)
-	c.trace.event(trace.Line{Event: trace.Disturb, Fault: fault, Detail: "links: well again"})
+	c.trace.recordEvent(trace.Line{Event: trace.Disturb, Fault: fault, Detail: "links: well again"})
 	return nil
 }
 
 // Shaped counts the packets that a fault has affected, including retransmissions.
 func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
-	net, err := c.between(ctx, nil)
+	net, err := c.networkForLinks(ctx, nil)
 	if err != nil {
 		return nil, fmt.Errorf("count what %s has shaped: %w", fault, err)
 	}
@@ -71,21 +73,21 @@ func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]ui
 
 // Skew skews the node's wall clock. It does not affect the node's timers.
 func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
-	return c.on(ctx, "skew the clock of", n, func(_ *wire.Net, v *machine) error {
+	return c.withMachine(ctx, "skew the clock of", n, func(_ *wire.Net, v *machine) error {
 		if s != (harness.Skew{}) {
 			if err := s.Valid(); err != nil {
 				return err
 			}
 		}
 		v.clock.set(s)
-		c.note(trace.Disturb, n, fmt.Sprintf("its clock: %+v", s))
+		c.recordEvent(trace.Disturb, n, fmt.Sprintf("its clock: %+v", s))
 		return nil
 	})
 }
 
 // Offset returns how far the node's wall clock is ahead of the true time.
 func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (ahead time.Duration, err error) {
-	err = c.on(ctx, "look at the clock of", n, func(_ *wire.Net, v *machine) error {
+	err = c.withMachine(ctx, "look at the clock of", n, func(_ *wire.Net, v *machine) error {
 		ahead = time.Until(v.clock.Now())
 		return nil
 	})
@@ -97,39 +99,39 @@ func (c *Cluster) DiskFaults() []string { return harness.DiskFaultNames() }
 
 // Disturb makes the node's disk slow or failing.
 func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	return c.on(ctx, "disturb the disk of", n, func(_ *wire.Net, v *machine) error {
+	return c.withMachine(ctx, "disturb the disk of", n, func(_ *wire.Net, v *machine) error {
 		if err := f.Valid(); err != nil {
 			return err
 		}
-		if f.AtRest() && v.alive() != nil {
+		if f.AtRest() && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
 		}
 		damaged, err := v.disk.Disturb(f)
 		if err != nil {
 			return err
 		}
-		c.note(trace.Disturb, n, fmt.Sprintf("its disk: %+v %s", f, damaged))
+		c.recordEvent(trace.Disturb, n, fmt.Sprintf("its disk: %+v %s", f, damaged))
 		return nil
 	})
 }
 
 // Undisturb heals the node's disk.
 func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
-	return c.on(ctx, "heal the disk of", n, func(_ *wire.Net, v *machine) error {
-		if v.disk.Damaged() && v.alive() != nil {
+	return c.withMachine(ctx, "heal the disk of", n, func(_ *wire.Net, v *machine) error {
+		if v.disk.Damaged() && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
 		}
 		if _, err := v.disk.Disturb(harness.DiskFault{}); err != nil {
 			return err
 		}
-		c.note(trace.Disturb, n, "its disk: well again")
+		c.recordEvent(trace.Disturb, n, "its disk: well again")
 		return nil
 	})
 }
 
 // Disturbed counts the disk operations that the node's current fault has affected.
 func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, err error) {
-	err = c.on(ctx, "look at the disk of", n, func(_ *wire.Net, v *machine) error {
+	err = c.withMachine(ctx, "look at the disk of", n, func(_ *wire.Net, v *machine) error {
 		hit = v.disk.Disturbed()
 		return nil
 	})

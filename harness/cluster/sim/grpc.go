@@ -17,8 +17,8 @@ import (
 	"cartwheel/store/transport/callstream"
 )
 
-// A plug connects one process of a node to the network.
-type plug interface {
+// A nodeTransport connects one process of a node to the network.
+type nodeTransport interface {
 	// peer returns the process's connection to a node, the same one on every call. The node need
 	// not be up, or even exist.
 	peer(to harness.NodeID) (grpc.ClientConnInterface, error)
@@ -28,88 +28,94 @@ type plug interface {
 	close()
 }
 
-// plugOf returns the kind of plug that the cluster's options select.
-func (c *Cluster) plugOf(id harness.NodeID, p *wire.Proc) plug {
+// newTransport returns the kind of plug that the cluster's options select.
+func (c *Cluster) newTransport(id harness.NodeID, p *wire.Proc) nodeTransport {
 	if c.opts.GRPC {
-		return &realGRPC{stagger: c.stagger(id), secrets: c.secrets, proc: p}
+		return &grpcTransport{callJitter: c.newCallJitter(id), secrets: c.secrets, proc: p}
 	}
-	return seamPlug{p}
+	return directTransport{p}
 }
 
-// A seamPlug intercepts calls at gRPC's client and server interfaces, bypassing its transport.
-type seamPlug struct{ proc *wire.Proc }
+// A directTransport intercepts calls at gRPC's client and server interfaces, bypassing its
+// transport.
+type directTransport struct{ proc *wire.Proc }
 
-func (p seamPlug) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
+func (p directTransport) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
 	return p.proc.Dial(to), nil
 }
 
-func (p seamPlug) listen(register func(grpc.ServiceRegistrar)) error {
+func (p directTransport) listen(register func(grpc.ServiceRegistrar)) error {
 	register(p.proc)
 	return p.proc.Listen()
 }
 
-func (p seamPlug) close() { p.proc.Close() }
+func (p directTransport) close() { p.proc.Close() }
 
-// realGRPC runs the same stack as cartwheeld, over simulated sockets: gRPC's server, and the
+// grpcTransport runs the same stack as cartwheeld, over simulated sockets: gRPC's server, and the
 // store's connections with their call streams.
-type realGRPC struct {
-	stagger
+type grpcTransport struct {
+	callJitter
 	secrets *secrets
 	proc    *wire.Proc
 	server  *grpc.Server
-	serves  sync.WaitGroup
+	serving sync.WaitGroup
 
-	mu    sync.Mutex // never held while waiting
-	conns map[harness.NodeID]streamed
-	over  bool // closed: no new connections are made
+	mu     sync.Mutex // never held while waiting
+	conns  map[harness.NodeID]jitteredStreamConn
+	closed bool // closed: no new connections are made
 }
 
-func (p *realGRPC) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
+func (p *grpcTransport) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
+
 	if conn, ok := p.conns[to]; ok {
 		return conn, nil
 	}
-	if p.over {
+	if p.closed {
 		return nil, ErrStopped
 	}
-	conn, err := dialGRPC(p.stagger, p.secrets, to, func(ctx context.Context) (net.Conn, error) {
+
+	conn, err := dialGRPC(p.callJitter, p.secrets, to, func(ctx context.Context) (net.Conn, error) {
 		return p.proc.Connect(ctx, to)
 	})
 	if err != nil {
 		return nil, err
 	}
 	if p.conns == nil {
-		p.conns = map[harness.NodeID]streamed{}
+		p.conns = map[harness.NodeID]jitteredStreamConn{}
 	}
+
 	calls := callstream.NewClient(callstream.ClientOptions{Conn: conn, Methods: transport.Frequent})
-	p.conns[to] = streamed{calls, p.stagger, to}
+	p.conns[to] = jitteredStreamConn{calls, p.callJitter, to}
 	return p.conns[to], nil
 }
 
-func (p *realGRPC) listen(register func(grpc.ServiceRegistrar)) error {
-	secure, guards, err := p.secrets.server()
+func (p *grpcTransport) listen(register func(grpc.ServiceRegistrar)) error {
+	secure, guards, err := p.secrets.serverOptions()
 	if err != nil {
 		return err
 	}
-	intercept := append([]grpc.UnaryServerInterceptor{p.stagger.serve}, guards...)
-	p.server = grpc.NewServer(append(rpc.ServerOptions(), secure,
-		grpc.WaitForHandlers(true), grpc.ChainUnaryInterceptor(intercept...))...)
+
+	intercept := append([]grpc.UnaryServerInterceptor{p.callJitter.serverInterceptor}, guards...)
+	p.server = grpc.NewServer(
+		append(rpc.ServerOptions(), secure, grpc.WaitForHandlers(true), grpc.ChainUnaryInterceptor(intercept...))...)
 	register(callstream.NewServer(callstream.ServerOptions{Server: p.server, Intercept: intercept}))
 	l, err := p.proc.ListenSockets()
 	if err != nil {
 		return err
 	}
+
 	// Serve returns when the server is stopped or the process dies.
-	p.serves.Go(func() { _ = p.server.Serve(l) })
+	p.serving.Go(func() { _ = p.server.Serve(l) })
 	return nil
 }
 
-func (p *realGRPC) close() {
+func (p *grpcTransport) close() {
 	p.proc.Kill()
 	p.mu.Lock()
 	conns := p.conns
-	p.over = true
+	p.closed = true
 	p.mu.Unlock()
 	for _, to := range slices.Sorted(maps.Keys(conns)) {
 		_ = conns[to].Close() // fails only if it is already closed
@@ -117,37 +123,37 @@ func (p *realGRPC) close() {
 	if p.server != nil {
 		p.server.Stop()
 	}
-	p.serves.Wait()
+	p.serving.Wait()
 	p.proc.Close()
 }
 
 // dialGRPC connects as the store does, but over a simulated socket.
-func dialGRPC(s stagger, keys *secrets, to harness.NodeID,
-	connect func(context.Context) (net.Conn, error),
+func dialGRPC(
+	j callJitter, keys *secrets, to harness.NodeID, connect func(context.Context) (net.Conn, error),
 ) (*grpc.ClientConn, error) {
-	secure, err := keys.client(s.at)
+	secure, err := keys.dialOptions(j.at)
 	if err != nil {
 		return nil, err
 	}
 	return rpc.Dial(string(to), append(secure,
-		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) {
-			return connect(ctx)
-		}),
-		grpc.WithChainUnaryInterceptor(s.callTo(to)))...)
+		grpc.WithContextDialer(func(ctx context.Context, _ string) (net.Conn, error) { return connect(ctx) }),
+		grpc.WithChainUnaryInterceptor(j.clientInterceptor(to)))...)
 }
 
 // clientConn returns a client's connection to a node, creating it on first use.
 func (c *Cluster) clientConn(n *wire.Net, l harness.Link) (*grpc.ClientConn, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
+
 	if c.net != n {
 		return nil, fmt.Errorf("connect to %s: %w", l.To, ErrStopped)
 	}
 	if conn := c.conns[l]; conn != nil {
 		return conn, nil
 	}
+
 	connect := func(ctx context.Context) (net.Conn, error) { return n.Connect(ctx, l.From, l.To) }
-	conn, err := dialGRPC(c.stagger(l.From), c.secrets, l.To, connect)
+	conn, err := dialGRPC(c.newCallJitter(l.From), c.secrets, l.To, connect)
 	if err != nil {
 		return nil, err
 	}

@@ -25,11 +25,11 @@ func onGRPC(t *testing.T, f func(t *testing.T, c *Cluster)) {
 // connN1ToN2 returns n1's connection to n2.
 func connN1ToN2(t *testing.T, c *Cluster) *grpc.ClientConn {
 	t.Helper()
-	_, v, err := c.find("n1")
+	_, v, err := c.findMachine("n1")
 	must(t, err)
-	conn, err := v.alive().plug.peer("n2")
+	conn, err := v.currentProcess().transport.peer("n2")
 	must(t, err)
-	return conn.(streamed).Beneath().(*grpc.ClientConn)
+	return conn.(jitteredStreamConn).Beneath().(*grpc.ClientConn)
 }
 
 func ping(conn grpc.ClientConnInterface) error {
@@ -39,8 +39,8 @@ func ping(conn grpc.ClientConnInterface) error {
 	return err
 }
 
-// untilOK pings until it succeeds and returns how long that took.
-func untilOK(t *testing.T, conn grpc.ClientConnInterface) time.Duration {
+// pingUntilOK pings until it succeeds and returns how long that took.
+func pingUntilOK(t *testing.T, conn grpc.ClientConnInterface) time.Duration {
 	t.Helper()
 	begin := time.Now()
 	for time.Since(begin) < time.Minute {
@@ -61,23 +61,19 @@ func TestConnectionRecoversWithinTwoSecondsOfHeal(t *testing.T) {
 		"both ways": {there, back}, "there": {there},
 		"back": {back},
 	} {
-		for _, cut := range []time.Duration{
-			100 * time.Millisecond, 3 * time.Second,
-			33 * time.Second,
-		} {
+		for _, cut := range []time.Duration{100 * time.Millisecond, 3 * time.Second, 33 * time.Second} {
 			t.Run(fmt.Sprint(name, " ", cut), func(t *testing.T) {
 				onGRPC(t, func(t *testing.T, c *Cluster) {
 					conn := connN1ToN2(t, c)
 					must(t, ping(conn))
 					must(t, c.Cut(t.Context(), "f", links))
 					time.AfterFunc(cut, func() { _ = c.Mend(context.Background(), "f") })
-					for begin := time.Now(); time.Since(begin) < cut; time.Sleep(
-						50 * time.Millisecond) {
+					for begin := time.Now(); time.Since(begin) < cut; time.Sleep(50 * time.Millisecond) {
 						if err := ping(conn); err == nil && time.Since(begin) < cut {
 							t.Fatal("a ping came through the cut")
 						}
 					}
-					if took := untilOK(t, conn); took > 2*time.Second {
+					if took := pingUntilOK(t, conn); took > 2*time.Second {
 						t.Errorf("in use %v after the heal", took)
 					}
 				})
@@ -93,15 +89,13 @@ func TestKeepaliveEndsCallsToAFrozenNode(t *testing.T) {
 		must(t, ping(conn))
 		must(t, c.Pause(t.Context(), "n2"))
 		begin := time.Now()
-		_, err := storepb.NewPeerClient(conn).Ping(context.Background(),
-			&storepb.PingRequest{From: "n1"})
+		_, err := storepb.NewPeerClient(conn).Ping(context.Background(), &storepb.PingRequest{From: "n1"})
 		if took := time.Since(begin); status.Code(err) != codes.Unavailable ||
 			took < 10*time.Second || took > 30*time.Second {
-			t.Errorf("got %v after %v, want Unavailable soon after ten seconds of silence", err,
-				took)
+			t.Errorf("got %v after %v, want Unavailable soon after ten seconds of silence", err, took)
 		}
 		must(t, c.Resume(t.Context(), "n2"))
-		if took := untilOK(t, conn); took > 2*time.Second {
+		if took := pingUntilOK(t, conn); took > 2*time.Second {
 			t.Errorf("in use %v after it went on", took)
 		}
 	})
@@ -118,11 +112,13 @@ func TestConnectionRecoversAfterRestart(t *testing.T) {
 		if err := ping(conn); status.Code(err) != codes.Unavailable {
 			t.Errorf("a dead node: got %v", err)
 		}
+
 		time.Sleep(time.Minute)
 		must(t, c.Restart(t.Context(), "n2"))
-		if took := untilOK(t, conn); took > 2*time.Second {
+		if took := pingUntilOK(t, conn); took > 2*time.Second {
 			t.Errorf("found %v after its start", took)
 		}
+
 		time.Sleep(2 * time.Second) // let the client's connection recover, too
 		for key, want := range map[string]string{"safe": "1", "lost": ""} {
 			if got, err := get(c, "n2", key); got != want || err != nil {

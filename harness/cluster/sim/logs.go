@@ -7,8 +7,8 @@ import (
 	"sync"
 )
 
-// A logBook is a bounded buffer that keeps the newest lines of a log.
-type logBook struct {
+// A logBuffer is a bounded buffer that keeps the newest lines of a log.
+type logBuffer struct {
 	bytesMax int // capacity
 
 	mu      sync.Mutex
@@ -17,7 +17,7 @@ type logBook struct {
 }
 
 // Write appends whole lines; slog's handlers write one at a time.
-func (b *logBook) Write(p []byte) (int, error) {
+func (b *logBuffer) Write(p []byte) (int, error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	b.kept = append(b.kept, p...)
@@ -34,12 +34,12 @@ func (b *logBook) Write(p []byte) (int, error) {
 }
 
 // note logs a message from the simulator itself.
-func (b *logBook) note(text string) {
+func (b *logBuffer) note(text string) {
 	_, _ = b.Write([]byte("sim: " + text + "\n")) // Write never fails
 }
 
 // WriteTo writes the retained lines, after a note on how much was dropped.
-func (b *logBook) WriteTo(w io.Writer) (int64, error) {
+func (b *logBuffer) WriteTo(w io.Writer) (int64, error) {
 	b.mu.Lock()
 	var out []byte
 	if b.dropped > 0 {

@@ -26,38 +26,40 @@ const dataDir = "cartwheel"
 // A machine hosts a node. Its disk, clock and log persist across restarts. Starting and stopping
 // it requires the cluster's lock.
 type machine struct {
-	cluster *Cluster
-	net     *wire.Net
-	id      harness.NodeID
-	spare   bool // it was added after the cluster started
-	wiped   int  // number of times its disk was wiped
-	disk    *disk.Disk
-	clock   *wallClock
-	log     *logBook
-	starts  uint64
-	image   *vfs.MemFS // snapshot of the disk, or nil
-	moves   moves      // guarded by the cluster's mu
+	cluster  *Cluster
+	net      *wire.Net
+	id       harness.NodeID
+	spare    bool // it was added after the cluster started
+	wipes    int  // number of times its disk was wiped
+	disk     *disk.Disk
+	clock    *wallClock
+	log      *logBuffer
+	starts   uint64
+	snapshot *vfs.MemFS     // snapshot of the disk, or nil
+	moves    addressChanges // guarded by the cluster's mu
 
-	renewing atomic.Bool // the process is restarting itself, and counts as alive
+	restarting atomic.Bool // the process is restarting itself, and counts as alive
 
-	mu   sync.Mutex // never held while waiting
-	life *life      // nil if the node is dead
+	mu      sync.Mutex   // never held while waiting
+	current *nodeProcess // nil if the node is dead
 }
 
-// A life is one process of a node, from its start until it is stopped or killed.
-type life struct {
-	proc    *wire.Proc
-	plug    plug          // its connection to the network
-	process Process       // nil until Open has returned
-	over    chan struct{} // closed when the process ends
+// A nodeProcess is one process of a node, from its start until it is stopped or killed.
+type nodeProcess struct {
+	proc      *wire.Proc
+	transport nodeTransport // its connection to the network
+	process   Process       // nil until Open has returned
+	ended     chan struct{} // closed when the process ends
 }
 
 func newMachine(c *Cluster, id harness.NodeID) *machine {
 	return &machine{
-		cluster: c, net: c.net, id: id,
-		disk:  c.emptyDisk(string(id)),
-		clock: new(wallClock),
-		log:   &logBook{bytesMax: c.opts.LogBytesMax},
+		cluster: c,
+		net:     c.net,
+		id:      id,
+		disk:    c.emptyDisk(string(id)),
+		clock:   new(wallClock),
+		log:     &logBuffer{bytesMax: c.opts.LogBytesMax},
 	}
 }
 
@@ -69,56 +71,59 @@ func (c *Cluster) emptyDisk(name string) *disk.Disk {
 
 // start starts a new process, unless one is running.
 func (v *machine) start(ctx context.Context) error {
-	if v.alive() != nil {
+	if v.currentProcess() != nil {
 		return nil
 	}
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	v.starts++
-	l := &life{proc: v.net.Start(v.id), over: make(chan struct{})}
-	l.plug = v.cluster.plugOf(v.id, l.proc)
-	seams, err := v.seams(l)
+	p := &nodeProcess{proc: v.net.Start(v.id), ended: make(chan struct{})}
+	p.transport = v.cluster.newTransport(v.id, p.proc)
+	seams, err := v.newSeams(p)
 	if err == nil {
-		l.process, err = v.cluster.opts.Open(seams)
+		p.process, err = v.cluster.opts.Open(seams)
 	}
 	if err != nil {
-		l.plug.close()
+		p.transport.close()
 		return fmt.Errorf("open: %w", err)
 	}
-	if err := l.plug.listen(l.process.Register); err != nil {
-		return errors.Join(err, l.close())
+
+	if err := p.transport.listen(p.process.Register); err != nil {
+		return errors.Join(err, p.close())
 	}
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	v.life = l
-	v.cluster.note(trace.Start, v.id, "")
+
+	v.current = p
+	v.cluster.recordEvent(trace.Start, v.id, "")
 	return nil
 }
 
-// seams builds the simulated environment for a new process.
-func (v *machine) seams(l *life) (Seams, error) {
+// newSeams builds the simulated environment for a new process.
+func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 	mount := v.disk.Mount()
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
 	s := Seams{
-		ID:      store.NodeID(harness.Life(v.id, v.wiped)),
+		ID:      store.NodeID(harness.Life(v.id, v.wipes)),
 		Address: v.cluster.Address(v.id),
 		Dir:     dataDir,
 		FS:      mount.FS(),
 		Disk:    mount.Wrap,
 		Harm:    mount.Harm,
-		Over:    l.over,
+		Over:    p.ended,
 		Clock:   v.clock,
 		Now:     func() time.Duration { return time.Since(v.cluster.begin) },
 		Rand:    func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
-		Logger: slog.New(slog.NewTextHandler(v.log,
-			&slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
-		Again: sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.renew(l) }) }),
+		Logger:  slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
+		Again:   sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
 	}
+
 	for _, id := range v.cluster.ids {
 		m := store.Member{ID: store.NodeID(id), Address: v.cluster.Address(id)}
 		switch {
-		case !v.spare && v.wiped == 0:
+		case !v.spare && v.wipes == 0:
 			// The initial addresses, even if nodes have moved since.
 			s.Members = append(s.Members, m)
 		case id != v.id:
@@ -126,15 +131,17 @@ func (v *machine) seams(l *life) (Seams, error) {
 			s.Seeds = append(s.Seeds, m)
 		}
 	}
+
 	if s.Members == nil {
 		s.Address = v.cluster.newestAddress(v.id)
 	}
+
 	s.Peers = func(to store.Member) grpc.ClientConnInterface {
-		id, ok := v.cluster.resolve(to.Address)
+		id, ok := v.cluster.resolveAddress(to.Address)
 		if !ok {
 			return nil
 		}
-		conn, err := l.plug.peer(id)
+		conn, err := p.transport.peer(id)
 		if err != nil {
 			s.Logger.Warn("no connection to a node", "peer", id, "err", err)
 			return nil
@@ -144,80 +151,82 @@ func (v *machine) seams(l *life) (Seams, error) {
 	return s, nil
 }
 
-// alive returns the current process, or nil.
-func (v *machine) alive() *life {
+// currentProcess returns the current process, or nil.
+func (v *machine) currentProcess() *nodeProcess {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	return v.life
+	return v.current
 }
 
-// end detaches the current process from the machine and returns it, or nil.
-func (v *machine) end() *life {
+// detachProcess detaches the current process from the machine and returns it, or nil.
+func (v *machine) detachProcess() *nodeProcess {
 	v.mu.Lock()
 	defer v.mu.Unlock()
-	l := v.life
-	if l != nil {
-		close(l.over)
+	p := v.current
+	if p != nil {
+		close(p.ended)
 	}
-	v.life = nil
-	return l
+	v.current = nil
+	return p
 }
 
-// renewAfter is the delay between a process asking to be restarted and the restart.
-const renewAfter = 10 * time.Second
+// restartDelay is the delay between a process asking to be restarted and the restart.
+const restartDelay = 10 * time.Second
 
-// renew restarts a process that has asked for it, unless the process ends first. If the process is
-// paused, the restart waits until it is resumed.
-func (v *machine) renew(l *life) {
+// restartOnRequest restarts a process that has asked for it, unless the process ends first. If the
+// process is paused, the restart waits until it is resumed.
+func (v *machine) restartOnRequest(p *nodeProcess) {
 	c := v.cluster
-	for wait := renewAfter; ; wait = time.Second {
+	for wait := restartDelay; ; wait = time.Second {
 		timer := time.NewTimer(wait)
 		select {
-		case <-l.over:
+		case <-p.ended:
 			timer.Stop()
 			return
 		case <-timer.C:
 		}
+
 		select {
-		case <-l.over:
+		case <-p.ended:
 			return
-		case c.change <- struct{}{}:
+		case c.lifecycleLock <- struct{}{}:
 		}
-		if v.alive() == l && !v.net.Frozen(v.id) {
-			v.renewing.Store(true)
+
+		if v.currentProcess() == p && !v.net.Frozen(v.id) {
+			v.restarting.Store(true)
 			if err := errors.Join(v.stop(), v.start(context.Background())); err != nil {
 				v.log.note(fmt.Sprintf("could not start again: %v", err))
 			}
-			v.renewing.Store(false)
-			<-c.change
+			v.restarting.Store(false)
+			<-c.lifecycleLock
 			return
 		}
-		<-c.change
+		<-c.lifecycleLock
 	}
 }
 
 // stop shuts the process down gracefully, so no written data is lost.
 func (v *machine) stop() error {
-	l := v.end()
-	if l == nil {
+	p := v.detachProcess()
+	if p == nil {
 		return nil
 	}
-	v.cluster.note(trace.End, v.id, "")
-	return l.close()
+	v.cluster.recordEvent(trace.End, v.id, "")
+	return p.close()
 }
 
 // kill simulates an immediate power loss. The process is cut off from its network and disk, and
 // then closed in the background.
 func (v *machine) kill() {
-	l := v.end()
-	if l == nil {
+	p := v.detachProcess()
+	if p == nil {
 		return
 	}
-	l.proc.Kill()
+	p.proc.Kill()
 	v.disk.Crash()
-	v.cluster.note(trace.Kill, v.id, "")
+	v.cluster.recordEvent(trace.Kill, v.id, "")
 	v.cluster.dying.Go(func() {
-		if err := l.close(); err != nil {
+		if err := p.close(); err != nil {
 			v.log.note(fmt.Sprintf("the killed process ended with: %v", err))
 		}
 	})
@@ -226,8 +235,8 @@ func (v *machine) kill() {
 // close waits for the handlers first, so that nothing uses the process while it closes. It then
 // sleeps for a nanosecond, so that work which the last handler started can finish its instant.
 // Otherwise that work would race with Close, and the run would not be deterministic.
-func (l *life) close() error {
-	l.plug.close()
+func (p *nodeProcess) close() error {
+	p.transport.close()
 	time.Sleep(time.Nanosecond)
-	return l.process.Close()
+	return p.process.Close()
 }

@@ -33,7 +33,7 @@ func withMemtable(kv storage.KV, sizeBytes int) storage.KV {
 }
 
 func (m *memtable) Apply(b *storage.Batch, sync bool) error {
-	if m.overflows(b) {
+	if m.addAndCheckFull(b) {
 		if err := m.Flush(); err != nil {
 			return err
 		}
@@ -41,8 +41,8 @@ func (m *memtable) Apply(b *storage.Batch, sync bool) error {
 	return m.Flusher.Apply(b, sync)
 }
 
-// overflows adds a batch to the byte count, and reports whether a flush must precede it.
-func (m *memtable) overflows(b *storage.Batch) bool {
+// addAndCheckFull adds a batch to the byte count, and reports whether a flush must precede it.
+func (m *memtable) addAndCheckFull(b *storage.Batch) bool {
 	size := 0
 	b.Changes(func(key, value []byte, _ bool) { size += entryBytes + len(key) + len(value) })
 	m.mu.Lock()

@@ -26,6 +26,7 @@ func TestPowerLossIsDeterministic(t *testing.T) {
 				must(t, kv.Apply(&b, false))
 				synctest.Wait()
 			}
+
 			after, err := storage.OpenPebble(storage.PebbleOptions{
 				FS: fs.CrashClone(vfs.CrashCloneCfg{}), Dir: "data",
 			})

@@ -31,9 +31,7 @@ type Recording struct {
 // runner.Conclude. If the run has a folder, its trace is saved there. Canceling ctx ends the run
 // within a virtual second. If the store hangs without waiting for virtual time, Play hangs too, so
 // supervise it from another process.
-func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) (*Recording,
-	error,
-) {
+func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options) (*Recording, error) {
 	var rec *Recording
 	var runErr error
 	err := bubble.Run(func() {
@@ -42,12 +40,14 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 			runErr = err
 			return
 		}
+
 		o.Cluster = cluster
 		if o.Dir != "" { // a run that is saved gets a trace for its report
 			cluster.Record()
 		}
-		inner, stop := inside(ctx)
+		inner, stop := bubbleContext(ctx)
 		defer stop()
+
 		var r *runner.Recording
 		if r, runErr = runner.Play(inner, o); r != nil {
 			rec = &Recording{Recording: r, Tally: cluster.Tally()}
@@ -58,6 +58,7 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 			}
 		}
 	})
+
 	if err = errors.Join(err, runErr); err != nil {
 		return rec, fmt.Errorf("simulate seed %d: %w", o.Seed, err)
 	}
@@ -73,9 +74,9 @@ func attachTrace(dir string, lines []trace.Line) func(harness.Result, []harness.
 	}
 }
 
-// inside returns a context for use in a bubble, which is canceled when outer is. It polls outer,
-// because blocking on a channel from outside the bubble would stop virtual time.
-func inside(outer context.Context) (context.Context, func()) {
+// bubbleContext returns a context for use in a bubble, which is canceled when outer is. It polls
+// outer, because blocking on a channel from outside the bubble would stop virtual time.
+func bubbleContext(outer context.Context) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(context.Background())
 	over := make(chan struct{})
 	var watch sync.WaitGroup
@@ -94,6 +95,7 @@ func inside(outer context.Context) (context.Context, func()) {
 			}
 		}
 	})
+
 	return ctx, func() {
 		close(over)
 		watch.Wait()

@@ -38,8 +38,7 @@ func workloads() []harness.Workload {
 func scenario(seed uint64, w harness.Workload) (func() (*sim.Cluster, error), runner.Options) {
 	fresh := func() (*sim.Cluster, error) { return sim.NewStore(sim.Options{Seed: seed}, nil) }
 	return fresh, runner.Options{
-		Seed: seed, Workload: w, Nemesis: nemesis.Compose(new(nemesis.Partition),
-			new(nemesis.Pause)),
+		Seed: seed, Workload: w, Nemesis: nemesis.Compose(new(nemesis.Partition), new(nemesis.Pause)),
 		Target: cartwheel.Seeded(sim.Names(seed)), Time: 20 * time.Second, Rate: 15,
 	}
 }
@@ -69,18 +68,21 @@ func TestRunReplaysByteForByte(t *testing.T) {
 					faults++
 				}
 			}
+
 			if faults < 4 || len(rec.History) < 200 {
-				t.Errorf("%s, seed %d: %d lines with %d of faults: too little happened", w.Name,
-					seed, len(rec.History), faults)
+				t.Errorf("%s, seed %d: %d lines with %d of faults: too little happened",
+					w.Name, seed, len(rec.History), faults)
 			}
+
 			runtime.GOMAXPROCS(8)
 			again, rec2 := play(t, seed, w)
 			if !bytes.Equal(again, first) || rec2.Tally != rec.Tally {
-				t.Errorf("%s, seed %d at GOMAXPROCS 8: %+v, then %+v\n%s", w.Name, seed, rec.Tally,
-					rec2.Tally, firstDifferentLine(first, again))
+				t.Errorf("%s, seed %d at GOMAXPROCS 8: %+v, then %+v\n%s",
+					w.Name, seed, rec.Tally, rec2.Tally, firstDifferentLine(first, again))
 			}
 			sums[rec.Tally] = true
 		}
+
 		if len(sums) != 2 {
 			t.Errorf("%s: 2 seeds gave %d runs", w.Name, len(sums))
 		}
@@ -107,13 +109,12 @@ func TestSimulatedRunIsValid(t *testing.T) {
 		}
 		res, err := runner.Conclude(t.Context(), o, rec.Recording)
 		if err != nil || res.Verdict != harness.Valid {
-			t.Errorf("%s: got %s, %v: %s", o.Workload.Name, res.Verdict, err,
-				strings.Join(res.Reasons, "; "))
+			t.Errorf("%s: got %s, %v: %s", o.Workload.Name, res.Verdict, err, strings.Join(res.Reasons, "; "))
 		}
 	}
 }
 
-func TestAnInterruptedRunEndsSoon(t *testing.T) {
+func TestInterruptedRunEndsSoon(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	fresh, o := scenario(1, workloads()[0])
 	o.Time = time.Hour
@@ -122,10 +123,12 @@ func TestAnInterruptedRunEndsSoon(t *testing.T) {
 			cancel()
 		}
 	})
+
 	rec, err := sim.Play(ctx, fresh, o)
 	if !errors.Is(err, context.Canceled) || rec == nil {
 		t.Fatalf("got %v, %v", rec, err)
 	}
+
 	last := rec.History[len(rec.History)-1]
 	if last.Time > time.Minute || slices.ContainsFunc(rec.History, func(op harness.Op) bool {
 		return op.F == runner.EndOp
@@ -170,11 +173,13 @@ func TestSavedRunHasTrace(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	o.Report = func(dir string, _ harness.Result, h []harness.Op) error {
 		lines, err := trace.Load(dir)
 		if err != nil || len(lines) < 1000 || len(lines) > trace.LinesMax {
 			t.Errorf("the report finds %d lines, %v", len(lines), err)
 		}
+
 		// The trace and the history use the same clock: each client request is sent at the time of
 		// an invocation.
 		begun := map[time.Duration]bool{}
@@ -183,6 +188,7 @@ func TestSavedRunHasTrace(t *testing.T) {
 				begun[op.Time] = true
 			}
 		}
+
 		requests := 0
 		for _, l := range lines {
 			const operator = "c-1" // the audit's invalid requests are not in the history
@@ -193,11 +199,13 @@ func TestSavedRunHasTrace(t *testing.T) {
 				t.Errorf("no operation began at %v, when %s asked %s", l.Time, l.From, l.To)
 			}
 		}
+
 		if requests < 50 {
 			t.Errorf("only %d requests of clients", requests)
 		}
 		return nil
 	}
+
 	if _, err := runner.Conclude(t.Context(), o, rec.Recording); err != nil {
 		t.Fatal(err)
 	}

@@ -17,9 +17,9 @@ import (
 // thousands.
 const heldMax = 500_000
 
-// A recorder collects a cluster's trace. Times are relative to the cluster's creation. A nil
+// A traceRecorder collects a cluster's trace. Times are relative to the cluster's creation. A nil
 // recorder records nothing.
-type recorder struct {
+type traceRecorder struct {
 	begin time.Time
 
 	mu      sync.Mutex    // never held while waiting
@@ -39,15 +39,15 @@ type messageID struct {
 // does not affect the run, but costs time and memory. With real gRPC it records calls rather than
 // TCP segments, whose contents are opaque.
 func (c *Cluster) Record() {
-	c.trace = &recorder{begin: c.begin, decoded: map[messageID]trace.Line{}}
+	c.trace = &traceRecorder{begin: c.begin, decoded: map[messageID]trace.Line{}}
 	if c.opts.GRPC {
-		c.calls = &calls{trace: c.trace, open: map[uint64]*watched{}}
+		c.calls = &callRecorder{trace: c.trace, open: map[uint64]*openCall{}}
 		return
 	}
 	also := c.opts.Wire.Trace
-	c.opts.Wire.Message = c.trace.message
+	c.opts.Wire.Message = c.trace.decodeMessage
 	c.opts.Wire.Trace = func(p wire.Packet) {
-		c.trace.packet(p)
+		c.trace.recordPacket(p)
 		if also != nil {
 			also(p)
 		}
@@ -59,9 +59,11 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	if c.trace == nil {
 		return nil
 	}
+
 	r := c.trace
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	shift := zero.Sub(r.begin)
 	out := make([]trace.Line, len(r.lines))
 	for i, l := range r.lines {
@@ -69,12 +71,12 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 		l.Ended -= shift
 		out[i] = l
 	}
+
 	trace.Sort(out)
 	if r.dropped > 0 {
 		last := trace.Line{
-			Event: trace.Left,
-			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded",
-				r.dropped, heldMax),
+			Event:  trace.Left,
+			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped, heldMax),
 		}
 		last.Time = out[len(out)-1].Time
 		last.Ended = last.Time
@@ -83,8 +85,7 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	return out
 }
 
-// started records the start of a new network.
-func (r *recorder) started() {
+func (r *traceRecorder) recordNetworkStart() {
 	if r == nil {
 		return
 	}
@@ -93,8 +94,8 @@ func (r *recorder) started() {
 	r.net = time.Since(r.begin)
 }
 
-// event records an event at the current time.
-func (r *recorder) event(l trace.Line) {
+// recordEvent records an event at the current time.
+func (r *traceRecorder) recordEvent(l trace.Line) {
 	if r == nil {
 		return
 	}
@@ -105,41 +106,46 @@ func (r *recorder) event(l trace.Line) {
 	r.add(l)
 }
 
-// message decodes a message, and keeps the result until its packet is recorded.
-func (r *recorder) message(m wire.Message) {
+// decodeMessage decodes a message, and keeps the result until its packet is recorded.
+func (r *traceRecorder) decodeMessage(m wire.Message) {
 	r.mu.Lock()
 	request := r.decoded[messageID{m.Call, wire.Request}]
 	r.mu.Unlock()
+
 	var l trace.Line
 	if m.Kind == wire.Request {
 		l = readRequest(m)
-		l.What = purpose(l)
+		l.What = requestPurpose(l)
 	} else {
 		l = readReply(m, request)
 	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	if len(r.lines) < heldMax {
 		r.decoded[messageID{m.Call, m.Kind}] = l
 	}
 }
 
 // now returns the time since the current network was started.
-func (r *recorder) now() time.Duration {
+func (r *traceRecorder) now() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return time.Since(r.begin) - r.net
 }
 
-// packet records a packet's fate, together with its decoded message.
-func (r *recorder) packet(p wire.Packet) {
+// recordPacket records a packet's fate, together with its decoded message.
+func (r *traceRecorder) recordPacket(p wire.Packet) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
+
 	l, ok := r.decoded[messageID{p.Call, p.Kind}]
 	if !ok { // a cancellation has no body, so use that of its request
 		l = r.decoded[messageID{p.Call, wire.Request}]
 		l.Versions = nil
 	}
+
 	l.Event = trace.Message
 	l.Time, l.Ended = r.net+p.Sent, r.net+p.Ended
 	l.From, l.To = p.Link.From, p.Link.To
@@ -152,7 +158,7 @@ func (r *recorder) packet(p wire.Packet) {
 }
 
 // add appends a line, unless the trace is full. The caller holds r.mu.
-func (r *recorder) add(l trace.Line) {
+func (r *traceRecorder) add(l trace.Line) {
 	if len(r.lines) == heldMax {
 		r.dropped++
 		return
@@ -160,19 +166,18 @@ func (r *recorder) add(l trace.Line) {
 	r.lines = append(r.lines, l)
 }
 
-// note records an event at a node.
-func (c *Cluster) note(event string, n harness.NodeID, detail string) {
-	c.trace.event(trace.Line{Event: event, Node: n, Detail: detail})
+func (c *Cluster) recordEvent(event string, n harness.NodeID, detail string) {
+	c.trace.recordEvent(trace.Line{Event: event, Node: n, Detail: detail})
 }
 
-// stackMax is the number of stack frames that calledBy examines. That is enough, because calls to
+// stackMax is the number of stack frames that isCalledBy examines. That is enough, because calls to
 // replicas are made near the root of their goroutines.
 const stackMax = 48
 
-// purpose classifies a request for the trace. Most methods have one purpose, but replication,
-// hints and repairs all send the same messages. Each of those subsystems calls from its own
-// goroutines, so the caller's stack distinguishes them.
-func purpose(l trace.Line) string {
+// requestPurpose classifies a request for the trace. Most methods have one purpose, but
+// replication, hints and repairs all send the same messages. Each of those subsystems calls from
+// its own goroutines, so the caller's stack distinguishes them.
+func requestPurpose(l trace.Line) string {
 	switch l.Method {
 	case "Get", "Put", "Delete":
 		return trace.Client
@@ -183,7 +188,7 @@ func purpose(l trace.Line) string {
 	case "TreeRoots", "TreeNodes", "TreeLeaves":
 		return trace.Entropy
 	case "ReplicaGet":
-		if calledBy("cartwheel/store/repair.") {
+		if isCalledBy("cartwheel/store/repair.") {
 			return trace.Entropy
 		}
 		return trace.Read
@@ -191,11 +196,11 @@ func purpose(l trace.Line) string {
 		switch {
 		case l.For != "":
 			return trace.Hint
-		case calledBy("cartwheel/store/hint."):
+		case isCalledBy("cartwheel/store/hint."):
 			return trace.HandOff
-		case calledBy("cartwheel/store/repair."):
+		case isCalledBy("cartwheel/store/repair."):
 			return trace.Entropy
-		case calledBy("cartwheel/store/coordinator.(*readRequest)"):
+		case isCalledBy("cartwheel/store/coordinator.(*readRequest)"):
 			return trace.Repair
 		}
 		return trace.Replicate
@@ -203,8 +208,8 @@ func purpose(l trace.Line) string {
 	return trace.Look
 }
 
-// calledBy reports whether the call stack has a function whose name begins with prefix.
-func calledBy(prefix string) bool {
+// isCalledBy reports whether the call stack has a function whose name begins with prefix.
+func isCalledBy(prefix string) bool {
 	var pcs [stackMax]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
 	for {

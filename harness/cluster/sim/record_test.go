@@ -13,22 +13,23 @@ import (
 )
 
 // recordedCartLoad runs cart clients under partitions, kills and pauses, optionally with a trace.
-func recordedCartLoad(t *testing.T, o Options, record bool,
-) (lines []trace.Line, tally wire.Tally) {
+func recordedCartLoad(t *testing.T, o Options, record bool) (lines []trace.Line, tally wire.Tally) {
 	synctest.Test(t, func(t *testing.T) {
 		c, err := NewStore(o, nil)
 		must(t, err)
 		if record {
 			c.Record()
 		}
+
 		must(t, c.Start(t.Context()))
 		begin := time.Now()
 		var work sync.WaitGroup
 		work.Go(func() { injectFaults(t, c, o.Seed, 3) })
 		for i := range 6 {
-			s := &shopper{c: c, id: i, seed: o.Seed}
-			work.Go(func() { s.shop(begin, 30) })
+			cc := &cartClient{c: c, id: i, seed: o.Seed}
+			work.Go(func() { cc.run(begin, 30) })
 		}
+
 		work.Wait()
 		time.Sleep(10 * time.Second) // wait for hinted handoff and repairs
 		tally = c.Tally()
@@ -40,14 +41,16 @@ func recordedCartLoad(t *testing.T, o Options, record bool,
 
 func TestTraceClassifiesMessages(t *testing.T) {
 	var all []trace.Line
+
 	// Several seeds, since not every run has a read repair.
 	for seed := uint64(1); seed <= 4; seed++ {
 		lines, tally := recordedCartLoad(t, Options{Seed: seed}, true)
-		if n := messages(lines); uint64(n) < tally.Packets {
+		if n := countMessages(lines); uint64(n) < tally.Packets {
 			t.Errorf("seed %d: %d messages in the trace, of %d packets", seed, n, tally.Packets)
 		}
 		all = append(all, lines...)
 	}
+
 	checkTraceIsComplete(t, all)
 	all = nil
 	want := []string{"request delivered", "request lost", "reply delivered", "reply lost"}
@@ -68,9 +71,11 @@ func TestTraceClassifiesMessages(t *testing.T) {
 			}
 		}
 	}
+
 	if missing(fates) {
 		t.Errorf("want %v, got %v", want, fates)
 	}
+
 	for seed := uint64(10); seed < 13; seed++ {
 		lines, _ := recordedCartLoad(t, Options{Seed: seed, GRPC: true}, true)
 		all = append(all, lines...)
@@ -78,7 +83,7 @@ func TestTraceClassifiesMessages(t *testing.T) {
 	checkTraceIsComplete(t, all)
 }
 
-func messages(lines []trace.Line) (n int) {
+func countMessages(lines []trace.Line) (n int) {
 	for _, l := range lines {
 		if l.Event == trace.Message {
 			n++
@@ -108,6 +113,7 @@ func checkTraceIsComplete(t *testing.T, lines []trace.Line) {
 			}
 		}
 	}
+
 	for _, w := range []string{
 		trace.Client, trace.Forward, trace.Replicate, trace.Hint,
 		trace.HandOff, trace.Read, trace.Repair, trace.Entropy, trace.Ping,
@@ -116,10 +122,8 @@ func checkTraceIsComplete(t *testing.T, lines []trace.Line) {
 			t.Errorf("no message is a %q: %v", w, what)
 		}
 	}
-	for _, e := range []string{
-		trace.Start, trace.Kill, trace.Pause, trace.Resume, trace.Cut,
-		trace.Mend,
-	} {
+
+	for _, e := range []string{trace.Start, trace.Kill, trace.Pause, trace.Resume, trace.Cut, trace.Mend} {
 		if events[e] == 0 {
 			t.Errorf("nothing is a %q: %v", e, events)
 		}
@@ -127,12 +131,12 @@ func checkTraceIsComplete(t *testing.T, lines []trace.Line) {
 }
 
 // A handoff must follow its hint in the trace: same key, sent by the node that stored the hint.
-func TestAHandOffFollowsItsHint(t *testing.T) {
+func TestHandOffFollowsItsHint(t *testing.T) {
 	lines, _ := recordedCartLoad(t, Options{Seed: 1}, true)
 	followed := 0
 	for i, l := range lines {
-		if l.What == trace.HandOff && l.Kind == trace.Request && slices.ContainsFunc(lines[:i],
-			func(h trace.Line) bool {
+		if l.What == trace.HandOff && l.Kind == trace.Request &&
+			slices.ContainsFunc(lines[:i], func(h trace.Line) bool {
 				return h.What == trace.Hint && h.Key == l.Key && h.To == l.From && h.For == l.To
 			}) {
 			followed++

@@ -13,7 +13,8 @@ import (
 
 // Add creates a machine and starts its node, which gets seed nodes instead of a member list.
 func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
-	defer c.lock()()
+	defer c.lockLifecycle()()
+
 	c.mu.Lock()
 	err := ctx.Err()
 	switch {
@@ -22,20 +23,22 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 		err = errors.New("want a name")
 	case c.net == nil:
 		err = ErrStopped
-	case c.has(n):
+	case c.hasMachine(n):
 		err = errors.New("a node with that name exists")
 	}
 	if err != nil {
 		c.mu.Unlock()
 		return fmt.Errorf("add machine %q: %w", n, err)
 	}
+
 	v := newMachine(c, n)
 	v.spare = true
 	c.nodes[n] = v
 	c.added = append(c.added, n)
 	c.mu.Unlock()
+
 	if err := v.start(ctx); err != nil {
-		c.forget(n)
+		c.removeMachine(n)
 		return fmt.Errorf("add %s: %w", n, err)
 	}
 	return nil
@@ -43,24 +46,26 @@ func (c *Cluster) Add(ctx context.Context, n harness.NodeID) error {
 
 // Remove kills an added machine and discards it.
 func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
-	defer c.lock()()
+	defer c.lockLifecycle()()
+
 	if slices.Contains(c.ids, n) {
 		return fmt.Errorf("remove %s: it is one of the initial nodes", n)
 	}
 	if !slices.Contains(c.Spares(), n) {
 		return ctx.Err()
 	}
-	err := c.on(ctx, "remove", n, func(_ *wire.Net, v *machine) error {
+
+	err := c.withMachine(ctx, "remove", n, func(_ *wire.Net, v *machine) error {
 		v.kill()
 		return nil
 	})
 	if err == nil {
-		c.forget(n)
+		c.removeMachine(n)
 	}
 	return err
 }
 
-func (c *Cluster) forget(n harness.NodeID) {
+func (c *Cluster) removeMachine(n harness.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	delete(c.nodes, n)
@@ -76,40 +81,40 @@ func (c *Cluster) Spares() []harness.NodeID {
 
 // Wipe gives a dead node an empty disk.
 func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
-	defer c.lock()()
-	return c.on(ctx, "wipe", n, func(_ *wire.Net, v *machine) error {
-		if v.alive() != nil {
+	defer c.lockLifecycle()()
+	return c.withMachine(ctx, "wipe", n, func(_ *wire.Net, v *machine) error {
+		if v.currentProcess() != nil {
 			return errors.New("it is running: kill it first")
 		}
-		v.wiped++
-		v.disk = c.emptyDisk(fmt.Sprintf("%s, wiped %d times", n, v.wiped))
-		c.note(trace.Disturb, n, "disk: emptied")
+		v.wipes++
+		v.disk = c.emptyDisk(fmt.Sprintf("%s, wiped %d times", n, v.wipes))
+		c.recordEvent(trace.Disturb, n, "disk: emptied")
 		return nil
 	})
 }
 
 // Keep takes a snapshot of a node's disk, for [Cluster.Rewind].
 func (c *Cluster) Keep(ctx context.Context, n harness.NodeID) error {
-	defer c.lock()()
-	return c.on(ctx, "keep an image of", n, func(_ *wire.Net, v *machine) error {
-		v.image = v.disk.Image()
-		c.note(trace.Disturb, n, "disk: an image was kept")
+	defer c.lockLifecycle()()
+	return c.withMachine(ctx, "keep an image of", n, func(_ *wire.Net, v *machine) error {
+		v.snapshot = v.disk.Image()
+		c.recordEvent(trace.Disturb, n, "disk: an image was kept")
 		return nil
 	})
 }
 
 // Rewind replaces a dead node's disk with its snapshot.
 func (c *Cluster) Rewind(ctx context.Context, n harness.NodeID) error {
-	defer c.lock()()
-	return c.on(ctx, "rewind", n, func(_ *wire.Net, v *machine) error {
+	defer c.lockLifecycle()()
+	return c.withMachine(ctx, "rewind", n, func(_ *wire.Net, v *machine) error {
 		switch {
-		case v.alive() != nil:
+		case v.currentProcess() != nil:
 			return errors.New("it is running: kill it first")
-		case v.image == nil:
+		case v.snapshot == nil:
 			return errors.New("no image of its disk was kept")
 		}
-		v.disk.Rewind(v.image)
-		c.note(trace.Disturb, n, "disk: as it was when an image was kept")
+		v.disk.Rewind(v.snapshot)
+		c.recordEvent(trace.Disturb, n, "disk: as it was when an image was kept")
 		return nil
 	})
 }

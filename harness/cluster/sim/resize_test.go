@@ -18,21 +18,22 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 			lives[s.ID] = s
 			return openToy(s)
 		}
+
 		c, err := New(o)
 		must(t, err)
 		if err := c.Add(t.Context(), "n9"); !errors.Is(err, ErrStopped) {
 			t.Errorf("added to a cluster that does not run: %v", err)
 		}
+
 		must(t, c.Start(t.Context()))
 		must(t, c.Add(t.Context(), "n9"))
-		if got := c.Spares(); !slices.Equal(got, []harness.NodeID{"n9"}) ||
-			len(c.Nodes()) != o.Nodes {
+		if got := c.Spares(); !slices.Equal(got, []harness.NodeID{"n9"}) || len(c.Nodes()) != o.Nodes {
 			t.Errorf("spares %v, nodes %v", got, c.Nodes())
 		}
 		if s := lives["n9"]; len(s.Members) != 0 || len(s.Seeds) != o.Nodes {
-			t.Errorf("an added machine is told of %d members and %d seeds", len(s.Members),
-				len(s.Seeds))
+			t.Errorf("an added machine is told of %d members and %d seeds", len(s.Members), len(s.Seeds))
 		}
+
 		must(t, put(c, "n9", "k", "v", true))
 		for _, bad := range []error{
 			c.Add(t.Context(), "n9"), c.Add(t.Context(), "n1"),
@@ -42,11 +43,13 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 				t.Error("no error for an invalid Add, Remove or Wipe")
 			}
 		}
+
 		must(t, c.Remove(t.Context(), "n9"))
 		must(t, c.Remove(t.Context(), "n9"))
 		if err := put(c, "n9", "k", "v", true); err == nil || len(c.Spares()) != 0 {
 			t.Errorf("it is gone, and answers: %v; spares %v", err, c.Spares())
 		}
+
 		must(t, put(c, "n2", "k", "v", true))
 		must(t, c.Kill(t.Context(), "n2"))
 		must(t, c.Wipe(t.Context(), "n2"))
@@ -57,6 +60,7 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 		if v, err := get(c, "n2", "k"); err != nil || v != "" {
 			t.Errorf("its disk is empty, and shows %q, %v", v, err)
 		}
+
 		must(t, c.Add(t.Context(), "n9"))
 		must(t, c.Stop(t.Context()))
 	})
@@ -70,6 +74,7 @@ func TestRewindRestoresDiskSnapshot(t *testing.T) {
 		if err := c.Keep(t.Context(), "n2"); !errors.Is(err, ErrStopped) {
 			t.Errorf("an image was kept of a cluster that does not run: %v", err)
 		}
+
 		must(t, c.Start(t.Context()))
 		must(t, put(c, "n2", "k", "then", true))
 		must(t, put(c, "n2", "unsynced", "then", false))
@@ -77,6 +82,7 @@ func TestRewindRestoresDiskSnapshot(t *testing.T) {
 		if err := c.Rewind(t.Context(), "n3"); err == nil {
 			t.Error("rewound a node without an image")
 		}
+
 		must(t, c.Keep(t.Context(), "n2"))
 		for _, bad := range []error{
 			c.Rewind(t.Context(), "n2"), c.Keep(t.Context(), "n9"),
@@ -86,6 +92,7 @@ func TestRewindRestoresDiskSnapshot(t *testing.T) {
 				t.Error("no error for a running or unknown node")
 			}
 		}
+
 		for _, later := range []string{"later", "later still"} {
 			must(t, put(c, "n2", "k", later, true))
 			must(t, put(c, "n2", later, later, true))
@@ -98,6 +105,7 @@ func TestRewindRestoresDiskSnapshot(t *testing.T) {
 				}
 			}
 		}
+
 		must(t, put(c, "n2", "k", "now", true))
 		must(t, c.Keep(t.Context(), "n2")) // replaces the previous snapshot
 		must(t, c.Kill(t.Context(), "n2"))

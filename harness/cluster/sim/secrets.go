@@ -23,21 +23,21 @@ import (
 
 // Subject names in certificates.
 const (
-	ofNodes     = "node"
-	ofOperators = "operator"
-	ofClients   = "client"
+	nodeCert     = "node"
+	operatorCert = "operator"
+	clientCert   = "client"
 )
 
-// ofFormer names the files of the previous operator certificate.
-const ofFormer = "former"
+// formerCert names the files of the previous operator certificate.
+const formerCert = "former"
 
 // Client numbers of the harness's own connections. Client -1 is a regular operator.
 const (
-	formerOperator = -2 - iota // has the previous token
-	tokenless                  // has an empty token
-	colleague                  // has the token, and the certificate of a node
-	pretender                  // has the token, and the certificate of a client
-	newcomer                   // this number and below: see [Cluster.Newcomers]
+	formerOperator       = -2 - iota // has the previous token
+	tokenlessCaller                  // has an empty token
+	callerWithNodeCert               // has the token, and the certificate of a node
+	callerWithClientCert             // has the token, and the certificate of a client
+	newcomer                         // this number and below: see [Cluster.Newcomers]
 )
 
 // secrets holds the certificates and the operator token of a cluster with real gRPC. They are real
@@ -59,8 +59,8 @@ func newSecrets() (s *secrets, err error) {
 	if s.dir, err = os.MkdirTemp("", "cartwheel-secrets-"); err != nil {
 		return nil, err
 	}
-	if err = s.trust(); err == nil {
-		err = s.issue()
+	if err = s.trustNextAuthority(); err == nil {
+		err = s.reissue()
 	}
 	if err != nil {
 		return nil, errors.Join(err, s.remove())
@@ -77,14 +77,15 @@ func (s *secrets) remove() error {
 
 func (s *secrets) path(name string) string { return filepath.Join(s.dir, name) }
 
-func token(number int64) string { return fmt.Sprintf("token-of-a-simulation-%06d", number) }
+func operatorToken(number int64) string { return fmt.Sprintf("token-of-a-simulation-%06d", number) }
 
-func aYear() credentials.Period {
+func oneYearValidity() credentials.Period {
 	return credentials.Period{From: time.Now().Add(-time.Hour), Until: time.Now().AddDate(1, 0, 0)}
 }
 
-// trust creates the next certificate authority, and trusts it in addition to the current one.
-func (s *secrets) trust() error {
+// trustNextAuthority creates the next certificate authority, and trusts it in addition to the
+// current one.
+func (s *secrets) trustNextAuthority() error {
 	next := s.path(fmt.Sprint("authority-", s.issued.Load()))
 	if next == s.next {
 		return nil
@@ -92,87 +93,90 @@ func (s *secrets) trust() error {
 	if err := os.Mkdir(next, 0o700); err != nil {
 		return err
 	}
-	if _, err := credentials.OpenAuthority(next, rand.Reader, aYear()); err != nil {
+	if _, err := credentials.OpenAuthority(next, rand.Reader, oneYearValidity()); err != nil {
 		return err
 	}
+
 	own, err := os.ReadFile(filepath.Join(next, "ca.pem"))
 	if err != nil {
 		return err
 	}
+
 	both := slices.Concat(s.trusted, own)
 	s.next, s.trusted = next, own
 	return os.WriteFile(s.path("ca.pem"), both, 0o600)
 }
 
-// issue replaces all certificates with ones from the newest authority, and replaces the token.
-func (s *secrets) issue() error {
-	authority, err := credentials.OpenAuthority(s.next, rand.Reader, aYear())
+// reissue replaces all certificates with ones from the newest authority, and replaces the token.
+func (s *secrets) reissue() error {
+	authority, err := credentials.OpenAuthority(s.next, rand.Reader, oneYearValidity())
 	if err != nil {
 		return err
 	}
 	if s.issued.Load() > 0 {
-		if err := move(s.files(ofOperators), s.files(ofFormer)); err != nil {
+		if err := moveCertFiles(s.files(operatorCert), s.files(formerCert)); err != nil {
 			return err
 		}
 	}
-	for _, name := range []string{ofNodes, ofOperators, ofClients} {
-		made, err := authority.Issue(name, nil, aYear())
-		if err := errors.Join(err, move(made, s.files(name))); err != nil {
+
+	for _, name := range []string{nodeCert, operatorCert, clientCert} {
+		made, err := authority.Issue(name, nil, oneYearValidity())
+		if err := errors.Join(err, moveCertFiles(made, s.files(name))); err != nil {
 			return err
 		}
 	}
-	return os.WriteFile(s.path("token"), []byte(token(s.issued.Add(1))+"\n"), 0o600)
+	return os.WriteFile(s.path("token"), []byte(operatorToken(s.issued.Add(1))+"\n"), 0o600)
 }
 
-func move(from, to credentials.Files) error {
+func moveCertFiles(from, to credentials.Files) error {
 	return errors.Join(os.Rename(from.Cert, to.Cert), os.Rename(from.Key, to.Key))
 }
 
 func (s *secrets) files(name string) credentials.Files {
-	return credentials.Files{
-		Cert: s.path(name + ".pem"), Key: s.path(name + ".key"), CA: s.path("ca.pem"),
-	}
+	return credentials.Files{Cert: s.path(name + ".pem"), Key: s.path(name + ".key"), CA: s.path("ca.pem")}
 }
 
 func (s *secrets) open(name string) (*credentials.Source, error) {
 	return credentials.Open(s.files(name), slog.New(slog.DiscardHandler))
 }
 
-// server returns a node's TLS option and its authorization interceptors.
-func (s *secrets) server() (grpc.ServerOption, []grpc.UnaryServerInterceptor, error) {
+// serverOptions returns a node's TLS option and its authorization interceptors.
+func (s *secrets) serverOptions() (grpc.ServerOption, []grpc.UnaryServerInterceptor, error) {
 	if s == nil {
 		return grpc.EmptyServerOption{}, nil, nil
 	}
-	source, err := s.open(ofNodes)
+	source, err := s.open(nodeCert)
 	if err != nil {
 		return nil, nil, err
 	}
 	secret, err := credentials.OpenToken(s.path("token"))
-	guard := transport.Guard{Peers: []string{ofNodes}, Admins: []string{ofOperators}}
+	guard := transport.Guard{Peers: []string{nodeCert}, Admins: []string{operatorCert}}
 	return grpc.Creds(source.Server(false)),
 		[]grpc.UnaryServerInterceptor{guard.Interceptor(), transport.ForBearers(secret.Admits)}, err
 }
 
-// client returns the TLS and token options for the connections of a node or a client.
-func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
+// dialOptions returns the TLS and token options for the connections of a node or a client.
+func (s *secrets) dialOptions(who harness.NodeID) ([]grpc.DialOption, error) {
 	if s == nil {
 		return nil, nil
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	name, bearer := ofOperators, func() string { return token(s.issued.Load()) }
+
+	name, bearer := operatorCert, func() string { return operatorToken(s.issued.Load()) }
 	switch {
 	case who == clientName(formerOperator):
-		bearer = func() string { return token(s.issued.Load() - 1) }
-	case who == clientName(tokenless):
+		bearer = func() string { return operatorToken(s.issued.Load() - 1) }
+	case who == clientName(tokenlessCaller):
 		bearer = func() string { return "" }
-	case who == clientName(pretender), partitionGroup(who) == harness.Clients:
-		name = ofClients
+	case who == clientName(callerWithClientCert), partitionGroup(who) == harness.Clients:
+		name = clientCert
 	case s.former[who]:
-		name = ofFormer
-	case who == clientName(colleague), !strings.HasPrefix(string(who), "c-"):
-		name = ofNodes
+		name = formerCert
+	case who == clientName(callerWithNodeCert), !strings.HasPrefix(string(who), "c-"):
+		name = nodeCert
 	}
+
 	if s.callers[name] == nil {
 		source, err := s.open(name)
 		if err != nil {
@@ -180,8 +184,9 @@ func (s *secrets) client(who harness.NodeID) ([]grpc.DialOption, error) {
 		}
 		s.callers[name] = source
 	}
+
 	return []grpc.DialOption{
-		grpc.WithTransportCredentials(s.callers[name].Client()), grpc.WithAuthority(ofNodes),
+		grpc.WithTransportCredentials(s.callers[name].Client()), grpc.WithAuthority(nodeCert),
 		rpc.WithBearer(bearer),
 	}, nil
 }
@@ -194,11 +199,11 @@ func (c *Cluster) Rotate(step harness.Rotation) error {
 	case s == nil:
 		return fmt.Errorf("only the cluster %s has certificates", WorldGRPC)
 	case step == harness.Issue:
-		return s.issue()
+		return s.reissue()
 	case step == harness.Spoil:
-		return errors.Join(os.Truncate(s.files(ofNodes).Key, 0), os.Truncate(s.path("token"), 0))
+		return errors.Join(os.Truncate(s.files(nodeCert).Key, 0), os.Truncate(s.path("token"), 0))
 	default:
-		return s.trust()
+		return s.trustNextAuthority()
 	}
 }
 
@@ -220,5 +225,5 @@ func (c *Cluster) Strangers() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil
 	}
-	return []int{formerOperator, tokenless, colleague, pretender}
+	return []int{formerOperator, tokenlessCaller, callerWithNodeCert, callerWithClientCert}
 }

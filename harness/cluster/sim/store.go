@@ -14,14 +14,16 @@ import (
 // (group commit), as in the daemon.
 func Store(configure func(*node.Config)) Open {
 	return func(s Seams) (Process, error) {
-		c := node.Config{Rand: s.Rand, ShareSyncs: true, Yield: yield}
+		c := node.Config{Rand: s.Rand, ShareSyncs: true, Yield: delayWokenWriter}
 		if configure != nil {
 			configure(&c)
 		}
+
 		c.ID, c.Address, c.Members = s.ID, s.Address, s.Members
 		for _, m := range s.Seeds {
 			c.Seeds = append(c.Seeds, m.Address)
 		}
+
 		memtableBytes := c.MemtableSizeBytes
 		c.Dir, c.FS, c.MemtableSizeBytes = s.Dir, s.FS, 0
 		c.Disk = func(kv storage.KV) storage.KV { return s.Disk(withMemtable(kv, memtableBytes)) }
@@ -29,6 +31,7 @@ func Store(configure func(*node.Config)) Open {
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again
 		c.OnDrain, c.OnMembers = s.OnDrain, s.OnMembers
+
 		n, err := node.Open(c)
 		if err != nil {
 			return nil, err // a nil *node.Node must not become a Process
@@ -37,9 +40,9 @@ func Store(configure func(*node.Config)) Open {
 	}
 }
 
-// yield delays each writer that a shared sync wakes by a different amount. The Go scheduler would
-// otherwise decide which of them runs first.
-func yield(place int) { time.Sleep(time.Duration(place+1) * time.Nanosecond) }
+// delayWokenWriter delays each writer that a shared sync wakes by a different amount. The Go
+// scheduler would otherwise decide which of them runs first.
+func delayWokenWriter(place int) { time.Sleep(time.Duration(place+1) * time.Nanosecond) }
 
 // NewStore returns a cluster of reference store nodes, with the store's message size limit.
 func NewStore(o Options, configure func(*node.Config)) (*Cluster, error) {

@@ -15,9 +15,9 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A toy is a minimal node: it pings its peers and stores bytes. It follows the rules for code in
-// the simulation (docs/dev/SIMULATION.md).
-type toy struct {
+// A toyNode is a minimal node: it pings its peers and stores bytes. It follows the rules for code
+// in the simulation (docs/dev/SIMULATION.md).
+type toyNode struct {
 	storepb.UnimplementedPeerServer
 	seams Seams
 	kv    storage.KV
@@ -31,7 +31,7 @@ func openToy(s Seams) (Process, error) {
 	if err != nil {
 		return nil, err
 	}
-	n := &toy{seams: s, kv: s.Disk(kv)}
+	n := &toyNode{seams: s, kv: s.Disk(kv)}
 	n.ctx, n.stop = context.WithCancel(context.Background())
 	s.Logger.Info("opened", "members", len(s.Members), "clock", s.Clock.Now())
 	for _, m := range s.Members {
@@ -42,12 +42,10 @@ func openToy(s Seams) (Process, error) {
 	return n, nil
 }
 
-func (n *toy) ping(to store.NodeID) {
-	peer := storepb.NewPeerClient(n.seams.Peers(store.Member{ID: to, Address: fmt.Sprintf("%s:%d",
-		to, Port)}))
+func (n *toyNode) ping(to store.NodeID) {
+	peer := storepb.NewPeerClient(n.seams.Peers(store.Member{ID: to, Address: fmt.Sprintf("%s:%d", to, Port)}))
 	for round := uint64(0); ; round++ {
-		pause := fate.Between(50*time.Millisecond, 150*time.Millisecond,
-			n.seams.Rand(fate.String(string(to)), round))
+		pause := fate.Between(50*time.Millisecond, 150*time.Millisecond, n.seams.Rand(fate.String(string(to)), round))
 		select {
 		case <-n.ctx.Done():
 			return
@@ -60,29 +58,25 @@ func (n *toy) ping(to store.NodeID) {
 	}
 }
 
-func (n *toy) Ping(_ context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
+func (n *toyNode) Ping(_ context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
 	return &storepb.PingReply{Id: string(n.seams.ID)}, nil
 }
 
 // ReplicaMerge stores the state, unsynced if it is a hint.
-func (n *toy) ReplicaMerge(_ context.Context,
-	r *storepb.ReplicaMergeRequest,
-) (*storepb.ReplicaMergeReply, error) {
+func (n *toyNode) ReplicaMerge(_ context.Context, r *storepb.ReplicaMergeRequest) (*storepb.ReplicaMergeReply, error) {
 	var b storage.Batch
 	b.Set(r.GetKey(), r.GetState())
 	return &storepb.ReplicaMergeReply{}, n.kv.Apply(&b, r.GetHintFor() == "")
 }
 
-func (n *toy) ReplicaGet(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply,
-	error,
-) {
+func (n *toyNode) ReplicaGet(_ context.Context, r *storepb.ReplicaGetRequest) (*storepb.ReplicaGetReply, error) {
 	v, _, err := n.kv.Get(r.GetKey())
 	return &storepb.ReplicaGetReply{State: v}, err
 }
 
-func (n *toy) Register(r grpc.ServiceRegistrar) { storepb.RegisterPeerServer(r, n) }
+func (n *toyNode) Register(r grpc.ServiceRegistrar) { storepb.RegisterPeerServer(r, n) }
 
-func (n *toy) Close() error {
+func (n *toyNode) Close() error {
 	n.stop()
 	n.work.Wait()
 	return n.kv.Close()
