@@ -13,39 +13,39 @@ import (
 // which would hide the bug that wrote it.
 type logWatcher struct {
 	slog.Handler
-	life *life
+	proc *processState
 }
 
 func (r logWatcher) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return logWatcher{r.Handler.WithAttrs(attrs), r.life}
+	return logWatcher{r.Handler.WithAttrs(attrs), r.proc}
 }
 
 func (r logWatcher) WithGroup(name string) slog.Handler {
-	return logWatcher{r.Handler.WithGroup(name), r.life}
+	return logWatcher{r.Handler.WithGroup(name), r.proc}
 }
 
 func (r logWatcher) Handle(ctx context.Context, line slog.Record) error {
 	if line.Level >= slog.LevelWarn {
-		r.life.see(func() { r.life.warned(line) })
+		r.proc.handleEvent(func() { r.proc.checkLoggedWarning(line) })
 	}
 	return r.Handler.Handle(ctx, line)
 }
 
-func (l *life) warned(line slog.Record) {
+func (ps *processState) checkLoggedWarning(line slog.Record) {
 	var cause error
 	for a := range line.Attrs {
 		if err, is := a.Value.Any().(error); is {
 			cause = err
 		}
 	}
-	if errors.Is(cause, store.ErrOverloaded) && l.config.HintSizeBytesMax > 0 {
-		l.full = l.now
+	if errors.Is(cause, store.ErrOverloaded) && ps.config.HintSizeBytesMax > 0 {
+		ps.lastHintRejection = ps.now
 	}
+
 	alarm := line.Level >= slog.LevelError
-	l.alarmed = l.alarmed || alarm && l.damaged
-	if l.well() && !l.damage &&
+	ps.loggedError = ps.loggedError || alarm && ps.damaged
+	if ps.isHealthy() && !ps.anyDiskDamaged &&
 		(alarm || errors.Is(cause, store.ErrCorrupt) || errors.Is(cause, store.ErrInvalid)) {
-		l.violates(noFalseAlarms, "all disks are sound, and it logs %q (error: %v)",
-			line.Message, cause)
+		ps.recordViolation(noFalseAlarms, "all disks are sound, and it logs %q (error: %v)", line.Message, cause)
 	}
 }

@@ -11,46 +11,50 @@ import (
 
 // checkBackup restores a backup to a scratch disk. The result must contain every record and hint
 // that the node held throughout the backup, and must have a new identity.
-func (l *life) checkBackup(v *servedCall, dir string) {
-	restored, identity, err := l.restore(dir)
-	l.see(func() {
-		if !l.well() {
+func (ps *processState) checkBackup(v *servedCall, dir string) {
+	restored, identity, err := ps.restoreBackup(dir)
+	ps.handleEvent(func() {
+		if !ps.isHealthy() {
 			return
 		}
 		if err != nil {
-			l.violates(backupsRestore, "its backup cannot be restored: %v", err)
+			ps.recordViolation(backupsRestore, "its backup cannot be restored: %v", err)
 			return
 		}
-		if identity.Node == l.identity.Node {
-			l.violates(backupsRestore, "a node from its backup would number its events again")
+		if identity.Node == ps.identity.Node {
+			ps.recordViolation(backupsRestore, "a node from its backup would number its events again")
 		}
-		for c := range l.all(v.began) {
-			if !restored[c.Key][c.Target].events(false).Includes(c.Set.Vector) {
-				l.violates(backupsRestore, "its backup does not bring back %v", c)
+		for c := range ps.copiesHeldBefore(v.began) {
+			if !restored[c.Key][c.Target].versionVector(false).Includes(c.Set.Vector) {
+				ps.recordViolation(backupsRestore, "its backup does not bring back %v", c)
 			}
 		}
 	})
 }
 
-// restore returns the records, hints and identity of a node that starts from a backup.
-func (l *life) restore(dir string) (all map[store.Key]copies, id storage.Identity, err error) {
+// restoreBackup returns the records, hints and identity of a node that starts from a backup.
+func (ps *processState) restoreBackup(dir string) (all map[store.Key]keyCopies, id storage.Identity, err error) {
 	disk := vfs.NewMem()
-	if _, err := vfs.Clone(l.FS, disk, dir, "backup"); err != nil {
+	if _, err := vfs.Clone(ps.FS, disk, dir, "backup"); err != nil {
 		return nil, id, err
 	}
-	if err := storage.RestoreBackup(disk, "backup", l.Dir); err != nil {
+	if err := storage.RestoreBackup(disk, "backup", ps.Dir); err != nil {
 		return nil, id, err
 	}
-	all = map[store.Key]copies{}
-	var unread error
+
+	all = map[store.Key]keyCopies{}
+	var readErr error
 	r, err := storage.Open(storage.Options{
-		FS: disk, Dir: l.Dir, Self: l.ID, MemtableSizeBytes: storage.MemtableSizeBytesMin,
+		FS:                disk,
+		Dir:               ps.Dir,
+		Self:              ps.ID,
+		MemtableSizeBytes: storage.MemtableSizeBytesMin,
 		// A different random source.
-		Rand: func(names ...uint64) uint64 { return ^l.Rand(names...) },
+		Rand: func(names ...uint64) uint64 { return ^ps.Rand(names...) },
 		Wrap: func(kv storage.KV) storage.KV {
-			unread = errors.Join(unread, (&engine{KV: kv}).each(func(c *held) {
+			readErr = errors.Join(readErr, (&monitoredEngine{KV: kv}).forEachCopy(func(c *storedCopy) {
 				if all[c.Key] == nil {
-					all[c.Key] = copies{}
+					all[c.Key] = keyCopies{}
 				}
 				all[c.Key][c.Target] = c
 			}))
@@ -60,6 +64,7 @@ func (l *life) restore(dir string) (all map[store.Key]copies, id storage.Identit
 	if err != nil {
 		return nil, id, err
 	}
+
 	id = r.Identity()
-	return all, id, errors.Join(unread, r.Close())
+	return all, id, errors.Join(readErr, r.Close())
 }

@@ -14,82 +14,86 @@ import (
 // the end of a log is indistinguishable from a power loss.
 const tornWrites = 2
 
-// found compares a copy that the node has read from disk with what it last wrote.
-func (l *life) found(c *held) {
-	was := l.copies[c.Key][c.Target]
+// checkDiskRead compares a copy that the node has read from disk with what it last wrote.
+func (ps *processState) checkDiskRead(c *storedCopy) {
+	was := ps.copies[c.Key][c.Target]
 	switch {
 	case was == nil:
 	case was.Set.Equal(c.Set):
-		if was.synced() || was.engine == c.engine {
+		if was.isSynced() || was.engine == c.engine {
 			return
 		}
-	case was.certain():
-		l.violates(copiesOnlyGrow, "%v is not what it wrote there", c)
-	case was.write+tornWrites <= was.engine.synced && l.Harm() == disk.Damaged:
-		if !l.alarmed {
-			l.violates(damageIsRepaired, "damage has undone a write of %v, and it has not noticed", c)
+	case was.mustExist():
+		ps.recordViolation(copiesOnlyGrow, "%v is not what it wrote there", c)
+	case was.write+tornWrites <= was.engine.synced && ps.Harm() == disk.Damaged:
+		if !ps.loggedError {
+			ps.recordViolation(damageIsRepaired, "damage has undone a write of %v, and it has not noticed", c)
 		}
 		if c.Target == "" {
-			l.lost[c.Key] = was
+			ps.lost[c.Key] = was
 		}
 	}
-	l.keep(c)
+	ps.setCopy(c)
 }
 
-// wrote checks a write or deletion of a copy.
-func (l *life) wrote(c *held) {
-	was, f, owner := l.copies[c.Key][c.Target], l.fateOf(c.Key), cmp.Or(c.Target, l.ID)
-	c.before = was.events(true)
-	l.keep(c)
-	for _, n := range slices.Compact([]store.NodeID{owner, l.ID}) {
-		f.reached[n] = f.reached[n].Join(c.Set.Vector)
+// checkDiskWrite checks a write or deletion of a copy.
+func (ps *processState) checkDiskWrite(c *storedCopy) {
+	was, h, owner := ps.copies[c.Key][c.Target], ps.historyOf(c.Key), cmp.Or(c.Target, ps.ID)
+	c.before = was.versionVector(true)
+	ps.setCopy(c)
+	for _, n := range slices.Compact([]store.NodeID{owner, ps.ID}) {
+		h.reached[n] = h.reached[n].Join(c.Set.Vector)
 	}
-	for _, v := range l.recordVersions(c) {
-		l.checkIssued(v, was)
+
+	for _, v := range ps.recordVersions(c) {
+		ps.checkTimestampAdvances(v, was)
 	}
 	if c.Target == "" {
-		l.changed = l.now
+		ps.changed = ps.now
 	}
+
 	switch {
 	case was == nil:
 	case c.Set.IsZero():
-		l.deleted(was)
-	case was.certain() && !version.Merge(was.Set, c.Set).Equal(c.Set):
-		l.violates(copiesOnlyGrow, "it replaced %v by one that knows less", c)
+		ps.checkDeletion(was)
+	case was.mustExist() && !version.Merge(was.Set, c.Set).Equal(c.Set):
+		ps.recordViolation(copiesOnlyGrow, "it replaced %v by one that knows less", c)
 	}
 }
 
-// deleted verifies that a copy was safe to delete: it had no live values, or its owners have it.
-func (l *life) deleted(c *held) {
-	if c.Target == "" && c.dead() {
-		l.collected(c)
+// checkDeletion verifies that a copy was safe to delete: it had no live values, or its owners have
+// it.
+func (ps *processState) checkDeletion(c *storedCopy) {
+	if c.Target == "" && c.isCollectable() {
+		ps.checkCollectedTombstone(c)
 	}
-	h := l.layouts()
-	if !c.certain() || !h.Joined() || c.Target != "" && !l.lacks(c.Target, c) {
+
+	h := ps.layouts()
+	if !c.mustExist() || !h.Joined() || c.Target != "" && !ps.lacksVersions(c.Target, c) {
 		return
 	}
+
 	// The layout may have changed since the node began to hand the copy over.
 	if !slices.ContainsFunc(h.Live(), func(v transition.Version) bool {
 		return !slices.ContainsFunc(v.Layout.Owners(c.Partition), func(o store.NodeID) bool {
-			return !h.Fenced(o) && l.lacks(o, c)
+			return !h.Fenced(o) && ps.lacksVersions(o, c)
 		})
 	}) {
-		l.violates(handoffBeforeDelete, "it deleted %v, which not all of %v have",
-			c, h.Owners(c.Partition))
+		ps.recordViolation(handoffBeforeDelete, "it deleted %v, which not all of %v have", c, h.Owners(c.Partition))
 	}
 }
 
 // checkRestored verifies that a node does not serve a record that was lost to corruption until it
 // has recovered the versions that the other owners had.
-func (l *life) checkRestored(key store.Key, answer []byte) {
-	was, h := l.lost[key], l.layouts()
-	if was == nil || h.Stamp().Number > 1 || l.covers(key, decoded(answer).Vector, was.Set) {
+func (ps *processState) checkRestored(key store.Key, answer []byte) {
+	was, h := ps.lost[key], ps.layouts()
+	if was == nil || h.Stamp().Number > 1 || ps.covers(key, decodeSet(answer).Vector, was.Set) {
 		return
 	}
-	for id, other := range l.lives {
-		if c := other.copies[key][""]; c.certain() && c.since < was.since+prompt &&
-			!l.lacks(id, was) {
-			l.violates(damageIsRepaired, "damage has taken %v, and it answers without it", was)
+	for id, other := range ps.processes {
+		if c := other.copies[key][""]; c.mustExist() && c.since < was.since+promptLatency &&
+			!ps.lacksVersions(id, was) {
+			ps.recordViolation(damageIsRepaired, "damage has taken %v, and it answers without it", was)
 		}
 	}
 }

@@ -14,62 +14,62 @@ import (
 
 // A diskState is the monitor's view of a node's disk. It persists across restarts.
 type diskState struct {
-	copies map[store.Key]copies
+	copies map[store.Key]keyCopies
 	sizes  [ring.PartitionsMax]int // number of records in each partition
 	hints  int
 
-	changed time.Duration // when the node last wrote a record
-	known   uint64        // the newest layout version under which it has served
+	changed      time.Duration // when the node last wrote a record
+	newestLayout uint64        // the newest layout version under which it has served
 
-	damaged bool                // the disk was corrupted, so any data may be missing
-	alarmed bool                // the node has logged an error since the corruption
-	lost    map[store.Key]*held // records that were lost to corruption
-	refills bool                // the node may have concluded that its disk is new
+	damaged     bool                      // the disk was corrupted, so any data may be missing
+	loggedError bool                      // the node has logged an error since the corruption
+	lost        map[store.Key]*storedCopy // records that were lost to corruption
+	refills     bool                      // the node may have concluded that its disk is new
 }
 
-// copies holds a node's copies of one key: its hints by owner, and its own record under "".
-type copies map[store.NodeID]*held
+// keyCopies holds a node's copies of one key: its hints by owner, and its own record under "".
+type keyCopies map[store.NodeID]*storedCopy
 
-// A held is a record or a hint on a node's disk. It is immutable.
-type held struct {
+// A storedCopy is a record or a hint on a node's disk. It is immutable.
+type storedCopy struct {
 	storage.Hint
 	sizeBytes int
 	pruned    bool // the node has pruned entries from its version vector
 	since     time.Duration
-	engine    *engine
+	engine    *monitoredEngine
 	write     int            // the number of the batch that wrote it
 	before    version.Vector // the durable vector at the time of this write
 }
 
-func (c *held) String() string {
+func (c *storedCopy) String() string {
 	if c.Target == "" {
 		return fmt.Sprintf("its record of key %q", c.Key)
 	}
 	return fmt.Sprintf("its hint of key %q for %s", c.Key, c.Target)
 }
 
-func (c *held) synced() bool { return c.write <= c.engine.synced }
+func (c *storedCopy) isSynced() bool { return c.write <= c.engine.synced }
 
-// certain reports whether the node must still have the copy: its disk is not corrupted, and the
+// mustExist reports whether the node must still have the copy: its disk is not corrupted, and the
 // copy was synced or its process is still running.
-func (c *held) certain() bool {
-	return c != nil && !c.engine.life.damaged && (c.synced() || !c.engine.life.over())
+func (c *storedCopy) mustExist() bool {
+	return c != nil && !c.engine.proc.damaged && (c.isSynced() || !c.engine.proc.hasEnded())
 }
 
-// events returns the copy's version vector. If durable is set, it returns only the part that would
-// survive a power loss.
-func (c *held) events(durable bool) version.Vector {
+// versionVector returns the copy's version vector. If durable is set, it returns only the part that
+// would survive a power loss.
+func (c *storedCopy) versionVector(durable bool) version.Vector {
 	switch {
 	case c == nil:
 		return nil
-	case durable && !c.synced():
+	case durable && !c.isSynced():
 		return c.before
 	}
 	return c.Set.Vector
 }
 
-// A fate is the history of one key across all nodes.
-type fate struct {
+// A keyHistory is the history of one key across all nodes.
+type keyHistory struct {
 	dots map[store.WriteID]version.Vector // a retried write may have several dots
 	// For each node, all events that were ever stored on it or in a hint for it.
 	reached map[store.NodeID]version.Vector
@@ -77,9 +77,9 @@ type fate struct {
 	collected version.Vector
 }
 
-func (m *Monitor) fateOf(key store.Key) *fate {
+func (m *Monitor) historyOf(key store.Key) *keyHistory {
 	if m.keys[key] == nil {
-		m.keys[key] = &fate{
+		m.keys[key] = &keyHistory{
 			dots: map[store.WriteID]version.Vector{}, reached: map[store.NodeID]version.Vector{},
 		}
 	}
@@ -87,11 +87,11 @@ func (m *Monitor) fateOf(key store.Key) *fate {
 }
 
 // recordVersions records the versions of a copy, and returns those that no disk has had before.
-func (m *Monitor) recordVersions(c *held) (news []version.Version) {
-	f := m.fateOf(c.Key)
+func (m *Monitor) recordVersions(c *storedCopy) (news []version.Version) {
+	h := m.historyOf(c.Key)
 	for _, v := range c.Set.Versions {
-		if !f.dots[v.WriteID].Covers(v.Dot) {
-			f.dots[v.WriteID], news = f.dots[v.WriteID].With(v.Dot), append(news, v)
+		if !h.dots[v.WriteID].Covers(v.Dot) {
+			h.dots[v.WriteID], news = h.dots[v.WriteID].With(v.Dot), append(news, v)
 		}
 	}
 	return news
@@ -100,18 +100,18 @@ func (m *Monitor) recordVersions(c *held) (news []version.Version) {
 // covers reports whether v includes every version of s, except those that were garbage-collected.
 func (m *Monitor) covers(key store.Key, v version.Vector, s version.Set) bool {
 	return !slices.ContainsFunc(s.Versions, func(one version.Version) bool {
-		return !v.Covers(one.Dot) && !m.fateOf(key).collected.Covers(one.Dot)
+		return !v.Covers(one.Dot) && !m.historyOf(key).collected.Covers(one.Dot)
 	})
 }
 
-// lacks reports whether node n's record is missing versions of c, although its disk is not
+// lacksVersions reports whether node n's record is missing versions of c, although its disk is not
 // corrupted.
-func (m *Monitor) lacks(n store.NodeID, c *held) bool {
-	l := m.lives[n]
-	return l != nil && !l.damaged && !m.covers(c.Key, l.copies[c.Key][""].events(false), c.Set)
+func (m *Monitor) lacksVersions(n store.NodeID, c *storedCopy) bool {
+	s := m.processes[n]
+	return s != nil && !s.damaged && !m.covers(c.Key, s.copies[c.Key][""].versionVector(false), c.Set)
 }
 
-func (s *diskState) keep(c *held) {
+func (s *diskState) setCopy(c *storedCopy) {
 	count := &s.hints
 	if c.Target == "" {
 		count = &s.sizes[c.Partition]
@@ -123,19 +123,21 @@ func (s *diskState) keep(c *held) {
 		delete(s.copies[c.Key], c.Target)
 		return
 	}
+
 	*count++
 	if s.copies[c.Key] == nil {
-		s.copies[c.Key] = copies{}
+		s.copies[c.Key] = keyCopies{}
 	}
 	s.copies[c.Key][c.Target] = c
 }
 
-// all yields the records and hints that the node has definitely held since before the given time.
-func (s *diskState) all(before time.Duration) iter.Seq[*held] {
-	return func(yield func(*held) bool) {
+// copiesHeldBefore yields the records and hints that the node has definitely held since before the
+// given time.
+func (s *diskState) copiesHeldBefore(before time.Duration) iter.Seq[*storedCopy] {
+	return func(yield func(*storedCopy) bool) {
 		for _, ofKey := range s.copies {
 			for _, c := range ofKey {
-				if c.certain() && c.since < before && !yield(c) {
+				if c.mustExist() && c.since < before && !yield(c) {
 					return
 				}
 			}
@@ -143,9 +145,9 @@ func (s *diskState) all(before time.Duration) iter.Seq[*held] {
 	}
 }
 
-// records is like all, but omits hints.
-func (s *diskState) records(before time.Duration) iter.Seq[*held] {
-	return func(yield func(*held) bool) {
-		s.all(before)(func(c *held) bool { return c.Target != "" || yield(c) })
+// recordsHeldBefore is like all, but omits hints.
+func (s *diskState) recordsHeldBefore(before time.Duration) iter.Seq[*storedCopy] {
+	return func(yield func(*storedCopy) bool) {
+		s.copiesHeldBefore(before)(func(c *storedCopy) bool { return c.Target != "" || yield(c) })
 	}
 }

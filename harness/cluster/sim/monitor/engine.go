@@ -6,84 +6,86 @@ import (
 	"cartwheel/store/storage"
 )
 
-// An engine wraps one storage engine of a process. It sits below the simulated disk faults, so it
-// sees what is actually stored.
-type engine struct {
+// A monitoredEngine wraps one storage engine of a process. It sits below the simulated disk faults,
+// so it sees what is actually stored.
+type monitoredEngine struct {
 	storage.KV
-	life   *life
-	writes int           // number of batches written
-	synced int           // number of batches that are durable
-	dirty  time.Duration // when the oldest unsynced batch was written
+	proc       *processState
+	writes     int           // number of batches written
+	synced     int           // number of batches that are durable
+	dirtySince time.Duration // when the oldest unsynced batch was written
 }
 
-func (l *life) engine(kv storage.KV) storage.KV {
-	e := &engine{KV: kv, life: l}
-	l.see(func() { l.engines = append(l.engines, e) })
-	if l.heir {
-		e.inherit()
+func (ps *processState) wrapEngine(kv storage.KV) storage.KV {
+	e := &monitoredEngine{KV: kv, proc: ps}
+	ps.handleEvent(func() { ps.engines = append(ps.engines, e) })
+	if ps.inheritsDisk {
+		e.recordExistingData()
 	}
-	return l.Disk(e)
+	return ps.Disk(e)
 }
 
-// inherit records the data that an earlier release left on the disk. It ignores read errors,
-// because the node will report them.
-func (e *engine) inherit() {
-	_ = e.each(func(c *held) { e.life.see(func() { e.life.recordVersions(c); e.life.keep(c) }) })
+// recordExistingData records the data that an earlier release left on the disk. It ignores read
+// errors, because the node will report them.
+func (e *monitoredEngine) recordExistingData() {
+	_ = e.forEachCopy(
+		func(c *storedCopy) { e.proc.handleEvent(func() { e.proc.recordVersions(c); e.proc.setCopy(c) }) })
 }
 
-// each calls fn for every record and hint that is not corrupted.
-func (e *engine) each(fn func(*held)) error {
+// forEachCopy calls fn for every record and hint that is not corrupted.
+func (e *monitoredEngine) forEachCopy(fn func(*storedCopy)) error {
 	return e.KV.Scan(nil, nil, func(key, value []byte) bool {
-		if c := e.inspect(key, value); c != nil {
+		if c := e.decodeCopy(key, value); c != nil {
 			fn(c)
 		}
 		return true
 	})
 }
 
-func (e *engine) Apply(b *storage.Batch, sync bool) error {
+func (e *monitoredEngine) Apply(b *storage.Batch, sync bool) error {
 	if err := e.KV.Apply(b, sync); err != nil {
 		return err
 	}
-	e.life.see(func() {
+
+	e.proc.handleEvent(func() {
 		if e.synced == e.writes {
-			e.dirty = e.life.now
+			e.dirtySince = e.proc.now
 		}
 		if e.writes++; sync {
 			e.synced = e.writes
 		}
 		b.Changes(func(key, value []byte, _ bool) {
-			if c := e.inspect(key, value); c != nil {
-				c.since, c.write = e.life.now, e.writes
-				e.life.wrote(c)
+			if c := e.decodeCopy(key, value); c != nil {
+				c.since, c.write = e.proc.now, e.writes
+				e.proc.checkDiskWrite(c)
 			}
 		})
 	})
 	return nil
 }
 
-func (e *engine) Get(key []byte) ([]byte, bool, error) {
+func (e *monitoredEngine) Get(key []byte) ([]byte, bool, error) {
 	value, found, err := e.KV.Get(key)
 	if err == nil {
-		e.read(key, value)
+		e.observeRead(key, value)
 	}
 	return value, found, err
 }
 
-func (e *engine) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
+func (e *monitoredEngine) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	return e.KV.Scan(lo, hi, func(key, value []byte) bool {
 		if storage.IsHint(key) { // records are checked when Get reads them
-			e.read(key, value)
+			e.observeRead(key, value)
 		}
 		return fn(key, value)
 	})
 }
 
-func (e *engine) read(key, value []byte) {
-	if c := e.inspect(key, value); c != nil {
-		e.life.see(func() {
-			c.since = e.life.now
-			e.life.found(c)
+func (e *monitoredEngine) observeRead(key, value []byte) {
+	if c := e.decodeCopy(key, value); c != nil {
+		e.proc.handleEvent(func() {
+			c.since = e.proc.now
+			e.proc.checkDiskRead(c)
 		})
 	}
 }
@@ -91,8 +93,8 @@ func (e *engine) read(key, value []byte) {
 // prunedFormat is the first byte of a record with pruned entries (docs/dev/FORMATS.md).
 const prunedFormat = 2
 
-// inspect decodes a record or hint. It returns nil for other keys and for corrupted values.
-func (e *engine) inspect(key, value []byte) *held {
+// decodeCopy decodes a record or hint. It returns nil for other keys and for corrupted values.
+func (e *monitoredEngine) decodeCopy(key, value []byte) *storedCopy {
 	if !storage.IsRecord(key) && !storage.IsHint(key) {
 		return nil
 	}
@@ -100,7 +102,7 @@ func (e *engine) inspect(key, value []byte) *held {
 	if err != nil {
 		return nil
 	}
-	return &held{
+	return &storedCopy{
 		Hint: h, sizeBytes: len(key) + len(value), engine: e,
 		pruned: len(value) > 0 && value[0] == prunedFormat,
 	}

@@ -11,18 +11,18 @@ type gossipState struct {
 	ended time.Duration // end of the last exchange, or else the process's start
 }
 
-// gossips records the start of an exchange, and returns a function that records its end.
-func (l *life) gossips() (ended func()) {
-	l.see(func() { l.gossip.open++ })
+// beginGossip records the start of an exchange, and returns a function that records its end.
+func (ps *processState) beginGossip() (ended func()) {
+	ps.handleEvent(func() { ps.gossip.open++ })
 	return func() {
-		l.see(func() { l.gossip = gossipState{l.gossip.open - 1, l.now} })
+		ps.handleEvent(func() { ps.gossip = gossipState{ps.gossip.open - 1, ps.now} })
 	}
 }
 
 // checkGossip verifies that the node gossips regularly.
-func (l *life) checkGossip() {
-	if l.node != nil && l.gossip.open == 0 && len(l.layouts().Members()) > 1 &&
-		l.now-l.gossip.ended > gossipWithin {
-		l.violates(peersStayInTouch, "it has not gossiped for %v", gossipWithin)
+func (ps *processState) checkGossip() {
+	if ps.node != nil && ps.gossip.open == 0 && len(ps.layouts().Members()) > 1 &&
+		ps.now-ps.gossip.ended > gossipWithin {
+		ps.recordViolation(peersStayInTouch, "it has not gossiped for %v", gossipWithin)
 	}
 }

@@ -21,71 +21,73 @@ type handoff struct {
 	// may be repairs rather than hints.
 	repairs *storepb.TreeLeavesRequest
 	paid    time.Duration // when the rate limit catches up with the bytes sent
-	sent    []*call
+	sent    []*peerCall
 }
 
-// costs returns the time that sending these bytes takes at the hint rate limit.
-func (l *life) costs(bytes int) time.Duration {
-	rate := cmp.Or(l.config.HintRateBytes, hintRate)
+// hintSendTime returns the time that sending these bytes takes at the hint rate limit.
+func (ps *processState) hintSendTime(bytes int) time.Duration {
+	rate := cmp.Or(ps.config.HintRateBytes, hintRate)
 	return time.Duration(bytes) * time.Second / time.Duration(rate)
 }
 
 // checkDelivery verifies that hints are sent within their rate limit.
-func (l *life) checkDelivery(c *call, q *storepb.ReplicaMergeRequest, h *handoff) {
-	hint := l.copies[store.Key(q.GetKey())][c.to]
+func (ps *processState) checkDelivery(c *peerCall, q *storepb.ReplicaMergeRequest, h *handoff) {
+	hint := ps.copies[store.Key(q.GetKey())][c.to]
 	if hint == nil {
 		return
 	}
 	repairs := h.repairs != nil && h.repairs.GetPartition() == uint32(hint.Partition)
-	if h.sent = append(h.sent, c); repairs || l.known > 1 {
+	if h.sent = append(h.sent, c); repairs || ps.newestLayout > 1 {
 		return
 	}
-	if h.paid > l.now+time.Second {
-		l.violates(limitsHold, "it sends %s hints faster than their rate allows", c.to)
+	if h.paid > ps.now+time.Second {
+		ps.recordViolation(limitsHold, "it sends %s hints faster than their rate allows", c.to)
 	}
 	// Count only half, because a call that falls back from the stream is observed twice.
-	h.paid = max(h.paid, l.now-time.Second) + l.costs(len(q.GetState())/2)
+	h.paid = max(h.paid, ps.now-time.Second) + ps.hintSendTime(len(q.GetState())/2)
 }
 
 // checkHints verifies that hints stay within their size limit, and are delivered promptly while
 // their owner is responsive.
-func (l *life) checkHints() {
-	if l.hints == 0 {
-		for _, k := range l.links {
+func (ps *processState) checkHints() {
+	if ps.hints == 0 {
+		for _, k := range ps.links {
 			k.handoff.sent = nil
 		}
 		return
 	}
+
 	size, oldest := map[store.NodeID]uint64{}, map[store.NodeID]time.Duration{}
-	for c := range l.all(l.now) {
+	for c := range ps.copiesHeldBefore(ps.now) {
 		if c.Target != "" {
 			size[c.Target] += uint64(c.sizeBytes)
 			oldest[c.Target] = min(cmp.Or(oldest[c.Target], c.since), c.since)
 		}
 	}
+
 	for owner, since := range oldest {
-		if most := l.config.HintSizeBytesMax / 2; 0 < most && most < size[owner] {
-			l.violates(limitsHold, "it keeps more than %d bytes of hints for %s", most, owner)
+		if most := ps.config.HintSizeBytesMax / 2; 0 < most && most < size[owner] {
+			ps.recordViolation(limitsHold, "it keeps more than %d bytes of hints for %s", most, owner)
 		}
-		if l.known == 1 && l.trusts(owner, l.now) &&
-			l.idled(l.links[owner], since) > handsOffWithin {
-			l.violates(hintsAreDelivered, "its hints for %s have waited for %v while that node answers",
+		if ps.newestLayout == 1 && ps.isPeerResponsive(owner, ps.now) &&
+			ps.idleTime(ps.links[owner], since) > handsOffWithin {
+			ps.recordViolation(hintsAreDelivered, "its hints for %s have waited for %v while that node answers",
 				owner, handsOffWithin)
 		}
 	}
 }
 
-// idled returns how long, after since, the node could have sent hints over a link but did not.
+// idleTime returns how long, after since, the node could have sent hints over a link but did not.
 // Each delivery gets a time allowance, because background work may be throttled.
-func (l *life) idled(k *link, since time.Duration) time.Duration {
-	since, each := max(since, k.clean), prompt/2
-	if l.config.AdmissionTarget > 0 {
+func (ps *processState) idleTime(k *peerLink, since time.Duration) time.Duration {
+	since, each := max(since, k.healthySince), promptLatency/2
+	if ps.config.AdmissionTarget > 0 {
 		each = handsOffWithin
 	}
-	idle := l.now - since
+	idle := ps.now - since
 	for _, c := range slices.Backward(k.handoff.sent) {
 		q := c.req.(*storepb.ReplicaMergeRequest)
-		idle -= each + 2*slowStart*l.costs(len(q.GetKey())+len(q.GetState()))
+		idle -= each + 2*slowStart*ps.hintSendTime(len(q.GetKey())+len(q.GetState()))
 		if c.began < since {
 			break
 		}

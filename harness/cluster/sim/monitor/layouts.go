@@ -9,64 +9,66 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A change is a layout version that some node has seen.
-type change struct {
-	owed map[store.NodeID][]*held // the records that each new owner must copy
-	read bool                     // some node has used it for reads
+// A layoutChange is a layout version that some node has seen.
+type layoutChange struct {
+	toCopy map[store.NodeID][]*storedCopy // the records that each new owner must copy
+	read   bool                           // some node has used it for reads
 }
 
 // checkLayouts checks each layout version when it first appears, and when reads first use it.
-func (l *life) checkLayouts() {
-	h := l.layouts()
-	if h.Stamp().Number < l.known && !l.damaged {
-		l.violates(layoutsOnlyAdvance, "it has forgotten version %d of the layout", l.known)
+func (ps *processState) checkLayouts() {
+	h := ps.layouts()
+	if h.Stamp().Number < ps.newestLayout && !ps.damaged {
+		ps.recordViolation(layoutsOnlyAdvance, "it has forgotten version %d of the layout", ps.newestLayout)
 	}
-	if l.known = h.Stamp().Number; !h.Joined() {
+	if ps.newestLayout = h.Stamp().Number; !h.Joined() {
 		return
 	}
+
 	v := h.Newest()
-	if was := l.newest; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
-		l.violates(layoutsOnlyAdvance, "a sweep has replaced an operator's version %d", v.Number)
+	if was := ps.newest; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
+		ps.recordViolation(layoutsOnlyAdvance, "a sweep has replaced an operator's version %d", v.Number)
 	}
-	l.newest = v
-	c := l.changes[v.ID]
+
+	ps.newest = v
+	c := ps.changes[v.ID]
 	if c == nil {
-		c = &change{read: len(h.Live()) != 2} // check only a single pending version
-		l.changes[v.ID] = c
+		c = &layoutChange{read: len(h.Live()) != 2} // check only a single pending version
+		ps.changes[v.ID] = c
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
-				l.violates(oldLayoutsAreFenced, "version %d of the layout has %s, which was removed",
+				ps.recordViolation(oldLayoutsAreFenced, "version %d of the layout has %s, which was removed",
 					v.Number, m.ID)
 			}
 		}
 		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
-			c.owed = l.owed(h)
-			if wrong := cmp.Or(unfair(v.Layout), wasteful(from, v.Layout)); wrong != "" {
-				l.violates(fairLayouts, "in version %d of the layout %s", v.Number, wrong)
+			c.toCopy = ps.recordsToCopy(h)
+			if wrong := cmp.Or(describeUnfairLayout(v.Layout), describeWastefulMoves(from, v.Layout)); wrong != "" {
+				ps.recordViolation(fairLayouts, "in version %d of the layout %s", v.Number, wrong)
 			}
 		}
 	}
-	if synced := h.Notes(l.ID).Synced; synced == v.Number && !h.Settled() {
+
+	if synced := h.Notes(ps.ID).Synced; synced == v.Number && !h.Settled() {
 		for _, n := range h.Waits() {
 			if h.Notes(n).Acked < synced {
-				l.violates(dataMovesFirst, "it copied for version %d before %s wrote by it",
-					synced, n)
+				ps.recordViolation(dataMovesFirst, "it copied for version %d before %s wrote by it", synced, n)
 			}
 		}
 	}
+
 	if !c.read && h.Read().ID == v.ID {
-		l.checkMoved(v, c)
-		c.read, c.owed = true, nil
+		ps.checkDataMoved(v, c)
+		c.read, c.toCopy = true, nil
 	}
 }
 
-func (m *Monitor) owed(h transition.History) map[store.NodeID][]*held {
-	all, from, to := map[store.NodeID][]*held{}, h.Oldest().Layout, h.Newest().Layout
-	for id, l := range m.lives {
-		for c := range l.records(m.now - prompt) {
+func (m *Monitor) recordsToCopy(h transition.History) map[store.NodeID][]*storedCopy {
+	all, from, to := map[store.NodeID][]*storedCopy{}, h.Oldest().Layout, h.Newest().Layout
+	for id, s := range m.processes {
+		for c := range s.recordsHeldBefore(m.now - promptLatency) {
 			for _, o := range to.Owners(c.Partition) {
-				if c.synced() && !h.Fenced(id) && from.Owns(id, c.Partition) &&
-					!from.Owns(o, c.Partition) {
+				if c.isSynced() && !h.Fenced(id) && from.Owns(id, c.Partition) && !from.Owns(o, c.Partition) {
 					all[o] = append(all[o], c)
 				}
 			}
@@ -75,36 +77,36 @@ func (m *Monitor) owed(h transition.History) map[store.NodeID][]*held {
 	return all
 }
 
-// checkMoved verifies, when reads switch to a new layout, that all members know it and that the
+// checkDataMoved verifies, when reads switch to a new layout, that all members know it and that the
 // new owners have copied the older records.
-func (l *life) checkMoved(v transition.Version, c *change) {
+func (ps *processState) checkDataMoved(v transition.Version, c *layoutChange) {
 	for _, m := range v.Layout.Members() {
-		if o := l.lives[m.ID]; o != nil && o.well() && o.node != nil &&
+		if o := ps.processes[m.ID]; o != nil && o.isHealthy() && o.node != nil &&
 			o.layouts().Stamp().Number < v.Number {
-			l.violates(dataMovesFirst, "it reads by version %d, which %s does not know",
-				v.Number, m.ID)
+			ps.recordViolation(dataMovesFirst, "it reads by version %d, which %s does not know", v.Number, m.ID)
 		}
-		for _, was := range c.owed[m.ID] {
-			if was.certain() && l.lacks(m.ID, was) {
-				l.violates(dataMovesFirst, "it reads by version %d, but %s has not copied key %q",
+		for _, was := range c.toCopy[m.ID] {
+			if was.mustExist() && ps.lacksVersions(m.ID, was) {
+				ps.recordViolation(dataMovesFirst, "it reads by version %d, but %s has not copied key %q",
 					v.Number, m.ID, was.Key)
 			}
 		}
 	}
 }
 
-// checkAwaited verifies that a layout change waits for the requests that began under the old
-// layout.
-func (l *life) checkAwaited(v *servedCall) {
-	noted := l.layouts().Notes(l.ID)
-	if write := v.request.write != nil; write && noted.Acked > v.knew.Newest().Number ||
-		!write && noted.SyncAcked > max(v.knew.Read().Number, v.knew.Notes(l.ID).SyncAcked) {
-		l.violates(dataMovesFirst, "a change of the layout did not wait for %v", v.request)
+// checkOldRequestsAwaited verifies that a layout change waits for the requests that began under the
+// old layout.
+func (ps *processState) checkOldRequestsAwaited(v *servedCall) {
+	noted := ps.layouts().Notes(ps.ID)
+	if write := v.request.write != nil; write && noted.Acked > v.layoutsAtStart.Newest().Number ||
+		!write && noted.SyncAcked > max(v.layoutsAtStart.Read().Number, v.layoutsAtStart.Notes(ps.ID).SyncAcked) {
+		ps.recordViolation(dataMovesFirst, "a change of the layout did not wait for %v", v.request)
 	}
 }
 
-// serves reports whether a request with stamp s uses a layout that is live in h, or a newer one.
-func serves(h transition.History, s *storepb.Stamp) bool {
-	return s.GetVersion() > h.Stamp().Number || slices.ContainsFunc(h.Live(),
-		func(v transition.Version) bool { return v.ID == s.GetId() })
+// acceptsStamp reports whether a request with stamp s uses a layout that is live in h, or a newer
+// one.
+func acceptsStamp(h transition.History, s *storepb.Stamp) bool {
+	return s.GetVersion() > h.Stamp().Number ||
+		slices.ContainsFunc(h.Live(), func(v transition.Version) bool { return v.ID == s.GetId() })
 }

@@ -12,72 +12,71 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// prompt is a latency below which a node has no reason to try another peer.
-const prompt = 200 * time.Millisecond
+// promptLatency is a latency below which a node has no reason to try another peer.
+const promptLatency = 200 * time.Millisecond
 
-// A link records a process's calls to one peer. Like the failure detector, it ignores gossip and
-// clock queries.
-type link struct {
-	open   []*call
-	used   time.Duration // when a call last began or ended
-	listed time.Duration // when the peer last returned a page of keys
-	clean  time.Duration // since when all calls have succeeded promptly; 0 if the last one did not
+// A peerLink records a process's calls to one peer. Like the failure detector, it ignores gossip
+// and clock queries.
+type peerLink struct {
+	open         []*peerCall
+	lastUsed     time.Duration // when a call last began or ended
+	lastListed   time.Duration // when the peer last returned a page of keys
+	healthySince time.Duration // since when all calls have succeeded promptly; 0 if the last one did not
 	// When the peer last returned its hash tree of each partition.
 	compared map[ring.Partition]time.Duration
 	ready    uint64 // first layout version under which the peer agreed to collect tombstones
 	handoff  handoff
 }
 
-// A call is an RPC from one node to another.
-type call struct {
+// A peerCall is an RPC from one node to another.
+type peerCall struct {
 	to           store.NodeID
 	req, answer  any           // answer is nil while the call is open, or if it failed or was slow
 	began, ended time.Duration // ended is 0 while the call is open
 }
 
-func (l *life) link(to store.NodeID) *link {
-	if l.links[to] == nil {
-		l.links[to] = &link{
-			used: l.now, compared: map[ring.Partition]time.Duration{},
-		}
+func (ps *processState) linkTo(to store.NodeID) *peerLink {
+	if ps.links[to] == nil {
+		ps.links[to] = &peerLink{lastUsed: ps.now, compared: map[ring.Partition]time.Duration{}}
 	}
-	return l.links[to]
+	return ps.links[to]
 }
 
-// trusts reports whether all of the process's calls to node n have succeeded promptly since before
-// the given time. It then has no reason to avoid n.
-func (l *life) trusts(n store.NodeID, since time.Duration) bool {
-	k := l.links[n]
-	return n == l.ID || k != nil && 0 < k.clean && k.clean < since &&
-		(len(k.open) == 0 || l.now-k.open[0].began < prompt)
+// isPeerResponsive reports whether all of the process's calls to node n have succeeded promptly
+// since before the given time. It then has no reason to avoid n.
+func (ps *processState) isPeerResponsive(n store.NodeID, since time.Duration) bool {
+	k := ps.links[n]
+	return n == ps.ID || k != nil && 0 < k.healthySince && k.healthySince < since &&
+		(len(k.open) == 0 || ps.now-k.open[0].began < promptLatency)
 }
 
-// calls records the start of an outgoing call, and returns a function that records its end.
-func (l *life) calls(ctx context.Context, to store.NodeID, req any) func(answer any, err error) {
-	c, k := &call{to: to, req: req}, (*link)(nil)
-	l.see(func() {
-		k, c.began = l.link(to), l.now
-		l.checkCall(c, k, store.RequestOf(ctx) != "")
-		k.open, k.used = append(k.open, c), l.now
-		if r := l.requests[store.RequestOf(ctx)]; r != nil {
+// beginCall records the start of an outgoing call, and returns a function that records its end.
+func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any) func(answer any, err error) {
+	c, k := &peerCall{to: to, req: req}, (*peerLink)(nil)
+	ps.handleEvent(func() {
+		k, c.began = ps.linkTo(to), ps.now
+		ps.checkCall(c, k, store.RequestOf(ctx) != "")
+		k.open, k.lastUsed = append(k.open, c), ps.now
+		if r := ps.requests[store.RequestOf(ctx)]; r != nil {
 			r.calls = append(r.calls, c)
 		}
 	})
+
 	return func(answer any, err error) {
 		if p, is := answer.(*storepb.PingReply); is && p.GetId() != string(to) {
 			err = store.ErrElsewhere
 		}
-		l.see(func() {
-			k.open = slices.DeleteFunc(k.open, func(o *call) bool { return o == c })
-			c.ended, k.used = l.now, l.now
+		ps.handleEvent(func() {
+			k.open = slices.DeleteFunc(k.open, func(o *peerCall) bool { return o == c })
+			c.ended, k.lastUsed = ps.now, ps.now
 			if err == nil {
-				l.received(req, answer, k)
+				ps.recordReply(req, answer, k)
 			}
-			if err != nil || l.now-c.began >= prompt {
-				k.clean = 0
+			if err != nil || ps.now-c.began >= promptLatency {
+				k.healthySince = 0
 				return
 			}
-			c.answer, k.clean = answer, cmp.Or(k.clean, l.now)
+			c.answer, k.healthySince = answer, cmp.Or(k.healthySince, ps.now)
 		})
 	}
 }

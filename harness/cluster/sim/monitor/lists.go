@@ -12,54 +12,57 @@ import (
 
 // checkPage verifies that a page of keys contains every record of the node within the page's
 // range.
-func (l *life) checkPage(v *servedCall, q *storepb.ReplicaListRequest,
-	a *storepb.ReplicaListReply,
-) {
+func (ps *processState) checkPage(v *servedCall, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return // no key with the prefix sorts after that
 	}
+
 	states, last := map[store.Key][]byte{}, store.Key("")
 	for _, s := range a.GetStates() {
 		last = store.Key(s.GetKey())
 		states[last] = s.GetState()
 	}
+
 	for _, p := range q.GetPartitions() {
-		if len(l.gaps) > 0 && !slices.Contains(a.GetUnreadable(), p) {
-			l.checkReadable(v, ring.Partition(p), "")
+		if len(ps.gaps) > 0 && !slices.Contains(a.GetUnreadable(), p) {
+			ps.checkReadable(v, ring.Partition(p), "")
 		}
 	}
-	for c := range l.records(v.began) {
+
+	for c := range ps.recordsHeldBefore(v.began) {
 		if p := uint32(c.Partition); strings.HasPrefix(string(c.Key), prefix) &&
 			string(c.Key) > after && (!a.GetMore() || c.Key <= last) &&
 			slices.Contains(q.GetPartitions(), p) && !slices.Contains(a.GetUnreadable(), p) {
-			l.shows(v, c, states[c.Key])
+			ps.checkAnswerIncludes(v, c, states[c.Key])
 		}
 	}
 }
 
 // checkListing verifies that a key listing heard from a read quorum of the owners of every
 // partition.
-func (l *life) checkListing(v *servedCall, prefix string) {
-	if !l.steady(v.knew) {
+func (ps *processState) checkListing(v *servedCall, prefix string) {
+	if !ps.isInStableLayout(v.layoutsAtStart) {
 		return
 	}
-	layout := v.knew.Read().Layout
-	for _, b := range l.config.Buckets {
+
+	layout := v.layoutsAtStart.Read().Layout
+	for _, b := range ps.config.Buckets {
 		if name := b.Name + "/"; !strings.HasPrefix(name, prefix) && !strings.HasPrefix(prefix, name) {
 			continue
 		}
+
 		n := cmp.Or(b.N, layout.Replicas())
-		need := max(cmp.Or(b.R, min(cmp.Or(l.config.R, 2), n)), b.PR)
+		need := max(cmp.Or(b.R, min(cmp.Or(ps.config.R, 2), n)), b.PR)
 		for p := range ring.Partition(layout.Partitions()) {
 			heard := 0
 			for _, o := range layout.PreferenceList(p)[:n] {
-				if k := l.links[o]; o == l.ID || k != nil && k.listed >= v.began {
+				if k := ps.links[o]; o == ps.ID || k != nil && k.lastListed >= v.began {
 					heard++
 				}
 			}
 			if heard < need {
-				l.violates(quorumsAreMet, "it listed keys of bucket %q after %d of %d answers",
+				ps.recordViolation(quorumsAreMet, "it listed keys of bucket %q after %d of %d answers",
 					b.Name, heard, need)
 				return
 			}

@@ -22,49 +22,49 @@ import (
 type Monitor struct {
 	config node.Config
 
-	mu      sync.Mutex // guards the rest and all lives; never held while waiting
-	now     time.Duration
-	wall    time.Time              // the latest time that any node's clock has shown
-	lives   map[store.NodeID]*life // the latest process of each node
-	keys    map[store.Key]*fate
-	changes map[uint64]*change // by the id of their version
-	damage  bool               // some node's disk has been corrupted
-	duties  []obligation
-	ticked  time.Duration
-	first   map[string]sighting // by kind
+	mu              sync.Mutex // guards the rest and all lives; never held while waiting
+	now             time.Duration
+	wall            time.Time                      // the latest time that any node's clock has shown
+	processes       map[store.NodeID]*processState // the latest process of each node
+	keys            map[store.Key]*keyHistory
+	changes         map[uint64]*layoutChange // by the id of their version
+	anyDiskDamaged  bool                     // some node's disk has been corrupted
+	scheduledChecks []scheduledCheck
+	lastTick        time.Duration
+	firstViolations map[string]violation // by kind
 }
 
-// A life is the monitor's state for one process of a node.
-type life struct {
+// A processState is the monitor's state for one process of a node.
+type processState struct {
 	*Monitor
 	*diskState
 	sim.Seams
-	node     *node.Node // nil while the node is starting
-	links    map[store.NodeID]*link
-	requests map[string]*request // by id
-	engines  []*engine
-	round    round
-	gossip   gossipState
-	pause    pause
-	gaps     map[storage.Unreadable]gap
-	identity storage.Identity
-	heir     bool // it is the first process that the monitor sees on this disk
-	draining bool
-	says     notice
-	newest   transition.Version // the newest layout version when it last served a call
-	closed   bool               // Close ran without a kill before it
-	full     time.Duration      // when it last rejected a hint for lack of space
+	node              *node.Node // nil while the node is starting
+	links             map[store.NodeID]*peerLink
+	requests          map[string]*clientRequest // by id
+	engines           []*monitoredEngine
+	round             antiEntropyRound
+	gossip            gossipState
+	pause             rateLimitPause
+	gaps              map[storage.Unreadable]unreadableGap
+	identity          storage.Identity
+	inheritsDisk      bool // it is the first process that the monitor sees on this disk
+	draining          bool
+	notified          notifiedState
+	newest            transition.Version // the newest layout version when it last served a call
+	closed            bool               // Close ran without a kill before it
+	lastHintRejection time.Duration      // when it last rejected a hint for lack of space
 }
 
-// An obligation is a check that runs at a deadline, unless the process has ended or has a disk
+// A scheduledCheck is a check that runs at a deadline, unless the process has ended or has a disk
 // fault by then.
-type obligation struct {
-	of    *life
-	by    time.Duration
-	check func()
+type scheduledCheck struct {
+	proc     *processState
+	deadline time.Duration
+	check    func()
 }
 
-type sighting struct {
+type violation struct {
 	at time.Duration
 	harness.Flaw
 }
@@ -72,8 +72,8 @@ type sighting struct {
 // New returns a monitor for nodes that are configured by configure.
 func New(configure func(*node.Config)) *Monitor {
 	m := &Monitor{
-		lives: map[store.NodeID]*life{}, keys: map[store.Key]*fate{},
-		changes: map[uint64]*change{}, first: map[string]sighting{},
+		processes: map[store.NodeID]*processState{}, keys: map[store.Key]*keyHistory{},
+		changes: map[uint64]*layoutChange{}, firstViolations: map[string]violation{},
 	}
 	configure(&m.config)
 	return m
@@ -83,38 +83,41 @@ func New(configure func(*node.Config)) *Monitor {
 // [sim.Options]. The nodes must come from [sim.Store].
 func (m *Monitor) Watch(open sim.Open) sim.Open {
 	return func(s sim.Seams) (sim.Process, error) {
-		l, last := m.begin(s)
-		s.Disk, s.Peers, s.Logger = l.engine, l.dial, slog.New(logWatcher{s.Logger.Handler(), l})
-		s.OnDrain = func(draining bool) { l.see(func() { l.says.draining = draining }) }
-		s.OnMembers = func(all []store.Member) { l.see(func() { l.says.members = all }) }
+		ps, last := m.beginProcess(s)
+		s.Disk, s.Peers, s.Logger = ps.wrapEngine, ps.dial, slog.New(logWatcher{s.Logger.Handler(), ps})
+		s.OnDrain = func(draining bool) { ps.handleEvent(func() { ps.notified.draining = draining }) }
+		s.OnMembers = func(all []store.Member) { ps.handleEvent(func() { ps.notified.members = all }) }
 		p, err := open(s)
 		if err != nil {
 			return nil, err
 		}
 		n := p.(*node.Node)
 		st, _ := n.Status(context.Background()) // cannot fail on an open node
-		l.see(func() {
-			l.node = n
-			l.opened(last, st)
+		ps.handleEvent(func() {
+			ps.node = n
+			ps.checkIdentity(last, st)
 		})
-		return process{p, l}, nil
+		return monitoredProcess{p, ps}, nil
 	}
 }
 
-func (m *Monitor) begin(s sim.Seams) (l, last *life) {
-	l = &life{
-		Monitor: m, Seams: s,
-		diskState: &diskState{copies: map[store.Key]copies{}, lost: map[store.Key]*held{}},
-		links:     map[store.NodeID]*link{}, requests: map[string]*request{},
-		gossip: gossipState{ended: s.Now()},
+func (m *Monitor) beginProcess(s sim.Seams) (p, last *processState) {
+	p = &processState{
+		Monitor:   m,
+		Seams:     s,
+		diskState: &diskState{copies: map[store.Key]keyCopies{}, lost: map[store.Key]*storedCopy{}},
+		links:     map[store.NodeID]*peerLink{},
+		requests:  map[string]*clientRequest{},
+		gossip:    gossipState{ended: s.Now()},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if last = m.lives[s.ID]; last != nil {
-		l.diskState = last.diskState
+
+	if last = m.processes[s.ID]; last != nil {
+		p.diskState = last.diskState
 	}
-	m.lives[s.ID], l.heir = l, last == nil
-	return l, last
+	m.processes[s.ID], p.inheritsDisk = p, last == nil
+	return p, last
 }
 
 // Flaws returns the first invariant violation of each kind since the last call. Later ones are
@@ -122,20 +125,20 @@ func (m *Monitor) begin(s sim.Seams) (l, last *life) {
 func (m *Monitor) Flaws() (all []harness.Flaw) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	for _, kind := range slices.Sorted(maps.Keys(m.first)) {
-		all = append(all, m.first[kind].Flaw)
+	for _, kind := range slices.Sorted(maps.Keys(m.firstViolations)) {
+		all = append(all, m.firstViolations[kind].Flaw)
 	}
-	clear(m.first)
+	clear(m.firstViolations)
 	return all
 }
 
-// violates records a violation. Among simultaneous violations of one kind it keeps the one whose
-// text sorts first, so that the result is deterministic.
-func (l *life) violates(i invariant, format string, args ...any) {
-	what := fmt.Sprintf("%s at %.3fs: %s", l.ID, l.now.Seconds(), fmt.Sprintf(format, args...))
-	if was, seen := l.first[i.kind]; !seen || was.at == l.now && what < was.What {
-		l.first[i.kind] = sighting{
-			l.now, harness.Flaw{Kind: i.kind, Invariant: i.name, Count: 1, What: what},
+// recordViolation records a violation. Among simultaneous violations of one kind it keeps the one
+// whose text sorts first, so that the result is deterministic.
+func (ps *processState) recordViolation(i invariant, format string, args ...any) {
+	what := fmt.Sprintf("%s at %.3fs: %s", ps.ID, ps.now.Seconds(), fmt.Sprintf(format, args...))
+	if was, seen := ps.firstViolations[i.kind]; !seen || was.at == ps.now && what < was.What {
+		ps.firstViolations[i.kind] = violation{
+			ps.now, harness.Flaw{Kind: i.kind, Invariant: i.name, Count: 1, What: what},
 		}
 	}
 }
@@ -143,81 +146,85 @@ func (l *life) violates(i invariant, format string, args ...any) {
 // tickEvery is the interval of the periodic checks.
 const tickEvery = 500 * time.Millisecond
 
-// see runs an event handler under the lock. It ignores the events of a killed process.
-func (l *life) see(event func()) {
-	harm := l.Harm()
+// handleEvent runs an event handler under the lock. It ignores the events of a killed process.
+func (ps *processState) handleEvent(event func()) {
+	harm := ps.Harm()
 	if harm == disk.Off {
 		return
 	}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	l.now = l.Now()
-	if wall := l.Clock.Now(); wall.After(l.wall) {
-		l.wall = wall
+	ps.mu.Lock()
+	defer ps.mu.Unlock()
+
+	ps.now = ps.Now()
+	if wall := ps.Clock.Now(); wall.After(ps.wall) {
+		ps.wall = wall
 	}
 	if harm >= disk.Damaged {
-		l.damaged, l.damage = true, true
+		ps.damaged, ps.anyDiskDamaged = true, true
 	}
-	if l.node != nil && (l.damaged || l.refills) {
-		l.watchGaps()
+	if ps.node != nil && (ps.damaged || ps.refills) {
+		ps.trackUnreadable()
 	}
-	if l.now-l.ticked >= tickEvery {
-		l.tick()
+	if ps.now-ps.lastTick >= tickEvery {
+		ps.tick()
 	}
 	event()
 }
 
 func (m *Monitor) tick() {
-	m.ticked = m.now
-	m.duties = slices.DeleteFunc(m.duties, func(d obligation) bool {
-		if d.by <= m.now && d.of.well() {
+	m.lastTick = m.now
+	m.scheduledChecks = slices.DeleteFunc(m.scheduledChecks, func(d scheduledCheck) bool {
+		if d.deadline <= m.now && d.proc.isHealthy() {
 			d.check()
 		}
-		return d.by <= m.now
+		return d.deadline <= m.now
 	})
-	for _, l := range m.lives {
-		if l.well() {
-			l.checkProbes()
-			l.checkGossip()
-			l.checkSyncs()
-			l.checkHints()
+
+	for _, s := range m.processes {
+		if s.isHealthy() {
+			s.checkProbes()
+			s.checkGossip()
+			s.checkSyncs()
+			s.checkHints()
 		}
-		maps.DeleteFunc(l.requests, func(_ string, r *request) bool {
+		maps.DeleteFunc(s.requests, func(_ string, r *clientRequest) bool {
 			return m.now-r.began > requestsKept
 		})
 	}
 }
 
-func (l *life) within(d time.Duration, check func()) {
-	l.duties = append(l.duties, obligation{l, l.now + d, check})
+func (ps *processState) checkAfter(d time.Duration, check func()) {
+	ps.scheduledChecks = append(ps.scheduledChecks, scheduledCheck{ps, ps.now + d, check})
 }
 
-func (l *life) over() bool {
+func (ps *processState) hasEnded() bool {
 	select {
-	case <-l.Over:
+	case <-ps.Over:
 		return true
 	default:
 		return false
 	}
 }
 
-// well reports whether the process is running on a healthy disk, and is not refilling it.
-func (l *life) well() bool { return !l.over() && l.Harm() == disk.Well && !l.refills }
+// isHealthy reports whether the process is running on a healthy disk, and is not refilling it.
+func (ps *processState) isHealthy() bool {
+	return !ps.hasEnded() && ps.Harm() == disk.Well && !ps.refills
+}
 
-func (l *life) layouts() transition.History {
-	if l.node == nil {
+func (ps *processState) layouts() transition.History {
+	if ps.node == nil {
 		return transition.History{}
 	}
-	return l.node.Layouts()
+	return ps.node.Layouts()
 }
 
-// steady reports whether the node is a member of the settled layout h, and has seen no layout
-// change since.
-func (l *life) steady(h transition.History) bool {
-	return h.Joined() && h.Settled() && member(h, l.ID) && l.layouts().Stamp() == h.Stamp()
+// isInStableLayout reports whether the node is a member of the settled layout h, and has seen no
+// layout change since.
+func (ps *processState) isInStableLayout(h transition.History) bool {
+	return h.Joined() && h.Settled() && isMember(h, ps.ID) && ps.layouts().Stamp() == h.Stamp()
 }
 
-func member(h transition.History, n store.NodeID) bool {
+func isMember(h transition.History, n store.NodeID) bool {
 	if !h.Joined() {
 		return false
 	}

@@ -28,28 +28,26 @@ import (
 // A bug alters a node's environment below the monitor, so that the node appears to misbehave.
 type bug func(*sim.Seams)
 
-func none(*sim.Seams) {}
+func noBug(*sim.Seams) {}
 
-type swallowing struct {
+type droppingConn struct {
 	grpc.ClientConnInterface
 	which func(ofClient bool, req any) bool
 }
 
-func (s swallowing) Invoke(ctx context.Context, method string, req, answer any,
-	o ...grpc.CallOption,
-) error {
-	if s.which(store.RequestOf(ctx) != "", req) {
+func (c droppingConn) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption) error {
+	if c.which(store.RequestOf(ctx) != "", req) {
 		return nil
 	}
-	return s.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
+	return c.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
 }
 
-// swallows reports success for the selected calls without making them.
-func swallows[Message any](which func(ofClient bool, m *Message) bool) bug {
+// dropCalls reports success for the selected calls without making them.
+func dropCalls[Message any](which func(ofClient bool, m *Message) bool) bug {
 	return func(s *sim.Seams) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
-			return swallowing{dial(to), func(ofClient bool, req any) bool {
+			return droppingConn{dial(to), func(ofClient bool, req any) bool {
 				m, is := req.(*Message)
 				return is && which(ofClient, m)
 			}}
@@ -57,28 +55,27 @@ func swallows[Message any](which func(ofClient bool, m *Message) bool) bug {
 	}
 }
 
-func all[Message any](bool, *Message) bool { return true }
+func matchAll[Message any](bool, *Message) bool { return true }
 
-type sending struct {
+type repeatingConn struct {
 	grpc.ClientConnInterface
 	times func(ctx *context.Context, req any) int
 }
 
-func (s sending) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption,
-) error {
+func (c repeatingConn) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption) error {
 	err := store.ErrDown // returned if the call is dropped
-	for range s.times(&ctx, req) {
-		err = s.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
+	for range c.times(&ctx, req) {
+		err = c.ClientConnInterface.Invoke(ctx, method, req, answer, o...)
 	}
 	return err
 }
 
-// sends lets times modify each call, and decide how often it is made.
-func sends[Message any](times func(ctx *context.Context, m *Message) int) bug {
+// alterCalls lets times modify each call, and decide how often it is made.
+func alterCalls[Message any](times func(ctx *context.Context, m *Message) int) bug {
 	return func(s *sim.Seams) {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
-			return sending{dial(to), func(ctx *context.Context, req any) int {
+			return repeatingConn{dial(to), func(ctx *context.Context, req any) int {
 				if m, is := req.(*Message); is {
 					return times(ctx, m)
 				}
@@ -88,44 +85,44 @@ func sends[Message any](times func(ctx *context.Context, m *Message) int) bug {
 	}
 }
 
-type unsynced struct{ storage.KV }
+type unsyncedKV struct{ storage.KV }
 
-func (u unsynced) Apply(b *storage.Batch, _ bool) error { return u.KV.Apply(b, false) }
+func (u unsyncedKV) Apply(b *storage.Batch, _ bool) error { return u.KV.Apply(b, false) }
 
-type blind struct{ storage.KV }
+type blindKV struct{ storage.KV }
 
-func (b blind) Get(key []byte) ([]byte, bool, error) {
+func (b blindKV) Get(key []byte) ([]byte, bool, error) {
 	if storage.IsRecord(key) {
 		return nil, false, nil
 	}
 	return b.KV.Get(key)
 }
 
-func stores(wrong func(storage.KV) storage.KV) bug {
+func wrapStorage(wrong func(storage.KV) storage.KV) bug {
 	return func(s *sim.Seams) {
 		wrap := s.Disk
 		s.Disk = func(kv storage.KV) storage.KV { return wrong(wrap(kv)) }
 	}
 }
 
-// forgetful is a file system that loses the log files of a backup.
-type forgetful struct{ vfs.FS }
+// logLosingFS is a file system that loses the log files of a backup.
+type logLosingFS struct{ vfs.FS }
 
-func (f forgetful) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, error) {
+func (f logLosingFS) Create(name string, kind vfs.DiskWriteCategory) (vfs.File, error) {
 	if strings.Contains(name, "backups") && strings.HasSuffix(name, ".log") {
 		name += ".lost"
 	}
 	return f.FS.Create(name, kind)
 }
 
-// outOfReach returns a session floor for key "k" with an event that no node has.
-func outOfReach() store.Context {
+// unreachableFloor returns a session floor for key "k" with an event that no node has.
+func unreachableFloor() store.Context {
 	never := version.Dot{Actor: version.Actor{Node: 1, Epoch: 1}, Counter: 1}
 	return version.Token{Vector: version.Vector{never}}.Encode("k")
 }
 
-// operate takes a backup of a node, then drains it and undoes the drain.
-func operate(ctx context.Context, conn grpc.ClientConnInterface) error {
+// backUpAndDrain takes a backup of a node, then drains it and undoes the drain.
+func backUpAndDrain(ctx context.Context, conn grpc.ClientConnInterface) error {
 	a := client.NewAdmin(conn)
 	_, _, backup := a.Backup(ctx, "b")
 	_, drain := a.Drain(ctx, false)
@@ -143,6 +140,7 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 				t.Fatal(err)
 			}
 		}
+
 		c, err := sim.New(sim.Options{Watch: watch, Open: func(s sim.Seams) (sim.Process, error) {
 			b(&s)
 			return sim.Store(nil)(s)
@@ -151,6 +149,7 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 		ctx := t.Context()
 		must(c.Start(ctx))
 		defer func() { must(c.Stop(ctx)) }()
+
 		conn, err := c.Conn(0, "n1")
 		must(err)
 		kv := client.New(conn, client.Options{Rand: sim.Names(0)})
@@ -166,9 +165,10 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 			time.Sleep(6 * time.Second)
 			must(then(ctx, "n2"))
 		}
-		must(operate(ctx, conn))
+
+		must(backUpAndDrain(ctx, conn))
 		time.Sleep(12 * time.Second)
-		_, _ = kv.Get(ctx, "k", store.ReadOptions{Floor: outOfReach(), Timeout: time.Second / 4})
+		_, _ = kv.Get(ctx, "k", store.ReadOptions{Floor: unreachableFloor(), Timeout: time.Second / 4})
 		tally = c.Tally()
 	})
 	return tally
@@ -176,12 +176,12 @@ func runScenario(t *testing.T, b bug, watch func(sim.Open) sim.Open) (tally wire
 
 func TestCorrectStorePassesAndRunsUnchanged(t *testing.T) {
 	m := monitor.New(func(*node.Config) {})
-	watched, alone := runScenario(t, none, m.Watch), runScenario(t, none, nil)
+	watched, alone := runScenario(t, noBug, m.Watch), runScenario(t, noBug, nil)
 	if watched != alone {
 		t.Errorf("packets: %v with a monitor, %v without", watched, alone)
 	}
 	if flaws := m.Flaws(); len(flaws) > 0 {
-		t.Error(flaws)
+		t.Errorf("got the violations %v, want none", flaws)
 	}
 }
 
@@ -193,48 +193,48 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 	}{
 		{
 			harness.LostCopy, "durable-acks", "are not on its disk",
-			stores(func(kv storage.KV) storage.KV { return unsynced{kv} }),
+			wrapStorage(func(kv storage.KV) storage.KV { return unsyncedKV{kv} }),
 		},
 		{
 			harness.LostCopy, "copies-only-grow", "by one that knows less",
-			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
+			wrapStorage(func(kv storage.KV) storage.KV { return blindKV{kv} }),
 		},
 		{
 			harness.WrongAnswer, "answers-match-disk", "ReplicaGet lacks versions",
-			stores(func(kv storage.KV) storage.KV { return blind{kv} }),
+			wrapStorage(func(kv storage.KV) storage.KV { return blindKV{kv} }),
 		},
 		{
 			harness.LostCopy, "handoff-before-delete", "it deleted its hint",
-			swallows(func(ofClient bool, _ *merge) bool { return !ofClient }),
+			dropCalls(func(ofClient bool, _ *merge) bool { return !ofClient }),
 		},
 		{
 			harness.Neglected, "writes-reach-owners", "neither n2 nor a hint",
-			swallows(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
+			dropCalls(func(_ bool, m *merge) bool { return m.GetHintFor() != "" }),
 		},
-		{harness.Neglected, "reads-repair", "did not repair", swallows(all[merge])},
-		{harness.Neglected, "reads-ask-owners", "did not ask the owner", swallows(all[storepb.ReplicaGetRequest])},
-		{harness.Neglected, "peers-stay-in-touch", "has not probed", swallows(all[storepb.PingRequest])},
-		{harness.Neglected, "peers-stay-in-touch", "has not gossiped", swallows(all[storepb.GossipRequest])},
+		{harness.Neglected, "reads-repair", "did not repair", dropCalls(matchAll[merge])},
+		{harness.Neglected, "reads-ask-owners", "did not ask the owner", dropCalls(matchAll[storepb.ReplicaGetRequest])},
+		{harness.Neglected, "peers-stay-in-touch", "has not probed", dropCalls(matchAll[storepb.PingRequest])},
+		{harness.Neglected, "peers-stay-in-touch", "has not gossiped", dropCalls(matchAll[storepb.GossipRequest])},
 		{
 			harness.Neglected, "hints-are-delivered", "its hints for n2 have waited",
-			sends(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
+			alterCalls(func(ctx *context.Context, _ *merge) int { return min(len(store.RequestOf(*ctx)), 1) }),
 		},
 		{
 			harness.LostCopy, "durable-acks", "has asked 1 to sync",
-			sends(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
+			alterCalls(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
 		},
 		{
 			harness.Neglected, "reads-ask-owners", "for pruned entries",
-			sends(func(_ *context.Context, m *storepb.ReplicaGetRequest) int {
+			alterCalls(func(_ *context.Context, m *storepb.ReplicaGetRequest) int {
 				m.Recall = false
 				return 1
 			}),
 		},
 		{
 			harness.Neglected, "reads-ask-owners", "gave up on its floor",
-			swallows(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
+			dropCalls(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},
-		{harness.LostCopy, "backups-restore", "does not bring back", func(s *sim.Seams) { s.FS = forgetful{s.FS} }},
+		{harness.LostCopy, "backups-restore", "does not bring back", func(s *sim.Seams) { s.FS = logLosingFS{s.FS} }},
 		{harness.Neglected, "process-is-notified", "draining is true", func(s *sim.Seams) { s.OnDrain = nil }},
 		{harness.Neglected, "process-is-notified", "of the members []", func(s *sim.Seams) { s.OnMembers = nil }},
 		{harness.Needless, "no-false-alarms", `it logs "wolf"`, func(s *sim.Seams) { s.Logger.Error("wolf") }},
@@ -243,8 +243,7 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 			m := monitor.New(func(*node.Config) {})
 			runScenario(t, c.bug, m.Watch)
 			if flaws := m.Flaws(); !slices.ContainsFunc(flaws, func(f harness.Flaw) bool {
-				return f.Kind == c.kind && f.Invariant == c.invariant &&
-					strings.Contains(f.What, c.says)
+				return f.Kind == c.kind && f.Invariant == c.invariant && strings.Contains(f.What, c.says)
 			}) {
 				t.Errorf("no such %s among %v", c.kind, flaws)
 			}
@@ -257,8 +256,8 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 
 func TestIgnoredRequestLimitIsDetected(t *testing.T) {
 	m := monitor.New(func(c *node.Config) { c.InFlight = 1 }) // only the monitor gets this limit
-	runScenario(t, none, m.Watch)
+	runScenario(t, noBug, m.Watch)
 	if flaws := m.Flaws(); len(flaws) != 1 || !strings.Contains(flaws[0].What, "a limit of 1") {
-		t.Error(flaws)
+		t.Errorf("got the violations %v, want one about a limit of 1", flaws)
 	}
 }

@@ -14,164 +14,168 @@ import (
 	"cartwheel/store/version"
 )
 
-// served checks an incoming call after the node has handled it.
-func (l *life) served(v *servedCall) {
-	if l.over() {
+// checkServedCall checks an incoming call after the node has handled it.
+func (ps *processState) checkServedCall(v *servedCall) {
+	if ps.hasEnded() {
 		return
 	}
-	l.checkLayouts()
+	ps.checkLayouts()
 	switch {
 	case v.request != nil:
-		l.coordinated(v)
+		ps.checkCoordinatorReply(v)
 	case v.err != nil:
-		l.refused(v)
+		ps.checkRefusal(v)
 	default:
-		l.answered(v)
+		ps.checkAnswer(v)
 	}
 }
 
-// stamped is implemented by the requests between nodes, which carry a layout stamp.
-type stamped interface{ GetStamp() *storepb.Stamp }
+// stampedRequest is implemented by the requests between nodes, which carry a layout stamp.
+type stampedRequest interface{ GetStamp() *storepb.Stamp }
 
-// refused verifies that an error has a legitimate cause. Only operators send invalid requests or
-// corrupted archives.
-func (l *life) refused(v *servedCall) {
-	if !l.well() || v.late || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
+// checkRefusal verifies that an error has a legitimate cause. Only operators send invalid requests
+// or corrupted archives.
+func (ps *processState) checkRefusal(v *servedCall) {
+	if !ps.isHealthy() || v.abandoned || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
 		return
 	}
+
 	wrong := status.Code(v.err) == codes.Internal
-	if s, ofPeer := v.req.(stamped); ofPeer {
-		h, stamp := l.layouts(), s.GetStamp()
-		agree := h.Stamp() == v.knew.Stamp() && h.Stamp().ID == stamp.GetId() &&
-			member(h, l.ID) && member(h, store.NodeID(stamp.GetFrom()))
+	if s, ofPeer := v.req.(stampedRequest); ofPeer {
+		h, stamp := ps.layouts(), s.GetStamp()
+		agree := h.Stamp() == v.layoutsAtStart.Stamp() && h.Stamp().ID == stamp.GetId() &&
+			isMember(h, ps.ID) && isMember(h, store.NodeID(stamp.GetFrom()))
 		if q, is := v.req.(*storepb.ReplicaMergeRequest); is && q.GetHintFor() == "" {
 			// Even a leaving node must accept it.
-			agree = v.knew.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom()))
+			agree = v.layoutsAtStart.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom()))
 		}
 		wrong = wrong || errors.Is(v.err, store.ErrInvalid) ||
 			agree && errors.Is(v.err, store.ErrNotMember) ||
-			l.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
-			member(h, l.ID) && serves(h, stamp) && stamp.GetSwept() == 0 && v.method != "Reap" &&
+			ps.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
+			isMember(h, ps.ID) && acceptsStamp(h, stamp) && stamp.GetSwept() == 0 && v.method != "Reap" &&
 				errors.Is(v.err, store.ErrWrongRing)
 	}
+
 	if wrong {
-		l.violates(availableWhenReachable, "%s failed on a sound disk: %v", v.method, v.err)
+		ps.recordViolation(availableWhenReachable, "%s failed on a sound disk: %v", v.method, v.err)
 	}
 }
 
-func (l *life) answered(v *servedCall) {
-	if s, ofPeer := v.req.(stamped); ofPeer && v.knew.Joined() {
+func (ps *processState) checkAnswer(v *servedCall) {
+	if s, ofPeer := v.req.(stampedRequest); ofPeer && v.layoutsAtStart.Joined() {
 		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
-		if !serves(v.knew, s.GetStamp()) && !serves(l.layouts(), s.GetStamp()) ||
-			v.knew.Fenced(from) {
-			l.violates(oldLayoutsAreFenced, "it served %s of %s under version %d, which is over",
+		if !acceptsStamp(v.layoutsAtStart, s.GetStamp()) && !acceptsStamp(ps.layouts(), s.GetStamp()) ||
+			v.layoutsAtStart.Fenced(from) {
+			ps.recordViolation(oldLayoutsAreFenced, "it served %s of %s under version %d, which is over",
 				v.method, from, number)
 		}
 	}
 	switch q := v.req.(type) {
 	case *storepb.ReplicaMergeRequest:
-		l.merged(v, q)
+		ps.checkMerge(v, q)
 	case *storepb.HandOverRequest:
 		for _, s := range q.GetStates() {
-			l.stored(s.GetKey(), "", s.GetState(), true)
+			ps.checkStored(s.GetKey(), "", s.GetState(), true)
 		}
 	case *storepb.ReplicaGetRequest:
-		if key := store.Key(q.GetKey()); v.knew.Joined() {
-			l.checkReadable(v, v.knew.Newest().Layout.Partition(key), key)
+		if key := store.Key(q.GetKey()); v.layoutsAtStart.Joined() {
+			ps.checkReadable(v, v.layoutsAtStart.Newest().Layout.Partition(key), key)
 		}
-		l.checkRecalled(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
-		l.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
-		for _, c := range l.copies[store.Key(q.GetKey())] {
-			if c.Target == "" || l.well() { // after a disk fault, the node may ignore a hint
-				l.shows(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())
+		ps.checkPrunedEntriesInRead(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
+		ps.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
+		for _, c := range ps.copies[store.Key(q.GetKey())] {
+			if c.Target == "" || ps.isHealthy() { // after a disk fault, the node may ignore a hint
+				ps.checkAnswerIncludes(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())
 			}
 		}
 	case *storepb.FetchRequest:
-		l.fetched(v, q, v.answer.(*storepb.FetchReply))
+		ps.checkFetchReply(v, q, v.answer.(*storepb.FetchReply))
 	case *storepb.TreeLeavesRequest:
-		l.listed(v, q, v.answer.(*storepb.TreeLeavesReply))
+		ps.checkTreeLeaves(v, q, v.answer.(*storepb.TreeLeavesReply))
 	case *storepb.ReplicaListRequest:
-		l.checkPage(v, q, v.answer.(*storepb.ReplicaListReply))
+		ps.checkPage(v, q, v.answer.(*storepb.ReplicaListReply))
 	case *storepb.ListRequest:
-		l.checkListing(v, string(q.GetPrefix()))
+		ps.checkListing(v, string(q.GetPrefix()))
 	case *storepb.StageRequest:
-		l.checkPlan(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
+		ps.checkPlan(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
 	case *storepb.ReapRequest:
-		l.reaped(v, q, v.answer.(*storepb.ReapReply))
-		l.checkRetired(v, q, v.answer.(*storepb.ReapReply))
+		ps.checkReapReply(v, q, v.answer.(*storepb.ReapReply))
+		ps.checkPruning(v, q, v.answer.(*storepb.ReapReply))
 	case *storepb.MembersRequest:
 		m := rpc.MembersOf(v.answer.(*storepb.MembersReply))
-		l.checkPending(m)
-		l.checkOwns(v, m)
+		ps.checkPendingNodes(m)
+		ps.checkPartitionCounts(v, m)
 	case *storepb.DrainRequest:
-		l.draining = !q.GetUndo()
-		l.checkNotice(v)
+		ps.draining = !q.GetUndo()
+		ps.checkNotice(v)
 	case *storepb.StatusRequest:
-		l.checkStatus(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
-		l.checkNotice(v)
+		ps.checkStatus(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
+		ps.checkNotice(v)
 	}
 }
 
-// decoded decodes a version set. It returns an empty set for invalid bytes, which their receiver
+// decodeSet decodes a version set. It returns an empty set for invalid bytes, which their receiver
 // will report.
-func decoded(state []byte) version.Set {
+func decodeSet(state []byte) version.Set {
 	s, _ := version.DecodeSet(state)
 	return s
 }
 
-// merged checks a replica write from another node. If it is part of a client's request, background
-// work must not delay it.
-func (l *life) merged(v *servedCall, q *storepb.ReplicaMergeRequest) {
-	l.stored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
-	if to := q.GetHintFor(); to != "" && to != string(l.ID) && !v.knew.Stays(l.ID) {
-		l.violates(handoffBeforeDelete, "it takes a hint although it is leaving")
+// checkMerge checks a replica write from another node. If it is part of a client's request,
+// background work must not delay it.
+func (ps *processState) checkMerge(v *servedCall, q *storepb.ReplicaMergeRequest) {
+	ps.checkStored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
+	if to := q.GetHintFor(); to != "" && to != string(ps.ID) && !v.layoutsAtStart.Stays(ps.ID) {
+		ps.recordViolation(handoffBeforeDelete, "it takes a hint although it is leaving")
 	}
-	if v.ofClient && l.well() && !l.damage && l.now-v.began > prompt {
-		l.violates(availableWhenReachable, "it let a client's write wait for %v", l.now-v.began)
+	if v.ofClient && ps.isHealthy() && !ps.anyDiskDamaged && ps.now-v.began > promptLatency {
+		ps.recordViolation(availableWhenReachable, "it let a client's write wait for %v", ps.now-v.began)
 	}
 }
 
-// fetched verifies that a fetch returns the requested records.
-func (l *life) fetched(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
-	l.checkFetched(v, q, a)
+// checkFetchReply verifies that a fetch returns the requested records.
+func (ps *processState) checkFetchReply(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
+	ps.checkPrunedEntriesSent(v, q, a)
 	for i, state := range a.GetStates() {
-		l.shows(v, l.copies[store.Key(q.GetKeys()[i])][""], state)
+		ps.checkAnswerIncludes(v, ps.copies[store.Key(q.GetKeys()[i])][""], state)
 	}
 }
 
-// stored verifies that the versions which a node acknowledged are on its disk.
-func (l *life) stored(name []byte, hintFor string, state []byte, durable bool) {
+// checkStored verifies that the versions which a node acknowledged are on its disk.
+func (ps *processState) checkStored(name []byte, hintFor string, state []byte, durable bool) {
 	key, target := store.Key(name), store.NodeID(hintFor)
-	if target == l.ID {
+	if target == ps.ID {
 		target = ""
 	}
-	if !l.damaged && !l.covers(key, l.copies[key][target].events(durable), decoded(state)) {
-		l.violates(durableAcks, "it acknowledged versions of key %q that are not on its disk", key)
+	if !ps.damaged && !ps.covers(key, ps.copies[key][target].versionVector(durable), decodeSet(state)) {
+		ps.recordViolation(durableAcks, "it acknowledged versions of key %q that are not on its disk", key)
 	}
 }
 
-// shows verifies that an answer includes a copy that the node held throughout the call.
-func (l *life) shows(v *servedCall, c *held, state []byte) {
-	if c.certain() && c.since < v.began && !l.covers(c.Key, decoded(state).Vector, c.Set) {
-		l.violates(answersMatchDisk, "its answer to %s lacks versions of %v", v.method, c)
+// checkAnswerIncludes verifies that an answer includes a copy that the node held throughout the
+// call.
+func (ps *processState) checkAnswerIncludes(v *servedCall, c *storedCopy, state []byte) {
+	if c.mustExist() && c.since < v.began && !ps.covers(c.Key, decodeSet(state).Vector, c.Set) {
+		ps.recordViolation(answersMatchDisk, "its answer to %s lacks versions of %v", v.method, c)
 	}
 }
 
-// listed verifies that a page of hash tree leaves has a leaf for every record in its range.
-func (l *life) listed(v *servedCall, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
+// checkTreeLeaves verifies that a page of hash tree leaves has a leaf for every record in its
+// range.
+func (ps *processState) checkTreeLeaves(v *servedCall, q *storepb.TreeLeavesRequest, a *storepb.TreeLeavesReply) {
 	after, last := merkle.Leaf{Key: store.Key(q.GetAfter())}, merkle.Leaf{}
 	has := map[store.Key]bool{}
 	for _, leaf := range a.GetLeaves() {
 		last.Key = store.Key(leaf.GetKey())
 		has[last.Key] = true
 	}
-	for c := range l.records(v.began) {
+
+	for c := range ps.recordsHeldBefore(v.began) {
 		leaf := merkle.Leaf{Key: c.Key}
 		if uint32(c.Partition) == q.GetPartition() && !has[c.Key] &&
 			slices.Contains(q.GetSegments(), uint32(merkle.SegmentOf(c.Key))) &&
-			(after.Key == "" || leaf.Compare(after) > 0) &&
-			(!a.GetMore() || leaf.Compare(last) < 0) {
-			l.violates(answersMatchDisk, "the leaves of its hash tree lack %v", c)
+			(after.Key == "" || leaf.Compare(after) > 0) && (!a.GetMore() || leaf.Compare(last) < 0) {
+			ps.recordViolation(answersMatchDisk, "the leaves of its hash tree lack %v", c)
 		}
 	}
 }

@@ -18,8 +18,8 @@ import (
 // requestsKept is how long requests are remembered. It exceeds the duration of any request.
 const requestsKept = time.Minute
 
-// A request is a get, put or delete at its coordinator, with its bucket's defaults applied.
-type request struct {
+// A clientRequest is a get, put or delete at its coordinator, with its bucket's defaults applied.
+type clientRequest struct {
 	key           store.Key
 	write         *store.Write // nil for a get
 	strict        bool
@@ -27,56 +27,61 @@ type request struct {
 	repair        store.RepairMode
 	floor         bool // a session read, which waits for what the session has seen
 	began, ended  time.Duration
-	calls         []*call
-	beside        int  // number of other requests in progress when it began
-	twice         bool // another request has the same ID, so their calls are mixed up
+	calls         []*peerCall
+	concurrent    int  // number of other requests in progress when it began
+	duplicateID   bool // another request has the same ID, so their calls are mixed up
 }
 
-func (r *request) String() string {
+func (r *clientRequest) String() string {
 	if r.write == nil {
 		return fmt.Sprintf("a read of key %q", r.key)
 	}
 	return fmt.Sprintf("a write of key %q", r.key)
 }
 
-// coordinates records the start of a client request. It returns nil for other calls.
-func (l *life) coordinates(ctx context.Context, req any) *request {
-	r := requestOf(req, l.config.Buckets)
+// beginRequest records the start of a client request. It returns nil for other calls.
+func (ps *processState) beginRequest(ctx context.Context, req any) *clientRequest {
+	r := requestOf(req, ps.config.Buckets)
 	if r == nil {
 		return nil
 	}
-	id := idOf(ctx)
-	if other := l.requests[id]; other != nil {
-		r.twice, other.twice = true, true
+
+	id := requestID(ctx)
+	if other := ps.requests[id]; other != nil {
+		r.duplicateID, other.duplicateID = true, true
 	}
-	if l.config.InFlight > 0 {
-		for _, other := range l.requests {
-			if other.ended == 0 && len(other.calls) > 0 && !other.twice {
-				r.beside++
+
+	if ps.config.InFlight > 0 {
+		for _, other := range ps.requests {
+			if other.ended == 0 && len(other.calls) > 0 && !other.duplicateID {
+				r.concurrent++
 			}
 		}
 	}
-	l.requests[id], r.began = r, l.now
+
+	ps.requests[id], r.began = r, ps.now
 	return r
 }
 
-// idOf returns the ID of the client request that a call belongs to, or "".
-func idOf(ctx context.Context) string {
-	return cmp.Or(store.RequestOf(ctx),
-		strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
+// requestID returns the ID of the client request that a call belongs to, or "".
+func requestID(ctx context.Context) string {
+	return cmp.Or(store.RequestOf(ctx), strings.Join(metadata.ValueFromIncomingContext(ctx, rpc.HeaderRequest), ""))
 }
 
-func requestOf(req any, buckets store.Buckets) *request {
+func requestOf(req any, buckets store.Buckets) *clientRequest {
 	var w store.Write
 	switch q := req.(type) { // ignore decoding errors: the node rejects such requests
 	case *storepb.GetRequest:
 		key, o := store.Key(q.GetKey()), rpc.ReadOptionsOf(q.GetOptions())
 		b := buckets.Of(key)
 		floor, _ := version.DecodeToken(key, o.Floor)
-		return &request{
-			key: key, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
-			owners: cmp.Or(o.PR, b.PR), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
-			repair: cmp.Or(o.Repair, b.Repair), floor: len(floor.Vector) > 0,
+		return &clientRequest{
+			key:    key,
+			strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
+			owners: cmp.Or(o.PR, b.PR),
+			nodes:  cmp.Or(o.NodeConfirms, b.NodeConfirms),
+			repair: cmp.Or(o.Repair, b.Repair),
+			floor:  len(floor.Vector) > 0,
 		}
 	case *storepb.ForwardRequest:
 		if q.GetPut() != nil {
@@ -90,15 +95,16 @@ func requestOf(req any, buckets store.Buckets) *request {
 	default:
 		return nil
 	}
+
 	o, b := w.Options, buckets.Of(w.Key)
-	return &request{
+	return &clientRequest{
 		key: w.Key, write: &w, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
 		owners: cmp.Or(o.PW, b.PW), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
 	}
 }
 
-// sent returns a request's first call to a node with the given message type, or nil.
-func sent[Message any](r *request, to store.NodeID) *call {
+// firstCallTo returns a request's first call to a node with the given message type, or nil.
+func firstCallTo[Message any](r *clientRequest, to store.NodeID) *peerCall {
 	for _, c := range r.calls {
 		if _, is := c.req.(*Message); is && c.to == to {
 			return c

@@ -16,7 +16,7 @@ func TestUnfairLayouts(t *testing.T) {
 		{"xxxx", "ab ac db cd", "a is the first owner of 2 partitions and b of 0"},
 	} {
 		l := layout(t, c.zones, c.owners)
-		if got := unfair(l); !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
+		if got := describeUnfairLayout(l); !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%s: got %q, want %q", c.owners, got, c.says)
 		}
 	}
@@ -39,7 +39,7 @@ func TestUnevenZoneShares(t *testing.T) {
 			r.Zone, r.Capacity = c.zones[i:i+1], 2*c.capacities[i]
 			shares = append(shares, ring.Share{Role: r, After: c.owns[i]})
 		}
-		got := uneven(shares, like)
+		got := describeUnevenShares(shares, like)
 		if !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
 			t.Errorf("%+v: got %q", c, got)
 		}
@@ -48,11 +48,11 @@ func TestUnevenZoneShares(t *testing.T) {
 
 func TestWastefulMoves(t *testing.T) {
 	from := layout(t, "xxxx", "ab ac")
-	if got := wasteful(from, layout(t, "xxxx", "ab ad")); got != "" {
-		t.Error(got)
+	if got := describeWastefulMoves(from, layout(t, "xxxx", "ab ad")); got != "" {
+		t.Errorf("got %q, want no wasteful move", got)
 	}
 	const want = "b could keep partition 0 if d took 1"
-	if got := wasteful(from, layout(t, "xxxx", "ad ab")); got != want {
+	if got := describeWastefulMoves(from, layout(t, "xxxx", "ad ab")); got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
@@ -67,10 +67,12 @@ func layout(t *testing.T, zones, pairs string) *ring.Layout {
 		m := store.Member{ID: store.NodeID(name), Address: name + ":1"}
 		roles = append(roles, ring.Role{Member: m, Zone: string(zone), Capacity: 1})
 	}
+
 	var owners [][]store.NodeID
 	for two := range strings.FieldsSeq(pairs) {
 		owners = append(owners, []store.NodeID{store.NodeID(two[:1]), store.NodeID(two[1:])})
 	}
+
 	l, err := ring.Restore(roles, owners)
 	if err != nil {
 		t.Fatal(err)

@@ -14,21 +14,22 @@ const hintsWithin = 5 * time.Second
 
 // checkWrite verifies that a write is on the coordinator's disk, and that it soon reaches each
 // owner in each live layout, or a hint for that owner.
-func (l *life) checkWrite(v *servedCall, n int) {
-	r, f := v.request, l.fateOf(v.request.key)
+func (ps *processState) checkWrite(v *servedCall, n int) {
+	r, h := v.request, ps.historyOf(v.request.key)
 	has := func(events version.Vector) bool {
-		return slices.ContainsFunc(f.dots[r.write.WriteID], events.Covers)
+		return slices.ContainsFunc(h.dots[r.write.WriteID], events.Covers)
 	}
-	own := l.copies[r.key][""]
-	if r.write.Options.Durability != store.DurabilityNone && l.steady(v.knew) &&
-		l.owns(v, n) && has(own.events(false)) && !has(own.events(true)) {
-		l.violates(durableAcks, "it acknowledged %v that it has not synced", r)
+	own := ps.copies[r.key][""]
+	if r.write.Options.Durability != store.DurabilityNone && ps.isInStableLayout(v.layoutsAtStart) &&
+		ps.ownsKey(v, n) && has(own.versionVector(false)) && !has(own.versionVector(true)) {
+		ps.recordViolation(durableAcks, "it acknowledged %v that it has not synced", r)
 	}
-	l.within(hintsWithin, func() {
-		for _, layout := range v.knew.Live() {
-			for _, o := range preferred(layout, r.key, n) {
-				if !has(f.reached[o]) && !l.damage && l.full < v.began {
-					l.violates(writesReachOwners, "%v has reached neither %s nor a hint for it", r, o)
+
+	ps.checkAfter(hintsWithin, func() {
+		for _, layout := range v.layoutsAtStart.Live() {
+			for _, o := range preferredNodes(layout, r.key, n) {
+				if !has(h.reached[o]) && !ps.anyDiskDamaged && ps.lastHintRejection < v.began {
+					ps.recordViolation(writesReachOwners, "%v has reached neither %s nor a hint for it", r, o)
 				}
 			}
 		}
@@ -37,7 +38,7 @@ func (l *life) checkWrite(v *servedCall, n int) {
 
 // checkReply verifies that a write's reply counts as durable only the replicas that were asked to
 // sync, and lists every owner that was skipped.
-func (l *life) checkReply(v *servedCall, m *storepb.Meta) {
+func (ps *processState) checkReply(v *servedCall, m *storepb.Meta) {
 	r, disks := v.request, uint32(1)
 	for _, c := range r.calls {
 		if q, is := c.req.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {
@@ -45,15 +46,15 @@ func (l *life) checkReply(v *servedCall, m *storepb.Meta) {
 		}
 	}
 	if m.GetDurable() > disks {
-		l.violates(durableAcks, "%v counts %d disks, and has asked %d to sync", r, m.GetDurable(),
-			disks)
+		ps.recordViolation(durableAcks, "%v counts %d disks, and has asked %d to sync", r, m.GetDurable(), disks)
 	}
-	for _, o := range preferred(v.knew.Read(), r.key, int(m.GetN())) {
-		if sent[storepb.ReplicaMergeRequest](r, o) == nil && l.steady(v.knew) &&
+
+	for _, o := range preferredNodes(v.layoutsAtStart.Read(), r.key, int(m.GetN())) {
+		if firstCallTo[storepb.ReplicaMergeRequest](r, o) == nil && ps.isInStableLayout(v.layoutsAtStart) &&
 			!slices.ContainsFunc(m.GetReplies(), func(a *storepb.Reply) bool {
 				return a.GetNode() == string(o)
 			}) {
-			l.violates(truthfulReplies, "%v does not say that it has passed over %s", r, o)
+			ps.recordViolation(truthfulReplies, "%v does not say that it has passed over %s", r, o)
 		}
 	}
 }
