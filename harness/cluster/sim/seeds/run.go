@@ -38,11 +38,12 @@ func (o Options) withDefaults() Options {
 	if o.Limit == 0 {
 		o.Limit = time.Minute
 	}
+
 	if o.Recheck == 0 {
 		o.Recheck = 50
 	}
 	if o.Procs == 0 {
-		o.Procs = otherProcs()
+		o.Procs = differentGOMAXPROCS()
 	}
 	if o.Done == nil {
 		o.Done = func(Outcome) bool { return true }
@@ -59,8 +60,7 @@ func (o Options) validate() error {
 		errs = append(errs, errors.New("no seeds"))
 	}
 	if o.Workers < 0 || o.Limit < 0 {
-		errs = append(errs, fmt.Errorf("%d workers, limit %v: must not be negative", o.Workers,
-			o.Limit))
+		errs = append(errs, fmt.Errorf("%d workers, limit %v: must not be negative", o.Workers, o.Limit))
 	}
 	return errors.Join(errs...)
 }
@@ -120,7 +120,8 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	if err := o.validate(); err != nil {
 		return Summary{}, fmt.Errorf("run seeds: %w", err)
 	}
-	p := &pool{opts: o, idle: make(chan *worker, o.Workers)}
+
+	p := &workerPool{opts: o, idle: make(chan *worker, o.Workers)}
 	sum, begin := Summary{Ends: map[End]int{}}, time.Now()
 	err := campaign.Workers(o.Workers, p.run)(ctx, o.tasks, func(out Outcome) bool {
 		sum.Seeds++
@@ -130,10 +131,12 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 		}
 		return o.Done(out)
 	})
+
 	close(p.idle)
 	for w := range p.idle {
 		w.close()
 	}
+
 	sum.Took = time.Since(begin)
 	if err != nil {
 		return sum, fmt.Errorf("run seeds: %w", err)
@@ -141,51 +144,50 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 	return sum, nil
 }
 
-// A task is a seed, and whether it runs twice.
-type task struct {
+// A seedTask is a seed, and whether it runs twice.
+type seedTask struct {
 	seed  uint64
 	twice bool
 }
 
-func (o Options) tasks(yield func(task) bool) {
+func (o Options) tasks(yield func(seedTask) bool) {
 	n := 0
 	for seed := range o.Seeds {
-		if n++; !yield(task{seed, o.Recheck > 0 && n%o.Recheck == 0}) {
+		if n++; !yield(seedTask{seed, o.Recheck > 0 && n%o.Recheck == 0}) {
 			return
 		}
 	}
 }
 
-// A pool reuses worker processes across seeds.
-type pool struct {
+// A workerPool reuses worker processes across seeds.
+type workerPool struct {
 	opts Options
 	idle chan *worker // has room for all workers; a nil entry replaces a dead one
 }
 
 // run runs a task in an idle process, or in a new one.
-func (p *pool) run(ctx context.Context, t task) (Outcome, error) {
+func (p *workerPool) run(ctx context.Context, t seedTask) (Outcome, error) {
 	var w *worker
 	select {
 	case w = <-p.idle:
 	default:
 	}
-	w, out, err := p.outcome(ctx, w, t.seed, t.twice)
+	w, out, err := p.runSeed(ctx, w, t.seed, t.twice)
 	p.idle <- w
 	return out, cmp.Or(err, context.Cause(ctx)) // discard the outcome of an interrupted run
 }
 
-// outcome runs a seed once or twice. It returns the worker for reuse, or nil if the worker died.
-func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) (*worker, Outcome,
-	error,
-) {
+// runSeed runs a seed once or twice. It returns the worker for reuse, or nil if the worker died.
+func (p *workerPool) runSeed(ctx context.Context, w *worker, seed uint64, twice bool) (*worker, Outcome, error) {
 	out := Outcome{Seed: seed}
 	begin := time.Now()
-	w, first, end, err := p.attempt(ctx, w, Job{Seed: seed}, &out)
+	w, first, end, err := p.runWithRetries(ctx, w, Job{Seed: seed}, &out)
 	out.Took = time.Since(begin)
 	if err != nil || end == Crashed || end == Hung {
 		out.End = end
 		return w, out, err
 	}
+
 	out.Report = *first
 	if first.Failed {
 		out.End = Failed
@@ -193,7 +195,8 @@ func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) 
 	if !twice {
 		return w, out, nil
 	}
-	w, second, end, err := p.attempt(ctx, w, Job{Seed: seed, Procs: p.opts.Procs}, &out)
+
+	w, second, end, err := p.runWithRetries(ctx, w, Job{Seed: seed, Procs: p.opts.Procs}, &out)
 	switch {
 	case err != nil:
 	case end != Passed:
@@ -210,9 +213,9 @@ func (p *pool) outcome(ctx context.Context, w *worker, seed uint64, twice bool) 
 	return w, out, err
 }
 
-// otherProcs returns a GOMAXPROCS value under which goroutines are scheduled differently than in
-// the first run, which uses the default.
-func otherProcs() int {
+// differentGOMAXPROCS returns a GOMAXPROCS value under which goroutines are scheduled differently
+// than in the first run, which uses the default.
+func differentGOMAXPROCS() int {
 	if runtime.GOMAXPROCS(0) == 1 {
 		return 8
 	}
@@ -223,13 +226,13 @@ func otherProcs() int {
 // for example for running out of memory.
 const killsMax = 3
 
-// attempt runs a job in w, or in a new worker if w is nil. If an external signal kills the worker,
-// it retries the job in a new one.
-func (p *pool) attempt(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End,
-	error,
-) {
+// runWithRetries runs a job in w, or in a new worker if w is nil. If an external signal kills the
+// worker, it retries the job in a new one.
+func (p *workerPool) runWithRetries(
+	ctx context.Context, w *worker, j Job, out *Outcome,
+) (*worker, *Report, End, error) {
 	for range killsMax {
-		next, report, end, err := p.once(ctx, w, j, out)
+		next, report, end, err := p.runOnce(ctx, w, j, out)
 		if !errors.Is(err, errKilled) {
 			return next, report, end, err
 		}
@@ -239,22 +242,21 @@ func (p *pool) attempt(ctx context.Context, w *worker, j Job, out *Outcome) (*wo
 	return nil, nil, Crashed, nil
 }
 
-func (p *pool) once(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End,
-	error,
-) {
+func (p *workerPool) runOnce(ctx context.Context, w *worker, j Job, out *Outcome) (*worker, *Report, End, error) {
 	if w == nil {
 		var err error
-		if w, err = start(p.opts.Command()); err != nil {
+		if w, err = startWorker(p.opts.Command()); err != nil {
 			return nil, nil, Crashed, err
 		}
 	}
-	report, err := w.do(ctx, j, p.opts.Limit)
+
+	report, err := w.runJob(ctx, j, p.opts.Limit)
 	switch {
 	case err == nil:
 		out.Stderr = w.stderr.String()
 		return w, report, Passed, nil
 	case errors.Is(err, errHung):
-		out.Stderr = w.dump()
+		out.Stderr = w.dumpStacks()
 		return nil, nil, Hung, nil
 	case errors.Is(err, errProtocol):
 		w.kill()
@@ -262,7 +264,7 @@ func (p *pool) once(ctx context.Context, w *worker, j Job, out *Outcome) (*worke
 	case errors.Is(err, errDied):
 		w.close() // let it exit by itself; killing it would hide the cause
 		out.Stderr = w.stderr.String()
-		if ctx.Err() == nil && w.killed() {
+		if ctx.Err() == nil && w.wasKilled() {
 			return nil, nil, Crashed, errKilled
 		}
 		return nil, nil, Crashed, nil

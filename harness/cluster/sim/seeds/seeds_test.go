@@ -37,14 +37,14 @@ func TestMain(m *testing.M) {
 		fmt.Println("hello, world")
 		os.Exit(0)
 	}
-	if err := Work(os.Stdin, os.Stdout, moody); err != nil {
+	if err := Work(os.Stdin, os.Stdout, behaveBySeed); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
 }
 
-// moody passes, fails, panics, hangs or diverges, depending on the seed's last digit.
-func moody(j Job) Report {
+// behaveBySeed passes, fails, panics, hangs or diverges, depending on the seed's last digit.
+func behaveBySeed(j Job) Report {
 	sum := j.Seed * 7
 	switch j.Seed % 10 {
 	case 3:
@@ -65,7 +65,7 @@ func moody(j Job) Report {
 
 func hangHere(mu *sync.Mutex) { mu.Lock() }
 
-func workerOf(kind string) func() *exec.Cmd {
+func workerCommand(kind string) func() *exec.Cmd {
 	return func() *exec.Cmd {
 		cmd := exec.Command(os.Args[0])
 		cmd.Env = append(os.Environ(), asWorker+"="+kind)
@@ -73,7 +73,7 @@ func workerOf(kind string) func() *exec.Cmd {
 	}
 }
 
-func upTo(n uint64) iter.Seq[uint64] {
+func seedsUpTo(n uint64) iter.Seq[uint64] {
 	return func(yield func(uint64) bool) {
 		for i := range n {
 			if !yield(i) {
@@ -87,12 +87,12 @@ func TestSeedOfKilledWorkerIsRetried(t *testing.T) {
 	for kills, want := range map[int]End{killsMax - 1: Passed, killsMax: Crashed} {
 		started := 0
 		sum, err := Run(t.Context(), Options{
-			Seeds: upTo(1), Workers: 1,
+			Seeds: seedsUpTo(1), Workers: 1,
 			Command: func() *exec.Cmd {
 				if started++; started <= kills {
-					return workerOf("victim")()
+					return workerCommand("victim")()
 				}
-				return workerOf("moody")()
+				return workerCommand("moody")()
 			},
 		})
 		if err != nil || sum.Seeds != 1 || sum.Ends[want] != 1 {
@@ -104,16 +104,18 @@ func TestSeedOfKilledWorkerIsRetried(t *testing.T) {
 func TestEverySeedHasItsOutcome(t *testing.T) {
 	var outs []Outcome
 	sum, err := Run(t.Context(), Options{
-		Command: workerOf("moody"), Seeds: upTo(20), Workers: 3, Limit: time.Second, Recheck: 1,
+		Command: workerCommand("moody"), Seeds: seedsUpTo(20), Workers: 3, Limit: time.Second, Recheck: 1,
 		Done: func(o Outcome) bool { outs = append(outs, o); return true },
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
+
 	slices.SortFunc(outs, func(a, b Outcome) int { return int(a.Seed) - int(b.Seed) })
 	if len(outs) != 20 || sum.Seeds != 20 {
 		t.Fatalf("%d outcomes, summary %+v", len(outs), sum)
 	}
+
 	for i, o := range outs {
 		want := map[int]End{3: Failed, 5: Crashed, 7: Hung, 9: Diverged}[i%10]
 		if i == 19 {
@@ -125,6 +127,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 		if o.Seed != uint64(i) || o.End != want {
 			t.Errorf("seed %d: got %s for seed %d, want %s", i, o.End, o.Seed, want)
 		}
+
 		switch want {
 		case Failed:
 			if i != 19 && string(o.Report.Data) != `{"why":"three"}` || o.Again == nil {
@@ -148,6 +151,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 			}
 		}
 	}
+
 	want := map[End]int{Passed: 12, Failed: 3, Crashed: 2, Hung: 2, Diverged: 1}
 	for end, n := range want {
 		if sum.Ends[end] != n {
@@ -161,7 +165,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 
 func TestDoneEndsTheSearch(t *testing.T) {
 	sum, err := Run(t.Context(), Options{
-		Command: workerOf("moody"), Seeds: upTo(math.MaxUint64), Workers: 1,
+		Command: workerCommand("moody"), Seeds: seedsUpTo(math.MaxUint64), Workers: 1,
 		Done: func(o Outcome) bool { return o.End == Passed },
 	})
 	if err != nil || sum.Seeds != 4 || sum.Ends[Failed] != 1 || sum.Rechecks != 0 {
@@ -172,10 +176,10 @@ func TestDoneEndsTheSearch(t *testing.T) {
 func TestInvalidWorkerCommandIsAnError(t *testing.T) {
 	for name, cmd := range map[string]func() *exec.Cmd{
 		"missing": func() *exec.Cmd { return exec.Command("./no-such-program") },
-		"babbler": workerOf("babbler"),
+		"babbler": workerCommand("babbler"),
 	} {
 		if sum, err := Run(t.Context(), Options{
-			Command: cmd, Seeds: upTo(5),
+			Command: cmd, Seeds: seedsUpTo(5),
 			Workers: 2,
 		}); err == nil || sum.Seeds != 0 {
 			t.Errorf("%s: got %+v, %v, want an error", name, sum, err)
@@ -186,14 +190,14 @@ func TestInvalidWorkerCommandIsAnError(t *testing.T) {
 	}
 }
 
-func TestACancelledSearchEnds(t *testing.T) {
+func TestCancelledSearchEnds(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	seeds := func(yield func(uint64) bool) {
 		yield(1)
 		cancel()
 		yield(7) // hangs
 	}
-	sum, err := Run(ctx, Options{Command: workerOf("moody"), Seeds: seeds, Workers: 1})
+	sum, err := Run(ctx, Options{Command: workerCommand("moody"), Seeds: seeds, Workers: 1})
 	if !errors.Is(err, context.Canceled) || sum.Ends[Hung] != 0 {
 		t.Errorf("got %+v, %v", sum, err)
 	}
@@ -207,6 +211,7 @@ func TestWorkAnnouncesEachSeed(t *testing.T) {
 		}
 		return Report{Sum: j.Seed}
 	})
+
 	want := `{"begin":true,"seed":4}
 {"seed":4,"report":{"sum":"4"}}
 {"begin":true,"seed":6}
@@ -215,7 +220,7 @@ func TestWorkAnnouncesEachSeed(t *testing.T) {
 	if err != nil || out.String() != want {
 		t.Errorf("got %v and\n%swant\n%s", err, &out, want)
 	}
-	if err := Work(strings.NewReader("rubbish"), &out, moody); err == nil {
+	if err := Work(strings.NewReader("rubbish"), &out, behaveBySeed); err == nil {
 		t.Error("rubbish was taken for a job")
 	}
 }
@@ -232,8 +237,7 @@ func TestIntervalMatchesWilsonScore(t *testing.T) {
 	} {
 		lo, hi := Interval(c.failures, c.n)
 		if math.Abs(lo-c.lo) > 1e-4 || math.Abs(hi-c.hi) > 1e-4 {
-			t.Errorf("%d of %d: got %.4f to %.4f, want %.4f to %.4f", c.failures, c.n, lo, hi, c.lo,
-				c.hi)
+			t.Errorf("%d of %d: got %.4f to %.4f, want %.4f to %.4f", c.failures, c.n, lo, hi, c.lo, c.hi)
 		}
 	}
 }

@@ -25,8 +25,7 @@ type Report struct {
 	Data json.RawMessage `json:"data,omitempty"`
 }
 
-// A line is one message of a worker.
-type line struct {
+type workerMessage struct {
 	Begin  bool    `json:"begin,omitempty"`
 	Seed   uint64  `json:"seed"`
 	Report *Report `json:"report,omitempty"`
@@ -43,17 +42,17 @@ func Work(in io.Reader, out io.Writer, do func(Job) Report) error {
 		} else if err != nil {
 			return fmt.Errorf("read job: %w", err)
 		}
-		if err := enc.Encode(line{Begin: true, Seed: j.Seed}); err != nil {
+		if err := enc.Encode(workerMessage{Begin: true, Seed: j.Seed}); err != nil {
 			return fmt.Errorf("announce seed %d: %w", j.Seed, err)
 		}
-		r := perform(j, do)
-		if err := enc.Encode(line{Seed: j.Seed, Report: &r}); err != nil {
+		r := runJob(j, do)
+		if err := enc.Encode(workerMessage{Seed: j.Seed, Report: &r}); err != nil {
 			return fmt.Errorf("report seed %d: %w", j.Seed, err)
 		}
 	}
 }
 
-func perform(j Job, do func(Job) Report) Report {
+func runJob(j Job, do func(Job) Report) Report {
 	if j.Procs > 0 {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(j.Procs))
 	}

@@ -31,18 +31,19 @@ const dumpTime = 10 * time.Second
 type worker struct {
 	cmd         *exec.Cmd
 	jobs        io.WriteCloser
-	lines       chan line // closed when the worker has closed its output
-	protocolErr error     // why lines was closed; valid only afterwards
-	stderr      *head
-	gone        chan struct{} // closed when the process has ended
+	lines       chan workerMessage // closed when the worker has closed its output
+	protocolErr error              // why lines was closed; valid only afterwards
+	stderr      *headBuffer
+	exited      chan struct{} // closed when the process has ended
 	wait        sync.WaitGroup
 }
 
-func start(cmd *exec.Cmd) (*worker, error) {
+func startWorker(cmd *exec.Cmd) (*worker, error) {
 	w := &worker{
-		cmd: cmd, lines: make(chan line, 2), stderr: &head{max: 1 << 20},
-		gone: make(chan struct{}),
+		cmd: cmd, lines: make(chan workerMessage, 2), stderr: &headBuffer{max: 1 << 20},
+		exited: make(chan struct{}),
 	}
+
 	out, err := cmd.StdoutPipe()
 	if err == nil {
 		w.jobs, err = cmd.StdinPipe()
@@ -54,43 +55,45 @@ func start(cmd *exec.Cmd) (*worker, error) {
 	if err != nil {
 		return nil, fmt.Errorf("start worker: %w", err)
 	}
+
 	w.wait.Go(func() {
-		defer close(w.gone)
-		w.read(out)
+		defer close(w.exited)
+		w.readMessages(out)
 		_ = cmd.Wait() // its output and stderr show how it ended
 	})
 	return w, nil
 }
 
-// read forwards the worker's messages to w.lines until its output ends.
-func (w *worker) read(out io.Reader) {
+// readMessages forwards the worker's messages to w.lines until its output ends.
+func (w *worker) readMessages(out io.Reader) {
 	defer close(w.lines)
 	dec := json.NewDecoder(out)
 	for {
-		var l line
-		if err := dec.Decode(&l); err != nil {
+		var m workerMessage
+		if err := dec.Decode(&m); err != nil {
 			if !errors.Is(err, io.EOF) && !errors.Is(err, io.ErrUnexpectedEOF) {
 				w.protocolErr = fmt.Errorf("%w: %w", errProtocol, err)
 				_, _ = io.Copy(io.Discard, out) // so that the worker does not block
 			}
 			return
 		}
-		w.lines <- l
+		w.lines <- m
 	}
 }
 
-// do sends a job to the worker, and waits for its report.
-func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, error) {
+// runJob sends a job to the worker, and waits for its report.
+func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Report, error) {
 	w.stderr.reset()
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
 		return nil, errors.Join(errDied, err)
 	}
 	timer := time.NewTimer(limit + beginTime)
 	defer timer.Stop()
+
 	for {
 		select {
-		case l, ok := <-w.lines:
-			if l.Begin {
+		case m, ok := <-w.lines:
+			if m.Begin {
 				timer.Reset(limit)
 			}
 			switch {
@@ -98,10 +101,10 @@ func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, e
 				return nil, w.protocolErr
 			case !ok:
 				return nil, errDied
-			case l.Seed != j.Seed:
-				return nil, fmt.Errorf("%w: got seed %d, want %d", errProtocol, l.Seed, j.Seed)
-			case l.Report != nil:
-				return l.Report, nil
+			case m.Seed != j.Seed:
+				return nil, fmt.Errorf("%w: got seed %d, want %d", errProtocol, m.Seed, j.Seed)
+			case m.Report != nil:
+				return m.Report, nil
 			}
 		case <-timer.C:
 			return nil, errHung
@@ -111,8 +114,8 @@ func (w *worker) do(ctx context.Context, j Job, limit time.Duration) (*Report, e
 	}
 }
 
-// dump sends SIGQUIT to a hung worker, and returns the goroutine stacks that it prints.
-func (w *worker) dump() string {
+// dumpStacks sends SIGQUIT to a hung worker, and returns the goroutine stacks that it prints.
+func (w *worker) dumpStacks() string {
 	if err := w.cmd.Process.Signal(syscall.SIGQUIT); err == nil {
 		timer := time.NewTimer(dumpTime)
 		defer timer.Stop()
@@ -130,7 +133,7 @@ func (w *worker) drain(limit <-chan time.Time) {
 			if !ok {
 				w.lines = nil // now wait only for the exit
 			}
-		case <-w.gone:
+		case <-w.exited:
 			return
 		case <-limit:
 			return
@@ -145,8 +148,8 @@ func (w *worker) kill() {
 	w.wait.Wait()
 }
 
-// killed reports whether a signal ended the worker. A panic gives a normal exit code instead.
-func (w *worker) killed() bool { return w.cmd.ProcessState.ExitCode() < 0 }
+// wasKilled reports whether a signal ended the worker. A panic gives a normal exit code instead.
+func (w *worker) wasKilled() bool { return w.cmd.ProcessState.ExitCode() < 0 }
 
 // close lets an idle worker exit. It does nothing if w is nil.
 func (w *worker) close() {
@@ -160,28 +163,28 @@ func (w *worker) close() {
 	w.kill()
 }
 
-// A head is a writer that keeps only the first bytes. Those include the reason for a panic.
-type head struct {
+// A headBuffer is a writer that keeps only the first bytes. Those include the reason for a panic.
+type headBuffer struct {
 	max int // bytes
 
 	mu   sync.Mutex
 	kept []byte
 }
 
-func (h *head) Write(p []byte) (int, error) {
+func (h *headBuffer) Write(p []byte) (int, error) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.kept = append(h.kept, p[:min(len(p), h.max-len(h.kept))]...)
 	return len(p), nil
 }
 
-func (h *head) String() string {
+func (h *headBuffer) String() string {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return string(h.kept)
 }
 
-func (h *head) reset() {
+func (h *headBuffer) reset() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.kept = nil
