@@ -19,17 +19,19 @@ func Run(f func()) (err error) {
 			err = fmt.Errorf("bubble: %v%s", p, blockedStacks())
 		}
 	}()
-	var inner error
+
+	var innerErr error
+
 	// A zero T works as long as nothing is reported through it, so f does not get it.
 	synctest.Test(&testing.T{}, func(*testing.T) {
 		defer func() {
 			if p := recover(); p != nil {
-				inner = fmt.Errorf("bubble: panic: %v\n%s", p, debug.Stack())
+				innerErr = fmt.Errorf("bubble: panic: %v\n%s", p, debug.Stack())
 			}
 		}()
 		f()
 	})
-	return inner
+	return innerErr
 }
 
 // blockedStacks returns the stacks of the goroutines that are blocked in bubbles.

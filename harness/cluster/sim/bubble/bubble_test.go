@@ -64,16 +64,17 @@ func TestPanicDeadlockAndLeakAreErrors(t *testing.T) {
 // Run must also work outside of a test binary.
 func TestRunWorksInAnOrdinaryProgram(t *testing.T) {
 	bin := filepath.Join(t.TempDir(), "hour")
-	if out, err := exec.Command("go", "build", "-o", bin,
-		"./testdata/hour").CombinedOutput(); err != nil {
+	if out, err := exec.Command("go", "build", "-o", bin, "./testdata/hour").CombinedOutput(); err != nil {
 		t.Fatalf("build: %v\n%s", err, out)
 	}
+
 	cmd := exec.Command(bin)
 	cmd.Env = append(os.Environ(), "GODEBUG=")
 	out, err := cmd.CombinedOutput()
 	if err != nil {
 		t.Fatalf("run: %v\n%s", err, out)
 	}
+
 	const want = "1h0m0s\npanic caught\ndeadlock caught\n"
 	if string(out) != want {
 		t.Errorf("got %q, want %q", out, want)
