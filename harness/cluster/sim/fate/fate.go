@@ -11,7 +11,7 @@ import (
 func Hash(names ...uint64) uint64 {
 	h := uint64(0x2545f4914f6cdd1d) ^ uint64(len(names))
 	for _, n := range names {
-		h = mix(h ^ mix(n+0x9e3779b97f4a7c15))
+		h = mixBits(h ^ mixBits(n+0x9e3779b97f4a7c15))
 	}
 	return h
 }
@@ -20,11 +20,11 @@ func Hash(names ...uint64) uint64 {
 func Bytes(b []byte) uint64 {
 	h := uint64(len(b)) + 0x6a09e667f3bcc909
 	for ; len(b) >= 8; b = b[8:] {
-		h = fold(h^binary.LittleEndian.Uint64(b), 0x9ddfea08eb382d69)
+		h = multiplyAndFold(h^binary.LittleEndian.Uint64(b), 0x9ddfea08eb382d69)
 	}
 	var last [8]byte
 	copy(last[:], b)
-	return mix(fold(h^binary.LittleEndian.Uint64(last[:]), 0xd6e8feb86659fd93))
+	return mixBits(multiplyAndFold(h^binary.LittleEndian.Uint64(last[:]), 0xd6e8feb86659fd93))
 }
 
 // String hashes a string, with the same result as [Bytes].
@@ -51,16 +51,16 @@ func Chance(p float64, name uint64) bool {
 	return float64(name>>11) < p*unit
 }
 
-// mix is the finalizer of SplitMix64 (Steele, Lea, Flood: Fast Splittable
+// mixBits is the finalizer of SplitMix64 (Steele, Lea, Flood: Fast Splittable
 // Pseudorandom Number Generators, OOPSLA 2014), a bijection.
-func mix(z uint64) uint64 {
+func mixBits(z uint64) uint64 {
 	z = (z ^ z>>30) * 0xbf58476d1ce4e5b9
 	z = (z ^ z>>27) * 0x94d049bb133111eb
 	return z ^ z>>31
 }
 
-// fold multiplies to 128 bits, and returns the XOR of the two halves.
-func fold(a, b uint64) uint64 {
+// multiplyAndFold multiplies to 128 bits, and returns the XOR of the two halves.
+func multiplyAndFold(a, b uint64) uint64 {
 	hi, lo := bits.Mul64(a, b)
 	return hi ^ lo
 }

@@ -79,6 +79,7 @@ func TestBetweenStaysInsideAndFillsTheRange(t *testing.T) {
 		}
 		sum += d
 	}
+
 	if mean := sum / draws; mean < 2600*time.Microsecond || mean > 2900*time.Microsecond {
 		t.Errorf("mean of %d: got %v, want about 2.75ms", draws, mean)
 	}
