@@ -155,7 +155,7 @@ The first report is at logs/n1.log:7:
 | panic: it broke`
 	if !maps.Equal(f.Counts, map[string]int{Crash: 3}) || len(f.Anomalies) != 2 ||
 		strings.Join(f.Anomalies[0].Story, "\n") != want || f.Anomalies[1].Site != "ring.go:3" {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want 3 crashes in 2 anomalies, the second at ring.go:3 and the first with %q", f, want)
 	}
 }
 
@@ -191,6 +191,6 @@ func TestFailedRestartNamesItsFault(t *testing.T) {
 	const want = `That was within 2.0 s of its restart after f1, in which n1 lost power.
 The last line of its log was "bad lock".`
 	if len(f.Anomalies) != 1 || strings.Join(f.Anomalies[0].Story[1:3], "\n") != want {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want one anomaly with %q", f, want)
 	}
 }

@@ -99,14 +99,14 @@ func TestReportEndsWithItsTrace(t *testing.T) {
 	in := scan(Rules{}, false, nil, "a\n"+pythonMain+"starting\nlistening\n")[0]
 	if in.Type != Fatal || in.Line != 2 || in.Message != "AssertionError: no ring" ||
 		strings.Join(in.Text, "\n")+"\n" != pythonMain {
-		t.Errorf("got %+v", in)
+		t.Errorf("got %+v, want the whole fatal AssertionError from line 2", in)
 	}
 }
 
 func TestRulesAddAndIgnore(t *testing.T) {
 	r := Rules{Patterns: []string{"^BROKEN"}, Ignore: []string{`store\.go`}, Exits: []string{"fenced"}}
 	if got := summary(scan(r, true, nil, goPanic+"BROKEN at 12\nfenced\n")); got != "fatal BROKEN at #" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want only the fatal BROKEN line", got)
 	}
 
 	ends := []Incident{{Type: Exit, At: 2 * time.Millisecond}}
@@ -119,14 +119,14 @@ func TestRulesAddAndIgnore(t *testing.T) {
 	Rules{Patterns: []string{"ok", "("}, Ignore: []string{""}, Logs: []string{"a.log", "/*.log"}}.Check(
 		func(field string, _ error) { fields = append(fields, field) })
 	if got := strings.Join(fields, " "); got != "patterns[1] ignore[0] logs[0] logs[1]" {
-		t.Errorf("refused %s", got)
+		t.Errorf("refused %s, want patterns[1] ignore[0] logs[0] logs[1]", got)
 	}
 }
 
 func TestRepeatedExceptionsAreCounted(t *testing.T) {
 	found := scan(Rules{}, true, nil, strings.Repeat(pythonMain, 1000))
 	if len(found) != examplesMax || found[examplesMax-1].Repeats != 1000-examplesMax {
-		t.Errorf("got %+v", found)
+		t.Errorf("got %+v, want %d examples, the last of which counts the rest", found, examplesMax)
 	}
 }
 
@@ -159,7 +159,7 @@ func FuzzScanner(f *testing.F) {
 	f.Fuzz(func(t *testing.T, log string) {
 		for _, in := range scan(Rules{}, false, []Incident{incidentAt(1, Exit)}, log) {
 			if in.Site == "" || len(in.Text) > textMax || in.Line > strings.Count(log, "\n")+1 {
-				t.Errorf("got %+v", in)
+				t.Errorf("got %+v, want a site, a bounded text and a line of the log", in)
 			}
 		}
 	})

@@ -134,7 +134,7 @@ func TestReportBelongsToOneProcessLifetime(t *testing.T) {
 		} {
 			got := namesIn(checkRestartedNode(t, readRecordedReport(t, first), second))
 			if got != name+"; "+next && got != next+"; "+name {
-				t.Errorf("%s, then %q: got %s", first, second, got)
+				t.Errorf("%s, then %q: got %s; want %s and %s", first, second, got, name, next)
 			}
 		}
 	}
