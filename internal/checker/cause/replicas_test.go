@@ -30,7 +30,7 @@ func TestLossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 		loss.Explain(&a, []timeline.Window{{Fault: c.fault, From: 1, To: 5}})
 		if (len(a.Faults) == 1) != c.named ||
 			strings.Contains(a.Story[1], "No fault was active on the key's replicas") == c.named {
-			t.Errorf("%+v: got %q", c, a.Story)
+			t.Errorf("%+v: got %q, want the fault named: %t", c, a.Story, c.named)
 		}
 	}
 }
@@ -46,6 +46,6 @@ func TestNearestIndeterminateWritesAreAdded(t *testing.T) {
 	a := harness.Anomaly{Key: "k", Ops: []int{12, 68}, Story: []string{"Lost.", "Note: wait."}}
 	AddIndeterminate(&a, all)
 	if !slices.Equal(a.Ops, []int{12, 68, 10, 30, 40}) || !strings.HasPrefix(a.Story[1], "The key had 6 writes") {
-		t.Errorf("got %v and %q", a.Ops, a.Story)
+		t.Errorf("got %v and %q, want operations [12 68 10 30 40] and a sentence about 6 writes", a.Ops, a.Story)
 	}
 }
