@@ -147,7 +147,7 @@ func TestArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 	data, _ := os.ReadFile(filepath.Join(dir, "n1.tar.gz"))
 	zip, err := gzip.NewReader(strings.NewReader(string(data)))
 	if err != nil || len(data) > 100_000 {
-		t.Fatalf("%d bytes, %v", len(data), err)
+		t.Fatalf("%d bytes, %v; want at most 100000 bytes", len(data), err)
 	}
 
 	var names []string
@@ -192,6 +192,6 @@ func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
 
 	all, err := crash.Incidents(m.Finish(t.Context(), "", began, nil))
 	if err != nil || len(all) != 3 || all[1].Message != "*** broke" || strings.Contains(fmt.Sprint(all), "hunter") {
-		t.Errorf("got %+v, %v", all, err)
+		t.Errorf("got %+v, %v; want 3 incidents with the secret masked", all, err)
 	}
 }
