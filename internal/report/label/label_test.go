@@ -61,6 +61,6 @@ func TestUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
 		Counts:  map[string]int{"missing-value": 159, "lost-write": 2},
 	}
 	if got := Summary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want 159 cases of missing-value and 2 lost writes", got)
 	}
 }
