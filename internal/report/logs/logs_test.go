@@ -36,7 +36,7 @@ func TestLogsAndMarksAreMergedAndEscaped(t *testing.T) {
 	const want = `part(0,[[-5,0,1,"a"],[10,1,1,"b"],[10,1,2,"c"],[20,"fault",0,"f1"],` +
 		`[30,0,2,"\u003c/script\u003e"],]);`
 	if strings.ReplaceAll(string(got), "\n", "") != want {
-		t.Errorf("got %s", got)
+		t.Errorf("got %s, want %s", got, want)
 	}
 	if page, _ := os.ReadFile(filepath.Join(dir, File)); !strings.Contains(string(page), "Logs: &lt;b&gt;") {
 		t.Error("the title is not escaped")
