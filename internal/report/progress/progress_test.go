@@ -95,7 +95,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	noted.Note = "f1 injected: partition halves"
 	show(noted)
 	if n, err := s.Write([]byte("level=WARN msg=slow\n")); n == 0 || err != nil {
-		t.Fatalf("got %d, %v", n, err)
+		t.Fatalf("got %d, %v; want a successful write", n, err)
 	}
 	if err := s.Above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
