@@ -50,7 +50,7 @@ func TestFailedCleanUpIsTheFirstReason(t *testing.T) {
 	} {
 		res := withRunProblem(harness.Result{Verdict: verdict, Reasons: []string{"checked"}}, why)
 		if res.Verdict != want || res.Reasons[0] != why || verdict == harness.Invalid && res.Reasons[1] != "checked" {
-			t.Errorf("%s: got %s, %q", verdict, res.Verdict, res.Reasons)
+			t.Errorf("%s: got %s, %q; want %s, %q", verdict, res.Verdict, res.Reasons, want, why)
 		}
 	}
 }

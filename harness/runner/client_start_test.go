@@ -31,10 +31,10 @@ func (s slowClientStore) Open(ctx context.Context, c harness.Cluster, n harness.
 
 func TestStartingAClientIsNoPartOfAnOperation(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 1)
-		d.options.Target, d.options.Nemesis = slowClientStore{d.store}, nil
+		fx := newFixture(storeBugs{}, 1)
+		fx.options.Target, fx.options.Nemesis = slowClientStore{fx.store}, nil
 		// Each of ten threads has a client after 0, 11 and 22 s of the load.
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		if s := res.Stats; err != nil || s.OK != 30 || s.Fail+s.Info > 0 {
 			t.Errorf("got error %v and %+v, want 30 operations that all succeed: %s", err, s, joinReasons(res))
 		}

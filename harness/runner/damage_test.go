@@ -49,15 +49,15 @@ func TestOnlyADamagedNodeMayRefuseTheFinalReads(t *testing.T) {
 		refusals bool // whether the history should contain the refused reads
 	}{{"n2", true, false}, {"n1", true, true}, {"n2", false, true}} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 1)
-			o := &d.options
-			o.Target, o.Nemesis, o.Time, o.Rate = refusingStore{d.store}, noopNemesis{}, 5*time.Second, 10
+			fx := newFixture(storeBugs{}, 1)
+			o := &fx.options
+			o.Target, o.Nemesis, o.Time, o.Rate = refusingStore{fx.store}, noopNemesis{}, 5*time.Second, 10
 			o.Schedule = []harness.Fault{{
 				ID: "f1", Kind: "disk", Start: time.Second, Stop: 2 * time.Second,
 				Nodes: []harness.NodeID{tt.damaged}, Disk: &harness.DiskFault{Rotten: 1, Stays: tt.stays},
 			}}
 
-			_, h, err := d.run(t)
+			_, h, err := fx.run(t)
 			has := func(n harness.NodeID, kind harness.Kind) bool {
 				return slices.ContainsFunc(h, func(op harness.Op) bool {
 					return op.F == harness.ReplicaRead && op.Node == n && op.Kind == kind
@@ -70,7 +70,8 @@ func TestOnlyADamagedNodeMayRefuseTheFinalReads(t *testing.T) {
 			}
 			if err != nil || has("n2", harness.Invoke) != tt.refusals ||
 				!has("n1", harness.Invoke) || !has("n1", harness.OK) {
-				t.Errorf("%+v: %v; reads of n2: %v", tt, err, has("n2", harness.Invoke))
+				t.Errorf("%+v: %v; reads of n2: %v, want %v, and successful reads of n1",
+					tt, err, has("n2", harness.Invoke), tt.refusals)
 			}
 		})
 	}

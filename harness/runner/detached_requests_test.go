@@ -17,8 +17,8 @@ import (
 func runWithSlowRequests(t *testing.T, keepsRate bool, every uint64) (begun, openDuring, openAfter int) {
 	const start, stop, again = 2 * time.Second, 8 * time.Second, 12 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 1)
-		o := &d.options
+		fx := newFixture(storeBugs{}, 1)
+		o := &fx.options
 		o.Nemesis = &nemesis.Pause{}
 		o.Schedule = []harness.Fault{{
 			ID: "f1", Kind: nemesis.PauseKind, Name: "one", Start: start, Stop: stop,
@@ -34,14 +34,14 @@ func runWithSlowRequests(t *testing.T, keepsRate bool, every uint64) (begun, ope
 			return invoke(ctx, c, op)
 		}
 
-		res, h, err := d.run(t)
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
 
 		open := 0
-		if d.store.opened > 10+5*32+res.Stats.Info {
-			t.Errorf("%d clients were opened", d.store.opened)
+		if fx.store.opened > 10+5*32+res.Stats.Info {
+			t.Errorf("%d clients were opened", fx.store.opened)
 		}
 
 		for _, op := range h {

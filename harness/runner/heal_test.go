@@ -64,31 +64,33 @@ func (s deadNodeStore) ReadReplica(
 // newDoubleKillFixture returns a run that kills n1 and n2 twice, with a startup limit of 30 s.
 func newDoubleKillFixture() (*fixture, *unstartableCluster) {
 	const s = time.Second
-	d := newFixture(storeBugs{}, 1)
-	c, o := &unstartableCluster{Cluster: d.cluster, down: harness.ErrEnded}, &d.options
-	o.Cluster, o.Target = c, deadNodeStore{d.store, d.store, c}
+	fx := newFixture(storeBugs{}, 1)
+	c, o := &unstartableCluster{Cluster: fx.cluster, down: harness.ErrEnded}, &fx.options
+	o.Cluster, o.Target = c, deadNodeStore{fx.store, fx.store, c}
 	o.Nemesis = nemesis.Compose(&nemesis.Kill{}, &nemesis.Pause{})
 	o.Time, o.Rate, o.StartLimit, o.ConvergeLimit = 100*s, 2, 30*s, 600*s
 	o.Schedule = []harness.Fault{
 		{ID: "f1", Kind: "kill", Start: 2 * s, Stop: 3 * s, Nodes: c.Nodes()[:2]},
 		{ID: "f2", Kind: "kill", Start: 80 * s, Stop: 81 * s, Nodes: c.Nodes()[:2]},
 	}
-	return d, c
+	return fx, c
 }
 
 func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
+		fx, c := newDoubleKillFixture()
 		c.exits = func() bool { return true }
-		d.options.Progress = func(p runner.Progress) {
+		fx.options.Progress = func(p runner.Progress) {
 			if strings.Contains(p.Note, "healed") {
 				t.Errorf("the progress says %q", p.Note)
 			}
 		}
-		res, h, err := d.run(t)
+		res, h, err := fx.run(t)
 		if took := h[len(h)-1].Time; err != nil || took > 40*time.Second || c.starts > 12 ||
 			len(res.Plan.Schedule) != 1 || res.Verdict == harness.Valid || !res.Faults[0].Evidence.Proven() {
-			t.Errorf("%v: %d starts in %v: %s", err, c.starts, took, joinReasons(res))
+			t.Errorf(
+				"got error %v and %d starts in %v, want at most 12 in 40 s, one verified fault and no valid run: %s",
+				err, c.starts, took, joinReasons(res))
 		}
 	})
 }
@@ -96,10 +98,10 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 // The fault is verified, and a target without final reads shows nothing of the node.
 func TestRunWithoutANodeIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
+		fx, c := newDoubleKillFixture()
 		c.exits = func() bool { return true }
-		d.options.Target = struct{ harness.Target }{d.options.Target}
-		res, _, err := d.run(t)
+		fx.options.Target = struct{ harness.Target }{fx.options.Target}
+		res, _, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Unknown ||
 			!strings.Contains(joinReasons(res), "a node does not start after f1") {
 			t.Errorf("got error %v and verdict %s, want unknown because a node does not start after f1: %s",
@@ -111,8 +113,8 @@ func TestRunWithoutANodeIsNeverValid(t *testing.T) {
 // n1 needs n2, which is killed with it, and n3, which is paused for longer than the startup limit.
 func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
-		d.options.Schedule = append(d.options.Schedule, harness.Fault{
+		fx, c := newDoubleKillFixture()
+		fx.options.Schedule = append(fx.options.Schedule, harness.Fault{
 			ID: "f3", Kind: "pause", Start: time.Second, Stop: time.Minute, Nodes: c.Nodes()[2:3],
 		})
 		c.exits = func() bool {
@@ -120,7 +122,7 @@ func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 			paused, _ := c.Paused(t.Context(), "n3")
 			return !alive || paused
 		}
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		if err != nil || len(res.Faults) != 3 || strings.Contains(joinReasons(res), "not verified") {
 			t.Errorf("got error %v and %d faults, want 3 verified faults: %s", err, len(res.Faults), joinReasons(res))
 		}
@@ -129,11 +131,11 @@ func TestNodeMayExitUntilItsPeersAreBack(t *testing.T) {
 
 func TestFinalReadsWaitForADeadNodeWithoutRereading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
-		d.options.Nemesis, d.options.Schedule = nil, nil
+		fx, c := newDoubleKillFixture()
+		fx.options.Nemesis, fx.options.Schedule = nil, nil
 		c.down = errors.New("connection refused") // a supervisor may start it again
 		time.AfterFunc(time.Minute, func() { _ = c.Kill(t.Context(), "n1") })
-		_, h, err := d.run(t)
+		_, h, err := fx.run(t)
 		reads, most := map[string]int{}, 0
 		for _, op := range h {
 			if op.F == harness.ReplicaRead && op.Kind == harness.Invoke && op.Node == "n1" {
@@ -162,15 +164,16 @@ func (u unreadyTarget) Ready(ctx context.Context, c harness.Cluster, n harness.N
 func TestRunEndsWhenARestartedNodeExits(t *testing.T) {
 	for serves, limit := range map[bool]time.Duration{false: 15 * time.Second, true: 2 * time.Minute} {
 		synctest.Test(t, func(t *testing.T) {
-			d, c := newDoubleKillFixture()
-			c.exits, d.options.Schedule = func() bool { return false }, d.options.Schedule[:1]
+			fx, c := newDoubleKillFixture()
+			c.exits, fx.options.Schedule = func() bool { return false }, fx.options.Schedule[:1]
 			if !serves {
-				d.options.Target = unreadyTarget{d.options.Target.(deadNodeStore)}
+				fx.options.Target = unreadyTarget{fx.options.Target.(deadNodeStore)}
 			}
 			time.AfterFunc(5*time.Second, func() { _ = c.Kill(t.Context(), "n1") })
-			res, h, err := d.run(t)
+			res, h, err := fx.run(t)
 			if took := h[len(h)-1].Time; err != nil || took > limit || res.Verdict == harness.Valid {
-				t.Errorf("serves %t: %v after %v: %s", serves, err, took, joinReasons(res))
+				t.Errorf("serves %t: got error %v after %v (%s), want no valid run and an end within %v",
+					serves, err, took, joinReasons(res), limit)
 			}
 		})
 	}
@@ -178,11 +181,11 @@ func TestRunEndsWhenARestartedNodeExits(t *testing.T) {
 
 func TestNodeThatAnswersClientsDoesNotGetTheWholeStartupLimit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
-		o := &d.options
+		fx, c := newDoubleKillFixture()
+		o := &fx.options
 		c.exits, o.Target = func() bool { return false }, unreadyTarget{o.Target.(deadNodeStore)}
 		o.StartLimit, o.ConvergeLimit = runner.DefaultStartup, 30*time.Second
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		if at := res.Faults[0].Evidence.Healed; err != nil || at < 30*time.Second || at > 70*time.Second {
 			t.Errorf("%v: the wait ended at %v", err, at)
 		}
@@ -199,10 +202,10 @@ func (c slowCreationCluster) Start(ctx context.Context) error {
 
 func TestSlowCreationOfNodesIsNoStall(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d, c := newDoubleKillFixture()
-		o := &d.options
+		fx, c := newDoubleKillFixture()
+		o := &fx.options
 		o.Cluster, o.Nemesis, o.Schedule, o.StallAfter = slowCreationCluster{c}, nil, nil, 30*time.Second
-		if _, _, err := d.run(t); err != nil {
+		if _, _, err := fx.run(t); err != nil {
 			t.Error(err)
 		}
 	})

@@ -30,9 +30,9 @@ func (f floodingCluster) Monitor() monitor.Sources {
 func TestInterruptEndsTheCollectionOfLogs(t *testing.T) {
 	for _, at := range []time.Duration{4 * time.Second, time.Minute} { // in the load, and after it
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 7)
-			o := d.options
-			o.Cluster, o.Monitor = floodingCluster{exitingCluster{Cluster: d.cluster}}, &monitor.Options{}
+			fx := newFixture(storeBugs{}, 7)
+			o := fx.options
+			o.Cluster, o.Monitor = floodingCluster{exitingCluster{Cluster: fx.cluster}}, &monitor.Options{}
 			o.Nemesis, o.Dir, o.Time = nil, t.TempDir(), 5*time.Second
 			ctx, interrupt := context.WithCancel(t.Context())
 			time.AfterFunc(at, interrupt)

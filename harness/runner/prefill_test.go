@@ -59,8 +59,8 @@ func (j *joiningStore) Heal(
 
 // newJoinFixture has an outage from 1 s to 9 s, and a join at 10 s.
 func newJoinFixture(t *testing.T) *fixture {
-	d := newFixture(storeBugs{}, 1)
-	o, j := &d.options, &joiningStore{store: d.store}
+	fx := newFixture(storeBugs{}, 1)
+	o, j := &fx.options, &joiningStore{store: fx.store}
 	o.Target, o.Nemesis = j, j
 	o.Schedule = []harness.Fault{
 		{ID: "f1", Kind: nemesis.PauseKind, Name: "one", Start: time.Second, Stop: 9 * time.Second},
@@ -70,14 +70,14 @@ func newJoinFixture(t *testing.T) *fixture {
 	o.Workload.Generator = func(harness.Setup) harness.Generator {
 		return generator.Stagger(80, 1, putGenerator{t})
 	}
-	return d
+	return fx
 }
 
 func TestKeysThatAReplicaMissedAreReadThroughANewMember(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newJoinFixture(t)
-		d.options.Workload.Rereads = true
-		_, h, err := d.run(t)
+		fx := newJoinFixture(t)
+		fx.options.Workload.Rereads = true
+		_, h, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -104,15 +104,15 @@ func TestClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 		series, filled := &runner.Series{}, newStore(storeBugs{})
 		var counts []int
 		for _, aimed := range []bool{false, true, true} {
-			d := newJoinFixture(t)
-			o := &d.options
+			fx := newJoinFixture(t)
+			o := &fx.options
 			o.Series = series
 			o.Connect = func(harness.Plan) harness.Target { return filled }
 			o.Workload.Terms.Can = []string{harness.Get, harness.Put}
 			if aimed {
 				o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}
 			}
-			if _, _, err := d.run(t); err != nil {
+			if _, _, err := fx.run(t); err != nil {
 				t.Fatal(err)
 			}
 			counts = append(counts, filled.writes)
@@ -126,8 +126,8 @@ func TestClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 
 func TestMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newJoinFixture(t)
-		o := &d.options
+		fx := newJoinFixture(t)
+		o := &fx.options
 		o.Nemesis.(*joiningStore).boots = 6 * time.Second
 		o.Recovery = runner.Observed
 		o.Schedule[0].Stop = 12 * time.Second
@@ -136,7 +136,7 @@ func TestMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 			Stop: 11 * time.Second,
 			On:   &harness.Trigger{During: nemesis.MembershipKind, Within: time.Minute},
 		})
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -148,13 +148,13 @@ func TestMemberStaysAwayUntilASlowChangeHasBegun(t *testing.T) {
 
 func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newJoinFixture(t)
-		o := &d.options
+		fx := newJoinFixture(t)
+		o := &fx.options
 		o.Nemesis.(*joiningStore).boots = 6 * time.Second
 		o.Recovery = runner.Observed
 		o.Workload.Terms.Pace.Tombstones = 3 * time.Second
 		o.Schedule[0].On = &harness.Trigger{During: nemesis.MembershipKind, Within: time.Second}
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -27,8 +27,8 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 7)
-		o := &d.options
+		fx := newFixture(storeBugs{}, 7)
+		o := &fx.options
 		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(missing), nil, t.TempDir()
 		o.Time, o.PreviewEvery = 20*time.Second, 8*time.Second
 		var dir, stored string
@@ -43,7 +43,7 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 			}
 		}
 
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		want := []string{"nothing found up to 8s", "suspected up to 16s: lost"}
 		if !slices.Equal(reported, want) || stored != want[1] {
 			t.Errorf("told %q and stored %q, want %q and the last of them", reported, stored, want)
@@ -64,8 +64,8 @@ func TestCertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
 		}}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 7)
-		o := &d.options
+		fx := newFixture(storeBugs{}, 7)
+		o := &fx.options
 		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(phantom), nil, t.TempDir()
 		o.Time, o.PreviewEvery = 30*time.Second, 5*time.Second
 		var reported []string
@@ -74,7 +74,7 @@ func TestCertainViolationIsAnnouncedOnceDuringTheLoad(t *testing.T) {
 				reported = append(reported, p.Elapsed.String()+" "+p.Note)
 			}
 		}
-		res, _, err := d.run(t)
+		res, _, err := fx.run(t)
 		want := []string{"10s found phantom: Nobody wrote it. (" + res.Dir + ")"}
 		if err != nil || !slices.Equal(reported, want) {
 			t.Errorf("told %q, want %q; %v", reported, want, err)
@@ -112,9 +112,9 @@ func TestCrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
 		"panic: broken index": "5s crash", "bye": "5s unexplained-exit", "fencing myself": "",
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 7)
-			o := &d.options
-			o.Cluster, o.Nemesis, o.Dir = exitingCluster{d.cluster, line}, nil, t.TempDir()
+			fx := newFixture(storeBugs{}, 7)
+			o := &fx.options
+			o.Cluster, o.Nemesis, o.Dir = exitingCluster{fx.cluster, line}, nil, t.TempDir()
 			o.Time, o.PreviewEvery = 20*time.Second, 5*time.Second
 			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
 			got := ""
@@ -123,9 +123,10 @@ func TestCrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
 					got += p.Elapsed.String() + " " + p.Violation.Kind
 				}
 			}
-			res, _, err := d.run(t)
+			res, _, err := fx.run(t)
 			if err != nil || got != want || (res.Verdict == harness.Invalid) != (want != "") {
-				t.Errorf("after %q: announced %q; %s %q, %v", line, got, res.Verdict, res.Reasons, err)
+				t.Errorf("after %q: announced %q; %s %q, %v; want the announcement %q",
+					line, got, res.Verdict, res.Reasons, err, want)
 			}
 		})
 	}

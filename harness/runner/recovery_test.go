@@ -67,15 +67,16 @@ func runWithSlowRestarts(
 	t *testing.T, n harness.Nemesis, schedule []harness.Fault, takes func(harness.NodeID) time.Duration,
 ) []timeline.Window {
 	t.Helper()
-	d := newFixture(storeBugs{}, 1)
-	c := &slowRestartCluster{Cluster: d.cluster, takes: takes, up: make(map[harness.NodeID]time.Time)}
-	o := &d.options
-	o.Cluster, o.Target = c, struct{ harness.Target }{slowRestartStore{d.store, c}}
+	fx := newFixture(storeBugs{}, 1)
+	c := &slowRestartCluster{Cluster: fx.cluster, takes: takes, up: make(map[harness.NodeID]time.Time)}
+	o := &fx.options
+	o.Cluster, o.Target = c, struct{ harness.Target }{slowRestartStore{fx.store, c}}
 	o.Nemesis, o.Schedule, o.ConvergeLimit = n, schedule, time.Nanosecond
 	o.Time, o.Rate, o.StartLimit, o.StallAfter = 20*time.Second, 1, time.Minute, time.Minute
-	res, h, err := d.run(t)
+	res, h, err := fx.run(t)
 	if err != nil || h[len(h)-1].F != runner.EndOp || len(res.Faults) != len(res.Plan.Schedule) {
-		t.Fatalf("%v: %d of %d faults: %s", err, len(res.Faults), len(res.Plan.Schedule), joinReasons(res))
+		t.Fatalf("got error %v and %d of %d faults, want a complete run: %s",
+			err, len(res.Faults), len(res.Plan.Schedule), joinReasons(res))
 	}
 
 	for _, f := range res.Faults {

@@ -28,6 +28,6 @@ func TestOnlyAWorkloadWithoutAcceptedWritesIsCalledRefused(t *testing.T) {
 	const want = `the store refused or failed 5 of 5 writes of the workload fields, most often with ` +
 		`"HTTP 413"; if values of 4096 bytes are too large`
 	if got := refusedWriteReasons(res, batch.Of(h)); len(got) != 1 || !strings.HasPrefix(got[0], want) {
-		t.Errorf("got %q", got)
+		t.Errorf("got %q, want one reason that begins with %q", got, want)
 	}
 }

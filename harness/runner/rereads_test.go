@@ -32,8 +32,8 @@ func (g putGenerator) Update(_ harness.GenContext, op harness.Op) harness.Genera
 func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 	const start, stop = 2 * time.Second, 4 * time.Second
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 1)
-		o, nodes := &d.options, d.cluster.Nodes()
+		fx := newFixture(storeBugs{}, 1)
+		o, nodes := &fx.options, fx.cluster.Nodes()
 		o.Nemesis, o.Schedule = &nemesis.Partition{}, []harness.Fault{{
 			ID: "f1", Kind: nemesis.PartitionKind, Name: "isolate", Start: start, Stop: stop,
 			Links: grudge.Off(nodes, nodes[4:]),
@@ -43,7 +43,7 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 		o.Workload.Generator = func(harness.Setup) harness.Generator {
 			return generator.Stagger(50, 1, putGenerator{t})
 		}
-		res, h, err := d.run(t)
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
@@ -69,8 +69,8 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 
 func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 1)
-		o := &d.options
+		fx := newFixture(storeBugs{}, 1)
+		o := &fx.options
 		o.Nemesis, o.Schedule = &nemesis.Kill{}, []harness.Fault{{
 			ID: "f1", Kind: nemesis.KillKind, Name: "one", Nodes: []harness.NodeID{"n1"},
 			Start: 2 * time.Second, Stop: 8 * time.Second,
@@ -82,13 +82,13 @@ func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
 		}
 		invoke := o.Workload.Invoke
 		o.Workload.Invoke = func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
-			if alive, _ := d.cluster.Alive(ctx, op.Node); !alive {
+			if alive, _ := fx.cluster.Alive(ctx, op.Node); !alive {
 				return harness.Complete(op, harness.NotDone(errors.New("connection refused")))
 			}
 			return invoke(ctx, c, op)
 		}
 
-		_, h, err := d.run(t)
+		_, h, err := fx.run(t)
 		failed := map[string]int{}
 		for _, op := range h {
 			if op.Node == "n1" && op.Kind == harness.Fail {
@@ -96,7 +96,7 @@ func TestClientsOfADeadNodeMostlyRead(t *testing.T) {
 			}
 		}
 		if err != nil || failed[harness.Put] < 5 || failed[harness.Get] < 4*failed[harness.Put] {
-			t.Errorf("%v failed: %v", failed, err)
+			t.Errorf("got failures %v and error %v, want at least 5 puts and 4 times as many gets", failed, err)
 		}
 	})
 }

@@ -36,12 +36,12 @@ type fixture struct {
 }
 
 func newFixture(b storeBugs, seed uint64) *fixture {
-	d := &fixture{cluster: fake.New(5), store: newStore(b)}
-	d.options = runner.Options{
-		Seed: seed, Workload: blindWriteWorkload(), Target: d.store, Cluster: d.cluster, Journal: &d.history,
+	fx := &fixture{cluster: fake.New(5), store: newStore(b)}
+	fx.options = runner.Options{
+		Seed: seed, Workload: blindWriteWorkload(), Target: fx.store, Cluster: fx.cluster, Journal: &fx.history,
 		Nemesis: nemesis.Compose(&nemesis.Partition{}, &nemesis.Pause{}),
 	}
-	return d
+	return fx
 }
 
 func (d *fixture) run(t *testing.T) (harness.Result, []harness.Op, error) {
@@ -89,24 +89,24 @@ func TestRoleIsResolvedAtInjection(t *testing.T) {
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := newFixture(storeBugs{}, 1)
+				fx := newFixture(storeBugs{}, 1)
 				asked := 0
-				d.options.Target = roleResolvingStore{d.store, func(r harness.Role) ([]harness.NodeID, error) {
+				fx.options.Target = roleResolvingStore{fx.store, func(r harness.Role) ([]harness.NodeID, error) {
 					if asked++; r.Key == "" {
 						t.Error("asked for the coordinator of no key")
 					}
 					return tt.find(asked, r)
 				}}
 
-				d.options.Nemesis = &nemesis.Pause{Names: []string{"coordinator"}}
-				res, _, err := d.run(t)
+				fx.options.Nemesis = &nemesis.Pause{Names: []string{"coordinator"}}
+				res, _, err := fx.run(t)
 				if err != nil || (tt.want == "") != (res.Verdict == harness.Valid) ||
 					!strings.Contains(joinReasons(res), tt.want) {
 					t.Fatalf("got error %v, verdict %s and reasons %q, want the reason %q (valid if empty)",
 						err, res.Verdict, joinReasons(res), tt.want)
 				}
 				if res.Thin != (tt.want != "") {
-					t.Errorf("thin: %t\n%s", res.Thin, joinReasons(res))
+					t.Errorf("Thin = %t, want %t: %s", res.Thin, tt.want != "", joinReasons(res))
 				}
 
 				for _, f := range res.Faults {
@@ -141,13 +141,13 @@ func (s slowNemesis) Inject(
 func TestLateFaultGetsMinimumDuration(t *testing.T) {
 	for _, lasts := range []time.Duration{2 * time.Second, 8 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 1)
-			d.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
-			d.options.Schedule = []harness.Fault{{
+			fx := newFixture(storeBugs{}, 1)
+			fx.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
+			fx.options.Schedule = []harness.Fault{{
 				ID: "f1", Kind: nemesis.PauseKind, Name: "one",
 				Nodes: []harness.NodeID{"n2"}, Start: time.Second, Stop: time.Second + lasts,
 			}}
-			res, _, err := d.run(t)
+			res, _, err := fx.run(t)
 			if err != nil || len(res.Faults) != 1 {
 				t.Fatalf("got error %v and faults %+v, want one fault", err, res.Faults)
 			}
@@ -165,15 +165,15 @@ func TestLateFaultGetsMinimumDuration(t *testing.T) {
 func TestOvertimeExtendsLoadForLateFaults(t *testing.T) {
 	for _, overtime := range []time.Duration{0, 3 * time.Second, 30 * time.Second} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 1)
-			d.options.Time, d.options.Overtime = 10*time.Second, overtime
-			d.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
-			d.options.Schedule = []harness.Fault{{
+			fx := newFixture(storeBugs{}, 1)
+			fx.options.Time, fx.options.Overtime = 10*time.Second, overtime
+			fx.options.Nemesis = slowNemesis{&nemesis.Pause{}, 9 * time.Second}
+			fx.options.Schedule = []harness.Fault{{
 				ID: "f1", Kind: nemesis.PauseKind, Name: "one",
 				Nodes: []harness.NodeID{"n2"}, Start: 5 * time.Second, Stop: 7 * time.Second,
 			}}
 
-			res, h, err := d.run(t)
+			res, h, err := fx.run(t)
 			if err != nil || len(res.Faults) != 1 {
 				t.Fatalf("got error %v and faults %+v, want one fault", err, res.Faults)
 			}
@@ -201,8 +201,8 @@ func joinReasons(res harness.Result) string { return strings.Join(res.Reasons, "
 
 func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 7)
-		res, h, err := d.run(t)
+		fx := newFixture(storeBugs{}, 7)
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
@@ -210,13 +210,14 @@ func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 			t.Fatal(err)
 		}
 		if len(res.Faults) < 4 || len(res.Faults) != len(res.Plan.Schedule) || res.Stats.OK < 500 {
-			t.Fatalf("%d faults of %d, %+v", len(res.Faults), len(res.Plan.Schedule), res.Stats)
+			t.Fatalf("%d faults of %d, %+v; want all of at least 4 faults, and 500 successes",
+				len(res.Faults), len(res.Plan.Schedule), res.Stats)
 		}
 
 		for _, f := range res.Faults {
 			if !f.Evidence.Proven() || f.Ops == 0 || f.Evidence.Injected < f.Fault.Start ||
 				f.Evidence.Healed < f.Fault.Stop {
-				t.Errorf("fault %+v", f)
+				t.Errorf("fault %+v, want it verified, with operations, and no earlier than planned", f)
 			}
 		}
 
@@ -226,12 +227,12 @@ func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 		}
 
 		if !reflect.DeepEqual(phases, []harness.Phase{harness.Load, harness.Settle, harness.Final}) {
-			t.Errorf("phases %v", phases)
+			t.Errorf("phases %v, want load, settle, final", phases)
 		}
-		if running, starts := d.cluster.Running(); running || starts != 1 {
+		if running, starts := fx.cluster.Running(); running || starts != 1 {
 			t.Errorf("running %t after %d starts", running, starts)
 		}
-		if !d.cluster.Healthy() {
+		if !fx.cluster.Healthy() {
 			t.Error("the cluster is not healed")
 		}
 	})
@@ -241,13 +242,13 @@ func TestOneSeedGivesOneHistory(t *testing.T) {
 	play := func(seed uint64, procs int, change func(*runner.Options)) (out string) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, seed)
-			d.options.Concurrency = 20
-			change(&d.options)
-			if _, _, err := d.run(t); err != nil {
+			fx := newFixture(storeBugs{}, seed)
+			fx.options.Concurrency = 20
+			change(&fx.options)
+			if _, _, err := fx.run(t); err != nil {
 				t.Fatal(err)
 			}
-			out = d.history.String()
+			out = fx.history.String()
 		})
 		return out
 	}
@@ -309,9 +310,9 @@ func firstDifference(first, again string) string {
 }
 
 func TestRunWorksInRealTime(t *testing.T) {
-	d := newFixture(storeBugs{}, 7)
-	d.options.Nemesis, d.options.Time, d.options.Rate = nil, 300*time.Millisecond, 1000
-	res, h, err := d.run(t)
+	fx := newFixture(storeBugs{}, 7)
+	fx.options.Nemesis, fx.options.Time, fx.options.Rate = nil, 300*time.Millisecond, 1000
+	res, h, err := fx.run(t)
 	if err != nil || res.Verdict != harness.Valid {
 		t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 	}
@@ -322,19 +323,19 @@ func TestRunWorksInRealTime(t *testing.T) {
 
 // BenchmarkJournaledOperations measures the runner alone: operations take no time.
 func BenchmarkJournaledOperations(b *testing.B) {
-	d := newFixture(storeBugs{}, 7)
-	d.options.Nemesis, d.options.Time, d.options.Concurrency = nil, time.Hour, 20
-	d.options.Dir, d.options.Journal = b.TempDir(), nil
-	d.options.Workload.Generator = func(harness.Setup) harness.Generator {
+	fx := newFixture(storeBugs{}, 7)
+	fx.options.Nemesis, fx.options.Time, fx.options.Concurrency = nil, time.Hour, 20
+	fx.options.Dir, fx.options.Journal = b.TempDir(), nil
+	fx.options.Workload.Generator = func(harness.Setup) harness.Generator {
 		return generator.Limit(b.N, generator.Func(func(harness.GenContext, int) harness.Op {
 			return harness.Op{F: harness.Get, Key: "k"}
 		}))
 	}
 
-	d.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
+	fx.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
 		return harness.Complete(op, nil)
 	}
-	if rec, err := runner.Play(b.Context(), d.options); err != nil || len(rec.History) < 2*b.N {
+	if rec, err := runner.Play(b.Context(), fx.options); err != nil || len(rec.History) < 2*b.N {
 		b.Fatalf("got error %v or a short history, want at least %d lines", err, 2*b.N)
 	}
 }
@@ -358,16 +359,16 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 		{
 			name: "lost writes although a fault was not verified", bugs: storeBugs{forgets: true},
 			verdict: harness.Invalid,
-			defects: func(d *fake.Defects) {
-				d.MendIdle = true
+			defects: func(fx *fake.Defects) {
+				fx.MendIdle = true
 			}, reason: "an acknowledged write is missing",
 		},
 		{
-			name: "partitions have no effect", defects: func(d *fake.Defects) { d.CutIdle = true },
+			name: "partitions have no effect", defects: func(fx *fake.Defects) { fx.CutIdle = true },
 			verdict: harness.Unknown, reason: "(partition ",
 		},
 		{
-			name: "pauses have no effect", defects: func(d *fake.Defects) { d.PauseIdle = true },
+			name: "pauses have no effect", defects: func(fx *fake.Defects) { fx.PauseIdle = true },
 			verdict: harness.Unknown, reason: "is not paused",
 		},
 		{
@@ -472,24 +473,24 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 			reason: "cut short", fails: "wait for n1 to serve: still booting",
 		},
 		{
-			name: "the cluster does not start", defects: func(d *fake.Defects) {
-				d.Start = errors.New("no engine")
+			name: "the cluster does not start", defects: func(fx *fake.Defects) {
+				fx.Start = errors.New("no engine")
 			},
 			verdict: harness.Unknown, reason: "cut short", fails: "no engine",
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				d := newFixture(tt.bugs, 14)
-				d.options.Time = 15 * time.Second
+				fx := newFixture(tt.bugs, 14)
+				fx.options.Time = 15 * time.Second
 				if tt.defects != nil {
-					d.cluster.Break(tt.defects)
+					fx.cluster.Break(tt.defects)
 				}
 				if tt.change != nil {
-					tt.change(&d.options)
+					tt.change(&fx.options)
 				}
 
-				res, _, err := d.run(t)
+				res, _, err := fx.run(t)
 				if (err == nil) != (tt.fails == "") || err != nil && !strings.Contains(err.Error(), tt.fails) {
 					t.Fatalf("error %v, want %q", err, tt.fails)
 				}
@@ -499,7 +500,7 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 				if strings.Contains(joinReasons(res), "hell froze") {
 					t.Error("an event that this plan cannot bring about was required")
 				}
-				if running, _ := d.cluster.Running(); running {
+				if running, _ := fx.cluster.Running(); running {
 					t.Error("the cluster was left running")
 				}
 			})
@@ -510,8 +511,8 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 // A failure to sync the journal is detected only after all lines are written.
 func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 7)
-		rec, err := runner.Play(t.Context(), d.options)
+		fx := newFixture(storeBugs{}, 7)
+		rec, err := runner.Play(t.Context(), fx.options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -520,7 +521,7 @@ func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 			want    harness.Verdict
 		}{{nil, harness.Valid}, {errors.New("sync history: disk full"), harness.Unknown}} {
 			rec.Trouble = c.trouble
-			res, err := runner.Conclude(t.Context(), d.options, rec)
+			res, err := runner.Conclude(t.Context(), fx.options, rec)
 			if err != nil || res.Verdict != c.want || c.trouble != nil && res.Reasons[0] != c.trouble.Error() {
 				t.Errorf("trouble %v: got %v, %s, want %s:\n%s", c.trouble, err, res.Verdict, c.want, joinReasons(res))
 			}
@@ -531,18 +532,18 @@ func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 // The history does not record why a run was cut short, so a recheck takes it from the stored
 // verdict.
 func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
-	d := newFixture(storeBugs{}, 7)
-	d.options.Dir = t.TempDir()
+	fx := newFixture(storeBugs{}, 7)
+	fx.options.Dir = t.TempDir()
 	var rec *runner.Recording
 	synctest.Test(t, func(t *testing.T) {
 		var err error
-		if rec, err = runner.Play(t.Context(), d.options); err != nil {
+		if rec, err = runner.Play(t.Context(), fx.options); err != nil {
 			t.Fatal(err)
 		}
 	})
 
 	rec.Trouble = errors.New("sync history: disk full")
-	before, err := runner.Conclude(t.Context(), d.options, rec)
+	before, err := runner.Conclude(t.Context(), fx.options, rec)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -588,14 +589,14 @@ func TestInvalidRunIsRefusedBeforeClusterStarts(t *testing.T) {
 		}, `"f1"`},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 1)
-			tt.change(&d.options)
-			res, _, err := d.run(t)
+			fx := newFixture(storeBugs{}, 1)
+			tt.change(&fx.options)
+			res, _, err := fx.run(t)
 			if !errors.Is(err, runner.ErrRefused) || !strings.Contains(err.Error(), tt.want) ||
 				res.Verdict != harness.Unknown {
 				t.Fatalf("%v (%s), want a refusal with %q", err, res.Verdict, tt.want)
 			}
-			if _, starts := d.cluster.Running(); starts != 0 {
+			if _, starts := fx.cluster.Running(); starts != 0 {
 				t.Fatal("the cluster was started")
 			}
 		})
@@ -609,12 +610,12 @@ type minimalCluster struct{ harness.Cluster }
 func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 	dir := t.TempDir() // removed only after the stuck goroutines have ended
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{stuckLook: true}, 1)
-		d.options.Time, d.options.StallAfter, d.options.Dir = 10*time.Second, 5*time.Second, dir
+		fx := newFixture(storeBugs{stuckLook: true}, 1)
+		fx.options.Time, fx.options.StallAfter, fx.options.Dir = 10*time.Second, 5*time.Second, dir
 		began := time.Now()
-		defer close(d.store.stuck) // release the stuck goroutine after the run
+		defer close(fx.store.stuck) // release the stuck goroutine after the run
 
-		res, h, err := d.run(t)
+		res, h, err := fx.run(t)
 		if !errors.Is(err, runner.ErrStalled) || res.Verdict != harness.Unknown ||
 			!strings.Contains(res.Reasons[0], `stalled: nothing was recorded for 1m5s in the phase "settle"`) {
 			t.Fatalf("got error %v and verdict %s, want ErrStalled while settling and unknown: %s",
@@ -628,7 +629,7 @@ func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 			!bytes.Contains(stacks, []byte("(*store).Quiet")) {
 			t.Errorf("goroutines: %d bytes, %v", len(stacks), err)
 		}
-		if running, _ := d.cluster.Running(); running {
+		if running, _ := fx.cluster.Running(); running {
 			t.Error("the cluster runs on")
 		}
 	})
@@ -637,9 +638,9 @@ func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 // The stall watchdog must not affect a healthy run.
 func TestStallWatchdogLeavesHealthyRunAlone(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 1)
-		d.options.StallAfter = time.Second
-		if res, _, err := d.run(t); err != nil || res.Verdict != harness.Valid {
+		fx := newFixture(storeBugs{}, 1)
+		fx.options.StallAfter = time.Second
+		if res, _, err := fx.run(t); err != nil || res.Verdict != harness.Valid {
 			t.Errorf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
 	})
@@ -647,13 +648,13 @@ func TestStallWatchdogLeavesHealthyRunAlone(t *testing.T) {
 
 func TestStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{stuckPut: 5}, 3)
-		d.options.Nemesis, d.options.Concurrency = nil, 5
-		d.options.StopLimit = time.Second
+		fx := newFixture(storeBugs{stuckPut: 5}, 3)
+		fx.options.Nemesis, fx.options.Concurrency = nil, 5
+		fx.options.StopLimit = time.Second
 
 		// Release the stuck goroutine after the run.
-		time.AfterFunc(2*time.Minute, func() { close(d.store.stuck) })
-		res, h, err := d.run(t)
+		time.AfterFunc(2*time.Minute, func() { close(fx.store.stuck) })
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Unknown ||
 			!strings.Contains(joinReasons(res), "a client has not returned") {
 			t.Fatalf("got error %v and verdict %s, want unknown because a client has not returned: %s",
@@ -686,17 +687,17 @@ func TestStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 
 func TestInfoReplacesTheProcessAndItsClient(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 3)
-		d.options.Nemesis, d.options.Concurrency, d.options.Rate = nil, 2, 10
+		fx := newFixture(storeBugs{}, 3)
+		fx.options.Nemesis, fx.options.Concurrency, fx.options.Rate = nil, 2, 10
 		puts := 0
-		d.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
+		fx.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
 			if puts++; puts%10 == 0 && op.F == harness.Put {
 				return harness.Complete(op, errors.New("who knows"))
 			}
 			return harness.Complete(op, nil)
 		}
 
-		_, h, err := d.run(t)
+		_, h, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -709,8 +710,8 @@ func TestInfoReplacesTheProcessAndItsClient(t *testing.T) {
 			}
 		}
 
-		if infos < 3 || highest < 3 || d.store.opened < infos+1 || d.store.opened > infos+2 {
-			t.Fatalf("%d infos, processes up to %d, %d clients opened", infos, highest, d.store.opened)
+		if infos < 3 || highest < 3 || fx.store.opened < infos+1 || fx.store.opened > infos+2 {
+			t.Fatalf("%d infos, processes up to %d, %d clients opened", infos, highest, fx.store.opened)
 		}
 		if err := history.Validate(h); err != nil {
 			t.Fatal(err)
@@ -722,14 +723,14 @@ func TestThreadsUseTheirAssignedNodes(t *testing.T) {
 	homes := []harness.NodeID{"n3", "n3", "n1"}
 	for _, given := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 1)
-			d.options.Nemesis, d.options.Time, d.options.Concurrency = nil, 5*time.Second, len(homes)
-			want := d.options.Cluster.Nodes()[:len(homes)]
+			fx := newFixture(storeBugs{}, 1)
+			fx.options.Nemesis, fx.options.Time, fx.options.Concurrency = nil, 5*time.Second, len(homes)
+			want := fx.options.Cluster.Nodes()[:len(homes)]
 			if given {
-				d.options.Homes, want = homes, homes
+				fx.options.Homes, want = homes, homes
 			}
 
-			_, h, err := d.run(t)
+			_, h, err := fx.run(t)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -753,16 +754,16 @@ func TestThreadsUseTheirAssignedNodes(t *testing.T) {
 
 func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 4)
-		d.options.Dir = t.TempDir()
-		d.options.Schedule = []harness.Fault{{
+		fx := newFixture(storeBugs{}, 4)
+		fx.options.Dir = t.TempDir()
+		fx.options.Schedule = []harness.Fault{{
 			ID: "f1", Kind: "partition", Name: "x", Start: 2 * time.Second, Stop: 25 * time.Second,
 			Links: []harness.Link{{From: "n1", To: "n2"}},
 		}}
 
 		ctx, cancel := context.WithCancel(t.Context())
 		time.AfterFunc(10*time.Second, cancel)
-		res, err := runner.Run(ctx, d.options)
+		res, err := runner.Run(ctx, fx.options)
 		if !errors.Is(err, context.Canceled) || res.Verdict != harness.Unknown ||
 			!strings.Contains(joinReasons(res), "cut short") {
 			t.Fatalf("got error %v and verdict %s, want a canceled run that is unknown: %s",
@@ -776,11 +777,11 @@ func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 			!strings.Contains(string(stored), "interrupted") {
 			t.Errorf("the stored verdict does not say why: %v\n%s", err, stored)
 		}
-		if running, _ := d.cluster.Running(); running || !d.cluster.Healthy() {
-			t.Fatalf("running %t, healed %t", running, d.cluster.Healthy())
+		if running, _ := fx.cluster.Running(); running || !fx.cluster.Healthy() {
+			t.Fatalf("running %t, healed %t", running, fx.cluster.Healthy())
 		}
 		if len(res.Faults) != 1 || !res.Faults[0].Evidence.Proven() || res.Stats.OK < 100 {
-			t.Fatalf("faults %+v, %+v", res.Faults, res.Stats)
+			t.Fatalf("faults %+v, %+v; want one verified fault and 100 successes", res.Faults, res.Stats)
 		}
 
 		for _, name := range []string{"verdict.json", "history.jsonl", "junit.xml", "logs/n5.log"} {
@@ -810,10 +811,10 @@ func (c capturingCluster) Capture(_ context.Context, n harness.NodeID, w io.Writ
 func TestPacketCapturesAreSavedWithoutAffectingVerdict(t *testing.T) {
 	for _, on := range []bool{true, false} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 4)
-			d.options.Dir, d.options.Time = t.TempDir(), 5*time.Second
-			d.options.Cluster = capturingCluster{d.cluster, on}
-			res, err := runner.Run(t.Context(), d.options)
+			fx := newFixture(storeBugs{}, 4)
+			fx.options.Dir, fx.options.Time = t.TempDir(), 5*time.Second
+			fx.options.Cluster = capturingCluster{fx.cluster, on}
+			res, err := runner.Run(t.Context(), fx.options)
 			if err != nil || res.Verdict == harness.Invalid {
 				t.Fatalf("got error %v and verdict %s, want valid or unknown: %s", err, res.Verdict, joinReasons(res))
 			}
@@ -830,11 +831,11 @@ func TestPacketCapturesAreSavedWithoutAffectingVerdict(t *testing.T) {
 
 // If the cluster does not start, the reasons must not list the consequences of that.
 func TestFailedStartReportsOnlyItsCause(t *testing.T) {
-	d := newFixture(storeBugs{}, 4)
-	d.options.Dir = t.TempDir()
+	fx := newFixture(storeBugs{}, 4)
+	fx.options.Dir = t.TempDir()
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("no room"))
-	res, err := runner.Run(ctx, d.options)
+	res, err := runner.Run(ctx, fx.options)
 	if err == nil || res.Verdict != harness.Unknown || len(res.Reasons) != 2 ||
 		!strings.Contains(err.Error(), res.Reasons[0]) {
 		t.Errorf("got error %v, verdict %s and reasons %q, want unknown with two reasons, the error first",
@@ -844,15 +845,15 @@ func TestFailedStartReportsOnlyItsCause(t *testing.T) {
 
 func TestFinalPhaseRereadsOnlyDivergentKeys(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{forgets: true}, 11)
+		fx := newFixture(storeBugs{forgets: true}, 11)
 		time.AfterFunc(32*time.Second, func() { // repair starts late
-			d.store.mu.Lock()
-			d.store.bugs.forgets = false
-			d.store.mu.Unlock()
-			_, _ = d.store.Quiet(t.Context(), d.cluster)
+			fx.store.mu.Lock()
+			fx.store.bugs.forgets = false
+			fx.store.mu.Unlock()
+			_, _ = fx.store.Quiet(t.Context(), fx.cluster)
 		})
 
-		res, h, err := d.run(t)
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got error %v and verdict %s, want valid: %s", err, res.Verdict, joinReasons(res))
 		}
@@ -886,9 +887,9 @@ func (simulatedCluster) World() string { return "sim" }
 
 func TestQuiescentSimulatedStoreIsReadOnce(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{forgets: true}, 11)
-		d.options.Cluster = simulatedCluster{d.cluster}
-		res, h, err := d.run(t)
+		fx := newFixture(storeBugs{forgets: true}, 11)
+		fx.options.Cluster = simulatedCluster{fx.cluster}
+		res, h, err := fx.run(t)
 		if err != nil || res.Verdict != harness.Invalid {
 			t.Fatalf("got error %v and verdict %s, want invalid: %s", err, res.Verdict, joinReasons(res))
 		}
@@ -913,27 +914,27 @@ func TestStoredRunIsCompleteAndRechecksTheSame(t *testing.T) {
 }
 
 func checkRunFolder(t *testing.T, b storeBugs) {
-	d := newFixture(b, 11)
+	fx := newFixture(b, 11)
 	root := t.TempDir()
-	d.options.Dir, d.options.Suite, d.options.Mutant, d.options.Repeat = root, "a suite/1", "M48",
+	fx.options.Dir, fx.options.Suite, fx.options.Mutant, fx.options.Repeat = root, "a suite/1", "M48",
 		"cartwheel test --seed 11"
 
 	// The time in a synctest bubble is fake, so set the start time.
-	d.options.Started = time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
+	fx.options.Started = time.Date(2026, 11, 22, 21, 4, 9, 0, time.UTC)
 	var planned, reported string
-	d.options.Planned = func(p harness.Plan, dir string) {
-		if _, starts := d.cluster.Running(); starts > 0 || len(p.Schedule) == 0 {
+	fx.options.Planned = func(p harness.Plan, dir string) {
+		if _, starts := fx.cluster.Running(); starts > 0 || len(p.Schedule) == 0 {
 			t.Errorf("the plan of %d faults came after %d starts", len(p.Schedule), starts)
 		}
 		planned = dir
 	}
 
-	d.options.Report = func(dir string, res harness.Result, h []harness.Op) error {
+	fx.options.Report = func(dir string, res harness.Result, h []harness.Op) error {
 		reported = fmt.Sprint(dir, res.Verdict, len(h) > 100)
 		return nil
 	}
 
-	res, h, err := d.run(t)
+	res, h, err := fx.run(t)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -942,7 +943,7 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 	}
 
 	if want := filepath.Join(root, "20261122T210409Z-a-suite-1-11"); res.Dir != want ||
-		!res.Started.Equal(d.options.Started) {
+		!res.Started.Equal(fx.options.Started) {
 		t.Errorf("folder %q, want %q; started %v", res.Dir, want, res.Started)
 	}
 	if link, err := os.Readlink(filepath.Join(root, "latest")); err != nil || link != filepath.Base(res.Dir) {
@@ -1018,7 +1019,7 @@ func TestCheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 		res := runner.Judge(t.Context(), harness.Plan{}, blindWriteWorkload(deaf), nil, time.Minute)
 		if f := res.Findings[1]; f.Verdict != harness.Unknown ||
 			!strings.Contains(f.Summary, "did not return within its budget of 1m0s") {
-			t.Fatalf("got %+v", f)
+			t.Fatalf("got %+v, want unknown because the budget ran out", f)
 		}
 		time.Sleep(2 * time.Hour)
 	})
@@ -1026,10 +1027,10 @@ func TestCheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 
 func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		d := newFixture(storeBugs{}, 7)
+		fx := newFixture(storeBugs{}, 7)
 		var seen []runner.Progress
-		d.options.Progress = func(p runner.Progress) { seen = append(seen, p) }
-		res, _, err := d.run(t)
+		fx.options.Progress = func(p runner.Progress) { seen = append(seen, p) }
+		res, _, err := fx.run(t)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -1082,7 +1083,7 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 		t.Fatalf("%v in %s", err, buf.String())
 	}
 	if got.Tests != 4 || got.Failures != 2 || got.Errors != 1 {
-		t.Fatalf("got %+v", got)
+		t.Fatalf("got %+v, want 4 tests, 2 failures and 1 error", got)
 	}
 
 	res.Plan.Control = true

@@ -62,14 +62,14 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 		{"fencing myself", true, "[]"},
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			d := newFixture(storeBugs{}, 7)
-			o := &d.options
-			o.Cluster = crashingCluster{d.cluster, c.line, c.own, make(chan time.Time, 9)}
+			fx := newFixture(storeBugs{}, 7)
+			o := &fx.options
+			o.Cluster = crashingCluster{fx.cluster, c.line, c.own, make(chan time.Time, 9)}
 			o.Nemesis, o.Dir, o.Time, o.Recovery = nil, t.TempDir(), 20*time.Second, runner.Observed
 			o.Monitor = &monitor.Options{Rules: crash.Rules{Exits: []string{"fencing"}}}
 			announced := false // although there are no previews
 			o.Progress = func(p runner.Progress) { announced = announced || p.Violation != nil }
-			res, _, err := d.run(t)
+			res, _, err := fx.run(t)
 			restarts := []any{}
 			for _, f := range res.Faults {
 				restarts = append(restarts, f.Fault.ID, f.Fault.Kind, f.Fault.Nodes, f.Evidence.Proven())
@@ -81,7 +81,8 @@ func TestOnlyACrashedNodeOfTheRunsOwnIsRestarted(t *testing.T) {
 			}
 			if err != nil || fmt.Sprint(restarts) != c.want || crashed != (c.line[0] == 'p') ||
 				announced != (len(restarts) > 0) {
-				t.Errorf("%+v: restarts %v; %s %q, %v", c, restarts, res.Verdict, res.Reasons, err)
+				t.Errorf("%+v: restarts %v; %s %q, %v; want the announced restarts %s",
+					c, restarts, res.Verdict, res.Reasons, err, c.want)
 			}
 		})
 	}
@@ -126,15 +127,15 @@ func (c crashLoopCluster) Monitor() monitor.Sources {
 func TestOnlyANodeThatCrashesAtEachStartIsGivenUpEarly(t *testing.T) {
 	for line, early := range map[string]bool{"panic: broken index": true, "the lease is held": false} {
 		synctest.Test(t, func(t *testing.T) {
-			d, nodes := newDoubleKillFixture()
+			fx, nodes := newDoubleKillFixture()
 			c := crashLoopCluster{nodes, line, make(chan time.Time, 99)}
 			nodes.exits = func() bool { c.exits <- time.Now(); return true }
-			o := &d.options
+			o := &fx.options
 			o.Cluster, o.Dir = c, t.TempDir()
 			o.Monitor = &monitor.Options{}
-			res, h, err := d.run(t)
+			res, h, err := fx.run(t)
 			if took := h[len(h)-1].Time; err != nil || early != (took < 15*time.Second) {
-				t.Errorf("%s: ended after %v: %s, %v", line, took, joinReasons(res), err)
+				t.Errorf("%s: ended after %v: %s, %v; want an early end: %t", line, took, joinReasons(res), err, early)
 			}
 		})
 	}

@@ -37,9 +37,9 @@ func (r watchdog) superviseRun(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	var playing sync.WaitGroup // waited for through done, unless play never returns
+	var running sync.WaitGroup // waited for through done, unless play never returns
 	done := make(chan error, 1)
-	playing.Go(func() { done <- r.runPhases(ctx) })
+	running.Go(func() { done <- r.runPhases(ctx) })
 	stallErr := r.awaitEndOrStall(done)
 	if stallErr == nil {
 		return <-done
@@ -56,7 +56,7 @@ func (r watchdog) superviseRun(ctx context.Context) error {
 	}
 
 	stopped := make(chan error, 1)
-	playing.Go(func() { stopped <- errors.Join(r.journal.Close(), r.saveLogsAndStop(ctx, true)) })
+	running.Go(func() { stopped <- errors.Join(r.journal.Close(), r.saveLogsAndStop(ctx, true)) })
 	err, ended := awaitWithTimeout(2*r.opts.StopLimit, stopped)
 	if !ended {
 		err = errors.New("the cluster was not stopped: 'cartwheel clean' removes it")
