@@ -306,7 +306,7 @@ func saveInEncodings(t *testing.T, text string) (names []string) {
 func TestOnlyRegistersHaveAnInitialValue(t *testing.T) {
 	text := formatEDN("0 invoke add 1", "0 ok add 1", "0 invoke read nil", "0 ok read #{2}")
 	if got, out := checkText(t, text, "set"); got != invalid || strings.Contains(out, "--initial") {
-		t.Errorf("got %s:\n%s", got, out)
+		t.Errorf("got %s, want invalid without a hint at --initial:\n%s", got, out)
 	}
 	expectOutcome(t, text, "set --initial 2", refused, "--initial is for registers")
 }

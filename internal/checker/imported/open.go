@@ -222,7 +222,7 @@ func decodeToUTF8(in io.Reader) (*bufio.Reader, error) {
 		return bufio.NewReaderSize(transform.NewReader(buffered, utf16), edn.HeadBytes), nil
 	}
 
-	if whole, _ := buffered.Peek(edn.HeadBytes); bytes.IndexByte(whole, '\r') >= 0 && bytes.IndexByte(whole, '\n') < 0 {
+	if head, _ := buffered.Peek(edn.HeadBytes); bytes.IndexByte(head, '\r') >= 0 && bytes.IndexByte(head, '\n') < 0 {
 		return bufio.NewReaderSize(newlineConverter{buffered}, edn.HeadBytes), nil
 	}
 

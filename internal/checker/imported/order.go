@@ -25,8 +25,8 @@ func (o Options) sortByTime(l loadedHistory) (note string, err error) {
 		clock.Set(&op)
 	}
 
-	by, line := clock.StepBack()
-	if by == 0 || o.Order == OrderLines {
+	stepBack, line := clock.StepBack()
+	if stepBack == 0 || o.Order == OrderLines {
 		return "", nil
 	}
 
@@ -46,7 +46,7 @@ func (o Options) sortByTime(l loadedHistory) (note string, err error) {
 
 	return fmt.Sprintf("warning: time steps back by %v in line %d, as in logs that were "+
 		"concatenated. Operations were sorted by time and renumbered, which is right only if all "+
-		"clients used one clock; --order lines keeps the order of the file", by, line), nil
+		"clients used one clock; --order lines keeps the order of the file", stepBack, line), nil
 }
 
 // newStepBackDetector returns a function to call with each line in turn. It reports whether the
@@ -85,11 +85,11 @@ func looksConcatenated(h []harness.Op) bool {
 // clockNotes returns the notes of a clock that has seen all lines. The notes include a warning if
 // the times contradict the order of the lines, unless the user chose that order.
 func (o Options) clockNotes(c *history.Clock) []string {
-	by, line := c.StepBack()
-	if by == 0 || o.Order == OrderLines {
+	stepBack, line := c.StepBack()
+	if stepBack == 0 || o.Order == OrderLines {
 		return c.Notes()
 	}
 	return append(c.Notes(), fmt.Sprintf("warning: time steps back by %v in line %d. The verdict "+
 		"takes the order of the lines for the order of events; if the file joins several logs, "+
-		"give each client its own process number and use --order time", by, line))
+		"give each client its own process number and use --order time", stepBack, line))
 }

@@ -17,7 +17,7 @@ func TestPorcupinesStoreLogsGetTheirPublishedVerdicts(t *testing.T) {
 
 	logs, err := filepath.Glob(filepath.Join(strings.TrimSpace(string(dir)), "test_data", "kv", "*"))
 	if err != nil || len(logs) != 6 {
-		t.Fatalf("%d logs, %v", len(logs), err)
+		t.Fatalf("%d logs, %v; want 6 logs", len(logs), err)
 	}
 
 	for _, name := range logs {

@@ -82,7 +82,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 	}
 	defer h.Close()
 
-	if by, _ := in.clock.StepBack(); by > 0 && c.Order != OrderLines { // the lines may have to be sorted
+	if stepBack, _ := in.clock.StepBack(); stepBack > 0 && c.Order != OrderLines { // the lines may have to be sorted
 		return harness.Result{}, errMustLoad
 	}
 
