@@ -85,7 +85,7 @@ func TestLostWriteListsFaultsBeforeFirstMissingRead(t *testing.T) {
 	f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f2"}) ||
 		!strings.Contains(findingText(f), "n1 lost power (f2)") {
-		t.Errorf("got %+v", f.Anomalies)
+		t.Errorf("got %+v, want one anomaly that names the power loss f2", f.Anomalies)
 	}
 }
 
@@ -98,7 +98,7 @@ func TestNonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 		a := harness.Anomaly{Kind: "not-linearizable", Key: "x", Ops: []int{0, 6}, Story: []string{""}}
 		property.ExplainMissedWrite(&a, historyOf(t, start+end))
 		if !strings.Contains(a.Story[0], want) || !slices.Equal(a.Faults, []string{"f1"}) {
-			t.Errorf("%s: got %+v", end, a)
+			t.Errorf("%s: got %+v, want the fault f1 and %q", end, a, want)
 		}
 	}
 }
@@ -108,6 +108,6 @@ func TestLowCountNamesTheLastFaultBeforeIt(t *testing.T) {
 		"0 add x 1 ok; fault f2 inject power all nodes=n1; fault f2 heal; final n1 x sees=1")
 	f := property.FinalState{Type: property.Counter}.Lost().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f1"}) {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want one anomaly that names f1", f)
 	}
 }

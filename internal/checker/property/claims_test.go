@@ -181,7 +181,7 @@ func TestForgottenWritesAreFoundWithSiblings(t *testing.T) {
 	for weak, want := range map[weakness][]string{sound: nil, forgets: {"forgotten-write"}} {
 		synctest.Test(t, func(t *testing.T) {
 			if res, _ := runWeak(t, harness.SiblingsKept, "durable", weak); !slices.Equal(kindsOf(res), want) {
-				t.Errorf("%s: found %q: %q", weak, kindsOf(res), res.Reasons)
+				t.Errorf("%s: found %q: %q, want %q", weak, kindsOf(res), res.Reasons, want)
 			}
 		})
 	}
@@ -246,7 +246,8 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 			res = runner.Judge(t.Context(), res.Plan, w, h, time.Hour)
 			i := slices.IndexFunc(res.Claims, func(c harness.ClaimResult) bool { return c.Name == "availability" })
 			if res.Verdict != c.want || res.Claims[i].Outcome != c.outcome {
-				t.Errorf("%v: got %s and %+v: %q", c, res.Verdict, res.Claims[i], res.Reasons)
+				t.Errorf("%v: got %s and %+v: %q, want %s and %s",
+					c, res.Verdict, res.Claims[i], res.Reasons, c.want, c.outcome)
 			}
 		})
 	}
@@ -259,7 +260,7 @@ func TestNodeMustNotStopServingWithoutAFault(t *testing.T) {
 				return n == "n3" && 5*s <= now && now < 5*s+length
 			}, availability: "live"}.run(t, harness.EventuallyOne)
 			if res.Verdict != want {
-				t.Errorf("%v: got %s: %q", length, res.Verdict, res.Reasons)
+				t.Errorf("%v: got %s: %q, want %s", length, res.Verdict, res.Reasons, want)
 			}
 		})
 	}

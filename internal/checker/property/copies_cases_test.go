@@ -177,7 +177,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 			got = "?"
 		}
 		if got != row[0] {
-			t.Errorf("%sgot %q: %s", line, got, findingText(f))
+			t.Errorf("%sgot %q: %s, want %q", line, got, findingText(f), row[0])
 		}
 	}
 }
@@ -203,7 +203,7 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 	} {
 		f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a quiet "+copies))
 		if c := f.Claims[1]; c.Name != "replicas in 2 zones" || c.Outcome != want {
-			t.Errorf("%s: got %+v", copies, c)
+			t.Errorf("%s: got %+v, want replicas in 2 zones: %s", copies, c, want)
 		}
 	}
 }
@@ -260,7 +260,7 @@ func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 	for _, name := range []string{"W = 4", "W = 2 in each zone"} {
 		c := claimNamed(f.Claims, name)
 		if c.Outcome != harness.ClaimViolated || f.Counts[property.UnderReplicated] != 1 {
-			t.Errorf("got %+v and %v", c, f.Counts)
+			t.Errorf("got %+v and %v, want a violated claim and one under-replicated write", c, f.Counts)
 		}
 	}
 }

@@ -64,8 +64,8 @@ func (s *copySamples) mayReplace(by, w *operation, at time.Duration) bool {
 	return s.supersedes(by, w)
 }
 
-func (s *copySamples) supersedes(by, w *operation) bool {
-	later, earlier := s.causal[by.inv.Index], s.causal[w.inv.Index]
+func (s *copySamples) supersedes(replacement, w *operation) bool {
+	later, earlier := s.causal[replacement.inv.Index], s.causal[w.inv.Index]
 	return later != nil && earlier != nil && later.Supersedes(earlier)
 }
 

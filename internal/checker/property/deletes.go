@@ -13,7 +13,7 @@ import (
 
 // DeleteEvents returns the events that must occur for a run to have tested deletes.
 func DeleteEvents() []harness.Event {
-	count := func(name string, is func(k *keyHistory, w *operation) bool) harness.Event {
+	count := func(name string, matches func(k *keyHistory, w *operation) bool) harness.Event {
 		return harness.Event{
 			Name:   name,
 			PerKey: true,
@@ -21,7 +21,7 @@ func DeleteEvents() []harness.Event {
 				keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 				for _, k := range keys {
 					for _, w := range k.acked {
-						if is(k, w) {
+						if matches(k, w) {
 							n++
 						}
 					}

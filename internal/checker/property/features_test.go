@@ -145,7 +145,8 @@ func TestFeatureMatrix(t *testing.T) {
 					if res.Verdict != marks[cells[i]] ||
 						res.Verdict == harness.Invalid && !slices.Contains(kindsOf(res), finds) ||
 						res.Verdict == harness.Unknown && !strings.Contains(said, finds) {
-						t.Errorf("got %s with %v:\n%s", res.Verdict, kindsOf(res), said)
+						t.Errorf("got %s with %v, want %s with %q:\n%s",
+							res.Verdict, kindsOf(res), marks[cells[i]], finds, said)
 					}
 				})
 			})
@@ -215,7 +216,7 @@ func TestScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
 		got := f.Claims[slices.IndexFunc(f.Claims, func(r harness.ClaimResult) bool { return r.Name == c.claim })]
 		if got.Outcome != c.want || len(got.Exempt) != c.wantExempt ||
 			(f.Verdict == harness.Invalid) != (c.want == harness.ClaimViolated) {
-			t.Errorf("%s: got %s, %+v", c.name, f.Verdict, got)
+			t.Errorf("%s: got %s, %+v; want %s with %d exemptions", c.name, f.Verdict, got, c.want, c.wantExempt)
 		}
 	}
 }

@@ -160,14 +160,14 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			onSeveral++
 		}
 
-		back, _ := k.findResurrectedPut(r.staleReads)
+		resurrected, _ := k.findResurrectedPut(r.staleReads)
 		switch {
 		case r.hasConverged():
 			converged++
 			if at, late := f.convergedAt(k); late {
 				took = append(took, at-loadEnd())
 			}
-		case len(r.lost) > 0 || !r.differ || back != nil:
+		case len(r.lost) > 0 || !r.differ || resurrected != nil:
 		case len(r.staleReads) > 0 && len(r.staleReads) < len(r.reads):
 			nodes := nodesOf(r.staleReads)
 			for _, n := range nodes {

@@ -131,7 +131,7 @@ func TestPutsTokenExcusesOnlyEarlierWrites(t *testing.T) {
 			"final n1 x sees=%[2]s", c.writes, c.shown))
 		m, _ := checker.ModelNamed("mvr")
 		if res := runner.JudgeModel(t.Context(), m.Name, m.Checkers(), true, h, 600*s); res.Verdict != c.want {
-			t.Errorf("%v: got %s: %q", c, res.Verdict, res.Reasons)
+			t.Errorf("%v: got %s: %q, want %s", c, res.Verdict, res.Reasons, c.want)
 		}
 	}
 }

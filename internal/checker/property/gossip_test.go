@@ -280,7 +280,7 @@ func TestClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
 		res := runGossip(t, c.test)
 		if got := claimNamed(res.Claims, c.claim); got.Outcome != c.want || !strings.Contains(got.Detail, c.says) ||
 			(res.Verdict == harness.Valid) == (c.want == harness.ClaimViolated) {
-			t.Errorf("%s: got %s with %+v: %q", c.test, res.Verdict, got, res.Reasons)
+			t.Errorf("%s: got %s with %+v: %q, want %s with %q", c.test, res.Verdict, got, res.Reasons, c.want, c.says)
 		}
 	}
 }

@@ -294,7 +294,7 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 			"none": harness.Valid, "drops-field": harness.Invalid, "field-returns": harness.Invalid,
 		} {
 			if res := runRing(t, 1, "fields", "model="+model, defect); res.Verdict != want {
-				t.Errorf("%s, %s: got %s: %q", model, defect, res.Verdict, res.Reasons)
+				t.Errorf("%s, %s: got %s: %q; want %s", model, defect, res.Verdict, res.Reasons, want)
 			}
 		}
 	}
@@ -364,7 +364,7 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 func TestClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
 	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
 	if res.Verdict != harness.Valid || !slices.Contains(res.Reasons, "not checked: keys with #") {
-		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
+		t.Errorf("got %s: %q, want valid, without a check of keys with #", res.Verdict, res.Reasons)
 	}
 }
 
@@ -395,7 +395,7 @@ func TestNodesMustNameTheSameOwnersInTheEnd(t *testing.T) {
 		res := runRing(t, 1, "unique", strings.Fields(words)...)
 		if c := claimNamed(res.Claims, "known owners"); c.Outcome != want ||
 			(res.Verdict == harness.Valid) != (want == harness.ClaimHeld) {
-			t.Errorf("%s: got %s with %+v: %q", words, res.Verdict, c, res.Reasons)
+			t.Errorf("%s: got %s with %+v: %q, want %s", words, res.Verdict, c, res.Reasons, want)
 		}
 	}
 }
@@ -406,7 +406,7 @@ func TestClaimOfListingsFollowsItsOwnChecker(t *testing.T) {
 	} {
 		res := runRing(t, 1, "scan", "ordered", defect)
 		if c := claimNamed(res.Claims, "listings"); res.Verdict != harness.Invalid || c.Outcome != want {
-			t.Errorf("%s: got %s with %+v", defect, res.Verdict, c)
+			t.Errorf("%s: got %s with %+v, want invalid with %s", defect, res.Verdict, c, want)
 		}
 	}
 	if c := claimNamed(runRing(t, 1, "unique", "skips-for-hash").Claims, "keys with /"); c.Name != "" {

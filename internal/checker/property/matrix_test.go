@@ -186,7 +186,7 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 		property.Verifies(final.Convergence(), property.Convergence),
 	})
 	if err == nil || !strings.Contains(err.Error(), "cannot check read-your-writes") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want a refusal to check read-your-writes", err)
 	}
 }
 
@@ -266,7 +266,7 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 	overwrites := res.Plan.Workload == "counter" || strings.HasPrefix(res.Plan.Workload, "txn-")
 	if d == fallsBehind && !overwrites && slices.ContainsFunc(kinds, lost) ||
 		d == keepsNothing && slices.Contains(kinds, "stale-replica") {
-		t.Errorf("found %v", kinds)
+		t.Errorf("found %v, want lost writes and stale replicas kept apart", kinds)
 	}
 
 	named := map[defect]string{forgetsDeletes: "resurrected", buriesWrites: "buried-write"}[d]

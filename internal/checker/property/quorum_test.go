@@ -153,7 +153,7 @@ func TestQuorumAgreesWithBruteForce(t *testing.T) {
 			h, want := historyOfCalls(append(writes, reads...)), isRegular(data, writes, reads)
 			f := property.Quorum{Type: data}.Regular().Check(t.Context(), h)
 			if want != (f.Verdict == harness.Valid) {
-				t.Fatalf("got %s: %s\n%s", f.Verdict, f.Summary, checkertest.Print(h))
+				t.Fatalf("got %s (%s), want valid: %t\n%s", f.Verdict, f.Summary, want, checkertest.Print(h))
 			}
 			if want {
 				valid++
@@ -208,7 +208,7 @@ func TestWeakerModelsMeasureStaleness(t *testing.T) {
 				return strings.Contains(f.Summary, "reads were stale, by up to 0.") &&
 					strings.HasSuffix(f.Summary, "--promises "+stronger)
 			}) {
-				t.Errorf("%s: got %+v", model, res.Findings)
+				t.Errorf("%s: got %+v, want a summary of stale reads that suggests %s", model, res.Findings, stronger)
 			}
 		})
 	}

@@ -70,8 +70,7 @@ func (l livenessChecker) newRecoveryCheck(
 		answeredFinalRead: make(map[harness.NodeID]bool),
 		unread:            make(map[harness.NodeID]unreadKeys),
 		lastFailedRead:    make(map[harness.NodeID]harness.Op),
-		found: finding.Collect(finding.Terms{},
-			PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
+		found:             finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
 	c.unusualWrites = l.unusualWrites
 	if down := c.nodes.Refusing(); len(down) > 0 { // a run damages the nodes of only one role

@@ -124,9 +124,9 @@ func (s *clientSession) contradictedOp(read *operation) *operation {
 		}
 		shown := setOf(read.shown)
 		var first *operation
-		for element, by := range s.seen {
-			if !shown[element] && (first == nil || by.inv.Index < first.inv.Index) {
-				first = by
+		for element, shownBy := range s.seen {
+			if !shown[element] && (first == nil || shownBy.inv.Index < first.inv.Index) {
+				first = shownBy
 			}
 		}
 		return first

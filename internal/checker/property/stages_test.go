@@ -57,7 +57,7 @@ func TestViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 
 	f := property.LinearizableDeletes(0).Check(t.Context(), h)
 	if got := fmt.Sprint(f.Counts); got != "map[not-linearizable:1 phantom:1 resurrected:5]" {
-		t.Errorf("linearizable: %s: %s", got, f.Summary)
+		t.Errorf("linearizable: %s: %s, want 1 not-linearizable, 1 phantom and 5 resurrected", got, f.Summary)
 	}
 
 	h.do(harness.Put, "lost", "v")
@@ -69,7 +69,7 @@ func TestViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 
 	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)
 	if f.Counts["phantom"] != 1 || f.Counts["stale-read"] == 0 {
-		t.Errorf("quorum: %v", f.Counts)
+		t.Errorf("quorum: %v, want 1 phantom and some stale reads", f.Counts)
 	}
 }
 

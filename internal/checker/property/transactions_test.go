@@ -85,6 +85,6 @@ func TestAbortedTransactionsAreNotAnOutage(t *testing.T) {
 	}
 
 	if f := property.Liveness().Check(t.Context(), h); f.Verdict != harness.Valid {
-		t.Errorf("got %s: %s", f.Verdict, f.Summary)
+		t.Errorf("got %s: %s, want valid", f.Verdict, f.Summary)
 	}
 }
