@@ -20,7 +20,7 @@ func TestOnlyALongSevereOverloadUntilTheEndStarvesARecovery(t *testing.T) {
 		result, _ := json.Marshal([]Overload{o})
 		h := []harness.Op{{Phase: harness.Settle, Time: 30 * s, Result: result}}
 		if got := Starved(h, 25*s); got != want {
-			t.Errorf("%+v: got %v", o, got)
+			t.Errorf("%+v: got %v, want %v", o, got, want)
 		}
 	}
 }
@@ -72,7 +72,7 @@ func TestOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
 	} {
 		f := Checker().(harness.Briefed).Brief(plan).Check(t.Context(), outageUnderPause([]Overload{o}))
 		if f.Verdict != want {
-			t.Errorf("%+v: got %s: %s", o, f.Verdict, f.Summary)
+			t.Errorf("%+v: got %s: %s, want %s", o, f.Verdict, f.Summary, want)
 		}
 	}
 }
