@@ -92,7 +92,7 @@ func TestAmongChecksOnlySelectedKeys(t *testing.T) {
 	for key, want := range map[string]harness.Verdict{"a": harness.Valid, "b": harness.Invalid} {
 		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, Contents(true))
 		if f := c.Check(t.Context(), h); f.Verdict != want || f.Checker != "some" || c.Name() != "some" {
-			t.Errorf("key %s: %s: %s", key, f.Verdict, f.Summary)
+			t.Errorf("key %s: %s: %s, want %s under the wrapper's name", key, f.Verdict, f.Summary, want)
 		}
 	}
 }

@@ -34,7 +34,7 @@ func TestCanceledCheckIsUnknown(t *testing.T) {
 	h := checkertest.Simulate(1, checkertest.Correct)
 	for _, c := range append(allCheckers(), ShareIndex(Sanity(), LostWrites())...) {
 		if f := c.Check(ctx, h); f.Verdict != harness.Unknown || !strings.Contains(f.Summary, "enough") {
-			t.Errorf("%s: got %s: %s", c.Name(), f.Verdict, f.Summary)
+			t.Errorf("%s: got %s: %s, want unknown with the cause of the cancellation", c.Name(), f.Verdict, f.Summary)
 		}
 	}
 }
@@ -42,7 +42,7 @@ func TestCanceledCheckIsUnknown(t *testing.T) {
 func TestEmptyHistoryIsUnknown(t *testing.T) {
 	for _, c := range allCheckers() {
 		if f := c.Check(t.Context(), nil); f.Verdict != harness.Unknown || f.Summary == "" || f.Checker != c.Name() {
-			t.Errorf("%s: got %+v", c.Name(), f)
+			t.Errorf("%s: got %+v, want unknown with a summary and the checker's name", c.Name(), f)
 		}
 	}
 }
@@ -56,7 +56,7 @@ func TestDuplicateValuesGiveUnknown(t *testing.T) {
 	for _, c := range []harness.Checker{Sanity(), LostWrites(), Linearizable(Budget{}), Zones()} {
 		if f := c.Check(t.Context(), again); f.Verdict != harness.Unknown ||
 			!strings.Contains(f.Summary, "both wrote") {
-			t.Errorf("%s: got %s: %s", c.Name(), f.Verdict, f.Summary)
+			t.Errorf("%s: got %s: %s, want unknown because of the duplicate value", c.Name(), f.Verdict, f.Summary)
 		}
 	}
 }
@@ -94,7 +94,7 @@ func TestHistoriesOfACorrectStoreAreValid(t *testing.T) {
 		}
 		for _, c := range checkers {
 			if f := c.Check(t.Context(), h); f.Verdict != harness.Valid {
-				t.Fatalf("seed %d: %s: %s: %s\n%s",
+				t.Fatalf("seed %d: %s: got %s, want valid: %s\n%s",
 					seed, c.Name(), f.Verdict, f.Summary, strings.Join(stories(f), "\n"))
 			}
 		}

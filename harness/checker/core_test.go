@@ -103,7 +103,7 @@ func TestCounterexampleKeepsWritesThatCASNeeds(t *testing.T) {
 		h, register := checkertest.History(t, c.history), m.Checkers()[0]
 		f := register.Check(t.Context(), h)
 		if len(f.Anomalies) != 1 {
-			t.Fatalf("%s: got %+v", c.name, f)
+			t.Fatalf("%s: got %+v, want one anomaly", c.name, f)
 		}
 		got := slices.DeleteFunc(counterexample.Of(t.Context(), register, h, f, f.Anomalies[0]),
 			func(i int) bool { return h[i].Kind != harness.Invoke })
