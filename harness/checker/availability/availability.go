@@ -153,7 +153,7 @@ func (o outcomeCounts) addToFigures(figures map[string]float64, name string) {
 // partition.
 func countOutcomes(h *batch.History) (figures map[string]float64, summary string) {
 	faults, all, requests := timeline.Windows(h.Shared()), timeline.NodesOf(h.Outline()), h.Requests()
-	by, smaller, larger := make([]outcomeCounts, len(faults)),
+	byFault, smaller, larger := make([]outcomeCounts, len(faults)),
 		make([]outcomeCounts, len(faults)), make([]outcomeCounts, len(faults))
 	var faultTimes batch.Intervals
 	for i, w := range faults {
@@ -163,7 +163,7 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 		minority := timeline.Minority(w.Fault, all)
 		for r := range requests.Overlapping(began, w.To).All() {
 			one := outcomeOf(r.Done.Kind)
-			by[i] = by[i].plus(one)
+			byFault[i] = byFault[i].plus(one)
 			switch {
 			case minority == nil:
 			case r.Done.Time < w.From: // the sides were not fully separated yet
@@ -190,14 +190,14 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 	}
 	outside.addToFigures(figures, "outside")
 	inside.addToFigures(figures, "inside")
-	both := outside.plus(inside)
-	summary = fmt.Sprintf("%d of %d operations succeeded", both.ok, both.total())
+	total := outside.plus(inside)
+	summary = fmt.Sprintf("%d of %d operations succeeded", total.ok, total.total())
 	if inside.total() > 0 {
 		summary += fmt.Sprintf(", and %d of %d during faults", inside.ok, inside.total())
 	}
 	var small outcomeCounts
 	for i, w := range faults {
-		by[i].addToFigures(figures, w.Fault.ID)
+		byFault[i].addToFigures(figures, w.Fault.ID)
 		smaller[i].addToFigures(figures, w.Fault.ID+"/minority")
 		larger[i].addToFigures(figures, w.Fault.ID+"/majority")
 		small = small.plus(smaller[i])

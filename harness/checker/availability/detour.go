@@ -52,9 +52,10 @@ func (m *availabilityModel) describeDetour(r calls.Call, at *timeline.Reach) str
 	return ""
 }
 
-func explainDetour(r calls.Call, how string) harness.Anomaly {
+func explainDetour(r calls.Call, detour string) harness.Anomaly {
 	return anomalyOf(r,
-		fmt.Sprintf("%s of key %s, called at %s, %s.", story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), how),
+		fmt.Sprintf("%s of key %s, called at %s, %s.",
+			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), detour),
 		"The store reported: "+story.Replies(r.Done.Meta)+".",
 	)
 }

@@ -148,8 +148,8 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	if m.isMisrouted(r) {
 		c.Add(Misrouted, r.Inv.Index, func() harness.Anomaly { return explainMisrouted(r) })
 	}
-	if how := m.describeDetour(r, at); how != "" {
-		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDetour(r, how) })
+	if detour := m.describeDetour(r, at); detour != "" {
+		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDetour(r, detour) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
 		return // the client may have contacted a node other than the recorded one
@@ -188,7 +188,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 // to report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
 // mix up contexts on purpose.
 func (m *availabilityModel) isValidRequest(r calls.Call) bool {
-	if of, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 && (!known || of.key != r.Inv.Key) {
+	if issued, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 && (!known || issued.key != r.Inv.Key) {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
@@ -219,23 +219,23 @@ func (m *availabilityModel) isDecidable(r calls.Call, at *timeline.Reach) bool {
 	if len(r.Inv.Context) == 0 {
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	of, known := m.issued[string(r.Inv.Context)]
+	issued, known := m.issued[string(r.Inv.Context)]
 	switch {
-	case !known || of.key != r.Inv.Key:
+	case !known || issued.key != r.Inv.Key:
 		return false
 	case r.Inv.IsWrite():
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	return m.mustSatisfySession(r, of, at)
+	return m.mustSatisfySession(r, issued, at)
 }
 
 // mustSatisfySession reports whether the nodes that a session's read can reach must have all that
 // the session has seen. They must if the session's last response came from one of them, and they
 // have been an isolated group since before that request. Such a read asks every node that may
 // respond, so it needs no time for failure detection.
-func (m *availabilityModel) mustSatisfySession(r calls.Call, of issuedContext, at *timeline.Reach) bool {
-	return m.owners != nil && len(at.ReadOnly) == 0 && of.till <= r.Inv.Time &&
-		m.timeline.Unchanged(of.from, r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, of.node)
+func (m *availabilityModel) mustSatisfySession(r calls.Call, issued issuedContext, at *timeline.Reach) bool {
+	return m.owners != nil && len(at.ReadOnly) == 0 && issued.till <= r.Inv.Time && m.timeline.Unchanged(issued.from,
+		r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, issued.node)
 }
 
 // noteContext records the context that a response returned.
