@@ -193,20 +193,20 @@ func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found
 		s.cells += len(clock)
 	}
 
-	of := s.known[h.key]
-	list := of[q]
+	bySession := s.known[h.key]
+	list := bySession[q]
 	if n := len(list); n > 0 {
 		set = list[n-1].set.Union(set)
 	}
-	of[q] = append(list, observedWrites{clock.At(q), line, set})
+	bySession[q] = append(list, observedWrites{clock.At(q), line, set})
 }
 
 // checkGet verifies that a get covers every write to its key that happened before it.
 func (s *clockSweep) checkGet(h lineEffect, k *index.Key, clock index.Vector, found func(missingWrite)) {
 	a := &k.Answers[h.number]
-	of := s.known[h.key]
+	bySession := s.known[h.key]
 	worst := missingWrite{}
-	for q, list := range of {
+	for q, list := range bySession {
 		n := clock.At(q)
 		j := sort.Search(len(list), func(j int) bool { return list[j].seq > n })
 		if j == 0 || a.Covered.Covers(list[j-1].set) {

@@ -172,15 +172,15 @@ func explainSessionViolation(k *index.Key, x *index.Index, v sessionViolation) h
 			k.TellAnswer(seen)+".",
 		)
 	default:
-		by := k.Lines[k.Writes[v.dependentWrite].Inv]
-		out.Ops = append(out.Ops, by.Index)
+		dependent := k.Lines[k.Writes[v.dependentWrite].Inv]
+		out.Ops = append(out.Ops, dependent.Index)
 		what := "written"
 		if v.kind == ReadOvertaken {
 			what = "read"
 			out.Ops = append(out.Ops, k.Lines[k.Answers[v.earlierAnswer].Done].Index)
 		}
 		out.Story = append(out.Story, fmt.Sprintf("%s shows %s, but not %s, which process %d had %s before.",
-			story.Subject(get), story.Op(by), story.Op(put), by.Process, what))
+			story.Subject(get), story.Op(dependent), story.Op(put), dependent.Process, what))
 	}
 
 	out.Story = append(out.Story, k.TellAnswer(a)+".")

@@ -80,11 +80,11 @@ func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Ano
 		k.TellAnswer(a) + ".",
 	}
 
-	told := make(map[int32]bool)
+	explained := make(map[int32]bool)
 	seen := k.Seen(a)
 	for _, s := range seen {
-		if why := whyTooMany(k, seen, s); s >= 0 && why != "" && !told[s] {
-			told[s] = true
+		if why := whyTooMany(k, seen, s); s >= 0 && why != "" && !explained[s] {
+			explained[s] = true
 			inv := k.Lines[k.Writes[s].Inv]
 			out.Ops = append(out.Ops, inv.Index)
 			out.Story = append(out.Story, fmt.Sprintf("%s is one too many: %s.", story.Subject(inv), why))
