@@ -68,15 +68,15 @@ func (s sessionSums) total() int {
 }
 
 // signedAmount returns the signed amount that a write adds to a counter.
-func signedAmount(action, element string) (by int, ok bool) {
-	by, err := strconv.Atoi(element)
+func signedAmount(action, element string) (amount int, ok bool) {
+	amount, err := strconv.Atoi(element)
 	switch {
 	case err != nil:
 		return 0, false
 	case action == Increment:
-		return by, true
+		return amount, true
 	case action == Decrement:
-		return -by, true
+		return -amount, true
 	}
 	return 0, false
 }
@@ -107,20 +107,20 @@ func newTimedSums(all []increment) timedSums {
 }
 
 func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) runningSum {
-	some := make([]increment, 0, len(all))
+	selected := make([]increment, 0, len(all))
 	for _, i := range all {
 		if at, ok := when(i); ok {
 			i.call = at
-			some = append(some, i)
+			selected = append(selected, i)
 		}
 	}
 
-	slices.SortFunc(some, func(a, b increment) int { return cmp.Compare(a.call, b.call) })
+	slices.SortFunc(selected, func(a, b increment) int { return cmp.Compare(a.call, b.call) })
 	r := runningSum{
-		at: make([]time.Duration, len(some)),
-		up: make([]int, len(some)+1), down: make([]int, len(some)+1),
+		at: make([]time.Duration, len(selected)),
+		up: make([]int, len(selected)+1), down: make([]int, len(selected)+1),
 	}
-	for n, i := range some {
+	for n, i := range selected {
 		r.at[n], r.up[n+1], r.down[n+1] = i.call, r.up[n]+max(i.amount, 0), r.down[n]+max(-i.amount, 0)
 	}
 	return r

@@ -151,8 +151,8 @@ func possibleSums(increments []increment, from time.Duration) rangeSet {
 	}
 
 	s := rangeSet{{sum, sum}}
-	for _, by := range optional {
-		if s = s.unionShifted(by); len(s) > rangesMax {
+	for _, amount := range optional {
+		if s = s.unionShifted(amount); len(s) > rangesMax {
 			s = rangeSet{{s[0].low, s[len(s)-1].high}}
 		}
 	}
@@ -160,15 +160,15 @@ func possibleSums(increments []increment, from time.Duration) rangeSet {
 }
 
 // unionShifted returns the union of s and of s with by added to each number.
-func (s rangeSet) unionShifted(by int) rangeSet {
-	both := slices.Clone(s)
+func (s rangeSet) unionShifted(amount int) rangeSet {
+	union := slices.Clone(s)
 	for _, r := range s {
-		both = append(both, intRange{r.low + by, r.high + by})
+		union = append(union, intRange{r.low + amount, r.high + amount})
 	}
 
-	slices.SortFunc(both, func(a, b intRange) int { return cmp.Compare(a.low, b.low) })
-	out := both[:1]
-	for _, r := range both[1:] {
+	slices.SortFunc(union, func(a, b intRange) int { return cmp.Compare(a.low, b.low) })
+	out := union[:1]
+	for _, r := range union[1:] {
 		if last := &out[len(out)-1]; r.low <= last.high+1 {
 			last.high = max(last.high, r.high)
 		} else {

@@ -187,7 +187,7 @@ func TestListsByOutcome(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			f := List().Check(t.Context(), plainHistory(t, harness.Append, c.words...))
 			if f.Verdict != c.verdict || c.kind != "" && f.Counts[c.kind] == 0 {
-				t.Errorf("got %s, %v: %s", f.Verdict, f.Counts, f.Summary)
+				t.Errorf("got %s, %v: %s; want %s with %q", f.Verdict, f.Counts, f.Summary, c.verdict, c.kind)
 			}
 		})
 	}

@@ -90,7 +90,8 @@ func TestSetsByOutcome(t *testing.T) {
 			f := Set().Check(t.Context(), plainHistory(t, harness.Add, c.words...))
 			if f.Verdict != c.verdict || c.kind != "" && f.Counts[c.kind] == 0 ||
 				c.figure != "" && f.Figures[c.figure] != c.want {
-				t.Errorf("got %s, %v, %v: %s", f.Verdict, f.Counts, f.Figures, f.Summary)
+				t.Errorf("got %s, %v, %v: %s; want %s with %q and %q = %v",
+					f.Verdict, f.Counts, f.Figures, f.Summary, c.verdict, c.kind, c.figure, c.want)
 			}
 			if c.verdict == harness.Invalid && (len(f.Anomalies) == 0 || len(f.Anomalies[0].Story) == 0) {
 				t.Error("the anomaly has no explanation")

@@ -105,13 +105,13 @@ type siblingCounter struct {
 func newSiblingCounter(k *index.Key) *siblingCounter {
 	n := &siblingCounter{Key: k}
 	for _, i := range slices.Sorted(maps.Keys(k.Changes)) {
-		by, ok := signedAmount(k.Changes[i].Action, k.Changes[i].Element)
+		amount, ok := signedAmount(k.Changes[i].Action, k.Changes[i].Element)
 		w := &k.Writes[i]
 		if !ok {
 			continue
 		}
 		inc := increment{
-			amount: by,
+			amount: amount,
 			call:   k.Times[w.Inv],
 			acked:  timeline.Forever,
 			failed: !w.Effective(),
@@ -180,12 +180,12 @@ func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector, t *sib
 func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *siblingCounterCounts) {
 	b := n.sums.bounds(timeline.Forever, timeline.Forever)
 	last := n.FinalReads()
-	whole, late := len(last) > 0, false
+	allRead, late := len(last) > 0, false
 	var short []func() harness.Anomaly // one for each replica that lacks increments
 	answered := 0
 	for i, r := range last {
 		if r.Answer == index.None {
-			whole = false
+			allRead = false
 			continue
 		}
 
@@ -216,7 +216,7 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *sib
 	if len(short) > 0 && (!x.Terms.ThroughNodes || len(short) == answered) {
 		c.Add(LostCount, len(n.increments), short[0])
 	}
-	if !whole {
+	if !allRead {
 		t.unread++
 	}
 	if late {

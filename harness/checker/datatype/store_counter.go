@@ -84,11 +84,11 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 
 		switch {
 		case inv.F == harness.Add:
-			by, err := strconv.Atoi(inv.Element)
+			amount, err := strconv.Atoi(inv.Element)
 			if err != nil {
 				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index, inv.Element)
 			}
-			i := increment{amount: by, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail}
+			i := increment{amount: amount, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail}
 			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
 		case inv.F != harness.Get:
 			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index, inv.F)
