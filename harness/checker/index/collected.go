@@ -49,10 +49,10 @@ func (k *Key) withTombstonesCollected() *Key {
 			if d.Inv > a.Done {
 				break // deletes are sorted by invocation
 			}
-			back := slices.ContainsFunc(k.Seen(a), func(s int32) bool {
+			resurrected := slices.ContainsFunc(k.Seen(a), func(s int32) bool {
 				return s >= 0 && d.Supersedes(&k.Writes[s])
 			})
-			if d.Effective() && !back && !d.In(a.Covered) {
+			if d.Effective() && !resurrected && !d.In(a.Covered) {
 				a.Covered = a.Covered.Union(d.Covered)
 			}
 		}

@@ -198,13 +198,13 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 		})
 	}
 
-	told := k.placements.sets[w.placement]
-	return affected(told.coordinator, func(v timeline.Window) bool {
+	reported := k.placements.sets[w.placement]
+	return affected(reported.coordinator, func(v timeline.Window) bool {
 		if d := v.Fault.Disk; d != nil && d.HarmsFile() { // healing this fault kills the node
 			return from <= v.To
 		}
 		return v.Fault.EndsProcesses() && v.Fault.Signal != "TERM" && from <= v.From
-	}) || !slices.ContainsFunc(told.copies, func(c storedCopy) bool {
+	}) || !slices.ContainsFunc(reported.copies, func(c storedCopy) bool {
 		return !affected(
 			c.node,
 			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },

@@ -118,10 +118,10 @@ func (s *Stream) addExplanations(ctx context.Context, again iter.Seq[harness.Op]
 		if out[i].Verdict != harness.Invalid {
 			continue
 		}
-		if told := s.checks[i].Check(ctx, h); told.Verdict == harness.Invalid {
-			out[i].Anomalies = told.Anomalies
-			if len(told.Anomalies) > 0 {
-				out[i].Summary += ": " + told.Anomalies[0].Story[0]
+		if explained := s.checks[i].Check(ctx, h); explained.Verdict == harness.Invalid {
+			out[i].Anomalies = explained.Anomalies
+			if len(explained.Anomalies) > 0 {
+				out[i].Summary += ": " + explained.Anomalies[0].Story[0]
 			}
 		}
 	}
