@@ -86,7 +86,7 @@ func parseEtcdLog(t testing.TB, name string) (h []harness.Op) {
 func TestKnownVerdictsOfTheEtcdCorpus(t *testing.T) {
 	files, err := filepath.Glob(filepath.Join(corpusDir(t), "jepsen", "etcd_*.log"))
 	if err != nil || len(files) != 103 {
-		t.Fatalf("%d logs, %v", len(files), err)
+		t.Fatalf("%d logs, %v; want 103 logs", len(files), err)
 	}
 
 	counts := map[harness.Verdict]int{}

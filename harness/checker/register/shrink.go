@@ -73,8 +73,8 @@ func (k *casKey) shrink(ctx context.Context) []int {
 }
 
 // relevantSince returns those of the operations that are relevant from the given time on.
-func (s *shrinker) relevantSince(some []int, from time.Duration) []int {
-	return slices.DeleteFunc(slices.Clone(some), func(i int) bool {
+func (s *shrinker) relevantSince(subset []int, from time.Duration) []int {
+	return slices.DeleteFunc(slices.Clone(subset), func(i int) bool {
 		o := s.ops[i]
 		return o.Return < from || o.readOnly() && (o.Call < from || o.Return > s.to)
 	})
@@ -82,12 +82,12 @@ func (s *shrinker) relevantSince(some []int, from time.Duration) []int {
 
 // isNonLinearizable reports whether the operations are definitely non-linearizable between from and
 // s.to. An operation that spans either bound is treated as indeterminate.
-func (s *shrinker) isNonLinearizable(some []int, from time.Duration) bool {
+func (s *shrinker) isNonLinearizable(subset []int, from time.Duration) bool {
 	if s.ctx.Err() != nil || time.Now().After(s.limit.until) {
 		return false
 	}
 	var steps []SearchStep
-	for _, i := range s.relevantSince(some, from) {
+	for _, i := range s.relevantSince(subset, from) {
 		o := s.ops[i].SearchStep
 		if o.Call < from || o.Return > s.to {
 			o.Return, o.Unknown = timeline.Forever, true

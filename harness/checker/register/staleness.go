@@ -203,10 +203,10 @@ func (v *versionedRegister) minimize() *versionedRegister {
 func (v *versionedRegister) withoutWrites(from, to int) *versionedRegister {
 	out := &versionedRegister{writes: slices.Delete(slices.Clone(v.writes), from, to)}
 	for _, r := range v.reads {
-		switch of := int(r.write); {
-		case of >= to:
+		switch write := int(r.write); {
+		case write >= to:
 			r.write -= int32(to - from)
-		case of >= from:
+		case write >= from:
 			continue
 		}
 		out.reads = append(out.reads, r)

@@ -97,11 +97,11 @@ func (b *orderFromEnd) placeWrite(w int32) (before int32, ok bool) {
 
 	before = index.None
 	for r := b.reads.last(); r != index.None && b.v.reads[r].call > end; r = b.reads.last() {
-		if of := b.v.reads[r].write; of != w {
-			if before != index.None && before != of {
+		if write := b.v.reads[r].write; write != w {
+			if before != index.None && before != write {
 				return index.None, false
 			}
-			before = of
+			before = write
 		}
 		b.takeRead(r)
 	}

@@ -87,10 +87,10 @@ func newVersionedRegister(k *index.Key) (v *versionedRegister, why string) {
 	}
 
 	for i := range v.reads {
-		if of := v.reads[i].write; of == index.None {
+		if write := v.reads[i].write; write == index.None {
 			v.reads[i].write = 0
 		} else {
-			v.reads[i].write = number[of]
+			v.reads[i].write = number[write]
 		}
 	}
 

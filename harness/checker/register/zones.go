@@ -174,13 +174,13 @@ func forEachConflictingPair(f, s []time.Duration, found func(i, j int) bool) {
 // clusterByValue groups operations by value. It returns a conflict instead if a read returned a
 // value that was not written before the read ended.
 func clusterByValue(ops []registerOp) ([]*valueCluster, *conflict) {
-	by := make(map[string]*valueCluster, len(ops)/2)
-	by[""] = &valueCluster{f: initialWriteTime, s: initialWriteTime}
-	order := []*valueCluster{by[""]}
+	byValue := make(map[string]*valueCluster, len(ops)/2)
+	byValue[""] = &valueCluster{f: initialWriteTime, s: initialWriteTime}
+	order := []*valueCluster{byValue[""]}
 	for i := range ops {
 		if o := &ops[i]; o.write {
 			c := &valueCluster{value: o.value, write: o, first: o, last: o, f: o.ret, s: o.call}
-			by[o.value] = c
+			byValue[o.value] = c
 			order = append(order, c)
 		}
 	}
@@ -190,7 +190,7 @@ func clusterByValue(ops []registerOp) ([]*valueCluster, *conflict) {
 		if o.write {
 			continue
 		}
-		c := by[o.value]
+		c := byValue[o.value]
 		if c == nil {
 			return nil, &conflict{read: o}
 		}
