@@ -33,7 +33,7 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 
 	nodes := 0
 	var doubts []string
-	bad := corruptedNodes(x.Faults)
+	corrupted := corruptedNodes(x.Faults)
 	for _, op := range x.Audits {
 		if op.Kind == harness.OK {
 			nodes++
@@ -41,12 +41,12 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
-			if mayBeBeyondRepair(flaw, op.Node, bad) {
+			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
 				doubts = append(doubts,
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
 				continue
 			}
-			if flaw.Kind == harness.EndlessRepair && len(bad) > 1 {
+			if flaw.Kind == harness.EndlessRepair && len(corrupted) > 1 {
 				doubts = append(doubts,
 					fmt.Sprintf("%s reports %s, and faults have damaged bytes of several owners", op.Node, flaw.What))
 				continue
@@ -79,9 +79,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 }
 
 // mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be
-// corrupted too. bad lists the nodes whose disks were corrupted by faults.
-func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, bad []harness.NodeID) bool {
-	return f.Kind == harness.DamagedRecord && len(bad) > 1 && slices.Contains(bad, n)
+// corrupted too. corrupted lists the nodes whose disks were corrupted by faults.
+func mayBeBeyondRepair(f harness.Flaw, n harness.NodeID, corrupted []harness.NodeID) bool {
+	return f.Kind == harness.DamagedRecord && len(corrupted) > 1 && slices.Contains(corrupted, n)
 }
 
 // corruptedNodes returns the distinct nodes whose disks a fault has corrupted.

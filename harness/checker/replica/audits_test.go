@@ -18,11 +18,11 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 	}}
 
 	for _, c := range []struct {
-		name   string
-		audits []harness.Op
-		bad    []harness.NodeID // nodes with corrupted disks
-		want   harness.Verdict
-		says   string
+		name      string
+		audits    []harness.Op
+		corrupted []harness.NodeID // nodes with corrupted disks
+		want      harness.Verdict
+		says      string
 	}{
 		{name: "all is well", audits: []harness.Op{
 			{Node: "n1", Kind: harness.OK},
@@ -56,23 +56,23 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 		},
 		{name: "a record that nothing damaged", audits: one, want: harness.Invalid, says: "damaged-record"},
 		{
-			name: "a record of the one bad disk", audits: one, bad: []harness.NodeID{"n1"},
+			name: "a record of the one bad disk", audits: one, corrupted: []harness.NodeID{"n1"},
 			want: harness.Invalid, says: "damaged-record",
 		},
 		{
-			name: "a record of two bad disks", audits: one, bad: []harness.NodeID{"n2", "n1"},
+			name: "a record of two bad disks", audits: one, corrupted: []harness.NodeID{"n2", "n1"},
 			want: harness.Unknown, says: "damaged bytes of other owners",
 		},
-		{name: "a record of another disk than those", audits: one, bad: []harness.NodeID{
+		{name: "a record of another disk than those", audits: one, corrupted: []harness.NodeID{
 			"n2",
 			"n3",
 		}, want: harness.Invalid, says: "damaged-record"},
 		{
-			name: "a difference without end", audits: endless, bad: []harness.NodeID{"n1"},
+			name: "a difference without end", audits: endless, corrupted: []harness.NodeID{"n1"},
 			want: harness.Invalid, says: "endless-repair",
 		},
 		{
-			name: "a difference of two bad disks", audits: endless, bad: []harness.NodeID{
+			name: "a difference of two bad disks", audits: endless, corrupted: []harness.NodeID{
 				"n3",
 				"n2",
 			},
@@ -82,10 +82,10 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			h := checkertest.History(t, "0 put x a ok")
-			if c.bad != nil {
+			if c.corrupted != nil {
 				f := harness.Fault{
 					ID: "disk-1", Kind: "disk", Name: harness.DiskBitFlips,
-					Nodes: c.bad, Disk: &harness.DiskFault{BitFlips: 0.5},
+					Nodes: c.corrupted, Disk: &harness.DiskFault{BitFlips: 0.5},
 				}
 				h = append(h, harness.Op{
 					Index: len(h), Process: harness.NemesisProcess,
@@ -113,7 +113,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 			}
 			if c.want == harness.Invalid &&
 				(f.Counts[c.audits[len(c.audits)-1].Flaws[0].Kind] != 1 || len(f.Anomalies) != 1) {
-				t.Errorf("got %v, %+v", f.Counts, f.Anomalies)
+				t.Errorf("got %v, %+v; want one anomaly of the kind that the last audit found", f.Counts, f.Anomalies)
 			}
 
 			// Only records that may be beyond repair excuse a store that does not finish.

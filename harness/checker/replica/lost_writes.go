@@ -181,9 +181,9 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 				continue
 			}
 			a := &k.Answers[r.Answer]
-			switch back := resurrectedWrite(k, w, a, x.Terms.Doubles); {
-			case back != index.None:
-				l.Returned = back
+			switch resurrected := resurrectedWrite(k, w, a, x.Terms.Doubles); {
+			case resurrected != index.None:
+				l.Returned = resurrected
 				l.Absent = append(l.Absent, r)
 			case a.Holds(w), w.Tombstone && !w.TombstoneKnown, k.Deleted(w, !k.NoTombstones):
 			// Clients of third-party stores need not name tombstones.

@@ -44,10 +44,10 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 		),
 	)
 	if l.Returned != index.None {
-		back := k.Lines[k.Writes[l.Returned].Inv]
-		a.Ops = append(a.Ops, back.Index)
+		resurrected := k.Lines[k.Writes[l.Returned].Inv]
+		a.Ops = append(a.Ops, resurrected.Index)
 		a.Story[0] = fmt.Sprintf("%s of key %s was acknowledged at %s and removed %s, which is there again at the end.",
-			story.Subject(inv), k.Name, story.Time(done.Time), story.Op(back))
+			story.Subject(inv), k.Name, story.Time(done.Time), story.Op(resurrected))
 	}
 
 	if s := story.Replies(done.Meta); s != "" {
@@ -76,17 +76,17 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 func explainSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
 	lost := &k.Writes[l.Write]
 	shown := k.Seen(&k.Answers[l.Absent[0].Answer])
-	told, unseen := 0, writeName(k, lost)
+	explained, unseen := 0, writeName(k, lost)
 	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
 	}
 
 	for _, s := range shown {
-		if s < 0 || told == storySuccessorsMax || int(s) == l.Returned {
+		if s < 0 || explained == storySuccessorsMax || int(s) == l.Returned {
 			continue
 		}
 
-		told++
+		explained++
 		w := &k.Writes[s]
 		inv := k.Lines[w.Inv]
 		a.Ops = append(a.Ops, inv.Index)

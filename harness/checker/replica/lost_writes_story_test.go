@@ -15,12 +15,12 @@ func TestLossNamesThePutThatGotTheSameToken(t *testing.T) {
 		h[1].Token, h[3].Token, h[1].Siblings, h[3].Siblings = []byte("1"), []byte(second), nil, nil
 		f := replica.LostWrites().Check(t.Context(), h)
 		if f.Verdict != harness.Invalid {
-			t.Fatalf("got %+v", f)
+			t.Fatalf("got %+v, want invalid", f)
 		}
 		story := f.Anomalies[0].Story
 		if strings.Contains(story[1], "same token: this one and put b") != same ||
 			!strings.Contains(strings.Join(story, " "), "No response to a client contained the lost put") {
-			t.Errorf("got %q", story)
+			t.Errorf("got %q, want a put that no response contained, and a note on the same token: %t", story, same)
 		}
 	}
 }
@@ -30,6 +30,6 @@ func TestResurrectedValueIsNotSaidToBeMissing(t *testing.T) {
 	f := replica.LostWrites().Check(t.Context(), h)
 	const want = "The first later response without the delete was that to replica-read"
 	if len(f.Anomalies) != 1 || !strings.HasPrefix(f.Anomalies[0].Story[1], want) {
-		t.Errorf("got %+v", f)
+		t.Errorf("got %+v, want one anomaly with %q", f, want)
 	}
 }

@@ -52,10 +52,10 @@ func checkProgress(_ context.Context, h []harness.Op) harness.Finding {
 
 // damageRemains reports whether an audit has found a record that may be beyond repair.
 func damageRemains(h []harness.Op) bool {
-	bad := corruptedNodes(timeline.Windows(h))
+	corrupted := corruptedNodes(timeline.Windows(h))
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
 		return slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {
-			return mayBeBeyondRepair(f, op.Node, bad)
+			return mayBeBeyondRepair(f, op.Node, corrupted)
 		})
 	})
 }
