@@ -149,12 +149,13 @@ func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 	}
 	if len(p.Faults) != 1 || p.Faults[0].Actual != "never injected" ||
 		p.Tiles[2].Value != "0 of 1" || p.Tiles[2].Class != "bad" {
-		t.Errorf("got %+v and %+v", p.Faults, p.Tiles)
+		t.Errorf("got %+v and %+v, want one fault that was never injected, and a bad tile with 0 of 1",
+			p.Faults, p.Tiles)
 	}
 
 	var told strings.Builder
 	if err := Text(&told, res); err != nil || !strings.Contains(told.String(), "never injected") {
-		t.Errorf("%v, told\n%s", err, &told)
+		t.Errorf("got error %v, want a text that says never injected:\n%s", err, &told)
 	}
 }
 
@@ -289,7 +290,7 @@ func TestPlotsAreBoundedWhateverTheTimes(t *testing.T) {
 			}
 			a := analyse(harness.Result{}, batch.Of(h))
 			if b := a.newTimeBuckets(); b.count > bucketsMax {
-				t.Fatalf("%d buckets", b.count)
+				t.Fatalf("%d buckets, want at most %d", b.count, bucketsMax)
 			}
 			figures, err := a.drawPlots()
 			if err != nil || !strings.Contains(string(figures[0].SVG), c.label) {

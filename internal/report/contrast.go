@@ -26,9 +26,9 @@ type Side struct {
 // of anomaly occurred, how many operations were acknowledged, and latencies.
 func Contrast(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
-	row := func(name string, of func(Side) string) {
+	row := func(name string, format func(Side) string) {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n",
-			name, plaintext.Line(of(a)), plaintext.Line(of(b))) // Flush reports errors
+			name, plaintext.Line(format(a)), plaintext.Line(format(b))) // Flush reports errors
 	}
 	row("", func(s Side) string { return plaintext.Clip(s.Name, 60) })
 	if a.version() != "" || b.version() != "" {
@@ -54,14 +54,14 @@ func Contrast(w io.Writer, a, b Side) error {
 	}
 
 	for _, l := range []struct {
-		name string
-		of   func(harness.Latency) time.Duration
+		name   string
+		format func(harness.Latency) time.Duration
 	}{
 		{"p50", func(l harness.Latency) time.Duration { return l.P50 }},
 		{"p99", func(l harness.Latency) time.Duration { return l.P99 }},
 		{"p99.9", func(l harness.Latency) time.Duration { return l.P999 }},
 	} {
-		row(l.name, func(s Side) string { return s.formatMedianLatency(l.of) })
+		row(l.name, func(s Side) string { return s.formatMedianLatency(l.format) })
 	}
 
 	if err := t.Flush(); err != nil {
@@ -108,10 +108,10 @@ func (s Side) formatAnomalyRate(kind string) string {
 }
 
 // formatMedianLatency formats the median of the runs' latencies, with the minimum and maximum.
-func (s Side) formatMedianLatency(of func(harness.Latency) time.Duration) string {
+func (s Side) formatMedianLatency(percentile func(harness.Latency) time.Duration) string {
 	var all []time.Duration
 	for _, res := range s.Runs {
-		if d := of(res.Latency); d > 0 {
+		if d := percentile(res.Latency); d > 0 {
 			all = append(all, d)
 		}
 	}

@@ -100,7 +100,7 @@ func expectNowhere(t *testing.T, r hunt.Result, texts ...string) {
 	for _, report := range huntReports(t, r) {
 		for _, text := range texts {
 			if strings.Contains(report, text) {
-				t.Fatalf("%q is in\n%s", text, report)
+				t.Fatalf("want no %q, got\n%s", text, report)
 			}
 		}
 	}
@@ -123,7 +123,7 @@ whole cluster  ok         ok    ok         -
 `
 
 	if got := HuntText(r); !strings.Contains(got, want) {
-		t.Errorf("got\n%s", got)
+		t.Errorf("got\n%s\nwant it to contain %q", got, want)
 	}
 	expectInOrder(t, huntOf("", runsWithOldBugs()[1]), "may also occur without faults")
 }
@@ -132,7 +132,7 @@ func TestGridKeepsNamesAsText(t *testing.T) {
 	reports := huntReports(t, huntOf("", runUnder("a|<script>", "set phantom k")))
 	if strings.Contains(reports[0], "<script>") || strings.Contains(reports[0], "<broke>") ||
 		!strings.Contains(reports[2], `| no faults | a\|&lt;script> | power |`) {
-		t.Errorf("got %s\n%s", reports[0], reports[2])
+		t.Errorf("want escaped names, got %s\n%s", reports[0], reports[2])
 	}
 }
 

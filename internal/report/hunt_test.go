@@ -32,7 +32,7 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 
 	page, err := os.ReadFile(filepath.Join(dir, HuntFile))
 	if err != nil || strings.Contains(string(page), text) {
-		t.Fatalf("got %v and\n%s", err, page)
+		t.Fatalf("got %v and\n%s\nwant a page without %q", err, page, text)
 	}
 
 	for _, want := range []string{
@@ -67,7 +67,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 
 	page, _ := os.ReadFile(filepath.Join(dir, HuntFile))
 	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
-		t.Errorf("got %s\n%s", page, &xml)
+		t.Errorf("want an escaped page and 2 JUnit failures, got %s\n%s", page, &xml)
 	}
 
 	for _, text := range []string{
@@ -99,7 +99,7 @@ func TestNewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
 		p := huntPage{hunt.Result{Plan: hunt.Plan{Image: "a", EarlierImage: earlier}}}
 		got := strings.Join(p.newNamedFailure(hunt.Group{Kind: hunt.Kind{Name: "crash in f"}, Count: 1}).Notes, "")
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
-			t.Errorf("after %q: got %q", earlier, got)
+			t.Errorf("after %q: got %q, want %q", earlier, got, want)
 		}
 	}
 }

@@ -282,6 +282,6 @@ func TestDamagedTraceIsAnError(t *testing.T) {
 		t.Fatal(err)
 	}
 	if err := Write(dir, s.res, s.h); err == nil || !strings.Contains(err.Error(), "trace") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error about the trace", err)
 	}
 }

@@ -88,6 +88,6 @@ func TestStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 	const want = "<pre>&#43;5.100 s  n1.log: repaired p-k1 &lt;b&gt;\n&#43;5.500 s  n1 has started\n" +
 		"&#43;5.600 s  n1.log: ERROR: timeout 1</pre>"
 	if _, got, _ := strings.Cut(string(page), "restarts at that time:</p>"); !strings.HasPrefix(got, want) {
-		t.Errorf("got %.400s", got)
+		t.Errorf("got %.400s, want the prefix %s", got, want)
 	}
 }

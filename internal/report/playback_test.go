@@ -83,7 +83,7 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	w = httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/run/", nil))
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "Live view") {
-		t.Fatalf("got %d, %.300s", w.Code, w.Body)
+		t.Fatalf("got %d, %.300s; want 200 and the live view", w.Code, w.Body)
 	}
 	if strings.Contains(w.Body.String(), "<b>0</b><span>operations") {
 		t.Error("no operation is counted")

@@ -247,18 +247,18 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 	room := opRowsMax - len(proof)
 	for _, list := range [][]call{a.calls, a.finalReads} {
 		for _, c := range list {
-			is := proof[c.inv.Index]
+			isEvidence := proof[c.inv.Index]
 			switch {
-			case !is && !keys[c.inv.Key] &&
+			case !isEvidence && !keys[c.inv.Key] &&
 				!slices.ContainsFunc(c.inv.Keys, func(key string) bool { return keys[key] }):
 				continue
-			case !is && room <= 0:
+			case !isEvidence && room <= 0:
 				cut = true
 				continue
-			case !is:
+			case !isEvidence:
 				room--
 			}
-			rows = append(rows, opRowOf(c, is))
+			rows = append(rows, opRowOf(c, isEvidence))
 		}
 	}
 

@@ -48,7 +48,7 @@ func Handler(results string) (http.Handler, error) {
 
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
 		w.Header().Set("Cache-Control", staleTime)
-		if dir, is := strings.CutSuffix(r.URL.Path, "/"); is {
+		if dir, isDir := strings.CutSuffix(r.URL.Path, "/"); isDir {
 			if res, ops, ok := readRunInProgress(r.Context(), root.FS(), strings.TrimPrefix(dir, "/")); ok {
 				defer ops.Close()
 				if err := serveRunInProgress(w, res, ops, r.URL.Query().Has("playback")); err != nil {

@@ -103,7 +103,7 @@ func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	} {
 		if code, body, head := get(url); code != http.StatusOK || !strings.Contains(body, want) ||
 			head.Get("Cache-Control") == "" {
-			t.Errorf("%s: got %d, %q", url, code, body)
+			t.Errorf("%s: got %d, %q; want 200, a Cache-Control header and %q", url, code, body, want)
 		}
 	}
 
@@ -114,7 +114,7 @@ func TestIndexListsRunsAndTheirFilesAreServed(t *testing.T) {
 	for _, url := range []string{"/out", "/../secret", "/none/"} {
 		if code, body, _ := get(url); code == http.StatusOK ||
 			strings.Contains(body, "secret") && !strings.Contains(body, "/secret") {
-			t.Errorf("%s: got %d, %q", url, code, body)
+			t.Errorf("%s: got %d, %q; want a refusal without the secret", url, code, body)
 		}
 	}
 }
@@ -127,7 +127,7 @@ func TestFolderWithoutRunsSaysSo(t *testing.T) {
 	w := httptest.NewRecorder()
 	h.ServeHTTP(w, httptest.NewRequest(http.MethodGet, "/", nil))
 	if w.Code != http.StatusOK || !strings.Contains(w.Body.String(), "No runs here") {
-		t.Errorf("got %d, %q", w.Code, w.Body)
+		t.Errorf("got %d, %q; want 200 and a note that there are no runs", w.Code, w.Body)
 	}
 	if _, err := Handler(filepath.Join(t.TempDir(), "none")); err == nil {
 		t.Error("a folder that is not there is shown")

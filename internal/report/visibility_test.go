@@ -49,6 +49,6 @@ func TestVisibilityPlotIncludesPrediction(t *testing.T) {
 	}}}, batch.Of(nil)).visibilityPlot()
 	if len(p.legend) != 2 || !strings.HasSuffix(p.legend[1].Label, "N=3 R=1 W=2") ||
 		p.legend[1].Role == p.legend[0].Role {
-		t.Errorf("told: %+v", p.legend)
+		t.Errorf("got the legend %+v, want a second entry for N=3 R=1 W=2 in its own colour", p.legend)
 	}
 }
