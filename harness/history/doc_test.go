@@ -25,7 +25,7 @@ func TestDocumentedHistoryIsWellFormed(t *testing.T) {
 
 	ops, notes, err := Read(strings.NewReader(strings.Join(lines, "")))
 	if err != nil || len(notes) > 0 || len(ops) != 6 {
-		t.Fatalf("%d operations, %v, %v", len(ops), notes, err)
+		t.Fatalf("%d operations, %v, %v; want 6 operations without notes", len(ops), notes, err)
 	}
 	if err := Validate(ops); err != nil {
 		t.Error(err)

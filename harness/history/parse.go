@@ -94,23 +94,23 @@ var ErrCut = errors.New("not an operation: it ends too early")
 
 // readableJSONError rewrites an error of the parser for a user who does not know Go.
 func readableJSONError(err error) error {
-	var wrong *json.SemanticError
+	var semanticErr *json.SemanticError
 	var broken *jsontext.SyntacticError
 	switch {
 	case errors.Is(err, ErrTooLong):
 		return ErrTooLong
-	case errors.As(err, &wrong):
-		field := strings.ReplaceAll(strings.TrimPrefix(string(wrong.JSONPointer), "/"), "/", ".")
+	case errors.As(err, &semanticErr):
+		field := strings.ReplaceAll(strings.TrimPrefix(string(semanticErr.JSONPointer), "/"), "/", ".")
 		switch {
 		case field == "":
 			return errors.New("not an operation: want a JSON object")
 		case errors.Is(err, json.ErrUnknownName):
 			return fmt.Errorf("not an operation: there is no field %.60q; docs/reference/HISTORY.md lists them", field)
-		case wrong.Err != nil && wrong.JSONKind == '"':
-			return fmt.Errorf("not an operation: field %q: %w", field, wrong.Err)
+		case semanticErr.Err != nil && semanticErr.JSONKind == '"':
+			return fmt.Errorf("not an operation: field %q: %w", field, semanticErr.Err)
 		}
-		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s",
-			field, strings.TrimSpace(wrong.JSONKind.String()+" "+string(wrong.JSONValue)), jsonType(wrong.GoType))
+		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field, strings.TrimSpace(
+			semanticErr.JSONKind.String()+" "+string(semanticErr.JSONValue)), jsonType(semanticErr.GoType))
 	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):
 		return fmt.Errorf("not an operation: field %q is set twice", broken.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):

@@ -17,7 +17,7 @@ import (
 func TestMalformedLinesAreRefusedWithLineAndReason(t *testing.T) {
 	files, err := filepath.Glob("testdata/malformed/*.jsonl")
 	if err != nil || len(files) < 15 {
-		t.Fatalf("%d files, %v", len(files), err)
+		t.Fatalf("%d files, %v; want at least 15 files", len(files), err)
 	}
 
 	for _, file := range files {
@@ -63,7 +63,7 @@ func TestEndlessLineIsRefused(t *testing.T) {
 	in := &endlessReader{}
 	_, _, err := Read(in)
 	if err == nil || !strings.Contains(err.Error(), "line 1: longer than 64 MiB") {
-		t.Errorf("got %v", err)
+		t.Errorf("got %v, want an error that line 1 is longer than 64 MiB", err)
 	}
 	if in.given > 2*LineMax {
 		t.Errorf("%d bytes were read of a line of %d at most", in.given, LineMax)
@@ -75,7 +75,7 @@ func TestLongLineIsRead(t *testing.T) {
 	line := fmt.Sprintf(`{"index":0,"time":1,"process":0,"kind":"invoke","f":"put","value":%q}`, value)
 	ops, _, err := Read(strings.NewReader(line + "\n" + line))
 	if err != nil || len(ops) != 2 || ops[1].Value != value {
-		t.Errorf("%d ops, %v", len(ops), err)
+		t.Errorf("%d ops, %v; want 2, the second with the whole value", len(ops), err)
 	}
 }
 
@@ -85,7 +85,7 @@ func TestReadersErrorIsFinal(t *testing.T) {
 	_, first := r.Next()
 	_, again := r.Next()
 	if first == nil || errors.Is(first, io.EOF) || !errors.Is(again, first) {
-		t.Errorf("got %v, then %v", first, again)
+		t.Errorf("got %v, then %v; want the same error twice, other than EOF", first, again)
 	}
 }
 
