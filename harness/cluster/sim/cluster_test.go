@@ -88,7 +88,7 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 		must(t, put(c, "n1", "lost", "2", false))
 		must(t, c.Terminate(ctx, "n1"))
 		if alive, err := c.Alive(ctx, "n1"); alive || err != nil {
-			t.Errorf("alive %v, %v", alive, err)
+			t.Errorf("alive %v, %v; want false", alive, err)
 		}
 
 		must(t, c.Restart(ctx, "n1"))
@@ -172,7 +172,7 @@ func TestFailedStartLeaksNoGoroutines(t *testing.T) {
 		}})
 		must(t, err)
 		if err := c.Start(t.Context()); err == nil || !strings.Contains(err.Error(), "start n3: open: ouch") {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want the error of opening n3", err)
 		}
 		must(t, c.Stop(t.Context())) // a goroutine left behind fails the bubble
 	})

@@ -155,7 +155,7 @@ func TestStopClosesClientConnections(t *testing.T) {
 			t.Errorf("got %v from a stopped cluster", err)
 		}
 		if _, err := c.Conn(3, "n1"); !errors.Is(err, ErrStopped) {
-			t.Errorf("got %v", err)
+			t.Errorf("got %v, want ErrStopped", err)
 		}
 	})
 }

@@ -81,13 +81,13 @@ func bubbleContext(outer context.Context) (context.Context, func()) {
 	over := make(chan struct{})
 	var watch sync.WaitGroup
 	watch.Go(func() {
-		look := time.NewTicker(time.Second)
-		defer look.Stop()
+		ticker := time.NewTicker(time.Second)
+		defer ticker.Stop()
 		for {
 			select {
 			case <-over:
 				return
-			case <-look.C:
+			case <-ticker.C:
 				if outer.Err() != nil {
 					cancel(context.Cause(outer))
 					return

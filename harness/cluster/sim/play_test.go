@@ -109,7 +109,8 @@ func TestSimulatedRunIsValid(t *testing.T) {
 		}
 		res, err := runner.Conclude(t.Context(), o, rec.Recording)
 		if err != nil || res.Verdict != harness.Valid {
-			t.Errorf("%s: got %s, %v: %s", o.Workload.Name, res.Verdict, err, strings.Join(res.Reasons, "; "))
+			t.Errorf("%s: got %s, %v: %s; want valid",
+				o.Workload.Name, res.Verdict, err, strings.Join(res.Reasons, "; "))
 		}
 	}
 }
@@ -126,7 +127,7 @@ func TestInterruptedRunEndsSoon(t *testing.T) {
 
 	rec, err := sim.Play(ctx, fresh, o)
 	if !errors.Is(err, context.Canceled) || rec == nil {
-		t.Fatalf("got %v, %v", rec, err)
+		t.Fatalf("got %v, %v; want a recording and context.Canceled", rec, err)
 	}
 
 	last := rec.History[len(rec.History)-1]
@@ -147,7 +148,7 @@ func TestPlayReturnsClusterCreationError(t *testing.T) {
 	if rec, err := sim.Play(t.Context(), func() (*sim.Cluster, error) {
 		return nil, broken
 	}, o); !errors.Is(err, broken) || rec != nil {
-		t.Errorf("got %v, %v", rec, err)
+		t.Errorf("got %v, %v; want no recording and %v", rec, err, broken)
 	}
 }
 

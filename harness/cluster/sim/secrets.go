@@ -102,9 +102,9 @@ func (s *secrets) trustNextAuthority() error {
 		return err
 	}
 
-	both := slices.Concat(s.trusted, own)
+	bundle := slices.Concat(s.trusted, own)
 	s.next, s.trusted = next, own
-	return os.WriteFile(s.path("ca.pem"), both, 0o600)
+	return os.WriteFile(s.path("ca.pem"), bundle, 0o600)
 }
 
 // reissue replaces all certificates with ones from the newest authority, and replaces the token.
@@ -120,8 +120,8 @@ func (s *secrets) reissue() error {
 	}
 
 	for _, name := range []string{nodeCert, operatorCert, clientCert} {
-		made, err := authority.Issue(name, nil, oneYearValidity())
-		if err := errors.Join(err, moveCertFiles(made, s.files(name))); err != nil {
+		issued, err := authority.Issue(name, nil, oneYearValidity())
+		if err := errors.Join(err, moveCertFiles(issued, s.files(name))); err != nil {
 			return err
 		}
 	}
