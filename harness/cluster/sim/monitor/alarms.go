@@ -34,7 +34,7 @@ func (r logWatcher) Handle(ctx context.Context, line slog.Record) error {
 func (ps *processState) checkLoggedWarning(line slog.Record) {
 	var cause error
 	for a := range line.Attrs {
-		if err, is := a.Value.Any().(error); is {
+		if err, ok := a.Value.Any().(error); ok {
 			cause = err
 		}
 	}

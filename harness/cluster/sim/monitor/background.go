@@ -20,8 +20,8 @@ const (
 func (ps *processState) checkProbes() {
 	h := ps.layouts()
 	maps.DeleteFunc(ps.links, func(n store.NodeID, _ *peerLink) bool {
-		_, is := h.Member(n)
-		return !is
+		_, ok := h.Member(n)
+		return !ok
 	})
 	for _, m := range h.Members() {
 		if k := ps.linkTo(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*idleAfter {

@@ -30,7 +30,7 @@ func (ps *processState) trackUnreadable() {
 	}
 
 	for u, g := range ps.gaps {
-		if _, is := open[u]; !is && !ps.hasEnded() {
+		if _, ok := open[u]; !ok && !ps.hasEnded() {
 			ps.checkGapClosed(u, g)
 		}
 	}
@@ -75,8 +75,8 @@ func (ps *processState) checkGapsSurviveRestart(last *processState) {
 // call.
 func (ps *processState) checkReadable(v *servedCall, p ring.Partition, key store.Key) {
 	if slices.ContainsFunc([]store.Key{"", key}, func(key store.Key) bool {
-		g, is := ps.gaps[storage.Unreadable{Partition: p, Key: key}]
-		return is && g.since < v.began
+		g, ok := ps.gaps[storage.Unreadable{Partition: p, Key: key}]
+		return ok && g.since < v.began
 	}) {
 		ps.recordViolation(answersMatchDisk, "its answer to %s hides damage in partition %d", v.method, p)
 	}

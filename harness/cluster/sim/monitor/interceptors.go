@@ -73,7 +73,7 @@ func (ps *processState) interceptorBehind(outer grpc.UnaryServerInterceptor) grp
 			answer, err := serve(ctx, req)
 			v.answer, v.err, v.abandoned = answer, rpc.Decode(err), ctx.Err() != nil
 			ps.handleEvent(func() { ps.checkServedCall(v) })
-			if q, is := req.(*storepb.BackupRequest); is && q.Partition == nil && err == nil {
+			if q, ok := req.(*storepb.BackupRequest); ok && q.Partition == nil && err == nil {
 				ps.checkBackup(v, answer.(*storepb.BackupReply).GetDir())
 			}
 			return answer, err
@@ -105,7 +105,7 @@ func (ps *processState) dial(to store.Member) grpc.ClientConnInterface {
 
 func (c monitoredConn) Invoke(ctx context.Context, method string, req, answer any, o ...grpc.CallOption) (err error) {
 	ping, _ := req.(*storepb.PingRequest)
-	if _, is := req.(*storepb.GossipRequest); is {
+	if _, ok := req.(*storepb.GossipRequest); ok {
 		defer c.proc.beginGossip()()
 	} else if !ping.GetClock() {
 		ended := c.proc.beginCall(ctx, c.to, req)

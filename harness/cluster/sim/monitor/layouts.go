@@ -43,8 +43,8 @@ func (ps *processState) checkLayouts() {
 		}
 		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
 			c.toCopy = ps.recordsToCopy(h)
-			if wrong := cmp.Or(describeUnfairLayout(v.Layout), describeWastefulMoves(from, v.Layout)); wrong != "" {
-				ps.recordViolation(fairLayouts, "in version %d of the layout %s", v.Number, wrong)
+			if problem := cmp.Or(describeUnfairLayout(v.Layout), describeWastefulMoves(from, v.Layout)); problem != "" {
+				ps.recordViolation(fairLayouts, "in version %d of the layout %s", v.Number, problem)
 			}
 		}
 	}

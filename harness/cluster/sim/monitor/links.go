@@ -63,7 +63,7 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 	})
 
 	return func(answer any, err error) {
-		if p, is := answer.(*storepb.PingReply); is && p.GetId() != string(to) {
+		if p, ok := answer.(*storepb.PingReply); ok && p.GetId() != string(to) {
 			err = store.ErrElsewhere
 		}
 		ps.handleEvent(func() {

@@ -228,6 +228,6 @@ func isMember(h transition.History, n store.NodeID) bool {
 	if !h.Joined() {
 		return false
 	}
-	_, is := h.Newest().Layout.Member(n)
-	return is
+	_, ok := h.Newest().Layout.Member(n)
+	return ok
 }

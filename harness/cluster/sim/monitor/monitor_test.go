@@ -48,8 +48,8 @@ func dropCalls[Message any](which func(ofClient bool, m *Message) bool) bug {
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
 			return droppingConn{dial(to), func(ofClient bool, req any) bool {
-				m, is := req.(*Message)
-				return is && which(ofClient, m)
+				m, ok := req.(*Message)
+				return ok && which(ofClient, m)
 			}}
 		}
 	}
@@ -76,7 +76,7 @@ func alterCalls[Message any](times func(ctx *context.Context, m *Message) int) b
 		dial := s.Peers
 		s.Peers = func(to store.Member) grpc.ClientConnInterface {
 			return repeatingConn{dial(to), func(ctx *context.Context, req any) int {
-				if m, is := req.(*Message); is {
+				if m, ok := req.(*Message); ok {
 					return times(ctx, m)
 				}
 				return 1
@@ -98,10 +98,10 @@ func (b blindKV) Get(key []byte) ([]byte, bool, error) {
 	return b.KV.Get(key)
 }
 
-func wrapStorage(wrong func(storage.KV) storage.KV) bug {
+func wrapStorage(problem func(storage.KV) storage.KV) bug {
 	return func(s *sim.Seams) {
 		wrap := s.Disk
-		s.Disk = func(kv storage.KV) storage.KV { return wrong(wrap(kv)) }
+		s.Disk = func(kv storage.KV) storage.KV { return problem(wrap(kv)) }
 	}
 }
 

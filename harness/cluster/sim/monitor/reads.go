@@ -54,8 +54,8 @@ func (ps *processState) checkRead(v *servedCall, m *storepb.Meta) {
 // reaching its floor (what the session has seen). Any node may hold a hint.
 func (ps *processState) checkSessionReadAsksAll(v *servedCall) {
 	r := v.request
-	behind, is := errors.AsType[*store.SessionError](v.err)
-	if !is || behind.Meta.Rounds == 0 || r.strict || !ps.isInStableLayout(v.layoutsAtStart) {
+	behind, ok := errors.AsType[*store.SessionError](v.err)
+	if !ok || behind.Meta.Rounds == 0 || r.strict || !ps.isInStableLayout(v.layoutsAtStart) {
 		return
 	}
 	for _, n := range preferredNodes(v.layoutsAtStart.Read(), r.key, ring.MembersMax) {

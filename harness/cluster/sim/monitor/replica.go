@@ -40,23 +40,23 @@ func (ps *processState) checkRefusal(v *servedCall) {
 		return
 	}
 
-	wrong := status.Code(v.err) == codes.Internal
+	unjustified := status.Code(v.err) == codes.Internal
 	if s, ofPeer := v.req.(stampedRequest); ofPeer {
 		h, stamp := ps.layouts(), s.GetStamp()
 		agree := h.Stamp() == v.layoutsAtStart.Stamp() && h.Stamp().ID == stamp.GetId() &&
 			isMember(h, ps.ID) && isMember(h, store.NodeID(stamp.GetFrom()))
-		if q, is := v.req.(*storepb.ReplicaMergeRequest); is && q.GetHintFor() == "" {
+		if q, ok := v.req.(*storepb.ReplicaMergeRequest); ok && q.GetHintFor() == "" {
 			// Even a leaving node must accept it.
 			agree = v.layoutsAtStart.Joined() && !h.Fenced(store.NodeID(stamp.GetFrom()))
 		}
-		wrong = wrong || errors.Is(v.err, store.ErrInvalid) ||
+		unjustified = unjustified || errors.Is(v.err, store.ErrInvalid) ||
 			agree && errors.Is(v.err, store.ErrNotMember) ||
 			ps.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
 			isMember(h, ps.ID) && acceptsStamp(h, stamp) && stamp.GetSwept() == 0 && v.method != "Reap" &&
 				errors.Is(v.err, store.ErrWrongRing)
 	}
 
-	if wrong {
+	if unjustified {
 		ps.recordViolation(availableWhenReachable, "%s failed on a sound disk: %v", v.method, v.err)
 	}
 }

@@ -106,7 +106,7 @@ func requestOf(req any, buckets store.Buckets) *clientRequest {
 // firstCallTo returns a request's first call to a node with the given message type, or nil.
 func firstCallTo[Message any](r *clientRequest, to store.NodeID) *peerCall {
 	for _, c := range r.calls {
-		if _, is := c.req.(*Message); is && c.to == to {
+		if _, ok := c.req.(*Message); ok && c.to == to {
 			return c
 		}
 	}

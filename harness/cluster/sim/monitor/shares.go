@@ -98,11 +98,11 @@ func (ps *processState) checkPlan(v *servedCall, p admin.Plan) {
 	}
 
 	shares := slices.DeleteFunc(p.Shares, func(s ring.Share) bool {
-		is, named := stays[s.ID]
-		return named && !is
+		isStaying, named := stays[s.ID]
+		return named && !isStaying
 	})
-	if wrong := describeUnevenShares(shares, v.layoutsAtStart.Newest().Layout); wrong != "" {
-		ps.recordViolation(fairLayouts, "in its plan %s", wrong)
+	if problem := describeUnevenShares(shares, v.layoutsAtStart.Newest().Layout); problem != "" {
+		ps.recordViolation(fairLayouts, "in its plan %s", problem)
 	}
 }
 

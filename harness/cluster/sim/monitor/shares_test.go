@@ -41,7 +41,7 @@ func TestUnevenZoneShares(t *testing.T) {
 		}
 		got := describeUnevenShares(shares, like)
 		if !strings.HasPrefix(got, c.says) || (got == "") != (c.says == "") {
-			t.Errorf("%+v: got %q", c, got)
+			t.Errorf("%+v: got %q, want %q", c, got, c.says)
 		}
 	}
 }

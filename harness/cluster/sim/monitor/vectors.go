@@ -38,10 +38,10 @@ func (ps *processState) checkPruning(v *servedCall, q *storepb.ReapRequest, a *s
 			continue
 		}
 		for _, entry := range asked {
-			switch is := confirmed[key].Covers(entry); {
-			case is && !c.hasUnusedEntry(entry):
+			switch isConfirmed := confirmed[key].Covers(entry); {
+			case isConfirmed && !c.hasUnusedEntry(entry):
 				ps.recordViolation(answersMatchDisk, "it lets an entry go that %v needs", c)
-			case is || !c.hasUnusedEntry(entry) || entry.Node == ps.identity.Node || c.pruned:
+			case isConfirmed || !c.hasUnusedEntry(entry) || entry.Node == ps.identity.Node || c.pruned:
 			default:
 				ps.recordViolation(vectorsArePruned, "it keeps an entry that %v does not need", c)
 			}

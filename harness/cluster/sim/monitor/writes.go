@@ -41,7 +41,7 @@ func (ps *processState) checkWrite(v *servedCall, n int) {
 func (ps *processState) checkReply(v *servedCall, m *storepb.Meta) {
 	r, disks := v.request, uint32(1)
 	for _, c := range r.calls {
-		if q, is := c.req.(*storepb.ReplicaMergeRequest); is && !q.GetBuffered() {
+		if q, ok := c.req.(*storepb.ReplicaMergeRequest); ok && !q.GetBuffered() {
 			disks++
 		}
 	}
