@@ -143,11 +143,11 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 			}
 		case Diverged:
 			if o.Again == nil || o.Again.Sum == o.Report.Sum {
-				t.Errorf("seed %d: %+v", i, o)
+				t.Errorf("seed %d: %+v, want a second run with another sum", i, o)
 			}
 		default:
 			if o.Report.Sum != o.Seed*7 || o.Again == nil || o.Stderr != "" {
-				t.Errorf("seed %d: %+v", i, o)
+				t.Errorf("seed %d: %+v, want two runs, the sum %d and no output", i, o, o.Seed*7)
 			}
 		}
 	}
@@ -199,7 +199,7 @@ func TestCancelledSearchEnds(t *testing.T) {
 	}
 	sum, err := Run(ctx, Options{Command: workerCommand("moody"), Seeds: seeds, Workers: 1})
 	if !errors.Is(err, context.Canceled) || sum.Ends[Hung] != 0 {
-		t.Errorf("got %+v, %v", sum, err)
+		t.Errorf("got %+v, %v; want context.Canceled and no hung seed", sum, err)
 	}
 }
 
