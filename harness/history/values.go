@@ -90,10 +90,10 @@ func OnLines(head []byte) bool {
 }
 
 // A lineCounter counts the lines of what it reads. It refuses to read more than [LineMax] bytes
-// beyond the offset of the last call of line.
+// beyond the offset of the last call of lineAt.
 type lineCounter struct {
 	in    io.Reader
-	at    int64  // the offset of the last call of line
+	at    int64  // the offset of the last call of lineAt
 	lines int    // the lines that end before that offset
 	ahead []byte // the bytes read from that offset on
 }

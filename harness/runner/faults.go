@@ -22,7 +22,7 @@ const pendingEvery = 100 * time.Millisecond
 // runFault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once
 // if the load ends. No fault begins after the end of the load. On a busy machine a fault may begin
 // late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
-// would test nothing. See [restarts] for how recovery delays later faults.
+// would test nothing. See [recoveryTracker] for how recovery delays later faults.
 func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.

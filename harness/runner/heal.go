@@ -21,7 +21,7 @@ const (
 )
 
 // healFault undoes a fault, even if the run was interrupted. If a node cannot be started, the run
-// cannot be valid any more, so heal ends the run early.
+// cannot be valid any more, so healFault ends the run early.
 func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.Evidence, delay time.Duration) error {
 	// Healing may have to wait for other faults to end.
 	healing, limit := context.WithoutCancel(ctx), r.opts.FaultLimit+max(0, r.opts.Time+delay-r.now())

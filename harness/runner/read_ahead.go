@@ -46,7 +46,7 @@ func (f *finalReader) readAhead(ctx context.Context, keys []string) {
 	}
 
 	f.prefetched = make(map[keyOnNode]finalReadResult)
-	var mu sync.Mutex // guards f.ahead
+	var mu sync.Mutex // guards f.prefetched
 	var next atomic.Int64
 	var reading sync.WaitGroup
 	read := func(key string) bool {

@@ -192,7 +192,7 @@ type runState struct {
 	copyReaders     sync.Map // by node: its *copyReader
 
 	clusterStarted    atomic.Bool                     // the cluster's Start has returned
-	concludes         bool                            // see [record]
+	concludes         bool                            // see [recordRun]
 	monitor           atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
 	unrecordedMonitor atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
 	evictions         atomic.Pointer[evictionWatch]   // nil: no process is polled
@@ -271,7 +271,7 @@ func (r *runState) createRunFiles() error {
 	return nil
 }
 
-// provisionalResult returns the provisional result that is stored until the run is checked.
+// provisionalResult returns the result that is stored until the run is checked.
 func (r *runState) provisionalResult() harness.Result {
 	return harness.Result{
 		Plan: r.recording.Plan, Started: r.recording.Started, Verdict: harness.Unknown,
@@ -297,12 +297,12 @@ func (r *runState) runPhases(ctx context.Context) (err error) {
 	}
 
 	r.watchEvictions(ctx)
-	used, err := runLoadPhase(ctx, r)
+	load, err := runLoadPhase(ctx, r)
 	if err != nil {
 		return err
 	}
 	r.evictions.Load().awaitEvictedNodes(ctx)
-	return runFinalPhase(ctx, r, used)
+	return runFinalPhase(ctx, r, load)
 }
 
 // ErrNotCleanedUp marks a run whose cluster may still have a fault, or a node that is down.

@@ -45,7 +45,7 @@ type clientThread struct {
 	process int
 	stale   bool // the membership has changed since its worker started
 
-	rereading    bool          // op is not from the generator, see [rereads]
+	rereading    bool          // op is not from the generator, see [rereadState]
 	failures     int           // consecutive operations that did not succeed
 	refusals     int           // consecutive operations that failed within slowRequest
 	backoffUntil time.Duration // it begins no operation before this time

@@ -25,7 +25,7 @@ type Series struct {
 	impaired      bool
 	prefilledKeys int64 // keys, see [startPhase.prefillKeys]
 
-	mu             sync.Mutex               // guards changes, which the faults of a run use
+	mu             sync.Mutex               // guards longestChanges, which the faults of a run use
 	longestChanges map[string]time.Duration // the longest that each membership change took to complete
 }
 

@@ -12,8 +12,8 @@ import (
 )
 
 // decideVerdict returns the verdict and its reasons. The first reason is the headline. Any doubt
-// turns a valid run into an unknown one; see unverified, incomplete, idle and countRequiredEvents
-// for their sources.
+// turns a valid run into an unknown one; see unverifiedFaultDoubts, incompleteRunDoubts,
+// noSuccessDoubts and countRequiredEvents for their sources.
 func decideVerdict(res harness.Result, doubts []string) (harness.Verdict, []string) {
 	store, model := storeName(res.Plan), res.Plan.Terms.Says
 	var broken, unsure []string

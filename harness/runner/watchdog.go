@@ -26,10 +26,10 @@ const createLimit = 15 * time.Minute
 // A watchdog is a run with a watchdog, which detects a stall in any phase.
 type watchdog struct{ *runState }
 
-// superviseRun runs play, and ends it when it stalls. Each step of a run has a time limit, but code
-// that ignores its context can exceed that limit. In that case watched saves the stacks of all
-// goroutines, cancels the run and returns [ErrStalled]. If play still does not return, watched
-// stops the cluster itself.
+// superviseRun calls runPhases, and ends it when it stalls. Each step of a run has a time limit,
+// but code that ignores its context can exceed that limit. In that case superviseRun saves the
+// stacks of all goroutines, cancels the run and returns [ErrStalled]. If runPhases still does not
+// return, superviseRun stops the cluster itself.
 func (r watchdog) superviseRun(ctx context.Context) error {
 	if r.opts.StallAfter == 0 {
 		return r.runPhases(ctx)
@@ -37,7 +37,7 @@ func (r watchdog) superviseRun(ctx context.Context) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 
-	var running sync.WaitGroup // waited for through done, unless play never returns
+	var running sync.WaitGroup // waited for through done, unless runPhases never returns
 	done := make(chan error, 1)
 	running.Go(func() { done <- r.runPhases(ctx) })
 	stallErr := r.awaitEndOrStall(done)

@@ -15,8 +15,8 @@ type worker struct {
 	ctx     context.Context // the run's context; canceling it cancels calls
 	thread  int
 	node    harness.NodeID  // the node that its client connects to
-	jobs    chan harness.Op // capacity 1; closed by dismiss
-	stopped chan struct{}   // closed by dismiss: nobody receives results any more
+	jobs    chan harness.Op // capacity 1; closed by stop
+	stopped chan struct{}   // closed by stop: nobody receives results any more
 	results chan<- workerResult
 	client  harness.Client // nil until needed and after every Info
 

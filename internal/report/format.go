@@ -22,7 +22,7 @@ func verdictClass(res harness.Result, v harness.Verdict) string {
 	return string(v)
 }
 
-// findingClass is [class] for one checker, see [label.Outcome].
+// findingClass is [verdictClass] for one checker, see [label.Outcome].
 func findingClass(res harness.Result, f harness.Finding) string {
 	if f.Informational && label.Outcome(f) == string(harness.Valid) {
 		return "measured"
@@ -30,7 +30,7 @@ func findingClass(res harness.Result, f harness.Finding) string {
 	return verdictClass(res, harness.Verdict(label.Outcome(f)))
 }
 
-// claimClass is [class] for a claim.
+// claimClass is [verdictClass] for a claim.
 func claimClass(c harness.ClaimResult) harness.Verdict {
 	switch c.Outcome {
 	case harness.ClaimHeld:

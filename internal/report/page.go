@@ -30,7 +30,7 @@ const (
 type runPage struct {
 	Res       harness.Result
 	Verdict   string // display name of the verdict
-	Class     string // CSS class of the page and its verdict, see [class]
+	Class     string // CSS class of the page and its verdict, see [verdictClass]
 	Headline  string
 	Lead      []string
 	Reasons   []string // the reasons after the headline

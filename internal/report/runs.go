@@ -60,7 +60,7 @@ func (c verdictCount) Word() string { return classWord(c.Class) }
 // thousands.
 type runRow struct {
 	Link     string // its folder
-	Class    string // see [class]
+	Class    string // see [verdictClass]
 	Word     string // display name of the verdict
 	Headline string
 	Plan     harness.Plan // without its schedule

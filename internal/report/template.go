@@ -63,8 +63,8 @@ func parseTemplate(name string) (*template.Template, error) {
 		"checker":   label.Checker,
 		"kind":      label.Kind,
 
-		"loggedRows": loggedEventRows,
-		"claimClass": claimClass,
+		"loggedEventRows": loggedEventRows,
+		"claimClass":      claimClass,
 	}).ParseFS(templateFiles, name, "logged.html", "claims.html")
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)

@@ -76,7 +76,7 @@ type clockSweep struct {
 type lineEffect struct {
 	key    int32
 	number int32 // position in Key.Writes or Key.Answers
-	kind   int8  // wrote, answered, or 0 for any other line
+	kind   int8  // writeLine, responseLine, or 0 for any other line
 }
 
 const (

@@ -20,8 +20,8 @@ import (
 // Each line is one event, a millisecond after the previous one unless it has at=. "0 put x a" is
 // an invocation by process 0, and "0 ok sees=a token=t" its completion; one line may hold both. A
 // sibling is a value, or -name for the tombstone of that write. "final n1 x sees=a" is a replica
-// read, and "fault f1 inject kind name nodes=.. cut=.." injects a fault. See invocation for all
-// operations.
+// read, and "fault f1 inject kind name nodes=.. cut=.." injects a fault. See parseInvocation for
+// all operations.
 func History(t testing.TB, text string) []harness.Op {
 	t.Helper()
 	h, err := parseHistory(text)

@@ -2,5 +2,6 @@
 
 package child
 
-// limit does nothing on this platform. Only GOMEMLIMIT and the search's own estimate bound memory.
+// limitAddressSpace does nothing on this platform. Only GOMEMLIMIT and the search's own estimate
+// bound memory.
 func limitAddressSpace(int64) error { return nil }

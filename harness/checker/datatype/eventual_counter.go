@@ -159,7 +159,7 @@ func possibleSums(increments []increment, from time.Duration) rangeSet {
 	return s
 }
 
-// unionShifted returns the union of s and of s with by added to each number.
+// unionShifted returns the union of s and of s with amount added to each number.
 func (s rangeSet) unionShifted(amount int) rangeSet {
 	union := slices.Clone(s)
 	for _, r := range s {

@@ -41,7 +41,7 @@ func Collect(t Terms, kinds ...string) *Collector {
 }
 
 // Add counts an anomaly. The [ExamplesMax] anomalies of each kind with the lowest rank become
-// examples, and tell is called only for those.
+// examples, and explain is called only for those.
 func (c *Collector) Add(kind string, rank int, explain func() harness.Anomaly) {
 	c.AddAt(kind, rank, 0, explain)
 }

@@ -26,7 +26,7 @@ const (
 type latencyHistogram struct {
 	byLatency           [delayBuckets]int // replies, by latency
 	requestsByLastReply [delayBuckets]int // requests, by the latency of their last reply
-	others              [delayBuckets]int // total replies to the requests counted in over
+	others              [delayBuckets]int // total replies to the requests counted in requestsByLastReply
 	quorums             [answersMax]int   // requests, by their number of replies
 	replies             int
 }

@@ -31,7 +31,7 @@ type orderSearch struct {
 	slots, doneWords, width int
 
 	at         int32   // running reflects the events before this one
-	running    []int32 // the operation in each slot, or nobody
+	running    []int32 // the operation in each slot, or noOp
 	stack      []uint64
 	seen       seenStates
 	wanted     []int32
@@ -49,9 +49,9 @@ const (
 
 // An opEffect is an operation's precondition and the value that it writes.
 type opEffect struct {
-	needs    int32 // the value that the register must hold, or anything
+	needs    int32 // the value that the register must hold, or anyValue
 	negated  bool  // inverts needs: the register must hold any other value
-	sets     int32 // the value that it writes; anything if it is read-only
+	sets     int32 // the value that it writes; anyValue if it is read-only
 	kind     int32 // shared by all operations with the same effect
 	optional bool  // indeterminate: it may take effect at any later time, or never
 	call     int32 // position of its invocation in events
@@ -88,7 +88,7 @@ type optionalClass struct {
 
 // A candidateOp is an operation that could take effect next.
 type candidateOp struct {
-	op, class int32 // exactly one of them is nobody
+	op, class int32 // exactly one of them is noOp
 	rank      int32 // the lowest rank is tried first
 }
 
@@ -234,7 +234,7 @@ func (q *orderSearch) indexValues() {
 	q.seen = seenStates{width: q.width, base: 1 + q.doneWords}
 }
 
-// A searchState of the search is packed into a few words. It holds the next event, the register's
+// A searchState is packed into a few words. It holds the next event, the register's
 // value, and a bit for each slot and each optional operation, set if the operation has taken
 // effect.
 type searchState []uint64
@@ -254,8 +254,8 @@ func (q *orderSearch) isUsed(s searchState, bit int) bool {
 // A searchLimit bounds a search.
 type searchLimit struct {
 	until  time.Time
-	memory int64 // pause after this many states; 0 for never
-	tries  int   // after which it pauses; 0 for none
+	memory int64 // bytes
+	tries  int   // pause after this many states; 0 for never
 }
 
 // A searchResult is the result of a search. If there is no linearization, then the operations

@@ -75,7 +75,7 @@ func (c *Cluster) Probe(ctx context.Context, links []harness.Link) (map[harness.
 	return got, nil
 }
 
-// networkForPartition is like between, but also accepts links from or to the clients.
+// networkForPartition is like networkForLinks, but also accepts links from or to the clients.
 func (c *Cluster) networkForPartition(ctx context.Context, links []harness.Link) (*wire.Net, error) {
 	var inside []harness.Link
 	for _, l := range links {

@@ -7,7 +7,8 @@
 //  2. It decides the order of events, and renames functions and processes to ours (order.go,
 //     normalize.go).
 //  3. It validates the history and runs the checkers of the model (models.go).
-//  4. It turns a valid verdict into unknown if no read could have missed a write (readback.go).
+//  4. It turns a valid verdict into unknown if no read could have missed a write
+//     (write_coverage.go).
 //  5. It adds hints to an invalid verdict that a missing flag may have caused (hints.go).
 //
 // A long file is checked in batches of keys or line by line, if the model allows it (stream.go).

@@ -13,7 +13,7 @@ import (
 )
 
 // normalize puts the operations in order, and gives them increasing times and our function names.
-// It passes each operation to back.add, and returns notes on what it changed.
+// It passes each operation to coverage.add, and returns notes on what it changed.
 func (o Options) normalize(
 	m checker.Model, l loadedHistory, coverage *writeCoverage,
 ) (_ []harness.Op, notes []string, err error) {

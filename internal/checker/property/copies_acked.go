@@ -24,7 +24,7 @@ type writeQuorum struct {
 	readsLacking     []*operation     // the reads of copies that lack the write
 	readsBefore      []*operation     // for a counter: the reads of those copies before the add
 	kills            []*faultPeriod   // the kills that kept nodes from receiving the write
-	killDescriptions []string         // a description of each entry of down
+	killDescriptions []string         // a description of each entry of kills
 
 	confirmed         []harness.NodeID // the nodes whose copy showed the write within promptReadMax
 	possibleNonOwners int              // how many of the confirmed nodes may be non-owners

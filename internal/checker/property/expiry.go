@@ -41,7 +41,7 @@ const (
 	mayBeExpiring      = "with a value that may have been expiring"
 )
 
-// Expiry checks registers whose puts have a TTL, see [lifetimes].
+// Expiry checks registers whose puts have a TTL, see [expiryModel].
 //
 // No read may show a value that has expired. A read that misses a write is a violation if the model
 // forbids stale reads, or if it is one of the last final reads. Other reads that miss a write count

@@ -47,7 +47,8 @@ type operation struct {
 	shown  []string // read: the values or elements; sorted, except in a list
 	number int      // counter: the amount that was added, or the count that was read
 
-	firstShownBy *operation // indeterminate write: the first read that showed it, see [expiryModel.confirmIndeterminateWrites]
+	// For an indeterminate write, see [expiryModel.confirmIndeterminateWrites].
+	firstShownBy *operation
 }
 
 // operationOf returns a call as an operation, which still has to be decoded.

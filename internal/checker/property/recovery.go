@@ -33,7 +33,7 @@ type recoveryCheck struct {
 	recovery time.Duration // see [uptime.RecoveryTime]
 	lastHeal time.Duration // when the last fault was healed
 
-	unusualWrites    bool // see [liveness]
+	unusualWrites    bool // see [livenessChecker]
 	downBefore       bool // the store was down before the first fault
 	toleratesDamaged bool // the store claims to serve without the damaged nodes that are down
 
@@ -70,7 +70,8 @@ func (l livenessChecker) newRecoveryCheck(
 		answeredFinalRead: make(map[harness.NodeID]bool),
 		unread:            make(map[harness.NodeID]unreadKeys),
 		lastFailedRead:    make(map[harness.NodeID]harness.Op),
-		found:             finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
+
+		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
 	c.unusualWrites = l.unusualWrites
 	if down := c.nodes.Refusing(); len(down) > 0 { // a run damages the nodes of only one role

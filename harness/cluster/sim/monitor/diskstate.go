@@ -145,7 +145,7 @@ func (s *diskState) copiesHeldBefore(before time.Duration) iter.Seq[*storedCopy]
 	}
 }
 
-// recordsHeldBefore is like all, but omits hints.
+// recordsHeldBefore is like copiesHeldBefore, but omits hints.
 func (s *diskState) recordsHeldBefore(before time.Duration) iter.Seq[*storedCopy] {
 	return func(yield func(*storedCopy) bool) {
 		s.copiesHeldBefore(before)(func(c *storedCopy) bool { return c.Target != "" || yield(c) })
