@@ -112,7 +112,7 @@ func (r *runState) historyTime() time.Duration {
 // withCrashChecker adds the crash checker if the nodes were monitored. It comes before the liveness
 // checker, because a crash is the better headline for a node that has not recovered.
 func withCrashChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
-	if !crash.Watched(h) {
+	if !crash.WasMonitored(h) {
 		return checkers
 	}
 	at := slices.IndexFunc(checkers, func(c harness.Checker) bool { return c.Name() == "liveness" })

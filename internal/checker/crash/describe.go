@@ -19,8 +19,8 @@ func describeExit(exit Incident) string {
 	return "exited with " + exit.Status
 }
 
-// Time formats the time of an incident, which may be before the load.
-func Time(at time.Duration) string { return fmt.Sprintf("%+.3f s", at.Seconds()) }
+// FormatTime formats the time of an incident, which may be before the load.
+func FormatTime(at time.Duration) string { return fmt.Sprintf("%+.3f s", at.Seconds()) }
 
 // describe says what happened, how often and when, without a full stop.
 func (g eventGroup) describe() string {
@@ -44,7 +44,7 @@ func (g eventGroup) describe() string {
 		what += ","
 	}
 
-	text := g.formatNodes() + " " + what + when + Time(e.At)
+	text := g.formatNodes() + " " + what + when + FormatTime(e.At)
 	if e.excuse.why != "" {
 		text += ", " + e.excuse.why
 	}
@@ -105,7 +105,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	}
 
 	if e.exit != nil {
-		addSentence("The process of %s %s by %s.", e.Node, describeExit(*e.exit), Time(e.exit.At))
+		addSentence("The process of %s %s by %s.", e.Node, describeExit(*e.exit), FormatTime(e.exit.At))
 	}
 	if e.Type == Exit && len(e.Text) > 0 {
 		addSentence("The last line of its log was %q.", plaintext.Clip(e.Text[len(e.Text)-1], 160))

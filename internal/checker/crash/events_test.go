@@ -20,7 +20,7 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 		}
 		var w Watch
 		w.AddEvents(s)
-		h = append(h, Lines(n, w, s.Finish())...)
+		h = append(h, HistoryLines(n, w, s.Finish())...)
 	}
 
 	want := []harness.LoggedEvent{
@@ -42,7 +42,7 @@ func TestFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
 	}
 	var w Watch
 	w.AddEvents(s)
-	if got := Events(Lines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
+	if got := Events(HistoryLines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
 		t.Errorf("got %+v in %d bursts", got, len(w.Events["handoff"]))
 	}
 }

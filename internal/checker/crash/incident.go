@@ -91,8 +91,8 @@ type Incident struct {
 	Index int            `json:"-"` // the index of the incident's line in the history
 }
 
-// Lines returns the history lines for a node, without indices and times.
-func Lines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op) {
+// HistoryLines returns the history lines for a node, without indices and times.
+func HistoryLines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op) {
 	add := func(f string, result any) {
 		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
 		done := op
@@ -111,8 +111,8 @@ func isFinalResult(op harness.Op, f string) bool {
 	return op.Process == harness.FinalProcess && op.Kind == harness.OK && op.F == f
 }
 
-// Watched reports whether a history says anything about crashes.
-func Watched(h []harness.Op) bool {
+// WasMonitored reports whether a history says anything about crashes.
+func WasMonitored(h []harness.Op) bool {
 	return slices.ContainsFunc(h, func(op harness.Op) bool { return isFinalResult(op, WatchOp) })
 }
 

@@ -275,7 +275,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 		}
 		addProblem(l.description+" was not read", err)
 	}
-	return crash.Lines(n, w, append(exits, others...))
+	return crash.HistoryLines(n, w, append(exits, others...))
 }
 
 // processIncidents returns the exits of a node in the order of time, and its other incidents.
