@@ -61,8 +61,8 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 			if len(a.Ops) > 0 && a.Faults == nil {
 				a.Faults = faultsActiveDuring(spans, res.Faults, replicasOf(*a, h))
 			}
-			proved := cause.Complete(a.Kind) || f.Checker == crash.Name
-			cause.Place(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
+			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name
+			cause.RelateFaults(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
 		}
 	}
 }

@@ -82,7 +82,7 @@ func (r *loadPhase) previewOnce(ctx context.Context, state *previewState) error 
 	for _, f := range findViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
-			if cause.Certain(a.Kind) {
+			if cause.IsCertainKind(a.Kind) {
 				certain = append(certain, a)
 			}
 		}

@@ -16,10 +16,10 @@ var certainKinds = strings.Fields(`
 	G0 G1a G1b G1c G-single G-nonadjacent G2-item garbage-read duplicate-elements future-read
 	incompatible-order lost-update internal`)
 
-// Certain reports whether an anomaly of this kind is a violation as soon as its last operation has
-// ended. No later event can excuse the anomaly or have caused it. The anomaly may still get a more
-// exact kind, as when a stale read turns out to be a lost write.
-func Certain(kind string) bool { return slices.Contains(certainKinds, kind) }
+// IsCertainKind reports whether an anomaly of this kind is a violation as soon as its last
+// operation has ended. No later event can excuse the anomaly or have caused it. The anomaly may
+// still get a more exact kind, as when a stale read turns out to be a lost write.
+func IsCertainKind(kind string) bool { return slices.Contains(certainKinds, kind) }
 
 // wrongResponseKinds lists further kinds of anomalies that consist of wrong responses. Only the
 // whole history tells whether they are violations, since a checker may have to exempt them.
@@ -31,9 +31,9 @@ var wrongResponseKinds = strings.Fields(`
 	expired-early outlived-ttl uncovered-value
 	wrong-total wrong-accounts negative-balance internal-nonrepeatable`)
 
-// Complete reports whether an anomaly of this kind has happened when its last operation has ended,
-// so that no later fault can have caused it.
-func Complete(kind string) bool {
+// EndsWithLastOp reports whether an anomaly of this kind has happened when its last operation has
+// ended, so that no later fault can have caused it.
+func EndsWithLastOp(kind string) bool {
 	cycle := strings.HasSuffix(kind, "-process") || strings.HasSuffix(kind, "-realtime")
-	return cycle || Certain(kind) || slices.Contains(wrongResponseKinds, kind)
+	return cycle || IsCertainKind(kind) || slices.Contains(wrongResponseKinds, kind)
 }

@@ -15,8 +15,8 @@ import (
 // linksMax limits a list of links, in characters.
 const linksMax = 100
 
-// Event says what a fault did, as a clause: "n1, n2 lost power".
-func Event(w timeline.Window) string {
+// DescribeFault says what a fault did, as a clause: "n1, n2 lost power".
+func DescribeFault(w timeline.Window) string {
 	f := w.Fault
 	held, _ := nodesHeldAtPoint(w)
 	switch {

@@ -82,7 +82,7 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 		text = " No fault was active" + where + " from the write until a read missed it."
 		if before != nil {
 			text += fmt.Sprintf(" It was sent %s after the end of %s, in which %s.",
-				formatSeconds(l.Sent-before.To), before.Fault.ID, Event(*before))
+				formatSeconds(l.Sent-before.To), before.Fault.ID, DescribeFault(*before))
 		}
 	}
 	a.Story = slices.Insert(a.Story, 1, text[1:])
@@ -102,14 +102,14 @@ func (l Loss) describeTiming(w timeline.Window) string {
 	held, since := nodesHeldAtPoint(w)
 	switch {
 	case held != nil && since <= l.Acked && l.Acked < w.From:
-		return fmt.Sprintf("It was acknowledged while %s (%s).", Event(w), w.Fault.ID)
+		return fmt.Sprintf("It was acknowledged while %s (%s).", DescribeFault(w), w.Fault.ID)
 	case l.Acked < w.From:
 		return fmt.Sprintf("Within %s of the acknowledgement, %s (%s).",
-			formatSeconds(w.From-l.Acked), Event(w), w.Fault.ID)
+			formatSeconds(w.From-l.Acked), DescribeFault(w), w.Fault.ID)
 	case l.Sent > w.HeldTill:
-		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID, Event(w))
+		return fmt.Sprintf("It was written during the recovery from %s, in which %s.", w.Fault.ID, DescribeFault(w))
 	}
-	return fmt.Sprintf("It was written during %s, in which %s.", w.Fault.ID, Event(w))
+	return fmt.Sprintf("It was written during %s, in which %s.", w.Fault.ID, DescribeFault(w))
 }
 
 func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.3f s", max(d.Seconds(), 0.001)) }

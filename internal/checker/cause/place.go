@@ -14,11 +14,11 @@ type Span struct {
 	Final    bool // a read after the load, whose time says nothing about the cause
 }
 
-// Place relates faults to an anomaly by time: it sets [harness.Anomaly.Near] and
+// RelateFaults relates faults to an anomaly by time: it sets [harness.Anomaly.Near] and
 // [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
 // ended. proved says that the anomaly was a violation by the end of its last span, so that faults
 // which began later cannot have caused it.
-func Place(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window, recovery time.Duration) {
+func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window, recovery time.Duration) {
 	if len(spans) == 0 {
 		return
 	}

@@ -35,7 +35,7 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 		if !c.proved {
 			spans = append(spans, Span{From: 53 * time.Second, To: 53 * time.Second, Final: true})
 		}
-		Place(&a, spans, c.proved, faults, 5*time.Second)
+		RelateFaults(&a, spans, c.proved, faults, 5*time.Second)
 		if got := fmt.Sprint(a.Near, a.Later); got != c.want {
 			t.Errorf("%+v: near and later are %s", c, got)
 		}
@@ -47,7 +47,7 @@ func TestWrongResponseIsCompleteAndALossIsNot(t *testing.T) {
 		"stale-read": true, "too-many-siblings": true, "expired-early": true, "G0-realtime": true,
 		"lost-write": false, "divergent": false, "unrecovered": false, "a user's own": false,
 	} {
-		if Complete(kind) != want {
+		if EndsWithLastOp(kind) != want {
 			t.Errorf("%s: want %t", kind, want)
 		}
 	}

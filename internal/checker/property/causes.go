@@ -140,7 +140,7 @@ func (k *keyHistory) explainLowCount(a *harness.Anomaly, faults []timeline.Windo
 		a.Faults = []string{}
 		if w.From <= short.end && w.To >= k.acked[0].inv.Time {
 			a.Faults = []string{w.Fault.ID}
-			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID, cause.Event(w))
+			text += fmt.Sprintf(" The last fault before that was %s, in which %s.", w.Fault.ID, cause.DescribeFault(w))
 			break
 		}
 	}

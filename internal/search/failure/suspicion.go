@@ -37,7 +37,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		}
 
 		s.near++
-		if !cause.Certain(in.Kind) && slices.ContainsFunc(own, destroysData) {
+		if !cause.IsCertainKind(in.Kind) && slices.ContainsFunc(own, destroysData) {
 			s.destroyed++
 		}
 		if own[0].Does(harness.ChangesMembers) {
@@ -48,7 +48,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		if slices.ContainsFunc(own, active) {
 			s.active++
 		}
-		if cause.Certain(in.Kind) {
+		if cause.IsCertainKind(in.Kind) {
 			slices.Reverse(near)
 		}
 		if Kind(near[max(0, slices.IndexFunc(near, active))]) == kind {
