@@ -136,9 +136,9 @@ func (f finalWriter) newProbeWrite(n, other harness.NodeID, try int) harness.Op 
 		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)
 		return op
 	}
-	sent := f.loadWriters.Through(n).Tail(repeatedWrites)
+	sent := f.loadWriters.WritesThrough(n).Tail(repeatedWrites)
 	if len(sent) == 0 {
-		sent = f.loadWriters.Through(other).Tail(repeatedWrites)
+		sent = f.loadWriters.WritesThrough(other).Tail(repeatedWrites)
 	}
 	return f.history.Invocation(sent[try%len(sent)])
 }

@@ -131,7 +131,7 @@ func (r *finalPhase) recordReports(ctx context.Context, reports map[harness.Node
 		if report.Running && report.TimesOut != "" {
 			report.Threads = r.saveThreadDump(ctx, n)
 		}
-		for _, op := range nodestate.Lines(n, report) {
+		for _, op := range nodestate.HistoryLines(n, report) {
 			r.appendNemesisLine(op)
 		}
 		if r.opts.Series != nil &&

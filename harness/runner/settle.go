@@ -88,7 +88,7 @@ func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported
 	for {
 		// A command of a third-party store may be slow.
 		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.opts.ConvergeLimit))
-		reason, err := q.Quiet(nodestate.With(attempt, r.nodeStates()), r.opts.Cluster)
+		reason, err := q.Quiet(nodestate.NewContext(attempt, r.nodeStates()), r.opts.Cluster)
 		cancel()
 		switch {
 		case err == nil && reason == "":

@@ -56,8 +56,8 @@ const NotSent = "not sent after"
 // node have timed out, although no read timed out three times in a row.
 const FrequentTimeouts = "many reads time out"
 
-// Lines returns the history lines of a report, without indices and times.
-func Lines(n harness.NodeID, r Report) []harness.Op {
+// HistoryLines returns the history lines of a report, without indices and times.
+func HistoryLines(n harness.NodeID, r Report) []harness.Op {
 	op := harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: ReportOp, Node: n,
 		Phase: harness.Final,
@@ -143,9 +143,9 @@ func (all States) MayBeDown(n harness.NodeID) bool { return all[n].DamagedBy != 
 // Lost reports whether a node must serve, but has exited for good.
 func (all States) Lost(n harness.NodeID) bool { return all[n].Exited && !all.MayBeDown(n) }
 
-// Refusing returns the damaged nodes that do not serve, sorted. The remaining nodes may be unable
-// to finish their work without these nodes.
-func (all States) Refusing() []harness.NodeID {
+// RefusingNodes returns the damaged nodes that do not serve, sorted. The remaining nodes may be
+// unable to finish their work without these nodes.
+func (all States) RefusingNodes() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(n harness.NodeID) bool {
 		return !all[n].Refuses
 	})
@@ -153,7 +153,7 @@ func (all States) Refusing() []harness.NodeID {
 
 // Remark returns a clause that names the damaged nodes that do not serve, or "" if there are none.
 func (all States) Remark() string {
-	down := all.Refusing()
+	down := all.RefusingNodes()
 	if len(down) == 0 {
 		return ""
 	}
@@ -162,15 +162,15 @@ func (all States) Remark() string {
 
 type statesKey struct{}
 
-// With returns a context that carries the states. A target reads them with [From], to learn which
-// nodes may be down during a call that concerns all nodes.
-func With(ctx context.Context, all States) context.Context {
+// NewContext returns a context that carries the states. A target reads them with [FromContext], to
+// learn which nodes may be down during a call that concerns all nodes.
+func NewContext(ctx context.Context, all States) context.Context {
 	return context.WithValue(ctx, statesKey{}, all)
 }
 
-// From returns the states that [With] has stored in a context. If the context has none, the result
-// is nil, which means that all nodes must serve.
-func From(ctx context.Context) States {
+// FromContext returns the states that [NewContext] has stored in a context. If the context has
+// none, the result is nil, which means that all nodes must serve.
+func FromContext(ctx context.Context) States {
 	all, _ := ctx.Value(statesKey{}).(States)
 	return all
 }

@@ -51,30 +51,30 @@ func isAcknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
 // Nodes returns the nodes that were sent a write, sorted.
 func (w Writers) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
 
-// Through returns the writes that were sent to a node.
-func (w Writers) Through(n harness.NodeID) batch.Requests {
+// WritesThrough returns the writes that were sent to a node.
+func (w Writers) WritesThrough(n harness.NodeID) batch.Requests {
 	return w.writes.Where(func(r batch.Request) bool { return r.Inv.Node == n })
 }
 
-// Wrote reports whether a node has acknowledged any write.
-func (w Writers) Wrote(n harness.NodeID) bool {
+// HasAcknowledgedWrite reports whether a node has acknowledged any write.
+func (w Writers) HasAcknowledgedWrite(n harness.NodeID) bool {
 	_, wrote := w.lastAcked[n]
 	return wrote
 }
 
 // Failed returns the writes of a node after the last one that it acknowledged.
 func (w Writers) Failed(n harness.NodeID) batch.Requests {
-	if !w.Wrote(n) {
-		return w.Through(n)
+	if !w.HasAcknowledgedWrite(n) {
+		return w.WritesThrough(n)
 	}
 	last := w.lastAcked[n].Inv
-	return w.Through(n).Since(last.Time).Where(func(r batch.Request) bool { return r.Inv.Index > last.Index })
+	return w.WritesThrough(n).Since(last.Time).Where(func(r batch.Request) bool { return r.Inv.Index > last.Index })
 }
 
 // LastAcknowledged returns the invocation of each node's last acknowledged write.
 func (w Writers) LastAcknowledged() (writes []harness.Op) {
 	for _, n := range w.Nodes() {
-		if w.Wrote(n) {
+		if w.HasAcknowledgedWrite(n) {
 			writes = append(writes, w.history.Invocation(w.lastAcked[n]))
 		}
 	}
@@ -97,8 +97,8 @@ func (w Writers) Healed() (at time.Duration) {
 	return at
 }
 
-// Undisturbed reports whether no fault was active during a write.
-func (w Writers) Undisturbed(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
+// IsOutsideFaults reports whether no fault was active during a write.
+func (w Writers) IsOutsideFaults(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
 
 // firstWrites is how many writes a node must fail from the start to be taken for a follower.
 const firstWrites = 3
@@ -111,8 +111,8 @@ const firstWrites = 3
 // failed writes. Later there may be two leaders, which would make a store with a leader look
 // leaderless.
 func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
-	if !w.Wrote(n) || len(writing) == 0 {
-		return w.Wrote(n)
+	if !w.HasAcknowledgedWrite(n) || len(writing) == 0 {
+		return w.HasAcknowledgedWrite(n)
 	}
 
 	until := timeline.Forever
@@ -139,7 +139,7 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 
 func (w Writers) failedFirstWrites(n harness.NodeID) bool {
 	failed := 0
-	for r := range w.Through(n).All() {
+	for r := range w.WritesThrough(n).All() {
 		if isAcknowledged(r) || failed == firstWrites {
 			break
 		}
@@ -150,7 +150,7 @@ func (w Writers) failedFirstWrites(n harness.NodeID) bool {
 
 // countOutcomes counts the writes of a node that had ended by a time.
 func (w Writers) countOutcomes(n harness.NodeID, until time.Duration) (accepted, failed int) {
-	for r := range w.Through(n).Between(0, until).All() {
+	for r := range w.WritesThrough(n).Between(0, until).All() {
 		if isAcknowledged(r) {
 			accepted++
 		} else {
@@ -166,7 +166,7 @@ func (w Writers) countOutcomes(n harness.NodeID, until time.Duration) (accepted,
 // key may have its own leader.
 func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
 	timeouts, sent := make(map[string][]batch.Request), 0
-	for r := range w.Through(n).All() {
+	for r := range w.WritesThrough(n).All() {
 		sent++
 		if r.Inv.Key != "" && RequestTimedOut(r) {
 			timeouts[r.Inv.Key] = append(timeouts[r.Inv.Key], r)
@@ -192,7 +192,7 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
 	}
 
 	suspicion := func(ofKey []batch.Request) int {
-		if w.Undisturbed(ofKey[len(ofKey)-1]) {
+		if w.IsOutsideFaults(ofKey[len(ofKey)-1]) {
 			return sent + len(ofKey)
 		}
 		return len(ofKey)
@@ -238,9 +238,9 @@ func (w Writers) Refused() batch.Requests {
 func (w Writers) FirstRefused(n int) (writes []harness.Op) {
 	first := make(map[bool][]batch.Request) // by whether they are undisturbed
 	for r := range w.Refused().All() {
-		list := append(first[w.Undisturbed(r)], r)
+		list := append(first[w.IsOutsideFaults(r)], r)
 		slices.SortFunc(list, func(a, b batch.Request) int { return cmp.Compare(a.Inv.Key, b.Inv.Key) })
-		first[w.Undisturbed(r)] = list[:min(len(list), n)]
+		first[w.IsOutsideFaults(r)] = list[:min(len(list), n)]
 	}
 
 	both := slices.Concat(first[true], first[false])

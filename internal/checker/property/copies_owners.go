@@ -190,7 +190,7 @@ func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 		case p.kind == "":
 			c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
 		// Repair may need the node that is missing.
-		case claimed && (!waited || p.unread != nil || len(c.states.Refusing()) > 0):
+		case claimed && (!waited || p.unread != nil || len(c.states.RefusingNodes()) > 0):
 			late++
 			c.converged.Exempt("that the store had not finished")
 		case claimed && p.spare:

@@ -157,7 +157,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 	}
 
 	doubts := listingDoubts(c.final, unsettled, lastScanError(h))
-	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).Refusing()) > 0 {
+	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).RefusingNodes()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
 

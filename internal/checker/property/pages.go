@@ -101,7 +101,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing
 // is down, because a scan may need every node.
 func excuseListings(final map[prefixOnNode]*listing, h []harness.Op) {
 	nodes := nodestate.Of(h)
-	anyDown := len(nodes.Refusing()) > 0
+	anyDown := len(nodes.RefusingNodes()) > 0
 	excused := make(map[harness.NodeID]bool)
 	for _, op := range h {
 		if op.Process == harness.FinalProcess && op.Page != nil && op.Error != "" {

@@ -74,7 +74,7 @@ func (l livenessChecker) newRecoveryCheck(
 		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
 	c.unusualWrites = l.unusualWrites
-	if down := c.nodes.Refusing(); len(down) > 0 { // a run damages the nodes of only one role
+	if down := c.nodes.RefusingNodes(); len(down) > 0 { // a run damages the nodes of only one role
 		c.toleratesDamaged = l.claim.Tolerates(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
 	}
 	for _, f := range faults {
@@ -166,7 +166,7 @@ func (rc *recoveryCheck) failingNodes() []harness.NodeID {
 // lacksNodes reports whether damaged nodes are down, and the store does not claim to serve without
 // them.
 func (rc *recoveryCheck) lacksNodes() bool {
-	return len(rc.nodes.Refusing()) > 0 && !rc.toleratesDamaged
+	return len(rc.nodes.RefusingNodes()) > 0 && !rc.toleratesDamaged
 }
 
 // isUnrecovered reports whether a node has served nothing since the faults. That counts as a
@@ -203,7 +203,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		case !rc.isUnrecovered(n):
 			doubt("%s", rc.describeUnread(n))
 		case rc.lacksNodes() && !rc.nodes.Lost(n):
-			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.Refusing()))
+			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.RefusingNodes()))
 		case kind == Unrecovered && !rc.nodes.Lost(n) && uptime.Starved(rc.outline, rc.lastHeal):
 			doubt("did not serve again, but the machine was overloaded")
 		default:

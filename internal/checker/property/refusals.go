@@ -141,7 +141,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 // isReadOnlyWhileOthersWrite reports whether a node says at once that it is read-only, while
 // another node takes writes.
 func (rc *recoveryCheck) isReadOnlyWhileOthersWrite(g hangingNode) bool {
-	timedOut := func(r batch.Request) bool { return rc.writers.Undisturbed(r) && nodestate.RequestTimedOut(r) }
+	timedOut := func(r batch.Request) bool { return rc.writers.IsOutsideFaults(r) && nodestate.RequestTimedOut(r) }
 	writes := func(n harness.NodeID) bool { return rc.nodes[n].Line == 0 }
 	return storeerror.ReadOnly(g.Error) && !rc.writers.Failed(g.node).Contains(timedOut) &&
 		slices.ContainsFunc(rc.writers.WritingSince(g.since), writes)
@@ -160,12 +160,12 @@ func (rc *recoveryCheck) warnOfIdleWriters() {
 	writing := rc.writers.WritingSince(rc.lastHeal)
 	for _, n := range rc.writers.Nodes() {
 		failed := rc.writers.Failed(n)
-		if rc.writers.Wrote(n) || len(writing) == 0 || rc.nodes.MayBeDown(n) ||
-			!failed.Contains(rc.writers.Undisturbed) {
+		if rc.writers.HasAcknowledgedWrite(n) || len(writing) == 0 || rc.nodes.MayBeDown(n) ||
+			!failed.Contains(rc.writers.IsOutsideFaults) {
 			continue
 		}
 		last, _ := failed.Last()
-		hangs := rc.writers.Undisturbed(last) && nodestate.RequestTimedOut(last)
+		hangs := rc.writers.IsOutsideFaults(last) && nodestate.RequestTimedOut(last)
 		if hangs || len(writing) > 1 {
 			rc.warnings = append(rc.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
 				"writes: unless %[1]s is a read-only replica, look at its log", n, story.Count(failed.Count(),
@@ -218,7 +218,7 @@ func (rc *recoveryCheck) unexpectedFailures(function string) (n int, last batch.
 				written[keyValue{op.Key, op.Value}] = true
 			case function == harness.CAS && r.Served() && !written[keyValue{op.Key, op.Element}]:
 			// The expected value had not been written, so this compare-and-set was meant to fail.
-			case r.Inv.Function == function && rc.writers.Undisturbed(r):
+			case r.Inv.Function == function && rc.writers.IsOutsideFaults(r):
 				n++
 				if r.Done.Index > last.Index {
 					last = r.Done
