@@ -70,7 +70,7 @@ func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 		return "its process was not seen to run"
 	case !worked:
 		return "it has never served a client"
-	case (g.Overloaded || uptime.Starved(rc.outline, g.since)) && rc.mayBeSlowness(g):
+	case (g.Overloaded || uptime.WasOverloadedSince(rc.outline, g.since)) && rc.mayBeSlowness(g):
 		return "the machine was overloaded"
 	case rc.lacksNodes() || othersDown:
 		return "it may be waiting for a node that is down"
@@ -92,7 +92,7 @@ func (rc *recoveryCheck) doubtAboutKeys(failure string, since time.Duration) str
 		return "the last request was never sent"
 	case storeerror.Permanent(failure) != "" || storeerror.ReadOnly(failure):
 		return "" // the store does not say that it is waiting for anything
-	case uptime.Starved(rc.outline, since):
+	case uptime.WasOverloadedSince(rc.outline, since):
 		return "the machine was overloaded"
 	case rc.hadFault(harness.SkewsClocks, since):
 		return "the store may be waiting for a clock that was skewed"

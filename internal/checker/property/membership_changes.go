@@ -84,7 +84,7 @@ func (rc *recoveryCheck) doubtAboutChange(c membershipChange) string {
 			"--startup", c.Name)
 	case c.Ended-c.Began < 2*c.TookBefore:
 		return "an earlier one took " + formatSeconds(c.TookBefore) + ": raise --startup"
-	case uptime.Starved(rc.outline, c.Began):
+	case uptime.WasOverloadedSince(rc.outline, c.Began):
 		return "the machine was overloaded"
 	}
 	return ""

@@ -204,7 +204,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 			doubt("%s", rc.describeUnread(n))
 		case rc.lacksNodes() && !rc.nodes.Lost(n):
 			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.RefusingNodes()))
-		case kind == Unrecovered && !rc.nodes.Lost(n) && uptime.Starved(rc.outline, rc.lastHeal):
+		case kind == Unrecovered && !rc.nodes.Lost(n) && uptime.WasOverloadedSince(rc.outline, rc.lastHeal):
 			doubt("did not serve again, but the machine was overloaded")
 		default:
 			dead = append(dead, n)

@@ -67,9 +67,9 @@ func (c *availabilityCheck) overloadExplains(o outage) bool {
 	return !found || !before.isSustained(pace.Notice)
 }
 
-// Starved reports whether the machine was severely overloaded from a time until the end of the
-// load, and for long enough to keep a store from catching up with its clients' retries.
-func Starved(h []harness.Op, from time.Duration) bool {
+// WasOverloadedSince reports whether the machine was severely overloaded from a time until the end
+// of the load, and for long enough to keep a store from catching up with its clients' retries.
+func WasOverloadedSince(h []harness.Op, from time.Duration) bool {
 	const least, slack = 10 * time.Second, 2 * time.Second
 	i := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
 	return i >= 0 && slices.ContainsFunc(overloadsOf(h[i:]), func(o Overload) bool {

@@ -19,7 +19,7 @@ func TestOnlyALongSevereOverloadUntilTheEndStarvesARecovery(t *testing.T) {
 	} {
 		result, _ := json.Marshal([]Overload{o})
 		h := []harness.Op{{Phase: harness.Settle, Time: 30 * s, Result: result}}
-		if got := Starved(h, 25*s); got != want {
+		if got := WasOverloadedSince(h, 25*s); got != want {
 			t.Errorf("%+v: got %v, want %v", o, got, want)
 		}
 	}
