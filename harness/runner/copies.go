@@ -205,7 +205,7 @@ func (f *finalReader) readCopiesOf(
 func withCopiesChecker(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
 	r := p.Terms.Replication
 	claimed := p.ThirdParty() && (r.N > 0 || r.W > 0 || r.Converges)
-	if !claimed && !w.CrashReads && !property.Sampled(h) {
+	if !claimed && !w.CrashReads && !property.HasCopySamples(h) {
 		return w.Checkers
 	}
 	return append(slices.Clip(w.Checkers), property.Replicas(p.Terms))

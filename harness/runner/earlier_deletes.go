@@ -38,7 +38,7 @@ func (r *finalPhase) deleteEarlierKeys(
 	for i := 0; i < earlierDeletes && len(e.puts) > len(e.deleted)+1; i++ {
 		key := e.puts[0]
 		read := do(harness.Op{F: harness.Get, Key: key.Key, Value: key.Value})
-		if !property.ShowsEarlier(read) {
+		if !property.ShowsEarlierValue(read) {
 			return
 		}
 
@@ -51,7 +51,7 @@ func (r *finalPhase) deleteEarlierKeys(
 		if slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
 			f, read := r.readThroughNode(ctx, reader, n, key.Key), key
 			read.Siblings = f.Siblings
-			return !property.ShowsEarlier(harness.Complete(read, f.err))
+			return !property.ShowsEarlierValue(harness.Complete(read, f.err))
 		}) {
 			return
 		}

@@ -162,7 +162,7 @@ func (r *finalPhase) readEarlierThrough(
 		}
 
 		_, _ = r.journal.Append(op)
-		if property.ShowsEarlier(op) {
+		if property.ShowsEarlierValue(op) {
 			shown.Store(put.Key, true)
 		}
 	}
@@ -173,5 +173,5 @@ func withEarlierRunsChecker(checkers []harness.Checker, h []harness.Op) []harnes
 	if !slices.ContainsFunc(h, func(op harness.Op) bool { return op.F == harness.EarlierRead }) {
 		return checkers
 	}
-	return append(slices.Clip(checkers), property.Earlier())
+	return append(slices.Clip(checkers), property.EarlierRunsChecker())
 }

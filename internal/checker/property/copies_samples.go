@@ -56,8 +56,8 @@ type sampledKey struct {
 	readInLoad, failedInLoad int // how many reads of copies succeeded and failed during the load
 }
 
-// Sampled reports whether a history has reads of local copies.
-func Sampled(h []harness.Op) bool {
+// HasCopySamples reports whether a history has reads of local copies.
+func HasCopySamples(h []harness.Op) bool {
 	return slices.ContainsFunc(h, harness.Op.IsSample)
 }
 

@@ -19,14 +19,14 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-// Earlier checks the reads of keys that earlier runs left in the store, see [harness.EarlierRead].
-// Each key was written once, and every node showed its value at the end of that run. So a key is
-// lost if no node shows the value any more, and no node may show another value. In a linearizable
-// store, every node that answers must show the value.
+// EarlierRunsChecker checks the reads of keys that earlier runs left in the store, see
+// [harness.EarlierRead]. Each key was written once, and every node showed its value at the end of
+// that run. So a key is lost if no node shows the value any more, and no node may show another
+// value. In a linearizable store, every node that answers must show the value.
 //
 // If a read has the Action [harness.Delete], a run has deleted the key since. The same rules then
 // apply to the key's absence.
-func Earlier() harness.Checker { return earlierRunsChecker{} }
+func EarlierRunsChecker() harness.Checker { return earlierRunsChecker{} }
 
 type earlierRunsChecker struct{ everyRead bool }
 
@@ -38,9 +38,9 @@ func (earlierRunsChecker) Brief(p harness.Plan) harness.Checker {
 	return earlierRunsChecker{model == harness.Linearizable || model == harness.StrictSerializable}
 }
 
-// ShowsEarlier reports whether a completed [harness.EarlierRead] has found the key's value, or
+// ShowsEarlierValue reports whether a completed [harness.EarlierRead] has found the key's value, or
 // nothing if the key was deleted.
-func ShowsEarlier(read harness.Op) bool {
+func ShowsEarlierValue(read harness.Op) bool {
 	if read.Action == harness.Delete {
 		return read.Kind == harness.OK && len(index.Live(read.Siblings)) == 0
 	}
@@ -139,12 +139,12 @@ func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong [
 			return causality.Phantom, []harness.Op{op}
 		}
 		known := func(w harness.Op) bool { return w.Node == op.Node }
-		if !ShowsEarlier(op) && !slices.ContainsFunc(wrong, known) {
+		if !ShowsEarlierValue(op) && !slices.ContainsFunc(wrong, known) {
 			wrong = append(wrong, op)
 		}
 	}
 
-	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlier); {
+	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlierValue); {
 	case answers[0].Action == harness.Delete && (everywhere || e.everyRead && len(wrong) > 0):
 		return replica.Resurrected, wrong
 	case everywhere:
