@@ -278,7 +278,9 @@ func avoidDeadNodesIf(
 			dead[n] = true
 		}
 		if f.Kind == DiskKind {
-			lacksQuorum := func(n harness.NodeID) bool { return !hasRunningQuorum(faults, layout.InRoleOf(n, nodes), f) }
+			lacksQuorum := func(n harness.NodeID) bool {
+				return !hasRunningQuorum(faults, layout.InRoleOf(n, nodes), f)
+			}
 			if slices.ContainsFunc(nodes, lacksQuorum) {
 				continue
 			}

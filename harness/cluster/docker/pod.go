@@ -178,7 +178,9 @@ func closeShells(pods map[harness.NodeID]*pod) {
 
 // startPod starts one pod. The store's container is created while the host container starts, and is
 // started only after the rules are installed.
-func (p *podFactory) startPod(ctx context.Context, self peer, command []string) (nodePod *pod, backend string, err error) {
+func (p *podFactory) startPod(
+	ctx context.Context, self peer, command []string,
+) (nodePod *pod, backend string, err error) {
 	nodePod = &pod{busy: make(chan struct{}, 1)}
 	nodePod.blueprint.Store(&storeBlueprint{factory: *p, command: command})
 	nodePod.Location.Store(p.location(self.address))

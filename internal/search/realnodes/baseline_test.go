@@ -25,11 +25,13 @@ func TestTrialDecidesFromReplays(t *testing.T) {
 		{replayEvidence{[]int{4, 9}, []int{0, 0}, 5, 0, violationScale}, hunt.Undecided},
 		{replayEvidence{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 0, violationScale}, hunt.Regression},
 		{replayEvidence{[]int{4, 9, 1}, []int{0, 0, 0, 0, 0}, 5, 3, violationScale}, hunt.Undecided},
-		{replayEvidence{[]int{900, 0, 0}, []int{0, 0, 0}, 5, 0, violationScale}, hunt.Undecided}, // one burst is one run
+		// one burst is one run
+		{replayEvidence{[]int{900, 0, 0}, []int{0, 0, 0}, 5, 0, violationScale}, hunt.Undecided},
 		{replayEvidence{nil, []int{2}, 941, 2, violationScale}, hunt.Undecided},
 		{replayEvidence{[]int{3}, []int{2}, 941, 2, violationScale}, hunt.InBaseline},
 		{replayEvidence{[]int{800, 950, 700}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
-		{replayEvidence{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression}, // of a shorter test
+		// of a shorter test
+		{replayEvidence{[]int{80, 90, 70}, []int{2, 1, 3, 1, 2}, 941, 3, violationScale}, hunt.Regression},
 		{replayEvidence{[]int{80, 78, 81}, []int{8, 11, 7, 9, 10}, 80, 11, violationScale}, hunt.Regression},
 		{replayEvidence{[]int{80, 78, 81}, []int{40, 51, 37, 49, 30}, 80, 51, violationScale}, hunt.InBaseline},
 		{replayEvidence{[]int{150, 140, 160}, []int{0, 0, 0, 0, 0}, 150, 0, errorScale}, hunt.Regression},

@@ -56,8 +56,10 @@ var (
 	isolate = namedFault{nemesis.PartitionKind, "isolate"}
 
 	inTurn = &faultPattern{
-		name:          "one fault at a time",
-		accepts:       func(f namedFault) bool { return !f.hasEffect(lastingEffects|dataMovingEffects) && !f.isSequence() },
+		name: "one fault at a time",
+		accepts: func(f namedFault) bool {
+			return !f.hasEffect(lastingEffects|dataMovingEffects) && !f.isSequence()
+		},
 		kindsMax:      3,
 		namesMax:      3,
 		overlap:       engine.OverlapNone,

@@ -206,7 +206,9 @@ func (r Reproduction) String() string {
 func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Reproduction, error) {
 	c.Shown, c.Tries = 0, 0
 	withoutEarlierRuns := &Reproduction{Case: c.withRun(c.Run)}
-	turns := []*Reproduction{withoutEarlierRuns, withoutEarlierRuns, {Case: c.withRun(c.doubled()), how: " of twice the length"}}
+	turns := []*Reproduction{
+		withoutEarlierRuns, withoutEarlierRuns, {Case: c.withRun(c.doubled()), how: " of twice the length"},
+	}
 	if len(c.Earlier) > 0 {
 		turns = append(turns, &Reproduction{Case: c, how: " after the earlier runs of its nodes"})
 	}
