@@ -35,7 +35,7 @@ type (
 	Sibling      = harness.Sibling
 	ReadOptions  = harness.ReadOptions
 	WriteOptions = harness.WriteOptions
-	Promise      = harness.Promise
+	Promise      = harness.ConsistencyModel
 	Result       = harness.Result
 )
 
@@ -139,7 +139,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	run, err := engine.Prepare(ctx, engine.Test{
 		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
 		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
-		Pace: harness.Pace{Settle: r.Settle}, Crashes: r.Crashes,
+		Pace: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
 	}, engine.Env{
 		Store: thirdparty.Store{
 			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open),

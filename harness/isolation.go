@@ -2,10 +2,10 @@ package harness
 
 // Isolation models: the consistency models of transactions.
 const (
-	StrictSerializable Promise = "strict-serializable"
-	Serializable       Promise = "serializable"
-	SnapshotIsolation  Promise = "snapshot-isolation"
-	ReadCommitted      Promise = "read-committed"
+	StrictSerializable ConsistencyModel = "strict-serializable"
+	Serializable       ConsistencyModel = "serializable"
+	SnapshotIsolation  ConsistencyModel = "snapshot-isolation"
+	ReadCommitted      ConsistencyModel = "read-committed"
 )
 
 // isolationClaims lists the isolation models, the strongest first.
@@ -61,7 +61,7 @@ func isolationClaims() []Claim {
 
 // elleAliases maps Elle's other names for our isolation models, in lower case, to ours. The source
 // is canonical-model-names in Elle's src/elle/consistency_model.clj.
-var elleAliases = map[string]Promise{
+var elleAliases = map[string]ConsistencyModel{
 	"pl-1": "read-uncommitted", "pl-2": ReadCommitted, "pl-2.99": "repeatable-read",
 	"pl-si": SnapshotIsolation, "pl-3": Serializable, "conflict-serializable": Serializable,
 	"pl-ss": StrictSerializable, "strong-serializable": StrictSerializable,

@@ -118,8 +118,8 @@ type MemberView struct {
 	Settled bool
 }
 
-// An Acquainted nemesis needs the target to inject its faults, for example membership changes. The
+// A TargetAware nemesis needs the target to inject its faults, for example membership changes. The
 // runner calls Meet once, before Check.
-type Acquainted interface {
+type TargetAware interface {
 	Meet(t Target)
 }

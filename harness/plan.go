@@ -37,17 +37,17 @@ type Plan struct {
 // the reference store, whose workloads define its guarantees; only Where is set if the run did not
 // start its nodes.
 type Terms struct {
-	Promise   Promise `json:"promise"` // what the store claims
-	Says      string  `json:"says"`    // as a phrase: "linearizability for registers"
-	Abilities         // what its clients can do
+	Promise   ConsistencyModel `json:"promise"` // what the store claims
+	Says      string           `json:"says"`    // as a phrase: "linearizability for registers"
+	Abilities                  // what its clients can do
 	// the store's version, if the run installed it from packages
 	Version string `json:"version,omitempty"`
 	// settings of the store or its clients
 	Settings map[string]string `json:"settings,omitempty"`
 	// prefix of all keys in the store, so that runs do not see each other's data
-	Prefix string `json:"prefix,omitempty"`
-	Where  Where  `json:"where,omitzero"` // which store it was, to repeat the run
-	Pace   Pace   `json:"pace,omitzero"`  // the run's time limits
+	Prefix string     `json:"prefix,omitempty"`
+	Where  Where      `json:"where,omitzero"` // which store it was, to repeat the run
+	Pace   TimeLimits `json:"pace,omitzero"`  // the run's time limits
 
 	// which nodes must serve under faults, and how fast, as for --availability; empty: no claim
 	Availability string `json:"availability,omitempty"`
@@ -84,9 +84,9 @@ type Replication struct {
 
 // Listings is what a store claims about the answers to [Scan].
 type Listings struct {
-	Promise Promise `json:"promise,omitempty"` // empty: [EventuallyOne]
-	Ordered bool    `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
-	Rows    bool    `json:"rows,omitempty"`    // they include the keys that [PutFields] has created
+	Promise ConsistencyModel `json:"promise,omitempty"` // empty: [EventuallyOne]
+	Ordered bool             `json:"ordered,omitempty"` // keys ascend in byte order, also across pages
+	Rows    bool             `json:"rows,omitempty"`    // they include the keys that [PutFields] has created
 
 	// What a store may do by design, although it is a defect in most.
 	Repeats      bool `json:"repeats,omitempty"`       // a listing has a key more than once
@@ -116,8 +116,8 @@ const (
 // consistency model in their Terms.
 func (p Plan) ThirdParty() bool { return p.Terms.Promise != "" }
 
-// A Pace holds the time limits that a run allows a store. A zero field means the default.
-type Pace struct {
+// TimeLimits holds the time limits that a run allows a store. A zero field means the default.
+type TimeLimits struct {
 	// time until all nodes have detected that one is down. Faults last longer than this.
 	Notice time.Duration `json:"notice,omitempty"`
 	// deadline for the nodes to converge after the last fault

@@ -6,27 +6,27 @@ import (
 	"strings"
 )
 
-// A Promise is the consistency model that a store claims. It decides which checkers a run uses.
-type Promise string
+// A ConsistencyModel is the guarantee that a store claims. It decides which checkers a run uses.
+type ConsistencyModel string
 
 // Consistency models.
 const (
-	Linearizable  Promise = "linearizable"
-	SessionOrder  Promise = "session"
-	SiblingsKept  Promise = "siblings"
-	EventuallyOne Promise = "eventual"
-	LastWriteWins Promise = "lww"
+	Linearizable  ConsistencyModel = "linearizable"
+	SessionOrder  ConsistencyModel = "session"
+	SiblingsKept  ConsistencyModel = "siblings"
+	EventuallyOne ConsistencyModel = "eventual"
+	LastWriteWins ConsistencyModel = "lww"
 
 	// Quorum is what overlapping read and write quorums guarantee (R + W > N): Lamport's regular
 	// register. It extends [EventuallyOne], and the other two extend the models in their names.
-	Quorum         Promise = "quorum"
-	QuorumSiblings Promise = "quorum+siblings"
-	QuorumLWW      Promise = "quorum+lww"
+	Quorum         ConsistencyModel = "quorum"
+	QuorumSiblings ConsistencyModel = "quorum+siblings"
+	QuorumLWW      ConsistencyModel = "quorum+lww"
 )
 
 // Base returns the model that a quorum model extends, which says how the store resolves conflicts.
 // Any other model is its own base.
-func (p Promise) Base() Promise {
+func (p ConsistencyModel) Base() ConsistencyModel {
 	switch p {
 	case Quorum:
 		return EventuallyOne
@@ -39,11 +39,11 @@ func (p Promise) Base() Promise {
 }
 
 // HasQuorum reports whether p is one of the quorum models.
-func (p Promise) HasQuorum() bool { return p != p.Base() }
+func (p ConsistencyModel) HasQuorum() bool { return p != p.Base() }
 
 // A Claim describes a consistency model.
 type Claim struct {
-	Promise Promise
+	Promise ConsistencyModel
 	Doc     string // what the store claims
 	name    string // the model's name in a sentence
 }
@@ -81,10 +81,10 @@ func Claims() []Claim {
 	}, isolationClaims()...)
 }
 
-// ParsePromise returns the consistency model with the given name. It also accepts Elle's spellings,
+// ParseConsistencyModel returns the model with the given name. It also accepts Elle's spellings,
 // such as ":serializable" and "PL-3", and ignores case. The parts of a name such as
 // "quorum+siblings" may come in any order, and with a comma between them.
-func ParsePromise(s string) (Promise, error) {
+func ParseConsistencyModel(s string) (ConsistencyModel, error) {
 	name := strings.ToLower(strings.TrimPrefix(s, ":"))
 	parts := strings.FieldsFunc(name, func(r rune) bool { return strings.ContainsRune("+, ", r) })
 	if i := slices.Index(parts, string(Quorum)); i >= 0 && len(parts) == 2 {
@@ -108,7 +108,7 @@ func ParsePromise(s string) (Promise, error) {
 
 // Says names the consistency model in a sentence: "linearizability for registers". things is what
 // clients read and write.
-func (p Promise) Says(things string) string {
+func (p ConsistencyModel) Says(things string) string {
 	for _, c := range Claims() {
 		if c.Promise == p {
 			return c.name + " for " + things

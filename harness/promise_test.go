@@ -6,7 +6,7 @@ import (
 )
 
 func TestParsePromiseAcceptsEllesNames(t *testing.T) {
-	for name, want := range map[string]Promise{
+	for name, want := range map[string]ConsistencyModel{
 		":serializable": Serializable, "conflict-serializable": Serializable, "PL-3": Serializable,
 		"strong-serializable": StrictSerializable, ":PL-SS": StrictSerializable,
 		"PL-SI": SnapshotIsolation, "PL-2.99": "repeatable-read", "PL-2": ReadCommitted,
@@ -15,7 +15,7 @@ func TestParsePromiseAcceptsEllesNames(t *testing.T) {
 		"strong-session-PL-1": "strong-session-read-uncommitted",
 		"strong-session-PL-2": "strong-session-read-committed",
 	} {
-		if got, err := ParsePromise(name); got != want || err != nil {
+		if got, err := ParseConsistencyModel(name); got != want || err != nil {
 			t.Errorf("%s: got %q, %v, want %s", name, got, err, want)
 		}
 	}
@@ -23,7 +23,7 @@ func TestParsePromiseAcceptsEllesNames(t *testing.T) {
 		":cursor-stability": "cannot check Elle's", "PL-2+": "cannot check Elle's",
 		"serialisable": "unknown consistency model", "": "unknown consistency model",
 	} {
-		if _, err := ParsePromise(name); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseConsistencyModel(name); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", name, err, want)
 		}
 	}

@@ -34,9 +34,9 @@ type Checker interface {
 	Check(ctx context.Context, h []Op) Finding
 }
 
-// A Briefed checker also needs the plan of the run, for example the quorums that requests asked
+// A PlanAware checker also needs the plan of the run, for example the quorums that requests asked
 // for.
-type Briefed interface {
+type PlanAware interface {
 	// Brief returns a checker for runs of this plan. The receiver does not change.
 	Brief(p Plan) Checker
 }

@@ -17,7 +17,7 @@ type commandDrivenStore interface {
 	// Serving reports whether all members serve clients.
 	Serving(ctx context.Context, c harness.Cluster) bool
 	// Pace returns the store's time limits.
-	Pace() harness.Pace
+	Pace() harness.TimeLimits
 }
 
 // refusalLimit is how long a store may keep rejecting a command while all its members serve, in

@@ -134,7 +134,7 @@ func (c *composedNemesis) kinds() []string {
 
 func (c *composedNemesis) Meet(t harness.Target) {
 	for _, n := range c.parts {
-		if a, ok := n.(harness.Acquainted); ok {
+		if a, ok := n.(harness.TargetAware); ok {
 			a.Meet(t)
 		}
 	}

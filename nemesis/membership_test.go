@@ -163,7 +163,7 @@ func TestMembershipChangesAreSerializedAndPausesSkipTheirNodes(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Pause{})
-		n.(harness.Acquainted).Meet(&fake.Store{Moves: time.Second})
+		n.(harness.TargetAware).Meet(&fake.Store{Moves: time.Second})
 		second := leaveOne
 		second.ID, second.Nodes = "f2", []harness.NodeID{"n5"}
 		pause := harness.Fault{ID: "f3", Kind: PauseKind, Nodes: []harness.NodeID{"n2", "n3"}}

@@ -14,7 +14,7 @@ import (
 // Turns plans kinds of fault one after another, each in its share of the load. A run can then have
 // many kinds, and the store still recovers between them.
 type Turns struct {
-	Pace  harness.Pace
+	Pace  harness.TimeLimits
 	Given schedule.Timing // times that override those of each kind
 	// Windows adds faults that are aimed at moving data, see [harness.Trigger].
 	Windows bool

@@ -20,7 +20,7 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 		c, now := startFakeCluster(t)
 		w := &wipeRecordingCluster{Cluster: c}
 		n := Compose(&Membership{}, &Kill{})
-		n.(harness.Acquainted).Meet(&fake.Store{Moves: 8 * time.Second})
+		n.(harness.TargetAware).Meet(&fake.Store{Moves: 8 * time.Second})
 		e, err := n.Inject(t.Context(), w, leaveOne, now)
 		if err != nil {
 			t.Fatal(err)
@@ -63,7 +63,7 @@ func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{}, &Kill{})
-		n.(harness.Acquainted).Meet(&fake.Store{})
+		n.(harness.TargetAware).Meet(&fake.Store{})
 		most := harness.Fault{ID: "f2", Kind: KillKind, Name: "majority", Nodes: []harness.NodeID{"n1", "n2", "n4"}}
 		killed, err := n.Inject(t.Context(), c, most, now)
 		if err != nil {
@@ -180,7 +180,7 @@ func TestClockAndDiskFaultsOfOneKindDoNotOverlap(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, now := startFakeCluster(t)
 				n := Compose(&Clock{}, &Disk{}, &Pause{})
-				n.(harness.Acquainted).Meet(&fake.Store{})
+				n.(harness.TargetAware).Meet(&fake.Store{})
 				if err := n.Check(c); err != nil {
 					t.Fatal(err)
 				}
@@ -269,7 +269,7 @@ func TestRewoundMemberThatIsPausedIsAlive(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c, now := startFakeCluster(t)
 		n := Compose(&Membership{Names: []string{rewindName}}, &Pause{})
-		n.(harness.Acquainted).Meet(&fake.Store{})
+		n.(harness.TargetAware).Meet(&fake.Store{})
 		member := []harness.NodeID{"n3"}
 		f := harness.Fault{ID: "f1", Kind: MembershipKind, Name: rewindName, Nodes: member, Spare: "n6"}
 		e, err := n.Inject(t.Context(), c, f, now)

@@ -24,7 +24,7 @@ type Workload struct {
 
 // WorkloadHello is the first message to a workload program.
 type WorkloadHello struct {
-	Promises harness.Promise `json:"promises"`
+	Promises harness.ConsistencyModel `json:"promises"`
 	// The other fields are set if the program is started to generate operations.
 	Nodes       []harness.NodeID `json:"nodes"`
 	Concurrency int              `json:"concurrency"`

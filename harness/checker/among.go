@@ -34,7 +34,7 @@ type keyFilter struct {
 }
 
 func (f *keyFilter) wrap(name string, c harness.Checker) harness.Checker {
-	if _, ok := c.(harness.Briefed); ok {
+	if _, ok := c.(harness.PlanAware); ok {
 		return planAwareFilteredChecker{filteredChecker{c, name, f}}
 	}
 	return filteredChecker{c, name, f}
@@ -91,7 +91,7 @@ func (c filteredChecker) Alone() harness.Checker {
 type planAwareFilteredChecker struct{ filteredChecker }
 
 func (a planAwareFilteredChecker) Brief(p harness.Plan) harness.Checker {
-	a.Checker = a.Checker.(harness.Briefed).Brief(p)
+	a.Checker = a.Checker.(harness.PlanAware).Brief(p)
 	return a.filteredChecker
 }
 

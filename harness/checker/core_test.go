@@ -35,7 +35,7 @@ func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 				}
 
 				c := Under(claims, checkerNamed(t, arg.Key))[0]
-				if _, ok := c.(harness.Briefed); ok || arg.Key == "progress" {
+				if _, ok := c.(harness.PlanAware); ok || arg.Key == "progress" {
 					break // these checkers need more than the operations that a core contains
 				}
 

@@ -153,7 +153,7 @@ func TestLitmusScripts(t *testing.T) {
 						continue
 					}
 					c := Under(claims, checkerNamed(t, arg.Key))[0]
-					if b, ok := c.(harness.Briefed); ok && d.HasArg("asked") {
+					if b, ok := c.(harness.PlanAware); ok && d.HasArg("asked") {
 						c = b.Brief(planFromArgs(t, d))
 					}
 					writeFinding(&out, c.Check(t.Context(), h), d.HasArg("figures"))

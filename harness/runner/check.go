@@ -39,7 +39,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 		checking = batch.ShowProgress(checking, show)
 	}
 
-	res := JudgeBatches(checking, rec.Plan, o.Workload, h, budget)
+	res := CheckBatches(checking, rec.Plan, o.Workload, h, budget)
 	res.Started, res.Dir = rec.Started, rec.Dir
 	if rec.Trouble != nil {
 		res = withRunProblem(res, rec.Trouble.Error())
@@ -89,36 +89,36 @@ func writeReports(o Options, res harness.Result, h *batch.History) error {
 	return o.Report(res.Dir, res, lines)
 }
 
-// Judge returns the verdict for a history and its plan. The same input gives the same verdict,
+// Check returns the verdict for a history and its plan. The same input gives the same verdict,
 // unless a checker runs out of time.
 //
 // A run is Valid only if all checkers find it valid, it finished, some operations succeeded, every
 // planned fault was verified, every required event occurred, and every claim that it exercises was
 // checked.
-func Judge(
+func Check(
 	ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op, budget time.Duration,
 ) harness.Result {
-	return JudgeBatches(ctx, p, w, batch.Of(h), budget)
+	return CheckBatches(ctx, p, w, batch.Of(h), budget)
 }
 
-// JudgeBatches is [Judge] for a history that need not be in memory.
-func JudgeBatches(
+// CheckBatches is [Check] for a history that need not be in memory.
+func CheckBatches(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
 ) harness.Result {
 	return checkHistory(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
-// JudgeModel checks a history from any source with the given checkers. It needs no plan: the only
+// CheckModel checks a history from any source with the given checkers. It needs no plan: the only
 // other condition is that some operations succeeded. If unique is set, two puts of a key must not
 // write the same value.
-func JudgeModel(
+func CheckModel(
 	ctx context.Context, name string, checkers []harness.Checker, unique bool, h []harness.Op, budget time.Duration,
 ) harness.Result {
-	return JudgeModelBatches(ctx, name, checkers, unique, batch.Of(h), budget)
+	return CheckModelBatches(ctx, name, checkers, unique, batch.Of(h), budget)
 }
 
-// JudgeModelBatches is [JudgeModel] for a history that need not be in memory.
-func JudgeModelBatches(
+// CheckModelBatches is [CheckModel] for a history that need not be in memory.
+func CheckModelBatches(
 	ctx context.Context, name string, checkers []harness.Checker, unique bool, h *batch.History, budget time.Duration,
 ) harness.Result {
 	p := inferPlan(h)
@@ -128,22 +128,22 @@ func JudgeModelBatches(
 	return checkHistory(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false)
 }
 
-// JudgeDir checks a stored run again, given its folder or a history file. find returns the workload
-// for the plan that is stored beside the history. Without a plan, JudgeDir derives one from the
+// CheckDir checks a stored run again, given its folder or a history file. find returns the workload
+// for the plan that is stored beside the history. Without a plan, CheckDir derives one from the
 // history, which then need not be complete.
-func JudgeDir(
+func CheckDir(
 	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
 ) (harness.Result, []harness.Op, error) {
-	res, h, err := JudgeDirBatches(ctx, path, find, budget)
+	res, h, err := CheckDirBatches(ctx, path, find, budget)
 	defer h.Close()
 
 	lines, loadErr := h.All()
 	return res, lines, cmp.Or(err, loadErr)
 }
 
-// JudgeDirBatches is [JudgeDir] for a history that need not fit into memory. The caller closes the
+// CheckDirBatches is [CheckDir] for a history that need not fit into memory. The caller closes the
 // history, also after an error.
-func JudgeDirBatches(
+func CheckDirBatches(
 	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	file := path

@@ -16,11 +16,11 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// passPlanToCheckers passes the plan to the checkers that implement [harness.Briefed].
+// passPlanToCheckers passes the plan to the checkers that implement [harness.PlanAware].
 func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Checker {
 	out := slices.Clone(checkers)
 	for i, c := range out {
-		if b, ok := c.(harness.Briefed); ok {
+		if b, ok := c.(harness.PlanAware); ok {
 			out[i] = b.Brief(p)
 		}
 	}
@@ -97,7 +97,7 @@ const (
 // skips checkers that need the plan, because they also depend on faults, which a minimized history
 // lacks.
 func minimizeCounterexamples(ctx context.Context, c harness.Checker, h *batch.History, f *harness.Finding) {
-	if _, ok := c.(harness.Briefed); ok {
+	if _, ok := c.(harness.PlanAware); ok {
 		return
 	}
 	if member, ok := c.(interface{ Alone() harness.Checker }); ok {

@@ -27,7 +27,7 @@ type Options struct {
 	Nemesis     harness.Nemesis // nil: no faults
 	Schedule    []harness.Fault // faults to replay; nil: Nemesis plans them
 	Target      harness.Target
-	Cluster     harness.Cluster // not started; Play starts and stops it
+	Cluster     harness.Cluster // not started; Record starts and stops it
 	Concurrency int             // client threads; default twice the nodes
 	// Homes is the node that each thread uses. Default: thread i uses node i modulo the number of
 	// nodes.

@@ -39,7 +39,7 @@ const (
 	Heal   = "heal"
 )
 
-// A Recording is what [Play] returns and [Conclude] checks.
+// A Recording is what [Record] returns and [Conclude] checks.
 type Recording struct {
 	Plan    harness.Plan
 	Dir     string // the run's folder; empty if nothing is written
@@ -57,7 +57,7 @@ type Recording struct {
 	release func(context.Context, harness.Result) error
 }
 
-// Run runs a test: [Play], then [Conclude].
+// Run runs a test: [Record], then [Conclude].
 //
 // An error means that the options were invalid, or that the harness or the cluster failed. A
 // consistency violation is not an error; see the verdict. The result is usable even with an error.
@@ -74,19 +74,19 @@ func Run(ctx context.Context, o Options) (harness.Result, error) {
 	return res, errors.Join(err, cerr)
 }
 
-// Play starts the cluster, runs the load with its faults and the final phase, and stops the
+// Record starts the cluster, runs the load with its faults and the final phase, and stops the
 // cluster. If the run was refused, the recording is nil. After any other error it holds what was
 // recorded until then.
-func Play(ctx context.Context, o Options) (*Recording, error) { return recordRun(ctx, o, false) }
+func Record(ctx context.Context, o Options) (*Recording, error) { return recordRun(ctx, o, false) }
 
-// recordRun implements [Play]. concludes says that the caller will pass the recording to
+// recordRun implements [Record]. concludes says that the caller will pass the recording to
 // [Conclude]. The cluster may then keep running until the verdict is known, so that its data can be
 // saved.
 func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, error) {
 	o = o.withDefaults()
 	err := o.validate()
 	if err == nil && o.Nemesis != nil {
-		if a, ok := o.Nemesis.(harness.Acquainted); ok {
+		if a, ok := o.Nemesis.(harness.TargetAware); ok {
 			a.Meet(o.Target)
 		}
 		err = o.Nemesis.Check(o.Cluster)

@@ -335,7 +335,7 @@ func BenchmarkJournaledOperations(b *testing.B) {
 	fx.options.Workload.Invoke = func(_ context.Context, _ harness.Client, op harness.Op) harness.Op {
 		return harness.Complete(op, nil)
 	}
-	if rec, err := runner.Play(b.Context(), fx.options); err != nil || len(rec.History) < 2*b.N {
+	if rec, err := runner.Record(b.Context(), fx.options); err != nil || len(rec.History) < 2*b.N {
 		b.Fatalf("got error %v or a short history, want at least %d lines", err, 2*b.N)
 	}
 }
@@ -512,7 +512,7 @@ func TestVerdictMatchesStoreBehaviour(t *testing.T) {
 func TestRunWithHarnessErrorIsNeverValid(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		fx := newFixture(storeBugs{}, 7)
-		rec, err := runner.Play(t.Context(), fx.options)
+		rec, err := runner.Record(t.Context(), fx.options)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -537,7 +537,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 	var rec *runner.Recording
 	synctest.Test(t, func(t *testing.T) {
 		var err error
-		if rec, err = runner.Play(t.Context(), fx.options); err != nil {
+		if rec, err = runner.Record(t.Context(), fx.options); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -549,7 +549,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 	}
 
 	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
-	after, _, err := runner.JudgeDir(t.Context(), rec.Dir, find, time.Minute)
+	after, _, err := runner.CheckDir(t.Context(), rec.Dir, find, time.Minute)
 	if err != nil || after.Verdict != harness.Unknown || after.Reasons[0] != rec.Trouble.Error() ||
 		joinReasons(after) != joinReasons(before) {
 		t.Errorf("got %v, %s:\n%s\nwant\n%s", err, after.Verdict, joinReasons(after), joinReasons(before))
@@ -557,7 +557,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 	if err := os.WriteFile(filepath.Join(rec.Dir, "verdict.json"), []byte("{"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if _, _, err := runner.JudgeDir(t.Context(), rec.Dir, find, time.Minute); !errors.Is(err, runner.ErrStored) {
+	if _, _, err := runner.CheckDir(t.Context(), rec.Dir, find, time.Minute); !errors.Is(err, runner.ErrStored) {
 		t.Errorf("a damaged verdict: got %v", err)
 	}
 }
@@ -965,7 +965,7 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 		t.Errorf("the plan does not name the seeded bug: %+v", stored.Plan)
 	}
 
-	again, h2, err := runner.JudgeDir(t.Context(), res.Dir, func(p harness.Plan) (harness.Workload, error) {
+	again, h2, err := runner.CheckDir(t.Context(), res.Dir, func(p harness.Plan) (harness.Workload, error) {
 		if p.Workload != "tags" {
 			return harness.Workload{}, fmt.Errorf("workload %q", p.Workload)
 		}
@@ -996,7 +996,7 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	}
 
 	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
-	res, h, err := runner.JudgeDir(t.Context(), path, find, time.Minute)
+	res, h, err := runner.CheckDir(t.Context(), path, find, time.Minute)
 	if err != nil || res.Verdict != harness.Valid ||
 		len(h) != 2 || !slices.Equal(res.Plan.Nodes, []harness.NodeID{"n2"}) {
 		t.Fatalf("got error %v and %+v, want a valid history of two lines on n2", err, res)
@@ -1008,7 +1008,7 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	if err := os.WriteFile(path, []byte(lines+lines), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if res, _, err := runner.JudgeDir(t.Context(), path, find, time.Minute); err != nil ||
+	if res, _, err := runner.CheckDir(t.Context(), path, find, time.Minute); err != nil ||
 		res.Verdict != harness.Unknown || !strings.Contains(joinReasons(res), "malformed") {
 		t.Fatalf("a malformed history: %v, %s %q", err, res.Verdict, res.Reasons)
 	}
@@ -1016,7 +1016,7 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 
 func TestCheckerThatIgnoresItsBudgetDoesNotHoldUpTheVerdict(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		res := runner.Judge(t.Context(), harness.Plan{}, blindWriteWorkload(deaf), nil, time.Minute)
+		res := runner.Check(t.Context(), harness.Plan{}, blindWriteWorkload(deaf), nil, time.Minute)
 		if f := res.Findings[1]; f.Verdict != harness.Unknown ||
 			!strings.Contains(f.Summary, "did not return within its budget of 1m0s") {
 			t.Fatalf("got %+v, want unknown because the budget ran out", f)
@@ -1111,7 +1111,7 @@ func (e planEchoChecker) Check(context.Context, []harness.Op) harness.Finding {
 func TestCheckerReceivesThePlan(t *testing.T) {
 	p := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 7}}
 	w := harness.Workload{Checkers: []harness.Checker{planEchoChecker{}}}
-	f := runner.Judge(t.Context(), p, w, nil, time.Second).Findings
+	f := runner.Check(t.Context(), p, w, nil, time.Second).Findings
 	if len(f) != 1 || f[0].Verdict != harness.Valid || f[0].Summary != "sim" {
 		t.Errorf("got %+v, want what the plan says", f)
 	}

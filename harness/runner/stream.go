@@ -18,10 +18,10 @@ type Streamer interface {
 	Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding
 }
 
-// JudgeStream is [JudgeModel] for histories that do not fit into memory. Each call of lines reads
+// CheckStream is [CheckModel] for histories that do not fit into memory. Each call of lines reads
 // the history from its beginning; a read error ends the check. budget is the time for all checkers
 // together. The result has no faults and no small counterexamples.
-func JudgeStream(
+func CheckStream(
 	ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op, error], budget time.Duration,
 ) (harness.Result, error) {
 	res := harness.Result{

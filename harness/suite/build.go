@@ -10,7 +10,7 @@ import (
 
 // BuildStore builds or pulls the images on which a run would start its nodes. It returns the store
 // and the image of its nodes. Like [Survey], it may start a compose file as a trial.
-func BuildStore(ctx context.Context, k Knobs, h Hooks) (_ target.Store, image string, err error) {
+func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image string, err error) {
 	j := k.toJob()
 	secrets, err := j.secrets()
 	if err != nil {

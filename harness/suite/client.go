@@ -17,7 +17,7 @@ var errInspected = errors.New("the run only checked its client")
 // WithClient starts the store of a test, and stops it again after a call of try in place of the
 // load. try gets what package rules needs to check the store's client at the first node.
 func WithClient(
-	ctx context.Context, k Knobs, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
+	ctx context.Context, k Config, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
 	k.Nemesis = engine.NoNemesis
 	p, err := k.toJob().prepare(ctx, h)

@@ -44,7 +44,7 @@ func Simulated(cluster string) bool {
 	return cluster == sim.World || cluster == sim.WorldGRPC || cluster == sim.WorldTies
 }
 
-// Clusters lists the names that Knobs.Cluster may have.
+// Clusters lists the names that Config.Cluster may have.
 func Clusters() []string {
 	return []string{"docker", sim.World, sim.WorldGRPC, sim.WorldTies, WorldKubernetes}
 }

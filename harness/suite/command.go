@@ -13,11 +13,11 @@ import (
 
 // Command returns the command line that repeats the run from the same working directory. A run that
 // a program built from Go values has none.
-func (k Knobs) Command() string { return k.toJob().commandLine() }
+func (k Config) Command() string { return k.toJob().commandLine() }
 
 // Arguments returns the command line of the run without the program's name. For brevity it omits
 // defaults and the results directory.
-func (k Knobs) Arguments() []string { return k.toJob().arguments() }
+func (k Config) Arguments() []string { return k.toJob().arguments() }
 
 // programPathFrom returns the program's name for a command line that runs in dir. The default is
 // bin/cartwheel, which "make build" creates.
@@ -75,8 +75,8 @@ func (j job) arguments() []string {
 				// A setting's own flag cannot express the zero value, which means "not set"; --set
 				// can.
 				name, given, _ := strings.Cut(value, "=")
-				if own, _ := option.Named(name); own.Setting && given != fmt.Sprint(own.InKnobs(&Knobs{})) {
-					flag, field, value = own, own.InKnobs(&Knobs{}), given
+				if own, _ := option.Named(name); own.Setting && given != fmt.Sprint(own.InConfig(&Config{})) {
+					flag, field, value = own, own.InConfig(&Config{}), given
 				}
 			}
 			words = append(words, flag.Arguments(value, field.Kind() == reflect.Bool)...)

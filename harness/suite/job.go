@@ -30,9 +30,9 @@ type job struct {
 	engine.Test
 	Made
 
-	results, program string // see [Knobs]
+	results, program string // see [Config]
 	keep, built      bool
-	flagsErr         error           // what is wrong with Knobs.Flags
+	flagsErr         error           // what is wrong with Config.Flags
 	referenceOnly    []string        // flags that were given and that third-party stores lack
 	pods             harness.Cluster // see [RunInPod]
 	faults           []harness.Fault // see [engine.Env]

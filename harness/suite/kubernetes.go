@@ -30,8 +30,8 @@ type Kubernetes func(ctx context.Context, o Order, h Hooks) (harness.Result, err
 
 // An Order is a run for [Kubernetes].
 type Order struct {
-	Knobs Knobs
-	Store docker.Options // how to start the store; with Knobs.Attach only its Port, or 0
+	Knobs Config
+	Store docker.Options // how to start the store; with Config.Attach only its Port, or 0
 	Files []string       // words of the settings that may name files which the run reads
 }
 
@@ -43,7 +43,7 @@ func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
 }
 
 // RunInPod is [Run] on the nodes that [Kubernetes] has provided for these settings.
-func RunInPod(ctx context.Context, k Knobs, pods harness.Cluster, h Hooks) (harness.Result, error) {
+func RunInPod(ctx context.Context, k Config, pods harness.Cluster, h Hooks) (harness.Result, error) {
 	j := k.toJob()
 	j.pods = pods
 	return j.run(ctx, h)

@@ -16,29 +16,29 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		got = o
 		return harness.Result{}, nil
 	})
-	if _, err := Run(ctx, Knobs{Cluster: "k8s"}, Hooks{}); err != nil || got.Store.Nodes != 5 {
+	if _, err := Run(ctx, Config{Cluster: "k8s"}, Hooks{}); err != nil || got.Store.Nodes != 5 {
 		t.Errorf("our store: %v, %+v", err, got)
 	}
 
-	_, err := Run(ctx, Knobs{Attach: pods, Target: "etcd", Client: "/bin/sh ./c.sh"}, Hooks{})
+	_, err := Run(ctx, Config{Attach: pods, Target: "etcd", Client: "/bin/sh ./c.sh"}, Hooks{})
 	if err != nil || got.Store.Port != 2379 || !slices.Contains(got.Files, "c.sh") ||
 		slices.Contains(got.Files, "/bin/sh") {
 		t.Errorf("another store: %v, %+v", err, got)
 	}
 
-	for _, k := range []Knobs{
+	for _, k := range []Config{
 		{Cluster: "k8s", Target: "etcd"},
 		{Cluster: "k8s", Keep: true},
 		{Attach: pods},
 		{Attach: pods, Target: "etcd", Nemesis: "typo"},
 		{Attach: pods, Target: "etcd", Cluster: "sim"},
 	} {
-		if err := Check(k); !errors.Is(err, ErrKnobs) {
+		if err := Check(k); !errors.Is(err, ErrConfig) {
 			t.Errorf("%s: got %v, want a usage error", k.Command(), err)
 		}
 	}
 
-	if _, err := Run(t.Context(), Knobs{Cluster: "k8s"}, Hooks{}); !errors.Is(err, errNoKubernetes) {
+	if _, err := Run(t.Context(), Config{Cluster: "k8s"}, Hooks{}); !errors.Is(err, errNoKubernetes) {
 		t.Errorf("without Kubernetes: got %v", err)
 	}
 }

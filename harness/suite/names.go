@@ -32,7 +32,7 @@ func Experiments() []string {
 	})
 }
 
-// Workloads lists the names that Knobs.Workload may have with the reference store.
+// Workloads lists the names that Config.Workload may have with the reference store.
 func Workloads() []string { return reference.Names(true) }
 
 // Sound lists the workloads that a correct store passes.
@@ -45,7 +45,7 @@ func Workload(name string) (harness.Workload, error) { return reference.Workload
 // AllNemeses stands for every kind of fault that the cluster and its target support.
 const AllNemeses = engine.AllNemeses
 
-// Nemeses lists the kinds that Knobs.Nemesis is made of.
+// Nemeses lists the kinds that Config.Nemesis is made of.
 func Nemeses() []string { return append([]string{engine.NoNemesis}, engine.Kinds()...) }
 
 // Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
@@ -54,17 +54,17 @@ func Nemesis(list string) (harness.Nemesis, error) {
 	return engine.Nemesis(list, "", schedule.Timing{})
 }
 
-// Gaps lists what Knobs.Gaps may be, the default first.
+// Gaps lists what Config.Gaps may be, the default first.
 func Gaps() []string { return schedule.Gaps() }
 
 // Nodes names the nodes of a cluster that a run starts: n1, n2 and so on.
 func Nodes(n int) []harness.NodeID { return engine.NodeNames(n) }
 
-// Swarm chooses Knobs.Nemesis for one seed of a randomized search (swarm testing): a few kinds, and
+// Swarm chooses Config.Nemesis for one seed of a randomized search (swarm testing): a few kinds, and
 // a few faults of each.
 func Swarm(seed uint64, workload string) string { return reference.Swarm(seed, workload) }
 
-// Crowd chooses Knobs.Workload for one seed of a randomized search: one workload, or several at
+// Crowd chooses Config.Workload for one seed of a randomized search: one workload, or several at
 // once.
 func Crowd(seed uint64) string { return reference.Crowd(seed) }
 

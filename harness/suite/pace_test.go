@@ -30,29 +30,29 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 	file := writeTargetFile(t, "startup: 7m\nnotice: 40s\ntimeout: '{{.Settings.wait}}'\n"+
 		"settings: {wait: [6s, ...]}\n")
 	for name, c := range map[string]struct {
-		k    Knobs
+		k    Config
 		pace target.Pace
 		time time.Duration
 	}{
 		"defaults": {
-			Knobs{Target: writeTargetFile(t, "")},
+			Config{Target: writeTargetFile(t, "")},
 			target.Pace{Startup: 300 * s, Timeout: 3 * s, Settle: 30 * s},
 			30 * s,
 		},
 		"file": {
-			Knobs{Target: file, Settings: "wait=8s"},
+			Config{Target: file, Settings: "wait=8s"},
 			target.Pace{Startup: 420 * s, Timeout: 8 * s, Notice: 40 * s, Settle: 30 * s},
 			110 * s,
 		},
 		"flags": {
-			Knobs{
+			Config{
 				Target: file, Ready: "true", Quiescent: "test -e 'a b'",
 				Pace: target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
 			},
 			target.Pace{Startup: s, Timeout: 2 * s, Notice: 3 * s, Settle: 4 * s},
 			30 * s,
 		},
-		"our own store": {Knobs{Target: target.OwnName}, target.Pace{}, 30 * s},
+		"our own store": {Config{Target: target.OwnName}, target.Pace{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
 		a, err := c.k.toJob().prepare(t.Context(), Hooks{})
@@ -70,7 +70,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		}
 	}
 
-	short := Knobs{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
+	short := Config{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
 	if err := Check(short); !isUsageError(err, "a run takes 55s at least") {
 		t.Errorf("a run that is too short: %v", err)
 	}
@@ -82,7 +82,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := Knobs{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().prepare(t.Context(),
+		a, err := Config{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().prepare(t.Context(),
 			Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
@@ -94,14 +94,14 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		}
 	}
 
-	attached, err := Knobs{Target: "riak", Attach: "mine"}.toJob().resolveTarget()
+	attached, err := Config{Target: "riak", Attach: "mine"}.toJob().resolveTarget()
 	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
 		t.Errorf("an attached Riak has notice=%s, %v", got, err)
 	}
 }
 
 func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
-	k := Knobs{Target: writeTargetFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
+	k := Config{Target: writeTargetFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
 	a, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
@@ -129,7 +129,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 func TestShrunkRunKeepsItsTimesAndMayBeShorterThanNotice(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		m := newWriteLosingStore()
-		res, err := Run(t.Context(), Knobs{
+		res, err := Run(t.Context(), Config{
 			Store: m.Store, There: m.There, Nemesis: "pause=n2", Seed: 4, Rate: 20,
 			Pace: target.Pace{Notice: 15 * time.Second, Timeout: 7 * time.Second}, Results: t.TempDir(),
 		}, Hooks{})

@@ -11,7 +11,7 @@ import (
 func TestSettleDoesNotChangeAReferenceRun(t *testing.T) {
 	history := func(settle time.Duration) []byte {
 		var journal bytes.Buffer
-		k := Knobs{Cluster: "sim", Nemesis: "partition,kill", Seed: 7, Rate: 30}
+		k := Config{Cluster: "sim", Nemesis: "partition,kill", Seed: 7, Rate: 30}
 		k.Pace.Settle = settle
 		if _, err := Run(t.Context(), k, Hooks{Journal: &journal}); err != nil {
 			t.Fatal(err)

@@ -20,19 +20,19 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 
 	leader := file(harness.Fault{Kind: "pause", Role: &harness.Role{Name: harness.Coordinator}})
 	for _, c := range []struct {
-		k    Knobs
+		k    Config
 		want string // empty: accepted
 	}{
-		{Knobs{Target: "tarantool", Nemesis: "kill=coordinator"}, "cannot find out which node"},
-		{Knobs{Target: "tarantool", Nemesis: "kill,pause=one+replicas"}, "pause=replicas: the clients"},
-		{Knobs{Target: "tarantool", Schedule: leader}, "pause=coordinator: the clients"},
-		{Knobs{Target: "etcd", Nemesis: "partition=hint-holder"}, "only coordinator"},
-		{Knobs{Target: "etcd", Nemesis: "partition=coordinator", Nodes: 1}, "nothing to cut"},
-		{Knobs{Nemesis: "partition=preference-list", Nodes: 3}, "nothing to cut"},
-		{Knobs{Target: "etcd", Nemesis: "kill=coordinator", Quiescent: "true"}, ""},
-		{Knobs{Target: "etcd", Schedule: leader}, ""},
-		{Knobs{Target: "riak:3.2.3", Nemesis: "kill=coordinator,pause=replicas"}, ""},
-		{Knobs{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
+		{Config{Target: "tarantool", Nemesis: "kill=coordinator"}, "cannot find out which node"},
+		{Config{Target: "tarantool", Nemesis: "kill,pause=one+replicas"}, "pause=replicas: the clients"},
+		{Config{Target: "tarantool", Schedule: leader}, "pause=coordinator: the clients"},
+		{Config{Target: "etcd", Nemesis: "partition=hint-holder"}, "only coordinator"},
+		{Config{Target: "etcd", Nemesis: "partition=coordinator", Nodes: 1}, "nothing to cut"},
+		{Config{Nemesis: "partition=preference-list", Nodes: 3}, "nothing to cut"},
+		{Config{Target: "etcd", Nemesis: "kill=coordinator", Quiescent: "true"}, ""},
+		{Config{Target: "etcd", Schedule: leader}, ""},
+		{Config{Target: "riak:3.2.3", Nemesis: "kill=coordinator,pause=replicas"}, ""},
+		{Config{Nemesis: "partition=preference-list,kill=hint-holder"}, ""},
 	} {
 		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
@@ -47,7 +47,7 @@ func TestFaultsThatCannotWorkAreRefusedBeforeTheRun(t *testing.T) {
 		},
 	} {
 		m := newWriteLosingStore()
-		k := Knobs{Store: m.Store, There: m.There, Nemesis: "none", Schedule: file(f)}
+		k := Config{Store: m.Store, There: m.There, Nemesis: "none", Schedule: file(f)}
 		if _, err := Run(t.Context(), k, Hooks{}); !isUsageError(err, want) {
 			t.Errorf("got %v, want %q", err, want)
 		}

@@ -56,9 +56,9 @@ func (j *job) installWorkloadProgram(
 }
 
 func queryWorkloadProgram(
-	ctx context.Context, command, dir string, secrets secret.Set, model harness.Promise,
+	ctx context.Context, command, dir string, secrets secret.Set, model harness.ConsistencyModel,
 ) (*custom.Program, error) {
-	model, err := harness.ParsePromise(string(model)) // the program gets our name, not an alias
+	model, err := harness.ParseConsistencyModel(string(model)) // the program gets our name, not an alias
 	if err != nil {
 		return nil, engine.Invalidf("%w", err)
 	}

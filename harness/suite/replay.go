@@ -23,10 +23,10 @@ import (
 type Replaying struct {
 	Path    string // the run's folder
 	Cluster string // where to run it; default: the original cluster
-	Image   string // of the store, see Knobs
-	Overlay string // see Knobs
+	Image   string // of the store, see Config
+	Overlay string // see Config
 	Results string // folder for results; empty: nothing is written
-	Program string // see Knobs
+	Program string // see Config
 	Hooks   Hooks  // its Journal is not used
 	Made
 }
@@ -54,7 +54,7 @@ const historyName = "history.jsonl"
 // Replay repeats a stored run with the same test, seed and faults. The faults are read from its
 // schedule.json, which may have been edited. In simulation the history must be identical byte for
 // byte, unless the schedule was edited or the stored run did not finish. An error means that the
-// run could not be repeated; it is ErrKnobs if there is nothing to repeat.
+// run could not be repeated; it is ErrConfig if there is nothing to repeat.
 func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	dir, err := filepath.EvalSymlinks(r.Path) // the new run may repoint "latest"
 	if err != nil {

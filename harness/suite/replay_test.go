@@ -30,12 +30,12 @@ func countFromEnv(t *testing.T, name string, few int) int {
 // configForSeed returns the settings for a seed. Seeds alternate between two workloads, under all
 // faults. Only one seed in four has membership changes, because those runs take several times as
 // long.
-func configForSeed(cluster string, seed int) Knobs {
+func configForSeed(cluster string, seed int) Config {
 	faults := AllNemeses
 	if seed%4 < 3 {
 		faults = "partition,pause,kill,packet,clock,disk"
 	}
-	return Knobs{
+	return Config{
 		Cluster: cluster, Workload: []string{"cart", "register"}[seed%2], Nemesis: faults,
 		Seed: uint64(seed), Time: 10 * time.Second, Rate: 20,
 	}

@@ -50,7 +50,7 @@ func (g idleGenerator) Next(harness.GenContext) (harness.Draw, harness.Generator
 func (g idleGenerator) Update(harness.GenContext, harness.Op) harness.Generator { return g }
 
 // Run is like the function [Run].
-func (r *Rounds) Run(ctx context.Context, k Knobs, limits Round, h Hooks) (harness.Result, error) {
+func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harness.Result, error) {
 	j := k.toJob()
 	j.FaultsUntil, j.OpsUntil = limits.FaultsUntil, limits.OpsUntil
 	if j.needsKubernetesDispatch() || j.usesReferenceStore() {
@@ -111,7 +111,7 @@ func (r *Rounds) prepareCluster(p preparedJob, c harness.Cluster) {
 		if err != nil {
 			continue
 		}
-		if a, ok := n.(harness.Acquainted); ok {
+		if a, ok := n.(harness.TargetAware); ok {
 			a.Meet(p.Env.Store.Connect(p.Session))
 		}
 		_ = n.Check(c) // the round that has this nemesis gets the error

@@ -29,15 +29,15 @@ type Hooks struct {
 	Packets func(wire.Tally) // simulation only: network statistics
 }
 
-// Run runs a test. ErrKnobs and [runner.ErrRefused] mean that it did not start; any other error
+// Run runs a test. ErrConfig and [runner.ErrRefused] mean that it did not start; any other error
 // means that the harness or its cluster failed. In both cases the result holds what is known of the
 // run.
-func Run(ctx context.Context, k Knobs, h Hooks) (harness.Result, error) {
+func Run(ctx context.Context, k Config, h Hooks) (harness.Result, error) {
 	return k.toJob().run(ctx, h)
 }
 
 // Check validates the settings without running anything.
-func Check(k Knobs) (err error) {
+func Check(k Config) (err error) {
 	if j := k.toJob(); j.needsKubernetesDispatch() {
 		_, err = j.kubernetesOrder(context.Background())
 	} else {
@@ -154,16 +154,18 @@ func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
 	return report.WriteStore(dir, s, name, res.Plan.Terms)
 }
 
-// Judge checks a stored run again, given its folder or a history file. It uses the named workload,
+// CheckStored checks a stored run again, given its folder or a history file. It uses the named workload,
 // or else that of the stored plan. An excerpt of a third-party store's run, such as its
 // core-1.jsonl, is checked against that run's consistency model. The result's folder is the one
 // that holds the history. A workload program runs only if it is named, or if this user started the
 // stored run on this machine.
-func Judge(ctx context.Context, path, workload string, budget time.Duration) (harness.Result, []harness.Op, error) {
-	return runner.JudgeDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
+func CheckStored(
+	ctx context.Context, path, workload string, budget time.Duration,
+) (harness.Result, []harness.Op, error) {
+	return runner.CheckDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
 }
 
-// StoredWorkload returns the function with which [Judge] finds the workload of a stored run.
+// StoredWorkload returns the function with which [CheckStored] finds the workload of a stored run.
 func StoredWorkload(ctx context.Context, path, workload string) func(harness.Plan) (harness.Workload, error) {
 	return func(p harness.Plan) (harness.Workload, error) {
 		if !p.ThirdParty() { // an excerpt has no plan of its own

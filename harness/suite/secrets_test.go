@@ -36,7 +36,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 			t.Fatal(err)
 		}
 	}
-	k := Knobs{
+	k := Config{
 		Target: "./store.yaml", Dir: dir, NodesAt: "n1=127.0.0.1:1", Nemesis: "none",
 		Client:   "./client db://me:s3cret-url@host --token s3cret-flag",
 		Settings: "auth=digest,password=s3cret-set",
@@ -80,7 +80,7 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 		t.Errorf("%v\ngot  %s\nwant %s", err, p.Repeat, res.Plan.Repeat)
 	}
 
-	for _, bad := range []Knobs{
+	for _, bad := range []Config{
 		{Target: "etcd", Client: "./client --password s3cret 'open"},
 		{Target: "etcd", Client: "./missing --password s3cret"},
 		{Target: "etcd", Settings: "password=one,s3cret"},

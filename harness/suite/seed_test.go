@@ -12,7 +12,7 @@ func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 		"operator=rotate,kill", "operator=misuse+backup", "membership=rivals", "membership=abort",
 		"membership=move",
 	} {
-		res, err := Run(t.Context(), Knobs{
+		res, err := Run(t.Context(), Config{
 			Cluster: "sim-grpc", Workload: "anything", Nemesis: faults, Seed: 1, Rate: 10,
 			Time: 20 * time.Second,
 		}, Hooks{})
@@ -23,7 +23,7 @@ func TestStoreToleratesArbitraryClientsAndOperators(t *testing.T) {
 }
 
 func TestRareInterleavingsOfACorrectStorePass(t *testing.T) {
-	for moment, k := range map[string]Knobs{
+	for moment, k := range map[string]Config{
 		"a newer layout ends a paused transfer": {
 			Seed: 5105, Workload: "anything+episodes",
 			Nemesis: "pause=coordinator+one,clock,membership=rebuild+abort",

@@ -31,7 +31,7 @@ type Shrinking struct {
 	Flags      string
 	Progress   func(shrink.Progress) // optional
 	Note       func(text string)     // optional
-	Program    string                // see Knobs
+	Program    string                // see Config
 	NeedsFault bool                  // on real nodes: a run without faults has passed
 	Made
 }
@@ -54,7 +54,7 @@ type Shrunk struct {
 // Shrink minimizes a stored run while it still shows the same anomaly, and stores the smallest case
 // as a new run. It works in simulation (a sim-grpc run stays in that tier). A run that no
 // simulation can repeat uses its original cluster, with fewer faults and a shorter load.
-// [shrink.ErrNotShown] means that the anomaly did not reproduce; ErrKnobs, that there is nothing to
+// [shrink.ErrNotShown] means that the anomaly did not reproduce; ErrConfig, that there is nothing to
 // shrink. When ctx ends, the smallest case so far is stored.
 func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	stored, h, err := s.recheckStoredRun(ctx)
@@ -107,7 +107,7 @@ func (s Shrinking) recheckStoredRun(ctx context.Context) (harness.Result, []harn
 	if p := stored.Plan; err == nil && storeKindOfPlan(p).IsProgram(p.Workload) {
 		return stored, nil, nil
 	}
-	return Judge(ctx, s.Path, "", time.Minute)
+	return CheckStored(ctx, s.Path, "", time.Minute)
 }
 
 func (s Shrinking) notef(format string, args ...any) {

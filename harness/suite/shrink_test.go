@@ -20,7 +20,7 @@ import (
 // runWithStaleReads returns the folder of a run that was not linearizable.
 func runWithStaleReads(t *testing.T, clusterKind string) string {
 	t.Helper()
-	res, err := Run(t.Context(), Knobs{
+	res, err := Run(t.Context(), Config{
 		Workload: "register-weak", Cluster: clusterKind, Seed: 2, Time: 6 * time.Second, Rate: 12,
 		Nodes: 3, Concurrency: 4, Results: t.TempDir(),
 	}, Hooks{})
@@ -148,7 +148,7 @@ func TestRealRunIsReproducedInSimulation(t *testing.T) {
 }
 
 func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
-	valid, err := Run(t.Context(), Knobs{
+	valid, err := Run(t.Context(), Config{
 		Workload: "cart", Nemesis: "none", Cluster: "sim",
 		Time: 2 * time.Second, Rate: 5, Results: t.TempDir(),
 	}, Hooks{})
@@ -168,7 +168,8 @@ func TestShrinkRefusesARunWithoutTheAnomaly(t *testing.T) {
 		},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			if _, err := Shrink(t.Context(), c.s); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), c.want) {
+			if _, err := Shrink(t.Context(), c.s); !errors.Is(err, ErrConfig) ||
+				!strings.Contains(err.Error(), c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}
 		})

@@ -48,9 +48,9 @@ func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.C
 	return ssh.New(ctx, o)
 }
 
-// Hosts returns the cluster that a test with [Knobs.SSH] would run on, without starting it, and its
+// Hosts returns the cluster that a test with [Config.SSH] would run on, without starting it, and its
 // store. The test need not name a store.
-func Hosts(ctx context.Context, k Knobs) (_ harness.Cluster, store target.Store, err error) {
+func Hosts(ctx context.Context, k Config) (_ harness.Cluster, store target.Store, err error) {
 	j := k.toJob()
 	if j.Target != "" {
 		if store, err = j.resolveTarget(); err != nil {

@@ -41,7 +41,7 @@ func TestStartupWaitsForASlowStoreButNotForAMissingSchema(t *testing.T) {
 					}
 					return works.Open(ctx, h)
 				})
-			_, err := Run(t.Context(), Knobs{
+			_, err := Run(t.Context(), Config{
 				Store: m.Store, There: m.There, Nemesis: "none", Time: time.Second / 2,
 			}, Hooks{})
 			if took := time.Since(began).Truncate(time.Second); took != c.takes ||
@@ -74,7 +74,7 @@ func TestTargetFileErrorsAreReportedBeforeTheRun(t *testing.T) {
 			if err := os.WriteFile(path, []byte(text), 0o644); err != nil {
 				t.Fatal(err)
 			}
-			if err := Check(Knobs{Target: path}); !errors.Is(err, ErrKnobs) ||
+			if err := Check(Config{Target: path}); !errors.Is(err, ErrConfig) ||
 				!strings.Contains(err.Error()+"\n", c.want) {
 				t.Errorf("got %v, want %q", err, c.want)
 			}

@@ -60,8 +60,8 @@ func workingDir() string {
 // Made holds the parts of a run built from Go values that a plan cannot store. The program must
 // supply them again to repeat the run. Runs that have a command line do not need them.
 type Made struct {
-	Store *target.Store   // see [Knobs]
-	There harness.Cluster // see [Knobs]
+	Store *target.Store   // see [Config]
+	There harness.Cluster // see [Config]
 }
 
 // loadStoredJob returns the job of a stored run, without the options that applied only to that

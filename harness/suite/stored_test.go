@@ -19,7 +19,7 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 
 	for _, client := range []string{"./client.sh", "sh client.sh", first + "/client.sh"} {
 		t.Chdir(first)
-		p, dir := storeTestRun(t, Knobs{Client: client, NodesAt: "n1=127.0.0.1:1", Nemesis: "none"})
+		p, dir := storeTestRun(t, Config{Client: client, NodesAt: "n1=127.0.0.1:1", Nemesis: "none"})
 		for from, want := range map[string]string{second: second, empty: first} {
 			t.Chdir(from)
 			j, err := loadStoredJob(dir, p, Made{})
@@ -34,7 +34,7 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 }
 
 func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
-	p, dir := storeTestRun(t, Knobs{Target: "etcd", Flags: "faults-until=30s&ops-until=500"})
+	p, dir := storeTestRun(t, Config{Target: "etcd", Flags: "faults-until=30s&ops-until=500"})
 	j, err := loadStoredJob(dir, p, Made{})
 	if err != nil {
 		t.Fatal(err)

@@ -55,12 +55,12 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 }
 
 func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
-	err := Check(Knobs{
+	err := Check(Config{
 		Workload: "bank", Nemesis: "flood", Cluster: "moon", Time: -1, Nodes: 3,
 		W: 4, Quorum: "lax", Repair: "later", Rate: -2,
 	})
-	if !errors.Is(err, ErrKnobs) {
-		t.Fatalf("got %v, want ErrKnobs", err)
+	if !errors.Is(err, ErrConfig) {
+		t.Fatalf("got %v, want ErrConfig", err)
 	}
 
 	for _, want := range []string{
@@ -72,60 +72,60 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 		}
 	}
 
-	if err := Check(Knobs{Nodes: 2}); !errors.Is(err, ErrKnobs) {
+	if err := Check(Config{Nodes: 2}); !errors.Is(err, ErrConfig) {
 		t.Errorf("got %v for fewer nodes than replicas", err)
 	}
-	if err := Check(Knobs{}); err != nil {
+	if err := Check(Config{}); err != nil {
 		t.Errorf("got %v for the defaults", err)
 	}
-	if err := Check(Knobs{Nemesis: "pause,pause"}); !errors.Is(err, ErrKnobs) {
+	if err := Check(Config{Nemesis: "pause,pause"}); !errors.Is(err, ErrConfig) {
 		t.Errorf("got %v for a nemesis named twice", err)
 	}
 
 	for _, list := range []string{"kill=", "none=one", "kill=one+"} {
-		if err := Check(Knobs{Nemesis: list}); !errors.Is(err, ErrKnobs) {
+		if err := Check(Config{Nemesis: list}); !errors.Is(err, ErrConfig) {
 			t.Errorf("got %v for nemesis %q", err, list)
 		}
 	}
-	if err := Check(Knobs{Image: "store", Overlay: "bug.json"}); !errors.Is(err, ErrKnobs) {
+	if err := Check(Config{Image: "store", Overlay: "bug.json"}); !errors.Is(err, ErrConfig) {
 		t.Errorf("got %v for an overlay that would change nothing", err)
 	}
 
 	for _, cluster := range []string{"sim", "sim-grpc", "sim-ties"} {
-		if err := Check(Knobs{Cluster: cluster, Capture: CaptureAll}); !errors.Is(err, ErrKnobs) ||
+		if err := Check(Config{Cluster: cluster, Capture: CaptureAll}); !errors.Is(err, ErrConfig) ||
 			!strings.Contains(err.Error(), "trace.jsonl") {
-			t.Errorf("got %v for packets of %s, want ErrKnobs and what to look at", err, cluster)
+			t.Errorf("got %v for packets of %s, want ErrConfig and what to look at", err, cluster)
 		}
 	}
-	if err := Check(Knobs{Capture: "tcp port 7000"}); err != nil {
+	if err := Check(Config{Capture: "tcp port 7000"}); err != nil {
 		t.Errorf("got %v for packets of containers", err)
 	}
 }
 
 func TestCommandRepeatsTheRun(t *testing.T) {
 	for _, c := range []struct {
-		k    Knobs
+		k    Config
 		want string
 	}{
 		{
-			Knobs{Seed: 7, Mutant: "M14", Overlay: "/tmp/gone/overlay.json"},
+			Config{Seed: 7, Mutant: "M14", Overlay: "/tmp/gone/overlay.json"},
 			"bin/cartwheel test --workload cart --nemesis partition --time 30s --seed 7 --mutant M14",
 		},
 		{
-			Knobs{Seed: 7, Capture: CaptureAll},
+			Config{Seed: 7, Capture: CaptureAll},
 			"bin/cartwheel test --workload cart --nemesis partition --time 30s --seed 7 --capture",
 		},
 		{
-			Knobs{Seed: 7, Capture: "udp or host n2"},
+			Config{Seed: 7, Capture: "udp or host n2"},
 			"bin/cartwheel test --workload cart --nemesis partition --time 30s --seed 7 '--capture=udp or host n2'",
 		},
 		{
-			Knobs{Seed: 7, Program: "../my tools/cartwheel"},
+			Config{Seed: 7, Program: "../my tools/cartwheel"},
 			"'../my tools/cartwheel' test --workload cart --nemesis partition --time 30s --seed 7",
 		},
-		{Knobs{Seed: 7}, "bin/cartwheel test --workload cart --nemesis partition --time 30s --seed 7"},
+		{Config{Seed: 7}, "bin/cartwheel test --workload cart --nemesis partition --time 30s --seed 7"},
 		{
-			Knobs{
+			Config{
 				Workload: "register", Nemesis: "partition,pause", Time: 2 * time.Minute,
 				Seed: 1 << 63, Nodes: 3, Concurrency: 4, Rate: 12.5, R: 1, W: 2, Quorum: "strict",
 				Repair: "none", NoAntiEntropy: true, HintBytes: 4096, HintRate: 512,
@@ -163,7 +163,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := Knobs{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().prepare(t.Context(), Hooks{})
+		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().prepare(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -172,7 +172,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		}
 	}
 
-	err := Check(Knobs{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
+	err := Check(Config{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
 	if !isUsageError(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
 		t.Errorf("got %v for a misspelt kind", err)
 	}
@@ -204,7 +204,7 @@ func TestQuorumSettingsReachTheClient(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		turned := runnerOptions(t, Knobs{
+		turned := runnerOptions(t, Config{
 			Workload: name, R: 1, W: 3, Quorum: "sloppy", Repair: "none", NoAntiEntropy: true,
 			HintBytes: 7, HintRate: 5,
 		}).Workload
@@ -243,7 +243,7 @@ func TestDiskFaultsUseSmallCaches(t *testing.T) {
 		{"docker", "partition,kill", false},
 		{"sim", "disk", false},
 	} {
-		w := runnerOptions(t, Knobs{Cluster: tt.cluster, Nemesis: tt.nemesis}).Workload
+		w := runnerOptions(t, Config{Cluster: tt.cluster, Nemesis: tt.nemesis}).Workload
 		if got := w.Store.CacheBytes > 0 && w.Store.MemtableBytes > 0; got != tt.little {
 			t.Errorf("%s under %s: the store is set up as %+v", tt.cluster, tt.nemesis, w.Store)
 		}
@@ -258,15 +258,15 @@ func TestScheduleIsReplayed(t *testing.T) {
 	}}
 
 	for _, want := range [][]harness.Fault{faults, {}} {
-		got := runnerOptions(t, Knobs{Schedule: scheduleFile(t, want)}).Schedule
+		got := runnerOptions(t, Config{Schedule: scheduleFile(t, want)}).Schedule
 		if got == nil || len(got) != len(want) {
 			t.Errorf("got %v, want %v: replayed, not planned again", got, want)
 		}
 	}
 
 	faults[0].Nodes = []harness.NodeID{"n9"}
-	if err := Check(Knobs{Schedule: scheduleFile(t, faults)}); !errors.Is(err, ErrKnobs) {
-		t.Errorf("got %v for a node that is not there, want ErrKnobs", err)
+	if err := Check(Config{Schedule: scheduleFile(t, faults)}); !errors.Is(err, ErrConfig) {
+		t.Errorf("got %v for a node that is not there, want ErrConfig", err)
 	}
 }
 
@@ -280,7 +280,7 @@ func scheduleFile(t *testing.T, faults []harness.Fault) string {
 	return path
 }
 
-func runnerOptions(t *testing.T, k Knobs) runner.Options {
+func runnerOptions(t *testing.T, k Config) runner.Options {
 	t.Helper()
 	p, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
@@ -293,7 +293,7 @@ func runnerOptions(t *testing.T, k Knobs) runner.Options {
 // value. Hash trees rely on the storage engine's checksums, which this fault bypasses, so they are
 // not audited here.
 func TestBitFlipsAreDetectedAndNothingIsLost(t *testing.T) {
-	res, err := Run(t.Context(), Knobs{
+	res, err := Run(t.Context(), Config{
 		Workload: "cart", Nemesis: "disk=bit-flips", Cluster: "sim",
 		Seed: 1, Time: 15 * time.Second,
 	}, Hooks{})

@@ -46,9 +46,9 @@ type Offer struct {
 	Exclusive bool
 	// Programs is set if each client is a process.
 	Programs bool
-	Nodes    int           // size of the cluster
-	Notice   time.Duration // see [harness.Pace]
-	Pace     harness.Pace  // all time limits of the store
+	Nodes    int                // size of the cluster
+	Notice   time.Duration      // see [harness.TimeLimits]
+	Pace     harness.TimeLimits // all time limits of the store
 	// Smallest is the size of a smaller cluster in which every node has every key. It is 0 unless
 	// the target file says that the store works with so few nodes.
 	Smallest int
@@ -72,9 +72,9 @@ type FaultChoice struct {
 }
 
 // Survey finds out which workloads and faults a target supports. It builds images, and may start a
-// compose file as a trial. The workload "all" stands for every supported one. Knobs.Nemesis limits
+// compose file as a trial. The workload "all" stands for every supported one. Config.Nemesis limits
 // the faults. Naming an unsupported workload or fault is an error.
-func Survey(ctx context.Context, k Knobs, workloads []string, h Hooks) (o Offer, err error) {
+func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer, err error) {
 	j := k.toJob()
 	j.results = ""
 	o.Traits = make(map[string]Traits)
@@ -235,7 +235,7 @@ type faultSurveyor struct {
 func (s *faultSurveyor) Meet(t harness.Target) { s.target = t }
 
 func (s *faultSurveyor) check(n harness.Nemesis, c harness.Cluster) error {
-	if a, ok := n.(harness.Acquainted); ok {
+	if a, ok := n.(harness.TargetAware); ok {
 		a.Meet(s.target)
 	}
 	return n.Check(c)

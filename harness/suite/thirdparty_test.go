@@ -68,9 +68,9 @@ func newWriteLosingStore() Made {
 	}}
 }
 
-// isUsageError reports whether err is ErrKnobs and contains the given text.
+// isUsageError reports whether err is ErrConfig and contains the given text.
 func isUsageError(err error, what string) bool {
-	return errors.Is(err, ErrKnobs) && strings.Contains(err.Error(), what)
+	return errors.Is(err, ErrConfig) && strings.Contains(err.Error(), what)
 }
 
 // wantRuns checks that a results folder holds exactly these runs, and that "latest" points at the
@@ -88,7 +88,7 @@ func wantRuns(t *testing.T, results string, dirs ...string) {
 // runLosingWrites returns the folder of a run that lost writes.
 func runLosingWrites(t *testing.T, m Made) string {
 	t.Helper()
-	res, err := Run(t.Context(), Knobs{
+	res, err := Run(t.Context(), Config{
 		Store: m.Store, There: m.There, Nemesis: "pause", Seed: 4, Time: 30 * time.Second, Rate: 20,
 		Results: t.TempDir(),
 	}, Hooks{})
@@ -103,13 +103,13 @@ func TestThirdPartyRunIsCheckedAndReplayed(t *testing.T) {
 		m := newWriteLosingStore()
 		dir := runLosingWrites(t, m)
 		for _, part := range []string{"", "core-1.jsonl"} { // an excerpt uses the run's model
-			res, _, err := Judge(t.Context(), filepath.Join(dir, part), "", time.Minute)
+			res, _, err := CheckStored(t.Context(), filepath.Join(dir, part), "", time.Minute)
 			if err != nil || res.Verdict != harness.Invalid || res.Findings[0].Checker != "register" {
 				t.Errorf("%q judged again: %s, %v: %v", part, res.Verdict, err, res.Reasons)
 			}
 		}
 
-		_, _, err := Judge(t.Context(), dir, "cart", time.Minute)
+		_, _, err := CheckStored(t.Context(), dir, "cart", time.Minute)
 		if !isUsageError(err, "the run is of register") {
 			t.Errorf("judged as carts: %v", err)
 		}
@@ -177,7 +177,7 @@ func TestFailedShrinkLeavesNoFolder(t *testing.T) {
 
 // Faults last longer than the store's failure detection time.
 func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
-	k := Knobs{
+	k := Config{
 		Target: "riak", NodesAt: "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3",
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
@@ -233,7 +233,7 @@ read none
 	first, second := t.TempDir(), t.TempDir()
 	write(first)
 	t.Chdir(first)
-	p, dir := storeTestRun(t, Knobs{
+	p, dir := storeTestRun(t, Config{
 		Target: "./store.yaml", Client: "./client.sh", NodesAt: "n1=127.0.0.1:1", Nemesis: "none",
 	})
 	t.Chdir(second)
@@ -258,7 +258,7 @@ read none
 
 // storeTestRun returns the plan for the knobs, without a schedule, and a folder with the saved
 // test.
-func storeTestRun(t *testing.T, k Knobs) (p harness.Plan, dir string) {
+func storeTestRun(t *testing.T, k Config) (p harness.Plan, dir string) {
 	t.Helper()
 	a, err := k.toJob().prepare(t.Context(), Hooks{})
 	if err != nil {
@@ -280,7 +280,7 @@ func storeTestRun(t *testing.T, k Knobs) (p harness.Plan, dir string) {
 
 func TestStoredTestRoundTrips(t *testing.T) {
 	const weak = "reads=serializable"
-	for name, k := range map[string]Knobs{
+	for name, k := range map[string]Config{
 		"as it is":    {Target: "etcd", Seed: 7},
 		"set":         {Target: "etcd", Settings: weak, Workload: "set", Rate: 3},
 		"any value":   {Target: "riak", Settings: "settle=40s,type=mine"},
@@ -320,7 +320,7 @@ func TestStoredTestRoundTrips(t *testing.T) {
 
 func TestStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
 	for store, want := range map[string]string{"etcd": "mine:2", "": ""} {
-		p, dir := storeTestRun(t, Knobs{Target: store, Cluster: "docker", Image: "mine:2"})
+		p, dir := storeTestRun(t, Config{Target: store, Cluster: "docker", Image: "mine:2"})
 		if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.Image != want {
 			t.Errorf("store %q: got the image %q and %v, want %q", store, got.Image, err, want)
 		}
@@ -328,7 +328,7 @@ func TestStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
 }
 
 func TestCommandIncludesANonDefaultNodeCount(t *testing.T) {
-	if p, _ := storeTestRun(t, Knobs{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
+	if p, _ := storeTestRun(t, Config{Target: "etcd", Nodes: 5}); !strings.Contains(p.Repeat, "--nodes 5") {
 		t.Errorf("got the command %q, want --nodes 5 in it", p.Repeat)
 	}
 }

@@ -22,29 +22,29 @@ func TestUpgradesAndScriptsThatCannotWorkAreRefused(t *testing.T) {
 	}})
 
 	for _, c := range []struct {
-		k    Knobs
+		k    Config
 		want string // empty: accepted
 	}{
-		{Knobs{Target: "etcd:3.5", UpgradeFrom: "3.4"}, ""},
-		{Knobs{Target: "etcd", UpgradeFrom: "example.org/etcd:3.3"}, ""},
-		{Knobs{UpgradeFrom: "HEAD~1"}, ""},
-		{Knobs{Target: "etcd", UpgradeFrom: "3 4"}, "name a version of the target"},
-		{Knobs{Target: file, UpgradeFrom: "1"}, "the field data"},
-		{Knobs{Target: "etcd", NodesAt: "n1=127.0.0.1:1", UpgradeFrom: "3.4"}, "that the run starts"},
-		{Knobs{Cluster: "sim", UpgradeFrom: "83c09d4"}, "--cluster docker"},
-		{Knobs{Target: "etcd", Nemesis: "./missing.sh"}, "no such file"},
-		{Knobs{Target: "etcd", Nemesis: file}, "chmod +x"},
-		{Knobs{Target: "etcd", Nemesis: "/bin/sh,/bin/sh"}, "named twice"},
-		{Knobs{Target: "etcd", Nemesis: "/bin/sh=leader", Schedule: script}, ""},
-		{Knobs{Target: "etcd", Nemesis: "all", Schedule: script}, "name it in --nemesis"},
-		{Knobs{Nemesis: "kill=leader"}, "has no such role"},
+		{Config{Target: "etcd:3.5", UpgradeFrom: "3.4"}, ""},
+		{Config{Target: "etcd", UpgradeFrom: "example.org/etcd:3.3"}, ""},
+		{Config{UpgradeFrom: "HEAD~1"}, ""},
+		{Config{Target: "etcd", UpgradeFrom: "3 4"}, "name a version of the target"},
+		{Config{Target: file, UpgradeFrom: "1"}, "the field data"},
+		{Config{Target: "etcd", NodesAt: "n1=127.0.0.1:1", UpgradeFrom: "3.4"}, "that the run starts"},
+		{Config{Cluster: "sim", UpgradeFrom: "83c09d4"}, "--cluster docker"},
+		{Config{Target: "etcd", Nemesis: "./missing.sh"}, "no such file"},
+		{Config{Target: "etcd", Nemesis: file}, "chmod +x"},
+		{Config{Target: "etcd", Nemesis: "/bin/sh,/bin/sh"}, "named twice"},
+		{Config{Target: "etcd", Nemesis: "/bin/sh=leader", Schedule: script}, ""},
+		{Config{Target: "etcd", Nemesis: "all", Schedule: script}, "name it in --nemesis"},
+		{Config{Nemesis: "kill=leader"}, "has no such role"},
 	} {
 		if err := Check(c.k); c.want == "" && err != nil || c.want != "" && !isUsageError(err, c.want) {
 			t.Errorf("%s: got %v, want %q", c.k.Command(), err, c.want)
 		}
 	}
 
-	if got := (Knobs{UpgradeFrom: "v1"}).Command(); !strings.Contains(got, "--upgrade-from v1") {
+	if got := (Config{UpgradeFrom: "v1"}).Command(); !strings.Contains(got, "--upgrade-from v1") {
 		t.Errorf("the command that repeats an upgrade is %s", got)
 	}
 }

@@ -27,7 +27,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 	for seed := range uint64(seeds) {
 		list := Swarm(seed, "cart")
 		n, err := Nemesis(list)
-		if meets, ok := n.(harness.Acquainted); ok {
+		if meets, ok := n.(harness.TargetAware); ok {
 			meets.Meet(store)
 		}
 		if err == nil {
@@ -91,11 +91,11 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 	for _, name := range []string{
 		"cart+cart", "cart+cart-hints", "cart+register-weak", "cart+register-weak.r3", "cart+", "+",
 	} {
-		if _, err := Workload(name); !errors.Is(err, ErrKnobs) {
-			t.Errorf("%s: %v, want %v", name, err, ErrKnobs)
+		if _, err := Workload(name); !errors.Is(err, ErrConfig) {
+			t.Errorf("%s: %v, want %v", name, err, ErrConfig)
 		}
 	}
-	if err := Check(Knobs{Workload: "cart+register", Cluster: "sim", R: 1}); !errors.Is(err, ErrKnobs) {
+	if err := Check(Config{Workload: "cart+register", Cluster: "sim", R: 1}); !errors.Is(err, ErrConfig) {
 		t.Errorf("with a quorum for both: %v", err)
 	}
 }
@@ -105,7 +105,7 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 // damaged.
 func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 	for _, seed := range []uint64{92, 214, 496} {
-		res, err := Run(t.Context(), Knobs{
+		res, err := Run(t.Context(), Config{
 			Workload: "cart-deleted-full", Nemesis: "disk=bad-records", Cluster: "sim", Seed: seed,
 			Rate: 15, Vary: true,
 		}, Hooks{})
@@ -124,7 +124,7 @@ func TestCorruptedRecordsAreEventuallyRepaired(t *testing.T) {
 // as the restore of an archive, which longer runs hide.
 func TestVeryShortRunsAreNotInvalid(t *testing.T) {
 	for seed, load := range map[uint64]time.Duration{5: time.Second, 7: time.Second, 25: time.Second / 10} {
-		res, err := Run(t.Context(), Knobs{
+		res, err := Run(t.Context(), Config{
 			Workload: "register", Nemesis: "none", Cluster: "sim", Seed: seed, Time: load, Rate: 15, Vary: true,
 		}, Hooks{})
 		if err != nil || res.Verdict == harness.Invalid {
@@ -152,7 +152,7 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 
 func TestClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 	const seed = 7
-	res, err := Run(t.Context(), Knobs{
+	res, err := Run(t.Context(), Config{
 		Workload: "cart", Nemesis: "none", Cluster: "sim", Seed: seed, Time: 2 * time.Second,
 		Settings: "grown=true", Results: t.TempDir(),
 	}, Hooks{})
@@ -172,7 +172,7 @@ func TestClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 // it.
 func TestStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
 	for seed := range uint64(40) {
-		p, _ := storeTestRun(t, Knobs{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
+		p, _ := storeTestRun(t, Config{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
 		j, err := loadStoredJob(t.TempDir(), p, Made{})
 		if err != nil {
 			t.Fatal(err)

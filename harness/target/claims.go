@@ -128,9 +128,9 @@ func (p *claimParser) parseCount(field, template string) int {
 	return n
 }
 
-func (p *claimParser) parseModel(field, template string) harness.Promise {
+func (p *claimParser) parseModel(field, template string) harness.ConsistencyModel {
 	text := p.renderText(field, template)
-	model, err := harness.ParsePromise(text)
+	model, err := harness.ParseConsistencyModel(text)
 	p.require(text == "" || err == nil, field, "%v", err)
 	return model
 }

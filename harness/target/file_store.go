@@ -31,8 +31,8 @@ func (f *targetFile) settings() []Setting {
 }
 
 // modelNamed returns the consistency model that a valid file names, perhaps by an alias.
-func modelNamed(name string) harness.Promise {
-	model, _ := harness.ParsePromise(name) // an empty name gives an empty model
+func modelNamed(name string) harness.ConsistencyModel {
+	model, _ := harness.ParseConsistencyModel(name) // an empty name gives an empty model
 	return model
 }
 

@@ -17,7 +17,7 @@ type Store struct {
 	Name string
 	Doc  string // one sentence
 	// the default consistency model to check; empty: each workload defines its own
-	Promise harness.Promise
+	Promise harness.ConsistencyModel
 	Nodes   int // default size of a cluster
 	Least   int // smallest size of a cluster
 	Port    int // where nodes serve clients
@@ -106,7 +106,7 @@ func (s Store) withDefaults(defaultOf func(Setting) string) Store {
 }
 
 // A Pace holds the time limits that a run allows a store.
-type Pace = harness.Pace
+type Pace = harness.TimeLimits
 
 // Claims are a store's guarantees beyond its consistency model.
 type Claims = thirdparty.Claims
@@ -115,7 +115,7 @@ type Claims = thirdparty.Claims
 // consistency model unless --promises names another.
 type Weaker struct {
 	Setting string // "NAME=VALUE"
-	Promise harness.Promise
+	Promise harness.ConsistencyModel
 }
 
 // Pods describe how nodes run in containers.

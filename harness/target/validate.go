@@ -63,7 +63,7 @@ func (f *targetFile) validate() (all fieldProblems) {
 	for setting, promise := range f.Weaker {
 		name, _, ok := strings.Cut(setting, "=")
 		all.require(ok && f.Settings[name] != nil, "weaker", "%q: write NAME=VALUE of a setting", setting)
-		_, err := harness.ParsePromise(promise)
+		_, err := harness.ParseConsistencyModel(promise)
 		all.require(err == nil, "weaker", "%v", err)
 	}
 

@@ -41,7 +41,7 @@ func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis
 }
 
 // TimeForTurns returns the length of a load in which each of the test's kinds has a full turn.
-func (t Test) TimeForTurns(pace harness.Pace, events map[string]string) time.Duration {
+func (t Test) TimeForTurns(pace harness.TimeLimits, events map[string]string) time.Duration {
 	full, _ := t.timesForTurns(harness.Terms{Pace: pace, Availability: t.Availability}, events)
 	return full
 }

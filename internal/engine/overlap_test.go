@@ -12,7 +12,7 @@ import (
 
 func TestPausesAndPartitionsLastLongEnoughToShowAnOutage(t *testing.T) {
 	const long = 10 * time.Second // notice, 3 s of failures, and whole timeouts
-	pace := harness.Pace{Notice: 2 * time.Second, Timeout: 3 * time.Second}
+	pace := harness.TimeLimits{Notice: 2 * time.Second, Timeout: 3 * time.Second}
 	for _, c := range []struct {
 		claim, nemesis string
 		faultTime      time.Duration

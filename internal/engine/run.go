@@ -281,7 +281,7 @@ func Failed(err error) (harness.Result, error) {
 // commandTimeout returns the time limit for a hook or a membership change: the store's startup
 // limit, because startup also moves data. For a store without one it returns 0, the runner's
 // default.
-func commandTimeout(p harness.Pace) time.Duration {
+func commandTimeout(p harness.TimeLimits) time.Duration {
 	if p.Startup == 0 {
 		return 0
 	}

@@ -27,7 +27,7 @@ type Test struct {
 	// the store's settings, each as NAME=VALUE
 	Settings []string `json:"settings,omitempty"`
 	// the consistency model; default: the store's
-	Model harness.Promise `json:"model,omitempty"`
+	Model harness.ConsistencyModel `json:"model,omitempty"`
 	// further claims, see [harness.Terms]; default: the store's
 	Availability     string `json:"availability,omitempty"`
 	DurableReplicas  string `json:"durable_replicas,omitempty"`  // "true" or "false"
@@ -64,8 +64,8 @@ type Test struct {
 
 	Seed uint64 `json:"seed"`
 	// of the load; default 30s, or more for a store that notices faults late
-	Time time.Duration `json:"time,omitempty"`
-	Pace harness.Pace  `json:"pace,omitzero"` // overrides the store's times
+	Time time.Duration      `json:"time,omitempty"`
+	Pace harness.TimeLimits `json:"pace,omitzero"` // overrides the store's times
 
 	Crashes crash.Rules `json:"crashes,omitzero"` // in addition to the store's
 	// how much of each node's data a failed run keeps; default [DefaultKeepData]
@@ -143,14 +143,14 @@ func (t Test) validate(s Info, running int) error {
 	return p.Err()
 }
 
-// A TimeFlag is a field of a [harness.Pace], with the flag that sets it.
+// A TimeFlag is a field of a [harness.TimeLimits], with the flag that sets it.
 type TimeFlag struct {
 	Name  string
 	Value *time.Duration
 }
 
 // TimeFlags lists the fields of p with their flags.
-func TimeFlags(p *harness.Pace) []TimeFlag {
+func TimeFlags(p *harness.TimeLimits) []TimeFlag {
 	return []TimeFlag{
 		{"--startup", &p.Startup},
 		{"--timeout", &p.Timeout},

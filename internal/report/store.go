@@ -12,7 +12,7 @@ const storeFile = "store.html"
 // WriteStore writes the page about a store into a run's folder. s is a target.Store; it is passed
 // as any, because importing that package would link every driver.
 func WriteStore(dir string, s any, name string, terms harness.Terms) error {
-	meanings := make(map[harness.Promise]string)
+	meanings := make(map[harness.ConsistencyModel]string)
 	for _, c := range harness.Claims() {
 		meanings[c.Promise] = c.Doc
 	}
@@ -20,6 +20,6 @@ func WriteStore(dir string, s any, name string, terms harness.Terms) error {
 		Store    any
 		Called   string
 		Terms    harness.Terms
-		Meanings map[harness.Promise]string
+		Meanings map[harness.ConsistencyModel]string
 	}{s, name, terms, meanings})
 }

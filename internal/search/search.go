@@ -16,7 +16,7 @@ import (
 
 // Settings determine which test each seed runs.
 type Settings struct {
-	Knobs     suite.Knobs
+	Knobs     suite.Config
 	GRPC      bool     // with real gRPC
 	Ties      bool     // with messages that arrive at the same instant
 	Workloads []string // a seed uses the workload with the index seed mod len
@@ -63,7 +63,7 @@ func (s Settings) Check(first uint64) error {
 const grpcEvery = 8
 
 // Test returns the test of a seed.
-func (s Settings) Test(seed uint64) suite.Knobs {
+func (s Settings) Test(seed uint64) suite.Config {
 	k := s.Knobs
 	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has already validated these flags
 	k.Seed, k.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
@@ -86,7 +86,7 @@ func (s Settings) Test(seed uint64) suite.Knobs {
 const limitOps, limitNodeSeconds = 1000, 300
 
 // LimitFor scales usual, the real-time limit for a run of ordinary size, up to the size of test k.
-func LimitFor(k suite.Knobs, usual time.Duration) time.Duration {
+func LimitFor(k suite.Config, usual time.Duration) time.Duration {
 	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
 }

@@ -39,7 +39,7 @@ type Parts struct {
 // consistency model unchecked.
 func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	var err error
-	if t.Promise, err = harness.ParsePromise(string(t.Promise)); err != nil {
+	if t.Promise, err = harness.ParseConsistencyModel(string(t.Promise)); err != nil {
 		return harness.Workload{}, err
 	}
 

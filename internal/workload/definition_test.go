@@ -115,7 +115,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 		t.Fatal(err)
 	}
 
-	again, h, err := runner.JudgeDir(t.Context(), res.Dir,
+	again, h, err := runner.CheckDir(t.Context(), res.Dir,
 		func(harness.Plan) (harness.Workload, error) { return w, nil }, time.Minute)
 	if err != nil || again.Verdict != res.Verdict {
 		t.Fatalf("the run is %s, and its stored history %s: %v", res.Verdict, again.Verdict, err)
@@ -123,7 +123,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 	return res, h
 }
 
-func define(t *testing.T, d workload.Definition, model harness.Promise) harness.Workload {
+func define(t *testing.T, d workload.Definition, model harness.ConsistencyModel) harness.Workload {
 	t.Helper()
 	w, err := d.New(harness.Terms{Promise: model, Abilities: harness.Abilities{Can: functions}, Prefix: prefix})
 	if err != nil {

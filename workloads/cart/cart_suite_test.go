@@ -29,7 +29,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 // no other checker may fail.
 var _ = It("a cart loses items with last-write-wins, and the checkers detect it (control)",
 	Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite: "cart-lww", Workload: "cart-lww",
 			Nemesis: "partition",
 		})
@@ -48,7 +48,7 @@ var _ = It("a cart loses items with last-write-wins, and the checkers detect it 
 
 var _ = DescribeTable("a cart keeps every acknowledged add, and its replicas converge",
 	func(ctx SpecContext, nemesis string) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite:    spec.Suite("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis,
 		})
@@ -70,7 +70,7 @@ var _ = It("a cart keeps every acknowledged add under partitions, while the clus
 	"grows to seven nodes, shrinks to four and replaces one",
 	Label("soak", "fault"), limit, func(ctx SpecContext) {
 		nemesis := "membership=tour,partition"
-		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite:    spec.Suite("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis, Time: 150 * time.Second,
 		})

@@ -28,7 +28,7 @@ var _ = Describe("a counter", func() {
 	// Replicas must still converge, and no read may show increments that nobody made.
 	It("loses increments with last-write-wins, and the checkers detect it (control)",
 		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    "counter-lww",
 				Workload: "counter-lww", Nemesis: "partition",
 			})
@@ -48,7 +48,7 @@ var _ = Describe("a counter", func() {
 
 	DescribeTable("keeps every acknowledged increment, and its replicas converge",
 		func(ctx SpecContext, nemesis string) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    spec.Suite("counter", nemesis),
 				Workload: "counter", Nemesis: nemesis,
 			})

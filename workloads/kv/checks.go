@@ -93,7 +93,7 @@ func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Check
 		c.Checks = append(c.Checks, property.Verifies(recency, property.NoStaleReads))
 		return
 	}
-	stronger := cmp.Or(map[harness.Promise]harness.Promise{
+	stronger := cmp.Or(map[harness.ConsistencyModel]harness.ConsistencyModel{
 		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
 	}[t.Promise], harness.Quorum)
 	c.Checkers = append(c.Checkers, checker.Measured("quorum consistency", property.Staleness(recency, stronger)))

@@ -64,7 +64,7 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 // A conditionalWriteGenerator adds conditions to the puts of another generator. It is immutable.
 type conditionalWriteGenerator struct {
 	plain     harness.Generator
-	model     harness.Promise
+	model     harness.ConsistencyModel
 	abilities harness.Abilities
 	seen      map[string]string // the value that was last read or written, by key
 	racingPut *harness.Op       // a conditional write to send at once, so that it races with the last one

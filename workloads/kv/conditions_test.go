@@ -50,7 +50,7 @@ func (s *conditionalStore) do(op harness.Op, r *rand.Rand) (harness.Op, time.Dur
 	return op, time.Millisecond
 }
 
-func runConditions(t *testing.T, model harness.Promise, defect string) (harness.Workload, []harness.Op) {
+func runConditions(t *testing.T, model harness.ConsistencyModel, defect string) (harness.Workload, []harness.Op) {
 	siblings := model.Base() == harness.SiblingsKept
 	w, err := New("cas-register", harness.Terms{Promise: model, Abilities: harness.Abilities{
 		Can: []string{harness.Get, harness.Put, harness.CAS, harness.PutIfAbsent}, Contexts: siblings,
@@ -69,7 +69,7 @@ func runConditions(t *testing.T, model harness.Promise, defect string) (harness.
 }
 
 func TestConditionsAreCheckedUnderEveryModel(t *testing.T) {
-	for _, model := range []harness.Promise{
+	for _, model := range []harness.ConsistencyModel{
 		harness.Linearizable, harness.Quorum, harness.SessionOrder, harness.EventuallyOne,
 		harness.LastWriteWins, harness.QuorumLWW, harness.SiblingsKept, harness.QuorumSiblings,
 	} {

@@ -101,7 +101,7 @@ const (
 type deleteGenerator struct {
 	keyName      func(n int) string // of the keys, from 0
 	plans        [][]pauseKind
-	pace         harness.Pace
+	pace         harness.TimeLimits
 	load         time.Duration  // planned duration of the load; 0 if unknown
 	waiting      []keyLifecycle // sorted by due time
 	threads      []threadState  // by thread

@@ -24,7 +24,7 @@ func TestClientThatCannotDeleteIsRefused(t *testing.T) {
 func TestDeletedKeysStayIdlePastTombstoneLifetime(t *testing.T) {
 	const lifetime = 40 * time.Second
 	w, err := New("delete", harness.Terms{
-		Promise: harness.EventuallyOne, Abilities: deleting, Pace: harness.Pace{Tombstones: lifetime},
+		Promise: harness.EventuallyOne, Abilities: deleting, Pace: harness.TimeLimits{Tombstones: lifetime},
 	})
 	if err != nil {
 		t.Fatal(err)
@@ -105,7 +105,7 @@ func (s *unreliableStore) visibleSiblings(key string) ([]harness.Sibling, []byte
 }
 
 func TestCorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
-	for _, model := range []harness.Promise{
+	for _, model := range []harness.ConsistencyModel{
 		harness.Linearizable, harness.SessionOrder, harness.SiblingsKept, harness.EventuallyOne,
 		harness.LastWriteWins,
 	} {

@@ -1,7 +1,7 @@
 // Package kv has the workloads for third-party stores: registers, deletes, sets, counters and
 // lists on any key-value store.
 //
-// The store's consistency model ([harness.Promise]) selects the checkers, and the abilities of its
+// The store's consistency model ([harness.ConsistencyModel]) selects the checkers, and the abilities of its
 // clients select the operations. A set has three implementations: a native add operation, if
 // clients have one; otherwise a key for each element; and read, merge and write, if the store keeps
 // siblings. A workload never uses an operation that the clients lack, and never checks more than

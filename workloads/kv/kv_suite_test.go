@@ -36,7 +36,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 type trial struct {
 	says  string // the expected outcome, for the spec's title
 	finds string // the expected kind of anomaly; empty if the run must be valid
-	knobs suite.Knobs
+	knobs suite.Config
 }
 
 // allTrials returns this package's trials, plus one for each finding in the built-in target files.
@@ -69,31 +69,31 @@ var quickTrials = []string{
 
 // basicTrials has a run of each store in which it satisfies its model.
 var basicTrials = []trial{
-	{"etcd keeps linearizable registers with compare-and-set", "", suite.Knobs{
+	{"etcd keeps linearizable registers with compare-and-set", "", suite.Config{
 		Suite: "etcd", Target: "etcd", Workload: "cas-register", Nemesis: "partition,pause,kill",
 	}},
 	// Partitions and pauses leave an old leader, whose answers can be stale: nats/old-leader.
-	{"NATS keeps linearizable registers under kills", "", suite.Knobs{
+	{"NATS keeps linearizable registers under kills", "", suite.Config{
 		Suite: "nats", Target: "nats", Workload: "register", Nemesis: "kill",
 	}},
-	{"Redis with Sentinel keeps a set without faults", "", suite.Knobs{
+	{"Redis with Sentinel keeps a set without faults", "", suite.Config{
 		Suite: "redis-calm", Target: "redis", Workload: "set", Nemesis: "none",
 	}},
-	{"Redis Cluster keeps a set without faults", "", suite.Knobs{
+	{"Redis Cluster keeps a set without faults", "", suite.Config{
 		Suite: "redis-cluster-calm", Target: "redis-cluster", Workload: "set", Nemesis: "none",
 	}},
-	{"Syncthing keeps concurrent writes as separate files", "", suite.Knobs{
+	{"Syncthing keeps concurrent writes as separate files", "", suite.Config{
 		Suite: "syncthing", Target: "syncthing", Workload: "register",
 		Nemesis: "partition,pause,kill",
 	}},
-	{"Tarantool counts the increments of all nodes", "", suite.Knobs{
+	{"Tarantool counts the increments of all nodes", "", suite.Config{
 		Suite: "tarantool-counter", Target: "tarantool", Workload: "counter",
 		Nemesis: "partition,pause,kill",
 	}},
-	{"Tarantool keeps a set with a row for each element", "", suite.Knobs{
+	{"Tarantool keeps a set with a row for each element", "", suite.Config{
 		Suite: "tarantool-set", Target: "tarantool", Workload: "set", Nemesis: "partition,pause,kill",
 	}},
-	{"Weaviate keeps a set with an object for each element", "", suite.Knobs{
+	{"Weaviate keeps a set with an object for each element", "", suite.Config{
 		Suite: "weaviate-set", Target: "weaviate", Workload: "set",
 		Settings: "level=one", // it does not keep the claims of other levels: weaviate/quorum
 		// Nodes start so slowly that killing all of them would leave almost no operations.

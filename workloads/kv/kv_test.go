@@ -167,7 +167,7 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 	plain := harness.Abilities{Can: []string{harness.Get, harness.Put}}
 	for _, c := range []struct {
 		workload                    string
-		promise                     harness.Promise
+		promise                     harness.ConsistencyModel
 		able                        harness.Abilities
 		good, stale, loses, differs harness.Verdict
 	}{
@@ -217,7 +217,7 @@ func TestConsistencyModelDecidesWhichDefectsAreViolations(t *testing.T) {
 func TestUnsupportedWorkloadIsRefused(t *testing.T) {
 	for _, c := range []struct {
 		workload string
-		promise  harness.Promise
+		promise  harness.ConsistencyModel
 		can      string
 		contexts bool
 		want     string // part of the error; empty if the workload is supported

@@ -22,7 +22,7 @@ var operationTrials = []trial{
 	{
 		"etcd stays linearizable under compaction, defragmentation and kills of its leader",
 		"",
-		suite.Knobs{
+		suite.Config{
 			Suite: "etcd-hooks", Target: "etcd", Workload: "cas-register",
 			Nemesis: "operator=compact+defrag,kill=leader",
 		},
@@ -30,36 +30,36 @@ var operationTrials = []trial{
 	{
 		"etcd stays linearizable when a command names its leader, and a script starves it",
 		"",
-		suite.Knobs{
+		suite.Config{
 			Suite: "etcd-script", Target: ownEtcd, Workload: "cas-register",
 			Nemesis: "kill=leader,../../docs/examples/fault.sh",
 		},
 	},
-	{"etcd stays linearizable when members join, leave and are replaced", "", suite.Knobs{
+	{"etcd stays linearizable when members join, leave and are replaced", "", suite.Config{
 		Suite: "etcd-membership", Target: "etcd", Workload: "cas-register",
 		Nemesis: "membership", Time: 90 * time.Second, // enough for three changes
 	}},
-	{"etcd stays linearizable when members change during partitions", "", suite.Knobs{
+	{"etcd stays linearizable when members change during partitions", "", suite.Config{
 		Suite: "etcd-membership-partition", Target: "etcd", Workload: "cas-register",
 		Nemesis: "partition,membership", Time: 95 * time.Second,
 	}},
 	{
 		"etcd stays linearizable when learners are promoted, and members remove themselves",
 		"",
-		suite.Knobs{
+		suite.Config{
 			Suite: "etcd-learners", Target: ownEtcd, Workload: "cas-register",
 			Nemesis: "kill=one,membership", Time: time.Minute,
 		},
 	},
-	{"etcd stays linearizable during an upgrade from 3.4 to 3.5", "", suite.Knobs{
+	{"etcd stays linearizable during an upgrade from 3.4 to 3.5", "", suite.Config{
 		Suite: "etcd-upgrade", Target: "etcd:3.5.21", UpgradeFrom: "3.4", Workload: "cas-register",
 		Nemesis: "partition,pause",
 	}},
-	{"the reference store keeps carts during an upgrade from 83c09d4", "", suite.Knobs{
+	{"the reference store keeps carts during an upgrade from 83c09d4", "", suite.Config{
 		Suite: "upgrade-83c09d4", Target: "cartwheel", UpgradeFrom: "83c09d4",
 		Nemesis: "partition", Time: time.Minute,
 	}},
-	{"the reference store keeps carts during an upgrade from a5945cc", "", suite.Knobs{
+	{"the reference store keeps carts during an upgrade from a5945cc", "", suite.Config{
 		Suite: "upgrade-a5945cc", Target: "cartwheel", UpgradeFrom: "a5945cc",
 		Nemesis: "partition", Time: time.Minute,
 	}},
@@ -71,7 +71,7 @@ var _ = Describe("faults that do nothing", Label("stores"), func() {
 		return
 	}
 	It("make a run unknown", limit, func(ctx SpecContext) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite: "etcd-idle", Target: ownEtcd, Nemesis: "operator=idle,/usr/bin/true", Control: true,
 		})
 		Expect(res.Verdict).To(Equal(harness.Unknown), spec.Where(res))

@@ -28,7 +28,7 @@ var _ = Describe("a single-writer register", func() {
 	// R = W = 1 allows stale reads. No checker but that of linearizability may fail.
 	It("is not linearizable with R = W = 1, and the checkers detect it (control)",
 		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Find(ctx, os.LookupEnv, suite.Config{
 				Suite:    "register-weak",
 				Workload: "register-weak", Nemesis: "partition",
 			}, checker.NotLinearizable)
@@ -49,7 +49,7 @@ var _ = Describe("a single-writer register", func() {
 
 	DescribeTable("is linearizable with strict quorums and blocking read repair",
 		func(ctx SpecContext, nemesis string) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    spec.Suite("register", nemesis),
 				Workload: "register", Nemesis: nemesis,
 			})
@@ -68,7 +68,7 @@ var _ = Describe("a single-writer register", func() {
 
 	It("is linearizable with R = 1 and W = N under membership changes",
 		Label("membership", "fault"), limit, func(ctx SpecContext) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    "register-one",
 				Workload: "register-one", Nemesis: "membership",
 			})

@@ -29,7 +29,7 @@ var _ = Describe("a session", func() {
 	// No checker but that of the session guarantees may fail.
 	It("goes back in time if reads carry no context, and the checkers detect it (control)",
 		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-			res := spec.Find(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Find(ctx, os.LookupEnv, suite.Config{
 				Suite:    "session-weak",
 				Workload: "session-weak", Nemesis: "partition",
 			}, checker.OwnWriteUnread, checker.ReadWentBack)
@@ -49,7 +49,7 @@ var _ = Describe("a session", func() {
 		func(ctx SpecContext, workload, nemesis string) {
 			// Shorter runs often have only one partition, and then no read may meet a replica that
 			// is behind its session.
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    spec.Suite(workload, nemesis),
 				Workload: workload, Nemesis: nemesis, Time: 30 * time.Second,
 			})
@@ -63,7 +63,7 @@ var _ = Describe("a session", func() {
 
 	DescribeTable("stays consistent under partitions",
 		func(ctx SpecContext, workload string) {
-			res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite: workload, Workload: workload,
 				Nemesis: "partition",
 			})

@@ -21,13 +21,13 @@ import (
 // Play runs a test and returns its result. The environment sets the seed, the cluster and the
 // results folder. It also sets the length of the load, unless k asks for a longer one. A
 // spec with the label [mark.Control] runs that load only if a short one shows no violation.
-func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs) harness.Result {
+func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config) harness.Result {
 	ginkgo.GinkgoHelper()
 	return Find(ctx, lookup, k)
 }
 
 // Find is [Play] for a control that must show anomalies of all these kinds.
-func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Knobs, kinds ...string) harness.Result {
+func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
 	s, err := Read(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter())
 	if err != nil {
@@ -55,7 +55,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Kn
 		seeds = seedsMax
 	}
 
-	runTest := func(k suite.Knobs) harness.Result {
+	runTest := func(k suite.Config) harness.Result {
 		return runOnce(withKubernetes(ctx, lookup), k, run)
 	}
 	if isControl() {
@@ -74,7 +74,7 @@ const shortLoad = 10 * time.Second
 // tryShortControl runs a control with a short load, and reports whether that result is final. A
 // load is not cut off instead, because lost writes show only in the final reads.
 func tryShortControl(
-	k suite.Knobs, run runLog, runTest func(suite.Knobs) harness.Result, kinds []string,
+	k suite.Config, run runLog, runTest func(suite.Config) harness.Result, kinds []string,
 ) (res harness.Result, ok bool) {
 	full := k.Time
 	if full <= shortLoad {
@@ -100,7 +100,7 @@ const seedsMax = 3
 // chance, such as a put that is in flight when a partition begins. Any other result is final, and
 // so is that of the last seed.
 func runUntilConclusive(
-	k suite.Knobs, seeds int, run runLog, runTest func(suite.Knobs) harness.Result, kinds ...string,
+	k suite.Config, seeds int, run runLog, runTest func(suite.Config) harness.Result, kinds ...string,
 ) harness.Result {
 	res := runTest(k)
 	for ; isInconclusive(res, kinds) && seeds > 1; seeds-- {
@@ -131,7 +131,7 @@ func missedAnomalies(res harness.Result, kinds []string) bool {
 }
 
 // runOnce runs a test and prints its progress and result.
-func runOnce(ctx context.Context, k suite.Knobs, run runLog) harness.Result {
+func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())

@@ -20,8 +20,8 @@ func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
 		{thin, thin, thin},
 	} {
 		count := 0
-		got := runUntilConclusive(suite.Knobs{}, seedsMax, runLog{w: io.Discard},
-			func(k suite.Knobs) harness.Result { count++; return runs[k.Seed] })
+		got := runUntilConclusive(suite.Config{}, seedsMax, runLog{w: io.Discard},
+			func(k suite.Config) harness.Result { count++; return runs[k.Seed] })
 		if want := runs[len(runs)-1].Verdict; got.Verdict != want || count != len(runs) {
 			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, count, want, len(runs))
 		}
@@ -63,8 +63,8 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		"without its required event": {found("a", "an event"), false},
 	} {
 		c.res.Plan.Control = true
-		_, final := tryShortControl(suite.Knobs{Time: time.Minute}, runLog{w: io.Discard},
-			func(k suite.Knobs) harness.Result {
+		_, final := tryShortControl(suite.Config{Time: time.Minute}, runLog{w: io.Discard},
+			func(k suite.Config) harness.Result {
 				if k.Time != shortLoad {
 					t.Errorf("got %v of load", k.Time)
 				}

@@ -116,7 +116,7 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 
 		var own []harness.Checker
 		for _, c := range p.Checkers {
-			b, needs := c.(harness.Briefed)
+			b, needs := c.(harness.PlanAware)
 			switch {
 			case slices.Contains(nodeCheckers, c.Name()) && i == 0:
 				all = append(all, c)
@@ -139,7 +139,7 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 // A partPlanChecker gets a plan with the name and quorums of its own workload.
 type partPlanChecker struct {
 	harness.Checker
-	needs    harness.Briefed
+	needs    harness.PlanAware
 	workload harness.Workload
 }
 

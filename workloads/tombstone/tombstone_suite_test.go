@@ -28,7 +28,7 @@ var _ = ReportAfterSuite("runs", spec.Tell)
 var _ = DescribeTable(
 	"tombstone collection neither resurrects deleted carts nor loses new writes",
 	func(ctx SpecContext, nemesis string, length time.Duration) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Knobs{
+		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite:    spec.Suite("cart-deleted", nemesis),
 			Workload: "cart-deleted", Nemesis: nemesis, Time: length,
 		})

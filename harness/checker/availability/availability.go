@@ -36,7 +36,7 @@ const (
 // partition it also counts each side separately. An operation counts towards every fault that it
 // overlapped.
 //
-// Once it has the run's plan (see [harness.Briefed]), it also checks the following rules. It uses
+// Once it has the run's plan (see [harness.PlanAware]), it also checks the following rules. It uses
 // the faults' evidence to determine which nodes could reach each other.
 //
 //   - With sloppy quorums, a request must succeed if its node reaches enough others (section 4.6

@@ -74,7 +74,7 @@ func serveImage(t *testing.T, pause func()) string {
 func TestRunPullsTheImageThatItIsGiven(t *testing.T) {
 	docker.NeedEngine(t)
 	ref := serveImage(t, func() {})
-	_, ended := suite.Run(t.Context(), suite.Knobs{Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref},
+	_, ended := suite.Run(t.Context(), suite.Config{Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref},
 		suite.Hooks{}) // the image has no store to start
 	if _, err := docker.ImageContents(t.Context(), ref); err != nil {
 		t.Errorf("%v; the run ended with %v", err, ended)

@@ -49,7 +49,7 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 		defer stop()
 
 		var r *runner.Recording
-		if r, runErr = runner.Play(inner, o); r != nil {
+		if r, runErr = runner.Record(inner, o); r != nil {
 			rec = &Recording{Recording: r, Tally: cluster.Tally()}
 			if o.Dir != "" {
 				if lines := cluster.Trace(r.Epoch); lines != nil {

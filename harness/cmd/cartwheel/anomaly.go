@@ -67,7 +67,7 @@ seeded in the store.`,
 			}
 
 			r.results = newResultsPath(results, "anomalies")
-			if err := suite.Check(suite.Knobs{Cluster: "sim", Time: r.time}); err != nil {
+			if err := suite.Check(suite.Config{Cluster: "sim", Time: r.time}); err != nil {
 				return err
 			}
 
@@ -129,7 +129,7 @@ func (r *scenarioRunner) runScenario(
 	ctx context.Context, checkout *program.Checkout, i int, overlay string, seed uint64,
 ) (o scenarioOutcome, err error) {
 	s := r.scenarios[i]
-	k := suite.Knobs{
+	k := suite.Config{
 		Suite:         s.ID,
 		Workload:      s.Workload,
 		Nemesis:       s.Nemesis,

@@ -23,7 +23,7 @@ const (
 )
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
-func addBuiltBugFlags(f *pflag.FlagSet, k *suite.Knobs) {
+func addBuiltBugFlags(f *pflag.FlagSet, k *suite.Config) {
 	f.StringVar(&k.Mutant, "planted", "", "the seeded bug that this binary was built with")
 	f.BoolVar(&k.Built, "built", false, "this binary was built with the overlay")
 	_ = f.MarkHidden("planted") // cannot fail: the flags exist

@@ -70,7 +70,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				m.Total = &total
 			}
 
-			promise, _ := harness.ParsePromise(m.Isolation)
+			promise, _ := harness.ParseConsistencyModel(m.Isolation)
 			if m.Model == "" && (m.Isolation != "" && !promise.HasQuorum() || m.Total != nil || m.Overdrafts) {
 				return fmt.Errorf("%w: --promises, --total and --allow-negative-balances need --model; "+
 					"a stored run takes only --promises quorum", errUsage)
@@ -136,12 +136,12 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 
 // checkStored checks a stored run against its own model, or against a quorum model if one is given.
 func checkStored(
-	ctx context.Context, path, workload string, quorum harness.Promise, budget time.Duration,
+	ctx context.Context, path, workload string, quorum harness.ConsistencyModel, budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	if quorum == "" {
-		return runner.JudgeDirBatches(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
+		return runner.CheckDirBatches(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
 	}
-	return runner.JudgeDirBatches(ctx, path, func(p harness.Plan) (harness.Workload, error) {
+	return runner.CheckDirBatches(ctx, path, func(p harness.Plan) (harness.Workload, error) {
 		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
 		if siblings && quorum == harness.Quorum {
 			quorum = harness.QuorumSiblings

@@ -44,7 +44,7 @@ func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set, listings []string
 	var claims rules.Claims
 	var startup time.Duration
-	var k, defaults suite.Knobs
+	var k, defaults suite.Config
 	var known knownFailureList
 	c := &cobra.Command{
 		Use:   "check [COMMAND]",
@@ -200,7 +200,7 @@ func helloFromAddresses(at []string) (bridge.Hello, error) {
 
 // startStoreAndCheckClient starts a store, and checks its client. The logs are kept only if that
 // goes wrong.
-func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Knobs, known knownFailureList) (err error) {
+func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Config, known knownFailureList) (err error) {
 	if k.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
 		return err
 	}
@@ -226,7 +226,7 @@ func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Knobs, known
 
 	if err == nil && a.verdict != harness.Invalid {
 		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
-		if k == (suite.Knobs{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
+		if k == (suite.Config{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
 			next = "cartwheel test --target " + suite.Quoted(k.Target)
 		}
 		a.print("Next, test the store under faults: %s", next)

@@ -15,7 +15,7 @@ import (
 )
 
 func (a *app) compareCommand() *cobra.Command {
-	var k suite.Knobs
+	var k suite.Config
 	var rounds int
 	c := &cobra.Command{
 		Use:   "compare {FOLDER FOLDER | 'STORE [FLAG...]' 'STORE [FLAG...]'}",

@@ -19,7 +19,7 @@ var errNotUsable = errors.New("containers cannot run on this machine: fix the pr
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachFlags
-	var hosts suite.Knobs
+	var hosts suite.Config
 	var kubernetes bool
 	c := &cobra.Command{
 		Use:   "doctor",

@@ -14,7 +14,7 @@ import (
 )
 
 // examineHosts prints what a run would do on hosts, and where.
-func (a *app) examineHosts(ctx context.Context, k suite.Knobs) error {
+func (a *app) examineHosts(ctx context.Context, k suite.Config) error {
 	hosts, store, err := suite.Hosts(ctx, k)
 	if err != nil {
 		return err

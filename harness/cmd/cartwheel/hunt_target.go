@@ -89,7 +89,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	}
 
 	for _, o := range option.Table {
-		if knob := o.InKnobs(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
+		if knob := o.InConfig(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
 			knob.SetZero()
 		}
 	}

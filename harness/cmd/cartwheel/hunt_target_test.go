@@ -73,7 +73,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 		"--nodes-at n1=db:2379 --ssh n1=db":         "partition",
 		"--nodes-at n1=db:2379 --nemesis ./move.sh": "./move.sh",
 	} {
-		var k suite.Knobs
+		var k suite.Config
 		f := pflag.NewFlagSet("hunt", pflag.ContinueOnError)
 		runflags.Test(f, &k)
 		if err := f.Parse(strings.Fields(args)); err != nil {

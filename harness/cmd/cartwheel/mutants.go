@@ -134,7 +134,7 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
 func (a *app) testMutants(ctx context.Context, s mutants.Seeded, document string) error {
-	if err := suite.Check(suite.Knobs{Cluster: s.Cluster, Time: s.Time}); err != nil {
+	if err := suite.Check(suite.Config{Cluster: s.Cluster, Time: s.Time}); err != nil {
 		return err
 	}
 	return program.WithCheckout(ctx, func(checkout *program.Checkout) error {

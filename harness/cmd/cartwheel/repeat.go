@@ -18,7 +18,7 @@ import (
 // repeatTest runs a test several times and prints how often it failed. On real machines a seed
 // repeats operations and faults, but not their timing. So a single run says little about a bug that
 // shows only sometimes.
-func (a *app) repeatTest(c *cobra.Command, k suite.Knobs, count int, verbose bool) error {
+func (a *app) repeatTest(c *cobra.Command, k suite.Config, count int, verbose bool) error {
 	if suite.Exact(k.Cluster) {
 		return fmt.Errorf("%w: --count %d: on the %s cluster a seed always gives the same "+
 			"history; \"cartwheel sim\" runs many seeds", errUsage, count, k.Cluster)

@@ -53,7 +53,7 @@ var errUsage = program.ErrUsage
 
 // withoutClass strips the prefixes of sentinel errors that only select the exit code, leaving the
 // cause.
-var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrKnobs.Error()+": ", "")
+var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrConfig.Error()+": ", "")
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
@@ -78,7 +78,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitInvalid
 	case skip:
 		return exitSkip
-	case errors.Is(err, errUsage), errors.Is(err, suite.ErrKnobs),
+	case errors.Is(err, errUsage), errors.Is(err, suite.ErrConfig),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
 			a.progressf("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +

@@ -145,13 +145,13 @@ func TestHuntFindsASeededBug(t *testing.T) {
 
 func TestLimitOfASeedGrowsWithItsRun(t *testing.T) {
 	for _, c := range []struct {
-		knobs suite.Knobs
+		knobs suite.Config
 		want  time.Duration
 	}{
-		{suite.Knobs{Time: 30 * time.Second, Nodes: 5, Rate: 15}, time.Minute},
-		{suite.Knobs{Time: 4 * time.Minute, Nodes: 5, Rate: 15}, 4 * time.Minute},
-		{suite.Knobs{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
-		{suite.Knobs{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
+		{suite.Config{Time: 30 * time.Second, Nodes: 5, Rate: 15}, time.Minute},
+		{suite.Config{Time: 4 * time.Minute, Nodes: 5, Rate: 15}, 4 * time.Minute},
+		{suite.Config{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
+		{suite.Config{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
 	} {
 		if got := search.LimitFor(c.knobs, time.Minute); got != c.want {
 			t.Errorf("%v at %v a second: %v, want %v", c.knobs.Time, c.knobs.Rate, got, c.want)

@@ -151,7 +151,7 @@ func describeModels(b *strings.Builder, s target.Store) {
 }
 
 // describeModel explains a consistency model.
-func describeModel(p harness.Promise) string {
+func describeModel(p harness.ConsistencyModel) string {
 	for _, c := range harness.Claims() {
 		if c.Promise == p {
 			return string(c.Promise) + ": " + c.Doc

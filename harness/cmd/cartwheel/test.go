@@ -25,7 +25,7 @@ import (
 )
 
 func (a *app) testCommand() *cobra.Command {
-	var k suite.Knobs
+	var k suite.Config
 	var verbose, grpc bool
 	var count int
 	var mutant string
@@ -144,7 +144,7 @@ func programName(called string) string {
 
 // testMutant runs a test with a bug in the store. In containers the bug is in the store's image.
 // In a simulation the store is part of this program, which is therefore built again.
-func (a *app) testMutant(c *cobra.Command, k suite.Knobs, mutant string, verbose bool) error {
+func (a *app) testMutant(c *cobra.Command, k suite.Config, mutant string, verbose bool) error {
 	p := program.Bug{Mutant: mutant}
 	if k.Overlay != "" || k.Image != "" {
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
@@ -163,7 +163,7 @@ func (a *app) testMutant(c *cobra.Command, k suite.Knobs, mutant string, verbose
 }
 
 // testSimulated runs a simulation in a build of this program that has the bug.
-func (a *app) testSimulated(ctx context.Context, k suite.Knobs, p program.Bug, verbose bool) error {
+func (a *app) testSimulated(ctx context.Context, k suite.Config, p program.Bug, verbose bool) error {
 	return a.runWithBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
@@ -177,7 +177,7 @@ func refuseZero(flags *pflag.FlagSet, names ...string) error {
 }
 
 // runTest prints the seed and the plan first, and the verdict with the path of the report last.
-func (a *app) runTest(c *cobra.Command, k suite.Knobs, verbose bool) error {
+func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	if err := suite.Check(k); err != nil {
 		return err
 	}

@@ -89,7 +89,7 @@ func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 		return false, nil
 	}
 
-	res := runner.Judge(limited, rec.Plan, o.Workload, rec.History, t.o.Limit)
+	res := runner.Check(limited, rec.Plan, o.Workload, rec.History, t.o.Limit)
 	return Shows(res, t.o.Checker, t.o.Kind), nil
 }
 

@@ -66,7 +66,7 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 }
 
 // runSuite runs a whole test in virtual time. Every 50th write is stored and then times out.
-func runSuite(t *testing.T, name string, k suite.Knobs) (res harness.Result) {
+func runSuite(t *testing.T, name string, k suite.Config) (res harness.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		cluster := fake.New(3)
@@ -121,7 +121,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 			return
 		}
 		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.promises}, " "), func(t *testing.T) {
-			res := runSuite(t, c.store, suite.Knobs{
+			res := runSuite(t, c.store, suite.Config{
 				Workload: c.workload, Settings: c.settings, Promises: c.promises,
 				Nemesis: "partition=isolate", Seed: 5, Time: 12 * time.Second,
 			})
@@ -159,7 +159,7 @@ func TestSearchesAreOfferedFieldsAndZones(t *testing.T) {
 				}
 			}
 
-			k := suite.Knobs{Store: &store, There: fake.New(3), Nemesis: "partition,kill"}
+			k := suite.Config{Store: &store, There: fake.New(3), Nemesis: "partition,kill"}
 			offer, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
 			if err != nil || !offer.Traits["fields"].Mixable || len(offer.Faults) != 2 {
 				t.Fatalf("got %+v, %v; want a mixable fields workload and 2 faults", offer, err)
@@ -187,7 +187,7 @@ func (c slowNodes) Restart(ctx context.Context, n harness.NodeID) error {
 
 // A real Cassandra opened its port 40 to 90 s after a start, and needed up to 30 s for its hints.
 func TestSlowButCorrectCassandraPasses(t *testing.T) {
-	for _, k := range []suite.Knobs{
+	for _, k := range []suite.Config{
 		{Workload: "register", Nemesis: "kill=rolling"},
 		{Workload: "set", Nemesis: "partition=isolate", Settings: "level=one", Promises: "eventual"},
 	} {

@@ -53,7 +53,7 @@ func builtIn(t *testing.T, name string) target.Store {
 
 // runSuite runs a whole test in virtual time, with a built-in target and a fake server as its
 // nodes.
-func runSuite(t *testing.T, name string, k suite.Knobs, mistake string) (res harness.Result) {
+func runSuite(t *testing.T, name string, k suite.Config, mistake string) (res harness.Result) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		store := builtIn(t, name)
@@ -107,7 +107,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 			return
 		}
 		t.Run(strings.Join([]string{c.store, c.workload, c.settings, c.mistake}, " "), func(t *testing.T) {
-			res := runSuite(t, c.store, suite.Knobs{
+			res := runSuite(t, c.store, suite.Config{
 				Workload: c.workload, Settings: c.settings, Nemesis: "partition=isolate",
 				Seed: 5, Time: 30 * time.Second,
 				Pace: target.Pace{Notice: 3 * time.Second, Settle: 30 * time.Second},

@@ -60,7 +60,7 @@ func TestSlowButCorrectRiakPasses(t *testing.T) {
 					store.Quiescent = nil
 				}
 
-				res, err := suite.Run(t.Context(), suite.Knobs{
+				res, err := suite.Run(t.Context(), suite.Config{
 					Store: &store, There: containers{cluster, riak}, Nemesis: c.nemesis,
 					Settings: c.settings, Seed: 5, Rate: 20,
 				}, suite.Hooks{})

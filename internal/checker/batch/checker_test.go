@@ -71,10 +71,12 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 }
 
 func TestNeedsAllIsFalseForTheWorkloadsOfSoakTests(t *testing.T) {
-	plain := []harness.Promise{harness.Linearizable, harness.SessionOrder, harness.Quorum, harness.LastWriteWins}
-	siblings := []harness.Promise{harness.SiblingsKept, harness.QuorumSiblings}
+	plain := []harness.ConsistencyModel{
+		harness.Linearizable, harness.SessionOrder, harness.Quorum, harness.LastWriteWins,
+	}
+	siblings := []harness.ConsistencyModel{harness.SiblingsKept, harness.QuorumSiblings}
 	all := slices.Concat(plain, siblings)
-	for name, models := range map[string][]harness.Promise{
+	for name, models := range map[string][]harness.ConsistencyModel{
 		"register": all, "cas-register": all, "unique": all, "delete": all, "cart": siblings,
 	} {
 		for _, model := range models {

@@ -182,7 +182,7 @@ func TestErrMakesTheVerdictUnknown(t *testing.T) {
 		"read the temporary file": unreadable,
 		"not enough memory":       buildHistory(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 10_000}),
 	} {
-		got := runner.JudgeModelBatches(t.Context(), "any", []harness.Checker{passes}, true, h, time.Hour)
+		got := runner.CheckModelBatches(t.Context(), "any", []harness.Checker{passes}, true, h, time.Hour)
 		if got.Verdict != harness.Unknown || !strings.Contains(got.Reasons[0], want) {
 			t.Errorf("got %s with %q, want unknown with %q", got.Verdict, got.Reasons, want)
 		}

@@ -35,7 +35,7 @@ var (
 
 // TestSoak runs a store under pauses in virtual time, and plants one lost write near the end.
 func TestSoak(t *testing.T) {
-	for workload, model := range map[string]harness.Promise{
+	for workload, model := range map[string]harness.ConsistencyModel{
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {
 		t.Run(workload, func(t *testing.T) {
@@ -44,7 +44,7 @@ func TestSoak(t *testing.T) {
 	}
 }
 
-func runSoak(t *testing.T, workload string, model harness.Promise) {
+func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
 	cluster := fake.New(3)
 	o := runner.Options{
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,

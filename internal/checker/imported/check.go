@@ -83,7 +83,7 @@ func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Res
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
-	res := runner.JudgeModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
+	res := runner.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
 		coverage.adjustVerdict(&res)
 	}

@@ -26,7 +26,7 @@ func (o Options) txnModels() []checker.Model {
 		}
 	}
 
-	wanted := cmp.Or(harness.Promise(o.Isolation), harness.StrictSerializable)
+	wanted := cmp.Or(harness.ConsistencyModel(o.Isolation), harness.StrictSerializable)
 	return []checker.Model{
 		model("txn-list-append", "transactions read and append to lists; see --promises",
 			isolation.Checker(isolation.Options{Model: wanted}), txn.Txn),
@@ -34,7 +34,7 @@ func (o Options) txnModels() []checker.Model {
 			isolation.Checker(isolation.Options{Model: wanted, Registers: true, Initial: o.Initial}), txn.Txn),
 		model("long-fork",
 			"no two reads of registers see writes in opposite orders", isolation.Checker(isolation.Options{
-				Model:     cmp.Or(harness.Promise(o.Isolation), harness.SnapshotIsolation),
+				Model:     cmp.Or(harness.ConsistencyModel(o.Isolation), harness.SnapshotIsolation),
 				Registers: true, AssumeWrites: true,
 			}), txn.Txn),
 		model("bank", "transfers between accounts; every read of all accounts shows the same total", isolation.Bank(
@@ -44,7 +44,7 @@ func (o Options) txnModels() []checker.Model {
 
 // isolationModel returns our name for the isolation or quorum model that was named, if any.
 func isolationModel(name string) (string, error) {
-	model, err := harness.ParsePromise(name)
+	model, err := harness.ParseConsistencyModel(name)
 	switch {
 	case name == "":
 		return "", nil
@@ -60,7 +60,7 @@ func isolationModel(name string) (string, error) {
 
 // findModel returns the model that the options name, and checks that the other options fit it.
 func (o Options) findModel() (m checker.Model, err error) {
-	name, promise := o.Model, harness.Promise(o.Isolation)
+	name, promise := o.Model, harness.ConsistencyModel(o.Isolation)
 	if promise.HasQuorum() {
 		o.Isolation = ""
 	}
@@ -118,7 +118,8 @@ func isTransactional(m checker.Model) bool {
 // has transactions.
 func (c *Checker) modelFor(h []harness.Op) checker.Model {
 	isTxn := func(op harness.Op) bool { return op.F == txn.Txn }
-	if ednShape(c.model) == edn.AnyShape && !harness.Promise(c.Isolation).HasQuorum() && slices.ContainsFunc(h, isTxn) {
+	if ednShape(c.model) == edn.AnyShape && !harness.ConsistencyModel(c.Isolation).HasQuorum() &&
+		slices.ContainsFunc(h, isTxn) {
 		return c.txnModels()[0]
 	}
 	return c.model

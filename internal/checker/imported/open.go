@@ -52,7 +52,7 @@ func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err
 	}
 	options := edn.Options{
 		Independent: o.Independent, Shape: shape, Indexed: &h.indexed,
-		Sessions: isolation.IsSession(harness.Promise(o.Isolation)),
+		Sessions: isolation.IsSession(harness.ConsistencyModel(o.Isolation)),
 	}
 	switch {
 	case !beginsLikeJSON.Match(head), edn.Is(head):

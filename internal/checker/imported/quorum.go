@@ -10,7 +10,7 @@ import (
 )
 
 // withQuorum returns a model of single keys with the checkers of a quorum model.
-func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
+func withQuorum(m checker.Model, p harness.ConsistencyModel) (checker.Model, error) {
 	data, plain := map[string]property.Type{
 		"register": property.Register, "set": property.Set, "list-append": property.List,
 	}[m.Name]
@@ -37,7 +37,7 @@ func withQuorum(m checker.Model, p harness.Promise) (checker.Model, error) {
 			return append(checker.ShareIndex(slices.DeleteFunc(usual(), replaced)...), recency)
 		}
 	default:
-		return m, fmt.Errorf("--promises %s is for %s, not for %s", p, map[harness.Promise]string{
+		return m, fmt.Errorf("--promises %s is for %s, not for %s", p, map[harness.ConsistencyModel]string{
 			harness.Quorum:         "register, set, counter, list-append, mvr and cart",
 			harness.QuorumLWW:      "register, set and list-append",
 			harness.QuorumSiblings: "mvr and cart",

@@ -86,7 +86,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 		return harness.Result{}, errMustLoad
 	}
 
-	res := runner.JudgeModelBatches(ctx, c.model.Name, c.model.Checkers(), c.model.Unique, h, c.Budget)
+	res := runner.CheckModelBatches(ctx, c.model.Name, c.model.Checkers(), c.model.Unique, h, c.Budget)
 	in.finish(c.Options, &res)
 	res.Reasons = append(res.Reasons, c.hints(c.model, res, h.Excerpt(res.Findings...))...)
 	return res, nil
@@ -96,7 +96,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 // has millions of operations.
 func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, file *os.File) (harness.Result, error) {
 	var in *lineReader
-	res, err := runner.JudgeStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
+	res, err := runner.CheckStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
 		in = c.newLineReader(file, make(map[readID]int))
 		return func(yield func(harness.Op, error) bool) {
 			for {

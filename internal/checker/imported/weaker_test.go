@@ -124,7 +124,7 @@ func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.F
 	}
 
 	w, err := kv.New(k.workload, harness.Terms{
-		Promise: harness.Promise(model),
+		Promise: harness.ConsistencyModel(model),
 		Abilities: harness.Abilities{
 			Can:      []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Append},
 			Contexts: k.model == "mvr",

@@ -12,8 +12,8 @@ import (
 
 // Options say what a history holds and what it must satisfy.
 type Options struct {
-	Model     harness.Promise // one of [Models]
-	Registers bool            // keys are registers that are written, not lists that are appended to
+	Model     harness.ConsistencyModel // one of [Models]
+	Registers bool                     // keys are registers that are written, not lists that are appended to
 	// Initial is the value that every register had before the history, without quotes; empty: none.
 	Initial string
 	// AssumeWrites says that the history may omit writes, so a value that no transaction wrote is

@@ -52,7 +52,7 @@ func parse(t *testing.T, text string) (h []harness.Op) {
 func TestScripts(t *testing.T) {
 	const script = "testdata/anomalies.txt"
 	datadriven.RunTest(t, script, func(t *testing.T, d *datadriven.TestData) string {
-		o := Options{Model: harness.Promise(d.CmdArgs[0].Key), Registers: d.Cmd == "registers"}
+		o := Options{Model: harness.ConsistencyModel(d.CmdArgs[0].Key), Registers: d.Cmd == "registers"}
 		f := Checker(o).Check(t.Context(), parse(t, d.Input))
 		out := fmt.Sprintf("%s: %s\n", f.Verdict, f.Summary)
 		for _, a := range f.Anomalies {

@@ -12,7 +12,7 @@ import (
 
 // referenceModels are the models that every finding compares the history with, the strongest first.
 // Each implies the next. Comparing with all models would need many more searches.
-var referenceModels = []harness.Promise{
+var referenceModels = []harness.ConsistencyModel{
 	harness.StrictSerializable, harness.Serializable, harness.SnapshotIsolation,
 	harness.ReadCommitted,
 }

@@ -69,7 +69,7 @@ func (o ordering) suffix() string { return [...]string{"", Process, Realtime}[o]
 
 // A model is an isolation model.
 type model struct {
-	name      harness.Promise
+	name      harness.ConsistencyModel
 	level     level
 	ordering  ordering
 	ownWrites bool // a transaction must read its own writes
@@ -94,12 +94,12 @@ var models = []model{
 }
 
 // Models lists the isolation models. No model comes before a weaker one.
-func Models() []harness.Promise { return modelNamesAtLeast(readUncommitted) }
+func Models() []harness.ConsistencyModel { return modelNamesAtLeast(readUncommitted) }
 
 // BankModels lists the isolation models that preserve the invariant of [Bank].
-func BankModels() []harness.Promise { return modelNamesAtLeast(snapshotIsolation) }
+func BankModels() []harness.ConsistencyModel { return modelNamesAtLeast(snapshotIsolation) }
 
-func modelNamesAtLeast(weakest level) (names []harness.Promise) {
+func modelNamesAtLeast(weakest level) (names []harness.ConsistencyModel) {
 	for _, m := range models {
 		if m.level >= weakest {
 			names = append(names, m.name)
@@ -108,7 +108,7 @@ func modelNamesAtLeast(weakest level) (names []harness.Promise) {
 	return names
 }
 
-func modelNamed(name harness.Promise) (m model, ok bool) {
+func modelNamed(name harness.ConsistencyModel) (m model, ok bool) {
 	i := slices.IndexFunc(models, func(m model) bool { return m.name == name })
 	if i < 0 {
 		return m, false
@@ -118,13 +118,13 @@ func modelNamed(name harness.Promise) (m model, ok bool) {
 
 // IsSession reports whether a model is one of the strong session models, which respect the order of
 // each client's transactions but not real time.
-func IsSession(name harness.Promise) bool {
+func IsSession(name harness.ConsistencyModel) bool {
 	m, _ := modelNamed(name)
 	return m.ordering == processOrder
 }
 
 // Title returns the name of an isolation model in a sentence: "strict serializability".
-func Title(name harness.Promise) string {
+func Title(name harness.ConsistencyModel) string {
 	return strings.NewReplacer("-", " ", "serializable", "serializability").Replace(string(name))
 }
 

@@ -24,7 +24,7 @@ func TestEachModelForbidsWhatElleForbids(t *testing.T) {
 	realtime := func(kinds string) string {
 		return process(kinds) + strings.ReplaceAll(kinds+" ", " ", "-realtime ")
 	}
-	want := map[harness.Promise]string{
+	want := map[harness.ConsistencyModel]string{
 		"read-uncommitted":                  uncommitted,
 		"strong-session-read-uncommitted":   uncommitted + process("G0"),
 		"strong-read-uncommitted":           uncommitted + realtime("G0"),

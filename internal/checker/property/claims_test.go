@@ -112,9 +112,9 @@ func (c weakClient) Do(ctx context.Context, op harness.Op) (harness.Reading, err
 	return c.Get(ctx, op.Key, harness.ReadOptions{})
 }
 
-func runWeak(t *testing.T, model harness.Promise, claim string, weak weakness) (harness.Result, []harness.Op) {
+func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak weakness) (harness.Result, []harness.Op) {
 	store, terms := storeFor("register", model)
-	terms.Can, terms.Pace = append(slices.Clone(terms.Can), harness.GetLocal), harness.Pace{Notice: 2 * s}
+	terms.Can, terms.Pace = append(slices.Clone(terms.Can), harness.GetLocal), harness.TimeLimits{Notice: 2 * s}
 	if terms.DurableReplicas = claim == "durable"; claim != "-" && claim != "durable" {
 		terms.Availability = claim
 	}
@@ -148,11 +148,11 @@ func runWeak(t *testing.T, model harness.Promise, claim string, weak weakness) (
 		})
 	}
 
-	rec, err := runner.Play(t.Context(), o)
+	rec, err := runner.Record(t.Context(), o)
 	if err != nil {
 		t.Fatal(err)
 	}
-	return runner.Judge(t.Context(), rec.Plan, w, rec.History, time.Hour), rec.History
+	return runner.Check(t.Context(), rec.Plan, w, rec.History, time.Hour), rec.History
 }
 
 func TestClaimMatrix(t *testing.T) {
@@ -210,7 +210,7 @@ func TestOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
 				}
 			}
 			w, _ := kv.New("register", res.Plan.Terms)
-			again := runner.Judge(t.Context(), res.Plan, w, h, time.Hour)
+			again := runner.Check(t.Context(), res.Plan, w, h, time.Hour)
 			if res.Verdict != harness.Invalid || again.Verdict != harness.Unknown ||
 				!strings.Contains(again.Reasons[0], "overloaded") {
 				t.Errorf("%s: got %s, then %s with %q; want invalid, then unknown because of the overload",
@@ -243,7 +243,7 @@ func TestAvailabilityIsCheckedAfterALastingFault(t *testing.T) {
 			}
 			res.Plan.Terms.Pace.Notice = 0 // so that one outage is long enough to count
 			w, _ := kv.New("register", res.Plan.Terms)
-			res = runner.Judge(t.Context(), res.Plan, w, h, time.Hour)
+			res = runner.Check(t.Context(), res.Plan, w, h, time.Hour)
 			i := slices.IndexFunc(res.Claims, func(c harness.ClaimResult) bool { return c.Name == "availability" })
 			if res.Verdict != c.want || res.Claims[i].Outcome != c.outcome {
 				t.Errorf("%v: got %s and %+v: %q, want %s and %s",

@@ -168,7 +168,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 . eventual converges ttl:a quiet OWNERS n1=a n2=a n4= n3=`
 	for line := range strings.Lines(cases[1:]) {
 		row := strings.Fields(strings.ReplaceAll(line, "OWNERS", "owners:n1,n2,n3"))
-		terms := addClaims(harness.Terms{Promise: harness.Promise(row[1])}, row[2])
+		terms := addClaims(harness.Terms{Promise: harness.ConsistencyModel(row[1])}, row[2])
 		f := property.Replicas(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
 		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
 		if f.Verdict == harness.Valid && !f.Unchecked {

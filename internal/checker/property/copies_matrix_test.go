@@ -147,7 +147,7 @@ func addClaims(terms harness.Terms, words string) harness.Terms {
 }
 
 func runReplicated(t *testing.T, row []string, defect string) harness.Result {
-	store, terms := storeFor(row[0], harness.Promise(row[1]))
+	store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))
 	w, err := kv.New(store.workload, addClaims(terms, row[2]))
 	if err != nil {
 		t.Fatal(err)

@@ -54,7 +54,7 @@ func (c maskingClient) Do(_ context.Context, op harness.Op) (r harness.Reading, 
 func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 	for _, c := range []struct {
 		name   string
-		model  harness.Promise
+		model  harness.ConsistencyModel
 		client maskingClient
 		lacks  bool // the client does not offer the call
 		want   harness.Verdict

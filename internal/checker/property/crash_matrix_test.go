@@ -68,7 +68,7 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 		for _, c := range crashColumns {
 			t.Run(row[0]+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
-				store, terms := storeFor(row[0], harness.Promise(row[1]))
+				store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))
 				w, err := kv.New(store.workload, terms)
 				if err != nil {
 					t.Fatal(err)

@@ -47,7 +47,7 @@ const (
 // forbids stale reads, or if it is one of the last final reads. Other reads that miss a write count
 // only if many values vanish early, see vanishedMin.
 type Expiry struct {
-	Model       harness.Promise
+	Model       harness.ConsistencyModel
 	Granularity time.Duration // default 1s
 	Doubles     bool          // an indeterminate write may take effect twice
 }
@@ -113,7 +113,7 @@ func (e Expiry) Unsettled(_ context.Context, h []harness.Op) (names []string) {
 // expiryCheck is the state of one check.
 type expiryCheck struct {
 	expiryModel
-	model      harness.Promise
+	model      harness.ConsistencyModel
 	found      *finding.Collector
 	faults     []timeline.Window
 	losses     faultSpans

@@ -87,7 +87,7 @@ type unminimizedChecker struct{ harness.Checker }
 func (unminimizedChecker) ExplainsMinimally() {}
 
 func runFeature(
-	t *testing.T, workload string, store *featureStore, model harness.Promise, ordered bool,
+	t *testing.T, workload string, store *featureStore, model harness.ConsistencyModel, ordered bool,
 ) harness.Result {
 	terms := harness.Terms{Promise: model, Listings: harness.Listings{
 		Promise: model, Ordered: ordered, Repeats: store.has("may-repeat"),
@@ -104,7 +104,7 @@ func runFeature(
 	}
 
 	for i, c := range w.Checkers {
-		if _, briefed := c.(harness.Briefed); !briefed {
+		if _, briefed := c.(harness.PlanAware); !briefed {
 			w.Checkers[i] = unminimizedChecker{c}
 		}
 	}
@@ -140,7 +140,7 @@ func TestFeatureMatrix(t *testing.T) {
 			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], models[i]), func(t *testing.T) {
 				t.Parallel()
 				synctest.Test(t, func(t *testing.T) {
-					res := runFeature(t, row[0], newFeatureStore(row[1]), harness.Promise(models[i]), i < 2)
+					res := runFeature(t, row[0], newFeatureStore(row[1]), harness.ConsistencyModel(models[i]), i < 2)
 					said := strings.Join(res.Reasons, "\n")
 					if res.Verdict != marks[cells[i]] ||
 						res.Verdict == harness.Invalid && !slices.Contains(kindsOf(res), finds) ||

@@ -79,7 +79,7 @@ var forms = []struct {
 func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 	cells := 0
 	for _, row := range matrixRows() {
-		model := harness.Promise(row[1])
+		model := harness.ConsistencyModel(row[1])
 		columns := []defect{none, dropsWrites, staleReads, forgetsDeletes}
 		switch {
 		case model == harness.SiblingsKept:
@@ -130,7 +130,7 @@ func TestPutsTokenExcusesOnlyEarlierWrites(t *testing.T) {
 		h := historyOf(t, fmt.Sprintf("%s0 put x c ctx=A ok token=C; 2 get x ok sees=%s; "+
 			"final n1 x sees=%[2]s", c.writes, c.shown))
 		m, _ := checker.ModelNamed("mvr")
-		if res := runner.JudgeModel(t.Context(), m.Name, m.Checkers(), true, h, 600*s); res.Verdict != c.want {
+		if res := runner.CheckModel(t.Context(), m.Name, m.Checkers(), true, h, 600*s); res.Verdict != c.want {
 			t.Errorf("%v: got %s: %q, want %s", c, res.Verdict, res.Reasons, c.want)
 		}
 	}

@@ -111,7 +111,7 @@ func (t expiryModel) mayFollowExpiry(k *keyHistory, o *operation) bool {
 // confirmIndeterminateWrites finds the reads that prove that indeterminate writes took effect. In a
 // linearizable store such a write is then as good as acknowledged. confirmIndeterminateWrites must
 // not be called if writes may apply twice.
-func (t expiryModel) confirmIndeterminateWrites(k *keyHistory, model harness.Promise) {
+func (t expiryModel) confirmIndeterminateWrites(k *keyHistory, model harness.ConsistencyModel) {
 	if !slices.ContainsFunc(k.ops, (*operation).isIndeterminate) {
 		return
 	}

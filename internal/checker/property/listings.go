@@ -46,7 +46,7 @@ func ExpiringListings(t harness.Terms) (harness.Checker, error) {
 
 func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 	p := t.Listings.Promise
-	weak := []harness.Promise{"", harness.EventuallyOne, harness.SiblingsKept, harness.LastWriteWins}
+	weak := []harness.ConsistencyModel{"", harness.EventuallyOne, harness.SiblingsKept, harness.LastWriteWins}
 	if !forbidsStaleReads(p) && !slices.Contains(weak, p) {
 		return nil, fmt.Errorf("cannot check listings against %s: claim eventual or quorum", p)
 	}
@@ -72,7 +72,9 @@ func (c *listingCheck) findingWithoutScans(h []harness.Op) harness.Finding {
 	return f
 }
 
-func forbidsStaleReads(p harness.Promise) bool { return p.HasQuorum() || p == harness.Linearizable }
+func forbidsStaleReads(p harness.ConsistencyModel) bool {
+	return p.HasQuorum() || p == harness.Linearizable
+}
 
 // listingCheck is the state of one check.
 type listingCheck struct {

@@ -45,11 +45,11 @@ const (
 func Liveness() harness.Checker { return livenessChecker{} }
 
 type livenessChecker struct {
-	pace   harness.Pace
+	pace   harness.TimeLimits
 	claim  uptime.Claim
 	nodes  []harness.NodeID
 	layout harness.Layout
-	model  harness.Promise
+	model  harness.ConsistencyModel
 	// The run has large values or unusual keys, some of which a correct store may refuse.
 	unusualWrites bool
 }

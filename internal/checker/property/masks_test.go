@@ -124,7 +124,7 @@ func (r *ringStore) terms(workload string) harness.Terms {
 
 	for _, word := range r.words {
 		if model, ok := strings.CutPrefix(word, "model="); ok {
-			terms.Promise = harness.Promise(model)
+			terms.Promise = harness.ConsistencyModel(model)
 		}
 	}
 

@@ -138,7 +138,7 @@ bank            strong-session-snapshot-isolation .  -  -  -  X  -  -  -  -  -  
 var marks = map[string]harness.Verdict{".": harness.Valid, "X": harness.Invalid, "?": harness.Unknown}
 
 // storeFor returns a correct store for a row of the matrix, and its terms.
-func storeFor(row string, model harness.Promise) (*fakeStore, harness.Terms) {
+func storeFor(row string, model harness.ConsistencyModel) (*fakeStore, harness.Terms) {
 	workload, keys := strings.CutSuffix(row, "/keys")
 	s := &fakeStore{
 		workload: workload, can: append(harness.Functions(), txn.Functions()...),
@@ -206,7 +206,7 @@ func TestDefectMatrix(t *testing.T) {
 			}
 			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], d), func(t *testing.T) {
 				t.Parallel()
-				store, terms := storeFor(row[0], harness.Promise(row[1]))
+				store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))
 				store.defect = d
 				if relay != "" && (d == none || d == hidesSuccess) {
 					program := target.Program([]string{relay, store.serve(t)}, "")

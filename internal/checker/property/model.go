@@ -42,14 +42,14 @@ const (
 )
 
 // Of returns the properties of a consistency model, or nothing for an unknown one.
-func Of(model harness.Promise) []Property {
+func Of(model harness.ConsistencyModel) []Property {
 	if slices.Contains(isolation.Models(), model) {
 		return []Property{Property(isolation.Title(model))}
 	}
 	if model.HasQuorum() {
 		return append(Of(model.Base()), NoStaleReads)
 	}
-	return map[harness.Promise][]Property{
+	return map[harness.ConsistencyModel][]Property{
 		harness.Linearizable:  {Linearizability},
 		harness.SessionOrder:  {NoPhantoms, NoLostWrites, Convergence, ReadYourWrites, MonotonicReads},
 		harness.SiblingsKept:  {NoPhantoms, NoLostWrites, Convergence, ExactSiblings},
@@ -75,7 +75,7 @@ func Verifies(c harness.Checker, properties ...Property) Check { return Check{c,
 
 // Select returns the checks that belong to a model. It fails if they leave one of the model's
 // properties unchecked.
-func Select(model harness.Promise, offered []Check) ([]harness.Checker, error) {
+func Select(model harness.ConsistencyModel, offered []Check) ([]harness.Checker, error) {
 	wanted := Of(model)
 	missing := slices.Clone(wanted)
 	var selected []harness.Checker

@@ -261,7 +261,7 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 
 // Staleness adapts the summary of a checker of stale reads for a store that allows stale reads. The
 // summary says how stale the reads were, and names the model that would forbid them.
-func Staleness(recency harness.Checker, forbiddenBy harness.Promise) harness.Checker {
+func Staleness(recency harness.Checker, forbiddenBy harness.ConsistencyModel) harness.Checker {
 	return batch.NewChecker(recency.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, recency, h)
 		if f.Verdict == harness.Invalid {

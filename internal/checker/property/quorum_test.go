@@ -196,7 +196,7 @@ func TestStaleReadsUnderWrongClocksAndLostDisks(t *testing.T) {
 }
 
 func TestWeakerModelsMeasureStaleness(t *testing.T) {
-	for model, stronger := range map[harness.Promise]string{
+	for model, stronger := range map[harness.ConsistencyModel]string{
 		harness.EventuallyOne: "quorum", harness.SiblingsKept: "quorum+siblings",
 		harness.LastWriteWins: "quorum+lww",
 	} {

@@ -24,8 +24,8 @@ const s = time.Second
 // the time since the start.
 type scenario struct {
 	name    string
-	model   harness.Promise // default: run with both eventual and siblings
-	pauses  []time.Duration // when a pause of 4 s begins
+	model   harness.ConsistencyModel // default: run with both eventual and siblings
+	pauses  []time.Duration          // when a pause of 4 s begins
 	rejects func(now time.Duration, n harness.NodeID, op harness.Op) bool
 	hangs   bool                                    // rejected requests time out
 	hides   func(now time.Duration, write int) bool // whether all nodes fail to show a write
@@ -67,7 +67,7 @@ func (p slowHeal) Heal(
 	return p.Pause.Heal(ctx, c, f, e, now)
 }
 
-func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
+func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Result {
 	start := time.Now()
 	store, terms := storeFor("register", model)
 	terms.Availability = c.availability
@@ -115,7 +115,7 @@ func (c scenario) run(t *testing.T, model harness.Promise) harness.Result {
 
 func runScenarios(t *testing.T, all []scenario) {
 	for _, c := range all {
-		for _, model := range slices.Compact([]harness.Promise{
+		for _, model := range slices.Compact([]harness.ConsistencyModel{
 			cmp.Or(c.model, harness.EventuallyOne), cmp.Or(c.model, harness.SiblingsKept),
 		}) {
 			t.Run(c.name+"/"+string(model), func(t *testing.T) {

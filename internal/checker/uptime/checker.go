@@ -70,7 +70,7 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 
 // RecoveryTime is how long after a fault a store may still reject requests: requests from the time
 // of the fault have to time out, nodes have to notice each other, and a leader has to be elected.
-func RecoveryTime(p harness.Pace) time.Duration {
+func RecoveryTime(p harness.TimeLimits) time.Duration {
 	return max(5*time.Second, p.Timeout+2*time.Second) + p.Notice
 }
 

@@ -179,7 +179,7 @@ func (c *availabilityCheck) lateFailures(s steadyPeriod, required batch.Requests
 // OutageTime returns how long a fault must last for an outage under it to be a violation by itself.
 // A request must begin late enough and then time out, and clients whose requests hang begin their
 // next request only after each timeout.
-func OutageTime(p harness.Pace) time.Duration {
+func OutageTime(p harness.TimeLimits) time.Duration {
 	late := p.Notice + max(sustainedMin, p.Notice)
 	if p.Timeout > 0 {
 		late = (late + p.Timeout - 1).Truncate(p.Timeout)

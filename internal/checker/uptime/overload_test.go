@@ -70,7 +70,7 @@ func TestOverloadExcusesOnlyAnOutageThatItMayHaveCaused(t *testing.T) {
 		{0, 6 * s, true}:       harness.Unknown, // it may have delayed the failover
 		{8 * s, 9 * s, true}:   harness.Unknown,
 	} {
-		f := Checker().(harness.Briefed).Brief(plan).Check(t.Context(), outageUnderPause([]Overload{o}))
+		f := Checker().(harness.PlanAware).Brief(plan).Check(t.Context(), outageUnderPause([]Overload{o}))
 		if f.Verdict != want {
 			t.Errorf("%+v: got %s: %s, want %s", o, f.Verdict, f.Summary, want)
 		}

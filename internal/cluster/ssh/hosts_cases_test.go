@@ -24,7 +24,7 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-func (l lab) test(k suite.Knobs) harness.Result {
+func (l lab) test(k suite.Config) harness.Result {
 	l.Helper()
 	k.SSH, k.SSHConfig, k.Target, k.Results = hostList, l.config, targetFile, l.TempDir()
 	k.Seed, k.Rate = 1, 30
@@ -68,7 +68,7 @@ func testIPv6(t *testing.T, l lab) {
 	l.startEtcd(peers, true)
 	defer l.startEtcd(l.ips, true)
 
-	res := l.test(suite.Knobs{Nemesis: "partition=isolate", Time: 10 * time.Second})
+	res := l.test(suite.Config{Nemesis: "partition=isolate", Time: 10 * time.Second})
 	if res.Verdict != harness.Valid || res.Faults[0].Evidence.Dropped == 0 {
 		t.Errorf("got %s with %+v: %s, want valid with dropped packets", res.Verdict, res.Faults, res.Reasons)
 	}
@@ -100,7 +100,7 @@ func testIPv6(t *testing.T, l lab) {
 func testUntouched(t *testing.T, l lab) {
 	l.startEtcd(l.ips, false)
 	defer l.startEtcd(l.ips, true)
-	res := l.test(suite.Knobs{
+	res := l.test(suite.Config{
 		Nemesis: "partition=isolate", Time: 10 * time.Second,
 		NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379"),
 	})

@@ -227,7 +227,7 @@ func (l lab) awaitPristine() {
 func cluster(t *testing.T, config string) *ssh.Cluster { return clusterOf(t, config, targetFile) }
 
 func clusterOf(t *testing.T, config, file string) *ssh.Cluster {
-	c, _, err := suite.Hosts(t.Context(), suite.Knobs{SSH: hostList, SSHConfig: config, Target: file})
+	c, _, err := suite.Hosts(t.Context(), suite.Config{SSH: hostList, SSHConfig: config, Target: file})
 	must(t, err)
 	return c.(*ssh.Cluster)
 }
@@ -282,7 +282,7 @@ func TestHosts(t *testing.T) {
 	}
 
 	step("etcd is valid under all faults", func(t *testing.T, l lab) {
-		res, err := suite.Run(t.Context(), suite.Knobs{
+		res, err := suite.Run(t.Context(), suite.Config{
 			SSH: hostList, SSHConfig: l.jump, Target: targetFile, Results: t.TempDir(),
 			Nemesis: "partition,packet,pause,kill,clock,operator", Time: 40 * time.Second, Rate: 30,
 			Seed: 1,
@@ -301,7 +301,7 @@ func TestHosts(t *testing.T) {
 		const crashes = "echo 'Segmentation fault' >>/var/log/cartwheel-start.log"
 		l.on(0, crashes)
 		var once sync.Once
-		res, err := suite.Run(t.Context(), suite.Knobs{
+		res, err := suite.Run(t.Context(), suite.Config{
 			SSH: hostList, SSHConfig: l.config, Target: targetFile, Results: t.TempDir(),
 			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1,
 		}, suite.Hooks{Progress: func(p runner.Progress) {

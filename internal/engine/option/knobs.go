@@ -11,13 +11,13 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// queryField is the field of suite.Knobs for the flags that have no field of their own there.
+// queryField is the field of suite.Config for the flags that have no field of their own there.
 const queryField = "Flags"
 
-// SetTest adds the flags of a *suite.Knobs to a test.
+// SetTest adds the flags of a *suite.Config to a test.
 func SetTest(t *engine.Test, config any) error {
 	for _, o := range Table {
-		switch knob, field := o.InKnobs(config), o.InTest(t); {
+		switch knob, field := o.InConfig(config), o.InTest(t); {
 		case !knob.IsValid() || knob.IsZero():
 		case o.Setting:
 			t.Settings = append(t.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
@@ -35,7 +35,7 @@ func SetTest(t *engine.Test, config any) error {
 
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
 		o, ok := Named(name)
-		if !ok || o.InKnobs(config).IsValid() {
+		if !ok || o.InConfig(config).IsValid() {
 			return engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
 		}
 		flag := o.Flag(o.InTest(t))
@@ -48,11 +48,11 @@ func SetTest(t *engine.Test, config any) error {
 	return nil
 }
 
-// SetKnobs is the inverse of [SetTest], for a *suite.Knobs that has no flags yet.
-func SetKnobs(config any, t engine.Test) {
+// SetConfig is the inverse of [SetTest], for a *suite.Config that has no flags yet.
+func SetConfig(config any, t engine.Test) {
 	flags := url.Values{}
 	for _, o := range Table {
-		switch knob, field := o.InKnobs(config), o.InTest(&t); {
+		switch knob, field := o.InConfig(config), o.InTest(&t); {
 		case !field.IsValid() || field.IsZero():
 		case !knob.IsValid():
 			flags[o.Name] = o.Values(&t)

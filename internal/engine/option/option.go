@@ -39,7 +39,7 @@ type Option struct {
 	// Field is the field of [engine.Test] that stores the value, such as "Pace.Settle". Its type is
 	// that of the flag. A []string gets one element each time the flag is given.
 	Field string
-	// Knob is the field of suite.Knobs, if its name is not Field. A new flag needs none: without
+	// Knob is the field of suite.Config, if its name is not Field. A new flag needs none: without
 	// such a field the value travels in Knobs.Flags.
 	Knob string
 
@@ -64,8 +64,8 @@ func Named(name string) (o Option, ok bool) {
 // InTest returns the flag's field of a test. It is not valid if the test does not store the flag.
 func (o Option) InTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.Field) }
 
-// InKnobs returns the flag's field of a *suite.Knobs. It is not valid if there is none.
-func (o Option) InKnobs(config any) reflect.Value {
+// InConfig returns the flag's field of a *suite.Config. It is not valid if there is none.
+func (o Option) InConfig(config any) reflect.Value {
 	return fieldByPath(config, cmp.Or(o.Knob, o.Field))
 }
 
@@ -82,7 +82,7 @@ func fieldByPath(structPtr any, path string) reflect.Value {
 // Flag returns the flag, bound to a field that it sets to the default.
 func (o Option) Flag(field reflect.Value) *pflag.Flag {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	if field.Kind() == reflect.String { // also of a type such as harness.Promise
+	if field.Kind() == reflect.String { // also of a type such as harness.ConsistencyModel
 		field = field.Addr().Convert(reflect.TypeFor[*string]()).Elem()
 	}
 

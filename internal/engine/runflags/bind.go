@@ -18,7 +18,7 @@ import (
 const TypedOnly = "typed only"
 
 // Test adds all flags, as "cartwheel test" has them.
-func Test(f *pflag.FlagSet, k *suite.Knobs) {
+func Test(f *pflag.FlagSet, k *suite.Config) {
 	f.SetNormalizeFunc(Normalize)
 	for _, o := range option.Table {
 		f.AddFlag(bindFlag(o, k))
@@ -26,7 +26,7 @@ func Test(f *pflag.FlagSet, k *suite.Knobs) {
 }
 
 // Add adds the flags that at least one of the given commands takes.
-func Add(f *pflag.FlagSet, k *suite.Knobs, commands option.Commands) {
+func Add(f *pflag.FlagSet, k *suite.Config, commands option.Commands) {
 	f.SetNormalizeFunc(Normalize)
 	for _, o := range option.Table {
 		if o.In&commands == 0 {
@@ -40,8 +40,8 @@ func Add(f *pflag.FlagSet, k *suite.Knobs, commands option.Commands) {
 	}
 }
 
-func bindFlag(o option.Option, k *suite.Knobs) *pflag.Flag {
-	if field := o.InKnobs(k); field.IsValid() {
+func bindFlag(o option.Option, k *suite.Config) *pflag.Flag {
+	if field := o.InConfig(k); field.IsValid() {
 		return o.Flag(field)
 	}
 	flag := o.Flag(o.InTest(&engine.Test{}))
@@ -49,7 +49,7 @@ func bindFlag(o option.Option, k *suite.Knobs) *pflag.Flag {
 	return flag
 }
 
-// A queryFlagValue is the value of a flag that is stored in [suite.Knobs.Flags].
+// A queryFlagValue is the value of a flag that is stored in [suite.Config.Flags].
 type queryFlagValue struct {
 	pflag.Value // validates the value
 	name        string

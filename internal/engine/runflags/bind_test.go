@@ -23,7 +23,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		}
 		args := []string{
 			"--workload=w", "--time=1s", "--seed=1",
-			fmt.Sprintf("--%s=%s", o.Name, values[bindFlag(o, &suite.Knobs{}).Value.Type()]),
+			fmt.Sprintf("--%s=%s", o.Name, values[bindFlag(o, &suite.Config{}).Value.Type()]),
 		}
 		given, err := Parse(args)
 		if err != nil {
@@ -55,7 +55,7 @@ func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
 		t.Errorf("the command is %q, %v", got, err)
 	}
-	if err := suite.Check(suite.Knobs{Flags: "nope=1"}); err == nil {
+	if err := suite.Check(suite.Config{Flags: "nope=1"}); err == nil {
 		t.Error("an unknown flag was accepted")
 	}
 }

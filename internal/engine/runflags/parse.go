@@ -13,7 +13,7 @@ import (
 
 // Parse returns the run that the flags of [Test] describe. It does not read the environment. It
 // also accepts the flags in others.
-func Parse(args []string, others ...*pflag.FlagSet) (k suite.Knobs, err error) {
+func Parse(args []string, others ...*pflag.FlagSet) (k suite.Config, err error) {
 	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
 	Test(f, &k)
@@ -32,7 +32,7 @@ func Parse(args []string, others ...*pflag.FlagSet) (k suite.Knobs, err error) {
 }
 
 // SetDefaults sets defaults that depend on other flags.
-func SetDefaults(f *pflag.FlagSet, k *suite.Knobs) (err error) {
+func SetDefaults(f *pflag.FlagSet, k *suite.Config) (err error) {
 	SetDefaultNemesis(f, k)
 	if !f.Changed("time") {
 		k.Time = 0 // a store that notices faults late gets a longer run
@@ -45,7 +45,7 @@ func SetDefaults(f *pflag.FlagSet, k *suite.Knobs) (err error) {
 
 // SetDefaultNemesis turns the default faults off for nodes that are known by address only: the
 // harness cannot inject any there.
-func SetDefaultNemesis(f *pflag.FlagSet, k *suite.Knobs) {
+func SetDefaultNemesis(f *pflag.FlagSet, k *suite.Config) {
 	if k.NodesAt != "" && k.SSH == "" && !f.Changed("nemesis") {
 		k.Nemesis = "none"
 	}

@@ -35,13 +35,13 @@ type Build struct {
 	// not made from its own code.
 	SamePrograms bool
 
-	changes []func(*suite.Knobs) // turn a run of the build under test into a run of the baseline
-	tempDir string               // the temporary directory of a revision
+	changes []func(*suite.Config) // turn a run of the build under test into a run of the baseline
+	tempDir string                // the temporary directory of a revision
 }
 
 // Apply takes the settings of a run of the build under test, and returns the settings of the same
 // run on the baseline.
-func (b *Build) Apply(k suite.Knobs) suite.Knobs {
+func (b *Build) Apply(k suite.Config) suite.Config {
 	for _, change := range b.changes {
 		change(&k)
 	}
@@ -78,7 +78,7 @@ func Ancestors(ctx context.Context, n int) (commits []string) {
 // revision, an image with its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is
 // empty, the store is its own baseline. The error for a bad argument is [engine.ErrInvalid]. The
 // error for a baseline that does not build is not.
-func Prepare(ctx context.Context, old string, k suite.Knobs, note func(string)) (*Build, error) {
+func Prepare(ctx context.Context, old string, k suite.Config, note func(string)) (*Build, error) {
 	if note == nil {
 		note = func(string) {}
 	}
@@ -95,13 +95,13 @@ func Prepare(ctx context.Context, old string, k suite.Knobs, note func(string)) 
 // A preparation is one call of [Prepare].
 type preparation struct {
 	*Build
-	current  suite.Knobs
+	current  suite.Config
 	checkout *checkout // nil unless the baseline is a revision of a user's project
 	note     func(string)
-	builder  func(context.Context, suite.Knobs, func(string)) (builtStore, error)
+	builder  func(context.Context, suite.Config, func(string)) (builtStore, error)
 }
 
-func (p *preparation) addConfigChange(f func(*suite.Knobs)) { p.changes = append(p.changes, f) }
+func (p *preparation) addConfigChange(f func(*suite.Config)) { p.changes = append(p.changes, f) }
 
 func (p *preparation) prepare(ctx context.Context, old string) error {
 	if err := p.resolveBaseline(ctx, old); err != nil || !startsNodes(p.current) {
@@ -151,7 +151,7 @@ func (p *preparation) buildError(err error) error {
 }
 
 // startsNodes reports whether runs start containers from a description that this package can read.
-func startsNodes(k suite.Knobs) bool {
+func startsNodes(k suite.Config) bool {
 	return k.Attach+k.NodesAt+k.SSH == "" && k.There == nil && k.Store == nil &&
 		cmp.Or(k.Cluster, "docker") == "docker"
 }

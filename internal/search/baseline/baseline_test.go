@@ -18,11 +18,11 @@ type files = gittest.Files
 
 const shop = "name: shop\npromises: eventual\nport: 7\ncommand: [shop]\nclient: ./client\n"
 
-var shopKnobs = suite.Knobs{Target: "cartwheel.yaml"}
+var shopKnobs = suite.Config{Target: "cartwheel.yaml"}
 
 // describeOnly is [buildStore] without Docker. The image of a Dockerfile depends on the directory
 // of its build, as if the build were not reproducible.
-func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtStore, err error) {
+func describeOnly(ctx context.Context, k suite.Config, _ func(string)) (s builtStore, err error) {
 	store, err := target.Named(k.Target)
 	if err != nil {
 		return s, engine.Invalidf("%w", err)
@@ -38,7 +38,7 @@ func describeOnly(ctx context.Context, k suite.Knobs, _ func(string)) (s builtSt
 	return s, err
 }
 
-func tryPrepare(t *testing.T, old string, k suite.Knobs) (*Build, error) {
+func tryPrepare(t *testing.T, old string, k suite.Config) (*Build, error) {
 	p := preparation{Build: &Build{}, current: k, note: func(string) {}, builder: describeOnly}
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil || exists(p.tempDir) {
@@ -48,7 +48,7 @@ func tryPrepare(t *testing.T, old string, k suite.Knobs) (*Build, error) {
 	return p.Build, p.prepare(t.Context(), old)
 }
 
-func mustPrepare(t *testing.T, old string, k suite.Knobs) *Build {
+func mustPrepare(t *testing.T, old string, k suite.Config) *Build {
 	t.Helper()
 	b, err := tryPrepare(t, old, k)
 	if err != nil {
@@ -70,12 +70,12 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	}
 
 	t.Chdir(link)
-	k := suite.Knobs{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
+	k := suite.Config{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
 	b := mustPrepare(t, "HEAD~1", k)
 	got := b.Apply(k)
 	dir := filepath.Dir(got.Target)
 	gittest.Expect(t, filepath.Dir(dir), own)
-	want := suite.Knobs{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
+	want := suite.Config{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
 	if got != want || b.Commit != old || b.Name != "commit "+old[:7] {
 		t.Errorf("got %+v with the run %+v", b, got)
 	}
@@ -197,8 +197,8 @@ func TestSameProgramsNeedsChangedCodeAndAnUnchangedStore(t *testing.T) {
 }
 
 func TestImagesVersionsAndSettings(t *testing.T) {
-	k := suite.Knobs{Target: "etcd:3.5", Settings: "reads=linearizable"}
-	for old, want := range map[string]suite.Knobs{
+	k := suite.Config{Target: "etcd:3.5", Settings: "reads=linearizable"}
+	for old, want := range map[string]suite.Config{
 		"3.4":                {Target: "etcd:3.4", Settings: k.Settings},
 		"etcd:3.4":           {Target: "etcd:3.4", Settings: k.Settings},
 		"example.org/etcd:1": {Target: k.Target, Settings: k.Settings, Image: "example.org/etcd:1"},
@@ -210,7 +210,7 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 	}
 
 	for old, same := range map[string]bool{"reads=linearizable": true, "reads=serializable": false} {
-		if b := mustPrepare(t, old, suite.Knobs{Target: "etcd"}); (b.ID == b.CurrentID) != same {
+		if b := mustPrepare(t, old, suite.Config{Target: "etcd"}); (b.ID == b.CurrentID) != same {
 			t.Errorf("%s: got %+v, want equal IDs: %t", old, b, same)
 		}
 	}
@@ -223,7 +223,7 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 }
 
 func TestRunningNodesTakeOnlySettings(t *testing.T) {
-	k := suite.Knobs{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
+	k := suite.Config{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
 	b, err := Prepare(t.Context(), "user=ann,password=opensesame", k, nil)
 	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
 		t.Errorf("got %+v, %v; want a name with a masked password, and no IDs", b, err)

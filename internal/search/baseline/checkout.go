@@ -49,7 +49,7 @@ func (c *checkout) mapPath(current string) string {
 func (c *checkout) displayPath(path string) string { return strings.TrimPrefix(path, c.root+"/") }
 
 // redirectConfig makes a run use the target file, the compose files and the client of the checkout.
-func (c *checkout) redirectConfig(k *suite.Knobs) {
+func (c *checkout) redirectConfig(k *suite.Config) {
 	k.Image = ""
 	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
 		k.Target = c.mapPath(absolutePath(k.Dir, name)) + strings.TrimPrefix(k.Target, name)

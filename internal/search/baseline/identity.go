@@ -22,7 +22,7 @@ type workingTree struct {
 
 // readWorkingTree returns the state of the repository that contains k.Dir. The results folder does
 // not count as untracked, because no build reads that folder.
-func readWorkingTree(ctx context.Context, k suite.Knobs) (workingTree, error) {
+func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 	repository, err := git.Open(ctx, k.Dir)
 	if err != nil {
 		return workingTree{}, ctx.Err()

@@ -39,7 +39,7 @@ func (p *preparation) useReferenceRevision(ctx context.Context, revision string)
 		return err
 	}
 	image, err := target.RevisionImage(ctx, p.Commit)
-	p.addConfigChange(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addConfigChange(func(k *suite.Config) { k.Image, k.Overlay, k.Mutant = image, "", "" })
 	return p.buildError(err)
 }
 
@@ -96,7 +96,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	added := slices.DeleteFunc(slices.Clone(current.settings), func(name string) bool {
 		return slices.Contains(baseline.settings, name)
 	})
-	p.addConfigChange(func(k *suite.Knobs) { dropSettings(k, added) })
+	p.addConfigChange(func(k *suite.Config) { dropSettings(k, added) })
 	if len(c.borrowed) > 0 {
 		p.note(fmt.Sprintf("the baseline uses these files of the working tree, because %s lacks "+
 			"them: %s", p.Name, strings.Join(c.borrowed, ", ")))

@@ -52,7 +52,7 @@ func (s storeSources) unchangedBaseImage() string {
 }
 
 // readSources returns the files that a run's flags and its target file name.
-func readSources(k suite.Knobs) (s storeSources, err error) {
+func readSources(k suite.Config) (s storeSources, err error) {
 	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
 		if s, err = readTargetFile(absolutePath(k.Dir, name)); err != nil {
 			return s, err

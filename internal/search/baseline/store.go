@@ -35,7 +35,7 @@ type builtStore struct {
 }
 
 // buildStore builds the images of the store that k describes.
-func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtStore, err error) {
+func buildStore(ctx context.Context, k suite.Config, note func(string)) (s builtStore, err error) {
 	store, image, err := suite.BuildStore(ctx, k, suite.Hooks{Note: note})
 	if err != nil {
 		return s, err
@@ -58,7 +58,7 @@ func buildStore(ctx context.Context, k suite.Knobs, note func(string)) (s builtS
 func (s *builtStore) addInput(parts ...any) { s.inputs = append(s.inputs, digest(parts...)) }
 
 // addConfiguration records the settings and how nodes start. It returns the nodes' options.
-func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.Options {
+func (s *builtStore) addConfiguration(k suite.Config, store target.Store) docker.Options {
 	settings := map[string]string{}
 	maps.Copy(settings, target.Defaults(store.Settings))
 	s.settings = slices.Collect(maps.Keys(settings))
@@ -69,8 +69,8 @@ func (s *builtStore) addConfiguration(k suite.Knobs, store target.Store) docker.
 	}
 
 	for _, flag := range option.Table {
-		if flag.Setting && !flag.InKnobs(&k).IsZero() {
-			settings[flag.Name] = fmt.Sprint(flag.InKnobs(&k))
+		if flag.Setting && !flag.InConfig(&k).IsZero() {
+			settings[flag.Name] = fmt.Sprint(flag.InConfig(&k))
 		}
 	}
 

@@ -25,7 +25,7 @@ func (p *preparation) useImage(image string, s storeSources) error {
 		return engine.Invalidf("--baseline %q is not the name of an image: %w", image, err)
 	}
 	p.Name = "image " + image
-	p.addConfigChange(func(k *suite.Knobs) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addConfigChange(func(k *suite.Config) { k.Image, k.Overlay, k.Mutant = image, "", "" })
 	return nil
 }
 
@@ -42,7 +42,7 @@ func (p *preparation) useVersion(name, version string) error {
 			"version such as 3.4, an image such as my-store:1.0, or settings", version, name)
 	}
 	p.Name = "version " + version
-	p.addConfigChange(func(k *suite.Knobs) { k.Target, k.Image = versioned, "" })
+	p.addConfigChange(func(k *suite.Config) { k.Target, k.Image = versioned, "" })
 	return p.checkRun()
 }
 
@@ -58,7 +58,7 @@ func (p *preparation) useSettings(list string) error {
 	}
 
 	p.Name = "settings " + strings.Join(shown, ",")
-	p.addConfigChange(func(k *suite.Knobs) {
+	p.addConfigChange(func(k *suite.Config) {
 		dropSettings(k, names)
 		k.Settings = strings.TrimPrefix(k.Settings+","+list, ",")
 	})
@@ -74,7 +74,7 @@ func (p *preparation) checkRun() error {
 }
 
 // dropSettings removes the named settings from a run.
-func dropSettings(k *suite.Knobs, names []string) {
+func dropSettings(k *suite.Config, names []string) {
 	kept := slices.DeleteFunc(strings.Split(k.Settings, ","), func(setting string) bool {
 		name, _, _ := strings.Cut(setting, "=")
 		return slices.Contains(names, name)
@@ -83,7 +83,7 @@ func dropSettings(k *suite.Knobs, names []string) {
 	for _, name := range names {
 		if flag, _ := option.Named(name); flag.Setting {
 			// A setting of the reference store may also have been given as a flag of its own.
-			flag.InKnobs(k).SetZero()
+			flag.InConfig(k).SetZero()
 		}
 	}
 }

@@ -113,7 +113,7 @@ func (f Finding) Flags(control bool) string {
 
 // Knobs returns the test of the finding, or of its control. It writes the finding's schedule, if
 // there is one, into dir.
-func (f Finding) Knobs(control bool, dir string) (k suite.Knobs, err error) {
+func (f Finding) Knobs(control bool, dir string) (k suite.Config, err error) {
 	args, err := bridge.Split(f.Flags(control))
 	if err == nil {
 		k, err = runflags.Parse(args)

@@ -25,7 +25,7 @@ type Replay struct {
 	Seed     uint64 // of the first run; later runs count up from it
 	Workers  int    // findings at a time
 	Folder   string // gets a folder for each finding
-	Program  string // see suite.Knobs
+	Program  string // see suite.Config
 	Say      func(format string, args ...any)
 	// Done receives the row of each finding that has ended, one at a time.
 	Done func(Finding, Row) error
@@ -41,7 +41,7 @@ type replayResult struct {
 // Run checks the flags of all findings, and then runs them. A store that cannot be built or started
 // does not keep the others from running.
 func (r Replay) Run(ctx context.Context) error {
-	tests := map[Finding][]suite.Knobs{} // each finding's test, and then its control, if any
+	tests := map[Finding][]suite.Config{} // each finding's test, and then its control, if any
 	for _, f := range r.Findings {
 		for _, control := range []bool{false, true} {
 			if control && !f.HasControl() {
@@ -49,7 +49,7 @@ func (r Replay) Run(ctx context.Context) error {
 			}
 			k, err := f.Knobs(control, r.Folder)
 			if err != nil {
-				return fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+				return fmt.Errorf("%w: %w", suite.ErrConfig, err)
 			}
 			k.Results, k.Program = filepath.Join(r.Folder, f.Store+"-"+f.ID), r.Program
 			tests[f] = append(tests[f], k)
@@ -79,7 +79,7 @@ func (r Replay) Run(ctx context.Context) error {
 }
 
 // runWithControl alternates between a finding and its control, with the same seeds.
-func (r Replay) runWithControl(ctx context.Context, f Finding, tests []suite.Knobs) (row Row, err error) {
+func (r Replay) runWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
 	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {

@@ -159,7 +159,7 @@ func (s Seeded) loadCheckpoint(source string) (x mutation.Matrix, err error) {
 
 // runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
 func (s Seeded) runTrial(ctx context.Context, c *program.Checkout, t mutation.Trial) (res harness.Result, err error) {
-	k := suite.Knobs{
+	k := suite.Config{
 		Suite:    t.Mutant,
 		Workload: t.Workload,
 		Nemesis:  t.Nemesis,

@@ -92,7 +92,7 @@ func (c *Checkout) BuildOverlay(ctx context.Context, overlay string) (string, er
 }
 
 // Simulate runs a simulated test in a build with the test's overlay.
-func (c *Checkout) Simulate(ctx context.Context, k suite.Knobs) (harness.Result, error) {
+func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result, error) {
 	binary, err := c.BuildOverlay(ctx, k.Overlay)
 	if err != nil {
 		return harness.Result{}, err

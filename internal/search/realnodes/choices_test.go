@@ -28,9 +28,9 @@ func sampleStores() map[string]suite.Offer {
 
 	ring := raft
 	ring.Repairs, ring.Nodes, ring.Smallest, ring.Availability = true, 5, 3, "away=1"
-	ring.Notice, ring.Pace = 2*time.Second, harness.Pace{Notice: 2 * time.Second}
+	ring.Notice, ring.Pace = 2*time.Second, harness.TimeLimits{Notice: 2 * time.Second}
 	slow := ring
-	slow.Notice, slow.Pace = 20*time.Second, harness.Pace{Notice: 20 * time.Second}
+	slow.Notice, slow.Pace = 20*time.Second, harness.TimeLimits{Notice: 20 * time.Second}
 	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"sloppy", "strict"}}
 	attached := testOffer(false)
 	attached.Faults, _ = splitFaultChoices(attached.Faults, "pause", "kill", "partition")

@@ -59,7 +59,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 }
 
 func isRefusal(err error) bool {
-	return errors.Is(err, suite.ErrKnobs) || errors.Is(err, runner.ErrRefused)
+	return errors.Is(err, suite.ErrConfig) || errors.Is(err, runner.ErrRefused)
 }
 
 // dropRefusedChoice takes back a choice that the store or the cluster may have refused. It reports

@@ -119,7 +119,7 @@ func TestNewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
 func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
-		k := suite.Knobs{
+		k := suite.Config{
 			There: s, Store: s.describe(), Nemesis: "pause", Time: 20 * time.Second, Results: t.TempDir(),
 		}
 		_, err := new(suite.Rounds).Run(t.Context(), k, suite.Round{NoLoad: true}, suite.Hooks{})

@@ -95,7 +95,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 // runAttempt runs an attempt on a cluster, once the surplus clusters have stopped.
 func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, surplus []*pooledCluster) {
 	began, r := time.Now(), a.round
-	var k suite.Knobs
+	var k suite.Config
 	var err error
 	h.callInLoop(func() { k, err = h.runConfig(r) })
 	if err = errors.Join(err, stopAll(ctx, surplus)); err != nil {
@@ -128,7 +128,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 
 // runConfig returns the flags of a round's run. If the round has a schedule, it writes that to a
 // file.
-func (h *Hunt) runConfig(r round) (suite.Knobs, error) {
+func (h *Hunt) runConfig(r round) (suite.Config, error) {
 	t := withChoices(h.userTest, r.Test)
 	t.Settings = slices.Concat(r.Settings, h.userTest.Settings)
 	t.Workload = cmp.Or(h.commands[t.Workload], t.Workload)
@@ -140,15 +140,15 @@ func (h *Hunt) runConfig(r round) (suite.Knobs, error) {
 			err = os.WriteFile(t.Schedule, data, 0o644)
 		}
 		if err != nil {
-			return suite.Knobs{}, err
+			return suite.Config{}, err
 		}
 	}
 
-	k := suite.Knobs{
+	k := suite.Config{
 		Store: h.Knobs.Store, There: h.Knobs.There, Dir: h.Knobs.Dir, Program: h.Knobs.Program,
 		Results: filepath.Join(h.Folder, runsFolder),
 	}
-	option.SetKnobs(&k, t)
+	option.SetConfig(&k, t)
 	if r.OnBaseline {
 		return h.baseline.Apply(k), nil
 	}

@@ -17,7 +17,7 @@ type pausableCluster struct {
 
 func TestSurveyOffersWhatTheTargetSupports(t *testing.T) {
 	nodes := fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
-	k := suite.Knobs{Target: "redis", There: pausableCluster{Cluster: nodes}, Nemesis: suite.AllNemeses}
+	k := suite.Config{Target: "redis", There: pausableCluster{Cluster: nodes}, Nemesis: suite.AllNemeses}
 	o, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
 	if err != nil || len(o.Faults) != 1 || len(o.Skipped) != len(suite.Nemeses())-2 {
 		t.Fatalf("got %+v, %v; want one kind of fault, and the others skipped", o, err)

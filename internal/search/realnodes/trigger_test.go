@@ -66,7 +66,7 @@ func (s slowHealCluster) Mend(ctx context.Context, fault string) error {
 func TestRotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
-		res, err := suite.Run(t.Context(), suite.Knobs{
+		res, err := suite.Run(t.Context(), suite.Config{
 			Store: s.describe(), There: slowHealCluster{s}, Nemesis: "partition=rotating", Rate: 10,
 		}, suite.Hooks{})
 		if err != nil || res.Verdict != harness.Valid {
@@ -94,7 +94,7 @@ func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes
-			res, err := suite.Run(t.Context(), suite.Knobs{
+			res, err := suite.Run(t.Context(), suite.Config{
 				Store: s.describe(), There: slowRestartCluster{s},
 				Nemesis: "kill=rotating", Workload: "delete",
 			}, suite.Hooks{})

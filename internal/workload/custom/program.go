@@ -42,7 +42,7 @@ type Program struct {
 
 	options  bridge.Options
 	secrets  secret.Set
-	model    harness.Promise
+	model    harness.ConsistencyModel
 	greeting bridge.WorkloadGreeting
 }
 
@@ -63,7 +63,9 @@ func Find(command, dir string) error {
 
 // Ask starts a program in a folder to read its greeting, and ends it. The command may refer to
 // secrets. The error is a [Failure] unless the command is wrong.
-func Ask(ctx context.Context, command, dir string, secrets secret.Set, model harness.Promise) (*Program, error) {
+func Ask(
+	ctx context.Context, command, dir string, secrets secret.Set, model harness.ConsistencyModel,
+) (*Program, error) {
 	if err := Find(command, dir); err != nil {
 		return nil, err
 	}

@@ -59,7 +59,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (re
 
 	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, isNotRegularFile), o.Copy...))
 	if err != nil {
-		return res, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+		return res, fmt.Errorf("%w: %w", suite.ErrConfig, err)
 	}
 
 	run, end, err := kube.Begin(ctx, "cartwheel-"+strings.ToLower(rand.Text()[:8]))
@@ -102,7 +102,7 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 		c, err = kube.Connect(options)
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+		return nil, "", fmt.Errorf("%w: %w", suite.ErrConfig, err)
 	}
 	return c, set, nil
 }
@@ -125,7 +125,7 @@ func (o *Options) prepareCluster(
 		workload, err = k8s.Find(ctx, client, set, order.Store.Port)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", suite.ErrKnobs, err)
+		return nil, fmt.Errorf("%w: %w", suite.ErrConfig, err)
 	}
 
 	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context, client.Namespace))

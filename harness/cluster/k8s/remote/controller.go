@@ -24,7 +24,7 @@ import (
 // returns the result of [suite.Run] in the pod, and closes pod. When ctx ends, the run is
 // interrupted, but still heals its faults and sends its results.
 func Serve(
-	ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Knobs, files []File, hooks suite.Hooks,
+	ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Config, files []File, hooks suite.Hooks,
 ) (harness.Result, error) {
 	defer func() { _ = pod.Close() }()
 	connected, lost := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -79,7 +79,7 @@ func (s errorReportingStream) Read(p []byte) (int, error) {
 // controllerService is the RPC service that the pod calls on the user's machine.
 type controllerService struct {
 	cluster           Cluster
-	knobs             suite.Knobs
+	knobs             suite.Config
 	files             []File
 	hooks             suite.Hooks
 	do                func(Call) (Answer, error)

@@ -77,7 +77,7 @@ type podEvent struct {
 }
 
 // sentinels are the errors that callers of a run test for.
-var sentinels = []error{suite.ErrKnobs, runner.ErrRefused, runner.ErrStalled}
+var sentinels = []error{suite.ErrConfig, runner.ErrRefused, runner.ErrStalled}
 
 // A runError is the error of a run.
 type runError struct {

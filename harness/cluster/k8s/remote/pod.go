@@ -51,7 +51,7 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, err
 	}
 
-	var k suite.Knobs
+	var k suite.Config
 	err = errors.Join(json.Unmarshal(job.Knobs, &k), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
 	for _, f := range job.Files {
 		err = errors.Join(err, f.write())

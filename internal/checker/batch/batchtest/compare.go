@@ -57,7 +57,7 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	}
 
 	lines, _, err := history.Read(&journal)
-	whole := runner.Judge(t.Context(), batched.Plan, o.Workload, lines, time.Hour)
+	whole := runner.Check(t.Context(), batched.Plan, o.Workload, lines, time.Hour)
 	whole.Started, whole.Dir = batched.Started, batched.Dir
 	if diff := cmp.Diff(whole, batched, withoutExamples); diff != "" {
 		t.Errorf("the result differs (-whole +batches):\n%s", diff)
@@ -68,7 +68,7 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	if o.Workload.CrashReads || slices.ContainsFunc(o.Workload.Checkers, needsAll) {
 		spilled := Spill(t, lines, o.Batches.BatchLines)
 		for _, c := range o.Workload.Checkers {
-			if needsPlan, ok := c.(harness.Briefed); ok {
+			if needsPlan, ok := c.(harness.PlanAware); ok {
 				c = needsPlan.Brief(whole.Plan)
 			}
 			Compare(t, c, lines, spilled)

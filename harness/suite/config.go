@@ -10,9 +10,9 @@ import (
 	"cartwheel/internal/engine/option"
 )
 
-// Knobs are the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
-// field is its default. [Knobs.Command] prints them as a command line.
-type Knobs struct {
+// A Config holds the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
+// field is its default. [Config.Command] prints them as a command line.
+type Config struct {
 	Suite    string // names the run and its folder; default: the workload's name
 	Workload string // see Workloads; default "cart"
 	Nemesis  string // see Nemeses, separated by commas; default "partition"
@@ -93,28 +93,28 @@ type Knobs struct {
 // CaptureAll asks for the packets between nodes, and those of clients.
 const CaptureAll = docker.CaptureAll
 
-// ErrKnobs reports invalid settings.
-var ErrKnobs = engine.ErrInvalid
+// ErrConfig reports invalid settings.
+var ErrConfig = engine.ErrInvalid
 
 // toJob converts the settings to a job.
-func (k Knobs) toJob() job {
+func (k Config) toJob() job {
 	j := job{Made: Made{k.Store, k.There}}
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
 	j.flagsErr = option.SetTest(&j.Test, &k)
 	for _, o := range option.Table {
-		if knob := o.InKnobs(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
+		if knob := o.InConfig(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
 		}
 	}
 	return j
 }
 
-// toConfig is the inverse of [Knobs.toJob], for [Kubernetes]. All settings are in Knobs.Settings.
-func (j job) toConfig() Knobs {
-	k := Knobs{Store: j.Store, There: j.There}
+// toConfig is the inverse of [Config.toJob], for [Kubernetes]. All settings are in Config.Settings.
+func (j job) toConfig() Config {
+	k := Config{Store: j.Store, There: j.There}
 	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
 	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program
-	option.SetKnobs(&k, j.Test)
+	option.SetConfig(&k, j.Test)
 	return k
 }

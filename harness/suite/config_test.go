@@ -6,16 +6,16 @@ import (
 	"testing"
 )
 
-// Knobs must stay comparable: programs written for the first release use them as map keys.
+// Config must stay comparable: programs written for the first release use them as map keys.
 func TestKnobsCanBeCompared(t *testing.T) {
-	seen := map[Knobs]bool{{Seed: 1}: true}
-	if !seen[Knobs{Seed: 1}] || seen[Knobs{Seed: 2}] {
+	seen := map[Config]bool{{Seed: 1}: true}
+	if !seen[Config{Seed: 1}] || seen[Config{Seed: 2}] {
 		t.Error("knobs are not told apart by their values")
 	}
 }
 
 func TestUnsupportedSettingsAreRefused(t *testing.T) {
-	for want, k := range map[string]Knobs{
+	for want, k := range map[string]Config{
 		"--promises is for third-party stores": {Promises: "linearizable"},
 		"it is for running containers":         {Port: 70},
 		"--hint-rate, --quorum: etcd has no such setting, only leases=off|on, reads=": {
@@ -39,7 +39,7 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		"--image is for nodes that":        {NodesAt: "a=127.0.0.1:1", Target: "redis", Image: "x"},
 		"--capture needs containers":       {NodesAt: "a=127.0.0.1:1", Target: "redis", Capture: "all"},
 	} {
-		if err := Check(k); !errors.Is(err, ErrKnobs) || !strings.Contains(err.Error(), want) {
+		if err := Check(k); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", k, err, want)
 		}
 	}
