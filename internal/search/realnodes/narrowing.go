@@ -29,6 +29,12 @@ func (p *planner) replayTests(s suspectedRegression) (tests []*replayTest) {
 		rounds = append(p.narrowRounds(s, wholeRun), wholeRun)
 	}
 
+	// Under a heavy load the faster build does more operations, and replays cannot run side by side.
+	if gentle := rounds[0]; gentle.Rate > heavyRate && p.userChoices.Rate == 0 {
+		gentle.Rate = usualRate
+		rounds = slices.Insert(rounds, 0, gentle)
+	}
+
 	for _, r := range rounds {
 		tests = append(tests, &replayTest{round: r, id: r.testID()})
 	}

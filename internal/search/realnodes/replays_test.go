@@ -184,3 +184,27 @@ func TestOnlyFailureThatBaselineLacksKeepsLastGood(t *testing.T) {
 		}
 	}
 }
+
+func TestSlowerBaselineIsEvidenceAgainstManyViolations(t *testing.T) {
+	for violations, want := range map[int]bool{1: false, 700: true} {
+		s := suspectedRegression{Replays: map[string][]int{"t": {violations}}, Operations: map[string]int{"t": 3500}}
+
+		if got := s.isTestedBy(runObservation{Test: "t", Checks: []string{anyCheck}, Operations: 1300}); got != want {
+			t.Errorf("against %d violations the replay counts: %t, want %t", violations, got, want)
+		}
+	}
+}
+
+func TestHeavyLoadIsFirstReplayedAtUsualRate(t *testing.T) {
+	var s suspectedRegression
+	s.Run.Test = engine.Test{Workload: "unique", Rate: saturatingRate}
+
+	var got []float64
+	for _, test := range newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{}).replayTests(s) {
+		got = append(got, test.Rate)
+	}
+
+	if want := []float64{usualRate, saturatingRate}; !slices.Equal(got, want) {
+		t.Errorf("got the rates %v, want %v", got, want)
+	}
+}

@@ -122,7 +122,17 @@ func (s *suspectedRegression) isTestedBy(o runObservation) bool {
 	}
 
 	injected := intersection(s.neededFaultKinds(), failure.Kinds(s.Run.Faults))
-	return containsAll(o.Kinds, injected) && 2*o.Operations >= s.Operations[o.Test]
+	return containsAll(o.Kinds, injected) && o.Operations >= s.operationsNeeded(o.Test)
+}
+
+// operationsNeeded returns the successful operations with which a replay could show the failure. A
+// failure with many violations would also show in a much slower build.
+func (s *suspectedRegression) operationsNeeded(testID string) int {
+	const manyViolations = 40
+	if slices.ContainsFunc(s.Replays[testID], func(size int) bool { return size >= manyViolations }) {
+		return s.Operations[testID] / 8
+	}
+	return s.Operations[testID] / 2
 }
 
 // mayNeedCrashPoint reports whether a fault that may have caused the failure was aimed at a point.
