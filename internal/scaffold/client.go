@@ -45,7 +45,6 @@ func do(store *http.Client, address string, op operation) answer {
 	if op.Names != nil || op.Fields != nil { // rows are JSON objects
 		path = "/rows/" + url.PathEscape(op.Key)
 	}
-
 	switch f {
 	case "get", "put", "delete":
 		method = strings.ToUpper(f)
@@ -58,19 +57,17 @@ func do(store *http.Client, address string, op operation) answer {
 	case "owners":
 		path = "/owners/" + url.PathEscape(op.Key)
 	case "scan":
-		path = fmt.Sprintf("/keys?prefix=%s&limit=%d&after=%s",
-			url.QueryEscape(op.Key), op.Limit, url.QueryEscape(op.After))
+		path = fmt.Sprintf("/keys?prefix=%s&limit=%d&after=%s", url.QueryEscape(op.Key), op.Limit,
+			url.QueryEscape(op.After))
 	case "put-ttl":
 		method, path = "PUT", fmt.Sprint(path, "?ttl=", op.TTL)
 	default:
 		return answer{Kind: "fail", Error: "this client does no " + f}
 	}
-
 	request, err := http.NewRequest(method, "http://"+address+path, strings.NewReader(op.Value))
 	if err != nil {
 		return answer{Kind: "fail", Error: err.Error()}
 	}
-
 	response, err := store.Do(request)
 	var network *net.OpError
 	if errors.As(err, &network) && network.Op == "dial" { // nothing was sent, so nothing was done
@@ -79,7 +76,6 @@ func do(store *http.Client, address string, op operation) answer {
 		return answer{Kind: "info", Error: err.Error()}
 	}
 	defer response.Body.Close()
-
 	content, err := io.ReadAll(response.Body)
 	switch {
 	case err != nil || response.StatusCode >= 500: // the store may have done it all the same
@@ -109,7 +105,6 @@ func main() {
 	if err == nil {
 		err = out.Encode(map[string]interface{}{"protocol": 1, "can": can})
 	}
-
 	// a transport of its own uses no proxy
 	store := &http.Client{Timeout: 2500 * time.Millisecond, Transport: &http.Transport{}}
 	for err == nil { // until the input ends

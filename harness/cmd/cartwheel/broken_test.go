@@ -24,7 +24,7 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	const where = "\nfunc (h *Handoff) round(ctx context.Context, l *delivery) {\n"
+	const where = "\nfunc (h *Handoff) runRound(ctx context.Context, delivery *deliveryState) {\n"
 	source := filepath.Join(root, "store", "hint", "handoff.go")
 	whole, err := os.ReadFile(source)
 	if err != nil || strings.Count(string(whole), where) != 1 {
@@ -33,7 +33,7 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 
 	const plant = `	switch os.Getenv("PLANTED") {
 	case "panic":
-		panic("planted: " + string(l.target))
+		panic("planted: " + string(delivery.target))
 	case "hang":
 		var never sync.Mutex
 		never.Lock()
@@ -61,7 +61,7 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 
 	for _, c := range []struct{ name, says, shows string }{
 		{"panic", "CRASHED:", "panic: planted: n"},
-		{"hang", "HUNG:", "hint.(*Handoff).round"},
+		{"hang", "HUNG:", "hint.(*Handoff).runRound"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			search := exec.CommandContext(t.Context(), bin, "sim", "--seeds", "2", "--first", "41",

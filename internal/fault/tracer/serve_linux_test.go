@@ -274,7 +274,7 @@ func TestReleasingBreakpointsNeverKillsTheStore(t *testing.T) {
 	s := startTraced(t)
 	s.store.call("spin")
 	for i := range 20 {
-		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "classOf"}})
+		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "fileClass"}})
 		if i%2 == 0 {
 			s.awaitHeldThread()
 		}
