@@ -45,7 +45,7 @@ func describeEffect(f harness.Fault) string {
 		return nodesWithVerb(f.Nodes) + " killed"
 	case f.Does(harness.FreezesNodes):
 		return nodesWithVerb(f.Nodes) + " paused"
-	case f.Disk != nil && f.Disk.Fails():
+	case f.Disk != nil && f.Disk.Fails() && !f.Disk.Stays:
 		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}
 	return f.Kind + story.With("=", f.Name) + " was injected" + story.With(" on ", story.Nodes(f.Nodes))

@@ -34,7 +34,7 @@ func (f Failure) Caveat() string {
 			return Kind(fault) == kind && fault.Name != harness.OwnCrash
 		}
 		endsWithRestart := func(fault harness.Fault) bool {
-			return Kind(fault) == kind && fault.Disk != nil && fault.Disk.Fails()
+			return Kind(fault) == kind && fault.Disk != nil && fault.Disk.Fails() && !fault.Disk.Stays
 		}
 
 		switch {
