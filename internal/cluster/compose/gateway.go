@@ -59,27 +59,48 @@ func (f *File) hasBackends(images map[string]container.Config) bool {
 // isBehindGateway reports whether a node that lacks the gateway's port serves no clients on another
 // port.
 func (f *File) isBehindGateway(s, gateway types.ServiceConfig, image container.Config) bool {
-	sameGroup := slices.Contains(f.nodes, gateway.Name)
-	if sameGroup && len(s.Ports) == 0 && len(gateway.Ports) > 0 &&
-		len(f.dataMountCandidates(s)) > 0 && len(f.dataMountCandidates(gateway)) == 0 {
-		return true // only the gateway is published, and only the node has a volume
-	}
-
 	port, err := f.clientPort(s, image)
 	seen, observed := f.observation(s)
 	switch {
-	case err != nil || slices.Contains(append(declaredPorts(s), seen.Ports...), port):
+	case err != nil:
+		return f.looksLikeGatewayOf(gateway, s)
+	case slices.Contains(append(declaredPorts(s), seen.Ports...), port):
 		return false
 	case !observed:
 		skipsTrial := len(f.opts.Services) > 0 && f.opts.Port != 0 && f.opts.Data != ""
-		return !skipsTrial || len(declaredPorts(s)) > 0
-	case !sameGroup:
+		return !skipsTrial || len(declaredPorts(s)) > 0 || f.looksLikeGatewayOf(gateway, s)
+	case !slices.Contains(f.nodes, gateway.Name):
 		return !slices.Contains(tcpPorts(slices.Collect(maps.Keys(image.ExposedPorts))), port)
 	}
 
 	// A slow node opens its port for peers long before its port for clients.
 	ofGateway, _ := f.observation(gateway)
 	return slices.ContainsFunc(seen.Ports, func(open int) bool { return !slices.Contains(ofGateway.Ports, open) })
+}
+
+// looksLikeGatewayOf reports whether, of two nodes, only the gateway publishes a port and only the
+// other has a volume. That alone proves nothing: the other may serve clients on a port of its own.
+func (f *File) looksLikeGatewayOf(gateway, other types.ServiceConfig) bool {
+	return slices.Contains(f.nodes, gateway.Name) && len(gateway.Ports) > 0 && len(other.Ports) == 0 &&
+		len(f.dataMountCandidates(gateway)) == 0 && len(f.dataMountCandidates(other)) > 0
+}
+
+// possibleGatewayNotes advises stating the roles if one of the nodes without roles looks like a
+// gateway.
+func (f *File) possibleGatewayNotes() []string {
+	if len(f.roles) > 0 {
+		return nil
+	}
+
+	for _, gateway := range f.nodes {
+		for _, other := range f.nodes {
+			if f.looksLikeGatewayOf(f.project.Services[gateway], f.project.Services[other]) {
+				return []string{"clients call every node: if they must call only " + gateway +
+					", state roles in the target file, see docs/reference/ROLES.md"}
+			}
+		}
+	}
+	return nil
 }
 
 // inferRoles gives roles to the gateways, to the given services, and to all that these rely on.

@@ -72,6 +72,7 @@ func (f *File) buildPrivateCopy(images map[string]container.Config, trial bool) 
 		}
 	}
 
+	p.Notes = append(p.Notes, f.possibleGatewayNotes()...)
 	p.Layout, _ = f.layoutWith(images) // Load has checked the names
 	p.Layout.DataOutside = f.otherServicesWithData(beside, images)
 	if len(p.Layout.DataRoles()) > 0 {

@@ -11,7 +11,8 @@ import (
 	"cartwheel/internal/cluster/layout"
 )
 
-// layoutAfterTrial returns the layout of a file or its error. The image "all" declares /data.
+// layoutAfterTrial returns the layout of a file and its last note, or its error. The image "all"
+// declares /data.
 func layoutAfterTrial(t *testing.T, o Options, behaviour observations) string {
 	t.Helper()
 	f, err := Load(t.Context(), o)
@@ -47,7 +48,7 @@ func layoutAfterTrial(t *testing.T, o Options, behaviour observations) string {
 	if err != nil {
 		return err.Error()
 	}
-	return fmt.Sprint(p.Layout)
+	return fmt.Sprint(p.Layout, " ", p.Notes[len(p.Notes)-1])
 }
 
 func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
@@ -60,6 +61,7 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		// Each role has its name, its nodes, whether it serves clients, and whether it holds data.
 		twoRoles = "{[{gw [gw] true false} {db [db-1 db-2] false true}"
 		noRoles  = "{[] []}"
+		advice   = noRoles + " clients call every node: if they must call only gw, state roles"
 	)
 	port := Options{Port: 80}
 	stated := func(db layout.Role) Options {
@@ -73,7 +75,6 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		want     string
 	}{
 		"one image":      {gateway + storage, port, 9, twoRoles + "] []}"},
-		"no flags":       {gateway + storage, Options{}, 9, twoRoles},
 		"exposed ports":  {gateway + "db: {image: s, scale: 2, expose: [9], volumes: [/data]}", port, 9, twoRoles},
 		"one data flag":  {gateway + storage, Options{Port: 80, Data: "/data"}, 9, twoRoles},
 		"named services": {proxy + storage, Options{Port: 80, Services: []string{"db", "gw"}}, 9, twoRoles},
@@ -95,6 +96,11 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		"one published":     {gateway + storage, port, 80, noRoles},
 		"ports by position": {gateway + "replica: {image: s, ports: [81]}", port, 0, noRoles},
 		"a slow node":       {"seed: {image: s, ports: [80], volumes: [/data]}, " + storage, port, 9, noRoles},
+
+		// Only a service without a volume is published, but each node has a port that clients can call.
+		"observed own ports":      {gateway + storage, Options{}, 9, advice},
+		"exposed own ports":       {gateway + "replica: {image: s, expose: [81], volumes: [/data]}", port, 0, advice},
+		"a seed without a volume": {"seed: {image: s, ports: [80]}, " + storage, port, 9, noRoles},
 
 		"stated": {gateway + storage, stated(layout.Role{}), 80, twoRoles},
 		"stated without data": {
