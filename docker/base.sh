@@ -38,13 +38,15 @@ fi
 # make mmdebstrap send every package through a slow filter.
 # shellcheck disable=SC2016
 hook='cd "$1" && rm -rf usr/share/doc/* usr/share/info/* usr/share/locale/* usr/share/man/*'
-variant=essential stage=customize
+variant=essential stage=customize mode=auto
 if [ $# = 0 ]; then
 	# The host's tools are only unpacked, which more than halves the build time. The hook does
 	# what they need from the skipped install scripts: it adds users and links to some programs.
 	set -- attr base-files base-passwd bash coreutils dash diffutils e2fsprogs findutils grep gzip \
 		hostname iproute2 iptables libc-bin mawk mount perl-base sed tar tcpdump util-linux
 	variant=extract stage=extract
+	# Unpacking runs no package's scripts, so other users than root need no user namespace for it.
+	[ "$(id -u)" = 0 ] || mode=chrootless
 	# shellcheck disable=SC2016
 	hook=$hook' && ln -s mawk usr/bin/awk &&
 		for f in passwd group; do cp usr/share/base-passwd/$f.master etc/$f; done &&
@@ -53,8 +55,13 @@ if [ $# = 0 ]; then
 			ln -s $f-nft$end usr/sbin/$f$end
 		done; done'
 fi
-exec mmdebstrap --quiet --variant=$variant --architectures="$arch" \
+mmdebstrap --quiet --mode=$mode --variant=$variant --architectures="$arch" \
 	--include="$(IFS=,; echo "$*")" \
 	--aptopt='APT::Install-Recommends "false"' \
 	--$stage-hook="$hook" \
-	bookworm "$out"
+	bookworm "$out" && exit
+
+if [ $mode = auto ] && [ "$(id -u)" != 0 ]; then
+	echo "Without root, mmdebstrap needs the package uidmap, and a line for you in /etc/subuid and /etc/subgid." >&2
+fi
+exit 1

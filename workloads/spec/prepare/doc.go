@@ -1,3 +1,3 @@
 // Command prepare builds the nodes' image "host" or "store" while the suites are still being
-// compiled. It prints nothing: a run that finds no image tries again, and reports what is wrong.
+// compiled. A missing Docker Engine is no error, because the suites may then be simulated.
 package main

@@ -2,6 +2,8 @@ package main
 
 import (
 	"context"
+	"errors"
+	"fmt"
 	"os"
 	"os/signal"
 	"slices"
@@ -11,12 +13,20 @@ import (
 )
 
 func main() {
+	if err := buildImage(os.Args[1:]); err != nil && !errors.Is(err, docker.ErrNoEngine) {
+		fmt.Fprintln(os.Stderr, "error:", err)
+		os.Exit(1)
+	}
+}
+
+func buildImage(args []string) (err error) {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	defer stop()
-	if slices.Contains(os.Args, "host") {
-		_, _ = docker.HostImage(ctx, "", nil)
+
+	if slices.Contains(args, "host") {
+		_, err = docker.HostImage(ctx, "", nil)
+	} else {
+		_, err = docker.StoreImage(ctx, docker.Build{})
 	}
-	if slices.Contains(os.Args, "store") {
-		_, _ = docker.StoreImage(ctx, docker.Build{})
-	}
+	return err
 }
