@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/target/thirdparty"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -64,7 +63,7 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 		return engine.Failed(err)
 	}
 	if limits.NoLoad {
-		ctx = thirdparty.WithoutFirstWrite(ctx)
+		p.Session.SkipsFirstWrite = true
 		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idleGenerator{} }
 	}
 	r.reportsValid = limits.AlwaysReport

@@ -69,6 +69,9 @@ type Session struct {
 	// Mask removes secrets from the errors of clients and the output of commands; optional.
 	Mask  func(text string) string
 	Shell Shell // runs the store's commands for its nodes; nil: they are not run
+	// SkipsFirstWrite is set if the run must leave the store empty. It then does not wait for the
+	// store to take a write.
+	SkipsFirstWrite bool
 
 	Notef func(format string, args ...any) // tells the user; may be nil
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.
