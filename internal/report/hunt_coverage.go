@@ -83,7 +83,7 @@ func joinRowNames(names []string) string {
 // coverageClause continues a sentence with the share of the combinations that the hunt has had.
 func (p huntPage) coverageClause() string {
 	all, covered := p.Plan.Combinations, len(p.Tally.Covered)
-	if all == 0 {
+	if all == 0 || p.Tally.Faults == 0 { // every combination has a fault
 		return ""
 	}
 	return fmt.Sprintf("; covered %d of %d combinations (%d%%)", covered, all, 100*covered/all)
