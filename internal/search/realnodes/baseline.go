@@ -33,7 +33,7 @@ type baselineState struct {
 	// The runs of some builds, by their IDs. Tonight's build may be tomorrow's baseline.
 	Runs map[string][]runObservation `json:"runs,omitempty"`
 	// The regressions and the undecided failures, by baselineComparison.key.
-	Open map[string][]suspectedRegression `json:"open,omitempty"`
+	Open map[string][]suspect `json:"open,omitempty"`
 }
 
 // prepareBaseline builds the baseline, if the hunt has one, and adds it to the plan. A baseline
@@ -128,7 +128,7 @@ func (p *planner) judgeForBaseline(e *logEntry, a *attempt, instances []failure.
 
 	for i, g := range e.failures() {
 		if p.isNewFailure(g) {
-			e.Suspects = append(e.Suspects, suspectedRegression{
+			e.Suspects = append(e.Suspects, suspect{
 				Group: g, Sighting: newObservedAnomaly(failures[i].Instance),
 				Run: repro.Run{Test: r.Test, Faults: r.Faults}, ClosestFault: failures[i].ClosestFault(),
 			})
@@ -157,13 +157,13 @@ func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
 	maps.DeleteFunc(runs, func(id string, all []runObservation) bool { return id == "" || all == nil })
 	s.Runs = runs
 
-	var open []suspectedRegression
+	var open []suspect
 	for _, f := range c.suspects {
 		if listed := c.groupFor(f).Comparison; f.staysOpen() && listed.Answer != "" && listed.SameAs == "" {
 			open = append(open, *f)
 		}
 	}
-	s.Open = map[string][]suspectedRegression{LastGood: s.Open[LastGood]}
+	s.Open = map[string][]suspect{LastGood: s.Open[LastGood]}
 	s.Open[c.key] = open
 
 	if e.End {

@@ -46,7 +46,7 @@ func TestTrialDecidesFromReplays(t *testing.T) {
 }
 
 func TestBaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
-	s := &suspectedRegression{Sighting: observedAnomaly{Check: "set recency"}, Operations: map[string]int{"t": 100}}
+	s := &suspect{Sighting: observedAnomaly{Check: "set recency"}, Operations: map[string]int{"t": 100}}
 	s.Group.Name = "a under kill"
 	s.Run.Faults = []harness.Fault{{Kind: "kill", Point: &harness.Point{Function: "kv::flush"}}}
 	s.tests = []*replayTest{{id: "t"}}
@@ -152,7 +152,7 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 
 func TestReplaysCanShowAFailureOfTheKeysOfEarlierRuns(t *testing.T) {
 	lost := failure.Symptom{Checker: "earlier", Anomaly: harness.Anomaly{Kind: "lost-write"}}
-	s := &suspectedRegression{Sighting: newObservedAnomaly(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
+	s := &suspect{Sighting: newObservedAnomaly(failure.Instance{Symptom: lost}), tests: []*replayTest{{}}}
 	c := baselineComparison{baseline: []runObservation{
 		{Checks: []string{anyCheck}},
 		{Sightings: []observedAnomaly{{Symptom: "lost-write", Workload: "unique", Size: 4}}},

@@ -20,7 +20,7 @@ type baselineComparison struct {
 	buildID   string // of the baseline, for its recorded runs; may be empty
 	key       string // under which the state keeps the open suspects
 
-	suspects []*suspectedRegression
+	suspects []*suspect
 	baseline []runObservation // of earlier hunts, and then of this one
 	hits     int              // see [replayEvidence.decide]
 	ended    bool             // the hunt has no further replay
@@ -34,7 +34,7 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 	}
 
 	// A gentler repeat replaces a run that the hunt or the machine has spoiled.
-	c.suspects = slices.DeleteFunc(c.suspects, func(s *suspectedRegression) bool {
+	c.suspects = slices.DeleteFunc(c.suspects, func(s *suspect) bool {
 		return s.Sighting.anomalyKind() == failure.UndecidedCheck && slices.Contains(e.Replaces, s.entryIndex)
 	})
 
@@ -44,7 +44,7 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 		c.addEvidence(e)
 	}
 	for _, s := range e.Suspects {
-		covers := func(old *suspectedRegression) bool { return old.covers(s, replayID) }
+		covers := func(old *suspect) bool { return old.covers(s, replayID) }
 		if e.Round.canDiscover(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
 			s.foundByReplay = replayID != ""
 			c.addSuspect(p, s)
@@ -77,7 +77,7 @@ func (c *baselineComparison) loadEarlierHunts(p *planner, earlier baselineState)
 	}
 }
 
-func (c *baselineComparison) addSuspect(p *planner, s suspectedRegression) {
+func (c *baselineComparison) addSuspect(p *planner, s suspect) {
 	replays, operations := map[string][]int{}, map[string]int{}
 	maps.Copy(replays, s.Replays)
 	maps.Copy(operations, s.Operations)
@@ -123,7 +123,7 @@ func (c *baselineComparison) addEvidence(e logEntry) {
 }
 
 // addReplay counts a replay of the current build, and reports whether it has shown the failure.
-func (c *baselineComparison) addReplay(s *suspectedRegression, test *replayTest, e logEntry) (recurred bool) {
+func (c *baselineComparison) addReplay(s *suspect, test *replayTest, e logEntry) (recurred bool) {
 	o := e.Observed
 	size := o.violationCount(s.Sighting)
 	s.Replays[test.id] = append(slices.Clip(s.Replays[test.id]), size)
@@ -143,7 +143,7 @@ func (c *baselineComparison) addReplay(s *suspectedRegression, test *replayTest,
 }
 
 // decide updates the answer for a suspect.
-func (c *baselineComparison) decide(s *suspectedRegression, allHits int) {
+func (c *baselineComparison) decide(s *suspect, allHits int) {
 	test := c.bestTest(s)
 	e, similarSize := c.evidenceFor(s, test.id), s.Sighting.comparableSize()
 	now := e.decide(allHits)
@@ -179,7 +179,7 @@ func (c *baselineComparison) decide(s *suspectedRegression, allHits int) {
 
 // recheckRegression decides on the regression of an earlier hunt. It stays one until enough replays
 // in a row have passed. It then has no answer any more, and is not listed.
-func (s *suspectedRegression) recheckRegression(e replayEvidence) {
+func (s *suspect) recheckRegression(e replayEvidence) {
 	least, before := e.occurrenceSize(), e.current
 	for len(before) > 0 && before[len(before)-1] < least {
 		before = before[:len(before)-1]
@@ -202,7 +202,7 @@ func (s *suspectedRegression) recheckRegression(e replayEvidence) {
 
 // groupFor returns a suspect as the result of the hunt shows it. The answer is empty if the suspect
 // is known, or if the result leaves it out.
-func (c *baselineComparison) groupFor(s *suspectedRegression) hunt.Group {
+func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 	g := s.Group
 	switch {
 	case s.acceptedAs != "":
@@ -254,17 +254,17 @@ func (c *baselineComparison) changedGroups() []hunt.Group {
 }
 
 // regressions returns the regressions that this hunt has confirmed.
-func (c *baselineComparison) regressions() []*suspectedRegression {
-	return filter(c.suspects, func(s *suspectedRegression) bool { return s.answer() == hunt.Regression && s.settled })
+func (c *baselineComparison) regressions() []*suspect {
+	return filter(c.suspects, func(s *suspect) bool { return s.answer() == hunt.Regression && s.settled })
 }
 
 func (c *baselineComparison) isRegression(name string) bool {
-	return slices.ContainsFunc(c.regressions(), func(s *suspectedRegression) bool { return s.Group.Name == name })
+	return slices.ContainsFunc(c.regressions(), func(s *suspect) bool { return s.Group.Name == name })
 }
 
 // explainingRegression returns a confirmed regression that is probably the same bug as an undecided
 // suspect, or nil. Such a suspect needs no proof of its own.
-func (c *baselineComparison) explainingRegression(s *suspectedRegression) *suspectedRegression {
+func (c *baselineComparison) explainingRegression(s *suspect) *suspect {
 	for _, regression := range c.regressions() {
 		if s.answer() == hunt.Undecided && s.isProbablySameBug(regression) && !c.baselineHasShown(s) {
 			return regression

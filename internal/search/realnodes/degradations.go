@@ -56,7 +56,7 @@ func (p *planner) suspectDegradations(e *logEntry, measurements []failure.Measur
 	}
 
 	for _, m := range severe {
-		s := suspectedRegression{
+		s := suspect{
 			Group:    hunt.GroupOf(failure.Failure{Instance: m.Instance, Name: m.Name()}, example),
 			Sighting: newObservedAnomaly(m.Instance),
 			Run:      repro.Run{Test: e.Round.Test, Faults: e.Round.Faults},

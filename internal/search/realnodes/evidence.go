@@ -12,7 +12,7 @@ import (
 // baselineRuns returns the runs of the baseline that say something about a failure. The same anomaly
 // on a cluster of another size may have another cause, such as the fallback nodes that only a large
 // cluster has. A crash is identified by its place instead.
-func (c *baselineComparison) baselineRuns(s *suspectedRegression) []runObservation {
+func (c *baselineComparison) baselineRuns(s *suspect) []runObservation {
 	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRun().Nodes }
 	if failure.StopsNodes(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
 		return c.baseline
@@ -21,7 +21,7 @@ func (c *baselineComparison) baselineRuns(s *suspectedRegression) []runObservati
 }
 
 // evidenceFor returns the evidence of one test.
-func (c *baselineComparison) evidenceFor(s *suspectedRegression, testID string) replayEvidence {
+func (c *baselineComparison) evidenceFor(s *suspect, testID string) replayEvidence {
 	e := replayEvidence{current: s.Replays[testID], discovered: s.Sighting.Size, scale: s.Sighting.scale()}
 	for _, o := range c.baselineRuns(s) {
 		e.largestOld = max(e.largestOld, o.violationCount(s.Sighting))
@@ -35,7 +35,7 @@ func (c *baselineComparison) evidenceFor(s *suspectedRegression, testID string) 
 // recordedSizes returns the size of a failure in each run of the baseline that had the same faults,
 // or that has shown the failure. If a failure names no workload, as a crash does, any workload of
 // its run may be the cause. A run that passed then counts only if it had them all.
-func (c *baselineComparison) recordedSizes(s *suspectedRegression) (sizes []int) {
+func (c *baselineComparison) recordedSizes(s *suspect) (sizes []int) {
 	had, needed := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
 	mayHaveSameCause := func(old observedAnomaly) bool {
 		if len(intersection(old.Causes, needed)) > 0 {
@@ -64,7 +64,7 @@ func (c *baselineComparison) recordedSizes(s *suspectedRegression) (sizes []int)
 }
 
 // baselineHasShown reports whether any run of the baseline had the failure, in a comparable size.
-func (c *baselineComparison) baselineHasShown(s *suspectedRegression) bool {
+func (c *baselineComparison) baselineHasShown(s *suspect) bool {
 	return countAtLeast(c.recordedSizes(s), s.Sighting.comparableSize()) > 0
 }
 
@@ -75,7 +75,7 @@ func (c *baselineComparison) baselineHasSymptom(matches func(symptom string) boo
 
 // countRecurrences counts the replays of the current build that have shown a failure, and the
 // others.
-func (c *baselineComparison) countRecurrences(s *suspectedRegression, test *replayTest) (shown, missed int) {
+func (c *baselineComparison) countRecurrences(s *suspect, test *replayTest) (shown, missed int) {
 	runs := s.Replays[test.id]
 	if len(runs) > 0 {
 		shown = countAtLeast(runs, c.evidenceFor(s, test.id).occurrenceSize())
@@ -84,7 +84,7 @@ func (c *baselineComparison) countRecurrences(s *suspectedRegression, test *repl
 }
 
 // bestTest returns the test that is most likely to show the failure, or the narrowest of several.
-func (c *baselineComparison) bestTest(s *suspectedRegression) (best *replayTest) {
+func (c *baselineComparison) bestTest(s *suspect) (best *replayTest) {
 	bestScore := -1.0
 	for _, test := range s.tests {
 		shown, missed := c.countRecurrences(s, test)
@@ -105,7 +105,7 @@ func (c *baselineComparison) bestTest(s *suspectedRegression) (best *replayTest)
 
 // isMostlyMissed reports whether a failure has had its first replays, including one of its whole
 // run, and the replays of each test have missed it more often than not.
-func (c *baselineComparison) isMostlyMissed(s *suspectedRegression) bool {
+func (c *baselineComparison) isMostlyMissed(s *suspect) bool {
 	misses := 0
 	for _, test := range s.tests {
 		shown, missed := c.countRecurrences(s, test)
@@ -119,7 +119,7 @@ func (c *baselineComparison) isMostlyMissed(s *suspectedRegression) bool {
 
 // keepsRecurring reports whether most replays of the current build have shown a failure, at least
 // so many times, and no replay of the baseline has.
-func (c *baselineComparison) keepsRecurring(s *suspectedRegression, times int) bool {
+func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
 	return slices.ContainsFunc(s.tests, func(test *replayTest) bool {
 		e := c.evidenceFor(s, test.id)
 		shown := countAtLeast(e.current, e.threshold())
@@ -128,13 +128,13 @@ func (c *baselineComparison) keepsRecurring(s *suspectedRegression, times int) b
 }
 
 // needsDecision reports whether a failure is replayed even after the end of the budget.
-func (c *baselineComparison) needsDecision(s *suspectedRegression) bool {
+func (c *baselineComparison) needsDecision(s *suspect) bool {
 	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.isMostlyMissed(s)
 }
 
 // isSuspected reports whether an undecided failure keeps the hunt from passing. That is so if it
 // keeps recurring, or if the search has found it and the hunt has ended before a replay missed it.
-func (c *baselineComparison) isSuspected(s *suspectedRegression) bool {
+func (c *baselineComparison) isSuspected(s *suspect) bool {
 	if c.baselineHasShown(s) {
 		return c.keepsRecurring(s, hitsMin+1)
 	}
@@ -150,7 +150,7 @@ func (c *baselineComparison) isSuspected(s *suspectedRegression) bool {
 // replay that does not, and if the baseline has ever shown the failure. It falls less if the
 // baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
 // only a replay has found it, or if correct stores have it too.
-func (c *baselineComparison) suspicionScore(s *suspectedRegression) (n int) {
+func (c *baselineComparison) suspicionScore(s *suspect) (n int) {
 	if s.answer() == hunt.Regression {
 		return replaysMax
 	}
@@ -172,7 +172,7 @@ func (c *baselineComparison) suspicionScore(s *suspectedRegression) (n int) {
 
 // hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a
 // comparable size and possibly for the same reason. Errors differ too much between workloads.
-func (s *suspectedRegression) hasSymptomIn(o runObservation) bool {
+func (s *suspect) hasSymptomIn(o runObservation) bool {
 	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old observedAnomaly) bool {
 		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.comparableSize() &&
 			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
@@ -182,7 +182,7 @@ func (s *suspectedRegression) hasSymptomIn(o runObservation) bool {
 // isLikelyRegression reports whether a failure is worth replaying before any further search. A
 // failure with many violations gets a second chance, because a narrow test may lack a fault that it
 // needs.
-func (c *baselineComparison) isLikelyRegression(s *suspectedRegression) bool {
+func (c *baselineComparison) isLikelyRegression(s *suspect) bool {
 	suspicion := c.suspicionScore(s)
 	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMore && !s.Sighting.isDegradation()
 }
@@ -190,7 +190,7 @@ func (c *baselineComparison) isLikelyRegression(s *suspectedRegression) bool {
 // needsNewCluster reports whether the replays of one build have shared too few clusters to prove a
 // regression. One cluster may be broken by chance. And an old bug may need new nodes, so the
 // baseline must have had as many clusters as have failed.
-func (c *baselineComparison) needsNewCluster(s *suspectedRegression, test *replayTest, onBaseline bool) bool {
+func (c *baselineComparison) needsNewCluster(s *suspect, test *replayTest, onBaseline bool) bool {
 	failing := countClusters(test.failingClusters)
 	if !onBaseline {
 		return len(test.failingClusters) >= clustersMin && failing < clustersMin

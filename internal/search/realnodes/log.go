@@ -30,7 +30,7 @@ type logEntry struct {
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
 	Observed *runObservation       `json:"observed,omitempty"`
-	Suspects []suspectedRegression `json:"suspects,omitempty"`
+	Suspects []suspect `json:"suspects,omitempty"`
 }
 
 // failures returns the named failures of the entry's run.

@@ -14,7 +14,7 @@ const narrowLoadMargin = 3 * time.Second
 
 // replayTests returns the distinct tests of a suspect, the cheapest first: its workload with the
 // faults around the violation, its workload with all faults of its kind, and the whole run.
-func (p *planner) replayTests(s suspectedRegression) (tests []*replayTest) {
+func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 	wholeRun := round{Test: s.Run.Test, Faults: append([]harness.Fault{}, s.Run.Faults...)}
 	if s.Hunts > 0 {
 		wholeRun, _ = p.roundFromOldRun(s.Run) // [baselineComparison.loadEarlierHunts] has checked it
@@ -41,7 +41,7 @@ func (p *planner) replayTests(s suspectedRegression) (tests []*replayTest) {
 	return slices.CompactFunc(tests, func(a, b *replayTest) bool { return a.id == b.id })
 }
 
-func (p *planner) narrowRounds(s suspectedRegression, r round) []round {
+func (p *planner) narrowRounds(s suspect, r round) []round {
 	if slices.Contains(r.workloads(), s.Sighting.Workload) {
 		r.Workload = s.Sighting.Workload
 	}

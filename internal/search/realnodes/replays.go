@@ -52,19 +52,19 @@ func (source replaySource) next(p *planner) (round, bool) {
 func isHang(symptom string) bool { return symptom == property.Hang }
 
 // openSuspects returns the suspects that further replays may decide, the most urgent first.
-func (c *baselineComparison) openSuspects() []*suspectedRegression {
-	open := filter(c.suspects, func(s *suspectedRegression) bool {
+func (c *baselineComparison) openSuspects() []*suspect {
+	open := filter(c.suspects, func(s *suspect) bool {
 		return !s.settled && !s.isTooRare() && s.unchecked < uncheckedMax && c.explainingRegression(s) == nil
 	})
 
-	urgency := map[*suspectedRegression]int{}
+	urgency := map[*suspect]int{}
 	for _, s := range open {
 		urgency[s] = c.suspicionScore(s)
 		if c.needsDecision(s) {
 			urgency[s] += replaysMax
 		}
 	}
-	slices.SortStableFunc(open, func(a, b *suspectedRegression) int {
+	slices.SortStableFunc(open, func(a, b *suspect) int {
 		return cmp.Or(urgency[b]-urgency[a], b.Sighting.Size-a.Sighting.Size)
 	})
 	return open
@@ -74,7 +74,7 @@ func (c *baselineComparison) openSuspects() []*suspectedRegression {
 // many failures, so it comes first if there are several. Then the builds alternate, but the baseline
 // needs further replays only as long as the failure recurs on the current build. A replay that
 // is running counts for its build.
-func (c *baselineComparison) nextReplay(s *suspectedRegression, open []*suspectedRegression, running []round) round {
+func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []round) round {
 	wholeRun, test := s.wholeRun(), c.bestTest(s)
 	narrowTests := map[string]bool{}
 	for _, other := range open {

@@ -15,12 +15,12 @@ import (
 // plannerWithSuspect returns a planner whose run of two workloads has shown one failure.
 func plannerWithSuspect(
 	name string, seen observedAnomaly, fault string, baseline ...runObservation,
-) (*planner, *suspectedRegression) {
+) (*planner, *suspect) {
 	p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 	p.comparison = &baselineComparison{baseline: baseline}
-	s := suspectedRegression{Sighting: seen}
+	s := suspect{Sighting: seen}
 	s.Group.Name, s.Run.Test.Workload, s.Run.Faults = name, "set+ttl", []harness.Fault{{Kind: fault}}
-	p.comparison.applyEntry(p, logEntry{Suspects: []suspectedRegression{s}})
+	p.comparison.applyEntry(p, logEntry{Suspects: []suspect{s}})
 	return p, p.comparison.suspects[0]
 }
 
@@ -128,7 +128,7 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 }
 
 func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
-	s := suspectedRegression{Sighting: staleSet, ClosestFault: "f3"}
+	s := suspect{Sighting: staleSet, ClosestFault: "f3"}
 	s.Group.Name, s.Run.Test = "stale-read under kill", engine.Test{Workload: "set+unique", Time: time.Minute}
 	for i, kind := range []string{"kill", "pause", "kill", "kill"} {
 		start := time.Duration(i+1) * 10 * time.Second
@@ -187,7 +187,7 @@ func TestOnlyFailureThatBaselineLacksKeepsLastGood(t *testing.T) {
 
 func TestSlowerBaselineIsEvidenceAgainstManyViolations(t *testing.T) {
 	for violations, want := range map[int]bool{1: false, 700: true} {
-		s := suspectedRegression{Replays: map[string][]int{"t": {violations}}, Operations: map[string]int{"t": 3500}}
+		s := suspect{Replays: map[string][]int{"t": {violations}}, Operations: map[string]int{"t": 3500}}
 
 		if got := s.isTestedBy(runObservation{Test: "t", Checks: []string{anyCheck}, Operations: 1300}); got != want {
 			t.Errorf("against %d violations the replay counts: %t, want %t", violations, got, want)
@@ -196,7 +196,7 @@ func TestSlowerBaselineIsEvidenceAgainstManyViolations(t *testing.T) {
 }
 
 func TestHeavyLoadIsFirstReplayedAtUsualRate(t *testing.T) {
-	var s suspectedRegression
+	var s suspect
 	s.Run.Test = engine.Test{Workload: "unique", Rate: saturatingRate}
 
 	var got []float64

@@ -64,7 +64,7 @@ func (h *simulatedHunt) runRound(r round) {
 		bug.Size = int(math.Pow(30, h.random.Float64())) // violations come in bursts
 		o.Sightings = append(o.Sightings, bug.observedAnomaly)
 		if g := (hunt.Group{Kind: hunt.Kind{Name: bug.Symptom}}); !r.OnBaseline {
-			e.Suspects = append(e.Suspects, suspectedRegression{
+			e.Suspects = append(e.Suspects, suspect{
 				Group: g, Sighting: bug.observedAnomaly, Run: repro.Run{Test: r.Test},
 			})
 		}

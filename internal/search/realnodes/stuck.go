@@ -115,6 +115,6 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
 		run := repro.Run{Test: first.Round.Test, Faults: first.Round.Faults}
-		e.Suspects = []suspectedRegression{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: run}}
+		e.Suspects = []suspect{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: run}}
 	}
 }

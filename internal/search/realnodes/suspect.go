@@ -9,9 +9,9 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// A suspectedRegression is a failure of the current build that may be a regression. Its exported
+// A suspect is a failure of the current build that may be a regression. Its exported
 // fields reach the next hunt.
-type suspectedRegression struct {
+type suspect struct {
 	Group    hunt.Group      `json:"group"` // with the answer so far
 	Sighting observedAnomaly `json:"sighting"`
 	Run      repro.Run       `json:"run"` // that discovered the failure; it is no evidence itself
@@ -28,7 +28,7 @@ type suspectedRegression struct {
 	foundByReplay     bool          // that run was the replay of another failure
 	foundAgain        int           // later runs of the search that have shown the failure
 	hasEarlierReplays bool          // from earlier hunts
-	acceptedAs        string        // for a degradation, see [suspectedRegression.knownName]
+	acceptedAs        string        // for a degradation, see [suspect.knownName]
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
 	recurred  bool
 	rechecked bool // a replay of this hunt has tested the baseline
@@ -49,12 +49,12 @@ type replayTest struct {
 	example         *hunt.Group // from the worst of those replays
 }
 
-func (s *suspectedRegression) answer() hunt.Answer { return s.Group.Comparison.Answer }
+func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
 
-func (s *suspectedRegression) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
+func (s *suspect) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
 
 // testWithID returns nil if the suspect has no such test.
-func (s *suspectedRegression) testWithID(id string) *replayTest {
+func (s *suspect) testWithID(id string) *replayTest {
 	for _, test := range s.tests {
 		if test.id == id {
 			return test
@@ -64,16 +64,16 @@ func (s *suspectedRegression) testWithID(id string) *replayTest {
 }
 
 // neededFaultKinds returns the kinds of fault that the failure probably needs.
-func (s *suspectedRegression) neededFaultKinds() []string { return failure.Parse(s.Group.Name).Kinds }
+func (s *suspect) neededFaultKinds() []string { return failure.Parse(s.Group.Name).Kinds }
 
 // followsCrash reports whether the failure needs a fault that was not injected, because a node has
 // crashed by itself.
-func (s *suspectedRegression) followsCrash() bool {
+func (s *suspect) followsCrash() bool {
 	return !containsAll(failure.Kinds(s.Run.Faults), s.neededFaultKinds())
 }
 
 // knownName returns the name of the known failure that accepts the suspect, or "".
-func (s *suspectedRegression) knownName(known failure.Known) string {
+func (s *suspect) knownName(known failure.Known) string {
 	in := failure.Instance{Workload: s.Sighting.Workload, Possible: s.Sighting.Possible}
 	in.Symptom = s.Group.Symptom()
 	return known.EntryOf(in.Among(known.Names()))
@@ -81,7 +81,7 @@ func (s *suspectedRegression) knownName(known failure.Known) string {
 
 // covers reports whether a later sighting is of the same failure, and offers no better test for it.
 // replayID identifies the test of the later run, if that run was a replay.
-func (s *suspectedRegression) covers(later suspectedRegression, replayID string) bool {
+func (s *suspect) covers(later suspect, replayID string) bool {
 	switch {
 	case !s.Sighting.resembles(later.Sighting):
 		return false
@@ -97,7 +97,7 @@ func (s *suspectedRegression) covers(later suspectedRegression, replayID string)
 
 // isProbablySameBug reports whether a suspect is another symptom of a regression, or the same
 // symptom in another workload.
-func (s *suspectedRegression) isProbablySameBug(regression *suspectedRegression) bool {
+func (s *suspect) isProbablySameBug(regression *suspect) bool {
 	own, other := s.Sighting, regression.Sighting
 	switch {
 	case s.Group.Beside == regression.Group.Name, regression.Group.Beside == s.Group.Name:
@@ -111,7 +111,7 @@ func (s *suspectedRegression) isProbablySameBug(regression *suspectedRegression)
 }
 
 // isTestedBy reports whether a run has shown the failure, or could have.
-func (s *suspectedRegression) isTestedBy(o runObservation) bool {
+func (s *suspect) isTestedBy(o runObservation) bool {
 	switch {
 	case o.violationCount(s.Sighting) > 0:
 		return true
@@ -127,7 +127,7 @@ func (s *suspectedRegression) isTestedBy(o runObservation) bool {
 
 // operationsNeeded returns the successful operations with which a replay could show the failure. A
 // failure with many violations would also show in a much slower build.
-func (s *suspectedRegression) operationsNeeded(testID string) int {
+func (s *suspect) operationsNeeded(testID string) int {
 	const manyViolations = 40
 	if slices.ContainsFunc(s.Replays[testID], func(size int) bool { return size >= manyViolations }) {
 		return s.Operations[testID] / 8
@@ -136,7 +136,7 @@ func (s *suspectedRegression) operationsNeeded(testID string) int {
 }
 
 // mayNeedCrashPoint reports whether a fault that may have caused the failure was aimed at a point.
-func (s *suspectedRegression) mayNeedCrashPoint() bool {
+func (s *suspect) mayNeedCrashPoint() bool {
 	kinds := s.neededFaultKinds()
 	if len(kinds) == 0 {
 		kinds = s.Sighting.Possible
@@ -145,7 +145,7 @@ func (s *suspectedRegression) mayNeedCrashPoint() bool {
 }
 
 // isTooRare reports whether further replays are unlikely to decide on the failure.
-func (s *suspectedRegression) isTooRare() bool {
+func (s *suspect) isTooRare() bool {
 	all, missed := 0, 0
 	for _, runs := range s.Replays {
 		all += len(runs)
@@ -155,6 +155,6 @@ func (s *suspectedRegression) isTooRare() bool {
 }
 
 // staysOpen reports whether the state passes the suspect on to the next hunt.
-func (s *suspectedRegression) staysOpen() bool {
+func (s *suspect) staysOpen() bool {
 	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < huntsMax
 }
