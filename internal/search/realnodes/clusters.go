@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
@@ -47,10 +48,18 @@ type clusterShape struct {
 	nodes                 int
 	settings, upgradeFrom string
 	forSearch, onBaseline bool
+	onlyFaults            string // the kinds for which it is prepared; empty: all kinds
 }
 
 func (r round) clusterShape() clusterShape {
-	return clusterShape{r.Nodes, fmt.Sprint(r.Settings), r.UpgradeFrom, r.isPartOfSearch(), r.OnBaseline}
+	shape := clusterShape{
+		nodes: r.Nodes, settings: fmt.Sprint(r.Settings), upgradeFrom: r.UpgradeFrom,
+		forSearch: r.isPartOfSearch(), onBaseline: r.OnBaseline,
+	}
+	if r.IsNarrow {
+		shape.onlyFaults = r.Nemesis
+	}
+	return shape
 }
 
 // canRun reports whether a round may run on an idle cluster. The failure of a control run or a
@@ -133,6 +142,10 @@ func (all *clusterPool) replaysAtOnce() int {
 func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluster, surplus []*pooledCluster) {
 	c = &pooledCluster{shape: r.clusterShape()}
 	for _, f := range all.offer.Faults {
+		if r.IsNarrow && !engine.Includes(r.Nemesis, f.Kind) {
+			continue
+		}
+
 		c.Nemeses = append(c.Nemeses, f.Kind)
 		if len(f.Names) > 0 {
 			c.Nemeses = append(c.Nemeses, f.Kind+"="+strings.Join(f.Names, "+"))

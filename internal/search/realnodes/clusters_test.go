@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"fmt"
+	"slices"
 	"testing"
 	"time"
 
@@ -122,5 +123,19 @@ func TestControlRunsAndReplaysGetNodesThatHadNoFault(t *testing.T) {
 		if c, _ := all.acquire(round{Purpose: why}, new(historyObserver)); (c == used) != reuses {
 			t.Errorf("%s: its nodes had %v", why, c.kinds)
 		}
+	}
+}
+
+func TestNarrowReplayGetsClusterForItsOwnFaults(t *testing.T) {
+	all := clusterPool{offer: testOffer(true), workers: 1}
+	r := round{Purpose: forComparison, IsNarrow: true}
+	r.Nemesis = "kill"
+
+	c, _ := all.acquire(r, new(historyObserver))
+	if !slices.Contains(c.Nemeses, "kill") || slices.Contains(c.Nemeses, "partition") {
+		t.Errorf("the cluster is prepared for %v, want only kill", c.Nemeses)
+	}
+	if r.Nemesis = "kill,power"; c.canRun(r) {
+		t.Error("a replay with power loss may use that cluster, want a new cluster")
 	}
 }

@@ -36,6 +36,7 @@ func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 	}
 
 	for _, r := range rounds {
+		r.IsNarrow = r.testID() != wholeRun.testID()
 		tests = append(tests, &replayTest{round: r, id: r.testID()})
 	}
 	return slices.CompactFunc(tests, func(a, b *replayTest) bool { return a.id == b.id })

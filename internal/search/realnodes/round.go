@@ -42,6 +42,9 @@ type round struct {
 	// Of a replay: see [baselineComparison.needsDecision] and [baselineComparison.needsNewCluster].
 	UsesOvertime    bool `json:"uses_overtime,omitempty"`
 	NeedsNewCluster bool `json:"needs_new_cluster,omitempty"`
+	// IsNarrow is set for a replay of less than a whole run. Its cluster is prepared only for its own
+	// faults, because disks for power loss, for example, take seconds to set up.
+	IsNarrow bool `json:"is_narrow,omitempty"`
 
 	Purpose roundPurpose `json:"purpose,omitempty"`
 	About   string       `json:"about,omitempty"`   // the name of its failure or lead
