@@ -83,8 +83,25 @@ func (p *planner) replaysDisplacedSearch() bool {
 		}
 	}
 
+	if p.awaitsRoundWithEveryKind() {
+		return searched < p.part.Plan.Budget*2/3
+	}
+
 	tooFew := p.part.Tally.Seeds-p.part.Tally.Cut < seedsMin || p.part.Tally.Faults == 0
 	return tooFew && searched < p.part.Plan.Budget/2
+}
+
+// awaitsRoundWithEveryKind reports whether the round that follows the first patterns, and tries the
+// remaining kinds of fault, is still to come.
+func (p *planner) awaitsRoundWithEveryKind() bool {
+	return p.hasSeed && p.drawnRoundCount() <= len(p.firstPatterns()) &&
+		len(p.untriedFaults(expandFaultChoices(p.offer.Faults), 0)) > 0
+}
+
+// searchHasPriority reports whether replays must wait until each kind of fault has been tried. A
+// build that does not sync would pass if old failures took the time of the first power loss.
+func (p *planner) searchHasPriority() bool {
+	return p.elapsed >= p.part.Plan.Budget/2 && p.awaitsRoundWithEveryKind() && p.replaysDisplacedSearch()
 }
 
 // mayCutOff reports whether a round that begins now ends with the budget. A round that decides
@@ -93,7 +110,10 @@ func (p *planner) mayCutOff(r round) bool {
 	if r.Limit != "" && r.Does(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
-	return r.usesSeed() && !p.lacksResult() || r.Purpose == forControl || r.Purpose == forComparison
+	if r.usesSeed() {
+		return !p.lacksResult() && !p.searchHasPriority()
+	}
+	return r.Purpose == forControl || r.Purpose == forComparison
 }
 
 // timeLimit returns the time after which a round that begins now is cut off. If a round with a

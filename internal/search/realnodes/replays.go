@@ -30,9 +30,9 @@ func (source replaySource) next(p *planner) (round, bool) {
 		return round{}, false
 	}
 
-	open := c.openSuspects()
+	open, searchFirst := c.openSuspects(), p.searchHasPriority()
 	for _, s := range open {
-		if source.onlyLikely && !c.isLikelyRegression(s) {
+		if source.onlyLikely && !c.isLikelyRegression(s) || searchFirst && !c.keepsRecurring(s, 2) {
 			continue
 		}
 		if s.unchecked > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays

@@ -133,6 +133,7 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 
 			random, verdicts := rand.New(rand.NewPCG(1, 2)), map[harness.Verdict]int{}
 			var lengths []time.Duration
+			incomplete := 0
 			for range hunts {
 				bugs := []simulatedBug{{observedAnomaly{Symptom: "new", Workload: "w0"}, c.new, 0}}
 				for i := range 10 {
@@ -143,12 +144,21 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 
 				p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
 				h := simulatedHunt{p, random, shuffledCopy(random, bugs), c.runTime}
-				h.comparison, h.hasSeed = new(baselineComparison), true
+				h.comparison, h.hasSeed, h.offer.Repairs = new(baselineComparison), true, true
 				h.part.Plan.Budget, h.overtime = c.budget, 15*time.Minute
-				verdicts[h.run()]++
+				verdict := h.run()
+				if verdict == harness.Valid && h.awaitsRoundWithEveryKind() {
+					incomplete++
+				}
+				verdicts[verdict]++
 				lengths = append(lengths, h.elapsed)
 			}
 			t.Logf("verdicts: %v; median length: %v", verdicts, median(lengths))
+
+			if 20*incomplete >= hunts {
+				t.Errorf("%d of %d hunts passed before they had tried each kind of fault, want fewer than 1 in 20",
+					incomplete, hunts)
+			}
 
 			wrong := verdicts[harness.Valid]
 			if c.new == 0 {
