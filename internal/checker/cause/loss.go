@@ -44,8 +44,7 @@ func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
 				!slices.ContainsFunc(w.Fault.Nodes, isOtherNode)
 		}
 
-		destroys := w.Fault.Does(harness.DropsUnsynced) || w.Fault.LeavesDamage()
-		if destroys && earliestEffect(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
+		if DestroysData(w.Fault) && earliestEffect(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
 			a.Near = append(a.Near, w.Fault.ID) // even if the explanation does not name this fault
 		}
 

@@ -29,6 +29,9 @@ func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeli
 		last = max(last, s.To)
 	}
 
+	// Final reads alone do not say when the data changed, as for a key that an earlier run wrote.
+	onlyFinal := !slices.ContainsFunc(spans, func(s Span) bool { return !s.Final })
+
 	var near, before []string
 	for _, w := range faults {
 		id := w.Fault.ID
@@ -38,6 +41,8 @@ func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeli
 			near = append(near, id)
 		case proved && w.Begun > last:
 			a.Later = append(a.Later, id)
+		case onlyFinal && !proved && DestroysData(w.Fault):
+			near = append(near, id)
 		case w.Begun <= first:
 			before = []string{id}
 		}
@@ -50,3 +55,6 @@ func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeli
 		a.Near = before
 	}
 }
+
+// DestroysData reports whether a fault can undo writes that were acknowledged long before it.
+func DestroysData(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }

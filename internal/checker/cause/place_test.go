@@ -42,6 +42,31 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 	}
 }
 
+func TestRelateFaultsSuspectsAPowerLossIfOnlyFinalReadsShowTheAnomaly(t *testing.T) {
+	final, duringLoad := Span{From: 90, To: 91, Final: true}, Span{From: 50, To: 51}
+
+	for _, c := range []struct {
+		firstKind string
+		spans     []Span
+		want      string
+	}{
+		{"power", []Span{final}, "[f1]"},
+		{"pause", []Span{final}, "[f2]"},
+		{"power", []Span{duringLoad, final}, "[f2]"},
+	} {
+		faults := []timeline.Window{
+			{Fault: harness.Fault{ID: "f1", Kind: c.firstKind}, Begun: 10, To: 12},
+			{Fault: harness.Fault{ID: "f2", Kind: "clock"}, Begun: 30, To: 32},
+		}
+
+		var a harness.Anomaly
+		RelateFaults(&a, c.spans, false, faults, 5)
+		if got := fmt.Sprint(a.Near); got != c.want {
+			t.Errorf("%s, then %v: near are %s, want %s", c.firstKind, c.spans, got, c.want)
+		}
+	}
+}
+
 func TestWrongResponseIsCompleteAndALossIsNot(t *testing.T) {
 	for kind, want := range map[string]bool{
 		"stale-read": true, "too-many-siblings": true, "expired-early": true, "G0-realtime": true,

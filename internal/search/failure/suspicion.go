@@ -37,7 +37,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		}
 
 		s.near++
-		if !cause.IsCertainKind(in.Kind) && slices.ContainsFunc(own, destroysData) {
+		if !cause.IsCertainKind(in.Kind) && slices.ContainsFunc(own, cause.DestroysData) {
 			s.destroyed++
 		}
 		if own[0].Does(harness.ChangesMembers) {
@@ -57,8 +57,6 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 	}
 	return s
 }
-
-func destroysData(f harness.Fault) bool { return f.Does(harness.DropsUnsynced) || f.LeavesDamage() }
 
 // likeliestCause returns the one of kinds that has most likely caused the instances.
 func likeliestCause(kinds []string, instances []Instance) string {
