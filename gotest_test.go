@@ -76,11 +76,12 @@ func TestViolationFailsTheTestWithAnExplanation(t *testing.T) {
 		})
 		story := strings.Join(w.errors, "\n")
 		if got := res.Verdict == harness.Invalid; got != broken || got != (story != "") {
-			t.Errorf("broken %t: verdict %s, told %q", broken, res.Verdict, story)
+			t.Errorf("broken %t: verdict %s, told %q; want invalid and an explanation only if broken",
+				broken, res.Verdict, story)
 		}
 		if broken && !strings.Contains(story,
 			"forgetful violated linearizability for registers") {
-			t.Errorf("the story is %q", story)
+			t.Errorf("the story is %q, want it to name the violated model", story)
 		}
 		if res.Plan.Seed != 7 {
 			t.Errorf("seed %d, want 7", res.Plan.Seed)
@@ -114,7 +115,7 @@ func TestTheExampleModuleTestsItsStore(t *testing.T) {
 		}
 		for _, guarantee := range []string{"linearizability for registers", "durability"} {
 			if command[1] == "test" && !strings.Contains(string(said), "satisfied "+guarantee) {
-				t.Errorf("it said:\n%s", said)
+				t.Errorf("it said:\n%s\nwant %q", said, "satisfied "+guarantee)
 			}
 		}
 	}

@@ -36,7 +36,7 @@ func TestCombiningShapesIsCommutative(t *testing.T) {
 		}
 		for _, r := range []int64{a.Rate, b.Rate} {
 			if r > 0 && (both.Rate == 0 || both.Rate > r) {
-				t.Fatalf("rates %d and %d make %d", a.Rate, b.Rate, both.Rate)
+				t.Fatalf("rates %d and %d make %d, want the lowest limit", a.Rate, b.Rate, both.Rate)
 			}
 		}
 	})

@@ -119,7 +119,7 @@ func TestPerformClassifiesErrors(t *testing.T) {
 				t.Error("how the request was served got lost")
 			}
 			if (got.Kind == OK) != (got.Error == "") {
-				t.Errorf("kind %s with error %q", got.Kind, got.Error)
+				t.Errorf("kind %s with error %q, want an error exactly if it is not ok", got.Kind, got.Error)
 			}
 		})
 	}

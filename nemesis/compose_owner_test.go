@@ -96,7 +96,8 @@ func TestFuncWaitsForItsPausedNode(t *testing.T) {
 			err = n.Heal(t.Context(), c, f, &e, now)
 		}
 		if err != nil || !e.Proven() || e.Injected < 3*time.Second {
-			t.Errorf("injected at %v, verified %t: %s %v", e.Injected, e.Proven(), joinProblems(e), err)
+			t.Errorf("injected at %v, verified %t: %s %v; want verified, at 3s or later",
+				e.Injected, e.Proven(), joinProblems(e), err)
 		}
 	})
 }

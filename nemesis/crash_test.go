@@ -62,7 +62,7 @@ func (c *threadHoldingCluster) injectAndHeal(t *testing.T, n harness.Nemesis, f 
 		f.Point = &harness.Point{Call: harness.AnyPoint, Starting: f.Name == "start"}
 		e, _ = n.Inject(t.Context(), c, f, now)
 		if alive, _ := c.Alive(t.Context(), "n1"); alive == f.EndsProcesses() {
-			t.Errorf("n1 is alive: %v", alive)
+			t.Errorf("n1 is alive: %v; want the opposite", alive)
 		}
 		if err := n.Heal(t.Context(), c, f, &e, now); err != nil {
 			t.Fatal(err)

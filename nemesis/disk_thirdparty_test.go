@@ -125,7 +125,7 @@ func TestNodeMayRefuseToRunOnDamagedFiles(t *testing.T) {
 				harness.Fault{ID: "f2", Kind: KillKind, Nodes: two},
 				harness.Fault{ID: "f3", Kind: PauseKind, Nodes: two})
 			if alive, _ := c.Alive(t.Context(), "n1"); alive != tt.alive || c.damaged["n1"] != tt.damaged {
-				t.Errorf("%s: alive %v, damaged %v", name, alive, c.damaged["n1"])
+				t.Errorf("%s: alive %v, damaged %v; want %v, %v", name, alive, c.damaged["n1"], tt.alive, tt.damaged)
 			}
 		})
 	}

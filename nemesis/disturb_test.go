@@ -324,7 +324,7 @@ func TestOnlySupportedFaultsArePlanned(t *testing.T) {
 		lacks[s.Kind+" "+s.Name] = s.Why != ""
 	}
 	if !lacks["membership "] || !lacks["packet narrow"] || !lacks["disk read-only"] || lacks["packet slow"] {
-		t.Errorf("skipped are %v", lacks)
+		t.Errorf("skipped are %v, want membership, packet narrow and disk read-only, but not packet slow", lacks)
 	}
 
 	for _, n := range []harness.Nemesis{
@@ -499,7 +499,7 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 				e, err := d.Inject(t.Context(), c, f, now)
 				if alive, _ := c.Alive(t.Context(), "n2"); err == nil &&
 					name != "it never begins" && alive == tt.refuse {
-					t.Errorf("alive %v while damaged", alive)
+					t.Errorf("alive %v while damaged, want the opposite", alive)
 				}
 				ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
 				defer cancel()
@@ -510,7 +510,7 @@ func TestFileDamageOnAStoppedNodeIsVerified(t *testing.T) {
 					t.Errorf("problems %q, want %q (%v, %v)", got, tt.want, err, herr)
 				}
 				if tt.want == "" && (!c.Healthy() || e.Hit != 1) {
-					t.Errorf("healthy %v, %d files", c.Healthy(), e.Hit)
+					t.Errorf("healthy %v, %d files; want true, 1", c.Healthy(), e.Hit)
 				}
 			})
 		})

@@ -68,7 +68,8 @@ func TestKillFailuresAreDetected(t *testing.T) {
 					t.Fatalf("problems %q, want %q", got, tt.want)
 				}
 				if e.Proven() != (tt.want == "") || c.Healthy() == tt.stays {
-					t.Fatalf("proven %t, healthy %t: %+v", e.Proven(), c.Healthy(), e)
+					t.Fatalf("proven %t, healthy %t: %+v; want %t, %t",
+						e.Proven(), c.Healthy(), e, tt.want == "", !tt.stays)
 				}
 			})
 		})
@@ -219,7 +220,8 @@ func TestKillsArePlannedToBeVerifiable(t *testing.T) {
 				t.Fatalf("seed %d: nobody lives for %v", seed, f.Stop-f.Start)
 			}
 			if (f.Signal == SignalTerm) != (f.Name == "terminate" || f.Name == "upgrade") {
-				t.Fatalf("seed %d: %s with signal %q", seed, f.Name, f.Signal)
+				t.Fatalf("seed %d: %s with signal %q; want SIGTERM exactly for terminate and upgrade",
+					seed, f.Name, f.Signal)
 			}
 			if f.Name == "rolling" && len(f.Nodes) != 1 {
 				t.Fatalf("seed %d: fault %d rolls over %v at once", seed, i, f.Nodes)
@@ -307,7 +309,7 @@ func TestNodesAreKilledAtTheSameTime(t *testing.T) {
 		began := now()
 		e, err := new(Kill).Inject(t.Context(), slowKiller{c}, killTwo, now)
 		if took := e.Injected - began; err != nil || took.Round(time.Second) != time.Second {
-			t.Errorf("two kills took %v: %v", took, err)
+			t.Errorf("two kills took %v: %v; want 1s", took, err)
 		}
 	})
 }

@@ -118,7 +118,7 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 					t.Fatalf("problems %q, want %q; proven %t, heal: %v", got, tt.want, e.Proven(), err)
 				}
 				if healthy := c.Healthy() && err == nil; healthy == tt.stays {
-					t.Errorf("healthy %t, heal: %v", c.Healthy(), err)
+					t.Errorf("healthy %t, heal: %v; want healthy %t", c.Healthy(), err, !tt.stays)
 				}
 			})
 		})
@@ -317,7 +317,7 @@ func TestRewindBringsBackAnOldDiskAndReplacesItsNode(t *testing.T) {
 			t.Fatalf("%v, healthy %t, %+v; want a verified fault and a healthy cluster", err, c.Healthy(), e)
 		}
 		if got := c.Rewound(); !slices.Equal(got, []harness.NodeID{"n3"}) || len(c.Spares()) > 0 {
-			t.Errorf("rewound %v, spares %v", got, c.Spares())
+			t.Errorf("rewound %v, spares %v; want n3, none", got, c.Spares())
 		}
 
 		c.Break(func(d *fake.Defects) { d.RestartIdle = true })

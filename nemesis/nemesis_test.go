@@ -12,6 +12,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/nemesis/schedule"
@@ -62,7 +64,7 @@ func TestPartitionThatDropsPacketsIsVerified(t *testing.T) {
 		for _, pr := range e.Probes {
 			stages[pr.When]++
 			if pr.Want != pr.Got {
-				t.Errorf("probe %+v", pr)
+				t.Errorf("probe %+v, want Got to equal Want", pr)
 			}
 		}
 		if !reflect.DeepEqual(stages, map[string]int{phaseBefore: 1, phaseDuring: 4, phaseAfter: 1}) {
@@ -352,7 +354,7 @@ func TestHealAfterAFailedInject(t *testing.T) {
 				t.Errorf("%s on a dead cluster: %v, %+v", tt.n.Name(), err, e)
 			}
 			if err := tt.n.Heal(t.Context(), c, tt.f, &e, now); err != nil || e.Proven() {
-				t.Errorf("%s: heal %v, proven %t", tt.n.Name(), err, e.Proven())
+				t.Errorf("%s: heal %v, proven %t; want no error, false", tt.n.Name(), err, e.Proven())
 			}
 		}
 	})
@@ -418,8 +420,8 @@ func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 		}
 
 		again := n.Plan(rand.New(rand.NewPCG(2, 2)), c.Nodes(), time.Minute)
-		if !reflect.DeepEqual(faults, again) {
-			t.Fatal("the same seed plans other faults")
+		if diff := cmp.Diff(faults, again); diff != "" {
+			t.Fatalf("second plan with the same seed (-want +got):\n%s", diff)
 		}
 
 		kinds := map[string]int{}
@@ -446,7 +448,7 @@ func TestComposePlansOverlappingFaultsAndDispatchesThem(t *testing.T) {
 		}
 		if _, err := n.Inject(t.Context(), c, harness.Fault{ID: "f9", Kind: "meteor"}, now); err == nil ||
 			!strings.Contains(err.Error(), "meteor") {
-			t.Fatalf("an unknown kind: %v", err)
+			t.Fatalf("an unknown kind: %v; want an error that names it", err)
 		}
 	})
 }

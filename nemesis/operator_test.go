@@ -68,7 +68,7 @@ func TestTaskIsRepeatedUntilItsNodeHasDoneIt(t *testing.T) {
 				}
 				want := []string{"begin drain at n2", "end drain at n2"}
 				if tt.proven && !slices.Equal(s.did, want) {
-					t.Errorf("it did %q", s.did)
+					t.Errorf("it did %q, want %q", s.did, want)
 				}
 			})
 		})
@@ -97,7 +97,7 @@ func TestOnlySupportedTasksArePlanned(t *testing.T) {
 			}
 			for _, f := range o.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute) {
 				if tt.ok && f.Name != harness.TaskDrain {
-					t.Errorf("%s is planned", f.Name)
+					t.Errorf("%s is planned, want only drains", f.Name)
 				}
 			}
 		})

@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/nemesis/grudge"
 )
@@ -144,8 +146,8 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 		{clients, change},
 		{cut, {Kind: MembershipKind, Name: "leave", Start: 10 * time.Second, Stop: 20 * time.Second}},
 	} {
-		if got := startLateChanges(left); !reflect.DeepEqual(got, left) {
-			t.Errorf("got %+v, want %+v", got, left)
+		if got := startLateChanges(left); !cmp.Equal(got, left) {
+			t.Errorf("faults (-want +got):\n%s", cmp.Diff(left, got))
 		}
 	}
 }
@@ -198,8 +200,8 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 		Start: 10 * time.Second, Stop: 20 * time.Second,
 	}}
 	for _, left := range [][]harness.Fault{{change}, plain} {
-		if got := extendPartitionsOverChanges(left); !reflect.DeepEqual(got, left) {
-			t.Errorf("got %+v, want %+v", got, left)
+		if got := extendPartitionsOverChanges(left); !cmp.Equal(got, left) {
+			t.Errorf("faults (-want +got):\n%s", cmp.Diff(left, got))
 		}
 	}
 }

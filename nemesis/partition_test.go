@@ -103,7 +103,7 @@ func TestClientPartitionsBlockOnlyClientLinks(t *testing.T) {
 			}
 			if name == "client-one-way" && len(to)+len(from) != 1 ||
 				name != "client-one-way" && (len(to) != side || !maps.Equal(to, from)) {
-				t.Errorf("%s cuts %v", name, f.Links)
+				t.Errorf("%s cuts %v, want one link if one-way, or else %d in each direction", name, f.Links, side)
 			}
 		}
 	}
@@ -165,14 +165,14 @@ func TestLinksOfDeadNodesWithoutANetworkAreNoFailures(t *testing.T) {
 			p := &Partition{}
 			e, err := p.Inject(t.Context(), c, f, now)
 			if err != nil || len(e.Problems) > 0 {
-				t.Fatalf("%d dead: inject: %v, %+v", dead, err, e)
+				t.Fatalf("%d dead: inject: %v, %+v; want no problems", dead, err, e)
 			}
 
 			all(c.Restart)
 			c.Send("n1", "n5")
 			all(c.Kill)
 			if err := p.Heal(t.Context(), c, f, &e, now); err != nil || !e.Proven() {
-				t.Errorf("%d dead: heal: %v, %+v", dead, err, e)
+				t.Errorf("%d dead: heal: %v, %+v; want it verified", dead, err, e)
 			}
 		})
 	}

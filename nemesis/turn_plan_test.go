@@ -31,7 +31,8 @@ func TestEveryKindHasATurnAndOnlyAimedFaultsOverlapOthers(t *testing.T) {
 			}
 			change := turns.Windows && f.Kind == nemesis.MembershipKind // a member is away already
 			if overlaps != (f.On != nil) && !change && (!turns.Windows || f.Shape == nil) {
-				t.Fatalf("seed %d: overlaps: %t: %+v", seed, overlaps, f)
+				t.Fatalf("seed %d: overlaps: %t: %+v; want overlaps only for aimed faults, changes and windows",
+					seed, overlaps, f)
 			}
 		}
 

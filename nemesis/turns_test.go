@@ -52,7 +52,7 @@ func TestLeavingMemberIsWipedOnlyAfterConfirmingHandoff(t *testing.T) {
 
 		heal.Wait()
 		if !slices.Equal(w.wiped, []harness.NodeID{"n3"}) || !c.Healthy() {
-			t.Errorf("emptied %v, healthy %t", w.wiped, c.Healthy())
+			t.Errorf("emptied %v, healthy %t; want n3, true", w.wiped, c.Healthy())
 		}
 	})
 }
@@ -150,7 +150,8 @@ func TestIncompleteReplacementIsFinishedBeforeReverting(t *testing.T) {
 		}
 		if err := m.Heal(t.Context(), c, replaceOne, &e, now); err != nil || s.asked != 2 ||
 			!c.Healthy() || e.Proven() {
-			t.Errorf("%v after %d replacements, healthy %t, %+v", err, s.asked, c.Healthy(), e)
+			t.Errorf("%v after %d replacements, healthy %t, %+v; want 2 replacements, healthy and unverified",
+				err, s.asked, c.Healthy(), e)
 		}
 	})
 }

@@ -20,7 +20,7 @@ func TestJitterAddsUpToAQuarter(t *testing.T) {
 	for n := range uint64(1000) {
 		d := r.Jitter(time.Second, "test: pause", n)
 		if d < time.Second || d > 1250*time.Millisecond {
-			t.Fatalf("pause %d takes %v", n, d)
+			t.Fatalf("pause %d takes %v, want 1s to 1.25s", n, d)
 		}
 		if again := r.Jitter(time.Second, "test: pause", n); again != d {
 			t.Fatalf("pause %d takes %v, and %v when asked again", n, d, again)

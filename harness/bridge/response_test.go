@@ -86,7 +86,7 @@ func TestAnswersRoundTrip(t *testing.T) {
 		}
 		if got.error != want.Error || got.reading.Write != want.Write || !bytes.Equal(got.reading.Token, want.Token) ||
 			harness.SiblingSet(got.reading.Siblings) != harness.SiblingSet(want.Siblings) {
-			t.Fatalf("got %+v from %s", got, line)
+			t.Fatalf("got %+v from %s, want %+v", got, line, want)
 		}
 	})
 }
@@ -113,7 +113,7 @@ func TestRequestsRoundTrip(t *testing.T) {
 		}
 		if got.F != want.F || got.Key != want.Key || got.Value != want.Value ||
 			got.Element != want.Element || !bytes.Equal(got.Context, want.Context) {
-			t.Fatalf("got %+v from %s", got, line)
+			t.Fatalf("got %+v from %s, want %+v", got, line, want)
 		}
 
 		for i, c := range line {
@@ -134,7 +134,7 @@ func TestTextKeepsDistinctValuesDistinct(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		a, b := value.Draw(t, "a"), value.Draw(t, "b")
 		if x, y := Text(a), Text(b); (x == y) != bytes.Equal(a, b) || !utf8.ValidString(x) {
-			t.Fatalf("%q is %q, %q is %q", a, x, b, y)
+			t.Fatalf("%q is %q, %q is %q; want valid UTF-8, equal only for equal bytes", a, x, b, y)
 		}
 		if twice := Text([]byte(Text(a))); !bytes.Equal(a, []byte(Text(a))) && twice == Text(a) {
 			t.Fatalf("%q and its text are both %q", a, twice)

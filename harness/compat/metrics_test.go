@@ -37,7 +37,7 @@ func metrics(t *testing.T, folder string) []string {
 	debug := freeAddress(t)
 	ctl := startDaemon(t, folder, "--debug-listen", debug)
 	if out, code := ctl("get", "key"); code != 0 || strings.TrimSpace(out) != "value" {
-		t.Errorf("get ends with %d: %s", code, out)
+		t.Errorf("get ends with %d: %s; want 0 and the value", code, out)
 	}
 	if out, code := ctl("get", "none"); code != 1 {
 		t.Errorf("get of a key without a value ends with %d, want 1: %s", code, out)

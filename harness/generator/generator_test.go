@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"cartwheel/harness"
@@ -226,13 +227,13 @@ func TestReserveConfinesOperationsToTheirThreads(t *testing.T) {
 	seen := make(map[string]bool)
 	for _, op := range gentest.Invocations(h) {
 		if want[op.Process%threads] != op.Key {
-			t.Fatalf("process %d does %s", op.Process, op.Key)
+			t.Fatalf("process %d does %s, want %s", op.Process, op.Key, want[op.Process%threads])
 		}
 		seen[op.Key] = true
 	}
 
 	if len(seen) != 3 {
-		t.Fatalf("only %v ran", seen)
+		t.Fatalf("only %v ran, want all 3", seen)
 	}
 }
 
@@ -372,8 +373,8 @@ func TestGeneratorsAreValues(t *testing.T) {
 		}
 
 		second, err := gentest.Simulate(g, o)
-		if err != nil || !reflect.DeepEqual(first, second) {
-			t.Fatalf("the second run differs: %v\n%v\n%v", err, first, second)
+		if diff := cmp.Diff(first, second); err != nil || diff != "" {
+			t.Fatalf("second run, error %v (-want +got):\n%s", err, diff)
 		}
 		if len(gentest.Invocations(first)) >= 10000 {
 			t.Fatal("a bounded generator did not end")

@@ -71,10 +71,10 @@ func TestReplayLastsUntilEndTime(t *testing.T) {
 	g := generator.Replay(nil, time.Second, countingMemory{})
 	c := harness.GenContext{Free: []int{0}, All: []int{0}}
 	if d, _ := g.Next(c); d.State != harness.Pending || d.At != time.Second {
-		t.Errorf("at the start: %+v", d)
+		t.Errorf("at the start: %+v; want pending until 1s", d)
 	}
 	c.Time = time.Second
 	if d, _ := g.Next(c); d.State != harness.Done {
-		t.Errorf("at the end: %+v", d)
+		t.Errorf("at the end: %+v; want done", d)
 	}
 }

@@ -113,7 +113,7 @@ func TestEveryGuideWorksAsItIsTyped(t *testing.T) {
 	must := func(t *testing.T, in, commands string) string {
 		out, code := shell(t, in, commands, "COPY="+folder)
 		if code != 0 {
-			t.Fatalf("%s\n%s", commands, out)
+			t.Fatalf("%s, want exit code 0, got %d\n%s", commands, code, out)
 		}
 		return out
 	}

@@ -5,12 +5,12 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
-	"reflect"
 	"strings"
 	"sync"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"cartwheel/harness"
@@ -39,7 +39,7 @@ func TestWriterNumbersLinesAndNeverGoesBackInTime(t *testing.T) {
 
 	ops, notes, err := Read(&buf)
 	if err != nil || len(notes) != 0 {
-		t.Fatalf("read: %v, notes %v", err, notes)
+		t.Fatalf("read: %v, notes %v; want neither", err, notes)
 	}
 
 	for i, want := range []time.Duration{5, 5, 9} {
@@ -218,10 +218,10 @@ func TestReadInvertsWrite(t *testing.T) {
 		}
 		got, notes, err := Read(&buf)
 		if err != nil || len(notes) > 0 {
-			t.Fatalf("read: %v, notes %v", err, notes)
+			t.Fatalf("read: %v, notes %v; want neither", err, notes)
 		}
-		if !reflect.DeepEqual(got, want) {
-			t.Fatalf("got %+v\nwant %+v", got, want)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Fatalf("history (-want +got):\n%s", diff)
 		}
 	})
 }

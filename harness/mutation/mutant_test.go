@@ -6,10 +6,11 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
@@ -50,8 +51,8 @@ func TestParseReadsFieldsAndEdits(t *testing.T) {
 			{File: "b.go", From: "one\ntwo", To: "three"},
 		},
 	}
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("mutant, error %v (-want +got):\n%s", err, diff)
 	}
 }
 

@@ -8,12 +8,13 @@ import (
 	"flag"
 	"fmt"
 	"os"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 )
@@ -108,7 +109,7 @@ func TestControlGoesThroughEveryRunOfAMutant(t *testing.T) {
 	}, Runs: 3}, func(_ context.Context, tr Trial) (harness.Result, error) {
 		switch {
 		case (tr.Overlay == "") != (tr.Mutant == Control):
-			t.Errorf("%s has overlay %q", tr.Mutant, tr.Overlay)
+			t.Errorf("%s has overlay %q, want one for all but the control", tr.Mutant, tr.Overlay)
 		case tr.Mutant == "M1" && tr.Seed == 8:
 			return result(harness.Invalid, "lost-writes", "lost-write"), nil
 		}
@@ -291,8 +292,8 @@ func TestMatrixIsWrittenAsTextAndJSON(t *testing.T) {
 	}
 
 	var back Matrix
-	if err := json.Unmarshal(data.Bytes(), &back); err != nil || !reflect.DeepEqual(back, x) {
-		t.Errorf("got %+v, %v\nwant %+v", back, err, x)
+	if err := json.Unmarshal(data.Bytes(), &back); err != nil || !cmp.Equal(back, x) {
+		t.Errorf("decoded matrix, error %v (-want +got):\n%s", err, cmp.Diff(x, back))
 	}
 }
 
@@ -426,8 +427,8 @@ func TestPartOfTheCatalogueIsPublished(t *testing.T) {
 		{Mutant: all[0], Killed: true},
 		{Mutant: all[1], Killed: true},
 	}, Control: before.Control[:1]}
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("result, error %v (-want +got):\n%s", err, diff)
 	}
 
 	page, err := got.Document()

@@ -20,7 +20,7 @@ func TestLinesStayBelowWhatIsPrinted(t *testing.T) {
 	log.Draw([]string{"a"})
 	log.Print("news\n")
 	if got := out.String(); got != "news\n" {
-		t.Errorf("a log got %q", got)
+		t.Errorf("a log got %q, want only the news", got)
 	}
 }
 
@@ -30,7 +30,7 @@ func TestTheEnvironmentCanAskForPlainOutput(t *testing.T) {
 		environment := map[string]string{name: value}
 		w := Plain(&out, func(n string) (string, bool) { v, ok := environment[n]; return v, ok })
 		if plain := w != &out; plain != (name == "NO_COLOR" || name == "CI") {
-			t.Errorf("%s=%s: hidden %t", name, value, plain)
+			t.Errorf("%s=%s: hidden %t; want true only for NO_COLOR and CI", name, value, plain)
 		}
 	}
 }

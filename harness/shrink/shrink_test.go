@@ -177,7 +177,7 @@ func TestNoCaseRunsTwice(t *testing.T) {
 			return containsAll(c, puts, faults), nil
 		}})
 		if err != nil || out.Tries != len(seen) {
-			t.Errorf("%d tries of %d cases, %v", out.Tries, len(seen), err)
+			t.Errorf("%d tries of %d cases, %v; want one try a case", out.Tries, len(seen), err)
 		}
 	})
 }
@@ -223,7 +223,8 @@ func TestSearchEndsWithItsBudget(t *testing.T) {
 			out, err := Shrink(ctx, sixtyStepCase(), o)
 			if err != nil || out.Minimal || judged != c.judged ||
 				!containsAll(out.Case, []int{10, 50}, nil) || len(out.Case.Steps) == 60 {
-				t.Errorf("got %+v after %d judgements, %v", out, judged, err)
+				t.Errorf("got %+v after %d judgements, %v; want a smaller case with steps 10 and 50, not minimal, after %d",
+					out, judged, err, c.judged)
 			}
 		})
 	}
@@ -254,7 +255,7 @@ func TestJudgeErrorEndsTheSearch(t *testing.T) {
 		return judged < 3, nil
 	}})
 	if !errors.Is(err, broken) || judged != 4 || out.Minimal || len(out.Case.Steps) == 60 {
-		t.Errorf("got %+v after %d judgements, %v", out, judged, err)
+		t.Errorf("got %+v after %d judgements, %v; want a smaller case and the error after 4", out, judged, err)
 	}
 }
 

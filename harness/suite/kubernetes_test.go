@@ -17,13 +17,13 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		return harness.Result{}, nil
 	})
 	if _, err := Run(ctx, Config{Cluster: "k8s"}, Hooks{}); err != nil || got.Store.Nodes != 5 {
-		t.Errorf("our store: %v, %+v", err, got)
+		t.Errorf("our store: %v, %+v; want 5 nodes", err, got)
 	}
 
 	_, err := Run(ctx, Config{Attach: pods, Target: "etcd", Client: "/bin/sh ./c.sh"}, Hooks{})
 	if err != nil || got.Store.Port != 2379 || !slices.Contains(got.Files, "c.sh") ||
 		slices.Contains(got.Files, "/bin/sh") {
-		t.Errorf("another store: %v, %+v", err, got)
+		t.Errorf("another store: %v, %+v; want port 2379, and c.sh without /bin/sh among the files", err, got)
 	}
 
 	for _, k := range []Config{

@@ -64,7 +64,7 @@ func TestFlakyLinksOfAThirdPartyStoreReachEveryNode(t *testing.T) {
 		for _, leader := range nodes {
 			if len(f.Links) != 8 ||
 				!slices.ContainsFunc(f.Links, func(l harness.Link) bool { return l.From == leader }) {
-				t.Errorf("%s is the leader: %v", leader, f.Links)
+				t.Errorf("%s is the leader: %v; want 8 links, some from the leader", leader, f.Links)
 			}
 		}
 	}

@@ -83,11 +83,13 @@ func checkShrinkAndReplay(t *testing.T, clusterKind string) {
 	size := got.Outcome.Case.Size()
 	if got.Kind != "not-linearizable" || got.Result.Verdict != harness.Invalid || size.Steps > 4 ||
 		size.Threads > 2 || got.From.Steps < 50 || got.Outcome.Minimal {
-		t.Fatalf("got %s %s: from %s to %s", got.Checker, got.Kind, got.From, size)
+		t.Fatalf("got %s %s: from %s to %s; want not-linearizable, from at least 50 steps to at most 4 in 2 threads",
+			got.Checker, got.Kind, got.From, size)
 	}
 	if p := got.Result.Plan; p.World != clusterKind || p.Suite != "register-weak-shrunk" ||
 		p.Repeat != "bin/cartwheel shrink --budget 0s --mutant M0 "+Quoted(got.Result.Dir) {
-		t.Errorf("world %q, suite %q, repeat %q", p.World, p.Suite, p.Repeat)
+		t.Errorf("world %q, suite %q, repeat %q; want %q, register-weak-shrunk and a shrink command",
+			p.World, p.Suite, p.Repeat, clusterKind)
 	}
 
 	for _, file := range []string{"history.jsonl", "verdict.json", "index.html", trace.File, trial.File} {

@@ -20,7 +20,7 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 	for _, name := range Workloads() {
 		w, err := Workload(name)
 		if err != nil || w.Name != name {
-			t.Errorf("workload %q: got %q, %v", name, w.Name, err)
+			t.Errorf("workload %q: got %q, %v; want that name", name, w.Name, err)
 		}
 		if w.Generator == nil || w.Invoke == nil || len(w.Checkers) == 0 {
 			t.Errorf("workload %q: lacks a generator, an invoke or checkers", name)
@@ -38,7 +38,7 @@ func TestEveryWorkloadAndNemesisNameResolves(t *testing.T) {
 	for _, name := range Nemeses() {
 		n, err := Nemesis(name)
 		if err != nil || n.Name() != name {
-			t.Errorf("nemesis %q: got %v, %v", name, n, err)
+			t.Errorf("nemesis %q: got %v, %v; want that name", name, n, err)
 		}
 	}
 
@@ -84,7 +84,7 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 
 	for _, list := range []string{"kill=", "none=one", "kill=one+"} {
 		if err := Check(Config{Nemesis: list}); !errors.Is(err, ErrConfig) {
-			t.Errorf("got %v for nemesis %q", err, list)
+			t.Errorf("got %v for nemesis %q, want ErrConfig", err, list)
 		}
 	}
 	if err := Check(Config{Image: "store", Overlay: "bug.json"}); !errors.Is(err, ErrConfig) {

@@ -14,6 +14,8 @@ import (
 	"testing/synctest"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/shrink"
@@ -93,7 +95,7 @@ func runLosingWrites(t *testing.T, m Made) string {
 		Results: t.TempDir(),
 	}, Hooks{})
 	if n := len(res.Plan.Schedule); err != nil || res.Verdict != harness.Invalid || n < 3 {
-		t.Fatalf("got %s with %d faults, %v: %v", res.Verdict, n, err, res.Reasons)
+		t.Fatalf("got %s with %d faults, %v: %v; want invalid with at least 3", res.Verdict, n, err, res.Reasons)
 	}
 	return res.Dir
 }
@@ -105,19 +107,21 @@ func TestThirdPartyRunIsCheckedAndReplayed(t *testing.T) {
 		for _, part := range []string{"", "core-1.jsonl"} { // an excerpt uses the run's model
 			res, _, err := CheckStored(t.Context(), filepath.Join(dir, part), "", time.Minute)
 			if err != nil || res.Verdict != harness.Invalid || res.Findings[0].Checker != "register" {
-				t.Errorf("%q judged again: %s, %v: %v", part, res.Verdict, err, res.Reasons)
+				t.Errorf("%q judged again: %s, %v: %v; want invalid by the register checker",
+					part, res.Verdict, err, res.Reasons)
 			}
 		}
 
 		_, _, err := CheckStored(t.Context(), dir, "cart", time.Minute)
 		if !isUsageError(err, "the run is of register") {
-			t.Errorf("judged as carts: %v", err)
+			t.Errorf("judged as carts: %v; want a usage error that names the workload", err)
 		}
 
 		got, err := Replay(t.Context(), Replaying{Path: dir, Made: m})
 		if err != nil || got.Result.Verdict != harness.Invalid || got.Inexact == "" ||
 			len(got.Result.Faults) != len(got.Stored.Schedule) {
-			t.Errorf("played again: %s, %v: %+v", got.Result.Verdict, err, got.Result.Faults)
+			t.Errorf("played again: %s, %v: %+v; want an inexact, invalid replay of all faults",
+				got.Result.Verdict, err, got.Result.Faults)
 		}
 
 		_, err = Replay(t.Context(), Replaying{Path: dir})
@@ -151,7 +155,7 @@ func TestThirdPartyRunIsShrunkOnItsNodes(t *testing.T) {
 		shrinking.Budget = 0
 		again, err := Shrink(t.Context(), shrinking)
 		if err != nil || again.Outcome.Tries != 1 || again.Outcome.Case.Size() != size {
-			t.Errorf("played again: %v, %+v", err, again.Outcome)
+			t.Errorf("played again: %v, %+v; want 1 try and %s", err, again.Outcome, size)
 		}
 	})
 }
@@ -197,7 +201,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		}
 	}
 	if len(faults) < 2 {
-		t.Errorf("got %d faults", len(faults))
+		t.Errorf("got %d faults, want at least 2", len(faults))
 	}
 
 	for settings, says := range map[string]string{
@@ -252,7 +256,7 @@ read none
 
 	write(second)
 	if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.commandLine() != p.Repeat {
-		t.Errorf("moved here: %v, %s", err, got.commandLine())
+		t.Errorf("moved here: %v, %s; want %s", err, got.commandLine(), p.Repeat)
 	}
 }
 
@@ -299,8 +303,8 @@ func TestStoredTestRoundTrips(t *testing.T) {
 		}
 		again, _ := storeTestRun(t, got.toConfig())
 		again.Repeat, again.Terms.Prefix = p.Repeat, p.Terms.Prefix
-		if !reflect.DeepEqual(again, p) {
-			t.Errorf("%s, from its plan:\ngot  %+v\nwant %+v", name, again, p)
+		if diff := cmp.Diff(p, again); diff != "" {
+			t.Errorf("%s, from its plan (-want +got):\n%s", name, diff)
 		}
 	}
 
@@ -308,7 +312,7 @@ func TestStoredTestRoundTrips(t *testing.T) {
 	terms := harness.Terms{Promise: harness.Linearizable, Where: where}
 	got, err := loadStoredJob(t.TempDir(), harness.Plan{Terms: terms}, Made{})
 	if err != nil || !reflect.DeepEqual(got.Where, where) {
-		t.Errorf("attached: got %+v, %v", got, err)
+		t.Errorf("attached: got %+v, %v; want the cluster %+v", got, err, where)
 	}
 
 	terms.Where = harness.Where{}

@@ -145,7 +145,7 @@ func TestFaultsThatNeedMoreNodesAreLeftOut(t *testing.T) {
 			t.Errorf("%s on three nodes: %s, want %s", list, got, want)
 		}
 		if got := Fitting(list, 5); got != list {
-			t.Errorf("%s on five nodes: %s", list, got)
+			t.Errorf("%s on five nodes: %s; want it unchanged", list, got)
 		}
 	}
 }

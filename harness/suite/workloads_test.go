@@ -62,7 +62,7 @@ func TestGoldenWorkloads(t *testing.T) {
 			t.Fatal(err)
 		}
 		if w.Name != name || w.Doc == "" {
-			t.Errorf("%s calls itself %q: %q", name, w.Name, w.Doc)
+			t.Errorf("%s calls itself %q: %q; want the same name and a description", name, w.Name, w.Doc)
 		}
 		title := "`" + name + "`"
 		if w.Control {

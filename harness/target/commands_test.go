@@ -54,7 +54,7 @@ func TestReadyAndQuiescentCommands(t *testing.T) {
 
 		reached := s.Target(Run{Shell: scriptedShell{"ping n2": {"joining", 1}}})
 		if _, roles := reached.(harness.RoleFinder); roles != (name == "with a leader") {
-			t.Errorf("%s: has roles: %v", name, roles)
+			t.Errorf("%s: has roles: %v; want roles only with a leader", name, roles)
 		}
 		if err := reached.Ready(t.Context(), c, "n2"); err == nil || err.Error() != "the ready command: joining" {
 			t.Errorf("%s: got %v, want \"the ready command: joining\"", name, err)

@@ -24,7 +24,7 @@ func TestGoldenFindings(t *testing.T) {
 
 	rows, err := findings.Load("builtin/reproduced.json")
 	if err != nil || len(rows) != len(all) {
-		t.Errorf("%d findings have %d records: %v", len(all), len(rows), err)
+		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}
 
 	const columns = " | what the test found | source | reproduced in | the test passes with |\n" +

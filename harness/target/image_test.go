@@ -62,7 +62,7 @@ func TestVersionPrefixMatchesPatchReleases(t *testing.T) {
 		"3": true, "3.4": true, "v3.4": true, "3.4.23": true, "3.4.2": false, "3.5": false,
 	} {
 		if got := matchesVersion("3.4.23", wanted); got != want {
-			t.Errorf("3.4.23 within %s: got %t", wanted, got)
+			t.Errorf("3.4.23 within %s: got %t; want %t", wanted, got, want)
 		}
 	}
 }

@@ -38,7 +38,8 @@ func TestNoClientFollowsARedirect(t *testing.T) {
 					_, get := c.Get(t.Context(), "k", harness.ReadOptions{})
 					_, put := c.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 					if err := c.Close(); get == nil || put == nil || err != nil {
-						t.Errorf("%v: get: %v, put: %v, close: %v", settings, get, put, err)
+						t.Errorf("%v: get: %v, put: %v, close: %v; want only get and put to fail",
+							settings, get, put, err)
 					}
 				}
 			})

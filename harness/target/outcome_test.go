@@ -135,7 +135,8 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 			client := c.open(c.address)
 			_, err := client.Put(ctx, "k", "v", nil, harness.WriteOptions{})
 			if (err != nil) != c.fails || harness.Definite(err) != c.definite {
-				t.Errorf("got %v, definite %t", err, harness.Definite(err))
+				t.Errorf("got %v, definite %t; want failure %t, definite %t",
+					err, harness.Definite(err), c.fails, c.definite)
 			}
 			if err := client.Close(); err != nil {
 				t.Error(err)

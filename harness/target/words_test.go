@@ -29,7 +29,7 @@ func TestCommandIsNotSplitInsideATemplate(t *testing.T) {
 			line, want = line+" "+argument[0], append(want, argument[1])
 		}
 		if err := got.UnmarshalText([]byte(line)); err != nil || !slices.Equal(got, want) {
-			t.Fatalf("seed %d: %s gives %q, %v", seed, line, got, err)
+			t.Fatalf("seed %d: %s gives %q, %v; want %q", seed, line, got, err, want)
 		}
 	}
 

@@ -4,11 +4,12 @@ import (
 	"math/rand/v2"
 	"os"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 )
@@ -40,8 +41,8 @@ func TestWriteAndLoadRoundTrip(t *testing.T) {
 	}
 
 	got, err := Load(dir)
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, %v\nwant %+v", got, err, want)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Errorf("trace, error %v (-want +got):\n%s", err, diff)
 	}
 	if got, err := Load(t.TempDir()); got != nil || err != nil {
 		t.Errorf("a folder without a trace: got %v, %v", got, err)
@@ -68,8 +69,8 @@ func TestSortIsDeterministic(t *testing.T) {
 	for range 20 {
 		rnd.Shuffle(len(got), func(i, j int) { got[i], got[j] = got[j], got[i] })
 		Sort(got)
-		if !reflect.DeepEqual(got, want) {
-			t.Fatalf("the order depends on what it was before:\n%v\n%v", got, want)
+		if diff := cmp.Diff(want, got); diff != "" {
+			t.Fatalf("the order depends on what it was before (-want +got):\n%s", diff)
 		}
 	}
 }

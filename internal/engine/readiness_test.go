@@ -95,6 +95,6 @@ func TestSecretsAreMaskedInTheLogsOfNodes(t *testing.T) {
 	}
 	err := maskLogs(dir, map[string]string{"A": "s3cret"})
 	if got, _ := os.ReadFile(log); err != nil || string(got) != "a ***\n"+filler+"***" {
-		t.Errorf("got %d bytes, %v", len(got), err)
+		t.Errorf("got %d bytes, %v; want the whole log with both secrets masked", len(got), err)
 	}
 }

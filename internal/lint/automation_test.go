@@ -187,7 +187,7 @@ func TestActionSearchesNewSeedsIfItHasABudget(t *testing.T) {
 		"GITHUB_RUN_NUMBER=7", "ARGUMENTS=--target etcd")
 	if !strings.HasPrefix(out, "hunt --attach cartwheel-test ") ||
 		!strings.HasSuffix(out, " --first 700000 --budget 1h --target etcd\n") {
-		t.Errorf("got %s", out)
+		t.Errorf("got %s, want an attached hunt from seed 700000 with the given arguments", out)
 	}
 }
 
@@ -219,12 +219,12 @@ func TestActionRefusesABaselineThatItCannotUse(t *testing.T) {
 func TestActionLeavesTheChoiceOfFilesToCompose(t *testing.T) {
 	out, _ := runStep(t, "test the store", "cartwheel", `echo "$@"`, "START=cartwheel", "FILE=")
 	if !strings.HasPrefix(out, "test --compose . ") {
-		t.Errorf("got %s", out)
+		t.Errorf("got %s, want a test of the compose file", out)
 	}
 	for _, step := range []string{"start the nodes", "stop the nodes"} {
 		out, _ := runStep(t, step, "docker", `echo "${COMPOSE_FILE-unset}" >&2`, "COMPOSE_FILE=")
 		if !strings.HasPrefix(out, "unset") {
-			t.Errorf("%s: COMPOSE_FILE is %q", step, out)
+			t.Errorf("%s: COMPOSE_FILE is %q; want it unset", step, out)
 		}
 	}
 }

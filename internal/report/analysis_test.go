@@ -55,7 +55,7 @@ func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {
 	lat := a.latencyRows()
 	if len(lat) != 2 || lat[0].Count != 3 || lat[0].Where != "outside faults" ||
 		lat[1].Max < ms(10) || lat[1].Max > ms(11) {
-		t.Errorf("got latencies %+v", lat)
+		t.Errorf("got latencies %+v, want 2 rows: 3 operations outside faults, and a maximum of 10ms", lat)
 	}
 }
 

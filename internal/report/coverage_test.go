@@ -5,6 +5,8 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 )
 
@@ -46,8 +48,8 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 	}
 
 	got := Coverage([]harness.Result{a, b, other})
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v\nwant %+v", got, want)
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("coverage (-want +got):\n%s", diff)
 	}
 
 	var table strings.Builder

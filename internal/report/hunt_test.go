@@ -114,7 +114,7 @@ func TestKnownFailureSaysIfItHadNoControl(t *testing.T) {
 		}}
 		if got := p.newNamedFailure(
 			hunt.Group{Kind: hunt.Kind{Name: "a under kill"}, Count: 1}).Notes; len(got) != notes {
-			t.Errorf("after %d runs: got %q", seeds, got)
+			t.Errorf("after %d runs: got %q; want %d notes", seeds, got, notes)
 		}
 	}
 }

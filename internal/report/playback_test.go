@@ -92,6 +92,6 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 		t.Error("anomalies are counted before the run is judged")
 	}
 	if p := playbackOf(t, w.Body.String()); !p.Live || len(p.Calls) < 200 {
-		t.Errorf("live %v, %d calls", p.Live, len(p.Calls))
+		t.Errorf("live %v, %d calls; want live with at least 200", p.Live, len(p.Calls))
 	}
 }

@@ -284,7 +284,7 @@ func TestPageOmitsSiblingsForStoreWithoutThem(t *testing.T) {
 	_, html := writeReport(t, res, f.lines)
 	_, body, _ := strings.Cut(html, "</style>")
 	if got := regexp.MustCompile(`(?i).{0,40}(sibling|context)`).FindString(body); got != "" {
-		t.Errorf("the page says %q", got)
+		t.Errorf("the page says %q, want no mention of siblings or contexts", got)
 	}
 }
 
@@ -369,7 +369,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	}
 	if !strings.HasPrefix(told.String(), "EXPECTED FAILURE: An acknowledged write was lost") ||
 		strings.Contains(told.String(), "INVALID") {
-		t.Errorf("the text says\n%s", &told)
+		t.Errorf("the text says\n%s\nwant EXPECTED FAILURE and no INVALID", &told)
 	}
 
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))

@@ -107,7 +107,7 @@ func TestForeignIndexFileIsNotOverwritten(t *testing.T) {
 		t.Error(err)
 	}
 	if page, err := os.ReadFile(file); err != nil || string(page) != "my page" {
-		t.Errorf("it became %.40q, %v", page, err)
+		t.Errorf("it became %.40q, %v; want it unchanged", page, err)
 	}
 }
 

@@ -21,7 +21,7 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 
 	p, ok := a.visibilityPlot()
 	if !ok || p.plot.X.Max != 3 || p.legend[0].Label != "measured on "+groupDigits(1010)+" gets" {
-		t.Fatalf("drawn %t, %+v to %v", ok, p.legend, p.plot.X.Max)
+		t.Fatalf("drawn %t, %+v to %v; want 1010 gets drawn to 3", ok, p.legend, p.plot.X.Max)
 	}
 	if first := p.plot.X.Tick.Marker.Ticks(0, 3)[0].Label; first != "4 ms" {
 		t.Errorf("the axis begins at %s, want 4 ms", first)

@@ -32,7 +32,7 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 	} {
 		r, _ := writeScaffold(t, newRepository(t, files{c.file: c.text}), "")
 		if (r.Client == "") != (c.user != "") {
-			t.Errorf("%q: got the client %q", c.text, r.Client)
+			t.Errorf("%q: got the client %q; want one only without a user", c.text, r.Client)
 		}
 		if c.user == "" {
 			continue

@@ -113,7 +113,8 @@ func TestEachTargetHasAWorkflowAtTheRoot(t *testing.T) {
 		text := readFileOrEmpty(filepath.Join(root, ".github/workflows", c.workflow+".yml"))
 		if !strings.Contains(text, "arguments: "+c.arguments+"\n") ||
 			!strings.Contains(text, "artifact: "+c.workflow+"\n") {
-			t.Errorf("%s has the workflow:\n%s", c.dir, text)
+			t.Errorf("%s has the workflow:\n%s\nwant the arguments %q and the artifact %q",
+				c.dir, text, c.arguments, c.workflow)
 		}
 		if _, again := writeScaffold(t, root, c.dir); again != nil {
 			t.Errorf("a second call created %q", again)

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"cartwheel/harness"
@@ -155,8 +156,8 @@ func TestPartitionShapesHaveTheirProperties(t *testing.T) {
 				seed := rapid.Uint64().Draw(t, "seed")
 				before := slices.Clone(nodes)
 				c := shape.draw(rand.New(rand.NewPCG(seed, 0)), nodes)
-				if !reflect.DeepEqual(nodes, before) {
-					t.Fatal("the caller's nodes were reordered")
+				if diff := cmp.Diff(before, nodes); diff != "" {
+					t.Fatalf("the caller's nodes were reordered (-want +got):\n%s", diff)
 				}
 				if err := shape.holds(nodes, c); err != nil {
 					t.Fatalf("%d nodes: %v\nlinks %v", len(nodes), err, c.Links)
@@ -165,8 +166,8 @@ func TestPartitionShapesHaveTheirProperties(t *testing.T) {
 					!reflect.DeepEqual(c.Links, slices.Compact(sortLinks(slices.Clone(c.Links)))) {
 					t.Fatalf("not sorted: %v %v", c.Side, c.Links)
 				}
-				if again := shape.draw(rand.New(rand.NewPCG(seed, 0)), nodes); !reflect.DeepEqual(c, again) {
-					t.Fatalf("the same seed gives %v and %v", c, again)
+				if again := shape.draw(rand.New(rand.NewPCG(seed, 0)), nodes); !cmp.Equal(c, again) {
+					t.Fatalf("second draw with the same seed (-want +got):\n%s", cmp.Diff(c, again))
 				}
 			})
 		})

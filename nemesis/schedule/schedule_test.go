@@ -8,6 +8,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"cartwheel/harness"
@@ -56,8 +57,8 @@ func TestDrawRespectsItsTiming(t *testing.T) {
 		}
 
 		again := Draw(rand.New(rand.NewPCG(seed, 0)), five, span, Timing{}, makers)
-		if !reflect.DeepEqual(fs, again) {
-			t.Fatal("the same seed gives another schedule")
+		if diff := cmp.Diff(fs, again); diff != "" {
+			t.Fatalf("second schedule with the same seed (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -114,8 +115,8 @@ func TestDecodeInvertsEncode(t *testing.T) {
 	}
 
 	got, err := Decode(data)
-	if err != nil || !reflect.DeepEqual(got, want) {
-		t.Fatalf("got %v, %v; want %v", got, err, want)
+	if diff := cmp.Diff(want, got); err != nil || diff != "" {
+		t.Fatalf("decoded schedule, error %v (-want +got):\n%s", err, diff)
 	}
 
 	plain, err := json.Marshal(want) // the encoding of other files in a run's folder
@@ -123,10 +124,10 @@ func TestDecodeInvertsEncode(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := Decode(plain); err != nil || !reflect.DeepEqual(got, want) {
-		t.Fatalf("plain JSON: got %v, %v", got, err)
+		t.Fatalf("plain JSON: got %v, %v; want %v", got, err, want)
 	}
 	if data, err := Encode(nil); err != nil || string(data) != "[]\n" {
-		t.Fatalf("encode nothing: %q, %v", data, err)
+		t.Fatalf("encode nothing: %q, %v; want an empty list", data, err)
 	}
 }
 
@@ -160,7 +161,7 @@ func TestGroupsAreAnotherWayToSayLinks(t *testing.T) {
 
 	both := `[{"id": "f1", "groups": [["n1"], ["n3"]], "links": [{"from": "n1", "to": "n3"}]}]`
 	if _, err := Decode([]byte(both)); err == nil || !strings.Contains(err.Error(), "links and groups") {
-		t.Errorf("links and groups: %v", err)
+		t.Errorf("links and groups: %v; want an error that names both", err)
 	}
 }
 

@@ -104,7 +104,7 @@ func TestFirstClientRequestLowersTheShare(t *testing.T) {
 	c := NewController(50*time.Millisecond, 0)
 	for _, at := range []time.Duration{time.Second, time.Hour} {
 		if share, limited := c.Share(at); share != ShareMax || limited {
-			t.Errorf("before: share %v, limited %t", share, limited)
+			t.Errorf("before: share %v, limited %t; want %v, false", share, limited, ShareMax)
 		}
 		c.Observe(at, time.Millisecond)
 		if share, limited := c.Share(at); share != initialShare || !limited {

@@ -157,7 +157,7 @@ func TestFailedReadsAreDefinite(t *testing.T) {
 	_, err := cl.Get(context.Background(), "k", store.ReadOptions{})
 	var e interface{ Definite() bool }
 	if !Definite(err) || !errors.As(err, &e) || !e.Definite() {
-		t.Errorf("got %v, definite %v", err, Definite(err))
+		t.Errorf("got %v, definite %v; want a definite failure", err, Definite(err))
 	}
 }
 
@@ -200,7 +200,7 @@ func TestWritesGetIDsAndElidedValuesAreFilledIn(t *testing.T) {
 	}
 
 	if len(seen) != 9 {
-		t.Errorf("%d names for 9 writes", len(seen))
+		t.Errorf("%d names for 9 writes, want 9", len(seen))
 	}
 	if !seen["\x00\x00\x00\x00\x00\x00\x00\x0a\x00\x00\x00\x00\x00\x00\x00\x0b"] {
 		t.Errorf("the options' draws were not used: %v", seen)
@@ -215,7 +215,7 @@ func TestClosedClientSendsNothing(t *testing.T) {
 	}
 	if _, err := cl.Put(context.Background(), "k", nil, nil, store.WriteOptions{}); !errors.Is(err, store.ErrClosed) ||
 		!Definite(err) || a.calls.Load() != 0 {
-		t.Errorf("got %v after %d calls", err, a.calls.Load())
+		t.Errorf("got %v after %d calls, want a definite ErrClosed after 0", err, a.calls.Load())
 	}
 }
 

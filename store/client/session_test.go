@@ -116,7 +116,7 @@ func TestSessionRefusesKeysBeyondItsLimit(t *testing.T) {
 
 	if _, err := s.Get(context.Background(), "one more", store.ReadOptions{}); !errors.Is(err, store.ErrInvalid) ||
 		a.calls.Load() != SessionKeysMax {
-		t.Errorf("got %v after %d calls", err, a.calls.Load())
+		t.Errorf("got %v after %d calls, want ErrInvalid after %d", err, a.calls.Load(), SessionKeysMax)
 	}
 	if _, err := s.Get(context.Background(), "0", store.ReadOptions{}); err != nil {
 		t.Errorf("a key that it remembers: %v", err)

@@ -215,7 +215,7 @@ func TestCRDTHelpers(t *testing.T) {
 
 	register := faultFreeClient().Register("k")
 	if v, found, err := register.Get(ctx); v != nil || found || err != nil {
-		t.Errorf("never set: %q, %v, %v", v, found, err)
+		t.Errorf("never set: %q, %v, %v; want nothing", v, found, err)
 	}
 
 	must(register.Set(ctx, []byte("a")))
@@ -247,7 +247,7 @@ func TestClientChangesAKeyAsOneAuthor(t *testing.T) {
 		c.keepAuthor(store.Key(fmt.Sprint(i)), crdt.Author{Made: 1})
 	}
 	if len(c.authors) > AuthorsMax {
-		t.Errorf("remembers %d authors", len(c.authors))
+		t.Errorf("remembers %d authors, want at most %d", len(c.authors), AuthorsMax)
 	}
 }
 
@@ -276,7 +276,7 @@ func TestGetOneResolvesSiblings(t *testing.T) {
 
 	// A value of another type is not overwritten.
 	if err := c.Cart("k").Add(context.Background(), "eggs", 1); !errors.Is(err, store.ErrInvalid) || len(k.puts) > 0 {
-		t.Errorf("got %v after %d puts", err, len(k.puts))
+		t.Errorf("got %v after %d puts, want ErrInvalid", err, len(k.puts))
 	}
 }
 

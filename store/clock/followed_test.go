@@ -59,7 +59,7 @@ func TestSkewTextRoundTrips(t *testing.T) {
 		got, err := ParseSkew(want.String())
 		if err != nil || !got.Since.Equal(want.Since) || got.Offset != want.Offset ||
 			got.Drift != want.Drift || got.Strobe != want.Strobe {
-			t.Fatalf("%+v became %+v, %v", want, got, err)
+			t.Fatalf("%+v became %+v, %v; want the same", want, got, err)
 		}
 	})
 }

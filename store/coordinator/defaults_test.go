@@ -2,11 +2,12 @@ package coordinator
 
 import (
 	"errors"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/store"
 	"cartwheel/store/ring"
@@ -57,8 +58,8 @@ func TestReadOptionPrecedence(t *testing.T) {
 		},
 	} {
 		got, err := requestDefaults{bucket: c.bucket, n: 3, r: 2, w: 2}.resolveReadOptions(c.in)
-		if err != nil || !reflect.DeepEqual(got, c.want) {
-			t.Errorf("%s: got %+v, %v; want %+v", c.name, got, err, c.want)
+		if diff := cmp.Diff(c.want, got); err != nil || diff != "" {
+			t.Errorf("%s: options, error %v (-want +got):\n%s", c.name, err, diff)
 		}
 	}
 }
@@ -88,7 +89,7 @@ func TestWriteOptionPrecedence(t *testing.T) {
 		W: 1, DW: 2, PW: 1,
 		NodeConfirms: 3,
 	}); got.Acks != 2 || got.Owners != 1 || got.Nodes != 3 {
-		t.Errorf("waits for %+v", got)
+		t.Errorf("waits for %+v, want 2 acks, 1 owner and 3 nodes", got)
 	}
 }
 

@@ -323,7 +323,7 @@ func TestLeavingNodeDoesNotCoordinateWrites(t *testing.T) {
 					t.Errorf("forwarded by a node with an old layout: %v", err)
 				}
 				if got := tc.describeData(c.self); got != "" {
-					t.Errorf("it holds %q", got)
+					t.Errorf("it holds %q, want nothing", got)
 				}
 			})
 		})

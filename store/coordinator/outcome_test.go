@@ -60,6 +60,6 @@ func TestUnmetConditionsCountOnlyNodesThatAreUp(t *testing.T) {
 	}
 
 	if got := names(changing.owners()) + " | " + names(changing.fallbacks()); got != "a b c d | e" {
-		t.Errorf("two versions joined: %s", got)
+		t.Errorf("two versions joined: %s; want the owners a to d and the fallback e", got)
 	}
 }

@@ -368,7 +368,7 @@ func (c *testCluster) checkToken(res store.ReadResult) {
 		c.t.Errorf("the hint is %q, no owner", token.Hint)
 	}
 	if res.Meta.Siblings != len(res.Siblings) {
-		c.t.Errorf("meta says %d siblings", res.Meta.Siblings)
+		c.t.Errorf("meta says %d siblings, want %d", res.Meta.Siblings, len(res.Siblings))
 	}
 }
 
@@ -443,7 +443,7 @@ func TestOptionsOfAGetAreChecked(t *testing.T) {
 			}
 		}
 		if _, err := c.c.Get(context.Background(), "", store.ReadOptions{}); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("empty key: got %v", err)
+			t.Errorf("empty key: got %v; want ErrInvalid", err)
 		}
 	})
 }
@@ -461,10 +461,10 @@ func TestCloseEndsReads(t *testing.T) {
 		synctest.Wait()
 		began := time.Now()
 		if err := c.c.Close(); err != nil || time.Since(began) != 0 {
-			t.Errorf("close took %v: %v", time.Since(began), err)
+			t.Errorf("close took %v: %v; want no wait", time.Since(began), err)
 		}
 		if err := <-failed; !errors.Is(err, store.ErrNoQuorum) {
-			t.Errorf("the read got %v", err)
+			t.Errorf("the read got %v, want ErrNoQuorum", err)
 		}
 	})
 }

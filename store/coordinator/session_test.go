@@ -131,7 +131,7 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 					meta = unmet.Meta
 				}
 				if (meta.Rounds > 0) != c.askedWide {
-					t.Errorf("asked again %d times: %+v", meta.Rounds, meta)
+					t.Errorf("asked again %d times: %+v; want further rounds: %t", meta.Rounds, meta, c.askedWide)
 				}
 				if got := values(res.Siblings); len(got) != len(c.values) || len(got) > 0 && got[0] != c.values[0] {
 					t.Errorf("got %q, want %q", got, c.values)

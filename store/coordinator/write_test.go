@@ -439,7 +439,8 @@ func TestForwarding(t *testing.T) {
 				}
 				_, err := tc.put("milk", store.WriteOptions{})
 				if (err == nil) != c.ok || (err != nil && store.Definite(err) != c.definite) {
-					t.Errorf("got %v, definite %v", err, store.Definite(err))
+					t.Errorf("got %v, definite %v; want success %t, definite %t",
+						err, store.Definite(err), c.ok, c.definite)
 				}
 				if got := tc.callLog(); got != c.tried {
 					t.Errorf("tried %q, want %q", got, c.tried)
@@ -519,11 +520,11 @@ func TestCancelledWriteStillReplicates(t *testing.T) {
 			t.Errorf("answered after %v, want 10ms", took)
 		}
 		if !errors.Is(err, context.DeadlineExceeded) || store.Definite(err) {
-			t.Errorf("got %v, definite %v", err, store.Definite(err))
+			t.Errorf("got %v, definite %v; want an indefinite DeadlineExceeded", err, store.Definite(err))
 		}
 		time.Sleep(time.Second)
 		if c.describeData(1) != "1:milk" || c.describeData(2) != "2:milk" {
-			t.Errorf("owners hold %q and %q", c.describeData(1), c.describeData(2))
+			t.Errorf("owners hold %q and %q, want 1:milk and 2:milk", c.describeData(1), c.describeData(2))
 		}
 	})
 }
@@ -551,7 +552,7 @@ func TestCloseStoresHintsForUnreachedOwners(t *testing.T) {
 			t.Error(err)
 		}
 		if took := time.Since(began); took != 0 {
-			t.Errorf("close took %v", took)
+			t.Errorf("close took %v, want no wait", took)
 		}
 		if err := <-failed; err == nil || store.Definite(err) {
 			t.Errorf("the put in flight got %v", err)
@@ -579,7 +580,7 @@ func TestRequestsAboveTheLimitAreRefused(t *testing.T) {
 		synctest.Wait()
 		if _, err := c.put("bread", store.WriteOptions{}); !errors.Is(err, store.ErrOverloaded) ||
 			!store.Definite(err) {
-			t.Errorf("the ninth got %v", err)
+			t.Errorf("the ninth got %v, want a definite ErrOverloaded", err)
 		}
 		if got := c.c.Stats(); got.Refused != 1 || got.InFlight != 8 {
 			t.Errorf("stats %+v, want 1 refused and 8 in flight", got)

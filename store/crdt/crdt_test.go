@@ -183,7 +183,7 @@ func TestRegisterOrdersByCausalityThenTimestamp(t *testing.T) {
 	}
 
 	if v, ok := (Register{}).Value(); ok || v != nil {
-		t.Errorf("never set: %q", v)
+		t.Errorf("never set: %q; want nothing", v)
 	}
 	if len(answer.Encode()) > len(first.Encode())+10 {
 		t.Errorf("a register grows with its history: %d bytes, then %d", len(first.Encode()), len(answer.Encode()))

@@ -71,7 +71,7 @@ func TestAuthorityCanBeReopened(t *testing.T) {
 
 	for _, name := range []string{"", "ca", "../n3"} {
 		if _, err := open().Issue(name, nil, year); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("a certificate named %q: %v", name, err)
+			t.Errorf("a certificate named %q: %v; want ErrInvalid", name, err)
 		}
 	}
 }

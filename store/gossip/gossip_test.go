@@ -216,7 +216,7 @@ func TestWaitingNodeContactsEveryMember(t *testing.T) {
 		time.Sleep(time.Duration(len(nodes)) * 1250 * time.Millisecond)
 		for i, k := range nodes {
 			if got := k.g.Waiting(); !slices.Equal(got, members("n5")) {
-				t.Errorf("%d has seen %v waiting", i, got)
+				t.Errorf("%d has seen %v waiting, want n5", i, got)
 			}
 		}
 	})

@@ -217,7 +217,7 @@ func TestHintsAreDeliveredAfterRestart(t *testing.T) {
 
 		time.Sleep(5 * time.Second)
 		if got := hintCount(r); got != 0 {
-			t.Errorf("%d hints are left", got)
+			t.Errorf("%d hints are left, want none", got)
 		}
 
 		for key, s := range want {
@@ -355,7 +355,7 @@ func TestSlowHintDoesNotBlockOthers(t *testing.T) {
 		time.Sleep(10 * time.Second)
 		for key, s := range want {
 			if slow := p.slow[key]; p.has("n2", key, s) == slow {
-				t.Errorf("n2 has %q: %v, slow: %v", key, !slow, slow)
+				t.Errorf("n2 has %q: %v, slow: %v; want only the slow keys missing", key, !slow, slow)
 			}
 		}
 		if s := h.Stats(); hintCount(r) != 2 || s.Delivered != 8 || s.SetBack < 2 {

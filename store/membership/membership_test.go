@@ -324,14 +324,14 @@ func TestPlanIsCommittedOnceAndForOneVersion(t *testing.T) {
 	k := open(t, &fakeDisk{}, initialHistory(t))
 	p := NewPlanner("n1", k, func() []store.Member { return nil })
 	if _, err := p.Commit(t.Context(), 2); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("nothing is planned: %v", err)
+		t.Errorf("nothing is planned: %v; want ErrInvalid", err)
 	}
 	if _, err := p.Stage([]Wish{{Kind: Join, Node: "n4", Address: "a:1"}}); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := p.Commit(t.Context(), 3); !errors.Is(err, transition.ErrVersion) ||
 		!strings.Contains(err.Error(), "'plan'") {
-		t.Errorf("for another version: %v", err)
+		t.Errorf("for another version: %v; want ErrVersion with the advice to plan", err)
 	}
 
 	v, err := p.Commit(t.Context(), 2)

@@ -190,7 +190,7 @@ func TestRootsOfManyTreesAreCompared(t *testing.T) {
 				t.Errorf("the other way round: got %v, want %v", got, c.want)
 			}
 			if equal := SumRoots(c.a) == SumRoots(c.b); equal != (c.want == nil) {
-				t.Errorf("sums equal: %v", equal)
+				t.Errorf("sums equal: %v; want the opposite", equal)
 			}
 		})
 	}

@@ -78,7 +78,7 @@ func TestBackgroundWorkIsThrottledWhileClientsAreSlow(t *testing.T) {
 		for _, id := range five {
 			st, err := c.admin(id).Status(ctx)
 			if err != nil || st.Hints > 0 {
-				t.Errorf("%s holds %d hints, %v", id, st.Hints, err)
+				t.Errorf("%s holds %d hints, %v; want none", id, st.Hints, err)
 			}
 			if got := share(id); got != admission.ShareMax {
 				t.Errorf("%s has %d slices with no foreground, want all %d", id, got, admission.ShareMax)
@@ -127,7 +127,7 @@ func TestSlowNodeThrottlesIncomingDeliveries(t *testing.T) {
 		count := func(id store.NodeID, name string) uint64 {
 			st, err := c.admin(id).Status(context.Background())
 			if err != nil || st.Hints > 0 {
-				t.Errorf("%s holds %d hints, %v", id, st.Hints, err)
+				t.Errorf("%s holds %d hints, %v; want none", id, st.Hints, err)
 			}
 			return st.Counters["admission_"+name]
 		}
@@ -164,7 +164,7 @@ func TestThrottledNodeClosesPromptly(t *testing.T) {
 			began := time.Now()
 			c.stop(id)
 			if took := time.Since(began); took > 2*time.Second {
-				t.Errorf("%s took %v to end", id, took)
+				t.Errorf("%s took %v to end, want at most 2s", id, took)
 			}
 		}
 	})

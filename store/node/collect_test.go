@@ -202,7 +202,7 @@ func TestWriteDuringCollectionStays(t *testing.T) {
 			time.Sleep(time.Minute)
 			c.waitUntilSettled()
 			if got := values(c.agreedState(key).Siblings); !slices.Equal(got, []string{"new"}) {
-				t.Errorf("after %d: replicas hold %q", after, got)
+				t.Errorf("after %d: replicas hold %q; want new", after, got)
 			}
 		})
 	}
@@ -405,7 +405,7 @@ func (c *cluster) checkFenced(back store.NodeID, key store.Key, owners []store.N
 		}
 	}
 	if st, err := c.admin(back).Status(context.Background()); err != nil || st.Fault == "" {
-		c.t.Errorf("%s says of itself %q, %v", back, st.Fault, err)
+		c.t.Errorf("%s says of itself %q, %v; want a fault", back, st.Fault, err)
 	}
 }
 
@@ -427,7 +427,7 @@ func TestRolledBackDiskDoesNotResurrectValues(t *testing.T) {
 
 		read, err := c.client(back).Get(context.Background(), key, store.ReadOptions{})
 		if err == nil && len(read.Siblings) > 0 {
-			t.Errorf("asked itself, %s shows %q", back, values(read.Siblings))
+			t.Errorf("asked itself, %s shows %q; want nothing", back, values(read.Siblings))
 		}
 
 		c.crash(back)
@@ -497,7 +497,7 @@ func TestDiskImageBetweenSweepsDoesNotResurrectValues(t *testing.T) {
 			}
 		}
 		if st, err := c.admin(fallback).Status(context.Background()); err != nil || st.Fault == "" {
-			t.Errorf("%s says of itself %q, %v", fallback, st.Fault, err)
+			t.Errorf("%s says of itself %q, %v; want a fault", fallback, st.Fault, err)
 		}
 	})
 }

@@ -106,7 +106,7 @@ func TestNodeWithDamagedFilesDoesNotHideWrites(t *testing.T) {
 				c.start(second)
 				c.waitUntilSettled()
 				if got := c.agreedState(key); fmt.Sprint(values(got.Siblings)) != "[milk]" {
-					t.Errorf("all hold %v", values(got.Siblings))
+					t.Errorf("all hold %v, want milk", values(got.Siblings))
 				}
 				if st, err := c.admin("n1").Status(ctx); err != nil || st.Damage != "" {
 					t.Errorf("still damaged: %q, %v", st.Damage, err)
@@ -149,7 +149,8 @@ func TestNewDiskIsFilledSoon(t *testing.T) {
 
 		st, err := c.admin("n1").Status(ctx)
 		if err != nil || !refused || st.Counters["transfer_copied"] < keys/10 {
-			t.Errorf("copied %d, refused reads: %v, %v", st.Counters["transfer_copied"], refused, err)
+			t.Errorf("copied %d, refused reads: %v, %v; want at least %d, and refused reads",
+				st.Counters["transfer_copied"], refused, err, keys/10)
 		}
 	})
 }

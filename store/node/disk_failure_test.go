@@ -108,13 +108,13 @@ func TestBitThatFlipsOnDiskIsRestored(t *testing.T) {
 		for i, id := range five {
 			res, err := c.client(id).Get(ctx, key, store.ReadOptions{})
 			if err != nil || fmt.Sprint(values(res.Siblings)) != "[milk]" {
-				t.Errorf("read %d through %s: %v, %v", i, id, values(res.Siblings), err)
+				t.Errorf("read %d through %s: %v, %v; want milk", i, id, values(res.Siblings), err)
 			}
 		}
 
 		c.waitUntilSettled()
 		if got := c.agreedState(key); fmt.Sprint(values(got.Siblings)) != "[milk]" {
-			t.Errorf("all hold %v", values(got.Siblings))
+			t.Errorf("all hold %v, want milk", values(got.Siblings))
 		}
 		if st, err := c.admin("n1").Status(ctx); err != nil || st.Counters["storage_restored"] != 1 {
 			t.Errorf("restored %d, %v; want 1", st.Counters["storage_restored"], err)

@@ -45,7 +45,7 @@ func TestDrainedNodeServesOnlyAsReplica(t *testing.T) {
 				Mode: store.Strict,
 			})
 			if err != nil || res.Meta.Hinted > 0 || res.Meta.Coordinator == "n1" {
-				t.Errorf("put through %s: %+v, %v", id, res.Meta, err)
+				t.Errorf("put through %s: %+v, %v; want no hints, and another coordinator than n1", id, res.Meta, err)
 			}
 		}
 
@@ -53,7 +53,7 @@ func TestDrainedNodeServesOnlyAsReplica(t *testing.T) {
 			t.Errorf("the drained node holds %v, %v", values(got.Siblings), err)
 		}
 		if st, err := c.admin("n1").Status(ctx); err != nil || !st.Draining {
-			t.Errorf("status: draining %t, %v", st.Draining, err)
+			t.Errorf("status: draining %t, %v; want true", st.Draining, err)
 		}
 
 		if d, err := c.admin("n1").Drain(ctx, true); err != nil || d.Draining {

@@ -61,16 +61,16 @@ func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
 
 		all := append([]store.Key{"user"}, append(want, "user;", "\xff\xff")...)
 		if got := listAllKeys(t, cl, "", 50); !slices.Equal(got, all) {
-			t.Errorf("all keys: got %q", got)
+			t.Errorf("all keys: got %q; want %q", got, all)
 		}
 
 		for prefix, want := range map[store.Key][]store.Key{"\xff": {"\xff\xff"}, "no": nil} {
 			if got := listAllKeys(t, cl, prefix, 10); !slices.Equal(got, want) {
-				t.Errorf("keys with %q: got %q", prefix, got)
+				t.Errorf("keys with %q: got %q; want %q", prefix, got, want)
 			}
 		}
 		if page, err := cl.List(ctx, "user:", "v", 0); err != nil || len(page.Keys) > 0 {
-			t.Errorf("behind the prefix: %v, %v", page, err)
+			t.Errorf("behind the prefix: %v, %v; want nothing", page, err)
 		}
 
 		for _, limit := range []int{-1, store.PageKeysMax + 1} {

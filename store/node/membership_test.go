@@ -177,7 +177,7 @@ func (l *clientLoad) stopAndCheck(nodes ...store.NodeID) {
 		}
 
 		if len(owners) != 3 {
-			l.c.t.Errorf("%s has owners %v", key, owners)
+			l.c.t.Errorf("%s has owners %v, want 3", key, owners)
 		}
 		total += len(items)
 	}

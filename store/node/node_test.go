@@ -230,7 +230,8 @@ func (c *cluster) agreedState(key store.Key) client.Copy {
 			first = got
 		}
 		if !slices.Equal(got.State, first.State) {
-			c.t.Errorf("%q: %s holds %s, %s holds %s", key, first.Node, first.Vector, got.Node, got.Vector)
+			c.t.Errorf("%q: %s holds %s, %s holds %s; want the same state",
+				key, first.Node, first.Vector, got.Node, got.Vector)
 		}
 	}
 	return first
@@ -260,7 +261,7 @@ func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
 					t.Fatalf("put %q on %s: %v", key, id, err)
 				}
 				if got := values(put.Siblings); !slices.Equal(got, []string{"milk"}) {
-					t.Errorf("put %q shows %q", key, got)
+					t.Errorf("put %q shows %q, want milk", key, got)
 				}
 				if _, err = a.Put(ctx, key, []byte("milk bread"), put.Context,
 					store.WriteOptions{Mode: mode}); err != nil {
@@ -277,7 +278,7 @@ func TestAnyNodeServesPutGetAndDelete(t *testing.T) {
 
 				got, err = a.Get(ctx, key, store.ReadOptions{Mode: mode})
 				if err != nil || !slices.Equal(values(got.Siblings), []string{"†"}) {
-					t.Errorf("get %q after delete: %q, %v", key, values(got.Siblings), err)
+					t.Errorf("get %q after delete: %q, %v; want a tombstone", key, values(got.Siblings), err)
 				}
 			}
 		}
@@ -327,7 +328,7 @@ func TestWritesOnBothSidesOfPartitionBecomeSiblings(t *testing.T) {
 		for _, id := range five {
 			got, err := c.client(id).Get(ctx, key, store.ReadOptions{})
 			if err != nil || !slices.Equal(values(got.Siblings), want) {
-				t.Errorf("get on %s: %q, %v", id, values(got.Siblings), err)
+				t.Errorf("get on %s: %q, %v; want %q", id, values(got.Siblings), err, want)
 			}
 		}
 	})
@@ -434,7 +435,7 @@ func TestCloseEndsRunningRequests(t *testing.T) {
 		c.start(list[0])
 		c.waitUntilSettled()
 		if got := values(c.agreedState(key).Siblings); !slices.Equal(got, []string{"v"}) {
-			t.Errorf("replicas hold %q", got)
+			t.Errorf("replicas hold %q, want v", got)
 		}
 	})
 }

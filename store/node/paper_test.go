@@ -33,7 +33,7 @@ func TestZoneMayFail(t *testing.T) {
 				}
 				if got, err := c.client(through).Get(ctx, key, store.ReadOptions{Mode: store.Strict}); err != nil ||
 					len(got.Siblings) == 0 {
-					t.Fatalf("get %q through %s: %v, %v", key, through, values(got.Siblings), err)
+					t.Fatalf("get %q through %s: %v, %v; want a value", key, through, values(got.Siblings), err)
 				}
 			}
 		}

@@ -71,7 +71,7 @@ func TestOnlyCopiesSurviveLossOfDatabases(t *testing.T) {
 					cl.waitUntilSettled()
 				}
 				if got := values(cl.agreedState("old").Siblings); !slices.Equal(got, []string{"put"}) {
-					t.Errorf("the owners have %q", got)
+					t.Errorf("the owners have %q, want put", got)
 				}
 			})
 		})
@@ -146,13 +146,13 @@ func TestOperatorEndsQuarantineOnTwoOwners(t *testing.T) {
 		for _, id := range three {
 			st, err := c.admin(id).Status(ctx)
 			if err != nil || slices.Contains(st.Quarantined, key) != (id != "n3") {
-				t.Errorf("%s reports %q as quarantined, %v", id, st.Quarantined, err)
+				t.Errorf("%s reports %q as quarantined, %v; want the key on all nodes but n3", id, st.Quarantined, err)
 			}
 		}
 
 		for _, id := range three {
 			if was, err := c.admin(id).AcceptLoss(ctx, key); err != nil || was != (id != "n3") {
-				t.Errorf("%s accepts the loss: %v, %v", id, was, err)
+				t.Errorf("%s accepts the loss: %v, %v; want true on all nodes but n3", id, was, err)
 			}
 		}
 

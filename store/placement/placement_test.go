@@ -173,7 +173,7 @@ func TestRefusedUpdateChangesNothing(t *testing.T) {
 		t.Errorf("got %v, want %v", err, sorry)
 	}
 	if !p.Now().Joined() || told != 1 {
-		t.Errorf("joined %t, told %d times", p.Now().Joined(), told)
+		t.Errorf("joined %t, told %d times; want true, once", p.Now().Joined(), told)
 	}
 }
 

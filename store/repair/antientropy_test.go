@@ -431,7 +431,7 @@ func TestSlowKeyDoesNotBlockLaterKeys(t *testing.T) {
 		for i, key := range keys {
 			if slow, repairedKeys := i == 7 ||
 				i == 8, w.record("n2", key).Equal(w.record("n1", key)); repairedKeys == slow {
-				t.Errorf("key %d: mended %v, slow %v", i, repairedKeys, slow)
+				t.Errorf("key %d: mended %v, slow %v; want all but the slow keys repaired", i, repairedKeys, slow)
 			}
 		}
 		if _, ok := a.LastClean("n2"); ok || a.Stats().Broken < 2 {

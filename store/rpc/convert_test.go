@@ -114,7 +114,7 @@ func TestWriteResultsCrossTheWire(t *testing.T) {
 		for i, v := range msg.Versions {
 			if elided := len(sent.Value) > 0 && want.Siblings[i].WriteID == sent.WriteID &&
 				!v.Tombstone && bytes.Equal(want.Siblings[i].Value, sent.Value); v.ValueElided != elided {
-				t.Fatalf("version %d: elided is %v", i, v.ValueElided)
+				t.Fatalf("version %d: elided is %v; want the opposite", i, v.ValueElided)
 			}
 		}
 	})
@@ -189,7 +189,7 @@ func TestReadsCrossTheWire(t *testing.T) {
 func TestNumbersDoNotWrap(t *testing.T) {
 	for _, n := range []int{-1, 1 << 32, 1<<32 + 2} {
 		if got := writeOptionsFromProto(writeOptionsToProto(store.WriteOptions{W: n})); got.W < 1<<20 {
-			t.Errorf("w %d arrived as %d", n, got.W)
+			t.Errorf("w %d arrived as %d, want at least 1<<20", n, got.W)
 		}
 	}
 }

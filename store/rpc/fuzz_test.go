@@ -35,7 +35,7 @@ func FuzzMessages(f *testing.F) {
 				again, err := PutOf(PutRequest(w))
 				if err != nil || again.Key != w.Key || again.WriteID != w.WriteID ||
 					string(again.Value) != string(w.Value) {
-					t.Errorf("%v became %v, %v", w, again, err)
+					t.Errorf("%v became %v, %v; want the same", w, again, err)
 				}
 			}
 		}
@@ -58,7 +58,7 @@ func FuzzMessages(f *testing.F) {
 		var failure storepb.QuorumFailure
 		if proto.Unmarshal(b, &failure) == nil {
 			if e := failureFromProto(&failure); e.Unwrap() != store.ErrNoQuorum {
-				t.Errorf("a failure became %v", e)
+				t.Errorf("a failure became %v, want ErrNoQuorum", e)
 			}
 		}
 

@@ -180,7 +180,7 @@ func TestUnmarkedErrorIsIndefinite(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			got := Decode(c.err)
 			if store.Definite(got) {
-				t.Errorf("%v is definite", got)
+				t.Errorf("%v is definite, want indefinite", got)
 			}
 			if Unanswered(c.err) != c.silent {
 				t.Errorf("unanswered is %v, want %v", !c.silent, c.silent)
@@ -197,7 +197,8 @@ func TestUnsentRequestIsDefiniteAndUnanswered(t *testing.T) {
 		sent := NotSent(status.Error(code, "connection refused"))
 		if err := Decode(sent); !errors.Is(err, store.ErrDown) || !store.Definite(err) ||
 			!Unanswered(sent) || Canceled(sent) {
-			t.Errorf("%v: got %v, definite %v, silent %v", code, err, store.Definite(err), Unanswered(sent))
+			t.Errorf("%v: got %v, definite %v, silent %v; want ErrDown, true, true",
+				code, err, store.Definite(err), Unanswered(sent))
 		}
 	}
 	if !Canceled(NotSent(status.Error(codes.Canceled, "gone"))) {

@@ -160,7 +160,7 @@ func TestDamagedArchiveIsDetected(t *testing.T) {
 
 	for n := range whole {
 		if err := read(whole[:n]); !errors.Is(err, store.ErrCorrupt) {
-			t.Errorf("cut to %d bytes: %v", n, err)
+			t.Errorf("cut to %d bytes: %v; want ErrCorrupt", n, err)
 		}
 		for bit := range 8 {
 			b := bytes.Clone(whole)

@@ -38,7 +38,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	closeReplica(t, r)
 
 	if err := RestoreBackup(d.fs, backup.Dir, "node"); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("restored over data: %v", err)
+		t.Errorf("restored over data: %v; want ErrInvalid", err)
 	}
 	// the directory of any stopped node is a valid backup
 	if err := RestoreBackup(d.fs, "node", "elsewhere"); err != nil {
@@ -75,7 +75,7 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 		t.Errorf("after a write and a merge: %v, amnesia %d", got, r.Stats().Amnesia)
 	}
 	if check := mustCheck(t, r); check.Drift()+check.Damaged > 0 {
-		t.Errorf("a check found %+v", check)
+		t.Errorf("a check found %+v, want no drift or damage", check)
 	}
 	closeReplica(t, r)
 	r = open(8)
@@ -175,7 +175,7 @@ func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 
 	b, err := r.Backup(ctx, "swept")
 	if err != nil || copied != 2 {
-		t.Fatalf("copied %d times, %v", copied, err)
+		t.Fatalf("copied %d times, %v; want 2", copied, err)
 	}
 
 	fs.between = nil
@@ -214,7 +214,7 @@ func TestBackupIsRefusedWhileTheHistoryKeepsChanging(t *testing.T) {
 
 	b, err := r.Backup(ctx, "never")
 	if !errors.Is(err, store.ErrWrongRing) || copied != backupTries {
-		t.Errorf("copied %d times, %v", copied, err)
+		t.Errorf("copied %d times, %v; want %d and ErrWrongRing", copied, err, backupTries)
 	}
 	if _, err := fs.Stat(b.Dir); err == nil {
 		t.Errorf("%s was left behind", b.Dir)

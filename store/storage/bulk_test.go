@@ -33,7 +33,7 @@ func TestHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 
 	closeReplica(t, r)
 	if err := r.KeepHistory(t.Context(), nil); !errors.Is(err, store.ErrClosed) {
-		t.Errorf("kept after close: %v", err)
+		t.Errorf("kept after close: %v; want ErrClosed", err)
 	}
 }
 
@@ -52,7 +52,7 @@ func TestMergeAllWritesOneBatch(t *testing.T) {
 		t.Fatalf("%d changed, %v; want 3", changed, err)
 	}
 	if changed, err := r.MergeAll(t.Context(), partitionOf("a"), states); changed != 0 || err != nil {
-		t.Fatalf("again: %d changed, %v", changed, err)
+		t.Fatalf("again: %d changed, %v; want 0", changed, err)
 	}
 	if batches-before != 1 {
 		t.Errorf("%d batches, want 1", batches-before)

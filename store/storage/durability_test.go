@@ -84,7 +84,7 @@ func TestPowerLossLosesOnlyBufferedWrites(t *testing.T) {
 		}
 
 		if check, err := r.CheckTrees(context.Background()); err != nil || check.Drift() > 0 || check.Damaged > 0 {
-			t.Fatalf("after the crash: %+v, %v", check, err)
+			t.Fatalf("after the crash: %+v, %v; want no drift or damage", check, err)
 		}
 	})
 

@@ -101,7 +101,7 @@ func runWithFailure(t *testing.T, e *errorInjector) error {
 	})
 	if err != nil {
 		if !errors.Is(err, e.err) {
-			t.Errorf("opening says %v", err)
+			t.Errorf("opening says %v, want %v", err, e.err)
 		}
 		checkRestart(t, d, acked)
 		return errNotBegun
@@ -140,7 +140,7 @@ func fill(t *testing.T, r *Replica, name string, n int) (acked []store.Key) {
 		if err == nil {
 			acked = append(acked, key)
 		} else if r.Healthy() == nil {
-			t.Errorf("goes on after %v", err)
+			t.Errorf("goes on after %v, want it unhealthy", err)
 		}
 	}
 	return acked
@@ -163,7 +163,7 @@ func checkRestart(t *testing.T, d *disk, acked []store.Key) {
 		r := (&disk{name: "a", fs: fs, life: 3}).open(t)
 		checkHasKeys(t, r, acked)
 		if check, err := r.CheckTrees(t.Context()); err != nil || check.Drift() > 0 || check.Damaged > 0 {
-			t.Errorf("next life: %+v, %v", check, err)
+			t.Errorf("next life: %+v, %v; want no drift or damage", check, err)
 		}
 		mustPut(t, r, "more", "", 100, nil)
 		closeReplica(t, r)
@@ -303,7 +303,7 @@ func TestTooManyOpenFilesDoNotHaltADisk(t *testing.T) {
 	failing.Store(true)
 	if _, err := h.Create("node/data/000002.sst", compactionCategory); !errors.Is(err, syscall.EMFILE) ||
 		h.haltError() != nil {
-		t.Errorf("got %v, halted by %v", err, h.haltError())
+		t.Errorf("got %v, halted by %v; want EMFILE and no halt", err, h.haltError())
 	}
 
 	failing.Store(false)

@@ -59,7 +59,7 @@ func TestCountersAreNeverIssuedTwice(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got <= last {
-				t.Fatalf("life %d issued %d after %d", identity, got, last)
+				t.Fatalf("life %d issued %d after %d, want a higher counter", identity, got, last)
 			}
 			last = got
 			if n%1000 == 0 {

@@ -101,7 +101,7 @@ func TestPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 	r.damage.markLost(partitionOf("a"))
 	page, err := r.Keys(context.Background(), want)
 	if err != nil || !slices.Contains(page.Unreadable, partitionOf("a")) {
-		t.Errorf("a lost partition: %+v, %v", page, err)
+		t.Errorf("a lost partition: %+v, %v; want it listed as unreadable", page, err)
 	}
 
 	r.Fence(errors.New("rolled back"))
@@ -145,7 +145,7 @@ func TestListingReadsNoValues(t *testing.T) {
 	read = 0
 	page, err := r.Keys(t.Context(), KeyRange{Partitions: fourPartitions, Limit: 2})
 	if err != nil || len(page.States) != 2 || !page.More || read > 500 {
-		t.Errorf("read %d bytes for %+v, %v", read, page, err)
+		t.Errorf("read %d bytes for %+v, %v; want at most 500 for 2 states, and more to come", read, page, err)
 	}
 }
 
@@ -206,7 +206,7 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 
 		for _, s := range page.States {
 			if !s.Set.Equal(withoutValues(sets[s.Key])) {
-				t.Fatalf("%q: listed %v, stored %v", s.Key, s.Set, sets[s.Key])
+				t.Fatalf("%q: listed %v, stored %v; want the same without values", s.Key, s.Set, sets[s.Key])
 			}
 		}
 	})

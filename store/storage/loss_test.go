@@ -177,7 +177,7 @@ func (c *cluster) check(t *rapid.T) {
 		final := mustRecord(t, c.nodes[0], key)
 		for i, r := range c.nodes {
 			if got := mustRecord(t, r, key); !got.Equal(final) {
-				t.Fatalf("%q: %s holds %v, a holds %v", key, c.disks[i].name, got, final)
+				t.Fatalf("%q: %s holds %v, a holds %v; want the same", key, c.disks[i].name, got, final)
 			}
 			if n := r.Stats().Amnesia; n > 0 {
 				t.Fatalf("%s raised the amnesia alarm %d times", c.disks[i].name, n)

@@ -121,7 +121,7 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 					}
 					lost := restoreFromPeer(t, what, r, peer, keys, hit, kind)
 					if kind == ".log" && lost > 1 { // one flipped bit damages one write
-						t.Fatalf("%s: %d records were lost", what, lost)
+						t.Fatalf("%s: %d records were lost; want at most 1", what, lost)
 					}
 					if len(r.damage.damagedTables("")) == 0 {
 						break

@@ -47,7 +47,7 @@ func TestDatabaseReadsItsTables(t *testing.T) {
 			for i := range 400 {
 				got, ok, err := kv.Get(fmt.Appendf(nil, "k%04d", i))
 				if want := fmt.Sprint(i); err != nil || !ok || string(got[len(value):]) != want {
-					t.Fatalf("key %d: %d bytes, %t, %v", i, len(got), ok, err)
+					t.Fatalf("key %d: %d bytes, %t, %v; want a value that ends with %s", i, len(got), ok, err, want)
 				}
 			}
 		}

@@ -41,11 +41,11 @@ func TestDamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	unreadable("after the damage")
 	after := mustPut(t, r, key, "", 2, nil) // clients can still write
 	if after.HasWrite(writeID(1)) || !after.HasWrite(writeID(2)) {
-		t.Errorf("a put showed %v", after)
+		t.Errorf("a put showed %v, want write 2 without write 1", after)
 	}
 	unreadable("after a put")
 	if check := mustCheck(t, r); check.Damaged != 1 || check.Drift() > 0 {
-		t.Errorf("a check found %+v", check)
+		t.Errorf("a check found %+v, want 1 damaged record and no drift", check)
 	}
 	restore := func(from store.NodeID, theirs version.Set) version.Set {
 		t.Helper()
@@ -74,7 +74,7 @@ func TestDamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 		t.Errorf("the damaged bytes were not kept: %v", err)
 	}
 	if check := mustCheck(t, r); check.Damaged+check.Drift() > 0 {
-		t.Errorf("a check found %+v", check)
+		t.Errorf("a check found %+v, want no drift or damage", check)
 	}
 }
 
@@ -134,7 +134,7 @@ func TestKeyThatNobodyWroteLeavesTheQuarantine(t *testing.T) {
 
 	for _, from := range []store.NodeID{"b", "c"} {
 		if _, err := r.Get(ctx, partitionOf(key), key); !errors.Is(err, store.ErrCorrupt) {
-			t.Fatalf("before %s has answered: %v", from, err)
+			t.Fatalf("before %s has answered: %v; want ErrCorrupt", from, err)
 		}
 		file.at = nil
 		if _, err := r.Restore(ctx, partitionOf(key), key, from, []store.NodeID{"b", "c"}); err != nil {

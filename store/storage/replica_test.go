@@ -285,7 +285,7 @@ func TestCloseWaitsAndIsIdempotent(t *testing.T) {
 		wg.Go(func() {
 			_, err := r.Put(context.Background(), partitionOf("k"), "k", "", Write{Value: []byte{byte(n)}})
 			if err != nil && !errors.Is(err, store.ErrClosed) {
-				t.Errorf("put beside close: %v", err)
+				t.Errorf("put beside close: %v; want success or ErrClosed", err)
 			}
 		})
 		wg.Go(func() {

@@ -102,10 +102,10 @@ func TestRetiredActorsAreConfirmedAndPruned(t *testing.T) {
 		t.Errorf("an owner whose own actor may go on agrees to %v, %v, want %v", agreed, err, last.Vector)
 	}
 	if n, err := other.Prune(t.Context(), p, asked); n != 3 || err != nil {
-		t.Errorf("%d entries pruned, %v", n, err)
+		t.Errorf("%d entries pruned, %v; want 3", n, err)
 	}
 	if n, err := other.Prune(t.Context(), p, asked); n != 0 || err != nil {
-		t.Errorf("%d entries pruned again, %v", n, err)
+		t.Errorf("%d entries pruned again, %v; want 0", n, err)
 	}
 
 	d.crash(t, other)

@@ -79,7 +79,7 @@ func TestTombstonesAreListed(t *testing.T) {
 	}
 	if got, next, err := r.Tombstones(t.Context(), p+1, math.MaxInt64, "", 100); len(got) > 0 ||
 		next != "" || err != nil {
-		t.Errorf("of another partition: %d, %q, %v", len(got), next, err)
+		t.Errorf("of another partition: %d, %q, %v; want nothing", len(got), next, err)
 	}
 
 	closeReplica(t, r)

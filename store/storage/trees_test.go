@@ -259,7 +259,7 @@ func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 				t.Errorf("once more: got %+v, want %+v", got, again)
 			}
 			if drift := r.Stats().Drift; (drift > 0) != (c.want.Drift() > 0) {
-				t.Errorf("counted drift: %d", drift)
+				t.Errorf("counted drift: %d; want some exactly if %+v has any", drift, c.want)
 			}
 		})
 	}

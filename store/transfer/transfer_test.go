@@ -413,7 +413,7 @@ func TestRecordsAreDroppedOnceAllOwnersHaveThem(t *testing.T) {
 		}
 	}
 	if held := n4.Foreign(); len(held) > 0 || n4.Stats().Dropped != 39 {
-		t.Errorf("still held: %+v, %+v", held, n4.Stats())
+		t.Errorf("still held: %+v, %+v; want nothing held and 39 dropped", held, n4.Stats())
 	}
 
 	for _, n := range nodes[:3] {
@@ -442,7 +442,7 @@ func TestRemovedNodeHandsOverItsHints(t *testing.T) {
 
 	c.down["n2"] = false
 	if err := n3.dropUnownedPartitions(t.Context()); err != nil || c.disks["n3"].Stats().Hints > 0 {
-		t.Fatalf("%d hints are left, %v", c.disks["n3"].Stats().Hints, err)
+		t.Fatalf("%d hints are left, %v; want none", c.disks["n3"].Stats().Hints, err)
 	}
 
 	for _, n := range []store.NodeID{"n1", "n2", "n4"} {

@@ -68,7 +68,7 @@ func TestRequestWithOutdatedLayoutIsRefused(t *testing.T) {
 			t.Errorf("%s: got %v, want a definite ErrWrongRing", name, err)
 		}
 		if !slices.Equal(behind, []store.NodeID{"n2"}) {
-			t.Errorf("%s: knows less than %v", name, behind)
+			t.Errorf("%s: knows less than %v; want n2", name, behind)
 		}
 	}
 
@@ -98,7 +98,7 @@ func TestRequestOfANewerLayoutIsServed(t *testing.T) {
 		t.Errorf("a hint for an owner to be: %v", err)
 	}
 	if len(n.merges) != 1 || !slices.Equal(behind, []store.NodeID{"n1"}) {
-		t.Errorf("merged %q, behind %v", n.merges, behind)
+		t.Errorf("merged %q, behind %v; want one merge, n1", n.merges, behind)
 	}
 }
 

@@ -20,7 +20,7 @@ func FuzzHeaders(f *testing.F) {
 		ctx := metadata.NewIncomingContext(t.Context(),
 			metadata.Pairs(rpc.HeaderRequest, request, rpc.HeaderToken, token))
 		if id := incomingRequestID(ctx); id != "" && (id != request || len(id) > store.RequestIDSizeMax) {
-			t.Errorf("the request %q became %q", request, id)
+			t.Errorf("the request %q became %q, want it unchanged within the size limit, or dropped", request, id)
 		}
 		if got := tokenFromContext(ctx); got != "" && rpc.Bearer+got != token {
 			t.Errorf("the token of %q became %q", token, got)

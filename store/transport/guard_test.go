@@ -105,7 +105,8 @@ func TestTokenIsSentOnlyToAdminService(t *testing.T) {
 			})
 			if allowed := !want || name == "right"; served != allowed ||
 				errors.Is(rpc.Decode(err), store.ErrDenied) == allowed {
-				t.Errorf("%s, %s: served %v, error %v", method, name, served, err)
+				t.Errorf("%s, %s: served %v, error %v; want served %t, and otherwise ErrDenied",
+					method, name, served, err, allowed)
 			}
 		}
 	}

@@ -77,7 +77,7 @@ func TestGeneratedRequestIDsAreValid(t *testing.T) {
 	} {
 		a, b := generateRequestID(self, 1), generateRequestID(self, math.MaxUint64)
 		if a == b || !store.IsRequestID(a) || !store.IsRequestID(b) {
-			t.Errorf("%s calls requests %q and %q", self, a, b)
+			t.Errorf("%s calls requests %q and %q, want two distinct, valid IDs", self, a, b)
 		}
 	}
 }
@@ -113,6 +113,6 @@ func TestOnlyValidRequestIDsAreAdopted(t *testing.T) {
 		t.Errorf("sent r7, got %q", got)
 	}
 	if err := rpc.Encode(store.ErrOverloaded, "r7"); rpc.Request(err) != "r7" || rpc.Request(store.ErrClosed) != "" {
-		t.Errorf("an error names %q", rpc.Request(err))
+		t.Errorf("an error names %q, want r7, and none for a plain error", rpc.Request(err))
 	}
 }

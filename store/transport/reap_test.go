@@ -88,7 +88,7 @@ func TestStepsOfACollectionReachTheServer(t *testing.T) {
 
 	s.Reaper = fakeReaper{}
 	if _, err := p.Prune(ctx, at, "n2", 0, retired); !errors.Is(err, store.ErrWrongRing) {
-		t.Errorf("at another version: %v", err)
+		t.Errorf("at another version: %v; want ErrWrongRing", err)
 	}
 	if _, err := p.ConfirmRetired(ctx, at, "n2", 0, make([]storage.Retired, 1025)); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("more than a step may have: %v", err)

@@ -324,11 +324,11 @@ func TestPeersCompareTrees(t *testing.T) {
 	p, _, s, _ := newPeersAndServer(t)
 	mine := []merkle.Root{{Tree: 0, Sum: merkle.Sum{1}}}
 	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.SumRoots(mine)); !equal || roots != nil || err != nil {
-		t.Errorf("equal roots: %v, %v, %v", equal, roots, err)
+		t.Errorf("equal roots: %v, %v, %v; want true and no roots", equal, roots, err)
 	}
 
 	if equal, roots, err := p.TreeRoots(ctx, "n2", merkle.Sum{}); equal || !slices.Equal(roots, mine) || err != nil {
-		t.Errorf("other roots: %v, %v, %v", equal, roots, err)
+		t.Errorf("other roots: %v, %v, %v; want false, %v", equal, roots, err, mine)
 	}
 	if sums, err := p.TreeNodes(ctx, "n2", 0, nil); err != nil || !slices.Equal(sums, []merkle.Sums{{5: {2}}}) {
 		t.Errorf("groups: %v, %v; want the server's sums of groups", sums, err)

@@ -88,7 +88,7 @@ func TestGossipGoesToAnAddress(t *testing.T) {
 		t.Errorf("got %+v, %v; want %+v", got, err, m)
 	}
 	if _, err := peers.Gossip(t.Context(), store.Member{Address: "3"}, m); !errors.Is(err, store.ErrDown) {
-		t.Errorf("nobody is there: %v", err)
+		t.Errorf("nobody is there: %v; want ErrDown", err)
 	}
 }
 

@@ -50,7 +50,7 @@ func TestOnlyExpiringVersionsNeedTheNewFormat(t *testing.T) {
 	b := s.Encode()
 	got, err := DecodeSet(b)
 	if b[0] != expiringFormat || err != nil || !got.Equal(s) || got.Versions[0].Expires != 10 {
-		t.Errorf("format %d: got %v, %v", b[0], got, err)
+		t.Errorf("format %d: got %v, %v; want format %d and %v", b[0], got, err, expiringFormat, s)
 	}
 
 	plain := expiringSet()

@@ -138,7 +138,7 @@ func TestEncodingIsCanonicalAndExact(t *testing.T) {
 		}
 		got, err := DecodeSet(s.Encode())
 		if err != nil || !got.Equal(s) {
-			t.Fatalf("decode(encode(%v)) = %v, %v", s, got, err)
+			t.Fatalf("decode(encode(%v)) = %v, %v; want it unchanged", s, got, err)
 		}
 		if !bytes.Equal(got.Encode(), s.Encode()) || got.Fingerprint("k") != s.Fingerprint("k") {
 			t.Fatalf("equal sets have unequal bytes: %x, %x", got.Encode(), s.Encode())

@@ -109,7 +109,7 @@ func TestSmallSetsOnlyGrowAndAreReplaced(t *testing.T) {
 		}
 	}
 	if adds["cart1"] < 100 || len(adds) < 9 {
-		t.Errorf("adds by set: %v", adds)
+		t.Errorf("adds by set: %v; want at least 9 sets, and 100 adds to cart1", adds)
 	}
 }
 
@@ -121,12 +121,12 @@ func TestElementsAreAddedOnce(t *testing.T) {
 		}
 	}
 	if len(added) < 500 {
-		t.Fatalf("only %d elements", len(added))
+		t.Fatalf("only %d elements, want at least 500", len(added))
 	}
 
 	for e, n := range added {
 		if n != 1 {
-			t.Errorf("%s was added %d times", e, n)
+			t.Errorf("%s was added %d times, want once", e, n)
 		}
 	}
 }
@@ -139,14 +139,14 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 			adds[op.Key]++
 		}
 		if n := len(itemsOfPut(op)); n > elementsMax+10 {
-			t.Fatalf("op %d writes %d items", op.Index, n)
+			t.Fatalf("op %d writes %d items, want at most %d", op.Index, n, elementsMax+10)
 		}
 	}
 
 	full := 0
 	for key, n := range adds {
 		if n > elementsMax+10 { // each thread may add one more to a full cart
-			t.Errorf("%s got %d elements", key, n)
+			t.Errorf("%s got %d elements, want at most %d", key, n, elementsMax+10)
 		}
 		if n >= elementsMax {
 			full++
@@ -172,7 +172,7 @@ func TestSmallCartsAreReplacedEarly(t *testing.T) {
 	full, alone := 0, 0
 	for key, n := range adds {
 		if n > smallMax+10 { // each thread may add one more to a full cart
-			t.Errorf("%s got %d elements", key, n)
+			t.Errorf("%s got %d elements, want at most %d", key, n, smallMax+10)
 		}
 		if n >= smallMax {
 			full++
@@ -302,6 +302,6 @@ func TestCheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 	}
 
 	if checkOuts < 20 {
-		t.Errorf("only %d check-outs", checkOuts)
+		t.Errorf("only %d check-outs, want at least 20", checkOuts)
 	}
 }

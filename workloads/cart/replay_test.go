@@ -19,7 +19,7 @@ func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 		steps := harness.StepsOf(want, 10)
 		got := replay(t, steps, seed)
 		if len(got) != len(want) {
-			t.Fatalf("seed %d: %d lines became %d", seed, len(want), len(got))
+			t.Fatalf("seed %d: %d lines became %d; want the same", seed, len(want), len(got))
 		}
 		for i := range want {
 			if fmt.Sprint(want[i]) != fmt.Sprint(got[i]) {

@@ -157,7 +157,7 @@ func TestCountersAreRetired(t *testing.T) {
 	}
 	for key, n := range ops {
 		if n > 2*opsMax {
-			t.Errorf("%s had %d operations", key, n)
+			t.Errorf("%s had %d operations, want at most %d", key, n, 2*opsMax)
 		}
 	}
 }

@@ -130,7 +130,7 @@ func TestCorrectStoreWithLateDeletesSatisfiesEveryModel(t *testing.T) {
 				h[i].Node = harness.NodeID(fmt.Sprint("n", 1+h[i].Process%4))
 			}
 			if got, told := checkAll(t, w, finalReads(h, s.visibleSiblings)); got != harness.Valid {
-				t.Errorf("%s, seed %d: got %s:\n%s", model, seed, got, told)
+				t.Errorf("%s, seed %d: got %s; want valid:\n%s", model, seed, got, told)
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func TestEveryKeyHasOneWriterAndFewClients(t *testing.T) {
 			}
 		}
 		if len(clients) < 20 {
-			t.Errorf("%d threads: only %d keys", threads, len(clients))
+			t.Errorf("%d threads: only %d keys; want at least 20", threads, len(clients))
 		}
 	}
 }
@@ -99,7 +99,7 @@ func TestWritersContinueTheirOwnLastVersion(t *testing.T) {
 			}
 
 			if puts < 500 {
-				t.Errorf("only %d puts", puts)
+				t.Errorf("only %d puts, want at least 500", puts)
 			}
 		})
 	}
@@ -128,7 +128,7 @@ func TestKeyIsNotWrittenAfterAnIndeterminatePut(t *testing.T) {
 
 	for key, n := range begun {
 		if n > 2*opsMax { // includes gets after the key was replaced
-			t.Errorf("%s has %d operations", key, n)
+			t.Errorf("%s has %d operations, want at most %d", key, n, 2*opsMax)
 		}
 	}
 }

@@ -36,7 +36,7 @@ func TestReplayingAllStepsIsTheSameRun(t *testing.T) {
 			want := simulate(t, c.make, 10)
 			got := replayed(t, c.replay, harness.StepsOf(want, 10))
 			if len(got) != len(want) {
-				t.Fatalf("%d lines became %d", len(want), len(got))
+				t.Fatalf("%d lines became %d, want the same", len(want), len(got))
 			}
 			for i := range want {
 				if fmt.Sprint(want[i]) != fmt.Sprint(got[i]) {

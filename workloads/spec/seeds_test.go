@@ -66,12 +66,12 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		_, final := tryShortControl(suite.Config{Time: time.Minute}, runLog{w: io.Discard},
 			func(k suite.Config) harness.Result {
 				if k.Time != shortLoad {
-					t.Errorf("got %v of load", k.Time)
+					t.Errorf("got %v of load, want %v", k.Time, shortLoad)
 				}
 				return c.res
 			}, []string{"a"})
 		if final != c.final {
-			t.Errorf("%s: final is %t", name, final)
+			t.Errorf("%s: final is %t; want %t", name, final, c.final)
 		}
 	}
 }

@@ -51,7 +51,7 @@ func TestEachWorkloadHasItsOwnKeys(t *testing.T) {
 			for _, op := range h {
 				key, unsettled, _ := strings.Cut(op.Key, "@")
 				if strings.HasPrefix(key, "cart") != (unsettled == "cart") {
-					t.Fatalf("key %q of workload %q", key, unsettled)
+					t.Fatalf("key %q of workload %q, want cart keys exactly for the cart workload", key, unsettled)
 				}
 				seen[unsettled+" "+op.F]++
 			}

@@ -200,7 +200,7 @@ func TestHistoryIsExportedForJepsen(t *testing.T) {
 	}, &out, &stderr)
 	want := "{:process 0, :type :invoke, :f :write, :value 1, :time 1, :index 0}\n{:process 0, :type :info, :f :write, :value 1, :time 2, :index 1, :error \"timeout\"}\n"
 	if code != exitValid || out.String() != want {
-		t.Errorf("exit code %d\n%s%s", code, out.String(), stderr.String())
+		t.Errorf("exit code %d, want %d and %q\n%s%s", code, exitValid, want, out.String(), stderr.String())
 	}
 
 	for key, want := range map[string]int{"x": exitValid, "y": exitUsage} {
@@ -249,7 +249,7 @@ func TestOtherFilesAreCheckedIfOneCannotBeRead(t *testing.T) {
 		func(string) (string, bool) { return "", false }, &out, &out)
 	if all := out.String(); code != exitUsage || !strings.Contains(all, "VALID") ||
 		!strings.Contains(all, "no such file") {
-		t.Errorf("exit code %d\n%s", code, all)
+		t.Errorf("exit code %d, want %d, a verdict and the missing file\n%s", code, exitUsage, all)
 	}
 }
 

@@ -123,12 +123,12 @@ func TestClientCheckAcceptsTheEntryThatItPrints(t *testing.T) {
 	code, out, _ := cartwheel(nil, args...)
 	entry := regexp.MustCompile(` *- failure: .*\n.*\n`).FindString(out)
 	if code != exitInvalid || !strings.Contains(entry, "ignored-condition without faults") {
-		t.Fatalf("got exit code %d:\n%s", code, out)
+		t.Fatalf("got exit code %d, want %d and an entry for ignored-condition:\n%s", code, exitInvalid, out)
 	}
 
 	writeFile(t, known, entry)
 	code, out, stderr := cartwheel(nil, append(args, "--known", known)...)
 	if code != exitValid || !strings.Contains(out, "0 broken, 0 skipped, 2 accepted") {
-		t.Errorf("got exit code %d:\n%s%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d with 2 rules accepted:\n%s%s", code, exitValid, out, stderr)
 	}
 }

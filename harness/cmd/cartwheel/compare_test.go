@@ -12,7 +12,7 @@ func TestTwoStoredRunsAreCompared(t *testing.T) {
 	results := t.TempDir()
 	if code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--workload", "register",
 		"--nodes", "3", "--time", "3s", "--seed", "2", "--results", results); code > exitUnknown {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want a verdict:\n%s\n%s", code, out, stderr)
 	}
 
 	code, out, stderr := cartwheel(nil, "compare", stale, filepath.Join(results, "latest"))
@@ -49,7 +49,7 @@ func TestTwoConfigurationsAreCompared(t *testing.T) {
 	} {
 		if code, out, _ := cartwheel(nil, "compare", "cartwheel", way, "--cluster", "sim"); code != exitUsage ||
 			strings.Contains(out, "round") {
-			t.Errorf("%q: got exit code %d:\n%s", way, code, out)
+			t.Errorf("%q: got exit code %d; want %d before any round:\n%s", way, code, exitUsage, out)
 		}
 	}
 }

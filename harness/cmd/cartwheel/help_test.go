@@ -17,7 +17,7 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 			continue
 		}
 		if n := strings.Count(overview, "\n  "+c.Name()+" "); n != 1 {
-			t.Errorf("%s is listed %d times", c.Name(), n)
+			t.Errorf("%s is listed %d times, want once", c.Name(), n)
 		}
 		_, help, _ := cartwheel(nil, c.Name(), "--help-all")
 		if strings.Contains(help, "(default 0s)") {
@@ -26,7 +26,7 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 		c.Flags().VisitAll(func(f *pflag.Flag) {
 			line := regexp.MustCompile(`(?m)^(  -\w,|     ) --` + f.Name + ` `)
 			if n := len(line.FindAllString(help, -1)); n != 1 && !f.Hidden {
-				t.Errorf("%s --%s is listed %d times", c.Name(), f.Name, n)
+				t.Errorf("%s --%s is listed %d times, want once", c.Name(), f.Name, n)
 			}
 		})
 	}
@@ -37,11 +37,11 @@ func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 		code, help, _ := cartwheel(nil, name, "--help")
 		_, flags, _ := strings.Cut(help, "Common flags:\n      --target ")
 		if code != 0 || !strings.Contains(flags, "--help-all") || strings.Contains(flags, "simul") {
-			t.Errorf("%s: exit code %d:\n%s", name, code, help)
+			t.Errorf("%s: exit code %d; want 0, --help-all and no flag of the simulation:\n%s", name, code, help)
 		}
 		for i, usage := range strings.Split(flags, "\n      --") {
 			if i >= 16 || strings.Count(usage, "(default") > 1 {
-				t.Errorf("%s: flag %d is %s", name, i, usage)
+				t.Errorf("%s: flag %d is %s; want at most 16 flags with one default each", name, i, usage)
 			}
 		}
 	}

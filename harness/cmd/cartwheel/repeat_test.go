@@ -15,7 +15,7 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "test", "--figures", "--count", "2", "--cluster", "sim-ties",
 		"--workload", "register-weak", "--nemesis", "partition", "--time", "12s", "--seed", "1", "--results", results)
 	if code != exitInvalid {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitInvalid, out, stderr)
 	}
 
 	for _, want := range []string{
@@ -30,7 +30,7 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 
 	code, out, stderr = cartwheel(nil, "coverage", results)
 	if code != exitValid || !strings.Contains(out, "partition") || !strings.Contains(out, "register-weak  sim-ties") {
-		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d with partition and sim-ties listed:\n%s\n%s", code, exitValid, out, stderr)
 	}
 
 	for _, name := range []string{"coverage.txt", "coverage.json"} {

@@ -98,7 +98,7 @@ func TestReplayOfAStoredRun(t *testing.T) {
 func TestReplayOfASeedUsesSearchFlags(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "replay", "7", "--workload", "all", "--time", "3s", "--results", t.TempDir())
 	if code > exitUnknown || !strings.Contains(out, "EQUAL: ") {
-		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want a verdict and EQUAL:\n%s\n%s", code, out, stderr)
 	}
 }
 
@@ -106,12 +106,12 @@ func TestReplayOfAShrunkRun(t *testing.T) {
 	results := t.TempDir()
 	if code, out, stderr := cartwheel(nil, "shrink",
 		"--budget", "0s", "--results", results, staleRun(t)); code != exitValid {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitValid, out, stderr)
 	}
 	latest := filepath.Join(results, "latest")
 	if code, out, stderr := cartwheel(nil, "replay", "--results", results, latest); code != exitInvalid ||
 		!strings.Contains(out, "EQUAL: ") {
-		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d and EQUAL:\n%s\n%s", code, exitInvalid, out, stderr)
 	}
 	if code, out, _ := cartwheel(nil, "replay", "--cluster", "docker", latest); code != exitUsage {
 		t.Errorf("in Docker: got exit code %d:\n%s", code, out)
@@ -125,7 +125,7 @@ func TestSettingsAreStoredWithTheRun(t *testing.T) {
 		"--nemesis", "pause,partition", "--nodes", "4", "--concurrency", "6", "--rate", "9.5", "--time", "7s",
 		"-r", "3", "-w", "1", "--quorum", "sloppy", "--repair", "none", "--seed", "11", "--results", results)
 	if code > exitUnknown {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want a verdict:\n%s\n%s", code, out, stderr)
 	}
 	again, out, stderr := cartwheel(nil, "replay", "--results", t.TempDir(), filepath.Join(results, "latest"))
 	if again != code || !strings.Contains(out, "EQUAL: ") {
@@ -137,7 +137,7 @@ func TestReplayRunsASeedTwice(t *testing.T) {
 	code, out, stderr := cartwheel(nil, "replay", "3", "--time", "5s", "--nemesis", "partition",
 		"--results", t.TempDir())
 	if code > exitUnknown || !strings.Contains(out, "EQUAL: two runs") {
-		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want a verdict and EQUAL:\n%s\n%s", code, out, stderr)
 	}
 }
 
@@ -153,7 +153,7 @@ func TestReplayUsageErrors(t *testing.T) {
 	} {
 		if code, out, stderr := cartwheel(nil,
 			append([]string{"replay", "--results", t.TempDir()}, args...)...); code != exitUsage {
-			t.Errorf("%v: got exit code %d:\n%s\n%s", args, code, out, stderr)
+			t.Errorf("%v: got exit code %d; want %d:\n%s\n%s", args, code, exitUsage, out, stderr)
 		}
 	}
 }

@@ -104,7 +104,7 @@ func TestCheckWritesAPageOnlyWhenAsked(t *testing.T) {
 	results := t.TempDir()
 	if code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--nemesis", "none",
 		"--time", "3s", "--seed", "1", "--results", results); code > exitUnknown {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want a verdict:\n%s\n%s", code, out, stderr)
 	}
 
 	page := filepath.Join(results, "latest", "index.html")

@@ -99,7 +99,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 
 	received, _ := os.ReadFile("received")
 	if !strings.Contains(string(received), "Zq002") || strings.Contains(string(received), secret.Prefix) {
-		t.Errorf("the client got %s", received)
+		t.Errorf("the client got %s, want the secret itself, not its reference", received)
 	}
 
 	try(exitInvalid, "check", "results/latest")

@@ -29,7 +29,7 @@ func TestServeShowsResultsUntilInterrupted(t *testing.T) {
 	n, err := r.Read(line)
 	url := regexp.MustCompile(`http://127\.0\.0\.1:\d+/`).FindString(string(line[:n]))
 	if err != nil || url == "" {
-		t.Fatalf("it says %q, %v", line[:n], err)
+		t.Fatalf("it says %q, %v; want a URL", line[:n], err)
 	}
 
 	answer, err := http.Get(url)
@@ -45,7 +45,7 @@ func TestServeShowsResultsUntilInterrupted(t *testing.T) {
 	interrupt()
 	command.Wait()
 	if code != exitValid {
-		t.Errorf("exit code %d", code)
+		t.Errorf("exit code %d, want %d", code, exitValid)
 	}
 }
 
@@ -59,7 +59,7 @@ func TestServeListensOnlyOnLoopback(t *testing.T) {
 		var said bytes.Buffer
 		args = append([]string{"serve"}, args...)
 		if code := run(t.Context(), args, os.LookupEnv, &said, &said); code != exitUsage {
-			t.Errorf("%v: exit code %d, %s", args, code, &said)
+			t.Errorf("%v: exit code %d, %s; want %d", args, code, &said, exitUsage)
 		}
 	}
 }

@@ -14,7 +14,7 @@ func staleRun(t *testing.T) string {
 	code, out, stderr := cartwheel(nil, "test", "--cluster", "sim", "--workload", "register-weak",
 		"--nodes", "3", "--concurrency", "4", "--rate", "12", "--time", "6s", "--seed", "2", "--results", results)
 	if code != exitInvalid {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitInvalid, out, stderr)
 	}
 	return filepath.Join(results, "latest")
 }
@@ -23,7 +23,7 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 	results := t.TempDir()
 	code, out, stderr := cartwheel(nil, "shrink", "--results", results, staleRun(t))
 	if code != exitValid {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitValid, out, stderr)
 	}
 
 	for _, want := range []string{
@@ -119,6 +119,6 @@ func TestSeedingABugRebuildsTheCommand(t *testing.T) {
 		t.Errorf("want one build:\n%s", stderr)
 	}
 	if code != exitValid || !strings.Contains(out, "shrink --budget 0s --mutant M14 ") {
-		t.Errorf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d and a command that repeats the run:\n%s\n%s", code, exitValid, out, stderr)
 	}
 }

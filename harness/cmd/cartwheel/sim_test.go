@@ -57,7 +57,7 @@ func TestSearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	}
 	if code, out, stderr := cartwheel(nil,
 		append(strings.Fields(repeat), "--results", t.TempDir())...); code != exitInvalid {
-		t.Errorf("%s: got exit code %d:\n%s\n%s", repeat, code, out, stderr)
+		t.Errorf("%s: got exit code %d; want %d:\n%s\n%s", repeat, code, exitInvalid, out, stderr)
 	}
 }
 
@@ -73,7 +73,7 @@ func TestSearchUsageErrors(t *testing.T) {
 		{"extra"},
 	} {
 		if code, out, stderr := cartwheel(nil, append([]string{"sim"}, args...)...); code != exitUsage {
-			t.Errorf("%v: got exit code %d:\n%s\n%s", args, code, out, stderr)
+			t.Errorf("%v: got exit code %d; want %d:\n%s\n%s", args, code, exitUsage, out, stderr)
 		}
 	}
 }
@@ -96,7 +96,8 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 			case command == "hunt" && code == exitValid: // it also searches real nodes
 			case f.Hidden, strings.HasPrefix(f.Name, "k8s-") && (refused || command == "hunt"):
 			case slices.Contains(ofNodes, f.Name) != refused, !refused && code != exitValid:
-				t.Errorf("%s --%s: exit code %d: %s", command, f.Name, code, said)
+				t.Errorf("%s --%s: exit code %d: %s; want only the flags of real nodes refused",
+					command, f.Name, code, said)
 			}
 		}
 	})

@@ -37,7 +37,7 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 	code, out := checkText(t, history, "register", "--report", dir,
 		"--summary", filepath.Join(dir, "s.md"), "--junit", filepath.Join(dir, "j.xml"))
 	if outputs["terminal"] = out; code != exitInvalid || !strings.Contains(out, `\nVALID: ok`) {
-		t.Errorf("exit code %d\n%s", code, out)
+		t.Errorf("exit code %d, want %d and the newline escaped\n%s", code, exitInvalid, out)
 	}
 
 	for _, name := range []string{"s.md", "j.xml", "index.html", "porcupine.html"} {

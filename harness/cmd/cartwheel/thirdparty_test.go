@@ -28,7 +28,7 @@ func TestThirdPartyRunWorksWithAllCommands(t *testing.T) {
 		"--client", "python3 client.py", "--promises", "linearizable",
 		"--time", "1s", "--rate", "100", "--seed", "7", "--results", results)
 	if code != exitValid {
-		t.Fatalf("got exit code %d:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d:\n%s\n%s", code, exitValid, out, stderr)
 	}
 
 	t.Chdir(t.TempDir())
@@ -92,7 +92,8 @@ func TestPublishedFindingsHaveARun(t *testing.T) {
 			code, _, stderr := cartwheel(nil, append([]string{"test"}, args...)...)
 			if code != exitUsage || !strings.Contains(stderr, `there is no cluster "none"`) ||
 				strings.Count(stderr, "\n") > 2 {
-				t.Errorf("%s %s: got exit code %d:\n%s", s.Name, p.Test, code, stderr)
+				t.Errorf("%s %s: got exit code %d; want %d and only the unknown cluster reported:\n%s",
+					s.Name, p.Test, code, exitUsage, stderr)
 			}
 		}
 	}

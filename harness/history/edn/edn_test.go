@@ -3,12 +3,12 @@ package edn
 import (
 	"bytes"
 	"fmt"
-	"reflect"
 	"slices"
 	"strings"
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
 	"pgregory.net/rapid"
 
 	"cartwheel/harness"
@@ -91,8 +91,8 @@ func TestFunctionsAndValues(t *testing.T) {
 			}
 			got := ops[1]
 			c.want.Kind, c.want.Index, c.want.Line, c.want.Time = harness.OK, 1, 2, got.Time
-			if !reflect.DeepEqual(got, c.want) {
-				t.Errorf("got %+v\nwant %+v", got, c.want)
+			if diff := cmp.Diff(c.want, got); diff != "" {
+				t.Errorf("operations (-want +got):\n%s", diff)
 			}
 		})
 	}
@@ -207,8 +207,8 @@ func TestReadInvertsWrite(t *testing.T) {
 				ops[i].Key = ""
 			}
 		}
-		if !reflect.DeepEqual(got, ops) {
-			t.Fatalf("got  %+v\nwant %+v", got, ops)
+		if diff := cmp.Diff(ops, got); diff != "" {
+			t.Fatalf("operations read back (-want +got):\n%s", diff)
 		}
 	})
 }
@@ -294,7 +294,7 @@ func TestWriteRefusesDeletesAndSiblings(t *testing.T) {
 		{F: harness.Get, Kind: harness.OK, Siblings: []harness.Sibling{{Value: "a"}, {Value: "b"}}},
 	} {
 		if err := Write(&bytes.Buffer{}, []harness.Op{op}); err == nil {
-			t.Errorf("%+v was written", op)
+			t.Errorf("%+v was written, want an error", op)
 		}
 	}
 }

@@ -125,7 +125,7 @@ func TestNestedValuesStaySmall(t *testing.T) {
 		return []byte(strings.Repeat("[", depth) + `"x"` + strings.Repeat("]", depth))
 	}
 	if s, err := valueToString(nested(history.DepthMax)); err != nil || len(s) > 4*history.DepthMax {
-		t.Errorf("%d brackets became %d bytes, %v", history.DepthMax, len(s), err)
+		t.Errorf("%d brackets became %d bytes, %v; want at most 4 bytes a bracket", history.DepthMax, len(s), err)
 	}
 	all := slices.Concat([]byte("{:process 0, :type :invoke, :f :write, :value "), nested(1<<20))
 	if _, _, err := Read(bytes.NewReader(all), Options{}); !errors.Is(err, history.ErrTooDeep) {

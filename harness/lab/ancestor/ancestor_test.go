@@ -89,7 +89,7 @@ func TestTruncationMakesFalseSiblings(t *testing.T) {
 		o.Limit = 10
 		cut := sumOverSeeds(o, 10)
 		if cut.FalseRate() < 0.3 || cut.Siblings < 5 || cut.Entries != 10 {
-			t.Errorf("%v, ten pairs: %+v", rule, cut)
+			t.Errorf("%v, ten pairs: %+v; want a false rate >= 0.3, >= 5 siblings and 10 entries", rule, cut)
 		}
 		o.Limit = 5
 		if shorter := sumOverSeeds(o, 10); shorter.FalseRate() <= cut.FalseRate() {

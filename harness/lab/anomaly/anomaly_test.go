@@ -103,7 +103,7 @@ func TestReferencePartition(t *testing.T) {
 	}
 	if often := (Scenario{Split: true, Often: true}).Schedule(nodes, time.Minute); len(often) < 10 ||
 		often[1].Start <= often[0].Stop || often[len(often)-1].Stop >= time.Minute {
-		t.Errorf("often: got %+v", often)
+		t.Errorf("often: got %+v; want at least 10 separate faults within the minute", often)
 	}
 	if got := (Scenario{}).Schedule(nodes, time.Minute); got != nil {
 		t.Errorf("a scenario that leaves its faults to the nemesis has %v", got)

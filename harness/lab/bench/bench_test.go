@@ -195,7 +195,7 @@ func (b bench) checkFailureRate(l Load, err error) {
 		b.t.Fatal(err)
 	}
 	if l.Done == 0 || l.Failed*1000 > l.Done {
-		b.t.Fatalf("%d requests failed, %d succeeded: %v", l.Failed, l.Done, l.Err)
+		b.t.Fatalf("%d requests failed, %d succeeded: %v; want at most 1 failure in 1000", l.Failed, l.Done, l.Err)
 	}
 }
 

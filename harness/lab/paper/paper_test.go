@@ -37,7 +37,8 @@ func TestVectorClocksLoseWritesAndDotsDoNot(t *testing.T) {
 		at := fmt.Sprintf("_%d_%d", s.clients, s.coordinators)
 		if n["clocks_lost_0"+at] < 5 || n["clocks_lost_1"+at] < 2 || n["clocks_lost_2"+at] != 0 ||
 			n["clocks_lost_3"+at] != 0 {
-			t.Errorf("%d clients, %d coordinators: lost %v, %v, %v, %v %%", s.clients, s.coordinators,
+			t.Errorf("%d clients, %d coordinators: lost %v, %v, %v, %v %%; want >= 5, >= 2, 0, 0",
+				s.clients, s.coordinators,
 				n["clocks_lost_0"+at], n["clocks_lost_1"+at], n["clocks_lost_2"+at], n["clocks_lost_3"+at])
 		}
 		if n["clocks_siblings_2"+at] <= n["clocks_siblings_3"+at] {
@@ -69,7 +70,8 @@ func TestStrategiesAreInThePapersOrder(t *testing.T) {
 	}
 
 	if compared < 5 || n["strategy_o_1024"] < n["strategy_3_1024"] || len(r.Tables) != 2 || len(r.Charts) != 1 {
-		t.Errorf("compared at %d sizes: %+v", compared, n)
+		t.Errorf("compared at %d sizes: %+v; want >= 5 sizes, strategy o no worse than 3, 2 tables and 1 chart",
+			compared, n)
 	}
 }
 
@@ -117,7 +119,7 @@ func TestClientsThatRouteAreFaster(t *testing.T) {
 		}
 		puts := successesByLatency(all, true)
 		if len(puts) < 200 || len(puts)+len(successesByLatency(all, false)) != len(all) {
-			t.Fatalf("%d puts of %d operations", len(puts), len(all))
+			t.Fatalf("%d puts of %d operations, want at least 200 puts, and only successes", len(puts), len(all))
 		}
 		means[i] = meanLatency(puts)
 	}
@@ -137,7 +139,7 @@ func TestTrialReplays(t *testing.T) {
 	}
 	again, err := o.run(t.Context(), 3)
 	if err != nil || !slices.Equal(first, again) {
-		t.Errorf("%d samples, then %d others: %v", len(first), len(again), err)
+		t.Errorf("%d samples, then %d others: %v; want the same samples", len(first), len(again), err)
 	}
 	if len(successesByLatency(first, true)) == len(first) || len(first) < 100 {
 		t.Errorf("%d samples: the faults had no effect", len(first))

@@ -57,7 +57,7 @@ func TestEveryPositionHasItsOwners(t *testing.T) {
 			t.Fatalf("efficiency %v, want above 0 and at most 1", e)
 		}
 		if s := strategy.Between(p, p); s.Moved != 0 || s.Cut != 0 {
-			t.Fatalf("staying moves %+v", s)
+			t.Fatalf("staying moves %+v, want nothing moved or cut", s)
 		}
 	})
 }
@@ -139,13 +139,14 @@ func TestDataMovedByAJoin(t *testing.T) {
 		s1 := strategy.Between(strategy.RandomTokens(seeded(seed), nodes, replicas, perNode),
 			strategy.RandomTokens(seeded(seed), nodes+1, replicas, perNode))
 		if s1.Cut < perNode || s1.Cut > 2*perNode || s1.Moved < fair/3 {
-			t.Errorf("strategy 1, seed %d: %+v", seed, s1)
+			t.Errorf("strategy 1, seed %d: %+v; want Cut in [%v, %v] and Moved >= %v",
+				seed, s1, perNode, 2*perNode, fair/3)
 		}
 		before := strategy.EqualTokens(seeded(seed), nodes, replicas, partitions)
 		after := strategy.Joined(seeded(seed+100), before, replicas)
 		if s3 := strategy.Between(before, after); s3.Cut != 0 || s3.Moved < fair/2 ||
 			strategy.Efficiency(after.Loads()) < 0.7 {
-			t.Errorf("strategy 3, seed %d: %+v", seed, s3)
+			t.Errorf("strategy 3, seed %d: %+v; want no Cut, Moved >= %v and an efficiency >= 0.7", seed, s3, fair/2)
 		}
 	}
 

@@ -2,10 +2,11 @@ package mechanical
 
 import (
 	"maps"
-	"reflect"
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 // script returns a shell script that imitates an instrumented program. It reports the sites in
@@ -37,11 +38,11 @@ func TestMutantRunsOnlyTheTrialsThatCoverIt(t *testing.T) {
 		Trials: 1, Sites: 4, Reached: 3, Tried: 3, ByHunt: 1, ByTests: 1, ByEither: 2, Effective: 2,
 		LeftOut: []string{"TestB"},
 	}
-	if err != nil || !reflect.DeepEqual(tally, want) {
-		t.Errorf("%+v, %v, want %+v", tally, err, want)
+	if diff := cmp.Diff(want, tally); err != nil || diff != "" {
+		t.Errorf("tally, error %v (-want +got):\n%s", err, diff)
 	}
 	if !maps.Equal(told, map[int]string{1: "|", 2: "seed 5 INVALID: lost|", 3: "|TestA fails"}) {
-		t.Errorf("it told %v", told)
+		t.Errorf("it told %v, want nothing for 1, seed 5 for 2 and TestA for 3", told)
 	}
 }
 

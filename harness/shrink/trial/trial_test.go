@@ -79,7 +79,8 @@ func TestCaseReproducesTheRecordedHistory(t *testing.T) {
 			}
 		}
 		if len(rec.History) != len(again.History) || len(rec.History) < 200 {
-			t.Errorf("%s: %d lines became %d", w.Name, len(rec.History), len(again.History))
+			t.Errorf("%s: %d lines became %d; want the same number, at least 200",
+				w.Name, len(rec.History), len(again.History))
 		}
 	}
 }
@@ -109,7 +110,8 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	got := out.Case.Size()
 	if err != nil || !out.Minimal || got.Steps > 8 || got.Threads > 2 || got.Keys != 1 ||
 		got.Faults > 1 || got.Time > 10*time.Second {
-		t.Fatalf("got %s after %d tries, %v: %+v", got, out.Tries, err, out)
+		t.Fatalf("got %s after %d tries, %v: %+v; want a minimal case within 8 steps, 2 threads, 1 key, 1 fault and 10s",
+			got, out.Tries, err, out)
 	}
 
 	root := t.TempDir()
@@ -121,7 +123,8 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	}
 	if len(res.Findings) != 2 || res.Plan.Repeat != "play "+res.Dir ||
 		len(res.Plan.Schedule) != got.Faults || res.Plan.Concurrency != got.Threads {
-		t.Errorf("recorded: %d findings, plan %+v", len(res.Findings), res.Plan)
+		t.Errorf("recorded: %d findings, plan %+v; want 2 findings and the plan of %s",
+			len(res.Findings), res.Plan, got)
 	}
 
 	stored, ok, err := Load(res.Dir)
@@ -139,7 +142,7 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 func TestTimedOutRunDoesNotShowTheAnomaly(t *testing.T) {
 	trial, c := staleRead(t, func(o *Options) { o.Limit = time.Nanosecond })
 	if shown, err := trial.Judge(t.Context(), c); shown || err != nil || trial.Last() == nil {
-		t.Errorf("got %t, %v, last %v", shown, err, trial.Last())
+		t.Errorf("got %t, %v, last %v; want false, no error and a last run", shown, err, trial.Last())
 	}
 }
 

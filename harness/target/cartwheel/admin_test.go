@@ -142,7 +142,7 @@ func TestReadReplicaReturnsTheNodesCopy(t *testing.T) {
 
 	owners, err := New().Replicas(t.Context(), c, "k") // n1 is down, so n2 answers
 	if err != nil || len(owners) != 3 || owners[0] != "n3" || owners[1] != "n1" || owners[2] != "n2" {
-		t.Errorf("owners: got %v, %v", owners, err)
+		t.Errorf("owners: got %v, %v; want n3, n1, n2", owners, err)
 	}
 	if _, err := New().Replicas(t.Context(), start(t, nil, nil), "k"); err == nil {
 		t.Error("nobody answered, but there are owners")
@@ -265,7 +265,7 @@ func TestDeleteRecordsItsWriteIDEvenAfterAnError(t *testing.T) {
 			Context: []byte("c"),
 		}, harness.ReadOptions{}, harness.WriteOptions{})
 		if got.Write == "" || got.Write != asked.String() || (got.Kind == harness.OK) != (broken == nil) {
-			t.Errorf("got %+v, asked as %s", got, asked)
+			t.Errorf("got %+v, asked as %s; want that write ID, and ok only without an error", got, asked)
 		}
 		if err := client.Close(); err != nil {
 			t.Error(err)

@@ -55,7 +55,7 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		"repair_same": sameMax,
 	}}
 	if got := counterViolations(st, true); len(got) != 0 {
-		t.Errorf("within its limits: %v", got)
+		t.Errorf("within its limits: %v; want no violations", got)
 	}
 
 	st.Hints = 5

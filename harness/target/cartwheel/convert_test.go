@@ -7,6 +7,8 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/store"
 )
@@ -79,11 +81,11 @@ func TestReadingKeepsEverythingThatTheStoreSays(t *testing.T) {
 			Replies: []harness.Reply{{Node: "n4", For: "n1", State: "repaired", RTT: time.Millisecond}},
 		},
 	}
-	if !reflect.DeepEqual(got, want) {
-		t.Errorf("got  %+v\nwant %+v", got, want)
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("reading (-want +got):\n%s", diff)
 	}
 	if empty := toReading(nil, nil, store.Meta{}); !reflect.DeepEqual(empty, harness.Reading{}) {
-		t.Errorf("nothing became %+v", empty)
+		t.Errorf("nothing became %+v, want the zero reading", empty)
 	}
 }
 

@@ -100,6 +100,6 @@ func TestNoTombstoneWaitIfCollectionIsOff(t *testing.T) {
 	target := New().On(harness.StoreOptions{})
 	if got := target.updateTombstoneWait(statusByNode{"n1": statusAt(10, 1, 0), "n2": statusAt(10, 1, 0)}); got != "" ||
 		target.tombstoneWait.searchedEnough {
-		t.Errorf("got %q, looked %t", got, target.tombstoneWait.searchedEnough)
+		t.Errorf("got %q, looked %t; want no reason and false", got, target.tombstoneWait.searchedEnough)
 	}
 }

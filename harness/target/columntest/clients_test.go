@@ -96,7 +96,8 @@ func TestClientsRoundTripEveryDataType(t *testing.T) {
 				do := w.open(t, workload, columntest.Options{})
 				for i, s := range steps {
 					if op, then := do(s.op), shown(do(get)); op.Kind != s.ends || then != s.then {
-						t.Errorf("step %d: got %s (%s), then %q", i, op.Kind, op.Error, then)
+						t.Errorf("step %d: got %s (%s), then %q; want %s, then %q",
+							i, op.Kind, op.Error, then, s.ends, s.then)
 					}
 				}
 			})

@@ -200,7 +200,8 @@ func TestSlowButCorrectCassandraPasses(t *testing.T) {
 				k.Store, k.There, k.Seed, k.Rate = &store, slowNodes{cluster, server}, 5, 10
 				res, err := suite.Run(t.Context(), k, suite.Hooks{})
 				if err != nil || res.Verdict != harness.Valid || len(res.Faults) == 0 {
-					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons, err)
+					t.Errorf("got %s after %d faults: %v, %v; want valid after some",
+						res.Verdict, len(res.Faults), res.Reasons, err)
 				}
 			})
 		})

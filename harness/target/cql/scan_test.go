@@ -61,7 +61,7 @@ func TestListingNeedsFewPagesHoweverANodeCountsRows(t *testing.T) {
 		for pages := 0; pages == 0 || p.After != ""; pages++ {
 			page, err := listPage(p, read)
 			if err != nil || len(page.Keys) > p.Limit || pages > len(want) {
-				t.Fatalf("page %d: got %v, %v", pages, page, err)
+				t.Fatalf("page %d: got %v, %v; want at most %d keys, and an end", pages, page, err, p.Limit)
 			}
 			got = append(got, page.Keys...)
 			p.After = page.Next

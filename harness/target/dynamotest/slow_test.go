@@ -65,7 +65,8 @@ func TestSlowButCorrectRiakPasses(t *testing.T) {
 					Settings: c.settings, Seed: 5, Rate: 20,
 				}, suite.Hooks{})
 				if err != nil || (res.Verdict == harness.Valid) != c.valid || len(res.Faults) == 0 {
-					t.Errorf("got %s after %d faults: %v, %v", res.Verdict, len(res.Faults), res.Reasons, err)
+					t.Errorf("got %s after %d faults: %v, %v; want faults and valid = %t",
+						res.Verdict, len(res.Faults), res.Reasons, err, c.valid)
 				}
 				if !c.valid && !strings.Contains(fmt.Sprint(res.Reasons), "--settle") {
 					t.Errorf("the flag for the deadline is not named: %v", res.Reasons)

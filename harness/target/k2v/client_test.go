@@ -89,7 +89,7 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 		}))
 		_, err := client.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 		if err == nil || harness.Definite(err) != c.failed || !strings.Contains(err.Error(), c.says) {
-			t.Errorf("put: %d %s: got %v", c.status, c.text, err)
+			t.Errorf("put: %d %s: got %v; want %q, definite %t", c.status, c.text, err, c.says, c.failed)
 		}
 		if _, err := client.Get(t.Context(), "k", harness.ReadOptions{}); err == nil {
 			t.Errorf("get: %d %s: no error", c.status, c.text)
@@ -98,6 +98,6 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 
 	_, err := clientOf(t, fakeServer("another")).Get(t.Context(), "k", harness.ReadOptions{})
 	if err == nil || !strings.Contains(err.Error(), "Invalid signature") {
-		t.Errorf("another secret: got %v", err)
+		t.Errorf("another secret: got %v; want an invalid signature", err)
 	}
 }

@@ -160,7 +160,7 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 		_, err := client.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 		if err == nil || harness.Definite(err) != c.failed ||
 			!strings.Contains(err.Error(), strings.TrimSpace(c.text)) {
-			t.Errorf("put: %d %s: got %v", c.status, c.text, err)
+			t.Errorf("put: %d %s: got %v; want that text, definite %t", c.status, c.text, err, c.failed)
 		}
 		_, err = client.Get(t.Context(), "k", harness.ReadOptions{})
 		if err == nil {
@@ -181,7 +181,7 @@ func TestWriteWithoutAConnectionDefinitelyFails(t *testing.T) {
 	c := riak.New(riak.Options{Address: address})
 	_, err = c.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 	if !harness.Definite(err) {
-		t.Errorf("nobody listens: %v", err)
+		t.Errorf("nobody listens: %v; want a definite failure", err)
 	}
 
 	breaks := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
@@ -210,6 +210,6 @@ func TestRequestCarriesTheCallersTimeout(t *testing.T) {
 	defer cancel()
 	_, _ = c.Get(ctx, "k", harness.ReadOptions{}) // the answer is an error
 	if ms, err := time.ParseDuration(query + "ms"); err != nil || ms > 54*time.Minute || ms < 53*time.Minute {
-		t.Errorf("got timeout=%s: %v", query, err)
+		t.Errorf("got timeout=%s: %v; want 53 to 54 minutes", query, err)
 	}
 }

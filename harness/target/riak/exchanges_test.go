@@ -118,7 +118,7 @@ func TestFakeServerMatchesRecordedRiakResponses(t *testing.T) {
 
 	all := exchanges(t)
 	if len(all) != 29 {
-		t.Fatalf("got %d exchanges", len(all))
+		t.Fatalf("got %d exchanges, want 29", len(all))
 	}
 
 	clocks := []string{} // pairs of a recorded vclock and the fake server's

@@ -178,7 +178,7 @@ func TestOnlyTheSecondKillOfARecoveryIsExpected(t *testing.T) {
 		f := harness.Fault{Kind: "kill", Name: c.name, Nodes: []harness.NodeID{"n1"}}
 		h := historyOf(f, append([]Incident{killed(10.5), incidentAt(21, Start)}, c.exits...)...)
 		if got := Checker().Check(t.Context(), h); got.Verdict != c.want {
-			t.Errorf("kill=%s, %v: got %s: %s", c.name, c.exits, got.Verdict, got.Summary)
+			t.Errorf("kill=%s, %v: got %s: %s; want %s", c.name, c.exits, got.Verdict, got.Summary, c.want)
 		}
 	}
 }

@@ -1,9 +1,10 @@
 package crash
 
 import (
-	"reflect"
 	"testing"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 )
@@ -29,8 +30,8 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 		}},
 		{Name: "handoff", Under: map[string]int{}},
 	}
-	if got := Events(h); !reflect.DeepEqual(got, want) {
-		t.Errorf("got %+v, want %+v", got, want)
+	if got := Events(h); !cmp.Equal(got, want) {
+		t.Errorf("events (-want +got):\n%s", cmp.Diff(want, got))
 	}
 }
 
@@ -43,6 +44,6 @@ func TestFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
 	var w Watch
 	w.AddEvents(s)
 	if got := Events(HistoryLines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
-		t.Errorf("got %+v in %d bursts", got, len(w.Events["handoff"]))
+		t.Errorf("got %+v in %d bursts, want %d lines in at most 1000", got, len(w.Events["handoff"]), lines)
 	}
 }

@@ -144,7 +144,7 @@ func TestPanicIsFoundAfterAnyOutput(t *testing.T) {
 		}
 		found := scan(Rules{}, true, nil, log+goPanic)
 		if got := summary(found[len(found)-1:]); got != "fatal store.go:20" {
-			t.Fatalf("seed %d: got %q after\n%s", seed, got, log)
+			t.Fatalf("seed %d: got %q; want fatal store.go:20 after\n%s", seed, got, log)
 		}
 	}
 }

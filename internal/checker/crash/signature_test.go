@@ -111,7 +111,8 @@ func TestEachRecordedCrashHasOneName(t *testing.T) {
 		}
 		warned := strings.Contains(strings.Join(f.Anomalies[0].Story, " "), "matches every such crash")
 		if warned != strings.Contains(want, " any") {
-			t.Errorf("%s: got the story %q", file, f.Anomalies[0].Story)
+			t.Errorf("%s: got the story %q; want a warning only if %q has the word any",
+				file, f.Anomalies[0].Story, want)
 		}
 	}
 }
@@ -223,7 +224,7 @@ func TestNameHasNoDateThreadOrKey(t *testing.T) {
 		} {
 			line := fmt.Sprintf(form, date, thread, message)
 			if got := signatureOf(line).Kind; got != "BROKEN: # expired on #" {
-				t.Fatalf("seed %d: got %q for %s", seed, got, line)
+				t.Fatalf("seed %d: got %q for %s; want the variable parts replaced by #", seed, got, line)
 			}
 		}
 	}

@@ -68,7 +68,7 @@ func TestStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 	malformed := append(slices.Clone(lines), lines[0])
 	if res := check(malformed, 1); res.Verdict != harness.Unknown ||
 		!strings.Contains(res.Reasons[0], "line 7: index 0 does not follow 5") {
-		t.Errorf("a malformed one: %s: %q", res.Verdict, res.Reasons)
+		t.Errorf("a malformed one: %s: %q; want unknown because of line 7", res.Verdict, res.Reasons)
 	}
 }
 

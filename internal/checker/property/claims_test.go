@@ -192,10 +192,10 @@ func TestPermanentErrorIsReportedFirstAndEndsTheWait(t *testing.T) {
 		res, h := runWeak(t, harness.EventuallyOne, "-", losesTable)
 		if !strings.Contains(res.Reasons[0], `every node still answers "stream not found"`) ||
 			strings.Contains(strings.Join(res.Reasons, "\n"), "--settle") {
-			t.Errorf("the reasons are %q", res.Reasons)
+			t.Errorf("the reasons are %q, want the nodes' answer, and no advice of --settle", res.Reasons)
 		}
 		if took := h[len(h)-1].Time; took > 90*s { // virtual time; the limits add up to seven minutes
-			t.Errorf("the run took %v", took)
+			t.Errorf("the run took %v, want at most 90s", took)
 		}
 	})
 }

@@ -172,7 +172,7 @@ func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 			}
 			f := property.Expiry{Model: harness.Quorum, Granularity: s}.Checker().Check(t.Context(), h)
 			if f.Verdict != marks[want] {
-				t.Errorf("%s, offset %v: got %s: %s", reads, offset, f.Verdict, f.Summary)
+				t.Errorf("%s, offset %v: got %s: %s; want %s", reads, offset, f.Verdict, f.Summary, marks[want])
 			}
 		}
 	}

@@ -292,7 +292,7 @@ func TestLossIsExplainedWithIndeterminateWritesAndWithoutRereads(t *testing.T) {
 	}
 	lost, stale := byChecker["lasting"], byChecker["recency"]
 	if !strings.Contains(findingText(lost), "with an unknown outcome: put") {
-		t.Errorf("the story is %s", findingText(lost))
+		t.Errorf("the story is %s, want the indeterminate put in it", findingText(lost))
 	}
 	if keys := lost.Figures["lost"]; keys == 0 || stale.Figures["stale_final_keys"] != keys ||
 		stale.Counts["stale-read"] != int(stale.Figures["stale"]+keys) {
@@ -327,6 +327,6 @@ func TestFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 func TestRefusedPutIfAbsentIsDescribedAsRefused(t *testing.T) {
 	story := findingText(runGossip(t, "cas-register linearizable refuses-put-if-absent").Findings[0])
 	if !strings.Contains(story, "this operation is enough") || !strings.Contains(story, "the key had a value") {
-		t.Errorf("the story is %s", story)
+		t.Errorf("the story is %s, want one sufficient operation and the earlier value", story)
 	}
 }

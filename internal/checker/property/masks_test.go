@@ -199,7 +199,7 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 	res := runRing(t, seed, d.workload, append(words, d.name)...)
 	switch {
 	case res.Verdict == harness.Valid, len(words) == 0 && res.Verdict != harness.Invalid:
-		t.Errorf("got %s: %q", res.Verdict, res.Reasons)
+		t.Errorf("got %s: %q; want invalid, or unknown with an expected reason", res.Verdict, res.Reasons)
 	case res.Verdict == harness.Unknown && !slices.ContainsFunc(res.Claims, harness.ClaimResult.Missed):
 		t.Errorf("unknown, but all claims were checked: %q", res.Reasons)
 	}

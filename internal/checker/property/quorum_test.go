@@ -160,7 +160,7 @@ func TestQuorumAgreesWithBruteForce(t *testing.T) {
 			}
 			f = property.Quorum{Type: data, AnyWinner: true}.Regular().Check(t.Context(), h)
 			if f.Verdict != harness.Valid && (want || data == property.Register && fitsSomeTimestamps(writes, reads)) {
-				t.Fatalf("last-write-wins: %s\n%s", f.Summary, checkertest.Print(h))
+				t.Fatalf("last-write-wins: %s; want valid\n%s", f.Summary, checkertest.Print(h))
 			}
 		}
 
@@ -189,7 +189,7 @@ func TestStaleReadsUnderWrongClocksAndLostDisks(t *testing.T) {
 		for lww, want := range map[bool]string{false: c.plain, true: c.lww} {
 			f := property.Quorum{AnyWinner: lww}.Recency().Check(t.Context(), historyOf(t, c.script))
 			if f.Verdict != marks[want] {
-				t.Errorf("%s, lww %t: got %s: %s", c.script, lww, f.Verdict, f.Summary)
+				t.Errorf("%s, lww %t: got %s: %s; want %s", c.script, lww, f.Verdict, f.Summary, marks[want])
 			}
 		}
 	}

@@ -64,7 +64,7 @@ func TestViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 	h.do(harness.ReplicaRead, "lost", "")
 	f = property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
 	if !strings.Contains(f.Summary, "1 of 9 keys lost its last") {
-		t.Errorf("the summary is %q", f.Summary)
+		t.Errorf("the summary is %q, want 1 of 9 keys lost", f.Summary)
 	}
 
 	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)

@@ -118,7 +118,7 @@ func TestUnstampedTakesWritesOfAnySize(t *testing.T) {
 		w := Unstamped(&b)
 		_, _ = io.WriteString(w, stamped[:cut])
 		if _, _ = io.WriteString(w, stamped[cut:]); b.String() != "a b\n\nc" {
-			t.Errorf("cut at %d: got %q", cut, b.String())
+			t.Errorf("cut at %d: got %q; want the text without timestamps", cut, b.String())
 		}
 	}
 }

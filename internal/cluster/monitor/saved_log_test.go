@@ -47,6 +47,6 @@ func TestFloodIsNamedAndCappedButSearchedInFull(t *testing.T) {
 
 	warnings := crash.Checker().Check(t.Context(), h).Warnings
 	if len(warnings) != 1 || !strings.HasPrefix(warnings[0], "n1 flooded its log with 34 MiB") {
-		t.Errorf("got the warnings %q", warnings)
+		t.Errorf("got the warnings %q, want one about 34 MiB from n1", warnings)
 	}
 }

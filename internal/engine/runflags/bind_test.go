@@ -53,7 +53,7 @@ func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: "Name"})
 	k, err := Parse([]string{"--name", "a&b=c"})
 	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
-		t.Errorf("the command is %q, %v", got, err)
+		t.Errorf("the command is %q, %v; want it to end with --name a&b=c", got, err)
 	}
 	if err := suite.Check(suite.Config{Flags: "nope=1"}); err == nil {
 		t.Error("an unknown flag was accepted")
@@ -65,6 +65,6 @@ func TestHelpNamesAllClusters(t *testing.T) {
 		t.Errorf("%q lacks one of %q", o.Usage, suite.Clusters())
 	}
 	if o, _ := option.Named("capture"); o.Bare != suite.CaptureAll {
-		t.Errorf("--capture alone means %q", o.Bare)
+		t.Errorf("--capture alone means %q, want %q", o.Bare, suite.CaptureAll)
 	}
 }

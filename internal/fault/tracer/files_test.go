@@ -29,7 +29,7 @@ func checkClass(t interface{ Fatalf(string, ...any) }, file string) {
 	class := fileClass(file)
 	unfit := func(r rune) bool { return !unicode.IsPrint(r) || '0' <= r && r <= '9' }
 	if len([]rune(class)) > classMax || strings.ContainsFunc(class, unfit) {
-		t.Fatalf("%q has the class %q", file, class)
+		t.Fatalf("%q has the class %q, want at most %d permitted characters", file, class, classMax)
 	}
 }
 

@@ -234,7 +234,7 @@ func TestThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 			t.Errorf("passed %q, want %q", r.Passed, tried)
 		}
 		if _, err := os.Stat(filepath.Join(s.dir, "state")); (err == nil) != (len(tried) == 8) {
-			t.Errorf("%s: the new name: %v", want, err)
+			t.Errorf("%s: the new name: %v; want it to exist only at the eighth point", want, err)
 		}
 
 		s.expect(s.store.call("ping"), "alive")
@@ -311,7 +311,7 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 			all = append(all, function{name: name})
 		}
 		if got := ownFunctions(all, module); len(got) != want {
-			t.Errorf("module %q: got %v", module, got)
+			t.Errorf("module %q: got %v; want %d functions", module, got, want)
 		}
 	}
 }

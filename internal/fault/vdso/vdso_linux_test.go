@@ -181,7 +181,7 @@ func TestLibcTimeFunctionsAreSkewed(t *testing.T) {
 		}
 		f.set(node.cmd.Process.Pid, harness.Skew{Offset: -24 * time.Hour}, 0)
 		if got, err := node.measureOffset(); err != nil || got.Round(time.Hour) != -24*time.Hour {
-			t.Errorf("%s: off by %v, %v", command, got, err)
+			t.Errorf("%s: off by %v, %v; want -24h", command, got, err)
 		}
 		node.close()
 	}
@@ -204,7 +204,7 @@ func TestStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 	stopped()
 	_ = node.cmd.Process.Signal(unix.SIGCONT)
 	if got, err := node.measureOffset(); err != nil || got.Round(time.Minute) != time.Hour {
-		t.Errorf("off by %v, %v", got, err)
+		t.Errorf("off by %v, %v; want 1h", got, err)
 	}
 }
 

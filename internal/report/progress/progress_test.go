@@ -115,7 +115,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 
 	if block := rows[len(want):]; !strings.Contains(block[0], "██████████░") ||
 		!strings.Contains(block[1], "90 ok") || !strings.Contains(block[2], "partition halves") {
-		t.Errorf("got block %q", block)
+		t.Errorf("got block %q, want the progress bar, 90 ok and the partition", block)
 	}
 
 	s.Close()

@@ -148,7 +148,8 @@ func TestCommitKeepsItsIDInANewClone(t *testing.T) {
 		gittest.ShallowClone(t, origin)
 		tonight := mustPrepare(t, old, shopKnobs)
 		if tonight.ID != lastNight.CurrentID || tonight.ID == tonight.CurrentID {
-			t.Errorf("%s: last night %+v, tonight %+v", field, lastNight, tonight)
+			t.Errorf("%s: last night %+v, tonight %+v; want last night's store as tonight's baseline",
+				field, lastNight, tonight)
 		}
 	}
 }
@@ -177,7 +178,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
 		if got := Head(t.Context()); modified && got != "" || !modified && got != head {
-			t.Errorf("%+v: Head is %q", c, got)
+			t.Errorf("%+v: Head is %q; want %q, or nothing if modified", c, got, head)
 		}
 	}
 }

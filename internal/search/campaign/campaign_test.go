@@ -62,7 +62,7 @@ func TestErrorCancelsTheOtherTests(t *testing.T) {
 		return 0, ctx.Err()
 	})(t.Context(), Range(0, 9), func(int) bool { t.Error("an error has a result"); return true })
 	if !errors.Is(err, broken) || started.Load() != 2 {
-		t.Errorf("got %v after %d tests", err, started.Load())
+		t.Errorf("got %v after %d tests, want the test's error after 2", err, started.Load())
 	}
 }
 

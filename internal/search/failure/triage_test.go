@@ -228,7 +228,7 @@ func TestEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
 		got := triage.Sort(Instances(failedRun(kinds, findingWithAnomaly("register c", "phantom", "", ""),
 			findingWithAnomaly("unique c", "phantom", "", "")), nil))
 		if len(got) != 2 || got[0].Name != name || !got[0].Known || got[0].Unsure || got[1].Known {
-			t.Errorf("under %q: got %+v", kinds, got)
+			t.Errorf("under %q: got %+v; want the known failure %q and a new one", kinds, got, name)
 		}
 	}
 }

@@ -4,6 +4,8 @@ import (
 	"reflect"
 	"testing"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
 )
@@ -44,8 +46,8 @@ func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 		"unique":     {"kill": {Runs: 1, Failed: 1, Failures: []string{"renamed"}}, "pause": open},
 		WholeCluster: {"kill": pass, "pause": pass, NoFaults: {Runs: 2}},
 	}
-	if !reflect.DeepEqual(all.Grid, want) {
-		t.Errorf("got %+v, want %+v", all.Grid, want)
+	if diff := cmp.Diff(want, all.Grid); diff != "" {
+		t.Errorf("grid (-want +got):\n%s", diff)
 	}
 }
 

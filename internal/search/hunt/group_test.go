@@ -18,7 +18,7 @@ func TestRunCountsUnderEachFailureAndOnlyNewOnesFail(t *testing.T) {
 		end.Report.Data, _ = json.Marshal(f)
 		p.Add(end, func(uint64) string { return "" })
 		if got := p.Tally.Verdict(Rules{}, true); got != want {
-			t.Errorf("got %s for %+v", got, p.Tally)
+			t.Errorf("got %s for %+v, want %s", got, p.Tally, want)
 		}
 	}
 

@@ -47,7 +47,8 @@ func TestAnySplitGivesTheSameGroups(t *testing.T) {
 		}
 		if err != nil || !slices.Equal(got, want) || r.Verdict != harness.Invalid ||
 			r.Tally.Seen["hinted"] != 68 || r.Done != parts || r.Problems != nil {
-			t.Errorf("%d parts: got %v, %q, %+v", parts, err, got, r)
+			t.Errorf("%d parts: got %v, %q, %+v; want %q, invalid, 68 hinted and all parts done",
+				parts, err, got, r, want)
 		}
 	}
 }

@@ -6,6 +6,8 @@ import (
 	"reflect"
 	"slices"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 )
 
 func TestPartRoundTripsAndDetectsDamage(t *testing.T) {
@@ -15,8 +17,8 @@ func TestPartRoundTripsAndDetectsDamage(t *testing.T) {
 		want := runPart(t, Part{Plan: plan, Build: "<\n\u2028>", Number: r.IntN(plan.Parts)},
 			testOptions(seed, buggyOutcome))
 		data := want.Encode()
-		if got, err := Decode(data); err != nil || !reflect.DeepEqual(got, want) {
-			t.Fatalf("seed %d: got %v and %+v, want %+v", seed, err, got, want)
+		if got, err := Decode(data); err != nil || !cmp.Equal(got, want) {
+			t.Fatalf("seed %d: decoded part, error %v (-want +got):\n%s", seed, err, cmp.Diff(want, got))
 		}
 		if _, err := Decode(data[:r.IntN(len(data)-1)]); err == nil {
 			t.Errorf("seed %d: a truncated part was read", seed)
@@ -49,7 +51,7 @@ func TestRangesRoundTrip(t *testing.T) {
 
 	for _, bad := range []string{"", "-1", "1,", "2-1", "1,1", "1-2-3", "0-999999999999", "x"} {
 		if _, err := ParseRanges(bad); err == nil {
-			t.Errorf("%q was read", bad)
+			t.Errorf("%q was read, want an error", bad)
 		}
 	}
 

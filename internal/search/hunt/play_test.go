@@ -118,7 +118,7 @@ func TestPartStopsWhenSavingFails(t *testing.T) {
 		return nil
 	}
 	if err := Play(t.Context(), &p, o); !errors.Is(err, full) || p.Done() {
-		t.Errorf("got %v after %d seeds", err, p.Tally.Seeds)
+		t.Errorf("got %v after %d seeds, want the save's error and an unfinished part", err, p.Tally.Seeds)
 	}
 }
 

@@ -33,7 +33,7 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 		t.Errorf("got %+v, %v, want the checkpoint", x, err)
 	}
 	if _, err := s.loadCheckpoint("def"); err == nil || !strings.Contains(err.Error(), "other code") {
-		t.Errorf("other source: got %v", err)
+		t.Errorf("other source: got %v; want an error about other code", err)
 	}
 
 	put(checkpointFile, data[:len(data)/2])

@@ -22,9 +22,9 @@ func TestOnlyTheVerdictThatAChildAddsIsRead(t *testing.T) {
 	}
 
 	if res, err := test(`echo panic: boom; exit 2`); err == nil || !strings.Contains(err.Error(), "panic: boom") {
-		t.Errorf("a crash: got %+v, %v", res, err)
+		t.Errorf("a crash: got %+v, %v; want an error with the panic", res, err)
 	}
 	if _, err := test(`exit 254`); !errors.Is(err, ErrUsage) {
-		t.Errorf("wrong usage: got %v", err)
+		t.Errorf("wrong usage: got %v; want ErrUsage", err)
 	}
 }

@@ -193,7 +193,7 @@ func TestFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	text := string(c.Portable().Encode())
 	if got, err := Decode([]byte("\ufeff" + text)); err != nil || got.Test.Client != "sh ./c.sh" ||
 		got.CanFail() != nil || strings.Contains(text, "/ci") {
-		t.Errorf("got %v for %s", err, text)
+		t.Errorf("got %v for %s, want a case that can fail, with relative paths", err, text)
 	}
 
 	for _, edited := range []Run{{Test: c.Test}, {Faults: c.Faults}} {
@@ -208,7 +208,7 @@ func TestFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 		strings.Replace(text, " under ", "", 1), strings.Replace(text, `"shown": 3`, `"shown": 4`, 1),
 	} {
 		if _, err := Decode([]byte(bad)); !errors.Is(err, engine.ErrInvalid) {
-			t.Errorf("got %v for %s", err, bad)
+			t.Errorf("got %v for %s, want ErrInvalid", err, bad)
 		}
 	}
 }

@@ -74,14 +74,14 @@ func TestSessionIsSharedAndRenewedOnce(t *testing.T) {
 	for _, session := range []int32{1, 1, 2, 2} {
 		valid.Store(session)
 		if got, err := post(l, s, node); got != fmt.Sprintf("Bearer %d|v", session) {
-			t.Fatalf("session %d: got %q, %v", session, got, err)
+			t.Fatalf("session %d: got %q, %v; want that session's token", session, got, err)
 		}
 	}
 
 	valid.Store(0)
 	_, err := post(l, s, node)
 	if !errors.Is(err, harness.ErrLogin) || !harness.Definite(err) || logins != 3 {
-		t.Errorf("got %v after %d logins", err, logins)
+		t.Errorf("got %v after %d logins, want a definite ErrLogin after 3", err, logins)
 	}
 }
 

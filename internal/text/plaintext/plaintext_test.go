@@ -45,7 +45,7 @@ func check(t interface{ Fatalf(string, ...any) }, s string) {
 		strings.ContainsFunc(line, func(r rune) bool {
 			return unicode.In(r, unicode.Cc, unicode.Bidi_Control)
 		}) {
-		t.Fatalf("%q became %q", s, line)
+		t.Fatalf("%q became %q, want valid UTF-8 without control characters or CI commands", s, line)
 	}
 
 	s = strings.ToValidUTF8(s, "")
@@ -53,7 +53,7 @@ func check(t interface{ Fatalf(string, ...any) }, s string) {
 	var back string
 	if err := json.NewEncoder(Writer(&out)).Encode(s); err != nil ||
 		json.Unmarshal([]byte(out.String()), &back) != nil || back != s {
-		t.Fatalf("JSON of %q became %s: %v", s, out.String(), err)
+		t.Fatalf("JSON of %q became %s: %v; want it to decode unchanged", s, out.String(), err)
 	}
 }
 

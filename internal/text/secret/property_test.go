@@ -17,7 +17,7 @@ func TestNoPartOfASecretRemains(t *testing.T) {
 			given, set := strings.Split(syntax.With(value), "¦"), Set{}
 			stored := set.Command("c", given)
 			if strings.Contains(strings.Join(stored, ""), secrettest.Marker) || len(set) == 0 {
-				t.Fatalf("%q is stored as %q", given, stored)
+				t.Fatalf("%q is stored as %q, want a reference in place of the secret", given, stored)
 			}
 			if again := set.Command("c", stored); !slices.Equal(again, stored) {
 				t.Fatalf("a replay stores %q as %q", stored, again)

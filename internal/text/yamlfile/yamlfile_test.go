@@ -158,7 +158,7 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 		runtime.ReadMemStats(&before)
 		data, err := ReadFile(file)
 		if err != nil || len(data) > SizeBytesMax+1 {
-			t.Fatalf("%s: read %d bytes, %v", name, len(data), err)
+			t.Fatalf("%s: read %d bytes, %v; want at most %d", name, len(data), err, SizeBytesMax+1)
 		}
 
 		_, err = Parse(data)
@@ -167,7 +167,7 @@ func TestLargeFilesTakeLimitedMemory(t *testing.T) {
 			t.Errorf("%s: got %v, want %q", name, err, c.want)
 		}
 		if took := (after.TotalAlloc - before.TotalAlloc) >> 20; took > 128 {
-			t.Errorf("%s: allocated %d MiB", name, took)
+			t.Errorf("%s: allocated %d MiB; want at most 128", name, took)
 		}
 	}
 }
@@ -231,7 +231,7 @@ func FuzzParse(f *testing.F) {
 		}
 		again, errAgain := load(strings.ReplaceAll(text, "\n", "\r\n"))
 		if !reflect.DeepEqual(got, again) || fmt.Sprint(err) != fmt.Sprint(errAgain) {
-			t.Errorf("got %+v, %v; with CRLF %+v, %v", got, err, again, errAgain)
+			t.Errorf("got %+v, %v; with CRLF %+v, %v; want the same", got, err, again, errAgain)
 		}
 	})
 }

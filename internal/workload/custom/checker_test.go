@@ -74,7 +74,7 @@ func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 			{F: harness.ReplicaRead, Kind: harness.OK, Result: []byte(c.second)},
 		})
 		if len(left) != c.left {
-			t.Errorf("%+v: keys left: %q", c, left)
+			t.Errorf("%+v: keys left: %q; want %d", c, left, c.left)
 		}
 	}
 }

@@ -153,7 +153,7 @@ func TestStoredTextStaysText(t *testing.T) {
 	}
 
 	if out, _, err := runCtl(t, append([]string{"get", text}, at...)...); out != text+"\n" {
-		t.Errorf("a script got %q, %v", out, err)
+		t.Errorf("a script got %q, %v; want %q", out, err, text+"\n")
 	}
 }
 
@@ -178,7 +178,7 @@ func TestKeysAreListedByPrefix(t *testing.T) {
 	}
 
 	if _, _, err := runCtl(t, append([]string{"list", "a", "b"}, at...)...); exitCode(err) != 254 {
-		t.Errorf("two prefixes: %v", err)
+		t.Errorf("two prefixes: %v; want exit code 254", err)
 	}
 }
 
@@ -258,7 +258,7 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 	}
 	if err := json.Unmarshal([]byte(do("status", "--json")), &status); err != nil ||
 		len(status) != 3 || status[2].Member != "n3" {
-		t.Errorf("status as JSON: %v, %+v", err, status)
+		t.Errorf("status as JSON: %v, %+v; want 3 members, n3 last", err, status)
 	} else {
 		expect(do("ring"), status[0].Ring)
 		expect(do("status"), status[0].Ring[:8])
@@ -284,7 +284,7 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 		{"siblings", "k"},
 	} {
 		if out := do(append(command, "--json")...); !json.Valid([]byte(out)) {
-			t.Errorf("%q --json printed %s", command, out)
+			t.Errorf("%q --json printed %s, want valid JSON", command, out)
 		}
 	}
 }

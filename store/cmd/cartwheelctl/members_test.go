@@ -67,7 +67,7 @@ func TestMembershipCommandsFromStageToAbort(t *testing.T) {
 	do("set", "n1", "--capacity", "3")
 	_, _, err := runCtl(t, append([]string{"commit", "4"}, at...)...)
 	if err == nil || !strings.Contains(err.Error(), "wait until 'members' shows that it has settled") {
-		t.Errorf("a second change: %v", err)
+		t.Errorf("a second change: %v; want the advice to wait", err)
 	}
 
 	do("abort")

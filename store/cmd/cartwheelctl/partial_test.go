@@ -99,6 +99,6 @@ func TestMisspelledNamesAreCorrected(t *testing.T) {
 func TestLargeValueIsNotWritten(t *testing.T) {
 	_, _, err := runCtl(t, "put", "k", strings.Repeat("x", store.ValueSizeBytesMax+1), "--server", closedAddress(t))
 	if exitCode(err) != 1 || !strings.Contains(errorWithAdvice(err), "at most 1048576 bytes") {
-		t.Errorf("got %v, exit code %d", err, exitCode(err))
+		t.Errorf("got %v, exit code %d; want the size limit, 1", err, exitCode(err))
 	}
 }

@@ -52,7 +52,7 @@ func TestAdminCommandsNeedTheToken(t *testing.T) {
 		if out, err := do(append(command, "--token-file", right)...); err != nil {
 			t.Errorf("%v with the token: %v", command, err)
 		} else if strings.Contains(out, "denied") {
-			t.Errorf("%v with the token: %s", command, out)
+			t.Errorf("%v with the token: %s; want it allowed", command, out)
 		}
 		for _, wrong := range [][]string{nil, {"--token-file", write(strings.Repeat("wrong", 5))}} {
 			if out, err := do(append(command, wrong...)...); err == nil ||

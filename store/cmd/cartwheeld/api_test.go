@@ -121,7 +121,7 @@ func TestOnlyALimitedPartOfABodyIsRead(t *testing.T) {
 				c, w.Code, body.read, w.Body, c.status, c.most)
 		}
 		if left := a.bodyBytes.Load(); left != c.others {
-			t.Errorf("%+v: %d bytes still count", c, left)
+			t.Errorf("%+v: %d bytes still count; want %d", c, left, c.others)
 		}
 	}
 }

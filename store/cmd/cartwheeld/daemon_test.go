@@ -120,7 +120,7 @@ func TestOneNodeServesAndKeepsItsDataOverARestart(t *testing.T) {
 
 		got, err := c.Get(t.Context(), "cart:1", store.ReadOptions{})
 		if err != nil || len(got.Siblings) != 1 || string(got.Siblings[0].Value) != "milk" {
-			t.Errorf("life %d: got %v, %v", life, got.Siblings, err)
+			t.Errorf("life %d: got %v, %v; want milk", life, got.Siblings, err)
 		}
 		if err := c.Close(); err != nil {
 			t.Error(err)
@@ -155,14 +155,14 @@ func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 		}
 
 		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil || len(got.Siblings) != 0 {
-			t.Errorf("life %d began with %v, %v", life, got.Siblings, err)
+			t.Errorf("life %d began with %v, %v; want nothing", life, got.Siblings, err)
 		}
 		if _, err := c.Put(t.Context(),
 			"k", []byte("v"), nil, store.WriteOptions{Durability: store.DurabilityAll}); err != nil {
 			t.Error(err)
 		}
 		if got, err := c.Get(t.Context(), "k", store.ReadOptions{}); err != nil || len(got.Siblings) != 1 {
-			t.Errorf("life %d shows %v, %v", life, got.Siblings, err)
+			t.Errorf("life %d shows %v, %v; want one sibling", life, got.Siblings, err)
 		}
 
 		admin, err := client.DialAdmin(address, client.Options{})
@@ -214,7 +214,7 @@ func TestClockSkewFollowsItsFile(t *testing.T) {
 			t.Fatal(err)
 		}
 		if right := st.Wall.Add(-want); right.Before(before.Round(0)) || right.After(time.Now().Round(0)) {
-			t.Errorf("%q: it says %s at %s", text, st.Wall, before)
+			t.Errorf("%q: it says %s at %s; want an offset of %v", text, st.Wall, before, want)
 		}
 	}
 

@@ -35,11 +35,13 @@ func TestDrainedDaemonReportsNotServing(t *testing.T) {
 		}
 		reply, err := grpc_health_v1.NewHealthClient(conn).Check(t.Context(), &grpc_health_v1.HealthCheckRequest{})
 		if err != nil || reply.GetStatus() != servingStatus(draining) {
-			t.Errorf("draining %t: health is %v, %v", draining, reply.GetStatus(), err)
+			t.Errorf("draining %t: health is %v, %v; want %v",
+				draining, reply.GetStatus(), err, servingStatus(draining))
 		}
 		status, body := getPage(t, "http://"+debug+"/healthz")
 		if (status == http.StatusOK) == draining || strings.Contains(body, "--undo") != draining {
-			t.Errorf("draining %t: /healthz is %d %q", draining, status, body)
+			t.Errorf("draining %t: /healthz is %d %q; want a failure with --undo exactly while draining",
+				draining, status, body)
 		}
 	}
 

@@ -60,7 +60,7 @@ func TestClientsMaySpeakJSON(t *testing.T) {
 
 	if got, err := c.Get(t.Context(), "cart", store.ReadOptions{}); err != nil ||
 		len(got.Siblings) != 1 || string(got.Siblings[0].Value) != "milk" {
-		t.Errorf("gRPC reads %v, %v", got.Siblings, err)
+		t.Errorf("gRPC reads %v, %v; want milk", got.Siblings, err)
 	}
 	if status, got := post(t, api+"list", `{"prefix": "Y2E=", "limit": 5}`); status != http.StatusOK ||
 		fmt.Sprint(got["keys"]) != "[Y2FydA==]" {

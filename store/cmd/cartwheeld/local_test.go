@@ -69,7 +69,7 @@ func TestLocalClusterKeepsItsData(t *testing.T) {
 
 		got, err := c.Get(t.Context(), "k", store.ReadOptions{R: 3})
 		if err != nil || len(got.Siblings) != 1 || string(got.Siblings[0].Value) != "v" {
-			t.Errorf("life %d: got %v, %v", life, got.Siblings, err)
+			t.Errorf("life %d: got %v, %v; want v", life, got.Siblings, err)
 		}
 		if err := c.Close(); err != nil {
 			t.Error(err)

@@ -47,7 +47,7 @@ func TestBackupMadeWhileServingIsRestored(t *testing.T) {
 		var size int64
 		var err error
 		if backup, size, err = a.Backup(t.Context(), "monday"); err != nil || size == 0 {
-			t.Fatalf("backup of %d bytes: %v", size, err)
+			t.Fatalf("backup of %d bytes: %v; want some bytes", size, err)
 		}
 		if _, err := c.Put(t.Context(), "after", []byte("eggs"), nil, store.WriteOptions{}); err != nil {
 			t.Fatal(err)
@@ -72,6 +72,6 @@ func TestBackupMadeWhileServingIsRestored(t *testing.T) {
 
 	if err := run(t.Context(), append(args, "--data", dir, "--restore", backup), environment(nil),
 		&syncBuffer{}, &syncBuffer{}); err == nil || !strings.Contains(err.Error(), "data already") {
-		t.Errorf("restored over data: %v", err)
+		t.Errorf("restored over data: %v; want a refusal", err)
 	}
 }

@@ -392,7 +392,7 @@ func TestLargeRequestsBypassTheStream(t *testing.T) {
 		f.waitForStream()
 		key := strings.Repeat("k", 1<<20)
 		if got, err := f.get(t.Context(), key); err != nil || got != key {
-			t.Errorf("got %d bytes, %v", len(got), err)
+			t.Errorf("got %d bytes, %v; want the key's %d", len(got), err, len(key))
 		}
 		if f.ordinary.Load() != 1 {
 			t.Error("a large request shared the stream")

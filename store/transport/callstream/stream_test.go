@@ -43,7 +43,7 @@ func TestQueuedEntriesShareABatch(t *testing.T) {
 		close(over)
 		close(release)
 		if err := <-ended; err != nil || !slices.Equal(sizes, []int{1, 5, 1}) {
-			t.Errorf("batches of %v entries, %v", sizes, err)
+			t.Errorf("batches of %v entries, %v; want 1, 5, 1", sizes, err)
 		}
 	})
 }
@@ -62,7 +62,7 @@ func TestQueuedCallCanBeWithdrawn(t *testing.T) {
 	}
 
 	if b := s.box.takeBatch(); len(b.GetCalls()) != 0 || !slices.Equal(b.GetGivenUp(), []uint64{first.Number}) {
-		t.Errorf("sent behind: %v", b)
+		t.Errorf("sent behind: %v; want only the cancellation of call %d", b, first.Number)
 	}
 	if len(s.calls) != 0 {
 		t.Errorf("%d calls are still out", len(s.calls))

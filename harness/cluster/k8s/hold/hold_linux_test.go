@@ -50,7 +50,7 @@ func TestHoldHidesExitFromParent(t *testing.T) {
 
 		release()
 		if err := parent.Wait(); parent.ProcessState.ExitCode() != 128+int(signal) {
-			t.Errorf("%v: the parent saw %v", signal, err)
+			t.Errorf("%v: the parent saw %v; want exit code %d", signal, err, 128+int(signal))
 		}
 	}
 }

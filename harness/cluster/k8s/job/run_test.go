@@ -96,7 +96,7 @@ func TestJobIsCollectedAndRemoved(t *testing.T) {
 				Say:  func(format string, args ...any) { said += fmt.Sprintf(format, args...) },
 				Keep: func(line []byte) error {
 					if string(line) != "result" {
-						t.Errorf("got the line %q", line)
+						t.Errorf("got the line %q, want the line result", line)
 					}
 					return c.keep
 				},
@@ -105,7 +105,7 @@ func TestJobIsCollectedAndRemoved(t *testing.T) {
 				said = "error: " + err.Error()
 			}
 			if !strings.Contains(said, c.says) || strings.Join(a.deleted, " ") != c.deleted {
-				t.Errorf("said %q and deleted %q", said, a.deleted)
+				t.Errorf("said %q and deleted %q, want %q and %q", said, a.deleted, c.says, c.deleted)
 			}
 		})
 	}
@@ -117,7 +117,7 @@ func TestInterruptRemovesTheJob(t *testing.T) {
 	a := &fakeAPIServer{}
 	err := Run(ctx, a.client(t), Options{Name: "hunt", Say: func(string, ...any) { cancel() }})
 	if !errors.Is(err, context.Canceled) || !slices.Equal(a.deleted, []string{"hunt"}) {
-		t.Errorf("got %v, and deleted %q", err, a.deleted)
+		t.Errorf("got %v, and deleted %q; want context.Canceled, and the hunt deleted", err, a.deleted)
 	}
 }
 

@@ -90,7 +90,7 @@ func TestCleanSparesLiveRuns(t *testing.T) {
 		t.Fatal(err)
 	}
 	if n, err := c.Clean(t.Context(), false); n != 1 || err != nil || jobs["going"].Name == "" {
-		t.Errorf("removed %d, %v; left %v", n, err, jobs)
+		t.Errorf("removed %d, %v; left %v; want 1 removed and the running job left", n, err, jobs)
 	}
 	if n, err := c.Clean(t.Context(), true); n != 1 || err != nil || len(jobs) != 0 {
 		t.Errorf("of all runs: removed %d, %v; left %v", n, err, jobs)
