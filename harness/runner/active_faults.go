@@ -52,7 +52,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 	for _, f := range res.Findings {
 		for i := range f.Anomalies {
 			a := &f.Anomalies[i]
-			var spans []cause.Span
+			var spans []cause.EvidenceSpan
 			for _, line := range a.Ops {
 				if s, ok := byLine[line]; ok {
 					spans = append(spans, s)
@@ -81,30 +81,30 @@ func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
 }
 
 // operationSpans returns the times of all operations, by the index of either line.
-func operationSpans(h []harness.Op) map[int]cause.Span {
-	spans := make(map[int]cause.Span, len(h))
+func operationSpans(h []harness.Op) map[int]cause.EvidenceSpan {
+	spans := make(map[int]cause.EvidenceSpan, len(h))
 	for _, p := range history.Pairs(h) {
 		invoke, completion := h[p.Invoke], h[max(p.Invoke, p.Completion)]
 		final := invoke.Phase == harness.Final
-		s := cause.Span{From: invoke.Time, To: completion.Time, Final: final}
+		s := cause.EvidenceSpan{From: invoke.Time, To: completion.Time, Final: final}
 		spans[invoke.Index], spans[completion.Index] = s, s
 	}
 	incidents, _ := crash.Incidents(h) // the checker of crashes reports the error
 	for _, in := range incidents {     // an incident's line is written late, so use in.At
-		spans[in.Index] = cause.Span{From: in.At - in.Lag, To: in.At}
+		spans[in.Index] = cause.EvidenceSpan{From: in.At - in.Lag, To: in.At}
 	}
 	return spans
 }
 
 // faultsActiveDuring returns the ids of the faults that were active during one of the spans, and
 // touched the replicas.
-func faultsActiveDuring(spans []cause.Span, faults []harness.FaultRecord, replicas cause.Replicas) []string {
+func faultsActiveDuring(spans []cause.EvidenceSpan, faults []harness.FaultRecord, replicas cause.Replicas) []string {
 	ids := []string{}
 	for _, f := range faults {
 		from, to := f.Evidence.Began(), f.Evidence.Healed // to is 0 if the fault was never healed
-		endsAfter := func(s cause.Span) bool { return s.To >= from }
-		beginsBefore := func(s cause.Span) bool { return to == 0 || s.From <= to }
-		active := slices.ContainsFunc(spans, func(s cause.Span) bool {
+		endsAfter := func(s cause.EvidenceSpan) bool { return s.To >= from }
+		beginsBefore := func(s cause.EvidenceSpan) bool { return to == 0 || s.From <= to }
+		active := slices.ContainsFunc(spans, func(s cause.EvidenceSpan) bool {
 			return endsAfter(s) && beginsBefore(s)
 		})
 		if f.Fault.Does(harness.KillsNodes) || f.Fault.LeavesDamage() {

@@ -222,7 +222,7 @@ func checkHistory(
 		Faults:         faultRecords(h),
 		Events:         []harness.EventRecord{},
 		Findings:       []harness.Finding{},
-		Logged:         crash.Events(outline),
+		Logged:         crash.LoggedEvents(outline),
 		NeverSucceeded: functionSuccessesOf(outline).neverSucceeded(),
 	}
 	if isWholeRun && len(w.Checkers) > 0 {

@@ -208,5 +208,5 @@ func withCopiesChecker(w harness.Workload, p harness.Plan, h []harness.Op) []har
 	if !claimed && !w.CrashReads && !property.HasCopySamples(h) {
 		return w.Checkers
 	}
-	return append(slices.Clip(w.Checkers), property.Replicas(p.Terms))
+	return append(slices.Clip(w.Checkers), property.ReplicasChecker(p.Terms))
 }

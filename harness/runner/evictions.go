@@ -100,7 +100,7 @@ func (w *evictionWatch) recordEviction(
 		defer counter.Add(-1)
 	}
 	f := harness.Fault{
-		ID: fmt.Sprint("e", w.count.Add(1)), Kind: "kill", Name: crash.Eviction,
+		ID: fmt.Sprint("e", w.count.Add(1)), Kind: "kill", Name: crash.EvictionFaultName,
 		Nodes: []harness.NodeID{n}, Start: began, Stop: began,
 	}
 	e := harness.Evidence{Injected: began, Probes: []harness.Probe{

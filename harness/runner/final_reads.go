@@ -246,7 +246,7 @@ func (f *finalReader) readRound(ctx context.Context, keys []string) (left []stri
 	}))
 }
 
-// withoutLostKeys removes the keys whose violation is certain, see [property.CertainlyLost]. It
+// withoutLostKeys removes the keys whose violation is certain, see [property.CertainlyLostKeys]. It
 // removes no key until the number of unconverged keys has stopped changing, so that a late write is
 // not reported as a lost one.
 func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]string, error) {
@@ -268,7 +268,7 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 		return nil, err
 	}
 
-	lost := property.CertainlyLost(ctx, w.Terms, h)
+	lost := property.CertainlyLostKeys(ctx, w.Terms, h)
 	if len(lost) > 0 && f.lostKeys == 0 {
 		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 			f.appendNemesisLine(harness.Op{

@@ -23,7 +23,7 @@ const repeatedWrites = 8
 type finalWriter struct {
 	*finalPhase
 	history     *batch.History
-	loadWriters nodestate.Writers
+	loadWriters nodestate.WriteOutcomes
 	newKeyWrite harness.Op // the model for writes of new keys; zero if the workload has none
 }
 
@@ -38,7 +38,7 @@ func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) ma
 	if err != nil {
 		return nil // the run reads the history again at its end, and reports the error
 	}
-	f := finalWriter{finalPhase: r, history: h, loadWriters: nodestate.WritersOf(h)}
+	f := finalWriter{finalPhase: r, history: h, loadWriters: nodestate.NewWriteOutcomes(h)}
 	f.newKeyWrite, _ = nodestate.WriteForNewKeys(h.Outline())
 	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.isDamaged)
 
@@ -73,7 +73,7 @@ func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) ma
 func (f finalWriter) awaitWritableNodes(
 	ctx context.Context, nodes []harness.NodeID,
 ) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
-	writing = f.loadWriters.WritingSince(f.loadWriters.Healed())
+	writing = f.loadWriters.WritingSince(f.loadWriters.LastHealTime())
 	writes := func(n harness.NodeID) bool { return slices.Contains(writing, n) }
 	excused := func(n harness.NodeID) bool { return f.isDamaged(n) || !f.loadWriters.MustWrite(n, writing) }
 	began := f.now()
@@ -125,7 +125,7 @@ func (f finalWriter) hadTimeToRecover() bool {
 
 // endOfRecovery returns until when the last fault allows the store to reject requests.
 func (f finalWriter) endOfRecovery() time.Duration {
-	return min(f.loadWriters.Healed(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
+	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
 }
 
 // newProbeWrite returns a write for node n. The write has a new key if possible, because a store
@@ -161,7 +161,7 @@ func (f finalWriter) tryWrite(ctx context.Context, n harness.NodeID, op harness.
 func (f finalWriter) retryTimedOutWrites(ctx context.Context, n harness.NodeID) nodestate.Report {
 	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
-	suspects := f.loadWriters.Unanswered(n)
+	suspects := f.loadWriters.TimedOutWrites(n)
 	for _, timeouts := range suspects[:min(len(suspects), repeatedWrites)] {
 		report := f.awaitAnswer(w, nodestate.Writes, 0, func(try int) harness.Op {
 			return f.history.Invocation(timeouts[try%len(timeouts)])

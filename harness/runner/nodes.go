@@ -27,7 +27,7 @@ func (l *faultLog) add(op harness.Op) {
 	defer l.mu.Unlock()
 	l.lines = append(l.lines, op)
 	if op.Fault.LeavesDamage() {
-		l.states = nodestate.Of(l.lines)
+		l.states = nodestate.FromHistory(l.lines)
 	}
 }
 
@@ -145,7 +145,7 @@ func (r *finalPhase) recordReports(ctx context.Context, reports map[harness.Node
 // addRefusingNodesReason adds to a result's reasons the damaged nodes that refuse to serve. In a
 // valid run, they are named in the headline.
 func addRefusingNodesReason(res *harness.Result, h []harness.Op) {
-	switch remark := nodestate.Of(h).Remark(); {
+	switch remark := nodestate.FromHistory(h).DescribeDamaged(); {
 	case remark == "":
 	case res.Verdict == harness.Valid:
 		res.Reasons[0] += "; " + remark

@@ -26,7 +26,7 @@ const (
 )
 
 // An overloadPeriods lists the times in which this machine was short of CPU.
-type overloadPeriods []uptime.Overload
+type overloadPeriods []uptime.OverloadPeriod
 
 // measureOverload samples the machine's load until stop is called. stop may be called twice.
 // measureOverload does nothing in virtual time.
@@ -53,7 +53,7 @@ func (r *runState) measureOverload(ctx context.Context) (stop func() overloadPer
 			}
 			r.nearOverload.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
 			if lag >= lagBusy || queue >= queueBusy {
-				all.add(uptime.Overload{From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere})
+				all.add(uptime.OverloadPeriod{From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere})
 			}
 		}
 	})
@@ -74,7 +74,7 @@ func (all overloadPeriods) severeDuration() (sum time.Duration) {
 	return sum
 }
 
-func (all *overloadPeriods) add(o uptime.Overload) {
+func (all *overloadPeriods) add(o uptime.OverloadPeriod) {
 	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe && o.From-(*all)[n].To < overloadEvery {
 		(*all)[n].To = o.To
 		return

@@ -30,7 +30,7 @@ func noteRoleCoverage(res *harness.Result) {
 	case len(layout.DataOutside) > 0:
 		reason = "the services with data are not nodes (" + strings.Join(layout.DataOutside, ", ") +
 			"): state roles in the target file, see docs/reference/ROLES.md"
-		res.Claims = append(res.Claims, claim.Unexercised("faults on services with data", reason))
+		res.Claims = append(res.Claims, claim.NotExercised("faults on services with data", reason))
 	case len(holders) > 0 && !reachedData:
 		reason = "the role " + holders[0].Name + " holds data: " + adviceForMissedRole
 	default:
@@ -61,7 +61,7 @@ func roleCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harnes
 	}
 
 	if hits == 0 {
-		return claim.Unexercised(name, "no verified fault hit it: "+adviceForMissedRole)
+		return claim.NotExercised(name, "no verified fault hit it: "+adviceForMissedRole)
 	}
 	return harness.ClaimResult{
 		Name: name, Outcome: harness.ClaimHeld, Checked: hits,

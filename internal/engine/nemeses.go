@@ -123,7 +123,7 @@ func Includes(list, kind string) bool {
 func (t Test) faultTiming(terms harness.Terms) schedule.Timing {
 	timing, notice := schedule.Timing{Gaps: t.Gaps}, terms.Pace.Notice
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
-	if notice >= shortestFault || notice > 0 && claim.Claims() {
+	if notice >= shortestFault || notice > 0 && claim.RequiresService() {
 		timing.FaultMin, timing.FaultMax = notice+3*time.Second, notice+6*time.Second
 	}
 	if t.FaultTime > 0 {

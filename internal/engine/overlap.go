@@ -34,7 +34,7 @@ func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis
 	}
 
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
-	for turns.Tolerated+1 < t.Nodes && claim.Tolerates(t.Nodes, turns.Tolerated+1) {
+	for turns.Tolerated+1 < t.Nodes && claim.ToleratesDown(t.Nodes, turns.Tolerated+1) {
 		turns.Tolerated++
 	}
 	return turns

@@ -147,7 +147,7 @@ func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
 	cells := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(cells, "index\tstart\tend\tclient\tnode\toperation\toutcome")
 
-	for _, c := range calls.Of(i.History) {
+	for _, c := range calls.FromHistory(i.History) {
 		among := func(ops []int) bool {
 			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
 		}

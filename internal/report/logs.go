@@ -166,7 +166,7 @@ func lineLink(log, line string) string {
 // splitQuotedLogs separates the sentences of a crash's explanation from the quoted log lines.
 func splitQuotedLogs(an harness.Anomaly) (story, quoted []string) {
 	for _, line := range an.Story {
-		if text, isQuote := strings.CutPrefix(line, crash.Quote); isQuote && an.Site != "" {
+		if text, isQuote := strings.CutPrefix(line, crash.QuotePrefix); isQuote && an.Site != "" {
 			quoted = append(quoted, text)
 		} else {
 			story = append(story, line)

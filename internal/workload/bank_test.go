@@ -30,7 +30,7 @@ var bank = workload.Definition{
 		}
 		p.FinalRead = func(string) harness.Op { return balances }
 		p.Checks = []property.Check{
-			property.Verifies(finding.NewChecker("bank", checkBank), property.Linearizability),
+			property.WithProperties(finding.NewChecker("bank", checkBank), property.Linearizability),
 		}
 		return p, workload.Needs(t, []string{"transfer", "balances"})
 	},

@@ -53,7 +53,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	parts, err := d.For(t)
 	var selected []harness.Checker
 	if err == nil && parts.Invariant == "" {
-		selected, err = property.Select(t.Promise, parts.Checks)
+		selected, err = property.ChecksForModel(t.Promise, parts.Checks)
 	}
 	if err != nil {
 		return harness.Workload{}, fmt.Errorf("%s %w", d.Name, err)
@@ -62,7 +62,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	w := parts.Workload
 	w.Name, w.Doc, w.Terms = d.Name, d.Doc, t
 	w.Terms.Says = cmp.Or(parts.Invariant, t.Promise.Says(d.Things))
-	w.Checkers = slices.Concat(selected, []harness.Checker{property.Liveness(), uptime.Checker()}, w.Checkers)
+	w.Checkers = slices.Concat(selected, []harness.Checker{property.LivenessChecker(), uptime.Checker()}, w.Checkers)
 	if w.Invoke == nil {
 		w.Invoke = w.Perform
 	}

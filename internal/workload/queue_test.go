@@ -27,7 +27,7 @@ var queue = workload.Definition{
 			return generator.Stagger(s.Rate, s.Seed, generator.Func(drawQueueOp))
 		}
 		p.FinalRead = func(string) harness.Op { return harness.Op{F: "drain"} }
-		p.Checks = []property.Check{property.Verifies(finding.NewChecker("queue", checkQueue),
+		p.Checks = []property.Check{property.WithProperties(finding.NewChecker("queue", checkQueue),
 			property.NoPhantoms, property.NoLostWrites, property.Convergence)}
 		return p, workload.Needs(t, []string{"enqueue", "drain"})
 	},

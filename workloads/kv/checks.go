@@ -26,11 +26,11 @@ func partsWithoutSiblings(
 
 	c.Generator, c.Adjustable = groupGeneratorFor(k, t), adjustableTraffic(k)
 	final := property.FinalState{
-		Type: data, AnyWinner: property.AnyWinner(t, data), Doubles: t.Doubles,
-		Tombstones: t.Pace.Tombstones,
+		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.Doubles,
+		TombstoneLifetime: t.Pace.Tombstones,
 	}
 
-	kept, lost := property.NoLostWrites, final.Lost()
+	kept, lost := property.NoLostWrites, final.LostWritesChecker()
 	if t.Promise.Base() == harness.LastWriteWins {
 		kept = property.NoLostKeys
 		if !final.AnyWinner {
@@ -39,11 +39,11 @@ func partsWithoutSiblings(
 	}
 
 	c.Checks = []property.Check{
-		property.Verifies(linearizabilityChecker(data), property.Linearizability),
-		property.Verifies(property.Phantoms(data, t.Doubles), property.NoPhantoms),
-		property.Verifies(lost, kept),
-		property.Verifies(final.Convergence(), property.Convergence),
-		property.Verifies(property.Sessions(data), property.ReadYourWrites, property.MonotonicReads),
+		property.WithProperties(linearizabilityChecker(data), property.Linearizability),
+		property.WithProperties(property.PhantomsChecker(data, t.Doubles), property.NoPhantoms),
+		property.WithProperties(lost, kept),
+		property.WithProperties(final.ConvergenceChecker(), property.Convergence),
+		property.WithProperties(property.SessionsChecker(data), property.ReadYourWrites, property.MonotonicReads),
 	}
 
 	c.CrashReads = t.Has(harness.GetLocal)
@@ -51,9 +51,9 @@ func partsWithoutSiblings(
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 
-	c.Unsettled, c.UnsettledPerKey = final.Unsettled, true
-	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, Doubles: t.Doubles}
-	addRecencyChecker(&c, t, quorum.Recency())
+	c.Unsettled, c.UnsettledPerKey = final.UnsettledKeys, true
+	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, MayApplyTwice: t.Doubles}
+	addRecencyChecker(&c, t, quorum.StaleReadsChecker())
 
 	// The zone test needs writes that are unique and unconditional.
 	onlyPuts := !slices.Contains(functions, harness.Delete) && !slices.Contains(functions, harness.CAS)
@@ -86,17 +86,17 @@ func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) h
 func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
 		c.Rereads = true
-		c.Checkers = append(c.Checkers, property.Verifies(property.InEachZone(t, recency), property.NoStaleReadsInZone))
+		c.Checkers = append(c.Checkers, property.WithProperties(property.InEachZone(t, recency), property.NoStaleReadsInZone))
 	}
 	if t.Promise.HasQuorum() {
 		c.Rereads = true
-		c.Checks = append(c.Checks, property.Verifies(recency, property.NoStaleReads))
+		c.Checks = append(c.Checks, property.WithProperties(recency, property.NoStaleReads))
 		return
 	}
 	stronger := cmp.Or(map[harness.ConsistencyModel]harness.ConsistencyModel{
 		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
 	}[t.Promise], harness.Quorum)
-	c.Checkers = append(c.Checkers, checker.Measured("quorum consistency", property.Staleness(recency, stronger)))
+	c.Checkers = append(c.Checkers, checker.Measured("quorum consistency", property.WithStalenessSummary(recency, stronger)))
 }
 
 func linearizabilityChecker(data property.Type) harness.Checker {
@@ -105,9 +105,9 @@ func linearizabilityChecker(data property.Type) harness.Checker {
 		property.List: checker.List(), property.Counter: checker.StoreCounter(),
 	}[data])
 	if data == property.Register {
-		return property.WithPhantoms(quick)
+		return property.WithPhantomCheck(quick)
 	}
-	return property.Linearizable(data, quick)
+	return property.LinearizabilityChecker(data, quick)
 }
 
 // partsWithSiblings returns a workload with the operations of w, in which clients merge siblings
@@ -122,13 +122,13 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 	}
 
 	verifying := []property.Check{
-		property.Verifies(checker.LostWrites(), property.NoLostWrites),
-		property.Verifies(checker.Convergence(), property.Convergence),
-		property.Verifies(checker.Sanity(), property.NoPhantoms, property.ExactSiblings),
-		property.Verifies(checker.Siblings(), property.ExactSiblings),
+		property.WithProperties(checker.LostWrites(), property.NoLostWrites),
+		property.WithProperties(checker.Convergence(), property.Convergence),
+		property.WithProperties(checker.Sanity(), property.NoPhantoms, property.ExactSiblings),
+		property.WithProperties(checker.Siblings(), property.ExactSiblings),
 	}
 	for _, c := range merged {
-		verifying = append(verifying, property.Verifies(c, property.NoLostWrites))
+		verifying = append(verifying, property.WithProperties(c, property.NoLostWrites))
 	}
 
 	all := []harness.Checker{checker.Sessions(), checker.Causal(), checker.MVR()}

@@ -35,12 +35,12 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 	if t.Promise.Base() == harness.SiblingsKept {
 		p, err = registerParts(t, kindRegister)
 		// The checkers of siblings know only puts and deletes.
-		phantoms := batch.Renamed("conditions", property.Phantoms(property.Register, t.Doubles))
-		p.Checks = append(p.Checks, property.Verifies(phantoms, property.NoPhantoms))
+		phantoms := batch.Renamed("conditions", property.PhantomsChecker(property.Register, t.Doubles))
+		p.Checks = append(p.Checks, property.WithProperties(phantoms, property.NoPhantoms))
 	} else {
 		p, err = partsWithoutSiblings(t, kindRegister, property.Register, harness.Put, function)
 		if atomic || t.Promise != harness.Linearizable {
-			p.Checkers = append(p.Checkers, property.AtomicConditions(atomic))
+			p.Checkers = append(p.Checkers, property.AtomicConditionsChecker(atomic))
 		}
 	}
 

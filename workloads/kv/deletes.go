@@ -30,7 +30,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	case harness.SiblingsKept:
 		p, err = partsWithSiblings(t, harness.Workload{})
 	case harness.Linearizable:
-		p.Checks = []property.Check{property.Verifies(property.LinearizableDeletes(t.Pace.Tombstones),
+		p.Checks = []property.Check{property.WithProperties(property.LinearizableDeletes(t.Pace.Tombstones),
 			property.Linearizability)}
 		p.CrashReads = t.Has(harness.GetLocal)
 	default:
@@ -49,7 +49,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	// A linearizable store may have stale replicas, as long as no read shows them.
 	if slices.Contains(t.Can, harness.GetLocal) && t.Promise != harness.Linearizable {
 		p.LocalReads = true
-		p.Checks = append(p.Checks, property.Verifies(property.LocalCopies(t), property.Convergence))
+		p.Checks = append(p.Checks, property.WithProperties(property.LocalCopiesChecker(t), property.Convergence))
 		unsettled := p.Unsettled
 		p.UnsettledPerKey = false
 		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {

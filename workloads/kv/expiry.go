@@ -39,22 +39,22 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 
 	expiry, g := property.ExpiryOf(t), newTTLGenerator(t)
 	p.Invariant = "the expiry of values"
-	p.Unsettled = expiry.Unsettled
+	p.Unsettled = expiry.UnsettledKeys
 	p.Rest = 2 * g.shortestTTL
 
 	p.Checkers = []harness.Checker{
 		expiry.Checker(),
-		property.Verifies(property.Phantoms(property.Register, t.Doubles), property.NoPhantoms),
+		property.WithProperties(property.PhantomsChecker(property.Register, t.Doubles), property.NoPhantoms),
 	}
 	if t.Promise == harness.SessionOrder || t.Promise == harness.Linearizable {
 		g.readsBack = true
 		p.Checkers = append(p.Checkers,
-			property.Verifies(expiry.Sessions(), property.ReadYourWrites, property.MonotonicReads))
+			property.WithProperties(expiry.SessionsChecker(), property.ReadYourWrites, property.MonotonicReads))
 	}
 
 	var operations harness.Generator = g
 	// The scan workload reports a claim about listings that cannot be checked.
-	if listings, err := property.ExpiringListings(t); err == nil && t.Has(harness.Scan) {
+	if listings, err := property.ExpiringListingsChecker(t); err == nil && t.Has(harness.Scan) {
 		operations = newScanGenerator(g, "t", listTTLOneIn)
 		p.Checkers = append(p.Checkers, listings)
 	}

@@ -66,7 +66,7 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 
 	var operations harness.Generator = g
 	if t.Listings.Rows && t.Has(harness.Scan) {
-		listings, err := property.Listings(t)
+		listings, err := property.ListingsChecker(t)
 		if err != nil {
 			return p, err
 		}

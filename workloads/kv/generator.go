@@ -61,7 +61,7 @@ func groupGeneratorFor(k keyKind, t harness.Terms) func(harness.Setup) harness.G
 		}
 		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, groupGenerator{
 			kind: k, maxOpsPerKey: most, traffic: t.Traffic, zoned: len(t.Zones) > 1,
-			decrements: t.Decrements && !property.AnyWinner(t, property.Counter),
+			decrements: t.Decrements && !property.AllowsAnyWinner(t, property.Counter),
 		})
 	}
 }

@@ -31,7 +31,7 @@ func scanParts(t harness.Terms) (p workload.Parts, err error) {
 	if p, err = deleteParts(t); err != nil {
 		return p, err
 	}
-	listings, err := property.Listings(t)
+	listings, err := property.ListingsChecker(t)
 	p.Checkers = append(p.Checkers, listings)
 	p.Generator = func(s harness.Setup) harness.Generator {
 		writes := newDeleteGenerator(t, s, func(n int) string { return listedKey("p", n) })

@@ -40,7 +40,7 @@ var transactionTrials = []trial{
 		Suite: "galera-committed", Target: "galera", Promises: "read-committed",
 		Workload: "txn-list-append", Nemesis: "none", Rate: 200,
 	}},
-	{"Galera's snapshots are stale", isolation.GSingle + isolation.Realtime, suite.Config{
+	{"Galera's snapshots are stale", isolation.GSingle + isolation.RealtimeSuffix, suite.Config{
 		Suite: "galera-stale", Target: "galera", Settings: "snapshot=on",
 		Promises: "strict-serializable", Workload: "txn-list-append", Nemesis: "none", Rate: 200,
 	}},

@@ -32,8 +32,8 @@ var Bank = workload.Definition{
 		p.FinalRead = func(string) harness.Op { return readAccounts }
 		p.Invariant = "the bank invariants"
 		p.Checkers = []harness.Checker{
-			isolation.Bank(isolation.BankOptions{Total: new(int64), Overdrafts: true}),
-			property.Verifies(finding.NewChecker("lasting", checkFinalBalances)),
+			isolation.BankChecker(isolation.BankOptions{Total: new(int64), Overdrafts: true}),
+			property.WithProperties(finding.NewChecker("lasting", checkFinalBalances)),
 		}
 		if t.Promise != harness.StrictSerializable {
 			p.Unsettled = func(_ context.Context, h []harness.Op) []string {

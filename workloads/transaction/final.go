@@ -25,15 +25,15 @@ func newFinalStateChecker(registers bool) finalStateChecker {
 
 func (f finalStateChecker) checkers() []harness.Checker {
 	onKeys := func(name string, c harness.Checker) harness.Checker {
-		return property.Verifies(finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
+		return property.WithProperties(finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
 			return c.Check(ctx, f.toSingleKeyOps(h))
 		}))
 	}
-	return []harness.Checker{onKeys("lasting", f.Lost()), onKeys("convergence", f.Convergence())}
+	return []harness.Checker{onKeys("lasting", f.LostWritesChecker()), onKeys("convergence", f.ConvergenceChecker())}
 }
 
 func (f finalStateChecker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
-	return f.Unsettled(ctx, f.toSingleKeyOps(h))
+	return f.UnsettledKeys(ctx, f.toSingleKeyOps(h))
 }
 
 // toSingleKeyOps turns each write of a transaction into an operation of its own, and converts the

@@ -48,7 +48,7 @@ func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error)
 	p.Invoke = keyPrefix(t.Prefix).invoke
 	p.FinalRead = func(key string) harness.Op { return newTxnOp([]txn.MicroOp{{F: txn.Read, Key: key}}) }
 	checker := isolation.Checker(isolation.Options{Model: t.Promise, Registers: registers})
-	p.Checks = []property.Check{property.Verifies(checker, property.Of(t.Promise)...)}
+	p.Checks = []property.Check{property.WithProperties(checker, property.OfModel(t.Promise)...)}
 	if t.Promise != harness.StrictSerializable {
 		final := newFinalStateChecker(registers)
 		p.Checkers, p.Unsettled = final.checkers(), final.unsettledKeys

@@ -166,7 +166,7 @@ func (t *clientTester) listAllPages(ctx context.Context, first harness.Page) (ke
 	case pager.Page.After == "":
 		slices.Sort(keys)
 		return keys, nil
-	case pager.Loops():
+	case pager.IsStuck():
 		return nil, violationf(`continue at "after", and leave out "next" on the last page`,
 			"the pages of a scan do not end")
 	}

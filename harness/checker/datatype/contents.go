@@ -81,7 +81,7 @@ func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harne
 // the whole set are listed under "".
 func removesOf(h []harness.Op) map[string]map[string][]calls.Call {
 	out := map[string]map[string][]calls.Call{}
-	for _, r := range calls.Of(h) {
+	for _, r := range calls.FromHistory(h) {
 		if r.Inv.F != harness.Remove || r.Done.Kind == harness.Fail {
 			continue
 		}
@@ -108,30 +108,30 @@ func (c *collection) checkRead(
 			return m.Inv.Time <= r.Done.Time
 		}) || o.ttl > 0 && a.Inv.Time+o.ttl <= r.Done.Time
 		switch {
-		case shown[e] == 0 && a.Acked() < r.Inv.Time && !began:
+		case shown[e] == 0 && a.AckedAt() < r.Inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r,
 					"lacked", a, fmt.Sprintf("which %s had added, acknowledged at %s, and no client had removed",
-						story.Op(*a.Inv), story.Time(a.Acked())))
+						story.Op(*a.Inv), story.Time(a.AckedAt())))
 			})
 		case shown[e] > 1:
 			found.Add(TwiceElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "showed", a, "more often than it was added")
 			})
-		case shown[e] == 1 && o.ttl > 0 && a.Acked() < r.Inv.Time-o.ttl:
+		case shown[e] == 1 && o.ttl > 0 && a.AckedAt() < r.Inv.Time-o.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
 				return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had added for %v, acknowledged at %s",
-					story.Op(*a.Inv), o.ttl, story.Time(a.Acked())))
+					story.Op(*a.Inv), o.ttl, story.Time(a.AckedAt())))
 			})
 		case shown[e] == 1 && o.fresh:
 			i := slices.IndexFunc(removes, func(m calls.Call) bool {
-				return a.Acked() < m.Inv.Time && m.Acked() < r.Inv.Time
+				return a.AckedAt() < m.Inv.Time && m.AckedAt() < r.Inv.Time
 			})
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
 					return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had removed, acknowledged at %s",
-						story.Op(*m.Inv), story.Time(m.Acked())), m.Inv.Index)
+						story.Op(*m.Inv), story.Time(m.AckedAt())), m.Inv.Index)
 				})
 			}
 		}

@@ -113,15 +113,15 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 	var bounds []lengthBound
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
-		if a.Acked() == timeline.Forever {
+		if a.AckedAt() == timeline.Forever {
 			continue
 		}
 		length, ok := place[e]
 		if !ok {
 			length = len(order) + 1 // after all elements that reads returned
 		}
-		bounds = append(bounds, lengthBound{a.Acked(), length, fmt.Sprintf("%s was acknowledged at %s",
-			story.Op(*a.Inv), story.Time(a.Acked())), []int{a.Inv.Index, a.Done.Index}})
+		bounds = append(bounds, lengthBound{a.AckedAt(), length, fmt.Sprintf("%s was acknowledged at %s",
+			story.Op(*a.Inv), story.Time(a.AckedAt())), []int{a.Inv.Index, a.Done.Index}})
 	}
 
 	for _, r := range c.reads {
@@ -176,7 +176,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 
 	order = slices.Clone(order)
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
-		if c.adds[e].Acked() < timeline.Forever && !seen[e] {
+		if c.adds[e].AckedAt() < timeline.Forever && !seen[e] {
 			order = append(order, e)
 		}
 	}
@@ -188,7 +188,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 			continue
 		}
 
-		if latest >= 0 && a.Acked() < c.adds[order[latest]].Inv.Time {
+		if latest >= 0 && a.AckedAt() < c.adds[order[latest]].Inv.Time {
 			b, how := c.adds[order[latest]], "after "
 			if i >= shown {
 				how = "nowhere, but "
@@ -205,7 +205,7 @@ func (c *collection) checkRealTime(found *finding.Collector, order []string) {
 						how,
 						story.Value(b.Inv.Element),
 						story.Op(*a.Inv),
-						story.Time(a.Acked()),
+						story.Time(a.AckedAt()),
 						story.Op(*b.Inv),
 						story.Time(b.Inv.Time),
 					)},

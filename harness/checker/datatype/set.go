@@ -205,11 +205,11 @@ func (c *collection) checkOutcomes(found *finding.Collector, figures map[string]
 
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
-		if figures["attempted"]++; a.Acked() < timeline.Forever {
+		if figures["attempted"]++; a.AckedAt() < timeline.Forever {
 			figures["acknowledged"]++
 		}
 
-		known := a.Acked()
+		known := a.AckedAt()
 		for _, i := range shown[e] {
 			known = min(known, c.reads[i].Done.Time)
 		}
@@ -279,7 +279,7 @@ func (c *collection) explainLost(e string, a calls.Call, present, absent, lackin
 	if a.Done.Kind == harness.OK {
 		an.Ops = append(an.Ops, a.Done.Index)
 		an.Story = append(an.Story, fmt.Sprintf("%s%s was acknowledged at %s.",
-			story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(a.Acked())))
+			story.Subject(*a.Inv), story.With(" to key ", c.key), story.Time(a.AckedAt())))
 	} else {
 		an.Story = append(an.Story,
 			fmt.Sprintf("%s%s had no answer, but it was shown.", story.Subject(*a.Inv), story.With(" to key ", c.key)))

@@ -88,7 +88,7 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 			if err != nil {
 				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index, inv.Element)
 			}
-			i := increment{amount: amount, call: inv.Time, acked: c.Acked(), failed: done.Kind == harness.Fail}
+			i := increment{amount: amount, call: inv.Time, acked: c.AckedAt(), failed: done.Kind == harness.Fail}
 			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
 		case inv.F != harness.Get:
 			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index, inv.F)

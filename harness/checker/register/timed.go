@@ -10,9 +10,9 @@ import (
 // a value is too old if its write ended before an acknowledged write began. Values must be unique.
 func LastValue() harness.Checker {
 	final := property.FinalState{Type: property.Register}
-	return property.FirstViolation(final.Lost(), final.Convergence())
+	return property.FirstViolation(final.LostWritesChecker(), final.ConvergenceChecker())
 }
 
 // TimedSessions checks stores without contexts for read-your-writes and monotonic reads. A value is
 // older than another if its write ended before the other's began. Values must be unique.
-func TimedSessions() harness.Checker { return property.Sessions(property.Register) }
+func TimedSessions() harness.Checker { return property.SessionsChecker(property.Register) }

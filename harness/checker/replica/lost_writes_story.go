@@ -161,7 +161,7 @@ func writeName(k *index.Key, w *index.Write) string {
 // not, and adds them and the faults until then after the first sentence.
 func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	w := &k.Writes[l.Write]
-	loss := cause.Loss{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
+	loss := cause.LostWrite{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
 	var seen *index.Answer
 	for i := range k.Answers {
 		if r := &k.Answers[i]; r.Holds(w) && !r.Replica && len(k.Lines[r.Done].Siblings) > 0 {

@@ -29,7 +29,7 @@ func checkThroughNodes(t *testing.T, c harness.Checker, script string) (harness.
 }
 
 func TestLossCountsOnlyTheNodesThatAnswered(t *testing.T) {
-	registers := property.FinalState{Type: property.Register}.Lost()
+	registers := property.FinalState{Type: property.Register}.LostWritesChecker()
 	for _, c := range []struct {
 		checker     harness.Checker
 		reads, want string
@@ -66,7 +66,7 @@ func TestIndeterminateWriteBetweenTwoReadsIsNoDivergence(t *testing.T) {
 		remove + gone + gone: harness.Invalid,
 	} {
 		for _, c := range []harness.Checker{
-			replica.Convergence(), property.FinalState{Type: property.Register}.Convergence(),
+			replica.Convergence(), property.FinalState{Type: property.Register}.ConvergenceChecker(),
 		} {
 			if got, text := checkThroughNodes(t, c, script); got != want {
 				t.Errorf("%s: got %s, want %s: %s", script, got, want, text)

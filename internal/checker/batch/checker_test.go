@@ -37,7 +37,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			spilled := batchtest.Spill(t, lines, 1)
 			for _, name := range checker.Names() {
 				c, _ := checker.Named(name)
-				verdicts[batchtest.Compare(t, checker.Under(claims, c)[0], lines, spilled)]++
+				verdicts[batchtest.ExpectSameWhenSpilled(t, checker.Under(claims, c)[0], lines, spilled)]++
 			}
 		})
 	}

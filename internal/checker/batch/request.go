@@ -48,7 +48,7 @@ type Completion struct {
 	LiveSiblings int32 // those that are not tombstones
 }
 
-// Served reports whether the store answered the request, see calls.Call.Served.
+// Served reports whether the store answered the request, see calls.Call.WasServed.
 func (r Request) Served() bool {
 	return r.Done.Kind == harness.OK || r.Done.Kind == harness.Fail && r.Done.Error == ""
 }

@@ -19,8 +19,8 @@ type Call struct{ Inv, Done *harness.Op }
 
 var neverCompleted = &harness.Op{Index: -1, Kind: harness.Info, Time: timeline.Forever, GivenUp: true}
 
-// Of returns the calls of a history, in the order of their invocations.
-func Of(h []harness.Op) []Call {
+// FromHistory returns the calls of a history, in the order of their invocations.
+func FromHistory(h []harness.Op) []Call {
 	pairs := history.Pairs(h)
 	all := make([]Call, len(pairs))
 	for i, p := range pairs {
@@ -32,9 +32,9 @@ func Of(h []harness.Op) []Call {
 	return all
 }
 
-// OfClients is [Of] without the calls of the nemesis and of the runner.
+// OfClients is [FromHistory] without the calls of the nemesis and of the runner.
 func OfClients(h []harness.Op) []Call {
-	return slices.DeleteFunc(Of(h), func(c Call) bool { return c.Inv.Process < 0 })
+	return slices.DeleteFunc(FromHistory(h), func(c Call) bool { return c.Inv.Process < 0 })
 }
 
 // ByKey groups calls by key. The keys are sorted, and the calls of each keep their order.
@@ -69,18 +69,18 @@ func (c Call) Function() string {
 // Completed reports whether the history has the call's completion.
 func (c Call) Completed() bool { return c.Done != neverCompleted }
 
-// Served reports whether the store answered the call. A failure without an error counts as an
+// WasServed reports whether the store answered the call. A failure without an error counts as an
 // answer, because that is how a compare-and-set ends if it finds another value, see
 // [harness.ErrOtherValue].
-func (c Call) Served() bool {
+func (c Call) WasServed() bool {
 	return c.Done.Kind == harness.OK || c.Done.Kind == harness.Fail && c.Done.Error == ""
 }
 
 // Latency returns how long a completed call took.
 func (c Call) Latency() time.Duration { return c.Done.Time - c.Inv.Time }
 
-// Acked returns when the call succeeded, or [timeline.Forever] if it did not.
-func (c Call) Acked() time.Duration {
+// AckedAt returns when the call succeeded, or [timeline.Forever] if it did not.
+func (c Call) AckedAt() time.Duration {
 	if c.Done.Kind != harness.OK {
 		return timeline.Forever
 	}

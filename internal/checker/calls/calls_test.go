@@ -19,32 +19,32 @@ var example = []harness.Op{
 
 func TestCallWithoutCompletionIsIndeterminate(t *testing.T) {
 	all := OfClients(example)
-	if len(all) != 3 || len(Of(example)) != 4 {
-		t.Fatalf("got %d calls of clients, and %d in all", len(all), len(Of(example)))
+	if len(all) != 3 || len(FromHistory(example)) != 4 {
+		t.Fatalf("got %d calls of clients, and %d in all", len(all), len(FromHistory(example)))
 	}
-	if c := all[0]; !c.Completed() || c.Acked() != 3 {
+	if c := all[0]; !c.Completed() || c.AckedAt() != 3 {
 		t.Errorf("the first call ended with %+v", c.Done)
 	}
-	if c := all[1]; c.Completed() || c.Done.Kind != harness.Info || c.Acked() != timeline.Forever {
+	if c := all[1]; c.Completed() || c.Done.Kind != harness.Info || c.AckedAt() != timeline.Forever {
 		t.Errorf("the open call ended with %+v", c.Done)
 	}
-	if c := all[2]; !c.Completed() || c.Acked() != timeline.Forever {
+	if c := all[2]; !c.Completed() || c.AckedAt() != timeline.Forever {
 		t.Errorf("the failed call ended with %+v", c.Done)
 	}
 }
 
 func TestFailureWithoutAnErrorIsServed(t *testing.T) {
 	requests := slices.DeleteFunc(OfClients(example), func(c Call) bool { return !c.Completed() })
-	if len(requests) != 2 || !requests[0].Served() || !requests[1].Served() {
+	if len(requests) != 2 || !requests[0].WasServed() || !requests[1].WasServed() {
 		t.Errorf("got %v, want two requests that were served", requests)
 	}
-	if (Call{Done: &harness.Op{Kind: harness.Fail, Error: "no quorum"}}).Served() {
+	if (Call{Done: &harness.Op{Kind: harness.Fail, Error: "no quorum"}}).WasServed() {
 		t.Error("a rejected request counts as served")
 	}
 }
 
 func TestByKeySortsOnlyTheKeys(t *testing.T) {
-	all := Of(example)
+	all := FromHistory(example)
 	var got []Call
 	for _, own := range ByKey(all) {
 		got = append(got, own...)

@@ -56,12 +56,12 @@ func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 		at--
 	}
 
-	if slices.Contains(finalStateKinds, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], Probable) {
+	if slices.Contains(finalStateKinds, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], ProbablePrefix) {
 		at = 2
 	}
 	a.Story = slices.Insert(slices.Clip(a.Story), at, fmt.Sprintf("The key had %s with an unknown outcome: %s.",
 		story.Count(len(writes), "write", "writes"), strings.Join(named, ", ")))
 }
 
-// Probable is the prefix of a sentence that states an inference rather than an observed fact.
-const Probable = "Probable cause: "
+// ProbablePrefix is the prefix of a sentence that states an inference rather than an observed fact.
+const ProbablePrefix = "Probable cause: "

@@ -13,8 +13,8 @@ import (
 // namedMax is how many faults an explanation names during a write, and how many after it.
 const namedMax = 3
 
-// A Loss has the times of a lost write.
-type Loss struct {
+// A LostWrite has the times of a lost write.
+type LostWrite struct {
 	Sent, Acked time.Duration
 	Seen        time.Duration // when the last read that showed the write began; 0: no read did
 	Missed      time.Duration // when the next read, which missed the write, ended
@@ -23,14 +23,14 @@ type Loss struct {
 
 // Explain sets a.Faults to the faults that may have caused the loss, and inserts a description of
 // these faults after the first sentence of a.Story.
-func (l Loss) Explain(a *harness.Anomaly, faults []timeline.Window) {
+func (l LostWrite) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
 	}
 
 	a.Faults = []string{}
 	where := ""
-	if touching := l.Replicas.Touching(faults); len(touching) < len(faults) {
+	if touching := l.Replicas.RelevantFaults(faults); len(touching) < len(faults) {
 		faults, where = touching, " on the key's replicas"
 	}
 
@@ -97,7 +97,7 @@ func earliestEffect(w timeline.Window) time.Duration {
 }
 
 // describeTiming returns a sentence that says when a fault happened, relative to the write.
-func (l Loss) describeTiming(w timeline.Window) string {
+func (l LostWrite) describeTiming(w timeline.Window) string {
 	held, since := nodesHeldAtPoint(w)
 	switch {
 	case held != nil && since <= l.Acked && l.Acked < w.From:

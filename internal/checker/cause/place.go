@@ -8,8 +8,8 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A Span is the time of one of the operations or incidents that show an anomaly.
-type Span struct {
+// An EvidenceSpan is the time of one of the operations or incidents that show an anomaly.
+type EvidenceSpan struct {
 	From, To time.Duration
 	Final    bool // a read after the load, whose time says nothing about the cause
 }
@@ -18,7 +18,7 @@ type Span struct {
 // [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
 // ended. proved says that the anomaly was a violation by the end of its last span, so that faults
 // which began later cannot have caused it.
-func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeline.Window, recovery time.Duration) {
+func RelateFaults(a *harness.Anomaly, spans []EvidenceSpan, proved bool, faults []timeline.Window, recovery time.Duration) {
 	if len(spans) == 0 {
 		return
 	}
@@ -35,7 +35,7 @@ func RelateFaults(a *harness.Anomaly, spans []Span, proved bool, faults []timeli
 	var near, before []string
 	for _, w := range faults {
 		id := w.Fault.ID
-		affects := func(s Span) bool { return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To }
+		affects := func(s EvidenceSpan) bool { return !s.Final && w.Begun <= s.To && s.From-recovery <= w.To }
 		switch {
 		case slices.Contains(a.Faults, id), slices.Contains(a.Near, id), slices.ContainsFunc(spans, affects):
 			near = append(near, id)

@@ -31,9 +31,9 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 		{51, false, "[f3] []"},
 	} {
 		var a harness.Anomaly
-		spans := []Span{{From: c.at * time.Second, To: c.at * time.Second}}
+		spans := []EvidenceSpan{{From: c.at * time.Second, To: c.at * time.Second}}
 		if !c.proved {
-			spans = append(spans, Span{From: 53 * time.Second, To: 53 * time.Second, Final: true})
+			spans = append(spans, EvidenceSpan{From: 53 * time.Second, To: 53 * time.Second, Final: true})
 		}
 		RelateFaults(&a, spans, c.proved, faults, 5*time.Second)
 		if got := fmt.Sprint(a.Near, a.Later); got != c.want {

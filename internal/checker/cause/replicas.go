@@ -47,8 +47,8 @@ func (r Replicas) TouchedBy(f harness.Fault) bool {
 	return len(f.Nodes) == 0 || slices.ContainsFunc(f.Nodes, isInvolved)
 }
 
-// Touching returns the faults that touched the replicas.
-func (r Replicas) Touching(faults []timeline.Window) []timeline.Window {
+// RelevantFaults returns the faults that touched the replicas.
+func (r Replicas) RelevantFaults(faults []timeline.Window) []timeline.Window {
 	return slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
 		return !r.TouchedBy(w.Fault)
 	})

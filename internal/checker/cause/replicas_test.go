@@ -26,7 +26,7 @@ func TestLossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 		{"without owners", harness.Fault{Kind: "kill", Nodes: []harness.NodeID{"n4"}}, true},
 	} {
 		a := harness.Anomaly{Story: []string{"Lost."}}
-		loss := Loss{Sent: 2, Acked: 3, Missed: 4, Replicas: ReplicasOf(h, c.key, "n3")}
+		loss := LostWrite{Sent: 2, Acked: 3, Missed: 4, Replicas: ReplicasOf(h, c.key, "n3")}
 		loss.Explain(&a, []timeline.Window{{Fault: c.fault, From: 1, To: 5}})
 		if (len(a.Faults) == 1) != c.named ||
 			strings.Contains(a.Story[1], "No fault was active on the key's replicas") == c.named {

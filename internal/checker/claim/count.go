@@ -14,27 +14,27 @@ import (
 // A claim counts as checked only if at least one in every checkedOneIn cases was not exempt.
 const checkedOneIn = 20
 
-// A Count counts the cases of one claim, such as the writes whose copies were read.
-type Count struct {
-	Name      string // see [harness.ClaimResult]
-	One, Many string // what a case is: "write", "writes"
+// A CaseCounter counts the cases of one claim, such as the writes whose copies were read.
+type CaseCounter struct {
+	Name             string // see [harness.ClaimResult]
+	Singular, Plural string // what a case is: "write", "writes"
 
 	checked, violated int
 	exempt            map[string]int
 }
 
 // Pass counts a case that could have violated the claim, and did not.
-func (c *Count) Pass() { c.checked++ }
+func (c *CaseCounter) Pass() { c.checked++ }
 
 // Violate counts a case that violated the claim.
-func (c *Count) Violate() {
+func (c *CaseCounter) Violate() {
 	c.checked++
 	c.violated++
 }
 
 // Exempt counts a case that could not have violated the claim. The reason follows a number, as in
 // "12 after the loss of a disk", and must be the same text for all cases that it applies to.
-func (c *Count) Exempt(reason string) {
+func (c *CaseCounter) Exempt(reason string) {
 	if c.exempt == nil {
 		c.exempt = make(map[string]int)
 	}
@@ -42,16 +42,16 @@ func (c *Count) Exempt(reason string) {
 }
 
 // Result returns the result of the claim. advice tells the user what to do if the claim was not
-// checked. The caller sets the result's Unexercised field if the run's own flags prevented the
+// checked. The caller sets the result's NotExercised field if the run's own flags prevented the
 // check.
-func (c *Count) Result(advice string) harness.ClaimResult {
+func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}
 	total := c.checked
 	for _, n := range c.exempt {
 		total += n
 	}
 
-	checked := story.Count(c.checked, c.One, c.Many)
+	checked := story.Count(c.checked, c.Singular, c.Plural)
 	exempt := story.With("; exempt: ", formatExemptions(c.exempt))
 	switch {
 	case c.violated > 0:
@@ -59,11 +59,11 @@ func (c *Count) Result(advice string) harness.ClaimResult {
 		r.Detail = fmt.Sprintf("by %d of %s%s", c.violated, checked, exempt)
 	case total == 0:
 		r.Outcome = harness.ClaimNotChecked
-		r.Detail = "there were no " + c.Many + story.With("; ", advice)
+		r.Detail = "there were no " + c.Plural + story.With("; ", advice)
 	case c.checked*checkedOneIn < total:
 		r.Outcome = harness.ClaimNotChecked
 		r.Detail = fmt.Sprintf("%d of %s could be checked%s%s",
-			c.checked, story.Count(total, c.One, c.Many), exempt, story.With("; ", advice))
+			c.checked, story.Count(total, c.Singular, c.Plural), exempt, story.With("; ", advice))
 	default:
 		r.Outcome = harness.ClaimHeld
 		r.Detail = "checked " + checked + exempt
@@ -87,8 +87,8 @@ func NotChecked(name, why string) harness.ClaimResult {
 	return harness.ClaimResult{Name: name, Outcome: harness.ClaimNotChecked, Detail: why}
 }
 
-// Unexercised returns the result of a claim that the run's own flags do not exercise.
-func Unexercised(name, why string) harness.ClaimResult {
+// NotExercised returns the result of a claim that the run's own flags do not exercise.
+func NotExercised(name, why string) harness.ClaimResult {
 	r := NotChecked(name, why)
 	r.Unexercised = true
 	return r

@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// A consequence is a report that only follows from an earlier report of the same process. The
+// A followUpReport is a report that only follows from an earlier report of the same process. The
 // crash is named after the earlier report.
-type consequence struct{ effect, cause *regexp.Regexp }
+type followUpReport struct{ effect, cause *regexp.Regexp }
 
-var consequences = []consequence{
+var followUpReports = []followUpReport{
 	{ // Erlang stops when the supervisors of a crashed process have given up.
 		re(`^.*(Kernel pid terminated|Crash dump )`),
 		re(`CRASH REPORT|crasher:| terminating|^\{"Kernel pid terminated`),
@@ -39,12 +39,12 @@ const (
 func (s *Scanner) assignSignature(o *logReport) {
 	text := s.maskedText(o)
 	o.Signature = signatureOf(text)
-	i := slices.IndexFunc(consequences, func(c consequence) bool { return c.effect.MatchString(text) })
+	i := slices.IndexFunc(followUpReports, func(c followUpReport) bool { return c.effect.MatchString(text) })
 	if i < 0 {
 		return
 	}
 
-	c := consequences[i]
+	c := followUpReports[i]
 	for _, earlier := range slices.Backward(s.earlierReports) {
 		if !earlier.precedes(o.Incident, consequenceWithin) || s.hasExitBetween(earlier.Incident, o.Incident) {
 			return

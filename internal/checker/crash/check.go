@@ -27,8 +27,8 @@ const (
 
 var anomalyKinds = []string{Crash, SanitizerReport, OOMKill, UnexplainedExit}
 
-// Quote is the prefix of the lines in an anomaly's explanation that quote a log.
-const Quote = "| "
+// QuotePrefix is the prefix of the lines in an anomaly's explanation that quote a log.
+const QuotePrefix = "| "
 
 const warningsMax = 10
 
@@ -56,7 +56,7 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 		return finding.Unknown("%v", err)
 	}
 
-	t := incidentContext{timeline.Attempts(h), incidents, nodestate.Of(h)}
+	t := incidentContext{timeline.Attempts(h), incidents, nodestate.FromHistory(h)}
 	var violations, warnings []crashEvent
 	explained := 0
 	for _, e := range t.crashEvents() {

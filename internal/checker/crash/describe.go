@@ -133,7 +133,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	}
 
 	for _, line := range text {
-		a.Story = append(a.Story, Quote+line)
+		a.Story = append(a.Story, QuotePrefix+line)
 	}
 	return a
 }

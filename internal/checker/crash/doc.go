@@ -6,5 +6,5 @@
 //
 // Each crash is named by its [Signature], by which a hunt tells a new crash from a known one.
 //
-// The same scan counts the events that a target file names, such as elections: see [Events].
+// The same scan counts the events that a target file names, such as elections: see [LoggedEvents].
 package crash

@@ -10,8 +10,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// A Burst is some lines of one log that show the same event of the store, close together in time.
-type Burst struct {
+// An EventBurst is some lines of one log that show the same event of the store, close together in
+// time.
+type EventBurst struct {
 	At    time.Duration `json:"at"` // of the first line; see [Incident]
 	Count int           `json:"count"`
 	Log   string        `json:"log"`
@@ -45,7 +46,7 @@ func (s *Scanner) countEvents(atLine Incident, line string) {
 		if n := len(all); n > 0 && atLine.At-all[n-1].At < time.Duration(n)*burstSpan {
 			all[n-1].Count++
 		} else {
-			s.bursts[name] = append(all, Burst{atLine.At, 1, atLine.Log, atLine.Line})
+			s.bursts[name] = append(all, EventBurst{atLine.At, 1, atLine.Log, atLine.Line})
 		}
 	}
 }
@@ -55,15 +56,16 @@ func (s *Scanner) countEvents(atLine Incident, line string) {
 func (w *Watch) AddEvents(s *Scanner) {
 	for name := range s.events {
 		if w.Events == nil {
-			w.Events = map[string][]Burst{}
+			w.Events = map[string][]EventBurst{}
 		}
 		w.Events[name] = append(w.Events[name], s.bursts[name]...)
 	}
 }
 
-// Events returns the events that the logs of a history's nodes were searched for, sorted by name.
-func Events(h []harness.Op) (events []harness.LoggedEvent) {
-	bursts := map[string][]Burst{}
+// LoggedEvents returns the events that the logs of a history's nodes were searched for, sorted by
+// name.
+func LoggedEvents(h []harness.Op) (events []harness.LoggedEvent) {
+	bursts := map[string][]EventBurst{}
 	for _, op := range h {
 		var w Watch
 		if isFinalResult(op, WatchOp) && json.Unmarshal(op.Result, &w) == nil { // the checker reports errors

@@ -30,7 +30,7 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 		}},
 		{Name: "handoff", Under: map[string]int{}},
 	}
-	if got := Events(h); !cmp.Equal(got, want) {
+	if got := LoggedEvents(h); !cmp.Equal(got, want) {
 		t.Errorf("events (-want +got):\n%s", cmp.Diff(want, got))
 	}
 }
@@ -43,7 +43,7 @@ func TestFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
 	}
 	var w Watch
 	w.AddEvents(s)
-	if got := Events(HistoryLines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
+	if got := LoggedEvents(HistoryLines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
 		t.Errorf("got %+v in %d bursts, want %d lines in at most 1000", got, len(w.Events["handoff"]), lines)
 	}
 }

@@ -39,8 +39,8 @@ func (in Incident) isWithin(from, to time.Duration) bool {
 	return in.At >= from && in.At-in.Lag <= to
 }
 
-// An excuse says why an incident is no violation.
-type excuse struct {
+// An exemption says why an incident is no violation.
+type exemption struct {
 	why  string // continues "n1 exited ..."; empty: there is no excuse
 	warn bool   // the incident is still reported as a warning
 }
@@ -60,10 +60,10 @@ func (t incidentContext) hasIncidentOnNode(incident Incident, typ Type, match fu
 	})
 }
 
-// findExcuse returns why an incident is no violation, or the zero value if there is no reason. The
-// usual reason is a fault that is meant to end the process, or under which a correct store may
+// findExemption returns why an incident is no violation, or the zero value if there is no reason.
+// The usual reason is a fault that is meant to end the process, or under which a correct store may
 // exit. An exit that the store has announced and a deleted pod are excuses too.
-func (t incidentContext) findExcuse(in Incident) (found excuse) {
+func (t incidentContext) findExemption(in Incident) (found exemption) {
 	// Only a fault that was stopping the process excuses a sanitizer's report or an OOM kill.
 	defect := in.Type == Sanitizer || in.Type == OOM
 	crashed := in.Type == Fatal || in.isByCrashSignal()
@@ -75,30 +75,30 @@ func (t incidentContext) findExcuse(in Incident) (found excuse) {
 		}
 
 		switch {
-		case f.Name == Eviction: // an eviction explains only an exit that is marked as Deleted
+		case f.Name == EvictionFaultName: // an eviction explains only an exit that is marked as Deleted
 		case hit && f.Does(harness.KillsNodes) && t.killExplains(w, in):
-			return excuse{"while " + f.ID + " stopped it", crashed || defect}
+			return exemption{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
 		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) && !t.neverRecovers(w, in):
-			return excuse{why: "on the faulty disk of " + f.ID}
+			return exemption{why: "on the faulty disk of " + f.ID}
 		case f.Does(harness.ChangesMembers) &&
 			(hit && in.isWithin(w.Begun, until) || f.Spare == in.Node && in.isWithin(w.Begun, forever)):
-			found = excuse{"while " + f.ID + " changed its membership", crashed}
+			found = exemption{"while " + f.ID + " changed its membership", crashed}
 		case f.Does(harness.RunsUserCode) && in.isWithin(w.Begun, until) && found.why == "":
-			found = excuse{"during " + f.ID + ", whose effects are not known", crashed}
+			found = exemption{"during " + f.ID + ", whose effects are not known", crashed}
 		}
 	}
 
 	announced := func(a Incident) bool {
 		return t.precedesWithoutRestart(a, in, announcedWithin) || in.Type == ChildExit && in.precedes(a, reportSpan)
 	}
-	if found.why == "" && !defect && t.hasIncidentOnNode(in, Announcement, announced) {
-		return excuse{why: "as it had announced"}
+	if found.why == "" && !defect && t.hasIncidentOnNode(in, AnnouncedExit, announced) {
+		return exemption{why: "as it had announced"}
 	}
 
 	dying := func(report Incident) bool { return t.precedesWithoutRestart(report, in, dyingMax) }
 	if found.why == "" && in.Deleted && !crashed && !t.hasIncidentOnNode(in, Fatal, dying) {
-		return excuse{"because its pod was deleted or evicted from outside the run", true}
+		return exemption{"because its pod was deleted or evicted from outside the run", true}
 	}
 	return found
 }
@@ -107,7 +107,7 @@ func (t incidentContext) findExcuse(in Incident) (found excuse) {
 // fault w began, on a node that never came back. Such a process has met no injected disk error, so
 // the fault does not excuse the incident.
 func (t incidentContext) neverRecovers(w timeline.Window, in Incident) bool {
-	return t.nodes.Lost(in.Node) && !w.HealFailed && t.hasIncidentOnNode(in, Start, func(s Incident) bool {
+	return t.nodes.HasExitedForGood(in.Node) && !w.HealFailed && t.hasIncidentOnNode(in, Start, func(s Incident) bool {
 		return healStart(w) <= s.At && s.At <= in.At
 	})
 }

@@ -54,7 +54,7 @@ func (t incidentContext) precedesWithoutRestart(in, later Incident, d time.Durat
 // unless a log has reported the failure. Only a death by a signal is a crash, because helpers and
 // workers may exit with any status.
 func (t incidentContext) childExitEvent(in Incident) (e crashEvent, ok bool) {
-	reported := func(r Incident) bool { return t.mayExplainExit(r, in) && t.findExcuse(r).why == "" }
+	reported := func(r Incident) bool { return t.mayExplainExit(r, in) && t.findExemption(r).why == "" }
 	if t.hasIncidentOnNode(in, Fatal, reported) || t.hasIncidentOnNode(in, Sanitizer, reported) {
 		return e, false
 	}
@@ -62,7 +62,7 @@ func (t incidentContext) childExitEvent(in Incident) (e crashEvent, ok bool) {
 	if in.isByCrashSignal() {
 		e.kind = Crash
 	}
-	e.Incident, e.excuse = in, t.findExcuse(in)
+	e.Incident, e.excuse = in, t.findExemption(in)
 	return e, true
 }
 
@@ -98,7 +98,7 @@ func (t incidentContext) survivedFatalReports() map[int]bool {
 func (t incidentContext) hasExitNearReport(report Incident) bool {
 	return slices.ContainsFunc(t.incidents, func(end Incident) bool {
 		return (end.Type == Exit || end.Type == ChildExit) && end.Node == report.Node &&
-			t.mayExplainExit(report, end) && (t.findExcuse(end).why == "" ||
+			t.mayExplainExit(report, end) && (t.findExemption(end).why == "" ||
 			end.Status != killedStatus && end.Status != "status 0" && report.precedes(end, reportSpan))
 	})
 }

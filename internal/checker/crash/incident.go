@@ -16,9 +16,9 @@ const (
 	IncidentOp = "incident" // the result is an [Incident]
 )
 
-// Eviction is the name of a kill that no nemesis has injected: a pod was evicted or deleted from
-// outside the run.
-const Eviction = "evicted"
+// EvictionFaultName is the name of a kill that no nemesis has injected: a pod was evicted or
+// deleted from outside the run.
+const EvictionFaultName = "evicted"
 
 // A Watch says what was observed of a node.
 type Watch struct {
@@ -27,7 +27,7 @@ type Watch struct {
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
 	Warnings  []string `json:"warnings,omitempty"`  // whole sentences, such as on a flood of logs
 
-	Events map[string][]Burst `json:"events,omitempty"` // an entry for each of [Rules.Events]
+	Events map[string][]EventBurst `json:"events,omitempty"` // an entry for each of [Rules.Events]
 }
 
 // A Type is what happened in an incident.
@@ -47,10 +47,10 @@ const (
 
 // Incidents in logs.
 const (
-	Fatal        Type = "fatal"        // a report that only a dying process prints
-	Sanitizer    Type = "sanitizer"    // a report of a race detector or a sanitizer
-	Exception    Type = "exception"    // a report that a process may survive
-	Announcement Type = "announcement" // the store is about to exit, and the user allows that
+	Fatal         Type = "fatal"        // a report that only a dying process prints
+	Sanitizer     Type = "sanitizer"    // a report of a race detector or a sanitizer
+	Exception     Type = "exception"    // a report that a process may survive
+	AnnouncedExit Type = "announcement" // the store is about to exit, and the user allows that
 )
 
 // An Incident is something that happened to a node's process.

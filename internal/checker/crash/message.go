@@ -104,7 +104,7 @@ func sourceFileIn(text string) string {
 	case !path.IsAbs(file):
 		return file
 	case strings.Contains(file, "/src/"):
-		return "src/" + afterLast(file, "/src/")
+		return "src/" + textAfterLast(file, "/src/")
 	}
 	return path.Base(file)
 }

@@ -52,7 +52,7 @@ type Scanner struct {
 	found          []Incident
 	stacks         map[Type]map[string]*repeatCount
 	traces         map[[sha256.Size]byte]*repeatCount // by the hash of an exception's stack trace
-	bursts         map[string][]Burst                 // by event
+	bursts         map[string][]EventBurst            // by event
 }
 
 type repeatCount struct{ count, last int } // last is an index in found
@@ -75,7 +75,7 @@ func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner 
 		seesRestarts: seesRestarts,
 		stacks:       map[Type]map[string]*repeatCount{},
 		events:       events,
-		bursts:       map[string][]Burst{},
+		bursts:       map[string][]EventBurst{},
 		traces:       map[[sha256.Size]byte]*repeatCount{},
 	}
 }
@@ -136,7 +136,7 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	atLine.Type = r.typ
 	if n := len(s.found); r.joins == joinsFatalReport && n > 0 {
 		last := s.found[n-1]
-		dying := last.Type == Fatal || last.Type == Sanitizer || last.Type == Announcement
+		dying := last.Type == Fatal || last.Type == Sanitizer || last.Type == AnnouncedExit
 		loop := ruleFor(last.Message) == r
 		if dying && !loop && last.precedes(atLine, reportSpan) && !s.hasExitBetween(last, atLine) {
 			return
@@ -222,9 +222,9 @@ func (s *Scanner) maskLines(lines []string) []string {
 // recordAnnouncedExit records that a line of the log allows the process to exit. It records nothing
 // if no exit follows, or if the same exit has just been announced.
 func (s *Scanner) recordAnnouncedExit(in Incident) {
-	in.Type = Announcement
+	in.Type = AnnouncedExit
 	n := len(s.found)
-	again := n > 0 && s.found[n-1].Type == Announcement && in.At-s.found[n-1].At < time.Second &&
+	again := n > 0 && s.found[n-1].Type == AnnouncedExit && in.At-s.found[n-1].At < time.Second &&
 		!slices.ContainsFunc(s.processExits, func(end Incident) bool {
 			return end.isWithin(s.found[n-1].At, in.At)
 		})

@@ -72,7 +72,7 @@ func signatureOf(report string) Signature {
 		s.functions = recursingFunction(s.functions)
 	case strings.Contains(report, "\nDuring handling of the above"):
 		// Either exception may be the bug: the first one, or the one that its handler has raised.
-		last := tracebackHeader + afterLast(report, tracebackHeader)
+		last := tracebackHeader + textAfterLast(report, tracebackHeader)
 		if handler := parseStack(last); handler.inStoreCode {
 			kind = crashKind(last, handler) + " in " + handler.functions[0] + " after " + kind
 		}

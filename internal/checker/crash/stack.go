@@ -74,7 +74,7 @@ var (
 		foreign: re(`^(\{|[a-z ]+\s)(erlang|lists|maps|ets|dict|binary|gen|gen_\w+|proc_lib|init|` +
 			`erl_eval|supervisor|application_\w+)[:,]|^\((elixir|stdlib|kernel) |\b_?deps/`),
 		sections: func(report string) []string {
-			return []string{afterLast(report, "Reason for termination")}
+			return []string{textAfterLast(report, "Reason for termination")}
 		},
 		shorten: func(function, _ string) string {
 			return strings.NewReplacer(",", ":", "'", "", " ", "", "\n", "").Replace(function)
@@ -212,7 +212,7 @@ func javaCauses(report string) (causes []string) {
 // all threads, pythonCauses returns the thread that has failed.
 func pythonCauses(report string) (causes []string) {
 	if !isTraceback(report) {
-		return blankLine.Split(afterLast(report, "\nCurrent thread "), 2)[:1]
+		return blankLine.Split(textAfterLast(report, "\nCurrent thread "), 2)[:1]
 	}
 	for _, cause := range strings.Split(report, tracebackHeader)[1:] {
 		causes = append(causes, tracebackHeader+cause)
@@ -238,8 +238,8 @@ func belowSignalHandler(report string) []string {
 	return []string{trace}
 }
 
-// afterLast returns the text after the last separator, or all of the text if it has none.
-func afterLast(text, separator string) string {
+// textAfterLast returns the text after the last separator, or all of the text if it has none.
+func textAfterLast(text, separator string) string {
 	parts := strings.Split(text, separator)
 	return parts[len(parts)-1]
 }

@@ -79,7 +79,7 @@ func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []har
 func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Result, []harness.Op, error) {
 	m := c.modelFor(l.ops)
 	coverage := c.newWriteCoverage(m)
-	h, changes, err := c.normalize(m, l, coverage)
+	h, changes, err := c.normalizeHistory(m, l, coverage)
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
@@ -87,6 +87,6 @@ func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Res
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
 		coverage.adjustVerdict(&res)
 	}
-	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.hints(m, res, h))
+	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.usageHints(m, res, h))
 	return res, h, nil
 }

@@ -11,7 +11,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A lineReader is [Options.normalize] for a file of JSON lines that is read one line at a time.
+// A lineReader is [Options.normalizeHistory] for a file of JSON lines that is read one line at a
+// time.
 type lineReader struct {
 	in        *history.Reader
 	model     checker.Model

@@ -12,9 +12,9 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// normalize puts the operations in order, and gives them increasing times and our function names.
-// It passes each operation to coverage.add, and returns notes on what it changed.
-func (o Options) normalize(
+// normalizeHistory puts the operations in order, and gives them increasing times and our function
+// names. It passes each operation to coverage.add, and returns notes on what it changed.
+func (o Options) normalizeHistory(
 	m checker.Model, l loadedHistory, coverage *writeCoverage,
 ) (_ []harness.Op, notes []string, err error) {
 	sorted, err := o.sortByTime(l)
@@ -134,7 +134,7 @@ func initialPuts(h []harness.Op, value string) (puts []harness.Op) {
 			Key:     k,
 			Value:   value,
 			Phase:   h[0].Phase,
-			Action:  property.Initial,
+			Action:  property.InitialPutAction,
 		}
 		done := put
 		done.Index, done.Kind = put.Index+1, harness.OK

@@ -23,7 +23,7 @@ func withQuorum(m checker.Model, p harness.ConsistencyModel) (checker.Model, err
 			property.List:     {harness.Get, harness.Append},
 		}[data]
 		q := property.Quorum{Type: data, AnyWinner: p == harness.QuorumLWW}
-		m.Checkers = func() []harness.Checker { return []harness.Checker{q.Regular()} }
+		m.Checkers = func() []harness.Checker { return []harness.Checker{q.RegularityChecker()} }
 	case m.Name == "counter" && p == harness.Quorum:
 		// The counter's usual checker already requires reads to include acknowledged writes.
 		m.Checkers = func() []harness.Checker { return []harness.Checker{property.OnIntactDisks(usual()[0])} }

@@ -30,9 +30,9 @@ type BankOptions struct {
 	Overdrafts bool   // balances may be negative
 }
 
-// Bank returns a checker of the invariant of Jepsen's bank test: transfers never change the total.
-// The [BankModels] preserve this invariant.
-func Bank(o BankOptions) harness.Checker {
+// BankChecker returns a checker of the invariant of Jepsen's bank test: transfers never change the
+// total. The [BankModels] preserve this invariant.
+func BankChecker(o BankOptions) harness.Checker {
 	return minimalEvidenceChecker{finding.NewChecker("bank", o.check)}
 }
 

@@ -47,7 +47,7 @@ type minimalEvidenceChecker struct{ harness.Checker }
 func (minimalEvidenceChecker) ExplainsMinimally() {}
 
 func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
-	found := finding.Collect(finding.Terms{Promised: wanted.forbids}, Kinds()...)
+	found := finding.Collect(finding.Terms{Promised: wanted.forbids}, AnomalyKinds()...)
 	a.checkReads(found)
 	d := a.buildGraph(wanted)
 	for _, c := range d.findCycles(ctx, modelsToDecide(wanted)) {

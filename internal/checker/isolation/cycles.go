@@ -59,9 +59,9 @@ func (c cycle) anomalyKind() (kind string) {
 
 	switch {
 	case count[realtime] > 0:
-		kind += Realtime
+		kind += RealtimeSuffix
 	case count[process] > 0:
-		kind += Process
+		kind += ProcessSuffix
 	}
 	return kind
 }

@@ -7,21 +7,21 @@ import (
 	"cartwheel/harness"
 )
 
-// Kinds of anomalies. A cycle that needs a real-time edge has the suffix [Realtime], and one that
-// needs the order of a client's transactions has the suffix [Process].
+// Kinds of anomalies. A cycle that needs a real-time edge has the suffix [RealtimeSuffix], and one
+// that needs the order of a client's transactions has the suffix [ProcessSuffix].
 const (
-	G0           = "G0"            // a cycle of ww dependencies
-	G1a          = "G1a"           // a read of a write of a failed transaction
-	G1b          = "G1b"           // a read of a write that its transaction later replaced
-	G1c          = "G1c"           // a cycle of ww and wr dependencies
-	GSingle      = "G-single"      // a cycle with one rw dependency
-	GNonadjacent = "G-nonadjacent" // a cycle with several rw dependencies, no two of them in a row
-	G2Item       = "G2-item"       // a cycle with two rw dependencies in a row
-	Process      = "-process"
-	Realtime     = "-realtime"
+	G0             = "G0"            // a cycle of ww dependencies
+	G1a            = "G1a"           // a read of a write of a failed transaction
+	G1b            = "G1b"           // a read of a write that its transaction later replaced
+	G1c            = "G1c"           // a cycle of ww and wr dependencies
+	GSingle        = "G-single"      // a cycle with one rw dependency
+	GNonadjacent   = "G-nonadjacent" // a cycle with several rw dependencies, no two of them in a row
+	G2Item         = "G2-item"       // a cycle with two rw dependencies in a row
+	ProcessSuffix  = "-process"
+	RealtimeSuffix = "-realtime"
 
 	LostUpdate        = "lost-update"            // two transactions read a version and replace it
-	Internal          = "internal"               // a read misses the transaction's earlier writes
+	InternalAnomaly   = "internal"               // a read misses the transaction's earlier writes
 	FutureRead        = "future-read"            // a read shows a later write of its transaction
 	NonRepeatable     = "internal-nonrepeatable" // two reads in one transaction differ
 	GarbageRead       = "garbage-read"           // a read of a value that nobody wrote
@@ -29,13 +29,13 @@ const (
 	IncompatibleOrder = "incompatible-order"     // no single order of appends explains all reads
 )
 
-// Kinds lists all kinds of anomalies, the worst first.
-func Kinds() []string {
+// AnomalyKinds lists all kinds of anomalies, the worst first.
+func AnomalyKinds() []string {
 	kinds := []string{
-		GarbageRead, DuplicateElements, IncompatibleOrder, FutureRead, Internal, G0, G1a, G1b, G1c,
+		GarbageRead, DuplicateElements, IncompatibleOrder, FutureRead, InternalAnomaly, G0, G1a, G1b, G1c,
 		GSingle, LostUpdate, NonRepeatable, GNonadjacent, G2Item,
 	}
-	for _, suffix := range []string{Process, Realtime} {
+	for _, suffix := range []string{ProcessSuffix, RealtimeSuffix} {
 		for _, kind := range []string{G0, G1c, GSingle, GNonadjacent, G2Item} {
 			kinds = append(kinds, kind+suffix)
 		}
@@ -65,7 +65,7 @@ const (
 )
 
 // suffix returns the suffix of the kinds of cycles that need the ordering.
-func (o ordering) suffix() string { return [...]string{"", Process, Realtime}[o] }
+func (o ordering) suffix() string { return [...]string{"", ProcessSuffix, RealtimeSuffix}[o] }
 
 // A model is an isolation model.
 type model struct {
@@ -76,7 +76,7 @@ type model struct {
 }
 
 // models follows Elle's src/elle/consistency_model.clj. Without predicate reads, Elle's repeatable
-// read differs from serializability only in allowing [Internal].
+// read differs from serializability only in allowing [InternalAnomaly].
 var models = []model{
 	{"read-uncommitted", readUncommitted, anyOrder, false},
 	{"strong-session-read-uncommitted", readUncommitted, processOrder, false},
@@ -96,7 +96,7 @@ var models = []model{
 // Models lists the isolation models. No model comes before a weaker one.
 func Models() []harness.ConsistencyModel { return modelNamesAtLeast(readUncommitted) }
 
-// BankModels lists the isolation models that preserve the invariant of [Bank].
+// BankModels lists the isolation models that preserve the invariant of [BankChecker].
 func BankModels() []harness.ConsistencyModel { return modelNamesAtLeast(snapshotIsolation) }
 
 func modelNamesAtLeast(weakest level) (names []harness.ConsistencyModel) {
@@ -146,7 +146,7 @@ func (m model) forbids(kind string) bool {
 	switch kind {
 	case G0, GarbageRead, DuplicateElements:
 		return true
-	case Internal:
+	case InternalAnomaly:
 		return m.ownWrites
 	case GSingle, GNonadjacent, LostUpdate, NonRepeatable: // the last two imply a G-single cycle
 		return m.level >= snapshotIsolation

@@ -41,7 +41,7 @@ func TestEachModelForbidsWhatElleForbids(t *testing.T) {
 	}
 
 	for _, m := range models {
-		got := slices.DeleteFunc(Kinds(), func(kind string) bool { return !m.forbids(kind) })
+		got := slices.DeleteFunc(AnomalyKinds(), func(kind string) bool { return !m.forbids(kind) })
 		slices.Sort(got)
 		if !slices.Equal(got, slices.Sorted(strings.FieldsSeq(want[m.name]))) {
 			t.Errorf("%s forbids %v, want %s", m, got, want[m.name])

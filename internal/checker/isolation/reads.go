@@ -152,7 +152,7 @@ func (a *analysis) checkOwnWrites(found *finding.Collector, t *transaction, o *m
 	}
 
 	if others := len(o.read) - len(own); others < 0 || !slices.Equal(o.read[others:], own) {
-		a.reportAnomalousRead(found, Internal, t, o, "it had just written "+a.formatRead(own)+" itself")
+		a.reportAnomalousRead(found, InternalAnomaly, t, o, "it had just written "+a.formatRead(own)+" itself")
 		return false
 	}
 	return true

@@ -97,8 +97,8 @@ type State struct {
 // must serve.
 type States map[harness.NodeID]State
 
-// Of returns the states of a history's nodes. The history may be incomplete.
-func Of(h []harness.Op) States {
+// FromHistory returns the states of a history's nodes. The history may be incomplete.
+func FromHistory(h []harness.Op) States {
 	all := States{}
 	for _, w := range timeline.Windows(h) {
 		for _, n := range w.Fault.Nodes {
@@ -140,8 +140,8 @@ func Of(h []harness.Op) States {
 // files. Any answer that such a node does give must still be correct.
 func (all States) MayBeDown(n harness.NodeID) bool { return all[n].DamagedBy != "" }
 
-// Lost reports whether a node must serve, but has exited for good.
-func (all States) Lost(n harness.NodeID) bool { return all[n].Exited && !all.MayBeDown(n) }
+// HasExitedForGood reports whether a node must serve, but has exited for good.
+func (all States) HasExitedForGood(n harness.NodeID) bool { return all[n].Exited && !all.MayBeDown(n) }
 
 // RefusingNodes returns the damaged nodes that do not serve, sorted. The remaining nodes may be
 // unable to finish their work without these nodes.
@@ -151,8 +151,9 @@ func (all States) RefusingNodes() []harness.NodeID {
 	})
 }
 
-// Remark returns a clause that names the damaged nodes that do not serve, or "" if there are none.
-func (all States) Remark() string {
+// DescribeDamaged returns a clause that names the damaged nodes that do not serve, or "" if there
+// are none.
+func (all States) DescribeDamaged() string {
 	down := all.RefusingNodes()
 	if len(down) == 0 {
 		return ""

@@ -11,8 +11,8 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// Writers describes how each node answered the writes of the load.
-type Writers struct {
+// WriteOutcomes describes how each node answered the writes of the load.
+type WriteOutcomes struct {
 	history         *batch.History
 	writes          batch.Requests
 	last, lastAcked map[harness.NodeID]batch.Request // in the order of invocations
@@ -20,10 +20,10 @@ type Writers struct {
 	faultTimes      batch.Intervals
 }
 
-// WritersOf returns the writers of a history. It ignores conditional writes whose condition was
-// false, because even a read-only node can give that answer.
-func WritersOf(h *batch.History) Writers {
-	w := Writers{
+// NewWriteOutcomes returns the writers of a history. It ignores conditional writes whose condition
+// was false, because even a read-only node can give that answer.
+func NewWriteOutcomes(h *batch.History) WriteOutcomes {
+	w := WriteOutcomes{
 		history: h, writes: writesOf(h), faults: timeline.Attempts(h.Shared()),
 		last: make(map[harness.NodeID]batch.Request), lastAcked: make(map[harness.NodeID]batch.Request),
 	}
@@ -49,21 +49,21 @@ func writesOf(h *batch.History) batch.Requests {
 func isAcknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
 
 // Nodes returns the nodes that were sent a write, sorted.
-func (w Writers) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
+func (w WriteOutcomes) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
 
 // WritesThrough returns the writes that were sent to a node.
-func (w Writers) WritesThrough(n harness.NodeID) batch.Requests {
+func (w WriteOutcomes) WritesThrough(n harness.NodeID) batch.Requests {
 	return w.writes.Where(func(r batch.Request) bool { return r.Inv.Node == n })
 }
 
 // HasAcknowledgedWrite reports whether a node has acknowledged any write.
-func (w Writers) HasAcknowledgedWrite(n harness.NodeID) bool {
+func (w WriteOutcomes) HasAcknowledgedWrite(n harness.NodeID) bool {
 	_, wrote := w.lastAcked[n]
 	return wrote
 }
 
-// Failed returns the writes of a node after the last one that it acknowledged.
-func (w Writers) Failed(n harness.NodeID) batch.Requests {
+// FailedSinceLastAck returns the writes of a node after the last one that it acknowledged.
+func (w WriteOutcomes) FailedSinceLastAck(n harness.NodeID) batch.Requests {
 	if !w.HasAcknowledgedWrite(n) {
 		return w.WritesThrough(n)
 	}
@@ -72,7 +72,7 @@ func (w Writers) Failed(n harness.NodeID) batch.Requests {
 }
 
 // LastAcknowledged returns the invocation of each node's last acknowledged write.
-func (w Writers) LastAcknowledged() (writes []harness.Op) {
+func (w WriteOutcomes) LastAcknowledged() (writes []harness.Op) {
 	for _, n := range w.Nodes() {
 		if w.HasAcknowledgedWrite(n) {
 			writes = append(writes, w.history.Invocation(w.lastAcked[n]))
@@ -82,15 +82,15 @@ func (w Writers) LastAcknowledged() (writes []harness.Op) {
 }
 
 // WritingSince returns the nodes whose last write was sent at or after a time, and acknowledged.
-func (w Writers) WritingSince(at time.Duration) []harness.NodeID {
+func (w WriteOutcomes) WritingSince(at time.Duration) []harness.NodeID {
 	return slices.DeleteFunc(w.Nodes(), func(n harness.NodeID) bool {
 		last := w.last[n]
 		return !isAcknowledged(last) || last.Inv.Time < at
 	})
 }
 
-// Healed returns when the last fault was healed, or 0 if there was no fault.
-func (w Writers) Healed() (at time.Duration) {
+// LastHealTime returns when the last fault was healed, or 0 if there was no fault.
+func (w WriteOutcomes) LastHealTime() (at time.Duration) {
 	for _, f := range w.faults {
 		at = max(at, f.Healed)
 	}
@@ -98,7 +98,7 @@ func (w Writers) Healed() (at time.Duration) {
 }
 
 // IsOutsideFaults reports whether no fault was active during a write.
-func (w Writers) IsOutsideFaults(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
+func (w WriteOutcomes) IsOutsideFaults(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
 
 // firstWrites is how many writes a node must fail from the start to be taken for a follower.
 const firstWrites = 3
@@ -110,13 +110,13 @@ const firstWrites = 3
 // The roles are inferred only from the time before the first fault and before n's final series of
 // failed writes. Later there may be two leaders, which would make a store with a leader look
 // leaderless.
-func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
+func (w WriteOutcomes) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	if !w.HasAcknowledgedWrite(n) || len(writing) == 0 {
 		return w.HasAcknowledgedWrite(n)
 	}
 
 	until := timeline.Forever
-	if failed, found := w.Failed(n).First(); found {
+	if failed, found := w.FailedSinceLastAck(n).First(); found {
 		until = failed.Inv.Time
 	}
 	if len(w.faults) > 0 {
@@ -137,7 +137,7 @@ func (w Writers) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
 	return earlyWriters > 1 || len(writing) > 1
 }
 
-func (w Writers) failedFirstWrites(n harness.NodeID) bool {
+func (w WriteOutcomes) failedFirstWrites(n harness.NodeID) bool {
 	failed := 0
 	for r := range w.WritesThrough(n).All() {
 		if isAcknowledged(r) || failed == firstWrites {
@@ -149,7 +149,7 @@ func (w Writers) failedFirstWrites(n harness.NodeID) bool {
 }
 
 // countOutcomes counts the writes of a node that had ended by a time.
-func (w Writers) countOutcomes(n harness.NodeID, until time.Duration) (accepted, failed int) {
+func (w WriteOutcomes) countOutcomes(n harness.NodeID, until time.Duration) (accepted, failed int) {
 	for r := range w.WritesThrough(n).Between(0, until).All() {
 		if isAcknowledged(r) {
 			accepted++
@@ -160,11 +160,11 @@ func (w Writers) countOutcomes(n harness.NodeID, until time.Duration) (accepted,
 	return accepted, failed
 }
 
-// Unanswered finds the keys whose last writes through a node have timed out, and returns these
+// TimedOutWrites finds the keys whose last writes through a node have timed out, and returns these
 // writes, grouped by key. Keys whose last timeout no fault explains come first; otherwise keys with
 // more timeouts come first. A key is left out if only other nodes accept its writes, because each
 // key may have its own leader.
-func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
+func (w WriteOutcomes) TimedOutWrites(n harness.NodeID) (byKey [][]batch.Request) {
 	timeouts, sent := make(map[string][]batch.Request), 0
 	for r := range w.WritesThrough(n).All() {
 		sent++
@@ -201,10 +201,10 @@ func (w Writers) Unanswered(n harness.NodeID) (byKey [][]batch.Request) {
 	return byKey
 }
 
-// Refused returns the last write of each key, if that write failed without a timeout. Custom
+// RefusedWrites returns the last write of each key, if that write failed without a timeout. Custom
 // functions are left out, because a store may rightly refuse to repeat them. Kinds of write that
 // never succeeded for any key are left out too.
-func (w Writers) Refused() batch.Requests {
+func (w WriteOutcomes) RefusedWrites() batch.Requests {
 	works, hasRefusals := make(map[string]bool), false
 	isRefusal := func(r batch.Request) bool { return !isAcknowledged(r) && !RequestTimedOut(r) && !r.Inv.IsCustom }
 	for r := range w.writes.All() {
@@ -233,11 +233,11 @@ func (w Writers) Refused() batch.Requests {
 	})
 }
 
-// FirstRefused returns the invocations of up to n of the [Writers.Refused] writes. Writes that no
-// fault explains come first; otherwise they are sorted by key.
-func (w Writers) FirstRefused(n int) (writes []harness.Op) {
+// FirstRefused returns the invocations of up to n of the [WriteOutcomes.RefusedWrites] writes.
+// Writes that no fault explains come first; otherwise they are sorted by key.
+func (w WriteOutcomes) FirstRefused(n int) (writes []harness.Op) {
 	first := make(map[bool][]batch.Request) // by whether they are undisturbed
-	for r := range w.Refused().All() {
+	for r := range w.RefusedWrites().All() {
 		list := append(first[w.IsOutsideFaults(r)], r)
 		slices.SortFunc(list, func(a, b batch.Request) int { return cmp.Compare(a.Inv.Key, b.Inv.Key) })
 		first[w.IsOutsideFaults(r)] = list[:min(len(list), n)]

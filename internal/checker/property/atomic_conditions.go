@@ -14,16 +14,16 @@ import (
 )
 
 const (
-	// AtomicConditionsClaim is the name of the claim that [AtomicConditions] checks.
+	// AtomicConditionsClaim is the name of the claim that [AtomicConditionsChecker] checks.
 	AtomicConditionsClaim = "atomic conditional writes"
 	// NonAtomicCondition is the anomaly of two conditional writes that both took effect, although
 	// each of them makes their common condition false.
 	NonAtomicCondition = "non-atomic-condition"
 )
 
-// AtomicConditions checks that at most one write succeeds on each condition. That needs no recent
-// reads. Unless the store has claimed it, the checker only warns of such writes.
-func AtomicConditions(claimed bool) harness.Checker {
+// AtomicConditionsChecker checks that at most one write succeeds on each condition. That needs no
+// recent reads. Unless the store has claimed it, the checker only warns of such writes.
+func AtomicConditionsChecker(claimed bool) harness.Checker {
 	check := func(_ context.Context, keys iter.Seq[*keyHistory], _ *batch.History) harness.Finding {
 		f := checkAtomicConditions(keys)
 		if claimed {
@@ -45,7 +45,7 @@ func AtomicConditions(claimed bool) harness.Checker {
 
 func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	found := finding.Collect(finding.Terms{}, NonAtomicCondition)
-	count := claim.Count{Name: AtomicConditionsClaim, One: "contested condition", Many: "contested conditions"}
+	count := claim.CaseCounter{Name: AtomicConditionsClaim, Singular: "contested condition", Plural: "contested conditions"}
 
 	for k := range keys {
 		for _, writes := range k.contestedConditions() {
@@ -71,7 +71,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	}
 
 	result := count.Result("raise --time or --rate")
-	contested := story.Count(result.Checked, count.One, count.Many)
+	contested := story.Count(result.Checked, count.Singular, count.Plural)
 	figures := map[string]float64{"non_atomic_conditions": float64(found.Counts[NonAtomicCondition])}
 	f := buildFinding(found.Among(result.Checked), contested, nil, figures,
 		summaryClause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})

@@ -33,13 +33,13 @@ func TestAtomicConditionsAllowOneWinner(t *testing.T) {
 			}
 		}
 
-		claimed := property.AtomicConditions(true).Check(t.Context(), h)
+		claimed := property.AtomicConditionsChecker(true).Check(t.Context(), h)
 		got := claimed.Claims[0].Outcome
 		if got != c.want || (claimed.Verdict == harness.Invalid) != (c.want == violated) {
 			t.Errorf("%s: got the claim %s and the verdict %s, want the claim %s", name, got, claimed.Verdict, c.want)
 		}
 
-		unclaimed := property.AtomicConditions(false).Check(t.Context(), h)
+		unclaimed := property.AtomicConditionsChecker(false).Check(t.Context(), h)
 		warns := strings.Contains(strings.Join(unclaimed.Warnings, ""), "atomic-conditions: true")
 		if unclaimed.Verdict != harness.Valid || warns != (c.want == violated) {
 			t.Errorf("%s, unclaimed: got %s with %q, want valid, with a warning only for a violation",

@@ -20,7 +20,7 @@ const faultsMax = 3
 // only the reads through those nodes count.
 func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
-		k.explainLowCount(a, faults, f.Doubles)
+		k.explainLowCount(a, faults, f.MayApplyTwice)
 		return
 	}
 
@@ -41,7 +41,7 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, f
 		return
 	}
 
-	loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
+	loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
 	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
@@ -52,7 +52,7 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, f
 	a.Ops = append(a.Ops, lineIndices(missed)...)
 
 	// A probable cause belongs among the first sentences, which reports lead with.
-	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, cause.Probable) })
+	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, cause.ProbablePrefix) })
 	if i > 0 {
 		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text}, a.Story[1:i], a.Story[i+1:])
 	} else {
@@ -101,7 +101,7 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
 				story.Subject(*w.inv), k.name, story.Time(w.end), describeReadTime(r), k.describeRead(r))}
-			loss := cause.Loss{Sent: w.inv.Time, Acked: w.end, Missed: r.end}
+			loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, Missed: r.end}
 			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
 			loss.Explain(&plain, faults)
 		}
@@ -209,7 +209,7 @@ func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 		second, _ := clockErrorBounds(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.describe("first"), second.describe("second"))
-			return fmt.Sprintf(cause.Probable+"clock skew. %s ended %.3f s before %s began, "+
+			return fmt.Sprintf(cause.ProbablePrefix+"clock skew. %s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
 				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv), strings.Join(errs, ", and "))
 		}

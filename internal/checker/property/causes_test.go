@@ -63,12 +63,12 @@ func TestLossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 					op.Fault.Skew = &c.skew
 				}
 			}
-			f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
+			f := property.FinalState{Type: property.Register}.LostWritesChecker().Check(t.Context(), h)
 			if f.Verdict != harness.Invalid || !strings.Contains(findingText(f), c.want) ||
 				strings.Contains(f.Summary, "clock skew") != (c.want != "") {
 				t.Errorf("got %s, want the cause %q:\n%s", f.Verdict, c.want, findingText(f))
 			}
-			f = property.FinalState{Type: property.Register, AnyWinner: true}.Lost().Check(t.Context(), h)
+			f = property.FinalState{Type: property.Register, AnyWinner: true}.LostWritesChecker().Check(t.Context(), h)
 			if f.Verdict != harness.Valid || strings.Contains(f.Summary, "clock skew") != (c.want != "") {
 				t.Errorf("if any write may win: got %s: %s", f.Verdict, f.Summary)
 			}
@@ -82,7 +82,7 @@ func TestLostWriteListsFaultsBeforeFirstMissingRead(t *testing.T) {
 	}
 	h := historyOf(t,
 		fault("f1")+"0 put x a ok; 0 get x ok sees=a; "+fault("f2")+"0 get x ok; "+fault("f3")+"final n1 x")
-	f := property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
+	f := property.FinalState{Type: property.Register}.LostWritesChecker().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f2"}) ||
 		!strings.Contains(findingText(f), "n1 lost power (f2)") {
 		t.Errorf("got %+v, want one anomaly that names the power loss f2", f.Anomalies)
@@ -106,7 +106,7 @@ func TestNonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 func TestLowCountNamesTheLastFaultBeforeIt(t *testing.T) {
 	h := historyOf(t, "0 add x 2 ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; "+
 		"0 add x 1 ok; fault f2 inject power all nodes=n1; fault f2 heal; final n1 x sees=1")
-	f := property.FinalState{Type: property.Counter}.Lost().Check(t.Context(), h)
+	f := property.FinalState{Type: property.Counter}.LostWritesChecker().Check(t.Context(), h)
 	if len(f.Anomalies) != 1 || !slices.Equal(f.Anomalies[0].Faults, []string{"f1"}) {
 		t.Errorf("got %+v, want one anomaly that names f1", f)
 	}

@@ -24,61 +24,61 @@ func TestCheckersOnSmallHistories(t *testing.T) {
 		script  string // "S(a,b)" stands for a set or list
 		want    string // the kinds of anomalies, or the verdict
 	}{
-		{"a write on two of three nodes is not lost", register.Lost(), three + "final n3 x", "valid"},
+		{"a write on two of three nodes is not lost", register.LostWritesChecker(), three + "final n3 x", "valid"},
 		{
-			"a write missing on one node is stale", register.Convergence(),
+			"a write missing on one node is stale", register.ConvergenceChecker(),
 			three + "final n3 x sees=a", "stale-replica",
 		},
 		{
-			"only the last round counts", register.Convergence(),
+			"only the last round counts", register.ConvergenceChecker(),
 			three + "final n3 x; final n1 x sees=b; final n2 x sees=b; final n3 x sees=b", "valid",
 		},
 		{
-			"nodes that keep different concurrent writes have diverged", register.Convergence(),
+			"nodes that keep different concurrent writes have diverged", register.ConvergenceChecker(),
 			"0 put x a; 1 put x b; 0 ok; 1 ok; final n1 x sees=a; final n2 x sees=b", "divergent",
 		},
 		{
-			"nodes that each lack an element have diverged", set.Convergence(),
+			"nodes that each lack an element have diverged", set.ConvergenceChecker(),
 			"0 add x a ok; 1 add x b ok; final n1 x S(a); final n2 x S(b)", "divergent",
 		},
 		{
-			"a key that lost a write is not counted again", set.Convergence(),
+			"a key that lost a write is not counted again", set.ConvergenceChecker(),
 			"0 add x a ok; 1 add x b ok; final n1 x S(a); final n2 x", "valid",
 		},
 		{
-			"an empty set is the same as none", set.Convergence(),
+			"an empty set is the same as none", set.ConvergenceChecker(),
 			"0 add x a info; final n1 x S(); final n2 x", "valid",
 		},
 		{
-			"an unacknowledged write may vanish", set.Lost(),
+			"an unacknowledged write may vanish", set.LostWritesChecker(),
 			"0 add x a ok; 0 add x b info; 1 get x ok S(a,b); final n1 x S(a)", "valid",
 		},
-		{"a deleted key stays empty", register.Lost(), deleted + "final n1 x", "valid"},
+		{"a deleted key stays empty", register.LostWritesChecker(), deleted + "final n1 x", "valid"},
 		{
-			"one node is enough to resurrect", register.Lost(),
+			"one node is enough to resurrect", register.LostWritesChecker(),
 			deleted + "final n1 x; final n2 x sees=a", "resurrected",
 		},
 		{
-			"a resurrected key is not also divergent", register.Convergence(),
+			"a resurrected key is not also divergent", register.ConvergenceChecker(),
 			deleted + "final n1 x; final n2 x sees=a", "valid",
 		},
 		{
-			"a resurrected key is divergent under lww", lww.Convergence(),
+			"a resurrected key is divergent under lww", lww.ConvergenceChecker(),
 			deleted + "final n1 x; final n2 x sees=a", "divergent",
 		},
-		{"a delete may be the winner", lww.Lost(), deleted + "0 put x b ok; final n1 x", "valid"},
-		{"a put after a delete", register.Lost(), deleted + "0 put x b ok; final n1 x", "buried-write"},
+		{"a delete may be the winner", lww.LostWritesChecker(), deleted + "0 put x b ok; final n1 x", "valid"},
+		{"a put after a delete", register.LostWritesChecker(), deleted + "0 put x b ok; final n1 x", "buried-write"},
 		{
-			"an indeterminate delete may arrive late", register.Lost(),
+			"an indeterminate delete may arrive late", register.LostWritesChecker(),
 			"0 put x a ok; 0 delete x info; 1 put x b ok; final n1 x", "valid",
 		},
-		{"a put may arrive late", register.Lost(), "0 put x a info; 1 delete x ok; final n1 x sees=a", "valid"},
+		{"a put may arrive late", register.LostWritesChecker(), "0 put x a info; 1 delete x ok; final n1 x sees=a", "valid"},
 		{
-			"a failed delete excuses nothing", register.Lost(),
+			"a failed delete excuses nothing", register.LostWritesChecker(),
 			"0 put x a ok; 0 delete x fail; final n1 x", "lost-write",
 		},
 		{
-			"a session sees a value, its delete, and the value", property.Sessions(property.Register),
+			"a session sees a value, its delete, and the value", property.SessionsChecker(property.Register),
 			"0 put x a ok; 1 delete x; 0 get x ok sees=a; 0 get x ok; 0 get x ok sees=a; 1 ok",
 			"read-went-back",
 		},
@@ -90,56 +90,56 @@ func TestCheckersOnSmallHistories(t *testing.T) {
 			"a pending delete takes effect only once", property.LinearizableDeletes(0),
 			"0 put x a ok; 1 delete x info; 0 get x ok; 0 put x b ok; final n1 x", "not-linearizable",
 		},
-		{"one add must win", winner.Lost(), "0 add x 2 ok; final n1 x sees=0", "lost-count"},
-		{"any add may win", winner.Lost(), "0 add x 2 ok; 1 add x 3 ok; final n1 x sees=2", "valid"},
-		{"an answer of another type", set.Lost(), "0 add x a ok; final n1 x sees=a", "unknown"},
+		{"one add must win", winner.LostWritesChecker(), "0 add x 2 ok; final n1 x sees=0", "lost-count"},
+		{"any add may win", winner.LostWritesChecker(), "0 add x 2 ok; 1 add x 3 ok; final n1 x sees=2", "valid"},
+		{"an answer of another type", set.LostWritesChecker(), "0 add x a ok; final n1 x sees=a", "unknown"},
 		{
-			"an element twice", property.Phantoms(property.Set, false),
+			"an element twice", property.PhantomsChecker(property.Set, false),
 			"0 add x a ok; 1 get x ok S(a,a)", "twice-element",
 		},
 		{
-			"an add of unknown outcome counts once", property.Phantoms(property.Counter, false),
+			"an add of unknown outcome counts once", property.PhantomsChecker(property.Counter, false),
 			"0 add x 2 info; 1 get x ok sees=4", "impossible-count",
 		},
 		{
 			"an add of unknown outcome may count twice with doubles",
-			property.Phantoms(property.Counter, true),
+			property.PhantomsChecker(property.Counter, true),
 			"0 add x 2 info; 1 get x ok sees=4", "valid",
 		},
 		{
-			"a session alternates between concurrent writes", property.Sessions(property.Register),
+			"a session alternates between concurrent writes", property.SessionsChecker(property.Register),
 			"0 put x a; 1 put x b; 0 ok; 1 ok; 0 get x ok sees=a; 0 get x ok sees=b; 0 get x ok sees=a",
 			"read-went-back",
 		},
 		{
-			"a concurrent write may win over its own", property.Sessions(property.Register),
+			"a concurrent write may win over its own", property.SessionsChecker(property.Register),
 			"0 put x a; 1 put x b; 0 ok; 1 ok; 0 get x ok sees=b; 0 get x ok sees=b", "valid",
 		},
 		{
-			"others' adds do not hide a missing one", property.Sessions(property.Counter),
+			"others' adds do not hide a missing one", property.SessionsChecker(property.Counter),
 			"1 add x 5 ok; 0 get x ok sees=5; 0 add x 1 ok; 0 get x ok sees=5", "own-write-unread",
 		},
 		{
-			"a list may be reordered", property.Sessions(property.List),
+			"a list may be reordered", property.SessionsChecker(property.List),
 			"0 add x a ok; 1 add x b ok; 0 get x ok S(a); 0 get x ok S(b,a)", "valid",
 		},
 		{
-			"a list must not lose elements", property.Sessions(property.List),
+			"a list must not lose elements", property.SessionsChecker(property.List),
 			"0 add x a ok; 1 add x b ok; 0 get x ok S(a,b); 0 get x ok S(a)", "read-went-back",
 		},
 		{
-			"a session that never reads after writing", property.Sessions(property.Set),
+			"a session that never reads after writing", property.SessionsChecker(property.Set),
 			"0 add x a ok; 1 get x ok S(a); 1 get x ok S(a)", "unknown",
 		},
 		{
 			"concurrent reads see concurrent adds in two orders",
-			property.Linearizable(property.Set, checker.FreshSet()),
+			property.LinearizabilityChecker(property.Set, checker.FreshSet()),
 			"0 add x a; 1 add x b; 2 get x; 3 get x; 2 ok S(a); 3 ok S(b); 0 ok; 1 ok; " +
 				"final n1 x S(a,b)", "not-linearizable",
 		},
 		{
 			"a count goes back while an add is pending",
-			property.Linearizable(property.Counter, checker.StoreCounter()),
+			property.LinearizabilityChecker(property.Counter, checker.StoreCounter()),
 			"0 add x 2; 1 get x ok sees=2; 1 get x ok sees=0; 0 ok; final n1 x sees=2",
 			"not-linearizable",
 		},

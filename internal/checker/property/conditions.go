@@ -13,9 +13,9 @@ import (
 // client wrote the expected value to its key.
 const IgnoredCondition = "ignored-condition"
 
-// findIgnoredConditions is the part of [Phantoms] for conditional writes. A compare-and-set that
-// takes effect has read the value that it expected. A weak model allows that value to be stale, but
-// no model allows a value that was never written.
+// findIgnoredConditions is the part of [PhantomsChecker] for conditional writes. A compare-and-set
+// that takes effect has read the value that it expected. A weak model allows that value to be
+// stale, but no model allows a value that was never written.
 func (k *keyHistory) findIgnoredConditions(found *finding.Collector) {
 	for _, w := range k.ops {
 		if w.inv.F != harness.CAS || w.inv.Element == "" || k.byValue[w.inv.Element] != nil {
@@ -60,7 +60,7 @@ func (k *keyHistory) evidenceOfEffect(w *operation) *operation {
 	if w.outcome == harness.Fail || slices.ContainsFunc(k.ops, sameValue) {
 		return nil
 	}
-	for read := range k.reads() {
+	for read := range k.successfulReads() {
 		if slices.Contains(read.shown, w.value) {
 			return read
 		}

@@ -15,7 +15,7 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// Kinds of anomalies that only [Replicas] finds.
+// Kinds of anomalies that only [ReplicasChecker] finds.
 const (
 	// UnderReplicated is a write that was acknowledged with fewer than W copies.
 	UnderReplicated = "under-replicated-write"
@@ -24,10 +24,10 @@ const (
 	ForgottenWrite = "forgotten-write"
 )
 
-// Replicas checks the samples of the nodes' own copies, see [harness.Workload.CrashReads]. An
-// anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
+// ReplicasChecker checks the samples of the nodes' own copies, see [harness.Workload.CrashReads].
+// An anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
 // the history may have different data types.
-func Replicas(terms harness.Terms) harness.Checker {
+func ReplicasChecker(terms harness.Terms) harness.Checker {
 	return replicasChecker{finding.NewChecker("replicas", func(ctx context.Context, h []harness.Op) harness.Finding {
 		return checkReplicas(ctx, terms, h)
 	})}
@@ -51,8 +51,8 @@ type replicasCheck struct {
 	compared, acrossCrashes int // pairs of successive reads of a copy
 
 	// The cases of each claim, see [replicasCheck.claims].
-	replicated, written, converged, named, monotonic, durable claim.Count
-	spread, writtenInZones, agreed                            claim.Count
+	replicated, written, converged, named, monotonic, durable claim.CaseCounter
+	spread, writtenInZones, agreed                            claim.CaseCounter
 
 	// readAcrossCrash is set if some copy was read both before and after a crash, even if its node
 	// did not own the key.
@@ -129,7 +129,7 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() {
 		c.durabilityDoubts = []string{"no copy could be read both before a crash and after it"}
 	}
-	return c.conclude()
+	return c.buildFinding()
 }
 
 // hadCrash reports whether a fault killed a node that then had to keep its copies.
@@ -144,7 +144,7 @@ func (s *copySamples) hadCrash() bool {
 // checked. The claims of the reference store follow from its workload.
 func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
 
-func (c *replicasCheck) conclude() harness.Finding {
+func (c *replicasCheck) buildFinding() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
 		story.Count(c.successfulReads, "local copy", "local copies"),
 		story.Count(len(c.keys), "key", "keys"), c.compared, c.acrossCrashes)

@@ -76,7 +76,7 @@ func (k *sampledKey) sampledSoonAfter(w *operation) bool {
 
 func (s *copySamples) writeQuorumOf(k *sampledKey, w *operation) (q writeQuorum) {
 	_, q.owners = s.ownersAt(k, w.end)
-	if len(s.movesIn(w.inv.Time, w.end)) > 0 || q.owners == nil && s.changesMembers() {
+	if len(s.rebalancesBetween(w.inv.Time, w.end)) > 0 || q.owners == nil && s.changesMembers() {
 		return writeQuorum{maxOwnerHolders: len(s.nodes), doubt: "whose owners may have changed"}
 	}
 

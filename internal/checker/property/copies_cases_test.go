@@ -169,7 +169,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 	for line := range strings.Lines(cases[1:]) {
 		row := strings.Fields(strings.ReplaceAll(line, "OWNERS", "owners:n1,n2,n3"))
 		terms := addClaims(harness.Terms{Promise: harness.ConsistencyModel(row[1])}, row[2])
-		f := property.Replicas(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
+		f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory(strings.Join(row[3:], " ")))
 		got := replicaMarks.Replace(strings.Join(slices.Sorted(maps.Keys(f.Counts)), ""))
 		if f.Verdict == harness.Valid && !f.Unchecked {
 			got = "."
@@ -185,7 +185,7 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 // If either write may win, only the first of the three reads makes this a violation.
 func TestValueThatCameBackIsExplainedByItsEarlierRead(t *testing.T) {
 	terms := addClaims(harness.Terms{Promise: "lww"}, "n")
-	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
+	f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a n1=a put:b n1=b n1=a"))
 	const want = "came back: n1 held a at +0.300 s (op 2)"
 	if !strings.Contains(findingText(f), want) || !slices.Contains(f.Anomalies[0].Ops, 2) {
 		t.Errorf("got %s, want %q and that operation", findingText(f), want)
@@ -201,7 +201,7 @@ func TestOwnersDoNotVouchForTheZonesOfCopies(t *testing.T) {
 		"owners:n1,n2 n1=a n2= n3=a n4=": harness.ClaimViolated,
 		"owners:n1,n3 n1=a n2=a n3= n4=": harness.ClaimViolated,
 	} {
-		f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a quiet "+copies))
+		f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a quiet "+copies))
 		if c := f.Claims[1]; c.Name != "replicas in 2 zones" || c.Outcome != want {
 			t.Errorf("%s: got %+v, want replicas in 2 zones: %s", copies, c, want)
 		}
@@ -218,7 +218,7 @@ func TestLargeCountAloneConfirmsNoAdd(t *testing.T) {
 		"n2=0 add:2 n1=7 n2=5 n3=5": harness.ClaimNotChecked, // n2 has grown by the earlier add
 	} {
 		h := copyHistory("owners:n1,n2,n3 add?:5 " + copies)
-		if c := property.Replicas(terms).Check(t.Context(), h).Claims[0]; c.Outcome != want {
+		if c := property.ReplicasChecker(terms).Check(t.Context(), h).Claims[0]; c.Outcome != want {
 			t.Errorf("%s: got %+v, want %s", copies, c, want)
 		}
 	}
@@ -245,7 +245,7 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 		for script, want := range map[string]harness.ClaimOutcome{
 			c.blind: harness.ClaimNotChecked, c.seeing: harness.ClaimHeld,
 		} {
-			f := property.Replicas(terms).Check(t.Context(), copyHistory(script))
+			f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory(script))
 			if got := claimNamed(f.Claims, c.name); script != "" && got.Outcome != want {
 				t.Errorf("%s in %q: got %+v, want %s", c.name, script, got, want)
 			}
@@ -256,7 +256,7 @@ func TestClaimAboutCopiesNeedsACaseThatCouldViolateIt(t *testing.T) {
 func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 	terms := harness.Terms{Promise: harness.EventuallyOne, Zones: harness.Zones{"a", "b"}}
 	terms.Replication = harness.Replication{N: 4, W: 4, WPerZone: 2}
-	f := property.Replicas(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))
+	f := property.ReplicasChecker(terms).Check(t.Context(), copyHistory("put:a n1=a n2= n3=a n4="))
 	for _, name := range []string{"W = 4", "W = 2 in each zone"} {
 		c := claimNamed(f.Claims, name)
 		if c.Outcome != harness.ClaimViolated || f.Counts[property.UnderReplicated] != 1 {

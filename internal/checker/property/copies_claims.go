@@ -13,13 +13,15 @@ import (
 )
 
 func (c *replicasCheck) initClaimCounts() {
-	keys := func(name string) claim.Count { return claim.Count{Name: name, One: "key", Many: "keys"} }
-	copies := func(name string) claim.Count {
-		return claim.Count{Name: name, One: "pair of reads", Many: "pairs of reads"}
+	keys := func(name string) claim.CaseCounter {
+		return claim.CaseCounter{Name: name, Singular: "key", Plural: "keys"}
+	}
+	copies := func(name string) claim.CaseCounter {
+		return claim.CaseCounter{Name: name, Singular: "pair of reads", Plural: "pairs of reads"}
 	}
 	claimed := c.terms.Replication
 	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
-	c.written = claim.Count{Name: fmt.Sprint("W = ", claimed.W), One: "write", Many: "writes"}
+	c.written = claim.CaseCounter{Name: fmt.Sprint("W = ", claimed.W), Singular: "write", Plural: "writes"}
 	c.spread = keys(zoneSpreadClaimName(claimed.Zones))
 	c.writtenInZones = c.written
 	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
@@ -38,7 +40,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 
 	// add lists a claim. exercised is false if the run's flags may be why the claim was not
 	// checked.
-	add := func(count claim.Count, exercised bool, advice string, doubts ...string) {
+	add := func(count claim.CaseCounter, exercised bool, advice string, doubts ...string) {
 		r := count.Result(advice)
 		if len(doubts) > 0 && r.Outcome != harness.ClaimViolated {
 			all = append(all, claim.NotChecked(r.Name, strings.Join(doubts, "; ")))
@@ -61,7 +63,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	// A run with too few nodes can violate a claim, but cannot confirm it.
 	needsNodes := func(least int) {
 		if last := &all[len(all)-1]; len(c.nodes) < least && last.Outcome == harness.ClaimHeld {
-			*last = claim.Unexercised(last.Name,
+			*last = claim.NotExercised(last.Name,
 				fmt.Sprintf("it needs %d nodes, and the run has %d", least, len(c.nodes)))
 		}
 	}
@@ -74,7 +76,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
 		all = append(all,
-			claim.Unexercised(c.written.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
+			claim.NotExercised(c.written.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
 		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
 			c.unsampledWorkloadDoubts()...)
@@ -84,17 +86,17 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	zones := len(c.terms.Zones.Among(c.nodes))
 	switch {
 	case claimed.Zones > 0 && zones < 2:
-		all = append(all, claim.Unexercised(c.spread.Name, "it needs two zones: pass --zones"))
+		all = append(all, claim.NotExercised(c.spread.Name, "it needs two zones: pass --zones"))
 	case claimed.Zones > 0:
 		add(c.spread, intact, cmp.Or(failure, c.ownersProblem, "have the client answer owners"))
 		if name := zoneSpreadClaimName(claimed.Zones); name != c.spread.Name {
-			all = append(all, claim.Unexercised(name, "the nodes are in fewer zones: pass --zones"))
+			all = append(all, claim.NotExercised(name, "the nodes are in fewer zones: pass --zones"))
 		}
 	}
 
 	switch {
 	case claimed.WPerZone > 0 && zones == 0:
-		all = append(all, claim.Unexercised(c.writtenInZones.Name, NoZones))
+		all = append(all, claim.NotExercised(c.writtenInZones.Name, NoZones))
 	case claimed.WPerZone > 0:
 		add(c.writtenInZones, intact, failure, c.unsampledWorkloadDoubts()...)
 	}
@@ -122,7 +124,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 
 	if len(all) == 0 && c.nonEmptyReads == 0 {
-		all = append(all, claim.Unexercised("local copies", c.explainNoCopies()))
+		all = append(all, claim.NotExercised("local copies", c.explainNoCopies()))
 	}
 	return all
 }
@@ -153,9 +155,9 @@ func (s *copySamples) underReplicationDoubts() (doubts []string) {
 	for _, workload := range slices.Sorted(maps.Keys(groups)) {
 		var short, stored int
 		for _, k := range groups[workload] {
-			if p := s.finalPlacement(k); p.held > 0 && len(k.acked) > 0 {
+			if p := s.finalPlacement(k); p.copiesWithValue > 0 && len(k.acked) > 0 {
 				stored++
-				if p.held < p.want {
+				if p.copiesWithValue < p.want {
 					short++
 				}
 			}

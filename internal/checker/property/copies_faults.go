@@ -31,7 +31,7 @@ type rebalancePeriod struct {
 }
 
 func (s *copySamples) noteFaults(h []harness.Op) {
-	s.states = nodestate.Of(h)
+	s.states = nodestate.FromHistory(h)
 	faults, moves := make(map[string]int), make(map[string]int) // indices in s.faults and s.moves
 	for i := range h {
 		op := &h[i]
@@ -73,7 +73,7 @@ func (s *copySamples) noteFaults(h []harness.Op) {
 
 func (s *copySamples) changesMembers() bool { return len(s.moves) > 0 }
 
-func (s *copySamples) movesIn(from, to time.Duration) (moves []rebalancePeriod) {
+func (s *copySamples) rebalancesBetween(from, to time.Duration) (moves []rebalancePeriod) {
 	for _, p := range s.moves {
 		if p.from <= to && from <= p.to {
 			moves = append(moves, p)
@@ -113,7 +113,7 @@ func (s *copySamples) restartingFault(n harness.NodeID, from, to time.Duration) 
 // isUndisturbed reports whether no fault and no move can have taken data from a node in an
 // interval.
 func (s *copySamples) isUndisturbed(n harness.NodeID, from, to time.Duration) bool {
-	return !s.mayLoseData(n, from, to) && s.restartingFault(n, from, to) == nil && len(s.movesIn(from, to)) == 0
+	return !s.mayLoseData(n, from, to) && s.restartingFault(n, from, to) == nil && len(s.rebalancesBetween(from, to)) == 0
 }
 
 // faultKeepingDown returns a fault that verifiably kept a node's process from running throughout an

@@ -45,7 +45,7 @@ func (s *copySamples) mayEarlierWriteWin(at time.Duration) bool {
 
 // mayLoseAdds reports whether one version of a set, list or counter may have replaced another.
 func (s *copySamples) mayLoseAdds(at time.Duration) bool {
-	return AnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFault(at)
+	return AllowsAnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFault(at)
 }
 
 // mayReplace reports whether the write "by" may have replaced the write w on a replica, at or
@@ -206,7 +206,7 @@ func (s *copySamples) isLostAtEnd(k *sampledKey, w *operation) bool {
 // and all lack w. A count does not identify its adds, so for a counter it is enough that each read
 // lacks some add.
 func (s *copySamples) allReadsLack(k *sampledKey, reads []*operation, w *operation) bool {
-	final := FinalState{Type: k.typ, AnyWinner: AnyWinner(s.terms, k.typ), Doubles: s.terms.Doubles}
+	final := FinalState{Type: k.typ, AnyWinner: AllowsAnyWinner(s.terms, k.typ), MayApplyTwice: s.terms.Doubles}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {
 		return r.outcome != harness.OK || k.typ == Counter && final.missingWrites(k.keyHistory, r) == nil ||
 			k.typ != Counter && !s.copyLacksWrite(k, r, w)

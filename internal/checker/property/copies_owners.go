@@ -17,14 +17,14 @@ import (
 
 // A keyPlacement is where a key is after the load, before the final reads can repair it.
 type keyPlacement struct {
-	owners []harness.NodeID // nil if they are not known
-	copies []*operation     // the reads of the owners, or of all nodes if owners is nil
-	unread *operation       // a failed read of such a copy
-	kind   string           // the anomaly, if any
-	exempt string           // why the copies may differ
-	spare  bool             // the differing copy may be a spare one, on a non-owner
+	owners     []harness.NodeID // nil if they are not known
+	copies     []*operation     // the reads of the owners, or of all nodes if owners is nil
+	failedRead *operation       // a failed read of such a copy
+	kind       string           // the anomaly, if any
+	exempt     string           // why the copies may differ
+	spare      bool             // the differing copy may be a spare one, on a non-owner
 
-	held, want int // copies that have a value, and how many should
+	copiesWithValue, want int // copies that have a value, and how many should
 }
 
 // UnsettledOwners returns the keys whose copies the runner should read again, judging by their last
@@ -33,11 +33,11 @@ type keyPlacement struct {
 // that the store keeps N copies. Keys for which nodes name conflicting owners are always returned.
 func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
 	s, names := collectSamples(terms, h), make(map[string]bool)
-	var replicated claim.Count
+	var replicated claim.CaseCounter
 	for _, k := range s.keys {
 		p := s.finalPlacement(k)
 		p.countCopies(&replicated)
-		if p.kind != "" || p.unread != nil && s.successfulReads > 0 {
+		if p.kind != "" || p.failedRead != nil && s.successfulReads > 0 {
 			names[k.name] = true
 		}
 	}
@@ -90,7 +90,7 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
 		case read.outcome != harness.OK:
-			p.unread = read
+			p.failedRead = read
 			p.want--
 		default:
 			p.copies = append(p.copies, read)
@@ -102,7 +102,7 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	}
 
 	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
-	p.held = len(held)
+	p.copiesWithValue = len(held)
 	empty, equal := len(p.copies)-len(held), largestEqualGroup(held)
 	mustExist := len(k.acked) > 0 && len(k.deletes) == 0
 	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
@@ -126,11 +126,11 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 
 // countCopies counts the key for the claim that the store keeps N copies. A key that rightly has no
 // value is not counted.
-func (p keyPlacement) countCopies(replicated *claim.Count) {
+func (p keyPlacement) countCopies(replicated *claim.CaseCounter) {
 	switch {
-	case p.unread != nil:
+	case p.failedRead != nil:
 		replicated.Exempt("with a copy that could not be read")
-	case p.held > 0 && p.held >= p.want:
+	case p.copiesWithValue > 0 && p.copiesWithValue >= p.want:
 		replicated.Pass()
 	case p.exempt != "":
 		replicated.Exempt(p.exempt)
@@ -170,9 +170,9 @@ func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 		}
 
 		p := c.finalPlacement(k)
-		if p.unread != nil {
+		if p.failedRead != nil {
 			unread++
-			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", p.unread.inv.Node, p.unread.done.Error))
+			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", p.failedRead.inv.Node, p.failedRead.done.Error))
 		}
 		if p.owners != nil {
 			c.named.Pass()
@@ -185,12 +185,12 @@ func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 		reported := false
 		switch {
 		case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
-		case p.kind == "" && p.exempt == "" && p.unread == nil:
+		case p.kind == "" && p.exempt == "" && p.failedRead == nil:
 			c.converged.Pass()
 		case p.kind == "":
 			c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
 		// Repair may need the node that is missing.
-		case claimed && (!waited || p.unread != nil || len(c.states.RefusingNodes()) > 0):
+		case claimed && (!waited || p.failedRead != nil || len(c.states.RefusingNodes()) > 0):
 			late++
 			c.converged.Exempt("that the store had not finished")
 		case claimed && p.spare:
@@ -207,7 +207,7 @@ func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 		switch {
 		case reported && p.kind == replica.MissingReplica:
 			c.replicated.Violate()
-		case p.unread == nil && p.held > 0 && p.held >= p.want && p.held < min(c.terms.Replication.N, len(c.nodes)):
+		case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want && p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
 			c.replicated.Exempt("for which fewer than N nodes were left")
 		default:
 			p.countCopies(&c.replicated)

@@ -40,7 +40,7 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 // that while data moves, just before a crash, or while the node may still replay its log.
 func (s *copySamples) showsLastingState(read *operation) bool {
 	from, to := read.inv.Time, read.end+SyncTime
-	return len(s.movesIn(from, read.end)) == 0 && !slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+	return len(s.rebalancesBetween(from, read.end)) == 0 && !slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
 		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
 		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves &&
 			p.Does(harness.MayRestart|harness.RunsTask)
@@ -111,7 +111,7 @@ func (c *replicasCheck) reportLosses() {
 		case l.restart == nil:
 			c.monotonic.Violate()
 			c.report(replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
-		case !c.crashIsUnproven(l):
+		case !c.isCrashUnverified(l):
 			c.durable.Violate()
 			c.report(ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
 		case c.terms.DurableReplicas:
@@ -147,14 +147,14 @@ func (l copyLoss) explain() harness.Anomaly {
 // its copy: a fallback node or a former owner may drop it.
 func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted bool) bool {
 	// In two moves, or in a replacement, the node may lose the key and get it back.
-	moves := s.movesIn(held.inv.Time, now.end)
+	moves := s.rebalancesBetween(held.inv.Time, now.end)
 	if len(moves) > 1 || len(moves) == 1 && moves[0].DiskLoss() != harness.NoDiskLoss {
 		return false
 	}
 	claim := s.terms.Replication
 	if len(k.ownerViews) == 0 {
 		everywhere := claim.N >= len(s.nodes)
-		return len(s.movesIn(0, now.end)) == 0 && (everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
+		return len(s.rebalancesBetween(0, now.end)) == 0 && (everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
 	}
 	before, _ := s.ownersAt(k, held.end)
 	after, _ := s.ownersAt(k, now.end)

@@ -70,7 +70,7 @@ func collectSamples(terms harness.Terms, h []harness.Op) *copySamples {
 func collectSamplesWhere(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *copySamples {
 	s := &copySamples{terms: terms, nodes: timeline.NodesOf(h)}
 	s.noteFaults(h)
-	for name, own := range calls.ByKey(calls.Of(h)) {
+	for name, own := range calls.ByKey(calls.FromHistory(h)) {
 		if !slices.ContainsFunc(own, func(c calls.Call) bool { return wanted(*c.Inv) }) {
 			continue
 		}
@@ -193,7 +193,7 @@ func (s *copySamples) addOwnersView(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
 	switch {
-	case unknown && len(s.movesIn(0, o.done.Time)) == 0:
+	case unknown && len(s.rebalancesBetween(0, o.done.Time)) == 0:
 		// The store names its nodes differently than the run does. No answer can be trusted then,
 		// because names that match ours may match by accident. This does not follow after a change
 		// of members, when the unknown node may just be a former member.
@@ -240,7 +240,7 @@ func (s *copySamples) claimsReplication() bool { return s.terms.Replication != h
 // given time. Without any answers, both results are empty.
 func (s *copySamples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
 	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.ownerViews), func(v *operation) bool {
-		return len(s.movesIn(min(at, v.inv.Time), max(at, v.end))) > 0
+		return len(s.rebalancesBetween(min(at, v.inv.Time), max(at, v.end))) > 0
 	}))
 }
 

@@ -15,12 +15,13 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// LocalCopies checks [Convergence] of registers by the nodes' own copies, see [harness.GetLocal].
-// A quorum read can hide a replica that keeps a deleted value, until the tombstones expire.
+// LocalCopiesChecker checks [Convergence] of registers by the nodes' own copies, see
+// [harness.GetLocal]. A quorum read can hide a replica that keeps a deleted value, until the
+// tombstones expire.
 //
 // A copy is checked only if it holds a value, because the node may not be a replica of the key.
 // Only the last round of reads counts, so a store may rely on read repair.
-func LocalCopies(terms harness.Terms) harness.Checker {
+func LocalCopiesChecker(terms harness.Terms) harness.Checker {
 	return newChecker("local-copies", Register,
 		func(_ context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
 			s := collectSamples(terms, h)
@@ -28,7 +29,8 @@ func LocalCopies(terms harness.Terms) harness.Checker {
 		})
 }
 
-// UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
+// UnsettledCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or a
+// doubt.
 func UnsettledCopies(terms harness.Terms, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	s := collectSamples(terms, h)

@@ -38,9 +38,9 @@ func (k *sampledKey) showsCompetingPut(read, w *operation) bool {
 	})
 }
 
-// crashIsUnproven reports whether something other than the crash may have taken a write from a
+// isCrashUnverified reports whether something other than the crash may have taken a write from a
 // copy.
-func (s *copySamples) crashIsUnproven(l copyLoss) bool {
+func (s *copySamples) isCrashUnverified(l copyLoss) bool {
 	k := l.key
 	rival := k.showsCompetingPut(l.now, l.write)
 	if k.rolledBack < timeline.Forever {

@@ -22,8 +22,8 @@ func (k *keyHistory) countBounds(read *operation, doubles bool) (low, high int) 
 }
 
 // lacksAdds reports whether a count lacks an add that was acknowledged before the read began. A
-// count that is too high lacks a decrement, if the key has decrements; otherwise [Phantoms] reports
-// that count.
+// count that is too high lacks a decrement, if the key has decrements; otherwise [PhantomsChecker]
+// reports that count.
 func (k *keyHistory) lacksAdds(read *operation, doubles bool) bool {
 	low, high := k.countBounds(read, doubles)
 	return read.number < low || k.decremented && read.number > high

@@ -60,12 +60,13 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding 
 }
 
 // StopWaitingOp is the function of the history lines which say that the runner has stopped
-// rereading the keys that are [CertainlyLost].
+// rereading the keys that are [CertainlyLostKeys].
 const StopWaitingOp = "stop-waiting"
 
-// CertainlyLost returns the keys with an acknowledged write that neither the last final reads nor
-// any local copy shows. Under a quorum model these reads are violations, whatever happens later.
-func CertainlyLost(ctx context.Context, terms harness.Terms, h []harness.Op) map[string]bool {
+// CertainlyLostKeys returns the keys with an acknowledged write that neither the last final reads
+// nor any local copy shows. Under a quorum model these reads are violations, whatever happens
+// later.
+func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h []harness.Op) map[string]bool {
 	if terms.Replication.Sloppy || len(diskLossesOf(h)) > 0 { // quorums need not overlap
 		return nil
 	}

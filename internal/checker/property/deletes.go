@@ -41,8 +41,8 @@ func DeleteEvents() []harness.Event {
 // LinearizableDeletes checks [Linearizability] of registers with deletes. It checks the final
 // state first, because that distinguishes resurrected values from buried writes.
 func LinearizableDeletes(tombstones time.Duration) harness.Checker {
-	stages := FirstViolation(FinalState{Type: Register, Tombstones: tombstones}.Lost(),
-		Phantoms(Register, false), newKeyChecker("", Register, searchLinearizations))
+	stages := FirstViolation(FinalState{Type: Register, TombstoneLifetime: tombstones}.LostWritesChecker(),
+		PhantomsChecker(Register, false), newKeyChecker("", Register, searchLinearizations))
 	return batch.Renamed("register", stages)
 }
 
@@ -100,10 +100,10 @@ func (f FinalState) explainResurrected(
 
 	for _, w := range faults {
 		if after := w.To - del.end; w.Begun <= del.end && w.To < timeline.Forever &&
-			f.Tombstones > 0 && after > f.Tombstones && w.Fault.Skew == nil {
+			f.TombstoneLifetime > 0 && after > f.TombstoneLifetime && w.Fault.Skew == nil {
 			a.Story = append(a.Story, fmt.Sprintf("%s lasted for %s after the delete, and "+
 				"tombstones live for %v: a replica that missed it may have found none afterwards.",
-				w.Fault.ID, formatSeconds(after), f.Tombstones))
+				w.Fault.ID, formatSeconds(after), f.TombstoneLifetime))
 		}
 	}
 	return a

@@ -54,13 +54,13 @@ func (c intactDisksChecker) CheckBatches(ctx context.Context, h *batch.History) 
 		return batch.Check(ctx, c.Checker, h)
 	}
 
-	reads := claim.Count{Name: string(NoStaleReads), One: "read", Many: "reads"}
+	reads := claim.CaseCounter{Name: string(NoStaleReads), Singular: "read", Plural: "reads"}
 	for lines := range h.Batches() {
 		c.hideReads(lines, losses, &reads)
 	}
 	skipped := reads.Result("").Exempt[afterDiskLoss]
 
-	h = h.Map(func(lines []harness.Op) []harness.Op { return c.hideReads(lines, losses, new(claim.Count)) })
+	h = h.Map(func(lines []harness.Op) []harness.Op { return c.hideReads(lines, losses, new(claim.CaseCounter)) })
 	f := batch.Check(ctx, c.Checker, h)
 	if skipped == 0 {
 		return f
@@ -78,10 +78,10 @@ const afterDiskLoss = "after the loss of a disk"
 
 // hideReads returns a copy of a history in which the reads that a lost disk may explain have failed.
 // It counts these reads as exempt, and the other reads that must show a write as checked.
-func (c intactDisksChecker) hideReads(h []harness.Op, losses faultSpans, reads *claim.Count) []harness.Op {
+func (c intactDisksChecker) hideReads(h []harness.Op, losses faultSpans, reads *claim.CaseCounter) []harness.Op {
 	h = slices.Clone(h)
 	writes := make(map[string][]operation)
-	for _, call := range calls.Of(h) {
+	for _, call := range calls.FromHistory(h) {
 		o := operationOf(call)
 		earlier := writes[o.inv.Key]
 		switch {

@@ -102,7 +102,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 // nodesAnsweringFinalReads returns the nodes that have answered the final reads of this run's own
 // keys. It returns none if a fault or the state of a node can explain why other reads fail.
 func nodesAnsweringFinalReads(h []harness.Op) (nodes []harness.NodeID) {
-	if len(nodestate.Of(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsUndone(h) {
+	if len(nodestate.FromHistory(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsUndone(h) {
 		return nil
 	}
 

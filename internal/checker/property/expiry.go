@@ -47,21 +47,22 @@ const (
 // forbids stale reads, or if it is one of the last final reads. Other reads that miss a write count
 // only if many values vanish early, see vanishedMin.
 type Expiry struct {
-	Model       harness.ConsistencyModel
-	Granularity time.Duration // default 1s
-	Doubles     bool          // an indeterminate write may take effect twice
+	Model         harness.ConsistencyModel
+	Granularity   time.Duration // default 1s
+	MayApplyTwice bool          // an indeterminate write may take effect twice
 }
 
 // ExpiryOf returns the check of a store's claims.
 func ExpiryOf(t harness.Terms) Expiry {
-	return Expiry{Model: t.Promise, Granularity: t.TTLGranularity, Doubles: t.Doubles}
+	return Expiry{Model: t.Promise, Granularity: t.TTLGranularity, MayApplyTwice: t.Doubles}
 }
 
 // Checker returns the checker.
 func (e Expiry) Checker() harness.Checker { return newChecker("expiry", Register, e.check) }
 
-// Sessions is like the function [Sessions], but leaves out the reads that an expiry explains.
-func (e Expiry) Sessions() harness.Checker {
+// SessionsChecker is like the function [SessionsChecker], but leaves out the reads that an expiry
+// explains.
+func (e Expiry) SessionsChecker() harness.Checker {
 	return newChecker("steady", Register,
 		func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
 			t := newExpiryModel(e.Granularity, h)
@@ -95,9 +96,9 @@ func (t expiryModel) withoutExpiredReads(k *keyHistory) (ops []*operation) {
 	return ops
 }
 
-// Unsettled returns the keys whose final reads failed, differ or miss a write, see
+// UnsettledKeys returns the keys whose final reads failed, differ or miss a write, see
 // [harness.Workload].
-func (e Expiry) Unsettled(_ context.Context, h []harness.Op) (names []string) {
+func (e Expiry) UnsettledKeys(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	c := e.newCheck(keys, h)
 	for _, k := range keys {
@@ -119,10 +120,10 @@ type expiryCheck struct {
 	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
-	early, late         claim.Count // these count the values with a TTL that were shown
-	kept, fresh, agreed claim.Count // these count keys
-	shown, due          int         // values with a TTL: shown by a read; read again after expiry
-	unsettled           int         // keys that were still converging at the end
+	early, late         claim.CaseCounter // these count the values with a TTL that were shown
+	kept, fresh, agreed claim.CaseCounter // these count keys
+	shown, due          int               // values with a TTL: shown by a read; read again after expiry
+	unsettled           int               // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
 	vanished []func() harness.Anomaly // values that were never shown again
@@ -140,16 +141,16 @@ func (e Expiry) newCheck(keys []*keyHistory, h []harness.Op) *expiryCheck {
 			replica.LostWrite, replica.Resurrected, causality.Stale, replica.Divergent),
 	}
 
-	c.early = claim.Count{Name: "no early expiry", One: "value", Many: "values"}
-	c.late = claim.Count{Name: "no late expiry", One: "value", Many: "values"}
-	c.kept = claim.Count{Name: string(NoLostWrites), One: "key", Many: "keys"}
-	c.fresh = claim.Count{Name: string(NoStaleReads), One: "key", Many: "keys"}
-	c.agreed = claim.Count{Name: string(Convergence), One: "key", Many: "keys"}
+	c.early = claim.CaseCounter{Name: "no early expiry", Singular: "value", Plural: "values"}
+	c.late = claim.CaseCounter{Name: "no late expiry", Singular: "value", Plural: "values"}
+	c.kept = claim.CaseCounter{Name: string(NoLostWrites), Singular: "key", Plural: "keys"}
+	c.fresh = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
+	c.agreed = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
 
 	if e.Model.Base() == harness.LastWriteWins {
 		c.kept.Name = string(NoLostKeys)
 	}
-	if !e.Doubles {
+	if !e.MayApplyTwice {
 		for _, k := range keys {
 			c.confirmIndeterminateWrites(k, e.Model)
 		}
@@ -160,7 +161,7 @@ func (e Expiry) newCheck(keys []*keyHistory, h []harness.Op) *expiryCheck {
 func (e Expiry) check(_ context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
 	c := e.newCheck(keys, h)
 	for _, k := range keys {
-		reads := slices.Collect(k.reads())
+		reads := slices.Collect(k.successfulReads())
 		for _, w := range k.possiblePutsBy(timeline.Forever) {
 			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
 				c.shown++

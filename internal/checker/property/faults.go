@@ -38,8 +38,8 @@ type injectedFault struct {
 	undone bool // it was verifiably healed
 }
 
-// faultsOf returns the faults that were injected, in the order in which they began.
-func faultsOf(h []harness.Op) (all []injectedFault) {
+// injectedFaults returns the faults that were injected, in the order in which they began.
+func injectedFaults(h []harness.Op) (all []injectedFault) {
 	healed := make(map[string]bool)
 	for _, op := range h {
 		if op.Fault != nil && op.Action == timeline.Heal && op.Evidence != nil {

@@ -23,10 +23,10 @@ type FinalState struct {
 	Type Type
 	// AnyWinner asks only for [NoLostKeys] instead of [NoLostWrites].
 	AnyWinner bool
-	// Doubles is set if the store may apply an indeterminate write twice.
-	Doubles bool
-	// Tombstones is the store's tombstone lifetime, for explanations, or 0 if unknown.
-	Tombstones time.Duration
+	// MayApplyTwice is set if the store may apply an indeterminate write twice.
+	MayApplyTwice bool
+	// TombstoneLifetime is the store's tombstone lifetime, for explanations, or 0 if unknown.
+	TombstoneLifetime time.Duration
 }
 
 // A finalRound classifies a key after one round of final reads.
@@ -56,7 +56,7 @@ func (f FinalState) missingWrites(k *keyHistory, read *operation) []*operation {
 		return last
 	case f.Type == Set || f.Type == List:
 		return writesAbsentFrom(k.acked, read)
-	case f.Type == Counter && k.lacksAdds(read, f.Doubles), f.Type == Register && k.readPredatesWrite(read, last[0]):
+	case f.Type == Counter && k.lacksAdds(read, f.MayApplyTwice), f.Type == Register && k.readPredatesWrite(read, last[0]):
 		return last
 	}
 	return nil
@@ -123,8 +123,8 @@ func (f FinalState) classifyLastRound(k *keyHistory) finalRound {
 	return f.classifyRound(k, rounds[len(rounds)-1])
 }
 
-// Unsettled returns the keys that have not converged, see [harness.Workload].
-func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string) {
+// UnsettledKeys returns the keys that have not converged, see [harness.Workload].
+func (f FinalState) UnsettledKeys(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(f.Type, h) // waiting cannot fix a malformed response; the checkers report it
 	for _, k := range keys {
 		if !f.classifyLastRound(k).hasConverged() {
@@ -134,10 +134,10 @@ func (f FinalState) Unsettled(_ context.Context, h []harness.Op) (names []string
 	return names
 }
 
-// Convergence checks [Convergence], for the keys that [FinalState.Lost] does not report. A key is
-// stale if some nodes show all its acknowledged writes and others do not, and divergent if nodes
-// differ in another way.
-func (f FinalState) Convergence() harness.Checker {
+// ConvergenceChecker checks [ConvergenceChecker], for the keys that [FinalState.LostWritesChecker]
+// does not report. A key is stale if some nodes show all its acknowledged writes and others do not,
+// and divergent if nodes differ in another way.
+func (f FinalState) ConvergenceChecker() harness.Checker {
 	return newKeyChecker("convergence", f.Type, f.checkConvergence)
 }
 
@@ -211,7 +211,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 		summaryClause{replica.Divergent, "of " + all + " diverged between nodes"})
 	if result.Unchecked {
 		result.Summary = oneNode
-		result.Claims = []harness.ClaimResult{claim.Unexercised(string(Convergence), oneNode)}
+		result.Claims = []harness.ClaimResult{claim.NotExercised(string(Convergence), oneNode)}
 	}
 	return result
 }

@@ -63,7 +63,7 @@ func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 	worked := rc.requests.Contains(func(r batch.Request) bool { return r.Inv.Node == g.node && r.Served() })
 	othersDown := slices.ContainsFunc(rc.failingNodes(), func(n harness.NodeID) bool {
-		return rc.nodes[n].TimesOut == "" && (!rc.answeredFinalRead[n] || rc.nodes.Lost(n))
+		return rc.nodes[n].TimesOut == "" && (!rc.answeredFinalRead[n] || rc.nodes.HasExitedForGood(n))
 	})
 	switch {
 	case !g.Running:

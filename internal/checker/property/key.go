@@ -33,9 +33,9 @@ const (
 	Counter              // integers are added
 )
 
-// Initial is the action of a put that no client sent. It stands for the value that a register had
-// before the history, so every write replaces it, also under last-write-wins.
-const Initial = "initial"
+// InitialPutAction is the action of a put that no client sent. It stands for the value that a
+// register had before the history, so every write replaces it, also under last-write-wins.
+const InitialPutAction = "initial"
 
 // An operation is an invocation with its outcome.
 type operation struct {
@@ -53,7 +53,7 @@ type operation struct {
 
 // operationOf returns a call as an operation, which still has to be decoded.
 func operationOf(c calls.Call) operation {
-	o := operation{inv: c.Inv, done: c.Inv, outcome: c.Done.Kind, end: c.Acked()}
+	o := operation{inv: c.Inv, done: c.Inv, outcome: c.Done.Kind, end: c.AckedAt()}
 	if c.Completed() {
 		o.done = c.Done
 	}
@@ -88,8 +88,8 @@ type keyHistory struct {
 	emptyPut       bool // a put wrote the empty string, which byValue does not tell from a delete
 }
 
-// reads returns the reads that succeeded.
-func (k *keyHistory) reads() iter.Seq[*operation] {
+// successfulReads returns the reads that succeeded.
+func (k *keyHistory) successfulReads() iter.Seq[*operation] {
 	return func(yield func(*operation) bool) {
 		for _, o := range k.ops {
 			if !o.isWrite() && !yield(o) {
@@ -103,7 +103,7 @@ func (k *keyHistory) reads() iter.Seq[*operation] {
 // an element may be in a list twice: a read would not say which append of that element it shows.
 func groupByKey(t Type, h []harness.Op) ([]*keyHistory, error) {
 	keys := make(map[string]*keyHistory)
-	all := calls.Of(h)
+	all := calls.FromHistory(h)
 	ops := make([]operation, len(all))
 	for i, c := range all {
 		o := &ops[i]
@@ -193,7 +193,7 @@ func (k *keyHistory) latestWriteOfValue(value string, by time.Duration) *operati
 }
 
 // newestShownWrite returns the write that ended last among those that a read may show, or nil for
-// the initial state. known is false if the read shows a phantom, which [Phantoms] reports.
+// the initial state. known is false if the read shows a phantom, which [PhantomsChecker] reports.
 func (k *keyHistory) newestShownWrite(read *operation) (newest *operation, known bool) {
 	if len(read.shown) == 0 {
 		return k.latestWriteOfValue("", read.end), true

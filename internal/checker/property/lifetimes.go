@@ -122,7 +122,7 @@ func (t expiryModel) confirmIndeterminateWrites(k *keyHistory, model harness.Con
 			continue
 		}
 		others := slices.Delete(slices.Clone(k.ops), i, i+1)
-		for r := range k.reads() {
+		for r := range k.successfulReads() {
 			shows := w.isShownBy(r)
 			if w.isDelete() { // an empty read proves the delete if nothing else explains it
 				shows = forbidsStaleReads(model) && len(r.shown) == 0 &&

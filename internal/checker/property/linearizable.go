@@ -19,13 +19,13 @@ import (
 // notLinearizable repeats register.NotLinearizable, to avoid an import cycle.
 const notLinearizable = "not-linearizable"
 
-// Linearizable checks [Linearizability] of sets, lists and counters. The final-state checks run
-// first, because they distinguish lost writes from stale nodes. Next comes the caller's checker
-// quick, which finds most violations and explains them well. If all pass, a search for a
+// LinearizabilityChecker checks [Linearizability] of sets, lists and counters. The final-state
+// checks run first, because they distinguish lost writes from stale nodes. Next comes the caller's
+// checker quick, which finds most violations and explains them well. If all pass, a search for a
 // linearization decides.
-func Linearizable(t Type, quick harness.Checker) harness.Checker {
+func LinearizabilityChecker(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
-	stages := []harness.Checker{final.Lost(), final.Convergence(), quick, Phantoms(t, false)}
+	stages := []harness.Checker{final.LostWritesChecker(), final.ConvergenceChecker(), quick, PhantomsChecker(t, false)}
 	if t != List { // for lists, quick finds every violation
 		stages = append(stages, newKeyChecker("", t, searchLinearizations))
 	}
@@ -54,7 +54,7 @@ func searchLinearizations(ctx context.Context, keys iter.Seq[*keyHistory], _ *ba
 		if result == porcupine.Illegal {
 			found.Add(notLinearizable, len(k.ops), func() harness.Anomaly {
 				acked := k.indexAckedWrites(false)
-				for r := range k.reads() {
+				for r := range k.successfulReads() {
 					if w := acked.writeMissedBy(r); w != nil {
 						return acked.explain(r, w, nil)
 					}

@@ -17,7 +17,7 @@ import (
 	"cartwheel/internal/checker/nodestate"
 )
 
-// Kinds of anomalies that [Listings] finds.
+// Kinds of anomalies that [ListingsChecker] finds.
 const (
 	UnlistedKey      = "unlisted-key"       // a key with a value is missing
 	TruncatedListing = "truncated-listing"  // only keys after the last listed one are missing
@@ -29,16 +29,16 @@ const (
 	OverfullPage     = "overfull-page" // it has more keys than its limit
 )
 
-// Listings returns the checker of a store's claims about scans. A listing is not a snapshot: it
-// reads each key at some time between the call of its first page and the answer of its last. If
+// ListingsChecker returns the checker of a store's claims about scans. A listing is not a snapshot:
+// it reads each key at some time between the call of its first page and the answer of its last. If
 // listings claim a quorum model or linearizability, no such read may be stale. Otherwise only the
 // last listing through each node must agree with the final reads.
-func Listings(t harness.Terms) (harness.Checker, error) { return listingChecker(t, false) }
+func ListingsChecker(t harness.Terms) (harness.Checker, error) { return listingChecker(t, false) }
 
-// ExpiringListings is [Listings] for a workload that lists keys only to see when they expire. The
-// checker allows repeated keys and overfull pages, which the workload for listings checks. It also
-// passes if no scan has succeeded.
-func ExpiringListings(t harness.Terms) (harness.Checker, error) {
+// ExpiringListingsChecker is [ListingsChecker] for a workload that lists keys only to see when they
+// expire. The checker allows repeated keys and overfull pages, which the workload for listings
+// checks. It also passes if no scan has succeeded.
+func ExpiringListingsChecker(t harness.Terms) (harness.Checker, error) {
 	t.Listings.Repeats = true
 	t.Listings.ExceedsLimit = true
 	return listingChecker(t, true)
@@ -63,7 +63,7 @@ func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 // findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
 func (c *listingCheck) findingWithoutScans(h []harness.Op) harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
-	f.Claims = []harness.ClaimResult{claim.Unexercised(c.shown.Name, f.Summary)}
+	f.Claims = []harness.ClaimResult{claim.NotExercised(c.shown.Name, f.Summary)}
 	for _, op := range h {
 		if op.Page != nil && op.Error != "" {
 			f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", op.Error)}
@@ -89,8 +89,8 @@ type listingCheck struct {
 	converging bool // the run stopped waiting too early
 
 	found       *finding.Collector
-	shown       claim.Count // counts each key of each listing
-	form, order claim.Count // these count whole listings
+	shown       claim.CaseCounter // counts each key of each listing
+	form, order claim.CaseCounter // these count whole listings
 }
 
 func newListingCheck(t harness.Terms, keys []*keyHistory, h []harness.Op) *listingCheck {
@@ -106,9 +106,9 @@ func newListingCheck(t harness.Terms, keys []*keyHistory, h []harness.Op) *listi
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
 
-	c.shown = claim.Count{Name: "convergent listings", One: "listed key", Many: "listed keys"}
-	c.form = claim.Count{Name: "well-formed listings", One: "listing", Many: "listings"}
-	c.order = claim.Count{Name: "ordered listings", One: "listing", Many: "listings"}
+	c.shown = claim.CaseCounter{Name: "convergent listings", Singular: "listed key", Plural: "listed keys"}
+	c.form = claim.CaseCounter{Name: "well-formed listings", Singular: "listing", Plural: "listings"}
+	c.order = claim.CaseCounter{Name: "ordered listings", Singular: "listing", Plural: "listings"}
 	if forbidsStaleReads(c.Promise) {
 		c.shown.Name = "no stale listings"
 	}
@@ -144,7 +144,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 		var wrong []*operation
 		if fresh {
 			wrong = c.mismatches(l, c.missedWrite, &c.shown)
-		} else if len(c.mismatches(l, c.missedWrite, new(claim.Count))) > 0 {
+		} else if len(c.mismatches(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
 			stale++
 		}
 
@@ -159,7 +159,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 	}
 
 	doubts := listingDoubts(c.final, unsettled, lastScanError(h))
-	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.Of(h).RefusingNodes()) > 0 {
+	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.FromHistory(h).RefusingNodes()) > 0 {
 		doubts = nil // the listings of the load have tested this claim
 	}
 
@@ -184,7 +184,7 @@ func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Findin
 }
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {
-	return len(c.mismatches(l, c.contradictingRead, new(claim.Count))) > 0
+	return len(c.mismatches(l, c.contradictingRead, new(claim.CaseCounter))) > 0
 }
 
 func (c *listingCheck) isFinal(l *listing) bool {
@@ -406,7 +406,7 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 
 // mismatches returns the operations that contradict a listing, in the order of their keys. Each key
 // that had been written by the end of the listing is added to count.
-func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.Count) (wrong []*operation) {
+func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.CaseCounter) (wrong []*operation) {
 	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
 		if len(k.possiblePutsBy(l.last.Time)) == 0 {
 			continue

@@ -14,7 +14,7 @@ import (
 	"cartwheel/internal/checker/uptime"
 )
 
-// Kinds of anomalies that [Liveness] finds.
+// Kinds of anomalies that [LivenessChecker] finds.
 const (
 	// Unrecovered is a node that never served again after all faults were healed, or that has
 	// stopped taking writes for good. It is also a store that has done so for several keys.
@@ -31,8 +31,8 @@ const (
 	StuckChange = "stuck-membership-change"
 )
 
-// Liveness checks that the store served enough requests to be tested. A store that serves nothing
-// violates no consistency model, so a run is unknown if
+// LivenessChecker checks that the store served enough requests to be tested. A store that serves
+// nothing violates no consistency model, so a run is unknown if
 //
 //   - the store rejected most reads or most writes while no fault was active,
 //   - a fault was injected while the store was already down, or
@@ -42,7 +42,7 @@ const (
 // no longer takes writes, if keys can no longer be read or written, or if a membership change is
 // stuck.
 // A store may reject any request during a fault and shortly after.
-func Liveness() harness.Checker { return livenessChecker{} }
+func LivenessChecker() harness.Checker { return livenessChecker{} }
 
 type livenessChecker struct {
 	pace   harness.TimeLimits
@@ -81,7 +81,7 @@ type requestClass struct {
 	minServedShare float64
 }
 
-func (c requestClass) has(r batch.Request) bool { return r.Inv.Changes == c.writes }
+func (c requestClass) matches(r batch.Request) bool { return r.Inv.Changes == c.writes }
 
 var requestClasses = []requestClass{{"read", false, 0.5}, {"write", true, 0.25}}
 
@@ -93,7 +93,7 @@ const (
 )
 
 func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Finding {
-	requests, faults := h.Requests().Ended(), faultsOf(h.Shared())
+	requests, faults := h.Requests().Ended(), injectedFaults(h.Shared())
 	var count int
 	var end time.Duration
 	for r := range requests.All() {
@@ -108,7 +108,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 	var longest time.Duration
 	wasted := make(map[string]timeSpan) // the outage that covered each fault, by fault ID
 	for _, c := range requestClasses {
-		if !requests.Contains(c.has) {
+		if !requests.Contains(c.matches) {
 			continue // for example, a queue has no reads: all its operations are writes
 		}
 		down := findOutages(requests, c.writes)
@@ -158,7 +158,7 @@ func (c requestClass) describeRejections(requests batch.Requests, down, free []t
 	asked, served := make(map[harness.NodeID]int), make(map[harness.NodeID]int)
 	var all, ok int
 	var lastFailure batch.Completion
-	for r := range requests.Where(c.has).Where(freeTimes.Contain).All() {
+	for r := range requests.Where(c.matches).Where(freeTimes.Contain).All() {
 		all++
 		if asked[r.Inv.Node]++; r.Served() {
 			ok++

@@ -14,9 +14,9 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// Lost checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no node shows it. A deleted
-// value is resurrected if any node shows it.
-func (f FinalState) Lost() harness.Checker {
+// LostWritesChecker checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no node shows it.
+// A deleted value is resurrected if any node shows it.
+func (f FinalState) LostWritesChecker() harness.Checker {
 	name := map[Type]string{Register: "lasting", Set: "set", List: "list-append", Counter: "tally"}
 	return newKeyChecker(name[f.Type], f.Type, f.checkLost)
 }
@@ -85,7 +85,7 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
-	deletes := deleteCounts{tombstones: f.Tombstones}
+	deletes := deleteCounts{tombstones: f.TombstoneLifetime}
 	for k := range keys {
 		if len(k.acked) == 0 {
 			continue

@@ -180,10 +180,10 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 
 func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	final := property.FinalState{Type: property.Set}
-	_, err := property.Select(harness.SessionOrder, []property.Check{
-		property.Verifies(property.Phantoms(property.Set, false), property.NoPhantoms),
-		property.Verifies(final.Lost(), property.NoLostWrites),
-		property.Verifies(final.Convergence(), property.Convergence),
+	_, err := property.ChecksForModel(harness.SessionOrder, []property.Check{
+		property.WithProperties(property.PhantomsChecker(property.Set, false), property.NoPhantoms),
+		property.WithProperties(final.LostWritesChecker(), property.NoLostWrites),
+		property.WithProperties(final.ConvergenceChecker(), property.Convergence),
 	})
 	if err == nil || !strings.Contains(err.Error(), "cannot check read-your-writes") {
 		t.Errorf("got %v, want a refusal to check read-your-writes", err)
@@ -249,7 +249,7 @@ func checkCell(t *testing.T, res harness.Result, d defect, want harness.Verdict)
 		t.Fatalf("got %s, want %s:\n%s", res.Verdict, want, strings.Join(res.Reasons, "\n"))
 	}
 	if want == harness.Valid && res.Plan.Workload != "bank" { // it checks only an invariant
-		for _, p := range property.Of(res.Plan.Terms.Promise) {
+		for _, p := range property.OfModel(res.Plan.Terms.Promise) {
 			if !strings.Contains(strings.Split(strings.Join(res.Reasons, "\n"), "not checked")[0], string(p)) {
 				t.Errorf("the verdict does not name %s: %q", p, res.Reasons)
 			}

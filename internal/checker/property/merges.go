@@ -42,7 +42,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding)
 	}
 
 	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
-	fields := claim.Count{Name: MergesFields, One: "field", Many: "fields"}
+	fields := claim.CaseCounter{Name: MergesFields, Singular: "field", Plural: "fields"}
 	builtIn := slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
 		return w.Fault.Does(harness.RunsUserCode)
 	})
@@ -70,7 +70,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding)
 			"--nemesis partition"
 	}
 	if result.Outcome == harness.ClaimHeld && verdict != harness.Valid {
-		return claim.Unexercised(MergesFields, "the workload did not pass for another reason")
+		return claim.NotExercised(MergesFields, "the workload did not pass for another reason")
 	}
 	if result.Outcome == harness.ClaimHeld && assumed > 0 {
 		result.Detail += fmt.Sprintf("; for %d of the checked fields, this assumes that your own "+

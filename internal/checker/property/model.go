@@ -22,7 +22,7 @@ const (
 	// NoLostWrites: an acknowledged write remains until a later write replaces it.
 	NoLostWrites Property = "no lost writes"
 	// NoLostKeys: a key with an acknowledged write ends up with one of its writes. A set, list or
-	// counter keeps all its adds, see [AnyWinner].
+	// counter keeps all its adds, see [AllowsAnyWinner].
 	NoLostKeys Property = "no lost keys"
 	// Convergence: all nodes eventually return the same value.
 	Convergence Property = "convergence"
@@ -41,13 +41,13 @@ const (
 	ExactSiblings Property = "no false siblings"
 )
 
-// Of returns the properties of a consistency model, or nothing for an unknown one.
-func Of(model harness.ConsistencyModel) []Property {
+// OfModel returns the properties of a consistency model, or nothing for an unknown one.
+func OfModel(model harness.ConsistencyModel) []Property {
 	if slices.Contains(isolation.Models(), model) {
 		return []Property{Property(isolation.Title(model))}
 	}
 	if model.HasQuorum() {
-		return append(Of(model.Base()), NoStaleReads)
+		return append(OfModel(model.Base()), NoStaleReads)
 	}
 	return map[harness.ConsistencyModel][]Property{
 		harness.Linearizable:  {Linearizability},
@@ -58,9 +58,10 @@ func Of(model harness.ConsistencyModel) []Property {
 	}[model]
 }
 
-// AnyWinner reports whether a key of a data type may end up with any one of its writes. That is so
-// under last-write-wins, but only for writes that replace a value: clocks explain no lost add.
-func AnyWinner(t harness.Terms, data Type) bool {
+// AllowsAnyWinner reports whether a key of a data type may end up with any one of its writes. That
+// is so under last-write-wins, but only for writes that replace a value: clocks explain no lost
+// add.
+func AllowsAnyWinner(t harness.Terms, data Type) bool {
 	return t.Promise.Base() == harness.LastWriteWins && (data == Register || t.Rewrites)
 }
 
@@ -70,13 +71,13 @@ type Check struct {
 	Properties []Property
 }
 
-// Verifies declares which properties a checker verifies.
-func Verifies(c harness.Checker, properties ...Property) Check { return Check{c, properties} }
+// WithProperties declares which properties a checker verifies.
+func WithProperties(c harness.Checker, properties ...Property) Check { return Check{c, properties} }
 
-// Select returns the checks that belong to a model. It fails if they leave one of the model's
-// properties unchecked.
-func Select(model harness.ConsistencyModel, offered []Check) ([]harness.Checker, error) {
-	wanted := Of(model)
+// ChecksForModel returns the checks that belong to a model. It fails if they leave one of the
+// model's properties unchecked.
+func ChecksForModel(model harness.ConsistencyModel, offered []Check) ([]harness.Checker, error) {
+	wanted := OfModel(model)
 	missing := slices.Clone(wanted)
 	var selected []harness.Checker
 	for _, c := range offered {

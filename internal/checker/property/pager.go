@@ -64,8 +64,8 @@ func (p *Pager) Advance(done harness.Op) bool {
 	}
 
 	p.Page.After = page.Next
-	return page.Next != "" && !p.Loops() && p.pages < pagesMax
+	return page.Next != "" && !p.IsStuck() && p.pages < pagesMax
 }
 
-// Loops reports whether the listing has stopped advancing.
-func (p *Pager) Loops() bool { return p.keys >= keysMax || p.idle >= idleMax }
+// IsStuck reports whether the listing has stopped advancing.
+func (p *Pager) IsStuck() bool { return p.keys >= keysMax || p.idle >= idleMax }

@@ -53,7 +53,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing
 	open, prefixes := make(map[int]*listing), make(map[string]bool)
 	nodes := make(map[harness.NodeID]bool)
 	final = make(map[prefixOnNode]*listing)
-	for _, c := range calls.Of(h) {
+	for _, c := range calls.FromHistory(h) {
 		inv, done := c.Inv, c.Done
 		if done.Kind != harness.OK {
 			continue
@@ -100,7 +100,7 @@ func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing
 // through their node have failed. It does so only if that node is damaged, or if any damaged node
 // is down, because a scan may need every node.
 func excuseListings(final map[prefixOnNode]*listing, h []harness.Op) {
-	nodes := nodestate.Of(h)
+	nodes := nodestate.FromHistory(h)
 	anyDown := len(nodes.RefusingNodes()) > 0
 	excused := make(map[harness.NodeID]bool)
 	for _, op := range h {

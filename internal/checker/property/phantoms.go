@@ -15,16 +15,16 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// Phantoms checks [NoPhantoms] for every read, including the final ones. If doubles is set, a
-// write of unknown outcome may have been applied twice.
-func Phantoms(t Type, doubles bool) harness.Checker {
+// PhantomsChecker checks [NoPhantoms] for every read, including the final ones. If doubles is set,
+// a write of unknown outcome may have been applied twice.
+func PhantomsChecker(t Type, doubles bool) harness.Checker {
 	return newKeyChecker("sanity", t, newPhantomCheck(t, doubles).check)
 }
 
-// WithPhantoms wraps a checker of registers. If that checker finds a violation, the wrapper also
-// reports the reads of values that nobody wrote. Corruption then has its own kind of anomaly, so a
-// lost write that is listed as a known failure cannot hide it.
-func WithPhantoms(c harness.Checker) harness.Checker {
+// WithPhantomCheck wraps a checker of registers. If that checker finds a violation, the wrapper
+// also reports the reads of values that nobody wrote. Corruption then has its own kind of anomaly,
+// so a lost write that is listed as a known failure cannot hide it.
+func WithPhantomCheck(c harness.Checker) harness.Checker {
 	p := newPhantomCheck(Register, false)
 	p.onlyUnwritten = true
 	phantoms := newKeyChecker("", Register, p.check)
@@ -39,7 +39,7 @@ func WithPhantoms(c harness.Checker) harness.Checker {
 
 func newPhantomCheck(t Type, doubles bool) phantomCheck {
 	p := phantomCheck{
-		doubles: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,
+		mayApplyTwice: doubles, unwritten: datatype.PhantomElement, failed: datatype.PhantomElement,
 		future: datatype.FutureElement, duplicated: datatype.TwiceElement,
 	}
 	if t == Register {
@@ -50,7 +50,7 @@ func newPhantomCheck(t Type, doubles bool) phantomCheck {
 }
 
 type phantomCheck struct {
-	doubles, onlyUnwritten                bool
+	mayApplyTwice, onlyUnwritten          bool
 	unwritten, failed, future, duplicated string // kinds of anomalies
 }
 
@@ -65,7 +65,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 
 		increments, decrements := p.attemptedSumFunc(k, 1), p.attemptedSumFunc(k, -1)
 		repeats := distinctFinalReads{}
-		for r := range k.reads() {
+		for r := range k.successfulReads() {
 			if repeats.isRepeat(r) {
 				continue
 			}
@@ -152,7 +152,9 @@ func (p phantomCheck) findPhantom(k *keyHistory, read *operation) (kind, value, 
 	return "", "", ""
 }
 
-func (p phantomCheck) mayRepeat(w *operation) bool { return p.doubles && w.outcome == harness.Info }
+func (p phantomCheck) mayRepeat(w *operation) bool {
+	return p.mayApplyTwice && w.outcome == harness.Info
+}
 
 // attemptedSumFunc returns a function that sums the adds that a read may include: the increments if
 // sign is 1, or the decrements if sign is -1.

@@ -28,17 +28,17 @@ type Quorum struct {
 	// one. A read is then stale only if it shows nothing that was written, or if another read
 	// proves that the write which the first read misses is the winner.
 	AnyWinner bool
-	// Doubles is set if the store may apply an indeterminate write twice.
-	Doubles bool
+	// MayApplyTwice is set if the store may apply an indeterminate write twice.
+	MayApplyTwice bool
 }
 
-// Recency returns the checker of stale reads.
-func (q Quorum) Recency() harness.Checker {
+// StaleReadsChecker returns the checker of stale reads.
+func (q Quorum) StaleReadsChecker() harness.Checker {
 	return intactDisksChecker{newKeyChecker("recency", q.Type, q.check), q.Type == Register}
 }
 
-// Regular checks [NoPhantoms] and [NoStaleReads].
-func (q Quorum) Regular() harness.Checker {
+// RegularityChecker checks [NoPhantoms] and [NoStaleReads].
+func (q Quorum) RegularityChecker() harness.Checker {
 	return OnIntactDisks(newKeyChecker("quorum", q.Type,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 			phantoms := newPhantomCheck(q.Type, false).check(ctx, keys, h)
@@ -52,8 +52,8 @@ func (q Quorum) Regular() harness.Checker {
 // ackedWrites holds the acknowledged writes of a key, to find those that a read misses.
 type ackedWrites struct {
 	*keyHistory
-	anyWinner, doubles bool
-	writes             []*operation // in the order of their acknowledgements
+	anyWinner, mayApplyTwice bool
+	writes                   []*operation // in the order of their acknowledgements
 	// One of writes[:i+1] has replaced every write that ended before replaced[i].
 	replaced []time.Duration
 	sums     []int                     // counter: the sum of writes[:i+1]
@@ -65,7 +65,7 @@ func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
 	slices.SortFunc(a.writes, func(v, w *operation) int { return cmp.Compare(v.end, w.end) })
 	if anyWinner {
 		a.lastRead = make(map[*operation]*operation)
-		for r := range k.reads() {
+		for r := range k.successfulReads() {
 			if w, _ := k.newestShownWrite(r); w != nil {
 				a.lastRead[w] = r
 			}
@@ -86,18 +86,18 @@ func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
 	return a
 }
 
-// before returns the writes that were acknowledged before a time.
-func (a *ackedWrites) before(t time.Duration) []*operation {
+// ackedBefore returns the writes that were acknowledged before a time.
+func (a *ackedWrites) ackedBefore(t time.Duration) []*operation {
 	return a.writes[:sort.Search(len(a.writes), func(i int) bool { return a.writes[i].end >= t })]
 }
 
 // successor returns the first write that replaced w and was acknowledged before a time, or nil. A
 // nil w stands for the initial state.
 func (a *ackedWrites) successor(w *operation, t time.Duration) *operation {
-	if w != nil && w.inv.Action == Initial {
-		return firstWriteWhere(a.before(t), func(i int) bool { return a.writes[i] != w })
+	if w != nil && w.inv.Action == InitialPutAction {
+		return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return a.writes[i] != w })
 	}
-	return firstWriteWhere(a.before(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
+	return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
 }
 
 // firstWriteWhere returns the first write whose index satisfies holds, or nil. It uses binary
@@ -113,13 +113,13 @@ func firstWriteWhere(writes []*operation, holds func(i int) bool) *operation {
 func (a *ackedWrites) writeMissedBy(r *operation) *operation {
 	switch {
 	case a.decremented:
-		if before := a.before(r.inv.Time); len(before) > 0 && a.lacksAdds(r, a.doubles) {
+		if before := a.ackedBefore(r.inv.Time); len(before) > 0 && a.lacksAdds(r, a.mayApplyTwice) {
 			return before[len(before)-1]
 		}
 	case a.typ == Counter && a.anyWinner && r.number > 0:
 		// A count does not show which write has won, so the read proves nothing.
 	case a.typ == Counter:
-		return firstWriteWhere(a.before(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
+		return firstWriteWhere(a.ackedBefore(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
 	case a.typ == Register || a.anyWinner:
 		if w, known := a.newestShownWrite(r); known {
 			return a.successor(w, r.inv.Time)
@@ -129,7 +129,7 @@ func (a *ackedWrites) writeMissedBy(r *operation) *operation {
 		if a.typ == List {
 			shown = slices.Sorted(slices.Values(shown))
 		}
-		for _, w := range a.before(r.inv.Time) {
+		for _, w := range a.ackedBefore(r.inv.Time) {
 			if _, found := slices.BinarySearch(shown, w.value); !found {
 				return w
 			}
@@ -148,7 +148,7 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.
 		}
 
 		acked := k.indexAckedWrites(q.AnyWinner)
-		acked.doubles = q.Doubles
+		acked.mayApplyTwice = q.MayApplyTwice
 		report := func(r *operation) (missed *operation) {
 			if missed = acked.writeMissedBy(r); missed != nil {
 				found.AddAt(causality.Stale, r.inv.Index-missed.inv.Index, r.done.Index,
@@ -158,13 +158,13 @@ func (q Quorum) check(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.
 		}
 
 		var finals []*operation
-		for r := range k.reads() {
+		for r := range k.successfulReads() {
 			if r.inv.F == harness.ReplicaRead {
 				finals = append(finals, r)
 				continue
 			}
 			reads++
-			if len(acked.before(r.inv.Time)) > 0 {
+			if len(acked.ackedBefore(r.inv.Time)) > 0 {
 				afterWrite++
 			}
 			if w := report(r); w != nil {
@@ -225,10 +225,10 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 	}
 	if a.typ == Counter {
 		out.Story = append(out.Story,
-			fmt.Sprintf("The adds acknowledged by then sum to %d.", sumAdds(a.before(r.inv.Time))))
+			fmt.Sprintf("The adds acknowledged by then sum to %d.", sumAdds(a.ackedBefore(r.inv.Time))))
 	}
 
-	if old, _ := a.newestShownWrite(r); old != nil && old.inv.Action == Initial {
+	if old, _ := a.newestShownWrite(r); old != nil && old.inv.Action == InitialPutAction {
 		out.Ops = append(out.Ops, lineIndices(old)...)
 		out.Story = append(out.Story, "That is the initial value.")
 	} else if old != nil && (a.typ == Register || a.anyWinner) {
@@ -245,7 +245,7 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 	}
 
 	replicas := cause.ReplicasOf(a.history, a.name, w.inv.Node, r.inv.Node)
-	addFaultsBetween(&out, replicas.Touching(faults), w.inv.Time, r.end)
+	addFaultsBetween(&out, replicas.RelevantFaults(faults), w.inv.Time, r.end)
 	return out
 }
 
@@ -259,9 +259,9 @@ func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to tim
 	}
 }
 
-// Staleness adapts the summary of a checker of stale reads for a store that allows stale reads. The
-// summary says how stale the reads were, and names the model that would forbid them.
-func Staleness(recency harness.Checker, forbiddenBy harness.ConsistencyModel) harness.Checker {
+// WithStalenessSummary adapts the summary of a checker of stale reads for a store that allows stale
+// reads. The summary says how stale the reads were, and names the model that would forbid them.
+func WithStalenessSummary(recency harness.Checker, forbiddenBy harness.ConsistencyModel) harness.Checker {
 	return batch.NewChecker(recency.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, recency, h)
 		if f.Verdict == harness.Invalid {

@@ -151,14 +151,14 @@ func TestQuorumAgreesWithBruteForce(t *testing.T) {
 		for range runs {
 			writes, reads := randomCalls(r, data)
 			h, want := historyOfCalls(append(writes, reads...)), isRegular(data, writes, reads)
-			f := property.Quorum{Type: data}.Regular().Check(t.Context(), h)
+			f := property.Quorum{Type: data}.RegularityChecker().Check(t.Context(), h)
 			if want != (f.Verdict == harness.Valid) {
 				t.Fatalf("got %s (%s), want valid: %t\n%s", f.Verdict, f.Summary, want, checkertest.Print(h))
 			}
 			if want {
 				valid++
 			}
-			f = property.Quorum{Type: data, AnyWinner: true}.Regular().Check(t.Context(), h)
+			f = property.Quorum{Type: data, AnyWinner: true}.RegularityChecker().Check(t.Context(), h)
 			if f.Verdict != harness.Valid && (want || data == property.Register && fitsSomeTimestamps(writes, reads)) {
 				t.Fatalf("last-write-wins: %s; want valid\n%s", f.Summary, checkertest.Print(h))
 			}
@@ -187,7 +187,7 @@ func TestStaleReadsUnderWrongClocksAndLostDisks(t *testing.T) {
 		{puts + "fault f1 inject kill one nodes=n1; fault f1 heal; " + old, "X", "."},
 	} {
 		for lww, want := range map[bool]string{false: c.plain, true: c.lww} {
-			f := property.Quorum{AnyWinner: lww}.Recency().Check(t.Context(), historyOf(t, c.script))
+			f := property.Quorum{AnyWinner: lww}.StaleReadsChecker().Check(t.Context(), historyOf(t, c.script))
 			if f.Verdict != marks[want] {
 				t.Errorf("%s, lww %t: got %s: %s; want %s", c.script, lww, f.Verdict, f.Summary, marks[want])
 			}
@@ -233,7 +233,7 @@ func BenchmarkMillionOperations(b *testing.B) {
 			h = append(h, op)
 		}
 
-		for _, c := range []harness.Checker{checker.Register(), property.Quorum{}.Regular()} {
+		for _, c := range []harness.Checker{checker.Register(), property.Quorum{}.RegularityChecker()} {
 			b.Run(fmt.Sprintf("%s/%d-a-key", c.Name(), perKey), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {

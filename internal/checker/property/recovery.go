@@ -21,15 +21,15 @@ import (
 // errorMax is how many characters of an error a headline quotes.
 const errorMax = 120
 
-// A recoveryCheck is the state of the part of [Liveness] that checks whether the nodes serve after
-// the last fault.
+// A recoveryCheck is the state of the part of [LivenessChecker] that checks whether the nodes serve
+// after the last fault.
 type recoveryCheck struct {
 	history  *batch.History
 	outline  []harness.Op // only the outline, see [batch.History.Outline]
 	requests batch.Requests
 	faults   []injectedFault
 	nodes    nodestate.States
-	writers  nodestate.Writers
+	writers  nodestate.WriteOutcomes
 	recovery time.Duration // see [uptime.RecoveryTime]
 	lastHeal time.Duration // when the last fault was healed
 
@@ -48,7 +48,7 @@ type recoveryCheck struct {
 
 // unreadKeys are the keys whose last final read through a node has failed.
 type unreadKeys struct {
-	asked      int      // a failed read was really sent
+	sent       int      // a failed read was really sent
 	skipped    int      // the runner only skipped the key
 	firstAsked []string // sorted, and at most unreadKeysNamed
 }
@@ -63,8 +63,8 @@ func (l livenessChecker) newRecoveryCheck(
 		outline:           h.Outline(),
 		requests:          requests,
 		faults:            faults,
-		nodes:             nodestate.Of(h.Outline()),
-		writers:           nodestate.WritersOf(h),
+		nodes:             nodestate.FromHistory(h.Outline()),
+		writers:           nodestate.NewWriteOutcomes(h),
 		recovery:          uptime.RecoveryTime(l.pace),
 		served:            make(map[harness.NodeID]bool),
 		answeredFinalRead: make(map[harness.NodeID]bool),
@@ -75,7 +75,7 @@ func (l livenessChecker) newRecoveryCheck(
 	}
 	c.unusualWrites = l.unusualWrites
 	if down := c.nodes.RefusingNodes(); len(down) > 0 { // a run damages the nodes of only one role
-		c.toleratesDamaged = l.claim.Tolerates(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
+		c.toleratesDamaged = l.claim.ToleratesDown(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
 	}
 	for _, f := range faults {
 		c.lastHeal = max(c.lastHeal, f.Healed)
@@ -122,13 +122,13 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 		unread := rc.unread[n]
 		for key, sent := range keys {
 			if sent {
-				unread.asked, unread.firstAsked = unread.asked+1, append(unread.firstAsked, key)
+				unread.sent, unread.firstAsked = unread.sent+1, append(unread.firstAsked, key)
 			} else {
 				unread.skipped++
 			}
 		}
 		slices.Sort(unread.firstAsked)
-		unread.firstAsked = unread.firstAsked[:min(unread.asked, unreadKeysNamed)]
+		unread.firstAsked = unread.firstAsked[:min(unread.sent, unreadKeysNamed)]
 		rc.unread[n] = unread
 	}
 }
@@ -159,7 +159,7 @@ func (rc *recoveryCheck) check() (summary string) {
 // failingNodes returns the nodes that must serve, and through which a key could not be read.
 func (rc *recoveryCheck) failingNodes() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(rc.unread)), func(n harness.NodeID) bool {
-		return rc.unread[n].asked+rc.unread[n].skipped == 0 || rc.nodes.MayBeDown(n)
+		return rc.unread[n].sent+rc.unread[n].skipped == 0 || rc.nodes.MayBeDown(n)
 	})
 }
 
@@ -202,9 +202,9 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		switch {
 		case !rc.isUnrecovered(n):
 			doubt("%s", rc.describeUnread(n))
-		case rc.lacksNodes() && !rc.nodes.Lost(n):
+		case rc.lacksNodes() && !rc.nodes.HasExitedForGood(n):
 			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.RefusingNodes()))
-		case kind == Unrecovered && !rc.nodes.Lost(n) && uptime.WasOverloadedSince(rc.outline, rc.lastHeal):
+		case kind == Unrecovered && !rc.nodes.HasExitedForGood(n) && uptime.WasOverloadedSince(rc.outline, rc.lastHeal):
 			doubt("did not serve again, but the machine was overloaded")
 		default:
 			dead = append(dead, n)
@@ -219,7 +219,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 	case kind == PermanentError:
 		return fmt.Sprintf("every node still answers %q, %s after all faults were healed",
 			plaintext.Clip(common, errorMax), waited)
-	case !slices.ContainsFunc(dead, func(n harness.NodeID) bool { return !rc.nodes.Lost(n) }):
+	case !slices.ContainsFunc(dead, func(n harness.NodeID) bool { return !rc.nodes.HasExitedForGood(n) }):
 		return story.Nodes(dead) + " did not run again, although all faults were healed"
 	}
 	return fmt.Sprintf("%s never served again in the %s after all faults were healed (if the store "+
@@ -236,7 +236,7 @@ func (rc *recoveryCheck) explainUnrecovered(n harness.NodeID) harness.Anomaly {
 			fmt.Sprintf("At %s it still failed with %q.", story.Time(op.Time), op.Error),
 		},
 	}
-	if rc.nodes.Lost(n) {
+	if rc.nodes.HasExitedForGood(n) {
 		a.Story = append(a.Story, "Its process has exited, and no fault had damaged its files.")
 	}
 
@@ -247,7 +247,7 @@ func (rc *recoveryCheck) explainUnrecovered(n harness.NodeID) harness.Anomaly {
 
 // allRunning reports whether no node that must serve has exited for good.
 func (rc *recoveryCheck) allRunning() bool {
-	return !slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.Lost)
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.HasExitedForGood)
 }
 
 // describeUnread says which final reads a node has failed, and how many keys the node was never
@@ -255,8 +255,8 @@ func (rc *recoveryCheck) allRunning() bool {
 func (rc *recoveryCheck) describeUnread(n harness.NodeID) string {
 	unread := rc.unread[n]
 	text := "did not answer the final reads"
-	if unread.asked > unreadKeysNamed {
-		text += fmt.Sprintf(" of %d keys, such as %s", unread.asked, unread.firstAsked[0])
+	if unread.sent > unreadKeysNamed {
+		text += fmt.Sprintf(" of %d keys, such as %s", unread.sent, unread.firstAsked[0])
 	} else {
 		text += story.With(" of key ", strings.Join(unread.firstAsked, ", key "))
 	}

@@ -50,7 +50,7 @@ func (rc *recoveryCheck) checkRefusals() (summary string) {
 		if !g.RefusesWrites || !rc.answeredFinalRead[n] {
 			continue
 		}
-		if failed, found := rc.writers.Failed(n).First(); found {
+		if failed, found := rc.writers.FailedSinceLastAck(n).First(); found {
 			g.firstFailure, g.since = &failed, failed.Done.Time
 		}
 
@@ -101,7 +101,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 
 	// Count the refusals from the first one that resembles the reported one, or else all of them.
 	refused, matched := 0, false
-	for r := range rc.writers.Refused().ByCompletion() {
+	for r := range rc.writers.RefusedWrites().ByCompletion() {
 		if !matched && (r.Done.Error == g.Error || r.Inv.Key == g.RefusedKey) {
 			refused, matched, g.since = 0, true, r.Done.Time
 		}
@@ -143,7 +143,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 func (rc *recoveryCheck) isReadOnlyWhileOthersWrite(g hangingNode) bool {
 	timedOut := func(r batch.Request) bool { return rc.writers.IsOutsideFaults(r) && nodestate.RequestTimedOut(r) }
 	writes := func(n harness.NodeID) bool { return rc.nodes[n].Line == 0 }
-	return storeerror.ReadOnly(g.Error) && !rc.writers.Failed(g.node).Contains(timedOut) &&
+	return storeerror.ReadOnly(g.Error) && !rc.writers.FailedSinceLastAck(g.node).Contains(timedOut) &&
 		slices.ContainsFunc(rc.writers.WritingSince(g.since), writes)
 }
 
@@ -159,7 +159,7 @@ func (rc *recoveryCheck) explainRefusal(g hangingNode, opening string) harness.A
 func (rc *recoveryCheck) warnOfIdleWriters() {
 	writing := rc.writers.WritingSince(rc.lastHeal)
 	for _, n := range rc.writers.Nodes() {
-		failed := rc.writers.Failed(n)
+		failed := rc.writers.FailedSinceLastAck(n)
 		if rc.writers.HasAcknowledgedWrite(n) || len(writing) == 0 || rc.nodes.MayBeDown(n) ||
 			!failed.Contains(rc.writers.IsOutsideFaults) {
 			continue

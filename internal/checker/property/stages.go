@@ -93,7 +93,7 @@ func withoutCoveredLosses(h []harness.Op) []harness.Op {
 	lost := map[string]bool{}
 	for _, k := range keys {
 		acked, missed := k.indexAckedWrites(false), map[*operation]bool{}
-		for r := range k.reads() {
+		for r := range k.successfulReads() {
 			if w := acked.writeMissedBy(r); w != nil {
 				missed[w] = true
 			} else if w, _ := k.newestShownWrite(r); w != nil {

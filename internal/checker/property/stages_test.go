@@ -62,12 +62,12 @@ func TestViolationOnOneKeyHidesNoneOnAnother(t *testing.T) {
 
 	h.do(harness.Put, "lost", "v")
 	h.do(harness.ReplicaRead, "lost", "")
-	f = property.FinalState{Type: property.Register}.Lost().Check(t.Context(), h)
+	f = property.FinalState{Type: property.Register}.LostWritesChecker().Check(t.Context(), h)
 	if !strings.Contains(f.Summary, "1 of 9 keys lost its last") {
 		t.Errorf("the summary is %q, want 1 of 9 keys lost", f.Summary)
 	}
 
-	f = property.Quorum{Type: property.Register}.Regular().Check(t.Context(), h)
+	f = property.Quorum{Type: property.Register}.RegularityChecker().Check(t.Context(), h)
 	if f.Counts["phantom"] != 1 || f.Counts["stale-read"] == 0 {
 		t.Errorf("quorum: %v, want 1 phantom and some stale reads", f.Counts)
 	}
@@ -84,7 +84,7 @@ func TestEarliestStaleReadIsAnExample(t *testing.T) {
 	}
 
 	var keys []string
-	for _, a := range (property.Quorum{}).Recency().Check(t.Context(), h).Anomalies {
+	for _, a := range (property.Quorum{}).StaleReadsChecker().Check(t.Context(), h).Anomalies {
 		keys = append(keys, a.Key)
 	}
 	if !slices.Equal(keys, []string{"a", "b", "z"}) {

@@ -84,7 +84,7 @@ func TestAbortedTransactionsAreNotAnOutage(t *testing.T) {
 		h = append(h, op, done)
 	}
 
-	if f := property.Liveness().Check(t.Context(), h); f.Verdict != harness.Valid {
+	if f := property.LivenessChecker().Check(t.Context(), h); f.Verdict != harness.Valid {
 		t.Errorf("got %s: %s, want valid", f.Verdict, f.Summary)
 	}
 }

@@ -60,7 +60,7 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReads) string
 
 func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
 	var write *harness.Op
-	var loss cause.Loss
+	var loss cause.LostWrite
 	firstFailure := key.LastFailure
 	ofKey := rc.history.Select(func(op *harness.Op) bool { return slices.Contains(op.AllKeys(), key.Key) })
 	var requests []calls.Call
@@ -73,7 +73,7 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anom
 		switch {
 		case r.Done.GivenUp:
 		case r.Done.Kind == harness.OK && r.Inv.Changes():
-			write, loss, firstFailure = r.Inv, cause.Loss{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
+			write, loss, firstFailure = r.Inv, cause.LostWrite{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
 		case r.Done.Kind == harness.OK:
 			loss.Seen, firstFailure = r.Inv.Time, key.LastFailure
 		case !r.Inv.Changes() && r.Done.Error == key.LastFailure.Error && r.Done.Time < firstFailure.Time:

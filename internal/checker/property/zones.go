@@ -49,7 +49,7 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 		all.Summary, all.Unchecked = strings.Join(summaries, "; "), len(unchecked) > 0
 		if all.Unchecked && (all.Checked > 0 || exempt) { // a zone may rightly be read-only
 			all.Claims = []harness.ClaimResult{
-				claim.Unexercised(string(NoStaleReadsInZone), strings.Join(unchecked, "; ")),
+				claim.NotExercised(string(NoStaleReadsInZone), strings.Join(unchecked, "; ")),
 			}
 		}
 		return all
@@ -68,10 +68,10 @@ const otherZone = "other-zone"
 // indeterminate, as adds do.
 func historySeenFromZone(zone string, terms harness.Terms, h []harness.Op) []harness.Op {
 	h = slices.Clone(h)
-	for _, c := range calls.Of(h) {
+	for _, c := range calls.FromHistory(h) {
 		switch {
 		case c.Done.Kind != harness.OK || c.Inv.Fault != nil || terms.Zones.Of(c.Inv.Node) == zone:
-		case c.Inv.IsWrite() && !AnyWinner(terms, Register):
+		case c.Inv.IsWrite() && !AllowsAnyWinner(terms, Register):
 			c.Inv.Action = otherZone
 		case c.Inv.Changes():
 			c.Done.Kind = harness.Info

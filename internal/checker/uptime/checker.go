@@ -55,7 +55,7 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 	}
 
 	run := newCheck(c.plan, claimed, h, requests)
-	if !claimed.Claims() {
+	if !claimed.RequiresService() {
 		counted.Warnings = run.warnings()
 		return counted
 	}
@@ -82,7 +82,7 @@ type availabilityCheck struct {
 	requests    batch.Requests
 	faults      []timeline.Window
 	periods     []steadyPeriod
-	overloads   overloads
+	overloads   overloadPeriods
 	reliable    map[string]bool                 // by class: whether requests rarely fail without faults
 	firstServed map[requestStream]time.Duration // when the first request that succeeded began
 }
@@ -99,7 +99,7 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 		reliable:    map[string]bool{},
 		firstServed: map[requestStream]time.Duration{},
 	}
-	if !claimed.Claims() { // warnings need nothing else
+	if !claimed.RequiresService() { // warnings need nothing else
 		return c
 	}
 
@@ -228,7 +228,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	case len(unexplained) > 0:
 		result = claim.NotChecked(claimName, unexplained[0])
 	case len(warnings) > 0:
-		result = claim.Unexercised(claimName, warnings[0])
+		result = claim.NotExercised(claimName, warnings[0])
 	case result.Outcome == harness.ClaimHeld:
 		f.Properties = []string{claimName}
 	}
@@ -248,7 +248,7 @@ const claimName = "availability"
 // claim depends only on the fault's kind and length, which the run's flags decide. An unchecked
 // claim therefore counts as not exercised.
 func (c *availabilityCheck) claimCoverage(checked map[string]bool) harness.ClaimResult {
-	faults := claim.Count{Name: claimName, One: "fault", Many: "faults"}
+	faults := claim.CaseCounter{Name: claimName, Singular: "fault", Plural: "faults"}
 	for _, w := range c.faults {
 		switch {
 		case checked[w.Fault.ID]:

@@ -10,12 +10,12 @@ import (
 
 // A Claim says which nodes must serve under faults, and how fast. The zero Claim says nothing.
 type Claim struct {
-	none     bool // the store is known to give no guarantee
-	live     bool // every node that runs must serve
-	majority bool // every node that reaches a majority must serve
-	limited  bool // a node must serve unless it fails to reach more than "away" nodes
-	away     int
-	zone     bool // a node must serve if all nodes that it cannot reach are in one other zone
+	none           bool // the store is known to give no guarantee
+	live           bool // every node that runs must serve
+	majority       bool // every node that reaches a majority must serve
+	limited        bool // a node must serve unless it fails to reach more than "away" nodes
+	unreachableMax int
+	zone           bool // a node must serve if all nodes that it cannot reach are in one other zone
 
 	percentile float64 // 0: no latency is claimed
 	latency    time.Duration
@@ -52,7 +52,7 @@ func Parse(text string) (c Claim, err error) {
 			c.zone = true
 		case away != nil && !c.limited:
 			c.limited = true
-			c.away, _ = strconv.Atoi(away[1]) // cannot fail: the pattern matched digits
+			c.unreachableMax, _ = strconv.Atoi(away[1]) // cannot fail: the pattern matched digits
 		case latency != nil && c.percentile == 0:
 			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // the pattern matched a number
 			c.latency, err = time.ParseDuration(latency[2])
@@ -68,19 +68,19 @@ func Parse(text string) (c Claim, err error) {
 	switch {
 	case c.live && (c.majority || c.limited || c.zone):
 		return bad("live does not go with majority or away")
-	case c.percentile > 0 && !c.Claims():
+	case c.percentile > 0 && !c.RequiresService():
 		return bad("say which nodes must serve, as in majority," + words[0])
 	}
 	return c, nil
 }
 
-// Claims reports whether any node must serve.
-func (c Claim) Claims() bool { return c.live || c.majority || c.limited || c.zone }
+// RequiresService reports whether any node must serve.
+func (c Claim) RequiresService() bool { return c.live || c.majority || c.limited || c.zone }
 
-// Tolerates reports whether the remaining nodes of a cluster must serve while the given number of
-// its nodes are down.
-func (c Claim) Tolerates(nodes, down int) bool {
-	return c.Claims() && nodes-down >= c.requiredNodes(nodes)
+// ToleratesDown reports whether the remaining nodes of a cluster must serve while the given number
+// of its nodes are down.
+func (c Claim) ToleratesDown(nodes, down int) bool {
+	return c.RequiresService() && nodes-down >= c.requiredNodes(nodes)
 }
 
 // requiredNodes returns how many nodes, itself included, a node must reach before it has to serve,
@@ -91,7 +91,7 @@ func (c Claim) requiredNodes(nodes int) int {
 		need = nodes/2 + 1
 	}
 	if c.limited || c.zone {
-		need = max(need, nodes-c.away)
+		need = max(need, nodes-c.unreachableMax)
 	}
 	return need
 }
@@ -107,7 +107,7 @@ func (c Claim) String() string {
 	add(c.none, "none")
 	add(c.live, "live")
 	add(c.majority, "majority")
-	add(c.limited, fmt.Sprint("away=", c.away))
+	add(c.limited, fmt.Sprint("away=", c.unreachableMax))
 	add(c.zone, "away=zone")
 	add(c.percentile > 0, "p"+strconv.FormatFloat(c.percentile, 'f', -1, 64)+"="+c.latency.String())
 	return strings.Join(words, ",")

@@ -8,18 +8,18 @@ import (
 	"cartwheel/harness"
 )
 
-// An Overload is a time in which the machine that ran the harness was short of CPU. The runner
-// records a list of them as the Result of the line that ends the settle phase.
-type Overload struct {
+// An OverloadPeriod is a time in which the machine that ran the harness was short of CPU. The
+// runner records a list of them as the Result of the line that ends the settle phase.
+type OverloadPeriod struct {
 	From time.Duration `json:"from"`
 	To   time.Duration `json:"to"`
 	// Severe overload can make requests fail. Any overload can make them slow.
 	Severe bool `json:"severe,omitempty"`
 }
 
-type overloads []Overload
+type overloadPeriods []OverloadPeriod
 
-func overloadsOf(h []harness.Op) (all overloads) {
+func overloadsOf(h []harness.Op) (all overloadPeriods) {
 	for _, op := range h {
 		if op.Phase == harness.Settle && len(op.Result) > 0 {
 			_ = json.Unmarshal(op.Result, &all) // a history from elsewhere may have anything there
@@ -29,8 +29,8 @@ func overloadsOf(h []harness.Op) (all overloads) {
 }
 
 // overlap reports whether the machine was overloaded at any time in an interval.
-func (all overloads) overlap(from, to time.Duration, severely bool) bool {
-	return slices.ContainsFunc(all, func(o Overload) bool {
+func (all overloadPeriods) overlap(from, to time.Duration, severely bool) bool {
+	return slices.ContainsFunc(all, func(o OverloadPeriod) bool {
 		return o.From <= to && from <= o.To && (o.Severe || !severely)
 	})
 }
@@ -72,7 +72,7 @@ func (c *availabilityCheck) overloadExplains(o outage) bool {
 func WasOverloadedSince(h []harness.Op, from time.Duration) bool {
 	const least, slack = 10 * time.Second, 2 * time.Second
 	i := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
-	return i >= 0 && slices.ContainsFunc(overloadsOf(h[i:]), func(o Overload) bool {
+	return i >= 0 && slices.ContainsFunc(overloadsOf(h[i:]), func(o OverloadPeriod) bool {
 		return o.Severe && o.To-o.From >= least && o.From <= from && o.To >= h[i].Time-slack
 	})
 }

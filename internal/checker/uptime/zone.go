@@ -33,7 +33,7 @@ func (s steadyPeriod) lacksWholeZone(p harness.Plan, requests batch.Requests) bo
 // zoneClaimResult returns the result of away=zone. whole is the result of the entire availability
 // claim, and outages are the outages that violate that claim.
 func (c *availabilityCheck) zoneClaimResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
-	periods := claim.Count{Name: claimName + " without a zone", One: "period", Many: "periods"}
+	periods := claim.CaseCounter{Name: claimName + " without a zone", Singular: "period", Plural: "periods"}
 	for _, o := range outages {
 		if o.lacksWholeZone(c.plan, o.failed) {
 			periods.Violate()
@@ -56,10 +56,10 @@ func (c *availabilityCheck) zoneClaimResult(whole harness.ClaimResult, outages [
 	case result.Outcome != harness.ClaimNotChecked:
 		return result
 	case whole.Outcome != harness.ClaimHeld && !whole.Unexercised:
-		return claim.Unexercised(result.Name, "availability has not held")
+		return claim.NotExercised(result.Name, "availability has not held")
 	case lost:
-		return claim.Unexercised(result.Name, whole.Detail)
+		return claim.NotExercised(result.Name, whole.Detail)
 	}
-	return claim.Unexercised(result.Name,
+	return claim.NotExercised(result.Name,
 		"no zone was lost for long enough: pass --zones, and --nemesis partition=zone or kill=zone")
 }

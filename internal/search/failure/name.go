@@ -142,7 +142,7 @@ func Kind(f harness.Fault) string {
 // Injected reports whether a nemesis has caused a fault. Not every fault is injected: a run also
 // records a fault when a node crashes by itself or is evicted.
 func Injected(f harness.Fault) bool {
-	return f.Name != harness.OwnCrash && f.Name != crash.Eviction
+	return f.Name != harness.OwnCrash && f.Name != crash.EvictionFaultName
 }
 
 // Kinds returns the sorted kinds of some faults.

@@ -193,7 +193,7 @@ func (o *historyObserver) readLine(line []byte) {
 	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
 		o.calls = recordCallOutcome(o.calls, op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
-		var times []uptime.Overload
+		var times []uptime.OverloadPeriod
 		var total time.Duration
 		_ = json.Unmarshal(op.Result, &times) // it is empty on an idle machine
 		for _, t := range times {

@@ -71,15 +71,15 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 			if needsPlan, ok := c.(harness.PlanAware); ok {
 				c = needsPlan.Brief(whole.Plan)
 			}
-			Compare(t, c, lines, spilled)
+			ExpectSameWhenSpilled(t, c, lines, spilled)
 		}
 	}
 	return whole, err
 }
 
-// Compare fails the test unless a checker finds the same in lines and in their spilled copy. It
-// returns the verdict.
-func Compare(t testing.TB, c harness.Checker, lines []harness.Op, spilled *batch.History) harness.Verdict {
+// ExpectSameWhenSpilled fails the test unless a checker finds the same in lines and in their
+// spilled copy. It returns the verdict.
+func ExpectSameWhenSpilled(t testing.TB, c harness.Checker, lines []harness.Op, spilled *batch.History) harness.Verdict {
 	t.Helper()
 	whole, batched := c.Check(t.Context(), lines), batch.Check(t.Context(), c, spilled)
 	if diff := cmp.Diff(whole, batched, withoutExamples); diff != "" || spilled.Err() != nil {
