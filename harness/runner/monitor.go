@@ -30,9 +30,9 @@ func (r startPhase) startMonitor(ctx context.Context) error {
 		mask = func(text string) string { return text }
 	}
 
-	since := monitor.Since{Time: *r.epoch.Load()}
+	since := monitor.StartPoint{Time: *r.epoch.Load()}
 	if s := r.opts.Series; s != nil && !s.observedUntil.IsZero() { // a crash between two runs counts, too
-		since = monitor.Since{Time: s.observedUntil, Continued: true}
+		since = monitor.StartPoint{Time: s.observedUntil, Continued: true}
 	}
 
 	m, err := monitor.Start(ctx, r.opts.Cluster, r.opts.Monitor.Rules, since, mask)

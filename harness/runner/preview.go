@@ -138,7 +138,7 @@ func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Che
 
 func (r *loadPhase) exitsSoFar() (monitor.Snapshot, bool) {
 	if m := r.monitor.Load(); m != nil {
-		return m.SoFar(*r.epoch.Load())
+		return m.Snapshot(*r.epoch.Load())
 	}
 	return monitor.Snapshot{}, false
 }

@@ -85,7 +85,7 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 	}
 
 	faults := s.faultLines.all()
-	down := slices.DeleteFunc(exits.Down(), func(n harness.NodeID) bool {
+	down := slices.DeleteFunc(exits.DownNodes(), func(n harness.NodeID) bool {
 		if s.isDamaged(n) || mayKeepDown(timeline.Attempts(faults), n) {
 			return true
 		}

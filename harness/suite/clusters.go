@@ -80,7 +80,7 @@ func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 			p.Options.FaultLimit = podsFaultLimit
 		}
 		if hosts, ok := p.Env.Running.(*ssh.Cluster); ok {
-			hosts.Use(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
+			hosts.SetServices(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 		}
 		return p.runOnCluster(ctx, p.Env.Running, p.store.Prepare)
 	case Simulated(p.Test.Cluster):

@@ -69,7 +69,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		Composed:  true,
 		Exclusive: loaded.Fixed,
 		Image: func(ctx context.Context, _ docker.Build) (string, error) {
-			images, err := loaded.Images(ctx)
+			images, err := loaded.PrepareImages(ctx)
 			if err != nil {
 				return "", err
 			}
@@ -81,17 +81,17 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		Options: func(r Run) docker.Options { return options(r, project) },
 	}
 
-	if !loaded.InDoubt() {
+	if !loaded.NeedsTrialStart() {
 		return s, nil
 	}
 
 	s.Pods.Trial = func(ctx context.Context, r Run, complete func(*docker.Options)) error {
-		images, err := loaded.Images(ctx)
+		images, err := loaded.PrepareImages(ctx)
 		if err != nil {
 			return err
 		}
 		started := false
-		err = loaded.Try(images, func(p *docker.Project) (map[string]docker.Observation, error) {
+		err = loaded.RunTrialStart(images, func(p *docker.Project) (map[string]docker.Observation, error) {
 			o := options(r, p)
 			o.Nodes, started = loaded.Nodes, true
 			complete(&o)

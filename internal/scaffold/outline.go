@@ -4,6 +4,6 @@ package scaffold
 
 import "cartwheel/internal/cluster/compose"
 
-type composeOutline = compose.Outline
+type composeOutline = compose.NodeSummary
 
-var readOutline = compose.ReadOutline
+var readOutline = compose.ReadNodeSummary

@@ -209,7 +209,7 @@ func (c *attachedCluster) containerID(n harness.NodeID) string {
 // Logs writes what the node has printed since the sidecar was created. If that is nothing, it
 // writes the last lines, which may explain why the node does not serve.
 func (c *attachedCluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	return c.writeTimestampedLogs(ctx, n, monitor.Unstamped(w))
+	return c.writeTimestampedLogs(ctx, n, monitor.StripTimestamps(w))
 }
 
 func (c *attachedCluster) writeTimestampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {

@@ -305,7 +305,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 
 // Logs writes the store's standard output and standard error, interleaved.
 func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	return c.writeTimestampedLogs(ctx, n, monitor.Unstamped(w))
+	return c.writeTimestampedLogs(ctx, n, monitor.StripTimestamps(w))
 }
 
 func (c *Cluster) writeTimestampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {

@@ -15,7 +15,7 @@ func (c *customCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Wr
 	r, p, err := c.cluster.pod(n)
 	if err == nil {
 		err = copyTimestampedLogs(ctx, r.cli, p.storeContainer(),
-			container.LogsOptions{Follow: true, Tail: "0"}, monitor.Unstamped(w))
+			container.LogsOptions{Follow: true, Tail: "0"}, monitor.StripTimestamps(w))
 	}
 	return wrapError(err, "follow the log of %s", n)
 }

@@ -75,7 +75,7 @@ func (c *Cluster) dumpThreads(ctx context.Context, n harness.NodeID, w io.Writer
 // nodeOutput returns all that a node has printed.
 func (c *Cluster) nodeOutput(ctx context.Context, n harness.NodeID) ([]byte, error) {
 	var log bytes.Buffer
-	err := c.writeTimestampedLogs(ctx, n, monitor.Unstamped(&log))
+	err := c.writeTimestampedLogs(ctx, n, monitor.StripTimestamps(&log))
 	return log.Bytes(), err
 }
 

@@ -105,7 +105,7 @@ func (c *Attached) Stop(ctx context.Context) error {
 
 // Logs writes the node's output since Start. It omits that of pods which others have deleted.
 func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.copyTimestampedLogs(ctx, id, monitor.Unstamped(w))
+	return c.copyTimestampedLogs(ctx, id, monitor.StripTimestamps(w))
 }
 
 func (c *Attached) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {

@@ -192,7 +192,7 @@ func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error
 
 // Logs writes what all processes of the node have printed.
 func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.copyTimestampedLogs(ctx, id, monitor.Unstamped(w))
+	return c.copyTimestampedLogs(ctx, id, monitor.StripTimestamps(w))
 }
 
 func (c *Own) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {

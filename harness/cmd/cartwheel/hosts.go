@@ -24,7 +24,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Config) error {
 	secrets := secret.Set{}
 	values, _ := store.Secrets() // unset secret variables matter only for a real run
 	secrets.Include(values...)
-	found := cluster.Survey()
+	found := cluster.SurveyHosts()
 	if found.Err != nil {
 		return secret.Error(found.Err, secrets.Mask)
 	}

@@ -60,8 +60,9 @@ func (f *File) dockerfile(s types.ServiceConfig) *docker.Dockerfile {
 	return d
 }
 
-// Images builds or pulls the services' images, and returns their names and defaults by service.
-func (f *File) Images(ctx context.Context) (map[string]container.Config, error) {
+// PrepareImages builds or pulls the services' images, and returns their names and defaults by
+// service.
+func (f *File) PrepareImages(ctx context.Context) (map[string]container.Config, error) {
 	images := map[string]container.Config{}
 	for _, name := range f.project.ServiceNames() {
 		var image container.Config

@@ -40,7 +40,7 @@ type Options struct {
 // A File is a loaded compose project.
 type File struct {
 	Name    string
-	Nodes   int      // a trial may correct it, see [File.InDoubt]
+	Nodes   int      // a trial may correct it, see [File.NeedsTrialStart]
 	Fixed   bool     // it has fixed addresses, so only one copy can run at a time
 	Secrets []string // to mask in all output
 	// Layout names the nodes if they have roles. Only [File.Project] knows all that hold data.

@@ -7,8 +7,8 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// An Outline is what a project's files say about its likeliest nodes, without a trial.
-type Outline struct {
+// A NodeSummary is what a project's files say about its likeliest nodes, without a trial.
+type NodeSummary struct {
 	Nodes int    // containers
 	Ports []int  // that the first node publishes, or else exposes
 	Image string // of the first node, if the project does not build it
@@ -17,20 +17,20 @@ type Outline struct {
 	Environment  map[string]string // the variables of all nodes; their values may be secrets
 }
 
-// ReadOutline reads a compose file, or those of a directory. Unlike [Load] it accepts a project
+// ReadNodeSummary reads a compose file, or those of a directory. Unlike [Load] it accepts a project
 // that needs options before it can run.
-func ReadOutline(ctx context.Context, name string) (Outline, error) {
+func ReadNodeSummary(ctx context.Context, name string) (NodeSummary, error) {
 	f := &File{opts: Options{Files: []string{name}}}
 	secrets := secret.Set{}
 	if err := f.loadProject(ctx, secrets); err != nil {
-		return Outline{}, secret.Error(err, secrets.Mask)
+		return NodeSummary{}, secret.Error(err, secrets.Mask)
 	}
 	groups := f.nodeGroupCandidates()
 	if len(groups) == 0 {
-		return Outline{}, nil
+		return NodeSummary{}, nil
 	}
 	first := f.project.Services[groups[0].names[0]]
-	o := Outline{Nodes: groups[0].containers, Ports: servicePorts(first)}
+	o := NodeSummary{Nodes: groups[0].containers, Ports: servicePorts(first)}
 	if f.dockerfile(first) == nil {
 		o.Image = first.Image
 	}

@@ -35,8 +35,8 @@ func layoutAfterTrial(t *testing.T, o Options, behaviour observations) string {
 		}
 		return seen, nil
 	}
-	if f.InDoubt() {
-		if err := f.Try(images, observe); err != nil {
+	if f.NeedsTrialStart() {
+		if err := f.RunTrialStart(images, observe); err != nil {
 			return err.Error()
 		}
 		if f, err = Load(t.Context(), o); err != nil {

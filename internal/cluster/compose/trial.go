@@ -33,8 +33,9 @@ func (f *File) observation(s types.ServiceConfig) (docker.Observation, bool) {
 	return seen, ok
 }
 
-// InDoubt reports whether the nodes, their port or their data are a guess that needs [File.Try].
-func (f *File) InDoubt() bool {
+// NeedsTrialStart reports whether the nodes, their port or their data are a guess that needs
+// [File.RunTrialStart].
+func (f *File) NeedsTrialStart() bool {
 	switch {
 	case f.observations != nil:
 		return false
@@ -92,12 +93,13 @@ func (f *File) adaptForTrial(c *docker.Service, s types.ServiceConfig, portErr e
 	return nil
 }
 
-// An Observer starts a project, and returns what its services did, as [docker.Observe] does.
-type Observer func(*docker.Project) (map[string]docker.Observation, error)
+// An ObserveFunc starts a project, and returns what its services did, as [docker.Observe] does.
+type ObserveFunc func(*docker.Project) (map[string]docker.Observation, error)
 
-// Try has observe start a copy of the project. Later calls of [Load] use what it has shown. If that
-// is a store with a gateway, and further services become nodes, the project is started once more.
-func (f *File) Try(images map[string]container.Config, observe Observer) error {
+// RunTrialStart has observe start a copy of the project. Later calls of [Load] use what it has
+// shown. If that is a store with a gateway, and further services become nodes, the project is
+// started once more.
+func (f *File) RunTrialStart(images map[string]container.Config, observe ObserveFunc) error {
 	trial := *f
 	trial.neededMounts = map[string]bool{}
 	if err := trial.observeNodes(images, observe); err != nil {
@@ -119,7 +121,7 @@ func (f *File) Try(images map[string]container.Config, observe Observer) error {
 }
 
 // observeNodes starts the project with its present nodes, and records what its services did.
-func (f *File) observeNodes(images map[string]container.Config, observe Observer) error {
+func (f *File) observeNodes(images map[string]container.Config, observe ObserveFunc) error {
 	for {
 		p, err := f.buildPrivateCopy(images, true)
 		if err != nil {

@@ -20,8 +20,8 @@ func servingObservation(port int, written ...string) docker.Observation {
 func notesAfterTrial(t *testing.T, o Options, observe func(*docker.Project) (observations, error)) string {
 	t.Helper()
 	f, err := Load(t.Context(), o)
-	if err == nil && f.InDoubt() {
-		if err = f.Try(nil, observe); err == nil {
+	if err == nil && f.NeedsTrialStart() {
+		if err = f.RunTrialStart(nil, observe); err == nil {
 			f, err = Load(t.Context(), o)
 		}
 	}

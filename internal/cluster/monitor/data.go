@@ -69,7 +69,7 @@ func (a *archiveWriter) copyEntries(from *tar.Reader) error {
 		if err == nil && a.mask(h.Name+" "+h.Linkname) != h.Name+" "+h.Linkname {
 			err = errSecret
 		} else if err == nil {
-			err = a.addEntry(h, &secretGuard{from: from, mask: a.mask})
+			err = a.addEntry(h, &secretDetectingReader{from: from, mask: a.mask})
 		}
 		if !errors.Is(err, errTooBig) && !errors.Is(err, errSecret) {
 			if err != nil {
@@ -124,14 +124,14 @@ func (a *archiveWriter) Write(p []byte) (int, error) {
 	return n, err
 }
 
-// A secretGuard fails when it has read a secret.
-type secretGuard struct {
+// A secretDetectingReader fails when it has read a secret.
+type secretDetectingReader struct {
 	from io.Reader
 	mask func(string) string
 	tail string // of the last read, in which a secret may have begun
 }
 
-func (g *secretGuard) Read(p []byte) (int, error) {
+func (g *secretDetectingReader) Read(p []byte) (int, error) {
 	n, err := g.from.Read(p)
 	text := g.tail + string(p[:n])
 	if g.mask(text) != text {

@@ -7,16 +7,16 @@ import (
 	"strings"
 )
 
-// A Machine is the state of the whole machine that runs the harness, whatever a container's limits
-// are. It is zero on systems other than Linux.
-type Machine struct {
-	Cores       int
-	Idle, Total uint64 // time of all processors since the machine started
-	Available   uint64 // bytes of memory
+// A MachineUsage is the state of the whole machine that runs the harness, whatever a container's
+// limits are. It is zero on systems other than Linux.
+type MachineUsage struct {
+	Cores          int
+	Idle, Total    uint64 // time of all processors since the machine started
+	AvailableBytes uint64 // bytes of memory
 }
 
 // MeasureMachine reads proc_stat(5) and proc_meminfo(5).
-func MeasureMachine() (m Machine) {
+func MeasureMachine() (m MachineUsage) {
 	stat, _ := os.ReadFile("/proc/stat")
 	m.Cores = bytes.Count(stat, []byte("\ncpu"))
 	var user, nice, system, wait, irq, soft, steal uint64
@@ -25,13 +25,13 @@ func MeasureMachine() (m Machine) {
 	m.Total = user + nice + system + m.Idle + wait + irq + soft + steal
 	memory, _ := os.ReadFile("/proc/meminfo")
 	_, available, _ := strings.Cut(string(memory), "MemAvailable:")
-	_, _ = fmt.Sscan(available, &m.Available)
-	m.Available <<= 10
+	_, _ = fmt.Sscan(available, &m.AvailableBytes)
+	m.AvailableBytes <<= 10
 	return m
 }
 
 // IdleSince returns the share of the processors' time that was idle since an earlier measurement.
-func (m Machine) IdleSince(before Machine) (share float64, known bool) {
+func (m MachineUsage) IdleSince(before MachineUsage) (share float64, known bool) {
 	if before.Total == 0 || m.Total <= before.Total {
 		return 0, false
 	}

@@ -37,7 +37,7 @@ type Monitor struct {
 	rules       crash.Rules
 	mask        func(string) string
 	began       time.Time
-	continued   bool // see [Since]
+	continued   bool // see [StartPoint]
 	clockOffset time.Duration
 	nodes       []harness.NodeID
 	spoolDir    string // a temporary folder
@@ -54,8 +54,8 @@ type Monitor struct {
 	childWatchErrs sync.Map // by node: the error of followChildren
 }
 
-// Since says from when on logs and exits count.
-type Since struct {
+// StartPoint says from when on logs and exits count.
+type StartPoint struct {
 	time.Time
 	Continued bool // an earlier monitor has read what the nodes' log files hold
 }
@@ -63,7 +63,7 @@ type Since struct {
 // Start begins to observe a cluster that has been started. Only what is logged since then counts.
 // mask removes secrets from a text. It returns nil if the cluster has nothing to observe.
 func Start(
-	ctx context.Context, c harness.Cluster, rules crash.Rules, since Since, mask func(string) string,
+	ctx context.Context, c harness.Cluster, rules crash.Rules, since StartPoint, mask func(string) string,
 ) (*Monitor, error) {
 	m := &Monitor{
 		Sources:    SourcesOf(c),

@@ -33,7 +33,7 @@ var mask = strings.NewReplacer("hunter2", "***").Replace
 func observe(t *testing.T, s Sources) (dir, incidents string) {
 	dir, began := t.TempDir(), time.Now()
 	c := fakeCluster{fixed.New(map[harness.NodeID]string{"n1": ""}), s}
-	m, err := Start(t.Context(), c, crash.Rules{}, Since{Time: began}, mask)
+	m, err := Start(t.Context(), c, crash.Rules{}, StartPoint{Time: began}, mask)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -115,7 +115,7 @@ func TestUnstampedTakesWritesOfAnySize(t *testing.T) {
 	const stamped = "t1 a b\nt2 \nt3 c"
 	for cut := range len(stamped) {
 		var b strings.Builder
-		w := Unstamped(&b)
+		w := StripTimestamps(&b)
 		_, _ = io.WriteString(w, stamped[:cut])
 		if _, _ = io.WriteString(w, stamped[cut:]); b.String() != "a b\n\nc" {
 			t.Errorf("cut at %d: got %q; want the text without timestamps", cut, b.String())
@@ -185,7 +185,7 @@ func TestLogsAreSearchedBeforeTheyAreMasked(t *testing.T) {
 	}}
 
 	rules := crash.Rules{Patterns: []string{"^hunter2"}, Ignore: []string{"^probe ended"}}
-	m, err := Start(t.Context(), c, rules, Since{Time: began}, mask)
+	m, err := Start(t.Context(), c, rules, StartPoint{Time: began}, mask)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -18,9 +18,9 @@ type Snapshot struct {
 	epoch   time.Time
 }
 
-// SoFar returns a snapshot, or false if only [Monitor.Finish] can tell exits and read the logs.
+// Snapshot returns a snapshot, or false if only [Monitor.Finish] can tell exits and read the logs.
 // epoch is the zero of the run's clock.
-func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
+func (m *Monitor) Snapshot(epoch time.Time) (Snapshot, bool) {
 	if m.Events == nil || m.Stamped == nil || len(m.rules.Logs) > 0 {
 		return Snapshot{}, false
 	}
@@ -48,8 +48,8 @@ func (m *Monitor) SoFar(epoch time.Time) (Snapshot, bool) {
 // Count returns the number of exits and starts.
 func (s Snapshot) Count() int { return len(s.monitor.events) }
 
-// Down returns the nodes that have exited, and have not been started since.
-func (s Snapshot) Down() []harness.NodeID {
+// DownNodes returns the nodes that have exited, and have not been started since.
+func (s Snapshot) DownNodes() []harness.NodeID {
 	exited := map[harness.NodeID]bool{}
 	for _, e := range s.monitor.events {
 		if e.Type == crash.Exit || e.Type == crash.Start {

@@ -65,8 +65,8 @@ type Process struct {
 	Deleted       string // the id of the last process that has ended, or is ending, with its pod
 }
 
-// A Monitored cluster has sources of its own.
-type Monitored interface {
+// A SourceProvider cluster has sources of its own.
+type SourceProvider interface {
 	// Monitor returns the sources for one run. The cluster has been started.
 	Monitor() Sources
 }
@@ -81,7 +81,7 @@ func (m *Monitor) DumpThreads(ctx context.Context, n harness.NodeID) (string, er
 
 // SourcesOf returns the sources of any cluster.
 func SourcesOf(c harness.Cluster) (s Sources) {
-	if m, ok := c.(Monitored); ok {
+	if m, ok := c.(SourceProvider); ok {
 		return m.Monitor()
 	}
 	if l, ok := c.(harness.LogFetcher); ok {
@@ -100,8 +100,8 @@ func SourcesOf(c harness.Cluster) (s Sources) {
 	return s
 }
 
-// Unstamped returns a writer that takes the output of [Sources.Stamped], and drops the times.
-func Unstamped(w io.Writer) io.Writer { return &timestampStripper{to: w} }
+// StripTimestamps returns a writer that takes the output of [Sources.Stamped], and drops the times.
+func StripTimestamps(w io.Writer) io.Writer { return &timestampStripper{to: w} }
 
 type timestampStripper struct {
 	to     io.Writer

@@ -20,8 +20,8 @@ import (
 	"cartwheel/internal/fault/inject"
 )
 
-// World names this backend.
-const World = "ssh"
+// BackendName names this backend.
+const BackendName = "ssh"
 
 // A Service holds the commands that control the store on one host. Each may be empty.
 type Service struct {
@@ -56,7 +56,7 @@ type Cluster struct {
 
 	opts        Options
 	services    Services
-	survey      func() Survey // examines the hosts on the first call
+	survey      func() HostSurvey // examines the hosts on the first call
 	connections atomic.Pointer[hostConnections]
 }
 
@@ -93,8 +93,8 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	}
 
 	c := &Cluster{opts: o}
-	c.Use(nil)
-	c.survey = sync.OnceValue(c.surveyHosts)
+	c.SetServices(nil)
+	c.survey = sync.OnceValue(c.examineHosts)
 	c.links = inject.NewLinks(inject.Options{
 		Members: c.Nodes(),
 		Logger:  o.Logger,
@@ -105,16 +105,16 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// Use sets the commands of the store, or none if s is nil. Call it before all other methods but
-// Nodes and Address.
-func (c *Cluster) Use(s Services) {
+// SetServices sets the commands of the store, or none if s is nil. Call it before all other methods
+// but Nodes and Address.
+func (c *Cluster) SetServices(s Services) {
 	if c.services = s; s == nil {
 		c.services = func(harness.NodeID, map[harness.NodeID]string) Service { return Service{} }
 	}
 }
 
 // World is "ssh".
-func (c *Cluster) World() string { return World }
+func (c *Cluster) World() string { return BackendName }
 
 // Nodes lists the nodes in the order of [Options.Hosts].
 func (c *Cluster) Nodes() (all []harness.NodeID) {

@@ -37,7 +37,7 @@ func (l lab) test(k suite.Config) harness.Result {
 // of run-etcd.
 func (l lab) startCluster(prefix ...string) *ssh.Cluster {
 	c := l.reused
-	c.Use(func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
+	c.SetServices(func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
 		ip, _, _ := net.SplitHostPort(members[n])
 		return ssh.Service{
 			Find:  []string{"pgrep", "-x", "etcd"},
@@ -210,7 +210,7 @@ func testStoreExits(t *testing.T, l lab) {
 		t.Errorf("n2 was not restarted: %v", err)
 	}
 	l.on(0, "touch /run/repaired")
-	must(t, cluster(t, l.config).Survey().Err)
+	must(t, cluster(t, l.config).SurveyHosts().Err)
 }
 
 // A chain cannot be deleted while another rule jumps to it.
@@ -223,5 +223,5 @@ func testRulesLeft(t *testing.T, l lab) {
 		t.Error("the partition has outlived the run")
 	}
 	l.on(0, "iptables -t mangle -F MINE")
-	must(t, cluster(t, l.config).Survey().Err)
+	must(t, cluster(t, l.config).SurveyHosts().Err)
 }

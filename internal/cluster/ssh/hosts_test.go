@@ -328,7 +328,7 @@ func TestHosts(t *testing.T) {
 		}
 
 		l.expectInjected()
-		if err := cluster(t, l.config).Survey().Err; err == nil || !strings.Contains(err.Error(), "another run") {
+		if err := cluster(t, l.config).SurveyHosts().Err; err == nil || !strings.Contains(err.Error(), "another run") {
 			t.Errorf("a second run: got %v, want a refusal", err)
 		}
 
@@ -363,7 +363,7 @@ func TestHosts(t *testing.T) {
 		if err := c.Stop(t.Context()); err == nil {
 			t.Error("the faults that are left were not reported")
 		}
-		must(t, cluster(t, l.config).Survey().Err)
+		must(t, cluster(t, l.config).SurveyHosts().Err)
 	})
 
 	step("mistakes are refused", func(t *testing.T, l lab) {
@@ -372,7 +372,7 @@ func TestHosts(t *testing.T) {
 			"must print process ids": "echo etcd", "did not run": "no-such-command",
 		} {
 			c := cluster(t, l.config)
-			c.Use(func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
+			c.SetServices(func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
 				return ssh.Service{Find: strings.Fields(find)}
 			})
 			if err := c.Refuses("pause"); err == nil || !strings.Contains(err.Error(), want) {
@@ -382,7 +382,7 @@ func TestHosts(t *testing.T) {
 
 		strict := l.config + ".strict"
 		must(t, os.WriteFile(strict, []byte("HostKeyAlias unknown\nInclude "+l.config+"\n"), 0o600))
-		if err := cluster(t, strict).Survey().Err; err == nil ||
+		if err := cluster(t, strict).SurveyHosts().Err; err == nil ||
 			!strings.Contains(err.Error(), "Host key verification failed") {
 			t.Errorf("an unknown host key: got %v", err)
 		}

@@ -16,9 +16,9 @@ import (
 // surveyTimeout includes building the shaper and copying it to the hosts.
 const surveyTimeout = 5 * time.Minute
 
-// A Survey describes the hosts and the faults that they support. Making one does not disturb the
-// store, and leaves nothing on the hosts.
-type Survey struct {
+// A HostSurvey describes the hosts and the faults that they support. Making one does not disturb
+// the store, and leaves nothing on the hosts.
+type HostSurvey struct {
 	Err      error // why no run can start
 	Hosts    []Host
 	SSHPorts []int // TCP ports that no fault affects
@@ -28,7 +28,7 @@ type Survey struct {
 	rulesErr, shaperErr, clockErr error
 }
 
-// A Host is one machine of a [Survey].
+// A Host is one machine of a [HostSurvey].
 type Host struct {
 	Destination
 	Addresses []netip.Addr // network faults match these source addresses
@@ -36,8 +36,8 @@ type Host struct {
 	Service   Service
 }
 
-// Survey examines the hosts on the first call, and returns the same result afterwards.
-func (c *Cluster) Survey() Survey { return c.survey() }
+// SurveyHosts examines the hosts on the first call, and returns the same result afterwards.
+func (c *Cluster) SurveyHosts() HostSurvey { return c.survey() }
 
 // Refuses returns why the hosts do not support a kind of fault, or nil if they do.
 func (c *Cluster) Refuses(kind string) error {
@@ -63,13 +63,13 @@ func (c *Cluster) Refuses(kind string) error {
 	return nil
 }
 
-func (c *Cluster) surveyHosts() (s Survey) {
+func (c *Cluster) examineHosts() (s HostSurvey) {
 	ctx, cancel := context.WithTimeout(context.Background(), surveyTimeout)
 	defer cancel()
 
 	hc, err := c.connect(ctx)
 	if err != nil {
-		return Survey{Err: err}
+		return HostSurvey{Err: err}
 	}
 	// Report a lost connection, since it would make a supported fault look unsupported.
 	defer func() { s.Err = errors.Join(hc.forEachHost((*host).guardExitError), hc.disconnect()) }()

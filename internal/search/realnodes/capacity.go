@@ -26,7 +26,7 @@ const (
 // A machineCapacity decides how many clusters run at a time. It begins with one.
 type machineCapacity struct {
 	extraClusters int // than one
-	last          monitor.Machine
+	last          monitor.MachineUsage
 	measuredAt    time.Time
 	wait          int  // see roomWait
 	busy          bool // at the last measurement, see idleHalf
@@ -45,10 +45,10 @@ func (c *machineCapacity) clusterLimit() int {
 
 // hasMemory reports whether another cluster fitted at the last measurement, if there was one.
 func (c *machineCapacity) hasMemory() bool {
-	return c.last.Total == 0 || c.last.Available >= memoryRoom
+	return c.last.Total == 0 || c.last.AvailableBytes >= memoryRoom
 }
 
-func (c *machineCapacity) adjust(now monitor.Machine, most int) {
+func (c *machineCapacity) adjust(now monitor.MachineUsage, most int) {
 	before, starting := c.last, c.starting
 	c.starting = false
 	c.last = now
@@ -57,14 +57,14 @@ func (c *machineCapacity) adjust(now monitor.Machine, most int) {
 		return
 	}
 
-	short := idle < idleShort || now.Available < memoryRoom/2
+	short := idle < idleShort || now.AvailableBytes < memoryRoom/2
 	if short {
 		c.extraClusters = max(0, c.extraClusters-1)
 	}
 
 	c.busy = short || idle < idleHalf
 	switch {
-	case idle < idleRoom*(1-idle)/float64(1+c.extraClusters) || now.Available < memoryRoom:
+	case idle < idleRoom*(1-idle)/float64(1+c.extraClusters) || now.AvailableBytes < memoryRoom:
 		c.wait = roomWait
 	case starting:
 	case c.wait > 0:

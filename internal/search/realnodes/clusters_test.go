@@ -10,13 +10,13 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-func machineSample(idle, total, available uint64) monitor.Machine {
-	return monitor.Machine{Idle: idle, Total: total, Available: available}
+func machineSample(idle, total, available uint64) monitor.MachineUsage {
+	return monitor.MachineUsage{Idle: idle, Total: total, AvailableBytes: available}
 }
 
 func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 	var c machineCapacity
-	var now monitor.Machine
+	var now monitor.MachineUsage
 	for i, step := range []struct {
 		idle, gigabytes uint64
 		want            int
@@ -97,13 +97,13 @@ func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
 func TestRoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 	seen := newHistoryObserver(round{})
 	all := clusterPool{offer: testOffer(true), maxRounds: 1, busy: []*pooledCluster{{observer: seen}}}
-	all.capacity = machineCapacity{busy: true, last: monitor.Machine{Total: 1, Available: memoryRoom}}
+	all.capacity = machineCapacity{busy: true, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
 	before := all.hasRoom(1)
 	seen.waiting.Store(true)
 	if before || !all.hasRoom(1) || all.hasRoom(2) {
 		t.Errorf("room before the wait: %t, in it: %t, for a third: %t", before, all.hasRoom(1), all.hasRoom(2))
 	}
-	if all.capacity.last.Available--; all.hasRoom(1) {
+	if all.capacity.last.AvailableBytes--; all.hasRoom(1) {
 		t.Error("there is room without memory")
 	}
 }
