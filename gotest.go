@@ -131,12 +131,12 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	}
 	own, err := r.own()
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	if own != nil {
 		r.Workload = own.Name
 	}
-	run, err := engine.Prepare(ctx, engine.Test{
+	run, err := engine.PrepareRun(ctx, engine.Test{
 		Model: r.Promises, Workload: r.Workload, Nemesis: cmp.Or(r.Nemesis, engine.NoNemesis),
 		Seed: r.Seed, Rate: r.Rate, Time: cmp.Or(r.Time, 10*time.Second),
 		Pace: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
@@ -145,13 +145,13 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open),
 			Own: own,
 		},
-		Running: r.Cluster, Results: cmp.Or(r.Results, "results"),
+		ExternalCluster: r.Cluster, ResultsDir: cmp.Or(r.Results, "results"),
 	})
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	r.extend(run)
-	return run.On(ctx, r.Cluster, nil)
+	return run.ExecuteOn(ctx, r.Cluster, nil)
 }
 
 // TB is the part of *testing.T that [Test] uses.

@@ -75,18 +75,18 @@ func (j job) checkStartable(s target.Store) error {
 // execute does the run on its kind of cluster.
 func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 	switch {
-	case p.Env.Running != nil:
+	case p.Env.ExternalCluster != nil:
 		if p.job.attachesToPods() {
 			p.Options.FaultLimit = podsFaultLimit
 		}
-		if hosts, ok := p.Env.Running.(*ssh.Cluster); ok {
+		if hosts, ok := p.Env.ExternalCluster.(*ssh.Cluster); ok {
 			hosts.SetServices(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 		}
-		return p.runOnCluster(ctx, p.Env.Running, p.store.Prepare)
+		return p.runOnCluster(ctx, p.Env.ExternalCluster, p.store.Prepare)
 	case Simulated(p.Test.Cluster):
 		return p.simulate(ctx)
 	case p.Test.Cluster == WorldKubernetes: // only [job.run] can dispatch to Kubernetes
-		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
+		return engine.NotStartedResult(engine.Invalidf("%w", errNoKubernetes))
 	}
 	return p.runInDocker(ctx)
 }
@@ -131,22 +131,22 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
 	image, err := p.storeImage(ctx)
 	if err != nil {
-		return engine.Failed(secret.Error(err, p.Env.Secrets.Mask))
+		return engine.NotStartedResult(secret.Error(err, p.Env.Secrets.Mask))
 	}
 	if version := p.store.Pods.Version; version != nil {
 		if p.Options.Workload.Terms.Version, err = version(ctx, image); err != nil {
-			return engine.Failed(err)
+			return engine.NotStartedResult(err)
 		}
 	}
 
 	host, err := p.hostImage(ctx)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	if err := docker.CheckCapture(ctx, host, k.Capture, p.Nodes); errors.Is(err, docker.ErrFilter) {
-		return engine.Failed(engine.Invalidf("capture: %w", err))
+		return engine.NotStartedResult(engine.Invalidf("capture: %w", err))
 	} else if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 
 	pods := p.store.Pods.Options(p.Session)
@@ -159,12 +159,12 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 		}
 	}
 	if err := p.startOnOldVersion(ctx, &pods); err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 
 	cluster, err := docker.Pods(pods)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	if pods.Project != nil {
 		return p.runOnComposeProject(ctx, cluster)
@@ -177,7 +177,7 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 	k, h, o := p.Test, p.hooks, p.Options
 	if k.Image != "" || k.Overlay != "" && !p.job.built || p.job.keep {
-		return engine.Failed(engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
+		return engine.NotStartedResult(engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
 	}
 
 	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
@@ -189,7 +189,7 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 	o.Target, o.Started = reached, time.Now()
 	rec, err := sim.Play(ctx, fresh, o)
 	if rec == nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	if h.Packets != nil {
 		h.Packets(rec.Tally)

@@ -60,7 +60,7 @@ func (j job) arguments() []string {
 	if j.hasDefaultTarget() {
 		t.Target = ""
 	}
-	if t.Concurrency == usual.Concurrency(t) {
+	if t.Concurrency == usual.DefaultConcurrency(t) {
 		t.Concurrency = 0
 	}
 	if j.hasExternalNodes() || len(j.Compose) > 0 || t.Nodes == usual.Nodes {
@@ -70,13 +70,13 @@ func (j job) arguments() []string {
 	words := []string{"test"}
 	for _, o := range option.Table {
 		for _, value := range o.Values(&t) {
-			flag, field := o, o.InTest(&t)
+			flag, field := o, o.FieldInTest(&t)
 			if o.Field == "Settings" && usual.SettingFlags {
 				// A setting's own flag cannot express the zero value, which means "not set"; --set
 				// can.
 				name, given, _ := strings.Cut(value, "=")
-				if own, _ := option.Named(name); own.Setting && given != fmt.Sprint(own.InConfig(&Config{})) {
-					flag, field, value = own, own.InConfig(&Config{}), given
+				if own, _ := option.Lookup(name); own.Setting && given != fmt.Sprint(own.FieldInConfig(&Config{})) {
+					flag, field, value = own, own.FieldInConfig(&Config{}), given
 				}
 			}
 			words = append(words, flag.Arguments(value, field.Kind() == reflect.Bool)...)

@@ -103,7 +103,7 @@ func (k Config) toJob() job {
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
 	j.flagsErr = option.SetTest(&j.Test, &k)
 	for _, o := range option.Table {
-		if knob := o.InConfig(&k); o.Group == option.Reference && knob.IsValid() && !knob.IsZero() {
+		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
 		}
 	}

@@ -92,7 +92,7 @@ func (j job) reproductionRequirements() (all []string) {
 		all = append(all, j.Workload)
 	}
 
-	for name := range engine.Listed(j.Nemesis) {
+	for name := range engine.ParseNemesisList(j.Nemesis) {
 		if nemesis.IsScript(name) {
 			all = append(all, name)
 		}

@@ -65,15 +65,15 @@ func (j job) needsKubernetesDispatch() bool {
 func (j job) dispatchToKubernetes(ctx context.Context, h Hooks) (harness.Result, error) {
 	o, err := j.kubernetesOrder(ctx)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	play, ok := ctx.Value(kubernetesKey{}).(Kubernetes)
 	if !ok {
-		return engine.Failed(engine.Invalidf("%w", errNoKubernetes))
+		return engine.NotStartedResult(engine.Invalidf("%w", errNoKubernetes))
 	}
 	res, err := play(ctx, o, h)
 	if err != nil && res.Verdict == "" {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	return res, err
 }
@@ -99,7 +99,7 @@ func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	switch {
 	case j.Capture != "" || j.Image != "" || j.keep:
 		return refuse("--capture, --image and --keep are not for Kubernetes")
-	case j.UpgradeFrom != "" || engine.Scripts(j.Nemesis, "") != nil:
+	case j.UpgradeFrom != "" || engine.ScriptNemesis(j.Nemesis, "") != nil:
 		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
 	case j.hasDefaultTarget():
 		p, err := j.prepare(ctx, Hooks{})
@@ -147,6 +147,6 @@ func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 		o.Files = append(o.Files, word)
 	}
 
-	_, err = Nemesis(j.WithDefaults(engine.Info{}).Nemesis)
+	_, err = Nemesis(j.WithDefaults(engine.StoreInfo{}).Nemesis)
 	return o, err
 }

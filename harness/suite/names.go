@@ -46,12 +46,12 @@ func Workload(name string) (harness.Workload, error) { return reference.Workload
 const AllNemeses = engine.AllNemeses
 
 // Nemeses lists the kinds that Config.Nemesis is made of.
-func Nemeses() []string { return append([]string{engine.NoNemesis}, engine.Kinds()...) }
+func Nemeses() []string { return append([]string{engine.NoNemesis}, engine.FaultKinds()...) }
 
 // Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
 // faults, as in "partition=halves+bridge,kill=coordinator".
 func Nemesis(list string) (harness.Nemesis, error) {
-	return engine.Nemesis(list, "", schedule.Timing{})
+	return engine.ComposeNemeses(list, "", schedule.Timing{})
 }
 
 // Gaps lists what Config.Gaps may be, the default first.

@@ -108,7 +108,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 	}
 
 	connect := func() harness.Target {
-		a.Session.Shell = a.job.shell(a.Env.Running)
+		a.Session.Shell = a.job.shell(a.Env.ExternalCluster)
 		return a.Env.Store.Connect(a.Session)
 	}
 	if _, ok := connect().(harness.Quiescer); ok {
@@ -120,7 +120,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	reason, err := connect().(harness.Quiescer).Quiet(t.Context(), a.Env.Running)
+	reason, err := connect().(harness.Quiescer).Quiet(t.Context(), a.Env.ExternalCluster)
 	if reason != "n2: busy" || err != nil {
 		t.Errorf("got %q, %v; want \"n2: busy\"", reason, err)
 	}

@@ -19,7 +19,7 @@ import (
 func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, error) {
 	c, err := repro.Decode(file)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 
 	c.Test.Image = cmp.Or(r.Image, c.Test.Image)
@@ -28,7 +28,7 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 		j.Test = run.Test
 		j.Where = c.Test.Where
 		if err := j.checkFaults(ctx, run.Faults); err != nil {
-			return engine.Failed(err)
+			return engine.NotStartedResult(err)
 		}
 	}
 
@@ -87,7 +87,7 @@ func (j job) runCaseSequence(
 	if len(c.Earlier) == 0 {
 		p, err := prepare(c.Run)
 		if err != nil {
-			return engine.Failed(err)
+			return engine.NotStartedResult(err)
 		}
 		return p.execute(ctx)
 	}
@@ -104,7 +104,7 @@ func (j job) runCaseSequence(
 		repro.Discard(res)
 		p, err := prepare(r)
 		if err != nil {
-			return engine.Failed(err)
+			return engine.NotStartedResult(err)
 		}
 		res, err = rounds.run(ctx, p)
 		if err == nil && i < len(c.Earlier) && res.Verdict != harness.Valid && !res.Thin {

@@ -60,7 +60,7 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 	ctx = engine.WithMemo(ctx, memoFor(ctx, j.Test))
 	p, err := j.prepare(ctx, h)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	if limits.NoLoad {
 		p.Session.SkipsFirstWrite = true
@@ -108,7 +108,7 @@ func (r *Rounds) prepareCluster(p preparedJob, c harness.Cluster) {
 	}
 
 	for _, name := range r.Nemeses {
-		n, err := engine.Nemesis(name, p.Test.Dir, schedule.Timing{})
+		n, err := engine.ComposeNemeses(name, p.Test.Dir, schedule.Timing{})
 		if err != nil {
 			continue
 		}

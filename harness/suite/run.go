@@ -52,7 +52,7 @@ func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
 	}
 	p, err := j.prepare(ctx, h)
 	if err != nil {
-		return engine.Failed(err)
+		return engine.NotStartedResult(err)
 	}
 	return p.execute(ctx)
 }
@@ -96,15 +96,15 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	}
 
 	env := engine.Env{
-		Faults:   j.faults,
-		Secrets:  secrets,
-		Results:  j.results,
-		Keep:     j.keep,
-		Planned:  h.Planned,
-		Progress: h.Progress,
-		Journal:  h.Journal,
-		Logger:   h.Logger,
-		Note:     h.Note,
+		Faults:      j.faults,
+		Secrets:     secrets,
+		ResultsDir:  j.results,
+		KeepCluster: j.keep,
+		OnPlanned:   h.Planned,
+		Progress:    h.Progress,
+		Journal:     h.Journal,
+		Logger:      h.Logger,
+		Note:        h.Note,
 		Command: func(t engine.Test) string {
 			return job{Test: t, Made: j.Made, program: j.program}.commandLine()
 		},
@@ -118,15 +118,15 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	if err != nil {
 		return p, err
 	}
-	if env.Running, err = j.attachCluster(ctx, store, h.Logger); err != nil {
+	if env.ExternalCluster, err = j.attachCluster(ctx, store, h.Logger); err != nil {
 		return p, err
 	}
 	if j.needsTrialStart(store) {
 		j.Schedule = "" // it is read after the trial, which may rename the nodes
 	}
 
-	run, err := engine.Prepare(ctx, j.Test, env)
-	if env.Running == nil {
+	run, err := engine.PrepareRun(ctx, j.Test, env)
+	if env.ExternalCluster == nil {
 		err = errors.Join(j.checkStartable(store), err)
 	}
 	if err != nil {
@@ -136,7 +136,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	started(run)
 	p = preparedJob{Run: run, job: j, store: store, hooks: h}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
-		terms.Settings, run.Env.Pages = p.storedSettings(terms.Settings), p.writeStorePage
+		terms.Settings, run.Env.WriteExtraFiles = p.storedSettings(terms.Settings), p.writeStorePage
 	}
 	return p, nil
 }
@@ -181,6 +181,6 @@ func StoredWorkload(ctx context.Context, path, workload string) func(harness.Pla
 		case name == "":
 			return harness.Workload{}, engine.Invalidf("no plan is stored beside the history: name its workload")
 		}
-		return store.Stored(name, p)
+		return store.WorkloadForStoredRun(name, p)
 	}
 }

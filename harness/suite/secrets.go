@@ -60,7 +60,7 @@ var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 // withSecretReferences moves the secrets of the job into the set, and leaves references in their
 // place.
 func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, error) {
-	if !j.storeKind().Info().Secrets { // for the reference store, "pw" is a quorum
+	if !j.storeKind().Info().MayHaveSecrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}
 

@@ -21,7 +21,7 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 
 	p.Session.Shell = p.job.shell(c)
 	p.rounds.prepareCluster(p, c)
-	return p.On(ctx, c, prepare)
+	return p.ExecuteOn(ctx, c, prepare)
 }
 
 func (j job) shell(c harness.Cluster) target.Shell {

@@ -34,7 +34,7 @@ func (j job) storeLocation() harness.Where {
 			return login.IsFile(name) && !filepath.IsAbs(path)
 		})
 
-	if engine.Scripts(j.Nemesis, "") != nil {
+	if engine.ScriptNemesis(j.Nemesis, "") != nil {
 		w.Dir = cmp.Or(j.Dir, workingDir())
 	}
 
@@ -42,7 +42,7 @@ func (j job) storeLocation() harness.Where {
 	case j.hasDefaultTarget():
 		w.Target = ""
 	case j.Client != "" || j.hasWorkloadProgram() || local ||
-		j.isFileTarget() && !filepath.IsAbs(j.RelativeTo(workingDir()).Target):
+		j.isFileTarget() && !filepath.IsAbs(j.WithRelativePaths(workingDir()).Target):
 		w.Dir = cmp.Or(j.Dir, workingDir())
 	}
 	return w
@@ -100,7 +100,7 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 
 // canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
 func canSimulate(p harness.Plan) bool {
-	return storeKindOfPlan(p).Info().Simulated && !engine.Test{Nemesis: p.Nemesis}.Does(harness.NeedsRealNodes) &&
+	return storeKindOfPlan(p).Info().CanSimulate && !engine.Test{Nemesis: p.Nemesis}.MayHaveEffect(harness.NeedsRealNodes) &&
 		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool { return f.Does(harness.NeedsRealNodes) })
 }
 
@@ -142,7 +142,7 @@ func (j job) locateFiles(dir string) (job, error) {
 	}
 
 	current, original := j, j
-	current.Test, original.Dir = j.RelativeTo(dir), dir
+	current.Test, original.Dir = j.WithRelativePaths(dir), dir
 	err := current.checkFilesExist()
 	switch {
 	case (err != nil || current.needsFileOf(dir)) && original.checkFilesExist() == nil:
@@ -212,7 +212,7 @@ func (j job) checkFilesExist() error {
 		errs = append(errs, err)
 	}
 
-	if scripts := engine.Scripts(j.Nemesis, j.Dir); scripts != nil {
+	if scripts := engine.ScriptNemesis(j.Nemesis, j.Dir); scripts != nil {
 		errs = append(errs, scripts.Find())
 	}
 	if j.Client != "" {

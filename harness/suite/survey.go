@@ -96,7 +96,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 	o.Store, o.Arguments = strings.Join(j.Attach, ","), hidden.arguments()[1:]
 	j.Workload = o.Workloads[0]
 	if j.needsKubernetesDispatch() { // only the pod that runs the test can ask the cluster
-		for kind, names := range engine.Listed(j.Nemesis) {
+		for kind, names := range engine.ParseNemesisList(j.Nemesis) {
 			o.Faults = append(o.Faults, FaultChoice{kind, names, names != nil})
 		}
 		return o, nil
@@ -248,11 +248,11 @@ func (s *faultSurveyor) Check(c harness.Cluster) error {
 
 	list := s.Test.Nemesis
 	if list == AllNemeses {
-		list = strings.Join(engine.Kinds(), ",")
+		list = strings.Join(engine.FaultKinds(), ",")
 	}
 
 	kinds := nemesis.Kinds()
-	for kind, names := range engine.Listed(list) {
+	for kind, names := range engine.ParseNemesisList(list) {
 		i := slices.IndexFunc(kinds, func(k nemesis.Kind) bool { return k.Name == kind })
 		if names != nil || i < 0 {
 			s.offer.Faults = append(s.offer.Faults, FaultChoice{kind, names, names != nil})
@@ -301,7 +301,7 @@ func (s *faultSurveyor) supportedFaults(k nemesis.Kind, c harness.Cluster) (name
 		}
 		if t := s.Test; f.Role != nil {
 			t.Nemesis = fmt.Sprintf("%s=%s", k.Name, m.Name)
-			if _, err := engine.Prepare(s.ctx, t, s.Env); err != nil {
+			if _, err := engine.PrepareRun(s.ctx, t, s.Env); err != nil {
 				continue
 			}
 		}

@@ -36,7 +36,7 @@ func TestSeedsCoverEveryKindOfFault(t *testing.T) {
 		if err != nil {
 			t.Fatalf("seed %d: %v", seed, err)
 		}
-		for kind := range engine.Listed(list) {
+		for kind := range engine.ParseNemesisList(list) {
 			seen[kind]++
 		}
 	}

@@ -10,10 +10,10 @@ import (
 const DefaultKeepData = "64MB"
 
 // monitorOptions returns what a run of the test observes and keeps of a store.
-func (t Test) monitorOptions(s Info) (*monitor.Options, error) {
+func (t Test) monitorOptions(s StoreInfo) (*monitor.Options, error) {
 	var p Problems
 	t.Crashes.Check(func(_ string, err error) { p = append(p, err) })
 	size, ok := ParseSize(cmp.Or(t.KeepData, DefaultKeepData))
-	p.Need(ok, "--keep-data %q: a size such as 500KB, 64MB or 2GB, or 0", t.KeepData)
-	return &monitor.Options{Rules: s.Crashes.Plus(t.Crashes), KeepData: size}, p.Err()
+	p.Require(ok, "--keep-data %q: a size such as 500KB, 64MB or 2GB, or 0", t.KeepData)
+	return &monitor.Options{Rules: s.CrashRules.Plus(t.Crashes), KeepData: size}, p.Err()
 }

@@ -19,24 +19,24 @@ const (
 	AllNemeses = "all" // every kind that the cluster and the store support
 )
 
-// Kinds lists the kinds of faults.
-func Kinds() (names []string) {
+// FaultKinds lists the kinds of faults.
+func FaultKinds() (names []string) {
 	for _, k := range nemesis.Kinds() {
 		names = append(names, k.Name)
 	}
 	return names
 }
 
-// Nemesis composes the nemeses of a comma-separated list. A kind may be followed by names of its
-// faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
-func Nemesis(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
+// ComposeNemeses composes the nemeses of a comma-separated list. A kind may be followed by names of
+// its faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
+func ComposeNemeses(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
 	return timedNemesis(list, dir, func(string) schedule.Timing { return timing })
 }
 
 // buildNemesis returns the nemesis of a test. events are those of the target file.
 func (t Test) buildNemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
-	if !t.TakesTurns() {
-		return Nemesis(t.Nemesis, t.Dir, t.faultTiming(terms))
+	if !t.HasSequentialFaults() {
+		return ComposeNemeses(t.Nemesis, t.Dir, t.faultTiming(terms))
 	}
 	turns := t.turnPlanner(terms, events)
 	n, err := timedNemesis(t.Nemesis, t.Dir, turns.Timing)
@@ -57,8 +57,8 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 	}
 
 	seen := make(map[string]bool)
-	for name, faults := range Listed(list) {
-		i := slices.Index(Kinds(), name)
+	for name, faults := range ParseNemesisList(list) {
+		i := slices.Index(FaultKinds(), name)
 		switch {
 		case nemesis.IsScript(name) && !seen[name]:
 		case name == AllNemeses:
@@ -67,7 +67,7 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 				list, AllNemeses)
 		case i < 0 && name != NoNemesis && !seen[name]:
 			return nil, Invalidf("there is no nemesis %q, only %s, %s, %s, or a script such as "+
-				"./fault.sh", name, NoNemesis, strings.Join(Kinds(), ", "), AllNemeses)
+				"./fault.sh", name, NoNemesis, strings.Join(FaultKinds(), ", "), AllNemeses)
 		case faults != nil && (i < 0 || slices.Contains(faults, "")):
 			return nil, Invalidf("nemesis %q: expected no \"=\", or a kind and its faults, as in kill=one+all", name)
 		case seen[name]:
@@ -78,7 +78,7 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 		seen[name] = true
 	}
 
-	if scripts := Scripts(list, dir); scripts != nil {
+	if scripts := ScriptNemesis(list, dir); scripts != nil {
 		if err := scripts.Find(); err != nil {
 			return nil, Invalidf("%w", err)
 		}
@@ -90,9 +90,9 @@ func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (h
 	return nemesis.Compose(parts...), nil
 }
 
-// Listed yields the kinds in a list of nemeses, each with the faults to which it is limited, if
-// any.
-func Listed(list string) iter.Seq2[string, []string] {
+// ParseNemesisList yields the kinds in a list of nemeses, each with the faults to which it is
+// limited, if any.
+func ParseNemesisList(list string) iter.Seq2[string, []string] {
 	return func(yield func(string, []string) bool) {
 		for part := range strings.SplitSeq(list, ",") {
 			name, which, limited := strings.Cut(strings.TrimSpace(part), "=")
@@ -107,9 +107,9 @@ func Listed(list string) iter.Seq2[string, []string] {
 	}
 }
 
-// Includes reports whether a list of nemeses includes a kind.
-func Includes(list, kind string) bool {
-	for name := range Listed(list) {
+// ListsFaultKind reports whether a list of nemeses includes a kind.
+func ListsFaultKind(list, kind string) bool {
+	for name := range ParseNemesisList(list) {
 		if name == kind || name == AllNemeses {
 			return true
 		}
@@ -185,27 +185,27 @@ func (t Test) readSchedule(nodes []harness.NodeID) (faults []harness.Fault, list
 	for _, f := range faults {
 		switch {
 		case f.Kind == nemesis.ScriptKind:
-			if list == AllNemeses || !Includes(list, f.Name) {
+			if list == AllNemeses || !ListsFaultKind(list, f.Name) {
 				return nil, NoNemesis, Invalidf("%s: fault %s runs the script %q: name it in "+
 					"--nemesis to allow that", t.Schedule, f.ID, f.Name)
 			}
-		case !slices.Contains(Kinds(), f.Kind):
+		case !slices.Contains(FaultKinds(), f.Kind):
 			return nil, NoNemesis, Invalidf("%s: fault %s: there is no kind %q, only %s",
-				t.Schedule, f.ID, f.Kind, strings.Join(Kinds(), ", "))
+				t.Schedule, f.ID, f.Kind, strings.Join(FaultKinds(), ", "))
 		case list == NoNemesis:
 			list = f.Kind
-		case !Includes(list, f.Kind):
+		case !ListsFaultKind(list, f.Kind):
 			list += "," + f.Kind
 		}
 	}
 	return append([]harness.Fault{}, faults...), list, nil // non-nil: nil would mean random faults
 }
 
-// Scripts returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
+// ScriptNemesis returns the nemesis for the scripts in a list of nemeses, or nil if there are none.
 // Their paths are relative to dir.
-func Scripts(list, dir string) *nemesis.Script {
+func ScriptNemesis(list, dir string) *nemesis.Script {
 	programs := make(map[string][]string)
-	for name, faults := range Listed(list) {
+	for name, faults := range ParseNemesisList(list) {
 		if nemesis.IsScript(name) {
 			programs[name] = faults
 		}
@@ -216,14 +216,14 @@ func Scripts(list, dir string) *nemesis.Script {
 	return &nemesis.Script{Programs: programs, Dir: dir}
 }
 
-// Does reports whether the test's nemeses may inject a fault with any of the effects.
-func (t Test) Does(effects harness.Effect) bool {
+// MayHaveEffect reports whether the test's nemeses may inject a fault with any of the effects.
+func (t Test) MayHaveEffect(effects harness.Effect) bool {
 	list := t.Nemesis
 	if list == AllNemeses {
-		list = strings.Join(Kinds(), ",")
+		list = strings.Join(FaultKinds(), ",")
 	}
 
-	for kind, names := range Listed(list) {
+	for kind, names := range ParseNemesisList(list) {
 		if nemesis.IsScript(kind) {
 			kind = nemesis.ScriptKind
 		}

@@ -18,8 +18,10 @@ const (
 	OverlapWindows = "windows" // they take turns, and further faults are aimed at moving data
 )
 
-// TakesTurns reports whether the kinds of fault come one after another.
-func (t Test) TakesTurns() bool { return t.Overlap == OverlapNone || t.Overlap == OverlapWindows }
+// HasSequentialFaults reports whether the kinds of fault come one after another.
+func (t Test) HasSequentialFaults() bool {
+	return t.Overlap == OverlapNone || t.Overlap == OverlapWindows
+}
 
 // turnPlanner returns the planner of a test that takes turns. events are those of the target file.
 func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis.Turns {
@@ -30,7 +32,7 @@ func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis
 		Events:  slices.Sorted(maps.Keys(events)),
 		Outage:  uptime.OutageTime(terms.Pace),
 		Nodes:   t.Nodes,
-		Changes: t.Does(harness.ChangesMembers),
+		Changes: t.MayHaveEffect(harness.ChangesMembers),
 	}
 
 	claim, _ := uptime.Parse(terms.Availability) // the store has reported errors
@@ -55,7 +57,7 @@ func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full
 	const ends = 3 * time.Second // before the first turn and after the last
 	kinds, turns := strings.Split(t.nemesesWithUpgrade(), ","), t.turnPlanner(terms, events)
 	if t.Nemesis == AllNemeses {
-		kinds = Kinds()
+		kinds = FaultKinds()
 	}
 	for _, kind := range kinds {
 		full += turns.Length(kind)

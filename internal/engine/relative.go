@@ -5,9 +5,9 @@ import (
 	"slices"
 )
 
-// RelativeTo returns the test with the absolute paths below dir made relative, so that they name
-// the files of any checkout.
-func (t Test) RelativeTo(dir string) Test {
+// WithRelativePaths returns the test with the absolute paths below dir made relative, so that they
+// name the files of any checkout.
+func (t Test) WithRelativePaths(dir string) Test {
 	below, err := regexp.Compile(`(^|[\s'"=])` + regexp.QuoteMeta(dir) + `(/|$)`)
 	if dir == "" || err != nil {
 		return t

@@ -19,23 +19,23 @@ import (
 
 // Env holds the parts of a run that cannot be serialized in a [Test]. Only Store is required.
 type Env struct {
-	Store   Store
-	Running harness.Cluster // externally managed nodes
-	Faults  []harness.Fault // if not nil, they replace the test's own
-	Secrets secret.Set      // are masked in all output
-	Results string          // folder for results; empty: nothing is written
-	Keep    bool            // leave the cluster running
+	Store           Store
+	ExternalCluster harness.Cluster // externally managed nodes
+	Faults          []harness.Fault // if not nil, they replace the test's own
+	Secrets         secret.Set      // are masked in all output
+	ResultsDir      string          // folder for results; empty: nothing is written
+	KeepCluster     bool            // leave the cluster running
 
 	// Command returns the command line that repeats a test.
 	Command func(Test) string
-	// Pages writes extra files into a run's folder before its report is written.
-	Pages func(dir string, res harness.Result) error
+	// WriteExtraFiles writes extra files into a run's folder before its report is written.
+	WriteExtraFiles func(dir string, res harness.Result) error
 
-	Planned  func(p harness.Plan, dir string) // see [runner.Options], also for the next three
-	Progress func(runner.Progress)
-	Journal  io.Writer
-	Logger   *slog.Logger
-	Note     func(text string) // reports what happens before the load
+	OnPlanned func(p harness.Plan, dir string) // see [runner.Options], also for the next three
+	Progress  func(runner.Progress)
+	Journal   io.Writer
+	Logger    *slog.Logger
+	Note      func(text string) // reports what happens before the load
 }
 
 // A Run is a test that has been validated, and lacks only its cluster.
@@ -55,26 +55,26 @@ type Run struct {
 // restMax is the longest [harness.Workload.Rest] for which the default load is prolonged.
 const restMax = 5 * time.Minute
 
-// Prepare checks a test and derives its run. It starts no node. All problems are reported at once,
-// as [ErrInvalid].
-func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
+// PrepareRun checks a test and derives its run. It starts no node. All problems are reported at
+// once, as [ErrInvalid].
+func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	info, chosenTime := env.Store.Info(), t.Time
 	var nodes []harness.NodeID
-	if env.Running != nil {
-		nodes = env.Running.Nodes()
-		info.Nodes, info.Layout = len(nodes), harness.LayoutOf(env.Running)
+	if env.ExternalCluster != nil {
+		nodes = env.ExternalCluster.Nodes()
+		info.Nodes, info.Layout = len(nodes), harness.LayoutOf(env.ExternalCluster)
 	}
 
 	t = t.WithDefaults(info)
 	validationErr := t.validate(info, len(nodes))
-	if env.Running == nil {
+	if env.ExternalCluster == nil {
 		nodes = info.Layout.NodesOr(NodeNames(max(1, t.Nodes)))
 	}
 
 	addresses := make(map[harness.NodeID]string, len(nodes))
 	for _, n := range info.Layout.ClientNodes(nodes) {
-		if addresses[n] = ""; env.Running != nil {
-			addresses[n] = env.Running.Address(n)
+		if addresses[n] = ""; env.ExternalCluster != nil {
+			addresses[n] = env.ExternalCluster.Address(n)
 		}
 	}
 
@@ -84,13 +84,13 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 	}
 
 	faults, pace := env.Faults, w.Terms.Pace
-	events := info.Crashes.Events
-	if env.Running != nil { // their logs cannot be followed
+	events := info.CrashRules.Events
+	if env.ExternalCluster != nil { // their logs cannot be followed
 		events = nil
 	}
 
 	var full, least time.Duration
-	if t.TakesTurns() {
+	if t.HasSequentialFaults() {
 		full, least = t.timesForTurns(w.Terms, events)
 	}
 	if chosenTime == 0 {
@@ -160,8 +160,8 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		OpTimeout:     pace.Timeout,
 		ConvergeLimit: pace.Settle,
 		Recovery:      info.Recovery,
-		Dir:           env.Results,
-		Keep:          env.Keep,
+		Dir:           env.ResultsDir,
+		Keep:          env.KeepCluster,
 		Mask:          env.Secrets.Mask,
 		Planned:       log.captureRunDir(r.onPlanned),
 		ReportBatches: r.writeReports,
@@ -169,7 +169,7 @@ func Prepare(ctx context.Context, t Test, env Env) (*Run, error) {
 		Journal:       env.Journal,
 		Logger:        env.Logger,
 	}
-	if t.Does(harness.RunsTask | harness.ChangesMembers) {
+	if t.MayHaveEffect(harness.RunsTask | harness.ChangesMembers) {
 		r.Options.FaultLimit = commandTimeout(pace)
 	}
 	if env.Command != nil {
@@ -201,14 +201,14 @@ func (r *Run) onPlanned(p harness.Plan, dir string) {
 			r.Notef("the test was not saved: %v", err)
 		}
 	}
-	if r.Env.Planned != nil {
-		r.Env.Planned(p, dir)
+	if r.Env.OnPlanned != nil {
+		r.Env.OnPlanned(p, dir)
 	}
 }
 
 func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (err error) {
-	if r.Env.Pages != nil {
-		err = r.Env.Pages(dir, res)
+	if r.Env.WriteExtraFiles != nil {
+		err = r.Env.WriteExtraFiles(dir, res)
 	}
 	return errors.Join(err, maskLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
 }
@@ -229,19 +229,19 @@ const (
 	previewInterval = 5 * time.Second
 )
 
-// On executes the run on a cluster in real time. If its nodes lack a table or bucket, the error
-// names the commands in prepare.
-func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
+// ExecuteOn executes the run on a cluster in real time. If its nodes lack a table or bucket, the
+// error names the commands in prepare.
+func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	o, session := r.Options, r.Session
 	if err := errors.Join(checkScheduleSupported(c, o.Schedule), checkLocalReads(c, session.Terms)); err != nil {
-		return Failed(err)
+		return NotStartedResult(err)
 	}
 	running, giveUp := context.WithCancel(ctx)
 	defer giveUp()
 
 	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, setupCommands: prepare}
 	waiter.loginSettings = r.Env.Store.Info().LoginSettings
-	waiter.startedNodes = r.Env.Running == nil
+	waiter.startedNodes = r.Env.ExternalCluster == nil
 	if r.CreateSchema != nil {
 		waiter.runSetup = func() error {
 			ctx, cancel := context.WithTimeout(running, o.StartLimit)
@@ -273,8 +273,8 @@ func (r *Run) On(ctx context.Context, c harness.Cluster, prepare []string) (harn
 	return res, err
 }
 
-// Failed returns the result of a run that did not start.
-func Failed(err error) (harness.Result, error) {
+// NotStartedResult returns the result of a run that did not start.
+func NotStartedResult(err error) (harness.Result, error) {
 	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 }
 

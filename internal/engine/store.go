@@ -12,50 +12,50 @@ import (
 // A Store is a system under test. It brings everything that depends on the system: its settings,
 // its workloads with their checkers, and its clients.
 type Store interface {
-	Info() Info
+	Info() StoreInfo
 	// Workload returns the workload of a test, with the test's settings applied and the store's
 	// times in its Terms. It refuses settings that the store lacks. nodes has the address of each
 	// node that serves clients; it is empty for one that has not been started.
 	Workload(ctx context.Context, t Test, nodes map[harness.NodeID]string) (harness.Workload, error)
 	// Connect returns the target through which one run reaches the nodes.
 	Connect(Session) harness.Target
-	// Stored returns the workload whose checkers check a stored run again.
-	Stored(workload string, p harness.Plan) (harness.Workload, error)
+	// WorkloadForStoredRun returns the workload whose checkers check a stored run again.
+	WorkloadForStoredRun(workload string, p harness.Plan) (harness.Workload, error)
 	// IsProgram reports whether the name of a workload is a command.
 	IsProgram(workload string) bool
 }
 
-// Info holds the static properties of a store. Generic code takes its policies from here, and does
-// not infer them from other fields.
-type Info struct {
+// StoreInfo holds the static properties of a store. Generic code takes its policies from here, and
+// does not infer them from other fields.
+type StoreInfo struct {
 	Name     string
 	Workload string         // the default
 	Nodes    int            // default size of a cluster
-	Least    int            // smallest size of a cluster
+	NodesMin int            // smallest size of a cluster
 	Replicas int            // of each key; 0: unknown
 	Layout   harness.Layout // of the nodes that a run starts
-	// Clients returns the minimum default number of clients for a workload; optional.
-	Clients func(workload string) int
+	// ClientsMin returns the minimum default number of clients for a workload; optional.
+	ClientsMin func(workload string) int
 	// Workloads returns the names of the workloads that a search tries.
 	Workloads func() []string
 
 	LoginSettings []string // the settings that may explain a refused login
 
-	Crashes crash.Rules // what its logs say beyond the built-in patterns
+	CrashRules crash.Rules // what its logs say beyond the built-in patterns
 
-	Recovery     runner.Recovery
-	Simulated    bool // its runs can be repeated in simulation
-	FromSource   bool // its image is built from this checkout, and its versions are git revisions
-	Secrets      bool // its settings and commands may contain secrets
-	SettingFlags bool // some of its settings have their own flags, see package option
+	Recovery       runner.Recovery
+	CanSimulate    bool // its runs can be repeated in simulation
+	FromSource     bool // its image is built from this checkout, and its versions are git revisions
+	MayHaveSecrets bool // its settings and commands may contain secrets
+	SettingFlags   bool // some of its settings have their own flags, see package option
 }
 
-// Concurrency returns the default number of clients of a test.
-func (s Info) Concurrency(t Test) int {
-	if s.Clients == nil {
+// DefaultConcurrency returns the default number of clients of a test.
+func (s StoreInfo) DefaultConcurrency(t Test) int {
+	if s.ClientsMin == nil {
 		return 2 * t.Nodes
 	}
-	return max(2*t.Nodes, s.Clients(t.Workload))
+	return max(2*t.Nodes, s.ClientsMin(t.Workload))
 }
 
 // A Session holds what a store needs to know about one run.

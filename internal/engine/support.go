@@ -15,7 +15,7 @@ func checkFaultRoles(s Store, terms harness.Terms, list string, schedule []harne
 	all := []string{harness.Coordinator, harness.PreferenceList, harness.Replicas, harness.HintHolder}
 	type roleUse struct{ kind, role string }
 	var uses []roleUse
-	for kind, names := range Listed(list) {
+	for kind, names := range ParseNemesisList(list) {
 		for _, name := range names {
 			if (name == harness.Leader || slices.Contains(all, name)) && schedule == nil {
 				uses = append(uses, roleUse{kind, name})

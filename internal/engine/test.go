@@ -51,7 +51,7 @@ type Test struct {
 	ValueSize   string `json:"value_size,omitempty"`
 	UnusualKeys bool   `json:"unusual_keys,omitempty"`
 
-	Nemesis  string `json:"nemesis,omitempty"`  // see [Nemesis]; default "partition"
+	Nemesis  string `json:"nemesis,omitempty"`  // see [ComposeNemeses]; default "partition"
 	Gaps     string `json:"gaps,omitempty"`     // see [schedule.Gaps]
 	Overlap  string `json:"overlap,omitempty"`  // see [OverlapRandom]
 	Schedule string `json:"schedule,omitempty"` // file of faults to replay
@@ -84,22 +84,22 @@ func Invalidf(format string, args ...any) error {
 }
 
 // WithDefaults returns the test with the defaults for a store.
-func (t Test) WithDefaults(s Info) Test {
+func (t Test) WithDefaults(s StoreInfo) Test {
 	t.Workload = cmp.Or(t.Workload, s.Workload)
 	t.Name = cmp.Or(t.Name, t.Workload)
 	t.Nemesis = cmp.Or(t.Nemesis, "partition")
 	t.Cluster = cmp.Or(t.Cluster, "docker")
 	t.Time = cmp.Or(t.Time, 30*time.Second)
 	t.Nodes = cmp.Or(t.Nodes, s.Nodes)
-	t.Concurrency = cmp.Or(t.Concurrency, s.Concurrency(t))
+	t.Concurrency = cmp.Or(t.Concurrency, s.DefaultConcurrency(t))
 	return t
 }
 
 // Problems collects what is wrong with a test, so that a user sees all of it at once.
 type Problems []error
 
-// Need adds a problem unless ok.
-func (p *Problems) Need(ok bool, format string, args ...any) {
+// Require adds a problem unless ok.
+func (p *Problems) Require(ok bool, format string, args ...any) {
 	if !ok {
 		*p = append(*p, fmt.Errorf(format, args...))
 	}
@@ -115,30 +115,30 @@ func (p Problems) Err() error {
 
 // validate checks the numeric fields of a test whose defaults are filled in. Names are checked
 // where they are looked up.
-func (t Test) validate(s Info, running int) error {
+func (t Test) validate(s StoreInfo, running int) error {
 	var p Problems
-	p.Need(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s",
+	p.Require(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s",
 		t.Gaps, strings.Join(schedule.Gaps(), ", "))
-	p.Need(t.Overlap == "" || t.Overlap == OverlapRandom || t.TakesTurns(), "--overlap %q: want %s, %s or %s",
+	p.Require(t.Overlap == "" || t.Overlap == OverlapRandom || t.HasSequentialFaults(), "--overlap %q: want %s, %s or %s",
 		t.Overlap, OverlapRandom, OverlapNone, OverlapWindows)
-	p.Need(!t.TakesTurns() || s.Recovery == runner.Observed, "--overlap %s is for third-party stores", t.Overlap)
-	p.Need(t.Time > 0, "time %v: must be positive", t.Time)
-	p.Need(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
-	p.Need(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)
-	p.Need(t.FaultsUntil >= 0, "--faults-until %v: must be positive", t.FaultsUntil)
-	p.Need(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
-	p.Need(t.Nodes >= max(1, s.Least), "--nodes %d: the store needs at least %d", t.Nodes, max(1, s.Least))
-	p.Need(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
+	p.Require(!t.HasSequentialFaults() || s.Recovery == runner.Observed, "--overlap %s is for third-party stores", t.Overlap)
+	p.Require(t.Time > 0, "time %v: must be positive", t.Time)
+	p.Require(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)
+	p.Require(t.GapTime >= 0, "--gap-time %v: must be positive", t.GapTime)
+	p.Require(t.FaultsUntil >= 0, "--faults-until %v: must be positive", t.FaultsUntil)
+	p.Require(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
+	p.Require(t.Nodes >= max(1, s.NodesMin), "--nodes %d: the store needs at least %d", t.Nodes, max(1, s.NodesMin))
+	p.Require(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
 	for _, f := range TimeFlags(&t.Pace) {
-		p.Need(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
+		p.Require(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
 
-	p.Need(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
-	p.Need(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
-	p.Need(t.Capture == "" || !harness.Simulated(t.Cluster),
+	p.Require(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
+	p.Require(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
+	p.Require(t.Capture == "" || !harness.Simulated(t.Cluster),
 		"capture: a simulation has no packets. Omit --capture and read the messages in the run's "+
 			"trace.jsonl, or use --cluster docker")
-	p.Need(t.Image == "" || t.Overlay == "",
+	p.Require(t.Image == "" || t.Overlay == "",
 		"--image and --overlay cannot be combined: the overlay would have no effect")
 	return p.Err()
 }
@@ -187,7 +187,7 @@ func Load(dir string) (t Test, err error) {
 // needs it to restart nodes.
 func (t Test) nemesesWithUpgrade() string {
 	switch {
-	case t.UpgradeFrom == "" || Includes(t.Nemesis, nemesis.KillKind):
+	case t.UpgradeFrom == "" || ListsFaultKind(t.Nemesis, nemesis.KillKind):
 		return t.Nemesis
 	case t.Nemesis == NoNemesis:
 		return "kill=upgrade"

@@ -20,9 +20,9 @@ const (
 func (t Test) Traffic() (harness.Traffic, error) {
 	var p Problems
 	size, ok := ParseSize(cmp.Or(t.ValueSize, "0"))
-	p.Need(ok && size <= ValueMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
-	p.Need(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
-	p.Need(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
+	p.Require(ok && size <= ValueMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
+	p.Require(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
+	p.Require(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
 	return harness.Traffic{
 		Writes: t.Writes, Keys: t.Keys, ValueBytes: int(size), UnusualKeys: t.UnusualKeys,
 	}, p.Err()
@@ -32,13 +32,13 @@ func (t Test) Traffic() (harness.Traffic, error) {
 func (t Test) checkTrafficFlags(w harness.Workload) error {
 	var p Problems
 	need := func(flag string, given bool) {
-		p.Need(!given || slices.Contains(w.Adjustable, flag), "--%s: the workload %s of this store does not take it",
+		p.Require(!given || slices.Contains(w.Adjustable, flag), "--%s: the workload %s of this store does not take it",
 			flag, t.Workload)
 	}
 	need(harness.AdjustWrites, t.Writes != 0)
 	need(harness.AdjustKeys, t.Keys != 0)
 	need(harness.AdjustValueSize, t.ValueSize != "")
-	p.Need(!t.UnusualKeys || w.Terms.Promise != "", "--unusual-keys is for third-party stores")
+	p.Require(!t.UnusualKeys || w.Terms.Promise != "", "--unusual-keys is for third-party stores")
 	return p.Err()
 }
 

@@ -14,7 +14,7 @@ import (
 // addBugFlags adds the flags that choose a bug for the store.
 func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 	f.StringVar(&b.Mutant, "mutant", "", mutantUsage)
-	overlay, _ := option.Named("overlay")
+	overlay, _ := option.Lookup("overlay")
 	f.StringVar(&b.Overlay, overlay.Name, "", overlay.Usage)
 }
 

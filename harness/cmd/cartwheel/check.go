@@ -151,7 +151,7 @@ func checkStored(
 				"third-party store that treats siblings alike", errUsage, quorum)
 		}
 		p.Terms.Promise = quorum
-		return thirdparty.Store{}.Stored(cmp.Or(workload, p.Workload), p)
+		return thirdparty.Store{}.WorkloadForStoredRun(cmp.Or(workload, p.Workload), p)
 	}, budget)
 }
 

@@ -26,15 +26,15 @@ var commandGroups = []helpGroup{
 // themselves, and come first, beginning with --target.
 var flagGroups = []helpGroup{
 	{"Seeds", "budget baseline known state fail-fast seeds first workers limit keep-going allow-unknown"},
-	{option.Store, ""},
+	{option.StoreGroup, ""},
 	{option.Load, "count"},
-	{option.Results, "junit summary verbose"},
-	{option.Timeouts, ""},
-	{option.Crashes, ""},
+	{option.ResultsGroup, "junit summary verbose"},
+	{option.TimeoutsGroup, ""},
+	{option.CrashesGroup, ""},
 	{"Distributed search", "part parts folder shrink on pods"},
 	{"Code coverage", "coverage unit-tests corpus"},
 	{"Kubernetes", "k8s-"},
-	{option.Reference, "grpc ties mutant"},
+	{option.ReferenceGroup, "grpc ties mutant"},
 	{"Other", ""}, // all that remain
 }
 
@@ -94,7 +94,7 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 	for i, g := range flagGroups {
 		group := pflag.NewFlagSet(g.title, pflag.ContinueOnError)
 		group.SortFlags = false
-		target, _ := option.Named("target")
+		target, _ := option.Lookup("target")
 		for _, o := range append([]option.Option{target}, option.Table...) {
 			f := flags.Lookup(o.Name)
 			// In a search, --seed is only another name for --first.

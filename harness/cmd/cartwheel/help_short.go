@@ -77,7 +77,7 @@ func addHelpAll(root *cobra.Command) {
 		c.InitDefaultHelpFlag()
 		all := c.Flags().VarPF(c.Flags().Lookup("help").Value, "help-all", "", "help with all flags")
 		all.NoOptDefVal, all.Hidden = "true", !has
-		all.Annotations = map[string][]string{runflags.TypedOnly: nil}
+		all.Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 		c.SetHelpFunc(func(asked *cobra.Command, args []string) {
 			if has && asked == c && !all.Changed {
 				short.print(c)

@@ -116,7 +116,7 @@ leaves these files in a new folder of the results:
 		"clusters at a time (default: as many as the machine has room for)"
 	f.DurationVar(&h.budget, "budget", 30*time.Minute,
 		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
-	f.Lookup("budget").Annotations = map[string][]string{runflags.TypedOnly: nil}
+	f.Lookup("budget").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	f.BoolVar(&h.failFast, "fail-fast", false,
 		"on real nodes: at the first new failure, stop all runs and only shrink that failure")
 	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
@@ -127,7 +127,7 @@ leaves these files in a new folder of the results:
 	f.DurationVar(&h.overtime, "overtime", 15*time.Minute,
 		"with --baseline: time after the budget for the replays of a possible regression")
 	for _, name := range []string{"known", "state", "baseline", "overtime"} {
-		f.Lookup(name).Annotations = map[string][]string{runflags.TypedOnly: nil}
+		f.Lookup(name).Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	}
 
 	a.ci.addFlags(f)

@@ -36,14 +36,14 @@ var storeFlags = []string{"target", "compose", "attach", "nodes-at", "ssh"}
 
 // isSimulationOnlyFlag reports whether a hunt on real nodes refuses a flag.
 func isSimulationOnlyFlag(g *pflag.Flag) bool {
-	o, _ := option.Named(g.Name)
+	o, _ := option.Lookup(g.Name)
 	return o.In&option.Hunt == 0 && !strings.HasPrefix(g.Name, "k8s-") &&
 		!slices.Contains(slices.Concat(searchFlagsOfHunts, realNodeFlags), g.Name)
 }
 
 // isRealNodesOnlyFlag reports whether a hunt in simulation refuses a flag.
 func isRealNodesOnlyFlag(g *pflag.Flag) bool {
-	o, _ := option.Named(g.Name)
+	o, _ := option.Lookup(g.Name)
 	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodeFlags, g.Name)
 }
 
@@ -89,7 +89,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	}
 
 	for _, o := range option.Table {
-		if knob := o.InConfig(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
+		if knob := o.FieldInConfig(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
 			knob.SetZero()
 		}
 	}

@@ -75,7 +75,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 	} {
 		var k suite.Config
 		f := pflag.NewFlagSet("hunt", pflag.ContinueOnError)
-		runflags.Test(f, &k)
+		runflags.AddTestFlags(f, &k)
 		if err := f.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}

@@ -32,7 +32,7 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 	program := suite.Quoted(cmp.Or(programName(os.Args[0]), "cartwheel"))
 	words := []string{program, "hunt"}
 	for _, o := range option.Table {
-		ofStore := slices.Contains([]string{option.Store, option.Timeouts, option.Crashes}, o.Group)
+		ofStore := slices.Contains([]string{option.StoreGroup, option.TimeoutsGroup, option.CrashesGroup}, o.Group)
 		ownWorkload := o.Name == "workload" && strings.Contains(t.Workload, "/")
 		if !flags.Changed(o.Name) || !ownWorkload && (!ofStore || o.In&option.Hunt == 0) {
 			continue

@@ -142,7 +142,7 @@ lines "figure NAME VALUE UNIT".`,
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
 			return a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
-				_, typed := f.Annotations[runflags.TypedOnly]
+				_, typed := f.Annotations[runflags.CommandLineOnly]
 				return !typed
 			})
 		},

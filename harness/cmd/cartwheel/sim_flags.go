@@ -20,7 +20,7 @@ import (
 
 // addSearchFlags adds the flags of a search. The command then accepts every flag of "cartwheel
 // test", or explains why it does not apply to a simulation.
-func addSearchFlags(c *cobra.Command, s *search.Search, commands option.Commands) {
+func addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandSet) {
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
@@ -33,10 +33,10 @@ func addSearchFlags(c *cobra.Command, s *search.Search, commands option.Commands
 	f.BoolVar(&s.Verbose, "verbose", false, "print the command of every simulated seed")
 	f.String("cluster", sim.World,
 		"sim, sim-grpc as with --grpc, or sim-ties as with --ties; CARTWHEEL_CLUSTER does not set it")
-	f.Lookup("cluster").Annotations = map[string][]string{runflags.TypedOnly: nil}
+	f.Lookup("cluster").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	addBugFlags(f, &s.Bug)
 	f.SetNormalizeFunc(func(f *pflag.FlagSet, name string) pflag.NormalizedName {
-		return runflags.Normalize(f, cmp.Or(map[string]string{"seed": "first", "count": "seeds"}[name], name))
+		return runflags.NormalizeFlagName(f, cmp.Or(map[string]string{"seed": "first", "count": "seeds"}[name], name))
 	})
 
 	c.SetFlagErrorFunc(func(c *cobra.Command, err error) error {
@@ -77,9 +77,9 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 
 // addSeedFlags adds the flags that decide what a seed does. All commands that take a seed have
 // them, so that the same flags give the same run. It returns their names.
-func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.Commands) []string {
+func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandSet) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	f.SetNormalizeFunc(runflags.Normalize)
+	f.SetNormalizeFunc(runflags.NormalizeFlagName)
 	runflags.Add(own, &s.Knobs, commands)
 	for name, value := range map[string]string{
 		"nemesis": "partition,pause", "time": "20s", "rate": "15", "nodes": "5", "vary": "true",
@@ -112,13 +112,13 @@ func seedArgs(s search.Settings) (args []string) {
 	addSeedFlags(own, &same, option.Sim)
 	same = s
 	own.VisitAll(func(g *pflag.Flag) {
-		o, _ := option.Named(g.Name)
+		o, _ := option.Lookup(g.Name)
 		values := runflags.Values(g)
 		if g.Name == "workload" {
 			values = []string{strings.Join(values, ",")}
 		}
 		for _, value := range values {
-			if o.Typed && value == g.DefValue { // workers ignore this flag's variable
+			if o.CommandLineOnly && value == g.DefValue { // workers ignore this flag's variable
 				continue
 			}
 			args = append(args, "--"+g.Name+"="+value)

@@ -101,7 +101,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 	}
 
 	f := c.Flags()
-	runflags.Test(f, &k)
+	runflags.AddTestFlags(f, &k)
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
 	addBuiltBugFlags(f, &k)
 	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")

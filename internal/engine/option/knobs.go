@@ -17,7 +17,7 @@ const queryField = "Flags"
 // SetTest adds the flags of a *suite.Config to a test.
 func SetTest(t *engine.Test, config any) error {
 	for _, o := range Table {
-		switch knob, field := o.InConfig(config), o.InTest(t); {
+		switch knob, field := o.FieldInConfig(config), o.FieldInTest(t); {
 		case !knob.IsValid() || knob.IsZero():
 		case o.Setting:
 			t.Settings = append(t.Settings, fmt.Sprintf("%s=%v", o.Name, knob))
@@ -34,11 +34,11 @@ func SetTest(t *engine.Test, config any) error {
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(flags)) {
-		o, ok := Named(name)
-		if !ok || o.InConfig(config).IsValid() {
+		o, ok := Lookup(name)
+		if !ok || o.FieldInConfig(config).IsValid() {
 			return engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
 		}
-		flag := o.Flag(o.InTest(t))
+		flag := o.Flag(o.FieldInTest(t))
 		for _, value := range flags[name] {
 			if err := flag.Value.Set(value); err != nil {
 				return engine.Invalidf("--%s: %w", name, err)
@@ -52,7 +52,7 @@ func SetTest(t *engine.Test, config any) error {
 func SetConfig(config any, t engine.Test) {
 	flags := url.Values{}
 	for _, o := range Table {
-		switch knob, field := o.InConfig(config), o.InTest(&t); {
+		switch knob, field := o.FieldInConfig(config), o.FieldInTest(&t); {
 		case !field.IsValid() || field.IsZero():
 		case !knob.IsValid():
 			flags[o.Name] = o.Values(&t)

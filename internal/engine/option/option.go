@@ -13,14 +13,14 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// Commands is a set of commands that take a flag. "cartwheel test" takes every flag.
-type Commands int
+// CommandSet is a set of commands that take a flag. "cartwheel test" takes every flag.
+type CommandSet int
 
 // The commands.
 const (
-	Compare Commands = 1 << iota
-	Sim              // also a hunt in simulation, and the replay of a seed
-	Hunt             // on real nodes
+	Compare CommandSet = 1 << iota
+	Sim                // also a hunt in simulation, and the replay of a seed
+	Hunt               // on real nodes
 	Doctor
 	ClientCheck
 
@@ -29,31 +29,31 @@ const (
 
 // An Option is a flag that describes a run.
 type Option struct {
-	Name, Short string
-	Usage       string
-	Group       string // the heading in the help
-	In          Commands
-	Default     string // as it would be typed; empty: the zero value
-	Bare        string // the value if none is given; empty: one is required
+	Name, Short  string
+	Usage        string
+	Group        string // the heading in the help
+	In           CommandSet
+	Default      string // as it would be typed; empty: the zero value
+	NoOptDefault string // the value if none is given; empty: one is required
 
 	// Field is the field of [engine.Test] that stores the value, such as "Pace.Settle". Its type is
 	// that of the flag. A []string gets one element each time the flag is given.
 	Field string
-	// Knob is the field of suite.Config, if its name is not Field. A new flag needs none: without
-	// such a field the value travels in Knobs.Flags.
-	Knob string
+	// ConfigField is the field of suite.Config, if its name is not Field. A new flag needs none:
+	// without such a field the value travels in Knobs.Flags.
+	ConfigField string
 
-	Setting  bool // the value goes into the test's Settings, as NAME=VALUE
-	List     bool // the flag may be repeated, and its values are joined with commas
-	Positive bool // 0 is refused, because it would silently mean the default
-	Always   bool // a printed command has the flag even with its default
-	// Typed makes simulated searches ignore the flag's CARTWHEEL_ variable, which is meant for a
-	// real store.
-	Typed bool
+	Setting       bool // the value goes into the test's Settings, as NAME=VALUE
+	List          bool // the flag may be repeated, and its values are joined with commas
+	Positive      bool // 0 is refused, because it would silently mean the default
+	AlwaysPrinted bool // a printed command has the flag even with its default
+	// CommandLineOnly makes simulated searches ignore the flag's CARTWHEEL_ variable, which is
+	// meant for a real store.
+	CommandLineOnly bool
 }
 
-// Named returns the flag with a name.
-func Named(name string) (o Option, ok bool) {
+// Lookup returns the flag with a name.
+func Lookup(name string) (o Option, ok bool) {
 	i := slices.IndexFunc(Table, func(o Option) bool { return o.Name == name })
 	if i < 0 {
 		return o, false
@@ -61,12 +61,13 @@ func Named(name string) (o Option, ok bool) {
 	return Table[i], true
 }
 
-// InTest returns the flag's field of a test. It is not valid if the test does not store the flag.
-func (o Option) InTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.Field) }
+// FieldInTest returns the flag's field of a test. It is not valid if the test does not store the
+// flag.
+func (o Option) FieldInTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.Field) }
 
-// InConfig returns the flag's field of a *suite.Config. It is not valid if there is none.
-func (o Option) InConfig(config any) reflect.Value {
-	return fieldByPath(config, cmp.Or(o.Knob, o.Field))
+// FieldInConfig returns the flag's field of a *suite.Config. It is not valid if there is none.
+func (o Option) FieldInConfig(config any) reflect.Value {
+	return fieldByPath(config, cmp.Or(o.ConfigField, o.Field))
 }
 
 func fieldByPath(structPtr any, path string) reflect.Value {
@@ -111,7 +112,7 @@ func (o Option) Flag(field reflect.Value) *pflag.Flag {
 
 	flag := f.Lookup(o.Name)
 	flag.Shorthand, flag.Usage = o.Short, o.Usage
-	flag.NoOptDefVal = cmp.Or(o.Bare, flag.NoOptDefVal)
+	flag.NoOptDefVal = cmp.Or(o.NoOptDefault, flag.NoOptDefVal)
 	if o.Default != "" {
 		SetDefault(flag, o.Default)
 	}
@@ -128,9 +129,9 @@ func SetDefault(f *pflag.Flag, value string) {
 
 // Values returns the flag's values in a test as they would be typed, or nil for the zero value.
 func (o Option) Values(t *engine.Test) []string {
-	v := o.InTest(t)
+	v := o.FieldInTest(t)
 	switch {
-	case !v.IsValid() || v.IsZero() && !o.Always:
+	case !v.IsValid() || v.IsZero() && !o.AlwaysPrinted:
 		return nil
 	case v.Kind() == reflect.Slice:
 		return v.Interface().([]string)
@@ -141,11 +142,11 @@ func (o Option) Values(t *engine.Test) []string {
 // Arguments returns the words of a command line that give the flag a value.
 func (o Option) Arguments(value string, isBool bool) []string {
 	switch {
-	case value == o.Default && !o.Always:
+	case value == o.Default && !o.AlwaysPrinted:
 		return nil
-	case isBool && value == "true", o.Bare != "" && value == o.Bare:
+	case isBool && value == "true", o.NoOptDefault != "" && value == o.NoOptDefault:
 		return []string{"--" + o.Name}
-	case isBool, o.Bare != "":
+	case isBool, o.NoOptDefault != "":
 		return []string{"--" + o.Name + "=" + value}
 	}
 	return []string{"--" + o.Name, value}

@@ -13,38 +13,38 @@ import (
 	"cartwheel/internal/engine/option"
 )
 
-// TypedOnly annotates a flag that is read only from the command line, because its CARTWHEEL_
+// CommandLineOnly annotates a flag that is read only from the command line, because its CARTWHEEL_
 // variable is meant for other commands.
-const TypedOnly = "typed only"
+const CommandLineOnly = "typed only"
 
-// Test adds all flags, as "cartwheel test" has them.
-func Test(f *pflag.FlagSet, k *suite.Config) {
-	f.SetNormalizeFunc(Normalize)
+// AddTestFlags adds all flags, as "cartwheel test" has them.
+func AddTestFlags(f *pflag.FlagSet, k *suite.Config) {
+	f.SetNormalizeFunc(NormalizeFlagName)
 	for _, o := range option.Table {
 		f.AddFlag(bindFlag(o, k))
 	}
 }
 
 // Add adds the flags that at least one of the given commands takes.
-func Add(f *pflag.FlagSet, k *suite.Config, commands option.Commands) {
-	f.SetNormalizeFunc(Normalize)
+func Add(f *pflag.FlagSet, k *suite.Config, commands option.CommandSet) {
+	f.SetNormalizeFunc(NormalizeFlagName)
 	for _, o := range option.Table {
 		if o.In&commands == 0 {
 			continue
 		}
 		flag := bindFlag(o, k)
-		if o.Typed && commands&(option.Sim|option.Hunt) != 0 || commands == option.ClientCheck {
-			flag.Annotations = map[string][]string{TypedOnly: nil}
+		if o.CommandLineOnly && commands&(option.Sim|option.Hunt) != 0 || commands == option.ClientCheck {
+			flag.Annotations = map[string][]string{CommandLineOnly: nil}
 		}
 		f.AddFlag(flag)
 	}
 }
 
 func bindFlag(o option.Option, k *suite.Config) *pflag.Flag {
-	if field := o.InConfig(k); field.IsValid() {
+	if field := o.FieldInConfig(k); field.IsValid() {
 		return o.Flag(field)
 	}
-	flag := o.Flag(o.InTest(&engine.Test{}))
+	flag := o.Flag(o.FieldInTest(&engine.Test{}))
 	flag.Value = queryFlagValue{flag.Value, o.Name, &k.Flags}
 	return flag
 }
@@ -82,7 +82,7 @@ func Values(f *pflag.Flag) []string {
 // 0 means "use the default", which is not what a user who types 0 intends.
 func RefuseZero(flags *pflag.FlagSet, names ...string) (err error) {
 	flags.Visit(func(f *pflag.Flag) {
-		o, _ := option.Named(f.Name)
+		o, _ := option.Lookup(f.Name)
 		if v := f.Value.String(); (o.Positive || slices.Contains(names, f.Name)) && (v == "0" || v == "0s") {
 			err = errors.Join(err, fmt.Errorf("--%s %s: must be positive", f.Name, v))
 		}
@@ -90,9 +90,9 @@ func RefuseZero(flags *pflag.FlagSet, names ...string) (err error) {
 	return err
 }
 
-// Normalize also accepts --r and --w for --read-quorum and --write-quorum, because command lines
-// of stored runs may use them.
-func Normalize(_ *pflag.FlagSet, name string) pflag.NormalizedName {
+// NormalizeFlagName also accepts --r and --w for --read-quorum and --write-quorum, because command
+// lines of stored runs may use them.
+func NormalizeFlagName(_ *pflag.FlagSet, name string) pflag.NormalizedName {
 	switch name {
 	case "r":
 		name = "read-quorum"

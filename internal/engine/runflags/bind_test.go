@@ -61,10 +61,10 @@ func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 }
 
 func TestHelpNamesAllClusters(t *testing.T) {
-	if o, _ := option.Named("cluster"); !strings.Contains(o.Usage, strings.Join(suite.Clusters(), ", ")) {
+	if o, _ := option.Lookup("cluster"); !strings.Contains(o.Usage, strings.Join(suite.Clusters(), ", ")) {
 		t.Errorf("%q lacks one of %q", o.Usage, suite.Clusters())
 	}
-	if o, _ := option.Named("capture"); o.Bare != suite.CaptureAll {
-		t.Errorf("--capture alone means %q, want %q", o.Bare, suite.CaptureAll)
+	if o, _ := option.Lookup("capture"); o.NoOptDefault != suite.CaptureAll {
+		t.Errorf("--capture alone means %q, want %q", o.NoOptDefault, suite.CaptureAll)
 	}
 }

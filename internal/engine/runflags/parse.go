@@ -11,12 +11,12 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// Parse returns the run that the flags of [Test] describe. It does not read the environment. It
-// also accepts the flags in others.
+// Parse returns the run that the flags of [AddTestFlags] describe. It does not read the
+// environment. It also accepts the flags in others.
 func Parse(args []string, others ...*pflag.FlagSet) (k suite.Config, err error) {
 	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	Test(f, &k)
+	AddTestFlags(f, &k)
 	for _, more := range others {
 		f.AddFlagSet(more)
 	}

@@ -69,8 +69,8 @@ func (s *builtStore) addConfiguration(k suite.Config, store target.Store) docker
 	}
 
 	for _, flag := range option.Table {
-		if flag.Setting && !flag.InConfig(&k).IsZero() {
-			settings[flag.Name] = fmt.Sprint(flag.InConfig(&k))
+		if flag.Setting && !flag.FieldInConfig(&k).IsZero() {
+			settings[flag.Name] = fmt.Sprint(flag.FieldInConfig(&k))
 		}
 	}
 

@@ -81,9 +81,9 @@ func dropSettings(k *suite.Config, names []string) {
 	})
 	k.Settings = strings.Join(kept, ",")
 	for _, name := range names {
-		if flag, _ := option.Named(name); flag.Setting {
+		if flag, _ := option.Lookup(name); flag.Setting {
 			// A setting of the reference store may also have been given as a flag of its own.
-			flag.InConfig(k).SetZero()
+			flag.FieldInConfig(k).SetZero()
 		}
 	}
 }

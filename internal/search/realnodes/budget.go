@@ -107,7 +107,7 @@ func (p *planner) searchHasPriority() bool {
 // mayCutOff reports whether a round that begins now ends with the budget. A round that decides
 // whether the hunt has a verdict at all does not.
 func (p *planner) mayCutOff(r round) bool {
-	if r.Limit != "" && r.Does(dataMovingEffects) { // only a whole repeat shows that the store can finish
+	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
 	if r.usesSeed() {
@@ -120,7 +120,7 @@ func (p *planner) mayCutOff(r round) bool {
 // membership change would be overdue by then, cutting it off would make the hunt unknown. That
 // round runs on instead, until the change ends or misses its own limit, see [stuckChange].
 func (p *planner) timeLimit(r round) time.Duration {
-	mayBeStuck := r.usesSeed() && r.Does(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
+	mayBeStuck := r.usesSeed() && r.MayHaveEffect(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
 	if mayBeStuck || !p.mayCutOff(r) {
 		return forever
 	}

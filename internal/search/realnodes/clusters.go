@@ -224,7 +224,7 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 		passed = passed || res.Verdict == harness.Unknown && isHealthy
 	case forComparison: // the next replay has new keys, but the same schedule with the same members
 		passed = (passed || res.Verdict == harness.Invalid && len(res.Doubts) == 0) &&
-			isHealthy && !nodesFailed(res) && !r.Does(harness.ChangesMembers)
+			isHealthy && !nodesFailed(res) && !r.MayHaveEffect(harness.ChangesMembers)
 	case forStuckChange, forTrialStart:
 		return false
 	}

@@ -51,7 +51,7 @@ func (untriedKindSource) next(p *planner) (round, bool) {
 func (p *planner) untriedFaults(faults []namedFault, tries int) []namedFault {
 	drawn := p.roundsFor(forSearch)
 	return filter(faults, func(f namedFault) bool {
-		hasKind := func(r *round) bool { return engine.Includes(r.Nemesis, f.kind) }
+		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
 		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
 			p.part.Tally.Tried[hunt.FaultRow(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
 			!slices.ContainsFunc(p.running, func(r round) bool { return hasKind(&r) })
@@ -149,7 +149,7 @@ func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 	}
 
 	p.fillRound(&r, s, workloads)
-	if r.UpgradeFrom != "" || r.Does(lastingEffects) && !s.brief {
+	if r.UpgradeFrom != "" || r.MayHaveEffect(lastingEffects) && !s.brief {
 		p.markVariantTried(r)
 	}
 	return r

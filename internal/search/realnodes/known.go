@@ -78,7 +78,7 @@ func (h *Hunt) addKnownOfTarget() error {
 		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("%s: known: %w", h.offer.Store, err)
 		}
-		for listed, names := range engine.Listed(h.Knobs.Nemesis) {
+		for listed, names := range engine.ParseNemesisList(h.Knobs.Nemesis) {
 			named, _ := splitFaultChoices([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
 			if len(named) > 0 {
 				delete(all.Faults, fault)
@@ -105,7 +105,7 @@ func checkFaultName(text string) error {
 		return nil
 	}
 	return fmt.Errorf("there is no fault %q: write a kind (%s), or one of its faults as in kill=all",
-		text, strings.Join(engine.Kinds(), ", "))
+		text, strings.Join(engine.FaultKinds(), ", "))
 }
 
 // excludeFaults removes from the offer the faults that the store need not survive.

@@ -45,8 +45,8 @@ func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
 	count := map[string]int{}
 	for seed := range uint64(200) {
 		list := p.passSeed().Nemesis
-		hasA := engine.Includes(list, "kill") || engine.Includes(list, "pause")
-		hasB := engine.Includes(list, "partition")
+		hasA := engine.ListsFaultKind(list, "kill") || engine.ListsFaultKind(list, "pause")
+		hasB := engine.ListsFaultKind(list, "partition")
 		count[fmt.Sprint(seed%2 == 1, hasA, hasB)]++
 	}
 

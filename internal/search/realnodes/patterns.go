@@ -203,7 +203,7 @@ func expandFaultChoices(choices []suite.FaultChoice) (all []namedFault) {
 // parseFaultList returns the single faults of a list such as "kill=one+all,pause".
 func parseFaultList(list string) []namedFault {
 	var choices []suite.FaultChoice
-	for kind, names := range engine.Listed(list) {
+	for kind, names := range engine.ParseNemesisList(list) {
 		choices = append(choices, suite.FaultChoice{Kind: kind, Names: names, Only: true})
 	}
 	return expandFaultChoices(choices)
@@ -212,7 +212,7 @@ func parseFaultList(list string) []namedFault {
 func (f namedFault) String() string { return strings.TrimSuffix(f.kind+"="+f.name, "=") }
 
 func (f namedFault) hasEffect(effects harness.Effect) bool {
-	return f.kind != engine.AllNemeses && engine.Test{Nemesis: f.kind}.Does(effects)
+	return f.kind != engine.AllNemeses && engine.Test{Nemesis: f.kind}.MayHaveEffect(effects)
 }
 
 func (f namedFault) isSequence() bool   { return nemesis.IsSequence(f.kind, f.name) }

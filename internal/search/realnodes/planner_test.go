@@ -61,7 +61,7 @@ func (p *planner) recordValidRound(r round, overhead time.Duration) {
 	if r.usesSeed() {
 		p.part.Tally.Seeds++
 	}
-	for kind := range engine.Listed(r.Nemesis) {
+	for kind := range engine.ParseNemesisList(r.Nemesis) {
 		p.part.Tally.Tried[hunt.FaultRow(kind)] = hunt.Row{Runs: 1}
 	}
 }
@@ -122,7 +122,7 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 			for _, f := range parseFaultList(r.Nemesis) {
 				seen[f.String()] = true
 			}
-			if faults := parseFaultList(r.Nemesis); r.Does(lastingEffects) &&
+			if faults := parseFaultList(r.Nemesis); r.MayHaveEffect(lastingEffects) &&
 				!faults[len(faults)-1].hasEffect(lastingEffects) {
 				t.Errorf("%s has a fault after a lasting one", r.Nemesis)
 			}

@@ -99,7 +99,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	var err error
 	h.callInLoop(func() { k, err = h.runConfig(r) })
 	if err = errors.Join(err, stopAll(ctx, surplus)); err != nil {
-		a.Result, a.err = engine.Failed(err)
+		a.Result, a.err = engine.NotStartedResult(err)
 		return
 	}
 	limits := suite.Round{

@@ -209,7 +209,7 @@ func (c Case) Portable() Case {
 	}
 
 	strip := func(r *Run) {
-		t := r.Test.RelativeTo(r.Test.Dir)
+		t := r.Test.WithRelativePaths(r.Test.Dir)
 		t.Dir, t.Schedule, t.Overlay, t.Mutant, t.Capture = "", "", "", "", ""
 		t.Nemesis = local(t.Nemesis)
 		r.Test, r.Faults = t, slices.Clone(r.Faults)

@@ -22,21 +22,21 @@ const DefaultWorkload = "cart"
 // A Store is the reference store, or a variant of it that a program has made.
 type Store struct {
 	Name                   string
-	Nodes, Least, Replicas int // see [engine.Info]
+	Nodes, Least, Replicas int // see [engine.StoreInfo]
 	Target                 func(engine.Session) harness.Target
 }
 
 // Info describes the store.
-func (s Store) Info() engine.Info {
-	return engine.Info{
+func (s Store) Info() engine.StoreInfo {
+	return engine.StoreInfo{
 		Name:         s.Name,
 		Workload:     DefaultWorkload,
 		Nodes:        s.Nodes,
-		Least:        s.Least,
+		NodesMin:     s.Least,
 		Replicas:     s.Replicas,
 		Workloads:    func() []string { return Names(false) },
 		Recovery:     runner.Reported,
-		Simulated:    true,
+		CanSimulate:  true,
 		FromSource:   true,
 		SettingFlags: true,
 	}
@@ -46,8 +46,8 @@ func (s Store) Info() engine.Info {
 // because this store's workload names contain dots.
 func (Store) IsProgram(workload string) bool { return strings.Contains(workload, "/") }
 
-// Stored returns the workload that checks a stored run.
-func (Store) Stored(workload string, _ harness.Plan) (harness.Workload, error) {
+// WorkloadForStoredRun returns the workload that checks a stored run.
+func (Store) WorkloadForStoredRun(workload string, _ harness.Plan) (harness.Workload, error) {
 	return Workload(workload)
 }
 
@@ -77,13 +77,13 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	w, lookupErr := Workload(t.Workload)
 	var p engine.Problems
 	a, varied := s.applySettings(t.Settings, &w.Store, &p)
-	p.Need(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
+	p.Require(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
 		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
-	p.Need(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
+	p.Require(t.Availability+t.DurableReplicas+t.AtomicConditions == "",
 		"--atomic-conditions, --availability and --durable-replicas are for third-party stores")
-	p.Need(t.Zones == "", "--zones is for third-party stores")
-	p.Need(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
-	p.Need(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
+	p.Require(t.Zones == "", "--zones is for third-party stores")
+	p.Require(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
+	p.Require(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
 
@@ -94,7 +94,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		w.Store = scaleRates(randomizeOptions(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
-	if !harness.Simulated(t.Cluster) && t.Does(harness.DisturbsDisk) {
+	if !harness.Simulated(t.Cluster) && t.MayHaveEffect(harness.DisturbsDisk) {
 		w.Store.CacheBytes = cmp.Or(w.Store.CacheBytes, smallCache)
 		w.Store.MemtableBytes = cmp.Or(w.Store.MemtableBytes, smallMemtable)
 	}
@@ -112,21 +112,21 @@ func (s Store) applySettings(
 		name, value, ok := strings.Cut(setting, "=")
 		replicas := func() int {
 			n, _ := strconv.Atoi(value)
-			p.Need(n >= 1 && n <= s.Replicas, "%s %s: must be from 1 to the %d replicas of a key",
+			p.Require(n >= 1 && n <= s.Replicas, "%s %s: must be from 1 to the %d replicas of a key",
 				strings.ReplaceAll(name, "-", " "), value, s.Replicas)
 			return n
 		}
 
 		oneOf := func(values ...string) string {
 			last := len(values) - 1
-			p.Need(slices.Contains(values, value), "%s %q: %s or %s",
+			p.Require(slices.Contains(values, value), "%s %q: %s or %s",
 				name, value, strings.Join(values[:last], ", "), values[last])
 			return value
 		}
 
 		switch {
 		case !ok:
-			p.Need(false, "setting %q: write NAME=VALUE", setting)
+			p.Require(false, "setting %q: write NAME=VALUE", setting)
 		case name == ReadQuorum:
 			a.r = replicas()
 		case name == WriteQuorum:
@@ -141,7 +141,7 @@ func (s Store) applySettings(
 			varied = oneOf("true", "false") == "true"
 		default:
 			err := cartwheel.Set(o, name, value)
-			p.Need(err == nil, "%w", err)
+			p.Require(err == nil, "%w", err)
 		}
 	}
 	return a, varied

@@ -50,7 +50,7 @@ func Swarm(seed uint64, workload string) string {
 // Fitting returns the nemeses in list that work with this number of nodes, or "none".
 func Fitting(list string, nodes int) string {
 	var left []string
-	for name, faults := range engine.Listed(list) {
+	for name, faults := range engine.ParseNemesisList(list) {
 		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
 			// every node owns every key, so owners cannot be separated from other nodes
 			faults = slices.DeleteFunc(faults, func(f string) bool { return f == harness.PreferenceList })
