@@ -97,7 +97,7 @@ func (reg *faultRegistry) retryStart(
 		return errs
 	}
 
-	policy, ok := restart.From(ctx)
+	policy, ok := restart.FromContext(ctx)
 	if !ok {
 		err = reg.retry(ctx, startAll)
 		return down, err

@@ -36,7 +36,7 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 		policy := retry.Policy{Limit: r.healRetryLimit(f), Stop: ctx.Done()}
 		policy.Useless = func() bool { return r.isAnyCrashLooping(ctx, f.Nodes) }
 		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
-		if healing = retry.With(healing, policy); restartsNodes(f) {
+		if healing = retry.NewContext(healing, policy); restartsNodes(f) {
 			limit += policy.Limit
 		}
 	}

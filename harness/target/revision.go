@@ -30,10 +30,10 @@ func unpackRevision(ctx context.Context, revision, dir string) error {
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}
-	commit, err := repository.Commit(ctx, revision)
+	commit, err := repository.ResolveCommit(ctx, revision)
 	if err != nil {
 		return engine.Invalidf("there is no revision %q: %w", revision, err)
 	}
-	_, err = repository.Unpack(ctx, commit, dir) // the reference store has no submodules
+	_, err = repository.CheckOutInto(ctx, commit, dir) // the reference store has no submodules
 	return err
 }

@@ -18,7 +18,7 @@ func (r Repository) Fetch(ctx context.Context, revision string) (string, error) 
 	if strings.ContainsAny(revision, ":*") || strings.IndexAny(revision, "^+-") == 0 {
 		return "", lookupErr // git would read it as a refspec, an exclusion or a flag
 	}
-	if commit, err := r.Commit(ctx, revision); err == nil {
+	if commit, err := r.ResolveCommit(ctx, revision); err == nil {
 		return commit, nil
 	}
 
@@ -43,7 +43,7 @@ func (r Repository) Fetch(ctx context.Context, revision string) (string, error) 
 		return err
 	}
 	if fetch("--depth=1", strings.TrimPrefix(revision, remote+"/")) == nil {
-		return r.Commit(ctx, "FETCH_HEAD")
+		return r.ResolveCommit(ctx, "FETCH_HEAD")
 	}
 
 	// An abbreviated hash or HEAD~3 cannot be fetched by name, and some servers refuse any hash.
@@ -51,7 +51,7 @@ func (r Repository) Fetch(ctx context.Context, revision string) (string, error) 
 		return "", fmt.Errorf("%s is not in this clone, and cannot be fetched: %w", revision, err)
 	}
 
-	commit, err := r.Commit(ctx, revision)
+	commit, err := r.ResolveCommit(ctx, revision)
 	if err != nil && ctx.Err() == nil {
 		return "", lookupErr
 	}

@@ -63,7 +63,7 @@ func TestUnpackKeepsLinksSubmodulesAndUnexportedFiles(t *testing.T) {
 
 	gittest.ShallowClone(t, origin)
 	dir, _ := unpack(t, old)
-	gittest.Expect(t, dir, gittest.Files{"file": "old", "link": "old", "lib/code": "old library", "added": ""})
+	gittest.ExpectFiles(t, dir, gittest.Files{"file": "old", "link": "old", "lib/code": "old library", "added": ""})
 	if status := gittest.Run(t, "status", "--porcelain"); status != "" {
 		t.Errorf("the working tree has changed:\n%s", status)
 	}
@@ -73,7 +73,7 @@ func unpack(t *testing.T, commit string) (dir string, emptySubmodules []string) 
 	t.Helper()
 	r, dir := open(t), t.TempDir()
 	_, fetchErr := r.Fetch(t.Context(), commit)
-	emptySubmodules, err := r.Unpack(t.Context(), commit, dir)
+	emptySubmodules, err := r.CheckOutInto(t.Context(), commit, dir)
 	if err := errors.Join(fetchErr, err); err != nil {
 		t.Fatal(err)
 	}
@@ -137,7 +137,7 @@ func TestUnpackFindsSubmodulesThatHaveChangedSince(t *testing.T) {
 		}
 
 		dir, empty := unpack(t, old)
-		gittest.Expect(t, dir, gittest.Files{"lib/code": c.code})
+		gittest.ExpectFiles(t, dir, gittest.Files{"lib/code": c.code})
 		if got := strings.Join(empty, " "); got != c.wantEmpty {
 			t.Errorf("%s: got the empty submodules %q, want %q", c.change, got, c.wantEmpty)
 		}

@@ -41,25 +41,26 @@ func (r Repository) runForEntries(ctx context.Context, args ...string) ([]string
 	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
 }
 
-// Commit returns the full hash of a revision that the repository has.
-func (r Repository) Commit(ctx context.Context, revision string) (string, error) {
+// ResolveCommit returns the full hash of a revision that the repository has.
+func (r Repository) ResolveCommit(ctx context.Context, revision string) (string, error) {
 	return r.run(ctx, "rev-parse", "--verify", "--end-of-options", revision+"^{commit}")
 }
 
-// Tree returns the hash of a commit's files. Commits with equal files have the same tree.
-func (r Repository) Tree(ctx context.Context, commit string) (string, error) {
+// TreeHash returns the hash of a commit's files. Commits with equal files have the same tree.
+func (r Repository) TreeHash(ctx context.Context, commit string) (string, error) {
 	return r.run(ctx, "rev-parse", "--verify", "--end-of-options", commit+"^{tree}")
 }
 
-// Changes returns the uncommitted changes of tracked files as a patch, or "" if there are none.
-func (r Repository) Changes(ctx context.Context) (string, error) {
+// UncommittedPatch returns the uncommitted changes of tracked files as a patch, or "" if there are
+// none.
+func (r Repository) UncommittedPatch(ctx context.Context) (string, error) {
 	return r.run(ctx, "diff",
 		"--binary", "--no-ext-diff", "--no-textconv", "--submodule=diff", "--ignore-submodules=untracked", "HEAD", "--")
 }
 
-// Untracked lists the untracked files, relative to the root. A directory without tracked files is
-// one entry. Files that .gitignore matches are listed only if withIgnored is set.
-func (r Repository) Untracked(ctx context.Context, withIgnored bool) ([]string, error) {
+// UntrackedFiles lists the untracked files, relative to the root. A directory without tracked files
+// is one entry. Files that .gitignore matches are listed only if withIgnored is set.
+func (r Repository) UntrackedFiles(ctx context.Context, withIgnored bool) ([]string, error) {
 	args := []string{"ls-files", "-z", "--others", "--directory", "--no-empty-directory"}
 	if !withIgnored {
 		args = append(args, "--exclude-standard")

@@ -47,7 +47,7 @@ func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (
 			return nil, fmt.Errorf("submodule %s: %v", path, err)
 		}
 
-		nested, err := submodule.Unpack(ctx, pinned, filepath.Join(checkout.Root, path))
+		nested, err := submodule.CheckOutInto(ctx, pinned, filepath.Join(checkout.Root, path))
 		if err != nil {
 			return nil, err
 		}

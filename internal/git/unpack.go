@@ -9,10 +9,11 @@ import (
 	"path/filepath"
 )
 
-// Unpack checks a commit out into a new directory with an absolute path, together with its
+// CheckOutInto checks a commit out into a new directory with an absolute path, together with its
 // submodules. The directory gets its own copy of the repository, because builds often ask Git for
-// their version, also in containers. Unpack returns the paths of the submodules that stay empty.
-func (r Repository) Unpack(ctx context.Context, commit, dir string) (emptySubmodules []string, err error) {
+// their version, also in containers. CheckOutInto returns the paths of the submodules that stay
+// empty.
+func (r Repository) CheckOutInto(ctx context.Context, commit, dir string) (emptySubmodules []string, err error) {
 	// The files come first, because a partial clone fetches its missing objects to write them.
 	if err := r.writeFiles(ctx, commit, dir); err != nil {
 		return nil, err

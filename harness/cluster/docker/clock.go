@@ -120,7 +120,7 @@ func probeClockSkew(
 		idle.storeID.Store(id)
 		clock := inject.NewClock(p.clockOpener("n1", idle, image, false), nil)
 		defer clock.Close()
-		return clock.Try(ctx)
+		return clock.ProbeSkew(ctx)
 	})
 }
 

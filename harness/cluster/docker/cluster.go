@@ -30,7 +30,7 @@ type Cluster struct {
 	kernel     func() kernelSupport // detects the kernel's features on the first call
 	loop       loopDisks
 	clocks     nodeClocks
-	tries      inject.Tries
+	tries      inject.HoldCounts
 
 	opts   Options
 	nodes  []harness.NodeID

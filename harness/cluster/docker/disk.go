@@ -62,7 +62,7 @@ func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, 
 		if hit = p.affectedCalls; !p.traced {
 			return nil
 		}
-		reply, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Look})
+		reply, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Poll})
 		hit += reply.Hits
 		return err
 	})
@@ -76,7 +76,7 @@ func (r *runningCluster) startDiskFault(ctx context.Context, n harness.NodeID, p
 		return nil
 	}
 	p.traced = true
-	_, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Disturb, Disk: p.fault})
+	_, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.InjectDiskFault, Disk: p.fault})
 	if err != nil && errors.Is(checkStillRunning(ctx, r.cli, p.storeContainer()), ErrEnded) {
 		return nil
 	}

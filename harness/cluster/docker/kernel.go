@@ -17,7 +17,7 @@ const detectTimeout = 3 * time.Minute
 
 // A kernelSupport says which faults the engine's machine supports.
 type kernelSupport struct {
-	inject.Kernel
+	inject.KernelSupport
 	started     bool   // a container could be started to try it
 	canTrace    bool   // ptrace is allowed, so system calls can fail and threads be held
 	traceErr    error  // why ptrace is not allowed
@@ -93,7 +93,7 @@ func probeKernel(
 		k.started = true
 		var buildErr error
 		k.shaperImage, buildErr = shaperImage(ctx, cli, root, log)
-		k.Kernel, err = inject.DetectKernel(ctx, containerRunFunc(cli, id), func() error {
+		k.KernelSupport, err = inject.DetectKernel(ctx, containerRunFunc(cli, id), func() error {
 			if buildErr != nil {
 				return buildErr
 			}

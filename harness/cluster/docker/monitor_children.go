@@ -29,7 +29,7 @@ func (c *Cluster) watchChildExits(ctx context.Context, n harness.NodeID, report 
 	}
 
 	sidecar := r.factory.toolboxSpec("none")
-	sidecar.config.Cmd = inject.ExitsCommand()
+	sidecar.config.Cmd = inject.WatchExitsCommand()
 	sidecar.config.AttachStdin, sidecar.config.OpenStdin = true, true
 	sidecar.config.StdinOnce = true
 	sidecar.host.PidMode, sidecar.host.Init = pidNamespaceOf(p.storeContainer()), nil
@@ -51,7 +51,7 @@ func (c *Cluster) watchChildExits(ctx context.Context, n harness.NodeID, report 
 	return readExits(conn, report)
 }
 
-// readExits reports the output of [inject.ExitsCommand].
+// readExits reports the output of [inject.WatchExitsCommand].
 func readExits(output io.Reader, report func(monitor.Event)) error {
 	lines := bufio.NewScanner(output)
 	for lines.Scan() {

@@ -318,7 +318,7 @@ func (p *podFactory) cutPower(
 }
 
 // powerOff freezes the store first, or it would see I/O errors. It shuts the file system down
-// before the kill, or the unmount would write everything out. For tear, see [inject.CutArgs].
+// before the kill, or the unmount would write everything out. For tear, see [inject.PowerCutArgs].
 func (p *podFactory) powerOff(
 	ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
@@ -327,7 +327,7 @@ func (p *podFactory) powerOff(
 	}
 
 	since, _ := pod.readyAt.Load().(time.Time)
-	before, err := p.runPowerCommand(ctx, n, inject.CutArgs(since, tear)...)
+	before, err := p.runPowerCommand(ctx, n, inject.PowerCutArgs(since, tear)...)
 	var device string
 	var unflushed bool
 	if err == nil {

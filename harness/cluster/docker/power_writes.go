@@ -28,7 +28,7 @@ func (p *podFactory) findWrites(
 		return undroppableWrites{}, err
 	}
 	defer removeContainer(ctx, p.cli, id)
-	out, err := execInContainer(ctx, p.cli, id, "", inject.WritesCommand(since, device)...)
+	out, err := execInContainer(ctx, p.cli, id, "", inject.UndroppableWritesCommand(since, device)...)
 	return summarizeWrites(out), err
 }
 
@@ -36,7 +36,7 @@ func (p *podFactory) findWrites(
 var notData = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(pid|pyc)$`)
 
 // summarizeWrites names the first few directories of each kind in the output of
-// [inject.WritesCommand].
+// [inject.UndroppableWritesCommand].
 func summarizeWrites(out string) undroppableWrites {
 	dirs := map[string][]string{}
 	for entry := range strings.SplitSeq(out, "\x00") {

@@ -47,7 +47,7 @@ func (all *tracerSidecars) sendRequest(
 	if q.Container = node.storeContainer(); !p.opts.forNode(n).dataUnknown {
 		q.Dir = p.opts.forNode(n).Data
 	}
-	return t.Ask(ctx, q)
+	return t.SendRequest(ctx, q)
 }
 
 // close makes all sidecars end their faults and exit.
@@ -105,8 +105,8 @@ func probeTracer(ctx context.Context, p *podFactory, image, containerID string) 
 	t := inject.NewTracer(p.tracerOpener("n1", func() string { return image }, pidNamespaceOf(containerID)))
 	defer t.Close()
 
-	if _, err := t.Ask(ctx, tracer.Request{
-		Op: tracer.Disturb, Root: 1, Disk: harness.DiskFault{Full: true},
+	if _, err := t.SendRequest(ctx, tracer.Request{
+		Op: tracer.InjectDiskFault, Root: 1, Disk: harness.DiskFault{Full: true},
 	}); err != nil {
 		return err
 	}
@@ -140,7 +140,7 @@ func (c *Cluster) Aim(ctx context.Context, n harness.NodeID, at harness.Point) e
 	}
 	if err == nil && !(at.Starting && c.clocks.isSkewed(n)) {
 		_, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{
-			Op: tracer.Aim, Point: at, Skip: c.tries.Skip(at.Seed),
+			Op: tracer.HoldAtPoint, Point: at, Skip: c.tries.PointsToSkip(at.Seed),
 		})
 		r.tracers.swapSighting(n, new(harness.Sighting))
 	}
@@ -166,7 +166,7 @@ func (c *Cluster) Aimed(ctx context.Context, n harness.NodeID) (harness.Sighting
 	r, p, err := c.pod(n)
 	var reply tracer.Reply
 	if err == nil {
-		reply, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Look})
+		reply, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Poll})
 	}
 	if err == nil {
 		r.tracers.swapSighting(n, &reply.Sighting)
@@ -185,7 +185,7 @@ func (c *Cluster) Release(ctx context.Context, n harness.NodeID) error {
 		return nil
 	}
 	if last.Reached != nil {
-		c.tries.Note(*last.Reached)
+		c.tries.Add(*last.Reached)
 	}
 	_, err = r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.Release})
 	return wrapError(err, "release %s", n)

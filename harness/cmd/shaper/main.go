@@ -53,7 +53,7 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it must live to remove its breakpoints
 		return tracer.Serve(ctx, in, out)
 	case len(args) == 1 && args[0] == "witness":
-		return vdso.Witness(in, out)
+		return vdso.ServeClockProbe(in, out)
 	case len(args) == 1 && args[0] == "--version":
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err

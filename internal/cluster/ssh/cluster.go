@@ -96,10 +96,10 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	c.SetServices(nil)
 	c.survey = sync.OnceValue(c.examineHosts)
 	c.links = inject.NewLinks(inject.Options{
-		Members: c.Nodes(),
-		Logger:  o.Logger,
-		Shapes:  func() []string { return c.survey().kernel.Shapes() },
-		Spared:  func() []int { return c.survey().SSHPorts },
+		Members:     c.Nodes(),
+		Logger:      o.Logger,
+		Shapes:      func() []string { return c.survey().kernel.Shapes() },
+		ExemptPorts: func() []int { return c.survey().SSHPorts },
 	})
 	c.Partitioner, c.Shaper = c.links, c.links
 	return c, nil

@@ -225,7 +225,7 @@ func (h *host) probeClockSkew(ctx context.Context) error {
 		return h.openCommand(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
 	}, nil)
 	defer clock.Close()
-	return clock.Try(ctx)
+	return clock.ProbeSkew(ctx)
 }
 
 // setHostLocations sets each host's location. It omits addresses that several hosts have, such as

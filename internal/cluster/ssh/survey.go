@@ -23,8 +23,8 @@ type HostSurvey struct {
 	Hosts    []Host
 	SSHPorts []int // TCP ports that no fault affects
 
-	kernel                        inject.Kernel     // what all hosts support
-	shapers                       map[string][]byte // by architecture
+	kernel                        inject.KernelSupport // what all hosts support
+	shapers                       map[string][]byte    // by architecture
 	rulesErr, shaperErr, clockErr error
 }
 
@@ -122,9 +122,9 @@ func (h *host) describe(ctx context.Context, s Service) Host {
 
 // probeKernels returns the packet faults that all hosts support. The rules that it tries match an
 // address that is reserved for documentation.
-func (c *hostConnections) probeKernels(ctx context.Context, shaperErr error) (all inject.Kernel, err error) {
+func (c *hostConnections) probeKernels(ctx context.Context, shaperErr error) (all inject.KernelSupport, err error) {
 	var mu sync.Mutex
-	all = inject.Kernel{Loss: true, Queue: true}
+	all = inject.KernelSupport{Loss: true, Queue: true}
 	err = c.forEachHost(func(h *host) error {
 		k, err := inject.DetectKernel(ctx, h.network.Shell.Run, func() error {
 			_, err := h.network.Shell.Script(ctx, `"$CARTWHEEL_SHAPER" probe`)

@@ -102,8 +102,8 @@ func (k *Clock) Offset(ctx context.Context) (time.Duration, error) {
 	}
 }
 
-// Try sets the clock back by an hour, verifies that, and corrects it.
-func (k *Clock) Try(ctx context.Context) error {
+// ProbeSkew sets the clock back by an hour, verifies that, and corrects it.
+func (k *Clock) ProbeSkew(ctx context.Context) error {
 	if err := k.Skew(ctx, harness.Skew{Offset: -time.Hour}); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (k *Clock) runRequestLoop(ctx context.Context) {
 			begun := time.Now()
 			k.readOffset(ctx) // an error that persists is found by the next call of Offset
 			// On a slow machine or link, leave time for other requests.
-			rest = min(max(clockCheckInterval, 2*time.Since(begun)), vdso.Silence/10)
+			rest = min(max(clockCheckInterval, 2*time.Since(begun)), vdso.IdleTimeout/10)
 		case <-ctx.Done():
 			return
 		}

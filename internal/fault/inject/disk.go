@@ -65,7 +65,7 @@ func (sh Shell) Trace(ctx context.Context, _ harness.NodeID, pid string, f harne
 	root, err := strconv.Atoi(pid)
 	if err == nil {
 		sh.bash.traces.Store(true)
-		_, err = sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Disturb, Root: root, Disk: f})
+		_, err = sh.bash.tracer.SendRequest(ctx, tracer.Request{Op: tracer.InjectDiskFault, Root: root, Disk: f})
 	}
 	return err
 }
@@ -75,14 +75,14 @@ func (sh Shell) Traced(ctx context.Context) (uint64, error) {
 	if !sh.bash.traces.Load() {
 		return 0, nil
 	}
-	reply, err := sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Look})
+	reply, err := sh.bash.tracer.SendRequest(ctx, tracer.Request{Op: tracer.Poll})
 	return reply.Hits, err
 }
 
 // Untrace detaches from the traced process, if there is one.
 func (sh Shell) Untrace(ctx context.Context) (err error) {
 	if sh.bash.traces.Swap(false) {
-		_, err = sh.bash.tracer.Ask(ctx, tracer.Request{Op: tracer.Heal})
+		_, err = sh.bash.tracer.SendRequest(ctx, tracer.Request{Op: tracer.Heal})
 	}
 	return err
 }

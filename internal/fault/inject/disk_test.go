@@ -130,16 +130,16 @@ func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 }
 
 func TestPointsThatWereTriedMostAreSkippedMost(t *testing.T) {
-	var tries Tries
+	var tries HoldCounts
 	rare := harness.Point{Call: harness.CallRename, File: "snapshot"}
 	frequent := harness.Point{Call: harness.CallWrite, File: "log"}
 	for _, p := range []harness.Point{rare, frequent, frequent, frequent} {
-		tries.Note(p)
+		tries.Add(p)
 	}
 
 	skipped := map[string]int{}
 	for seed := range uint32(100) {
-		for _, name := range tries.Skip(seed) {
+		for _, name := range tries.PointsToSkip(seed) {
 			skipped[name]++
 		}
 	}

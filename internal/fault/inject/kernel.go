@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 )
 
-// A Kernel says which packet faults a machine supports.
-type Kernel struct {
+// A KernelSupport says which packet faults a machine supports.
+type KernelSupport struct {
 	Backend  string // of iptables: "nft" or "legacy"
 	Loss     bool   // rules can drop a share of the packets
 	Queue    bool   // rules can pass packets to a shaper
@@ -21,7 +21,7 @@ type Kernel struct {
 // DetectKernel installs sample rules to find out which faults work, and leaves them in the
 // namespace. A kernel may accept a queue rule but let no process read the queue, so bindQueue must
 // test that with a shaper.
-func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k Kernel, err error) {
+func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k KernelSupport, err error) {
 	rules := func(f linkFaults) string {
 		return renderInputRules([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
 			map[harness.NodeID]linkFaults{"n2": f})
@@ -53,7 +53,7 @@ func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k K
 }
 
 // Shapes lists the packet faults that the kernel supports.
-func (k Kernel) Shapes() (supported []string) {
+func (k KernelSupport) Shapes() (supported []string) {
 	for _, name := range harness.ShapeNames() {
 		possible := k.Queue
 		if slices.Contains(lossShapes, name) {

@@ -24,9 +24,9 @@ var errNotActive = errors.New("no such fault is active")
 // Options configure [Links].
 type Options struct {
 	Members []harness.NodeID // the initial nodes
-	Shapes  func() []string  // what the kernel supports, see [Kernel.Shapes]; required
-	// Spared lists TCP ports whose packets no fault affects, in either direction; optional.
-	Spared func() []int
+	Shapes  func() []string  // what the kernel supports, see [KernelSupport.Shapes]; required
+	// ExemptPorts lists TCP ports whose packets no fault affects, in either direction; optional.
+	ExemptPorts func() []int
 
 	// Dial attempts a connection to host:port from the clients' location, with a short timeout.
 	// Default: from this process.
@@ -110,13 +110,13 @@ func (l *Links) Install(
 	return installRules(ctx, n.Shell.Run, rules)
 }
 
-// sparedPortRules renders the rules that exempt [Options.Spared] from faults. They come before all
-// others.
+// sparedPortRules renders the rules that exempt [Options.ExemptPorts] from faults. They come before
+// all others.
 func (l *Links) sparedPortRules() string {
-	if l.opts.Spared == nil {
+	if l.opts.ExemptPorts == nil {
 		return ""
 	}
-	return renderSparedPorts(l.opts.Spared())
+	return renderSparedPorts(l.opts.ExemptPorts())
 }
 
 // peersOf lists the addresses of all nodes but one.

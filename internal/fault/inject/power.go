@@ -20,17 +20,19 @@ var writesScript string
 // power loss. The script's header lists the commands.
 func PowerCommand(args ...string) []string { return bashCommand(powerScript, "power.sh", args...) }
 
-// CutArgs returns the arguments of [PowerCommand] for a power loss. Unless tear is 0, it is the
-// seed that chooses the unsynced data that is kept. Writes count from since, on the node's clock.
-func CutArgs(since time.Time, tear uint32) []string {
+// PowerCutArgs returns the arguments of [PowerCommand] for a power loss. Unless tear is 0, it is
+// the seed that chooses the unsynced data that is kept. Writes count from since, on the node's
+// clock.
+func PowerCutArgs(since time.Time, tear uint32) []string {
 	if tear == 0 {
 		return []string{"cut", unixSeconds(since)}
 	}
 	return []string{"cut", unixSeconds(since), strconv.FormatUint(uint64(tear), 10), tearScript}
 }
 
-// WritesCommand returns the command of writes.sh, which lists what a power loss cannot drop.
-func WritesCommand(since time.Time, device string) []string {
+// UndroppableWritesCommand returns the command of writes.sh, which lists what a power loss cannot
+// drop.
+func UndroppableWritesCommand(since time.Time, device string) []string {
 	return bashCommand(writesScript, "writes.sh", unixSeconds(since), device)
 }
 

@@ -31,8 +31,8 @@ func NewTracer(open Opener, command ...string) *Tracer {
 // Close disconnects from the shaper.
 func (t *Tracer) Close() { t.agent.close() }
 
-// Ask sends a request. It ignores the end of ctx, which would close the connection.
-func (t *Tracer) Ask(ctx context.Context, q tracer.Request) (reply tracer.Reply, err error) {
+// SendRequest sends a request. It ignores the end of ctx, which would close the connection.
+func (t *Tracer) SendRequest(ctx context.Context, q tracer.Request) (reply tracer.Reply, err error) {
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), traceTimeout)
 	defer cancel()
 	if err = t.agent.exchangeJSON(ctx, q, &reply); err == nil && reply.Error != "" {
@@ -56,22 +56,22 @@ func (p *agentProcess) exchangeJSON(ctx context.Context, q, reply any) error {
 	})
 }
 
-// Tries counts how often threads of a cluster were held at each point, so that all points get their
-// turn. The zero value is ready to use.
-type Tries struct {
+// HoldCounts counts how often threads of a cluster were held at each point, so that all points get
+// their turn. The zero value is ready to use.
+type HoldCounts struct {
 	mu     sync.Mutex
 	counts map[string]int
 }
 
 // Set replaces the counts, which are by the points' names.
-func (t *Tries) Set(counts map[string]int) {
+func (t *HoldCounts) Set(counts map[string]int) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.counts = maps.Clone(counts)
 }
 
-// Note adds the point at which a thread was held.
-func (t *Tries) Note(p harness.Point) {
+// Add adds the point at which a thread was held.
+func (t *HoldCounts) Add(p harness.Point) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.counts == nil {
@@ -82,10 +82,10 @@ func (t *Tries) Note(p harness.Point) {
 	}
 }
 
-// Skip returns the points that an aim should pass over at first: those that were tried more often
-// than a number that the seed chooses. That is mostly low, so a rare point is taken whenever it
-// occurs, and a frequent one leaves it time to occur.
-func (t *Tries) Skip(seed uint32) (names []string) {
+// PointsToSkip returns the points that an aim should pass over at first: those that were tried more
+// often than a number that the seed chooses. That is mostly low, so a rare point is taken whenever
+// it occurs, and a frequent one leaves it time to occur.
+func (t *HoldCounts) PointsToSkip(seed uint32) (names []string) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 

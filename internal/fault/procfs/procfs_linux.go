@@ -17,16 +17,16 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Gone reports whether an error means that a process has exited or runs another program.
-func Gone(err error) bool {
+// IsProcessGone reports whether an error means that a process has exited or runs another program.
+func IsProcessGone(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) || errors.Is(err, io.EOF)
 }
 
 // File returns the path of a file about a process or a thread.
 func File(pid int, name string) string { return "/proc/" + strconv.Itoa(pid) + "/" + name }
 
-// Numbered lists the processes or threads in a directory of /proc, in ascending order.
-func Numbered(dir string) (ids []int) {
+// ListIDs lists the processes or threads in a directory of /proc, in ascending order.
+func ListIDs(dir string) (ids []int) {
 	entries, _ := os.ReadDir(dir) // the process may have exited
 	for _, e := range entries {
 		if id, err := strconv.Atoi(e.Name()); err == nil {
@@ -45,9 +45,9 @@ func Status(pid int, field string) string {
 	return value
 }
 
-// InContainer keeps those of pids that are in a container's cgroup. The PID namespace is not
+// FilterByContainer keeps those of pids that are in a container's cgroup. The PID namespace is not
 // enough, because sidecars such as ours share it.
-func InContainer(pids []int, id string) []int {
+func FilterByContainer(pids []int, id string) []int {
 	return slices.DeleteFunc(pids, func(pid int) bool {
 		cgroups, _ := os.ReadFile(File(pid, "cgroup"))
 		return !bytes.Contains(cgroups, []byte(id))
@@ -57,7 +57,7 @@ func InContainer(pids []int, id string) []int {
 // Descendants lists the roots and all their descendants, except the calling process.
 func Descendants(roots []int) (all []int) {
 	children := map[int][]int{}
-	for _, pid := range Numbered("/proc") {
+	for _, pid := range ListIDs("/proc") {
 		if parent, err := strconv.Atoi(Status(pid, "PPid")); err == nil {
 			children[parent] = append(children[parent], pid)
 		}
@@ -70,15 +70,15 @@ func Descendants(roots []int) (all []int) {
 	return all
 }
 
-// OnOwnThread calls do on a temporary OS thread, and returns after that thread has exited.
-func OnOwnThread(do func() error) (err error) {
+// RunOnOwnThread calls do on a temporary OS thread, and returns after that thread has exited.
+func RunOnOwnThread(do func() error) (err error) {
 	var running sync.WaitGroup
 	tid := 0
 	running.Go(func() {
 		runtime.LockOSThread()
 		if unix.Gettid() == os.Getpid() { // the main thread never exits
 			defer runtime.UnlockOSThread()
-			err = OnOwnThread(do)
+			err = RunOnOwnThread(do)
 			return
 		}
 		tid, err = unix.Gettid(), do()
@@ -91,8 +91,8 @@ func OnOwnThread(do func() error) (err error) {
 	return err
 }
 
-// Auxiliary returns an entry of a 64-bit process's auxiliary vector (getauxval(3)), or 0.
-func Auxiliary(pid int, key uint64) (uint64, error) {
+// AuxvEntry returns an entry of a 64-bit process's auxiliary vector (getauxval(3)), or 0.
+func AuxvEntry(pid int, key uint64) (uint64, error) {
 	auxv, err := os.ReadFile(File(pid, "auxv"))
 	if err != nil {
 		return 0, err
@@ -108,8 +108,8 @@ func Auxiliary(pid int, key uint64) (uint64, error) {
 	return 0, nil
 }
 
-// Stat returns a numeric field of /proc/PID/stat, by its number in proc_pid_stat(5), or 0.
-func Stat(pid, field int) (n uint64) {
+// StatField returns a numeric field of /proc/PID/stat, by its number in proc_pid_stat(5), or 0.
+func StatField(pid, field int) (n uint64) {
 	text, _ := os.ReadFile(File(pid, "stat"))
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])) // from the third on
 	if field-3 < len(fields) {

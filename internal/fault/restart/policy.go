@@ -36,13 +36,13 @@ func (p Policy) Interrupted() bool {
 
 type policyKey struct{}
 
-// With returns a context that carries a policy.
-func With(ctx context.Context, p Policy) context.Context {
+// NewContext returns a context that carries a policy.
+func NewContext(ctx context.Context, p Policy) context.Context {
 	return context.WithValue(ctx, policyKey{}, p)
 }
 
-// From returns the policy of a context, if it has one.
-func From(ctx context.Context) (p Policy, ok bool) {
+// FromContext returns the policy of a context, if it has one.
+func FromContext(ctx context.Context) (p Policy, ok bool) {
 	p, ok = ctx.Value(policyKey{}).(Policy)
 	return p, ok
 }

@@ -61,11 +61,11 @@ func (s *server) startWatch(q Request) error {
 		if q.Container == "" {
 			return errors.New("only a container can be traced from its start")
 		}
-		w.earlierPIDs = procfs.Numbered("/proc")
+		w.earlierPIDs = procfs.ListIDs("/proc")
 		return nil
 	}
 
-	root := q.root()
+	root := q.rootPID()
 	if q.Point.Function == "" || root == 0 {
 		return s.attach(root)
 	}
@@ -117,12 +117,12 @@ func (s *server) advanceWatch(now time.Time) time.Duration {
 func (s *server) awaitStart() {
 	const flagsField, forkedNotExecuted = 9, 0x40 // PF_FORKNOEXEC in the kernel's sched.h
 	w := s.watch
-	fresh := slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
+	fresh := slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
 		_, old := slices.BinarySearch(w.earlierPIDs, pid)
 		return old
 	})
 	if root := findContainerInit(fresh, w.Container); s.attach(root) == nil {
-		w.earlierPIDs, w.inContainerRuntime = nil, procfs.Stat(root, flagsField)&forkedNotExecuted != 0
+		w.earlierPIDs, w.inContainerRuntime = nil, procfs.StatField(root, flagsField)&forkedNotExecuted != 0
 	}
 }
 
@@ -170,7 +170,7 @@ func (w *pointWatch) holdIfAtPoint(t *thread, p harness.Point) bool {
 	if w.firstCall.IsZero() {
 		w.firstCall = time.Now()
 	}
-	preferred, patience := !slices.Contains(w.Skip, name), Patience
+	preferred, patience := !slices.Contains(w.Skip, name), SkipPeriod
 	if w.Point.After {
 		preferred, patience = preferred && p.After && IsCleanup(p), CleanupPatience
 	}

@@ -39,7 +39,7 @@ func openMemory(table *symbols, pid int) (m processMemory, ok bool) {
 		return m, false
 	}
 
-	entry, err := procfs.Auxiliary(pid, atEntry)
+	entry, err := procfs.AuxvEntry(pid, atEntry)
 	if err != nil || entry == 0 {
 		return m, false
 	}

@@ -106,9 +106,9 @@ func decodeFileCall(tid int, info syscallInfo, dir string) (c fileCall, ok bool)
 	case byControlBlock:
 		c.class, file = firstSubmittedWrite(tid, info.args[2], info.args[1])
 	case byPath:
-		file = resolvePath(tid, unix.AT_FDCWD, stringAt(tid, info.args[0]))
+		file = resolvePath(tid, unix.AT_FDCWD, readString(tid, info.args[0]))
 	case byPathAt:
-		file = resolvePath(tid, int32(info.args[0]), stringAt(tid, info.args[1]))
+		file = resolvePath(tid, int32(info.args[0]), readString(tid, info.args[1]))
 	case byAddress:
 		c.file, c.isDataFile = "a mapped file", true
 		return c, true
@@ -134,7 +134,7 @@ func decodeFileCall(tid int, info syscallInfo, dir string) (c fileCall, ok bool)
 func firstSubmittedWrite(tid int, pointers, count uint64) (class, file string) {
 	const blocksMax, commandOffset = 128, 16
 	for i := range min(count, blocksMax) {
-		word := wordAt(tid, wordAt(tid, pointers+8*i)+commandOffset)
+		word := readWord(tid, readWord(tid, pointers+8*i)+commandOffset)
 		switch uint16(word) {
 		case 1, 8: // IOCB_CMD_PWRITE, IOCB_CMD_PWRITEV
 			class = harness.CallWrite
@@ -185,15 +185,15 @@ func resolveSymlinks(tid int, dir string) string {
 	return resolvePath(os.Getpid(), int32(fd), "")
 }
 
-// wordAt reads eight bytes from a thread's memory. It returns 0 for a bad address.
-func wordAt(tid int, address uint64) uint64 {
+// readWord reads eight bytes from a thread's memory. It returns 0 for a bad address.
+func readWord(tid int, address uint64) uint64 {
 	var word [8]byte
 	_, _ = unix.PtracePeekData(tid, uintptr(address), word[:])
 	return binary.LittleEndian.Uint64(word[:])
 }
 
-// stringAt reads a path from a thread's memory.
-func stringAt(tid int, address uint64) string {
+// readString reads a path from a thread's memory.
+func readString(tid int, address uint64) string {
 	var text []byte
 	for word := make([]byte, 8); len(text) < unix.PathMax; text = append(text, word...) {
 		n, err := unix.PtracePeekData(tid, uintptr(address)+uintptr(len(text)), word)

@@ -116,7 +116,7 @@ func (d *fullDisk) callOutcome(tid int, c fileCall) (count uint64, errno unix.Er
 func lengthOfBuffers(tid int, array, count uint64) (length uint64) {
 	const buffersMax = 1024 // UIO_MAXIOV
 	for i := range min(count, buffersMax) {
-		length += wordAt(tid, array+i*unix.SizeofIovec+8)
+		length += readWord(tid, array+i*unix.SizeofIovec+8)
 	}
 	return length
 }

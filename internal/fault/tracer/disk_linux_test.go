@@ -64,7 +64,7 @@ func startWithLog(t *testing.T) tracedStore {
 func TestFullDiskCutsAnAppendShortAndThenRefusesSpace(t *testing.T) {
 	for command, stored := range map[string]string{"append": "abc", "append buffers": "ab"} {
 		s := startWithLog(t)
-		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+		s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Full: true}})
 		s.expect(s.store.call(command), fmt.Sprint(len(stored), nil))
 		for _, refused := range []string{command, "reserve", "copy", "submit"} {
 			s.expect(s.store.call(refused), "no space left")
@@ -80,7 +80,7 @@ func TestFullDiskCutsAnAppendShortAndThenRefusesSpace(t *testing.T) {
 func TestFullDiskGrantsReservedSpaceOnlyAtFirst(t *testing.T) {
 	s := startWithLog(t)
 	s.expect(s.store.call("reserve"), "<nil>")
-	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Full: true}})
 	s.expect(s.store.call("append"), "6 <nil>")
 
 	late := fullDisk{since: time.Now().Add(-2 * reservedLimit)}
@@ -91,7 +91,7 @@ func TestFullDiskGrantsReservedSpaceOnlyAtFirst(t *testing.T) {
 
 func TestReadOnlyDiskRefusesEveryChange(t *testing.T) {
 	s := startWithLog(t)
-	s.request(Request{Op: Disturb, Disk: harness.DiskFault{ReadOnly: true}})
+	s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{ReadOnly: true}})
 	for command := range fileCalls {
 		if got := s.store.call(command); !strings.Contains(got, "read-only file system") {
 			t.Errorf("%s: %s, want a read-only file system error", command, got)
@@ -106,7 +106,7 @@ func TestAnyCleanupPassesOverWritesAndFollowsLinks(t *testing.T) {
 		"empty": "after truncating log", "rename": "after renaming log", "unlink": "after removing log",
 	} {
 		s := startWithLog(t)
-		s.request(Request{Op: Aim, Point: harness.Point{Call: harness.AnyPoint, After: true}})
+		s.request(Request{Op: HoldAtPoint, Point: harness.Point{Call: harness.AnyPoint, After: true}})
 		s.expect(s.store.call("append"), "6 <nil>")
 		s.store.send(command)
 		s.expect(s.awaitHeldThread().Reached.String(), want)
@@ -115,7 +115,7 @@ func TestAnyCleanupPassesOverWritesAndFollowsLinks(t *testing.T) {
 
 func TestFullDiskAlsoCutsTheFirstAppendToANewLogShort(t *testing.T) {
 	s := startWithLog(t)
-	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Full: true}})
 	s.expect(s.store.call("append"), "3 <nil>")
 	s.expect(s.store.call("rename"), "<nil>")
 	s.expect(s.store.call("empty"), "<nil>")

@@ -8,11 +8,11 @@ import (
 
 // The operations of a [Request].
 const (
-	Disturb = "disturb" // inject Disk, until Heal or until the processes have ended
-	Heal    = "heal"    // end that; the reply has the last count of hits
-	Aim     = "aim"     // hold the first thread that reaches Point
-	Release = "release" // end that
-	Look    = "look"    // change nothing
+	InjectDiskFault = "disturb" // inject Disk, until Heal or until the processes have ended
+	Heal            = "heal"    // end that; the reply has the last count of hits
+	HoldAtPoint     = "aim"     // hold the first thread that reaches Point
+	Release         = "release" // end that
+	Poll            = "look"    // change nothing
 
 	// HoldSyncs keeps threads before their syncs of data files, and before the calls that Disk
 	// delays, until ReleaseSyncs or until the processes have ended.
@@ -31,7 +31,7 @@ type Request struct {
 
 	Disk  harness.DiskFault `json:"disk,omitzero"`
 	Point harness.Point     `json:"point,omitzero"`
-	// Skip names the points that [harness.AnyPoint] passes over for the first [Patience].
+	// Skip names the points that [harness.AnyPoint] passes over for the first [SkipPeriod].
 	Skip []string `json:"skip,omitempty"`
 }
 
@@ -43,8 +43,8 @@ type Reply struct {
 }
 
 const (
-	// Patience is how long after a node's first call on a data file Request.Skip applies.
-	Patience = 700 * time.Millisecond
+	// SkipPeriod is how long after a node's first call on a data file Request.Skip applies.
+	SkipPeriod = 700 * time.Millisecond
 	// CleanupPatience replaces it for [harness.AnyPoint] with After set, which also passes over all
 	// points but those after a cleanup.
 	CleanupPatience = 8 * time.Second

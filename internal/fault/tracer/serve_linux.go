@@ -36,7 +36,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 		select {
 		case q := <-s.requests:
 			var last Reply // sent once the thread has exited, and so has detached everything
-			err := procfs.OnOwnThread(func() (err error) {
+			err := procfs.RunOnOwnThread(func() (err error) {
 				last, err = s.serveWhileTracing(ctx, q)
 				return err
 			})
@@ -132,26 +132,26 @@ func (s *server) tick(now time.Time) time.Duration {
 func (s *server) handleRequest(q Request) (r Reply) {
 	var err error
 	switch q.Op {
-	case Disturb:
+	case InjectDiskFault:
 		s.dir, s.disk, s.full = q.Dir, q.Disk, fullDisk{}
-		if err = s.attach(q.root()); err != nil {
+		if err = s.attach(q.rootPID()); err != nil {
 			s.disk = harness.DiskFault{}
 		}
 	case Heal:
 		r.Hits, s.hits, s.disk = s.hits, 0, harness.DiskFault{}
 	case HoldSyncs:
-		s.dir, err = q.Dir, s.attach(q.root())
+		s.dir, err = q.Dir, s.attach(q.rootPID())
 		s.holdsSyncs = err == nil
 	case ReleaseSyncs:
 		s.holdsSyncs = false
-	case Aim:
+	case HoldAtPoint:
 		s.endWatch()
 		if err = s.startWatch(q); err != nil {
 			s.endWatch()
 		}
 	case Release:
 		s.endWatch()
-	case Look:
+	case Poll:
 	default:
 		err = fmt.Errorf("no operation %q", q.Op)
 	}

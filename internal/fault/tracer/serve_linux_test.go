@@ -164,7 +164,7 @@ func (s tracedStore) request(q Request) (r Reply) {
 func (s tracedStore) awaitHeldThread() Reply {
 	s.Helper()
 	for {
-		if r := s.request(Request{Op: Look}); r.Held {
+		if r := s.request(Request{Op: Poll}); r.Held {
 			return r
 		}
 	}
@@ -179,7 +179,7 @@ func (s tracedStore) expect(got, want string) {
 
 func (s tracedStore) expectDetached() {
 	s.Helper()
-	for _, tid := range procfs.Numbered(procfs.File(s.store.Process.Pid, "task")) {
+	for _, tid := range procfs.ListIDs(procfs.File(s.store.Process.Pid, "task")) {
 		if by := procfs.Status(tid, "TracerPid"); by != "0" && by != "" {
 			s.Fatalf("thread %d is traced by %s", tid, by)
 		}
@@ -199,7 +199,7 @@ func TestDiskFaultsHitPlainCallsOnDataFilesOnly(t *testing.T) {
 		{harness.DiskFault{ReadErrors: 1}, "load", "state: input/output error"},
 		{harness.DiskFault{Slow: 50 * time.Millisecond}, "save", "<nil>"},
 	} {
-		s.request(Request{Op: Disturb, Disk: c.fault})
+		s.request(Request{Op: InjectDiskFault, Disk: c.fault})
 		began := time.Now()
 		s.expect(s.store.call(c.command), c.want) // through pipes, which must go on working
 		if took := time.Since(began); took < 2*c.fault.Slow {
@@ -226,7 +226,7 @@ func TestThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 			Call: []string{"create", "write", "sync", "rename"}[len(tried)/2],
 		}
 
-		s.request(Request{Op: Aim, Point: p})
+		s.request(Request{Op: HoldAtPoint, Point: p})
 		s.store.send("save")
 		r := s.awaitHeldThread()
 		s.expect(r.Reached.String(), want+" state-*.tmp")
@@ -246,7 +246,7 @@ func TestThreadIsHeldAtEachCallWhileOthersRun(t *testing.T) {
 func TestAnyPointPassesOverThoseToSkip(t *testing.T) {
 	s := startTraced(t)
 	s.request(Request{
-		Op: Aim, Point: harness.Point{Call: harness.AnyPoint},
+		Op: HoldAtPoint, Point: harness.Point{Call: harness.AnyPoint},
 		Skip: []string{"before creating state-*.tmp"},
 	})
 	s.store.send("save")
@@ -257,7 +257,7 @@ const thisPackage = "cartwheel/internal/fault/tracer."
 
 func TestThreadIsHeldAtAFunctionAndGoesOnUnharmed(t *testing.T) {
 	s := startTraced(t)
-	s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+	s.request(Request{Op: HoldAtPoint, Point: harness.Point{Function: thisPackage + "save"}})
 	s.store.send("save")
 	s.awaitHeldThread()
 	if files, _ := os.ReadDir(s.dir); len(files) > 0 {
@@ -274,7 +274,7 @@ func TestReleasingBreakpointsNeverKillsTheStore(t *testing.T) {
 	s := startTraced(t)
 	s.store.call("spin")
 	for i := range 20 {
-		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "fileClass"}})
+		s.request(Request{Op: HoldAtPoint, Point: harness.Point{Function: thisPackage + "fileClass"}})
 		if i%2 == 0 {
 			s.awaitHeldThread()
 		}
@@ -286,7 +286,7 @@ func TestReleasingBreakpointsNeverKillsTheStore(t *testing.T) {
 func TestDyingHarnessLeavesNoBreakpointAndNoStoppedThread(t *testing.T) {
 	for _, held := range []bool{false, true} {
 		s := startTraced(t)
-		s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+		s.request(Request{Op: HoldAtPoint, Point: harness.Point{Function: thisPackage + "save"}})
 		if held {
 			s.store.send("save")
 			s.awaitHeldThread()
@@ -319,11 +319,11 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 // awaitCall polls until a thread of the store is in a system call.
 func (s tracedStore) awaitCall(number int) {
 	s.Helper()
-	for !slices.ContainsFunc(procfs.Numbered(procfs.File(s.store.Process.Pid, "task")), func(tid int) bool {
+	for !slices.ContainsFunc(procfs.ListIDs(procfs.File(s.store.Process.Pid, "task")), func(tid int) bool {
 		call, _ := os.ReadFile(procfs.File(tid, "syscall"))
 		return strings.HasPrefix(string(call), fmt.Sprint(number, " "))
 	}) {
-		s.request(Request{Op: Look}) // fails after the children's time limit
+		s.request(Request{Op: Poll}) // fails after the children's time limit
 	}
 }
 
@@ -331,7 +331,7 @@ func TestHeldCallsWaitForTheirReleaseAndNotForATime(t *testing.T) {
 	for call, slow := range map[int]time.Duration{unix.SYS_FSYNC: 0, unix.SYS_WRITE: 1} {
 		s := startTraced(t)
 		s.request(Request{Op: HoldSyncs})
-		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Slow: slow}})
+		s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Slow: slow}})
 		s.store.send("save")
 		for range 20 {
 			s.awaitCall(call)
@@ -344,9 +344,9 @@ func TestHeldCallsWaitForTheirReleaseAndNotForATime(t *testing.T) {
 
 func TestAimNamesAMissingFunction(t *testing.T) {
 	s := startTraced(t)
-	s.request(Request{Op: Aim, Point: harness.Point{Function: "_ZN7generic4main17hda433ebcb978b772E"}})
+	s.request(Request{Op: HoldAtPoint, Point: harness.Point{Function: "_ZN7generic4main17hda433ebcb978b772E"}})
 
-	if got := s.request(Request{Op: Look}).MissingFunction; got != "generic::main" {
+	if got := s.request(Request{Op: Poll}).MissingFunction; got != "generic::main" {
 		t.Errorf("got %q, want generic::main", got)
 	}
 	s.request(Request{Op: Release})

@@ -57,10 +57,10 @@ func startPolling(t *testing.T) (s tracedStore, tid int) {
 func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 	s, tid := startPolling(t)
 	s.store.call("poll often")
-	slow := Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}}
+	slow := Request{Op: InjectDiskFault, Disk: harness.DiskFault{Slow: 1}}
 	for i := range 30 {
 		if s.request(slow); i%2 == 0 {
-			s.request(Request{Op: Aim, Point: harness.Point{Function: thisPackage + "save"}})
+			s.request(Request{Op: HoldAtPoint, Point: harness.Point{Function: thisPackage + "save"}})
 			_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGURG) // ignored by default
 			s.request(Request{Op: Release})
 		}
@@ -69,7 +69,7 @@ func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 	}
 
 	for s.request(slow); !strings.HasPrefix(procfs.Status(tid, "State"), "S"); {
-		s.request(Request{Op: Look})
+		s.request(Request{Op: Poll})
 	}
 	_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGWINCH)
 	s.expect(s.store.receive(), unix.EINTR.Error())
@@ -79,7 +79,7 @@ func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 func TestIgnoredSignalInterruptsNoCallWhileTheTracerDetaches(t *testing.T) {
 	s, tid := startPolling(t)
 	for range 10 {
-		s.request(Request{Op: Disturb, Disk: harness.DiskFault{Slow: 1}})
+		s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Slow: 1}})
 		ctx, cancel := context.WithCancel(t.Context())
 		var signalling sync.WaitGroup
 		signalling.Go(func() {
@@ -100,7 +100,7 @@ func TestTracedFirstProcessDiesOfASegmentationFault(t *testing.T) {
 		Cloneflags:  unix.CLONE_NEWPID | unix.CLONE_NEWUSER,
 		UidMappings: []syscall.SysProcIDMap{{HostID: os.Getuid(), Size: 1}},
 	})
-	s.request(Request{Op: Disturb, Disk: harness.DiskFault{Full: true}})
+	s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Full: true}})
 	s.store.send("segfault")
 	s.expect(fmt.Sprint(s.store.Wait()), "segmentation fault")
 }

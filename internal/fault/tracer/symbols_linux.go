@@ -39,7 +39,7 @@ const functionsMin = 200
 // program.
 func busiestProgramSymbols(pids []int, last *symbols) *symbols {
 	const userTime, systemTime = 14, 15
-	cpuTime := func(pid int) uint64 { return procfs.Stat(pid, userTime) + procfs.Stat(pid, systemTime) }
+	cpuTime := func(pid int) uint64 { return procfs.StatField(pid, userTime) + procfs.StatField(pid, systemTime) }
 	busiest := slices.MaxFunc(pids, func(a, b int) int {
 		return cmp.Or(cmp.Compare(cpuTime(a), cpuTime(b)), cmp.Compare(a, b))
 	})

@@ -32,18 +32,18 @@ type thread struct {
 	detaching         bool   // it has to be interrupted once more before it is detached
 }
 
-// root returns the node's first process, or 0 if the node is dead.
-func (q Request) root() int {
+// rootPID returns the node's first process, or 0 if the node is dead.
+func (q Request) rootPID() int {
 	if q.Container == "" {
 		return q.Root
 	}
-	return findContainerInit(procfs.Numbered("/proc"), q.Container)
+	return findContainerInit(procfs.ListIDs("/proc"), q.Container)
 }
 
 // findContainerInit returns the process that is in a container's cgroup and has the PID 1 there, or
 // 0. The commands of "docker exec" are in the cgroup too, but are not its descendants.
 func findContainerInit(pids []int, container string) int {
-	for _, pid := range procfs.InContainer(pids, container) {
+	for _, pid := range procfs.FilterByContainer(pids, container) {
 		if strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
 			return pid
 		}
@@ -68,17 +68,17 @@ func (s *server) attach(root int) error {
 	for deadline, found := time.Now().Add(seizeTimeout), true; found; {
 		found = false
 		for _, pid := range procfs.Descendants([]int{root}) {
-			for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
+			for _, tid := range procfs.ListIDs(procfs.File(pid, "task")) {
 				if s.threads[tid] != nil {
 					continue
 				}
-				switch err := seize(tid); {
+				switch err := ptraceSeize(tid); {
 				case err == nil:
 					s.threads[tid], found = &thread{id: tid}, true
 				case errors.Is(err, errAlreadyTraced) && time.Now().Before(deadline):
 					time.Sleep(time.Millisecond)
 					found = true
-				case !procfs.Gone(err):
+				case !procfs.IsProcessGone(err):
 					return fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err)
 				}
 			}
@@ -89,7 +89,7 @@ func (s *server) attach(root int) error {
 
 var errAlreadyTraced = errors.New("a debugger traces it")
 
-func seize(tid int) error {
+func ptraceSeize(tid int) error {
 	const options = unix.PTRACE_O_TRACESYSGOOD | unix.PTRACE_O_TRACECLONE |
 		unix.PTRACE_O_TRACEFORK | unix.PTRACE_O_TRACEVFORK | unix.PTRACE_O_TRACEEXEC
 	_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_SEIZE, uintptr(tid), 0, options, 0, 0)

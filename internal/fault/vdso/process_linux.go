@@ -28,8 +28,8 @@ var errNoVDSO = errors.New("it has no 64-bit vDSO")
 // openProcess reads a process's vDSO, which has the given size.
 func openProcess(pid, size int) (*processMemory, error) {
 	p, err := openThread(pid, size)
-	if procfs.Gone(err) { // the first thread may exit before the others
-		if threads := procfs.Numbered(procfs.File(pid, "task")); len(threads) > 1 {
+	if procfs.IsProcessGone(err) { // the first thread may exit before the others
+		if threads := procfs.ListIDs(procfs.File(pid, "task")); len(threads) > 1 {
 			return openThread(threads[len(threads)-1], size)
 		}
 	}
@@ -54,7 +54,7 @@ func openThread(tid, size int) (*processMemory, error) {
 
 func vdsoAddress(tid int) (uint64, error) {
 	const atSysinfoEhdr = 33 // see getauxval(3)
-	address, err := procfs.Auxiliary(tid, atSysinfoEhdr)
+	address, err := procfs.AuxvEntry(tid, atSysinfoEhdr)
 	if err == nil && address == 0 {
 		err = errNoVDSO
 	}

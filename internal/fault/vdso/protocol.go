@@ -22,5 +22,5 @@ type Reply struct {
 	Error  string        `json:"error,omitempty"`
 }
 
-// Silence is how long [Serve] waits for a request before it removes a skew.
-const Silence = 20 * time.Second
+// IdleTimeout is how long [Serve] waits for a request before it removes a skew.
+const IdleTimeout = 20 * time.Second

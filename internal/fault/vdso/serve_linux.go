@@ -35,17 +35,17 @@ const (
 
 // Serve answers each [Request] on in with a [Reply] on out, both as lines of JSON. It skews the
 // processes of the container with the given full id, or without one the roots of the request.
-// The witness command must run [Witness].
+// The witness command must run [ServeClockProbe].
 //
-// It restores the clocks and returns when in is closed, when ctx ends, or after [Silence]. It also
-// restores clocks that an earlier server left skewed.
+// It restores the clocks and returns when in is closed, when ctx ends, or after [IdleTimeout]. It
+// also restores clocks that an earlier server left skewed.
 func Serve(ctx context.Context, container string, witness []string, in io.Reader, out io.Writer) error {
 	im, err := readOwnImage()
 	if err != nil {
 		return err
 	}
 
-	w, err := startWitness(witness)
+	w, err := startClockProbe(witness)
 	if err != nil {
 		return fmt.Errorf("witness: %w", err)
 	}
@@ -56,7 +56,7 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 	defer cancel()
 
 	asked := requests.Read[Request](ctx, in, cancel)
-	for lastRequest := time.Now(); !s.isSkewed() || time.Since(lastRequest) < Silence; {
+	for lastRequest := time.Now(); !s.isSkewed() || time.Since(lastRequest) < IdleTimeout; {
 		var ticks <-chan time.Time
 		if s.isSkewed() || len(s.waits) > 0 || time.Since(s.skewEndedAt) < lateWaitWindow {
 			ticks = time.After(scanInterval)
@@ -77,9 +77,9 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 }
 
 type skewServer struct {
-	image     vdsoImage
-	container string
-	witness   *witnessProcess
+	image      vdsoImage
+	container  string
+	clockProbe *clockProbeProcess
 
 	request Request   // the latest request
 	since   time.Time // when its skew began
@@ -94,9 +94,9 @@ type skewServer struct {
 	wasAhead    time.Duration // the offset of that skew when it ended
 }
 
-func newSkewServer(im vdsoImage, container string, w *witnessProcess) *skewServer {
+func newSkewServer(im vdsoImage, container string, w *clockProbeProcess) *skewServer {
 	return &skewServer{
-		image: im, container: container, witness: w, want: im.original,
+		image: im, container: container, clockProbe: w, want: im.original,
 		eraseAttempts: map[int]int{}, waits: lateWaits{},
 	}
 }
@@ -115,7 +115,7 @@ func (s *skewServer) setRequest(q Request) {
 		if clear(s.eraseAttempts); q.Skew != (harness.Skew{}) {
 			own := procfs.Descendants(q.Roots)
 			s.stubs = s.want[s.image.stubsOffset:]
-			s.unrelated = slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
+			s.unrelated = slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
 				return slices.Contains(own, pid)
 			})
 		}
@@ -131,7 +131,7 @@ func (s *skewServer) handleRequest(q Request) Reply {
 	}
 	var offset time.Duration
 	if err == nil {
-		offset, err = s.witness.measureOffset()
+		offset, err = s.clockProbe.measureOffset()
 	}
 	if err != nil {
 		return Reply{Error: err.Error()}
@@ -142,14 +142,14 @@ func (s *skewServer) handleRequest(q Request) Reply {
 // nodePIDs lists the node's processes.
 func (s *skewServer) nodePIDs() []int {
 	if s.container != "" {
-		return procfs.InContainer(procfs.Numbered("/proc"), s.container)
+		return procfs.FilterByContainer(procfs.ListIDs("/proc"), s.container)
 	}
 	if s.isSkewed() || s.stubs == nil {
 		return procfs.Descendants(s.request.Roots)
 	}
 
 	// A daemonized child is no longer a descendant of the roots, but may have inherited the patch.
-	daemons := slices.DeleteFunc(procfs.Numbered("/proc"), func(pid int) bool {
+	daemons := slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
 		if slices.Contains(s.unrelated, pid) {
 			return true
 		}
@@ -198,9 +198,9 @@ func (s *skewServer) patchUntilStable() (err error) {
 // patchProcesses writes the wanted vDSO to the processes and to the witness.
 func (s *skewServer) patchProcesses(pids []int) (changed bool, err error) {
 	var errs []error
-	for _, pid := range slices.Concat(pids, []int{s.witness.cmd.Process.Pid}) {
+	for _, pid := range slices.Concat(pids, []int{s.clockProbe.cmd.Process.Pid}) {
 		did, err := s.patchProcess(pid)
-		if changed = changed || did; err != nil && !procfs.Gone(err) {
+		if changed = changed || did; err != nil && !procfs.IsProcessGone(err) {
 			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err))
 		}
 	}
@@ -218,7 +218,7 @@ func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
 	}
 	defer p.close()
 
-	threads, tail := func() []int { return procfs.Numbered(procfs.File(pid, "task")) }, s.image.stubsOffset
+	threads, tail := func() []int { return procfs.ListIDs(procfs.File(pid, "task")) }, s.image.stubsOffset
 	switch {
 	case bytes.Equal(p.vdso, s.want):
 		return false, nil

@@ -15,5 +15,5 @@ var errUnsupported = fmt.Errorf("the vDSO patch exists for amd64 and arm64 on Li
 // Serve is not supported on this platform.
 func Serve(context.Context, string, []string, io.Reader, io.Writer) error { return errUnsupported }
 
-// Witness is not supported on this platform.
-func Witness(io.Reader, io.Writer) error { return errUnsupported }
+// ServeClockProbe is not supported on this platform.
+func ServeClockProbe(io.Reader, io.Writer) error { return errUnsupported }

@@ -57,7 +57,7 @@ const stopLimit = 3 * time.Second
 // detached either, so the tracer runs on a temporary thread whose exit detaches all tracees and
 // delivers their pending signals.
 func whileStopped(list func() []int, do func([]threadState) error) error {
-	return procfs.OnOwnThread(func() error {
+	return procfs.RunOnOwnThread(func() error {
 		var threads []threadState
 		seen, deadline := map[int]bool{}, time.Now().Add(stopLimit)
 		for {
@@ -69,7 +69,7 @@ func whileStopped(list func() []int, do func([]threadState) error) error {
 				seen[tid] = true
 				if err := seizeThread(tid); err == nil {
 					seized = append(seized, tid)
-				} else if !procfs.Gone(err) {
+				} else if !procfs.IsProcessGone(err) {
 					return err
 				}
 			}
@@ -87,7 +87,7 @@ func whileStopped(list func() []int, do func([]threadState) error) error {
 				if err == nil {
 					procfs.RestartCall(tid)
 					threads = append(threads, t)
-				} else if !procfs.Gone(err) {
+				} else if !procfs.IsProcessGone(err) {
 					return err
 				}
 			}

@@ -32,9 +32,9 @@ func TestMain(m *testing.M) {
 		}
 		fallthrough
 	case "witness":
-		_ = Witness(os.Stdin, os.Stdout)
+		_ = ServeClockProbe(os.Stdin, os.Stdout)
 	case "futex", "sleep":
-		_ = Witness(waiter{os.Args[len(os.Args)-1]}, os.Stdout)
+		_ = ServeClockProbe(waiter{os.Args[len(os.Args)-1]}, os.Stdout)
 	default:
 		m.Run()
 	}
@@ -64,9 +64,9 @@ func (w waiter) Read(p []byte) (n int, err error) {
 	}
 }
 
-func child(t *testing.T, role string) *witnessProcess {
+func child(t *testing.T, role string) *clockProbeProcess {
 	t.Helper()
-	w, err := startWitness([]string{os.Args[0], role})
+	w, err := startClockProbe([]string{os.Args[0], role})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -89,7 +89,7 @@ func newFixture(t *testing.T) fixture {
 		t.Skip("SKIPPED:", err)
 	}
 	f := fixture{t, newSkewServer(im, "", child(t, "witness"))}
-	if err := procfs.OnOwnThread(func() error { return seizeThread(f.witness.cmd.Process.Pid) }); err != nil {
+	if err := procfs.RunOnOwnThread(func() error { return seizeThread(f.clockProbe.cmd.Process.Pid) }); err != nil {
 		if os.Getenv("CI") != "" {
 			t.Fatal(err)
 		}
@@ -102,7 +102,7 @@ func newFixture(t *testing.T) fixture {
 func (f fixture) set(pid int, s harness.Skew, age time.Duration) time.Duration {
 	f.Helper()
 	f.setRequest(Request{Skew: s, ID: f.request.ID + 1, Age: age, Roots: []int{pid}})
-	f.unrelated = procfs.Numbered("/proc")
+	f.unrelated = procfs.ListIDs("/proc")
 	reply := f.handleRequest(f.request)
 	if reply.Error != "" {
 		f.Fatalf("the server replied with the error %q, want none", reply.Error)
@@ -149,7 +149,7 @@ func TestStubsComputeTheSkew(t *testing.T) {
 		}
 	}
 
-	if !f.pristine(f.witness.cmd.Process.Pid) {
+	if !f.pristine(f.clockProbe.cmd.Process.Pid) {
 		t.Error("a healed process does not have its original vDSO")
 	}
 }
@@ -175,7 +175,7 @@ func TestLibcTimeFunctionsAreSkewed(t *testing.T) {
 			t.Log("SKIPPED:", err)
 			continue
 		}
-		node, err := startWitness(command)
+		node, err := startClockProbe(command)
 		if err != nil {
 			t.Fatal(err)
 		}

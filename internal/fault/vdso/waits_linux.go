@@ -83,7 +83,7 @@ type dueWait struct {
 // earliest.
 func (l lateWaits) recordWaits(pids []int, ahead time.Duration, earliest time.Time) {
 	for _, pid := range pids {
-		for _, tid := range procfs.Numbered(procfs.File(pid, "task")) {
+		for _, tid := range procfs.ListIDs(procfs.File(pid, "task")) {
 			w := currentWait(tid)
 			due := w.deadline.Add(-ahead)
 			sooner := l[tid].timedWait != w || due.Before(l[tid].due)

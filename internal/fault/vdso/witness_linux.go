@@ -12,9 +12,9 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// Witness answers each input line with the offset, in nanoseconds, of its vDSO clock from the
-// kernel's clock. It runs in a child process of [Serve].
-func Witness(in io.Reader, out io.Writer) error {
+// ServeClockProbe answers each input line with the offset, in nanoseconds, of its vDSO clock from
+// the kernel's clock. It runs in a child process of [Serve].
+func ServeClockProbe(in io.Reader, out io.Writer) error {
 	kernelTime := func() int64 {
 		var ts unix.Timespec
 		_ = unix.ClockGettime(unix.CLOCK_REALTIME, &ts) // a real system call, which cannot fail
@@ -34,14 +34,14 @@ func Witness(in io.Reader, out io.Writer) error {
 	return lines.Err()
 }
 
-// A witnessProcess is a process that runs [Witness].
-type witnessProcess struct {
+// A clockProbeProcess is a process that runs [ServeClockProbe].
+type clockProbeProcess struct {
 	cmd *exec.Cmd
 	in  io.WriteCloser
 	out *bufio.Reader
 }
 
-func startWitness(command []string) (*witnessProcess, error) {
+func startClockProbe(command []string) (*clockProbeProcess, error) {
 	cmd := exec.Command(command[0], command[1:]...)
 	in, err := cmd.StdinPipe()
 	if err != nil {
@@ -56,12 +56,12 @@ func startWitness(command []string) (*witnessProcess, error) {
 		return nil, err
 	}
 
-	w := &witnessProcess{cmd, in, bufio.NewReader(out)}
+	w := &clockProbeProcess{cmd, in, bufio.NewReader(out)}
 	_, err = w.measureOffset() // a reply proves that the exec has finished
 	return w, err
 }
 
-func (w *witnessProcess) measureOffset() (ahead time.Duration, err error) {
+func (w *clockProbeProcess) measureOffset() (ahead time.Duration, err error) {
 	if _, err = fmt.Fprintln(w.in); err == nil {
 		_, err = fmt.Fscanln(w.out, &ahead)
 	}
@@ -71,7 +71,7 @@ func (w *witnessProcess) measureOffset() (ahead time.Duration, err error) {
 	return ahead, nil
 }
 
-func (w *witnessProcess) close() {
+func (w *clockProbeProcess) close() {
 	_ = w.in.Close()
 	_ = w.cmd.Wait()
 }

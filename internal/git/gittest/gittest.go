@@ -67,8 +67,8 @@ func Commit(t *testing.T, files Files) string {
 	return Run(t, "rev-parse", "HEAD")
 }
 
-// Expect checks the texts of files in a directory. A missing file counts as empty.
-func Expect(t *testing.T, dir string, want Files) {
+// ExpectFiles checks the texts of files in a directory. A missing file counts as empty.
+func ExpectFiles(t *testing.T, dir string, want Files) {
 	t.Helper()
 	for name, text := range want {
 		if got, err := os.ReadFile(filepath.Join(dir, name)); string(got) != text {

@@ -55,17 +55,17 @@ func (b *Build) Close() error { return os.RemoveAll(b.tempDir) }
 // Git repository, and if tracked files are modified.
 func Head(ctx context.Context) string {
 	repository := git.Repository{Root: "."}
-	if changes, err := repository.Changes(ctx); err != nil || changes != "" {
+	if changes, err := repository.UncommittedPatch(ctx); err != nil || changes != "" {
 		return ""
 	}
-	commit, _ := repository.Commit(ctx, "HEAD") // empty after an error
+	commit, _ := repository.ResolveCommit(ctx, "HEAD") // empty after an error
 	return commit
 }
 
 // Ancestors returns up to n ancestors of the commit in the working directory, the newest first.
 func Ancestors(ctx context.Context, n int) (commits []string) {
 	for len(commits) < n {
-		commit, err := git.Repository{Root: "."}.Commit(ctx, fmt.Sprint("HEAD~", len(commits)+1))
+		commit, err := git.Repository{Root: "."}.ResolveCommit(ctx, fmt.Sprint("HEAD~", len(commits)+1))
 		if err != nil { // the history ends here, or the clone is shallow
 			break
 		}

@@ -74,7 +74,7 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	b := mustPrepare(t, "HEAD~1", k)
 	got := b.Apply(k)
 	dir := filepath.Dir(got.Target)
-	gittest.Expect(t, filepath.Dir(dir), own)
+	gittest.ExpectFiles(t, filepath.Dir(dir), own)
 	want := suite.Config{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
 	if got != want || b.Commit != old || b.Name != "commit "+old[:7] {
 		t.Errorf("got %+v with the run %+v", b, got)
@@ -88,7 +88,7 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 	gittest.Commit(t, files{"source": "new", "added": "new", "cartwheel.yaml": text})
 	gittest.Write(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
 	b := mustPrepare(t, old, shopKnobs)
-	gittest.Expect(t, filepath.Dir(b.Apply(shopKnobs).Target), files{
+	gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopKnobs).Target), files{
 		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
 		"node_modules/driver": "installed",
 	})
@@ -96,7 +96,7 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 	if err := b.Close(); err != nil {
 		t.Fatal(err)
 	}
-	gittest.Expect(t, ".", files{"shop": "new", "node_modules/driver": "installed"})
+	gittest.ExpectFiles(t, ".", files{"shop": "new", "node_modules/driver": "installed"})
 }
 
 func TestRevisionNeverRunsTheNewCode(t *testing.T) {

@@ -28,14 +28,14 @@ func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 		return workingTree{}, ctx.Err()
 	}
 
-	tree, err := repository.Tree(ctx, "HEAD")
+	tree, err := repository.TreeHash(ctx, "HEAD")
 	if err != nil { // there is no commit yet
 		return workingTree{}, ctx.Err()
 	}
 
 	results := resolveSymlinks(absolutePath("", cmp.Or(k.Results, "results")))
 	list := func(withIgnored bool) (paths []string, err error) {
-		names, err := repository.Untracked(ctx, withIgnored)
+		names, err := repository.UntrackedFiles(ctx, withIgnored)
 		for _, name := range names {
 			if path := filepath.Join(repository.Root, name); !isWithin(path, results) {
 				paths = append(paths, path)
@@ -44,7 +44,7 @@ func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 		return paths, err
 	}
 
-	changes, changesErr := repository.Changes(ctx)
+	changes, changesErr := repository.UncommittedPatch(ctx)
 	unknown, unknownErr := list(false)
 	untracked, err := list(true)
 	return workingTree{filesID: tree + changes, complete: len(unknown) == 0, untracked: untracked},

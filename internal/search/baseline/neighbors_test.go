@@ -39,7 +39,7 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 			})
 
 			b := mustPrepare(t, old, shopKnobs)
-			gittest.Expect(t, filepath.Dir(b.Apply(shopKnobs).Target), files{"shop": c.want})
+			gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopKnobs).Target), files{"shop": c.want})
 		})
 	}
 }
@@ -55,5 +55,5 @@ func TestRevisionLeavesTheDirectoriesAroundTheRepositoryIntact(t *testing.T) {
 	if err := mustPrepare(t, old, shopKnobs).Close(); err != nil {
 		t.Fatal(err)
 	}
-	gittest.Expect(t, ".", outside)
+	gittest.ExpectFiles(t, ".", outside)
 }

@@ -68,7 +68,7 @@ func (p *preparation) useRevision(ctx context.Context, revision string, s storeS
 	}
 
 	p.addConfigChange(p.checkout.redirectConfig)
-	p.checkout.emptySubmodules, err = repository.Unpack(ctx, p.Commit, p.checkout.root)
+	p.checkout.emptySubmodules, err = repository.CheckOutInto(ctx, p.Commit, p.checkout.root)
 	return err
 }
 
@@ -105,7 +105,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 		p.note("the target file has changed; the baseline runs with its own target file and claims")
 	}
 
-	files, err := c.repository.Tree(ctx, p.Commit)
+	files, err := c.repository.TreeHash(ctx, p.Commit)
 	if err != nil {
 		return err
 	}
