@@ -14,23 +14,23 @@ import (
 // invalid is a failure, and unknown an error. The test "run" is an error if the run is
 // inconclusive.
 func JUnit(w io.Writer, results []harness.Result) error {
-	return report.JUnit(w, results)
+	return report.WriteJUnit(w, results)
 }
 
 // HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
 func HuntJUnit(w io.Writer, r hunt.Result) error {
-	return report.HuntJUnit(w, r)
+	return report.WriteHuntJUnit(w, r)
 }
 
 // Summary writes results as Markdown, for the page of a CI job: the verdicts with their reasons,
 // and the output of [Text], folded.
 func Summary(w io.Writer, results []harness.Result) error {
-	return report.Summary(w, results)
+	return report.WriteMarkdownSummary(w, results)
 }
 
 // HuntSummary is [Summary] for many seeds.
 func HuntSummary(w io.Writer, r hunt.Result) error {
-	return report.HuntSummary(w, r)
+	return report.WriteHuntSummary(w, r)
 }
 
 // A Figure is one setting or result of a run, formatted for comparison with other runs.
@@ -39,13 +39,13 @@ type Figure = report.Figure
 // Figures returns the settings and results by which a run is compared with others. Values that the
 // run did not record are omitted.
 func Figures(res harness.Result) []Figure {
-	return report.Figures(res)
+	return report.ComparableFigures(res)
 }
 
 // Compare prints two runs side by side: the settings in which they differ, and all results. A line
 // in which they differ begins with ≠.
 func Compare(w io.Writer, a, b harness.Result) error {
-	return report.Compare(w, a, b)
+	return report.WriteRunComparison(w, a, b)
 }
 
 // A Side is one of two configurations being compared, with all its runs.
@@ -54,7 +54,7 @@ type Side = report.Side
 // Contrast compares the runs of two configurations. It prints the counts of verdicts, anomalies
 // and acknowledged operations, and the latencies.
 func Contrast(w io.Writer, a, b Side) error {
-	return report.Contrast(w, a, b)
+	return report.WriteConfigComparison(w, a, b)
 }
 
 // A CoverageRow counts how often a kind of fault was injected under a workload.
@@ -62,7 +62,7 @@ type CoverageRow = report.CoverageRow
 
 // Coverage counts the faults of runs by kind, name, workload, cluster and store.
 func Coverage(runs []harness.Result) []CoverageRow {
-	return report.Coverage(runs)
+	return report.CountFaultCoverage(runs)
 }
 
 // WriteCoverage prints the rows as a table, with totals.
@@ -97,13 +97,13 @@ func Write(dir string, res harness.Result, h []harness.Op) error {
 // WriteFor writes the report for an imported history into dir, along with the history as it was
 // parsed. It creates dir if needed.
 func WriteFor(dir string, res harness.Result, h []harness.Op) error {
-	return report.WriteFor(dir, res, h)
+	return report.WriteForImported(dir, res, h)
 }
 
 // Stored returns the results of all runs in a results folder, newest first. A damaged run gets the
 // verdict unknown.
 func Stored(results string) ([]harness.Result, error) {
-	return report.Stored(results)
+	return report.ReadStoredResults(results)
 }
 
 // WriteIndex writes a static page that lists all runs into the results folder, as [IndexFile].
@@ -140,5 +140,5 @@ func Fault(f harness.Fault) string {
 // published findings, and the commands that reproduce them. name is the store's shell-quoted name
 // on the command line; if it is empty, the commands are omitted. A later [Write] links the page.
 func WriteStore(dir string, s target.Store, name string, terms harness.Terms) error {
-	return report.WriteStore(dir, s, name, terms)
+	return report.WriteStorePage(dir, s, name, terms)
 }

@@ -96,9 +96,9 @@ func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult 
 		c.Checked += f.Checked
 		switch {
 		case f.Verdict == harness.Invalid:
-			c.Outcome, c.Detail = harness.ClaimViolated, label.Summary(f)
+			c.Outcome, c.Detail = harness.ClaimViolated, label.FindingSummary(f)
 		case f.Verdict != harness.Valid && c.Outcome == harness.ClaimHeld:
-			c.Outcome, c.Detail = harness.ClaimNotChecked, label.Summary(f)
+			c.Outcome, c.Detail = harness.ClaimNotChecked, label.FindingSummary(f)
 		}
 	}
 
@@ -148,9 +148,9 @@ func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimRe
 	}
 
 	c := harness.ClaimResult{
-		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.Guarantee(f.Checker)),
+		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.CheckerGuarantee(f.Checker)),
 		Outcome: harness.ClaimNotChecked,
-		Detail:  label.Summary(f),
+		Detail:  label.FindingSummary(f),
 		Checked: f.Checked,
 	}
 
@@ -179,7 +179,7 @@ func listedClaims(f harness.Finding) []harness.ClaimResult {
 	explained := slices.ContainsFunc(claims, harness.ClaimResult.Missed)
 	for i, c := range claims {
 		if c.Outcome == harness.ClaimViolated || c.Outcome == harness.ClaimHeld && !explained {
-			claims[i] = claim.NotChecked(c.Name, label.Summary(f))
+			claims[i] = claim.NotChecked(c.Name, label.FindingSummary(f))
 		}
 	}
 	return claims

@@ -38,7 +38,7 @@ func JUnit(w io.Writer, res harness.Result) error {
 		for _, w := range f.Warnings {
 			lines = append(lines, "warning: "+plaintext.Line(w))
 		}
-		if outcome := label.Outcome(f); outcome != string(f.Verdict) {
+		if outcome := label.FindingOutcome(f); outcome != string(f.Verdict) {
 			s.Add(f.Checker, outcome, f.Summary, strings.Join(lines, "\n"))
 		} else if f.Verdict == harness.Invalid {
 			add(f.Checker, f.Verdict, label.Message(f), lines)

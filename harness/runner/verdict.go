@@ -20,7 +20,7 @@ func decideVerdict(res harness.Result, doubts []string) (harness.Verdict, []stri
 	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
 	for _, f := range res.Findings {
 		verdicts = append(verdicts, f.Verdict)
-		what := label.Violation(f)
+		what := label.DescribeViolation(f)
 		reason := label.Checker(f.Checker) + ": " + what
 		switch {
 		case f.Verdict == harness.Valid:
@@ -33,7 +33,7 @@ func decideVerdict(res harness.Result, doubts []string) (harness.Verdict, []stri
 			inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
 			if model == "" || len(f.Properties) == 0 || inZone {
 				// The violated guarantee is not part of the consistency model.
-				violated = label.Guarantee(f.Checker)
+				violated = label.CheckerGuarantee(f.Checker)
 			}
 			what, remark := label.CutRemark(what) // the remark is too long for a headline
 			if broken = []string{store + " violated " + violated + ": " + what}; remark != "" {
@@ -63,7 +63,7 @@ func validRunReasons(res harness.Result) []string {
 	byChecker := make(map[string]harness.Finding)
 	for _, f := range res.Findings {
 		byChecker[f.Checker] = f
-		if label.Outcome(f) == string(harness.Valid) && !f.Informational {
+		if label.FindingOutcome(f) == string(harness.Valid) && !f.Informational {
 			checkers++
 		}
 	}

@@ -71,15 +71,16 @@ func (a *analysis) callsOf(ops []harness.Op) (all []call) {
 
 var neverCompleted = &harness.Op{Kind: harness.Info}
 
-// endOf returns when a request ended. One that never completed lasts until the end of the history.
-func (a *analysis) endOf(r batch.Request) time.Duration {
+// endTimeOf returns when a request ended. One that never completed lasts until the end of the
+// history.
+func (a *analysis) endTimeOf(r batch.Request) time.Duration {
 	if !r.Completed() {
 		return a.lastLine
 	}
 	return r.Done.Time
 }
 
-func analyse(res harness.Result, h *batch.History) *analysis {
+func newAnalysis(res harness.Result, h *batch.History) *analysis {
 	a := &analysis{
 		res: res, history: h, requests: h.Requests(), requestCount: h.Requests().Count(),
 		ops: h.Excerpt(res.Findings...), callByLine: make(map[int]*call),
@@ -144,7 +145,7 @@ func (a *analysis) findLoadBounds() {
 
 	a.load[0] = first.Inv.Time
 	for r := range a.requests.All() {
-		a.load[1] = max(a.load[1], a.endOf(r))
+		a.load[1] = max(a.load[1], a.endTimeOf(r))
 	}
 }
 

@@ -28,7 +28,7 @@ func TestCallsAreCountedInsideAndOutsideFaults(t *testing.T) {
 	call("n2", 120, 130, harness.OK)  // during, elsewhere
 	call("n2", 210, 215, harness.OK)  // after, elsewhere
 	call("n1", 220, 250, harness.OK)  // after, at the node
-	a := analyse(harness.Result{Faults: []harness.FaultRecord{{
+	a := newAnalysis(harness.Result{Faults: []harness.FaultRecord{{
 		Fault:    harness.Fault{ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"}},
 		Evidence: harness.Evidence{Injected: ms(100), Healed: ms(200)},
 	}}}, batch.Of(h))
@@ -70,7 +70,7 @@ func TestOverlappingFaultsGetRowsOfTheirOwn(t *testing.T) {
 }
 
 func TestFaultThatNeverInjectedHasNoWindow(t *testing.T) {
-	a := analyse(harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{
+	a := newAnalysis(harness.Result{Faults: []harness.FaultRecord{{Fault: harness.Fault{
 		ID:    "f1",
 		Start: 0, Stop: time.Hour,
 	}}}}, batch.Of([]harness.Op{{Kind: harness.Invoke, F: harness.Get}, {
@@ -143,7 +143,7 @@ func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 		Nodes: []harness.NodeID{"n1"},
 	}}}}
 
-	p, err := newPage(analyse(res, batch.Of(nil)), nil)
+	p, err := newPage(newAnalysis(res, batch.Of(nil)), nil)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -190,7 +190,7 @@ func TestGraphConnectsWritesAcrossOmittedOnes(t *testing.T) {
 		h, last = append(h, inv, done), "t"+value
 	}
 
-	a := analyse(harness.Result{}, batch.Of(h))
+	a := newAnalysis(harness.Result{}, batch.Of(h))
 	g := &causalGraph{a: a, an: harness.Anomaly{Kind: "divergent", Key: "k", Ops: []int{0, 58}}}
 	g.selectWrites(g.buildNodes())
 	g.layout()
@@ -218,7 +218,7 @@ func TestLanesCountOmittedOperations(t *testing.T) {
 		h, proof = append(h, inv, done), append(proof, inv.Index)
 	}
 
-	a := analyse(harness.Result{}, batch.Of(h))
+	a := newAnalysis(harness.Result{}, batch.Of(h))
 	for left, want := range map[int]bool{0: false, 3: true} {
 		got := string(a.drawLaneDiagram(harness.Anomaly{
 			Kind: "stale-read", Key: "k",
@@ -288,7 +288,7 @@ func TestPlotsAreBoundedWhateverTheTimes(t *testing.T) {
 					Index: 2 * i, Time: at, Kind: harness.Invoke, F: harness.Get,
 				}, harness.Op{Index: 2*i + 1, Time: at, Kind: harness.OK, F: harness.Get})
 			}
-			a := analyse(harness.Result{}, batch.Of(h))
+			a := newAnalysis(harness.Result{}, batch.Of(h))
 			if b := a.newTimeBuckets(); b.count > bucketsMax {
 				t.Fatalf("%d buckets, want at most %d", b.count, bucketsMax)
 			}

@@ -39,7 +39,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 }
 
 func (g anomalyGroup) title() string {
-	return formatCount(g.count, label.Kind(g.kind), label.Kinds(g.kind))
+	return formatCount(g.count, label.Kind(g.kind), label.PluralKind(g.kind))
 }
 
 // anomalyCount is how many anomalies a checker found; it lists only a few of each kind.
@@ -86,7 +86,7 @@ func leadSentences(res harness.Result) (sentences []string) {
 			continue
 		}
 		an := &f.Anomalies[0]
-		first, sentences = false, append(sentences, label.Lead(*an)...)
+		first, sentences = false, append(sentences, label.ExplanationStart(*an)...)
 		text := strings.Join(sentences, " ")
 		unnamed := func(id string) bool { return !strings.Contains(text, id) }
 		if slices.ContainsFunc(an.Faults, unnamed) {

@@ -17,10 +17,10 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// JUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
+// WriteJUnit writes results for CI systems, as XML. Each run is a suite, and each checker a test:
 // invalid is a failure, and unknown an error. The test "run" is an error if the run is
 // inconclusive.
-func JUnit(w io.Writer, results []harness.Result) error {
+func WriteJUnit(w io.Writer, results []harness.Result) error {
 	var suites []*junit.Suite
 	for _, res := range results {
 		s := junit.ForRun(runTitle(res), res)
@@ -38,10 +38,11 @@ func JUnit(w io.Writer, results []harness.Result) error {
 	return junit.WriteAll(w, suites...)
 }
 
-// HuntJUnit is [JUnit] for many seeds. Each group of failures is a test, and so are "all seeds".
-func HuntJUnit(w io.Writer, r hunt.Result) error {
+// WriteHuntJUnit is [WriteJUnit] for many seeds. Each group of failures is a test, and so are "all
+// seeds".
+func WriteHuntJUnit(w io.Writer, r hunt.Result) error {
 	p, s := huntPage{r}, junit.New(cmp.Or(r.Plan.Target, huntTitle), r.Took)
-	for _, f := range append(p.Failures(), p.Unseen()...) {
+	for _, f := range append(p.Failures(), p.UnseenFailures()...) {
 		outcome := f.Class()
 		if f.Status == statusUndecided || f.Status == statusInBaseline {
 			outcome = label.NotSatisfied // skipped, because nobody has accepted the failure
@@ -49,7 +50,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		s.Add(f.Name, outcome, f.Message(), p.failureText(f))
 	}
 
-	for _, g := range p.Unnamed() {
+	for _, g := range p.UnnamedGroups() {
 		class := p.ClassOf(g)
 		if r.Verdict == harness.Valid { // unknown seeds were allowed
 			class = string(harness.Valid)
@@ -57,7 +58,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 		ids := slices.DeleteFunc([]string{g.End, g.Checker, g.What, g.Site}, func(id string) bool {
 			return id == ""
 		})
-		s.Add(strings.Join(ids, ": "), class, p.Since(g), g.Says)
+		s.Add(strings.Join(ids, ": "), class, p.DescribeFirstSeed(g), g.Says)
 	}
 
 	claims := p.Claims()
@@ -66,7 +67,7 @@ func HuntJUnit(w io.Writer, r hunt.Result) error {
 	}
 
 	s.AddClaims(claims)
-	s.Add("all seeds", p.Class(), p.Word()+": "+p.Headline(), HuntText(r))
+	s.Add("all seeds", p.Class(), p.Label()+": "+p.Headline(), HuntText(r))
 	if out := s.Testcases[len(s.Testcases)-1].SystemOut; out != nil { // a pass can have warnings
 		out.Data = plaintext.Lines(HuntText(r))
 	}
@@ -83,9 +84,9 @@ func findingText(res harness.Result, f harness.Finding) string {
 	return b.String()
 }
 
-// Summary writes results as Markdown, for the page of a CI job: the verdicts with their reasons,
-// and the output of [Text], folded.
-func Summary(w io.Writer, results []harness.Result) error {
+// WriteMarkdownSummary writes results as Markdown, for the page of a CI job: the verdicts with
+// their reasons, and the output of [Text], folded.
+func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 	for _, res := range results {
 		var text strings.Builder
 		if err := Text(&text, res); err != nil {
@@ -99,7 +100,7 @@ func Summary(w io.Writer, results []harness.Result) error {
 		}
 
 		for _, f := range res.Findings {
-			if outcome := label.Outcome(f); outcome != string(f.Verdict) {
+			if outcome := label.FindingOutcome(f); outcome != string(f.Verdict) {
 				reasons = append(reasons, outcome+": "+label.Checker(f.Checker))
 			}
 		}
@@ -116,8 +117,8 @@ func Summary(w io.Writer, results []harness.Result) error {
 	return nil
 }
 
-// HuntSummary is [Summary] for many seeds.
-func HuntSummary(w io.Writer, r hunt.Result) error {
+// WriteHuntSummary is [WriteMarkdownSummary] for many seeds.
+func WriteHuntSummary(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
 	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
 	body := markdownList(answer)
@@ -126,7 +127,7 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 	}
 
 	var reasons []string
-	for _, f := range append(p.Failures(), p.Unseen()...) {
+	for _, f := range append(p.Failures(), p.UnseenFailures()...) {
 		if f.isOld() {
 			reasons = append(reasons, f.summaryLine())
 		} else {
@@ -134,8 +135,8 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 		}
 	}
 
-	for _, g := range p.Unnamed() {
-		line := fmt.Sprintf("%s in %s", g.Kind, p.Often(g))
+	for _, g := range p.UnnamedGroups() {
+		line := fmt.Sprintf("%s in %s", g.Kind, p.Frequency(g))
 		if g.End == string(harness.Unknown) && g.Checker != "" {
 			line += ": " + g.Says
 		}
@@ -143,7 +144,7 @@ func HuntSummary(w io.Writer, r hunt.Result) error {
 	}
 
 	reasons = append(reasons, p.Remarks()...)
-	return writeSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Word()),
+	return writeSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Label()),
 		body+markdownList(reasons), HuntText(r)+"\n")
 }
 

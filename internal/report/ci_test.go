@@ -46,7 +46,7 @@ func TestJUnitResultsMatchVerdicts(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			var b bytes.Buffer
-			if err := JUnit(&b, []harness.Result{c.res, c.res}); err != nil {
+			if err := WriteJUnit(&b, []harness.Result{c.res, c.res}); err != nil {
 				t.Fatal(err)
 			}
 			var got junit.Testsuites
@@ -87,7 +87,7 @@ func TestSummaryEscapesMarkdown(t *testing.T) {
 	res := f.result()
 	res.Reasons[0] = "key [a](b) *lost* <b>\n```"
 	var b bytes.Buffer
-	if err := Summary(&b, []harness.Result{res}); err != nil {
+	if err := WriteMarkdownSummary(&b, []harness.Result{res}); err != nil {
 		t.Fatal(err)
 	}
 

@@ -23,9 +23,9 @@ type Figure struct {
 	Value string
 }
 
-// Figures returns the settings and results by which a run is compared with others. It leaves out
-// what is not known.
-func Figures(res harness.Result) []Figure {
+// ComparableFigures returns the settings and results by which a run is compared with others. It
+// leaves out what is not known.
+func ComparableFigures(res harness.Result) []Figure {
 	var all []Figure
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
@@ -74,7 +74,7 @@ func Figures(res harness.Result) []Figure {
 	}
 	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", label.Kinds(kind), groupDigits(anomalies[kind]))
+		add("anomalies", label.PluralKind(kind), groupDigits(anomalies[kind]))
 	}
 	add("operations", "acknowledged", outcomeCounts(res.Stats).formatShare())
 	for _, where := range sidesOfFaults {
@@ -139,7 +139,7 @@ type figureComparison struct{ Group, Name, A, B string }
 func compareFigures(a, b harness.Result) (all []figureComparison) {
 	at := map[[2]string]int{}
 	for i, res := range []harness.Result{a, b} {
-		for _, f := range Figures(res) {
+		for _, f := range ComparableFigures(res) {
 			id := [2]string{f.Group, f.Name}
 			if _, ok := at[id]; !ok {
 				at[id] = len(all)
@@ -159,9 +159,9 @@ func compareFigures(a, b harness.Result) (all []figureComparison) {
 	return all
 }
 
-// Compare prints two runs side by side: the settings in which they differ, and all results. A line
-// in which they differ begins with ≠.
-func Compare(w io.Writer, a, b harness.Result) error {
+// WriteRunComparison prints two runs side by side: the settings in which they differ, and all
+// results. A line in which they differ begins with ≠.
+func WriteRunComparison(w io.Writer, a, b harness.Result) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintf(t, "\t%s\t%s\n", runTitle(a), runTitle(b)) // Flush reports errors
 	if a.Dir != "" && b.Dir != "" {

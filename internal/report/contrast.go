@@ -22,9 +22,9 @@ type Side struct {
 	Runs []harness.Result
 }
 
-// Contrast prints a comparison of two store configurations: how often each verdict and each kind
-// of anomaly occurred, how many operations were acknowledged, and latencies.
-func Contrast(w io.Writer, a, b Side) error {
+// WriteConfigComparison prints a comparison of two store configurations: how often each verdict and
+// each kind of anomaly occurred, how many operations were acknowledged, and latencies.
+func WriteConfigComparison(w io.Writer, a, b Side) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	row := func(name string, format func(Side) string) {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n",
@@ -44,7 +44,7 @@ func Contrast(w io.Writer, a, b Side) error {
 	}
 
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		row(label.Kinds(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
+		row(label.PluralKind(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
 	}
 
 	for _, where := range sidesOfFaults {

@@ -40,7 +40,7 @@ type copiesPicture struct {
 	nodes   []harness.NodeID
 	owners  []harness.NodeID // the nodes that any answer named
 	top     float64          // of the row of writes
-	d       drawing
+	d       svgBuilder
 }
 
 // drawCopies draws the copies of an anomaly's key, or nothing if none was read.
@@ -100,7 +100,7 @@ func (p *copiesPicture) addRead(c call) {
 		last = p.columns[len(p.columns)-1]
 	}
 
-	written := slices.ContainsFunc(p.writesIn(last.at, c.inv.Time), p.isEvidence)
+	written := slices.ContainsFunc(p.writesBetween(last.at, c.inv.Time), p.isEvidence)
 	if _, again := last.reads[n]; again || last.reads == nil || written || final != last.final ||
 		!final && c.inv.Time > last.at+copySpread {
 		p.columns = append(p.columns, copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
@@ -113,8 +113,8 @@ func (p *copiesPicture) addRead(c call) {
 	}
 }
 
-// writesIn returns the writes that ended after from, and until to.
-func (p *copiesPicture) writesIn(from, to time.Duration) (writes []call) {
+// writesBetween returns the writes that ended after from, and until to.
+func (p *copiesPicture) writesBetween(from, to time.Duration) (writes []call) {
 	for _, w := range p.writes {
 		if from < w.end && w.end <= to {
 			writes = append(writes, w)
@@ -250,7 +250,7 @@ func (p *copiesPicture) drawColumns() {
 	since := time.Duration(-1)
 	for i, column := range p.columns {
 		x := p.columnX(i) + copyColumn/2
-		p.drawWrites(x, p.writesIn(since, column.at))
+		p.drawWrites(x, p.writesBetween(since, column.at))
 		since = column.at
 		for j, n := range p.nodes {
 			c, read := column.reads[n]

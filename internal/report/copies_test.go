@@ -21,7 +21,7 @@ func TestPictureOfCopiesKeepsTheEvidenceAndTheEnd(t *testing.T) {
 		})
 	}
 
-	a := analyse(harness.Result{}, batch.Of(h))
+	a := newAnalysis(harness.Result{}, batch.Of(h))
 	got := string(a.drawCopies(harness.Anomaly{Key: "k", Ops: []int{82}}))
 	for _, want := range []string{"&lt;v19", "&lt;v49", `evidence"><title>#82: n2`, "8 of 50 samples"} {
 		if !strings.Contains(got, want) || strings.Contains(got, "<v") {

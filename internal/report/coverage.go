@@ -25,8 +25,8 @@ type CoverageRow struct {
 	Why           string `json:"why,omitempty"` // the reason of the last run that skipped it
 }
 
-// Coverage counts the faults of runs by kind, name, workload, cluster and store.
-func Coverage(runs []harness.Result) []CoverageRow {
+// CountFaultCoverage counts the faults of runs by kind, name, workload, cluster and store.
+func CountFaultCoverage(runs []harness.Result) []CoverageRow {
 	type slot struct{ kind, name, workload, world, store string }
 	rows := make(map[slot]*CoverageRow)
 	row := func(p harness.Plan, kind, name string) *CoverageRow {

@@ -47,7 +47,7 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 		{Kind: "pause", Name: "one", Workload: "cart", World: "sim", Indeterminate: 1},
 	}
 
-	got := Coverage([]harness.Result{a, b, other})
+	got := CountFaultCoverage([]harness.Result{a, b, other})
 	if diff := cmp.Diff(want, got); diff != "" {
 		t.Errorf("coverage (-want +got):\n%s", diff)
 	}

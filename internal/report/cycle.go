@@ -59,7 +59,7 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 		return ""
 	}
 
-	var d drawing
+	var d svgBuilder
 	boxes := make([]txnBox, len(cycle))
 	x, bottom := cycleMargin, 0.0
 	for i, dep := range cycle {

@@ -22,12 +22,12 @@ func verdictClass(res harness.Result, v harness.Verdict) string {
 	return string(v)
 }
 
-// findingClass is [verdictClass] for one checker, see [label.Outcome].
+// findingClass is [verdictClass] for one checker, see [label.FindingOutcome].
 func findingClass(res harness.Result, f harness.Finding) string {
-	if f.Informational && label.Outcome(f) == string(harness.Valid) {
+	if f.Informational && label.FindingOutcome(f) == string(harness.Valid) {
 		return "measured"
 	}
-	return verdictClass(res, harness.Verdict(label.Outcome(f)))
+	return verdictClass(res, harness.Verdict(label.FindingOutcome(f)))
 }
 
 // claimClass is [verdictClass] for a claim.
@@ -41,8 +41,8 @@ func claimClass(c harness.ClaimResult) harness.Verdict {
 	return harness.Unknown
 }
 
-// classWord returns how a class is shown to people.
-func classWord(class string) string {
+// classLabel returns how a class is shown to people.
+func classLabel(class string) string {
 	if class == "found" {
 		return harness.Plan{Control: true}.Word(harness.Invalid)
 	}

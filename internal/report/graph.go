@@ -47,7 +47,7 @@ type causalGraph struct {
 	nodes  []*writeNode // the writes that are drawn, in invocation order
 	total  int
 	copies []copyState
-	d      drawing
+	d      svgBuilder
 }
 
 // drawCausalGraph returns the causal graph of an anomaly's key and its caption, or nothing if the

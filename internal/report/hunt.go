@@ -39,7 +39,7 @@ func (huntPage) ClassOf(g hunt.Group) string {
 	return "invalid"
 }
 
-func (p huntPage) Often(g hunt.Group) string {
+func (p huntPage) Frequency(g hunt.Group) string {
 	if p.Plan.Target != "" {
 		return fmt.Sprintf("%d of %s", g.Count, formatCount(p.totalRuns(), "run", "runs"))
 	}
@@ -47,12 +47,12 @@ func (p huntPage) Often(g hunt.Group) string {
 	return fmt.Sprintf("%s (%s)", formatCount(g.Count, "seed", "seeds"), formatSmallPercent(share))
 }
 
-func (p huntPage) Since(g hunt.Group) string {
+func (p huntPage) DescribeFirstSeed(g hunt.Group) string {
 	after := ""
 	if g.After > 0 {
 		after = " after " + g.After.Round(time.Second).String()
 	}
-	return fmt.Sprintf("%s, first seed %d%s: %s", p.Often(g), g.First.Seed, after, g.First.Repeat)
+	return fmt.Sprintf("%s, first seed %d%s: %s", p.Frequency(g), g.First.Seed, after, g.First.Repeat)
 }
 
 // Confidence estimates the share of simulated seeds that fail. Runs on real nodes are few, and are

@@ -66,8 +66,8 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 	return commands
 }
 
-// Paste returns the lines that accept all new failures of a hunt without a baseline.
-func (p huntPage) Paste() string {
+// AcceptAllEntries returns the lines that accept all new failures of a hunt without a baseline.
+func (p huntPage) AcceptAllEntries() string {
 	return p.knownFailureEntries(slices.DeleteFunc(p.Failures(), func(f namedFailure) bool {
 		return f.Status != statusNew
 	})...)

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// Tried summarizes which workloads and faults a hunt on real nodes has covered.
-func (p huntPage) Tried() string {
+// CoverageSummary summarizes which workloads and faults a hunt on real nodes has covered.
+func (p huntPage) CoverageSummary() string {
 	var tried []string
 	for _, row := range p.Rows() {
 		if row.Runs > 0 && !strings.Contains(row.Name, "=") {

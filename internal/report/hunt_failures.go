@@ -46,7 +46,7 @@ type namedFailure struct {
 	Reason       string   // why the list of known failures accepts it
 	Example      []string // what happened in its first run
 	Evidence     string   // what the comparison with the baseline has shown
-	Often        string   // how often it occurred, or why it could not occur
+	Frequency    string   // how often it occurred, or why it could not occur
 	Notes        []string
 	Run, Shrunk  string // folders, relative to the hunt's
 	Commands     []huntCommand
@@ -98,7 +98,7 @@ func (f namedFailure) Message() string {
 		related = append(related, r.Name)
 	}
 	sentences := slices.Concat([]string{f.Title() + "."}, f.Example, []string{
-		f.Evidence, f.Often, asSentence(story.With("also seen as: ", strings.Join(related, "; "))),
+		f.Evidence, f.Frequency, asSentence(story.With("also seen as: ", strings.Join(related, "; "))),
 	})
 	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
 }
@@ -117,14 +117,14 @@ func (f namedFailure) Class() string {
 func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 	before, seen := p.Plan.SeenBefore(g)
 	f := namedFailure{
-		Name:     g.Name,
-		Status:   p.failureStatus(g),
-		Reason:   p.Plan.Known[g.Name],
-		Run:      g.First.Run,
-		Evidence: asSentence(g.Comparison.Evidence),
-		Often:    p.describeFrequency(g, before),
-		Notes:    p.failureNotes(g),
-		group:    g,
+		Name:      g.Name,
+		Status:    p.failureStatus(g),
+		Reason:    p.Plan.Known[g.Name],
+		Run:       g.First.Run,
+		Evidence:  asSentence(g.Comparison.Evidence),
+		Frequency: p.describeFrequency(g, before),
+		Notes:     p.failureNotes(g),
+		group:     g,
 	}
 
 	for _, s := range g.Shapes() {
@@ -139,7 +139,7 @@ func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 	// exit has only the exit status, which many bugs share.
 	doubtful := g.What == "unexplained-exit" || p.growthWarning(g) != ""
 	if g.Says != "" && (f.Status != statusKnown || doubtful) {
-		f.Example = label.Lead(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
+		f.Example = label.ExplanationStart(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	}
 	return f
 }
@@ -168,7 +168,7 @@ func (p huntPage) describeFrequency(g hunt.Group, before hunt.Seen) string {
 		return "Carried over from an earlier hunt" + story.With(", and last seen on ", before.Last) + "."
 	}
 
-	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Often(g), g.First.Seed, g.After.Round(time.Second))
+	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Frequency(g), g.First.Seed, g.After.Round(time.Second))
 	if g.Size > 1 {
 		text += ", with up to " + groupDigits(g.Size) + " violations in a run"
 	}
@@ -187,8 +187,8 @@ func asSentence(clause string) string {
 	return strings.ToUpper(string(letters[:1])) + string(letters[1:])
 }
 
-// Unseen returns the known failures and the failures of earlier hunts that did not occur.
-func (p huntPage) Unseen() (all []namedFailure) {
+// UnseenFailures returns the known failures and the failures of earlier hunts that did not occur.
+func (p huntPage) UnseenFailures() (all []namedFailure) {
 	if p.Done < p.Plan.Parts { // the runs that were interrupted may have shown them
 		return nil
 	}
@@ -213,7 +213,7 @@ func (p huntPage) Unseen() (all []namedFailure) {
 		before, _ := p.Plan.SeenBefore(hunt.Group{Kind: hunt.Kind{Name: name}})
 		all = append(all, namedFailure{
 			Name: name, Status: "not seen" + story.With(" since ", before.Last), Reason: known[name],
-			Often: p.untriedFaultsNote(name),
+			Frequency: p.untriedFaultsNote(name),
 		})
 	}
 	return all
@@ -233,7 +233,7 @@ func (p huntPage) untriedFaultsNote(name string) string {
 	return asSentence(story.With("no run had a verified fault of the kind ", strings.Join(kinds, " or ")))
 }
 
-// Unnamed returns the other groups: unknown runs, and those of simulations.
-func (p huntPage) Unnamed() []hunt.Group {
+// UnnamedGroups returns the other groups: unknown runs, and those of simulations.
+func (p huntPage) UnnamedGroups() []hunt.Group {
 	return slices.DeleteFunc(slices.Clone(p.Groups), func(g hunt.Group) bool { return g.Name != "" })
 }

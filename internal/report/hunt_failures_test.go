@@ -72,12 +72,12 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 	return r
 }
 
-// huntReports returns the page, the text, the Markdown summary and the JUnit file.
+// huntReports returns the page, the text, the Markdown summary and the WriteJUnit file.
 func huntReports(t *testing.T, r hunt.Result) []string {
 	t.Helper()
 	var summary, xml strings.Builder
 	page, err := renderTemplate(HuntFile, huntPage{r})
-	if err := errors.Join(err, HuntSummary(&summary, r), HuntJUnit(&xml, r)); err != nil {
+	if err := errors.Join(err, WriteHuntSummary(&summary, r), WriteHuntJUnit(&xml, r)); err != nil {
 		t.Fatal(err)
 	}
 	return []string{string(page), HuntText(r), summary.String(), xml.String()}
@@ -140,7 +140,7 @@ func TestPrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 	runs := append(runsWithOldBugs(), runUnder("disk", "unique lost-write k"))
 	runs[3].Findings[len(runs[3].Findings)-1].Checker = "earlier"
 	file := filepath.Join(t.TempDir(), "known.yaml")
-	unwritten := os.WriteFile(file, []byte(huntPage{huntOf("", runs...)}.Paste()), 0o644)
+	unwritten := os.WriteFile(file, []byte(huntPage{huntOf("", runs...)}.AcceptAllEntries()), 0o644)
 	known, err := failure.ReadKnown(file)
 	if err := errors.Join(unwritten, err); err != nil {
 		t.Fatal(err)

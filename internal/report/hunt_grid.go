@@ -30,7 +30,7 @@ type gridCell struct {
 }
 
 // A gridMark is one of the results that a cell can show.
-type gridMark struct{ Word, Class, Meaning string }
+type gridMark struct{ Label, Class, Meaning string }
 
 var (
 	markNew     = gridMark{"NEW", "new", "a new failure or a regression"}
@@ -114,7 +114,7 @@ func (g *huntGrid) Legend() string {
 	var parts []string
 	for _, m := range []gridMark{markNew, markFailed, markPassed, markUnclear, markUntried} {
 		if used[m] {
-			parts = append(parts, fmt.Sprintf("%q: %s.", m.Word, m.Meaning))
+			parts = append(parts, fmt.Sprintf("%q: %s.", m.Label, m.Meaning))
 		}
 	}
 	return strings.Join(parts, " ")
@@ -126,7 +126,7 @@ func (g *huntGrid) lines(escape func(string) string, separator string) (lines []
 	for _, row := range g.Rows {
 		words := []string{row.Workload}
 		for _, c := range row.Cells {
-			words = append(words, c.Word)
+			words = append(words, c.Label)
 		}
 		table = append(table, words)
 	}

@@ -61,7 +61,7 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 
 	var xml, summary strings.Builder
 	dir := t.TempDir()
-	if err := errors.Join(WriteHunt(dir, r), HuntJUnit(&xml, r), HuntSummary(&summary, r)); err != nil {
+	if err := errors.Join(WriteHunt(dir, r), WriteHuntJUnit(&xml, r), WriteHuntSummary(&summary, r)); err != nil {
 		t.Fatal(err)
 	}
 

@@ -16,7 +16,7 @@ import (
 // and repeats the verdict at the end, where a terminal leaves the reader.
 func HuntText(r hunt.Result) string {
 	p := huntPage{r}
-	verdict := p.Word() + ": " + p.Headline() + "\n"
+	verdict := p.Label() + ": " + p.Headline() + "\n"
 	next, logged := story.With("next: ", p.Next()), loggedEventsText(r.Tally.Logged)
 	if r.Plan.Target == "" {
 		text := p.unnamedText() + verdict + prefixLines("  ",
@@ -38,11 +38,11 @@ func HuntText(r hunt.Result) string {
 		}
 	}
 
-	for _, f := range p.Unseen() {
+	for _, f := range p.UnseenFailures() {
 		unseen += f.Message() + "\n"
 	}
 
-	blocks = append(blocks, old, p.Paste(), p.unnamedText(), unseen, prefixLines("", p.Tried())+prefixLines("  ",
+	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedText(), unseen, prefixLines("", p.CoverageSummary())+prefixLines("  ",
 		p.Remarks()...)+prefixLines("", logged), verdict+prefixLines("", next))
 	return strings.TrimRight(prefixLines("", blocks...), "\n")
 }
@@ -68,7 +68,7 @@ func (p huntPage) reportPath(run string) string {
 
 // failureText returns the lines below the title of a failure.
 func (p huntPage) failureText(f namedFailure) string {
-	lines := slices.Concat(f.Example, []string{f.Evidence, f.Often}, f.Notes, []string{
+	lines := slices.Concat(f.Example, []string{f.Evidence, f.Frequency}, f.Notes, []string{
 		story.With("report: ", p.reportPath(f.Run)), story.With("smallest run: ", p.reportPath(f.Shrunk)),
 	})
 	for _, r := range f.Related {
@@ -89,8 +89,8 @@ func (p huntPage) failureText(f namedFailure) string {
 
 func (p huntPage) unnamedText() string {
 	var b strings.Builder
-	for _, g := range p.Unnamed() {
-		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.Since(g))
+	for _, g := range p.UnnamedGroups() {
+		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.DescribeFirstSeed(g))
 		if g.End == string(harness.Unknown) && g.First.Run != "" {
 			fmt.Fprintf(&b, "  %s\n  report: %s\n", strings.TrimPrefix(g.Says, "UNKNOWN: "), p.reportPath(g.First.Run))
 		}

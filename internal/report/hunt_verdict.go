@@ -15,8 +15,8 @@ import (
 
 func (p huntPage) hasBaseline() bool { return p.Plan.Baseline.Name != "" }
 
-// Word returns the verdict. It is never VALID if a failure has occurred.
-func (p huntPage) Word() string {
+// Label returns the verdict. It is never VALID if a failure has occurred.
+func (p huntPage) Label() string {
 	switch {
 	case p.hasBaseline() && p.Verdict == harness.Invalid:
 		return "REGRESSION"

@@ -42,7 +42,7 @@ type lamportDiagram struct {
 	stops   []axisPoint
 	width   float64
 	bottom  float64
-	d       drawing
+	d       svgBuilder
 }
 
 // A messageArrow is a message in the diagram.
@@ -58,7 +58,7 @@ type lamportView struct {
 	Title, Why string
 	Head, Body template.HTML
 	Legend     []kindEntry
-	Left       string // a note on what was omitted
+	Omitted    string // a note on what was omitted
 	Anomaly    bool
 }
 
@@ -101,7 +101,7 @@ func (a *analysis) drawLamportDiagram(lines []trace.Line, linked map[int]bool) *
 	l.layOutTimeAxis()
 	v := &lamportView{
 		Title: "Messages around the first anomaly", Why: focus.Why, Anomaly: len(l.evidence) > 0,
-		Legend: l.legend(), Left: l.omissionNote(lines),
+		Legend: l.legend(), Omitted: l.omissionNote(lines),
 	}
 	if !v.Anomaly {
 		v.Title = "Messages between nodes"

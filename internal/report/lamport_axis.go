@@ -134,12 +134,12 @@ func (l *lamportDiagram) layOutTimeAxis() {
 			continue
 		}
 		add(r.Time, "")
-		leave[r.Time] = append(leave[r.Time], l.sideOf(r.From, r.To, r))
+		leave[r.Time] = append(leave[r.Time], l.facingSide(r.From, r.To, r))
 		switch {
 		case !r.Arrived():
 			add(r.Time, "x"+string(r.From))
 		case r.label != "":
-			add(r.Ended, l.sideOf(r.To, r.From, r))
+			add(r.Ended, l.facingSide(r.To, r.From, r))
 		default:
 			add(r.Ended, "")
 		}
@@ -217,8 +217,8 @@ func gapHeight(d time.Duration) float64 {
 	return h
 }
 
-// sideOf identifies the side of a lane that faces another lane.
-func (l *lamportDiagram) sideOf(lane, other harness.NodeID, r messageArrow) string {
+// facingSide identifies the side of a lane that faces another lane.
+func (l *lamportDiagram) facingSide(lane, other harness.NodeID, r messageArrow) string {
 	if l.laneX(r, other) < l.laneX(r, lane) {
 		return string(lane) + "<"
 	}
@@ -236,8 +236,8 @@ func (l *lamportDiagram) endTime() time.Duration {
 	return last
 }
 
-// y returns the position of an instant, interpolated between stops.
-func (l *lamportDiagram) y(t time.Duration) float64 {
+// timeY returns the position of an instant, interpolated between stops.
+func (l *lamportDiagram) timeY(t time.Duration) float64 {
 	i, exact := slices.BinarySearchFunc(l.stops, t, func(p axisPoint, t time.Duration) int {
 		return cmp.Compare(p.at, t)
 	})

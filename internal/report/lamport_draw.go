@@ -13,7 +13,7 @@ import (
 
 // drawHead draws the names of the lanes, which stay visible while the diagram scrolls.
 func (l *lamportDiagram) drawHead() template.HTML {
-	var d drawing
+	var d svgBuilder
 	for _, t := range l.clients {
 		d.text(l.clientX(t), 22, `class="mid bold"`, fmt.Sprintf("client %d", t))
 	}
@@ -59,11 +59,11 @@ func (l *lamportDiagram) drawRails() {
 			switch e.Event {
 			case trace.Kill, trace.End:
 				if alive {
-					l.d.line(x, from, x, l.y(e.Time), `class="rail node"`)
+					l.d.line(x, from, x, l.timeY(e.Time), `class="rail node"`)
 				}
 				alive = false
 			case trace.Start:
-				from, alive = l.y(e.Time), true
+				from, alive = l.timeY(e.Time), true
 				if e.Time < l.focus.Start {
 					from = 0
 				}
@@ -102,7 +102,7 @@ func (l *lamportDiagram) drawFaults() {
 	left := l.nodesX()
 	opening := 0
 	for _, w := range l.bands {
-		top, bottom := l.y(w.Start), l.y(w.Stop)
+		top, bottom := l.timeY(w.Start), l.timeY(w.Stop)
 		if w.Start <= l.focus.Start {
 			top = 0
 		}
@@ -149,7 +149,7 @@ func (l *lamportDiagram) drawFaults() {
 
 func (l *lamportDiagram) drawOp(c call) {
 	x := l.clientX(l.thread(c.inv.Process))
-	top, bottom := l.y(c.inv.Time), l.opBottom(c)
+	top, bottom := l.timeY(c.inv.Time), l.opBottom(c)
 	l.d.openGroup("call "+string(c.outcome())+l.opClass(c), callTooltip(c), l.href(c))
 	l.d.rect(x-6, top, 12, max(bottom-top, 4), 4, `class="bar"`)
 	l.d.closeGroup(l.href(c) != "")
@@ -160,7 +160,7 @@ func (l *lamportDiagram) opBottom(c call) float64 {
 	if c.end > l.endTime() {
 		return l.bottom
 	}
-	return l.y(c.end)
+	return l.timeY(c.end)
 }
 
 func (l *lamportDiagram) opClass(c call) string {
@@ -181,21 +181,21 @@ func (l *lamportDiagram) href(c call) string {
 func (l *lamportDiagram) drawOpText(c call) {
 	x, room := l.clientX(l.thread(c.inv.Process))-11, opTextRunes
 	l.d.openGroup("optext"+l.opClass(c), callTooltip(c), l.href(c))
-	l.d.text(x, l.y(c.inv.Time)+10,
+	l.d.text(x, l.timeY(c.inv.Time)+10,
 		`class="small end halo bold"`, plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(*c.inv)), room))
 	result := string(c.outcome())
 	if c.inv.F == harness.Get && c.outcome() == harness.OK {
 		result = "→ " + formatSiblings(c.done.Siblings)
 	}
 	if c.end <= l.endTime() {
-		l.d.text(x, l.y(c.end)-2, `class="small end halo"`, plaintext.Clip(result, room))
+		l.d.text(x, l.timeY(c.end)-2, `class="small end halo"`, plaintext.Clip(result, room))
 	}
 	l.d.closeGroup(l.href(c) != "")
 }
 
 func (l *lamportDiagram) drawArrow(r messageArrow) {
 	x1, x2 := l.laneX(r, r.From), l.laneX(r, r.To)
-	y1 := l.y(r.Time)
+	y1 := l.timeY(r.Time)
 	classes := []string{"m", r.class(), r.Kind}
 	if r.Fate == trace.Ignored {
 		classes = append(classes, "late")
@@ -230,7 +230,7 @@ func (l *lamportDiagram) drawArrow(r messageArrow) {
 		return
 	}
 
-	y2 := l.y(r.Ended)
+	y2 := l.timeY(r.Ended)
 	l.d.line(x1, y1, x2, y2, `marker-end="url(#arrow)"`)
 	if r.label != "" && !isClient(r.To) {
 		l.d.text(x2-side*9, y2+10, fmt.Sprintf(`class="small halo%s"`, anchorClass(-side)), r.label)
@@ -307,7 +307,7 @@ func (l *lamportDiagram) drawEvents(x float64, n harness.NodeID) {
 		if e.Time <= l.focus.Start || e.Time >= l.endTime() {
 			continue
 		}
-		y, word := l.y(e.Time), words[e.Event]
+		y, word := l.timeY(e.Time), words[e.Event]
 		if word == "" {
 			word = e.Detail
 		}

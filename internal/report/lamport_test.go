@@ -198,27 +198,27 @@ func TestLamportTimeAxisRunsDown(t *testing.T) {
 		}
 	}
 
-	if at := l.y(26 * milli); at <= l.y(25*milli) || at >= l.y(29*milli) {
-		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at, l.y(25*milli), l.y(29*milli))
+	if at := l.timeY(26 * milli); at <= l.timeY(25*milli) || at >= l.timeY(29*milli) {
+		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at, l.timeY(25*milli), l.timeY(29*milli))
 	}
 
 	names := map[string][]float64{} // y positions of labels, by lane and side
 	for _, r := range l.arrows {
 		if r.Arrived() && !r.noise && r.label != "" {
-			lane := l.sideOf(r.To, r.From, r)
+			lane := l.facingSide(r.To, r.From, r)
 			for _, y := range names[lane] {
-				if d := l.y(r.Ended) - y; d > -lamportLabel && d < lamportLabel {
+				if d := l.timeY(r.Ended) - y; d > -lamportLabel && d < lamportLabel {
 					t.Errorf("two labels at %s are %.1f apart", lane, d)
 				}
 			}
-			names[lane] = append(names[lane], l.y(r.Ended))
+			names[lane] = append(names[lane], l.timeY(r.Ended))
 		}
 	}
 }
 
 func lamportOf(t *testing.T, s *staleReadRun) *lamportDiagram {
 	t.Helper()
-	a := analyse(s.res, batch.Of(s.h))
+	a := newAnalysis(s.res, batch.Of(s.h))
 	focus, ok := trace.FocusOf(s.res, s.h, s.lines)
 	if !ok {
 		t.Fatal("nothing to look at")

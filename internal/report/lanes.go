@@ -46,7 +46,7 @@ type laneDiagram struct {
 	x       map[time.Duration]float64
 	width   float64
 	top     float64
-	d       drawing
+	d       svgBuilder
 }
 
 // drawLaneDiagram draws an anomaly, or nothing if its operations are not in the history.
@@ -129,7 +129,7 @@ func (l *laneDiagram) collectContents() {
 		if !slices.Contains(l.clients, c.inv.Process) {
 			l.clients = append(l.clients, c.inv.Process)
 		}
-		for _, r := range acks(c) {
+		for _, r := range storedReplies(c) {
 			nodes[r.Node] = true
 		}
 	}
@@ -157,8 +157,8 @@ func replies(c call) []harness.Reply {
 	return c.done.Meta.Replies
 }
 
-// acks returns the replies of the replicas that stored a write.
-func acks(c call) []harness.Reply {
+// storedReplies returns the replies of the replicas that stored a write.
+func storedReplies(c call) []harness.Reply {
 	if !c.inv.IsWrite() {
 		return nil
 	}
@@ -334,7 +334,7 @@ func (l *laneDiagram) drawCall(c call) {
 // node.
 func (l *laneDiagram) drawReplies(c call, x, y float64, lost bool) {
 	stoodInFor := map[int][]string{}
-	for _, r := range acks(c) {
+	for _, r := range storedReplies(c) {
 		i := slices.Index(l.nodes, r.Node)
 		class := "ack"
 		if lost {

@@ -57,8 +57,8 @@ func (p *runPage) addExcerpts(dir string, res harness.Result, h []harness.Op) er
 		return nil
 	}
 
-	err := logs.Collect(dir, excerpts)
-	restarts := slices.DeleteFunc(logMarks(res, h), func(m logs.Mark) bool { return m.Class != "process" })
+	err := logs.FillExcerpts(dir, excerpts)
+	restarts := slices.DeleteFunc(logMarks(res, h), func(m logs.EventMarker) bool { return m.Class != "process" })
 	for i, view := range views {
 		view.Logged = excerpts[i].Lines(restarts)
 	}
@@ -66,10 +66,10 @@ func (p *runPage) addExcerpts(dir string, res harness.Result, h []harness.Op) er
 }
 
 // logMarks returns what the page of the logs shows between their lines.
-func logMarks(res harness.Result, h []harness.Op) []logs.Mark {
-	all := []logs.Mark{{Class: "phase", Text: "the load begins"}}
+func logMarks(res harness.Result, h []harness.Op) []logs.EventMarker {
+	all := []logs.EventMarker{{Class: "phase", Text: "the load begins"}}
 	add := func(at time.Duration, class, text string) {
-		all = append(all, logs.Mark{At: at, Class: class, Text: text})
+		all = append(all, logs.EventMarker{At: at, Class: class, Text: text})
 	}
 	for _, p := range res.Phases {
 		if p.Phase != harness.Load {
@@ -175,15 +175,15 @@ func splitQuotedLogs(an harness.Anomaly) (story, quoted []string) {
 	return story, quoted
 }
 
-// Moment returns the link to the first anomaly in the logs, or "".
-func (p *runPage) Moment() string {
+// LogLink returns the link to the first anomaly in the logs, or "".
+func (p *runPage) LogLink() string {
 	if !p.Logs || len(p.Findings) == 0 || len(p.Findings[0].Groups) == 0 || len(p.Findings[0].Groups[0].Examples) == 0 {
 		return ""
 	}
-	return p.Findings[0].Groups[0].Examples[0].Moment
+	return p.Findings[0].Groups[0].Examples[0].LogLink
 }
 
-type warningView struct{ Text, Moment string }
+type warningView struct{ Text, LogLink string }
 
 var seeLog = regexp.MustCompile(`, see logs/([\w.-]+):(\d+)$`)
 
@@ -191,7 +191,7 @@ func warningViews(res harness.Result) (all []warningView) {
 	for _, w := range warnings(res) {
 		v := warningView{Text: w}
 		if m := seeLog.FindStringSubmatch(w); m != nil {
-			v.Moment = lineLink(m[1], m[2])
+			v.LogLink = lineLink(m[1], m[2])
 		}
 		all = append(all, v)
 	}

@@ -39,7 +39,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 		Verdict: harness.Invalid, Findings: []harness.Finding{crash.Checker().Check(t.Context(), h)},
 	}
 	var out strings.Builder
-	if err := errors.Join(Write(dir, res, h), Summary(&out, []harness.Result{res})); err != nil {
+	if err := errors.Join(Write(dir, res, h), WriteMarkdownSummary(&out, []harness.Result{res})); err != nil {
 		t.Fatal(err)
 	}
 

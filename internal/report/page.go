@@ -28,37 +28,37 @@ const (
 
 // A runPage is the data of the template page.html.
 type runPage struct {
-	Res       harness.Result
-	Verdict   string // display name of the verdict
-	Class     string // CSS class of the page and its verdict, see [verdictClass]
-	Headline  string
-	Lead      []string
-	Reasons   []string // the reasons after the headline
-	Warnings  []warningView
-	Logs      bool         // the folder has a page of the logs
-	Data      []namedValue // archives of the nodes' data, with their sizes
-	Started   string
-	Tiles     []summaryTile
-	Findings  []findingView
-	Pictures  []checkerPicture
-	Timeline  *renderedPlot // the first plot, which comes before the findings
-	Figures   []renderedPlot
-	Versioned bool // see analysis.versioned
-	Latency   []latencyRow
-	Faults    []faultRow
-	Avail     []availabilityRow
-	Siblings  []siblingRow
-	Matrix    *finalStateMatrix
-	Ops       []opRow
-	OpsCut    bool
-	Trace     *lamportView
-	Playback  *playbackData
-	Stats     outcomeCounts
-	Schedule  string
-	Phases    []phaseRow
-	Store     string   // the store's settings
-	About     bool     // the folder has a page about the store
-	Beside    []string // other files in the run's folder
+	Res        harness.Result
+	Verdict    string // display name of the verdict
+	Class      string // CSS class of the page and its verdict, see [verdictClass]
+	Headline   string
+	Lead       []string
+	Reasons    []string // the reasons after the headline
+	Warnings   []warningView
+	Logs       bool         // the folder has a page of the logs
+	Data       []namedValue // archives of the nodes' data, with their sizes
+	Started    string
+	Tiles      []summaryTile
+	Findings   []findingView
+	Pictures   []checkerPicture
+	Timeline   *renderedPlot // the first plot, which comes before the findings
+	Figures    []renderedPlot
+	Versioned  bool // see analysis.versioned
+	Latency    []latencyRow
+	Faults     []faultRow
+	Avail      []availabilityRow
+	Siblings   []siblingRow
+	Matrix     *finalStateMatrix
+	Ops        []opRow
+	OpsCut     bool
+	Trace      *lamportView
+	Playback   *playbackData
+	Stats      outcomeCounts
+	Schedule   string
+	Phases     []phaseRow
+	Store      string   // the store's settings
+	About      bool     // the folder has a page about the store
+	OtherFiles []string // other files in the run's folder
 }
 
 // A summaryTile is one figure under the headline.
@@ -68,7 +68,7 @@ type findingView struct {
 	harness.Finding
 	Name    string // display name of the checker
 	Class   string
-	Word    string // display name of the verdict
+	Label   string // display name of the verdict
 	ID      string
 	Figures []namedValue
 	Groups  []groupView
@@ -81,8 +81,9 @@ type groupView struct {
 	More        int // anomalies that are only counted
 }
 
-// Calm reports whether the finding is valid and has no anomalies, so that it can be folded.
-func (v findingView) Calm() bool { return v.Verdict == harness.Valid && len(v.Anomalies) == 0 }
+// IsCollapsible reports whether the finding is valid and has no anomalies, so that it can be
+// folded.
+func (v findingView) IsCollapsible() bool { return v.Verdict == harness.Valid && len(v.Anomalies) == 0 }
 
 type namedValue struct{ Name, Value string }
 
@@ -98,7 +99,7 @@ type anomalyView struct {
 	Caption string // caption of the graph
 	Core    *counterexampleView
 	Log     []string // the lines of its story that quote a log
-	Moment  string   // the link to it in the logs
+	LogLink string   // the link to it in the logs
 	Logged  []string // see addExcerpts
 }
 
@@ -256,7 +257,7 @@ func (a *analysis) findingViews() []findingView {
 			Finding: f, Name: label.Checker(f.Checker), Class: findingClass(a.res, f),
 			ID: "finding-" + f.Checker,
 		}
-		v.Summary, v.Word = label.Summary(f), classWord(v.Class)
+		v.Summary, v.Label = label.FindingSummary(f), classLabel(v.Class)
 		v.Class = strings.ReplaceAll(v.Class, " ", "-")
 		for _, k := range slices.Sorted(maps.Keys(f.Figures)) {
 			v.Figures = append(v.Figures, namedValue{strings.ReplaceAll(k, "_", " "), figureText(f.Figures[k])})
@@ -276,7 +277,7 @@ func (a *analysis) findingViews() []findingView {
 				}
 
 				av.Story, av.Log = splitQuotedLogs(*an)
-				av.Moment = a.logLink(*an)
+				av.LogLink = a.logLink(*an)
 				if a.versioned && an.Site == "" {
 					av.Graph, av.Caption = a.drawCausalGraph(*an)
 				}

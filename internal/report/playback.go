@@ -72,7 +72,7 @@ func (a *analysis) newPlayback() *playbackData {
 		i++
 		if n := number(r.Inv.Node); n >= 0 && i%p.Every == 0 {
 			p.Calls = append(p.Calls, [4]int64{
-				at(r.Inv.Time), at(a.endOf(r)), int64(n),
+				at(r.Inv.Time), at(a.endTimeOf(r)), int64(n),
 				int64(slices.Index(outcomesPlayed, r.Done.Kind)),
 			})
 		}

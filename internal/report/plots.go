@@ -89,14 +89,14 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	clouds := map[harness.Kind]*pointCloud{}
 	low, high := math.Inf(1), math.Inf(-1)
 	for _, kind := range outcomeKinds() {
-		clouds[kind] = &pointCloud{kind: kind, ink: outcomeRole(kind), occupied: make(map[[2]int32]bool)}
+		clouds[kind] = &pointCloud{kind: kind, color: outcomeRole(kind), occupied: make(map[[2]int32]bool)}
 	}
 
 	// Of a long history, keep one point in each cell of about a pixel.
 	const exactPointsMax, cellsPerDecade = 50_000, 60
 	cellTime := max(1, (a.load[1]-a.load[0])/time.Duration(plotWidth))
 	for r := range a.requests.All() {
-		s := max(a.endOf(r)-r.Inv.Time, time.Microsecond).Seconds()
+		s := max(a.endTimeOf(r)-r.Inv.Time, time.Microsecond).Seconds()
 		low, high = min(low, s), max(high, s)
 		cl := clouds[r.Done.Kind]
 		cl.count++
@@ -112,7 +112,7 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	// Whole decades, with room above for the names of the faults.
 	p.Y.Min = math.Pow(10, math.Floor(math.Log10(low)))
 	p.Y.Max = math.Pow(10, math.Ceil(math.Log10(high*1.01)))
-	p.Y.Max *= math.Pow(p.Y.Max/p.Y.Min, a.headroom())
+	p.Y.Max *= math.Pow(p.Y.Max/p.Y.Min, a.faultLabelHeadroom())
 	p.Add(gridLines{}, a.newFaultBands())
 	s := unrenderedPlot{
 		title:   "Latency of every operation",
@@ -132,7 +132,7 @@ func (a *analysis) ratePlot() unrenderedPlot {
 	p := a.newPlot("operations per second")
 	b := a.newTimeBuckets()
 	rates, most := a.completionRates(b)
-	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(most)*(1+a.headroom())
+	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(most)*(1+a.faultLabelHeadroom())
 	p.Y.Tick.Marker = countTicks{top: roundUpAxisEnd(most)}
 	p.Add(gridLines{}, a.newFaultBands())
 	u := unrenderedPlot{
@@ -142,7 +142,7 @@ func (a *analysis) ratePlot() unrenderedPlot {
 
 	for _, kind := range outcomeKinds() {
 		p.Add(stepLine{
-			timeBuckets: b, values: rates[kind], end: a.load[1].Seconds(), ink: outcomeRole(kind),
+			timeBuckets: b, values: rates[kind], end: a.load[1].Seconds(), color: outcomeRole(kind),
 			width: 1.8,
 		})
 		u.legend = append(u.legend, legendEntry{"━", outcomeRole(kind).name, string(kind)})
@@ -159,7 +159,7 @@ func (a *analysis) completionRates(b timeBuckets) (rates map[harness.Kind][]floa
 	}
 
 	for r := range a.requests.All() {
-		rates[r.Done.Kind][b.indexOf(a.endOf(r))]++
+		rates[r.Done.Kind][b.indexOf(a.endTimeOf(r))]++
 	}
 
 	last := a.load[1].Seconds() - b.start(b.count-1)
@@ -217,7 +217,7 @@ func (a *analysis) siblingPlot() unrenderedPlot {
 		if r.Inv.F != harness.Get || r.Done.Kind != harness.OK {
 			continue
 		}
-		i, n := b.indexOf(a.endOf(r)), float64(r.Done.LiveSiblings)
+		i, n := b.indexOf(a.endTimeOf(r)), float64(r.Done.LiveSiblings)
 		most[i], mean[i], reads[i] = max(most[i], n), mean[i]+n, reads[i]+1
 		top = max(top, n)
 	}
@@ -228,11 +228,11 @@ func (a *analysis) siblingPlot() unrenderedPlot {
 		}
 	}
 
-	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(top)*(1+a.headroom())
+	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(top)*(1+a.faultLabelHeadroom())
 	p.Y.Tick.Marker = countTicks{top: roundUpAxisEnd(top)}
 	end := a.load[1].Seconds()
-	p.Add(gridLines{}, a.newFaultBands(), stepLine{timeBuckets: b, values: most, end: end, ink: roleInfo, width: 1.8},
-		stepLine{timeBuckets: b, values: mean, end: end, ink: roleMean, width: 1.8})
+	p.Add(gridLines{}, a.newFaultBands(), stepLine{timeBuckets: b, values: most, end: end, color: roleInfo, width: 1.8},
+		stepLine{timeBuckets: b, values: mean, end: end, color: roleMean, width: 1.8})
 	return unrenderedPlot{
 		title:   "Siblings per read",
 		plot:    p,

@@ -40,8 +40,8 @@ func (a *analysis) newFaultBands() faultBands {
 // headroomMax caps the space for fault names, however many faults overlap.
 const headroomMax = 2
 
-// headroom is the share of a plot's height to leave free for the names of faults.
-func (a *analysis) headroom() float64 {
+// faultLabelHeadroom is the share of a plot's height to leave free for the names of faults.
+func (a *analysis) faultLabelHeadroom() float64 {
 	return min(max(0.06, float64(bandLabel)*(float64(a.newFaultBands().depth)+0.5)/260), headroomMax)
 }
 
@@ -67,17 +67,17 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
 	for i, w := range b.windows {
 		left, right := x(w.Start.Seconds()), x(w.Stop.Seconds())
-		c.FillPolygon(bandRole(w.Fault).ink, []vg.Point{
+		c.FillPolygon(bandRole(w.Fault).color, []vg.Point{
 			{X: left, Y: c.Min.Y},
 			{X: right, Y: c.Min.Y},
 			{X: right, Y: c.Max.Y},
 			{X: left, Y: c.Max.Y},
 		})
-		edge := draw.LineStyle{Color: roleBorder.ink, Width: 0.5}
+		edge := draw.LineStyle{Color: roleBorder.color, Width: 0.5}
 		c.StrokeLine2(edge, left, c.Min.Y, left, c.Max.Y)
 		c.StrokeLine2(edge, right, c.Min.Y, right, c.Max.Y)
 		style := text.Style{
-			Color: roleInk.ink, Font: font.Font{Typeface: "Liberation", Variant: "Sans", Size: 10},
+			Color: roleInk.color, Font: font.Font{Typeface: "Liberation", Variant: "Sans", Size: 10},
 			YAlign: draw.YTop, Handler: p.TextHandler,
 		}
 		room := int((right - left) / 5.2)
@@ -93,7 +93,7 @@ func (gridLines) Plot(c draw.Canvas, p *plot.Plot) {
 	_, y := p.Transforms(&c)
 	for _, tick := range p.Y.Tick.Marker.Ticks(p.Y.Min, p.Y.Max) {
 		if tick.Label != "" && tick.Value >= p.Y.Min && tick.Value <= p.Y.Max {
-			c.StrokeLine2(draw.LineStyle{Color: roleGrid.ink, Width: 0.6}, c.Min.X, y(tick.Value),
+			c.StrokeLine2(draw.LineStyle{Color: roleGrid.color, Width: 0.6}, c.Min.X, y(tick.Value),
 				c.Max.X, y(tick.Value))
 		}
 	}
@@ -108,7 +108,7 @@ const marksMax = 12_000
 // once, and the grid is coarsened until at most marksMax remain.
 type pointCloud struct {
 	kind     harness.Kind
-	ink      colorRole
+	color    colorRole
 	points   plotter.XYs
 	count    int               // of operations, several of which may share a point
 	occupied map[[2]int32]bool // the cells that have a point
@@ -151,9 +151,9 @@ func snapToGrid(points [][2]float64, cell float64) [][2]float64 {
 }
 
 func (cl *pointCloud) paint(c draw.Canvas, path vg.Path) {
-	c.SetColor(cl.ink.ink)
+	c.SetColor(cl.color.color)
 	if cl.kind == harness.Fail {
-		c.SetLineStyle(draw.LineStyle{Color: cl.ink.ink, Width: 1.2})
+		c.SetLineStyle(draw.LineStyle{Color: cl.color.color, Width: 1.2})
 		c.Stroke(path)
 		return
 	}
@@ -191,11 +191,11 @@ type stepLine struct {
 	timeBuckets
 	values []float64
 	end    float64 // where the last step ends; default: as wide as the others
-	ink    colorRole
+	color  colorRole
 	width  vg.Length
 }
 
-func (s stepLine) style() draw.LineStyle { return draw.LineStyle{Color: s.ink.ink, Width: s.width} }
+func (s stepLine) style() draw.LineStyle { return draw.LineStyle{Color: s.color.color, Width: s.width} }
 
 func (s stepLine) Plot(c draw.Canvas, p *plot.Plot) {
 	x, y := p.Transforms(&c)

@@ -35,7 +35,7 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
 	}
 
-	a := analyse(res, h)
+	a := newAnalysis(res, h)
 	p, err := newPage(a, lines)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)
@@ -46,7 +46,7 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 		"trace.jsonl", "logs",
 	} {
 		if _, err := os.Stat(filepath.Join(dir, name)); err == nil {
-			p.Beside = append(p.Beside, name)
+			p.OtherFiles = append(p.OtherFiles, name)
 		}
 	}
 
@@ -58,7 +58,7 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 	for _, e := range entries {
 		p.About = p.About || e.Name() == storeFile
 		if filepath.Ext(e.Name()) == harness.CaptureExt {
-			p.Beside = append(p.Beside, e.Name())
+			p.OtherFiles = append(p.OtherFiles, e.Name())
 		}
 	}
 
@@ -80,9 +80,9 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 	return errors.Join(errs...)
 }
 
-// WriteFor writes the report of an imported history into dir, which it creates if needed. It also
-// saves the history in our format.
-func WriteFor(dir string, res harness.Result, h []harness.Op) error {
+// WriteForImported writes the report of an imported history into dir, which it creates if needed.
+// It also saves the history in our format.
+func WriteForImported(dir string, res harness.Result, h []harness.Op) error {
 	if err := saveHistory(dir, h); err != nil {
 		return err
 	}

@@ -379,7 +379,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	}
 
 	writeRunFolder(t, filepath.Join(dir, "control"), res)
-	runs, err := runsIn(os.DirFS(dir))
+	runs, err := listRuns(os.DirFS(dir))
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -23,8 +23,8 @@ type faultRow struct {
 	Proven          bool
 }
 
-// Band returns the CSS class of the fault's colour in plots.
-func (r faultRow) Band() string { return bandRole(r.Fault).name }
+// BandClass returns the CSS class of the fault's colour in plots.
+func (r faultRow) BandClass() string { return bandRole(r.Fault).name }
 
 // A probeSummary summarizes the probes before, during or after a fault.
 type probeSummary struct {
@@ -43,8 +43,8 @@ func (s probeSummary) Lines() []string {
 	return []string{fmt.Sprintf("%d of %d", s.Good, s.All)}
 }
 
-// Bad reports whether a probe failed.
-func (s probeSummary) Bad() bool { return s.Good < s.All }
+// HasFailure reports whether a probe failed.
+func (s probeSummary) HasFailure() bool { return s.Good < s.All }
 
 func (a *analysis) faultRows() []faultRow {
 	windows := slices.Clone(a.windows)

@@ -30,7 +30,7 @@ type runListPage struct {
 	Sections []runSection
 	Counts   []verdictCount // by class
 	Only     string         // the class to filter by; empty for all
-	Left     int            // older runs that are not listed
+	Omitted  int            // older runs that are not listed
 	Names    [][2]string
 	Figures  []map[int]string // each run's figure values, by index in Names
 }
@@ -53,15 +53,15 @@ type verdictCount struct {
 	Runs  int
 }
 
-// Word is the display name of the class.
-func (c verdictCount) Word() string { return classWord(c.Class) }
+// Label is the display name of the class.
+func (c verdictCount) Label() string { return classLabel(c.Class) }
 
 // A runRow is one row in the list of runs. It keeps little of the result, because there may be
 // thousands.
 type runRow struct {
 	Link     string // its folder
 	Class    string // see [verdictClass]
-	Word     string // display name of the verdict
+	Label    string // display name of the verdict
 	Headline string
 	Plan     harness.Plan // without its schedule
 	Started  time.Time
@@ -71,9 +71,9 @@ type runRow struct {
 	figures  []Figure
 }
 
-// Stored returns the results of all runs in a results folder, newest first. A run whose verdict
-// file is damaged is unknown.
-func Stored(results string) ([]harness.Result, error) {
+// ReadStoredResults returns the results of all runs in a results folder, newest first. A run whose
+// verdict file is damaged is unknown.
+func ReadStoredResults(results string) ([]harness.Result, error) {
 	var all []harness.Result
 	err := forEachRun(os.DirFS(results), func(_ string, res harness.Result) {
 		all = append(all, res)
@@ -116,13 +116,13 @@ func forEachRun(results fs.FS, yield func(dir string, res harness.Result)) error
 	return nil
 }
 
-// runsIn lists the runs of a folder, newest first.
-func runsIn(results fs.FS) ([]runRow, error) {
+// listRuns lists the runs of a folder, newest first.
+func listRuns(results fs.FS) ([]runRow, error) {
 	var runs []runRow
 	err := forEachRun(results, func(dir string, res harness.Result) {
 		run := runRow{
-			Link: dir + "/", Class: verdictClass(res, res.Verdict), Word: res.Word(), Plan: res.Plan,
-			Started: res.Started, Ops: outcomeCounts(res.Stats).Total(), figures: Figures(res),
+			Link: dir + "/", Class: verdictClass(res, res.Verdict), Label: res.Word(), Plan: res.Plan,
+			Started: res.Started, Ops: outcomeCounts(res.Stats).Total(), figures: ComparableFigures(res),
 		}
 		run.Plan.Schedule = nil
 		if len(res.Reasons) > 0 {
@@ -149,8 +149,8 @@ func newRunListPage(root string, runs []runRow, only string) runListPage {
 		runs = slices.DeleteFunc(slices.Clone(runs), func(r runRow) bool { return r.Class != only })
 	}
 
-	l.Left = max(0, len(runs)-runsMax)
-	runs = runs[:len(runs)-l.Left]
+	l.Omitted = max(0, len(runs)-runsMax)
+	runs = runs[:len(runs)-l.Omitted]
 	sections := []runSection{
 		{Title: "Tests", Doc: "The store is expected to satisfy its guarantees."},
 		{
@@ -214,7 +214,7 @@ func formatVerdictCounts(runs []runRow) string {
 	var parts []string
 	for _, c := range []string{"invalid", "unknown", "valid", "found"} {
 		if n := countClass(runs, c); n > 0 {
-			parts = append(parts, groupDigits(n)+" "+classWord(c))
+			parts = append(parts, groupDigits(n)+" "+classLabel(c))
 		}
 	}
 	return formatCount(len(runs), "run", "runs") + ": " + strings.Join(parts, ", ")
@@ -231,8 +231,8 @@ func (r runRow) Settings() string {
 	return plaintext.Clip(storeOptions(r.Plan), figureMax)
 }
 
-// When returns when a run began, in UTC as its folder's name does.
-func (r runRow) When() string {
+// StartTimeText returns when a run began, in UTC as its folder's name does.
+func (r runRow) StartTimeText() string {
 	if r.Started.IsZero() {
 		return "?"
 	}
@@ -259,7 +259,7 @@ func WriteIndex(results string) (err error) {
 		return nil
 	}
 
-	runs, err := runsIn(os.DirFS(results))
+	runs, err := listRuns(os.DirFS(results))
 	if err != nil {
 		return err
 	}

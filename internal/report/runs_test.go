@@ -39,7 +39,7 @@ func exampleResult(suite string, seed uint64, control bool) harness.Result {
 
 func TestTwoRunsAreComparedSideBySide(t *testing.T) {
 	var b strings.Builder
-	if err := Compare(&b, exampleResult("cart", 7, false), exampleResult("cart-lww", 7, true)); err != nil {
+	if err := WriteRunComparison(&b, exampleResult("cart", 7, false), exampleResult("cart-lww", 7, true)); err != nil {
 		t.Fatal(err)
 	}
 
@@ -116,8 +116,8 @@ func TestThousandRunsFitIntoAPage(t *testing.T) {
 	for i := range runsMax + 5 {
 		res := exampleResult("cart", uint64(i), i%2 == 0)
 		runs = append(runs, runRow{
-			Link: fmt.Sprint("run-", i, "/"), Class: verdictClass(res, res.Verdict), Word: res.Word(),
-			Plan: res.Plan, Started: res.Started, figures: Figures(res),
+			Link: fmt.Sprint("run-", i, "/"), Class: verdictClass(res, res.Verdict), Label: res.Word(),
+			Plan: res.Plan, Started: res.Started, figures: ComparableFigures(res),
 		})
 	}
 

@@ -31,7 +31,7 @@ func Handler(results string) (http.Handler, error) {
 	files := http.FileServerFS(root.FS())
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /{$}", func(w http.ResponseWriter, r *http.Request) {
-		runs, err := runsIn(root.FS())
+		runs, err := listRuns(root.FS())
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
@@ -95,10 +95,10 @@ func readRunInProgress(
 func serveRunInProgress(w http.ResponseWriter, res harness.Result, ops *batch.History, playback bool) error {
 	if playback {
 		w.Header().Set("Content-Type", "application/json")
-		return json.NewEncoder(w).Encode(analyse(res, ops).newPlayback())
+		return json.NewEncoder(w).Encode(newAnalysis(res, ops).newPlayback())
 	}
 
-	p, err := newPage(analyse(res, ops), nil)
+	p, err := newPage(newAnalysis(res, ops), nil)
 	if err != nil {
 		return err
 	}

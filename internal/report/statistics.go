@@ -146,7 +146,7 @@ func (a *analysis) formatRecoveryTime(w faultWindow) string {
 		if len(w.Fault.Nodes) > 0 && !slices.Contains(w.Fault.Nodes, r.Inv.Node) {
 			continue
 		}
-		if d := a.endOf(r) - w.Stop; best < 0 || d < best {
+		if d := a.endTimeOf(r) - w.Stop; best < 0 || d < best {
 			best = d
 		}
 	}

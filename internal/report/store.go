@@ -9,9 +9,9 @@ import (
 // storeFile is the page about the store, in a run's folder.
 const storeFile = "store.html"
 
-// WriteStore writes the page about a store into a run's folder. s is a target.Store; it is passed
-// as any, because importing that package would link every driver.
-func WriteStore(dir string, s any, name string, terms harness.Terms) error {
+// WriteStorePage writes the page about a store into a run's folder. s is a target.Store; it is
+// passed as any, because importing that package would link every driver.
+func WriteStorePage(dir string, s any, name string, terms harness.Terms) error {
 	meanings := make(map[harness.ConsistencyModel]string)
 	for _, c := range harness.Claims() {
 		meanings[c.Promise] = c.Doc

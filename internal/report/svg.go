@@ -10,49 +10,49 @@ import (
 // glyphWidth is the mean width of a character of the small text in a drawing.
 const glyphWidth = 6.6
 
-// A drawing builds an SVG picture. It is styled by class names from the page's style sheet, and
+// A svgBuilder builds an SVG picture. It is styled by class names from the page's style sheet, and
 // escapes all text.
-type drawing struct{ b strings.Builder }
+type svgBuilder struct{ b strings.Builder }
 
-func (d *drawing) raw(format string, args ...any) { fmt.Fprintf(&d.b, format+"\n", args...) }
+func (d *svgBuilder) writef(format string, args ...any) { fmt.Fprintf(&d.b, format+"\n", args...) }
 
 // rect draws a rectangle. Here and below, attrs is not escaped, so it must not contain text from a
 // history.
-func (d *drawing) rect(x, y, w, h, r float64, attrs string) {
-	d.raw(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="%.1f" %s/>`, x, y, max(w, 0), h, r, attrs)
+func (d *svgBuilder) rect(x, y, w, h, r float64, attrs string) {
+	d.writef(`<rect x="%.1f" y="%.1f" width="%.1f" height="%.1f" rx="%.1f" %s/>`, x, y, max(w, 0), h, r, attrs)
 }
 
-func (d *drawing) line(x1, y1, x2, y2 float64, attrs string) {
-	d.raw(`<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" %s/>`, x1, y1, x2, y2, attrs)
+func (d *svgBuilder) line(x1, y1, x2, y2 float64, attrs string) {
+	d.writef(`<line x1="%.1f" y1="%.1f" x2="%.1f" y2="%.1f" %s/>`, x1, y1, x2, y2, attrs)
 }
 
-func (d *drawing) circle(x, y, r float64, attrs string) {
-	d.raw(`<circle cx="%.1f" cy="%.1f" r="%.1f" %s/>`, x, y, r, attrs)
+func (d *svgBuilder) circle(x, y, r float64, attrs string) {
+	d.writef(`<circle cx="%.1f" cy="%.1f" r="%.1f" %s/>`, x, y, r, attrs)
 }
 
-func (d *drawing) path(data, attrs string) { d.raw(`<path d="%s" %s/>`, data, attrs) }
+func (d *svgBuilder) path(data, attrs string) { d.writef(`<path d="%s" %s/>`, data, attrs) }
 
-func (d *drawing) text(x, y float64, attrs, s string) {
-	d.raw(`<text x="%.1f" y="%.1f" %s>%s</text>`, x, y, attrs, html.EscapeString(s))
+func (d *svgBuilder) text(x, y float64, attrs, s string) {
+	d.writef(`<text x="%.1f" y="%.1f" %s>%s</text>`, x, y, attrs, html.EscapeString(s))
 }
 
 // openGroup starts a group with a tooltip and, if href is not empty, makes it a link.
-func (d *drawing) openGroup(class, tip, href string) {
+func (d *svgBuilder) openGroup(class, tip, href string) {
 	if href != "" {
-		d.raw(`<a href="%s">`, html.EscapeString(href))
+		d.writef(`<a href="%s">`, html.EscapeString(href))
 	}
-	d.raw(`<g class="%s"><title>%s</title>`, class, html.EscapeString(tip))
+	d.writef(`<g class="%s"><title>%s</title>`, class, html.EscapeString(tip))
 }
 
-func (d *drawing) closeGroup(linked bool) {
-	d.raw(`</g>`)
+func (d *svgBuilder) closeGroup(linked bool) {
+	d.writef(`</g>`)
 	if linked {
-		d.raw(`</a>`)
+		d.writef(`</a>`)
 	}
 }
 
 // finish returns the picture. The label describes it for screen readers.
-func (d *drawing) finish(w, h float64, class, label string) template.HTML {
+func (d *svgBuilder) finish(w, h float64, class, label string) template.HTML {
 	const defs = `<defs><marker id="arrow" viewBox="0 0 8 8" refX="7" refY="4" markerWidth="7" markerHeight="7" orient="auto-start-reverse">` +
 		`<path d="M0,0.5 L8,4 L0,7.5 Z" class="tip"/></marker></defs>`
 	return template.HTML(

@@ -59,7 +59,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"thousands": groupDigits,
 		"join":      strings.Join,
 		"clip":      plaintext.Clip,
-		"word":      classWord,
+		"word":      classLabel,
 		"checker":   label.Checker,
 		"kind":      label.Kind,
 

@@ -122,7 +122,7 @@ func escapedReasons(res harness.Result) (first string, more []string) {
 	all := append([]string{first}, more...)
 	for i, r := range all {
 		for _, f := range res.Findings {
-			for _, summary := range []string{f.Summary, label.Summary(f)} {
+			for _, summary := range []string{f.Summary, label.FindingSummary(f)} {
 				r = strings.ReplaceAll(r, summary, plaintext.Line(summary))
 			}
 		}
@@ -186,8 +186,8 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 // writeFinding prints the result of one checker. Of each kind of anomaly it explains the first
 // example in full, and the others in one sentence.
 func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
-	word := strings.TrimSuffix(classWord(findingClass(res, f)), " failure") // "expected" fits the column
-	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker), label.Summary(f))
+	word := strings.TrimSuffix(classLabel(findingClass(res, f)), " failure") // "expected" fits the column
+	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker), label.FindingSummary(f))
 	numbers := numberCounterexamples(res)
 	for _, g := range groupAnomalies(f) {
 		heading := fmt.Sprintf("  %s (%s)", g.title(), g.kind)

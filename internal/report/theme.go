@@ -18,8 +18,8 @@ import (
 // role. Each is then replaced by the CSS variable of that name, so that one drawing works in light
 // and dark mode.
 type colorRole struct {
-	name string
-	ink  color.RGBA
+	name  string
+	color color.RGBA
 }
 
 var (
@@ -80,7 +80,7 @@ func applyTheme(svg, label string) string {
 		svg = svg[i:]
 	}
 	for _, r := range allColorRoles() {
-		svg = strings.ReplaceAll(svg, svgColor(r.ink), "var(--"+r.name+")")
+		svg = strings.ReplaceAll(svg, svgColor(r.color), "var(--"+r.name+")")
 	}
 	svg = fontFamily.ReplaceAllString(svg, "font-family:inherit")
 	head, body, _ := strings.Cut(svg, ">")
@@ -101,12 +101,12 @@ func (a *analysis) newPlot(yLabel string) *plot.Plot {
 	p.BackgroundColor = color.Transparent
 	face := font.Font{Typeface: "Liberation", Variant: "Sans"}
 	style := func(s *text.Style, size vg.Length, r colorRole) {
-		s.Font, s.Color = font.From(face, size), r.ink
+		s.Font, s.Color = font.From(face, size), r.color
 	}
 	for _, axis := range []*plot.Axis{&p.X, &p.Y} {
 		style(&axis.Label.TextStyle, 11, roleSoft)
 		style(&axis.Tick.Label, 11, roleSoft)
-		axis.LineStyle.Color, axis.Tick.LineStyle.Color = roleGrid.ink, roleGrid.ink
+		axis.LineStyle.Color, axis.Tick.LineStyle.Color = roleGrid.color, roleGrid.color
 		axis.Tick.Length = 4
 		axis.Padding = 0
 	}

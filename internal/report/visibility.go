@@ -53,8 +53,8 @@ func (a *analysis) visibilityPlot() (unrenderedPlot, bool) {
 
 	b := timeBuckets{width: 1, count: last - first + 1}
 	p.Add(gridLines{},
-		stepLine{timeBuckets: b, values: predicted[first : last+1], ink: roleSoft, width: 1.8},
-		stepLine{timeBuckets: b, values: shares[first : last+1], ink: roleMean, width: 1.8})
+		stepLine{timeBuckets: b, values: predicted[first : last+1], color: roleSoft, width: 1.8},
+		stepLine{timeBuckets: b, values: shares[first : last+1], color: roleMean, width: 1.8})
 	out := unrenderedPlot{
 		title:   "Visibility of acknowledged writes",
 		plot:    p,

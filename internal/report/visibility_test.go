@@ -11,7 +11,7 @@ import (
 
 // The axis spans only the measured points, and a step without gets is a gap.
 func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
-	a := analyse(harness.Result{Findings: []harness.Finding{{
+	a := newAnalysis(harness.Result{Findings: []harness.Finding{{
 		Checker: "recency",
 		Figures: map[string]float64{
 			"visible_within/4ms": 0.5, "visible_within_reads/4ms": 10,
@@ -33,14 +33,14 @@ func TestVisibilityIsDrawnWhereItWasMeasured(t *testing.T) {
 	if v := a.figureNamed("visible_within/8ms"); !math.IsNaN(v) {
 		t.Errorf("a step without gets is %v", v)
 	}
-	if _, ok := analyse(harness.Result{}, batch.Of(nil)).visibilityPlot(); ok {
+	if _, ok := newAnalysis(harness.Result{}, batch.Of(nil)).visibilityPlot(); ok {
 		t.Error("a curve without a measurement")
 	}
 }
 
 // The legend of a prediction must name the quorums that it assumes.
 func TestVisibilityPlotIncludesPrediction(t *testing.T) {
-	p, _ := analyse(harness.Result{Findings: []harness.Finding{{
+	p, _ := newAnalysis(harness.Result{Findings: []harness.Finding{{
 		Checker: "recency",
 		Figures: map[string]float64{
 			"visible_within/4ms": 0.5, "visible_within_reads/4ms": 10, "visible_predicted/4ms": 0.9,

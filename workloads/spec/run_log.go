@@ -31,7 +31,7 @@ func (s runLog) progressPrinter() func(runner.Progress) {
 			s.printLine(mark.Progress, "%s", line)
 		}
 	}
-	return progress.Follow(report.Fault, func(note string) {
+	return progress.NewCallback(report.Fault, func(note string) {
 		if strings.Contains(note, " injected: ") {
 			s.eventf("%s", note)
 		} else {

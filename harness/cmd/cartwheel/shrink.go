@@ -91,7 +91,7 @@ func (a *app) shrinkRun(ctx context.Context, s suite.Shrinking) error {
 	last := time.Now()
 	s.Note = func(text string) { a.progressf("  %s", text) }
 	s.Progress = func(p shrink.Progress) {
-		if p.Size == size && time.Since(last) < progress.LineEvery {
+		if p.Size == size && time.Since(last) < progress.LineInterval {
 			return
 		}
 		size, last = p.Size, time.Now()

@@ -194,9 +194,9 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	var printErr error
 	res, err := suite.Run(c.Context(), k, suite.Hooks{
 		Planned: func(p harness.Plan, dir string) {
-			printErr = d.Above(func() error { return a.printPlan(p, dir) })
+			printErr = d.PrintAbove(func() error { return a.printPlan(p, dir) })
 		},
-		Progress: progress.Follow(report.Fault, note, func(line string, block ...string) {
+		Progress: progress.NewCallback(report.Fault, note, func(line string, block ...string) {
 			d.Status("", line, block...)
 		}),
 		Note:   note,

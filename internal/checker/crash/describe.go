@@ -114,7 +114,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 		addSentence("The log has no stack trace for this failure, so its name matches every such crash.")
 	}
 	if e.Type == Exit {
-		addSentence("%sif it exits by design, name the line that announces this with --crash-exit.", label.Note)
+		addSentence("%sif it exits by design, name the line that announces this with --crash-exit.", label.NotePrefix)
 	}
 
 	text := e.Text

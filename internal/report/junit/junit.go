@@ -42,7 +42,7 @@ func ForRun(name string, res harness.Result) *Suite {
 }
 
 // Add adds a test case. It fails if the verdict is "invalid" or "unknown", and is skipped for the
-// further results of [label.Outcome].
+// further results of [label.FindingOutcome].
 func (s *Suite) Add(name, verdict, message, details string) {
 	c := junit.Testcase{Classname: s.Class, Name: plaintext.Line(name)}
 	why := &junit.Result{Message: plaintext.Line(message), Type: verdict, Data: plaintext.Lines(details)}

@@ -23,7 +23,7 @@ func StatedClaims(res harness.Result) []harness.ClaimResult {
 			if c.Checker == "" {
 				return c.Unexercised && f.Verdict != harness.Valid
 			}
-			return f.Checker == c.Checker && Summary(f) == c.Detail
+			return f.Checker == c.Checker && FindingSummary(f) == c.Detail
 		})
 	})
 }

@@ -26,8 +26,8 @@ func Checker(id string) string {
 	return name
 }
 
-// Guarantee returns what a store violates if this checker finds an anomaly.
-func Guarantee(checker string) string {
+// CheckerGuarantee returns what a store violates if this checker finds an anomaly.
+func CheckerGuarantee(checker string) string {
 	_, own := splitCheckerID(checker)
 	name, _, _ := strings.Cut(checkerNames[own], " (")
 	return cmp.Or(name, checker)
@@ -43,8 +43,8 @@ var pluralEnding = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
 // Kind returns the display name for one anomaly of a kind: "lost write".
 func Kind(id string) string { return inflectKind(id, "$1") }
 
-// Kinds returns the plural of [Kind].
-func Kinds(id string) string { return inflectKind(id, "$2") }
+// PluralKind returns the plural of [Kind].
+func PluralKind(id string) string { return inflectKind(id, "$2") }
 
 func inflectKind(id, form string) string {
 	return cmp.Or(pluralEnding.ReplaceAllString(kindNames[id], form), id)
@@ -53,9 +53,9 @@ func inflectKind(id, form string) string {
 // countedKind matches a count as checkers write it in a summary: "2 lost-write".
 var countedKind = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
 
-// Summary returns the summary of a finding with display names. It leaves out the first example,
-// which reports show in full.
-func Summary(f harness.Finding) string {
+// FindingSummary returns the summary of a finding with display names. It leaves out the first
+// example, which reports show in full.
+func FindingSummary(f harness.Finding) string {
 	text := WithoutExample(f.Summary, f)
 	ofUser := strings.HasSuffix(text, " in the history") // a user's checker names its own kinds
 	return countedKind.ReplaceAllStringFunc(text, func(count string) string {
@@ -66,7 +66,7 @@ func Summary(f harness.Finding) string {
 		if m[1] == "1" {
 			return "1 " + Kind(m[2]) + m[3]
 		}
-		return m[1] + " " + Kinds(m[2]) + m[3]
+		return m[1] + " " + PluralKind(m[2]) + m[3]
 	})
 }
 
@@ -78,9 +78,9 @@ func WithoutExample(text string, f harness.Finding) string {
 	return strings.Replace(text, ": "+f.Anomalies[0].Story[0], "", 1)
 }
 
-// Violation describes what a finding found and how much. It is the [Summary], except that plain
-// data loss is stated as a fraction of the acknowledged writes.
-func Violation(f harness.Finding) string {
+// DescribeViolation describes what a finding found and how much. It is the [FindingSummary], except
+// that plain data loss is stated as a fraction of the acknowledged writes.
+func DescribeViolation(f harness.Finding) string {
 	acked := int(f.Figures["acknowledged"])
 	for _, loss := range [][2]string{{"lost-write", "writes"}, {"lost-element", "adds"}} {
 		n := f.Counts[loss[0]]
@@ -98,7 +98,7 @@ func Violation(f harness.Finding) string {
 		}
 		return fmt.Sprintf("%d of %d acknowledged %s %s lost%s", n, acked, loss[1], verb, remark)
 	}
-	return Summary(f)
+	return FindingSummary(f)
 }
 
 var endsWithRemark = regexp.MustCompile(`^(.*) \(([^()]* [^()]*)\)$`)

@@ -21,13 +21,13 @@ func TestDisplayNames(t *testing.T) {
 		{Checker("siblings"), "bound on siblings"},
 		{Checker("cart lost-writes"), "durability in cart"},
 		{Checker("my own"), "my own"},
-		{Guarantee("register zones"), "linearizability"},
-		{Guarantee("mine"), "mine"},
+		{CheckerGuarantee("register zones"), "linearizability"},
+		{CheckerGuarantee("mine"), "mine"},
 		{Kind(checker.FailedVisible), "read of a failed write"},
-		{Kinds(checker.FailedVisible), "reads of a failed write"},
+		{PluralKind(checker.FailedVisible), "reads of a failed write"},
 		{Kind(harness.Amnesia), "forgotten version history"},
-		{Kinds(harness.Amnesia), "forgotten version histories"},
-		{Kinds("odd(s)"), "odd(s)"},
+		{PluralKind(harness.Amnesia), "forgotten version histories"},
+		{PluralKind("odd(s)"), "odd(s)"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])
@@ -44,7 +44,7 @@ func TestViolation(t *testing.T) {
 		"3 of 9 keys lost a write": "3 of 9 keys lost a write",
 		"measured: 4 stale-read":   "measured: 4 stale reads",
 	} {
-		got := Violation(harness.Finding{
+		got := DescribeViolation(harness.Finding{
 			Summary: summary, Counts: map[string]int{checker.LostWrite: 3},
 			Figures:   map[string]float64{"acknowledged": 9},
 			Anomalies: []harness.Anomaly{{Story: []string{example}}},
@@ -60,7 +60,7 @@ func TestUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
 		Summary: "159 missing-value, 2 lost-write in the history",
 		Counts:  map[string]int{"missing-value": 159, "lost-write": 2},
 	}
-	if got := Summary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
+	if got := FindingSummary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
 		t.Errorf("got %q, want 159 cases of missing-value and 2 lost writes", got)
 	}
 }

@@ -7,17 +7,18 @@ import (
 	"cartwheel/harness"
 )
 
-// Note begins a sentence of an anomaly's story that gives advice, and is not part of what happened.
-const Note = "Note: "
+// NotePrefix begins a sentence of an anomaly's story that gives advice, and is not part of what
+// happened.
+const NotePrefix = "Note: "
 
 // leadMax is the number of a story's sentences that reports begin with.
 const leadMax = 3
 
-// Lead returns the beginning of an anomaly's story, without advice and quoted logs.
-func Lead(a harness.Anomaly) []string {
+// ExplanationStart returns the beginning of an anomaly's story, without advice and quoted logs.
+func ExplanationStart(a harness.Anomaly) []string {
 	lead := a.Story[:min(len(a.Story), leadMax)]
 	end := slices.IndexFunc(lead, func(s string) bool {
-		return strings.HasPrefix(s, Note) || a.Site != "" && strings.HasSuffix(s, ":")
+		return strings.HasPrefix(s, NotePrefix) || a.Site != "" && strings.HasSuffix(s, ":")
 	})
 	if end >= 0 {
 		lead = lead[:end]
@@ -25,11 +26,12 @@ func Lead(a harness.Anomaly) []string {
 	return slices.Clone(lead)
 }
 
-// Message returns the [Summary] of a finding, followed by the [Lead] of its first violation.
+// Message returns the [FindingSummary] of a finding, followed by the [ExplanationStart] of its
+// first violation.
 func Message(f harness.Finding) string {
-	summary := Summary(f)
+	summary := FindingSummary(f)
 	if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
 		return summary
 	}
-	return strings.Join(slices.Compact(append([]string{summary + "."}, Lead(f.Anomalies[0])...)), " ")
+	return strings.Join(slices.Compact(append([]string{summary + "."}, ExplanationStart(f.Anomalies[0])...)), " ")
 }

@@ -8,8 +8,8 @@ const (
 	NotSatisfied = "not satisfied" // a property that the store does not guarantee
 )
 
-// Outcome returns what to show for a finding: its verdict, [NotChecked] or [NotSatisfied].
-func Outcome(f harness.Finding) string {
+// FindingOutcome returns what to show for a finding: its verdict, [NotChecked] or [NotSatisfied].
+func FindingOutcome(f harness.Finding) string {
 	switch {
 	case f.Verdict != harness.Valid:
 	case f.Unsatisfied:

@@ -25,13 +25,13 @@ type Excerpt struct {
 	Key      string // as the store has it
 	From, To time.Duration
 
-	lines            []Mark
+	lines            []EventMarker
 	keyLines, errors int
 	seen             map[string]bool // errors, without their numbers
 }
 
-// Collect fills excerpts from the logs in a run's folder, which it reads once.
-func Collect(dir string, excerpts []*Excerpt) error {
+// FillExcerpts fills excerpts from the logs in a run's folder, which it reads once.
+func FillExcerpts(dir string, excerpts []*Excerpt) error {
 	sources, err := openSources(filepath.Join(dir, logsDir))
 	for _, s := range sources {
 		defer s.close()
@@ -57,7 +57,7 @@ func (e *Excerpt) addIfRelevant(s *logSource) {
 		e.seen = map[string]bool{}
 	}
 
-	line := Mark{At: at, Text: s.name + ": " + plaintext.Clip(s.text, excerptWidth)}
+	line := EventMarker{At: at, Text: s.name + ": " + plaintext.Clip(s.text, excerptWidth)}
 	if e.keyLines < keyLinesMax && mentionsKey(s.text, e.Key) {
 		e.keyLines++
 		e.lines = append(e.lines, line)
@@ -86,14 +86,14 @@ func mentionsKey(text, key string) bool {
 }
 
 // Lines returns the lines of the excerpt in the order of time, among the marks of its time.
-func (e *Excerpt) Lines(marks []Mark) (lines []string) {
+func (e *Excerpt) Lines(marks []EventMarker) (lines []string) {
 	all := slices.Clone(e.lines)
 	for _, m := range marks {
 		if e.From <= m.At && m.At <= e.To && len(all) < len(e.lines)+errorsMax {
 			all = append(all, m)
 		}
 	}
-	slices.SortStableFunc(all, func(a, b Mark) int { return int(a.At - b.At) })
+	slices.SortStableFunc(all, func(a, b EventMarker) int { return int(a.At - b.At) })
 	for _, m := range all {
 		lines = append(lines, fmt.Sprintf("%+.3f s  %s", m.At.Seconds(), m.Text))
 	}

@@ -36,11 +36,11 @@ var (
 type Page struct {
 	Title string
 	Style string // CSS
-	Marks []Mark
+	Marks []EventMarker
 }
 
-// A Mark is an event of the run that is shown between the lines.
-type Mark struct {
+// An EventMarker is an event of the run that is shown between the lines.
+type EventMarker struct {
 	At    time.Duration // since the load began
 	Class string        // "phase", "fault", "process" or "finding"
 	Text  string
@@ -96,7 +96,7 @@ func (p Page) write(path string, x partIndex) error {
 
 // mergeIntoParts writes the parts. A row is [milliseconds, log, line, text]; a mark has its class
 // in place of the log's number.
-func mergeIntoParts(dir string, sources []*logSource, marks []Mark) (x partIndex, err error) {
+func mergeIntoParts(dir string, sources []*logSource, marks []EventMarker) (x partIndex, err error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return x, err
 	}
@@ -105,7 +105,7 @@ func mergeIntoParts(dir string, sources []*logSource, marks []Mark) (x partIndex
 		x.Logs = append(x.Logs, s.name)
 	}
 
-	marks = slices.SortedStableFunc(slices.Values(marks), func(a, b Mark) int {
+	marks = slices.SortedStableFunc(slices.Values(marks), func(a, b EventMarker) int {
 		return cmp.Compare(a.At, b.At)
 	})
 	var rows bytes.Buffer

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-func writePage(t *testing.T, files map[string]string, marks ...Mark) (dir string, written bool) {
+func writePage(t *testing.T, files map[string]string, marks ...EventMarker) (dir string, written bool) {
 	dir = t.TempDir()
 	if err := os.Mkdir(filepath.Join(dir, logsDir), 0o755); err != nil {
 		t.Fatal(err)
@@ -31,7 +31,7 @@ func TestLogsAndMarksAreMergedAndEscaped(t *testing.T) {
 	dir, _ := writePage(t, map[string]string{
 		"n1.log": "a\n</script>\n", "n1.log.times": "-5\n30\n",
 		"n2.log": "\x1b[1mb\r\nc", "n2.log.times": "10\n", "clients.log": "no times\n",
-	}, Mark{20 * time.Millisecond, "fault", "f1"})
+	}, EventMarker{20 * time.Millisecond, "fault", "f1"})
 	got, _ := os.ReadFile(filepath.Join(dir, partsDir, "0.js"))
 	const want = `part(0,[[-5,0,1,"a"],[10,1,1,"b"],[10,1,2,"c"],[20,"fault",0,"f1"],` +
 		`[30,0,2,"\u003c/script\u003e"],]);`

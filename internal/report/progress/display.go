@@ -10,8 +10,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// LineEvery is the time between lines of progress if the output is not a terminal.
-const LineEvery = 5 * time.Second
+// LineInterval is the time between lines of progress if the output is not a terminal.
+const LineInterval = 5 * time.Second
 
 // A Display shows the status of runs. A terminal gets a block for each run, which stays below all
 // other output. A log gets a line every few seconds. It is safe for concurrent use.
@@ -30,7 +30,7 @@ func NewDisplay(s *screen.Screen, now func() time.Time) *Display {
 }
 
 // Status shows the state of a run. On a terminal it replaces the run's block. In a log it prints
-// a non-empty line, at most once in [LineEvery]. It reports whether it showed anything.
+// a non-empty line, at most once in [LineInterval]. It reports whether it showed anything.
 func (d *Display) Status(run, line string, block ...string) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -47,7 +47,7 @@ func (d *Display) Status(run, line string, block ...string) bool {
 			}
 		}
 		d.screen.Draw(lines)
-	case line == "" || d.now().Sub(d.lastPrinted[run]) < LineEvery:
+	case line == "" || d.now().Sub(d.lastPrinted[run]) < LineInterval:
 		return false
 	default:
 		d.lastPrinted[run] = d.now()
@@ -64,8 +64,8 @@ func (d *Display) Write(lines []byte) (int, error) {
 	return len(lines), nil
 }
 
-// Above removes the blocks while f writes to the same terminal.
-func (d *Display) Above(f func() error) error {
+// PrintAbove removes the blocks while f writes to the same terminal.
+func (d *Display) PrintAbove(f func() error) error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.screen.Above(f)

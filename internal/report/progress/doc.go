@@ -1,3 +1,3 @@
-// Package progress shows runs while they happen, for the command and for test suites. [Follow]
+// Package progress shows runs while they happen, for the command and for test suites. [NewCallback]
 // turns the runner's snapshots into text, and a [Display] puts text on a terminal or into a log.
 package progress

@@ -9,11 +9,11 @@ import (
 	"cartwheel/harness/runner"
 )
 
-// Follow returns a callback for the snapshots of one run. It passes each new note to event, and the
-// state of the run to status: as one line for a log, and as a block for a terminal. status is
-// called once a second of the run's time, and after each note with an empty line. describe returns
-// the name of a fault with its targets.
-func Follow(
+// NewCallback returns a callback for the snapshots of one run. It passes each new note to event,
+// and the state of the run to status: as one line for a log, and as a block for a terminal. status
+// is called once a second of the run's time, and after each note with an empty line. describe
+// returns the name of a fault with its targets.
+func NewCallback(
 	describe func(harness.Fault) string, event func(string), status func(line string, block ...string),
 ) func(runner.Progress) {
 	var phase harness.Phase

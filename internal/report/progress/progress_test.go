@@ -28,7 +28,7 @@ func exampleProgress() runner.Progress {
 // follow connects a display to snapshots, as a command does.
 func follow(d *Display) func(runner.Progress) {
 	describe := func(f harness.Fault) string { return fmt.Sprint(f.Kind, " ", f.Name, " ", f.Nodes) }
-	return Follow(describe, func(note string) { fmt.Fprintln(d, note) },
+	return NewCallback(describe, func(note string) { fmt.Fprintln(d, note) },
 		func(line string, block ...string) { d.Status("", line, block...) })
 }
 
@@ -97,7 +97,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 	if n, err := s.Write([]byte("level=WARN msg=slow\n")); n == 0 || err != nil {
 		t.Fatalf("got %d, %v; want a successful write", n, err)
 	}
-	if err := s.Above(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
+	if err := s.PrintAbove(func() error { buf.WriteString("the plan\n"); return nil }); err != nil {
 		t.Fatal(err)
 	}
 
@@ -128,7 +128,7 @@ func TestTerminalShowsOneBlockBelowTheNotes(t *testing.T) {
 func TestAboveReturnsTheError(t *testing.T) {
 	s := NewDisplay(screen.New(new(bytes.Buffer)), time.Now)
 	want := errors.New("no")
-	if got := s.Above(func() error { return want }); !errors.Is(got, want) {
+	if got := s.PrintAbove(func() error { return want }); !errors.Is(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
 }

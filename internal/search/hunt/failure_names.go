@@ -16,7 +16,7 @@ func GroupOf(f failure.Failure, first Example) Group {
 	g := Group{
 		Kind:    Kind{End: string(harness.Invalid), Checker: f.Checker, What: f.Kind, Site: f.Site, Name: f.Name},
 		First:   first,
-		Says:    strings.Join(label.Lead(f.Anomaly), "\n"),
+		Says:    strings.Join(label.ExplanationStart(f.Anomaly), "\n"),
 		Caveat:  f.Caveat(),
 		Unsure:  f.Unsure,
 		Beside:  f.Beside,
