@@ -23,7 +23,7 @@ var (
 	ErrClaimed = hunt.ErrClaimed
 	ErrDamaged = hunt.ErrDamaged
 	ErrNoParts = hunt.ErrNoParts
-	ErrOther   = hunt.ErrOther
+	ErrOther   = hunt.ErrOtherHunt
 )
 
 type (
@@ -60,41 +60,41 @@ func FaultRow(name string) string { return hunt.FaultRow(name) }
 // FindingOf is [hunt.FindingOf].
 func FindingOf(res harness.Result, lines int) Finding { return hunt.FindingOf(res, lines) }
 
-// From is [hunt.From].
-func From(first uint64, count int) iter.Seq[uint64] { return hunt.From(first, count) }
+// From is [hunt.SeedRange].
+func From(first uint64, count int) iter.Seq[uint64] { return hunt.SeedRange(first, count) }
 
-// Gather is [hunt.Gather].
+// Gather is [hunt.RunMissingParts].
 func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any),
 ) error {
-	return hunt.Gather(ctx, dir, plan, play, say)
+	return hunt.RunMissingParts(ctx, dir, plan, play, say)
 }
 
 // Merge is [hunt.Merge].
 func Merge(dir string, unknownOK bool) (Result, error) { return hunt.Merge(dir, unknownOK) }
 
-// NewClaim is [hunt.NewClaim].
-func NewClaim(dir string, number int) (*Claim, error) { return hunt.NewClaim(dir, number) }
+// NewClaim is [hunt.ClaimPart].
+func NewClaim(dir string, number int) (*Claim, error) { return hunt.ClaimPart(dir, number) }
 
 // ParseRanges is [hunt.ParseRanges].
 func ParseRanges(text string) ([]int, error) { return hunt.ParseRanges(text) }
 
-// PartsFor is [hunt.PartsFor].
-func PartsFor(seeds int) int { return hunt.PartsFor(seeds) }
+// PartsFor is [hunt.ChoosePartCount].
+func PartsFor(seeds int) int { return hunt.ChoosePartCount(seeds) }
 
-// Play is [hunt.Play].
-func Play(ctx context.Context, p *Part, o Options) error { return hunt.Play(ctx, p, o) }
+// Play is [hunt.RunPart].
+func Play(ctx context.Context, p *Part, o Options) error { return hunt.RunPart(ctx, p, o) }
 
-// Ranges is [hunt.Ranges].
-func Ranges(numbers []int) string { return hunt.Ranges(numbers) }
+// Ranges is [hunt.FormatRanges].
+func Ranges(numbers []int) string { return hunt.FormatRanges(numbers) }
 
-// Remark is [hunt.Remark].
-func Remark(o seeds.Outcome) string { return hunt.Remark(o) }
+// Remark is [hunt.DescribeProblem].
+func Remark(o seeds.Outcome) string { return hunt.DescribeProblem(o) }
 
 // RunFinding is [hunt.RunFinding].
 func RunFinding(res harness.Result) Finding { return hunt.RunFinding(res) }
 
-// SmallestOf is [hunt.SmallestOf].
-func SmallestOf(o shrink.Outcome) Smallest { return hunt.SmallestOf(o) }
+// SmallestOf is [hunt.SummarizeShrunkRun].
+func SmallestOf(o shrink.Outcome) Smallest { return hunt.SummarizeShrunkRun(o) }
 
 // WorkloadRow is [hunt.WorkloadRow].
 func WorkloadRow(name string) string { return hunt.WorkloadRow(name) }

@@ -80,7 +80,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 	}
 
 	before := slices.Clone(x.Mutants) // a copy, because the tally changes x while the workers run
-	mutants := campaign.Series(o.Workers, func(ctx context.Context, i int, report func(trialResult)) error {
+	mutants := campaign.MultiResultPool(o.Workers, func(ctx context.Context, i int, report func(trialResult)) error {
 		return o.testMutant(ctx, before[i], overlays[i], func(t Trial, a Attempt, row Row) {
 			report(trialResult{t, a, func(x *Matrix) { x.Mutants[i] = row }})
 		})
@@ -91,7 +91,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 	}.Run(ctx)
 	if err == nil {
 		err = campaign.Campaign[Trial, trialResult]{
-			Tests: slices.Values(o.controlTrials(&x)), Pool: campaign.Workers(o.Workers, o.testControl),
+			Tests: slices.Values(o.controlTrials(&x)), Pool: campaign.FixedPool(o.Workers, o.testControl),
 			Tally: tally,
 		}.Run(ctx)
 	}

@@ -56,7 +56,7 @@ func (j job) runCase(
 	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (harness.Result, error) {
 	shown := h.Progress
-	return repro.UntilShown(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
+	return repro.RunUntilFailure(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
 		h.Progress = func(p runner.Progress) {
 			if shown != nil {
 				shown(p)
@@ -101,7 +101,7 @@ func (j job) runCaseSequence(
 	}
 
 	for i, r := range all {
-		repro.Discard(res)
+		repro.RemoveRunFolder(res)
 		p, err := prepare(r)
 		if err != nil {
 			return engine.NotStartedResult(err)
@@ -110,7 +110,7 @@ func (j job) runCaseSequence(
 		if err == nil && i < len(c.Earlier) && res.Verdict != harness.Valid && !res.Thin {
 			err = fmt.Errorf("earlier run %d of %d is %s", i+1, len(c.Earlier), res.Verdict)
 		}
-		if err := errors.Join(err, repro.SaveEarlier(res.Dir, all[:i])); err != nil {
+		if err := errors.Join(err, repro.SaveEarlierRuns(res.Dir, all[:i])); err != nil {
 			return res, err
 		}
 	}

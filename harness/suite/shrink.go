@@ -62,7 +62,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 		return Shrunk{}, err
 	}
 
-	symptom, err := failure.Choose(stored, s.Anomaly)
+	symptom, err := failure.ChooseSymptom(stored, s.Anomaly)
 	if err != nil {
 		return Shrunk{}, engine.Invalidf("%w", err)
 	}

@@ -34,8 +34,8 @@ func (s Shrinking) shrinkOnRealNodes(
 		return out, err
 	}
 
-	out.From = c.Shrinkable(p).Size()
-	if s.Budget > 0 && c.Irreducible() {
+	out.From = c.ToShrinkCase(p).Size()
+	if s.Budget > 0 && c.IsIrreducible() {
 		return out, engine.Invalidf("the run had no faults: there is nothing to remove")
 	}
 
@@ -58,9 +58,9 @@ func (s Shrinking) shrinkOnRealNodes(
 		runner.PointLatest(filepath.Join(s.Results, latest))
 	}
 
-	out.Outcome = shrink.Outcome{Case: best.Case.Shrinkable(p), Tries: runs, Minimal: best.Minimal}
+	out.Outcome = shrink.Outcome{Case: best.Case.ToShrinkCase(p), Tries: runs, Minimal: best.Minimal}
 	out.Result, out.Replays = best.Result, best.Replays
-	out.Chances, out.NeedsFault = best.Chances, best.NeedsFault
+	out.Chances, out.NeedsFault = best.RunsPerCandidate, best.NeedsFault
 	if left := best.Case.Test.Workload; left != j.Workload {
 		out.Workload = left
 	}

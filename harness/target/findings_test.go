@@ -52,7 +52,7 @@ func TestGoldenFindings(t *testing.T) {
 		}
 
 		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s",
-			row.Test.Expected, row.Test.Runs, row.Test.Median().Seconds())
+			row.Test.Expected, row.Test.Runs, row.Test.MedianRunTime().Seconds())
 		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
 		tables[f.Defect] += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, found,
 			"["+f.By+"]("+f.Source+")", reproduced, passes)

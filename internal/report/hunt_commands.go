@@ -87,7 +87,7 @@ func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 		for _, related := range f.Related {
 			names = append(names, acceptingNames(related.group)...)
 		}
-		lines += failure.Entry(names[0], names[1:]...)
+		lines += failure.FormatKnownEntry(names[0], names[1:]...)
 		if s := failure.Parse(names[0]); example == "" && s.Workload != "" && len(s.Kinds) > 0 {
 			s.Kinds, s.AnyFault = nil, true
 			example = s.String()
@@ -106,7 +106,7 @@ func acceptingNames(g hunt.Group) (names []string) {
 		return []string{g.Name}
 	}
 	for _, workload := range g.Workloads {
-		names = append(names, failure.InWorkload(g.Name, workload))
+		names = append(names, failure.NameWithWorkload(g.Name, workload))
 	}
 	return names
 }

@@ -206,7 +206,7 @@ func (p huntPage) UnseenFailures() (all []namedFailure) {
 
 	for _, name := range p.knownFailures().Names() { // an entry stands for all its names
 		delete(earlier, name)
-		delete(earlier, failure.InWorkload(name, ""))
+		delete(earlier, failure.NameWithWorkload(name, ""))
 	}
 	names := failure.Union(slices.Collect(maps.Keys(earlier)), slices.Collect(maps.Keys(known)))
 	for _, name := range names {

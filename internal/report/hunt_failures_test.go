@@ -59,7 +59,7 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 
 	triage := failure.Triage{ByWorkload: baseline != ""}
 	for i, res := range runs {
-		failures := triage.Sort(failure.Instances(res, nil))
+		failures := triage.Classify(failure.InstancesInRun(res, nil))
 		r.Tally.AddGrid(res, failures)
 		r.Tally.Seeds++
 		r.Tally.Failures += min(1, len(failures))
@@ -149,7 +149,7 @@ func TestPrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 	triage := failure.Triage{Known: known, ByWorkload: true}
 	for _, res := range append(runs, runUnder("power", "register lost-write k"),
 		runUnder("kill", "unique lost-write k"), runUnder("disk", "set lost-write k")) {
-		triage.Sort(failure.Instances(res, nil))
+		triage.Classify(failure.InstancesInRun(res, nil))
 	}
 
 	want := []string{

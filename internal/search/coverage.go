@@ -14,16 +14,17 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// Coverage has the options of [Search.Cover].
-type Coverage struct {
+// CoverageOptions has the options of [Search.RunCoverageGuided].
+type CoverageOptions struct {
 	Dir       string // for the results
 	Corpus    string // a file of initial seeds; optional
 	UnitTests bool   // also list what only the store's unit tests reach
 }
 
-// Cover runs a coverage-guided search: workers record which statements of the store they execute,
-// and seeds that reach new ones are mutated. The result is nil if the search did not start.
-func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err error) {
+// RunCoverageGuided runs a coverage-guided search: workers record which statements of the store
+// they execute, and seeds that reach new ones are mutated. The result is nil if the search did not
+// start.
+func (s Search) RunCoverageGuided(ctx context.Context, o CoverageOptions) (r *hunt.Result, err error) {
 	var corpus reach.Corpus
 	if o.Corpus != "" {
 		f, err := os.Open(o.Corpus)
@@ -36,8 +37,8 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 	}
 
 	err = program.WithCheckout(ctx, func(c *program.Checkout) (err error) {
-		s.Say("building this command with counters in the store")
-		s.Counters = c.Dir
+		s.Printf("building this command with counters in the store")
+		s.CoverageDir = c.Dir
 		if s.Program, err = c.Build(ctx, reach.BuildFlags(program.Package)...); err != nil {
 			return err
 		}
@@ -48,7 +49,7 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 			if readErr != nil || o.End == seeds.Crashed || o.End == seeds.Hung { // no profile
 				return
 			}
-			profiles, err := reach.Take(ctx, s.Counters, o.Seed)
+			profiles, err := reach.Take(ctx, s.CoverageDir, o.Seed)
 			if reached.Add(o.Seed, s.repeatCommand(o.Seed), profiles) {
 				corpus.Keep(o.Seed)
 			}
@@ -70,7 +71,7 @@ func (s Search) Cover(ctx context.Context, o Coverage) (r *hunt.Result, err erro
 
 // compareUnitTests lists in a file the statements that only unit tests reach.
 func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map, file string) error {
-	s.Say("running the store's unit tests with counters")
+	s.Printf("running the store's unit tests with counters")
 	profiles, err := reach.UnitTests(ctx, c.Root, c.Dir)
 	if err != nil {
 		return err

@@ -42,17 +42,17 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if err := p.Validate(); err != nil {
 		return p, fmt.Errorf("%w: %w", program.ErrUsage, err)
 	}
-	if h.Program, p.Build, err = BuildOf(h.Program); err != nil {
+	if h.Program, p.Build, err = IdentifyBinary(h.Program); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 
 	h.Folder = cmp.Or(h.Folder, filepath.Join(h.Results, p.Plan.Name(p.Build)))
 	err = h.Resume(&p, func(claim *hunt.Claim) error {
-		h.Announce(p.Plan.Share(p.Number))
+		h.PrintPlan(p.Plan.Share(p.Number))
 		shrinking := h.Search
 		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
-		return hunt.Play(ctx, &p, hunt.Options{
-			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Say,
+		return hunt.RunPart(ctx, &p, hunt.Options{
+			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Printf,
 		})
 	})
 	return p, err
@@ -61,7 +61,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 // Resume locks a part in the hunt's folder, and loads the part's saved state into p. Resume then
 // calls run, unless the part has already finished.
 func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
-	claim, err := hunt.NewClaim(h.Folder, p.Number)
+	claim, err := hunt.ClaimPart(h.Folder, p.Number)
 	if err != nil {
 		return err
 	}
@@ -77,26 +77,26 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	image := p.Plan.Image
 	switch *p, err = claim.Resume(*p); {
 	case errors.Is(err, hunt.ErrDamaged):
-		h.Say("%v; running it again", err)
+		h.Printf("%v; running it again", err)
 	case err != nil:
 		return err
 	case p.Done():
-		h.Say("the hunt in %s has finished before, so nothing is run now", h.Folder)
+		h.Printf("the hunt in %s has finished before, so nothing is run now", h.Folder)
 		return nil
 	case p.Tally.Seeds+p.Tally.Extra > 0:
-		h.Say("resuming after %s and %v, saved in %s",
+		h.Printf("resuming after %s and %v, saved in %s",
 			formatSeedCount(p.Tally.Seeds), p.Took.Round(time.Second), h.Folder)
 		if image != p.Plan.Image {
-			h.Say("warning: the store's image has changed since then, so the verdict will cover runs " +
+			h.Printf("warning: the store's image has changed since then, so the verdict will cover runs " +
 				"of both images; to test only the new image, choose another --folder")
 		}
 	}
 	return run(claim)
 }
 
-// BuildOf returns the path of a binary, by default the running one, and an identifier with its
-// hash. The version alone would not distinguish two modified checkouts.
-func BuildOf(binary string) (file, name string, err error) {
+// IdentifyBinary returns the path of a binary, by default the running one, and an identifier with
+// its hash. The version alone would not distinguish two modified checkouts.
+func IdentifyBinary(binary string) (file, name string, err error) {
 	// /proc/self/exe still leads to the running binary if "make build" replaces the program's file
 	// during a hunt.
 	file = cmp.Or(binary, "/proc/self/exe")

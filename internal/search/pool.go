@@ -20,10 +20,10 @@ const secondProcs = 4
 // WithBuild calls do. If a bug was requested, it first builds a binary with that bug for the
 // workers, and removes it afterwards.
 func (s *Search) WithBuild(ctx context.Context, do func() error) error {
-	if !s.Bug.Wanted() {
+	if !s.Bug.IsSet() {
 		return do()
 	}
-	return s.Bug.Build(ctx, s.Say, func(binary string) error {
+	return s.Bug.Build(ctx, s.Printf, func(binary string) error {
 		s.Program = binary
 		return do()
 	})
@@ -45,21 +45,21 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 
 	o.Command = func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.Program, self),
-			slices.Concat([]string{"sim", "--worker", "--counters=" + s.Counters, "--shrink-in=" + s.ShrinkIn},
+			slices.Concat([]string{"sim", "--worker", "--counters=" + s.CoverageDir, "--shrink-in=" + s.ShrinkIn},
 				s.Flags, s.Bug.BuiltFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
 		// Without GOCOVERDIR, a binary with coverage counters prints a warning, which would come
 		// before the output of any crash.
-		if s.Counters != "" {
-			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.Counters)
+		if s.CoverageDir != "" {
+			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.CoverageDir)
 		}
 		return cmd
 	}
 
 	o.Done = func(o seeds.Outcome) bool {
 		if s.Verbose && s.ShrinkIn == "" {
-			s.Say("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
+			s.Printf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
 		}
 		return done(o)
 	}

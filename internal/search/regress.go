@@ -32,32 +32,32 @@ const saveShown, saveTries = 3, 20
 // saveBudget is the time for making a test smaller, before its failure rate is measured.
 const saveBudget = 4 * time.Minute
 
-// Regress saves and runs regression tests.
-type Regress struct {
+// RegressionRunner saves and runs regression tests.
+type RegressionRunner struct {
 	suite.Replaying
-	Count      int // runs of each test; 0: as many as the test's failure rate requires
-	AtLeast    int // for Save, see [repro.Case]
-	Known      failure.Known
-	Say, Print func(format string, args ...any) // progress, and results
+	Count         int // runs of each test; 0: as many as the test's failure rate requires
+	AtLeast       int // for Save, see [repro.Case]
+	Known         failure.Known
+	Printf, Print func(format string, args ...any) // progress, and results
 }
 
-// A Regression is a test and its file.
-type Regression struct {
+// A RegressionTest is a test and its file.
+type RegressionTest struct {
 	File string
 	repro.Case
 }
 
-func (r Regress) replayCase(ctx context.Context, c repro.Case) (harness.Result, error) {
+func (r RegressionRunner) replayCase(ctx context.Context, c repro.Case) (harness.Result, error) {
 	res, err := suite.ReplayCase(ctx, c.Encode(), r.Replaying)
 	if res.Dir != "" {
-		r.Say("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
+		r.Printf("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
 	}
 	return res, err
 }
 
 // Save writes the regression test for an anomaly of a stored run into a folder. The verdict is
 // unknown if the working tree does not show the failure.
-func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
+func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
 	c, stored, err := r.storedCase(run, anomaly)
 	if err != nil {
 		return "", engine.Invalidf("%w", err)
@@ -69,21 +69,21 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 
 	c.AtLeast = r.AtLeast
 	needsThisTest := c.AtLeast > 1 || failure.IsDegradation(c.Failure) // sizes depend on the test
-	if !c.Irreducible() && r.Count == 0 && !needsThisTest {
-		r.Say("removing the workloads and faults that %s does not need", c.Failure)
-		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Say}
+	if !c.IsIrreducible() && r.Count == 0 && !needsThisTest {
+		r.Printf("removing the workloads and faults that %s does not need", c.Failure)
+		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Printf}
 		// After an error the case stays as it is, and the replays below report the problem.
 		if best, err := m.Minimize(ctx, c, stored); err == nil {
-			repro.Discard(best.Result)
+			repro.RemoveRunFolder(best.Result)
 			c = best.Case
 		}
 	}
-	r.Say("replaying %s in the working tree, to measure how often it fails", c.Failure)
+	r.Printf("replaying %s in the working tree, to measure how often it fails", c.Failure)
 	found, err := repro.Runner(r.replayCase).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
 	if err != nil && found.Case.Shown == 0 {
 		return harness.Unknown, err
 	}
-	file, saveErr := writeCaseFile(folder, found.Case.FoundBy(found.Result))
+	file, saveErr := writeCaseFile(folder, found.Case.WithChecksOf(found.Result))
 	if saveErr != nil {
 		return "", errors.Join(err, saveErr)
 	}
@@ -93,12 +93,12 @@ func (r Regress) Save(ctx context.Context, run, anomaly, folder string) (harness
 			"with a larger --count")
 		return harness.Unknown, nil
 	}
-	r.Say("next: commit that file, fix the bug, and run:\n  %s regress %s",
+	r.Printf("next: commit that file, fix the bug, and run:\n  %s regress %s",
 		suite.Quoted(cmp.Or(r.Program, "cartwheel")), suite.Quoted(file))
 	return harness.Valid, err
 }
 
-func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Result, err error) {
+func (r RegressionRunner) storedCase(dir, anomaly string) (c repro.Case, res harness.Result, err error) {
 	res, err = runner.Stored(dir)
 	if err != nil {
 		return c, res, err
@@ -114,10 +114,10 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 	}
 	if failure.IsDegradation(anomaly) {
 		c, err = repro.DegradationCase(res, t, anomaly)
-		return c.Portable(), res, err
+		return c.WithoutLocalPaths(), res, err
 	}
 
-	symptom, err := failure.Choose(res, anomaly)
+	symptom, err := failure.ChooseSymptom(res, anomaly)
 	if err != nil {
 		return c, res, err
 	}
@@ -126,13 +126,13 @@ func (r Regress) storedCase(dir, anomaly string) (c repro.Case, res harness.Resu
 		names = []string{anomaly}
 	}
 	c, err = repro.CaseOf(res, t, symptom.String(), names...)
-	return c.Portable(), res, err
+	return c.WithoutLocalPaths(), res, err
 }
 
 // knownFailures returns the known failures of a test's store. As in a hunt, they come from the
 // store's target file and from the user's list. An error in the target file is ignored here,
 // because the runs will report that error.
-func (r Regress) knownFailures(t engine.Test) (all failure.Known) {
+func (r RegressionRunner) knownFailures(t engine.Test) (all failure.Known) {
 	if store, err := target.Named(t.Target); err == nil && store.Known != nil {
 		settings := target.Defaults(store.Settings)
 		for _, setting := range t.Settings {
@@ -162,7 +162,7 @@ func writeCaseFile(folder string, c repro.Case) (string, error) {
 }
 
 // ReadRegressions reads the tests in files and folders. A folder without a test is an error.
-func ReadRegressions(paths []string) (tests []Regression, err error) {
+func ReadRegressions(paths []string) (tests []RegressionTest, err error) {
 	for _, path := range paths {
 		files, err := regressionFiles(path)
 		if err != nil {
@@ -184,7 +184,7 @@ func ReadRegressions(paths []string) (tests []Regression, err error) {
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
 			}
-			tests = append(tests, Regression{file, c})
+			tests = append(tests, RegressionTest{file, c})
 		}
 	}
 	return tests, nil
@@ -207,16 +207,16 @@ func regressionFiles(path string) (files []string, err error) {
 }
 
 // Run runs the tests against the working tree. A test that cannot run does not stop the others.
-func (r Regress) Run(ctx context.Context, tests []Regression) (worst harness.Verdict, errs error) {
+func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (worst harness.Verdict, errs error) {
 	defer indexRestorer(r.Results)()
 
 	words := map[harness.Verdict]string{harness.Valid: "FIXED", harness.Invalid: "BACK"}
 	worst = harness.Valid
 	for _, t := range tests {
-		runs := cmp.Or(r.Count, t.Runs())
-		r.Say("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
+		runs := cmp.Or(r.Count, t.RequiredPasses())
+		r.Printf("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
 		if t.NeedsOwnCrash() {
-			r.Say("  its faults have no kill, so the test relies on a node that crashes by itself")
+			r.Printf("  its faults have no kill, so the test relies on a node that crashes by itself")
 		}
 
 		v, err := repro.Runner(r.replayCase).Verify(ctx, t.Case, runs, r.knownFailures(t.Test))

@@ -21,13 +21,13 @@ import (
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result
 // is that of the seeds so far.
 func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
-	return s.runSeeds(ctx, hunt.From(s.First, s.Seeds), func(seeds.Outcome) {})
+	return s.runSeeds(ctx, hunt.SeedRange(s.First, s.Seeds), func(seeds.Outcome) {})
 }
 
 func (s Search) runSeeds(
 	ctx context.Context, order iter.Seq[uint64], observe func(seeds.Outcome),
 ) (*hunt.Result, error) {
-	s.Announce(s.First, s.Seeds)
+	s.PrintPlan(s.First, s.Seeds)
 	var all hunt.Part
 	t, ranTwice := &all.Tally, 0
 	begin, cpu := time.Now(), childrenCPU()
@@ -40,14 +40,14 @@ func (s Search) runSeeds(
 			if o.Again != nil || o.Differs {
 				ranTwice++
 			}
-			if text := hunt.Remark(o); text != "" {
+			if text := hunt.DescribeProblem(o); text != "" {
 				s.Print("seed %d %s\n  repeat with: %s", o.Seed, text, s.repeatCommand(o.Seed))
 			}
 			return t.Failures == 0 || s.KeepGoing
 		},
 		Progress: func() {
 			_, failures := t.Word(harness.Unknown)
-			s.Say("  %d of %s, %.0f per minute, %s",
+			s.Printf("  %d of %s, %.0f per minute, %s",
 				t.Seeds, formatSeedCount(s.Seeds), float64(t.Seeds)/time.Since(begin).Minutes(), failures)
 		},
 	}.Run(ctx)
@@ -87,9 +87,9 @@ func (s Search) printSummary(r *hunt.Result, ranTwice int, cpu time.Duration) {
 	}
 
 	took := max(r.Took, time.Millisecond)
-	s.Figure("sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
-	s.Figure("sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
-	s.Figure("sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+ranTwice, 1)))
+	s.ReportMetric("sim_seeds_per_minute %.0f 1/min", float64(t.Seeds)/took.Minutes())
+	s.ReportMetric("sim_virtual_per_real %.0f s/s", t.Virtual.Seconds()/took.Seconds())
+	s.ReportMetric("sim_cpu_per_seed %.1f ms", cpu.Seconds()*1e3/float64(max(t.Seeds+ranTwice, 1)))
 }
 
 // childrenCPU returns the CPU time of all child processes that have ended.

@@ -16,7 +16,7 @@ import (
 
 // Settings determine which test each seed runs.
 type Settings struct {
-	Knobs     suite.Config
+	Config    suite.Config
 	GRPC      bool     // with real gRPC
 	Ties      bool     // with messages that arrive at the same instant
 	Workloads []string // a seed uses the workload with the index seed mod len
@@ -36,11 +36,11 @@ type Search struct {
 	KeepGoing bool
 	UnknownOK bool // unknown seeds do not make the verdict unknown
 
-	Counters string // workers save their coverage in this folder
-	ShrinkIn string // workers shrink their seeds, and keep their files in this folder
+	CoverageDir string // workers save their coverage in this folder
+	ShrinkIn    string // workers shrink their seeds, and keep their files in this folder
 
-	Say, Print func(format string, args ...any) // a line of progress, and a line of results
-	Figure     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
+	Printf, Print func(format string, args ...any) // a line of progress, and a line of results
+	ReportMetric  func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Check validates the test of one seed per workload.
@@ -51,8 +51,8 @@ func (s Settings) Check(first uint64) error {
 	if _, err := suite.Tier(s.GRPC, s.Ties); err != nil {
 		return err
 	}
-	for seed := range hunt.From(first, len(s.Workloads)) {
-		if err := suite.Check(s.Test(seed)); err != nil {
+	for seed := range hunt.SeedRange(first, len(s.Workloads)) {
+		if err := suite.Check(s.TestForSeed(seed)); err != nil {
 			return err
 		}
 	}
@@ -62,9 +62,9 @@ func (s Settings) Check(first uint64) error {
 // When settings vary, one seed in grpcEvery uses real gRPC, which takes twice as long.
 const grpcEvery = 8
 
-// Test returns the test of a seed.
-func (s Settings) Test(seed uint64) suite.Config {
-	k := s.Knobs
+// TestForSeed returns the test of a seed.
+func (s Settings) TestForSeed(seed uint64) suite.Config {
+	k := s.Config
 	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has already validated these flags
 	k.Seed, k.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
 	if k.Workload == "all" {
@@ -85,8 +85,9 @@ func (s Settings) Test(seed uint64) suite.Config {
 // run time summed over all nodes.
 const limitOps, limitNodeSeconds = 1000, 300
 
-// LimitFor scales usual, the real-time limit for a run of ordinary size, up to the size of test k.
-func LimitFor(k suite.Config, usual time.Duration) time.Duration {
+// ScaleTimeLimit scales usual, the real-time limit for a run of ordinary size, up to the size of
+// test k.
+func ScaleTimeLimit(k suite.Config, usual time.Duration) time.Duration {
 	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
 }
@@ -94,31 +95,31 @@ func LimitFor(k suite.Config, usual time.Duration) time.Duration {
 // repeatCommand returns the command line that repeats a seed. With --ties it repeats the load and
 // the faults, but not the order of events.
 func (s Search) repeatCommand(seed uint64) string {
-	k := s.Test(seed)
+	k := s.TestForSeed(seed)
 	k.Mutant, k.Overlay = s.Bug.Mutant, s.Bug.Overlay
 	return k.Command()
 }
 
-// LeastSeedsPerEvent is the value of hunt.Rules.Least for a search over all workloads. In such a
+// SeedsPerEventMin is the value of hunt.Rules.Least for a search over all workloads. In such a
 // search only a few seeds run each workload, so all of those seeds may lack a required event by
 // chance.
-const LeastSeedsPerEvent = 5
+const SeedsPerEventMin = 5
 
 func (s Search) verdictRules() hunt.Rules {
 	r := hunt.Rules{UnknownOK: s.UnknownOK}
 	if slices.Contains(s.Workloads, "all") {
-		r.Least = LeastSeedsPerEvent
+		r.Least = SeedsPerEventMin
 	}
 	return r
 }
 
-// Announce says which seeds are about to run.
-func (s Search) Announce(first uint64, count int) {
+// PrintPlan says which seeds are about to run.
+func (s Search) PrintPlan(first uint64, count int) {
 	if s.Ties && !hasRaceDetector() {
-		s.Say("this build has no race detector, which sees most of what --ties can show: use make test-ties")
+		s.Printf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
-	s.Say("%s from %d, %s under %s, %v each",
-		formatSeedCount(count), first, strings.Join(s.Workloads, " and "), s.Knobs.Nemesis, s.Knobs.Time)
+	s.Printf("%s from %d, %s under %s, %v each",
+		formatSeedCount(count), first, strings.Join(s.Workloads, " and "), s.Config.Nemesis, s.Config.Time)
 }
 
 func formatSeedCount(n int) string { return story.Count(n, "seed", "seeds") }

@@ -20,8 +20,8 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// Work makes this process a worker: it runs or shrinks the seeds that it reads.
-func (s Search) Work(ctx context.Context, in io.Reader, out io.Writer) error {
+// ServeAsWorker makes this process a worker: it runs or shrinks the seeds that it reads.
+func (s Search) ServeAsWorker(ctx context.Context, in io.Reader, out io.Writer) error {
 	do := s.runSeed
 	if s.ShrinkIn != "" {
 		do = s.shrinkSeed
@@ -32,15 +32,15 @@ func (s Search) Work(ctx context.Context, in io.Reader, out io.Writer) error {
 // runSeed reports the verdict of a seed, and a hash of its history and packets.
 func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 	sum, lines := fnv.New64a(), lineCounter{hash: fnv.New64a()}
-	res, err := suite.Run(ctx, s.Test(j.Seed), suite.Hooks{
+	res, err := suite.Run(ctx, s.TestForSeed(j.Seed), suite.Hooks{
 		Journal: &lines,
 		Packets: func(t wire.Tally) {
 			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Packets)) // a hash never fails
 			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
 		},
 	})
-	if s.Counters != "" {
-		err = errors.Join(err, reach.Save(s.Counters, j.Seed))
+	if s.CoverageDir != "" {
+		err = errors.Join(err, reach.Save(s.CoverageDir, j.Seed))
 	}
 
 	_, _ = sum.Write(lines.hash.Sum(nil))
@@ -79,7 +79,7 @@ const (
 func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 	small, err := s.findSmallestRun(ctx, j.Seed)
 	if err == nil {
-		r.Data, err = json.Marshal(hunt.SmallestOf(small.Outcome))
+		r.Data, err = json.Marshal(hunt.SummarizeShrunkRun(small.Outcome))
 	}
 	if err != nil {
 		r.Failed, r.Error = true, err.Error()
@@ -88,7 +88,7 @@ func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 }
 
 func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
-	k := s.Test(seed)
+	k := s.TestForSeed(seed)
 	if k.Results, err = os.MkdirTemp(s.ShrinkIn, "seed-"); err != nil {
 		return small, err
 	}

@@ -48,7 +48,7 @@ func allTrials(dir string) ([]trial, error) {
 		if slices.Contains(raceFindings, f.Name()) || f.Manual {
 			continue
 		}
-		k, err := f.Knobs(false, dir)
+		k, err := f.Config(false, dir)
 		if err != nil {
 			return nil, err
 		}

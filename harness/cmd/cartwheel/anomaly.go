@@ -106,7 +106,7 @@ func (r *scenarioRunner) runAll(ctx context.Context, checkout *program.Checkout)
 	r.outcomes, r.app.verdict = make([][]scenarioOutcome, len(r.scenarios)), harness.Valid
 	err = campaign.Campaign[int, scenarioOutcome]{
 		Tests: campaign.Range(0, len(r.scenarios)*r.runs),
-		Pool: campaign.Workers(0, func(ctx context.Context, n int) (scenarioOutcome, error) {
+		Pool: campaign.FixedPool(0, func(ctx context.Context, n int) (scenarioOutcome, error) {
 			return r.runScenario(ctx, checkout, n/r.runs, overlays[n/r.runs], r.seed+uint64(n%r.runs))
 		}),
 		Tally: func(o scenarioOutcome) bool {

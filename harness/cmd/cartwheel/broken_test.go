@@ -19,7 +19,7 @@ func TestNodeThatPanicsOrHangsIsReportedWithItsSeed(t *testing.T) {
 		t.Skip("builds a binary")
 	}
 
-	root, err := program.Root(t.Context())
+	root, err := program.FindCheckoutRoot(t.Context())
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -39,7 +39,7 @@ func notReferenceError(b program.Bug, store string) error {
 // runWithBug builds this program with a bug, runs a command in that build, and adopts its verdict.
 func (a *app) runWithBug(ctx context.Context, b program.Bug, args ...string) error {
 	return b.Build(ctx, a.progressf, func(binary string) (err error) {
-		a.verdict, err = program.Delegate(ctx, a.out, a.err, binary, args...)
+		a.verdict, err = program.RunInOtherBuild(ctx, a.out, a.err, binary, args...)
 		return err
 	})
 }

@@ -68,7 +68,7 @@ func (p *rulePrinter) printRemedy(r rules.Result) {
 	}
 	p.printDetail("If the client is the cause: %s", r.Remedy)
 	p.printDetail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
-		p.knownFile, strings.TrimSpace(failure.Entry(r.Failure)))
+		p.knownFile, strings.TrimSpace(failure.FormatKnownEntry(r.Failure)))
 }
 
 // printDetail prints indented lines below a rule.

@@ -64,13 +64,13 @@ func (c storeComparison) run(ctx context.Context) error {
 	sides := [2]report.Side{{Name: c.maskedConfig(0)}, {Name: c.maskedConfig(1)}}
 	err = campaign.Campaign[comparisonRun, comparisonRun]{
 		Tests: c.runOrder,
-		Pool: campaign.Workers(1, func(ctx context.Context, r comparisonRun) (_ comparisonRun, err error) {
+		Pool: campaign.FixedPool(1, func(ctx context.Context, r comparisonRun) (_ comparisonRun, err error) {
 			c.print("round %d of %d: %s", r.round+1, c.rounds, c.maskedConfig(r.config))
 			child := exec.CommandContext(ctx, self,
 				append(args[r.config], "--seed", fmt.Sprint(c.seed+uint64(r.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 			child.WaitDelay = program.StopTime
-			if r.Result, err = program.Test(ctx, child, c.dir); err != nil {
+			if r.Result, err = program.RunChildTest(ctx, child, c.dir); err != nil {
 				err = fmt.Errorf("%s: %w", c.maskedConfig(r.config), err)
 			}
 			return r, err

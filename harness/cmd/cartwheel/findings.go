@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) findingsCommand() *cobra.Command {
-	r := findings.Replay{Say: a.progressf}
+	r := findings.Replayer{Printf: a.progressf}
 	var list bool
 	var results, record string
 	c := &cobra.Command{
@@ -61,12 +61,12 @@ were inconclusive.`,
 
 			a.print("SEED %d", r.Seed)
 			r.Folder, r.Program = newResultsPath(results, "findings"), programName(os.Args[0])
-			r.Done = func(f findings.Finding, row findings.Row) error {
+			r.OnDone = func(f findings.Finding, row findings.Row) error {
 				a.printFinding(f, row)
 				if record == "" {
 					return nil
 				}
-				return findings.Record(record, f.Name(), row)
+				return findings.SaveRow(record, f.Name(), row)
 			}
 			return r.Run(c.Context())
 		},
@@ -94,5 +94,5 @@ func (a *app) printFinding(f findings.Finding, row findings.Row) {
 		control = fmt.Sprintf("; the control was valid in %d of %d", row.Control.Expected, row.Control.Runs)
 	}
 	a.print("%s: %s: %s in %d of %d runs, %v each%s",
-		word, f.Name(), f.Anomaly, row.Test.Expected, row.Test.Runs, row.Test.Median(), control)
+		word, f.Name(), f.Anomaly, row.Test.Expected, row.Test.Runs, row.Test.MedianRunTime(), control)
 }

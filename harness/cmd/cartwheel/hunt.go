@@ -44,7 +44,7 @@ func (a *app) huntCommand() *cobra.Command {
 	var h huntOptions
 	s := &h.Search
 	var coverage bool
-	var cover search.Coverage
+	var cover search.CoverageOptions
 	c := &cobra.Command{
 		Use:   "hunt",
 		Short: "Fuzz with all workloads and faults, group the failures, measure code coverage",
@@ -97,7 +97,7 @@ leaves these files in a new folder of the results:
 			switch {
 			case coverage:
 				cover.Dir = newResultsPath(h.Results, "hunt")
-				r, err := s.Cover(c.Context(), cover)
+				r, err := s.RunCoverageGuided(c.Context(), cover)
 				return errors.Join(err, a.publishSearchResult(r))
 			case h.jobParts != "":
 				return a.huntInPod(c.Context(), h)
@@ -131,7 +131,7 @@ leaves these files in a new folder of the results:
 	}
 
 	a.ci.addFlags(f)
-	s.Workloads, s.Knobs.Nemesis, s.Knobs.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
+	s.Workloads, s.Config.Nemesis, s.Config.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
@@ -173,9 +173,9 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.platform)
 	case h.platform != "" && (h.split || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
-	case h.Bug.Wanted() && (coverage || h.platform != ""):
+	case h.Bug.IsSet() && (coverage || h.platform != ""):
 		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.Bug)
-	case h.platform != "" && h.Knobs.Schedule != "":
+	case h.platform != "" && h.Config.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
 	case h.split && (f.Changed("junit") || f.Changed("summary")):
 		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"", errUsage)
@@ -185,7 +185,7 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: give both --part and --parts", errUsage)
 	case f.Changed("parts"):
 	case h.platform != "":
-		h.Parts = hunt.PartsFor(h.Seeds)
+		h.Parts = hunt.ChoosePartCount(h.Seeds)
 	default:
 		h.Parts = 1
 	}
@@ -224,7 +224,7 @@ func (a *app) finishPart(ctx context.Context, h huntOptions, p hunt.Part, err er
 // to show.
 func (a *app) explainHuntError(ctx context.Context, err error) error {
 	switch {
-	case errors.Is(err, hunt.ErrOther), errors.Is(err, hunt.ErrClaimed):
+	case errors.Is(err, hunt.ErrOtherHunt), errors.Is(err, hunt.ErrClaimed):
 		return fmt.Errorf("%w: %w; choose another --folder", errUsage, err)
 	case err != nil && ctx.Err() != nil:
 		a.verdict = harness.Unknown

@@ -29,7 +29,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
 
-	h.Announce(h.First, h.Seeds)
+	h.PrintPlan(h.First, h.Seeds)
 	a.progressf("  bringing this program to the cluster of the context %s", client.Context)
 	image, err := client.ProgramImage(ctx, "")
 	if err != nil {
@@ -56,14 +56,14 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			Keep:   keep,
 			Say:    a.progressf,
 			Args: append([]string{
-				"hunt", "--pod-of=" + hunt.Ranges(numbers), "--folder=" + job.Scratch,
+				"hunt", "--pod-of=" + hunt.FormatRanges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.Limit),
-				"--called-as=" + h.Knobs.Program,
+				"--called-as=" + h.Config.Program,
 			}, plan.Args()...),
 		})
 	}
 
-	if err := a.explainHuntError(ctx, hunt.Gather(ctx, h.Folder, plan, run, a.progressf)); err != nil {
+	if err := a.explainHuntError(ctx, hunt.RunMissingParts(ctx, h.Folder, plan, run, a.progressf)); err != nil {
 		return err
 	}
 	return a.mergeParts(h.Folder, h.UnknownOK)
@@ -84,7 +84,7 @@ func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 	}
 
 	h.Part = numbers[index]
-	h.Knobs.Program = h.calledAs // the path inside the image is useless in printed commands
+	h.Config.Program = h.calledAs // the path inside the image is useless in printed commands
 	p, err := h.RunPart(ctx)
 	if err == nil {
 		_, err = a.out.Write(p.Encode())

@@ -89,12 +89,12 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	}
 
 	for _, o := range option.Table {
-		if knob := o.FieldInConfig(&h.Knobs); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
+		if knob := o.FieldInConfig(&h.Config); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
 			knob.SetZero()
 		}
 	}
-	h.Knobs.Program, h.Say = programName(os.Args[0]), a.progressf
-	runflags.SetDefaultNemesis(f, &h.Knobs)
+	h.Config.Program, h.Printf = programName(os.Args[0]), a.progressf
+	runflags.SetDefaultNemesis(f, &h.Config)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
 	}

@@ -52,7 +52,7 @@ func (a *app) imagesCommand() *cobra.Command {
 }
 
 func storeImage(ctx context.Context, bug program.Bug) (ref string, err error) {
-	if !bug.Wanted() {
+	if !bug.IsSet() {
 		return docker.StoreImage(ctx, docker.Build{})
 	}
 	err = program.WithCheckout(ctx, func(c *program.Checkout) error {

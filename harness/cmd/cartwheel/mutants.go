@@ -18,8 +18,8 @@ import (
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
-	s := mutants.Seeded{Say: a.progressf}
-	random := mutants.Random{Say: a.progressf, Print: a.print, Figure: a.printMeasurement}
+	s := mutants.SeededCampaign{Printf: a.progressf}
+	random := mutants.RandomCampaign{Printf: a.progressf, Print: a.print, ReportMetric: a.printMeasurement}
 	var results, resume, document string
 	var gate, verbose bool
 	var budget mutantBudget
@@ -50,10 +50,10 @@ invalid, 2 the control has no verdict.`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {
 			ctx := c.Context()
 			if random.Bugs != 0 {
-				if random.Bugs < 0 || random.Each <= 0 || len(ids) > 0 || s.Cluster != "sim" {
+				if random.Bugs < 0 || random.BudgetPerMutant <= 0 || len(ids) > 0 || s.Cluster != "sim" {
 					return fmt.Errorf(
 						"%w: --random %d, --each %v: both must be positive; --random takes no IDs and runs "+
-							"in simulation only", errUsage, random.Bugs, random.Each)
+							"in simulation only", errUsage, random.Bugs, random.BudgetPerMutant)
 				}
 				random.Seed, random.Workers = s.Seed, s.Workers
 				return program.WithCheckout(ctx, func(checkout *program.Checkout) error {
@@ -61,7 +61,7 @@ invalid, 2 the control has no verdict.`,
 				})
 			}
 
-			if s.Mutants, err = mutants.Choose(ids, gate, s.Cluster); err != nil {
+			if s.Mutants, err = mutants.SelectByID(ids, gate, s.Cluster); err != nil {
 				return err
 			}
 			if document != "" && s.Cluster != "sim" {
@@ -81,10 +81,10 @@ invalid, 2 the control has no verdict.`,
 	f.Var(&budget, "budget",
 		"maximum runs for each bug, and length of the load in each (default: 10x60s in simulation, 5x30s in containers)")
 	f.Uint64Var(&s.Seed, "seed", 1, "seed of the first run of each bug; the next run uses the next seed")
-	f.IntVar(&s.Control, "control", 0, "minimum number of runs of the correct store")
+	f.IntVar(&s.ControlRuns, "control", 0, "minimum number of runs of the correct store")
 	f.IntVar(&s.Workers, "workers", 0, "number of simulated runs at the same time (default: one for each core)")
 	f.IntVar(&random.Bugs, "random", 0, "test this many random mutants instead")
-	f.DurationVar(&random.Each, "each", time.Minute, "with --random: CPU time for the search of each bug")
+	f.DurationVar(&random.BudgetPerMutant, "each", time.Minute, "with --random: CPU time for the search of each bug")
 	f.BoolVar(&random.UnitTests, "unit-tests", false,
 		"with --random: also show which of the bugs the store's unit tests find")
 	f.BoolVar(&gate, "gate", false, "only the bugs that CI tests")
@@ -133,7 +133,7 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 }
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
-func (a *app) testMutants(ctx context.Context, s mutants.Seeded, document string) error {
+func (a *app) testMutants(ctx context.Context, s mutants.SeededCampaign, document string) error {
 	if err := suite.Check(suite.Config{Cluster: s.Cluster, Time: s.Time}); err != nil {
 		return err
 	}
@@ -152,6 +152,6 @@ func (a *app) testMutants(ctx context.Context, s mutants.Seeded, document string
 			return err
 		}
 		part := !s.Default || len(x.Mutants) < len(s.Mutants)
-		return mutants.Document(x, checkout.Root, document, part)
+		return mutants.PublishMatrix(x, checkout.Root, document, part)
 	})
 }

@@ -28,7 +28,7 @@ func (a *app) repeatTest(c *cobra.Command, k suite.Config, count int, verbose bo
 	var errs []error
 	err := campaign.Campaign[int, harness.Verdict]{
 		Tests: campaign.Range(1, count),
-		Pool: campaign.Workers(1, func(_ context.Context, n int) (harness.Verdict, error) {
+		Pool: campaign.FixedPool(1, func(_ context.Context, n int) (harness.Verdict, error) {
 			a.print("run %d of %d", n, count)
 			err := a.runTest(c, k, verbose)
 			if a.verdict == "" { // the run could not start, so do not retry

@@ -60,11 +60,11 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if isSeed && (r.Cluster != "" && !suite.Simulated(r.Cluster) || r.Image != "") {
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
-			if store := thirdPartyStoreName(args[0]); p.Wanted() && !isSeed && store != "" {
+			if store := thirdPartyStoreName(args[0]); p.IsSet() && !isSeed && store != "" {
 				return notReferenceError(p, store)
 			}
 
-			if p.Wanted() && (isSeed || replaysInSimulation(args[0], r.Cluster)) {
+			if p.IsSet() && (isSeed || replaysInSimulation(args[0], r.Cluster)) {
 				again := []string{
 					"replay", "--results", r.Results, "--cluster", r.Cluster,
 					"--verbose=" + strconv.FormatBool(verbose),
@@ -156,7 +156,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 
 	runOnce := func(results string, procs int) (harness.Result, []byte, error) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
-		k, h := s.Test(seed), r.Hooks
+		k, h := s.TestForSeed(seed), r.Hooks
 		var got bytes.Buffer
 		k.Results, k.Program, h.Journal = results, programName(os.Args[0]), &got
 		res, err := suite.Run(ctx, k, h)
@@ -177,7 +177,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 		a.verdict = res.Verdict
 		return err
 	}
-	if !suite.Exact(s.Test(seed).Cluster) {
+	if !suite.Exact(s.TestForSeed(seed).Cluster) {
 		a.print("not compared: with --ties the order of simultaneous events is not deterministic")
 		a.verdict = res.Verdict
 		return nil

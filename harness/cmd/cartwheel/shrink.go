@@ -60,14 +60,14 @@ nothing to shrink, 255 the harness itself failed.`,
 		RunE: func(c *cobra.Command, args []string) error {
 			s.Path, s.Program = args[0], programName(os.Args[0])
 			if store := thirdPartyStoreName(s.Path); store != "" {
-				if p.Wanted() {
+				if p.IsSet() {
 					return notReferenceError(p, store)
 				}
 				if !c.Flags().Changed("budget") {
 					s.Budget = liveBudget
 				}
 			}
-			if p.Wanted() {
+			if p.IsSet() {
 				return a.runWithBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
 					"--anomaly", s.Anomaly, "--results", s.Results, "--planted", p.String(), "--", s.Path)
 			}

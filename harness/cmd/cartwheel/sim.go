@@ -54,7 +54,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 				// A signal kills a worker immediately, so that its seed is retried. A run that was
 				// merely cancelled would be reported as a failure.
 				signal.Reset(os.Interrupt, syscall.SIGTERM)
-				return s.Work(context.WithoutCancel(c.Context()), c.InOrStdin(), a.out)
+				return s.ServeAsWorker(context.WithoutCancel(c.Context()), c.InOrStdin(), a.out)
 			}
 			return s.WithBuild(c.Context(), func() error {
 				r, err := s.Run(c.Context())
@@ -72,9 +72,9 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	a.ci.addFlags(f)
 	f.StringVar(&results, "results", "",
 		"folder for a report of the first seed of each kind of failure (default: none is made)")
-	addBuiltBugFlags(f, &s.Knobs)
+	addBuiltBugFlags(f, &s.Config)
 	f.BoolVar(&isWorker, "worker", false, "do jobs from standard input")
-	f.StringVar(&s.Counters, "counters", "", "folder in which a worker saves its coverage")
+	f.StringVar(&s.CoverageDir, "counters", "", "folder in which a worker saves its coverage")
 	f.StringVar(&s.ShrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
 	_ = f.MarkHidden("shrink-in")
 	_ = f.MarkHidden("counters")
@@ -93,11 +93,11 @@ func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Resul
 		if !g.Judged() {
 			continue
 		}
-		k := s.Test(g.First.Seed)
+		k := s.TestForSeed(g.First.Seed)
 		k.Overlay = s.Bug.Overlay
 		a.print("\n%s, in seed %d:", g.Kind, k.Seed)
 		args := slices.Concat(k.Arguments(), s.Bug.BuiltFlags(), []string{"--results", results})
-		_, err := program.Delegate(ctx, a.out, a.err, cmp.Or(s.Program, self), args...)
+		_, err := program.RunInOtherBuild(ctx, a.out, a.err, cmp.Or(s.Program, self), args...)
 		if err != nil {
 			return err
 		}

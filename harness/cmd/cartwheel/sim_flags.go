@@ -56,7 +56,7 @@ func notSimulatedError(flag string) error {
 // prepareSearch validates the flags of a search, and sets what depends on them.
 func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	if !f.Changed("limit") {
-		s.Limit = search.LimitFor(s.Knobs, s.Limit)
+		s.Limit = search.ScaleTimeLimit(s.Config, s.Limit)
 	}
 	if s.Seeds < 1 || s.Workers < 0 || s.Limit <= 0 {
 		return fmt.Errorf(
@@ -70,8 +70,8 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Say, s.Print, s.Figure = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
-	s.Knobs.Program = programName(os.Args[0])
+	s.Flags, s.Printf, s.Print, s.ReportMetric = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
+	s.Config.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }
 
@@ -80,7 +80,7 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandSet) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
 	f.SetNormalizeFunc(runflags.NormalizeFlagName)
-	runflags.Add(own, &s.Knobs, commands)
+	runflags.Add(own, &s.Config, commands)
 	for name, value := range map[string]string{
 		"nemesis": "partition,pause", "time": "20s", "rate": "15", "nodes": "5", "vary": "true",
 	} {

@@ -154,7 +154,7 @@ func TestLimitOfASeedGrowsWithItsRun(t *testing.T) {
 		{suite.Config{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
 		{suite.Config{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
 	} {
-		if got := search.LimitFor(c.knobs, time.Minute); got != c.want {
+		if got := search.ScaleTimeLimit(c.knobs, time.Minute); got != c.want {
 			t.Errorf("%v at %v a second: %v, want %v", c.knobs.Time, c.knobs.Rate, got, c.want)
 		}
 	}

@@ -75,7 +75,7 @@ func Hunt(ctx context.Context, o Options) (t Tally, err error) {
 	r.Shuffle(len(reached), func(i, j int) { reached[i], reached[j] = reached[j], reached[i] })
 	err = campaign.Campaign[Site, Hunted]{
 		Tests: slices.Values(reached[:min(o.Bugs, len(reached))]),
-		Pool: campaign.Workers(o.Workers, func(ctx context.Context, s Site) (h Hunted, err error) {
+		Pool: campaign.FixedPool(o.Workers, func(ctx context.Context, s Site) (h Hunted, err error) {
 			h.Site = s
 			if h.ByHunt, h.Effect, err = o.testMutant(ctx, s, search); err == nil {
 				h.ByTests, _, err = o.testMutant(ctx, s, tests)
@@ -103,7 +103,7 @@ func (o Options) measureCoverage(ctx context.Context) (search, tests []Trial, er
 
 	err = campaign.Campaign[Trial, Trial]{
 		Tests: slices.Values(o.Tests),
-		Pool: campaign.Workers(o.Workers, func(ctx context.Context, t Trial) (Trial, error) {
+		Pool: campaign.FixedPool(o.Workers, func(ctx context.Context, t Trial) (Trial, error) {
 			err := t.measureCoverage(ctx)
 			if errors.Is(err, errFalseAlarm) {
 				err = nil // the test needs files that the copy lacks, so it is left out

@@ -39,9 +39,9 @@ type Build struct {
 	tempDir string                // the temporary directory of a revision
 }
 
-// Apply takes the settings of a run of the build under test, and returns the settings of the same
-// run on the baseline.
-func (b *Build) Apply(k suite.Config) suite.Config {
+// ApplyToConfig takes the settings of a run of the build under test, and returns the settings of
+// the same run on the baseline.
+func (b *Build) ApplyToConfig(k suite.Config) suite.Config {
 	for _, change := range b.changes {
 		change(&k)
 	}
@@ -51,9 +51,9 @@ func (b *Build) Apply(k suite.Config) suite.Config {
 // Close removes the files of a revision. Its image stays until "cartwheel clean" removes it.
 func (b *Build) Close() error { return os.RemoveAll(b.tempDir) }
 
-// Head returns the commit that is checked out in the working directory. It returns "" outside of a
-// Git repository, and if tracked files are modified.
-func Head(ctx context.Context) string {
+// HeadCommit returns the commit that is checked out in the working directory. It returns "" outside
+// of a Git repository, and if tracked files are modified.
+func HeadCommit(ctx context.Context) string {
 	repository := git.Repository{Root: "."}
 	if changes, err := repository.UncommittedPatch(ctx); err != nil || changes != "" {
 		return ""
@@ -62,8 +62,9 @@ func Head(ctx context.Context) string {
 	return commit
 }
 
-// Ancestors returns up to n ancestors of the commit in the working directory, the newest first.
-func Ancestors(ctx context.Context, n int) (commits []string) {
+// AncestorCommits returns up to n ancestors of the commit in the working directory, the newest
+// first.
+func AncestorCommits(ctx context.Context, n int) (commits []string) {
 	for len(commits) < n {
 		commit, err := git.Repository{Root: "."}.ResolveCommit(ctx, fmt.Sprint("HEAD~", len(commits)+1))
 		if err != nil { // the history ends here, or the clone is shallow
@@ -129,7 +130,7 @@ func (p *preparation) prepare(ctx context.Context, old string) error {
 		return p.buildRevision(ctx, current, tree)
 	}
 
-	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
+	baseline, err := p.builder(ctx, p.ApplyToConfig(p.current), p.note)
 	p.ID = baseline.id(tree)
 	return p.buildError(err)
 }

@@ -72,7 +72,7 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	t.Chdir(link)
 	k := suite.Config{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
 	b := mustPrepare(t, "HEAD~1", k)
-	got := b.Apply(k)
+	got := b.ApplyToConfig(k)
 	dir := filepath.Dir(got.Target)
 	gittest.ExpectFiles(t, filepath.Dir(dir), own)
 	want := suite.Config{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
@@ -88,7 +88,7 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 	gittest.Commit(t, files{"source": "new", "added": "new", "cartwheel.yaml": text})
 	gittest.Write(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
 	b := mustPrepare(t, old, shopKnobs)
-	gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopKnobs).Target), files{
+	gittest.ExpectFiles(t, filepath.Dir(b.ApplyToConfig(shopKnobs).Target), files{
 		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
 		"node_modules/driver": "installed",
 	})
@@ -177,7 +177,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
 			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
-		if got := Head(t.Context()); modified && got != "" || !modified && got != head {
+		if got := HeadCommit(t.Context()); modified && got != "" || !modified && got != head {
 			t.Errorf("%+v: Head is %q; want %q, or nothing if modified", c, got, head)
 		}
 	}
@@ -205,7 +205,7 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 		"example.org/etcd:1": {Target: k.Target, Settings: k.Settings, Image: "example.org/etcd:1"},
 		"reads=serializable": {Target: k.Target, Settings: "reads=serializable"},
 	} {
-		if got := mustPrepare(t, old, k).Apply(k); got != want {
+		if got := mustPrepare(t, old, k).ApplyToConfig(k); got != want {
 			t.Errorf("%s: got %+v, want %+v", old, got, want)
 		}
 	}

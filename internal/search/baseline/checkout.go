@@ -72,8 +72,8 @@ func (c *checkout) redirectConfig(k *suite.Config) {
 	}
 }
 
-// borrowMissingFiles copies or links those files of the working tree that the checkout lacks.
-func (c *checkout) borrowMissingFiles(transfer func(from, to string) error, paths ...string) error {
+// copyMissingFiles copies or links those files of the working tree that the checkout lacks.
+func (c *checkout) copyMissingFiles(transfer func(from, to string) error, paths ...string) error {
 	for _, from := range paths {
 		to := c.mapPath(from)
 		if !exists(from) || exists(to) || !isWithin(c.root, resolveSymlinks(to)) {
@@ -120,7 +120,7 @@ func (c *checkout) borrowDescription(current storeSources, untracked []string) e
 			files = append(files, path)
 		}
 	}
-	return c.borrowMissingFiles(copyFile, files...)
+	return c.copyMissingFiles(copyFile, files...)
 }
 
 // linkDependencies links the untracked files of the working tree into the checkout, because the
@@ -135,7 +135,7 @@ func (c *checkout) linkDependencies(untracked, mounts []string) error {
 			return isWithin(c.mapPath(mount), c.mapPath(path)) || isWithin(c.mapPath(path), c.mapPath(mount))
 		})
 	})
-	return c.borrowMissingFiles(os.Symlink, unmounted...)
+	return c.copyMissingFiles(os.Symlink, unmounted...)
 }
 
 // pwdVariable matches $PWD in a compose file, and the escape $$.

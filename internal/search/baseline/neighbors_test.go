@@ -39,7 +39,7 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 			})
 
 			b := mustPrepare(t, old, shopKnobs)
-			gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopKnobs).Target), files{"shop": c.want})
+			gittest.ExpectFiles(t, filepath.Dir(b.ApplyToConfig(shopKnobs).Target), files{"shop": c.want})
 		})
 	}
 }

@@ -83,7 +83,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 		return err
 	}
 
-	baseline, err := p.builder(ctx, p.Apply(p.current), p.note)
+	baseline, err := p.builder(ctx, p.ApplyToConfig(p.current), p.note)
 	if err != nil {
 		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s", p.buildError(err), rebuildAdvice)
 	}
@@ -127,7 +127,7 @@ func (p *preparation) supplyMissingFiles(
 	if err := errors.Join(c.linkNeighbors(), c.borrowGoWorkspaces(tree.untracked)); err != nil {
 		return own, err
 	}
-	if own, err = readSources(p.Apply(p.current)); err != nil {
+	if own, err = readSources(p.ApplyToConfig(p.current)); err != nil {
 		return own, err
 	}
 
@@ -139,7 +139,7 @@ func (p *preparation) supplyMissingFiles(
 			return own, secret.Error(err, current.secrets.Mask)
 		}
 	}
-	return own, c.borrowMissingFiles(os.Symlink, current.sources.client...)
+	return own, c.copyMissingFiles(os.Symlink, current.sources.client...)
 }
 
 // absoluteContext matches a build context with an absolute path in a compose file.

@@ -67,7 +67,7 @@ func (p *preparation) useSettings(list string) error {
 
 // checkRun returns an error if a run is valid for the build under test, but not for the baseline.
 func (p *preparation) checkRun() error {
-	if err := suite.Check(p.Apply(p.current)); err != nil && suite.Check(p.current) == nil {
+	if err := suite.Check(p.ApplyToConfig(p.current)); err != nil && suite.Check(p.current) == nil {
 		return err
 	}
 	return nil

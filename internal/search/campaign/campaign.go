@@ -20,7 +20,7 @@ type Campaign[T, R any] struct {
 	Tally func(R) (more bool)
 	// Save stores the tally: before the first test, every few seconds, and at the end. Optional.
 	Save func() error
-	// Progress prints the tally, at the growing intervals of a [Backoff]. Optional.
+	// Progress prints the tally, at the growing intervals of a [ProgressBackoff]. Optional.
 	Progress func()
 }
 
@@ -36,13 +36,13 @@ func (c Campaign[T, R]) Run(ctx context.Context) error {
 
 	var saveErr error
 	var saved time.Time
-	lines := NewBackoff()
+	lines := NewProgressBackoff()
 	err := c.Pool(ctx, c.Tests, func(r R) bool {
 		more := c.Tally(r)
 		if saveErr == nil && time.Since(saved) >= saveInterval {
 			saveErr, saved = c.Save(), time.Now()
 		}
-		if c.Progress != nil && lines.Due() {
+		if c.Progress != nil && lines.IsDue() {
 			c.Progress()
 		}
 		return more && saveErr == nil
@@ -61,15 +61,15 @@ func Range[N int | uint64](first N, count int) iter.Seq[N] {
 	}
 }
 
-// A Backoff keeps the log of a long campaign short. Lines of progress are five seconds apart at
-// first, and ten minutes at most.
-type Backoff struct{ begin, last time.Time }
+// A ProgressBackoff keeps the log of a long campaign short. Lines of progress are five seconds
+// apart at first, and ten minutes at most.
+type ProgressBackoff struct{ begin, last time.Time }
 
-// NewBackoff returns a Backoff that starts now.
-func NewBackoff() *Backoff { return &Backoff{time.Now(), time.Now()} }
+// NewProgressBackoff returns a ProgressBackoff that starts now.
+func NewProgressBackoff() *ProgressBackoff { return &ProgressBackoff{time.Now(), time.Now()} }
 
-// Due reports whether it is time for the next line.
-func (b *Backoff) Due() bool {
+// IsDue reports whether it is time for the next line.
+func (b *ProgressBackoff) IsDue() bool {
 	if time.Since(b.last) < min(5*time.Second+b.last.Sub(b.begin)/4, 10*time.Minute) {
 		return false
 	}

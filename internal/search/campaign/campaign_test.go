@@ -16,7 +16,7 @@ import (
 // newSlowPool returns a pool whose tests take a second and return their own number. Use it inside a
 // synctest bubble.
 func newSlowPool(workers int) Pool[int, int] {
-	return Workers(workers, func(_ context.Context, n int) (int, error) {
+	return FixedPool(workers, func(_ context.Context, n int) (int, error) {
 		time.Sleep(time.Second)
 		return n, nil
 	})
@@ -54,7 +54,7 @@ func TestRunningTestsCountAfterTheTallyStops(t *testing.T) {
 func TestErrorCancelsTheOtherTests(t *testing.T) {
 	broken := errors.New("no engine")
 	var started atomic.Int32
-	err := Workers(2, func(ctx context.Context, n int) (int, error) {
+	err := FixedPool(2, func(ctx context.Context, n int) (int, error) {
 		if started.Add(1); n == 1 {
 			return 0, broken
 		}

@@ -13,9 +13,9 @@ import (
 
 // Reasons why a checkpoint cannot be used.
 var (
-	ErrDamaged = errors.New("truncated or damaged")
-	ErrOther   = errors.New("of another hunt")
-	ErrLocked  = errors.New("in use by another process")
+	ErrDamaged       = errors.New("truncated or damaged")
+	ErrOtherCampaign = errors.New("of another hunt")
+	ErrLocked        = errors.New("in use by another process")
 )
 
 // ScratchSuffix is appended to a checkpoint's name to form the name of its temporary folder.
@@ -41,14 +41,14 @@ func Encode(tally any) ([]byte, error) {
 	return append(data, '\n'), err
 }
 
-// Decode is the reverse of [Encode]. An error is [ErrDamaged] or [ErrOther].
+// Decode is the reverse of [Encode]. An error is [ErrDamaged] or [ErrOtherCampaign].
 func Decode(data []byte, tally any) error {
 	var t checksummedTally
 	switch err := json.Unmarshal(data, &t); {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrDamaged, err)
 	case t.Format != encodingVersion:
-		return fmt.Errorf("%w: its format is %d, not %d", ErrOther, t.Format, encodingVersion)
+		return fmt.Errorf("%w: its format is %d, not %d", ErrOtherCampaign, t.Format, encodingVersion)
 	case t.Sum != crc32.ChecksumIEEE(t.Tally):
 		return fmt.Errorf("%w: the checksum is wrong", ErrDamaged)
 	}

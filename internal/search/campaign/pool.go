@@ -12,10 +12,10 @@ import (
 // more tests once done has returned false, and returns when none is running.
 type Pool[T, R any] func(ctx context.Context, tests iter.Seq[T], done func(R) bool) error
 
-// Workers returns a pool that runs n tests at a time; if n is not positive, one for each core. The
-// first error of run cancels the other tests, and the pool returns it.
-func Workers[T, R any](n int, run func(context.Context, T) (R, error)) Pool[T, R] {
-	return Series(n, func(ctx context.Context, test T, report func(R)) error {
+// FixedPool returns a pool that runs n tests at a time; if n is not positive, one for each core.
+// The first error of run cancels the other tests, and the pool returns it.
+func FixedPool[T, R any](n int, run func(context.Context, T) (R, error)) Pool[T, R] {
+	return MultiResultPool(n, func(ctx context.Context, test T, report func(R)) error {
 		r, err := run(ctx, test)
 		if err == nil {
 			report(r)
@@ -24,20 +24,21 @@ func Workers[T, R any](n int, run func(context.Context, T) (R, error)) Pool[T, R
 	})
 }
 
-// Series is [Workers] for tests that consist of several runs, and report a result for each.
-func Series[T, R any](n int, run func(ctx context.Context, test T, report func(R)) error) Pool[T, R] {
+// MultiResultPool is [FixedPool] for tests that consist of several runs, and report a result for
+// each.
+func MultiResultPool[T, R any](n int, run func(ctx context.Context, test T, report func(R)) error) Pool[T, R] {
 	if n <= 0 {
 		n = runtime.GOMAXPROCS(0)
 	}
-	return Elastic(func(running int) bool { return running < n }, run)
+	return ElasticPool(func(running int) bool { return running < n }, run)
 }
 
 // capacityPollInterval is how often a full pool asks whether it has room again.
 const capacityPollInterval = time.Second
 
-// Elastic is like [Series], but the number of workers may change. The next test starts if no test
-// is running, or if room returns true for the number of running tests.
-func Elastic[T, R any](
+// ElasticPool is like [MultiResultPool], but the number of workers may change. The next test starts
+// if no test is running, or if room returns true for the number of running tests.
+func ElasticPool[T, R any](
 	room func(running int) bool, run func(ctx context.Context, test T, report func(R)) error,
 ) Pool[T, R] {
 	return func(ctx context.Context, tests iter.Seq[T], done func(R) bool) error {

@@ -209,10 +209,10 @@ func (c *callCounter) addInvocation(op harness.Op) {
 	group := callGroup{workload: workload, function: clientFunction(op), period: beforeFaults}
 	switch {
 	case c.lastFault == nil:
-	case !Injected(*c.lastFault): // the crash is a failure of its own
+	case !IsInjected(*c.lastFault): // the crash is a failure of its own
 		return
 	case len(c.active) > 0:
-		group.period, group.faultKind = duringFault, Kinds(slices.Collect(maps.Values(c.active)))[0]
+		group.period, group.faultKind = duringFault, FaultKinds(slices.Collect(maps.Values(c.active)))[0]
 	case op.Time < c.lastChange+recoveryTime:
 		return
 	default:

@@ -49,9 +49,9 @@ func (m Measurement) Name() string {
 	return name.String()
 }
 
-// Measure returns a measurement for each degradation that a run could have shown. It reads the
-// history in the run's folder. After an error, the result lacks only the errors of calls.
-func Measure(res harness.Result) ([]Measurement, error) {
+// MeasureDegradations returns a measurement for each degradation that a run could have shown. It
+// reads the history in the run's folder. After an error, the result lacks only the errors of calls.
+func MeasureDegradations(res harness.Result) ([]Measurement, error) {
 	callErrors, err := measureErrors(res)
 	return slices.Concat(callErrors, measureChecks(res), measureKeyForms(res)), err
 }
@@ -66,12 +66,12 @@ func newMeasurement(kind, site string, occurred bool, explanation string) Measur
 	return m
 }
 
-// Undecided returns the measurement of one check of a run. The check has decided if there is no
-// reason.
-func Undecided(res harness.Result, check string, reasons ...string) Measurement {
+// MeasureUndecidedCheck returns the measurement of one check of a run. The check has decided if
+// there is no reason.
+func MeasureUndecidedCheck(res harness.Result, check string, reasons ...string) Measurement {
 	explanation := "There was no verdict: " + strings.Join(reasons, "; ") + "."
 	m := newMeasurement(UndecidedCheck, check, len(reasons) > 0, explanation)
-	m.Possible = Under(res)
+	m.Possible = BegunFaultKinds(res)
 	return m
 }
 
@@ -88,21 +88,21 @@ func measureChecks(res harness.Result) (all []Measurement) {
 		}
 
 		workload := workloadOf(res.Plan, Symptom{Checker: f.Checker})
-		m := Undecided(res, label.Checker(strings.TrimPrefix(f.Checker, workload+" ")), reasons...)
+		m := MeasureUndecidedCheck(res, label.Checker(strings.TrimPrefix(f.Checker, workload+" ")), reasons...)
 		m.Checker, m.Workload = f.Checker, workload
 		all = append(all, m)
 	}
 
 	hasUnverifiedFault := false
-	for _, kind := range Under(res) {
+	for _, kind := range BegunFaultKinds(res) {
 		var problems []string
 		for _, record := range res.Faults {
-			if Kind(record.Fault) == kind && Injected(record.Fault) && !record.Evidence.Missed {
+			if Kind(record.Fault) == kind && IsInjected(record.Fault) && !record.Evidence.Missed {
 				problems = append(problems, record.Evidence.Problems...)
 			}
 		}
 
-		m := Undecided(res, "verification of "+kind, problems[:min(1, len(problems))]...)
+		m := MeasureUndecidedCheck(res, "verification of "+kind, problems[:min(1, len(problems))]...)
 		m.Possible = []string{kind}
 		all = append(all, m)
 		hasUnverifiedFault = hasUnverifiedFault || m.Severe
@@ -118,7 +118,7 @@ func measureChecks(res harness.Result) (all []Measurement) {
 	case !hasUnverifiedFault:
 		doubts = res.Doubts
 	}
-	return append(all, Undecided(res, WholeRun, doubts...))
+	return append(all, MeasureUndecidedCheck(res, WholeRun, doubts...))
 }
 
 // measureKeyForms returns a measurement for each form of unusual keys that a run has tried.

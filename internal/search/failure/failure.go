@@ -40,7 +40,7 @@ func (f Failure) Caveat() string {
 		switch {
 		case IsDegradation(f.Name):
 		case !f.Is(f.Name): // the example matched a further name of a known entry, not f.Name
-		case !slices.Contains(Kinds(f.faults), kind):
+		case !slices.Contains(FaultKinds(f.faults), kind):
 			return "The " + kind + " fault was injected in an earlier run on the same nodes."
 		case !slices.ContainsFunc(f.faults, injected):
 			return "No kill was injected: a node crashed by itself and was restarted."
@@ -105,6 +105,6 @@ func (f Failure) sharesCauseWith(other Failure) bool {
 }
 
 func (in Instance) sharesKey(other Instance) bool {
-	aboutData := !OfCluster(in.Checker) || in.Checker == earlierChecker
+	aboutData := !IsClusterChecker(in.Checker) || in.Checker == earlierChecker
 	return aboutData && in.Key != "" && in.Key == other.Key && in.Workload == other.Workload
 }

@@ -27,7 +27,7 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		t.Errorf("got %s, want %s", got, want)
 	}
 
-	kinds := Kinds([]harness.Fault{
+	kinds := FaultKinds([]harness.Fault{
 		{Kind: "crash", Name: "power"},
 		{Kind: "power"},
 		{Kind: "script", Name: "./a.sh"},
@@ -68,7 +68,7 @@ func checkPasted(t *testing.T, site string) {
 	symptom := Symptom{Anomaly: harness.Anomaly{Kind: "crash", Site: site}}.String()
 	for _, kinds := range [][]string{nil, {"power", "kill"}} {
 		name := Name(symptom, kinds)
-		k, err := parseKnown([]byte(Entry(name)))
+		k, err := parseKnown([]byte(FormatKnownEntry(name)))
 		if err != nil || k.Failures[name] == "" || !k.Mentions(symptom) {
 			t.Fatalf("%q: got %v, %v; want an entry for that name", name, k, err)
 		}
@@ -87,7 +87,7 @@ func TestPastedEntryMatchesItsFailure(t *testing.T) {
 }
 
 func FuzzKnown(f *testing.F) {
-	f.Add(Entry("lost-write under power"))
+	f.Add(FormatKnownEntry("lost-write under power"))
 	f.Fuzz(func(t *testing.T, text string) {
 		_, _ = parseKnown([]byte(text)) // it must not panic
 		checkPasted(t, text[:min(len(text), 300)])

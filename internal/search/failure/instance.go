@@ -8,8 +8,9 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// OfCluster reports whether a checker is about the whole cluster, and not about one workload.
-func OfCluster(checker string) bool {
+// IsClusterChecker reports whether a checker is about the whole cluster, and not about one
+// workload.
+func IsClusterChecker(checker string) bool {
 	return slices.Contains([]string{"crashes", "liveness", "availability", earlierChecker}, checker)
 }
 
@@ -33,10 +34,11 @@ type Instance struct {
 	faults []harness.Fault // the run's faults that had begun when the anomaly was proved, in order
 }
 
-// Instances returns the anomalies of a run. earlier has the kinds of fault that the run's nodes had
-// in earlier runs. The nodes passed the checks of those runs, so an earlier fault is a possible
-// cause in only two cases: the key was written in an earlier run, or no other fault is possible.
-func Instances(res harness.Result, earlier []string) (all []Instance) {
+// InstancesInRun returns the anomalies of a run. earlier has the kinds of fault that the run's
+// nodes had in earlier runs. The nodes passed the checks of those runs, so an earlier fault is a
+// possible cause in only two cases: the key was written in an earlier run, or no other fault is
+// possible.
+func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
 	for _, s := range exampleSymptoms(res) {
 		in := Instance{Symptom: s, Workload: workloadOf(res.Plan, s)}
 		for _, r := range res.Faults {
@@ -44,7 +46,7 @@ func Instances(res harness.Result, earlier []string) (all []Instance) {
 				in.faults = append(in.faults, r.Fault)
 			}
 		}
-		in.Possible = Kinds(in.faults)
+		in.Possible = FaultKinds(in.faults)
 		if len(in.Possible) == 0 || s.Checker == earlierChecker {
 			in.Possible = Union(in.Possible, earlier)
 		}
@@ -89,7 +91,7 @@ func workloadOf(p harness.Plan, s Symptom) string {
 			name = prefix
 		}
 	}
-	if OfCluster(s.Checker) || !workloadName.MatchString(name) {
+	if IsClusterChecker(s.Checker) || !workloadName.MatchString(name) {
 		return ""
 	}
 	return name
@@ -145,7 +147,7 @@ func (in Instance) suspectedKinds() []string {
 	for len(faults) > 0 && !slices.Contains(in.Near, faults[len(faults)-1].ID) {
 		faults = faults[:len(faults)-1]
 	}
-	return Kinds(faults)
+	return FaultKinds(faults)
 }
 
 // isExampleOf reports whether a report can show the instance as an example of a name.

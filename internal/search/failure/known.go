@@ -166,8 +166,8 @@ func anyMentionsSymptom(names []string, symptom string) bool {
 	})
 }
 
-// Entry returns the lines that add a failure to a list, with any further names.
-func Entry(name string, also ...string) string {
+// FormatKnownEntry returns the lines that add a failure to a list, with any further names.
+func FormatKnownEntry(name string, also ...string) string {
 	text := fmt.Sprintf("- failure: %q\n  reason: not fixed yet  # or a link to the bug\n", name)
 	if len(also) > 0 {
 		text += "  also:  # the same anomaly elsewhere, or another anomaly of the same key\n"

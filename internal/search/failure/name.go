@@ -99,8 +99,8 @@ func (s Symptom) HasName(symptom string) bool {
 	return slices.Contains(names, symptom) || s.Site != "" && slices.Contains(names, rustname.Simplify(symptom))
 }
 
-// InWorkload returns a name with its workload replaced. An empty workload stands for any.
-func InWorkload(name, workload string) string {
+// NameWithWorkload returns a name with its workload replaced. An empty workload stands for any.
+func NameWithWorkload(name, workload string) string {
 	s := Parse(name)
 	s.Workload = workload
 	return s.String()
@@ -139,14 +139,14 @@ func Kind(f harness.Fault) string {
 	return f.Kind
 }
 
-// Injected reports whether a nemesis has caused a fault. Not every fault is injected: a run also
+// IsInjected reports whether a nemesis has caused a fault. Not every fault is injected: a run also
 // records a fault when a node crashes by itself or is evicted.
-func Injected(f harness.Fault) bool {
+func IsInjected(f harness.Fault) bool {
 	return f.Name != harness.OwnCrash && f.Name != crash.EvictionFaultName
 }
 
-// Kinds returns the sorted kinds of some faults.
-func Kinds(faults []harness.Fault) (kinds []string) {
+// FaultKinds returns the sorted kinds of some faults.
+func FaultKinds(faults []harness.Fault) (kinds []string) {
 	for _, f := range faults {
 		kinds = append(kinds, Kind(f))
 	}
@@ -158,11 +158,11 @@ func Union(lists ...[]string) []string {
 	return slices.Compact(slices.Sorted(slices.Values(slices.Concat(lists...))))
 }
 
-// Under returns the sorted kinds of the faults that a run has begun.
-func Under(res harness.Result) []string {
+// BegunFaultKinds returns the sorted kinds of the faults that a run has begun.
+func BegunFaultKinds(res harness.Result) []string {
 	var begun []harness.Fault
 	for _, r := range res.Faults {
 		begun = append(begun, r.Fault)
 	}
-	return Kinds(begun)
+	return FaultKinds(begun)
 }

@@ -41,7 +41,7 @@ func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
 		expect := func(night int, known Known, want []string) {
 			triage := Triage{Known: known, Workloads: true}
 			for _, res := range r.Nights[night].Runs {
-				triage.Sort(Instances(res, nil))
+				triage.Classify(InstancesInRun(res, nil))
 			}
 			if got := Union(triage.New); !slices.Equal(got, Union(want)) {
 				t.Errorf("%s, night %d: %q are new, want %q", file, night+1, got, want)

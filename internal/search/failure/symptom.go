@@ -61,8 +61,9 @@ func exampleSymptoms(res harness.Result) (all []Symptom) {
 	return all
 }
 
-// Find returns the first anomaly of a run that has the named symptom, see [Symptom.HasName].
-func Find(res harness.Result, symptom string) (Symptom, bool) {
+// FindBySymptom returns the first anomaly of a run that has the named symptom, see
+// [Symptom.HasName].
+func FindBySymptom(res harness.Result, symptom string) (Symptom, bool) {
 	for _, s := range exampleSymptoms(res) {
 		if s.HasName(symptom) {
 			return s, true
@@ -71,9 +72,10 @@ func Find(res harness.Result, symptom string) (Symptom, bool) {
 	return Symptom{}, false
 }
 
-// Choose returns the symptom of a run that a user has asked for. wanted is a kind of anomaly, a
-// symptom, or the whole name of a failure. If wanted is empty, Choose returns the first symptom.
-func Choose(res harness.Result, wanted string) (Symptom, error) {
+// ChooseSymptom returns the symptom of a run that a user has asked for. wanted is a kind of
+// anomaly, a symptom, or the whole name of a failure. If wanted is empty, ChooseSymptom returns the
+// first symptom.
+func ChooseSymptom(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
 	named := Parse(wanted).Symptom
 	for _, s := range exampleSymptoms(res) {

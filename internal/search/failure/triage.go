@@ -20,8 +20,8 @@ type Triage struct {
 	ByWorkload bool
 }
 
-// Sort returns the failures of a run, in the order of its report.
-func (t *Triage) Sort(instances []Instance) (failures []Failure) {
+// Classify returns the failures of a run, in the order of its report.
+func (t *Triage) Classify(instances []Instance) (failures []Failure) {
 	instances = withoutConsequences(instances)
 	known := t.Known.Names()
 	unlisted := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {

@@ -106,9 +106,9 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 			}
 		}
 
-		instances := Instances(c.run, strings.Fields(c.earlier))
+		instances := InstancesInRun(c.run, strings.Fields(c.earlier))
 		var got []string
-		for _, f := range triage.Sort(instances) {
+		for _, f := range triage.Classify(instances) {
 			got = append(got, map[bool]string{true: "known "}[f.Known]+f.Name+map[bool]string{true: "?"}[f.Unsure])
 		}
 		if strings.Join(got, "; ") != c.want {
@@ -117,7 +117,7 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 
 		// The printed names make the same run known.
 		for _, name := range triage.New {
-			pasted, err := parseKnown([]byte(Entry(name)))
+			pasted, err := parseKnown([]byte(FormatKnownEntry(name)))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -125,16 +125,16 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		}
 
 		next := Triage{Known: triage.Known}
-		if next.Sort(instances); len(next.New) > 0 {
+		if next.Classify(instances); len(next.New) > 0 {
 			t.Errorf("after accepting %q, %q is new", triage.New, next.New)
 		}
 	}
 }
 
 func TestEntryHasSeveralNames(t *testing.T) {
-	known, err := parseKnown([]byte(Entry("stale-read under kill", "phantom under power")))
+	known, err := parseKnown([]byte(FormatKnownEntry("stale-read under kill", "phantom under power")))
 	triage := Triage{Known: known}
-	got := triage.Sort(Instances(failedRun("power", findingWithAnomaly("sanity", "phantom", "", "")), nil))
+	got := triage.Classify(InstancesInRun(failedRun("power", findingWithAnomaly("sanity", "phantom", "", "")), nil))
 	if err != nil || len(got) != 1 || !got[0].Known || got[0].Name != "stale-read under kill" {
 		t.Errorf("got %+v, %v; want the known failure \"stale-read under kill\"", got, err)
 	}
@@ -157,7 +157,7 @@ func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
 	res := failedRun("kill", about("lost-write", "k"), about("stale-read", "k"), about("phantom", "other"),
 		findingWithAnomaly("crashes", "oom-kill", "", ""), findingWithAnomaly("liveness", "unrecovered", "", ""))
 	var beside []string
-	for _, f := range new(Triage).Sort(Instances(res, nil)) {
+	for _, f := range new(Triage).Classify(InstancesInRun(res, nil)) {
 		beside = append(beside, f.Beside)
 	}
 	if got := fmt.Sprintf("%q", beside); got != `["" "lost-write under kill" "" "" "oom-kill under kill"]` {
@@ -183,12 +183,12 @@ func TestNameAgreesWithItsExample(t *testing.T) {
 		released := []string{"lost-write under partition", "lost-write under kill"}
 		for _, before := range [][]string{nil, released} {
 			triage := Triage{Workloads: true, New: before}
-			got := triage.Sort(Instances(res, nil))
+			got := triage.Classify(InstancesInRun(res, nil))
 			if len(got) != 1 || got[0].Name+": "+got[0].Key != want {
 				t.Errorf("after %q: got %+v, want %s", before, got, want)
 			}
 		}
-		if Instances(res, nil)[0].Among(released) == "" {
+		if InstancesInRun(res, nil)[0].Among(released) == "" {
 			t.Errorf("%s: a released list no longer matches", want)
 		}
 	}
@@ -208,7 +208,7 @@ func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 		true:  "lost-write under kill in register: 2; lost-write under kill in unique: 941; crash in f: 1; ",
 	} {
 		triage, got := Triage{ByWorkload: byWorkload, New: []string{"lost-write under kill"}}, ""
-		for _, f := range triage.Sort(Instances(res, nil)) {
+		for _, f := range triage.Classify(InstancesInRun(res, nil)) {
 			got += fmt.Sprintf("%s: %d; ", f.Name, f.Size)
 		}
 		if got != want {
@@ -219,13 +219,13 @@ func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 
 func TestEntryCanAcceptAWorkloadUnderAnyFault(t *testing.T) {
 	const name = "phantom under any fault in register"
-	known, err := parseKnown([]byte(Entry(name)))
+	known, err := parseKnown([]byte(FormatKnownEntry(name)))
 	if err != nil {
 		t.Fatal(err)
 	}
 	for _, kinds := range []string{"", "kill", "disk power"} {
 		triage := Triage{Known: known}
-		got := triage.Sort(Instances(failedRun(kinds, findingWithAnomaly("register c", "phantom", "", ""),
+		got := triage.Classify(InstancesInRun(failedRun(kinds, findingWithAnomaly("register c", "phantom", "", ""),
 			findingWithAnomaly("unique c", "phantom", "", "")), nil))
 		if len(got) != 2 || got[0].Name != name || !got[0].Known || got[0].Unsure || got[1].Known {
 			t.Errorf("under %q: got %+v; want the known failure %q and a new one", kinds, got, name)
@@ -240,11 +240,11 @@ func TestLessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
 		"crash in old":   {Known: Known{Failures: map[string]string{"crash in old": "r"}}},
 		"crash in exact": {New: []string{"crash in old"}},
 	} {
-		if got := triage.Sort(Instances(res, nil)); got[0].Name != want {
+		if got := triage.Classify(InstancesInRun(res, nil)); got[0].Name != want {
 			t.Errorf("got %s, want %s", got[0].Name, want)
 		}
 	}
-	if _, found := Find(res, "crash in old"); !found {
+	if _, found := FindBySymptom(res, "crash in old"); !found {
 		t.Error("the crash was not found by its old name")
 	}
 }
@@ -259,7 +259,7 @@ func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 		"No kill fault was active": failedRun("kill pause", lostWriteFinding("k", "pause")),
 	} {
 		triage := Triage{New: []string{"lost-write under kill"}}
-		got := triage.Sort(Instances(res, []string{"kill"}))[0].Caveat()
+		got := triage.Classify(InstancesInRun(res, []string{"kill"}))[0].Caveat()
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("got %q, want %q", got, want)
 		}

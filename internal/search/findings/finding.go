@@ -111,9 +111,9 @@ func (f Finding) Flags(control bool) string {
 	return strings.TrimSpace("--target " + suite.Quoted(name) + " " + f.Test + " " + more)
 }
 
-// Knobs returns the test of the finding, or of its control. It writes the finding's schedule, if
+// Config returns the test of the finding, or of its control. It writes the finding's schedule, if
 // there is one, into dir.
-func (f Finding) Knobs(control bool, dir string) (k suite.Config, err error) {
+func (f Finding) Config(control bool, dir string) (k suite.Config, err error) {
 	args, err := bridge.Split(f.Flags(control))
 	if err == nil {
 		k, err = runflags.Parse(args)
@@ -138,8 +138,8 @@ func (f Finding) Knobs(control bool, dir string) (k suite.Config, err error) {
 	return k, nil
 }
 
-// ShownBy reports whether a run is invalid with the finding's anomaly.
-func (f Finding) ShownBy(res harness.Result) bool {
+// IsShownBy reports whether a run is invalid with the finding's anomaly.
+func (f Finding) IsShownBy(res harness.Result) bool {
 	return res.Verdict == harness.Invalid && slices.ContainsFunc(res.Findings, func(c harness.Finding) bool {
 		return c.Verdict == harness.Invalid && c.Counts[f.Anomaly] > 0
 	})

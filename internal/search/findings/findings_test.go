@@ -91,7 +91,7 @@ func TestControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
 	var got []string
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
-			k, err := f.Knobs(control, dir)
+			k, err := f.Config(control, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -117,7 +117,7 @@ func TestBuiltinFindingsAreValidTests(t *testing.T) {
 	}
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
-			if _, err := f.Knobs(control, t.TempDir()); err != nil {
+			if _, err := f.Config(control, t.TempDir()); err != nil {
 				t.Error(err)
 			}
 		}
@@ -132,8 +132,8 @@ func TestOnlyTheNamedAnomalyCounts(t *testing.T) {
 			{Verdict: v, Counts: map[string]int{kind: 1}},
 		}}
 	}
-	if !f.ShownBy(run(harness.Invalid, "lost-write")) || f.ShownBy(run(harness.Invalid, "divergent")) ||
-		f.ShownBy(run(harness.Valid, "lost-write")) {
+	if !f.IsShownBy(run(harness.Invalid, "lost-write")) || f.IsShownBy(run(harness.Invalid, "divergent")) ||
+		f.IsShownBy(run(harness.Valid, "lost-write")) {
 		t.Error("want only a violation of the finding's kind to count")
 	}
 }
@@ -163,19 +163,19 @@ func TestVerdictOfARow(t *testing.T) {
 func TestRecordKeepsOtherRows(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "rows.json")
 	for i, name := range []string{"a/1", "b/1", "a/1"} {
-		if err := Record(file, name, Row{Test: Tally{Runs: i, Seconds: []int{9, i, 5}}}); err != nil {
+		if err := SaveRow(file, name, Row{Test: Tally{Runs: i, Seconds: []int{9, i, 5}}}); err != nil {
 			t.Fatal(err)
 		}
 	}
 
 	rows, err := Load(file)
-	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 || rows["b/1"].Test.Median() != 5*time.Second {
+	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 || rows["b/1"].Test.MedianRunTime() != 5*time.Second {
 		t.Errorf("got %+v, %v; want a/1 with 2 runs, and b/1 with a median of 5s", rows, err)
 	}
 
 	for _, text := range []string{"null", "# notes"} {
 		other := writeTempFile(t, "other", text)
-		err := Record(other, "a/1", Row{})
+		err := SaveRow(other, "a/1", Row{})
 		if left, _ := os.ReadFile(other); err == nil || string(left) != text {
 			t.Errorf("%q: got %v, and the file has %q", text, err, left)
 		}

@@ -18,17 +18,17 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// A Replay runs findings and their controls.
-type Replay struct {
+// A Replayer runs findings and their controls.
+type Replayer struct {
 	Findings []Finding
 	Count    int    // runs of each finding, and of each control
 	Seed     uint64 // of the first run; later runs count up from it
 	Workers  int    // findings at a time
 	Folder   string // gets a folder for each finding
 	Program  string // see suite.Config
-	Say      func(format string, args ...any)
-	// Done receives the row of each finding that has ended, one at a time.
-	Done func(Finding, Row) error
+	Printf   func(format string, args ...any)
+	// OnDone receives the row of each finding that has ended, one at a time.
+	OnDone func(Finding, Row) error
 }
 
 // A replayResult is a finding's row, or the error that prevented its runs.
@@ -40,14 +40,14 @@ type replayResult struct {
 
 // Run checks the flags of all findings, and then runs them. A store that cannot be built or started
 // does not keep the others from running.
-func (r Replay) Run(ctx context.Context) error {
+func (r Replayer) Run(ctx context.Context) error {
 	tests := map[Finding][]suite.Config{} // each finding's test, and then its control, if any
 	for _, f := range r.Findings {
 		for _, control := range []bool{false, true} {
 			if control && !f.HasControl() {
 				continue
 			}
-			k, err := f.Knobs(control, r.Folder)
+			k, err := f.Config(control, r.Folder)
 			if err != nil {
 				return fmt.Errorf("%w: %w", suite.ErrConfig, err)
 			}
@@ -59,17 +59,17 @@ func (r Replay) Run(ctx context.Context) error {
 	var errs []error
 	err := campaign.Campaign[Finding, replayResult]{
 		Tests: slices.Values(r.Findings),
-		Pool: campaign.Workers(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
+		Pool: campaign.FixedPool(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
 			row, err := r.runWithControl(ctx, f, tests[f])
 			return replayResult{f, row, err}, context.Cause(ctx)
 		}),
 		Tally: func(rr replayResult) bool {
 			if rr.err == nil {
-				rr.err = r.Done(rr.Finding, rr.row)
+				rr.err = r.OnDone(rr.Finding, rr.row)
 			}
 			if rr.err != nil {
 				cause, _, _ := strings.Cut(rr.err.Error(), "\n")
-				r.Say("  %s did not finish: %s", rr.Name(), cause)
+				r.Printf("  %s did not finish: %s", rr.Name(), cause)
 				errs = append(errs, fmt.Errorf("%s: %w", rr.Name(), rr.err))
 			}
 			return true
@@ -79,13 +79,13 @@ func (r Replay) Run(ctx context.Context) error {
 }
 
 // runWithControl alternates between a finding and its control, with the same seeds.
-func (r Replay) runWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
+func (r Replayer) runWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
 	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {
 			k.Seed = seed
-			r.Say("  %s, seed %d: starting", k.Suite, seed)
-			res, err := repro.UntilShown(ctx, isFinding, func(
+			r.Printf("  %s, seed %d: starting", k.Suite, seed)
+			res, err := repro.RunUntilFailure(ctx, isFinding, func(
 				ctx context.Context, watch func(runner.Progress),
 			) (harness.Result, error) {
 				return suite.Run(ctx, k, suite.Hooks{Progress: watch})
@@ -93,13 +93,13 @@ func (r Replay) runWithControl(ctx context.Context, f Finding, tests []suite.Con
 			if ctx.Err() != nil || err != nil && res.Verdict != harness.Invalid {
 				return row, errors.Join(context.Cause(ctx), err)
 			}
-			tally, expected := &row.Test, f.ShownBy(res)
+			tally, expected := &row.Test, f.IsShownBy(res)
 			if i > 0 {
 				tally, expected = &row.Control, res.Verdict == harness.Valid
 			}
 			tally.Flags = secret.HideScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
-			r.Say("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
+			r.Printf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
 		}
 	}
 	return row, nil

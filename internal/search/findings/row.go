@@ -40,8 +40,8 @@ func (t *Tally) add(res harness.Result, expected bool, took time.Duration) {
 	}
 }
 
-// Median returns the median time of a run.
-func (t Tally) Median() time.Duration {
+// MedianRunTime returns the median time of a run.
+func (t Tally) MedianRunTime() time.Duration {
 	if len(t.Seconds) == 0 {
 		return 0
 	}
@@ -80,8 +80,8 @@ func Load(file string) (map[string]Row, error) {
 	return rows, nil
 }
 
-// Record replaces one row in a file, and keeps the others.
-func Record(file, name string, row Row) error {
+// SaveRow replaces one row in a file, and keeps the others.
+func SaveRow(file, name string, row Row) error {
 	rows, err := Load(file)
 	if err != nil {
 		return err

@@ -71,8 +71,8 @@ type Comparison struct {
 	KeepsLastGood bool `json:"keeps_last_good,omitempty"`
 }
 
-// Outranks reports whether an answer needs more attention than another.
-func Outranks(a, b Answer) bool {
+// IsMoreUrgent reports whether an answer needs more attention than another.
+func IsMoreUrgent(a, b Answer) bool {
 	order := []Answer{InBaseline, Undecided, Suspected, Regression}
 	return slices.Index(order, a) > slices.Index(order, b)
 }

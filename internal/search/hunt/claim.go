@@ -45,9 +45,9 @@ type Claim struct {
 	checkpoint *campaign.Checkpoint
 }
 
-// NewClaim locks a part in a folder, which it creates if needed. If the part is already locked, it
+// ClaimPart locks a part in a folder, which it creates if needed. If the part is already locked, it
 // returns [ErrClaimed] without waiting.
-func NewClaim(dir string, number int) (*Claim, error) {
+func ClaimPart(dir string, number int) (*Claim, error) {
 	c, err := campaign.Lock(partFilePath(dir, number))
 	if err != nil {
 		return nil, err
@@ -65,7 +65,7 @@ func (c *Claim) Resume(fresh Part) (Part, error) {
 		err = saved.checkSameHunt(fresh)
 	}
 	if err == nil && saved.Number != fresh.Number {
-		err = fmt.Errorf("%w: it holds part %d", ErrOther, saved.Number)
+		err = fmt.Errorf("%w: it holds part %d", ErrOtherHunt, saved.Number)
 	}
 	if err != nil {
 		return fresh, fmt.Errorf("%s: %w", c.checkpoint.File, err)

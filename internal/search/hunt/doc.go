@@ -2,8 +2,8 @@
 // many machines.
 //
 // A [Plan] splits its seeds into consecutive ranges. Given the plan and a number, a machine can run
-// that [Part] with [Play], without coordination. A part keeps no list of seeds, only a [Tally] and
-// a [Group] for each kind of failure. Its count of seeds is also the point at which to resume.
+// that [Part] with [RunPart], without coordination. A part keeps no list of seeds, only a [Tally]
+// and a [Group] for each kind of failure. Its count of seeds is also the point at which to resume.
 // [Merge] adds up the parts in a folder, and reports those that do not match.
 //
 // On real nodes a failure may be impossible to reproduce, so no result must get lost. Each run is

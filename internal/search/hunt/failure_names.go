@@ -48,12 +48,12 @@ func (p Plan) EarlierNames(g Group) []string {
 		names = append(names, s.String())
 	}
 	if p.Known[g.Name] != "" {
-		names = append(names, failure.InWorkload(g.Name, ""))
+		names = append(names, failure.NameWithWorkload(g.Name, ""))
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Also)) {
 		if p.Also[name] == g.Name {
-			names = append(names, name, failure.InWorkload(name, ""))
+			names = append(names, name, failure.NameWithWorkload(name, ""))
 		}
 	}
 	return names

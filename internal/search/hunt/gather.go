@@ -18,18 +18,19 @@ const roundsMax = 3
 // Results may get lost. It stops at the first error from keep.
 type Elsewhere func(ctx context.Context, numbers []int, keep func([]byte) error) error
 
-// PartsFor chooses the number of parts for a hunt in which a worker that dies loses the results of
-// its whole part. To limit that loss, a part has at most 1,000 seeds, unless that needs more than
-// [PartsMax] parts. A small hunt has parts of up to 50 seeds, so that it still runs in parallel.
-func PartsFor(seeds int) int {
+// ChoosePartCount chooses the number of parts for a hunt in which a worker that dies loses the
+// results of its whole part. To limit that loss, a part has at most 1,000 seeds, unless that needs
+// more than [PartsMax] parts. A small hunt has parts of up to 50 seeds, so that it still runs in
+// parallel.
+func ChoosePartCount(seeds int) int {
 	return min(max(min((seeds-1)/50, 99), (seeds-1)/1000)+1, PartsMax)
 }
 
-// Gather runs the parts that are not yet complete in dir, and saves them there. A part whose
-// result never arrives is not an error: [Merge] reports it as missing.
-func Gather(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any)) error {
+// RunMissingParts runs the parts that are not yet complete in dir, and saves them there. A part
+// whose result never arrives is not an error: [Merge] reports it as missing.
+func RunMissingParts(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any)) error {
 	c := partCollector{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, progressf: say}
-	c.lines = campaign.NewBackoff()
+	c.lines = campaign.NewProgressBackoff()
 	for range roundsMax {
 		open, err := c.incompleteParts()
 		if err != nil || len(open) == 0 {
@@ -48,7 +49,7 @@ type partCollector struct {
 	hunt      Part // the plan, and the build of the first part that was seen
 	done      map[int]bool
 	progressf func(string, ...any)
-	lines     *campaign.Backoff
+	lines     *campaign.ProgressBackoff
 }
 
 // incompleteParts lists the numbers of the parts that are incomplete.
@@ -88,14 +89,14 @@ func (c *partCollector) savePart(data []byte) error {
 		return fmt.Errorf("part %d: %w", p.Number, err)
 	}
 
-	claim, err := NewClaim(c.dir, p.Number)
+	claim, err := ClaimPart(c.dir, p.Number)
 	if err != nil {
 		return err
 	}
 	if err := errors.Join(claim.Save(p), claim.Close()); err != nil {
 		return err
 	}
-	if c.done[p.Number] = true; c.lines.Due() || len(c.done) == 1 {
+	if c.done[p.Number] = true; c.lines.IsDue() || len(c.done) == 1 {
 		c.progressf("  parts in %s: %d of %d", c.dir, len(c.done), p.Plan.Parts)
 	}
 	return nil

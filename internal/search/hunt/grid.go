@@ -52,8 +52,8 @@ func (g *Grid) merge(other Grid) {
 	}
 }
 
-// rename replaces the names of failures. newNames is indexed by the old name.
-func (g Grid) rename(newNames map[string]string) {
+// renameFailures replaces the names of failures. newNames is indexed by the old name.
+func (g Grid) renameFailures(newNames map[string]string) {
 	for _, row := range g {
 		for kind, c := range row {
 			for i, name := range c.Failures {
@@ -124,7 +124,7 @@ func gridRowFor(p harness.Plan, checker string) string {
 	workloads := workloadsOf(p)
 	prefix, _, _ := strings.Cut(checker, " ")
 	switch {
-	case checker == "" || failure.OfCluster(checker):
+	case checker == "" || failure.IsClusterChecker(checker):
 	case len(workloads) == 1:
 		return workloads[0]
 	case slices.Contains(workloads, prefix):
@@ -143,7 +143,7 @@ func gridColumnsFor(res harness.Result) []string {
 	var verified []string
 	injected := false
 	for _, r := range res.Faults {
-		if !failure.Injected(r.Fault) {
+		if !failure.IsInjected(r.Fault) {
 			continue
 		}
 		injected = true

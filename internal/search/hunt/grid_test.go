@@ -29,7 +29,7 @@ func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 	}
 
 	var all, controls Record
-	all.AddGrid(res, new(failure.Triage).Sort(failure.Instances(res, nil)))
+	all.AddGrid(res, new(failure.Triage).Classify(failure.InstancesInRun(res, nil)))
 	for _, verdict := range []harness.Verdict{harness.Valid, harness.Unknown} {
 		controls.AddGrid(harness.Result{
 			Verdict: verdict, Plan: harness.Plan{Workload: "set"},
@@ -38,7 +38,7 @@ func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 	}
 
 	all.Add(controls)
-	all.Grid.rename(map[string]string{"lost-write under kill": "renamed"})
+	all.Grid.renameFailures(map[string]string{"lost-write under kill": "renamed"})
 	pass, open := Cell{Runs: 1, Passed: 1}, Cell{Runs: 1}
 	want := Grid{
 		"set":        {"kill": pass, "pause": pass, NoFaults: {Runs: 2, Passed: 1}},

@@ -55,7 +55,7 @@ type Group struct {
 	Kind
 	Count   int      `json:"count"`
 	First   Example  `json:"first"`
-	Says    string   `json:"says"`              // the Remark for the first seed
+	Says    string   `json:"says"`              // the DescribeProblem for the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that the part had used when the group's first seed was counted.
 	After time.Duration `json:"after,omitempty"`
@@ -172,7 +172,7 @@ func (g *Group) merge(more Group) {
 	g.Size = max(g.Size, more.Size)
 	g.Workloads = failure.Union(g.Workloads, more.Workloads)
 	g.Samples = append(g.Samples, more.Samples...)
-	if Outranks(more.Comparison.Answer, g.Comparison.Answer) {
+	if IsMoreUrgent(more.Comparison.Answer, g.Comparison.Answer) {
 		g.takeComparison(more)
 	}
 }
@@ -182,7 +182,7 @@ func (g *Group) merge(more Group) {
 func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	p.Tally.Add(o)
 	p.Took += o.Took
-	remark := Remark(o)
+	remark := DescribeProblem(o)
 	if remark == "" {
 		return nil
 	}
@@ -240,7 +240,7 @@ func (p *Part) renameShrunkGroups() {
 		}
 	}
 
-	p.Tally.Grid.rename(names)
+	p.Tally.Grid.renameFailures(names)
 	groups := p.Groups
 	p.Groups = nil
 	for _, g := range groups {

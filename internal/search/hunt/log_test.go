@@ -10,7 +10,7 @@ import (
 // writeLog appends runs with one failure each to the log in a folder.
 func writeLog(t *testing.T, dir string, names ...string) {
 	t.Helper()
-	c, err := NewClaim(dir, 0)
+	c, err := ClaimPart(dir, 0)
 	if err != nil {
 		t.Fatal(err)
 	}

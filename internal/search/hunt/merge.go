@@ -75,10 +75,10 @@ func Merge(dir string, unknownOK bool) (Result, error) {
 	}
 
 	if len(missing) > 0 {
-		r.addProblem("missing part numbers: %s", Ranges(missing))
+		r.addProblem("missing part numbers: %s", FormatRanges(missing))
 	}
 	if len(unfinished) > 0 {
-		r.addProblem("unfinished part numbers: %s", Ranges(unfinished))
+		r.addProblem("unfinished part numbers: %s", FormatRanges(unfinished))
 	}
 
 	r.Done = len(counted) - len(unfinished)

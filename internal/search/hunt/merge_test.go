@@ -101,11 +101,11 @@ func TestMergedLeadLinksIntoTheFolderOfItsPart(t *testing.T) {
 func TestPartIsClaimedOnce(t *testing.T) {
 	dir := t.TempDir()
 	for range 2 {
-		c, err := NewClaim(dir, 0)
+		c, err := ClaimPart(dir, 0)
 		if err != nil {
 			t.Fatal(err)
 		}
-		if _, err := NewClaim(dir, 0); !errors.Is(err, ErrClaimed) {
+		if _, err := ClaimPart(dir, 0); !errors.Is(err, ErrClaimed) {
 			t.Errorf("a second claim: got %v", err)
 		}
 		if err := c.Close(); err != nil {

@@ -11,8 +11,8 @@ import (
 
 // Reasons why a part cannot be used.
 var (
-	ErrDamaged = campaign.ErrDamaged
-	ErrOther   = campaign.ErrOther
+	ErrDamaged   = campaign.ErrDamaged
+	ErrOtherHunt = campaign.ErrOtherCampaign
 )
 
 // A Part holds the results so far for one range of a hunt's seeds. The results cover Tally.Seeds
@@ -54,12 +54,12 @@ func (p *Part) markCounted(seed, next uint64) {
 	}
 }
 
-// Uncounted yields the seeds that a part has not counted yet, in order.
-func Uncounted(p Part) iter.Seq[uint64] {
+// UncountedSeeds yields the seeds that a part has not counted yet, in order.
+func UncountedSeeds(p Part) iter.Seq[uint64] {
 	_, count := p.Plan.Share(p.Number)
 	ahead := slices.Clone(p.Ahead)
 	return func(yield func(uint64) bool) {
-		for seed := range From(p.nextSeed(), count-p.Tally.Seeds+len(ahead)) {
+		for seed := range SeedRange(p.nextSeed(), count-p.Tally.Seeds+len(ahead)) {
 			if !slices.Contains(ahead, seed) && !yield(seed) {
 				return
 			}
@@ -112,7 +112,7 @@ func (p Part) checkSameHunt(want Part) error {
 		return err
 	}
 	if p.Build != want.Build {
-		return fmt.Errorf("%w: its build is %q, not %q", ErrOther, p.Build, want.Build)
+		return fmt.Errorf("%w: its build is %q, not %q", ErrOtherHunt, p.Build, want.Build)
 	}
 	return nil
 }
@@ -123,7 +123,7 @@ func (p Part) Encode() []byte {
 	return data
 }
 
-// Decode is the reverse of [Part.Encode]. An error is [ErrDamaged] or [ErrOther].
+// Decode is the reverse of [Part.Encode]. An error is [ErrDamaged] or [ErrOtherHunt].
 func Decode(data []byte) (Part, error) {
 	var p Part
 	if err := campaign.Decode(data, &p); err != nil {

@@ -45,7 +45,7 @@ func FuzzDecode(f *testing.F) {
 }
 
 func TestRangesRoundTrip(t *testing.T) {
-	if got := Ranges([]int{0, 4, 5, 6, 9}); got != "0,4-6,9" {
+	if got := FormatRanges([]int{0, 4, 5, 6, 9}); got != "0,4-6,9" {
 		t.Errorf("got %q, want \"0,4-6,9\"", got)
 	}
 
@@ -58,7 +58,7 @@ func TestRangesRoundTrip(t *testing.T) {
 	for seed := range uint64(300) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		want := slices.Sorted(slices.Values(r.Perm(30)[:1+r.IntN(30)]))
-		if got, err := ParseRanges(Ranges(want)); err != nil || !slices.Equal(got, want) {
+		if got, err := ParseRanges(FormatRanges(want)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("seed %d: got %v and %v, want %v", seed, err, got, want)
 		}
 	}
@@ -71,7 +71,7 @@ func FuzzParseRanges(f *testing.F) {
 		if err != nil {
 			return
 		}
-		if got, err := ParseRanges(Ranges(want)); err != nil || !slices.Equal(got, want) {
+		if got, err := ParseRanges(FormatRanges(want)); err != nil || !slices.Equal(got, want) {
 			t.Errorf("got %v and %v, want %v", err, got, want)
 		}
 	})

@@ -141,5 +141,5 @@ func (p Plan) checkMatches(want Plan) error {
 		return strings.Join(a, " ")
 	}
 	return fmt.Errorf("%w: it has %q, not %q",
-		ErrOther, only(p.identity(), want.identity()), only(want.identity(), p.identity()))
+		ErrOtherHunt, only(p.identity(), want.identity()), only(want.identity(), p.identity()))
 }

@@ -25,9 +25,9 @@ type Options struct {
 	Say    func(format string, args ...any) // prints a line of progress
 }
 
-// Play runs or resumes a part until it is done or ctx ends. It first runs the seeds, then shrinks
-// the sampled failures. It saves the part periodically and at the end.
-func Play(ctx context.Context, p *Part, o Options) error {
+// RunPart runs or resumes a part until it is done or ctx ends. It first runs the seeds, then
+// shrinks the sampled failures. It saves the part periodically and at the end.
+func RunPart(ctx context.Context, p *Part, o Options) error {
 	if err := p.searchCampaign(o).Run(ctx); err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 	}
 
 	c := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: Uncounted(*p),
+		Tests: UncountedSeeds(*p),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Play),
 		Tally: func(out seeds.Outcome) bool {
 			if p.Plan.Target != "" {
@@ -96,10 +96,10 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 		},
 	}
 	if p.Left() == 0 {
-		c.Tests = From(next, 0)
+		c.Tests = SeedRange(next, 0)
 	}
 	return c
 }
 
-// From yields count consecutive seeds, starting at first.
-func From(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }
+// SeedRange yields count consecutive seeds, starting at first.
+func SeedRange(first uint64, count int) iter.Seq[uint64] { return campaign.Range(first, count) }

@@ -69,7 +69,7 @@ func testOptions(seed uint64, do func(uint64) seeds.Outcome) Options {
 
 func runPart(t testing.TB, p Part, o Options) Part {
 	t.Helper()
-	if err := Play(t.Context(), &p, o); err != nil || !p.Done() {
+	if err := RunPart(t.Context(), &p, o); err != nil || !p.Done() {
 		t.Fatalf("got %v, and %d seeds are left", err, p.Left())
 	}
 	return p
@@ -117,7 +117,7 @@ func TestPartStopsWhenSavingFails(t *testing.T) {
 		}
 		return nil
 	}
-	if err := Play(t.Context(), &p, o); !errors.Is(err, full) || p.Done() {
+	if err := RunPart(t.Context(), &p, o); !errors.Is(err, full) || p.Done() {
 		t.Errorf("got %v after %d seeds, want the save's error and an unfinished part", err, p.Tally.Seeds)
 	}
 }
@@ -168,7 +168,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 		return context.Canceled
 	}
 
-	err := Play(t.Context(), &p, o)
+	err := RunPart(t.Context(), &p, o)
 	p, unread := Decode(saved)
 	if !errors.Is(err, context.Canceled) || unread != nil || p.Tally.Failures != 1 {
 		t.Fatalf("got %+v, %v, %v; want a canceled part with one failure", p, err, unread)
@@ -182,7 +182,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 		return nil
 	}
 
-	err = Play(t.Context(), &p, o)
+	err = RunPart(t.Context(), &p, o)
 	if err != nil || !slices.Equal(ran, []uint64{1, 2, 4, 5}) || !p.Done() || p.Ahead != nil || p.Tally.Failures != 1 {
 		t.Errorf("resumed with the seeds %v: %+v, %v", ran, p, err)
 	}

@@ -6,8 +6,8 @@ import (
 	"strings"
 )
 
-// Ranges formats ascending part numbers as "0,4-7", the syntax of "sbatch --array".
-func Ranges(numbers []int) string {
+// FormatRanges formats ascending part numbers as "0,4-7", the syntax of "sbatch --array".
+func FormatRanges(numbers []int) string {
 	var ranges []string
 	for i := 0; i < len(numbers); i++ {
 		from := numbers[i]
@@ -23,7 +23,7 @@ func Ranges(numbers []int) string {
 	return strings.Join(ranges, ",")
 }
 
-// ParseRanges is the inverse of [Ranges]. It rejects an empty list.
+// ParseRanges is the inverse of [FormatRanges]. It rejects an empty list.
 func ParseRanges(text string) ([]int, error) {
 	var numbers []int
 	least := 0

@@ -8,8 +8,9 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-// Remark says what is wrong with a seed, or why it is unknown. It returns "" if the seed is valid.
-func Remark(o seeds.Outcome) string {
+// DescribeProblem says what is wrong with a seed, or why it is unknown. It returns "" if the seed
+// is valid.
+func DescribeProblem(o seeds.Outcome) string {
 	text := describeFailure(o)
 	switch {
 	case !o.Differs:

@@ -32,10 +32,10 @@ type Smallest struct {
 	NeedsFault bool `json:"needs_fault,omitempty"`
 }
 
-// SmallestOf describes a shrunk run. Its shape lists the kinds of operations and faults that
-// remain. Counts, nodes and times are omitted, because they depend more on the seed than on the
-// bug.
-func SmallestOf(o shrink.Outcome) Smallest {
+// SummarizeShrunkRun describes a shrunk run. Its shape lists the kinds of operations and faults
+// that remain. Counts, nodes and times are omitted, because they depend more on the seed than on
+// the bug.
+func SummarizeShrunkRun(o shrink.Outcome) Smallest {
 	var ops, faults []string
 	for _, s := range o.Case.Steps {
 		ops = append(ops, s.F)

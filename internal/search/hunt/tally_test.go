@@ -82,7 +82,7 @@ func TestTallyHasTheWorstVerdictOfItsSeeds(t *testing.T) {
 		said := ""
 		for _, o := range c.outcomes {
 			tl.Add(o)
-			said = Remark(o)
+			said = DescribeProblem(o)
 		}
 		if got := tl.Verdict(Rules{}, true); got != c.want || !strings.Contains(said, c.says) ||
 			(said == "") != (c.says == "") {
@@ -149,7 +149,7 @@ func TestRequiredEventsAreCheckedAcrossSeeds(t *testing.T) {
 		var tl Tally
 		for _, o := range c.outcomes {
 			tl.Add(o)
-			if said := Remark(o); said != "" {
+			if said := DescribeProblem(o); said != "" {
 				t.Errorf("%s: said %q, want no remark", c.name, said)
 			}
 		}

@@ -54,7 +54,7 @@ func RunFinding(res harness.Result) Finding {
 	}
 
 	for _, r := range res.Faults {
-		if r.Evidence.Proven() && failure.Injected(r.Fault) {
+		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
 			f.Points.addEvidence(r.Evidence)
 			f.Faults++
 			f.Tried = append(f.Tried, faultRows(r.Fault)...)

@@ -1,3 +1,3 @@
-// Package mutants has the campaigns of mutation testing, which "cartwheel mutants" runs: [Seeded]
-// for the bugs of the catalogue, and [Random] for random mutants.
+// Package mutants has the campaigns of mutation testing, which "cartwheel mutants" runs:
+// [SeededCampaign] for the bugs of the catalogue, and [RandomCampaign] for random mutants.
 package mutants

@@ -18,27 +18,27 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// Random measures which share of random mutants a hunt finds.
-type Random struct {
-	Bugs      int
-	Each      time.Duration // CPU time of the search per mutant
-	UnitTests bool          // also run the store's unit tests on each mutant
-	Seed      uint64
-	Workers   int // default one for each core
+// RandomCampaign measures which share of random mutants a hunt finds.
+type RandomCampaign struct {
+	Bugs            int
+	BudgetPerMutant time.Duration // CPU time of the search per mutant
+	UnitTests       bool          // also run the store's unit tests on each mutant
+	Seed            uint64
+	Workers         int // default one for each core
 
-	Say, Print func(format string, args ...any) // a line of progress, and a line of results
-	Figure     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
+	Printf, Print func(format string, args ...any) // a line of progress, and a line of results
+	ReportMetric  func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Run prints the result of each mutant, and a summary.
-func (r Random) Run(ctx context.Context, c *program.Checkout) error {
+func (r RandomCampaign) Run(ctx context.Context, c *program.Checkout) error {
 	overlay, sites, err := mechanical.Write(ctx, c.Root, c.Dir)
 	if err != nil {
 		return err
 	}
 
-	r.Say("SEED %d", r.Seed)
-	r.Say("building this command with %d bugs, of which one is switched on at a time", len(sites))
+	r.Printf("SEED %d", r.Seed)
+	r.Printf("building this command with %d bugs, of which one is switched on at a time", len(sites))
 	binary, err := c.BuildOverlay(ctx, overlay)
 	if err != nil {
 		return err
@@ -48,21 +48,21 @@ func (r Random) Run(ctx context.Context, c *program.Checkout) error {
 		Sites:   sites,
 		Bugs:    r.Bugs,
 		Seed:    r.Seed,
-		Time:    r.Each,
+		Time:    r.BudgetPerMutant,
 		Grace:   20 * time.Second,
 		Workers: r.Workers,
 		Tell:    r.printResult,
 		Search:  func(n int) mechanical.Trial { return seedTrial(binary, r.Seed*1_000_000+uint64(n)) },
 	}
 	if r.UnitTests {
-		r.Say("building the store's unit tests with the same bugs")
+		r.Printf("building the store's unit tests with the same bugs")
 		o.Tests, err = mechanical.UnitTests(ctx, c.Root, overlay, filepath.Join(c.Dir, "tests"))
 		if err != nil {
 			return err
 		}
 	}
 
-	r.Say("%v of searching without a bug, and then for each of %d", r.Each, r.Bugs)
+	r.Printf("%v of searching without a bug, and then for each of %d", r.BudgetPerMutant, r.Bugs)
 	t, err := mechanical.Hunt(ctx, o)
 	if err == nil {
 		r.printSummary(t)
@@ -70,7 +70,7 @@ func (r Random) Run(ctx context.Context, c *program.Checkout) error {
 	return err
 }
 
-func (r Random) printResult(h mechanical.Hunted) {
+func (r RandomCampaign) printResult(h mechanical.Hunted) {
 	missed := "MISSED, and it changed no message and no answer"
 	if h.Effect {
 		missed = "MISSED"
@@ -81,9 +81,9 @@ func (r Random) printResult(h mechanical.Hunted) {
 	}
 }
 
-func (r Random) printSummary(t mechanical.Tally) {
+func (r RandomCampaign) printSummary(t mechanical.Tally) {
 	r.Print("a hunt of %v on one core runs %s, and reaches %d of %d mutation sites",
-		r.Each, story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
+		r.BudgetPerMutant, story.Count(t.Trials, "seed", "seeds"), t.Reached, t.Sites)
 	printShare := func(who string, found int) {
 		lo, hi := seeds.Interval(found, t.Tried)
 		r.Print("%s found %d of %s at these sites: with 95 %% confidence %.0f to %.0f %%",
@@ -100,7 +100,7 @@ func (r Random) printSummary(t mechanical.Tally) {
 	for _, name := range t.LeftOut {
 		r.Print("left out, since it fails in a copy of the store without any bug: %s", name)
 	}
-	r.Figure("random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
+	r.ReportMetric("random_mutants_found_ratio %.2f 1", float64(t.ByHunt)/float64(max(t.Tried, 1)))
 }
 
 // seedTrial returns a trial in which a worker runs one seed. The worker's report has a hash of all
@@ -123,7 +123,7 @@ func seedTrial(binary string, seed uint64) mechanical.Trial {
 				if o.Report.Failed {
 					o.End = seeds.Failed
 				}
-				if remark := hunt.Remark(o); remark != "" { // an unknown seed fails a hunt, too
+				if remark := hunt.DescribeProblem(o); remark != "" { // an unknown seed fails a hunt, too
 					return fmt.Sprintf("%s %.200s", name, remark)
 				}
 			}

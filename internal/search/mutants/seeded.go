@@ -29,28 +29,28 @@ const (
 	matrixFile     = "matrix.json" // the result; earlier releases also used it as their checkpoint
 )
 
-// Seeded tests whether the harness finds bugs of the catalogue.
-type Seeded struct {
-	Mutants []mutation.Mutant
-	Cluster string
-	Seed    uint64
-	Runs    int           // maximum runs per mutant
-	Time    time.Duration // of each load
-	Control int           // minimum runs of the unmodified store
-	Workers int           // simulated runs at the same time; default one for each core
-	Results string        // gets the matrix, and a folder for each run that is not valid
-	Resume  bool          // Results is the folder of an interrupted campaign
+// SeededCampaign tests whether the harness finds bugs of the catalogue.
+type SeededCampaign struct {
+	Mutants     []mutation.Mutant
+	Cluster     string
+	Seed        uint64
+	Runs        int           // maximum runs per mutant
+	Time        time.Duration // of each load
+	ControlRuns int           // minimum runs of the unmodified store
+	Workers     int           // simulated runs at the same time; default one for each core
+	Results     string        // gets the matrix, and a folder for each run that is not valid
+	Resume      bool          // Results is the folder of an interrupted campaign
 	// Default means that the user named no mutants. A resumed campaign then keeps its earlier
 	// selection.
 	Default bool
 	Logger  *slog.Logger
-	Say     func(format string, args ...any)
+	Printf  func(format string, args ...any)
 }
 
-// Choose returns the mutants with these ids. Without ids it returns the whole catalogue,
+// SelectByID returns the mutants with these ids. Without ids it returns the whole catalogue,
 // restricted to mutants marked Gate if gate is set, and to those marked Docker if the cluster is
 // "docker".
-func Choose(ids []string, gate bool, cluster string) ([]mutation.Mutant, error) {
+func SelectByID(ids []string, gate bool, cluster string) ([]mutation.Mutant, error) {
 	if len(ids) == 0 {
 		all, err := mutation.Catalogue()
 		return slices.DeleteFunc(all, func(m mutation.Mutant) bool {
@@ -59,14 +59,14 @@ func Choose(ids []string, gate bool, cluster string) ([]mutation.Mutant, error) 
 	}
 	chosen, errs := make([]mutation.Mutant, len(ids)), make([]error, len(ids))
 	for i, id := range ids {
-		chosen[i], errs[i] = program.Mutant(id)
+		chosen[i], errs[i] = program.LookupMutant(id)
 	}
 	return chosen, errors.Join(errs...)
 }
 
 // Run tests the mutants and the control. After an error the matrix has the results so far, and no
 // rows if nothing was started.
-func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
+func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
 	source, err := mutation.SourceOf(c.Root)
 	if err != nil {
 		return x, err
@@ -83,7 +83,7 @@ func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix
 		Mutants: s.Mutants,
 		Seed:    s.Seed,
 		Runs:    s.Runs,
-		Control: s.Control,
+		Control: s.ControlRuns,
 		Limit:   s.Time + 8*time.Minute,
 		Try: func(ctx context.Context, t mutation.Trial) (harness.Result, error) {
 			return s.runTrial(ctx, c, t)
@@ -107,8 +107,8 @@ func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix
 	}
 	defer func() { err = errors.Join(err, checkpoint.Close()) }()
 
-	s.Say("SEED %d", s.Seed)
-	s.Say("%s, at most %s of %v each; results in %s",
+	s.Printf("SEED %d", s.Seed)
+	s.Printf("%s, at most %s of %v each; results in %s",
 		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"), s.Time, s.Results)
 	var saveErr error
 	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
@@ -126,7 +126,7 @@ func (s Seeded) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix
 }
 
 // mutantsToResume returns the mutants with which an interrupted campaign continues.
-func (s Seeded) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
+func (s SeededCampaign) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
 	return slices.DeleteFunc(slices.Clone(s.Mutants), func(m mutation.Mutant) bool {
 		return s.Default && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
 			return r.Mutant.ID == m.ID
@@ -136,7 +136,7 @@ func (s Seeded) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
 
 // loadCheckpoint reads the results of an interrupted campaign, which must have had the same code
 // and settings.
-func (s Seeded) loadCheckpoint(source string) (x mutation.Matrix, err error) {
+func (s SeededCampaign) loadCheckpoint(source string) (x mutation.Matrix, err error) {
 	file, decode := filepath.Join(s.Results, checkpointFile), campaign.Decode
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		file, decode = filepath.Join(s.Results, matrixFile), json.Unmarshal
@@ -158,7 +158,7 @@ func (s Seeded) loadCheckpoint(source string) (x mutation.Matrix, err error) {
 }
 
 // runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
-func (s Seeded) runTrial(ctx context.Context, c *program.Checkout, t mutation.Trial) (res harness.Result, err error) {
+func (s SeededCampaign) runTrial(ctx context.Context, c *program.Checkout, t mutation.Trial) (res harness.Result, err error) {
 	k := suite.Config{
 		Suite:    t.Mutant,
 		Workload: t.Workload,
@@ -188,18 +188,18 @@ func (s Seeded) runTrial(ctx context.Context, c *program.Checkout, t mutation.Tr
 	return res, err
 }
 
-func (s Seeded) printAttempt(t mutation.Trial, a mutation.Attempt) {
+func (s SeededCampaign) printAttempt(t mutation.Trial, a mutation.Attempt) {
 	word := string(a.Verdict)
 	if a.Killed {
 		word = "KILLED"
 	}
-	s.Say("%-8s %s, %s, seed %d: %s (%v) %s",
+	s.Printf("%-8s %s, %s, seed %d: %s (%v) %s",
 		t.Mutant, t.Workload, t.Nemesis, t.Seed, word, a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
 }
 
-// Document saves a matrix as data beside the catalogue, and as a table in the named file. If part
-// is set, the matrix covers only some mutants and the other rows are kept.
-func Document(x mutation.Matrix, root, name string, part bool) error {
+// PublishMatrix saves a matrix as data beside the catalogue, and as a table in the named file. If
+// part is set, the matrix covers only some mutants and the other rows are kept.
+func PublishMatrix(x mutation.Matrix, root, name string, part bool) error {
 	file := filepath.Join(root, mutation.PublishedFile)
 	p := x.Publish()
 	if part {

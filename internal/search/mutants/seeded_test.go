@@ -12,7 +12,7 @@ import (
 )
 
 func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
-	s := Seeded{Cluster: "sim", Time: time.Second, Results: t.TempDir()}
+	s := SeededCampaign{Cluster: "sim", Time: time.Second, Results: t.TempDir()}
 	put := func(name string, data []byte) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(s.Results, name), data, 0o600); err != nil {
@@ -45,7 +45,7 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 func TestResumedCampaignKeepsItsMutantsUnlessOthersAreNamed(t *testing.T) {
 	a, b := mutation.Mutant{ID: "M1"}, mutation.Mutant{ID: "M2"}
 	before := mutation.Matrix{Mutants: []mutation.Row{{Mutant: b}}}
-	s := Seeded{Mutants: []mutation.Mutant{a, b}, Default: true}
+	s := SeededCampaign{Mutants: []mutation.Mutant{a, b}, Default: true}
 	if got := s.mutantsToResume(before); len(got) != 1 || got[0].ID != "M2" {
 		t.Errorf("without names: %v, want M2", got)
 	}

@@ -16,8 +16,8 @@ type Bug struct {
 	Overlay string // a file for "go build -overlay"
 }
 
-// Wanted reports whether there is a bug.
-func (b Bug) Wanted() bool { return b != Bug{} }
+// IsSet reports whether there is a bug.
+func (b Bug) IsSet() bool { return b != Bug{} }
 
 // String returns the flag that chooses the bug.
 func (b Bug) String() string {
@@ -55,7 +55,7 @@ func (b Bug) Build(ctx context.Context, say func(string, ...any), use func(binar
 func (c *Checkout) Overlay(b Bug) (string, error) {
 	switch {
 	case b.Mutant != "":
-		m, err := Mutant(b.Mutant)
+		m, err := LookupMutant(b.Mutant)
 		if err != nil {
 			return "", err
 		}
@@ -71,8 +71,8 @@ func (c *Checkout) Overlay(b Bug) (string, error) {
 
 var loadCatalogue = sync.OnceValues(mutation.Catalogue)
 
-// Mutant looks an id up in the catalogue.
-func Mutant(id string) (none mutation.Mutant, err error) {
+// LookupMutant looks an id up in the catalogue.
+func LookupMutant(id string) (none mutation.Mutant, err error) {
 	all, err := loadCatalogue()
 	if err != nil {
 		return none, err

@@ -30,7 +30,7 @@ type Checkout struct {
 
 // WithCheckout finds the checkout, and removes its temporary folder after use.
 func WithCheckout(ctx context.Context, use func(*Checkout) error) (err error) {
-	root, err := Root(ctx)
+	root, err := FindCheckoutRoot(ctx)
 	if err != nil {
 		return err
 	}
@@ -42,8 +42,8 @@ func WithCheckout(ctx context.Context, use func(*Checkout) error) (err error) {
 	return use(&Checkout{Root: root, Dir: dir, builds: map[string]func() (string, error){}})
 }
 
-// Root returns the root of the checkout.
-func Root(ctx context.Context) (string, error) {
+// FindCheckoutRoot returns the root of the checkout.
+func FindCheckoutRoot(ctx context.Context) (string, error) {
 	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
 	path, dir, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
 	if err != nil || path != "cartwheel" {
@@ -98,5 +98,5 @@ func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result
 		return harness.Result{}, err
 	}
 	k.Overlay = "" // the build contains the bug
-	return Test(ctx, Command(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...), k.Results)
+	return RunChildTest(ctx, Command(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...), k.Results)
 }

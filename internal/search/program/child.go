@@ -43,8 +43,9 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 	return child
 }
 
-// Delegate runs a command in another build, and returns the verdict that its exit code stands for.
-func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ...string) (harness.Verdict, error) {
+// RunInOtherBuild runs a command in another build, and returns the verdict that its exit code
+// stands for.
+func RunInOtherBuild(ctx context.Context, out, stderr io.Writer, binary string, args ...string) (harness.Verdict, error) {
 	child := Command(ctx, binary, args...)
 	// The command lines that the child prints must name this program, not the temporary build.
 	child.Args[0] = os.Args[0]
@@ -59,9 +60,9 @@ func Delegate(ctx context.Context, out, stderr io.Writer, binary string, args ..
 	return verdict, nil
 }
 
-// Test runs child, a "cartwheel test" command, and returns the result that it writes into the
-// results folder. The child's output is shown only in an error.
-func Test(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
+// RunChildTest runs child, a "cartwheel test" command, and returns the result that it writes into
+// the results folder. The child's output is shown only in an error.
+func RunChildTest(ctx context.Context, child *exec.Cmd, results string) (harness.Result, error) {
 	before := verdictFiles(results)
 	child.Args = append(child.Args, "--results", results)
 	output, err := child.CombinedOutput()

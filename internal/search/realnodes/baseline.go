@@ -43,7 +43,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 		return nil
 	}
 
-	k := h.Knobs
+	k := h.Config
 	k.Results = cmp.Or(h.Folder, h.Results) // which is no part of the build
 	prepare := func(old string) (err error) {
 		h.baseline, err = baseline.Prepare(ctx, old, k, h.printNoteOnce)
@@ -53,8 +53,8 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	old := h.Baseline
 	var lastGood *hunt.LastGood
 	if old == LastGood {
-		lastGood = &hunt.LastGood{Head: baseline.Head(ctx)}
-		h.ancestors = baseline.Ancestors(ctx, fallbacksMax/2)
+		lastGood = &hunt.LastGood{Head: baseline.HeadCommit(ctx)}
+		h.ancestors = baseline.AncestorCommits(ctx, fallbacksMax/2)
 		old, err = prepareLastGood(earlier, lastGood, prepare)
 	} else {
 		err = prepare(old)

@@ -68,7 +68,7 @@ func (c *pooledCluster) canRun(r round) bool {
 	if c.shape != r.clusterShape() || r.NeedsNewCluster || r.Purpose == forStuckChange {
 		return false
 	}
-	return r.usesSeed() || containsAll(failure.Kinds(r.Faults), c.kinds)
+	return r.usesSeed() || containsAll(failure.FaultKinds(r.Faults), c.kinds)
 }
 
 // clusterPool keeps track of the clusters of a hunt, and decides how many may run.
@@ -142,7 +142,7 @@ func (all *clusterPool) replaysAtOnce() int {
 func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluster, surplus []*pooledCluster) {
 	c = &pooledCluster{shape: r.clusterShape()}
 	for _, f := range all.offer.Faults {
-		if r.IsNarrow && !engine.Includes(r.Nemesis, f.Kind) {
+		if r.IsNarrow && !engine.ListsFaultKind(r.Nemesis, f.Kind) {
 			continue
 		}
 
@@ -197,7 +197,7 @@ func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 // failed on nodes that a replay can start again, recordRun saves that past in its folder.
 func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
-	c.kinds = failure.Union(c.kinds, failure.Under(res))
+	c.kinds = failure.Union(c.kinds, failure.BegunFaultKinds(res))
 	if own {
 		setDefault(&c.name, relativeRunPath(res.Dir))
 	}
@@ -206,7 +206,7 @@ func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 		return nil
 	}
 	if res.Verdict == harness.Invalid && own {
-		return repro.SaveEarlier(res.Dir, c.runs)
+		return repro.SaveEarlierRuns(res.Dir, c.runs)
 	}
 	if run, readErr := repro.RunOf(res); readErr == nil {
 		c.runs = append(c.runs, run)

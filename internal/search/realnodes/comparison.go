@@ -186,7 +186,7 @@ func (s *suspect) recheckRegression(e replayEvidence) {
 	}
 
 	passed := len(e.current) - len(before)
-	needed := min(repro.Case{Shown: countAtLeast(before, least), Tries: len(before)}.Runs(), missesMax)
+	needed := min(repro.Case{Shown: countAtLeast(before, least), Tries: len(before)}.RequiredPasses(), missesMax)
 	s.settled = s.recurred && s.rechecked || passed >= needed
 
 	switch {
@@ -221,7 +221,7 @@ func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 	if s.answer() == hunt.InBaseline && s.Sighting.isUsualInCorrectStores() {
 		g.Comparison = hunt.Comparison{}
 	}
-	if example := c.bestTest(s).example; example != nil && hunt.Outranks(g.Comparison.Answer, hunt.Undecided) {
+	if example := c.bestTest(s).example; example != nil && hunt.IsMoreUrgent(g.Comparison.Answer, hunt.Undecided) {
 		g.First, g.Says, g.Caveat, g.Unsure = example.First, example.Says, example.Caveat, example.Unsure
 	}
 	return g
@@ -235,7 +235,7 @@ func (c *baselineComparison) groups() []hunt.Group {
 		i := slices.IndexFunc(all, func(other hunt.Group) bool { return other.Name == g.Name })
 		if i < 0 && (g.Comparison.Answer != "" || s.acceptedAs != "") {
 			all = append(all, g)
-		} else if i >= 0 && hunt.Outranks(g.Comparison.Answer, all[i].Comparison.Answer) {
+		} else if i >= 0 && hunt.IsMoreUrgent(g.Comparison.Answer, all[i].Comparison.Answer) {
 			all[i] = g
 		}
 	}

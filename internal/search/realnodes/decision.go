@@ -117,7 +117,7 @@ func (e replayEvidence) isWorse(least, allHits int) bool {
 		return false
 	}
 
-	chance := repro.ByChance(failed, len(e.current), countAtLeast(e.baseline, least), len(e.baseline))
+	chance := repro.FisherPValue(failed, len(e.current), countAtLeast(e.baseline, least), len(e.baseline))
 	if e.largestOld >= least {
 		chance *= seenBefore
 	}

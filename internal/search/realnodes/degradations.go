@@ -12,9 +12,9 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// measureDegradations returns what a run could and could not do, see [failure.Measure].
+// measureDegradations returns what a run could and could not do, see [failure.MeasureDegradations].
 func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
-	all, err := failure.Measure(a.Result)
+	all, err := failure.MeasureDegradations(a.Result)
 
 	// A node that hangs leaves any checks undecided, and so does the hunt if it ends the run.
 	doubtsLiveness := func(f harness.Finding) bool { return f.Checker == "liveness" && f.Verdict != harness.Valid }
@@ -25,12 +25,12 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 
 	switch {
 	case hung:
-		m := failure.Undecided(a.Result, "liveness", "a node's requests still timed out at the end")
+		m := failure.MeasureUndecidedCheck(a.Result, "liveness", "a node's requests still timed out at the end")
 		m.Checker = "liveness"
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
 	case a.observer.stuck.Load():
-		all = append(all, failure.Undecided(a.Result, failure.WholeRun, "a membership change did not end"))
+		all = append(all, failure.MeasureUndecidedCheck(a.Result, failure.WholeRun, "a membership change did not end"))
 	}
 	return all, err
 }
@@ -42,8 +42,8 @@ func (p *planner) suspectDegradations(e *logEntry, measurements []failure.Measur
 
 	if e.isUnknown() {
 		if !slices.ContainsFunc(severe, func(m failure.Measurement) bool { return m.Kind == failure.UndecidedCheck }) {
-			m := failure.Undecided(harness.Result{}, failure.WholeRun, e.Finding.Reasons...)
-			m.Possible = failure.Kinds(e.Round.Faults)
+			m := failure.MeasureUndecidedCheck(harness.Result{}, failure.WholeRun, e.Finding.Reasons...)
+			m.Possible = failure.FaultKinds(e.Round.Faults)
 			severe = append(severe, m)
 		}
 

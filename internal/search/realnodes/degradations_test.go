@@ -64,9 +64,9 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 			t.Run(name+"/"+builds, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-					h.Workloads, h.Knobs.Time, h.Knobs.Flags = []string{c.workload}, 10*time.Second, "availability=none"
+					h.Workloads, h.Config.Time, h.Config.Flags = []string{c.workload}, 10*time.Second, "availability=none"
 					if name == "keys with spaces" {
-						h.Knobs.Flags += "&unusual-keys=true"
+						h.Config.Flags += "&unusual-keys=true"
 					}
 					s.drops = func(key string) bool { return strings.HasSuffix(key, "3") } // an old bug
 					s.refuses = func(client fakeClient, function, key string) bool {
@@ -89,7 +89,7 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-		h.Workloads, h.Knobs.Time = []string{"delete+unique"}, 10*time.Second
+		h.Workloads, h.Config.Time = []string{"delete+unique"}, 10*time.Second
 		s.refuses = func(_ fakeClient, function, _ string) bool { return function == harness.Delete }
 
 		r, out := s.hunt(t, h, "none", 1)
@@ -108,13 +108,13 @@ func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 func TestAcceptedDegradationPassesAndIsListed(t *testing.T) {
 	const name = "frequent-errors in delete without faults in delete"
 	file := filepath.Join(t.TempDir(), "known.yaml")
-	if err := os.WriteFile(file, []byte(failure.Entry(name)), 0o644); err != nil {
+	if err := os.WriteFile(file, []byte(failure.FormatKnownEntry(name)), 0o644); err != nil {
 		t.Fatal(err)
 	}
 
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old", KnownFile: file}
-		h.Workloads, h.Knobs.Time = []string{"delete+unique"}, 10*time.Second
+		h.Workloads, h.Config.Time = []string{"delete+unique"}, 10*time.Second
 		s.refuses = func(c fakeClient, function, _ string) bool {
 			return c.build == "new" && function == harness.Delete
 		}

@@ -36,7 +36,7 @@ func (c *baselineComparison) evidenceFor(s *suspect, testID string) replayEviden
 // or that has shown the failure. If a failure names no workload, as a crash does, any workload of
 // its run may be the cause. A run that passed then counts only if it had them all.
 func (c *baselineComparison) recordedSizes(s *suspect) (sizes []int) {
-	had, needed := failure.Union(failure.Kinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
+	had, needed := failure.Union(failure.FaultKinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
 	mayHaveSameCause := func(old observedAnomaly) bool {
 		if len(intersection(old.Causes, needed)) > 0 {
 			return true

@@ -151,10 +151,10 @@ func (s *fakeStore) huntUntil(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	h.Knobs.There, h.Knobs.Store = s, s.describe()
-	h.Knobs.Nemesis, h.Knobs.Rate = nemesis, 30
+	h.Config.There, h.Config.Store = s, s.describe()
+	h.Config.Nemesis, h.Config.Rate = nemesis, 30
 	var out strings.Builder
-	h.Say = func(format string, args ...any) {
+	h.Printf = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)
 		if text != "" && strings.Contains(out.String(), text) {
 			if s.beforeInterrupt != nil && ctx.Err() == nil {

@@ -66,7 +66,7 @@ type Hunt struct {
 func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	p = hunt.Part{Number: h.Part, Plan: hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Budget: h.Budget,
-		Least: search.LeastSeedsPerEvent, FailFast: h.FailFast,
+		Least: search.SeedsPerEventMin, FailFast: h.FailFast,
 	}}
 
 	if err := p.Validate(); err != nil {
@@ -93,7 +93,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if h.baseline != nil {
 		defer func() { err = errors.Join(err, h.baseline.Close()) }()
 	}
-	if _, p.Build, err = search.BuildOf(""); err != nil {
+	if _, p.Build, err = search.IdentifyBinary(""); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 
@@ -115,11 +115,11 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	if err := h.readKnownFailures(); err != nil {
 		return err
 	}
-	if err := option.SetTest(&h.userTest, &h.Knobs); err != nil {
+	if err := option.SetTest(&h.userTest, &h.Config); err != nil {
 		return err
 	}
 
-	h.offer, err = suite.Survey(ctx, h.Knobs, h.Workloads, suite.Hooks{Note: h.printNoteOnce})
+	h.offer, err = suite.Survey(ctx, h.Config, h.Workloads, suite.Hooks{Note: h.printNoteOnce})
 	switch {
 	case err != nil:
 		return err
@@ -165,7 +165,7 @@ func (h *Hunt) hideSecrets() {
 // printNoteOnce prints a note, unless it has been printed before.
 func (h *Hunt) printNoteOnce(text string) {
 	if _, printed := h.noted.LoadOrStore(text, true); !printed {
-		h.Say("  %s", text)
+		h.Printf("  %s", text)
 	}
 }
 
@@ -210,9 +210,9 @@ func (h *Hunt) describeOffer(p *hunt.Plan) {
 		p.Unavailable = append(p.Unavailable, hunt.FaultRow(kind))
 	}
 
-	h.Say("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
+	h.Printf("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
 	for _, why := range o.Skipped {
-		h.Say("  left out: %s", why)
+		h.Printf("  left out: %s", why)
 	}
 }
 

@@ -28,10 +28,10 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		a.Result = h.withKnownHang(a.Result)
 	}
 
-	instances := failure.Instances(a.Result, a.earlierKinds)
+	instances := failure.InstancesInRun(a.Result, a.earlierKinds)
 	var failures []failure.Failure
 	if !a.lacksFunction && !r.OnBaseline {
-		failures = p.newTriage().Sort(instances)
+		failures = p.newTriage().Classify(instances)
 	}
 
 	e.Finding = new(h.summarizeRun(e, a, failures))

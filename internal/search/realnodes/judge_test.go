@@ -24,7 +24,7 @@ func huntWithKnownFailures(t *testing.T, names ...string) *Hunt {
 	h.Workloads = []string{"unique"}
 	text := ""
 	for _, name := range names {
-		text += failure.Entry(name)
+		text += failure.FormatKnownEntry(name)
 	}
 	if err := os.WriteFile(h.KnownFile, []byte(text), 0o644); err != nil {
 		t.Fatal(err)

@@ -31,14 +31,14 @@ func (h *Hunt) readKnownFailures() (err error) {
 
 	for _, name := range h.known.Names() {
 		if why := whyInvalidFailureName(name); why != "" {
-			h.Say("%s: %q will never match: %s", file, name, why)
+			h.Printf("%s: %q will never match: %s", file, name, why)
 		}
 	}
 	if n := len(h.known.Failures); n > 0 {
-		h.Say("%s lists %s", file, story.Count(n, "known failure", "known failures"))
+		h.Printf("%s lists %s", file, story.Count(n, "known failure", "known failures"))
 	}
 
-	rest, ok := strings.CutPrefix(h.Knobs.Nemesis, suite.AllNemeses+",-")
+	rest, ok := strings.CutPrefix(h.Config.Nemesis, suite.AllNemeses+",-")
 	if !ok {
 		return nil
 	}
@@ -46,16 +46,16 @@ func (h *Hunt) readKnownFailures() (err error) {
 	faults := map[string]string{}
 	for fault := range strings.SplitSeq(rest, ",-") {
 		if err := checkFaultName(fault); err != nil {
-			return engine.Invalidf("--nemesis %s: %w", h.Knobs.Nemesis, err)
+			return engine.Invalidf("--nemesis %s: %w", h.Config.Nemesis, err)
 		}
 		faults[fault] = "--nemesis excludes it"
 	}
 
 	maps.Copy(faults, h.known.Faults)
-	h.Knobs.Nemesis, h.known.Faults = suite.AllNemeses, faults
-	if h.Knobs.NodesAt != "" && h.Knobs.SSH == "" {
-		h.Say("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
-		h.Knobs.Nemesis = engine.NoNemesis
+	h.Config.Nemesis, h.known.Faults = suite.AllNemeses, faults
+	if h.Config.NodesAt != "" && h.Config.SSH == "" {
+		h.Printf("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
+		h.Config.Nemesis = engine.NoNemesis
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (h *Hunt) addKnownOfTarget() error {
 		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("%s: known: %w", h.offer.Store, err)
 		}
-		for listed, names := range engine.ParseNemesisList(h.Knobs.Nemesis) {
+		for listed, names := range engine.ParseNemesisList(h.Config.Nemesis) {
 			named, _ := splitFaultChoices([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
 			if len(named) > 0 {
 				delete(all.Faults, fault)

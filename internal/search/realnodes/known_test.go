@@ -59,7 +59,7 @@ func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
 
 func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
 	var h Hunt
-	h.Knobs.Nemesis = "all,-power,-kill=all"
+	h.Config.Nemesis = "all,-power,-kill=all"
 	h.offer.Faults = []suite.FaultChoice{
 		{Kind: "power"},
 		{Kind: "pause"},
@@ -109,7 +109,7 @@ func TestTargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 		"kill=one+all": "[power]",
 	} {
 		var h Hunt
-		h.Knobs.Nemesis = list
+		h.Config.Nemesis = list
 		h.offer.Known = failure.Known{
 			Faults:   map[string]string{"power": "r", "kill=all": "r"},
 			Failures: map[string]string{"divergent under kill": "r"},

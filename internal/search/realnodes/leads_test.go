@@ -117,8 +117,8 @@ func TestRestartThatMissesStartupIsALead(t *testing.T) {
 // withALead returns a store whose slow restarts are a lead, and a hunt of it.
 func withALead(stateFile string) (*fakeStore, *Hunt) {
 	s, h := newFakeStore(), &Hunt{StateFile: stateFile}
-	h.Workloads, h.Knobs.Pace.Startup = []string{"register"}, 8*time.Second
-	h.Knobs.Time, h.Knobs.Flags = time.Minute, "fault-time=2s&gap-time=30s"
+	h.Workloads, h.Config.Pace.Startup = []string{"register"}, 8*time.Second
+	h.Config.Time, h.Config.Flags = time.Minute, "fault-time=2s&gap-time=30s"
 	s.restarting = 12 * time.Second
 	return s, h
 }

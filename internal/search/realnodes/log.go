@@ -49,7 +49,7 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	}
 
 	p := newPlanner(h.offer, h.userTest, &h.log.Part)
-	p.known, p.plainKeys = h.known, strings.Contains(h.Knobs.Flags, "unusual-keys=false")
+	p.known, p.plainKeys = h.known, strings.Contains(h.Config.Flags, "unusual-keys=false")
 	p.comparison, p.overtime = h.newComparison(), h.Overtime
 	for _, e := range h.log.Entries {
 		p.applyEntry(e)
@@ -57,7 +57,7 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 
 	for _, name := range slices.Sorted(maps.Keys(p.earlier.Failures)) {
 		if _, err := p.roundFromOldRun(p.earlier.Failures[name].Run); err != nil {
-			h.Say("  not repeating %s: %v", name, err)
+			h.Printf("  not repeating %s: %v", name, err)
 		}
 	}
 

@@ -53,7 +53,7 @@ func (p *planner) narrowRounds(s suspect, r round) []round {
 		return []round{r}
 	}
 
-	faults := s.Run.Only(s.neededFaultKinds()).Faults
+	faults := s.Run.WithOnlyKinds(s.neededFaultKinds()).Faults
 	if s.Sighting.isDegradation() && len(faults) > 0 { // it may show only between the faults
 		r.Faults, r.Nemesis = faults, nemesisFlagFor(faults)
 		return []round{r}

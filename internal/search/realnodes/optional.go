@@ -18,7 +18,7 @@ func (h *Hunt) dropSlowExpiry() {
 	const ttl = "ttl"
 	o := &h.offer
 	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].Rest
-	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Knobs.Time, restMax) {
+	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Config.Time, restMax) {
 		return
 	}
 	o.Workloads = slices.Delete(o.Workloads, at, at+1)
@@ -61,7 +61,7 @@ func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
 		case slices.Contains(h.Workloads, name), slices.Contains(h.Workloads, a.round.Workload):
 		case a.Stats.OK == 0, nodesFailed(a.Result): // that explains the failed calls
 		case len(without(h.planner.offer.Workloads, e.Unsupported)) > 1:
-			h.Say("  left out: workload %s: %s", name, whyUnsupported)
+			h.Printf("  left out: workload %s: %s", name, whyUnsupported)
 			e.Unsupported = append(e.Unsupported, name)
 		}
 	}

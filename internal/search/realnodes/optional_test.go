@@ -27,7 +27,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 			Workloads: []string{"register", "ttl"}, Traits: map[string]suite.Traits{"ttl": {Rest: c.rest}},
 		}}
 		h.Workloads = []string{c.named}
-		h.Knobs.Time = c.load
+		h.Config.Time = c.load
 		h.dropSlowExpiry()
 		said := strings.Contains(strings.Join(h.offer.Skipped, ""), "--workload ttl --time 12m")
 		if slices.Contains(h.offer.Workloads, "ttl") != c.kept || said == c.kept {
@@ -39,7 +39,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 // withFailedCalls returns the unchecked claims of a run in which all calls of a workload failed.
 func withFailedCalls(workload string, res harness.Result, earlier persistentState) []harness.ClaimResult {
 	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
-	h.planner, h.Say = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
+	h.planner, h.Printf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
 	var e logEntry
 	h.recordFunctionSupport(&e,

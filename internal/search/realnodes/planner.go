@@ -76,7 +76,7 @@ func (p *planner) applyEntry(e logEntry) {
 // next returns the round to begin after some time of the hunt, beside those that are running.
 func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 	p.elapsed, p.running, p.hasSeed = elapsed, running, false
-	for seed := range hunt.Uncounted(*p.part) {
+	for seed := range hunt.UncountedSeeds(*p.part) {
 		if !slices.ContainsFunc(running, func(r round) bool { return r.Seed == seed }) {
 			p.seed, p.hasSeed = seed, true
 			break

@@ -145,12 +145,12 @@ func (h *Hunt) runConfig(r round) (suite.Config, error) {
 	}
 
 	k := suite.Config{
-		Store: h.Knobs.Store, There: h.Knobs.There, Dir: h.Knobs.Dir, Program: h.Knobs.Program,
+		Store: h.Config.Store, There: h.Config.There, Dir: h.Config.Dir, Program: h.Config.Program,
 		Results: filepath.Join(h.Folder, runsFolder),
 	}
 	option.SetConfig(&k, t)
 	if r.OnBaseline {
-		return h.baseline.Apply(k), nil
+		return h.baseline.ApplyToConfig(k), nil
 	}
 	return k, nil
 }
@@ -199,7 +199,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	h.appendEntry(e)
 	h.printRun(a, e, before)
 	if message != "" {
-		h.Say("  %s", message)
+		h.Printf("  %s", message)
 	}
 	if !e.needsFolder() {
 		_ = removeRunFolder(a.Dir) // as above

@@ -123,11 +123,11 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 		Anomaly: g.Name,
 		Budget:  r.Time,
 		Results: filepath.Dir(dir),
-		Program: h.Knobs.Program,
-		Made:    suite.Made{Store: h.Knobs.Store, There: h.Knobs.There},
+		Program: h.Config.Program,
+		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
 		Note: func(text string) {
 			if _, printed := h.noted.Load(text); !printed {
-				h.Say("    %s", text)
+				h.Printf("    %s", text)
 			}
 		},
 	}
@@ -152,7 +152,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 
 	g.Samples = []hunt.Sample{{Example: g.First, Smallest: small}}
 	h.appendEntry(logEntry{Entry: hunt.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
-	h.Say("  seed %d: %s", g.First.Seed, small.Shape)
+	h.Printf("  seed %d: %s", g.First.Seed, small.Shape)
 }
 
 // findSmallestRun does the search, and leaves the smallest test in the round.
@@ -168,7 +168,7 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking)
 		return small
 	}
 
-	h.Say("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
+	h.Printf("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
 	h.stopIdleClusters(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
@@ -177,7 +177,7 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking)
 	smaller := out.Outcome.Case.Size() != out.From || out.Workload != ""
 	switch {
 	case err == nil && (smaller || out.Outcome.Minimal):
-		small = hunt.SmallestOf(out.Outcome)
+		small = hunt.SummarizeShrunkRun(out.Outcome)
 		small.Shape = strings.Replace(small.Shape, "no operation under", "shrunk to", 1) +
 			story.With(", with only ", out.Workload)
 		small.Shrunk = relativeRunPath(out.Result.Dir)
@@ -206,13 +206,13 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking)
 // refineFailureName returns a better name for a failure, if its smallest run lacks the faults of
 // its name. A name on the list is none: shrinking must not make a new failure known.
 func (h *Hunt) refineFailureName(name string, smallest harness.Result) string {
-	instances, err := repro.Instances(smallest, failure.Parse(name).Symptom)
+	instances, err := repro.InstancesWithSymptom(smallest, failure.Parse(name).Symptom)
 	if err != nil {
 		return ""
 	}
 	t := h.planner.newTriage()
 	t.New = []string{name}
-	if failures := t.Sort(instances); len(failures) == 1 && len(t.New) == 2 {
+	if failures := t.Classify(instances); len(failures) == 1 && len(t.New) == 2 {
 		return failures[0].Name
 	}
 	return ""

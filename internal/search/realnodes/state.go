@@ -42,7 +42,7 @@ type persistentState struct {
 type oldFailure struct {
 	hunt.Seen
 	repro.Run       // its load and faults, as small as they have been made
-	NeedsFault bool `json:"needs_fault,omitempty"` // see [repro.Minimum]
+	NeedsFault bool `json:"needs_fault,omitempty"` // see [repro.MinimizedCase]
 	// The run that has announced the failure, as long as that run has not given it its final name.
 	Provisional string `json:"provisional,omitempty"`
 }
@@ -69,7 +69,7 @@ func readState(file, store string) (persistentState, error) {
 		err = campaign.Decode(data, &read)
 	}
 	if err == nil && read.Store != store {
-		err = fmt.Errorf("%w: its store is %q", campaign.ErrOther, read.Store)
+		err = fmt.Errorf("%w: its store is %q", campaign.ErrOtherCampaign, read.Store)
 	}
 	if err != nil {
 		return s, err
@@ -105,7 +105,7 @@ func updateState(file, store string, change func(*persistentState)) (err error) 
 	// Where locks do not work, an update may be lost. The file is still replaced atomically.
 	_ = syscall.Flock(int(dir.Fd()), syscall.LOCK_EX)
 	s, err := readState(file, store)
-	if errors.Is(err, campaign.ErrDamaged) || errors.Is(err, campaign.ErrOther) {
+	if errors.Is(err, campaign.ErrDamaged) || errors.Is(err, campaign.ErrOtherCampaign) {
 		err = os.Rename(file, file+".old")
 	}
 	if err != nil {
@@ -223,10 +223,10 @@ func (h *Hunt) storeName() string {
 func (h *Hunt) loadState(p *hunt.Plan) persistentState {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
-		h.Say("ignoring the state in %s: %v", h.StateFile, err)
+		h.Printf("ignoring the state in %s: %v", h.StateFile, err)
 	}
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
-	if settings := h.Knobs.Settings; settings != "" && p.Image != "" { // they may have secrets
+	if settings := h.Config.Settings; settings != "" && p.Image != "" { // they may have secrets
 		p.Image += fmt.Sprintf(" %04x", uint16(crc32.ChecksumIEEE([]byte(settings))))
 	}
 	p.Earlier = map[string]hunt.Seen{}

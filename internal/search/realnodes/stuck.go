@@ -30,7 +30,7 @@ func neverEnded(c harness.MemberChange) bool { return c.Pending && c.TookBefore 
 func firstStuckChange(res harness.Result) *stuckChange {
 	for _, f := range res.Faults {
 		if i := slices.IndexFunc(f.Evidence.Changes, neverEnded); i >= 0 {
-			others := without(failure.Under(res), []string{f.Fault.Kind})
+			others := without(failure.BegunFaultKinds(res), []string{f.Fault.Kind})
 			return &stuckChange{Change: f.Evidence.Changes[i], Fault: f.Fault, Others: others}
 		}
 	}
@@ -101,7 +101,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 		return
 	}
 
-	named := p.newTriage().Sort([]failure.Instance{s.instance()})[0]
+	named := p.newTriage().Classify([]failure.Instance{s.instance()})[0]
 	g := hunt.GroupOf(named, example)
 	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."

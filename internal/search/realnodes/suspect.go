@@ -69,7 +69,7 @@ func (s *suspect) neededFaultKinds() []string { return failure.Parse(s.Group.Nam
 // followsCrash reports whether the failure needs a fault that was not injected, because a node has
 // crashed by itself.
 func (s *suspect) followsCrash() bool {
-	return !containsAll(failure.Kinds(s.Run.Faults), s.neededFaultKinds())
+	return !containsAll(failure.FaultKinds(s.Run.Faults), s.neededFaultKinds())
 }
 
 // knownName returns the name of the known failure that accepts the suspect, or "".
@@ -121,7 +121,7 @@ func (s *suspect) isTestedBy(o runObservation) bool {
 		return false
 	}
 
-	injected := intersection(s.neededFaultKinds(), failure.Kinds(s.Run.Faults))
+	injected := intersection(s.neededFaultKinds(), failure.FaultKinds(s.Run.Faults))
 	return containsAll(o.Kinds, injected) && o.Operations >= s.operationsNeeded(o.Test)
 }
 
@@ -141,7 +141,7 @@ func (s *suspect) mayNeedCrashPoint() bool {
 	if len(kinds) == 0 {
 		kinds = s.Sighting.Possible
 	}
-	return slices.ContainsFunc(s.Run.Only(kinds).Faults, func(f harness.Fault) bool { return f.Point != nil })
+	return slices.ContainsFunc(s.Run.WithOnlyKinds(kinds).Faults, func(f harness.Fault) bool { return f.Point != nil })
 }
 
 // isTooRare reports whether further replays are unlikely to decide on the failure.

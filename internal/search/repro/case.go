@@ -53,8 +53,8 @@ func RunOf(res harness.Result) (Run, error) {
 	return Run{t, res.Plan.Schedule}, err
 }
 
-// SaveEarlier records the earlier runs on the same nodes in dir, the folder of a run.
-func SaveEarlier(dir string, runs []Run) error {
+// SaveEarlierRuns records the earlier runs on the same nodes in dir, the folder of a run.
+func SaveEarlierRuns(dir string, runs []Run) error {
 	if len(runs) == 0 || dir == "" {
 		return nil
 	}
@@ -65,7 +65,7 @@ func SaveEarlier(dir string, runs []Run) error {
 	return os.WriteFile(filepath.Join(dir, earlierFile), data, 0o644)
 }
 
-// readEarlierRuns is the reverse of [SaveEarlier].
+// readEarlierRuns is the reverse of [SaveEarlierRuns].
 func readEarlierRuns(dir string) (runs []Run, err error) {
 	file := filepath.Join(dir, earlierFile)
 	data, err := os.ReadFile(file)
@@ -78,8 +78,9 @@ func readEarlierRuns(dir string) (runs []Run, err error) {
 	return runs, nil
 }
 
-// Instances returns the anomalies of a stored run that have a symptom, with their evidence.
-func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
+// InstancesWithSymptom returns the anomalies of a stored run that have a symptom, with their
+// evidence.
+func InstancesWithSymptom(res harness.Result, symptom string) ([]failure.Instance, error) {
 	earlier, err := readEarlierRuns(res.Dir)
 	return Case{Failure: failure.Name(symptom, nil), Earlier: earlier}.matchingInstances(res), err
 }
@@ -87,7 +88,7 @@ func Instances(res harness.Result, symptom string) ([]failure.Instance, error) {
 // matchingInstances returns the anomalies of a run that have the case's symptom, in the case's
 // workload.
 func (c Case) matchingInstances(res harness.Result) []failure.Instance {
-	all, least := failure.Instances(res, c.earlierKinds()), max(c.AtLeast, 1)
+	all, least := failure.InstancesInRun(res, c.earlierKinds()), max(c.AtLeast, 1)
 	if failure.IsDegradation(c.Failure) {
 		all = c.measurements(res)
 	}
@@ -103,7 +104,7 @@ func (c Case) matchingInstances(res harness.Result) []failure.Instance {
 
 // measurements returns what a run has measured of the case's degradation, in any size.
 func (c Case) measurements(res harness.Result) (found []failure.Instance) {
-	all, _ := failure.Measure(res) // without its measurement, the run counts as inconclusive
+	all, _ := failure.MeasureDegradations(res) // without its measurement, the run counts as inconclusive
 	for _, m := range all {
 		if m.Is(c.Failure) {
 			found = append(found, m.Instance)
@@ -146,7 +147,7 @@ func (c Case) earlierKinds() []string {
 	for _, r := range c.Earlier {
 		faults = append(faults, r.Faults...)
 	}
-	return failure.Kinds(faults)
+	return failure.FaultKinds(faults)
 }
 
 // CaseOf returns the case that reproduces a symptom of a stored run. t is the run's test. If one of
@@ -177,16 +178,16 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string) 
 	if len(selected) > 0 {
 		instances, triage.ByWorkload = selected, true
 	}
-	if failures := triage.Sort(instances); len(failures) > 0 {
+	if failures := triage.Classify(instances); len(failures) > 0 {
 		c.Failure = failures[0].Name
 	}
 	return c, err
 }
 
-// FoundBy takes a run that has shown the failure, and returns the case with that run's checker,
-// violated claims and number of successful operations. A later run counts as passed only if it
-// makes the same checks and completes a comparable number of operations.
-func (c Case) FoundBy(res harness.Result) Case {
+// WithChecksOf takes a run that has shown the failure, and returns the case with that run's
+// checker, violated claims and number of successful operations. A later run counts as passed only
+// if it makes the same checks and completes a comparable number of operations.
+func (c Case) WithChecksOf(res harness.Result) Case {
 	var s failure.Symptom
 	if found := c.matchingInstances(res); len(found) > 0 {
 		s = found[0].Symptom
@@ -200,8 +201,8 @@ func (c Case) FoundBy(res harness.Result) Case {
 	return c
 }
 
-// Portable returns the case without references to the machine on which it ran.
-func (c Case) Portable() Case {
+// WithoutLocalPaths returns the case without references to the machine on which it ran.
+func (c Case) WithoutLocalPaths() Case {
 	local := func(text string) string { return text }
 	if c.Test.Dir != "" { // fault scripts are named by their paths
 		below := regexp.MustCompile(`(^|[ ,])` + regexp.QuoteMeta(c.Test.Dir+"/"))
@@ -277,7 +278,7 @@ func (c Case) CanFail() error {
 		return engine.Invalidf(`it has no "test" with a "time"`)
 	}
 	for _, kind := range c.faultKinds() {
-		if kind != killKind && !slices.Contains(failure.Kinds(c.Faults), kind) {
+		if kind != killKind && !slices.Contains(failure.FaultKinds(c.Faults), kind) {
 			return engine.Invalidf(`its "faults" have no %s, which %q needs`, kind, c.Failure)
 		}
 	}
@@ -290,7 +291,7 @@ const killKind = "kill"
 
 // NeedsOwnCrash reports whether the failure's name has a kill that the case does not inject.
 func (c Case) NeedsOwnCrash() bool {
-	return slices.Contains(c.faultKinds(), killKind) && !slices.Contains(failure.Kinds(c.Faults), killKind)
+	return slices.Contains(c.faultKinds(), killKind) && !slices.Contains(failure.FaultKinds(c.Faults), killKind)
 }
 
 func (c Case) symptom() string { return failure.Parse(c.Failure).Symptom }

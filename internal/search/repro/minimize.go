@@ -36,12 +36,12 @@ type Minimizer struct {
 	Progress func(shrink.Progress) // optional
 }
 
-// A Minimum is the smallest case that has shown the failure, or the original if none has.
-type Minimum struct {
+// A MinimizedCase is the smallest case that has shown the failure, or the original if none has.
+type MinimizedCase struct {
 	Reproduction
-	Replays string // how often the failure recurred before the case was made smaller
-	Chances int    // how many runs a smaller case got to show the failure
-	Minimal bool   // the search has finished, and was not cut short
+	Replays          string // how often the failure recurred before the case was made smaller
+	RunsPerCandidate int    // how many runs a smaller case got to show the failure
+	Minimal          bool   // the search has finished, and was not cut short
 	// The failure is taken to need a fault, usually because more runs without faults have passed
 	// than its failure rate makes likely.
 	NeedsFault bool
@@ -50,13 +50,13 @@ type Minimum struct {
 // A minimization is the state of one search.
 type minimization struct {
 	Minimizer
-	best      Minimum
+	best      MinimizedCase
 	faultFree int // runs without faults that have passed
 }
 
 // Minimize reproduces a case, and then makes it smaller until the budget or ctx ends. origin is the
 // run that had the failure. An error means that the failure has not recurred.
-func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) (Minimum, error) {
+func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) (MinimizedCase, error) {
 	if m.Budget > 0 {
 		var cancel context.CancelFunc
 		ctx, cancel = context.WithTimeout(ctx, m.Budget)
@@ -84,11 +84,11 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 // the failure's name. If neither guess fails, reproduce replays the whole case.
 func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Result) error {
 	s.best.Case = c.withRun(c.Run)
-	s.best.Chances = 1
+	s.best.RunsPerCandidate = 1
 	tries := triesMax
 	if s.Budget > 0 {
 		tries = reproduceMax
-		guesses := slices.CompactFunc([]Run{c.Only(nil), c.Only(c.faultKinds())}, Run.Equal)
+		guesses := slices.CompactFunc([]Run{c.WithOnlyKinds(nil), c.WithOnlyKinds(c.faultKinds())}, Run.Equal)
 		for _, guess := range guesses {
 			shows, err := s.trySmallerRun(ctx, guess.withWorkloads(c.failingWorkloads(origin)))
 			if err != nil && ctx.Err() == nil {
@@ -127,7 +127,7 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 	// Estimate the failure rate from the replays of all variants, including the variants that never
 	// showed the failure.
 	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)}
-	s.best.Chances = rate.runsForMissChance(rejectMax, triesMax)
+	s.best.RunsPerCandidate = rate.runsForMissChance(rejectMax, triesMax)
 	shows := func(r Run) (ok bool) {
 		if err == nil {
 			ok, err = s.trySmallerRun(ctx, r)
@@ -143,8 +143,8 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 		shows(c.withWorkloads([]string{kv.Unique}))
 	}
 
-	shows(c.Only(nil))
-	shows(c.Only(c.faultKinds()))
+	shows(c.WithOnlyKinds(nil))
+	shows(c.WithOnlyKinds(c.faultKinds()))
 	for fewer := true; fewer && !s.Coarse; {
 		all := c.workloads()
 		fewer = shows(c.withWorkloads(all[:len(all)/2])) || shows(c.withWorkloads(all[len(all)/2:]))
@@ -184,13 +184,13 @@ func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
 		return s.trySmallerRun(ctx, smaller)
 	}
 
-	out, err := shrink.Shrink(ctx, s.best.Case.Shrinkable(p), o)
+	out, err := shrink.Shrink(ctx, s.best.Case.ToShrinkCase(p), o)
 	s.best.Minimal = out.Minimal
 	return err
 }
 
-// trySmallerRun runs a smaller case up to Chances times, and reports whether a run showed the
-// failure. If so, the smaller case becomes the best case.
+// trySmallerRun runs a smaller case up to RunsPerCandidate times, and reports whether a run showed
+// the failure. If so, the smaller case becomes the best case.
 func (s *minimization) trySmallerRun(ctx context.Context, r Run) (bool, error) {
 	c, faultFree := s.best.Case, len(r.Faults) == 0 && len(s.best.Case.Faults) > 0
 	lacksWorkload := c.workload() != "" && !slices.Contains(r.workloads(), c.workload())
@@ -200,20 +200,20 @@ func (s *minimization) trySmallerRun(ctx context.Context, r Run) (bool, error) {
 
 	c.Run = r
 	c.Shown, c.Tries = 0, 0
-	for c.Tries < s.best.Chances && !(faultFree && s.best.NeedsFault) {
-		res, shows, err := s.Run.Try(ctx, c)
+	for c.Tries < s.best.RunsPerCandidate && !(faultFree && s.best.NeedsFault) {
+		res, shows, err := s.Run.RunUntilConclusive(ctx, c)
 		c.Tries++
 		if shows {
 			if r.Test.Workload != s.best.Case.Test.Workload {
 				s.Note("it fails with only %s", r.Test.Workload)
 			}
-			Discard(s.best.Result)
+			RemoveRunFolder(s.best.Result)
 			c.Shown = 1
 			s.best.Case, s.best.Result = c, res
 			return true, nil
 		}
 
-		Discard(res)
+		RemoveRunFolder(res)
 		if errors.Is(err, ErrInconclusive) { // the case is too small to test anything
 			return false, nil
 		} else if err != nil {
@@ -221,7 +221,7 @@ func (s *minimization) trySmallerRun(ctx context.Context, r Run) (bool, error) {
 		}
 		if faultFree {
 			s.faultFree++
-			s.best.NeedsFault = s.best.Result.Verdict != "" && s.faultFree >= s.best.Chances
+			s.best.NeedsFault = s.best.Result.Verdict != "" && s.faultFree >= s.best.RunsPerCandidate
 		}
 	}
 	return false, nil

@@ -16,7 +16,7 @@ import (
 
 // minimizeSample minimizes a run with three workloads and three kinds of fault. It fails if fails
 // says so, which gets the kinds and the number of the run.
-func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool) (Minimum, []string) {
+func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int) bool) (MinimizedCase, []string) {
 	c := caseUnder("kill", "pause", "partition")
 	c.Failure, c.Test.Workload, c.Test.Time = "lost under kill", "set+unique+ttl", time.Minute
 	for i := range c.Faults {
@@ -40,7 +40,7 @@ func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int)
 		if _, err := Decode(c.Encode()); err != nil { // as "cartwheel regress" runs it
 			t.Error(err)
 		}
-		kinds := failure.Kinds(c.Faults)
+		kinds := failure.FaultKinds(c.Faults)
 		tried = append(tried, fmt.Sprint(c.Test.Workload, kinds))
 		return run(c, strings.Contains(c.Test.Workload, "unique") && fails(kinds, len(tried))), nil
 	}
@@ -54,7 +54,7 @@ func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int)
 
 func TestMinimizingTriesTheFailingWorkloadWithoutFaultsFirst(t *testing.T) {
 	best, tried := minimizeSample(t, Minimizer{}, func([]string, int) bool { return true })
-	if tried[0] != "unique[]" || !best.Case.Irreducible() || best.NeedsFault {
+	if tried[0] != "unique[]" || !best.Case.IsIrreducible() || best.NeedsFault {
 		t.Errorf("got %+v after %q, want unique without faults, tried first", best.Case, tried)
 	}
 }
@@ -68,7 +68,7 @@ func TestRareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 			return !strings.HasSuffix(s, "[]")
 		})
 		if len(faultFree) != want || !best.NeedsFault ||
-			every == 1 && fmt.Sprint(best.Case.Test.Workload, failure.Kinds(best.Case.Faults)) != "unique[pause]" {
+			every == 1 && fmt.Sprint(best.Case.Test.Workload, failure.FaultKinds(best.Case.Faults)) != "unique[pause]" {
 			t.Errorf("one run in %d fails: got %+v after %q", every, best.Case, tried)
 		}
 	}
@@ -83,7 +83,7 @@ func TestCoarseSearchKeepsTheFaultsOfTheName(t *testing.T) {
 
 func TestReplayEndsOnlyAtItsOwnFailure(t *testing.T) {
 	for kind, ends := range map[string]bool{"lost": true, "other": false} {
-		_, err := UntilShown(t.Context(), caseUnder("kill").Is,
+		_, err := RunUntilFailure(t.Context(), caseUnder("kill").Is,
 			func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
 				watch(runner.Progress{Violation: &harness.Anomaly{Kind: kind}})
 				if (ctx.Err() != nil) != ends {

@@ -72,7 +72,7 @@ func TestReproducingTriesLongerAndEarlierRuns(t *testing.T) {
 
 func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 	for _, row := range [][3]int{{3, 3, 3}, {1, 4, 16}, {1, 20, verifyMax}} {
-		if got := (Case{Shown: row[0], Tries: row[1]}).Runs(); got != row[2] {
+		if got := (Case{Shown: row[0], Tries: row[1]}).RequiredPasses(); got != row[2] {
 			t.Errorf("%v: got %d, want %d", row, got, row[2])
 		}
 	}
@@ -107,7 +107,7 @@ func TestKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 	} {
 		run := fakeRunner(func(c Case, _ int) string {
 			return lostIf(slices.ContainsFunc(row.causes, func(kind string) bool {
-				return kind == "" || slices.Contains(failure.Kinds(c.Faults), kind)
+				return kind == "" || slices.Contains(failure.FaultKinds(c.Faults), kind)
 			}))
 		})
 		c := caseUnder("a", "b")
@@ -190,7 +190,7 @@ func TestFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	c.Test.Nemesis, c.Faults[0] = "kill,/ci/f.sh", harness.Fault{Kind: "script", Name: "/ci/f.sh"}
 	c.Test.Where = harness.Where{Dir: "/ci", Client: "sh /ci/c.sh", Compose: []string{"/ci"}}
 	c.Earlier = []Run{c.Run}
-	text := string(c.Portable().Encode())
+	text := string(c.WithoutLocalPaths().Encode())
 	if got, err := Decode([]byte("\ufeff" + text)); err != nil || got.Test.Client != "sh ./c.sh" ||
 		got.CanFail() != nil || strings.Contains(text, "/ci") {
 		t.Errorf("got %v for %s, want a case that can fail, with relative paths", err, text)
@@ -278,7 +278,7 @@ func TestCaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
 	both := lostIn("set", "unique")
 	for _, name := range []string{"lost under kill in unique", "lost under pause in unique"} {
 		c, err := CaseOf(both, run.Test, "lost", name)
-		c = c.FoundBy(both)
+		c = c.WithChecksOf(both)
 		if err != nil || c.Failure != "lost under kill in unique" || c.Checker != "unique lasting" ||
 			!c.isShownBy(both) || c.isShownBy(lostIn("set")) {
 			t.Errorf("%s: got %+v, %v; want \"lost under kill in unique\"", name, c, err)

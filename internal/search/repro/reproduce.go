@@ -38,7 +38,7 @@ func (c Case) whyUntested(res harness.Result) string {
 		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK, c.Operations)
 	}
 
-	for _, kind := range failure.Kinds(res.Plan.Schedule) {
+	for _, kind := range failure.FaultKinds(res.Plan.Schedule) {
 		needed := slices.Contains(c.faultKinds(), kind) || res.Verdict != harness.Invalid
 		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool {
 			return failure.Kind(r.Fault) == kind && (r.Evidence.Proven() || !needed && r.Evidence.Injected > 0)
@@ -118,17 +118,17 @@ func (c Case) whyUnchecked(res harness.Result) string {
 // same symptom counts as a different failure.
 func (c Case) isShownBy(res harness.Result) bool {
 	found := len(c.matchingInstances(res)) > 0
-	return found && !slices.ContainsFunc(failure.Kinds(res.Plan.Schedule), func(kind string) bool {
-		return !slices.Contains(failure.Kinds(c.Faults), kind)
+	return found && !slices.ContainsFunc(failure.FaultKinds(res.Plan.Schedule), func(kind string) bool {
+		return !slices.Contains(failure.FaultKinds(c.Faults), kind)
 	})
 }
 
 // errShown interrupts a run that has served its purpose.
 var errShown = errors.New("the failure has shown")
 
-// UntilShown calls run, and cancels run's context as soon as run reports an anomaly for which
+// RunUntilFailure calls run, and cancels run's context as soon as run reports an anomaly for which
 // wanted returns true. run must report its progress to the function that it receives.
-func UntilShown(
+func RunUntilFailure(
 	ctx context.Context,
 	wanted func(harness.Anomaly) bool,
 	run func(context.Context, func(runner.Progress)) (harness.Result, error),
@@ -155,11 +155,12 @@ func (c Case) Is(a harness.Anomaly) bool {
 	return c.AtLeast <= 1 && failure.Symptom{Anomaly: a}.HasName(c.symptom())
 }
 
-// Discard removes the folder of a run. It ignores errors, because a leftover folder does no harm.
-func Discard(res harness.Result) { _ = os.RemoveAll(res.Dir) }
+// RemoveRunFolder removes the folder of a run. It ignores errors, because a leftover folder does no
+// harm.
+func RemoveRunFolder(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 
-// Try runs a case until a run is conclusive, and returns that run.
-func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
+// RunUntilConclusive runs a case until a run is conclusive, and returns that run.
+func (run Runner) RunUntilConclusive(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
 	for n := 1; ctx.Err() == nil; n++ {
 		res, err = run(ctx, c)
 		shows = c.isShownBy(res)
@@ -176,9 +177,9 @@ func (run Runner) Try(ctx context.Context, c Case) (res harness.Result, shows bo
 			return res, false, fmt.Errorf("%d runs in a row were %w: %s",
 				n, ErrInconclusive, cmp.Or(c.whyUntested(res), strings.Join(res.Reasons, "; ")))
 		case res.Verdict == harness.Valid && c.lacksOperations(res): // the store has become slower
-			c.Run = c.doubled()
+			c.Run = c.withDoubleLength()
 		}
-		Discard(res)
+		RemoveRunFolder(res)
 	}
 	return harness.Result{}, false, context.Cause(ctx)
 }
@@ -207,7 +208,7 @@ func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Repro
 	c.Shown, c.Tries = 0, 0
 	withoutEarlierRuns := &Reproduction{Case: c.withRun(c.Run)}
 	turns := []*Reproduction{
-		withoutEarlierRuns, withoutEarlierRuns, {Case: c.withRun(c.doubled()), how: " of twice the length"},
+		withoutEarlierRuns, withoutEarlierRuns, {Case: c.withRun(c.withDoubleLength()), how: " of twice the length"},
 	}
 	if len(c.Earlier) > 0 {
 		turns = append(turns, &Reproduction{Case: c, how: " after the earlier runs of its nodes"})
@@ -216,9 +217,9 @@ func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Repro
 	out := Reproduction{Case: c}
 	for out.Tries < tries && out.Case.Shown < want {
 		v := turns[out.Tries%len(turns)]
-		res, shows, err := run.Try(ctx, v.Case)
+		res, shows, err := run.RunUntilConclusive(ctx, v.Case)
 		if errors.Is(err, ErrInconclusive) && v != withoutEarlierRuns && len(turns) > 1 {
-			Discard(res)
+			RemoveRunFolder(res)
 			turns = slices.DeleteFunc(turns, func(o *Reproduction) bool { return o == v })
 			continue
 		}
@@ -233,7 +234,7 @@ func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Repro
 			turns, out.Result, res = []*Reproduction{v}, res, out.Result
 		}
 
-		Discard(res)
+		RemoveRunFolder(res)
 		if v.Case.Shown > 0 {
 			out.Case, out.how = v.Case, v.how
 		}

@@ -29,33 +29,33 @@ func (r Run) Equal(other Run) bool {
 		(len(r.Faults)+len(other.Faults) == 0 || reflect.DeepEqual(r.Faults, other.Faults))
 }
 
-// Irreducible reports whether the run has neither a fault nor a workload to remove.
-func (r Run) Irreducible() bool { return len(r.Faults) == 0 && len(r.workloads()) == 1 }
+// IsIrreducible reports whether the run has neither a fault nor a workload to remove.
+func (r Run) IsIrreducible() bool { return len(r.Faults) == 0 && len(r.workloads()) == 1 }
 
-// Only returns a copy of the run that keeps only the faults of the given kinds.
-func (r Run) Only(kinds []string) Run {
+// WithOnlyKinds returns a copy of the run that keeps only the faults of the given kinds.
+func (r Run) WithOnlyKinds(kinds []string) Run {
 	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
 		return !slices.Contains(kinds, failure.Kind(f))
 	})
 	return r
 }
 
-// Repeatable reports whether the run's faults can be injected a second time on the same nodes. That
-// requires that no fault changes the cluster permanently.
-func (r Run) Repeatable() bool {
+// CanRepeatFaults reports whether the run's faults can be injected a second time on the same nodes.
+// That requires that no fault changes the cluster permanently.
+func (r Run) CanRepeatFaults() bool {
 	return !slices.ContainsFunc(r.Faults, func(f harness.Fault) bool {
 		return f.Upgrade || f.Does(harness.ChangesMembers|harness.DisturbsDisk)
 	})
 }
 
-// doubled returns a run of twice the length, with its faults twice if they are repeatable.
-func (r Run) doubled() Run {
+// withDoubleLength returns a run of twice the length, with its faults twice if they are repeatable.
+func (r Run) withDoubleLength() Run {
 	again := slices.Clone(r.Faults)
 	for i := range again {
 		again[i].Start += r.Test.Time
 		again[i].Stop += r.Test.Time
 	}
-	if r.Repeatable() {
+	if r.CanRepeatFaults() {
 		r.Faults = schedule.Merge(r.Faults, again)
 	}
 	r.Test.Time *= 2
@@ -98,8 +98,8 @@ func (r Run) truncatedTo(ended harness.Result) Run {
 	return r
 }
 
-// Shrinkable returns the run as package shrink takes it. The result has a single placeholder
+// ToShrinkCase returns the run as package shrink takes it. The result has a single placeholder
 // client, so that the search does not try to remove clients.
-func (r Run) Shrinkable(p harness.Plan) shrink.Case {
+func (r Run) ToShrinkCase(p harness.Plan) shrink.Case {
 	return shrink.Case{Seed: p.Seed, Nodes: p.Nodes, Threads: p.Nodes[:1], Time: r.Test.Time, Schedule: r.Faults}
 }

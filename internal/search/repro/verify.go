@@ -31,8 +31,8 @@ func (c Case) missChance(n int) float64 {
 	return chance
 }
 
-// Runs returns how often the case must pass until its failure counts as fixed.
-func (c Case) Runs() int { return c.runsForMissChance(missMax, verifyMax) }
+// RequiredPasses returns how often the case must pass until its failure counts as fixed.
+func (c Case) RequiredPasses() int { return c.runsForMissChance(missMax, verifyMax) }
 
 // runsForMissChance returns the smallest number of runs for which missChance does not exceed
 // chance. The second argument is an upper limit for the result.
@@ -52,18 +52,18 @@ type Verdict struct {
 	Dir string // of the run that did not pass
 	// Others lists the other failures that the test's runs have shown. A run's folder is kept for a
 	// new failure, but not for a known failure.
-	Others []Other
+	Others []OtherFailure
 }
 
-// An Other is a failure that a regression test is not about.
-type Other struct {
+// An OtherFailure is a failure that a regression test is not about.
+type OtherFailure struct {
 	Name  string
 	Known bool
 	Dir   string
 }
 
-// A verification is the state of one regression test.
-type verification struct {
+// A regressionCheck is the state of one regression test.
+type regressionCheck struct {
 	Verdict
 	run    Runner
 	c      Case
@@ -81,7 +81,7 @@ type verification struct {
 // Verify runs a case until its failure occurs, at most runs times. The verdict is only about the
 // case's own failure. Other failures are listed in Verdict.Others.
 func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known) (Verdict, error) {
-	v := verification{run: run, c: c, triage: failure.Triage{Known: known}}
+	v := regressionCheck{run: run, c: c, triage: failure.Triage{Known: known}}
 	for n := 1; n <= runs; n++ {
 		decided, err := v.runOnce(ctx, n)
 		if err != nil {
@@ -109,14 +109,14 @@ func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Kn
 	return v.conclude(harness.Valid, why), nil
 }
 
-func (v *verification) conclude(verdict harness.Verdict, why string) Verdict {
+func (v *regressionCheck) conclude(verdict harness.Verdict, why string) Verdict {
 	v.Verdict.Verdict, v.Why = verdict, why
 	return v.Verdict
 }
 
 // runOnce makes the n-th run, and reports whether that decides the test.
-func (v *verification) runOnce(ctx context.Context, n int) (decided bool, err error) {
-	res, shows, err := v.run.Try(ctx, v.c)
+func (v *regressionCheck) runOnce(ctx context.Context, n int) (decided bool, err error) {
+	res, shows, err := v.run.RunUntilConclusive(ctx, v.c)
 	own, rival := v.c.attributeAnomalies(res, v.triage.Known)
 	keep := v.recordOtherFailures(res, own || rival != "")
 	switch {
@@ -132,14 +132,14 @@ func (v *verification) runOnce(ctx context.Context, n int) (decided bool, err er
 		v.hits++
 		return v.compareWithControl(ctx, n)
 	case !keep:
-		Discard(res)
+		RemoveRunFolder(res)
 	}
 	return false, nil
 }
 
 // recordOtherFailures adds the other failures of a run, and reports whether one is new.
-func (v *verification) recordOtherFailures(res harness.Result, shows bool) (isNew bool) {
-	failures := v.triage.Sort(failure.Instances(res, v.c.earlierKinds()))
+func (v *regressionCheck) recordOtherFailures(res harness.Result, shows bool) (isNew bool) {
+	failures := v.triage.Classify(failure.InstancesInRun(res, v.c.earlierKinds()))
 	newCrash := func(f failure.Failure) bool { return !f.Known && f.Checker == crash.Name }
 	if i := slices.IndexFunc(failures, newCrash); i >= 0 && v.c.Checker == crash.Name {
 		v.otherCrash = failures[i].Name
@@ -147,11 +147,11 @@ func (v *verification) recordOtherFailures(res harness.Result, shows bool) (isNe
 	}
 
 	for _, f := range failures {
-		noted := slices.ContainsFunc(v.Others, func(o Other) bool { return o.Name == f.Name })
+		noted := slices.ContainsFunc(v.Others, func(o OtherFailure) bool { return o.Name == f.Name })
 		if noted || shows && f.HasName(v.c.symptom()) {
 			continue
 		}
-		other := Other{Name: f.Name, Known: f.Known}
+		other := OtherFailure{Name: f.Name, Known: f.Known}
 		if !f.Known {
 			other.Dir = res.Dir
 			isNew = true
@@ -195,42 +195,42 @@ func (c Case) isListedAs(name string, known failure.Known) bool {
 // compareWithControl is called when the n-th run has an anomaly that could be either the case's
 // failure or the known failure v.rival. compareWithControl makes control runs with fewer faults to
 // distinguish the two failures, and reports whether the control runs decide the test.
-func (v *verification) compareWithControl(ctx context.Context, n int) (decided bool, err error) {
+func (v *regressionCheck) compareWithControl(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
 	control.Claims = nil // some claims are checked only under faults that the control run lacks
 
 	if len(failure.Parse(v.knownMatch).Kinds) > 0 { // the rival cannot occur without its faults
-		control.Run = v.c.Only(v.c.faultKinds())
-		res, shows, err := v.run.Try(ctx, control)
+		control.Run = v.c.WithOnlyKinds(v.c.faultKinds())
+		res, shows, err := v.run.RunUntilConclusive(ctx, control)
 		if own, _ := control.attributeAnomalies(res, v.triage.Known); shows && own {
 			v.Dir = res.Dir
 			v.conclude(harness.Invalid, "it failed without the faults of the known "+v.knownMatch)
 			return true, nil
 		}
-		Discard(res)
+		RemoveRunFolder(res)
 		return false, err
 	}
-	control.Run = v.c.Only(nil)
+	control.Run = v.c.WithOnlyKinds(nil)
 	for ; v.controls < n; v.controls++ {
-		res, shows, err := v.run.Try(ctx, control)
-		Discard(res)
+		res, shows, err := v.run.RunUntilConclusive(ctx, control)
+		RemoveRunFolder(res)
 		if shows || err != nil {
 			v.conclude(harness.Unknown,
 				"it cannot be told from the known "+v.knownMatch+", which a control run has shown")
 			return true, err
 		}
 	}
-	if ByChance(v.hits, n, 0, n) > missMax {
+	if FisherPValue(v.hits, n, 0, n) > missMax {
 		return false, nil
 	}
 	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults", v.hits, n))
 	return true, nil
 }
 
-// ByChance returns the probability that the first of two groups of runs gets this many of the
+// FisherPValue returns the probability that the first of two groups of runs gets this many of the
 // failures, or more, although both groups fail equally often (Fisher's exact test, one-sided).
-func ByChance(failed, runs, otherFailed, otherRuns int) float64 {
+func FisherPValue(failed, runs, otherFailed, otherRuns int) float64 {
 	all, ways := failed+otherFailed, new(big.Int)
 	for n := failed; n <= min(all, runs); n++ {
 		ways.Add(ways, new(big.Int).Mul(binomial(runs, n), binomial(otherRuns, all-n)))

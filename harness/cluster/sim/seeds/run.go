@@ -123,7 +123,7 @@ func Run(ctx context.Context, o Options) (Summary, error) {
 
 	p := &workerPool{opts: o, idle: make(chan *worker, o.Workers)}
 	sum, begin := Summary{Ends: map[End]int{}}, time.Now()
-	err := campaign.Workers(o.Workers, p.run)(ctx, o.tasks, func(out Outcome) bool {
+	err := campaign.FixedPool(o.Workers, p.run)(ctx, o.tasks, func(out Outcome) bool {
 		sum.Seeds++
 		sum.Ends[out.End]++
 		if out.Again != nil || out.Differs {
