@@ -142,8 +142,8 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 		Pace: harness.TimeLimits{Settle: r.Settle}, Crashes: r.Crashes,
 	}, engine.Env{
 		Store: thirdparty.Store{
-			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.Driver(able, open),
-			Own: own,
+			Name: cmp.Or(r.Name, "the store"), Protocol: thirdparty.NewDriverProtocol(able, open),
+			CustomWorkload: own,
 		},
 		ExternalCluster: r.Cluster, ResultsDir: cmp.Or(r.Results, "results"),
 	})
@@ -262,7 +262,7 @@ func (r Run) extend(run *engine.Run) {
 		o.Workload.Name += custom.InGo
 	}
 	if r.Checker != nil && r.Generator == nil {
-		o.Workload.Checkers = append(o.Workload.Checkers, custom.Checker(r.Checker, ""))
+		o.Workload.Checkers = append(o.Workload.Checkers, custom.WrapChecker(r.Checker, ""))
 	}
 	switch _, alone := o.Nemesis.(nemesis.None); {
 	case len(r.Faults) == 0:

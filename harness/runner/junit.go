@@ -55,7 +55,7 @@ func JUnit(w io.Writer, res harness.Result) error {
 
 	var lines []string
 	for _, r := range slices.Concat(res.Reasons, []string{"repeat: " + res.Plan.Repeat}) {
-		lines = append(lines, plaintext.Indent(r, "  | "))
+		lines = append(lines, plaintext.EscapeAndIndent(r, "  | "))
 	}
 
 	add("verdict", res.Verdict, headline, lines)

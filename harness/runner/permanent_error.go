@@ -39,12 +39,12 @@ func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Dura
 	}
 
 	text := r.errorOfAllNodes(ctx)
-	if p.probed = r.now(); storeerror.Permanent(p.text, text) == "" {
+	if p.probed = r.now(); storeerror.CommonPermanentError(p.text, text) == "" {
 		p.text, p.since = text, p.probed
 	}
 
 	limit := unknownAfter
-	if storeerror.Missing(text) {
+	if storeerror.IsMissingSchema(text) {
 		limit = missingAfter
 	}
 	if text == "" || p.probed < p.since+limit+r.opts.Workload.Terms.Pace.Notice {
@@ -66,9 +66,9 @@ func (r *runState) errorOfAllNodes(ctx context.Context) string {
 		if err == nil {
 			return ""
 		}
-		if texts = append(texts, err.Error()); storeerror.Permanent(texts...) == "" {
+		if texts = append(texts, err.Error()); storeerror.CommonPermanentError(texts...) == "" {
 			return ""
 		}
 	}
-	return storeerror.Permanent(texts...)
+	return storeerror.CommonPermanentError(texts...)
 }

@@ -50,7 +50,7 @@ func refusedWriteReasons(res harness.Result, h *batch.History) (reasons []string
 			continue
 		}
 		reason := fmt.Sprintf("the store refused or failed %d of %d writes%s, most often with %q",
-			o.failed, o.all, story.With(" of the workload ", name), plaintext.Clip(o.commonest, 160))
+			o.failed, o.all, story.With(" of the workload ", name), plaintext.Truncate(o.commonest, 160))
 		if size := res.Plan.Terms.Traffic.ValueBytes; size > 0 {
 			reason += fmt.Sprintf("; if values of %d bytes are too large for the store, lower "+
 				"--value-size, or value-limit in the target file", size)

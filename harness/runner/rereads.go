@@ -73,7 +73,7 @@ func (x *rereadState) noteWrite(op harness.Op) {
 	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
 		return
 	}
-	_, row := field.Split(op.Key)
+	_, row := field.SplitKey(op.Key)
 	if crc32.ChecksumIEEE([]byte(row))%2 != 0 {
 		return
 	}

@@ -74,7 +74,7 @@ func (s *Screen) Draw(lines []string) {
 	}
 	width := s.Width()
 	for _, l := range lines {
-		b.WriteString(plaintext.Clip(l, width-1) + "\n") // a wrapped line would take two rows
+		b.WriteString(plaintext.Truncate(l, width-1) + "\n") // a wrapped line would take two rows
 	}
 	s.lines = lines
 	_, _ = io.WriteString(s.W, b.String())

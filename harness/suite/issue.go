@@ -39,16 +39,16 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	secrets := storedSecrets(p)
 	issue := report.Issue{
 		Result: res, History: h.Excerpt(res.Findings...), Program: program, Mask: secrets.Mask,
-		MaskError: func(text string) string { return secret.Hide("", text) },
+		MaskError: func(text string) string { return secret.RedactSetting("", text) },
 	}
 	for name, value := range p.Terms.Settings {
-		p.Terms.Settings[name] = secret.Hide(name, value)
+		p.Terms.Settings[name] = secret.RedactSetting(name, value)
 	}
 	t, err := engine.Load(dir)
 	switch {
 	case p.Repeat == "":
 	case err != nil: // a run of an earlier release, or one that was shrunk in simulation
-		issue.Command = secret.HideScript(p.Repeat)
+		issue.Command = secret.RedactScript(p.Repeat)
 		issue.Needs = []string{"the folders and files that the command names"}
 	default:
 		// The seed alone does not reproduce the faults of a run that was shrunk or used a schedule
@@ -73,7 +73,7 @@ func storedSecrets(p harness.Plan) secret.Set {
 	_ = set.Load(os.LookupEnv, p.Repeat) // unset variables leave nothing to mask
 	for name, value := range p.Terms.Settings {
 		if !strings.Contains(value, "***") { // it is not masked already
-			set.Setting(name, value)
+			set.ExtractFromSetting(name, value)
 		}
 	}
 	for _, line := range []string{w.Client, w.Ready, w.Quiescent, p.Workload} {
@@ -101,7 +101,7 @@ func (j job) reproductionRequirements() (all []string) {
 	if j.hasExternalNodes() {
 		all = append(all, "running nodes: "+cmp.Or(j.NodesAt, j.SSH, strings.Join(j.Attach, ", ")))
 	}
-	if strings.Contains(j.commandLine(), secret.Prefix) {
+	if strings.Contains(j.commandLine(), secret.EnvPrefix) {
 		all = append(all, "values for the variables in the command")
 	}
 	return slices.DeleteFunc(append(all, j.Client), func(s string) bool { return s == "" })

@@ -117,29 +117,29 @@ func (j job) resolveTarget() (s target.Store, err error) {
 func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, error) {
 	if s.Copies > 0 {
 		return reference.Store{
-			Name: s.Name, Nodes: s.Nodes, Least: s.Least, Replicas: s.Copies, Target: s.Target,
+			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,
 		}, nil
 	}
 	if len(j.referenceOnly) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",
-			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name, thirdparty.Only(s.Settings))
+			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name, thirdparty.KnownSettingsHint(s.Settings))
 	}
 
 	return thirdparty.Store{
-		Name:       s.Name,
-		Nodes:      s.Nodes,
-		Least:      s.Least,
-		Model:      s.Promise,
-		Protocol:   s.Protocol,
-		Settings:   s.Settings,
-		AnySetting: j.Client != "",
-		Secrets:    secrets,
-		Pace:       s.Pace,
-		Claims:     s.Claims,
-		Crashes:    s.Crashes,
-		Dir:        j.Dir,
-		Layout:     s.Layout,
-		Custom:     func(r target.Run) harness.Target { return j.withRunnableCommands(s, r.Shell).Target(r) },
+		Name:          s.Name,
+		Nodes:         s.Nodes,
+		NodesMin:      s.Least,
+		Model:         s.Promise,
+		Protocol:      s.Protocol,
+		Settings:      s.Settings,
+		AnySetting:    j.Client != "",
+		Secrets:       secrets,
+		Pace:          s.Pace,
+		Claims:        s.Claims,
+		Crashes:       s.Crashes,
+		Dir:           j.Dir,
+		Layout:        s.Layout,
+		CustomConnect: func(r target.Run) harness.Target { return j.withRunnableCommands(s, r.Shell).Target(r) },
 	}, nil
 }
 

@@ -91,7 +91,7 @@ func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 
 	j = j.withSecretValues(secrets)
 	if len(j.Settings) > 0 {
-		j.Settings = strings.Split(secrets.Reveal(strings.Join(j.Settings, ",")), ",")
+		j.Settings = strings.Split(secrets.ExpandReferences(strings.Join(j.Settings, ",")), ",")
 	}
 
 	o := Order{Knobs: j.toConfig(), Files: []string{j.Schedule}}

@@ -33,10 +33,10 @@ func Experiments() []string {
 }
 
 // Workloads lists the names that Config.Workload may have with the reference store.
-func Workloads() []string { return reference.Names(true) }
+func Workloads() []string { return reference.PassingWorkloadNames(true) }
 
 // Sound lists the workloads that a correct store passes.
-func Sound() []string { return reference.Names(false) }
+func Sound() []string { return reference.PassingWorkloadNames(false) }
 
 // Workload looks up a workload of the reference store by name, or a combination that runs
 // concurrently: "cart+register". A name may end with request options: "cart.r1.w3.strict".
@@ -62,15 +62,15 @@ func Nodes(n int) []harness.NodeID { return engine.NodeNames(n) }
 
 // Swarm chooses Config.Nemesis for one seed of a randomized search (swarm testing): a few kinds, and
 // a few faults of each.
-func Swarm(seed uint64, workload string) string { return reference.Swarm(seed, workload) }
+func Swarm(seed uint64, workload string) string { return reference.RandomNemeses(seed, workload) }
 
 // Crowd chooses Config.Workload for one seed of a randomized search: one workload, or several at
 // once.
-func Crowd(seed uint64) string { return reference.Crowd(seed) }
+func Crowd(seed uint64) string { return reference.RandomWorkload(seed) }
 
 // Fitting returns the nemeses of a list that are possible with the given number of nodes, or
 // "none".
-func Fitting(list string, nodes int) string { return reference.Fitting(list, nodes) }
+func Fitting(list string, nodes int) string { return reference.NemesesForClusterSize(list, nodes) }
 
 // Mutate returns the seed of a run that differs in its workloads, faults, settings or timing alone.
-func Mutate(seed uint64, r *rand.Rand) uint64 { return reference.Mutate(seed, r) }
+func Mutate(seed uint64, r *rand.Rand) uint64 { return reference.MutateSeed(seed, r) }

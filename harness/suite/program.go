@@ -39,7 +39,7 @@ func (j *job) installWorkloadProgram(
 	}
 
 	own := p.Workload(ctx)
-	store.Own, j.Name = &own, cmp.Or(j.Name, own.Name)
+	store.CustomWorkload, j.Name = &own, cmp.Or(j.Name, own.Name)
 	env.Store = store
 	return func(run *engine.Run) {
 		p.Stderr = run.Session.Stderr
@@ -48,7 +48,7 @@ func (j *job) installWorkloadProgram(
 			if planned(plan, dir); dir == "" {
 				return
 			}
-			if err := custom.Sign(dir, plan); err != nil {
+			if err := custom.SignPlan(dir, plan); err != nil {
 				run.Notef("to check this run again you will have to pass --workload: %v", err)
 			}
 		}
@@ -62,8 +62,8 @@ func queryWorkloadProgram(
 	if err != nil {
 		return nil, engine.Invalidf("%w", err)
 	}
-	p, err := custom.Ask(ctx, command, dir, secrets, model)
-	if err != nil && !errors.As(err, new(custom.Failure)) {
+	p, err := custom.QueryProgram(ctx, command, dir, secrets, model)
+	if err != nil && !errors.As(err, new(custom.GreetingError)) {
 		err = engine.Invalidf("%w", err)
 	}
 	return p, err
@@ -82,13 +82,13 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	case strings.HasSuffix(p.Workload, custom.InGo):
 		return w, engine.Invalidf("the checker of this run is part of a Go test; " +
 			"to use another one, name it with --workload")
-	case !custom.Signed(path, p):
+	case !custom.IsPlanSigned(path, p):
 		return w, engine.Invalidf("the run's workload is a program, and you did not start this "+
 			"run on this machine. To execute the program, read it first and then pass "+
 			"--workload %s", Quoted(p.Workload))
 	default:
 		command, dir = p.Workload, p.Terms.Where.Dir
-		if err := custom.Find(command, dir); err != nil {
+		if err := custom.CheckExecutable(command, dir); err != nil {
 			return w, engine.Invalidf("%w, or name it with --workload", err)
 		}
 	}

@@ -47,7 +47,7 @@ func (j job) withSecretValues(set secret.Set) job {
 	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent, &j.Workload} {
 		*line = rewriteCommandLine(*line, func(words []string) []string {
 			for i, word := range words {
-				words[i] = set.Reveal(word)
+				words[i] = set.ExpandReferences(word)
 			}
 			return words
 		})
@@ -72,10 +72,10 @@ func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, 
 			previous, _, _ := strings.Cut(settings[i-1], "=")
 			return j, engine.Invalidf("the setting after %q: write NAME=VALUE. Commas separate "+
 				"settings, so put a value that has one into a variable, and write "+
-				"--set 'NAME=${%sNAME}'", previous, secret.Prefix)
+				"--set 'NAME=${%sNAME}'", previous, secret.EnvPrefix)
 		}
 		if ok && !isChoice(known, name) {
-			settings[i] = name + "=" + set.Setting(name, value)
+			settings[i] = name + "=" + set.ExtractFromSetting(name, value)
 		}
 		afterSecret = settings[i] != setting
 	}
@@ -93,7 +93,7 @@ func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, 
 // includeSecrets adds the secrets of a store's target file to the set.
 func includeSecrets(set secret.Set, store target.Store) error {
 	values, err := store.Secrets()
-	if set.Include(values...); err != nil {
+	if set.AddForMasking(values...); err != nil {
 		return engine.Invalidf("%s: %w", store.Name, err)
 	}
 	return set.Load(os.LookupEnv, slices.Collect(maps.Values(target.Defaults(store.Settings)))...)
@@ -110,10 +110,10 @@ func isChoice(known []target.Setting, name string) bool {
 func settingsWithoutSecrets(known []target.Setting) []target.Setting {
 	all := slices.Clone(known)
 	for i, s := range all {
-		all[i].Values = secret.HideValues(s.Name, s.Values)
+		all[i].Values = secret.RedactValues(s.Name, s.Values)
 		if !isChoice(known, s.Name) {
-			all[i].Attached = secret.Hide(s.Name, s.Attached)
-			all[i].OwnImage = secret.Hide(s.Name, s.OwnImage)
+			all[i].Attached = secret.RedactSetting(s.Name, s.Attached)
+			all[i].OwnImage = secret.RedactSetting(s.Name, s.OwnImage)
 		}
 	}
 	return all
@@ -125,7 +125,7 @@ func (p preparedJob) storedSettings(real map[string]string) map[string]string {
 	stored := target.Defaults(settingsWithoutSecrets(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
 		if stored[name] != real[name] && !isChoice(p.store.Settings, name) {
-			p.Env.Secrets.Setting(name, real[name])
+			p.Env.Secrets.ExtractFromSetting(name, real[name])
 		}
 	}
 	for _, setting := range p.Test.Settings {

@@ -31,7 +31,7 @@ func (j job) storeLocation() harness.Where {
 	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
 		slices.ContainsFunc(j.Settings, func(setting string) bool {
 			name, path, _ := strings.Cut(setting, "=")
-			return login.IsFile(name) && !filepath.IsAbs(path)
+			return login.IsFileSetting(name) && !filepath.IsAbs(path)
 		})
 
 	if engine.ScriptNemesis(j.Nemesis, "") != nil {
@@ -125,7 +125,7 @@ func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 		t.Cluster = p.World
 	}
 	if !p.ThirdParty() {
-		t.Settings, err = reference.SettingsOf(p)
+		t.Settings, err = reference.SettingsFromPlan(p)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
@@ -164,7 +164,7 @@ func (j job) needsFileOf(dir string) bool {
 	}
 
 	for _, setting := range j.Settings {
-		if name, path, _ := strings.Cut(setting, "="); login.IsFile(name) {
+		if name, path, _ := strings.Cut(setting, "="); login.IsFileSetting(name) {
 			names = append(names, path)
 		}
 	}
@@ -220,7 +220,7 @@ func (j job) checkFilesExist() error {
 		errs = append(errs, err, bridge.Options{Command: words, Dir: j.Dir}.Check())
 	}
 	if j.hasWorkloadProgram() {
-		errs = append(errs, custom.Find(j.Workload, j.Dir))
+		errs = append(errs, custom.CheckExecutable(j.Workload, j.Dir))
 	}
 
 	if err := errors.Join(errs...); err != nil {

@@ -131,7 +131,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		}
 	}
 
-	advice := thirdparty.Advice(p.store.Protocol, p.Options.Workload.Terms, p.Layout)
+	advice := thirdparty.ClientAdvice(p.store.Protocol, p.Options.Workload.Terms, p.Layout)
 	if advice != "" && !j.usesReferenceStore() && o.Traits[j.Workload].Mixable {
 		p.Notef("%s", advice)
 	}

@@ -111,7 +111,7 @@ func interpolate(text, field string, all *fieldProblems) string {
 		switch {
 		case name == "":
 			return "${"
-		case operator == "" && (!set || strings.HasPrefix(name, secret.Prefix)): // see [resolveSecrets]
+		case operator == "" && (!set || strings.HasPrefix(name, secret.EnvPrefix)): // see [resolveSecrets]
 			return match
 		case operator == "-" && !set, operator == "+" && set:
 			return interpolate(argument, field, all)

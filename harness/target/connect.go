@@ -33,11 +33,13 @@ type (
 const AnyValue = thirdparty.AnyValue
 
 // Defaults returns the default value of each setting, which is its first.
-func Defaults(all []Setting) map[string]string { return thirdparty.Defaults(all) }
+func Defaults(all []Setting) map[string]string { return thirdparty.DefaultSettings(all) }
 
 // Program returns the protocol for a client program, see package bridge. The program starts in
 // dir, or in the harness's working directory if dir is empty.
-func Program(command []string, dir string) Protocol { return thirdparty.Program(command, dir) }
+func Program(command []string, dir string) Protocol {
+	return thirdparty.NewProgramProtocol(command, dir)
+}
 
 // Target returns the target that connects to the store's nodes in one run.
 func (s Store) Target(r Run) harness.Target {
@@ -65,5 +67,5 @@ func protocolNames() []string { return slices.Sorted(maps.Keys(builtinProtocols(
 
 // Clients returns a protocol for clients that the calling program implements in Go.
 func Clients(able harness.Abilities, open func(ctx context.Context, h Hello) (harness.Client, error)) Protocol {
-	return thirdparty.Driver(able, open)
+	return thirdparty.NewDriverProtocol(able, open)
 }

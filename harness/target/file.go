@@ -114,7 +114,7 @@ func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 	var secrets fileSecrets
 	fail := func(err error) (Store, error) {
 		set := secret.Set{}
-		set.Include(secrets.values...)
+		set.AddForMasking(secrets.values...)
 		return Store{}, fmt.Errorf("%w: %s: %w", ErrFile, name, secret.Error(err, set.Mask))
 	}
 
@@ -143,7 +143,7 @@ func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 	}
 
 	for i := 0; i < len(f.Prepare) && dir != "."; i++ { // these commands are only printed
-		f.Prepare[i] = secret.HideScript(f.Prepare[i])
+		f.Prepare[i] = secret.RedactScript(f.Prepare[i])
 	}
 
 	s, err := f.toStore(dir, version)

@@ -49,7 +49,7 @@ func (s *securableProtocol) withRewritingSettings(settings ...string) *securable
 	return s
 }
 
-var _ thirdparty.Securable = (*securableProtocol)(nil)
+var _ thirdparty.LoginProtocol = (*securableProtocol)(nil)
 
 func (s *securableProtocol) LoginSettings() []string { return s.settings }
 
@@ -91,7 +91,7 @@ func (s *securableProtocol) login(h Hello) (login.Login, error) {
 // leaderAwareProtocol is a protocol whose clients can tell whether their node is the leader.
 type leaderAwareProtocol struct{ *securableProtocol }
 
-func (l leaderAwareProtocol) Leads(ctx context.Context, h Hello) (leads bool, err error) {
+func (l leaderAwareProtocol) IsLeader(ctx context.Context, h Hello) (leads bool, err error) {
 	c, err := l.Open(ctx, h)
 	if err != nil {
 		return false, err

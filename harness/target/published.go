@@ -37,7 +37,7 @@ func (s Store) Reproduce(name string, p Publication) string {
 	case p.Fixed != "": // the name may have a version with the fix
 		name = bare
 	}
-	return s.Trial(name, secret.HideScript(p.Test))
+	return s.Trial(name, secret.RedactScript(p.Test))
 }
 
 // checkFindings checks the publications that are findings.

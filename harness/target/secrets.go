@@ -38,9 +38,9 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 			return
 		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
 		case slices.Contains([]string{"environment", "build", "files", "settings", "attached"}, field):
-			found.Setting(name, n.Text)
+			found.ExtractFromSetting(name, n.Text)
 		case n.Kind == yamlfile.Scalar:
-			found.Script(name, n.Text)
+			found.ExtractFromScript(name, n.Text)
 		case field != "once" && field != "prepare" || name != field: // those list whole commands
 			found.Command(name, words)
 			texts = append(texts, words...)
@@ -69,7 +69,7 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 	}
 
 	unsetErr := referred.Load(os.LookupEnv, texts...)
-	found.Include(slices.Collect(maps.Values(referred))...)
+	found.AddForMasking(slices.Collect(maps.Values(referred))...)
 	return fileSecrets{slices.Collect(maps.Values(found)), unsetErr}
 }
 
@@ -87,7 +87,7 @@ func listItems(list *yamlfile.Node) (texts []string) {
 func resolveSecrets(text string) string {
 	set := secret.Set{}
 	_ = set.Load(os.LookupEnv, text) // [Store.Secrets] reports those that are not set
-	return set.Reveal(text)
+	return set.ExpandReferences(text)
 }
 
 // resolveCertificatePaths makes the default paths of certificates and keys relative to a target
@@ -99,7 +99,7 @@ func resolveCertificatePaths(settings []Setting, dir string) {
 		}
 	}
 	for i := range settings {
-		if s := &settings[i]; login.IsFile(s.Name) {
+		if s := &settings[i]; login.IsFileSetting(s.Name) {
 			s.Values = slices.Clone(s.Values)
 			locate(&s.Values[0])
 			locate(&s.Attached)

@@ -51,11 +51,11 @@ func newNodeContext(n harness.NodeID, members map[harness.NodeID]string, setting
 }
 
 // Zone returns the node's zone, or "".
-func (p nodeContext) Zone() string { return thirdparty.ZonesIn(p.Settings).Of(p.Node) }
+func (p nodeContext) Zone() string { return thirdparty.ZonesFromSettings(p.Settings).Of(p.Node) }
 
 // Zones returns the number of zones.
 func (p nodeContext) Zones() int {
-	return len(slices.Compact(slices.Sorted(slices.Values(thirdparty.ZonesIn(p.Settings)))))
+	return len(slices.Compact(slices.Sorted(slices.Values(thirdparty.ZonesFromSettings(p.Settings)))))
 }
 
 // joiningContext returns the template values of a node that joins or leaves a running cluster.
@@ -114,7 +114,7 @@ func (p nodeContext) repeatForNodes(except harness.NodeID, text string, separato
 	var all []string
 	for i, n := range sortedNodes(p.members) {
 		if n != except {
-			zone := cmp.Or(thirdparty.ZonesIn(p.Settings).Of(n), "ZONE")
+			zone := cmp.Or(thirdparty.ZonesFromSettings(p.Settings).Of(n), "ZONE")
 			all = append(all, strings.NewReplacer("NODE", string(n), "NUMBER", strconv.Itoa(p.nodeNumber(n, i)),
 				"ADDRESS", hostOfAddress(p.members[n]), "ZONE", zone).Replace(text))
 		}

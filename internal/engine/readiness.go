@@ -59,7 +59,7 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 	}
 
 	switch {
-	case len(w.setupCommands) == 0 || !storeerror.Missing(e.Error()):
+	case len(w.setupCommands) == 0 || !storeerror.IsMissingSchema(e.Error()):
 		w.schemaMissingSince = time.Time{}
 	case w.schemaMissingSince.IsZero():
 		w.schemaMissingSince = now

@@ -151,7 +151,7 @@ func WriteHuntSummary(w io.Writer, r hunt.Result) error {
 // markdownList returns the texts that are not empty as a Markdown list.
 func markdownList(texts []string) (list string) {
 	for _, text := range texts {
-		list += prefixLines("- ", plaintext.Markdown(strings.ReplaceAll(text, "\n", " ")))
+		list += prefixLines("- ", plaintext.EscapeMarkdown(strings.ReplaceAll(text, "\n", " ")))
 	}
 	return list
 }
@@ -160,7 +160,7 @@ func markdownList(texts []string) (list string) {
 // plain text. Both end with a newline.
 func writeSummarySection(w io.Writer, title, verdict, body, details string) error {
 	var b bytes.Buffer
-	fmt.Fprintf(&b, "### %s: %s\n\n%s", plaintext.Markdown(title), verdict, body)
+	fmt.Fprintf(&b, "### %s: %s\n\n%s", plaintext.EscapeMarkdown(title), verdict, body)
 	fence := fenceFor(details, "```")
 	fmt.Fprintf(&b, "\n<details><summary>details</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
 		fence, plaintext.Lines(details), fence)

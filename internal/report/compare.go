@@ -30,7 +30,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
 		if value != "" && value != "0" && value != "0s" {
-			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Clip(value, figureMax))})
+			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Truncate(value, figureMax))})
 		}
 	}
 	p := res.Plan
@@ -184,7 +184,7 @@ func WriteRunComparison(w io.Writer, a, b harness.Result) error {
 			mark = "≠"
 		}
 		_, _ = fmt.Fprintf(t, "%s %s\t%s\t%s\n",
-			mark, c.Name, cmp.Or(plaintext.Clip(c.A, 60), "–"), cmp.Or(plaintext.Clip(c.B, 60), "–"))
+			mark, c.Name, cmp.Or(plaintext.Truncate(c.A, 60), "–"), cmp.Or(plaintext.Truncate(c.B, 60), "–"))
 	}
 
 	if err := t.Flush(); err != nil {

@@ -30,7 +30,7 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 		_, _ = fmt.Fprintf(t, "%s\t%s\t%s\n",
 			name, plaintext.Line(format(a)), plaintext.Line(format(b))) // Flush reports errors
 	}
-	row("", func(s Side) string { return plaintext.Clip(s.Name, 60) })
+	row("", func(s Side) string { return plaintext.Truncate(s.Name, 60) })
 	if a.version() != "" || b.version() != "" {
 		row("version", func(s Side) string { return cmp.Or(s.version(), "–") })
 	}

@@ -185,7 +185,7 @@ func copyLabel(c call) string {
 	case sortedElements(c) != nil:
 		return formatCount(len(sortedElements(c)), "element", "elements")
 	}
-	return plaintext.Clip(text, copyRunes)
+	return plaintext.Truncate(text, copyRunes)
 }
 
 func (p *copiesPicture) columnX(i int) float64 { return copyGutter + copyColumn*float64(i) }
@@ -233,7 +233,7 @@ func (p *copiesPicture) drawFaults(windows []faultWindow) {
 func (p *copiesPicture) drawRows() {
 	p.d.text(copyGutter-12, p.rowY(-1), `class="small soft end"`, "writes")
 	for i, n := range p.nodes {
-		name := plaintext.Clip(string(n), copyRunes-1)
+		name := plaintext.Truncate(string(n), copyRunes-1)
 		class := `class="lane end"`
 		if slices.Contains(p.owners, n) {
 			class = `class="lane end bold"`
@@ -303,7 +303,7 @@ func (p *copiesPicture) drawWrites(x float64, writes []call) {
 	}
 
 	p.d.openGroup(class, callTooltip(w), "")
-	p.d.text(x, p.rowY(-1), `class="small mid"`, plaintext.Clip(label, copyRunes+2))
+	p.d.text(x, p.rowY(-1), `class="small mid"`, plaintext.Truncate(label, copyRunes+2))
 	p.d.closeGroup(false)
 	if len(writes) > 1 {
 		p.d.text(x, p.rowY(-1)+13, `class="small soft mid"`, fmt.Sprintf("and %d more", len(writes)-1))

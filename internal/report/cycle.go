@@ -41,7 +41,7 @@ func newTxnBox(d harness.Dependency, in int, x float64) txnBox {
 		if i == d.From {
 			b.out = len(b.rows)
 		}
-		b.rows = append(b.rows, plaintext.Clip(step, cycleTextMax))
+		b.rows = append(b.rows, plaintext.Truncate(step, cycleTextMax))
 	}
 
 	for _, row := range b.rows {
@@ -93,7 +93,7 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 		class := map[string]string{"ww": "ww", "wr": "wr", "rw": "rw"}[dep.Kind]
 		d.openGroup("dependency "+class, dep.Kind+" "+dep.Key, "")
 		d.path(path, `marker-end="url(#arrow)"`)
-		d.text((x1+x2)/2, labelY, `class="mid bold halo"`, dep.Kind+" "+plaintext.Clip(dep.Key, 8))
+		d.text((x1+x2)/2, labelY, `class="mid bold halo"`, dep.Kind+" "+plaintext.Truncate(dep.Key, 8))
 		d.closeGroup(false)
 	}
 	return d.finish(x-cycleGap+cycleMargin, bottom+26, "cycle", "the cycle of dependencies")

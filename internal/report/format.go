@@ -154,7 +154,7 @@ const targetMax = 160
 func faultTarget(f harness.Fault) string {
 	whom := faultNodes(f)
 	if f.Point != nil {
-		whom += " " + plaintext.Clip(f.Point.String(), targetMax)
+		whom += " " + plaintext.Truncate(f.Point.String(), targetMax)
 	}
 	if f.Role == nil {
 		return whom
@@ -163,13 +163,13 @@ func faultTarget(f harness.Fault) string {
 	if f.Role.Key != "" {
 		role += " of " + f.Role.Key
 	}
-	return plaintext.Clip(strings.TrimSuffix(role+": "+whom, ": "), targetMax)
+	return plaintext.Truncate(strings.TrimSuffix(role+": "+whom, ": "), targetMax)
 }
 
 func faultNodes(f harness.Fault) string {
 	if len(f.Links) > 0 {
 		if split := formatPartitionSides(f.Links); split != "" {
-			return plaintext.Clip(split, targetMax)
+			return plaintext.Truncate(split, targetMax)
 		}
 	}
 
@@ -185,7 +185,7 @@ func faultNodes(f harness.Fault) string {
 	if f.Spare != "" {
 		whom = strings.TrimSpace(whom + " +" + string(f.Spare))
 	}
-	return plaintext.Clip(whom, targetMax)
+	return plaintext.Truncate(whom, targetMax)
 }
 
 // formatPartitionSides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4

@@ -329,7 +329,7 @@ func (g *causalGraph) drawCopies(x float64) (bottom float64) {
 
 		for i, b := range s.sibs {
 			g.d.text(x+10, y+34+17*float64(i),
-				`class="small"`, plaintext.Clip(versionText(b.Tombstone, b.Value), 30))
+				`class="small"`, plaintext.Truncate(versionText(b.Tombstone, b.Value), 30))
 		}
 		y += h + 12
 	}
@@ -339,7 +339,7 @@ func (g *causalGraph) drawCopies(x float64) (bottom float64) {
 		g.d.rect(x, y, 210, 40, 5, `class="copies lost"`)
 		g.d.text(x+10, y+17, `class="small bold"`, "missing")
 		g.d.text(x+10, y+33,
-			`class="small"`, plaintext.Clip(versionText(g.lost.c.inv.F == harness.Delete, g.lost.c.inv.Value), 30))
+			`class="small"`, plaintext.Truncate(versionText(g.lost.c.inv.F == harness.Delete, g.lost.c.inv.Value), 30))
 		y += 52
 	}
 	return y
@@ -376,8 +376,8 @@ func (g *causalGraph) drawNode(n *writeNode) {
 
 	g.d.openGroup(strings.Join(class, " "), callTooltip(*n.c), fmt.Sprintf("#op-%d", n.c.inv.Index))
 	g.d.rect(x, y, nodeWidth, nodeHeight, 5, `class="box"`)
-	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Clip(nodeTitle(*n.c.inv), 19))
+	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Truncate(nodeTitle(*n.c.inv), 19))
 	by := fmt.Sprintf("#%d client %d, %s", n.c.inv.Index, n.c.inv.Process, n.c.inv.Node)
-	g.d.text(x+9, y+31, `class="small soft"`, plaintext.Clip(by, 20))
+	g.d.text(x+9, y+31, `class="small soft"`, plaintext.Truncate(by, 20))
 	g.d.closeGroup(true)
 }

@@ -150,6 +150,6 @@ func (g *huntGrid) text() string {
 
 func (g *huntGrid) markdown() string {
 	rule := "---" + strings.Repeat(" | :-:", len(g.Kinds))
-	lines := slices.Insert(g.lines(plaintext.Markdown, " | "), 1, rule)
+	lines := slices.Insert(g.lines(plaintext.EscapeMarkdown, " | "), 1, rule)
 	return "| " + strings.Join(lines, " |\n| ") + " |\n\n" + g.Legend() + "\n"
 }

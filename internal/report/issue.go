@@ -208,7 +208,7 @@ func (i Issue) formatOpRow(inv, done harness.Op) string {
 		words(string(done.Kind), answer, i.MaskError(done.Error)),
 	}
 	for n, cell := range cells {
-		cells[n] = plaintext.Line(plaintext.Clip(i.Mask(cell), issueCell))
+		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCell))
 	}
 	return strings.Join(cells, "\t")
 }

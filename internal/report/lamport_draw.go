@@ -128,7 +128,7 @@ func (l *lamportDiagram) drawFaults() {
 			whom = formatLinks(w.Fault.Links)
 		}
 
-		whom = plaintext.Clip(whom, faultRunes)
+		whom = plaintext.Truncate(whom, faultRunes)
 		mark := func(y float64, text string) {
 			l.d.line(left, y, l.width-4, y, `class="edge-line"`)
 			l.d.text(l.width-10, y-4, `class="small end halo"`, text)
@@ -182,13 +182,13 @@ func (l *lamportDiagram) drawOpText(c call) {
 	x, room := l.clientX(l.thread(c.inv.Process))-11, opTextRunes
 	l.d.openGroup("optext"+l.opClass(c), callTooltip(c), l.href(c))
 	l.d.text(x, l.timeY(c.inv.Time)+10,
-		`class="small end halo bold"`, plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(*c.inv)), room))
+		`class="small end halo bold"`, plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, opLabel(*c.inv)), room))
 	result := string(c.outcome())
 	if c.inv.F == harness.Get && c.outcome() == harness.OK {
 		result = "→ " + formatSiblings(c.done.Siblings)
 	}
 	if c.end <= l.endTime() {
-		l.d.text(x, l.timeY(c.end)-2, `class="small end halo"`, plaintext.Clip(result, room))
+		l.d.text(x, l.timeY(c.end)-2, `class="small end halo"`, plaintext.Truncate(result, room))
 	}
 	l.d.closeGroup(l.href(c) != "")
 }
@@ -313,7 +313,7 @@ func (l *lamportDiagram) drawEvents(x float64, n harness.NodeID) {
 		}
 		l.d.openGroup("event "+e.Event, fmt.Sprintf("%s %s at %s", n, word, formatInstant(e.Time)), "")
 		l.d.circle(x, y, 5, "")
-		l.d.text(x+9, y+4, `class="small halo bold"`, plaintext.Clip(word, 26))
+		l.d.text(x+9, y+4, `class="small halo bold"`, plaintext.Truncate(word, 26))
 		l.d.closeGroup(false)
 	}
 }

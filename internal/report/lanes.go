@@ -253,7 +253,7 @@ func (l *laneDiagram) drawBands() {
 		if len(w.Fault.Nodes) > 0 {
 			name += " " + nodeList(w.Fault.Nodes)
 		}
-		l.d.text(left+2, y, `class="small"`, plaintext.Clip(name, max(int((l.width-left)/glyphWidth), 4)))
+		l.d.text(left+2, y, `class="small"`, plaintext.Truncate(name, max(int((l.width-left)/glyphWidth), 4)))
 		l.d.closeGroup(true)
 	}
 }
@@ -326,7 +326,7 @@ func (l *laneDiagram) drawCall(c call) {
 		label += " (" + string(c.outcome()) + ")"
 	}
 
-	l.d.text(x1, y-11, `class="small"`, plaintext.Clip(label, l.labelRoom(c)))
+	l.d.text(x1, y-11, `class="small"`, plaintext.Truncate(label, l.labelRoom(c)))
 	l.d.closeGroup(true)
 }
 
@@ -399,7 +399,7 @@ func (l *laneDiagram) drawFinals() {
 		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
 		l.d.rect(x, l.nodeY(i)-11, laneFinal-16, 22, 4, `class="bar"`)
 		l.d.text(x+8, l.nodeY(i)+4, `class="small"`,
-			plaintext.Clip(fmt.Sprintf("#%d %s", c.inv.Index, formatResponse(*c.done)), laneFinalRunes))
+			plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, formatResponse(*c.done)), laneFinalRunes))
 		l.d.closeGroup(true)
 	}
 }

@@ -81,7 +81,7 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 			YAlign: draw.YTop, Handler: p.TextHandler,
 		}
 		room := int((right - left) / 5.2)
-		name := plaintext.Clip(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
+		name := plaintext.Truncate(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
 		c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(b.rows[i])}, name)
 	}
 }

@@ -126,7 +126,7 @@ func listRuns(results fs.FS) ([]runRow, error) {
 		}
 		run.Plan.Schedule = nil
 		if len(res.Reasons) > 0 {
-			run.Headline = plaintext.Clip(withoutExample(res.Reasons[0], res.Findings), figureMax)
+			run.Headline = plaintext.Truncate(withoutExample(res.Reasons[0], res.Findings), figureMax)
 		}
 		_, err := fs.Stat(results, path.Join(dir, IndexFile))
 		run.page = err == nil
@@ -228,7 +228,7 @@ func (r runRow) Settings() string {
 	if r.Plan.Target == "" {
 		return ""
 	}
-	return plaintext.Clip(storeOptions(r.Plan), figureMax)
+	return plaintext.Truncate(storeOptions(r.Plan), figureMax)
 }
 
 // StartTimeText returns when a run began, in UTC as its folder's name does.

@@ -31,7 +31,7 @@ func renderTemplate(name string, data any) ([]byte, error) {
 		return nil, err
 	}
 	var page bytes.Buffer
-	if err := t.Execute(plaintext.Writer(&page), data); err != nil {
+	if err := t.Execute(plaintext.NewEscapingWriter(&page), data); err != nil {
 		return nil, fmt.Errorf("fill %s: %w", name, err)
 	}
 	return page.Bytes(), nil
@@ -58,7 +58,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"instant":   formatInstant,
 		"thousands": groupDigits,
 		"join":      strings.Join,
-		"clip":      plaintext.Clip,
+		"clip":      plaintext.Truncate,
 		"word":      classLabel,
 		"checker":   label.Checker,
 		"kind":      label.Kind,

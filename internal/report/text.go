@@ -126,7 +126,7 @@ func escapedReasons(res harness.Result) (first string, more []string) {
 				r = strings.ReplaceAll(r, summary, plaintext.Line(summary))
 			}
 		}
-		all[i] = plaintext.Indent(r, continuationPrefix)
+		all[i] = plaintext.EscapeAndIndent(r, continuationPrefix)
 	}
 	return all[0], all[1:]
 }

@@ -32,7 +32,7 @@ var bank = workload.Definition{
 		p.Checks = []property.Check{
 			property.WithProperties(finding.NewChecker("bank", checkBank), property.Linearizability),
 		}
-		return p, workload.Needs(t, []string{"transfer", "balances"})
+		return p, workload.RequireFunctions(t, []string{"transfer", "balances"})
 	},
 }
 

@@ -69,9 +69,9 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	return w, nil
 }
 
-// Needs returns an error for [Definition.For] unless the store's clients can do all functions of
-// one of the alternatives.
-func Needs(t harness.Terms, alternatives ...[]string) error {
+// RequireFunctions returns an error for [Definition.For] unless the store's clients can do all
+// functions of one of the alternatives.
+func RequireFunctions(t harness.Terms, alternatives ...[]string) error {
 	var lacking []string
 	for _, functions := range alternatives {
 		lacks := slices.DeleteFunc(slices.Clone(functions), func(f string) bool {

@@ -23,7 +23,7 @@ func Presets(base harness.Workload, rows []harness.Workload) []harness.Workload 
 	return rows
 }
 
-// Named returns the preset with a name, which must exist.
-func Named(presets []harness.Workload, name string) harness.Workload {
+// MustFindPreset returns the preset with a name, which must exist.
+func MustFindPreset(presets []harness.Workload, name string) harness.Workload {
 	return presets[slices.IndexFunc(presets, func(w harness.Workload) bool { return w.Name == name })]
 }

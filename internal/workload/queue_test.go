@@ -29,7 +29,7 @@ var queue = workload.Definition{
 		p.FinalRead = func(string) harness.Op { return harness.Op{F: "drain"} }
 		p.Checks = []property.Check{property.WithProperties(finding.NewChecker("queue", checkQueue),
 			property.NoPhantoms, property.NoLostWrites, property.Convergence)}
-		return p, workload.Needs(t, []string{"enqueue", "drain"})
+		return p, workload.RequireFunctions(t, []string{"enqueue", "drain"})
 	},
 }
 

@@ -71,7 +71,7 @@ func (g generatorState) Update(c harness.GenContext, op harness.Op) harness.Gene
 	thread := c.Thread(op.Process)
 	g.sessions = g.sessions.withCompletion(thread, op)
 	if op.F == harness.Get {
-		g.lastReadKey = workload.With(g.lastReadKey, thread, op.Key)
+		g.lastReadKey = workload.WithMapEntry(g.lastReadKey, thread, op.Key)
 	}
 	return g
 }

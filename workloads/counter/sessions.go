@@ -91,11 +91,11 @@ func (ss sessionState) withCompletion(thread int, op harness.Op) sessionState {
 	delete(ss.lastReads, at)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
-		ss.lastReads = workload.With(ss.lastReads, at, readResult{Merge(op.Siblings), op.Token})
+		ss.lastReads = workload.WithMapEntry(ss.lastReads, at, readResult{Merge(op.Siblings), op.Token})
 	case op.F == harness.Put && op.Kind == harness.OK:
-		ss.own = workload.With(ss.own, at, ss.own[at].withAction(op.Action))
+		ss.own = workload.WithMapEntry(ss.own, at, ss.own[at].withAction(op.Action))
 	case op.Kind == harness.Info:
-		ss.endedSessions = workload.With(ss.endedSessions, thread, ss.endedSessions[thread]+1)
+		ss.endedSessions = workload.WithMapEntry(ss.endedSessions, thread, ss.endedSessions[thread]+1)
 		ss.own = maps.Clone(ss.own)
 		maps.DeleteFunc(ss.own, func(k threadKey, _ sessionCounts) bool { return k.thread == thread })
 	}

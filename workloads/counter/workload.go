@@ -38,7 +38,7 @@ func Presets() []harness.Workload {
 }
 
 // Workload returns "counter" of [Presets].
-func Workload() harness.Workload { return workload.Named(Presets(), "counter") }
+func Workload() harness.Workload { return workload.MustFindPreset(Presets(), "counter") }
 
 // LastWriteWins returns "counter-lww" of [Presets].
-func LastWriteWins() harness.Workload { return workload.Named(Presets(), "counter-lww") }
+func LastWriteWins() harness.Workload { return workload.MustFindPreset(Presets(), "counter-lww") }

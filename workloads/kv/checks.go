@@ -20,7 +20,7 @@ import (
 func partsWithoutSiblings(
 	t harness.Terms, k keyKind, data property.Type, functions ...string,
 ) (c workload.Parts, err error) {
-	if err := workload.Needs(t, append([]string{harness.Get}, functions...)); err != nil {
+	if err := workload.RequireFunctions(t, append([]string{harness.Get}, functions...)); err != nil {
 		return c, err
 	}
 

@@ -28,7 +28,7 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 	if (atomic || t.Promise == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
 		function = harness.PutIfAbsent // nothing weaker can check the function without a cas
 	}
-	if err := workload.Needs(t, []string{function}); err != nil {
+	if err := workload.RequireFunctions(t, []string{function}); err != nil {
 		return p, err
 	}
 
@@ -128,7 +128,7 @@ func (g conditionalWriteGenerator) Update(c harness.GenContext, op harness.Op) h
 		if len(g.seen) >= seenMax {
 			g.seen = nil
 		}
-		g.seen = workload.With(g.seen, op.Key, value)
+		g.seen = workload.WithMapEntry(g.seen, op.Key, value)
 	}
 	return g
 }

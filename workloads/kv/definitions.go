@@ -51,10 +51,10 @@ var setWorkload = workload.Definition{
 			return partsWithSiblings(t, sets, checker.Elements())
 		}
 		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
-		if err := workload.Needs(t, adds, puts); err != nil {
+		if err := workload.RequireFunctions(t, adds, puts); err != nil {
 			return workload.Parts{}, err
 		}
-		if workload.Needs(t, adds) == nil {
+		if workload.RequireFunctions(t, adds) == nil {
 			return partsWithoutSiblings(t, kindSet, property.Set)
 		}
 		return partsWithoutSiblings(t, kindKeySet, property.Register)

@@ -22,7 +22,7 @@ var deleteWorkload = workload.Definition{
 }
 
 func deleteParts(t harness.Terms) (p workload.Parts, err error) {
-	if err := workload.Needs(t, []string{harness.Get, harness.Put, harness.Delete}); err != nil {
+	if err := workload.RequireFunctions(t, []string{harness.Get, harness.Put, harness.Delete}); err != nil {
 		return p, err
 	}
 

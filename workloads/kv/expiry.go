@@ -33,7 +33,7 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	if slices.Contains(isolation.Models(), t.Promise) {
 		return p, fmt.Errorf("needs a consistency model of single keys, not %s", t.Promise)
 	}
-	if err := workload.Needs(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
+	if err := workload.RequireFunctions(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
 		return p, err
 	}
 

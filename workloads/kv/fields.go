@@ -35,7 +35,7 @@ const (
 
 func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 	needed := []string{harness.Get, harness.Put, harness.GetFields, harness.PutFields}
-	if err := workload.Needs(t, needed); err != nil {
+	if err := workload.RequireFunctions(t, needed); err != nil {
 		return p, err
 	}
 	if t.Contexts || t.Promise.Base() == harness.SiblingsKept {
@@ -50,12 +50,12 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.
-	g := fieldsGenerator{changing: field.Changing()[:1], pauseMax: shortPauseMax + t.Pace.Notice}
+	g := fieldsGenerator{changing: field.MutableNames()[:1], pauseMax: shortPauseMax + t.Pace.Notice}
 	g.bareRows = field.RepeatsCreated(t)
 	why := "Only one field of the row changed after it had been created, so keeping the latest " +
 		"version of a whole row does not explain this, unless that version was incomplete."
 	if t.MergesFields {
-		g.changing = field.Changing()
+		g.changing = field.MutableNames()
 		why = "The store claims that replicas merge rows field by field. If they keep the latest " +
 			"version of a whole row by design, remove merges-fields from the target file."
 	}
@@ -84,7 +84,7 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 // is blamed.
 func withRowExplanation(c harness.Checker, why string) harness.Checker {
 	return withAnomalyNote(c, func(a harness.Anomaly) string {
-		name, row := field.Split(a.Key)
+		name, row := field.SplitKey(a.Key)
 		switch {
 		case name == "":
 			return ""
@@ -158,7 +158,7 @@ func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 		return g
 	}
 
-	name, row := field.Split(op.Key)
+	name, row := field.SplitKey(op.Key)
 	if op.Kind == harness.OK && isReadRow(row) && c.Rand.IntN(2) == 0 { // this tests sessions
 		g.schedule(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
 	}

@@ -237,7 +237,7 @@ func (g groupGenerator) Update(c harness.GenContext, op harness.Op) harness.Gene
 	// If a put's token comes without siblings, it may cover values that the client has never seen.
 	// A write with that token would excuse their loss.
 	if op.Kind == harness.OK && len(op.Token) > 0 && (op.F == harness.Get || len(op.Siblings) > 0) {
-		own.tokens = workload.With(own.tokens, thread, op.Token)
+		own.tokens = workload.WithMapEntry(own.tokens, thread, op.Token)
 	}
 	return g
 }

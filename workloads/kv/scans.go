@@ -25,7 +25,7 @@ const (
 )
 
 func scanParts(t harness.Terms) (p workload.Parts, err error) {
-	if err := workload.Needs(t, []string{harness.Scan}); err != nil {
+	if err := workload.RequireFunctions(t, []string{harness.Scan}); err != nil {
 		return p, err
 	}
 	if p, err = deleteParts(t); err != nil {
@@ -87,7 +87,7 @@ func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generat
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
 			pager.Page.Prefix += strconv.Itoa(1 + c.Rand.IntN(2))
 		}
-		g.pagers = workload.With(g.pagers, c.Thread(process), pager)
+		g.pagers = workload.WithMapEntry(g.pagers, c.Thread(process), pager)
 	}
 
 	op := harness.Op{Process: process, F: harness.Scan, Page: &pager.Page}

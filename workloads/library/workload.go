@@ -67,10 +67,10 @@ func checkers() []harness.Checker {
 }
 
 // Workload returns "library" of [Presets].
-func Workload() harness.Workload { return workload.Named(Presets(), "library") }
+func Workload() harness.Workload { return workload.MustFindPreset(Presets(), "library") }
 
 // Listed returns "listed" of [Presets].
-func Listed() harness.Workload { return workload.Named(Presets(), "listed") }
+func Listed() harness.Workload { return workload.MustFindPreset(Presets(), "listed") }
 
 // Expiring returns "expiring" of [Presets].
-func Expiring() harness.Workload { return workload.Named(Presets(), "expiring") }
+func Expiring() harness.Workload { return workload.MustFindPreset(Presets(), "expiring") }

@@ -46,9 +46,9 @@ func (w writerState) Fill(thread int, s harness.Step) (harness.Op, bool) {
 func (w writerState) Saw(thread int, op harness.Op) generator.Memory {
 	switch {
 	case op.Kind == harness.OK && (op.IsWrite() || !w.putsOnly):
-		w.tokens = workload.With(w.tokens, threadKey{thread, op.Key}, op.Token)
+		w.tokens = workload.WithMapEntry(w.tokens, threadKey{thread, op.Key}, op.Token)
 	case op.Kind == harness.Info && op.IsWrite():
-		w.abandoned = workload.With(w.abandoned, op.Key, true)
+		w.abandoned = workload.WithMapEntry(w.abandoned, op.Key, true)
 	}
 	return w
 }

@@ -59,7 +59,7 @@ func drawBankOp(c harness.GenContext, _ int) harness.Op {
 	order := c.Rand.Perm(len(accounts))
 	return harness.Op{
 		F: txn.Transfer, Keys: []string{accounts[order[0]], accounts[order[1]]},
-		Args: mustMarshal(txn.Amount{Amount: 1 + c.Rand.Int64N(amountMax)}),
+		Args: mustMarshal(txn.TransferArgs{Amount: 1 + c.Rand.Int64N(amountMax)}),
 	}
 }
 
@@ -79,7 +79,7 @@ func computeBalanceBounds(h []harness.Op) balanceBounds {
 
 	for _, p := range history.Pairs(h) {
 		op := h[max(p.Invoke, p.Completion)]
-		var args txn.Amount
+		var args txn.TransferArgs
 		switch {
 		case op.F == harness.ReplicaRead:
 			if b.finals[op.Key] == nil {

@@ -59,7 +59,7 @@ func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error)
 // checkRequirements returns an error unless the store claims one of the models and its clients have
 // the functions.
 func checkRequirements(t harness.Terms, models []harness.ConsistencyModel, functions ...string) error {
-	if err := workload.Needs(t, functions); err != nil || slices.Contains(models, t.Promise) {
+	if err := workload.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Promise) {
 		return err
 	}
 	return fmt.Errorf("needs a store that guarantees %s or a stronger isolation model, not %s "+

@@ -26,7 +26,7 @@ func With(words, name string) string {
 	if name == "" {
 		return ""
 	}
-	return words + plaintext.Quote(name)
+	return words + plaintext.QuoteIfNeeded(name)
 }
 
 // Count formats a number with the singular or plural noun.
@@ -48,10 +48,10 @@ func Value(value string) string {
 		return m[1]
 	}
 	if utf8.RuneCountInString(value) <= valueMax {
-		return plaintext.Quote(value)
+		return plaintext.QuoteIfNeeded(value)
 	}
 	head := fmt.Sprintf("%.*s…", valueMax-10, value)
-	return fmt.Sprintf("%s#%08x", plaintext.Quote(head), crc32.ChecksumIEEE([]byte(value)))
+	return fmt.Sprintf("%s#%08x", plaintext.QuoteIfNeeded(head), crc32.ChecksumIEEE([]byte(value)))
 }
 
 // Title returns a short description of an operation: "add e17", "put v3", "get".

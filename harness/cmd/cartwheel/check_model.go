@@ -69,7 +69,7 @@ func (a *app) printModelResult(o modelCheckFlags, name string, many bool, res ha
 	named.Plan.Suite = o.Model + " of " + name
 	a.ci.results = append(a.ci.results, named)
 	if o.json {
-		e := json.NewEncoder(plaintext.Writer(a.out))
+		e := json.NewEncoder(plaintext.NewEscapingWriter(a.out))
 		e.SetEscapeHTML(false)
 		err := e.Encode(struct {
 			File     string            `json:"file"`

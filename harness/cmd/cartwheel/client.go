@@ -160,12 +160,12 @@ func (a *app) clientOptions(command string, settings []string, secrets secret.Se
 		if !ok || name == "" {
 			return o, fmt.Errorf("--set %s: want NAME=VALUE", s)
 		}
-		o.Settings[name] = secrets.Reveal(secrets.Setting(name, value))
+		o.Settings[name] = secrets.ExpandReferences(secrets.ExtractFromSetting(name, value))
 	}
 
 	words, err := bridge.Split(command)
 	for _, word := range secrets.Command("client", words) {
-		o.Command = append(o.Command, secrets.Reveal(word))
+		o.Command = append(o.Command, secrets.ExpandReferences(word))
 	}
 	return o, err
 }
@@ -205,7 +205,7 @@ func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Config, know
 		return err
 	}
 
-	note := func(text string) { fmt.Fprintln(a.err, plaintext.Indent("  "+text, "  | ")) }
+	note := func(text string) { fmt.Fprintln(a.err, plaintext.EscapeAndIndent("  "+text, "  | ")) }
 	var dir string
 	hooks := suite.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
 		dir = folder

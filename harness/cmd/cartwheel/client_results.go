@@ -74,7 +74,7 @@ func (p *rulePrinter) printRemedy(r rules.Result) {
 // printDetail prints indented lines below a rule.
 func (p *rulePrinter) printDetail(format string, args ...any) {
 	const margin = "           "
-	p.print("%s%s", margin, plaintext.Indent(p.mask(fmt.Sprintf(format, args...)), margin+"  "))
+	p.print("%s%s", margin, plaintext.EscapeAndIndent(p.mask(fmt.Sprintf(format, args...)), margin+"  "))
 }
 
 func (p *rulePrinter) printSummary() {

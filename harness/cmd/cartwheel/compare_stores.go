@@ -88,7 +88,7 @@ func (c storeComparison) run(ctx context.Context) error {
 }
 
 // maskedConfig returns configuration i with its secrets masked.
-func (c storeComparison) maskedConfig(i int) string { return secret.HideScript(c.configs[i]) }
+func (c storeComparison) maskedConfig(i int) string { return secret.RedactScript(c.configs[i]) }
 
 // prepareArguments returns the arguments of "test" for both configurations. It validates both
 // before it builds anything.

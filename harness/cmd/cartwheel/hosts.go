@@ -23,7 +23,7 @@ func (a *app) examineHosts(ctx context.Context, k suite.Config) error {
 	cluster := hosts.(*ssh.Cluster)
 	secrets := secret.Set{}
 	values, _ := store.Secrets() // unset secret variables matter only for a real run
-	secrets.Include(values...)
+	secrets.AddForMasking(values...)
 	found := cluster.SurveyHosts()
 	if found.Err != nil {
 		return secret.Error(found.Err, secrets.Mask)

@@ -64,13 +64,13 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
 	skip := errors.Is(err, errSkip)
 
-	err = secret.Error(err, secret.InArguments(args).Mask)
-	if failure := (custom.Failure{}); errors.As(err, &failure) {
+	err = secret.Error(err, secret.FindInArguments(args).Mask)
+	if failure := (custom.GreetingError{}); errors.As(err, &failure) {
 		a.print("UNKNOWN: %v", failure)
 		a.verdict, err = harness.Worst(a.verdict, harness.Unknown), nil
 	}
 	if err != nil {
-		a.progressf("error: %s", plaintext.Indent(withoutClass.Replace(err.Error()), "  "))
+		a.progressf("error: %s", plaintext.EscapeAndIndent(withoutClass.Replace(err.Error()), "  "))
 	}
 
 	switch {
@@ -207,12 +207,12 @@ func (a *app) setFlagsFromEnv(flags *pflag.FlagSet, wanted func(*pflag.Flag) boo
 // progressf prints progress to standard error. It ignores errors: a closed terminal must not end a
 // run.
 func (a *app) progressf(format string, args ...any) {
-	_, _ = fmt.Fprintf(plaintext.Writer(a.err), format+"\n", args...)
+	_, _ = fmt.Fprintf(plaintext.NewEscapingWriter(a.err), format+"\n", args...)
 }
 
 // print writes a result to standard output.
 func (a *app) print(format string, args ...any) {
-	_, _ = fmt.Fprintf(plaintext.Writer(a.out), format+"\n", args...)
+	_, _ = fmt.Fprintf(plaintext.NewEscapingWriter(a.out), format+"\n", args...)
 }
 
 // printMeasurement prints a measurement as "figure NAME VALUE UNIT", if --figures is set.
@@ -228,5 +228,5 @@ func newLogger(w io.Writer, verbose bool) *slog.Logger {
 	if verbose {
 		level = slog.LevelInfo
 	}
-	return slog.New(slog.NewTextHandler(plaintext.Writer(w), &slog.HandlerOptions{Level: level}))
+	return slog.New(slog.NewTextHandler(plaintext.NewEscapingWriter(w), &slog.HandlerOptions{Level: level}))
 }

@@ -36,7 +36,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 		for _, encode := range secrettest.Encodings {
 			encoded = append(encoded, encode(value))
 		}
-		return s.With(value)
+		return s.Render(value)
 	}
 
 	for i, s := range secrettest.Values {
@@ -48,13 +48,13 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 	}
 
 	var once [][]string
-	for _, s := range secrettest.Commands {
+	for _, s := range secrettest.CommandSyntaxes {
 		once = append(once, strings.Split(with(s, "{"), "¦"))
 	}
 
-	for _, s := range secrettest.Commands[:4] {
+	for _, s := range secrettest.CommandSyntaxes[:4] {
 		for word := range strings.SplitSeq(with(s, ""), "¦") {
-			client = append(client, secrettest.Shell(word))
+			client = append(client, secrettest.ShellQuote(word))
 		}
 	}
 
@@ -98,7 +98,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 	}, flags...)...)
 
 	received, _ := os.ReadFile("received")
-	if !strings.Contains(string(received), "Zq002") || strings.Contains(string(received), secret.Prefix) {
+	if !strings.Contains(string(received), "Zq002") || strings.Contains(string(received), secret.EnvPrefix) {
 		t.Errorf("the client got %s, want the secret itself, not its reference", received)
 	}
 

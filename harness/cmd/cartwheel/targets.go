@@ -100,7 +100,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 			fmt.Fprintf(b, "    %s\n", o.Doc)
 		}
 		if o.Attached != "" {
-			shown := secret.HideValues(o.Name, append([]string{o.Attached}, o.Values...))[0]
+			shown := secret.RedactValues(o.Name, append([]string{o.Attached}, o.Values...))[0]
 			fmt.Fprintf(b, "    with --attach the default is %s\n", shown)
 		}
 	}
@@ -144,7 +144,7 @@ func describeModels(b *strings.Builder, s target.Store) {
 			settings[o.Name] = value
 			c, err := s.Claims(settings)
 			if err == nil && c.Model != "" && c.Model != s.Promise {
-				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.Hide(o.Name, value), describeModel(c.Model))
+				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.RedactSetting(o.Name, value), describeModel(c.Model))
 			}
 		}
 	}
@@ -162,7 +162,7 @@ func describeModel(p harness.ConsistencyModel) string {
 
 // formatSettingValues formats a setting's --set flag with its allowed values.
 func formatSettingValues(s target.Setting) string {
-	return "--set " + s.Name + "=" + strings.Join(secret.HideValues(s.Name, s.Values), "|")
+	return "--set " + s.Name + "=" + strings.Join(secret.RedactValues(s.Name, s.Values), "|")
 }
 
 // supportedClusters lists where a store can run.

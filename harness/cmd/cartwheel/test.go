@@ -186,7 +186,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	}
 
 	d := progress.NewDisplay(screen.New(a.err), time.Now)
-	note := func(text string) { fmt.Fprintln(d, plaintext.Indent("  "+text, "  | ")) }
+	note := func(text string) { fmt.Fprintln(d, plaintext.EscapeAndIndent("  "+text, "  | ")) }
 	defer context.AfterFunc(c.Context(), func() {
 		note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
 	})()

@@ -152,7 +152,7 @@ func (c *client) call(ctx context.Context, action string, r request, answer any)
 		return harness.ErrOtherValue
 	}
 	if authErrorPattern.MatchString(problem.Type) {
-		err = login.Refused(err)
+		err = login.MarkRefused(err)
 	}
 	return harness.NotDone(err)
 }

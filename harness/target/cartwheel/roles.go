@@ -19,7 +19,7 @@ func (t *Target) Find(ctx context.Context, c harness.Cluster, r harness.Role) ([
 	if err != nil {
 		return nil, err
 	}
-	return role.Among(owners, r)
+	return role.SelectOwners(owners, r)
 }
 
 // nodeWithMostHints returns the node that holds the most hints, or none if there are no hints.

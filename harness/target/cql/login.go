@@ -34,7 +34,7 @@ var authErrorPattern = regexp.MustCompile(`authentication required|and/or passwo
 // markAuthError marks the errors that refuse a login.
 func markAuthError(err error) error {
 	if err != nil && authErrorPattern.MatchString(err.Error()) {
-		return login.Refused(err)
+		return login.MarkRefused(err)
 	}
 	return err
 }

@@ -72,7 +72,7 @@ func responseError(r *http.Response, body []byte) error {
 	}
 	err := fmt.Errorf("status %s: %.300s", r.Status, bytes.TrimSpace(body))
 	if authErrorPattern.Match(body) {
-		return harness.NotDone(login.Refused(err))
+		return harness.NotDone(login.MarkRefused(err))
 	}
 	return err
 }

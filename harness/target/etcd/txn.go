@@ -36,7 +36,7 @@ func (c *client) runTransaction(ctx context.Context, op harness.Op) (r harness.R
 	return harness.Reading{Result: result}, nil
 }
 
-// optimisticTxn implements [txn.Cells].
+// optimisticTxn implements [txn.KeyAccessor].
 type optimisticTxn struct {
 	client    *client
 	values    map[string]string // of the keys that were read or written

@@ -204,7 +204,7 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 		err = harness.NotDone(err)
 	} else if err != nil && errors.Is(c.conn.LastError(), nats.ErrPermissionViolation) {
 		// It is not definite: the server may have executed the request and withheld the reply.
-		err = login.Refused(c.conn.LastError())
+		err = login.MarkRefused(c.conn.LastError())
 		c.conn.Close()
 	}
 	return reply, err

@@ -37,7 +37,7 @@ func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
 	if o.Login.NKeyFile != "" {
 		key, err := nats.NkeyOptionFromSeed(o.Login.NKeyFile)
 		if err != nil {
-			return nil, login.Refused(err)
+			return nil, login.MarkRefused(err)
 		}
 		options = append(options, key)
 	}
@@ -45,7 +45,7 @@ func (o Options) connect(ctx context.Context) (*nats.Conn, error) {
 	conn, err := nats.Connect("nats://"+o.Address, options...)
 	if errors.Is(err, nats.ErrAuthorization) || errors.Is(err, nats.ErrAuthExpired) ||
 		errors.Is(err, nats.ErrAuthRevoked) || errors.Is(err, nats.ErrNkeysNotSupported) {
-		err = login.Refused(err)
+		err = login.MarkRefused(err)
 	}
 	return conn, err
 }

@@ -50,7 +50,7 @@ var authErrorPattern = regexp.MustCompile(
 // markAuthError marks the errors that refuse a login.
 func markAuthError(err error) error {
 	if e, ok := errors.AsType[redis.Error](err); ok && authErrorPattern.MatchString(string(e)) {
-		return login.Refused(err)
+		return login.MarkRefused(err)
 	}
 	return err
 }

@@ -196,7 +196,7 @@ func (c *client) call(ctx context.Context, method, key string, q request) (h htt
 
 	err = fmt.Errorf("status %d: %s", h.status, h.errorText())
 	if h.status == http.StatusUpgradeRequired { // security is on, and the port is not for HTTPS
-		err = login.Refused(err)
+		err = login.MarkRefused(err)
 	}
 	if h.status >= 400 && h.status < 500 {
 		err = harness.NotDone(err)

@@ -35,7 +35,7 @@ func (o Options) authenticate(ctx context.Context, c *http.Client) (string, erro
 		return "", err
 	}
 	if response.StatusCode/100 == 4 {
-		return "", login.Refusal(response)
+		return "", login.ErrorFromResponse(response)
 	}
 
 	_ = response.Body.Close() // the answer is in the header

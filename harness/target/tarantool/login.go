@@ -48,7 +48,7 @@ var authErrorPattern = regexp.MustCompile(`is denied for user|User '.*' is not f
 // markAuthError marks the errors that refuse a login.
 func markAuthError(err error) error {
 	if errors.As(err, new(tarantool.ServerError)) && authErrorPattern.MatchString(err.Error()) {
-		return login.Refused(err)
+		return login.MarkRefused(err)
 	}
 	return err
 }

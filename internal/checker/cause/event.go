@@ -31,7 +31,7 @@ func DescribeFault(w timeline.Window) string {
 func describeEffect(f harness.Fault) string {
 	switch {
 	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
-		return "a partition cut " + plaintext.Clip(story.Links(f.Links), linksMax)
+		return "a partition cut " + plaintext.Truncate(story.Links(f.Links), linksMax)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
 		return nodesWithVerb(f.Nodes) + " cut off"

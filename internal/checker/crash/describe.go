@@ -49,7 +49,7 @@ func (g eventGroup) describe() string {
 		text += ", " + e.excuse.why
 	}
 	if e.Message != "" {
-		text += fmt.Sprintf(": %q", plaintext.Clip(e.Message, 160))
+		text += fmt.Sprintf(": %q", plaintext.Truncate(e.Message, 160))
 	}
 	return text
 }
@@ -108,7 +108,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 		addSentence("The process of %s %s by %s.", e.Node, describeExit(*e.exit), FormatTime(e.exit.At))
 	}
 	if e.Type == Exit && len(e.Text) > 0 {
-		addSentence("The last line of its log was %q.", plaintext.Clip(e.Text[len(e.Text)-1], 160))
+		addSentence("The last line of its log was %q.", plaintext.Truncate(e.Text[len(e.Text)-1], 160))
 	}
 	if e.Type == Exit || e.Type == ChildExit || e.Signature.Kind != "" && e.Signature.Functions == nil {
 		addSentence("The log has no stack trace for this failure, so its name matches every such crash.")

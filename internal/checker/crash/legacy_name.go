@@ -66,7 +66,7 @@ func legacyCrashName(lines []string, message string) string {
 		if !strings.Contains(name, ":") {
 			name = path.Base(name) // an import path changes with the major version
 		}
-		return plaintext.Clip(name, 160)
+		return plaintext.Truncate(name, 160)
 	}
 
 	frames := framesOf(lines)

@@ -187,7 +187,7 @@ func (s *Scanner) keepCrash(o *logReport, lines []string) {
 	o.fillFromReport(s.maskLines(o.headLines()))
 	o.Text = excerpt(lines)
 	if genericHeading.MatchString(o.Message) {
-		o.Message = plaintext.Clip(messageOf(strings.Join(lines, "\n")), widthMax)
+		o.Message = plaintext.Truncate(messageOf(strings.Join(lines, "\n")), widthMax)
 	}
 	s.assignSignature(o)
 	// Keep many equal crashes, because a fault may explain some of them and not others.

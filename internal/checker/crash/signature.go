@@ -141,7 +141,7 @@ func recursingFunction(functions []string) []string {
 
 // clipWithHash clips a long text, and adds a hash so that texts with different ends stay different.
 func clipWithHash(text string) string {
-	clipped := plaintext.Clip(text, partMax)
+	clipped := plaintext.Truncate(text, partMax)
 	if clipped == text {
 		return text
 	}

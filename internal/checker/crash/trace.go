@@ -50,7 +50,7 @@ func (in *Incident) fillFromReport(lines []string) {
 		message += " " + strings.TrimSpace(lines[1])
 	}
 
-	in.Message = plaintext.Clip(strings.TrimSpace(message), widthMax)
+	in.Message = plaintext.Truncate(strings.TrimSpace(message), widthMax)
 	in.Function = legacyCrashName(lines, in.Message)
 	frames := framesOf(lines)
 	if python { // Python prints the innermost frame last
@@ -65,7 +65,7 @@ func (in *Incident) fillFromReport(lines []string) {
 }
 
 func withoutNumbers(message string) string {
-	return plaintext.Clip(numberPattern.ReplaceAllString(message, "#"), 80)
+	return plaintext.Truncate(numberPattern.ReplaceAllString(message, "#"), 80)
 }
 
 func isTraceback(line string) bool { return strings.Contains(line, tracebackHeader) }
@@ -99,7 +99,7 @@ func excerpt(lines []string) (text []string) {
 		lines = slices.Concat(lines[:head], []string{"..."}, lines[head+over+1:])
 	}
 	for _, line := range lines {
-		text = append(text, plaintext.Clip(strings.ReplaceAll(line, "\t", "    "), widthMax))
+		text = append(text, plaintext.Truncate(strings.ReplaceAll(line, "\t", "    "), widthMax))
 	}
 	return text
 }

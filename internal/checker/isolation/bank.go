@@ -60,7 +60,7 @@ func summarizeTransfers(h []harness.Op, pairs []history.Pair) transferSummary {
 		for _, account := range op.Keys {
 			all.accounts[account] = true
 		}
-		var args txn.Amount
+		var args txn.TransferArgs
 		moves := json.Unmarshal(op.Args, &args) == nil && args.Amount != 0 && len(op.Keys) == 2 &&
 			op.Keys[0] != op.Keys[1]
 		all.possible = all.possible || moves && op.Kind != harness.Fail

@@ -120,7 +120,7 @@ func failedPersistently(failures []harness.Op, nodes []harness.NodeID) bool {
 	const triesMin = 3
 	tries := make(map[harness.NodeID]int)
 	for _, op := range failures {
-		if storeerror.Permanent(op.Error) == "" || strings.Contains(op.Error, storeerror.NoClient) {
+		if storeerror.CommonPermanentError(op.Error) == "" || strings.Contains(op.Error, storeerror.NoClient) {
 			return false
 		}
 		tries[op.Node]++

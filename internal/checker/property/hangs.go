@@ -90,7 +90,7 @@ func (rc *recoveryCheck) doubtAboutKeys(failure string, since time.Duration) str
 		return "a fault may not have been healed"
 	case strings.Contains(failure, storeerror.NoClient):
 		return "the last request was never sent"
-	case storeerror.Permanent(failure) != "" || storeerror.ReadOnly(failure):
+	case storeerror.CommonPermanentError(failure) != "" || storeerror.IsReadOnly(failure):
 		return "" // the store does not say that it is waiting for anything
 	case uptime.WasOverloadedSince(rc.outline, since):
 		return "the machine was overloaded"
@@ -105,7 +105,7 @@ func (rc *recoveryCheck) doubtAboutKeys(failure string, since time.Duration) str
 // succeed.
 func (rc *recoveryCheck) mayBeSlowness(g hangingNode) bool {
 	if g.RefusesWrites {
-		return storeerror.Permanent(g.Error) == "" && !rc.isReadOnlyWhileOthersWrite(g)
+		return storeerror.CommonPermanentError(g.Error) == "" && !rc.isReadOnlyWhileOthersWrite(g)
 	}
 
 	const answersMin = 20

@@ -26,7 +26,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding)
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	rows := make(map[string][]*keyHistory)
 	for _, k := range keys {
-		if name, row := field.Split(k.name); name != "" && len(k.acked) > 0 {
+		if name, row := field.SplitKey(k.name); name != "" && len(k.acked) > 0 {
 			rows[row] = append(rows[row], k)
 		}
 	}

@@ -188,7 +188,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		}
 	}
 
-	kind, common := Unrecovered, storeerror.Permanent(errs...)
+	kind, common := Unrecovered, storeerror.CommonPermanentError(errs...)
 	if common != "" && len(errs) == len(rc.unread) {
 		kind = PermanentError
 	}
@@ -218,7 +218,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		return ""
 	case kind == PermanentError:
 		return fmt.Sprintf("every node still answers %q, %s after all faults were healed",
-			plaintext.Clip(common, errorMax), waited)
+			plaintext.Truncate(common, errorMax), waited)
 	case !slices.ContainsFunc(dead, func(n harness.NodeID) bool { return !rc.nodes.HasExitedForGood(n) }):
 		return story.Nodes(dead) + " did not run again, although all faults were healed"
 	}

@@ -33,7 +33,7 @@ func (rc *recoveryCheck) excuseForWrites(g hangingNode) string {
 		return "the writes may need a node whose files were damaged"
 	case rc.hadFault(harness.SkewsClocks, g.since):
 		return "the store may be waiting for a clock that was skewed"
-	case storeerror.Full(g.Error) && !rc.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
+	case storeerror.IsOutOfSpace(g.Error) && !rc.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
 		return "the load may have filled the store"
 	case g.RefusesWrites && !newKeys:
 		return "the run could only repeat earlier operations, which the store may rightly refuse"
@@ -55,7 +55,7 @@ func (rc *recoveryCheck) checkRefusals() (summary string) {
 		}
 
 		what := fmt.Sprintf("%s has taken no write since %s (%q), but ",
-			n, story.Time(g.since), plaintext.Clip(g.Error, errorMax))
+			n, story.Time(g.since), plaintext.Truncate(g.Error, errorMax))
 		switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
 			rc.warnings = append(rc.warnings, what+excuse)
@@ -77,7 +77,7 @@ func (rc *recoveryCheck) checkRefusals() (summary string) {
 		return ""
 	}
 	return fmt.Sprintf("%s stopped taking writes and never took one again: %q",
-		story.Nodes(refusing), plaintext.Clip(rc.nodes[refusing[0]].Error, errorMax))
+		story.Nodes(refusing), plaintext.Truncate(rc.nodes[refusing[0]].Error, errorMax))
 }
 
 // checkRefusedKeys records keys for which no node takes writes any more, although the nodes take
@@ -95,7 +95,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 	if !g.RefusesSeveralKeys {
 		rc.warnings = append(rc.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
 			"the run (%q), although other keys took writes: look at the log of %s",
-			g.RefusedKey, plaintext.Clip(g.Error, errorMax), g.node))
+			g.RefusedKey, plaintext.Truncate(g.Error, errorMax), g.node))
 		return ""
 	}
 
@@ -113,7 +113,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 
 	afterFault := len(rc.faults) > 0 && rc.faults[0].Begun <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
-		"refused write", g.RefusedKey, plaintext.Clip(g.Error, errorMax), story.Count(refused, "key", "keys"))
+		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, errorMax), story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
 	switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
@@ -121,7 +121,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 		rc.warnings = append(rc.warnings, summary+", but "+excuse)
 	case rc.unusualWrites && !afterFault:
 		rc.warnings = append(rc.warnings, summary+unusual)
-	case rc.unusualWrites && !storeerror.ReadOnly(g.Error):
+	case rc.unusualWrites && !storeerror.IsReadOnly(g.Error):
 		rc.doubts = append(rc.doubts, summary+unusual+": repeat the run without --value-size and --unusual-keys")
 	case !afterFault:
 		rc.doubts = append(rc.doubts, summary+", although no fault came first: look at the log of "+string(g.node))
@@ -143,7 +143,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 func (rc *recoveryCheck) isReadOnlyWhileOthersWrite(g hangingNode) bool {
 	timedOut := func(r batch.Request) bool { return rc.writers.IsOutsideFaults(r) && nodestate.RequestTimedOut(r) }
 	writes := func(n harness.NodeID) bool { return rc.nodes[n].Line == 0 }
-	return storeerror.ReadOnly(g.Error) && !rc.writers.FailedSinceLastAck(g.node).Contains(timedOut) &&
+	return storeerror.IsReadOnly(g.Error) && !rc.writers.FailedSinceLastAck(g.node).Contains(timedOut) &&
 		slices.ContainsFunc(rc.writers.WritingSince(g.since), writes)
 }
 
@@ -169,7 +169,7 @@ func (rc *recoveryCheck) warnOfIdleWriters() {
 		if hangs || len(writing) > 1 {
 			rc.warnings = append(rc.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
 				"writes: unless %[1]s is a read-only replica, look at its log", n, story.Count(failed.Count(),
-				"write", "writes"), plaintext.Clip(last.Done.Error, errorMax), story.Nodes(writing)))
+				"write", "writes"), plaintext.Truncate(last.Done.Error, errorMax), story.Nodes(writing)))
 		}
 	}
 }
@@ -199,7 +199,7 @@ func (rc *recoveryCheck) warnOfFailingFunctions() {
 
 		why := "because the store found its condition false"
 		if text := last.Error; text != "" {
-			why = fmt.Sprintf("with %q", plaintext.Clip(text, errorMax))
+			why = fmt.Sprintf("with %q", plaintext.Truncate(text, errorMax))
 		}
 		rc.warnings = append(rc.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
 			"tested: %d failed while no fault was active, the last %s", function, n, why))

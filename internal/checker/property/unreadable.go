@@ -32,7 +32,7 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 
 	// The runner skips reads after several failures in a row, so there may be more such keys.
 	summary = fmt.Sprintf("at least %s with acknowledged writes can no longer be read through any node: %q",
-		story.Count(len(reads.Failed), "key", "keys"), plaintext.Clip(retried.LastFailure.Error, errorMax))
+		story.Count(len(reads.Failed), "key", "keys"), plaintext.Truncate(retried.LastFailure.Error, errorMax))
 	if doubt := rc.doubtAboutUnreadable(reads); doubt != "" {
 		rc.doubts = slices.Insert(rc.doubts, 0, summary+", but "+doubt)
 		return ""

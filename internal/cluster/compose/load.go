@@ -104,7 +104,7 @@ func (f *File) loadProject(ctx context.Context, secrets secret.Set) error {
 			o.Interpolate.LookupValue = func(name string) (string, bool) {
 				value, ok := lookup(name)
 				if name != "PWD" {
-					secrets.Setting(name, value)
+					secrets.ExtractFromSetting(name, value)
 				}
 				return value, ok
 			}
@@ -191,19 +191,19 @@ func (f *File) findSecrets(set secret.Set) {
 		}
 		for _, mapping := range variables {
 			for name, value := range mapping.ToMapping() {
-				set.Setting(name, value)
+				set.ExtractFromSetting(name, value)
 			}
 		}
 		set.Command("command", slices.Concat(s.Entrypoint, s.Command))
 		if s.HealthCheck != nil {
-			set.Script("healthcheck", strings.Join(s.HealthCheck.Test, " "))
+			set.ExtractFromScript("healthcheck", strings.Join(s.HealthCheck.Test, " "))
 		}
 	}
 	for _, s := range f.project.Secrets {
 		content, _ := os.ReadFile(s.File) // the copy reports a missing file
 		value := cmp.Or(string(content), s.Content, f.project.Environment[s.Environment])
 		if value = strings.TrimSpace(value); value != "" {
-			set.Include(value)
+			set.AddForMasking(value)
 		}
 	}
 }

@@ -57,7 +57,7 @@ func (e *Excerpt) addIfRelevant(s *logSource) {
 		e.seen = map[string]bool{}
 	}
 
-	line := EventMarker{At: at, Text: s.name + ": " + plaintext.Clip(s.text, excerptWidth)}
+	line := EventMarker{At: at, Text: s.name + ": " + plaintext.Truncate(s.text, excerptWidth)}
 	if e.keyLines < keyLinesMax && mentionsKey(s.text, e.Key) {
 		e.keyLines++
 		e.lines = append(e.lines, line)

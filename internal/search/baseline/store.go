@@ -46,7 +46,7 @@ func buildStore(ctx context.Context, k suite.Config, note func(string)) (s built
 
 	secrets, _ := store.Secrets() // BuildStore has checked them
 	s.secrets = secret.Set{}
-	s.secrets.Include(secrets...)
+	s.secrets.AddForMasking(secrets...)
 	if project := s.addConfiguration(k, store).Project; project != nil {
 		err = s.addProject(ctx, project)
 	} else {

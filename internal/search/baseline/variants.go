@@ -54,7 +54,7 @@ func (p *preparation) useSettings(list string) error {
 			// The error does not show the text, which may be part of a password.
 			return engine.Invalidf("--baseline: write settings as NAME=VALUE, separated by commas")
 		}
-		names, shown = append(names, name), append(shown, name+"="+secret.Hide(name, value))
+		names, shown = append(names, name), append(shown, name+"="+secret.RedactSetting(name, value))
 	}
 
 	p.Name = "settings " + strings.Join(shown, ",")

@@ -97,7 +97,7 @@ func (r Replayer) runWithControl(ctx context.Context, f Finding, tests []suite.C
 			if i > 0 {
 				tally, expected = &row.Control, res.Verdict == harness.Valid
 			}
-			tally.Flags = secret.HideScript(f.Flags(i > 0))
+			tally.Flags = secret.RedactScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
 			r.Printf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
 		}

@@ -65,7 +65,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	case errors.Is(err, engine.ErrInvalid), err != nil && ctx.Err() != nil:
 		return err
 	case err != nil:
-		h.baseline, p.Plan.Baseline.Name = nil, secret.HideScript(cmp.Or(old, h.Baseline))
+		h.baseline, p.Plan.Baseline.Name = nil, secret.RedactScript(cmp.Or(old, h.Baseline))
 		p.Problem = fmt.Sprintf("there is no baseline to compare with: %v", err)
 		return nil
 	case old == "" && lastGood.Head == "": // every hunt would be the first, and pass
@@ -74,7 +74,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	}
 	b := h.baseline
 	p.Plan.Baseline = hunt.Baseline{
-		Name: b.Name, Commit: b.Commit, Rebuild: secret.HideScript(b.Rebuild), First: old == "",
+		Name: b.Name, Commit: b.Commit, Rebuild: secret.RedactScript(b.Rebuild), First: old == "",
 		Identical: old == "" || b.ID != "" && b.ID == b.CurrentID, SamePrograms: b.SamePrograms,
 	}
 	return nil

@@ -129,7 +129,7 @@ func (s *fakeStore) describe() *target.Store {
 		return fakeClient{s, h.Node, h.Settings["build"]}, nil
 	}
 	return &target.Store{
-		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.Driver(able, open),
+		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.NewDriverProtocol(able, open),
 		Settings: []target.Setting{{Name: "build", Values: []string{"new", "old", "broken", "read-only"}}},
 	}
 }

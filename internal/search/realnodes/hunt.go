@@ -155,7 +155,7 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 func (h *Hunt) hideSecrets() {
 	h.commands = map[string]string{}
 	for i, command := range h.offer.Workloads {
-		if name := secret.HideScript(command); name != command {
+		if name := secret.RedactScript(command); name != command {
 			h.offer.Workloads[i], h.offer.Traits[name] = name, h.offer.Traits[command]
 			h.commands[name] = command
 		}

@@ -47,7 +47,7 @@ func (l Login) Secure(ctx context.Context, conn net.Conn, address string) (net.C
 	if err := secured.HandshakeContext(ctx); err != nil {
 		_ = conn.Close() // the handshake's error says more
 		if err.Error() == handshakeFailure {
-			err = Refused(fmt.Errorf("%w; %s", err, remedy))
+			err = MarkRefused(fmt.Errorf("%w; %s", err, remedy))
 		}
 		return nil, harness.NotDone(err)
 	}

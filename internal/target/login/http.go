@@ -80,7 +80,7 @@ func (t *authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil || response.StatusCode != http.StatusUnauthorized {
 			return failIfUnauthorized(response, err)
 		}
-		_ = Refusal(response) // frees the connection
+		_ = ErrorFromResponse(response) // frees the connection
 	}
 
 	token, err := t.scheme.Open(r.Context(), Client(t.base))
@@ -110,13 +110,13 @@ func (t *authTransport) CloseIdleConnections() {
 
 func failIfUnauthorized(r *http.Response, err error) (*http.Response, error) {
 	if err == nil && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden) {
-		return nil, Refusal(r)
+		return nil, ErrorFromResponse(r)
 	}
 	return r, err
 }
 
-// Refusal closes a response that refuses a login, and returns it as a definite error.
-func Refusal(r *http.Response) error {
+// ErrorFromResponse closes a response that refuses a login, and returns it as a definite error.
+func ErrorFromResponse(r *http.Response) error {
 	reason, _ := io.ReadAll(io.LimitReader(r.Body, reasonMax)) // the status is enough
 	_ = r.Body.Close()
 	if len(reason) == reasonMax {
@@ -125,5 +125,5 @@ func Refusal(r *http.Response) error {
 		reason = reason[:max(0, bytes.LastIndexAny(reason, " \n\""))]
 	}
 	err := fmt.Errorf("status %d: %s", r.StatusCode, bytes.TrimSpace(reason))
-	return harness.NotDone(Refused(err))
+	return harness.NotDone(MarkRefused(err))
 }

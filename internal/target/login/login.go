@@ -39,8 +39,8 @@ func TLSSettings() []string {
 	return []string{TLS, CAFile, CertFile, KeyFile, ServerName, TLSRSA}
 }
 
-// IsFile reports whether the value of a setting is a path.
-func IsFile(name string) bool {
+// IsFileSetting reports whether the value of a setting is a path.
+func IsFileSetting(name string) bool {
 	return slices.Contains([]string{CAFile, CertFile, KeyFile, CredsFile, NKeyFile}, name)
 }
 

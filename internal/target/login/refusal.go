@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Refused marks an error as [harness.ErrLogin].
-func Refused(err error) error {
+// MarkRefused marks an error as [harness.ErrLogin].
+func MarkRefused(err error) error {
 	if errors.Is(err, harness.ErrLogin) {
 		return err
 	}
@@ -60,15 +60,16 @@ var tlsRemedies = []struct {
 	},
 }
 
-// Explain checks whether an error shows that the TLS settings do not fit the node. If so, Explain
-// marks the error as [harness.ErrLogin] and adds a remedy. Other errors are returned unchanged.
-func Explain(err error) error {
+// ExplainTLSError checks whether an error shows that the TLS settings do not fit the node. If so,
+// ExplainTLSError marks the error as [harness.ErrLogin] and adds a remedy. Other errors are
+// returned unchanged.
+func ExplainTLSError(err error) error {
 	if err == nil || errors.Is(err, harness.ErrLogin) {
 		return err
 	}
 	for _, m := range tlsRemedies {
 		if m.text.MatchString(err.Error()) {
-			return Refused(fmt.Errorf("%w; %s", err, m.remedy))
+			return MarkRefused(fmt.Errorf("%w; %s", err, m.remedy))
 		}
 	}
 	return err
@@ -79,11 +80,11 @@ func Explain(err error) error {
 var hungUp = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malformed HTTP|HTTPS|` +
 	`protocol (response )?version|bad response line|unexpected response line`)
 
-// Diagnose is like [Explain], but may also connect to the node. If the node hung up on a client
-// without TLS, Diagnose tries a TLS handshake to find out whether the node expects TLS. Diagnose
-// sends no credentials.
+// Diagnose is like [ExplainTLSError], but may also connect to the node. If the node hung up on a
+// client without TLS, Diagnose tries a TLS handshake to find out whether the node expects TLS.
+// Diagnose sends no credentials.
 func (l Login) Diagnose(ctx context.Context, address string, err error) error {
-	if err = Explain(err); err == nil || l.tls != nil || errors.Is(err, harness.ErrLogin) ||
+	if err = ExplainTLSError(err); err == nil || l.tls != nil || errors.Is(err, harness.ErrLogin) ||
 		!hungUp.MatchString(err.Error()) {
 		return err
 	}
@@ -95,7 +96,7 @@ func (l Login) Diagnose(ctx context.Context, address string, err error) error {
 		_ = conn.Close()
 	}
 	if errors.As(probeErr, new(*tls.CertificateVerificationError)) {
-		return Refused(fmt.Errorf("%w; the node expects TLS: set ca-file, or tls=on", err))
+		return MarkRefused(fmt.Errorf("%w; the node expects TLS: set ca-file, or tls=on", err))
 	}
 	return err
 }

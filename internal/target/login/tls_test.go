@@ -73,7 +73,7 @@ func TestHandshakesAndTheirRemedies(t *testing.T) {
 		{old, settings{CAFile: ca}, "TLS 1.2 or later on the node"},
 	} {
 		got, err := post(mustParse(t, c.settings).For("n1"), Scheme{}, c.node)
-		err = Explain(err)
+		err = ExplainTLSError(err)
 		explained := errors.Is(err, harness.ErrLogin) && harness.Definite(err) &&
 			strings.HasSuffix(err.Error(), c.remedy)
 		if c.remedy == "" && got != "|v" || c.remedy != "" && !explained {

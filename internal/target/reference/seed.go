@@ -36,8 +36,8 @@ func (a seedAspect) rand(seed uint64) *rand.Rand {
 	return rand.New(rand.NewPCG(a.isolateIn(seed), salt+uint64(a)))
 }
 
-// Mutate returns the seed of a similar run: one with other workloads, other kinds of faults, other
-// settings, or only other timing.
-func Mutate(seed uint64, r *rand.Rand) uint64 {
+// MutateSeed returns the seed of a similar run: one with other workloads, other kinds of faults,
+// other settings, or only other timing.
+func MutateSeed(seed uint64, r *rand.Rand) uint64 {
 	return seed ^ (1+r.Uint64N(1<<aspectBits-1))<<seedAspect(r.Uint64N(uint64(aspectCount))).bitOffset()
 }

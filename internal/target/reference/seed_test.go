@@ -10,13 +10,13 @@ import (
 func TestMutationChangesOneAspect(t *testing.T) {
 	r, changes := rand.New(rand.NewPCG(1, 2)), map[[3]bool]int{}
 	for seed := range uint64(100) {
-		seed = Mutate(seed, r)
-		other := Mutate(seed, r)
+		seed = MutateSeed(seed, r)
+		other := MutateSeed(seed, r)
 		if other == seed || other >= 1<<53 {
 			t.Errorf("%d became %d, want another seed below 2^53", seed, other)
 		}
 		changes[[3]bool{
-			Crowd(seed) != Crowd(other), Swarm(seed, "cart") != Swarm(other, "cart"),
+			RandomWorkload(seed) != RandomWorkload(other), RandomNemeses(seed, "cart") != RandomNemeses(other, "cart"),
 			randomizeOptions(seed, harness.StoreOptions{}) != randomizeOptions(other, harness.StoreOptions{}),
 		}]++
 	}

@@ -21,9 +21,9 @@ const DefaultWorkload = "cart"
 
 // A Store is the reference store, or a variant of it that a program has made.
 type Store struct {
-	Name                   string
-	Nodes, Least, Replicas int // see [engine.StoreInfo]
-	Target                 func(engine.Session) harness.Target
+	Name                      string
+	Nodes, NodesMin, Replicas int // see [engine.StoreInfo]
+	Target                    func(engine.Session) harness.Target
 }
 
 // Info describes the store.
@@ -32,9 +32,9 @@ func (s Store) Info() engine.StoreInfo {
 		Name:         s.Name,
 		Workload:     DefaultWorkload,
 		Nodes:        s.Nodes,
-		NodesMin:     s.Least,
+		NodesMin:     s.NodesMin,
 		Replicas:     s.Replicas,
-		Workloads:    func() []string { return Names(false) },
+		Workloads:    func() []string { return PassingWorkloadNames(false) },
 		Recovery:     runner.Reported,
 		CanSimulate:  true,
 		FromSource:   true,
@@ -147,8 +147,9 @@ func (s Store) applySettings(
 	return a, varied
 }
 
-// SettingsOf returns the settings that reproduce the request and node options of a stored plan.
-func SettingsOf(p harness.Plan) (settings []string, err error) {
+// SettingsFromPlan returns the settings that reproduce the request and node options of a stored
+// plan.
+func SettingsFromPlan(p harness.Plan) (settings []string, err error) {
 	w, err := Workload(p.Workload)
 	if err != nil {
 		return nil, err

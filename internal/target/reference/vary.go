@@ -25,10 +25,10 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 	return "one"
 }
 
-// Swarm picks a random subset of faults for a seed, as a list of nemeses. If each run has only
-// some kinds of faults, and few of each kind, a search covers more combinations (Groce and others,
-// "Swarm Testing", 2012).
-func Swarm(seed uint64, workload string) string {
+// RandomNemeses picks a random subset of faults for a seed, as a list of nemeses. If each run has
+// only some kinds of faults, and few of each kind, a search covers more combinations (Groce and
+// others, "RandomNemeses Testing", 2012).
+func RandomNemeses(seed uint64, workload string) string {
 	r := faultAspect.rand(seed)
 	// Surviving corrupted writes needs a second replica and anti-entropy.
 	if w, err := Workload(workload); r.IntN(4) == 0 && err == nil && w.Write.W > 1 && !w.Store.NoAntiEntropy {
@@ -47,8 +47,8 @@ func Swarm(seed uint64, workload string) string {
 	return strings.Join(list, ",")
 }
 
-// Fitting returns the nemeses in list that work with this number of nodes, or "none".
-func Fitting(list string, nodes int) string {
+// NemesesForClusterSize returns the nemeses in list that work with this number of nodes, or "none".
+func NemesesForClusterSize(list string, nodes int) string {
 	var left []string
 	for name, faults := range engine.ParseNemesisList(list) {
 		if name == nemesis.PartitionKind && faults != nil && nodes <= cartwheel.Replicas {
@@ -68,11 +68,11 @@ func Fitting(list string, nodes int) string {
 	return cmp.Or(strings.Join(left, ","), "none")
 }
 
-// Crowd picks a workload name for a seed, from the workloads that a correct store passes. Even
-// seeds run a single unmodified workload. Odd seeds combine "anything", "episodes" and up to three
-// more, each with its own quorums, on nodes that have the settings of all of them.
-func Crowd(seed uint64) string {
-	all := Names(false)
+// RandomWorkload picks a workload name for a seed, from the workloads that a correct store passes.
+// Even seeds run a single unmodified workload. Odd seeds combine "anything", "episodes" and up to
+// three more, each with its own quorums, on nodes that have the settings of all of them.
+func RandomWorkload(seed uint64) string {
+	all := PassingWorkloadNames(false)
 	if seed%2 == 0 {
 		return all[workloadAspect.isolateIn(seed)/2%uint64(len(all))]
 	}
@@ -84,7 +84,7 @@ func Crowd(seed uint64) string {
 		if more == 0 {
 			break
 		}
-		w, _ := findSingleWorkload(all[i]) // cannot fail: the name comes from Names
+		w, _ := findSingleWorkload(all[i]) // cannot fail: the name comes from PassingWorkloadNames
 		larger := combined + together.Separator + all[i] + drawOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1

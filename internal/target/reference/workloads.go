@@ -51,9 +51,9 @@ func withCommonCheckers(own []harness.Checker) []harness.Checker {
 // responseCheckers names the checkers that compare responses with previously acknowledged writes.
 var responseCheckers = []string{"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones"}
 
-// Names lists the workloads that a correct store passes. If controls is set, Names also lists the
-// workloads that are expected to fail.
-func Names(controls bool) (names []string) {
+// PassingWorkloadNames lists the workloads that a correct store passes. If controls is set,
+// PassingWorkloadNames also lists the workloads that are expected to fail.
+func PassingWorkloadNames(controls bool) (names []string) {
 	for _, w := range Workloads() {
 		if controls || !w.Control {
 			names = append(names, w.Name)
@@ -97,7 +97,7 @@ func findSingleWorkload(name string) (harness.Workload, error) {
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",
-			base, strings.Join(Names(true), ", "))
+			base, strings.Join(PassingWorkloadNames(true), ", "))
 	}
 
 	w := all[i]

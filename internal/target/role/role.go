@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Among returns the owners that have a role, sorted. owners is in preference order.
-func Among(owners []harness.NodeID, r harness.Role) ([]harness.NodeID, error) {
+// SelectOwners returns the owners that have a role, sorted. owners is in preference order.
+func SelectOwners(owners []harness.NodeID, r harness.Role) ([]harness.NodeID, error) {
 	var whom []harness.NodeID
 	switch r.Name {
 	case harness.Coordinator:

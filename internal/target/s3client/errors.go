@@ -56,7 +56,7 @@ func classifyError(err error) error {
 
 	switch {
 	case hasCode(err, loginCodes...):
-		return harness.NotDone(login.Refused(briefErr))
+		return harness.NotDone(login.MarkRefused(briefErr))
 	case hasCode(err, rejectionCodes...):
 		return harness.NotDone(briefErr)
 	}

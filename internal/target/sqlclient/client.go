@@ -76,7 +76,7 @@ func (c *client) withConn(ctx context.Context, f func(*sql.Conn) error) error {
 		err = f(conn)
 	}
 	if c.dialect.isAccessDenied(err) {
-		return harness.NotDone(login.Refused(err))
+		return harness.NotDone(login.MarkRefused(err))
 	}
 	if d := c.dialect; conn == nil || d.isRolledBack(err) || d.isRefused(err) || d.isMissingTable(err) {
 		return harness.NotDone(err)
@@ -163,7 +163,7 @@ func (c *client) transact(ctx context.Context, conn *sql.Conn, op harness.Op) (j
 		return nil, harness.NotDone(err)
 	}
 
-	result, err := txn.Execute(ctx, txCells{tx, c.dialect}, op)
+	result, err := txn.Execute(ctx, txKeyAccessor{tx, c.dialect}, op)
 	if err != nil {
 		if tx.Rollback() != nil {
 			discardConn(conn)
@@ -188,13 +188,13 @@ func discardConn(conn *sql.Conn) {
 
 func (c *client) Close() error { return c.db.Close() }
 
-// txCells implements [txn.Cells].
-type txCells struct {
+// txKeyAccessor implements [txn.KeyAccessor].
+type txKeyAccessor struct {
 	tx      *sql.Tx
 	dialect Dialect
 }
 
-func (c txCells) Get(ctx context.Context, key string) (value string, err error) {
+func (c txKeyAccessor) Get(ctx context.Context, key string) (value string, err error) {
 	err = c.tx.QueryRowContext(ctx, c.dialect.get, key).Scan(&value)
 	if errors.Is(err, sql.ErrNoRows) {
 		return "", nil
@@ -202,12 +202,12 @@ func (c txCells) Get(ctx context.Context, key string) (value string, err error) 
 	return value, err
 }
 
-func (c txCells) Put(ctx context.Context, key, value string) error {
+func (c txKeyAccessor) Put(ctx context.Context, key, value string) error {
 	_, err := c.tx.ExecContext(ctx, c.dialect.put, key, value)
 	return err
 }
 
-func (c txCells) Append(ctx context.Context, key, text string) error {
+func (c txKeyAccessor) Append(ctx context.Context, key, text string) error {
 	_, err := c.tx.ExecContext(ctx, c.dialect.append, key, text)
 	return err
 }

@@ -12,8 +12,8 @@ import (
 // Line escapes s, including its line breaks and tabs.
 func Line(s string) string { return escapeLine(s, "") }
 
-// Clip shortens s to n runes, the last of them an ellipsis.
-func Clip(s string, n int) string {
+// Truncate shortens s to n runes, the last of them an ellipsis.
+func Truncate(s string, n int) string {
 	if n < 1 {
 		return ""
 	}
@@ -32,15 +32,15 @@ func Lines(s string) string {
 	return b.String()
 }
 
-// Indent is [Lines] for a message that may have several lines. Those after the first begin with
-// prefix, so that none can pass for a message of its own.
-func Indent(s, prefix string) string {
+// EscapeAndIndent is [Lines] for a message that may have several lines. Those after the first begin
+// with prefix, so that none can pass for a message of its own.
+func EscapeAndIndent(s, prefix string) string {
 	return strings.ReplaceAll(Lines(s), "\n", "\n"+prefix)
 }
 
-// Quote returns s unchanged if it needs no escaping and has no space at its ends. Otherwise it
-// returns s as a Go string literal.
-func Quote(s string) string {
+// QuoteIfNeeded returns s unchanged if it needs no escaping and has no space at its ends. Otherwise
+// it returns s as a Go string literal.
+func QuoteIfNeeded(s string) string {
 	if s != "" && s == strings.TrimSpace(s) && s == Line(s) {
 		return s
 	}
@@ -71,8 +71,8 @@ func ShellQuote(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// Markdown escapes s for use within a line of GitHub Flavored Markdown.
-func Markdown(s string) string {
+// EscapeMarkdown escapes s for use within a line of GitHub Flavored EscapeMarkdown.
+func EscapeMarkdown(s string) string {
 	s = markdownEscaper.Replace(Line(s))
 	// Markdown reads a heading, list or quotation only at the start of a line, or after digits.
 	rest := strings.TrimLeft(s, " 0123456789")
@@ -85,9 +85,9 @@ func Markdown(s string) string {
 var markdownEscaper = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;", "&", "&amp;", "[",
 	`\[`, "|", `\|`, "~", `\~`, "$", `\$`, "://", `\://`, "www.", `www\.`) // the last two begin a link without brackets
 
-// Writer returns a writer that applies [Lines] to each write. Callers must not split a character
-// between two writes.
-func Writer(w io.Writer) io.Writer { return escapingWriter{w} }
+// NewEscapingWriter returns a writer that applies [Lines] to each write. Callers must not split a
+// character between two writes.
+func NewEscapingWriter(w io.Writer) io.Writer { return escapingWriter{w} }
 
 type escapingWriter struct{ to io.Writer }
 

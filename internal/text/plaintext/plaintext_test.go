@@ -11,7 +11,7 @@ import (
 )
 
 func TestEscapes(t *testing.T) {
-	indent := func(s string) string { return Indent(s, "| ") }
+	indent := func(s string) string { return EscapeAndIndent(s, "| ") }
 	for _, c := range []struct {
 		f        func(string) string
 		in, want string
@@ -24,12 +24,12 @@ func TestEscapes(t *testing.T) {
 		{Line, "a ##[error]b ##vso[c]", `a #\u0023[error]b #\u0023vso[c]`},
 		{Lines, "a\tb\r\n::stop-commands::x\rc\n", "a\tb\n\\u003a:stop-commands::x\\rc\n"},
 		{indent, "a\nVALID: b", "a\n| VALID: b"},
-		{Quote, "a b", "a b"},
-		{Quote, "", `""`},
-		{Quote, "a ", `"a "`},
-		{Quote, "a\x1b\n", `"a\x1b\n"`},
-		{Markdown, "# ![a](https://b) <i>~c~\n", `\# !\[a](https\://b) &lt;i>\~c\~\\n`},
-		{Markdown, "    1. a", `1\. a`},
+		{QuoteIfNeeded, "a b", "a b"},
+		{QuoteIfNeeded, "", `""`},
+		{QuoteIfNeeded, "a ", `"a "`},
+		{QuoteIfNeeded, "a\x1b\n", `"a\x1b\n"`},
+		{EscapeMarkdown, "# ![a](https://b) <i>~c~\n", `\# !\[a](https\://b) &lt;i>\~c\~\\n`},
+		{EscapeMarkdown, "    1. a", `1\. a`},
 	} {
 		if got := c.f(c.in); got != c.want {
 			t.Errorf("%q: got %s, want %s", c.in, got, c.want)
@@ -51,7 +51,7 @@ func check(t interface{ Fatalf(string, ...any) }, s string) {
 	s = strings.ToValidUTF8(s, "")
 	var out strings.Builder
 	var back string
-	if err := json.NewEncoder(Writer(&out)).Encode(s); err != nil ||
+	if err := json.NewEncoder(NewEscapingWriter(&out)).Encode(s); err != nil ||
 		json.Unmarshal([]byte(out.String()), &back) != nil || back != s {
 		t.Fatalf("JSON of %q became %s: %v; want it to decode unchanged", s, out.String(), err)
 	}

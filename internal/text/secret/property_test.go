@@ -11,10 +11,10 @@ import (
 
 func TestNoPartOfASecretRemains(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, syntax := range slices.Concat(secrettest.Values, secrettest.Commands) {
+	for _, syntax := range slices.Concat(secrettest.Values, secrettest.CommandSyntaxes) {
 		for range 15 {
 			value := secrettest.New(r, syntax.Except)
-			given, set := strings.Split(syntax.With(value), "¦"), Set{}
+			given, set := strings.Split(syntax.Render(value), "¦"), Set{}
 			stored := set.Command("c", given)
 			if strings.Contains(strings.Join(stored, ""), secrettest.Marker) || len(set) == 0 {
 				t.Fatalf("%q is stored as %q, want a reference in place of the secret", given, stored)

@@ -78,7 +78,7 @@ func TestSecretsOfSettingsAreReplaced(t *testing.T) {
 		{"num_tokens", "16", "16"},
 		{"auth", "false", "false"},
 	} {
-		if got := s.Setting(c[0], c[1]); got != c[2] {
+		if got := s.ExtractFromSetting(c[0], c[1]); got != c[2] {
 			t.Errorf("%s: got %s, want %s", c[0], got, c[2])
 		}
 	}
@@ -94,7 +94,7 @@ func TestFreeTextIsMasked(t *testing.T) {
 
 // roundTrip checks that concealing a command and resolving its references restores it.
 func roundTrip(words []string) error {
-	if strings.Contains(strings.Join(words, ""), Prefix) {
+	if strings.Contains(strings.Join(words, ""), EnvPrefix) {
 		return nil
 	}
 
@@ -109,7 +109,7 @@ func roundTrip(words []string) error {
 
 	got := slices.Clone(stored)
 	for i := range got {
-		got[i] = again.Reveal(got[i])
+		got[i] = again.ExpandReferences(got[i])
 	}
 
 	if !slices.Equal(got, words) {

@@ -10,11 +10,11 @@ import (
 	"strings"
 )
 
-// Prefix begins the names of the environment variables that hold secrets.
-const Prefix = "CARTWHEEL_SECRET_"
+// EnvPrefix begins the names of the environment variables that hold secrets.
+const EnvPrefix = "CARTWHEEL_SECRET_"
 
 var (
-	referencePattern = regexp.MustCompile(`\$\{(` + Prefix + `\w+)\}`)
+	referencePattern = regexp.MustCompile(`\$\{(` + EnvPrefix + `\w+)\}`)
 	notAllowed       = regexp.MustCompile(`[^A-Za-z0-9]+`)
 )
 
@@ -41,12 +41,12 @@ func (s Set) Load(lookup func(name string) (string, bool), texts ...string) erro
 // add returns the reference to a value. Equal values share a variable.
 func (s Set) add(name, value string) string {
 	for _, variable := range slices.Sorted(maps.Keys(s)) {
-		if s[variable] == value && strings.HasPrefix(variable, Prefix) {
+		if s[variable] == value && strings.HasPrefix(variable, EnvPrefix) {
 			return "${" + variable + "}"
 		}
 	}
 
-	base := Prefix + strings.ToUpper(notAllowed.ReplaceAllString(name, "_"))
+	base := EnvPrefix + strings.ToUpper(notAllowed.ReplaceAllString(name, "_"))
 	variable := base
 	for i := 2; ; i++ {
 		if _, taken := s[variable]; !taken {
@@ -59,8 +59,8 @@ func (s Set) add(name, value string) string {
 	return "${" + variable + "}"
 }
 
-// Include adds secrets that are only masked. They get no variable.
-func (s Set) Include(values ...string) {
+// AddForMasking adds secrets that are only masked. They get no variable.
+func (s Set) AddForMasking(values ...string) {
 	for _, value := range values {
 		s["="+value] = value // no variable has such a name
 	}
@@ -82,14 +82,15 @@ func findInSetting(name, value string) []secretSpan {
 	return findInCommand([]string{blankPlaceholders(value)}, 0)[0]
 }
 
-// Setting adds the secrets of a setting, and returns its value with references in their place.
-func (s Set) Setting(name, value string) string {
+// ExtractFromSetting adds the secrets of a setting, and returns its value with references in their
+// place.
+func (s Set) ExtractFromSetting(name, value string) string {
 	return s.replaceWithReferences(name, value, findInSetting(name, value))
 }
 
-// Script adds the secrets of a shell script or command line, and returns it with references in
-// their place.
-func (s Set) Script(label, script string) string {
+// ExtractFromScript adds the secrets of a shell script or command line, and returns it with
+// references in their place.
+func (s Set) ExtractFromScript(label, script string) string {
 	return s.replaceWithReferences(label, script, findInScript(blankPlaceholders(script), 0))
 }
 
@@ -114,9 +115,9 @@ func (s Set) Command(label string, words []string) []string {
 	return out
 }
 
-// InArguments returns the secrets within the arguments of this program, which an error about wrong
-// usage may quote. It does not look at the names of flags: --key is a key of the store.
-func InArguments(args []string) Set {
+// FindInArguments returns the secrets within the arguments of this program, which an error about
+// wrong usage may quote. It does not look at the names of flags: --key is a key of the store.
+func FindInArguments(args []string) Set {
 	s := Set{}
 	for _, arg := range args {
 		if _, value, ok := strings.Cut(arg, "="); ok && strings.HasPrefix(arg, "--") {
@@ -124,32 +125,32 @@ func InArguments(args []string) Set {
 		}
 		if name, value, ok := strings.Cut(arg, "="); ok && secretNamePattern.MatchString(name) {
 			if value, _, _ = strings.Cut(value, ","); strongNamePattern.MatchString(name) {
-				s.Setting(name, value)
+				s.ExtractFromSetting(name, value)
 			}
 		} else if strings.Contains(arg, " ") {
-			s.Script("argument", arg)
+			s.ExtractFromScript("argument", arg)
 		} else {
-			s.Setting("argument", arg)
+			s.ExtractFromSetting("argument", arg)
 		}
 	}
 	return s
 }
 
-// Reveal replaces references by their values.
-func (s Set) Reveal(text string) string {
+// ExpandReferences replaces references by their values.
+func (s Set) ExpandReferences(text string) string {
 	return referencePattern.ReplaceAllStringFunc(text, func(ref string) string {
 		return s[ref[len("${"):len(ref)-len("}")]]
 	})
 }
 
-// Hide returns the value of a setting with "***" in place of its secrets and references.
-func Hide(name, value string) string {
-	return referencePattern.ReplaceAllString(Set{}.Setting(name, value), stars)
+// RedactSetting returns the value of a setting with "***" in place of its secrets and references.
+func RedactSetting(name, value string) string {
+	return referencePattern.ReplaceAllString(Set{}.ExtractFromSetting(name, value), stars)
 }
 
-// HideScript returns a shell script or command line with "***" in place of its secrets. References
-// stay, because a shell can resolve them.
-func HideScript(script string) string {
+// RedactScript returns a shell script or command line with "***" in place of its secrets.
+// References stay, because a shell can resolve them.
+func RedactScript(script string) string {
 	spans := findInScript(blankPlaceholders(script), 0)
 	return replaceSecrets(script, spans, func(string, string) string { return stars })
 }
@@ -158,15 +159,15 @@ func HideScript(script string) string {
 // auth: [plain, digest], and so has no secret. A value "..." allows any other.
 func IsChoice(name string, values []string) bool {
 	return len(values) > 1 && !slices.Contains(values, "...") && !strongNamePattern.MatchString(name) &&
-		!slices.ContainsFunc(values, func(value string) bool { return Hide("", value) != value })
+		!slices.ContainsFunc(values, func(value string) bool { return RedactSetting("", value) != value })
 }
 
-// HideValues returns the values that a setting may have, without their secrets.
-func HideValues(name string, values []string) []string {
+// RedactValues returns the values that a setting may have, without their secrets.
+func RedactValues(name string, values []string) []string {
 	hidden := slices.Clone(values)
 	for i, value := range values {
 		if value != "..." && !IsChoice(name, values) {
-			hidden[i] = Hide(name, value)
+			hidden[i] = RedactSetting(name, value)
 		}
 	}
 	return hidden

@@ -22,16 +22,18 @@ var (
 	digits               = regexp.MustCompile(`\d+`)
 )
 
-// Missing reports whether an error says that a keyspace, table, bucket or the like does not exist.
-func Missing(text string) bool { return missingPattern.MatchString(text) }
+// IsMissingSchema reports whether an error says that a keyspace, table, bucket or the like does not
+// exist.
+func IsMissingSchema(text string) bool { return missingPattern.MatchString(text) }
 
-// Permanent returns the error that all texts have in common, if it is an answer of the store that
-// does not suggest trying again. Otherwise it returns "". Numbers may differ, as in addresses.
-func Permanent(texts ...string) (common string) {
+// CommonPermanentError returns the error that all texts have in common, if it is an answer of the
+// store that does not suggest trying again. Otherwise it returns "". Numbers may differ, as in
+// addresses.
+func CommonPermanentError(texts ...string) (common string) {
 	for _, text := range texts {
 		text = strings.TrimSpace(harnessPrefixPattern.ReplaceAllString(text, ""))
 		switch {
-		case text == "", !Missing(text) && transientPattern.MatchString(text):
+		case text == "", !IsMissingSchema(text) && transientPattern.MatchString(text):
 			return ""
 		case common == "":
 			common = text
@@ -42,9 +44,9 @@ func Permanent(texts ...string) (common string) {
 	return common
 }
 
-// ReadOnly reports whether an error says that a node is read-only, and names no passing cause such
-// as a lost quorum.
-func ReadOnly(text string) bool {
+// IsReadOnly reports whether an error says that a node is read-only, and names no passing cause
+// such as a lost quorum.
+func IsReadOnly(text string) bool {
 	rest := refusedPattern.ReplaceAllString(readOnlyPattern.ReplaceAllString(text, ""), "")
 	return readOnlyPattern.MatchString(text) && !transientPattern.MatchString(rest)
 }

@@ -18,7 +18,7 @@ func TestPermanent(t *testing.T) {
 		{[]string{"WSREP has not yet prepared node for application use"}, ""},
 		{nil, ""},
 	} {
-		if got := Permanent(c.texts...); got != c.want {
+		if got := CommonPermanentError(c.texts...); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.texts, got, c.want)
 		}
 	}

@@ -27,8 +27,10 @@ const (
 // namePattern matches the names of workloads and of kinds of anomalies.
 var namePattern = regexp.MustCompile(`^[\pL\pN][\pL\pN_ .-]{0,59}$`)
 
-// Checker wraps a user's checker for use in a run. guarantee names what it verifies; optional.
-func Checker(c harness.Checker, guarantee string) harness.Checker { return userChecker{c, guarantee} }
+// WrapChecker wraps a user's checker for use in a run. guarantee names what it verifies; optional.
+func WrapChecker(c harness.Checker, guarantee string) harness.Checker {
+	return userChecker{c, guarantee}
+}
 
 type userChecker struct {
 	harness.Checker
@@ -113,13 +115,13 @@ func isFailedSettle(op harness.Op) bool {
 func normalizeFinding(f harness.Finding, h []harness.Op) (harness.Finding, error) {
 	switch {
 	case f.Verdict == harness.Unknown:
-		why := cmp.Or(plaintext.Clip(f.Summary, 3*textMax), "no reason was given")
+		why := cmp.Or(plaintext.Truncate(f.Summary, 3*textMax), "no reason was given")
 		return finding.Unknown("%s", why), nil
 	case f.Verdict == harness.Valid && len(f.Anomalies) > 0:
 		return f, fmt.Errorf("called the history valid, and reported %s",
 			story.Count(len(f.Anomalies), "anomaly", "anomalies"))
 	case f.Verdict == harness.Valid:
-		f.Summary = cmp.Or(plaintext.Clip(f.Summary, textMax), "found no anomaly")
+		f.Summary = cmp.Or(plaintext.Truncate(f.Summary, textMax), "found no anomaly")
 		return f, nil
 	case f.Verdict != harness.Invalid:
 		return f, fmt.Errorf("gave the verdict %q", f.Verdict)
@@ -153,17 +155,17 @@ func normalizeFinding(f harness.Finding, h []harness.Op) (harness.Finding, error
 	}
 
 	out := found.Finding("the history", nil, f.Figures)
-	out.Summary, out.Picture = cmp.Or(plaintext.Clip(f.Summary, textMax), out.Summary), f.Picture
+	out.Summary, out.Picture = cmp.Or(plaintext.Truncate(f.Summary, textMax), out.Summary), f.Picture
 	return out, nil
 }
 
 func truncateAnomaly(a harness.Anomaly) harness.Anomaly {
 	short := harness.Anomaly{
-		Key: plaintext.Clip(a.Key, textMax), Element: plaintext.Clip(a.Element, textMax),
+		Key: plaintext.Truncate(a.Key, textMax), Element: plaintext.Truncate(a.Element, textMax),
 		Ops: slices.Clone(a.Ops[:min(len(a.Ops), opsMax)]),
 	}
 	for _, line := range a.Story[:min(len(a.Story), linesMax)] {
-		short.Story = append(short.Story, plaintext.Clip(line, textMax))
+		short.Story = append(short.Story, plaintext.Truncate(line, textMax))
 	}
 	return short
 }

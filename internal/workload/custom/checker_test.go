@@ -53,7 +53,7 @@ func TestInconsistentFindingIsUnknown(t *testing.T) {
 		{with(2, harness.Fail), harness.Invalid, lost, harness.Unknown, "no node answered"},
 		{with(1, harness.Info), harness.Invalid, lost, harness.Unknown, "had not finished"},
 	} {
-		f := Checker(fixedChecker(harness.Finding{Verdict: c.said, Anomalies: c.anomalies}), "").
+		f := WrapChecker(fixedChecker(harness.Finding{Verdict: c.said, Anomalies: c.anomalies}), "").
 			Check(t.Context(), c.h)
 		if f.Verdict != c.want || !strings.Contains(f.Summary, c.summary) || len(f.Anomalies) > finding.ExamplesMax {
 			t.Errorf("got %s %q with %d anomalies, want %s %q",

@@ -31,8 +31,8 @@ const (
 // third-party stores has these characters.
 func IsProgram(workload string) bool { return strings.ContainsAny(workload, "/. ") }
 
-// A Failure is the error of a program that started but did not send a valid greeting.
-type Failure struct{ error }
+// A GreetingError is the error of a program that started but did not send a valid greeting.
+type GreetingError struct{ error }
 
 // A Program is a workload in any language; see [bridge.Workload]. One process generates the
 // operations of a run, and a new one does each check.
@@ -46,8 +46,8 @@ type Program struct {
 	greeting bridge.WorkloadGreeting
 }
 
-// Find checks that a command can be executed in dir, without starting it.
-func Find(command, dir string) error {
+// CheckExecutable checks that a command can be executed in dir, without starting it.
+func CheckExecutable(command, dir string) error {
 	words, err := bridge.Split(command)
 	if err == nil {
 		err = bridge.Options{Command: words, Dir: dir}.Check()
@@ -61,19 +61,19 @@ func Find(command, dir string) error {
 	return nil
 }
 
-// Ask starts a program in a folder to read its greeting, and ends it. The command may refer to
-// secrets. The error is a [Failure] unless the command is wrong.
-func Ask(
+// QueryProgram starts a program in a folder to read its greeting, and ends it. The command may
+// refer to secrets. The error is a [GreetingError] unless the command is wrong.
+func QueryProgram(
 	ctx context.Context, command, dir string, secrets secret.Set, model harness.ConsistencyModel,
 ) (*Program, error) {
-	if err := Find(command, dir); err != nil {
+	if err := CheckExecutable(command, dir); err != nil {
 		return nil, err
 	}
 
 	words, _ := bridge.Split(command) // Find has already checked the syntax
 	name := defaultProgramName(words)
 	for i, word := range words {
-		words[i] = secrets.Reveal(word)
+		words[i] = secrets.ExpandReferences(word)
 	}
 
 	p := &Program{
@@ -87,13 +87,13 @@ func Ask(
 		err = errors.New("interrupted while the workload program started")
 	}
 	if err != nil {
-		return nil, Failure{secret.Error(err, secrets.Mask)}
+		return nil, GreetingError{secret.Error(err, secrets.Mask)}
 	}
 
 	_ = w.Close() // any real failure will recur during the run
 	p.greeting = w.WorkloadGreeting
 	if p.greeting.Name = cmp.Or(w.Name, name); !namePattern.MatchString(p.greeting.Name) {
-		return nil, Failure{fmt.Errorf("the workload program has the name %.80q: choose a short one, such as queue",
+		return nil, GreetingError{fmt.Errorf("the workload program has the name %.80q: choose a short one, such as queue",
 			w.Name)}
 	}
 	return p, nil
@@ -123,7 +123,7 @@ func (p *Program) Workload(ctx context.Context) Workload {
 		Needs:     g.Needs,
 		Rate:      g.Rate,
 		Checker:   programChecker{p},
-		Guarantee: plaintext.Clip(p.secrets.Mask(g.Guarantee), textMax),
+		Guarantee: plaintext.Truncate(p.secrets.Mask(g.Guarantee), textMax),
 		Generator: func(s harness.Setup) harness.Generator { return p.startGenerator(ctx, s) },
 	}
 	if g.Final != nil {

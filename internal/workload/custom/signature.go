@@ -16,9 +16,9 @@ import (
 // signatureFile, in a run's folder, shows who started the run's workload program.
 const signatureFile = "workload.sig"
 
-// Sign records in a run's folder that this user started its workload program on this machine. The
-// key is in the user's cache directory, and is made on first use.
-func Sign(dir string, p harness.Plan) error {
+// SignPlan records in a run's folder that this user started its workload program on this machine.
+// The key is in the user's cache directory, and is made on first use.
+func SignPlan(dir string, p harness.Plan) error {
 	sum, err := computeSignature(p)
 	if errors.Is(err, fs.ErrNotExist) {
 		if err = createKey(); err == nil {
@@ -31,9 +31,9 @@ func Sign(dir string, p harness.Plan) error {
 	return os.WriteFile(filepath.Join(dir, signatureFile), sum, 0o644)
 }
 
-// Signed reports whether [Sign] has signed this plan. A folder from somebody else may name any
-// command, so an unsigned command runs only if the user asks for it explicitly.
-func Signed(dir string, p harness.Plan) bool {
+// IsPlanSigned reports whether [SignPlan] has signed this plan. A folder from somebody else may
+// name any command, so an unsigned command runs only if the user asks for it explicitly.
+func IsPlanSigned(dir string, p harness.Plan) bool {
 	want, err := computeSignature(p)
 	got, readErr := os.ReadFile(filepath.Join(dir, signatureFile))
 	return err == nil && readErr == nil && hmac.Equal(got, want)

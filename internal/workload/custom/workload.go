@@ -32,12 +32,12 @@ type Workload struct {
 
 // New returns the workload for one run of a store.
 func (c Workload) New(t harness.Terms) (harness.Workload, error) {
-	if err := workload.Needs(t, c.Needs); err != nil {
+	if err := workload.RequireFunctions(t, c.Needs); err != nil {
 		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
 	}
 
 	t.Says = cmp.Or(c.Guarantee, "the guarantee of workload "+c.Name)
-	checker := Checker(c.Checker, t.Says)
+	checker := WrapChecker(c.Checker, t.Says)
 	w := harness.Workload{
 		Name:      c.Name,
 		Terms:     t,

@@ -18,10 +18,10 @@ const Created = "a"
 const Empty = "b"
 
 // Names returns all fields of a row.
-func Names() []string { return append([]string{Created, Empty}, Changing()...) }
+func Names() []string { return append([]string{Created, Empty}, MutableNames()...) }
 
-// Changing returns the fields that are overwritten and removed.
-func Changing() []string { return []string{"c", "d"} }
+// MutableNames returns the fields that are overwritten and removed.
+func MutableNames() []string { return []string{"c", "d"} }
 
 // A key of a mixed run begins with the name of its workload.
 var keyParts = regexp.MustCompile(`^(` + Workload + `--)?([a-d])-of-(.*)$`)
@@ -29,8 +29,8 @@ var keyParts = regexp.MustCompile(`^(` + Workload + `--)?([a-d])-of-(.*)$`)
 // Key returns the key of a field of a row.
 func Key(name, row string) string { return name + "-of-" + row }
 
-// Split is the inverse of [Key]. Any other key is a row of its own, and has no name.
-func Split(key string) (name, row string) {
+// SplitKey is the inverse of [Key]. Any other key is a row of its own, and has no name.
+func SplitKey(key string) (name, row string) {
 	m := keyParts.FindStringSubmatch(key)
 	if m == nil {
 		return "", key

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// Cells are the keys of a store as one open transaction sees them. Their values are text.
-type Cells interface {
+// KeyAccessor are the keys of a store as one open transaction sees them. Their values are text.
+type KeyAccessor interface {
 	// Get returns "" for a missing key.
 	Get(ctx context.Context, key string) (string, error)
 	Put(ctx context.Context, key, value string) error
@@ -22,7 +22,7 @@ type Cells interface {
 
 // Execute runs one of the [Functions] in an open transaction and returns its result. The caller
 // commits.
-func Execute(ctx context.Context, c Cells, op harness.Op) (json.RawMessage, error) {
+func Execute(ctx context.Context, c KeyAccessor, op harness.Op) (json.RawMessage, error) {
 	switch op.F {
 	case Txn:
 		return executeMicroOps(ctx, c, op.Args)
@@ -40,7 +40,7 @@ func Execute(ctx context.Context, c Cells, op harness.Op) (json.RawMessage, erro
 
 // executeMicroOps stores a register as its JSON value, and a list as its elements, each after a
 // comma.
-func executeMicroOps(ctx context.Context, c Cells, args json.RawMessage) (json.RawMessage, error) {
+func executeMicroOps(ctx context.Context, c KeyAccessor, args json.RawMessage) (json.RawMessage, error) {
 	var ops []MicroOp
 	err := json.Unmarshal(args, &ops)
 	for i := 0; i < len(ops) && err == nil; i++ {
@@ -68,8 +68,8 @@ func executeMicroOps(ctx context.Context, c Cells, args json.RawMessage) (json.R
 
 // executeTransfer computes the new balances in the client, so that only isolation keeps them
 // correct.
-func executeTransfer(ctx context.Context, c Cells, op harness.Op) error {
-	var args Amount
+func executeTransfer(ctx context.Context, c KeyAccessor, op harness.Op) error {
+	var args TransferArgs
 	if err := json.Unmarshal(op.Args, &args); err != nil || len(op.Keys) != 2 {
 		return fmt.Errorf("a transfer needs two keys and an amount, not %q and %s", op.Keys, op.Args)
 	}
@@ -83,7 +83,7 @@ func executeTransfer(ctx context.Context, c Cells, op harness.Op) error {
 	return err
 }
 
-func readBalances(ctx context.Context, c Cells, keys []string) ([]int64, error) {
+func readBalances(ctx context.Context, c KeyAccessor, keys []string) ([]int64, error) {
 	all := make([]int64, len(keys))
 	for i, key := range keys {
 		value, err := c.Get(ctx, key)

@@ -9,7 +9,7 @@ import (
 // Functions of clients.
 const (
 	Txn      = "txn"      // Args and Result are lists of [MicroOp]
-	Transfer = "transfer" // moves an [Amount] from the first of two Keys to the second
+	Transfer = "transfer" // moves an [TransferArgs] from the first of two Keys to the second
 	Balances = "balances" // Result has a number for each of the Keys
 )
 
@@ -46,8 +46,8 @@ func (m *MicroOp) UnmarshalJSON(text []byte) error {
 	return nil
 }
 
-// An Amount is the Args of a [Transfer].
-type Amount struct {
+// A TransferArgs is the Args of a [Transfer].
+type TransferArgs struct {
 	Amount int64 `json:"amount"`
 }
 

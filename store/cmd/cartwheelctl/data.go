@@ -42,7 +42,7 @@ func getCommand(g *globalFlags) *cobra.Command {
 				if len(res.Siblings) > 1 {
 					fmt.Fprintf(cmd.ErrOrStderr(), "%d siblings: concurrent writes. 'cartwheelctl "+
 						"siblings %s' shows them, a put with --merge replaces them\n",
-						len(res.Siblings), plaintext.Quote(args[0]))
+						len(res.Siblings), plaintext.QuoteIfNeeded(args[0]))
 				}
 				return nil
 			})
@@ -93,7 +93,7 @@ func (g *globalFlags) getMany(cmd *cobra.Command, c quorumFlags, keys []string) 
 					printJSON(cmd.OutOrStdout(), stateJSON(keys[i], got.Siblings, got.Context, got.Meta)))
 			}
 			for _, s := range live {
-				rows = append(rows, []string{plaintext.Quote(keys[i]), valueText(s)})
+				rows = append(rows, []string{plaintext.QuoteIfNeeded(keys[i]), valueText(s)})
 			}
 		}
 
@@ -328,7 +328,7 @@ func valueText(s store.Sibling) string {
 	case len(s.Value) > 200:
 		return fmt.Sprintf("%s... (%d bytes)", valueText(store.Sibling{Value: s.Value[:200]}), len(s.Value))
 	}
-	return plaintext.Quote(string(s.Value))
+	return plaintext.QuoteIfNeeded(string(s.Value))
 }
 
 // isServerError reports whether an error came from a node, and not from a failed connection.

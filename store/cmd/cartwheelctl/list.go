@@ -63,7 +63,7 @@ func (g *globalFlags) printKeys(cmd *cobra.Command, c *client.Client, prefix, af
 		case after == "":
 			return nil
 		case limit > 0 && left == 0:
-			fmt.Fprintf(cmd.ErrOrStderr(), "there may be more: --after %s\n", plaintext.Quote(string(after)))
+			fmt.Fprintf(cmd.ErrOrStderr(), "there may be more: --after %s\n", plaintext.QuoteIfNeeded(string(after)))
 			return nil
 		}
 	}
@@ -73,7 +73,7 @@ func (g *globalFlags) printKey(cmd *cobra.Command, key store.Key) error {
 	if g.json {
 		return json.NewEncoder(cmd.OutOrStdout()).Encode(listedKeyJSON{string(key), []byte(key)})
 	}
-	_, err := fmt.Fprintln(cmd.OutOrStdout(), plaintext.Quote(string(key)))
+	_, err := fmt.Fprintln(cmd.OutOrStdout(), plaintext.QuoteIfNeeded(string(key)))
 	return err
 }
 

@@ -71,12 +71,12 @@ type globalFlags struct {
 func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) error {
 	g := &globalFlags{rawStdout: stdout}
 	if f, ok := stdout.(*os.File); ok && term.IsTerminal(int(f.Fd())) {
-		g.rawStdout = plaintext.Writer(stdout)
+		g.rawStdout = plaintext.NewEscapingWriter(stdout)
 	}
 	cmd := rootCommand(g, environ)
 	cmd.SetArgs(args)
-	cmd.SetOut(plaintext.Writer(stdout))
-	cmd.SetErr(plaintext.Writer(stderr))
+	cmd.SetOut(plaintext.NewEscapingWriter(stdout))
+	cmd.SetErr(plaintext.NewEscapingWriter(stderr))
 	return cmd.ExecuteContext(ctx)
 }
 
@@ -311,7 +311,7 @@ func errorWithAdvice(err error) string {
 		hint = "--timeout allows more time, 'cartwheelctl status' shows who is up"
 	}
 
-	message := plaintext.Indent(err.Error(), "  ")
+	message := plaintext.EscapeAndIndent(err.Error(), "  ")
 	if hint == "" {
 		return message
 	}

@@ -315,7 +315,7 @@ func (s *settings) logger(w io.Writer) (*slog.Logger, error) {
 	if err := level.UnmarshalText([]byte(s.logLevel)); err != nil {
 		return nil, fmt.Errorf("--log-level %q: want debug, info, warn or error", s.logLevel)
 	}
-	w = plaintext.Writer(w) // JSON leaves some control characters of keys as they are
+	w = plaintext.NewEscapingWriter(w) // JSON leaves some control characters of keys as they are
 	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level})), nil
 }
 

@@ -64,8 +64,8 @@ func escapeURL(s string) string { return strings.ReplaceAll(url.QueryEscape(s), 
 
 func encodeBasicAuth(s string) string { return base64.StdEncoding.EncodeToString([]byte("app:" + s)) }
 
-// Shell quotes a word for a shell.
-func Shell(s string) string { return quoteWith("'", "'", `'\''`)(s) }
+// ShellQuote quotes a word for a shell.
+func ShellQuote(s string) string { return quoteWith("'", "'", `'\''`)(s) }
 
 // A Syntax is a way to pass a secret.
 type Syntax struct {
@@ -74,8 +74,8 @@ type Syntax struct {
 	quote  func(string) string
 }
 
-// With returns the text with a secret in it.
-func (s Syntax) With(secret string) string { return fmt.Sprintf(s.Format, s.quote(secret)) }
+// Render returns the text with a secret in it.
+func (s Syntax) Render(secret string) string { return fmt.Sprintf(s.Format, s.quote(secret)) }
 
 // Values are the syntaxes of a setting's value, or of one argument.
 var Values = []Syntax{
@@ -102,8 +102,8 @@ var Values = []Syntax{
 	{"<password>%s</password>", "", html.EscapeString},
 }
 
-// Commands are the syntaxes of commands.
-var Commands = []Syntax{
+// CommandSyntaxes are the syntaxes of commands.
+var CommandSyntaxes = []Syntax{
 	{"c¦--password¦%s¦-v", "", unchanged},
 	{"c¦--api-token=%s", "", unchanged},
 	{"env¦PGPASSWORD=%s¦psql¦-p¦5432", "", unchanged},
@@ -112,10 +112,10 @@ var Commands = []Syntax{
 	{"mongosh¦-u¦app¦-p¦%s", "", unchanged},
 	{"sqlcmd¦-Usa¦-P%s", "", unchanged},
 	{"curl¦-su¦app:%s¦db", "", unchanged},
-	{"sh¦-c¦MYSQL_PWD=%s mysql && mkdir -p /a", "", Shell},
+	{"sh¦-c¦MYSQL_PWD=%s mysql && mkdir -p /a", "", ShellQuote},
 	{"bash¦-ec¦mariadb -p\"%s\" | grep a", "", backslashEscaper(`\"$`)},
 	{"ssh¦db¦cqlsh -p %s", "", backslashEscaper(` ;&#?'"\{}()<>$!*|`)},
-	{"sh¦-c¦psql %s", "", func(s string) string { return Shell("host=db password=" + quoteLibpq(s)) }},
+	{"sh¦-c¦psql %s", "", func(s string) string { return ShellQuote("host=db password=" + quoteLibpq(s)) }},
 }
 
 func nonASCIIEscaper(escape func(c rune) string) func(string) string {
@@ -155,5 +155,5 @@ var Encodings = map[string]func(string) string{
 		named := strings.NewReplacer("&", "&amp;", "<", "&lt;", `"`, "&quot;", "'", "&apos;")
 		return nonASCIIEscaper(func(c rune) string { return fmt.Sprintf("&#x%X;", c) })(named.Replace(s))
 	},
-	"shell": Shell, "Python's shlex": quoteWith("'", "'", `'"'"'`), "basic auth": encodeBasicAuth,
+	"shell": ShellQuote, "Python's shlex": quoteWith("'", "'", `'"'"'`), "basic auth": encodeBasicAuth,
 }
