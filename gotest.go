@@ -129,7 +129,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	open := func(ctx context.Context, h thirdparty.Hello) (Client, error) {
 		return r.Open(ctx, string(h.Node), h.Address)
 	}
-	own, err := r.own()
+	own, err := r.customWorkload()
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
@@ -150,7 +150,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	r.extend(run)
+	r.addCheckerAndFaults(run)
 	return run.ExecuteOn(ctx, r.Cluster, nil)
 }
 
@@ -238,8 +238,8 @@ func Check(name string, find func(history []Op) ([]Anomaly, error)) Checker {
 	})
 }
 
-// own returns the workload of the run's generator, or nil.
-func (r Run) own() (*custom.Workload, error) {
+// customWorkload returns the workload of the run's generator, or nil.
+func (r Run) customWorkload() (*custom.Workload, error) {
 	switch {
 	case r.Generator == nil && (r.FinalRead != nil || r.Guarantee != ""):
 		return nil, errors.New("a run with FinalRead or Guarantee needs a Generator")
@@ -255,8 +255,8 @@ func (r Run) own() (*custom.Workload, error) {
 	}, nil
 }
 
-// extend adds the run's own checker and faults.
-func (r Run) extend(run *engine.Run) {
+// addCheckerAndFaults adds the run's own checker and faults.
+func (r Run) addCheckerAndFaults(run *engine.Run) {
 	o := &run.Options
 	if r.Checker != nil {
 		o.Workload.Name += custom.InGo

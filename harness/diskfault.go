@@ -79,12 +79,12 @@ func (f DiskFault) effects() parameterEffects {
 
 // DiskFaultNames lists the Disk constants, except [DiskOld] and [DiskEmpty]: a store need not
 // survive those.
-func DiskFaultNames() []string { return DiskFault{}.effects().names(true) }
+func DiskFaultNames() []string { return DiskFault{}.effects().effectNames(true) }
 
 // Does lists the fault's effects, as Disk constants.
 func (f DiskFault) Does() []string {
 	return append(f.effects(), parameterEffects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
-		names(false)
+		effectNames(false)
 }
 
 // AtRest reports whether the fault corrupts files of a stopped node.

@@ -60,7 +60,7 @@ const (
 
 	replacesValue     // it supersedes a key's value unconditionally
 	changesCollection // it changes a collection
-	reserved          // only the harness and the reference store have it
+	reservedFunction  // only the harness and the reference store have it
 )
 
 // functions declares every function that is not a workload's own.
@@ -81,10 +81,10 @@ var functions = []struct {
 	{GetFields, Optional},
 	{PutFields, Optional | Mutates},
 	{PutIfAbsent, Optional | Mutates | TakesValue},
-	{Remove, reserved | Mutates | TakesElement | changesCollection},
-	{ReplicaRead, reserved},
-	{Audit, reserved},
-	{Episode, reserved},
+	{Remove, reservedFunction | Mutates | TakesElement | changesCollection},
+	{ReplicaRead, reservedFunction},
+	{Audit, reservedFunction},
+	{Episode, reservedFunction},
 }
 
 // Of reports whether a function has any of the traits. An unknown function has none.
@@ -135,7 +135,7 @@ func (o Op) IsOfElement() bool { return changesCollection.Of(o.F) }
 // the Action [PutIfAbsent], or is the harness's own.
 func (o Op) IsCustom() bool {
 	return o.Process >= 0 && o.F != "" && o.Page == nil && o.TTL == 0 && o.Fields == nil &&
-		o.Action != PutIfAbsent && !(Basic | reserved).Of(o.F)
+		o.Action != PutIfAbsent && !(Basic | reservedFunction).Of(o.F)
 }
 
 // IsSample reports whether the operation is the harness's own [GetLocal] or [Owners].

@@ -11,8 +11,8 @@ type parameterEffects []struct {
 	err    error // why its parameter is invalid, or nil
 }
 
-// names lists the effects that the fault has, or every possible effect if all is set.
-func (e parameterEffects) names(all bool) (names []string) {
+// effectNames lists the effects that the fault has, or every possible effect if all is set.
+func (e parameterEffects) effectNames(all bool) (names []string) {
 	for _, x := range e {
 		if x.active || all {
 			names = append(names, x.name)

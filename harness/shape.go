@@ -73,10 +73,10 @@ func (s Shape) effects() parameterEffects {
 }
 
 // ShapeNames lists all Shape constants.
-func ShapeNames() []string { return Shape{}.effects().names(true) }
+func ShapeNames() []string { return Shape{}.effects().effectNames(true) }
 
 // Does lists the shape's effects, as Shape constants.
-func (s Shape) Does() []string { return s.effects().names(false) }
+func (s Shape) Does() []string { return s.effects().effectNames(false) }
 
 // Valid returns an error that lists the shape's problems, or nil. A shape without an effect is
 // invalid.

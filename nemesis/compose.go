@@ -213,7 +213,7 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 func (c *composedNemesis) Inject(
 	ctx context.Context, cl harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	n, err := c.owner(f)
+	n, err := c.nemesisFor(f)
 	if err != nil {
 		return harness.Evidence{}, err
 	}
@@ -223,7 +223,7 @@ func (c *composedNemesis) Inject(
 func (c *composedNemesis) Heal(
 	ctx context.Context, cl harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	n, err := c.owner(f)
+	n, err := c.nemesisFor(f)
 	if err != nil {
 		return err
 	}

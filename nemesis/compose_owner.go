@@ -35,7 +35,7 @@ func (c *composedNemesis) checkOwners(nodes []harness.NodeID) error {
 		sample := c.parts[i].Plan(rand.New(rand.NewPCG(0, 0)), slices.Clone(nodes), sampleSpan)
 		c.recordOwner(i, sample)
 		for _, f := range sample {
-			if _, err := c.owner(f); err != nil {
+			if _, err := c.nemesisFor(f); err != nil {
 				errs = append(errs, err)
 				break
 			}
@@ -52,8 +52,8 @@ func (c *composedNemesis) recordOwner(part int, plan []harness.Fault) {
 	}
 }
 
-// owner returns the nemesis that injects and heals a fault.
-func (c *composedNemesis) owner(f harness.Fault) (harness.Nemesis, error) {
+// nemesisFor returns the nemesis that injects and heals a fault.
+func (c *composedNemesis) nemesisFor(f harness.Fault) (harness.Nemesis, error) {
 	declares := slices.IndexFunc(c.parts, func(n harness.Nemesis) bool {
 		return slices.Contains(kindsOf(n), f.Kind)
 	})

@@ -14,15 +14,15 @@ import (
 // permanent, and is confined to the same minority of nodes for the whole run: with damage on a
 // majority, data loss would not be the store's fault.
 type ThirdPartyDisks interface {
-	damageLeaver
+	permanentDamager
 	// RefusesDisk says why the named fault cannot be injected and what to do, or returns nil.
 	RefusesDisk(name string) error
 	// DamagedNodes is the size of that minority.
 	DamagedNodes() int
 }
 
-// A damageLeaver can inject permanent damage.
-type damageLeaver interface {
+// A permanentDamager can inject permanent damage.
+type permanentDamager interface {
 	harness.DiskFaulter
 	// LeaveDamage ends the node's fault like Undisturb, but restores no file.
 	LeaveDamage(ctx context.Context, n harness.NodeID) error
@@ -108,7 +108,7 @@ func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID)
 // must not move to other nodes.
 func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, k, err := diskAndKiller(c)
-	if err != nil || !hasCapability[damageLeaver](c) {
+	if err != nil || !hasCapability[permanentDamager](c) {
 		e.addProblem("damage can stay only in Docker containers")
 		return fmt.Errorf("inject %s: the cluster cannot leave damage in place", f.ID)
 	}
@@ -138,7 +138,7 @@ func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harn
 // copy is restored. A node that has refused to run gets its file back, as it would from an
 // operator, so that later faults find it alive.
 func (d *Disk) leaveDamage(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
-	cl, ok := c.(damageLeaver)
+	cl, ok := c.(permanentDamager)
 	k, able := c.(harness.Killer)
 	if !ok || !able {
 		return nil // nothing was injected

@@ -115,8 +115,8 @@ func (k Kind) Fits(names []string, nodes int) bool {
 
 const chooseAnother = "choose another nemesis, or \"all\" for every fault that this store supports"
 
-// remedy explains why a cluster lacks the kind's capability, and what to use instead.
-func (k Kind) remedy(c harness.Cluster) string {
+// unsupportedAdvice explains why a cluster lacks the kind's capability, and what to use instead.
+func (k Kind) unsupportedAdvice(c harness.Cluster) string {
 	if c.World() == "elsewhere" {
 		return "the harness only connects to its nodes and does not control them; " +
 			"use --attach or --ssh in place of --nodes-at, or the nemesis \"none\""
@@ -131,7 +131,7 @@ func (k Kind) checkSupported(c harness.Cluster, names []string) error {
 		errs = append(errs, fmt.Errorf("nemesis %s: %w", k.Name, fmt.Errorf(format, args...)))
 	}
 	if !k.Able(c) {
-		reportProblem("cannot %s for this store (cluster: %s): %s", k.capability, c.World(), k.remedy(c))
+		reportProblem("cannot %s for this store (cluster: %s): %s", k.capability, c.World(), k.unsupportedAdvice(c))
 	}
 	if r, ok := c.(harness.Refuser); ok {
 		if err := r.Refuses(k.Name); err != nil {

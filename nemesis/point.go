@@ -22,8 +22,8 @@ const (
 	followLimit = 400 * time.Millisecond
 )
 
-// extraTimeToReach returns how much longer a node may take to come to a point that is rare.
-func extraTimeToReach(p harness.Point) time.Duration {
+// extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
+func extraTimeToReachPoint(p harness.Point) time.Duration {
 	if tracer.IsCleanup(p) && !p.Starting {
 		return tracer.CleanupPatience
 	}
@@ -55,7 +55,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 			}
 			if err == nil && choosing.Err() != nil && ctx.Err() == nil && t.restart == nil &&
 				(s.Reached == nil || s.Reached.String() != t.Reached.String()) {
-				brief, cancel := context.WithTimeout(ctx, followLimit+extraTimeToReach(*t.Reached))
+				brief, cancel := context.WithTimeout(ctx, followLimit+extraTimeToReachPoint(*t.Reached))
 				defer cancel()
 				passed := s.Passed
 				s, err = t.holdThread(brief, n, *t.Reached)
@@ -91,7 +91,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 func (t threadHoldInjector) holdThread(
 	ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
-	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTimeToReach(p)
+	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTimeToReachPoint(p)
 	if t.restart != nil {
 		err, limit = t.restart.Kill(ctx, n), startLimit
 	}
@@ -122,7 +122,7 @@ func (t threadHoldInjector) holdThread(
 			return s, err
 		}
 		if len(s.Passed) > 0 {
-			deadline = min(deadline, t.now()+reachLimit+extraTimeToReach(p))
+			deadline = min(deadline, t.now()+reachLimit+extraTimeToReachPoint(p))
 		}
 	}
 }

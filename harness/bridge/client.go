@@ -14,11 +14,11 @@ import (
 // the options of reads and writes. They learn how to use the store from [Options].Settings, before
 // the first operation.
 type Client struct {
-	options Options
-	hello   Hello
-	able    Able
-	process *process // nil after it was killed: the next operation starts a new one
-	closed  bool
+	options   Options
+	hello     Hello
+	abilities Able
+	process   *process // nil after it was killed: the next operation starts a new one
+	closed    bool
 }
 
 var _ harness.Doer = (*Client)(nil)
@@ -31,7 +31,7 @@ var (
 )
 
 // Able returns the abilities that the program declared in its first greeting.
-func (c *Client) Able() Able { return c.able }
+func (c *Client) Able() Able { return c.abilities }
 
 // Ended reports whether the process has ended, so that the next operation would start a new one.
 func (c *Client) Ended() bool { return c.process == nil }
@@ -74,16 +74,16 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	began := time.Now()
 	text, err := c.process.sendOperation(ctx, request)
 	if trace := c.options.Trace; trace != nil {
-		trace(c.options.mask(string(request)), c.options.mask(text))
+		trace(c.options.maskSecrets(string(request)), c.options.maskSecrets(text))
 	}
 
 	var r clientResponse
 	if err == nil {
-		r, err = parseResponse(text, c.options.mask)
+		r, err = parseResponse(text, c.options.maskSecrets)
 	}
 	if err == nil {
 		if violationErr := r.checkFieldsFor(op); violationErr != nil {
-			err = asViolation(violationErr, c.options.mask(text), Words)
+			err = asViolation(violationErr, c.options.maskSecrets(text), Words)
 		}
 	}
 	if err == nil {

@@ -76,7 +76,7 @@ func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{options: o, hello: h, able: able, process: p}, nil
+	return &Client{options: o, hello: h, abilities: able, process: p}, nil
 }
 
 // startAndGreet starts a process and reads its greeting. All errors are definite, because no
@@ -100,7 +100,7 @@ func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, er
 	text, err := p.exchangeLines(ctx, hello) // the process may have greeted already
 	var able Able
 	if err == nil {
-		able, err = parseGreeting(text, o.mask)
+		able, err = parseGreeting(text, o.maskSecrets)
 	}
 	if err != nil {
 		p.stop(0)
@@ -109,7 +109,7 @@ func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, er
 	return p, able, nil
 }
 
-func (o Options) mask(text string) string {
+func (o Options) maskSecrets(text string) string {
 	if o.Mask == nil {
 		return text
 	}

@@ -79,11 +79,11 @@ func (o Options) startProcess(node harness.NodeID) (*process, error) {
 	}
 
 	closeAll([2]*os.File{pipes[0][0]}, [2]*os.File{pipes[1][1]}, [2]*os.File{pipes[2][1]})
-	p.in, p.out = pipes[0][1], newStdoutReader(pipes[1][0], o.mask)
+	p.in, p.out = pipes[0][1], newStdoutReader(pipes[1][0], o.maskSecrets)
 	p.stderr = &stderrReader{
 		from:   pipes[2][0],
 		to:     o.Stderr,
-		mask:   o.mask,
+		mask:   o.maskSecrets,
 		prefix: fmt.Sprintf("%s %d: ", node, p.cmd.Process.Pid),
 	}
 

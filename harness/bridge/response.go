@@ -268,8 +268,8 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 	return able, nil
 }
 
-// synonyms are names that people write for standard functions.
-var synonyms = map[string]string{
+// functionSynonyms are names that people write for standard functions.
+var functionSynonyms = map[string]string{
 	"read": harness.Get, "write": harness.Put, "set": harness.Put, "del": harness.Delete,
 	"remove": harness.Delete,
 }
@@ -278,7 +278,7 @@ var synonyms = map[string]string{
 // reserved, malformed, or a synonym of a standard function that the client does not list.
 func isMisnamedFunction(f string, functions []string) bool {
 	meant := strings.ToLower(strings.TrimSpace(f))
-	meant = cmp.Or(synonyms[meant], meant)
+	meant = cmp.Or(functionSynonyms[meant], meant)
 	if harness.Basic.Of(meant) && !slices.Contains(functions, meant) {
 		return true
 	}

@@ -37,13 +37,13 @@ func TestMalformedAnswersAreRejected(t *testing.T) {
 		{`{"kind":null}`, Words, `no "kind"`},
 		{`{"kind":"ok","error":"lost"}`, Words, "info"},
 	} {
-		_, err := parseResponse(c.text, Options{}.mask)
+		_, err := parseResponse(c.text, Options{}.maskSecrets)
 		var b *Broken
 		if !errors.As(err, &b) || b.Rule != c.rule || !strings.Contains(err.Error(), c.says) {
 			t.Errorf("%s: got %v, want the rule %q with %q", c.text, err, c.rule, c.says)
 		}
 	}
-	if _, err := parseResponse(strings.Repeat("é", 5000), Options{}.mask); err == nil ||
+	if _, err := parseResponse(strings.Repeat("é", 5000), Options{}.maskSecrets); err == nil ||
 		len(err.Error()) > 600 || !utf8.ValidString(err.Error()) {
 		t.Errorf("a long line is not shortened in the error: %v", err)
 	}
@@ -80,7 +80,7 @@ func TestAnswersRoundTrip(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		got, err := parseResponse(string(line), Options{}.mask)
+		got, err := parseResponse(string(line), Options{}.maskSecrets)
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -159,7 +159,7 @@ func FuzzAnswer(f *testing.F) {
 		f.Add(seed)
 	}
 	f.Fuzz(func(t *testing.T, text string) {
-		got, err := parseResponse(text, Options{}.mask)
+		got, err := parseResponse(text, Options{}.maskSecrets)
 		if err != nil {
 			var b *Broken
 			if !errors.As(err, &b) || b.Rule == "" || b.Problem == "" || b.Remedy == "" ||

@@ -78,13 +78,13 @@ func (p *stderrReader) handleLine(text string) {
 		return
 	}
 	p.reportDropped()
-	p.forward(text)
+	p.forwardLine(text)
 }
 
 // reportDropped logs how many lines were dropped.
 func (p *stderrReader) reportDropped() {
 	if p.dropped > 0 {
-		p.forward(
+		p.forwardLine(
 			fmt.Sprintf(
 				"(%d lines left out: more than %d KiB a second)",
 				p.dropped,
@@ -95,8 +95,8 @@ func (p *stderrReader) reportDropped() {
 	}
 }
 
-// forward prints a line, and charges all of it to the budget, which may become negative.
-func (p *stderrReader) forward(text string) {
+// forwardLine prints a line, and charges all of it to the budget, which may become negative.
+func (p *stderrReader) forwardLine(text string) {
 	if p.to == nil {
 		return
 	}

@@ -13,15 +13,15 @@ import (
 // guarantees to survive that.
 func Outliving(c harness.Checker) harness.Checker {
 	if f, ok := c.(filteredChecker); ok { // decide by the wrapped checker's keys whether any read remains
-		f.Checker = outlivingChecker{f.Checker}
+		f.Checker = lostDiskExemptChecker{f.Checker}
 		return f
 	}
-	return outlivingChecker{c}
+	return lostDiskExemptChecker{c}
 }
 
-type outlivingChecker struct{ harness.Checker }
+type lostDiskExemptChecker struct{ harness.Checker }
 
-func (o outlivingChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (o lostDiskExemptChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	if index.DisksLost(h) == 0 {
 		return o.Checker.Check(ctx, h)
 	}
@@ -52,4 +52,6 @@ func (o outlivingChecker) Check(ctx context.Context, h []harness.Op) harness.Fin
 }
 
 // Alone returns a copy of the checker that builds its own index; see [ShareIndex].
-func (o outlivingChecker) Alone() harness.Checker { return outlivingChecker{withOwnIndex(o.Checker)} }
+func (o lostDiskExemptChecker) Alone() harness.Checker {
+	return lostDiskExemptChecker{withOwnIndex(o.Checker)}
+}

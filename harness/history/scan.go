@@ -27,21 +27,21 @@ func (p *lineParser) scan(line []byte, op *harness.Op) bool {
 	op.Node = harness.NodeID(s.optionalText(`,"node":"`))
 	op.Phase = harness.Phase(s.optionalText(`,"phase":"`))
 	op.Value = s.optionalText(`,"value":"`)
-	if s.skip(`,"context":"`) {
+	if s.skipLiteral(`,"context":"`) {
 		op.Context = s.base64()
 	}
 	op.Action = s.optionalText(`,"action":"`)
 	op.Element = s.optionalText(`,"element":"`)
 
-	if s.skip(`,"siblings":[`) {
-		for more := true; more && !s.failed; more = s.skip(",") {
+	if s.skipLiteral(`,"siblings":[`) {
+		for more := true; more && !s.failed; more = s.skipLiteral(",") {
 			value := s.expect(`{"value":"`).text()
 			op.Siblings = append(op.Siblings, harness.Sibling{Value: value, Write: s.optionalText(`,"write":"`)})
 			s.expect("}")
 		}
 		s.expect("]")
 	}
-	if s.skip(`,"token":"`) {
+	if s.skipLiteral(`,"token":"`) {
 		op.Token = s.base64()
 	}
 	op.State = s.optionalText(`,"state":"`)
@@ -57,8 +57,8 @@ type scanner struct {
 	parser *lineParser
 }
 
-// skip consumes a literal if the line continues with it.
-func (s *scanner) skip(literal string) bool {
+// skipLiteral consumes a literal if the line continues with it.
+func (s *scanner) skipLiteral(literal string) bool {
 	end := s.offset + len(literal)
 	if end > len(s.line) || string(s.line[s.offset:end]) != literal {
 		return false
@@ -68,13 +68,13 @@ func (s *scanner) skip(literal string) bool {
 }
 
 func (s *scanner) expect(literal string) *scanner {
-	s.failed = s.failed || !s.skip(literal)
+	s.failed = s.failed || !s.skipLiteral(literal)
 	return s
 }
 
 func (s *scanner) int() int {
 	const digitsMax = 18 // more could overflow
-	negative := s.skip("-")
+	negative := s.skipLiteral("-")
 	rest := s.line[s.offset:]
 
 	var n int64
@@ -92,7 +92,7 @@ func (s *scanner) int() int {
 }
 
 func (s *scanner) optionalText(prefix string) string {
-	if !s.skip(prefix) {
+	if !s.skipLiteral(prefix) {
 		return ""
 	}
 	return s.text()

@@ -31,7 +31,7 @@ func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image s
 
 	p := preparedJob{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: h.Note}}, store: store}
 	if store.Pods.Trial != nil {
-		if p, err = j.prepare(ctx, h); err != nil {
+		if p, err = j.resolveAfterTrialStart(ctx, h); err != nil {
 			return store, "", err
 		}
 	}

@@ -20,7 +20,7 @@ func WithClient(
 	ctx context.Context, k Config, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
 	k.Nemesis = engine.NoNemesis
-	p, err := k.toJob().prepare(ctx, h)
+	p, err := k.toJob().resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return err
 	}

@@ -72,8 +72,8 @@ func (j job) needsTrialStart(s target.Store) bool {
 	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.Trial != nil
 }
 
-// prepare is [job.resolve], after a trial start of a compose file that needs one.
-func (j job) prepare(ctx context.Context, h Hooks) (preparedJob, error) {
+// resolveAfterTrialStart is [job.resolve], after a trial start of a compose file that needs one.
+func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, error) {
 	p, err := j.resolve(ctx, h)
 	if err != nil || !j.needsTrialStart(p.store) {
 		return p, err

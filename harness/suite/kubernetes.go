@@ -35,11 +35,11 @@ type Order struct {
 	Files []string       // words of the settings that may name files which the run reads
 }
 
-type kubernetesKey struct{}
+type kubernetesContextKey struct{}
 
 // WithKubernetes returns a context in which runs can use Kubernetes.
 func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
-	return context.WithValue(ctx, kubernetesKey{}, k)
+	return context.WithValue(ctx, kubernetesContextKey{}, k)
 }
 
 // RunInPod is [Run] on the nodes that [Kubernetes] has provided for these settings.
@@ -67,7 +67,7 @@ func (j job) dispatchToKubernetes(ctx context.Context, h Hooks) (harness.Result,
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	play, ok := ctx.Value(kubernetesKey{}).(Kubernetes)
+	play, ok := ctx.Value(kubernetesContextKey{}).(Kubernetes)
 	if !ok {
 		return engine.NotStartedResult(engine.Invalidf("%w", errNoKubernetes))
 	}
@@ -102,7 +102,7 @@ func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	case j.UpgradeFrom != "" || engine.ScriptNemesis(j.Nemesis, "") != nil:
 		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
 	case j.hasDefaultTarget():
-		p, err := j.prepare(ctx, Hooks{})
+		p, err := j.resolveAfterTrialStart(ctx, Hooks{})
 		if err == nil {
 			o.Store = p.store.Pods.Options(p.Session)
 			o.Store.Nodes = p.Test.Nodes

@@ -55,7 +55,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		"our own store": {Config{Target: target.OwnName}, target.Pace{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
-		a, err := c.k.toJob().prepare(t.Context(), Hooks{})
+		a, err := c.k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -82,7 +82,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := Config{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().prepare(t.Context(),
+		a, err := Config{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().resolveAfterTrialStart(t.Context(),
 			Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
@@ -102,7 +102,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 
 func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 	k := Config{Target: writeTargetFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
-	a, err := k.toJob().prepare(t.Context(), Hooks{})
+	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -116,7 +116,7 @@ func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
 	}
 
 	k.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
-	if a, err = k.toJob().prepare(t.Context(), Hooks{}); err != nil {
+	if a, err = k.toJob().resolveAfterTrialStart(t.Context(), Hooks{}); err != nil {
 		t.Fatal(err)
 	}
 

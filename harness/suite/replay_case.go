@@ -40,7 +40,7 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 // checkFaults validates a schedule that the user may have edited, or whose nodes may have changed.
 func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
 	j.faults = append([]harness.Fault{}, faults...)
-	p, err := j.prepare(ctx, Hooks{})
+	p, err := j.resolveAfterTrialStart(ctx, Hooks{})
 	if err != nil {
 		return err
 	}
@@ -78,7 +78,7 @@ func (j job) runCaseSequence(
 		if len(j.faults) == 0 {
 			j.Nemesis = engine.NoNemesis
 		}
-		p, err := j.prepare(ctx, h)
+		p, err := j.resolveAfterTrialStart(ctx, h)
 		if err == nil && p.Options.Repeat != "" {
 			p.Options.RepeatIn = repeat
 		}

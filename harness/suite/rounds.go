@@ -57,8 +57,8 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 		return j.run(ctx, h)
 	}
 
-	ctx = engine.WithMemo(ctx, memoFor(ctx, j.Test))
-	p, err := j.prepare(ctx, h)
+	ctx = engine.WithMemo(ctx, storeMemo(ctx, j.Test))
+	p, err := j.resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
@@ -70,8 +70,8 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 	return r.run(ctx, p)
 }
 
-// memoFor returns the part of the caller's memo that is about the store of a test.
-func memoFor(ctx context.Context, t engine.Test) *sync.Map {
+// storeMemo returns the part of the caller's memo that is about the store of a test.
+func storeMemo(ctx context.Context, t engine.Test) *sync.Map {
 	key := fmt.Sprintf("%#v", []any{t.Where, t.Settings, t.Model, t.Image, t.UpgradeFrom})
 	memo, _ := engine.Memo(ctx).LoadOrStore(key, new(sync.Map))
 	return memo.(*sync.Map)

@@ -50,7 +50,7 @@ func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
 	if j.needsKubernetesDispatch() {
 		return j.dispatchToKubernetes(ctx, h)
 	}
-	p, err := j.prepare(ctx, h)
+	p, err := j.resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}

@@ -39,7 +39,7 @@ func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := j.prepare(t.Context(), Hooks{})
+	again, err := j.resolveAfterTrialStart(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -163,7 +163,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().prepare(t.Context(), Hooks{})
+		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -282,7 +282,7 @@ func scheduleFile(t *testing.T, faults []harness.Fault) string {
 
 func runnerOptions(t *testing.T, k Config) runner.Options {
 	t.Helper()
-	p, err := k.toJob().prepare(t.Context(), Hooks{})
+	p, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}

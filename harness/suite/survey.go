@@ -102,7 +102,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		return o, nil
 	}
 
-	p, err := j.prepare(ctx, h)
+	p, err := j.resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return o, err
 	}

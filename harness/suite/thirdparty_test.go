@@ -186,7 +186,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
 
-	a, err := k.toJob().prepare(t.Context(), Hooks{})
+	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -264,7 +264,7 @@ read none
 // test.
 func storeTestRun(t *testing.T, k Config) (p harness.Plan, dir string) {
 	t.Helper()
-	a, err := k.toJob().prepare(t.Context(), Hooks{})
+	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}

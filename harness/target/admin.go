@@ -49,9 +49,9 @@ type membershipSpec struct {
 // containerOptions returns the container options of the store's nodes, including nodes that join
 // later.
 func (f *targetFile) containerOptions(r Run) docker.Options {
-	o := f.containerOptionsWith(newNodeContext, r)
+	o := f.containerOptionsWith(newNodeTemplateData, r)
 	if len(f.Membership.Members) > 0 {
-		joining := f.containerOptionsWith(joiningContext, r)
+		joining := f.containerOptionsWith(joiningTemplateData, r)
 		o.Custom.Joining = &joining
 	}
 	return o
@@ -64,7 +64,7 @@ func membershipCommand(words []string) thirdparty.Command {
 		return nil
 	}
 	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) []string {
-		return joiningContext(n, members, settings).renderAll(words...)
+		return joiningTemplateData(n, members, settings).renderAll(words...)
 	}
 }
 

@@ -105,7 +105,7 @@ type claimParser struct {
 }
 
 func (p *claimParser) renderText(field, template string) string {
-	text, err := nodeContext{Settings: p.settings}.render(template)
+	text, err := nodeTemplateData{Settings: p.settings}.render(template)
 	p.require(err == nil, field, "%v", err)
 	return strings.TrimSpace(text)
 }

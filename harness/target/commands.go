@@ -35,9 +35,9 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		pods.Options = func(r Run) docker.Options {
 			o, settings := options(r), thirdparty.TemplateSettings(r.Terms)
 			if o.Custom != nil {
-				o.Custom.Ready = contextFunc(newNodeContext).command(s.Ready, settings)
+				o.Custom.Ready = templateDataFunc(newNodeTemplateData).command(s.Ready, settings)
 				if j := o.Custom.Joining; j != nil {
-					j.Custom.Ready = contextFunc(joiningContext).command(s.Ready, settings)
+					j.Custom.Ready = templateDataFunc(joiningTemplateData).command(s.Ready, settings)
 				}
 			}
 			return o
@@ -48,7 +48,7 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 }
 
 // command returns the function that fills the templates of a command for a node.
-func (at contextFunc) command(
+func (at templateDataFunc) command(
 	words []string, settings map[string]string,
 ) func(harness.NodeID, map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {

@@ -73,7 +73,7 @@ func TestListAndPeersTemplates(t *testing.T) {
 		`{{peers "NUMBER=NODE" " "}}`:          "1=n1 3=n3",
 		`{{list "server.NUMBER=ADDRESS" ";"}}`: "server.1=a;server.2=b;server.3=c",
 	} {
-		if got, err := newNodeContext("n2", members, nil).render(text); got != want {
+		if got, err := newNodeTemplateData("n2", members, nil).render(text); got != want {
 			t.Errorf("%s: got %q, %v, want %q", text, got, err, want)
 		}
 	}

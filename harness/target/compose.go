@@ -24,7 +24,7 @@ func rewriteComposeSpellings(root *yamlfile.Node) (all fieldProblems) {
 
 	for _, field := range []string{"image", "user", "port"} {
 		if n := root.Values[field]; n != nil {
-			n.Text = interpolate(n.Text, field, &all)
+			n.Text = expandEnvironment(n.Text, field, &all)
 		}
 	}
 	if n := root.Values["port"]; n != nil { // as in expose
@@ -83,7 +83,7 @@ func normalizeEnvironment(env *yamlfile.Node, all *fieldProblems) {
 		all.require(name != "" && !strings.Contains(name, "="), "environment",
 			"a name is empty or contains =: write NAME: VALUE, or a list of NAME=VALUE")
 		if n.Kind != yamlfile.Null {
-			n.Text = interpolate(n.Text, "environment."+name, all)
+			n.Text = expandEnvironment(n.Text, "environment."+name, all)
 			return false
 		}
 		value, set := os.LookupEnv(name)
@@ -100,9 +100,10 @@ func literalTemplate(text string) string { return strings.ReplaceAll(text, "{{",
 var substitutionPattern = regexp.MustCompile(
 	`\$\$\{|\$\{([A-Za-z_]\w*)(?:(:?)([-+?])((?:\{\{.*?\}\}|\$\{[^}]*\}|[^}])*))?\}`)
 
-// interpolate substitutes variables of the harness's environment. Unlike Compose it leaves $NAME,
-// $$ and a ${NAME} that is not set as they are, because files have always passed them on as text.
-func interpolate(text, field string, all *fieldProblems) string {
+// expandEnvironment substitutes variables of the harness's environment. Unlike Compose it leaves
+// $NAME, $$ and a ${NAME} that is not set as they are, because files have always passed them on as
+// text.
+func expandEnvironment(text, field string, all *fieldProblems) string {
 	return substitutionPattern.ReplaceAllStringFunc(text, func(match string) string {
 		m := substitutionPattern.FindStringSubmatch(match)
 		name, operator, argument := m[1], m[3], m[4]
@@ -114,7 +115,7 @@ func interpolate(text, field string, all *fieldProblems) string {
 		case operator == "" && (!set || strings.HasPrefix(name, secret.EnvPrefix)): // see [resolveSecrets]
 			return match
 		case operator == "-" && !set, operator == "+" && set:
-			return interpolate(argument, field, all)
+			return expandEnvironment(argument, field, all)
 		}
 		all.require(set || operator != "?", field, "the variable %s is required: %s", name, argument)
 		return literalTemplate(value)

@@ -59,7 +59,7 @@ func templateCommand(words []string) thirdparty.Command {
 		return nil
 	}
 	return func(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) []string {
-		return newNodeContext(n, members, settings).renderAll(words...)
+		return newNodeTemplateData(n, members, settings).renderAll(words...)
 	}
 }
 

@@ -75,7 +75,7 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 		s.Nodes = defaultNodes
 	}
 	if f.Startup+f.Timeout+f.Notice+f.Settle+f.Tombstones != "" {
-		s.Pace = f.pace
+		s.Pace = f.timeLimits
 	}
 
 	if len(f.Client) > 0 {
@@ -123,8 +123,8 @@ func (f *targetFile) timeFields(p *Pace) []timeField {
 	}
 }
 
-// pace returns the store's time limits for the given settings.
-func (f *targetFile) pace(settings map[string]string) (p Pace, err error) {
+// timeLimits returns the store's time limits for the given settings.
+func (f *targetFile) timeLimits(settings map[string]string) (p Pace, err error) {
 	for _, t := range f.timeFields(&p) {
 		if *t.value, err = t.duration(settings); err != nil {
 			return p, fmt.Errorf("%s: %w", t.name, err)
@@ -139,7 +139,7 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 		return 0, nil
 	}
 
-	text, err := nodeContext{Settings: settings}.render(t.text)
+	text, err := nodeTemplateData{Settings: settings}.render(t.text)
 	if err != nil {
 		return 0, err
 	}
@@ -157,7 +157,7 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 
 // containerOptionsWith returns the container options of the store's nodes. They override those of
 // the image.
-func (f *targetFile) containerOptionsWith(at contextFunc, r Run) docker.Options {
+func (f *targetFile) containerOptionsWith(at templateDataFunc, r Run) docker.Options {
 	settings := thirdparty.TemplateSettings(r.Terms)
 	o := docker.Options{
 		Port:   f.Port,

@@ -34,7 +34,7 @@ func (s sshServiceSpec) check(all *fieldProblems, checkTemplates func(field stri
 // Services returns the function that fills the templates of [Store.SSH] for a node.
 func (s Store) Services(settings map[string]string) func(harness.NodeID, map[harness.NodeID]string) Service {
 	return func(n harness.NodeID, members map[harness.NodeID]string) Service {
-		fill := newNodeContext(n, members, settings).renderAll
+		fill := newNodeTemplateData(n, members, settings).renderAll
 		return Service{
 			Find: fill(s.SSH.Find...), Stop: fill(s.SSH.Stop...), Start: fill(s.SSH.Start...),
 			Logs: fill(s.SSH.Logs...),

@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/target/thirdparty"
 )
 
-// A nodeContext holds the values that the templates of a target file can use for one node.
-type nodeContext struct {
+// A nodeTemplateData holds the values that the templates of a target file can use for one node.
+type nodeTemplateData struct {
 	Node     harness.NodeID
 	Number   int // from 1
 	Address  string
@@ -28,16 +28,16 @@ type nodeContext struct {
 	members  map[harness.NodeID]string
 }
 
-// newNodeContext returns the template values of a node. members has the addresses (host:port) at
-// which nodes reach each other.
-func newNodeContext(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeContext {
+// newNodeTemplateData returns the template values of a node. members has the addresses (host:port)
+// at which nodes reach each other.
+func newNodeTemplateData(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeTemplateData {
 	all := sortedNodes(members)
 	i, previous := slices.Index(all, n), ""
 	if i > 0 {
 		previous = hostOfAddress(members[all[i-1]])
 	}
 
-	return nodeContext{
+	return nodeTemplateData{
 		Node:     n,
 		Number:   1 + i,
 		Address:  hostOfAddress(members[n]),
@@ -51,17 +51,17 @@ func newNodeContext(n harness.NodeID, members map[harness.NodeID]string, setting
 }
 
 // Zone returns the node's zone, or "".
-func (p nodeContext) Zone() string { return thirdparty.ZonesFromSettings(p.Settings).Of(p.Node) }
+func (p nodeTemplateData) Zone() string { return thirdparty.ZonesFromSettings(p.Settings).Of(p.Node) }
 
 // Zones returns the number of zones.
-func (p nodeContext) Zones() int {
+func (p nodeTemplateData) Zones() int {
 	return len(slices.Compact(slices.Sorted(slices.Values(thirdparty.ZonesFromSettings(p.Settings)))))
 }
 
-// joiningContext returns the template values of a node that joins or leaves a running cluster.
+// joiningTemplateData returns the template values of a node that joins or leaves a running cluster.
 // First is the address of another member, and Previous is empty.
-func joiningContext(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeContext {
-	p := newNodeContext(n, members, settings)
+func joiningTemplateData(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeTemplateData {
+	p := newNodeTemplateData(n, members, settings)
 	p.Joining, p.Previous = true, ""
 	p.Number = p.nodeNumber(n, p.Number-1)
 	if all := sortedNodes(members); all[0] == n && len(all) > 1 {
@@ -70,12 +70,12 @@ func joiningContext(n harness.NodeID, members map[harness.NodeID]string, setting
 	return p
 }
 
-// A contextFunc is [newNodeContext] or [joiningContext].
-type contextFunc func(harness.NodeID, map[harness.NodeID]string, map[string]string) nodeContext
+// A templateDataFunc is [newNodeTemplateData] or [joiningTemplateData].
+type templateDataFunc func(harness.NodeID, map[harness.NodeID]string, map[string]string) nodeTemplateData
 
 // nodeNumber returns the number of the i-th node. During membership changes it comes from the
 // node's name, so that n5 keeps the number 5.
-func (p nodeContext) nodeNumber(n harness.NodeID, i int) int {
+func (p nodeTemplateData) nodeNumber(n harness.NodeID, i int) int {
 	if digits, ok := strings.CutPrefix(string(n), "n"); ok && p.Joining {
 		if k, err := strconv.Atoi(digits); err == nil {
 			return k
@@ -101,16 +101,16 @@ func hostOfAddress(address string) string {
 
 // list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it, and ZONE if
 // nodes have one. The default separator is a comma.
-func (p nodeContext) list(text string, separator ...string) string {
+func (p nodeTemplateData) list(text string, separator ...string) string {
 	return p.repeatForNodes("", text, separator)
 }
 
-// peers is [nodeContext.list] without this node.
-func (p nodeContext) peers(text string, separator ...string) string {
+// peers is [nodeTemplateData.list] without this node.
+func (p nodeTemplateData) peers(text string, separator ...string) string {
 	return p.repeatForNodes(p.Node, text, separator)
 }
 
-func (p nodeContext) repeatForNodes(except harness.NodeID, text string, separator []string) string {
+func (p nodeTemplateData) repeatForNodes(except harness.NodeID, text string, separator []string) string {
 	var all []string
 	for i, n := range sortedNodes(p.members) {
 		if n != except {
@@ -125,13 +125,13 @@ func (p nodeContext) repeatForNodes(except harness.NodeID, text string, separato
 	return strings.Join(all, ",")
 }
 
-func (p nodeContext) parseTemplate(text string) (*template.Template, error) {
+func (p nodeTemplateData) parseTemplate(text string) (*template.Template, error) {
 	return template.New("").Option("missingkey=error").Funcs(template.FuncMap{"list": p.list, "peers": p.peers}).Parse(
 		text)
 }
 
 // render executes a template for one node.
-func (p nodeContext) render(text string) (string, error) {
+func (p nodeTemplateData) render(text string) (string, error) {
 	t, err := p.parseTemplate(text)
 	if err != nil {
 		return "", fmt.Errorf("%s", strings.TrimPrefix(err.Error(), "template: "))
@@ -145,7 +145,7 @@ func (p nodeContext) render(text string) (string, error) {
 }
 
 // renderAll executes templates that are known to be valid, and resolves references to secrets.
-func (p nodeContext) renderAll(texts ...string) []string {
+func (p nodeTemplateData) renderAll(texts ...string) []string {
 	out := make([]string, len(texts))
 	for i, text := range texts {
 		s, err := p.render(text)
@@ -186,7 +186,7 @@ func checkTemplate(text string, nodes int, settings []Setting) error {
 	ways = append(ways, withExampleZones(Defaults(settings)))
 	for _, n := range sortedNodes(members) {
 		for _, way := range ways {
-			for _, at := range []contextFunc{newNodeContext, joiningContext} {
+			for _, at := range []templateDataFunc{newNodeTemplateData, joiningTemplateData} {
 				if _, err := at(n, members, way).render(text); err != nil {
 					return err
 				}

@@ -48,6 +48,6 @@ func (w *commandWords) UnmarshalText(line []byte) (err error) {
 }
 
 func isBrokenTemplate(text string) bool {
-	_, err := nodeContext{}.parseTemplate(text)
+	_, err := nodeTemplateData{}.parseTemplate(text)
 	return err != nil
 }

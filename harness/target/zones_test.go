@@ -17,7 +17,7 @@ func TestTemplatesKnowTheZones(t *testing.T) {
 		" of 0: n1=ZONE,n2=ZONE,n5=ZONE": nil,
 	} {
 		settings := thirdparty.TemplateSettings(harness.Terms{Zones: zones})
-		if got, err := joiningContext("n5", members, settings).render(text); got != want {
+		if got, err := joiningTemplateData("n5", members, settings).render(text); got != want {
 			t.Errorf("got %q, %v; want %q", got, err, want)
 		}
 	}

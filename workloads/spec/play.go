@@ -160,7 +160,7 @@ func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
 	}
 
 	if len(res.Plan.Nodes) > 0 { // otherwise the run never started
-		run.eventf("%s: %s", strings.ToUpper(res.Word()), headline(res, isControl()))
+		run.eventf("%s: %s", strings.ToUpper(res.Word()), firstReason(res, isControl()))
 		if res.Dir != "" {
 			run.eventf("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
@@ -172,9 +172,9 @@ func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
 	return res
 }
 
-// headline returns the first reason for a verdict. If weak is set, an expected violation is
+// firstReason returns the first reason for a verdict. If weak is set, an expected violation is
 // attributed to the weak setting instead of the store.
-func headline(res harness.Result, weak bool) string {
+func firstReason(res harness.Result, weak bool) string {
 	if len(res.Reasons) == 0 {
 		return ""
 	}

@@ -79,7 +79,7 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 func TestHeadlineOfAControlNamesTheWeakSetting(t *testing.T) {
 	res := harness.Result{Reasons: []string{"the reference store violated durability: 2 were lost"}}
 	want := "the checker detected that this weak setting violates durability: 2 were lost"
-	if got := headline(res, true); got != want || headline(res, false) != res.Reasons[0] {
-		t.Errorf("got %q, and %q for other runs", got, headline(res, false))
+	if got := firstReason(res, true); got != want || firstReason(res, false) != res.Reasons[0] {
+		t.Errorf("got %q, and %q for other runs", got, firstReason(res, false))
 	}
 }

@@ -38,8 +38,8 @@ func (t *clientTester) open(ctx context.Context, h bridge.Hello) (client, error)
 // isAboutPrograms reports whether a rule does not depend on the store.
 func isAboutPrograms(r rule) bool { return len(r.needs) == 0 || r.name == lateResponseRule }
 
-// applicable returns the rules that are checked for the trial's kind of client.
-func (t *clientTester) applicable(all []rule) []rule {
+// applicableRules returns the rules that are checked for the trial's kind of client.
+func (t *clientTester) applicableRules(all []rule) []rule {
 	if t.claims.BuiltIn == nil {
 		return all
 	}

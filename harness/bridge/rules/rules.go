@@ -112,7 +112,7 @@ func (c Claims) Try(ctx context.Context, o bridge.Options, h bridge.Hello, repor
 func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(Result)) error {
 	h := t.hello
 	if t.claims.BuiltIn != nil {
-		t.able = t.claims.BuiltIn.Abilities
+		t.abilities = t.claims.BuiltIn.Abilities
 	} else if !t.checkGreeting(ctx, report) {
 		return ctx.Err()
 	}
@@ -127,17 +127,17 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 	all = slices.Concat(all, slices.DeleteFunc(optionalRules(), func(r rule) bool {
 		return len(t.missingFunctions(r)) > 0
 	}))
-	if t.able.Contexts {
+	if t.abilities.Contexts {
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
 	}
-	if t.able.Decrements {
+	if t.abilities.Decrements {
 		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkDecrements})
 	}
 	if t.supports(txn.Txn) {
 		all = slices.Concat(all, txnRules())
 	}
 
-	all = t.applicable(all)
+	all = t.applicableRules(all)
 	for i, r := range all {
 		if r.name == lateResponseRule && len(t.missingFunctions(r)) == 0 {
 			all[i].check = t.startInBackground(ctx, r.check)
@@ -209,7 +209,7 @@ func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) b
 	if err == nil {
 		nowhere, greetErr := closedPort()
 		if err = greetErr; err == nil {
-			t.able, err = t.options.Ask(ctx, t.helloWithAddress(nowhere))
+			t.abilities, err = t.options.Ask(ctx, t.helloWithAddress(nowhere))
 		}
 	}
 	if ctx.Err() != nil {

@@ -18,15 +18,15 @@ import (
 
 // A clientTester holds the state of the conformance test of one client program.
 type clientTester struct {
-	options bridge.Options
-	hello   bridge.Hello
-	able    bridge.Able
-	claims  Claims
-	limits  timeLimits
-	prefix  string // prefix of all keys
-	keys    []string
-	row     string // the key that has fields, which a get need not show
-	client  client // nil until needed
+	options   bridge.Options
+	hello     bridge.Hello
+	abilities bridge.Able
+	claims    Claims
+	limits    timeLimits
+	prefix    string // prefix of all keys
+	keys      []string
+	row       string // the key that has fields, which a get need not show
+	client    client // nil until needed
 
 	transcript transcript
 	accepted   *Result // the first known failure that the current rule has shown
@@ -48,7 +48,7 @@ func (t *clientTester) startInBackground(
 	ctx context.Context, try func(context.Context, *clientTester) error,
 ) func(context.Context, *clientTester) error {
 	t.other = newClientTester(t.options, t.hello, t.claims, t.limits)
-	t.other.able = t.able
+	t.other.abilities = t.abilities
 	outcome := make(chan error, 1)
 	t.tasks.Go(func() { outcome <- try(ctx, t.other) })
 	return func(context.Context, *clientTester) error {
@@ -68,7 +68,7 @@ func violationf(remedy, format string, args ...any) error {
 	return &bridge.Broken{Problem: fmt.Sprintf(format, args...), Remedy: remedy}
 }
 
-func (t *clientTester) supports(f string) bool { return t.able.Has(f) }
+func (t *clientTester) supports(f string) bool { return t.abilities.Has(f) }
 
 // helloWithAddress returns a hello message in which all nodes have the given address.
 func (t *clientTester) helloWithAddress(address string) bridge.Hello {

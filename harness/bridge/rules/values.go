@@ -32,7 +32,7 @@ func (t *clientTester) putFreshKey(ctx context.Context) (key string, token []byt
 
 func checkPut(ctx context.Context, t *clientTester) error {
 	_, token, err := t.putFreshKey(ctx)
-	if err == nil && t.able.Contexts && len(token) == 0 {
+	if err == nil && t.abilities.Contexts && len(token) == 0 {
 		return violationf(`add "token" to every answer with siblings, or greet without "contexts":true`,
 			"the client greeted with contexts, and a get showed a value without a token")
 	}

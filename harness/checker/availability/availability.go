@@ -121,8 +121,8 @@ func (c checker) checkRequests(ctx context.Context, h []harness.Op, figures map[
 // outcomeCounts counts completions.
 type outcomeCounts struct{ ok, fail, info int }
 
-// outcomeOf counts one request.
-func outcomeOf(kind harness.Kind) outcomeCounts {
+// countOutcome counts one request.
+func countOutcome(kind harness.Kind) outcomeCounts {
 	switch kind {
 	case harness.OK:
 		return outcomeCounts{ok: 1}
@@ -162,7 +162,7 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 
 		minority := timeline.Minority(w.Fault, all)
 		for r := range requests.Overlapping(began, w.To).All() {
-			one := outcomeOf(r.Done.Kind)
+			one := countOutcome(r.Done.Kind)
 			byFault[i] = byFault[i].plus(one)
 			switch {
 			case minority == nil:
@@ -178,9 +178,9 @@ func countOutcomes(h *batch.History) (figures map[string]float64, summary string
 	var outside, inside outcomeCounts
 	for r := range requests.All() {
 		if faultTimes.Overlap(r) {
-			inside = inside.plus(outcomeOf(r.Done.Kind))
+			inside = inside.plus(countOutcome(r.Done.Kind))
 		} else {
-			outside = outside.plus(outcomeOf(r.Done.Kind))
+			outside = outside.plus(countOutcome(r.Done.Kind))
 		}
 	}
 

@@ -168,7 +168,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 		return
 	}
 	if at == m.timeline.Healthy {
-		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(outcomeOf(r.Done.Kind))
+		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(countOutcome(r.Done.Kind))
 	} else if !m.mustServe(*r.Inv, at) {
 		return
 	}

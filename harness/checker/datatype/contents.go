@@ -52,7 +52,7 @@ func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harne
 	}
 
 	c := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, TwiceElement, ReturnedElement)
-	removes := removesOf(h)
+	removes := possibleRemoves(h)
 	adds, removed, reads := 0, 0, 0
 	for _, k := range keys {
 		if ctx.Err() != nil {
@@ -77,9 +77,9 @@ func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harne
 	})
 }
 
-// removesOf returns the removes that may have taken effect, by key and element. Removes that clear
-// the whole set are listed under "".
-func removesOf(h []harness.Op) map[string]map[string][]calls.Call {
+// possibleRemoves returns the removes that may have taken effect, by key and element. Removes that
+// clear the whole set are listed under "".
+func possibleRemoves(h []harness.Op) map[string]map[string][]calls.Call {
 	out := map[string]map[string][]calls.Call{}
 	for _, r := range calls.FromHistory(h) {
 		if r.Inv.F != harness.Remove || r.Done.Kind == harness.Fail {

@@ -126,9 +126,9 @@ func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) 
 	return r
 }
 
-// before returns the sums of the increments before a time, including those at that time if
+// sumsBefore returns the sums of the increments before a time, including those at that time if
 // inclusive is set.
-func (r runningSum) before(at time.Duration, inclusive bool) (up, down int) {
+func (r runningSum) sumsBefore(at time.Duration, inclusive bool) (up, down int) {
 	n := sort.Search(len(r.at), func(i int) bool { return r.at[i] > at || !inclusive && r.at[i] == at })
 	return r.up[n], r.down[n]
 }
@@ -142,8 +142,8 @@ type counterBounds struct {
 }
 
 func (t timedSums) bounds(call, ret time.Duration) counterBounds {
-	up, down := t.acked.before(call, false)
-	allUp, allDown := t.called.before(ret, true)
+	up, down := t.acked.sumsBefore(call, false)
+	allUp, allDown := t.called.sumsBefore(ret, true)
 	return counterBounds{least: -allDown, low: up - allDown, high: allUp - down, most: allUp, acked: up - down}
 }
 

@@ -40,8 +40,8 @@ func SiblingCounter() harness.Checker { return index.NewChecker("counter", check
 
 // siblingCounterCounts accumulates the figures over all counters.
 type siblingCounterCounts struct {
-	keys, reads, unjudged, finals, unread, moving int
-	attempted, acknowledged, open                 int // increments and decrements
+	keys, reads, unchecked, finals, unread, moving int
+	attempted, acknowledged, open                  int // increments and decrements
 	// Summed over all keys: the final count, and its uncertainty from indeterminate increments.
 	final, slack int
 }
@@ -89,7 +89,7 @@ func (t siblingCounterCounts) figures() map[string]float64 {
 	return map[string]float64{
 		"attempted": float64(t.attempted), "acknowledged": float64(t.acknowledged),
 		"unknown": float64(t.open),
-		"reads":   float64(t.reads), "unjudged": float64(t.unjudged), "copies": float64(t.finals),
+		"reads":   float64(t.reads), "unjudged": float64(t.unchecked), "copies": float64(t.finals),
 		"final_sum": float64(t.final), "final_slack": float64(t.slack),
 	}
 }
@@ -160,7 +160,7 @@ func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector, t *sib
 
 		s, ok := n.mergeSiblings(a)
 		if !ok {
-			t.unjudged++
+			t.unchecked++
 			continue
 		}
 
@@ -191,7 +191,7 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *sib
 
 		s, ok := n.mergeSiblings(&n.Answers[r.Answer])
 		if !ok {
-			t.unjudged++
+			t.unchecked++
 			continue
 		}
 

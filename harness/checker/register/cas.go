@@ -207,7 +207,7 @@ func (k *casKey) check(ctx context.Context, l searchLimit) {
 		return
 	}
 
-	q := newOrderSearch(stepsOf(k.ops))
+	q := newOrderSearch(toSearchSteps(k.ops))
 	for _, i := range q.findObviousViolation() {
 		k.counterexample = append(k.counterexample, int(i))
 	}
@@ -242,7 +242,7 @@ func (k *casKey) search(ctx context.Context, q *orderSearch, l searchLimit) sear
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		fromPorcupine = Search{
-			Steps: stepsOf(k.ops), Time: max(time.Until(l.until), time.Millisecond),
+			Steps: toSearchSteps(k.ops), Time: max(time.Until(l.until), time.Millisecond),
 			Memory: l.memory / 2,
 		}.runLocallyOrInChild(ctx)
 		if fromPorcupine.Doubt == "" {
@@ -335,7 +335,7 @@ func (k *casKey) add(c calls.Call) {
 	k.ops = append(k.ops, o)
 }
 
-func stepsOf(ops []casOp) []SearchStep {
+func toSearchSteps(ops []casOp) []SearchStep {
 	steps := make([]SearchStep, len(ops))
 	for i, o := range ops {
 		steps[i] = o.SearchStep

@@ -35,16 +35,16 @@ func (b Budget) withDefaults() Budget {
 	return b
 }
 
-type memoryKey struct{}
+type memoryLimitKey struct{}
 
 // WithMemory sets the memory of a key's search, in bytes, for all checks with this context.
 func WithMemory(ctx context.Context, bytes int64) context.Context {
-	return context.WithValue(ctx, memoryKey{}, bytes)
+	return context.WithValue(ctx, memoryLimitKey{}, bytes)
 }
 
 // withContextLimit returns the budget with the memory limit from [WithMemory], if ctx has one.
 func (b Budget) withContextLimit(ctx context.Context) Budget {
-	if bytes, ok := ctx.Value(memoryKey{}).(int64); ok {
+	if bytes, ok := ctx.Value(memoryLimitKey{}).(int64); ok {
 		b.Memory = bytes
 	}
 	return b
@@ -154,7 +154,7 @@ func decideByZones(r *register) registerResult {
 
 func (l linearizabilityChecker) checkRegister(ctx context.Context, r *register) registerResult {
 	con := findZoneConflict(r.ops)
-	legal, doubt := l.search(ctx, r.steps())
+	legal, doubt := l.search(ctx, r.searchSteps())
 	return reconcileResults(con, legal, doubt)
 }
 

@@ -210,7 +210,7 @@ func BenchmarkAgainstPorcupine(b *testing.B) {
 			if len(keys) == 0 {
 				return nil // the run failed to start
 			}
-			return stepsOf(keys[0].ops)
+			return toSearchSteps(keys[0].ops)
 		})
 	})
 

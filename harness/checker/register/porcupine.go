@@ -89,7 +89,7 @@ func registerModel(m *memoryMeter) porcupine.Model {
 // clientNumbers maps processes to consecutive numbers from 0, as Porcupine requires.
 type clientNumbers map[int]int
 
-func (l clientNumbers) of(process int) int {
+func (l clientNumbers) numberFor(process int) int {
 	if _, ok := l[process]; !ok {
 		l[process] = len(l)
 	}
@@ -101,15 +101,15 @@ func toPorcupineOps(ops []registerOp) []porcupine.Operation {
 	lanes := clientNumbers{}
 	for i, o := range ops {
 		out[i] = porcupine.Operation{
-			ClientId: lanes.of(o.process), Input: o, Call: int64(o.call),
+			ClientId: lanes.numberFor(o.process), Input: o, Call: int64(o.call),
 			Output: o.value, Return: int64(o.ret),
 		}
 	}
 	return out
 }
 
-// steps converts a register's operations to the input of a [Search].
-func (r *register) steps() []SearchStep {
+// searchSteps converts a register's operations to the input of a [Search].
+func (r *register) searchSteps() []SearchStep {
 	ops := resolvePendingWrites(r.ops)
 	out := make([]SearchStep, len(ops))
 	for i, o := range ops {

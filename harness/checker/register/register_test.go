@@ -110,7 +110,7 @@ func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 		want := isLinearizableByBruteForce(reg.ops, "")
 		verdicts[want]++
 		con := findZoneConflict(reg.ops)
-		legal, doubt := l.search(t.Context(), reg.steps())
+		legal, doubt := l.search(t.Context(), reg.searchSteps())
 		if (con == nil) != want || legal != want || doubt != "" {
 			t.Fatalf("every order: %t, zones: %t, Porcupine: %t %s\n%+v", want, con == nil, legal, doubt, reg.ops)
 		}
@@ -141,7 +141,7 @@ func TestZonesAndPorcupineAgreeOnLongHistories(t *testing.T) {
 	for range 300 {
 		reg := randomRegister(r, 60)
 		con := findZoneConflict(reg.ops)
-		if legal, doubt := l.search(t.Context(), reg.steps()); doubt != "" || legal != (con == nil) {
+		if legal, doubt := l.search(t.Context(), reg.searchSteps()); doubt != "" || legal != (con == nil) {
 			t.Fatalf("zones: %t, Porcupine: %t %s\n%+v", con == nil, legal, doubt, reg.ops)
 		}
 	}

@@ -83,7 +83,7 @@ func (s Search) Answer(ctx context.Context) Answer {
 	lanes := clientNumbers{}
 	for i, o := range s.Steps {
 		ops[i] = porcupine.Operation{
-			ClientId: lanes.of(o.Process), Input: o, Call: int64(o.Call),
+			ClientId: lanes.numberFor(o.Process), Input: o, Call: int64(o.Call),
 			Return: int64(o.Return),
 		}
 	}

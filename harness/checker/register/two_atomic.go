@@ -15,7 +15,7 @@ import (
 // If no read does so, each write that could come last is tried in turn. A failed attempt is
 // undone. An attempt that satisfies all its constraints is final.
 func (v *versionedRegister) isTwoAtomic() bool {
-	b := newOrderFromEnd(v)
+	b := newBackwardOrderSearch(v)
 	for b.remaining > 0 {
 		if !slices.ContainsFunc(b.candidates(), b.placeChain) {
 			return false
@@ -24,8 +24,8 @@ func (v *versionedRegister) isTwoAtomic() bool {
 	return true
 }
 
-// orderFromEnd holds the writes and reads that isTwoAtomic has not placed yet.
-type orderFromEnd struct {
+// backwardOrderSearch holds the writes and reads that isTwoAtomic has not placed yet.
+type backwardOrderSearch struct {
 	v                   *versionedRegister
 	remaining           int
 	byCall, byEnd       *removableOrder // the writes, sorted by invocation and by completion
@@ -34,8 +34,8 @@ type orderFromEnd struct {
 	placedNow, takenNow []int32
 }
 
-func newOrderFromEnd(v *versionedRegister) *orderFromEnd {
-	b := &orderFromEnd{v: v, remaining: len(v.writes), readsByWrite: make([][]int32, len(v.writes))}
+func newBackwardOrderSearch(v *versionedRegister) *backwardOrderSearch {
+	b := &backwardOrderSearch{v: v, remaining: len(v.writes), readsByWrite: make([][]int32, len(v.writes))}
 	b.byCall = newRemovableOrder(len(v.writes), func(i int32) time.Duration { return v.writes[i].call })
 	b.byEnd = newRemovableOrder(
 		len(v.writes),
@@ -55,13 +55,13 @@ func newOrderFromEnd(v *versionedRegister) *orderFromEnd {
 
 // candidates returns the remaining writes that could come last, because no other remaining write
 // began after they ended.
-func (b *orderFromEnd) candidates() []int32 {
+func (b *backwardOrderSearch) candidates() []int32 {
 	var out []int32
 	last := b.byCall.last()
 	if last == index.None {
 		return nil
 	}
-	for w := b.byEnd.last(); w != index.None && b.v.writes[w].ret >= b.v.writes[last].call; w = b.byEnd.before(w) {
+	for w := b.byEnd.last(); w != index.None && b.v.writes[w].ret >= b.v.writes[last].call; w = b.byEnd.predecessor(w) {
 		out = append(out, w)
 	}
 	return out
@@ -69,7 +69,7 @@ func (b *orderFromEnd) candidates() []int32 {
 
 // placeChain places write w last, followed by the chain of predecessors that this forces. On
 // failure it undoes all of these.
-func (b *orderFromEnd) placeChain(w int32) bool {
+func (b *backwardOrderSearch) placeChain(w int32) bool {
 	b.placedNow, b.takenNow = b.placedNow[:0], b.takenNow[:0]
 	for w != index.None {
 		before, ok := b.placeWrite(w)
@@ -84,7 +84,7 @@ func (b *orderFromEnd) placeChain(w int32) bool {
 
 // placeWrite puts write w last among the remaining writes. It returns the write that must directly
 // precede w, or index.None if there is no such constraint.
-func (b *orderFromEnd) placeWrite(w int32) (before int32, ok bool) {
+func (b *backwardOrderSearch) placeWrite(w int32) (before int32, ok bool) {
 	end := b.v.writes[w].ret
 	if last := b.byCall.last(); b.v.writes[last].call > end {
 		return index.None, false
@@ -114,12 +114,12 @@ func (b *orderFromEnd) placeWrite(w int32) (before int32, ok bool) {
 	return before, true
 }
 
-func (b *orderFromEnd) takeRead(r int32) {
+func (b *backwardOrderSearch) takeRead(r int32) {
 	b.reads.remove(r)
 	b.takenNow = append(b.takenNow, r)
 }
 
-func (b *orderFromEnd) undo() {
+func (b *backwardOrderSearch) undo() {
 	for _, r := range slices.Backward(b.takenNow) {
 		b.reads.restore(r)
 	}
@@ -153,10 +153,10 @@ func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
 }
 
 // last returns the last remaining entry, or index.None.
-func (l *removableOrder) last() int32 { return l.before(int32(len(l.removed))) }
+func (l *removableOrder) last() int32 { return l.predecessor(int32(len(l.removed))) }
 
-// before returns the remaining entry before i, or index.None.
-func (l *removableOrder) before(i int32) int32 {
+// predecessor returns the remaining entry before i, or index.None.
+func (l *removableOrder) predecessor(i int32) int32 {
 	if p := l.prev[i]; int(p) < len(l.removed) {
 		return p
 	}

@@ -50,7 +50,7 @@ func (c *Attached) refreshNode(ctx context.Context, n *node) (corev1.Pod, error)
 		return pod, err
 	}
 
-	h, err := c.helperOn(ctx, pod.Spec.NodeName)
+	h, err := c.ensureHelperOn(ctx, pod.Spec.NodeName)
 	if err != nil {
 		return pod, err
 	}
@@ -64,7 +64,7 @@ func (c *Attached) refreshNode(ctx context.Context, n *node) (corev1.Pod, error)
 	found := parseProcess(output, id)
 	network, err := h.shell.Script(ctx, helperScript, "enter", found.pid)
 	if err == nil && (h != n.helper || network != n.networkPID) {
-		err = c.switchNetwork(ctx, n, pod, c.opts.shell(h.pod, "nsenter", "-t", network, "-n"))
+		err = c.switchNetwork(ctx, n, pod, c.opts.podShell(h.pod, "nsenter", "-t", network, "-n"))
 	}
 	if err == nil {
 		n.process, n.helper, n.networkPID, n.host = found, h, network, pod.Spec.NodeName

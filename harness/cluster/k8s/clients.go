@@ -29,7 +29,7 @@ func (c *baseCluster) createClients(ctx context.Context, name string) error {
 	pod := o.podManifest(name,
 		containerSpec(clientsContainer, o.Clients, []string{kube.Program, "pod", "idle"}),
 		containerSpec(toolsContainer, o.Tools, []string{"bash", "-c", idleScript}))
-	c.clients = &clientPod{pod: name, shell: o.shell(name)}
+	c.clients = &clientPod{pod: name, shell: o.podShell(name)}
 	err := o.Client.Create(ctx, kube.Pods, pod, nil)
 	if !apierrors.IsAlreadyExists(err) {
 		return err

@@ -29,13 +29,13 @@ type faultHelper struct {
 	lifeline io.Closer // when this stream closes, the helper undoes its faults and exits
 }
 
-// helperOn returns the helper of a machine, and starts it if there is none.
-func (c *Attached) helperOn(ctx context.Context, machine string) (*faultHelper, error) {
+// ensureHelperOn returns the helper of a machine, and starts it if there is none.
+func (c *Attached) ensureHelperOn(ctx context.Context, machine string) (*faultHelper, error) {
 	c.mu.Lock()
 	h := c.helpers[machine]
 	if h == nil {
 		name := fmt.Sprintf("%s-helper-%d", c.opts.Run.Name, len(c.helpers)+1)
-		h = &faultHelper{pod: name, shell: c.opts.shell(name)}
+		h = &faultHelper{pod: name, shell: c.opts.podShell(name)}
 		c.helpers[machine] = h
 	}
 	c.mu.Unlock()

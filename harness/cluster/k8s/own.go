@@ -139,7 +139,7 @@ func (c *Own) podManifest(name string) corev1.Pod {
 // awaitPod waits for a node's pod.
 func (c *Own) awaitPod(ctx context.Context, n *node) error {
 	address, err := c.opts.awaitPodRunning(ctx, n.pod)
-	n.podNetwork.Store(&podNetwork{Site: inject.Site{Address: address, Shell: c.opts.shell(n.pod)}})
+	n.podNetwork.Store(&podNetwork{Site: inject.Site{Address: address, Shell: c.opts.podShell(n.pod)}})
 	return err
 }
 

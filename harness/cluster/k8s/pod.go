@@ -134,8 +134,9 @@ func podIPv4(pod corev1.Pod) (netip.Addr, error) {
 	return netip.Addr{}, fmt.Errorf("pod %s has no IPv4 address", pod.Name)
 }
 
-// shell returns a shell in one of our pods. before is an optional command prefix, such as nsenter.
-func (o Options) shell(pod string, before ...string) inject.Shell {
+// podShell returns a shell in one of our pods. before is an optional command prefix, such as
+// nsenter.
+func (o Options) podShell(pod string, before ...string) inject.Shell {
 	return inject.NewShell(func(ctx context.Context, words ...string) (io.ReadWriteCloser, error) {
 		return o.Client.Exec(ctx, pod, toolsContainer, slices.Concat(before, words)...)
 	}, nil)

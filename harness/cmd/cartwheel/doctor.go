@@ -37,9 +37,9 @@ func (a *app) doctorCommand() *cobra.Command {
 			r := docker.Examine(c.Context(), "")
 			var b strings.Builder
 			for _, check := range r.Checks {
-				fmt.Fprintf(&b, "%-8s %-16s %s\n", check.Level, check.Name, indent(check.Detail))
+				fmt.Fprintf(&b, "%-8s %-16s %s\n", check.Level, check.Name, indentContinuation(check.Detail))
 				if check.Remedy != "" {
-					fmt.Fprintf(&b, "%-8s %-16s → %s\n", "", "", indent(check.Remedy))
+					fmt.Fprintf(&b, "%-8s %-16s → %s\n", "", "", indentContinuation(check.Remedy))
 				}
 			}
 
@@ -70,7 +70,7 @@ func (a *app) doctorCommand() *cobra.Command {
 	return c
 }
 
-// indent aligns further lines of a text with its first one.
-func indent(s string) string {
+// indentContinuation aligns further lines of a text with its first one.
+func indentContinuation(s string) string {
 	return strings.ReplaceAll(strings.TrimSpace(s), "\n", "\n"+strings.Repeat(" ", 26))
 }

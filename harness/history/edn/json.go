@@ -44,7 +44,7 @@ func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err err
 			if err != nil {
 				return err
 			}
-			if at := rec.field(key); at != nil && (value != "nil" || key == ":process") {
+			if at := rec.fieldForKey(key); at != nil && (value != "nil" || key == ":process") {
 				*at = []byte(value)
 			}
 		}

@@ -16,8 +16,9 @@ type opRecord struct {
 	process, kind, f, value, key, time, index, reason, absent, final []byte
 }
 
-// field returns the record's field for a key of the map, or nil if checkers do not need the key.
-func (r *opRecord) field(key string) *[]byte {
+// fieldForKey returns the record's field for a key of the map, or nil if checkers do not need the
+// key.
+func (r *opRecord) fieldForKey(key string) *[]byte {
 	switch key {
 	case ":process":
 		return &r.process
@@ -131,7 +132,7 @@ func (r *opRecord) parseFields(form []byte, whole bool) error {
 		if err != nil || valueErr != nil {
 			return noMap()
 		}
-		switch at := r.field(string(key)); {
+		switch at := r.fieldForKey(string(key)); {
 		case at == nil:
 		case *at != nil:
 			return fmt.Errorf("not an operation: %s is set twice", key)

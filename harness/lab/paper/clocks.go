@@ -25,7 +25,7 @@ var clockSettings = [4]struct{ clients, coordinators int }{{2, 1}, {2, 3}, {8, 3
 // does the same with the paper's clock when old entries are dropped.
 func measureClockLosses(ctx context.Context, o Options) (r Result, err error) {
 	run := func(e ancestor.Options) (sum ancestor.Outcome) {
-		for run := range o.runsOr(50) {
+		for run := range o.runsOrDefault(50) {
 			e.Rand = o.rand(run)
 			sum = sum.Add(ancestor.Play(e))
 		}

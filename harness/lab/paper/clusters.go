@@ -95,7 +95,7 @@ func samplesFromHistory(h []harness.Op) (out []opSample) {
 
 // runSeeds runs the load with several seeds.
 func (l simulatedLoad) runSeeds(ctx context.Context, o Options) (out []opSample, err error) {
-	for run := range o.runsOr(3) {
+	for run := range o.runsOrDefault(3) {
 		more, err := l.run(ctx, o.Seed+uint64(run))
 		if err != nil {
 			return nil, err

@@ -23,7 +23,7 @@ type Options struct {
 	Runs int
 }
 
-func (o Options) runsOr(otherwise int) int {
+func (o Options) runsOrDefault(otherwise int) int {
 	if o.Runs > 0 {
 		return o.Runs
 	}

@@ -41,7 +41,7 @@ func measureImbalance(ctx context.Context, o Options) (r Result, err error) {
 					served[n] += requests
 				}
 			}
-			sum += strategy.Imbalance(served, tolerance) / windowsPerDay
+			sum += strategy.Imbalance(served, imbalanceTolerance) / windowsPerDay
 		}
 
 		if err := ctx.Err(); err != nil {

@@ -11,9 +11,9 @@ import (
 
 // The settings of the paper (section 6.2).
 const (
-	ringNodes    = 30
-	ringReplicas = 3
-	tolerance    = 0.15 // a node is out of balance if its load differs more from the mean
+	ringNodes          = 30
+	ringReplicas       = 3
+	imbalanceTolerance = 0.15 // a node is out of balance if its load differs more from the mean
 )
 
 // A partitioningScheme is a partitioning strategy. make returns its finest placement whose
@@ -38,7 +38,7 @@ func partitioningSchemes() []partitioningScheme {
 		}},
 		{name: "2: random tokens, equal partitions", make: func(o Options, run, size int) (strategy.Placement, error) {
 			return finestPlacementWithin(size, func(tokens int) strategy.Placement {
-				return strategy.TokensAndPartitions(o.rand(run), ringNodes, ringReplicas, tokens, partitionsFor(tokens))
+				return strategy.TokensAndPartitions(o.rand(run), ringNodes, ringReplicas, tokens, strategy2Partitions(tokens))
 			}), nil
 		}},
 		{name: "3: equal partitions, Q/S a node", make: func(o Options, run, size int) (strategy.Placement, error) {
@@ -59,9 +59,9 @@ func partitioningSchemes() []partitioningScheme {
 	}
 }
 
-// partitionsFor returns the number of partitions for strategy 2. The paper wants many more
+// strategy2Partitions returns the number of partitions for strategy 2. The paper wants many more
 // partitions than tokens.
-func partitionsFor(tokens int) int { return 8 * ringNodes * tokens }
+func strategy2Partitions(tokens int) int { return 8 * ringNodes * tokens }
 
 // finestPlacementWithin doubles the number of tokens as long as the placement fits into sizeBytes.
 func finestPlacementWithin(sizeBytes int, make func(tokens int) strategy.Placement) (best strategy.Placement) {
@@ -137,7 +137,7 @@ func compareStrategies(ctx context.Context, o Options) (r Result, err error) {
 
 // meanEfficiency returns the mean of all runs, or NaN if no placement fits.
 func (s partitioningScheme) meanEfficiency(o Options, size int) (float64, error) {
-	runs, sum := o.runsOr(10), 0.0
+	runs, sum := o.runsOrDefault(10), 0.0
 	if s.deterministic {
 		runs = 1
 	}
@@ -166,7 +166,7 @@ func compareJoinCosts(o Options) (t Table, err error) {
 
 	const tokens, partitions = 64, 1024
 	var s1, s2, s3 strategy.Step
-	runs := o.runsOr(10)
+	runs := o.runsOrDefault(10)
 	for run := range runs {
 		grow := func(sum *strategy.Step, make func(nodes int) strategy.Placement) {
 			addToAverage(sum, strategy.Between(make(ringNodes), make(ringNodes+1)), runs)
@@ -175,7 +175,7 @@ func compareJoinCosts(o Options) (t Table, err error) {
 			return strategy.RandomTokens(o.rand(run), nodes, ringReplicas, tokens)
 		})
 		grow(&s2, func(nodes int) strategy.Placement {
-			return strategy.TokensAndPartitions(o.rand(run), nodes, ringReplicas, tokens, partitionsFor(tokens))
+			return strategy.TokensAndPartitions(o.rand(run), nodes, ringReplicas, tokens, strategy2Partitions(tokens))
 		})
 		before := strategy.EqualTokens(o.rand(run), ringNodes, ringReplicas, partitions)
 		addToAverage(&s3, strategy.Between(before, strategy.Joined(o.rand(-2-run), before, ringReplicas)), runs)
@@ -191,7 +191,7 @@ func compareJoinCosts(o Options) (t Table, err error) {
 		step strategy.Step
 	}{
 		{fmt.Sprintf("1, %d tokens a node", tokens), s1},
-		{fmt.Sprintf("2, the same, %d partitions", partitionsFor(tokens)), s2},
+		{fmt.Sprintf("2, the same, %d partitions", strategy2Partitions(tokens)), s2},
 		{fmt.Sprintf("3, %d partitions", partitions), s3},
 		{fmt.Sprintf("owner sets, %d partitions", partitions), strategy.Between(before, after)},
 	} {

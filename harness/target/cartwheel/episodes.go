@@ -30,7 +30,7 @@ func (s *session) runEpisode(ctx context.Context, op harness.Op) (harness.Readin
 func (t *Target) checkStagedPlans(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
 		m, err := a.Members(ctx)
-		if _, ok := memberOn(m, n); err != nil || !ok || len(m.Live) > 1 || t.writeIDs == nil {
+		if _, ok := memberOnMachine(m, n); err != nil || !ok || len(m.Live) > 1 || t.writeIDs == nil {
 			return m, err
 		}
 		if _, err := a.Abort(ctx, 0); err != nil && !isUnexpectedError(err) { // a plan may be left over

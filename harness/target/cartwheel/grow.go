@@ -23,8 +23,8 @@ const (
 	updatesAtOnce = 5 // updates between two checks of whether a join is complete
 )
 
-// earlyKeys tracks the writes made while the cluster grows.
-type earlyKeys struct {
+// keysWrittenDuringGrowth tracks the writes made while the cluster grows.
+type keysWrittenDuringGrowth struct {
 	last    [earlyKeyCount]string // acknowledged value; empty: none, or unknown after an error
 	updates int
 }
@@ -32,7 +32,7 @@ type earlyKeys struct {
 func earlyKey(i int) string { return fmt.Sprint("early-", i) }
 
 // values returns the known values by key.
-func (e *earlyKeys) values() map[string][]string {
+func (e *keysWrittenDuringGrowth) values() map[string][]string {
 	values := map[string][]string{}
 	for i, v := range e.last {
 		if v != "" {

@@ -35,7 +35,7 @@ func allMachines(c harness.Cluster) []harness.NodeID {
 // Join makes the node on a machine a member.
 func (t *Target) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	return t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		if _, isMember := memberOn(m, n); isMember {
+		if _, isMember := memberOnMachine(m, n); isMember {
 			return nil, nil
 		}
 		who, err := callAdmin(ctx, c, n, adaptAdminMethod((*client.Admin).Members))
@@ -51,7 +51,7 @@ func (t *Target) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	var id store.NodeID
 	err := t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
 		var isMember bool
-		if id, isMember = memberOn(m, n); !isMember {
+		if id, isMember = memberOnMachine(m, n); !isMember {
 			return nil, nil
 		}
 		return []client.Wish{{Kind: client.WishLeave, Node: id}}, nil
@@ -89,8 +89,8 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 
 	var lost store.NodeID
 	err = t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		id, isMember := memberOn(m, gone)
-		if at, joined := memberOn(m, by); !isMember || joined && (at == who.Node || by != gone) {
+		id, isMember := memberOnMachine(m, gone)
+		if at, joined := memberOnMachine(m, by); !isMember || joined && (at == who.Node || by != gone) {
 			return nil, nil
 		}
 		return []client.Wish{{Kind: client.WishReplace, Node: id, Other: who.Node}}, nil
@@ -110,8 +110,8 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 		}
 		// Wait until this node knows of the replacement. Otherwise the removal would conflict with
 		// it, and one of the two changes would be discarded.
-		successor, _ := memberOn(m, by)
-		if _, stays := memberOn(m, gone); stays && successor != who.Node {
+		successor, _ := memberOnMachine(m, by)
+		if _, stays := memberOnMachine(m, gone); stays && successor != who.Node {
 			return nil, fmt.Errorf("%s has not heard that %s is replaced", m.Node, gone)
 		}
 		return []client.Wish{{Kind: client.WishForceRemove, Node: lost}}, nil
@@ -122,7 +122,7 @@ func (t *Target) Replace(ctx context.Context, c harness.Cluster, gone, by harnes
 // Weigh gives a member another zone and capacity. Data moves as after any change of members.
 func (t *Target) Weigh(ctx context.Context, c harness.Cluster, n harness.NodeID, zone string, capacity int) error {
 	return t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		id, isMember := memberOn(m, n)
+		id, isMember := memberOnMachine(m, n)
 		if !isMember {
 			return nil, harness.NotDone(fmt.Errorf("%s is no member", n))
 		}
@@ -141,8 +141,8 @@ const (
 	removedByForce = "removed by force"
 )
 
-// memberOn returns the member that runs on a machine, according to the newest layout.
-func memberOn(m client.Members, n harness.NodeID) (store.NodeID, bool) {
+// memberOnMachine returns the member that runs on a machine, according to the newest layout.
+func memberOnMachine(m client.Members, n harness.NodeID) (store.NodeID, bool) {
 	for _, s := range m.Nodes {
 		if machineOfNode(s.ID) == n && s.State != leaving && s.State != removedByForce {
 			return s.ID, true
@@ -228,7 +228,7 @@ func (t *Target) nodeWithNewestLayout(
 		}
 		better := newestLayoutNumber(m) > newestLayoutNumber(known) ||
 			newestLayoutNumber(m) == newestLayoutNumber(known) && countUpNodes(m) > countUpNodes(known)
-		if id, isMember := memberOn(m, n); isMember && id == m.Node && better {
+		if id, isMember := memberOnMachine(m, n); isMember && id == m.Node && better {
 			at, known = n, m
 		}
 	}
@@ -271,7 +271,7 @@ func (t *Target) View(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 	}
 
 	held := moves.Held
-	if _, isMember := memberOn(m, n); !isMember {
+	if _, isMember := memberOnMachine(m, n); !isMember {
 		held = moves.Hints
 	}
 

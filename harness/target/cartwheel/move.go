@@ -46,7 +46,7 @@ func (t *Target) changeAddress(ctx context.Context, c harness.Cluster, n harness
 
 	address := machines.AddAddress(n)
 	err = t.changeMembership(ctx, c, func(m client.Members) ([]client.Wish, error) {
-		id, isMember := memberOn(m, n)
+		id, isMember := memberOnMachine(m, n)
 		if !isMember {
 			return nil, harness.NotDone(fmt.Errorf("%s is no member", n))
 		}

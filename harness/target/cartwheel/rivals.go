@@ -22,7 +22,7 @@ func (t *Target) WeighTwice(ctx context.Context, c harness.Cluster, n harness.No
 		return err
 	}
 
-	id, _ := memberOn(known, n)
+	id, _ := memberOnMachine(known, n)
 	nodes := c.Nodes()
 	nodes = []harness.NodeID{at, nodes[(slices.Index(nodes, at)+1)%len(nodes)]}
 	var numbers [2]uint64

@@ -51,8 +51,8 @@ type Target struct {
 	sessions        bool          // clients use sessions of the client library
 	batchesRequests bool          // clients send requests for several keys in one call
 	settings        harness.StoreOptions
-	monitor         func() []harness.Flaw // nil: there is none
-	early           earlyKeys             // of a growing cluster; only Prepare changes them
+	monitor         func() []harness.Flaw   // nil: there is none
+	early           keysWrittenDuringGrowth // of a growing cluster; only Prepare changes them
 
 	mu            sync.Mutex // guards the fields below
 	departed      map[store.NodeID]bool

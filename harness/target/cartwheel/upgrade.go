@@ -18,11 +18,11 @@ import (
 	"cartwheel/store/client"
 )
 
-// releases holds the disks that each earlier release wrote. See
+// releaseDisks holds the disks that each earlier release wrote. See
 // harness/compat/testdata/record/disks.go.
 //
 //go:embed releases/*.zip
-var releases embed.FS
+var releaseDisks embed.FS
 
 // The size of the cluster that wrote those disks.
 const (
@@ -32,7 +32,7 @@ const (
 
 // Releases returns the names of the releases whose disks a simulated cluster can start from.
 func Releases() (names []string) {
-	files, _ := releases.ReadDir("releases") // go:embed guarantees the directory
+	files, _ := releaseDisks.ReadDir("releases") // go:embed guarantees the directory
 	for _, f := range files {
 		names = append(names, f.Name()[:len(f.Name())-len(".zip")])
 	}
@@ -40,7 +40,7 @@ func Releases() (names []string) {
 }
 
 func openReleaseDisks(name string) (fs.FS, error) {
-	b, err := releases.ReadFile("releases/" + name + ".zip")
+	b, err := releaseDisks.ReadFile("releases/" + name + ".zip")
 	if err != nil {
 		return nil, fmt.Errorf("no disks of release %q, only of %q", name, Releases())
 	}

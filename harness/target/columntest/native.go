@@ -66,7 +66,7 @@ func (c *connection) serve(conn net.Conn) {
 			return
 		}
 
-		start, stream, op, size := header.take(2), header.short(), header.take(1)[0], header.int()
+		start, stream, op, size := header.take(2), header.readShort(), header.take(1)[0], header.readInt()
 		if start[0] != protocolVersion || start[1] != 0 || size < 0 || size > bodyMax {
 			return
 		}
@@ -92,7 +92,7 @@ func (c *connection) serve(conn net.Conn) {
 			continue
 		}
 
-		frame := append(frameBody{protocolVersion | responseFlag, 0}.short(stream), op).bytes(answer)
+		frame := append(frameBody{protocolVersion | responseFlag, 0}.appendShort(stream), op).appendBytes(answer)
 		if _, err := conn.Write(frame); err != nil {
 			return
 		}
@@ -101,7 +101,7 @@ func (c *connection) serve(conn net.Conn) {
 
 func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, error) {
 	if op == opOptions {
-		return opSupported, frameBody{}.short(1).string("CQL_VERSION").short(1).string("3.4.7"), r.checkFullyRead()
+		return opSupported, frameBody{}.appendShort(1).string("CQL_VERSION").appendShort(1).string("3.4.7"), r.checkFullyRead()
 	}
 	if op == opStartup && !c.started {
 		return opReady, nil, c.handleStartup(r)
@@ -119,7 +119,7 @@ func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, erro
 
 func (c *connection) handleStartup(r *frameReader) error {
 	options := make(map[string]string)
-	for range r.short() {
+	for range r.readShort() {
 		name := r.string()
 		options[name] = r.string()
 	}
@@ -133,7 +133,7 @@ func (c *connection) handleStartup(r *frameReader) error {
 // handleQuery answers the queries that a driver sends when it connects. Like a node in a container,
 // it advertises an address that clients cannot reach.
 func (c *connection) handleQuery(r *frameReader) (frameBody, error) {
-	text := r.longString()
+	text := r.readLongString()
 	if _, err := readQueryParameters(r, nil); err != nil {
 		return nil, err
 	}
@@ -154,18 +154,18 @@ func (c *connection) handleQuery(r *frameReader) (frameBody, error) {
 }
 
 func (c *connection) handlePrepare(r *frameReader) (frameBody, error) {
-	st, err := c.store.parseStatement(r.longString())
+	st, err := c.store.parseStatement(r.readLongString())
 	if err = errors.Join(r.checkFullyRead(), err); err != nil {
 		return nil, err
 	}
 	id := fmt.Sprint("statement", len(c.prepared))
 	c.prepared[id] = st
-	b := frameBody{}.int(resultPrepared).string(id).int(oneTable).int(len(st.bound))
-	b = b.int(1).short(st.key).columns(st.table, st.bound)
+	b := frameBody{}.appendInt(resultPrepared).string(id).appendInt(oneTable).appendInt(len(st.bound))
+	b = b.appendInt(1).appendShort(st.key).appendColumns(st.table, st.bound)
 	if st.verb == "SELECT" {
-		return b.metadata(st.table, st.selected, false), nil
+		return b.appendMetadata(st.table, st.selected, false), nil
 	}
-	return b.metadata(st.table, nil, true), nil
+	return b.appendMetadata(st.table, nil, true), nil
 }
 
 func (c *connection) handleExecute(r *frameReader) (frameBody, error) {
@@ -196,13 +196,13 @@ const (
 )
 
 func readQueryParameters(r *frameReader, bound []column) (p queryParameters, err error) {
-	p.level = r.short()
+	p.level = r.readShort()
 	flags, count := r.take(1)[0], 0
 	if flags&^(withValues|skipMetadata|withPageSize|withSerial) != 0 {
 		return p, fmt.Errorf("%w: flags %#x", Protocol, flags)
 	}
 	if flags&withValues != 0 {
-		count = r.short()
+		count = r.readShort()
 	}
 	if count != len(bound) {
 		return p, fmt.Errorf("%w: %d values for %d markers", Invalid, count, len(bound))
@@ -213,9 +213,9 @@ func readQueryParameters(r *frameReader, bound []column) (p queryParameters, err
 	}
 
 	if flags&withPageSize != 0 {
-		r.int() // one row fits every page
+		r.readInt() // one row fits every page
 	}
-	if flags&withSerial != 0 && !isSerialLevel(r.short()) {
+	if flags&withSerial != 0 && !isSerialLevel(r.readShort()) {
 		return p, fmt.Errorf("%w: the level of Paxos is not a serial one", Invalid)
 	}
 	p.omitMetadata = flags&skipMetadata != 0

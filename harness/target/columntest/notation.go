@@ -21,10 +21,10 @@ func (r *frameReader) take(n int) []byte {
 	return b
 }
 
-func (r *frameReader) short() int         { return int(binary.BigEndian.Uint16(r.take(2))) }
-func (r *frameReader) int() int           { return int(int32(binary.BigEndian.Uint32(r.take(4)))) }
-func (r *frameReader) string() string     { return string(r.take(r.short())) }
-func (r *frameReader) longString() string { return string(r.take(r.int())) }
+func (r *frameReader) readShort() int         { return int(binary.BigEndian.Uint16(r.take(2))) }
+func (r *frameReader) readInt() int           { return int(int32(binary.BigEndian.Uint32(r.take(4)))) }
+func (r *frameReader) string() string         { return string(r.take(r.readShort())) }
+func (r *frameReader) readLongString() string { return string(r.take(r.readInt())) }
 
 // checkFullyRead returns an error unless exactly the whole body was read.
 func (r *frameReader) checkFullyRead() error {
@@ -36,7 +36,7 @@ func (r *frameReader) checkFullyRead() error {
 
 // value reads a bound value of a type (section 6). Null is nil.
 func (r *frameReader) value(kind string) (v any) {
-	n := r.int()
+	n := r.readInt()
 	if n == -1 {
 		return nil
 	}
@@ -49,8 +49,8 @@ func (r *frameReader) value(kind string) (v any) {
 		v = int64(binary.BigEndian.Uint64(inner.take(8)))
 	default:
 		var all []string
-		for n := inner.int(); n > 0 && !inner.overrun; n-- {
-			all = append(all, inner.longString())
+		for n := inner.readInt(); n > 0 && !inner.overrun; n-- {
+			all = append(all, inner.readLongString())
 		}
 		v = all
 	}
@@ -62,30 +62,30 @@ func (r *frameReader) value(kind string) (v any) {
 // A frameBody is the body of a response frame. Its methods append to it.
 type frameBody []byte
 
-func (b frameBody) short(n int) frameBody     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
-func (b frameBody) int(n int) frameBody       { return binary.BigEndian.AppendUint32(b, uint32(n)) }
-func (b frameBody) string(s string) frameBody { return append(b.short(len(s)), s...) }
-func (b frameBody) bytes(v []byte) frameBody  { return append(b.int(len(v)), v...) }
+func (b frameBody) appendShort(n int) frameBody    { return binary.BigEndian.AppendUint16(b, uint16(n)) }
+func (b frameBody) appendInt(n int) frameBody      { return binary.BigEndian.AppendUint32(b, uint32(n)) }
+func (b frameBody) string(s string) frameBody      { return append(b.appendShort(len(s)), s...) }
+func (b frameBody) appendBytes(v []byte) frameBody { return append(b.appendInt(len(v)), v...) }
 
 func (b frameBody) value(v any) frameBody {
 	switch v := v.(type) {
 	case string:
-		return b.bytes([]byte(v))
+		return b.appendBytes([]byte(v))
 	case int64:
-		return b.bytes(binary.BigEndian.AppendUint64(nil, uint64(v)))
+		return b.appendBytes(binary.BigEndian.AppendUint64(nil, uint64(v)))
 	case bool:
 		if v {
-			return b.bytes([]byte{1})
+			return b.appendBytes([]byte{1})
 		}
-		return b.bytes([]byte{0})
+		return b.appendBytes([]byte{0})
 	case []string:
-		all := frameBody{}.int(len(v))
+		all := frameBody{}.appendInt(len(v))
 		for _, element := range v {
 			all = all.value(element)
 		}
-		return b.bytes(all)
+		return b.appendBytes(all)
 	}
-	return b.int(-1)
+	return b.appendInt(-1)
 }
 
 // typeIDs has the protocol's type ids for each CQL type (section 4.2.5.2).
@@ -100,24 +100,24 @@ const (
 	noMetadata = 0x4
 )
 
-// columns appends the name of a table, and the names and types of columns.
-func (b frameBody) columns(t table, all []column) frameBody {
+// appendColumns appends the name of a table, and the names and types of columns.
+func (b frameBody) appendColumns(t table, all []column) frameBody {
 	b = b.string(t.keyspace).string(t.name)
 	for _, c := range all {
 		b = b.string(c.name)
 		for _, id := range typeIDs[c.kind] {
-			b = b.short(id)
+			b = b.appendShort(id)
 		}
 	}
 	return b
 }
 
-// metadata appends the column metadata of a result, or only the column count if skip is set.
-func (b frameBody) metadata(t table, all []column, skip bool) frameBody {
+// appendMetadata appends the column metadata of a result, or only the column count if skip is set.
+func (b frameBody) appendMetadata(t table, all []column, skip bool) frameBody {
 	if skip {
-		return b.int(noMetadata).int(len(all))
+		return b.appendInt(noMetadata).appendInt(len(all))
 	}
-	return b.int(oneTable).int(len(all)).columns(t, all)
+	return b.appendInt(oneTable).appendInt(len(all)).appendColumns(t, all)
 }
 
 // Kinds of results.
@@ -129,11 +129,11 @@ const (
 
 // rowsResult returns a result with one row, or with none if r is empty.
 func rowsResult(t table, all []column, skip bool, r row) frameBody {
-	b := frameBody{}.int(resultRows).metadata(t, all, skip)
+	b := frameBody{}.appendInt(resultRows).appendMetadata(t, all, skip)
 	if len(r) == 0 {
-		return b.int(0)
+		return b.appendInt(0)
 	}
-	b = b.int(1)
+	b = b.appendInt(1)
 	for _, c := range all {
 		b = b.value(r[c.name])
 	}
@@ -142,14 +142,14 @@ func rowsResult(t table, all []column, skip bool, r row) frameBody {
 
 // errorBody returns the body of an error (section 9). It reports that one of two replicas answered.
 func errorBody(code Code, message string) frameBody {
-	b := frameBody{}.int(int(code)).string(message)
+	b := frameBody{}.appendInt(int(code)).string(message)
 	switch code {
 	case Unavailable:
-		return b.short(levelQuorum).int(2).int(1)
+		return b.appendShort(levelQuorum).appendInt(2).appendInt(1)
 	case WriteTimeout:
-		return b.short(levelQuorum).int(1).int(2).string("SIMPLE")
+		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).string("SIMPLE")
 	case WriteFailure:
-		return b.short(levelQuorum).int(1).int(2).int(1).string("SIMPLE")
+		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).appendInt(1).string("SIMPLE")
 	}
 	return b
 }

@@ -156,7 +156,7 @@ func (s *Store) execute(coordinator harness.NodeID, st statement, p queryParamet
 	change := func(r row) { st.apply(r, p.values[0]) }
 	if st.condition == (column{}) {
 		_, err := s.readAndUpdateRow(coordinator, key, replicas, nil, change)
-		return frameBody{}.int(resultVoid), err
+		return frameBody{}.appendInt(resultVoid), err
 	}
 
 	var expected any

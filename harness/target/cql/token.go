@@ -29,10 +29,10 @@ func murmur3Token(key string) int64 {
 	h2 ^= mix2(tail[1]) ^ uint64(len(key))
 	h1 += h2
 	h2 += h1
-	return int64(avalanche(h1) + avalanche(h2))
+	return int64(murmur3Finalize(h1) + murmur3Finalize(h2))
 }
 
-func avalanche(h uint64) uint64 {
+func murmur3Finalize(h uint64) uint64 {
 	h = (h ^ h>>33) * 0xff51afd7ed558ccd
 	h = (h ^ h>>33) * 0xc4ceb9fe1a85ec53
 	return h ^ h>>33

@@ -119,6 +119,6 @@ func sendK2VItem(w http.ResponseWriter, r *http.Request, o object, err error) {
 	}
 
 	text, _ := json.Marshal(all) // cannot fail
-	w.Header().Set(tokenHeader, o.clock.token())
+	w.Header().Set(tokenHeader, o.clock.encodeToken())
 	respond(w, http.StatusOK, "application/json", string(text))
 }

@@ -32,8 +32,8 @@ func (v versionVector) merge(o versionVector) versionVector {
 	return sum
 }
 
-// token encodes the clock as the opaque context that clients get.
-func (v versionVector) token() string {
+// encodeToken encodes the clock as the opaque context that clients get.
+func (v versionVector) encodeToken() string {
 	text, _ := json.Marshal(v) // cannot fail; keys are sorted
 	return base64.StdEncoding.EncodeToString(text)
 }

@@ -219,7 +219,7 @@ func (s *Store) sendObject(w http.ResponseWriter, r *http.Request, o object, err
 		}
 	}
 
-	h.Set(clockHeader, context.token())
+	h.Set(clockHeader, context.encodeToken())
 	if o.allDeleted() && r.Method == http.MethodPut {
 		respond(w, http.StatusNoContent, "application/octet-stream", "")
 		return
@@ -267,7 +267,7 @@ func sendSiblings(w http.ResponseWriter, r *http.Request, o object) {
 		h.Set("Vary", "Accept, Accept-Encoding")
 	}
 
-	sum := sha1.Sum([]byte(o.clock.token()))
+	sum := sha1.Sum([]byte(o.clock.encodeToken()))
 	tag := base64.RawURLEncoding.EncodeToString(sum[:])
 	h.Set("ETag", strconv.Quote(tag))
 	var b strings.Builder

@@ -133,8 +133,8 @@ func (t *faultTable) actionFor(from netip.Addr, now time.Duration, size int) (a 
 	return a
 }
 
-// ipv6Header is the size of the fixed IPv6 header, in bytes.
-const ipv6Header = 40
+// ipv6HeaderBytes is the size of the fixed IPv6 header, in bytes.
+const ipv6HeaderBytes = 40
 
 // flipPayloadBit returns a copy of an IP packet with one bit flipped after the IP header. It does
 // not update checksums, because the receiver must detect the corruption.
@@ -145,7 +145,7 @@ func flipPayloadBit(packet []byte, bit int) []byte {
 
 	head := int(packet[0]&0xf) * 4
 	if packet[0]>>4 == 6 {
-		head = ipv6Header
+		head = ipv6HeaderBytes
 	}
 	if len(packet) <= head {
 		return packet
@@ -162,7 +162,7 @@ func packetAddresses(packet []byte) (from, to netip.Addr, ok bool) {
 	switch {
 	case len(packet) >= 20 && packet[0]>>4 == 4:
 		return netip.AddrFrom4([4]byte(packet[12:])), netip.AddrFrom4([4]byte(packet[16:])), true
-	case len(packet) >= ipv6Header && packet[0]>>4 == 6:
+	case len(packet) >= ipv6HeaderBytes && packet[0]>>4 == 6:
 		return netip.AddrFrom16([16]byte(packet[8:])), netip.AddrFrom16([16]byte(packet[24:])), true
 	}
 	return from, to, false

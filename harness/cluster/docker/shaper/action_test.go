@@ -148,7 +148,7 @@ func TestSenderIsReadFromTheHeader(t *testing.T) {
 	if from, to, _ := packetAddresses(six); from.String() != "fd00::1" || to.String() != "fd00::2" {
 		t.Errorf("IPv6: got %v, %v", from, to)
 	}
-	if got := flipPayloadBit(six, 0); got[ipv6Header] != 1 {
+	if got := flipPayloadBit(six, 0); got[ipv6HeaderBytes] != 1 {
 		t.Errorf("IPv6: the payload was not corrupted: %v", got)
 	}
 

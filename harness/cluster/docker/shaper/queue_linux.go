@@ -11,10 +11,10 @@ import (
 
 // Netlink constants of the kernel's packet queue, from linux/netfilter/nfnetlink_queue.h.
 const (
-	subsystem  = 3 << 8 // NFNL_SUBSYS_QUEUE
-	msgPacket  = subsystem
-	msgVerdict = subsystem | 1
-	msgConfig  = subsystem | 2
+	netlinkQueueSubsystem = 3 << 8 // NFNL_SUBSYS_QUEUE
+	msgPacket             = netlinkQueueSubsystem
+	msgVerdict            = netlinkQueueSubsystem | 1
+	msgConfig             = netlinkQueueSubsystem | 2
 
 	attrConfigCmd    = 1
 	attrConfigParams = 2

@@ -32,7 +32,7 @@ func Serve(
 
 	s := &controllerService{
 		cluster:     c,
-		knobs:       k,
+		config:      k,
 		files:       files,
 		hooks:       hooks,
 		interrupted: ctx.Done(),
@@ -79,7 +79,7 @@ func (s errorReportingStream) Read(p []byte) (int, error) {
 // controllerService is the RPC service that the pod calls on the user's machine.
 type controllerService struct {
 	cluster           Cluster
-	knobs             suite.Config
+	config            suite.Config
 	files             []File
 	hooks             suite.Hooks
 	do                func(Call) (Answer, error)
@@ -94,7 +94,7 @@ func (s *controllerService) Job(_ bool, j *Job) (err error) {
 	*j = describeCluster(s.cluster)
 	j.Files, j.Journal = s.files, s.hooks.Journal != nil
 	if j.Dir, err = os.Getwd(); err == nil {
-		j.Knobs, err = json.Marshal(s.knobs)
+		j.Knobs, err = json.Marshal(s.config)
 	}
 	return err
 }
@@ -128,8 +128,8 @@ func (s *controllerService) Tell(text []byte, _ *bool) error {
 
 	switch {
 	case e.Plan != nil:
-		if name := filepath.Base(e.Dir); s.knobs.Results != "" && filepath.IsLocal(name) {
-			s.dir = filepath.Join(s.knobs.Results, name)
+		if name := filepath.Base(e.Dir); s.config.Results != "" && filepath.IsLocal(name) {
+			s.dir = filepath.Join(s.config.Results, name)
 		}
 		if s.hooks.Planned != nil {
 			s.hooks.Planned(*e.Plan, s.dir)

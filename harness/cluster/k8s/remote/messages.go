@@ -76,8 +76,8 @@ type podEvent struct {
 	Failure  *runError        `json:",omitempty"` // with Result
 }
 
-// sentinels are the errors that callers of a run test for.
-var sentinels = []error{suite.ErrConfig, runner.ErrRefused, runner.ErrStalled}
+// sentinelErrors are the errors that callers of a run test for.
+var sentinelErrors = []error{suite.ErrConfig, runner.ErrRefused, runner.ErrStalled}
 
 // A runError is the error of a run.
 type runError struct {
@@ -90,11 +90,11 @@ func newRunError(err error) *runError {
 		return nil
 	}
 	matches := func(sentinel error) bool { return errors.Is(err, sentinel) }
-	return &runError{err.Error(), slices.IndexFunc(sentinels, matches)}
+	return &runError{err.Error(), slices.IndexFunc(sentinelErrors, matches)}
 }
 
 func (e *runError) Error() string { return e.Text }
 
 func (e *runError) Is(err error) bool {
-	return e.Sentinel >= 0 && slices.Index(sentinels, err) == e.Sentinel
+	return e.Sentinel >= 0 && slices.Index(sentinelErrors, err) == e.Sentinel
 }

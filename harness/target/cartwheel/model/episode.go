@@ -124,7 +124,7 @@ func (e *episode) logAndCheckCall(ctx context.Context, err, want error, format s
 }
 
 func (e *episode) disturbanceError(ctx context.Context) error {
-	if err := e.link.disturbance(); err != nil {
+	if err := e.link.unexpectedError(); err != nil {
 		return err
 	}
 	return ctx.Err()

@@ -11,8 +11,9 @@ import (
 	"cartwheel/store/crdt"
 )
 
-// An addition is one addition to a CRDT. A removal affects only the adds that its client has read.
-type addition struct {
+// A crdtAddition is one addition to a CRDT. A removal affects only the adds that its client has
+// read.
+type crdtAddition struct {
 	item string
 	n    int64
 }
@@ -21,14 +22,14 @@ type addition struct {
 type crdtEdit struct {
 	name    string
 	do      func(context.Context) error
-	adds    []addition
-	removes func(addition) bool // nil: none
+	adds    []crdtAddition
+	removes func(crdtAddition) bool // nil: none
 }
 
-func anyAddition(addition) bool { return true }
+func anyAddition(crdtAddition) bool { return true }
 
-func matchItems(items []string) func(addition) bool {
-	return func(a addition) bool { return slices.Contains(items, a.item) }
+func matchItems(items []string) func(crdtAddition) bool {
+	return func(a crdtAddition) bool { return slices.Contains(items, a.item) }
 }
 
 // A crdtOps is one client's operations on one CRDT type.
@@ -36,29 +37,29 @@ type crdtOps struct {
 	name string
 	edit func() crdtEdit
 	// Both remove siblings of other types. clear is nil for types that lack it.
-	mend, clear func(context.Context) error
+	repair, clear func(context.Context) error
 	// read returns the value's amount of each item. sum computes the expected amount after an add.
 	read func(context.Context) (map[string]int64, error)
-	sum  func(before int64, a addition) int64
+	sum  func(before int64, a crdtAddition) int64
 }
 
 var items = []string{"a", "b", "c", "", "a\x00"}
 
-func sumAmounts(before int64, a addition) int64 { return before + a.n }
-func countOnce(int64, addition) int64           { return 1 }
+func sumAmounts(before int64, a crdtAddition) int64 { return before + a.n }
+func countOnce(int64, crdtAddition) int64           { return 1 }
 
 func (e *episode) cartOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Cart(key)
 	return crdtOps{
-		name:  "Cart",
-		mend:  v.Mend,
-		clear: v.Clear,
-		sum:   sumAmounts,
+		name:   "Cart",
+		repair: v.Mend,
+		clear:  v.Clear,
+		sum:    sumAmounts,
 		edit: func() crdtEdit {
 			all, n := pickSome(e.randomSource, items...), pick(e.randomSource, 1, 2, 128, crdt.QuantityMax)
 			adding := crdtEdit{fmt.Sprintf("Add(%q, %d)", all[0], n), func(ctx context.Context) error {
 				return v.Add(ctx, all[0], n)
-			}, []addition{{all[0], int64(n)}}, nil}
+			}, []crdtAddition{{all[0], int64(n)}}, nil}
 			return pick(e.randomSource, adding, adding, adding, crdtEdit{"Clear()", v.Clear, nil, anyAddition},
 				crdtEdit{fmt.Sprintf("Remove(%q)", all[0]), func(ctx context.Context) error {
 					return v.Remove(ctx, all[0])
@@ -81,17 +82,17 @@ func (e *episode) cartOps(kv *client.Client, key store.Key) crdtOps {
 func (e *episode) setOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Set(key)
 	return crdtOps{
-		name:  "Set",
-		mend:  v.Mend,
-		clear: v.Clear,
-		sum:   countOnce,
+		name:   "Set",
+		repair: v.Mend,
+		clear:  v.Clear,
+		sum:    countOnce,
 		edit: func() crdtEdit {
 			all := pickSome(e.randomSource, items...)
 			adding := crdtEdit{name: fmt.Sprintf("Add(%q)", all), do: func(ctx context.Context) error {
 				return v.Add(ctx, all...)
 			}}
 			for _, item := range all {
-				adding.adds = append(adding.adds, addition{item: item})
+				adding.adds = append(adding.adds, crdtAddition{item: item})
 			}
 			removing := crdtEdit{fmt.Sprintf("Remove(%q)", all), func(ctx context.Context) error {
 				return v.Remove(ctx, all...)
@@ -113,14 +114,14 @@ func (e *episode) setOps(kv *client.Client, key store.Key) crdtOps {
 func (e *episode) counterOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Counter(key)
 	return crdtOps{
-		name: "Counter",
-		mend: v.Mend,
-		sum:  sumAmounts,
+		name:   "Counter",
+		repair: v.Mend,
+		sum:    sumAmounts,
 		edit: func() crdtEdit {
 			n := pick[int64](e.randomSource, 0, 1, -1, 64, -1<<31, 1<<40, math.MaxInt64, math.MinInt64)
 			return crdtEdit{fmt.Sprintf("Add(%d)", n), func(ctx context.Context) error {
 				return v.Add(ctx, n)
-			}, []addition{{"sum", n}}, nil}
+			}, []crdtAddition{{"sum", n}}, nil}
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			n, err := v.Value(ctx)
@@ -132,14 +133,14 @@ func (e *episode) counterOps(kv *client.Client, key store.Key) crdtOps {
 func (e *episode) registerOps(kv *client.Client, key store.Key) crdtOps {
 	v := kv.Register(key)
 	return crdtOps{
-		name: "Register",
-		mend: v.Mend,
-		sum:  countOnce,
+		name:   "Register",
+		repair: v.Mend,
+		sum:    countOnce,
 		edit: func() crdtEdit {
 			value := pick(e.randomSource, items...)
 			return crdtEdit{fmt.Sprintf("Set(%q)", value), func(ctx context.Context) error {
 				return v.Set(ctx, []byte(value))
-			}, []addition{{item: value}}, anyAddition}
+			}, []crdtAddition{{item: value}}, anyAddition}
 		},
 		read: func(ctx context.Context) (map[string]int64, error) {
 			value, found, err := v.Get(ctx)

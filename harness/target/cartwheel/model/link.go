@@ -66,24 +66,24 @@ func (l *faultyLink) traceWrites(key store.Key, faults ...linkFault) *writeTrace
 	return l.traces[key]
 }
 
-// disturbance returns a call's error that was neither injected by the link nor the refusal of an
-// invalid request, or nil.
-func (l *faultyLink) disturbance() error {
+// unexpectedError returns a call's error that was neither injected by the link nor the refusal of
+// an invalid request, or nil.
+func (l *faultyLink) unexpectedError() error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return l.failed
 }
 
-// recordDisturbance records a disturbance. Of several, it keeps the same one regardless of their
-// order.
-func (l *faultyLink) recordDisturbance(err error) {
+// recordUnexpectedError records a disturbance. Of several, it keeps the same one regardless of
+// their order.
+func (l *faultyLink) recordUnexpectedError(err error) {
 	if l.failed == nil || err.Error() < l.failed.Error() {
 		l.failed = err
 	}
 }
 
-// clearDisturbance clears the disturbance, for an episode whose calls are independent.
-func (l *faultyLink) clearDisturbance() {
+// clearUnexpectedError clears the disturbance, for an episode whose calls are independent.
+func (l *faultyLink) clearUnexpectedError() {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.failed = nil
@@ -119,7 +119,7 @@ func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer 
 
 	if cause := rpc.Decode(err); err != nil {
 		if !isInvalidRequestError(cause) {
-			l.recordDisturbance(cause)
+			l.recordUnexpectedError(cause)
 		}
 		return err
 	}
@@ -132,7 +132,7 @@ func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer 
 		if !slices.Contains(t.stored, w.WriteID) {
 			t.stored = append(t.stored, w.WriteID)
 		} else if !contextCoversAll(w.Key, got, t.answers) {
-			l.recordDisturbance(errTwice)
+			l.recordUnexpectedError(errTwice)
 		}
 		t.answers = append(t.answers, observedResponse{context: got})
 	}

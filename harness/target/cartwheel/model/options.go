@@ -44,7 +44,7 @@ func (e *episode) runOptionsEpisode(ctx context.Context) error {
 			return err
 		}
 		disturbanceErr = cmp.Or(disturbanceErr, err)
-		e.link.clearDisturbance()
+		e.link.clearUnexpectedError()
 	}
 	return disturbanceErr
 }

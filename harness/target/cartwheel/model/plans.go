@@ -26,7 +26,7 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, j
 		p.members = append(p.members, s.ID)
 	}
 	defer func() {
-		if len(p.now.wishes) > 0 {
+		if len(p.now.staged) > 0 {
 			_, abortErr := a.Abort(ctx, 0)
 			err = cmp.Or(err, abortErr)
 		}
@@ -35,7 +35,7 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, j
 	for range 4 {
 		wishes := make([]client.Wish, 1+p.IntN(4))
 		for i := range wishes {
-			wishes[i] = p.drawWish()
+			wishes[i] = p.drawStagedChange()
 		}
 		next, want := p.expectedPlanWith(wishes)
 		plan, err := a.Stage(ctx, wishes...)
@@ -71,11 +71,11 @@ type planEpisode struct {
 
 // A planModel is the model of a plan: its wishes and the resulting roles.
 type planModel struct {
-	wishes []client.Wish
+	staged []client.Wish
 	roles  map[store.NodeID]ring.Role
 }
 
-func (p *planEpisode) drawWish() client.Wish {
+func (p *planEpisode) drawStagedChange() client.Wish {
 	w := client.Wish{
 		Kind: pick(p.randomSource, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
 			client.WishJoin, client.WishReplace, client.WishReplace, client.WishLeave),
@@ -113,7 +113,7 @@ func (p *planEpisode) drawWish() client.Wish {
 // expectedPlanWith returns the model's plan with more wishes added, or the error that the node must
 // return.
 func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
-	m, forced := planModel{slices.Concat(p.now.wishes, more), maps.Clone(p.now.roles)}, 0
+	m, forced := planModel{slices.Concat(p.now.staged, more), maps.Clone(p.now.roles)}, 0
 	for _, w := range more {
 		r, ok := m.roles[w.Node]
 		_, taken := m.roles[w.Other]
@@ -132,7 +132,7 @@ func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
 		m.roles[r.ID] = r
 	}
 
-	for _, w := range m.wishes {
+	for _, w := range m.staged {
 		if w.Kind == client.WishForceRemove {
 			forced++
 		}
@@ -143,7 +143,7 @@ func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
 		addresses[r.Address] = true
 	}
 
-	if 0 < forced && forced < len(m.wishes) || len(m.roles) < ring.DefaultReplicas || len(addresses) < len(m.roles) {
+	if 0 < forced && forced < len(m.staged) || len(m.roles) < ring.DefaultReplicas || len(addresses) < len(m.roles) {
 		return m, store.ErrInvalid
 	}
 	return m, nil
@@ -162,6 +162,6 @@ func (p *planEpisode) checkPlan(plan client.Plan, stageErr error) error {
 			return p.expect(false, "The plan has %+v, and the role is %+v.", s, r)
 		}
 	}
-	return p.expect(len(left) == 0 && fmt.Sprint(plan.Wishes) == fmt.Sprint(p.now.wishes),
+	return p.expect(len(left) == 0 && fmt.Sprint(plan.Wishes) == fmt.Sprint(p.now.staged),
 		"The plan has the wishes %q and the shares %+v.", plan.Wishes, plan.Shares)
 }

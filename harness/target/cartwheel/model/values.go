@@ -21,16 +21,16 @@ type crdtEpisode struct {
 	*episode
 	key  store.Key
 	ops  [2]crdtOps
-	adds []*addition
-	past []snapshot // one per read
+	adds []*crdtAddition
+	past []crdtSnapshot // one per read
 
 	written version.Vector // the union of the vectors of all written values
 	author  [2]bool        // whether each client has an author that it must reuse
 }
 
-type snapshot struct {
+type crdtSnapshot struct {
 	answer *storepb.GetReply
-	adds   []*addition
+	adds   []*crdtAddition
 }
 
 func (e *episode) runCRDTEpisode(ctx context.Context) error {
@@ -114,12 +114,12 @@ func (c *crdtEpisode) checkAuthorReuse(who int, t *writeTrace) error {
 
 // applyEdit applies an edit to the model if it was stored. It checks that the written value
 // contains no removed parts.
-func (c *crdtEpisode) applyEdit(e crdtEdit, seen []*addition, t *writeTrace, err error) error {
+func (c *crdtEpisode) applyEdit(e crdtEdit, seen []*crdtAddition, t *writeTrace, err error) error {
 	if err != nil && len(t.stored) == 0 {
 		return nil
 	}
 
-	removed := func(a *addition) bool {
+	removed := func(a *crdtAddition) bool {
 		return e.removes != nil && e.removes(*a) && slices.Contains(seen, a)
 	}
 	most := len(slices.DeleteFunc(slices.Clone(seen), removed)) + len(e.adds)
@@ -143,7 +143,7 @@ func (c *crdtEpisode) checkRead(ctx context.Context, who int) error {
 		want[a.item] = c.ops[who].sum(want[a.item], *a)
 	}
 	got, err := c.ops[who].read(ctx)
-	c.past = append(c.past, snapshot{c.link.got, slices.Clone(c.adds)})
+	c.past = append(c.past, crdtSnapshot{c.link.got, slices.Clone(c.adds)})
 	for _, m := range []map[string]int64{got, want} {
 		if m["sum"] == 0 {
 			delete(m, "sum")
@@ -161,7 +161,7 @@ func formatAmounts(value map[string]int64) string {
 // or Clear.
 func (c *crdtEpisode) addForeignSibling(ctx context.Context, who int) error {
 	if c.author = [2]bool{}; c.oneIn(3) {
-		return c.logAndCheckCall(ctx, c.ops[who].mend(ctx), nil, "%c: Mend()", 'A'+who)
+		return c.logAndCheckCall(ctx, c.ops[who].repair(ctx), nil, "%c: Mend()", 'A'+who)
 	}
 
 	other := crdt.Counter{}.Encode()
@@ -183,5 +183,5 @@ func (c *crdtEpisode) addForeignSibling(ctx context.Context, who int) error {
 		c.adds = nil
 		return c.logAndCheckCall(ctx, c.ops[who].clear(ctx), nil, "%c: Clear()", 'A'+who)
 	}
-	return c.logAndCheckCall(ctx, c.ops[who].mend(ctx), nil, "%c: Mend()", 'A'+who)
+	return c.logAndCheckCall(ctx, c.ops[who].repair(ctx), nil, "%c: Mend()", 'A'+who)
 }
