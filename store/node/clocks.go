@@ -11,7 +11,7 @@ import (
 
 // watchClocks tells the clock watcher which nodes are members now.
 func (n *Node) watchClocks(h transition.History) {
-	n.clocks.Watch(slices.DeleteFunc(memberIDs(h), h.Fenced))
+	n.clocks.SetMembers(slices.DeleteFunc(memberIDs(h), h.Fenced))
 }
 
 // A majorityBoundedClock returns the earlier of this node's time and the time that a majority of

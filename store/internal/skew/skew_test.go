@@ -59,7 +59,7 @@ func TestJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
 			Rand: func(...uint64) uint64 { return 0 }, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 		})
 
-		w.Watch([]store.NodeID{"a", "b", "c", "d", "old"})
+		w.SetMembers([]store.NodeID{"a", "b", "c", "d", "old"})
 		w.Start(func(_ context.Context, id store.NodeID) (time.Time, error) {
 			switch {
 			case silent.Load():

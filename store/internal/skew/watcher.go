@@ -32,8 +32,9 @@ type Options struct {
 	Logger *slog.Logger
 }
 
-// An Ask returns the wall time of a peer, or the zero time if its release does not report it.
-type Ask func(context.Context, store.NodeID) (time.Time, error)
+// A PeerTimeFunc returns the wall time of a peer, or the zero time if its release does not report
+// it.
+type PeerTimeFunc func(context.Context, store.NodeID) (time.Time, error)
 
 // A Watcher knows the clocks of a node's peers.
 type Watcher struct {
@@ -44,7 +45,7 @@ type Watcher struct {
 	wg     sync.WaitGroup
 
 	mu    sync.Mutex   // guards peers; never held during a wait
-	peers []*peerClock // in the order of Watch
+	peers []*peerClock // in the order of SetMembers
 }
 
 type peerClock struct {
@@ -65,7 +66,7 @@ func New(o Options) *Watcher {
 }
 
 // Start polls the peers until Close. Call it once.
-func (w *Watcher) Start(ask Ask) {
+func (w *Watcher) Start(ask PeerTimeFunc) {
 	ctx, cancel := context.WithCancel(context.Background())
 	w.cancel = cancel
 	w.wg.Go(func() {
@@ -88,8 +89,8 @@ func (w *Watcher) Close() {
 	w.wg.Wait()
 }
 
-// Watch replaces the members. It does not block.
-func (w *Watcher) Watch(members []store.NodeID) {
+// SetMembers replaces the members. It does not block.
+func (w *Watcher) SetMembers(members []store.NodeID) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 
@@ -135,7 +136,7 @@ func (w *Watcher) readOwnClock() (origin time.Time, now time.Duration) {
 func (p *peerClock) offset(own time.Time) time.Duration { return p.origin.Add(p.rtt / 2).Sub(own) }
 
 // pollPeers asks the peers that are due, at the same time.
-func (w *Watcher) pollPeers(ctx context.Context, ask Ask) {
+func (w *Watcher) pollPeers(ctx context.Context, ask PeerTimeFunc) {
 	ctx, cancel := context.WithTimeout(ctx, Tolerance)
 	defer cancel()
 	var asked sync.WaitGroup
