@@ -91,7 +91,7 @@ func (s *securableProtocol) login(h Hello) (login.Login, error) {
 // leaderAwareProtocol is a protocol whose clients can tell whether their node is the leader.
 type leaderAwareProtocol struct{ *securableProtocol }
 
-func (l leaderAwareProtocol) IsLeader(ctx context.Context, h Hello) (leads bool, err error) {
+func (l leaderAwareProtocol) Leads(ctx context.Context, h Hello) (leads bool, err error) {
 	c, err := l.Open(ctx, h)
 	if err != nil {
 		return false, err

@@ -37,7 +37,7 @@ func (s Search) RunCoverageGuided(ctx context.Context, o CoverageOptions) (r *hu
 	}
 
 	err = program.WithCheckout(ctx, func(c *program.Checkout) (err error) {
-		s.Printf("building this command with counters in the store")
+		s.Progressf("building this command with counters in the store")
 		s.CoverageDir = c.Dir
 		if s.Program, err = c.Build(ctx, reach.BuildFlags(program.Package)...); err != nil {
 			return err
@@ -71,7 +71,7 @@ func (s Search) RunCoverageGuided(ctx context.Context, o CoverageOptions) (r *hu
 
 // compareUnitTests lists in a file the statements that only unit tests reach.
 func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map, file string) error {
-	s.Printf("running the store's unit tests with counters")
+	s.Progressf("running the store's unit tests with counters")
 	profiles, err := reach.UnitTests(ctx, c.Root, c.Dir)
 	if err != nil {
 		return err

@@ -52,7 +52,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		shrinking := h.Search
 		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
 		return hunt.RunPart(ctx, &p, hunt.Options{
-			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Printf,
+			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Progressf,
 		})
 	})
 	return p, err
@@ -77,17 +77,17 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 	image := p.Plan.Image
 	switch *p, err = claim.Resume(*p); {
 	case errors.Is(err, hunt.ErrDamaged):
-		h.Printf("%v; running it again", err)
+		h.Progressf("%v; running it again", err)
 	case err != nil:
 		return err
 	case p.Done():
-		h.Printf("the hunt in %s has finished before, so nothing is run now", h.Folder)
+		h.Progressf("the hunt in %s has finished before, so nothing is run now", h.Folder)
 		return nil
 	case p.Tally.Seeds+p.Tally.Extra > 0:
-		h.Printf("resuming after %s and %v, saved in %s",
+		h.Progressf("resuming after %s and %v, saved in %s",
 			formatSeedCount(p.Tally.Seeds), p.Took.Round(time.Second), h.Folder)
 		if image != p.Plan.Image {
-			h.Printf("warning: the store's image has changed since then, so the verdict will cover runs " +
+			h.Progressf("warning: the store's image has changed since then, so the verdict will cover runs " +
 				"of both images; to test only the new image, choose another --folder")
 		}
 	}

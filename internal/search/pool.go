@@ -23,7 +23,7 @@ func (s *Search) WithBuild(ctx context.Context, do func() error) error {
 	if !s.Bug.IsSet() {
 		return do()
 	}
-	return s.Bug.Build(ctx, s.Printf, func(binary string) error {
+	return s.Bug.Build(ctx, s.Progressf, func(binary string) error {
 		s.Program = binary
 		return do()
 	})
@@ -59,7 +59,7 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 
 	o.Done = func(o seeds.Outcome) bool {
 		if s.Verbose && s.ShrinkIn == "" {
-			s.Printf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
+			s.Progressf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
 		}
 		return done(o)
 	}

@@ -35,10 +35,10 @@ const saveBudget = 4 * time.Minute
 // RegressionRunner saves and runs regression tests.
 type RegressionRunner struct {
 	suite.Replaying
-	Count         int // runs of each test; 0: as many as the test's failure rate requires
-	AtLeast       int // for Save, see [repro.Case]
-	Known         failure.Known
-	Printf, Print func(format string, args ...any) // progress, and results
+	Count            int // runs of each test; 0: as many as the test's failure rate requires
+	AtLeast          int // for Save, see [repro.Case]
+	Known            failure.Known
+	Progressf, Print func(format string, args ...any) // progress, and results
 }
 
 // A RegressionTest is a test and its file.
@@ -50,7 +50,7 @@ type RegressionTest struct {
 func (r RegressionRunner) replayCase(ctx context.Context, c repro.Case) (harness.Result, error) {
 	res, err := suite.ReplayCase(ctx, c.Encode(), r.Replaying)
 	if res.Dir != "" {
-		r.Printf("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
+		r.Progressf("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
 	}
 	return res, err
 }
@@ -70,15 +70,15 @@ func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string)
 	c.AtLeast = r.AtLeast
 	needsThisTest := c.AtLeast > 1 || failure.IsDegradation(c.Failure) // sizes depend on the test
 	if !c.IsIrreducible() && r.Count == 0 && !needsThisTest {
-		r.Printf("removing the workloads and faults that %s does not need", c.Failure)
-		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Printf}
+		r.Progressf("removing the workloads and faults that %s does not need", c.Failure)
+		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Progressf}
 		// After an error the case stays as it is, and the replays below report the problem.
 		if best, err := m.Minimize(ctx, c, stored); err == nil {
 			repro.RemoveRunFolder(best.Result)
 			c = best.Case
 		}
 	}
-	r.Printf("replaying %s in the working tree, to measure how often it fails", c.Failure)
+	r.Progressf("replaying %s in the working tree, to measure how often it fails", c.Failure)
 	found, err := repro.Runner(r.replayCase).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
 	if err != nil && found.Case.Shown == 0 {
 		return harness.Unknown, err
@@ -93,7 +93,7 @@ func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string)
 			"with a larger --count")
 		return harness.Unknown, nil
 	}
-	r.Printf("next: commit that file, fix the bug, and run:\n  %s regress %s",
+	r.Progressf("next: commit that file, fix the bug, and run:\n  %s regress %s",
 		suite.Quoted(cmp.Or(r.Program, "cartwheel")), suite.Quoted(file))
 	return harness.Valid, err
 }
@@ -214,9 +214,9 @@ func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (wors
 	worst = harness.Valid
 	for _, t := range tests {
 		runs := cmp.Or(r.Count, t.RequiredPasses())
-		r.Printf("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
+		r.Progressf("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
 		if t.NeedsOwnCrash() {
-			r.Printf("  its faults have no kill, so the test relies on a node that crashes by itself")
+			r.Progressf("  its faults have no kill, so the test relies on a node that crashes by itself")
 		}
 
 		v, err := repro.Runner(r.replayCase).Verify(ctx, t.Case, runs, r.knownFailures(t.Test))

@@ -47,7 +47,7 @@ func (s Search) runSeeds(
 		},
 		Progress: func() {
 			_, failures := t.Word(harness.Unknown)
-			s.Printf("  %d of %s, %.0f per minute, %s",
+			s.Progressf("  %d of %s, %.0f per minute, %s",
 				t.Seeds, formatSeedCount(s.Seeds), float64(t.Seeds)/time.Since(begin).Minutes(), failures)
 		},
 	}.Run(ctx)

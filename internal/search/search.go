@@ -39,8 +39,8 @@ type Search struct {
 	CoverageDir string // workers save their coverage in this folder
 	ShrinkIn    string // workers shrink their seeds, and keep their files in this folder
 
-	Printf, Print func(format string, args ...any) // a line of progress, and a line of results
-	ReportMetric  func(format string, args ...any) // a measurement for benchmarks: name, value, unit
+	Progressf, Print func(format string, args ...any) // a line of progress, and a line of results
+	ReportMetric     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Check validates the test of one seed per workload.
@@ -116,9 +116,9 @@ func (s Search) verdictRules() hunt.Rules {
 // PrintPlan says which seeds are about to run.
 func (s Search) PrintPlan(first uint64, count int) {
 	if s.Ties && !hasRaceDetector() {
-		s.Printf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
+		s.Progressf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
-	s.Printf("%s from %d, %s under %s, %v each",
+	s.Progressf("%s from %d, %s under %s, %v each",
 		formatSeedCount(count), first, strings.Join(s.Workloads, " and "), s.Config.Nemesis, s.Config.Time)
 }
 

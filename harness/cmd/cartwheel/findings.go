@@ -14,7 +14,7 @@ import (
 )
 
 func (a *app) findingsCommand() *cobra.Command {
-	r := findings.Replayer{Printf: a.progressf}
+	r := findings.Replayer{Progressf: a.progressf}
 	var list bool
 	var results, record string
 	c := &cobra.Command{

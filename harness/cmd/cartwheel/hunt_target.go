@@ -93,7 +93,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 			knob.SetZero()
 		}
 	}
-	h.Config.Program, h.Printf = programName(os.Args[0]), a.progressf
+	h.Config.Program, h.Progressf = programName(os.Args[0]), a.progressf
 	runflags.SetDefaultNemesis(f, &h.Config)
 	if !f.Changed("shrink") {
 		h.Shrink = 1

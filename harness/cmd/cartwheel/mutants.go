@@ -18,8 +18,8 @@ import (
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
-	s := mutants.SeededCampaign{Printf: a.progressf}
-	random := mutants.RandomCampaign{Printf: a.progressf, Print: a.print, ReportMetric: a.printMeasurement}
+	s := mutants.SeededCampaign{Progressf: a.progressf}
+	random := mutants.RandomCampaign{Progressf: a.progressf, Print: a.print, ReportMetric: a.printMeasurement}
 	var results, resume, document string
 	var gate, verbose bool
 	var budget mutantBudget

@@ -22,7 +22,7 @@ var errSkip = errors.New("this commit cannot be tested")
 const knownUsage = "list of known failures (default: " + failure.KnownFile + ", if it exists)"
 
 func (a *app) regressCommand() *cobra.Command {
-	r := search.RegressionRunner{Printf: a.progressf, Print: a.print}
+	r := search.RegressionRunner{Progressf: a.progressf, Print: a.print}
 	var save, anomaly, known string
 	var bisect bool
 	c := &cobra.Command{

@@ -70,7 +70,7 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Printf, s.Print, s.ReportMetric = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
+	s.Flags, s.Progressf, s.Print, s.ReportMetric = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
 	s.Config.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }

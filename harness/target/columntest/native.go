@@ -101,7 +101,7 @@ func (c *connection) serve(conn net.Conn) {
 
 func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, error) {
 	if op == opOptions {
-		return opSupported, frameBody{}.appendShort(1).string("CQL_VERSION").appendShort(1).string("3.4.7"), r.checkFullyRead()
+		return opSupported, frameBody{}.appendShort(1).appendString("CQL_VERSION").appendShort(1).appendString("3.4.7"), r.checkFullyRead()
 	}
 	if op == opStartup && !c.started {
 		return opReady, nil, c.handleStartup(r)
@@ -120,8 +120,8 @@ func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, erro
 func (c *connection) handleStartup(r *frameReader) error {
 	options := make(map[string]string)
 	for range r.readShort() {
-		name := r.string()
-		options[name] = r.string()
+		name := r.readString()
+		options[name] = r.readString()
 	}
 	if options["CQL_VERSION"] == "" || options["COMPRESSION"] != "" {
 		return fmt.Errorf("%w: options %v", Protocol, options)
@@ -160,7 +160,7 @@ func (c *connection) handlePrepare(r *frameReader) (frameBody, error) {
 	}
 	id := fmt.Sprint("statement", len(c.prepared))
 	c.prepared[id] = st
-	b := frameBody{}.appendInt(resultPrepared).string(id).appendInt(oneTable).appendInt(len(st.bound))
+	b := frameBody{}.appendInt(resultPrepared).appendString(id).appendInt(oneTable).appendInt(len(st.bound))
 	b = b.appendInt(1).appendShort(st.key).appendColumns(st.table, st.bound)
 	if st.verb == "SELECT" {
 		return b.appendMetadata(st.table, st.selected, false), nil
@@ -169,7 +169,7 @@ func (c *connection) handlePrepare(r *frameReader) (frameBody, error) {
 }
 
 func (c *connection) handleExecute(r *frameReader) (frameBody, error) {
-	st, ok := c.prepared[r.string()]
+	st, ok := c.prepared[r.readString()]
 	if !ok {
 		return nil, fmt.Errorf("%w: no such statement was prepared", Protocol)
 	}
@@ -209,7 +209,7 @@ func readQueryParameters(r *frameReader, bound []column) (p queryParameters, err
 	}
 
 	for _, c := range bound {
-		p.values = append(p.values, r.value(c.kind))
+		p.values = append(p.values, r.readValue(c.kind))
 	}
 
 	if flags&withPageSize != 0 {

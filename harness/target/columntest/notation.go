@@ -23,7 +23,7 @@ func (r *frameReader) take(n int) []byte {
 
 func (r *frameReader) readShort() int         { return int(binary.BigEndian.Uint16(r.take(2))) }
 func (r *frameReader) readInt() int           { return int(int32(binary.BigEndian.Uint32(r.take(4)))) }
-func (r *frameReader) string() string         { return string(r.take(r.readShort())) }
+func (r *frameReader) readString() string     { return string(r.take(r.readShort())) }
 func (r *frameReader) readLongString() string { return string(r.take(r.readInt())) }
 
 // checkFullyRead returns an error unless exactly the whole body was read.
@@ -34,8 +34,8 @@ func (r *frameReader) checkFullyRead() error {
 	return nil
 }
 
-// value reads a bound value of a type (section 6). Null is nil.
-func (r *frameReader) value(kind string) (v any) {
+// readValue reads a bound value of a type (section 6). Null is nil.
+func (r *frameReader) readValue(kind string) (v any) {
 	n := r.readInt()
 	if n == -1 {
 		return nil
@@ -62,10 +62,10 @@ func (r *frameReader) value(kind string) (v any) {
 // A frameBody is the body of a response frame. Its methods append to it.
 type frameBody []byte
 
-func (b frameBody) appendShort(n int) frameBody    { return binary.BigEndian.AppendUint16(b, uint16(n)) }
-func (b frameBody) appendInt(n int) frameBody      { return binary.BigEndian.AppendUint32(b, uint32(n)) }
-func (b frameBody) string(s string) frameBody      { return append(b.appendShort(len(s)), s...) }
-func (b frameBody) appendBytes(v []byte) frameBody { return append(b.appendInt(len(v)), v...) }
+func (b frameBody) appendShort(n int) frameBody     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
+func (b frameBody) appendInt(n int) frameBody       { return binary.BigEndian.AppendUint32(b, uint32(n)) }
+func (b frameBody) appendString(s string) frameBody { return append(b.appendShort(len(s)), s...) }
+func (b frameBody) appendBytes(v []byte) frameBody  { return append(b.appendInt(len(v)), v...) }
 
 func (b frameBody) value(v any) frameBody {
 	switch v := v.(type) {
@@ -102,9 +102,9 @@ const (
 
 // appendColumns appends the name of a table, and the names and types of columns.
 func (b frameBody) appendColumns(t table, all []column) frameBody {
-	b = b.string(t.keyspace).string(t.name)
+	b = b.appendString(t.keyspace).appendString(t.name)
 	for _, c := range all {
-		b = b.string(c.name)
+		b = b.appendString(c.name)
 		for _, id := range typeIDs[c.kind] {
 			b = b.appendShort(id)
 		}
@@ -142,14 +142,14 @@ func rowsResult(t table, all []column, skip bool, r row) frameBody {
 
 // errorBody returns the body of an error (section 9). It reports that one of two replicas answered.
 func errorBody(code Code, message string) frameBody {
-	b := frameBody{}.appendInt(int(code)).string(message)
+	b := frameBody{}.appendInt(int(code)).appendString(message)
 	switch code {
 	case Unavailable:
 		return b.appendShort(levelQuorum).appendInt(2).appendInt(1)
 	case WriteTimeout:
-		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).string("SIMPLE")
+		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).appendString("SIMPLE")
 	case WriteFailure:
-		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).appendInt(1).string("SIMPLE")
+		return b.appendShort(levelQuorum).appendInt(1).appendInt(2).appendInt(1).appendString("SIMPLE")
 	}
 	return b
 }

@@ -20,13 +20,13 @@ import (
 
 // A Replayer runs findings and their controls.
 type Replayer struct {
-	Findings []Finding
-	Count    int    // runs of each finding, and of each control
-	Seed     uint64 // of the first run; later runs count up from it
-	Workers  int    // findings at a time
-	Folder   string // gets a folder for each finding
-	Program  string // see suite.Config
-	Printf   func(format string, args ...any)
+	Findings  []Finding
+	Count     int    // runs of each finding, and of each control
+	Seed      uint64 // of the first run; later runs count up from it
+	Workers   int    // findings at a time
+	Folder    string // gets a folder for each finding
+	Program   string // see suite.Config
+	Progressf func(format string, args ...any)
 	// OnDone receives the row of each finding that has ended, one at a time.
 	OnDone func(Finding, Row) error
 }
@@ -69,7 +69,7 @@ func (r Replayer) Run(ctx context.Context) error {
 			}
 			if rr.err != nil {
 				cause, _, _ := strings.Cut(rr.err.Error(), "\n")
-				r.Printf("  %s did not finish: %s", rr.Name(), cause)
+				r.Progressf("  %s did not finish: %s", rr.Name(), cause)
 				errs = append(errs, fmt.Errorf("%s: %w", rr.Name(), rr.err))
 			}
 			return true
@@ -84,7 +84,7 @@ func (r Replayer) runWithControl(ctx context.Context, f Finding, tests []suite.C
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {
 			k.Seed = seed
-			r.Printf("  %s, seed %d: starting", k.Suite, seed)
+			r.Progressf("  %s, seed %d: starting", k.Suite, seed)
 			res, err := repro.RunUntilFailure(ctx, isFinding, func(
 				ctx context.Context, watch func(runner.Progress),
 			) (harness.Result, error) {
@@ -99,7 +99,7 @@ func (r Replayer) runWithControl(ctx context.Context, f Finding, tests []suite.C
 			}
 			tally.Flags = secret.RedactScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
-			r.Printf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
+			r.Progressf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
 		}
 	}
 	return row, nil

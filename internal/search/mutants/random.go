@@ -26,8 +26,8 @@ type RandomCampaign struct {
 	Seed            uint64
 	Workers         int // default one for each core
 
-	Printf, Print func(format string, args ...any) // a line of progress, and a line of results
-	ReportMetric  func(format string, args ...any) // a measurement for benchmarks: name, value, unit
+	Progressf, Print func(format string, args ...any) // a line of progress, and a line of results
+	ReportMetric     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
 }
 
 // Run prints the result of each mutant, and a summary.
@@ -37,8 +37,8 @@ func (r RandomCampaign) Run(ctx context.Context, c *program.Checkout) error {
 		return err
 	}
 
-	r.Printf("SEED %d", r.Seed)
-	r.Printf("building this command with %d bugs, of which one is switched on at a time", len(sites))
+	r.Progressf("SEED %d", r.Seed)
+	r.Progressf("building this command with %d bugs, of which one is switched on at a time", len(sites))
 	binary, err := c.BuildOverlay(ctx, overlay)
 	if err != nil {
 		return err
@@ -55,14 +55,14 @@ func (r RandomCampaign) Run(ctx context.Context, c *program.Checkout) error {
 		Search:  func(n int) mechanical.Trial { return seedTrial(binary, r.Seed*1_000_000+uint64(n)) },
 	}
 	if r.UnitTests {
-		r.Printf("building the store's unit tests with the same bugs")
+		r.Progressf("building the store's unit tests with the same bugs")
 		o.Tests, err = mechanical.UnitTests(ctx, c.Root, overlay, filepath.Join(c.Dir, "tests"))
 		if err != nil {
 			return err
 		}
 	}
 
-	r.Printf("%v of searching without a bug, and then for each of %d", r.BudgetPerMutant, r.Bugs)
+	r.Progressf("%v of searching without a bug, and then for each of %d", r.BudgetPerMutant, r.Bugs)
 	t, err := mechanical.Hunt(ctx, o)
 	if err == nil {
 		r.printSummary(t)

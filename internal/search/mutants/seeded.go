@@ -42,9 +42,9 @@ type SeededCampaign struct {
 	Resume      bool          // Results is the folder of an interrupted campaign
 	// Default means that the user named no mutants. A resumed campaign then keeps its earlier
 	// selection.
-	Default bool
-	Logger  *slog.Logger
-	Printf  func(format string, args ...any)
+	Default   bool
+	Logger    *slog.Logger
+	Progressf func(format string, args ...any)
 }
 
 // SelectByID returns the mutants with these ids. Without ids it returns the whole catalogue,
@@ -107,8 +107,8 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 	}
 	defer func() { err = errors.Join(err, checkpoint.Close()) }()
 
-	s.Printf("SEED %d", s.Seed)
-	s.Printf("%s, at most %s of %v each; results in %s",
+	s.Progressf("SEED %d", s.Seed)
+	s.Progressf("%s, at most %s of %v each; results in %s",
 		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"), s.Time, s.Results)
 	var saveErr error
 	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
@@ -193,7 +193,7 @@ func (s SeededCampaign) printAttempt(t mutation.Trial, a mutation.Attempt) {
 	if a.Killed {
 		word = "KILLED"
 	}
-	s.Printf("%-8s %s, %s, seed %d: %s (%v) %s",
+	s.Progressf("%-8s %s, %s, seed %d: %s (%v) %s",
 		t.Mutant, t.Workload, t.Nemesis, t.Seed, word, a.Took.Round(100*time.Millisecond), cmp.Or(a.Error, a.Reason))
 }
 

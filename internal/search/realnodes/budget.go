@@ -215,10 +215,10 @@ func (h *Hunt) warnOfOverrun(first round) {
 	switch {
 	case h.Budget == 0:
 	case startup+load+settle > h.Budget:
-		h.Printf("  the budget of %v may not hold: the first run is always finished, and may take %v "+
+		h.Progressf("  the budget of %v may not hold: the first run is always finished, and may take %v "+
 			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load, settle)
 	case startup+settle > h.Budget/10:
-		h.Printf("  a node that does not serve when the budget ends still gets %v to start (--startup) "+
+		h.Progressf("  a node that does not serve when the budget ends still gets %v to start (--startup) "+
 			"and %v to settle (--settle)", startup, settle)
 	}
 }

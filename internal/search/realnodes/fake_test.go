@@ -154,7 +154,7 @@ func (s *fakeStore) huntUntil(
 	h.Config.There, h.Config.Store = s, s.describe()
 	h.Config.Nemesis, h.Config.Rate = nemesis, 30
 	var out strings.Builder
-	h.Printf = func(format string, args ...any) {
+	h.Progressf = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)
 		if text != "" && strings.Contains(out.String(), text) {
 			if s.beforeInterrupt != nil && ctx.Err() == nil {

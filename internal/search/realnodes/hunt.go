@@ -165,7 +165,7 @@ func (h *Hunt) hideSecrets() {
 // printNoteOnce prints a note, unless it has been printed before.
 func (h *Hunt) printNoteOnce(text string) {
 	if _, printed := h.noted.LoadOrStore(text, true); !printed {
-		h.Printf("  %s", text)
+		h.Progressf("  %s", text)
 	}
 }
 
@@ -210,9 +210,9 @@ func (h *Hunt) describeOffer(p *hunt.Plan) {
 		p.Unavailable = append(p.Unavailable, hunt.FaultRow(kind))
 	}
 
-	h.Printf("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
+	h.Progressf("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))
 	for _, why := range o.Skipped {
-		h.Printf("  left out: %s", why)
+		h.Progressf("  left out: %s", why)
 	}
 }
 

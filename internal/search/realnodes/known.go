@@ -31,11 +31,11 @@ func (h *Hunt) readKnownFailures() (err error) {
 
 	for _, name := range h.known.Names() {
 		if why := whyInvalidFailureName(name); why != "" {
-			h.Printf("%s: %q will never match: %s", file, name, why)
+			h.Progressf("%s: %q will never match: %s", file, name, why)
 		}
 	}
 	if n := len(h.known.Failures); n > 0 {
-		h.Printf("%s lists %s", file, story.Count(n, "known failure", "known failures"))
+		h.Progressf("%s lists %s", file, story.Count(n, "known failure", "known failures"))
 	}
 
 	rest, ok := strings.CutPrefix(h.Config.Nemesis, suite.AllNemeses+",-")
@@ -54,7 +54,7 @@ func (h *Hunt) readKnownFailures() (err error) {
 	maps.Copy(faults, h.known.Faults)
 	h.Config.Nemesis, h.known.Faults = suite.AllNemeses, faults
 	if h.Config.NodesAt != "" && h.Config.SSH == "" {
-		h.Printf("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
+		h.Progressf("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
 		h.Config.Nemesis = engine.NoNemesis
 	}
 	return nil

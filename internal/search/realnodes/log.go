@@ -57,7 +57,7 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 
 	for _, name := range slices.Sorted(maps.Keys(p.earlier.Failures)) {
 		if _, err := p.roundFromOldRun(p.earlier.Failures[name].Run); err != nil {
-			h.Printf("  not repeating %s: %v", name, err)
+			h.Progressf("  not repeating %s: %v", name, err)
 		}
 	}
 

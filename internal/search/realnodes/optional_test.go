@@ -39,7 +39,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 // withFailedCalls returns the unchecked claims of a run in which all calls of a workload failed.
 func withFailedCalls(workload string, res harness.Result, earlier persistentState) []harness.ClaimResult {
 	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
-	h.planner, h.Printf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
+	h.planner, h.Progressf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
 	var e logEntry
 	h.recordFunctionSupport(&e,

@@ -34,7 +34,7 @@ func (h *Hunt) announceViolation(a *attempt, p runner.Progress) {
 	e.Seed, e.Extra, e.Provisional, e.Round.Time = a.round.Seed, true, true, a.Plan.Time
 	e.Finding = &hunt.Finding{Failures: []hunt.Group{g}, After: h.elapsed()}
 	a.announced = append(a.announced, h.appendEntry(e))
-	h.Printf("  seed %d: %s", e.Seed, p.Note)
+	h.Progressf("  seed %d: %s", e.Seed, p.Note)
 }
 
 // printRun prints a run that has been recorded. before has the hunt's failures without that run.
@@ -47,36 +47,36 @@ func (h *Hunt) printRun(a *attempt, e logEntry, before []hunt.Group) {
 	for _, g := range e.failures() {
 		switch {
 		case !h.planner.isNewFailure(g):
-			h.Printf("  seed %d: %s, known", e.Seed, g.Name)
+			h.Progressf("  seed %d: %s, known", e.Seed, g.Name)
 		case e.Round.Purpose == forComparison && g.Name != e.Round.About && earlier[g.Name].Checker != "":
 		case earlier[g.Name].Checker != "":
-			h.Printf("  seed %d: %s, again", e.Seed, g.Name)
+			h.Progressf("  seed %d: %s, again", e.Seed, g.Name)
 		case h.baseline != nil: // the comparison will tell whether its details matter
-			h.Printf("  seed %d: %s", e.Seed, g.Name)
+			h.Progressf("  seed %d: %s", e.Seed, g.Name)
 		default:
-			h.Printf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
+			h.Progressf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
 				strings.ReplaceAll(g.Says, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
 	}
 
 	if e.Repeat == nil || a.Stats.OK > 0 {
-		h.Printf("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
+		h.Progressf("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
 			a.outcomeLabel(), a.took.Round(time.Second), a.faultCountSuffix())
 	}
 
 	for _, g := range h.log.Part.Groups {
 		c := g.Comparison
 		if c.Answer != earlier[g.Name].Comparison.Answer && c.Answer != hunt.Undecided {
-			h.Printf("  %s: %s: %s", g.Name, c.Answer, c.Evidence)
+			h.Progressf("  %s: %s: %s", g.Name, c.Answer, c.Evidence)
 			if c.Answer != hunt.InBaseline && g.First.Run != "" {
-				h.Printf("    report: %s", filepath.Join(h.Folder, g.First.Run, report.IndexFile))
+				h.Progressf("    report: %s", filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 			}
 		}
 	}
 
 	for _, l := range h.log.Part.Tally.Leads {
 		if slices.Contains(e.Finding.Record.Followed, l.Name) {
-			h.Printf("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
+			h.Progressf("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
 		}
 	}
 }

@@ -16,7 +16,7 @@ import (
 // newHuntWithLog returns a hunt with a log, whose runs the test makes up. Its budget is a minute.
 func newHuntWithLog(t *testing.T, user engine.Test) *Hunt {
 	h := &Hunt{offer: testOffer(true), userTest: user, abort: func(err error) { t.Error(err) }}
-	h.Folder, h.Printf = t.TempDir(), t.Logf
+	h.Folder, h.Progressf = t.TempDir(), t.Logf
 	claim, err := hunt.ClaimPart(h.Folder, 0)
 	if err == nil {
 		err = h.openLog(claim, hunt.Part{Plan: hunt.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, persistentState{})

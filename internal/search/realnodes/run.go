@@ -199,7 +199,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	h.appendEntry(e)
 	h.printRun(a, e, before)
 	if message != "" {
-		h.Printf("  %s", message)
+		h.Progressf("  %s", message)
 	}
 	if !e.needsFolder() {
 		_ = removeRunFolder(a.Dir) // as above

@@ -127,7 +127,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
 		Note: func(text string) {
 			if _, printed := h.noted.Load(text); !printed {
-				h.Printf("    %s", text)
+				h.Progressf("    %s", text)
 			}
 		},
 	}
@@ -152,7 +152,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 
 	g.Samples = []hunt.Sample{{Example: g.First, Smallest: small}}
 	h.appendEntry(logEntry{Entry: hunt.Entry{Shrunk: &g}, Round: r, Took: time.Since(began)})
-	h.Printf("  seed %d: %s", g.First.Seed, small.Shape)
+	h.Progressf("  seed %d: %s", g.First.Seed, small.Shape)
 }
 
 // findSmallestRun does the search, and leaves the smallest test in the round.
@@ -168,7 +168,7 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking)
 		return small
 	}
 
-	h.Printf("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
+	h.Progressf("  shrinking %s, for at most %v", name, s.Budget.Round(time.Second))
 	h.stopIdleClusters(ctx)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()

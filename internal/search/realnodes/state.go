@@ -223,7 +223,7 @@ func (h *Hunt) storeName() string {
 func (h *Hunt) loadState(p *hunt.Plan) persistentState {
 	s, err := readState(h.StateFile, h.storeName())
 	if err != nil {
-		h.Printf("ignoring the state in %s: %v", h.StateFile, err)
+		h.Progressf("ignoring the state in %s: %v", h.StateFile, err)
 	}
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
 	if settings := h.Config.Settings; settings != "" && p.Image != "" { // they may have secrets
