@@ -53,7 +53,9 @@ func (r *runState) measureOverload(ctx context.Context) (stop func() overloadPer
 			}
 			r.nearOverload.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
 			if lag >= lagBusy || queue >= queueBusy {
-				all.add(uptime.OverloadPeriod{From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere})
+				all.add(uptime.OverloadPeriod{
+					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
+				})
 			}
 		}
 	})

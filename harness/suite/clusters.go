@@ -177,7 +177,8 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 	k, h, o := p.Test, p.hooks, p.Options
 	if k.Image != "" || k.Overlay != "" && !p.job.built || p.job.keep {
-		return engine.NotStartedResult(engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
+		return engine.NotStartedResult(
+			engine.Invalidf("the simulated cluster does not support an image, an overlay or --keep"))
 	}
 
 	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}

@@ -122,7 +122,8 @@ func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, e
 	}
 	if len(j.referenceOnly) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",
-			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name, thirdparty.KnownSettingsHint(s.Settings))
+			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name,
+			thirdparty.KnownSettingsHint(s.Settings))
 	}
 
 	return thirdparty.Store{

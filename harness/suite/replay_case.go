@@ -56,7 +56,9 @@ func (j job) runCase(
 	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (harness.Result, error) {
 	shown := h.Progress
-	return repro.RunUntilFailure(ctx, c.Is, func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
+	return repro.RunUntilFailure(ctx, c.Is, func(
+		ctx context.Context, watch func(runner.Progress),
+	) (harness.Result, error) {
 		h.Progress = func(p runner.Progress) {
 			if shown != nil {
 				shown(p)

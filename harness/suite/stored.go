@@ -100,7 +100,8 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 
 // canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
 func canSimulate(p harness.Plan) bool {
-	return storeKindOfPlan(p).Info().CanSimulate && !engine.Test{Nemesis: p.Nemesis}.MayHaveEffect(harness.NeedsRealNodes) &&
+	return storeKindOfPlan(p).Info().CanSimulate &&
+		!engine.Test{Nemesis: p.Nemesis}.MayHaveEffect(harness.NeedsRealNodes) &&
 		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool { return f.Does(harness.NeedsRealNodes) })
 }
 

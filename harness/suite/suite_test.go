@@ -163,7 +163,8 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
+		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().
+			resolveAfterTrialStart(t.Context(), Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}

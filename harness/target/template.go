@@ -30,7 +30,9 @@ type nodeTemplateData struct {
 
 // newNodeTemplateData returns the template values of a node. members has the addresses (host:port)
 // at which nodes reach each other.
-func newNodeTemplateData(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeTemplateData {
+func newNodeTemplateData(
+	n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
+) nodeTemplateData {
 	all := sortedNodes(members)
 	i, previous := slices.Index(all, n), ""
 	if i > 0 {
@@ -60,7 +62,9 @@ func (p nodeTemplateData) Zones() int {
 
 // joiningTemplateData returns the template values of a node that joins or leaves a running cluster.
 // First is the address of another member, and Previous is empty.
-func joiningTemplateData(n harness.NodeID, members map[harness.NodeID]string, settings map[string]string) nodeTemplateData {
+func joiningTemplateData(
+	n harness.NodeID, members map[harness.NodeID]string, settings map[string]string,
+) nodeTemplateData {
 	p := newNodeTemplateData(n, members, settings)
 	p.Joining, p.Previous = true, ""
 	p.Number = p.nodeNumber(n, p.Number-1)

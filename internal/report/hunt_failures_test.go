@@ -72,7 +72,7 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 	return r
 }
 
-// huntReports returns the page, the text, the Markdown summary and the WriteJUnit file.
+// huntReports returns the page, the text, the Markdown summary and the JUnit file.
 func huntReports(t *testing.T, r hunt.Result) []string {
 	t.Helper()
 	var summary, xml strings.Builder

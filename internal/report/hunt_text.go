@@ -42,8 +42,9 @@ func HuntText(r hunt.Result) string {
 		unseen += f.Message() + "\n"
 	}
 
-	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedText(), unseen, prefixLines("", p.CoverageSummary())+prefixLines("  ",
-		p.Remarks()...)+prefixLines("", logged), verdict+prefixLines("", next))
+	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedText(), unseen,
+		prefixLines("", p.CoverageSummary())+prefixLines("  ", p.Remarks()...)+prefixLines("", logged),
+		verdict+prefixLines("", next))
 	return strings.TrimRight(prefixLines("", blocks...), "\n")
 }
 

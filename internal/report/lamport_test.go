@@ -199,7 +199,8 @@ func TestLamportTimeAxisRunsDown(t *testing.T) {
 	}
 
 	if at := l.timeY(26 * milli); at <= l.timeY(25*milli) || at >= l.timeY(29*milli) {
-		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at, l.timeY(25*milli), l.timeY(29*milli))
+		t.Errorf("an instant between two stops lies at %.1f, between %.1f and %.1f", at, l.timeY(25*milli),
+			l.timeY(29*milli))
 	}
 
 	names := map[string][]float64{} // y positions of labels, by lane and side

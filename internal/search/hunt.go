@@ -52,7 +52,8 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		shrinking := h.Search
 		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
 		return hunt.RunPart(ctx, &p, hunt.Options{
-			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save, Say: h.Progressf,
+			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save,
+			Say: h.Progressf,
 		})
 	})
 	return p, err

@@ -59,7 +59,8 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 
 	o.Done = func(o seeds.Outcome) bool {
 		if s.Verbose && s.ShrinkIn == "" {
-			s.Progressf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond), s.repeatCommand(o.Seed))
+			s.Progressf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond),
+				s.repeatCommand(o.Seed))
 		}
 		return done(o)
 	}

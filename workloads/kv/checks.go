@@ -86,7 +86,8 @@ func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) h
 func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Checker) {
 	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
 		c.Rereads = true
-		c.Checkers = append(c.Checkers, property.WithProperties(property.InEachZone(t, recency), property.NoStaleReadsInZone))
+		c.Checkers = append(c.Checkers,
+			property.WithProperties(property.InEachZone(t, recency), property.NoStaleReadsInZone))
 	}
 	if t.Promise.HasQuorum() {
 		c.Rereads = true
@@ -96,7 +97,8 @@ func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Check
 	stronger := cmp.Or(map[harness.ConsistencyModel]harness.ConsistencyModel{
 		harness.SiblingsKept: harness.QuorumSiblings, harness.LastWriteWins: harness.QuorumLWW,
 	}[t.Promise], harness.Quorum)
-	c.Checkers = append(c.Checkers, checker.Measured("quorum consistency", property.WithStalenessSummary(recency, stronger)))
+	c.Checkers = append(c.Checkers,
+		checker.Measured("quorum consistency", property.WithStalenessSummary(recency, stronger)))
 }
 
 func linearizabilityChecker(data property.Type) harness.Checker {

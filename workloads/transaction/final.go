@@ -25,7 +25,9 @@ func newFinalStateChecker(registers bool) finalStateChecker {
 
 func (f finalStateChecker) checkers() []harness.Checker {
 	onKeys := func(name string, c harness.Checker) harness.Checker {
-		return property.WithProperties(finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
+		return property.WithProperties(finding.NewChecker(name, func(
+			ctx context.Context, h []harness.Op,
+		) harness.Finding {
 			return c.Check(ctx, f.toSingleKeyOps(h))
 		}))
 	}

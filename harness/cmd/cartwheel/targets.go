@@ -144,7 +144,8 @@ func describeModels(b *strings.Builder, s target.Store) {
 			settings[o.Name] = value
 			c, err := s.Claims(settings)
 			if err == nil && c.Model != "" && c.Model != s.Promise {
-				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.RedactSetting(o.Name, value), describeModel(c.Model))
+				fmt.Fprintf(b, "  with --set %s=%s %s\n", o.Name, secret.RedactSetting(o.Name, value),
+					describeModel(c.Model))
 			}
 		}
 	}

@@ -38,7 +38,8 @@ func partitioningSchemes() []partitioningScheme {
 		}},
 		{name: "2: random tokens, equal partitions", make: func(o Options, run, size int) (strategy.Placement, error) {
 			return finestPlacementWithin(size, func(tokens int) strategy.Placement {
-				return strategy.TokensAndPartitions(o.rand(run), ringNodes, ringReplicas, tokens, strategy2Partitions(tokens))
+				return strategy.TokensAndPartitions(o.rand(run), ringNodes, ringReplicas, tokens,
+					strategy2Partitions(tokens))
 			}), nil
 		}},
 		{name: "3: equal partitions, Q/S a node", make: func(o Options, run, size int) (strategy.Placement, error) {

@@ -101,7 +101,8 @@ func (c *connection) serve(conn net.Conn) {
 
 func (c *connection) handleFrame(op byte, r *frameReader) (byte, frameBody, error) {
 	if op == opOptions {
-		return opSupported, frameBody{}.appendShort(1).appendString("CQL_VERSION").appendShort(1).appendString("3.4.7"), r.checkFullyRead()
+		return opSupported, frameBody{}.appendShort(1).appendString("CQL_VERSION").appendShort(1).appendString("3.4.7"),
+			r.checkFullyRead()
 	}
 	if op == opStartup && !c.started {
 		return opReady, nil, c.handleStartup(r)

@@ -18,7 +18,9 @@ type EvidenceSpan struct {
 // [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
 // ended. proved says that the anomaly was a violation by the end of its last span, so that faults
 // which began later cannot have caused it.
-func RelateFaults(a *harness.Anomaly, spans []EvidenceSpan, proved bool, faults []timeline.Window, recovery time.Duration) {
+func RelateFaults(
+	a *harness.Anomaly, spans []EvidenceSpan, proved bool, faults []timeline.Window, recovery time.Duration,
+) {
 	if len(spans) == 0 {
 		return
 	}

@@ -42,7 +42,7 @@ func (c *CaseCounter) Exempt(reason string) {
 }
 
 // Result returns the result of the claim. advice tells the user what to do if the claim was not
-// checked. The caller sets the result's NotExercised field if the run's own flags prevented the
+// checked. The caller sets the result's Unexercised field if the run's own flags prevented the
 // check.
 func (c *CaseCounter) Result(advice string) harness.ClaimResult {
 	r := harness.ClaimResult{Name: c.Name, Checked: c.checked, Exempt: c.exempt}

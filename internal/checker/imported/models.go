@@ -37,8 +37,9 @@ func (o Options) txnModels() []checker.Model {
 				Model:     cmp.Or(harness.ConsistencyModel(o.Isolation), harness.SnapshotIsolation),
 				Registers: true, AssumeWrites: true,
 			}), txn.Txn),
-		model("bank", "transfers between accounts; every read of all accounts shows the same total", isolation.BankChecker(
-			isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}), txn.Transfer, txn.Balances),
+		model("bank", "transfers between accounts; every read of all accounts shows the same total",
+			isolation.BankChecker(isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}),
+			txn.Transfer, txn.Balances),
 	}
 }
 

@@ -45,7 +45,9 @@ func AtomicConditionsChecker(claimed bool) harness.Checker {
 
 func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	found := finding.Collect(finding.Terms{}, NonAtomicCondition)
-	count := claim.CaseCounter{Name: AtomicConditionsClaim, Singular: "contested condition", Plural: "contested conditions"}
+	count := claim.CaseCounter{
+		Name: AtomicConditionsClaim, Singular: "contested condition", Plural: "contested conditions",
+	}
 
 	for k := range keys {
 		for _, writes := range k.contestedConditions() {

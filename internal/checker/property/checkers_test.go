@@ -72,7 +72,10 @@ func TestCheckersOnSmallHistories(t *testing.T) {
 			"an indeterminate delete may arrive late", register.LostWritesChecker(),
 			"0 put x a ok; 0 delete x info; 1 put x b ok; final n1 x", "valid",
 		},
-		{"a put may arrive late", register.LostWritesChecker(), "0 put x a info; 1 delete x ok; final n1 x sees=a", "valid"},
+		{
+			"a put may arrive late", register.LostWritesChecker(),
+			"0 put x a info; 1 delete x ok; final n1 x sees=a", "valid",
+		},
 		{
 			"a failed delete excuses nothing", register.LostWritesChecker(),
 			"0 put x a ok; 0 delete x fail; final n1 x", "lost-write",

@@ -113,7 +113,8 @@ func (s *copySamples) restartingFault(n harness.NodeID, from, to time.Duration) 
 // isUndisturbed reports whether no fault and no move can have taken data from a node in an
 // interval.
 func (s *copySamples) isUndisturbed(n harness.NodeID, from, to time.Duration) bool {
-	return !s.mayLoseData(n, from, to) && s.restartingFault(n, from, to) == nil && len(s.rebalancesBetween(from, to)) == 0
+	return !s.mayLoseData(n, from, to) && s.restartingFault(n, from, to) == nil &&
+		len(s.rebalancesBetween(from, to)) == 0
 }
 
 // faultKeepingDown returns a fault that verifiably kept a node's process from running throughout an

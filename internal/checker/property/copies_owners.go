@@ -207,7 +207,8 @@ func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
 		switch {
 		case reported && p.kind == replica.MissingReplica:
 			c.replicated.Violate()
-		case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want && p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
+		case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
+			p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
 			c.replicated.Exempt("for which fewer than N nodes were left")
 		default:
 			p.countCopies(&c.replicated)

@@ -154,7 +154,8 @@ func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted 
 	claim := s.terms.Replication
 	if len(k.ownerViews) == 0 {
 		everywhere := claim.N >= len(s.nodes)
-		return len(s.rebalancesBetween(0, now.end)) == 0 && (everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
+		return len(s.rebalancesBetween(0, now.end)) == 0 &&
+			(everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
 	}
 	before, _ := s.ownersAt(k, held.end)
 	after, _ := s.ownersAt(k, now.end)

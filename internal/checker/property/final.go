@@ -56,7 +56,8 @@ func (f FinalState) missingWrites(k *keyHistory, read *operation) []*operation {
 		return last
 	case f.Type == Set || f.Type == List:
 		return writesAbsentFrom(k.acked, read)
-	case f.Type == Counter && k.lacksAdds(read, f.MayApplyTwice), f.Type == Register && k.readPredatesWrite(read, last[0]):
+	case f.Type == Counter && k.lacksAdds(read, f.MayApplyTwice),
+		f.Type == Register && k.readPredatesWrite(read, last[0]):
 		return last
 	}
 	return nil

@@ -107,13 +107,15 @@ var Table = []Option{
 			"k8s:NAMESPACE/statefulset/NAME",
 	},
 	{
-		Name: "ssh", Field: "SSH", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true, List: true,
+		Name: "ssh", Field: "SSH", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true,
+		List: true,
 		Usage: "hosts on which the nodes are running, and which you can log in to: " +
 			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/guides/REMOTE.md",
 	},
 	{
-		Name: "ssh-config", Field: "SSHConfig", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true,
-		Usage: "with --ssh: the configuration file of ssh (default: your own)",
+		Name: "ssh-config", Field: "SSHConfig", Group: StoreGroup, In: Hunt | Doctor | ClientCheck,
+		CommandLineOnly: true,
+		Usage:           "with --ssh: the configuration file of ssh (default: your own)",
 	},
 	{
 		Name: "nodes-at", Field: "NodesAt", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
@@ -134,7 +136,8 @@ var Table = []Option{
 		Usage: "your client program for the store, such as ./client.py; see docs/guides/CLIENTS.md",
 	},
 	{
-		Name: "promises", Field: "Model", ConfigField: "Promises", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "promises", Field: "Model", ConfigField: "Promises", Group: StoreGroup, In: Hunt | ClientCheck,
+		CommandLineOnly: true,
 		Usage: "the consistency model to check a third-party store against: " + modelNames() +
 			" (default: the target's)",
 	},

@@ -342,7 +342,8 @@ func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
 	if g.period == duringFault {
 		explanation += " on other nodes"
 	}
-	explanation += ": " + plaintext.Truncate(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
+	explanation += ": " +
+		plaintext.Truncate(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
 
 	severe := count.isEnough(count.errors()) && count.errorsPerHundred() >= g.period.severeSize
 	m := newMeasurement(FrequentErrors, site+g.period.suffix, severe, explanation)

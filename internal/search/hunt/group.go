@@ -55,7 +55,7 @@ type Group struct {
 	Kind
 	Count   int      `json:"count"`
 	First   Example  `json:"first"`
-	Says    string   `json:"says"`              // the DescribeProblem for the first seed
+	Says    string   `json:"says"`              // the problem of the first seed
 	Samples []Sample `json:"samples,omitempty"` // in the order of their seeds
 	// On real nodes: the time that the part had used when the group's first seed was counted.
 	After time.Duration `json:"after,omitempty"`

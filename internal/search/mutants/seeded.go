@@ -158,7 +158,9 @@ func (s SeededCampaign) loadCheckpoint(source string) (x mutation.Matrix, err er
 }
 
 // runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
-func (s SeededCampaign) runTrial(ctx context.Context, c *program.Checkout, t mutation.Trial) (res harness.Result, err error) {
+func (s SeededCampaign) runTrial(
+	ctx context.Context, c *program.Checkout, t mutation.Trial,
+) (res harness.Result, err error) {
 	k := suite.Config{
 		Suite:    t.Mutant,
 		Workload: t.Workload,

@@ -45,7 +45,9 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 
 // RunInOtherBuild runs a command in another build, and returns the verdict that its exit code
 // stands for.
-func RunInOtherBuild(ctx context.Context, out, stderr io.Writer, binary string, args ...string) (harness.Verdict, error) {
+func RunInOtherBuild(
+	ctx context.Context, out, stderr io.Writer, binary string, args ...string,
+) (harness.Verdict, error) {
 	child := Command(ctx, binary, args...)
 	// The command lines that the child prints must name this program, not the temporary build.
 	child.Args[0] = os.Args[0]

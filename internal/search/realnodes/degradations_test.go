@@ -64,7 +64,8 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 			t.Run(name+"/"+builds, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-					h.Workloads, h.Config.Time, h.Config.Flags = []string{c.workload}, 10*time.Second, "availability=none"
+					h.Workloads, h.Config.Time, h.Config.Flags = []string{c.workload}, 10*time.Second,
+						"availability=none"
 					if name == "keys with spaces" {
 						h.Config.Flags += "&unusual-keys=true"
 					}

@@ -27,7 +27,7 @@ func varyDurability(seed uint64, o harness.WriteOptions) string {
 
 // RandomNemeses picks a random subset of faults for a seed, as a list of nemeses. If each run has
 // only some kinds of faults, and few of each kind, a search covers more combinations (Groce and
-// others, "RandomNemeses Testing", 2012).
+// others, "Swarm Testing", 2012).
 func RandomNemeses(seed uint64, workload string) string {
 	r := faultAspect.rand(seed)
 	// Surviving corrupted writes needs a second replica and anti-entropy.

@@ -71,7 +71,7 @@ func ShellQuote(words ...string) string {
 	return strings.Join(quoted, " ")
 }
 
-// EscapeMarkdown escapes s for use within a line of GitHub Flavored EscapeMarkdown.
+// EscapeMarkdown escapes s for use within a line of GitHub Flavored Markdown.
 func EscapeMarkdown(s string) string {
 	s = markdownEscaper.Replace(Line(s))
 	// Markdown reads a heading, list or quotation only at the start of a line, or after digits.

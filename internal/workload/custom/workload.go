@@ -42,7 +42,9 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 		Name:      c.Name,
 		Terms:     t,
 		FinalRead: c.Final,
-		Checkers:  []harness.Checker{checker, property.LivenessChecker(), informationalChecker{availability.Outcomes()}},
+		Checkers: []harness.Checker{
+			checker, property.LivenessChecker(), informationalChecker{availability.Outcomes()},
+		},
 		Generator: func(s harness.Setup) harness.Generator {
 			own := c.Generator(s)
 			return closableGenerator{generator.Stagger(cmp.Or(s.Rate, c.Rate, defaultRate), s.Seed, own), own}

@@ -79,7 +79,9 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 
 // ExpectSameWhenSpilled fails the test unless a checker finds the same in lines and in their
 // spilled copy. It returns the verdict.
-func ExpectSameWhenSpilled(t testing.TB, c harness.Checker, lines []harness.Op, spilled *batch.History) harness.Verdict {
+func ExpectSameWhenSpilled(
+	t testing.TB, c harness.Checker, lines []harness.Op, spilled *batch.History,
+) harness.Verdict {
 	t.Helper()
 	whole, batched := c.Check(t.Context(), lines), batch.Check(t.Context(), c, spilled)
 	if diff := cmp.Diff(whole, batched, withoutExamples); diff != "" || spilled.Err() != nil {
