@@ -32,7 +32,7 @@
 //  3. internal/fault/inject/shape.go: lossMatches has the packet filter's options, and lossShapes
 //     lists the name. What changes packets rather than loses them goes into
 //     harness/cluster/docker/shaper/action.go instead.
-//  4. harness/cluster/clustertest/disturb.go: an example in shapesOf, with which the conformance
+//  4. harness/cluster/clustertest/disturb.go: an example in shapeByName, with which the conformance
 //     suite tries every cluster.
 //  5. nemesis/packet.go: the entry "nth" in the Faults of packetFaults.
 //  6. "make golden", then "cartwheel test --cluster sim --nemesis packet=nth".

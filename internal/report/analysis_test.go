@@ -169,7 +169,7 @@ func TestAxesEndAtRoundNumbers(t *testing.T) {
 		{12345, 15000},
 	} {
 		if got := roundUpAxisEnd(c.v); got != c.want {
-			t.Errorf("niceAbove(%v): got %v, want %v", c.v, got, c.want)
+			t.Errorf("roundUpAxisEnd(%v): got %v, want %v", c.v, got, c.want)
 		}
 	}
 }

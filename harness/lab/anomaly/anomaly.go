@@ -57,7 +57,6 @@ func (b Band) String() string {
 	return fmt.Sprintf("%s %g to %g", b.Figure, b.Min, b.Max)
 }
 
-// exactly, atLeast and atMost return bands.
 func exactly(checker, figure string, x float64) Band { return Band{checker, figure, x, x} }
 
 func atLeast(checker, figure string, x float64) Band {
