@@ -32,7 +32,7 @@ func RelateFaults(
 	}
 
 	// Final reads alone do not say when the data changed, as for a key that an earlier run wrote.
-	onlyFinal := !slices.ContainsFunc(spans, func(s Span) bool { return !s.Final })
+	onlyFinal := !slices.ContainsFunc(spans, func(s EvidenceSpan) bool { return !s.Final })
 
 	var near, before []string
 	for _, w := range faults {

@@ -43,16 +43,16 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 }
 
 func TestRelateFaultsSuspectsAPowerLossIfOnlyFinalReadsShowTheAnomaly(t *testing.T) {
-	final, duringLoad := Span{From: 90, To: 91, Final: true}, Span{From: 50, To: 51}
+	final, duringLoad := EvidenceSpan{From: 90, To: 91, Final: true}, EvidenceSpan{From: 50, To: 51}
 
 	for _, c := range []struct {
 		firstKind string
-		spans     []Span
+		spans     []EvidenceSpan
 		want      string
 	}{
-		{"power", []Span{final}, "[f1]"},
-		{"pause", []Span{final}, "[f2]"},
-		{"power", []Span{duringLoad, final}, "[f2]"},
+		{"power", []EvidenceSpan{final}, "[f1]"},
+		{"pause", []EvidenceSpan{final}, "[f2]"},
+		{"power", []EvidenceSpan{duringLoad, final}, "[f2]"},
 	} {
 		faults := []timeline.Window{
 			{Fault: harness.Fault{ID: "f1", Kind: c.firstKind}, Begun: 10, To: 12},
