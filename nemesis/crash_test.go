@@ -89,7 +89,7 @@ func TestCrashSaysWhereItsNodesWere(t *testing.T) {
 	}
 	e = new(threadHoldingCluster).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
 	if !e.Proven() || e.Reached != nil || !strings.Contains(probesOf(e), "did not come to") {
-		t.Errorf("an idle node: got %s%s", probesOf(e), joinProblems(e))
+		t.Errorf("an idle node: got %s%s; want it verified, with the point not reached", probesOf(e), joinProblems(e))
 	}
 	e = (&threadHoldingCluster{failure: errors.New("refused")}).injectAndHeal(t, new(Crash), harness.Fault{Nodes: one})
 	if e.Proven() || !strings.Contains(joinProblems(e), "refused") {

@@ -401,7 +401,7 @@ func TestPossibleKeepsOnlySupportedNemeses(t *testing.T) {
 		}
 	}
 	if err := n.Check(minimalCluster{fake.New(5)}); err == nil || !strings.Contains(err.Error(), "cannot kill") {
-		t.Errorf("a cluster that can do nothing: %v", err)
+		t.Errorf("a cluster that can do nothing: %v; want that it cannot kill", err)
 	}
 }
 

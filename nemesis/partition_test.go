@@ -80,7 +80,7 @@ func TestExplicitGroupsArePartitioned(t *testing.T) {
 	}
 	if err := (&Partition{Names: []string{"n1_n9"}}).Check(fake.New(5)); err == nil ||
 		!strings.Contains(err.Error(), `no node "n9"`) {
-		t.Errorf("a map of strangers: %v", err)
+		t.Errorf("a map of strangers: %v; want an error that names n9", err)
 	}
 }
 

@@ -59,12 +59,12 @@ func TestOnlyAProgramThatHasNeverAnsweredIsToldToFlush(t *testing.T) {
 		return perform(ctx, open(t, o), harness.Op{F: harness.Get, Key: "k"}).Error
 	}
 	if said := timeOut(); !strings.Contains(said, "flushed") || strings.Contains(said, "Python") {
-		t.Errorf("before its first answer: %s", said)
+		t.Errorf("before its first answer: %s; want the advice to flush, without Python", said)
 	}
 
 	perform(t.Context(), open(t, o), put)
 	if said := timeOut(); strings.Contains(said, "flush") || !strings.Contains(said, "may hang") {
-		t.Errorf("after its first answer: %s", said)
+		t.Errorf("after its first answer: %s; want a possible hang, and no advice to flush", said)
 	}
 }
 

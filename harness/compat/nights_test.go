@@ -50,7 +50,7 @@ func TestPrintedListKeepsAllItsNames(t *testing.T) {
 		known, err := failure.ReadKnown(file)
 		printed := regexp.MustCompile(`"[^"]+"`).FindAllString(strings.Join(lines(t, file), "\n"), -1)
 		if err != nil || len(printed) == 0 {
-			t.Fatalf("the list has %d names: %v", len(printed), err)
+			t.Fatalf("the list has %d names: %v; want some", len(printed), err)
 		}
 		for _, name := range printed {
 			if !slices.Contains(known.Names(), strings.Trim(name, `"`)) {

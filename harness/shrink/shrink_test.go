@@ -111,7 +111,7 @@ func TestShrinkRemovesUnneededParts(t *testing.T) {
 		m := out.Case.eventTimes()
 		for i := 1; i < len(m); i++ {
 			if gap := m[i] - m[i-1]; gap > gapMin {
-				t.Errorf("a gap of %v stayed: %v", gap, m)
+				t.Errorf("a gap of %v stayed: %v; want at most %v", gap, m, gapMin)
 			}
 		}
 
@@ -270,7 +270,7 @@ func TestErrNotShownIsDistinctFromInvalidCase(t *testing.T) {
 	c.Steps[3].Thread = 9
 	judge := func(context.Context, Case) (bool, error) { return true, nil }
 	if _, err := Shrink(t.Context(), c, Options{Judge: judge}); err == nil || errors.Is(err, ErrNotShown) {
-		t.Errorf("a step of nobody: got %v", err)
+		t.Errorf("a step of nobody: got %v; want an error other than ErrNotShown", err)
 	}
 }
 

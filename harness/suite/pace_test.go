@@ -72,7 +72,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 
 	short := Config{Target: file, NodesAt: threeNodes, Time: 30 * s, Pace: target.Pace{Notice: 40 * s}}
 	if err := Check(short); !isUsageError(err, "a run takes 55s at least") {
-		t.Errorf("a run that is too short: %v", err)
+		t.Errorf("a run that is too short: %v; want a usage error that asks for 55s", err)
 	}
 }
 
@@ -90,13 +90,14 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		o := a.Options
 		f := o.Nemesis.Plan(runner.Stream(1, "schedule"), Nodes(3), o.Time)[0]
 		if o.Time != want.load || f.Stop-f.Start < want.fault || noted != (want.load != 12*s) {
-			t.Errorf("%s: got a fault of %v in %v, noted: %t", store, f.Stop-f.Start, o.Time, noted)
+			t.Errorf("%s: got a fault of %v in %v, noted: %t; want at least %v in %v, noted if extended",
+				store, f.Stop-f.Start, o.Time, noted, want.fault, want.load)
 		}
 	}
 
 	attached, err := Config{Target: "riak", Attach: "mine"}.toJob().resolveTarget()
 	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
-		t.Errorf("an attached Riak has notice=%s, %v", got, err)
+		t.Errorf("an attached Riak has notice=%s, %v; want 75s", got, err)
 	}
 }
 

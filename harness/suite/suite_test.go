@@ -73,13 +73,13 @@ func TestAllInvalidSettingsAreReportedAtOnce(t *testing.T) {
 	}
 
 	if err := Check(Config{Nodes: 2}); !errors.Is(err, ErrConfig) {
-		t.Errorf("got %v for fewer nodes than replicas", err)
+		t.Errorf("got %v for fewer nodes than replicas, want ErrConfig", err)
 	}
 	if err := Check(Config{}); err != nil {
 		t.Errorf("got %v for the defaults", err)
 	}
 	if err := Check(Config{Nemesis: "pause,pause"}); !errors.Is(err, ErrConfig) {
-		t.Errorf("got %v for a nemesis named twice", err)
+		t.Errorf("got %v for a nemesis named twice, want ErrConfig", err)
 	}
 
 	for _, list := range []string{"kill=", "none=one", "kill=one+"} {
@@ -175,7 +175,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 
 	err := Check(Config{Nemesis: "all", Schedule: scheduleFile(t, of("kil"))})
 	if !isUsageError(err, `schedule.json: fault f1: there is no kind "kil", only partition`) {
-		t.Errorf("got %v for a misspelt kind", err)
+		t.Errorf("got %v for a misspelt kind, want a usage error that lists the kinds", err)
 	}
 }
 
@@ -217,7 +217,8 @@ func TestQuorumSettingsReachTheClient(t *testing.T) {
 		}
 		if turned.Read != (harness.ReadOptions{R: 1, Repair: "none"}) ||
 			turned.Write != (harness.WriteOptions{W: 3, Attempts: w.Write.Attempts}) {
-			t.Errorf("%s: got %+v and %+v in the plan", name, turned.Read, turned.Write)
+			t.Errorf("%s: got %+v and %+v in the plan; want R 1 without repair, and W 3",
+				name, turned.Read, turned.Write)
 		}
 
 		for _, v := range []harness.Workload{w, turned} {

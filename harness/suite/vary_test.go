@@ -96,7 +96,7 @@ func TestSomeWorkloadsRunAlone(t *testing.T) {
 		}
 	}
 	if err := Check(Config{Workload: "cart+register", Cluster: "sim", R: 1}); !errors.Is(err, ErrConfig) {
-		t.Errorf("with a quorum for both: %v", err)
+		t.Errorf("with a quorum for both: %v; want ErrConfig", err)
 	}
 }
 

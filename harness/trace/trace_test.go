@@ -154,7 +154,7 @@ func TestShortenKeepsLinesNearFocus(t *testing.T) {
 	got := Shorten(lines, f, 500)
 	if len(got) != 500 || got[0].Event != Left || !strings.Contains(got[0].Detail, "2502 of 3001") ||
 		!strings.Contains(got[0].Detail, "a stale read") {
-		t.Fatalf("got %d lines, the first %+v", len(got), got[0])
+		t.Fatalf("got %d lines, the first %+v; want 500, the first about the 2502 omitted lines", len(got), got[0])
 	}
 
 	near, kills := 0, 0

@@ -154,7 +154,7 @@ func filesEndingIn(t *testing.T, suffixes ...string) (names []string) {
 		return nil
 	})
 	if err != nil || len(names) == 0 {
-		t.Fatalf("found %d files that end in %v: %v", len(names), suffixes, err)
+		t.Fatalf("found %d files that end in %v: %v; want some", len(names), suffixes, err)
 	}
 	return names
 }

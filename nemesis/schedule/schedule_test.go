@@ -208,7 +208,7 @@ func TestTimesInAnotherUnitAreRefused(t *testing.T) {
 
 	got, err := Decode([]byte(`[{"start": 0, "stop": 1e7}]`))
 	if err != nil || got[0].Stop != 10*time.Millisecond {
-		t.Errorf("the shortest fault: got %v, %v", got, err)
+		t.Errorf("the shortest fault: got %v, %v; want it to stop at 10ms", got, err)
 	}
 }
 

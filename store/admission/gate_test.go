@@ -178,7 +178,7 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 
 		cancel()
 		if err := g.Arrived(ctx, 0); !errors.Is(err, context.Canceled) {
-			t.Errorf("its sender has gone: %v", err)
+			t.Errorf("its sender has gone: %v; want context.Canceled", err)
 		}
 	})
 	if err := (*Gate)(nil).Arrived(t.Context(), 1<<30); err != nil {

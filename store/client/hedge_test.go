@@ -99,7 +99,7 @@ func TestHedgeDelayFollowsRecentLatencies(t *testing.T) {
 		p.recordLatency(time.Duration(i+1) * time.Millisecond)
 	}
 	if d, ok := p.delay(HedgeP95); d != 20*time.Millisecond || !ok {
-		t.Errorf("p95 of 1 to 20 ms is %v, %v", d, ok)
+		t.Errorf("p95 of 1 to 20 ms is %v, %v; want 20ms", d, ok)
 	}
 
 	for range 2 * latencyWindow {

@@ -140,14 +140,14 @@ func TestReadsUseNewLayoutAfterAllNodesSync(t *testing.T) {
 			return h.Acked(n, v)
 		})
 		if got := asked(); got != "get 1, get 2" {
-			t.Errorf("when all have acked: %s", got)
+			t.Errorf("when all have acked: %s; want get 1, get 2", got)
 		}
 
 		c.passLayoutStep(func(h transition.History, n store.NodeID) transition.History {
 			return h.Synced(n, v)
 		})
 		if got := asked(); got != "get 1, get 3" {
-			t.Errorf("when all have synced: %s", got)
+			t.Errorf("when all have synced: %s; want get 1, get 3", got)
 		}
 	})
 }

@@ -290,7 +290,7 @@ func TestGarbageAndWrongAddressesAreErrors(t *testing.T) {
 		n.start("n2", initialHistory(t, "n1", "n2", "n3"))
 		if err := a.g.exchange(t.Context(), store.Member{ID: "n3", Address: address("n2")}, false); !errors.Is(err,
 			store.ErrInvalid) {
-			t.Errorf("n2 answered for n3: %v", err)
+			t.Errorf("n2 answered for n3: %v; want ErrInvalid", err)
 		}
 		for _, m := range []Message{{}, {From: store.Member{ID: "n2"}, History: []byte("no history")}} {
 			if _, err := a.g.Receive(t.Context(), m); !errors.Is(err, store.ErrInvalid) {

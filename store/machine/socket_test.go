@@ -50,7 +50,7 @@ func TestWriteLargerThanAllBuffersArrivesWhole(t *testing.T) {
 	}()
 	got, err := io.ReadAll(Socket(far))
 	if n := <-written; err != nil || n != len(sent) || !bytes.Equal(got, sent) {
-		t.Errorf("of %d bytes %d were written and %d read: %v", len(sent), n, len(got), err)
+		t.Errorf("of %d bytes %d were written and %d read: %v; want all, unchanged", len(sent), n, len(got), err)
 	}
 }
 

@@ -376,7 +376,7 @@ func TestCommitLeavesANewerPlanAlone(t *testing.T) {
 
 	v, err := p.Preview()
 	if err != nil || len(v.Wishes) != 1 || v.Wishes[0].Node != "n4" {
-		t.Errorf("the newer plan is %+v, %v", v.Wishes, err)
+		t.Errorf("the newer plan is %+v, %v; want only the change of n4", v.Wishes, err)
 	}
 }
 

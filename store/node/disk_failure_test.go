@@ -69,7 +69,7 @@ func TestNodeWithAFullDiskLeavesService(t *testing.T) {
 
 		st, err := c.admin("n1").Status(ctx)
 		if err != nil || st.Fault == "" {
-			t.Errorf("n1 says %q of its disk, %v", st.Fault, err)
+			t.Errorf("n1 says %q of its disk, %v; want a fault", st.Fault, err)
 		}
 
 		full.Store(false)

@@ -33,10 +33,10 @@ func TestDrainedNodeServesOnlyAsReplica(t *testing.T) {
 
 		_, err := c.client("n1").Put(ctx, key, []byte("milk"), nil, store.WriteOptions{})
 		if !errors.Is(err, store.ErrDraining) || client.Outcome(err) != store.OutcomeNotWritten {
-			t.Errorf("put through the drained node: %v", err)
+			t.Errorf("put through the drained node: %v; want ErrDraining, not written", err)
 		}
 		if _, err := c.client("n1").Get(ctx, key, store.ReadOptions{}); !errors.Is(err, store.ErrDraining) {
-			t.Errorf("get through the drained node: %v", err)
+			t.Errorf("get through the drained node: %v; want ErrDraining", err)
 		}
 
 		for _, id := range five[1:] {
@@ -50,7 +50,7 @@ func TestDrainedNodeServesOnlyAsReplica(t *testing.T) {
 		}
 
 		if got, err := c.admin("n1").ReadReplica(ctx, key); err != nil || len(got.Siblings) != 4 || list[0] != "n1" {
-			t.Errorf("the drained node holds %v, %v", values(got.Siblings), err)
+			t.Errorf("the drained node holds %v, %v; want 4 siblings", values(got.Siblings), err)
 		}
 		if st, err := c.admin("n1").Status(ctx); err != nil || !st.Draining {
 			t.Errorf("status: draining %t, %v; want true", st.Draining, err)

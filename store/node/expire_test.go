@@ -60,7 +60,7 @@ func TestValueExpires(t *testing.T) {
 
 		for _, ttl := range []time.Duration{-1, store.TTLMax + 1} {
 			if _, err := cl.Put(ctx, "c", nil, nil, store.WriteOptions{TTL: ttl}); !errors.Is(err, store.ErrInvalid) {
-				t.Errorf("a time to live of %v: %v", ttl, err)
+				t.Errorf("a time to live of %v: %v; want ErrInvalid", ttl, err)
 			}
 		}
 		if _, err := cl.Delete(ctx, "a", past, store.WriteOptions{TTL: 1}); !errors.Is(err, store.ErrInvalid) {
@@ -112,7 +112,8 @@ func TestExpiredValuesMakeRoom(t *testing.T) {
 			shown := values(got.Siblings)
 			if err != nil || len(shown) >= store.SiblingsWarn || !slices.Contains(shown, "stays") ||
 				slices.Contains(shown, "alive") {
-				t.Errorf("with an offset of %v: %q, %v", offset, shown, err)
+				t.Errorf("with an offset of %v: %q, %v; want few siblings, with stays and without alive",
+					offset, shown, err)
 			}
 		})
 	}
@@ -131,7 +132,7 @@ func TestOneWrongClockIsReportedAndExpiresNothing(t *testing.T) {
 			for _, id := range five[:3] {
 				page, err := c.client(id).List(t.Context(), "", "", 0)
 				if err != nil || len(page.Keys) != keys {
-					t.Errorf("with an offset of %v, %s lists %q, %v", offset, id, page.Keys, err)
+					t.Errorf("with an offset of %v, %s lists %q, %v; want %d keys", offset, id, page.Keys, err, keys)
 				}
 				own, first := time.Duration(0), offset // its first peer is n1
 				if id == "n1" {
@@ -140,7 +141,8 @@ func TestOneWrongClockIsReportedAndExpiresNothing(t *testing.T) {
 				st, err := c.admin(id).Status(t.Context())
 				if err != nil || !st.ClockKnown || st.ClockOffset.Round(time.Second) != own ||
 					!st.Peers[0].ClockKnown || st.Peers[0].ClockOffset.Round(time.Second) != first {
-					t.Errorf("%s shows an offset of %v, peers %+v, %v", id, st.ClockOffset, st.Peers, err)
+					t.Errorf("%s shows an offset of %v, peers %+v, %v; want %v, and %v for the first peer",
+						id, st.ClockOffset, st.Peers, err, own, first)
 				}
 			}
 		})

@@ -55,7 +55,7 @@ func TestAnyNodeListsTheKeysOfTheCluster(t *testing.T) {
 
 		for i, limit := range []int{1, 7, 60, store.PageKeysMax} {
 			if got := listAllKeys(t, c.client(five[i]), "user:", limit); !slices.Equal(got, want) {
-				t.Errorf("in pages of %d: got %q", limit, got)
+				t.Errorf("in pages of %d: got %q; want %q", limit, got, want)
 			}
 		}
 
@@ -114,7 +114,7 @@ func TestListingNeedsAQuorumOfEveryPartition(t *testing.T) {
 			page, err := c.client(id).List(ctx, "", "", 0)
 			var missed *store.QuorumError
 			if !errors.As(err, &missed) || missed.Op != "list" || missed.Acks >= missed.Need {
-				t.Errorf("%s on one side of a partition: %v, %v", id, page, err)
+				t.Errorf("%s on one side of a partition: %v, %v; want a missed quorum", id, page, err)
 			}
 		}
 	})

@@ -242,7 +242,7 @@ func TestClusterGrowsAndShrinksUnderWrites(t *testing.T) {
 
 		for _, id := range five[:2] { // these nodes have left, and their data is not needed
 			if tr, err := c.admin(id).Transfers(context.Background()); err != nil || tr.Hints > 0 {
-				t.Errorf("%s has left with %d hints, %v", id, tr.Hints, err)
+				t.Errorf("%s has left with %d hints, %v; want none", id, tr.Hints, err)
 			}
 			c.stop(id)
 		}
@@ -327,7 +327,7 @@ func TestWipedNodeDoesNotAnswerForItsOldID(t *testing.T) {
 			return c.isWaitingToJoin("n1", "n4") || c.isWaitingToJoin("n2", "n4")
 		})
 		if got, err := c.client("n2").Get(context.Background(), "k", strict); err != nil || len(got.Siblings) != 1 {
-			t.Errorf("with two of three owners: %+v, %v", got, err)
+			t.Errorf("with two of three owners: %+v, %v; want one sibling", got, err)
 		}
 		c.net.partition([]store.NodeID{"n1"}, []store.NodeID{"n2", "n3", "n4"})
 		if got, err := c.client("n2").Get(context.Background(), "k", strict); !errors.Is(err, store.ErrNoQuorum) {

@@ -28,7 +28,7 @@ func TestWithoutAntiEntropyOnlyHintsAndReadsRepair(t *testing.T) {
 		c.net.partition()
 		c.waitUntilSettled()
 		if got := c.agreedState(key); len(got.Siblings) != 1 {
-			t.Errorf("after the hint was delivered: %+v", got)
+			t.Errorf("after the hint was delivered: %+v; want one sibling", got)
 		}
 
 		c.stop(lost) // and replace its disk

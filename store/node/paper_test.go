@@ -106,7 +106,8 @@ func TestReadEngineAsksOneOwnerAndWritesToAll(t *testing.T) {
 		time.Sleep(5 * time.Second)
 		got, err := c.client(owners[0]).Get(ctx, "catalog/milk", store.ReadOptions{})
 		if err != nil || got.Meta.Need != 1 || fmt.Sprint(values(got.Siblings)) != "[1.20]" {
-			t.Errorf("get with one owner left: %v, %+v, %v", values(got.Siblings), got.Meta, err)
+			t.Errorf("get with one owner left: %v, %+v, %v; want 1.20 with a quorum of 1",
+				values(got.Siblings), got.Meta, err)
 		}
 		if _, err := c.client(owners[0]).Put(ctx,
 			"catalog/milk", []byte("1.30"), got.Context, store.WriteOptions{}); client.Outcome(err) == store.OutcomeOK {

@@ -67,7 +67,7 @@ func TestNodeThatSkippedAReleaseIsTreatedAsDown(t *testing.T) {
 		}
 
 		if st, err := c.admin("n1").Status(ctx); err != nil || st.Counters["protocol_refused"] == 0 {
-			t.Errorf("n1 has refused %d calls, %v", st.Counters["protocol_refused"], err)
+			t.Errorf("n1 has refused %d calls, %v; want some", st.Counters["protocol_refused"], err)
 		}
 	})
 }

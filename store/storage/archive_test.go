@@ -61,10 +61,10 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 		t.Errorf("the file has %v bytes, %v, want %d", info, err, a.SizeBytes)
 	}
 	if _, err := r.Archive(ctx, "monday", 3); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("a second of the name: %v", err)
+		t.Errorf("a second of the name: %v; want ErrInvalid", err)
 	}
 	if b, err := r.Archive(ctx, "monday", 4); err != nil || b.Keys != 1 {
-		t.Errorf("another partition under the name: %+v, %v", b, err)
+		t.Errorf("another partition under the name: %+v, %v; want 1 key", b, err)
 	}
 	newer := putAt(t, r, 3, keys[0], 7777, first.Vector)
 	if n, changed, err := r.RestoreArchive(ctx, "monday", 3, archiveRing); err != nil ||
@@ -72,7 +72,7 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 		t.Errorf("restored where nothing is missing: %d keys, %d changed, %v", n, changed, err)
 	}
 	if s, err := r.Record(ctx, 3, keys[0]); err != nil || !s.Equal(newer) {
-		t.Errorf("a newer value became %v, %v", s, err)
+		t.Errorf("a newer value became %v, %v; want it unchanged", s, err)
 	}
 	d.crash(t, r)
 
@@ -87,7 +87,7 @@ func TestArchiveIsMergedOnRestore(t *testing.T) {
 	defer closeReplica(t, r)
 	if n, changed, err := r.RestoreArchive(ctx, "monday", 3, archiveRing); err != nil ||
 		n != len(keys) || changed != len(keys) {
-		t.Errorf("restored on another node: %d keys, %d changed, %v", n, changed, err)
+		t.Errorf("restored on another node: %d keys, %d changed, %v; want %d of each", n, changed, err, len(keys))
 	}
 	if s, err := r.Record(ctx, 3, keys[0]); err != nil || !s.Equal(first) {
 		t.Errorf("got %v, %v, want %v", s, err, first)
@@ -166,13 +166,13 @@ func TestDamagedArchiveIsDetected(t *testing.T) {
 			b := bytes.Clone(whole)
 			b[n] ^= 1 << bit
 			if err := read(b); !errors.Is(err, store.ErrCorrupt) {
-				t.Errorf("bit %d of byte %d turned over: %v", bit, n, err)
+				t.Errorf("bit %d of byte %d turned over: %v; want ErrCorrupt", bit, n, err)
 			}
 		}
 	}
 
 	if err := read(append(whole, 0)); !errors.Is(err, store.ErrCorrupt) {
-		t.Errorf("a byte behind its end: %v", err)
+		t.Errorf("a byte behind its end: %v; want ErrCorrupt", err)
 	}
 }
 

@@ -191,7 +191,7 @@ func TestBackupHasConsistentHintsAndLayoutHistory(t *testing.T) {
 
 	targets, err := again.HintTargets(ctx)
 	if h, herr := again.History(ctx); err != nil || herr != nil || len(targets) != 0 || string(h) != "swept" {
-		t.Errorf("restored hints %v beside history %q, %v, %v", targets, h, err, herr)
+		t.Errorf("restored hints %v beside history %q, %v, %v; want no hints, and swept", targets, h, err, herr)
 	}
 }
 

@@ -17,7 +17,7 @@ func TestHistoryOfLayoutsSurvivesACrash(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	if b, err := r.History(t.Context()); b != nil || err != nil {
-		t.Fatalf("of a new disk: %q, %v", b, err)
+		t.Fatalf("of a new disk: %q, %v; want nothing", b, err)
 	}
 
 	for _, text := range []string{"one", "another"} {

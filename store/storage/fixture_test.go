@@ -125,7 +125,7 @@ func allHints(t tb, r *Replica, target store.NodeID) []Hint {
 	t.Helper()
 	hints, next, err := r.NextHints(context.Background(), target, nil, 1<<20)
 	if err != nil || next != nil {
-		t.Fatalf("next hints for %s: next %x, %v", target, next, err)
+		t.Fatalf("next hints for %s: next %x, %v; want a single page", target, next, err)
 	}
 	return hints
 }

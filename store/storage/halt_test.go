@@ -200,7 +200,7 @@ func TestCompactionsWaitOnceADiskHasHalted(t *testing.T) {
 
 		close(h.closing)
 		if err := <-ended; !errors.Is(err, syscall.ENOSPC) {
-			t.Errorf("once it was closed: %v", err)
+			t.Errorf("once it was closed: %v; want ENOSPC", err)
 		}
 	})
 }

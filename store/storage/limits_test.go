@@ -21,7 +21,7 @@ func TestKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 
 	if err := checkKeyLimits(full, Write{Value: []byte("v")}); !errors.Is(err, store.ErrTooLarge) ||
 		!store.Definite(err) {
-		t.Errorf("a blind put on top: got %v", err)
+		t.Errorf("a blind put on top: got %v; want a definite ErrTooLarge", err)
 	}
 	if err := checkKeyLimits(full, Write{Value: []byte("v"), Past: full.Vector}); err != nil {
 		t.Errorf("the put that merges: got %v", err)

@@ -49,7 +49,7 @@ func TestKeysComeInOrderOverPartitions(t *testing.T) {
 	for more := true; more; {
 		page, err := r.Keys(context.Background(), want)
 		if err != nil || len(page.States) == 0 || len(page.States) > want.Limit {
-			t.Fatalf("a page of %d keys: %v", len(page.States), err)
+			t.Fatalf("a page of %d keys: %v; want 1 to %d", len(page.States), err, want.Limit)
 		}
 		for _, s := range page.States {
 			if s.Set.IsZero() || s.Set.Versions[0].Value != nil {
@@ -82,7 +82,7 @@ func TestPartitionWithADamagedRecordIsUnreadable(t *testing.T) {
 
 	corruptValue(t, r.data, dataKey(partitionOf("bb"), "bb"))
 	if _, err := r.Get(t.Context(), partitionOf("bb"), "bb"); !errors.Is(err, store.ErrCorrupt) {
-		t.Fatalf("a read finds the damage: %v", err)
+		t.Fatalf("a read finds the damage: %v; want ErrCorrupt", err)
 	}
 
 	want := KeyRange{Partitions: []ring.Partition{partitionOf("a"), partitionOf("bb"), partitionOf("ccc")}, Limit: 9}

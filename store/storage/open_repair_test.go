@@ -144,7 +144,7 @@ func TestBitFlipInAnyFileIsRepaired(t *testing.T) {
 				}
 
 				if c := mustCheck(t, r); c.Drift()+c.Damaged > 0 {
-					t.Fatalf("%s: check after the repair: %+v", what, c)
+					t.Fatalf("%s: check after the repair: %+v; want no drift or damage", what, c)
 				}
 				closeReplica(t, r)
 			}
@@ -205,6 +205,7 @@ func TestDamagedLogNumberIsNoEndMarker(t *testing.T) {
 	b[first.end+7] = 3
 	if err := l.scan(bytes.NewReader(b)); err != nil || !l.corrupted || l.end != int64(first.end) ||
 		len(l.laterRecords) < 20 {
-		t.Errorf("ends at %d, rotten %v, %d later records, %v", l.end, l.corrupted, len(l.laterRecords), err)
+		t.Errorf("ends at %d, rotten %v, %d later records, %v; want %d, true, at least 20",
+			l.end, l.corrupted, len(l.laterRecords), err, first.end)
 	}
 }

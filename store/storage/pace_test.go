@@ -46,7 +46,7 @@ func TestTablesAreWrittenWithPausesUnlessWritesWait(t *testing.T) {
 
 			for i := range 20 {
 				if _, ok, err := kv.Get(fmt.Appendf(nil, "k7-%d", i)); !ok || err != nil {
-					t.Errorf("a key of the table: %t, %v", ok, err)
+					t.Errorf("a key of the table: %t, %v; want true", ok, err)
 				}
 			}
 		})

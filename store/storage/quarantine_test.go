@@ -183,7 +183,7 @@ func TestDamagedRecordsOfAFormerOwnerAreReleased(t *testing.T) {
 
 	mustPut(t, r, since, "", 9, nil)
 	if n, err := r.Release(ctx, p+1); n != 0 || err != nil {
-		t.Errorf("released %d of another partition, %v", n, err)
+		t.Errorf("released %d of another partition, %v; want none", n, err)
 	}
 	if n, err := r.Release(ctx, p); n != 2 || err != nil || r.Stats().SetAside != 0 {
 		t.Errorf("released %d, %v; %d are still set aside", n, err, r.Stats().SetAside)

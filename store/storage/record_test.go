@@ -66,7 +66,7 @@ func TestPrefixEndBoundsExactlyThePrefix(t *testing.T) {
 		key := append([]byte{'d'}, piece.Draw(t, "key")...)
 		inside := bytes.Compare(key, prefix) >= 0 && bytes.Compare(key, prefixEnd(prefix)) < 0
 		if inside != bytes.HasPrefix(key, prefix) {
-			t.Fatalf("prefix %x, end %x: key %x inside: %v", prefix, prefixEnd(prefix), key, inside)
+			t.Fatalf("prefix %x, end %x: key %x inside: %v; want the opposite", prefix, prefixEnd(prefix), key, inside)
 		}
 	})
 }

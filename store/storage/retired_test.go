@@ -133,13 +133,13 @@ func TestVersionsOfPrunedActorsStaySuperseded(t *testing.T) {
 
 	next := mustPut(t, r, "k", "", 10, last.Vector)
 	if len(next.Vector) != 1 || len(next.Versions) != 1 {
-		t.Errorf("a context from before: %v", next)
+		t.Errorf("a context from before: %v; want one entry and one version", next)
 	}
 
 	mustMerge(t, r, "k", "", seen[1])
 	back := mustGet(t, r, "k")
 	if len(back.Versions) != 1 || !back.Vector.Includes(seen[1].Vector) {
-		t.Errorf("a state from before: %v", back)
+		t.Errorf("a state from before: %v; want one version that covers %v", back, seen[1].Vector)
 	}
 	if got := version.Merge(seen[1], back); len(got.Versions) != 1 {
 		t.Errorf("the merged state does not supersede the old one: %v", got)

@@ -42,7 +42,8 @@ func leavesOf(t tb, r *Replica, p ring.Partition, limit int) (all []merkle.Leaf)
 				page, more, err = r.TreeLeaves(context.Background(), p,
 					merkle.Segment(g*merkle.Fanout+i), after, limit)
 				if err != nil || len(page) > limit || more && len(page) < limit {
-					t.Fatalf("page of %d with limit %d, more %v, %v", len(page), limit, more, err)
+					t.Fatalf("page of %d with limit %d, more %v, %v; want a full page, or a shorter last one",
+						len(page), limit, more, err)
 				}
 				if len(page) > 0 {
 					after = page[len(page)-1].Key
@@ -394,6 +395,6 @@ func TestStoredTreesAreLoadedOnce(t *testing.T) {
 		kept++
 		return true
 	}); err != nil || kept > 0 {
-		t.Errorf("%d outdated trees on disk, %v", kept, err)
+		t.Errorf("%d outdated trees on disk, %v; want none", kept, err)
 	}
 }

@@ -120,13 +120,13 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 	changeServerLayout(t, p, s, remove("n1", "n2"))
 	for name, call := range replicaCalls(p) {
 		if err := call(); !errors.Is(err, store.ErrNotMember) {
-			t.Errorf("%s of one that was removed: got %v", name, err)
+			t.Errorf("%s of one that was removed: got %v; want ErrNotMember", name, err)
 		}
 	}
 
 	if _, err := p.Forward(context.Background(), "n2", Write{Key: "k"}); !errors.Is(err, store.ErrNotMember) ||
 		!store.Definite(err) {
-		t.Errorf("forward of one that was removed: %v", err)
+		t.Errorf("forward of one that was removed: %v; want a definite ErrNotMember", err)
 	}
 
 	p, n, _, _ := newPeersAndServer(t)
@@ -139,7 +139,7 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 		t.Errorf("an answer of one that was removed: %v", err)
 	}
 	if _, err := p.Get(context.Background(), currentStamp(p), "n2", "k"); !errors.Is(err, store.ErrDown) {
-		t.Errorf("after it was removed: %v", err)
+		t.Errorf("after it was removed: %v; want ErrDown", err)
 	}
 }
 

@@ -73,7 +73,7 @@ func TestStepsOfACollectionReachTheServer(t *testing.T) {
 	}
 	if got, err := p.ConfirmRetired(ctx, at, "n2", 0, retired); err != nil || len(got) != 1 ||
 		got[0].Key != "k" || !got[0].Entries.Equal(prunedOf("k")) {
-		t.Errorf("confirm what is retired: %v, %v", got, err)
+		t.Errorf("confirm what is retired: %v, %v; want the entries of k", got, err)
 	}
 
 	if got, err := p.Ready(ctx, at, "n2"); err != nil || got != "two hints" {
@@ -91,6 +91,6 @@ func TestStepsOfACollectionReachTheServer(t *testing.T) {
 		t.Errorf("at another version: %v; want ErrWrongRing", err)
 	}
 	if _, err := p.ConfirmRetired(ctx, at, "n2", 0, make([]storage.Retired, 1025)); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("more than a step may have: %v", err)
+		t.Errorf("more than a step may have: %v; want ErrInvalid", err)
 	}
 }

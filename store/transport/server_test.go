@@ -499,7 +499,7 @@ func TestGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
 	})
 	_, err := p.Forward(context.Background(), "n2", Write{Key: "k"})
 	if err == nil || store.Definite(err) {
-		t.Errorf("got %v, which is definite: %t", err, store.Definite(err))
+		t.Errorf("got %v, which is definite: %t; want an indefinite error", err, store.Definite(err))
 	}
 }
 

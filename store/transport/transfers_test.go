@@ -41,7 +41,7 @@ func TestFetchAnswersForAsManyKeysAsFit(t *testing.T) {
 			got[0].Pruned, got[1].Pruned, got[2].Pruned, got[3].Pruned)
 	}
 	if _, err := p.Fetch(t.Context(), "n2", 1, keys[:1]); !errors.Is(err, store.ErrInvalid) {
-		t.Errorf("a key of another partition: %v", err)
+		t.Errorf("a key of another partition: %v; want ErrInvalid", err)
 	}
 }
 

@@ -80,6 +80,6 @@ func TestHeadlineOfAControlNamesTheWeakSetting(t *testing.T) {
 	res := harness.Result{Reasons: []string{"the reference store violated durability: 2 were lost"}}
 	want := "the checker detected that this weak setting violates durability: 2 were lost"
 	if got := firstReason(res, true); got != want || firstReason(res, false) != res.Reasons[0] {
-		t.Errorf("got %q, and %q for other runs", got, firstReason(res, false))
+		t.Errorf("got %q, and %q for other runs; want %q and %q", got, firstReason(res, false), want, res.Reasons[0])
 	}
 }

@@ -59,7 +59,7 @@ func TestExampleClientsHaveAllOptionalFunctions(t *testing.T) {
 				}
 			}
 			if len(all) != 4+len(optionalRules())-1 || left != 0 {
-				t.Errorf("got %d rules, and %d keys left", len(all), left)
+				t.Errorf("got %d rules, and %d keys left; want %d, and none", len(all), left, 4+len(optionalRules())-1)
 			}
 		})
 	}

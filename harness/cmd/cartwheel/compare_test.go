@@ -26,7 +26,7 @@ func TestTwoStoredRunsAreCompared(t *testing.T) {
 
 	if page, err := os.ReadFile(filepath.Join(results, "index.html")); err != nil ||
 		!strings.Contains(string(page), `/index.html">`) {
-		t.Errorf("the list of runs: %v", err)
+		t.Errorf("the list of runs: %v; want a page that links to the run", err)
 	}
 	if code, _, _ := cartwheel(nil, "compare", stale, "no-such-folder"); code != exitUsage {
 		t.Errorf("a folder that is not there: got exit code %d", code)

@@ -15,6 +15,7 @@ func TestHuntInAPodPrintsItsPartLast(t *testing.T) {
 	lines := strings.Split(strings.TrimSpace(out), "\n")
 	p, err := hunt.Decode([]byte(lines[len(lines)-1]))
 	if code != exitValid || stderr != "" || err != nil || p.Number != 4 || !p.Done() {
-		t.Errorf("got exit code %d and %v:\n%s%s", code, err, out, stderr)
+		t.Errorf("got exit code %d and %v, want %d, part 4 done and no errors:\n%s%s",
+			code, err, exitValid, out, stderr)
 	}
 }

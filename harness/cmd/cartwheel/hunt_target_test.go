@@ -49,7 +49,7 @@ func TestHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	_, link, _ := strings.Cut(string(page), `<a href="`)
 	link, _, _ = strings.Cut(link, `"`)
 	if _, err := os.Stat(filepath.Join(folder, link)); err != nil || link == "" {
-		t.Errorf("the page links to %q: %v", link, err)
+		t.Errorf("the page links to %q: %v; want an existing file", link, err)
 	}
 	if strings.Contains(out+string(page)+string(part)+string(log), "hunter2") {
 		t.Error("the hunt shows a secret")
@@ -124,7 +124,8 @@ func TestHuntReadsItsFlagsFromTheEnvironment(t *testing.T) {
 		}
 		real, err := a.wantsRealNodes(f)
 		if got := f.Lookup("budget").Value.String(); err != nil || real != (budget != "") || real && got != budget {
-			t.Errorf("%q: on real nodes: %t, budget %s, %v", args, real, got, err)
+			t.Errorf("%q: on real nodes: %t, budget %s, %v; want the budget %q, if on real nodes",
+				args, real, got, err, budget)
 		}
 	}
 }

@@ -114,7 +114,7 @@ func TestReplayOfAShrunkRun(t *testing.T) {
 		t.Errorf("got exit code %d, want %d and EQUAL:\n%s\n%s", code, exitInvalid, out, stderr)
 	}
 	if code, out, _ := cartwheel(nil, "replay", "--cluster", "docker", latest); code != exitUsage {
-		t.Errorf("in Docker: got exit code %d:\n%s", code, out)
+		t.Errorf("in Docker: got exit code %d; want %d:\n%s", code, exitUsage, out)
 	}
 }
 

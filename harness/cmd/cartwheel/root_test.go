@@ -209,6 +209,6 @@ func TestNewSeedsDifferAndCanBeTyped(t *testing.T) {
 	}
 
 	if len(seen) < 7 {
-		t.Errorf("got %d different seeds of 8", len(seen))
+		t.Errorf("got %d different seeds of 8, want at least 7", len(seen))
 	}
 }

@@ -58,7 +58,7 @@ func TestRunAndCheckAgree(t *testing.T) {
 			tests, _ := os.ReadFile(junit)
 			if failed := bytes.Contains(tests, []byte("<failure")); len(tests) == 0 ||
 				failed != (c.name == "invalid") && !strings.Contains(out, "EXPECTED FAILURE") {
-				t.Errorf("got this report for CI:\n%s", tests)
+				t.Errorf("got this report for CI:\n%s\nwant a failure exactly for an unexpectedly invalid run", tests)
 			}
 			if told, _ := os.ReadFile(summary); bytes.Count(told, []byte("### ")) != 2 {
 				t.Errorf("got this summary, want that of the run and that of check:\n%s", told)

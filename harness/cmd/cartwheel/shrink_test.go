@@ -48,7 +48,7 @@ func TestShrinkWritesASmallerRunWithTheSameAnomaly(t *testing.T) {
 
 	code, out, stderr = cartwheel(nil, "shrink", "--budget", "0s", "--results", results, latest)
 	if code != exitValid || !strings.Contains(out, "only repeated") {
-		t.Errorf("played again: exit code %d:\n%s\n%s", code, out, stderr)
+		t.Errorf("played again: exit code %d; want %d and only a repetition:\n%s\n%s", code, exitValid, out, stderr)
 	}
 }
 

@@ -32,7 +32,8 @@ func TestSearchRunsItsSeedsAndPrintsASummary(t *testing.T) {
 		"--nemesis", "partition", "--workers", "2", "--allow-unknown", "--figures")
 	if code != exitValid || !strings.Contains(out, "VALID: 4 seeds") ||
 		!strings.Contains(out, "figure sim_seeds_per_minute ") {
-		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d, 4 valid seeds and their rate:\n%s\n%s",
+			code, exitValid, out, stderr)
 	}
 }
 
@@ -47,7 +48,8 @@ func TestSearchEndsAtAFailureThatCanBeRepeated(t *testing.T) {
 	if code != exitInvalid || !strings.Contains(out, " EXPECTED FAILURE: ") ||
 		!strings.Contains(out, "\nEXPECTED FAILURE: ") || strings.Contains(out, "INVALID") ||
 		strings.Contains(out, "\nfigure ") || !strings.Contains(out, "violated linearizability") {
-		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want an expected failure of linearizability, and no figures:\n%s\n%s",
+			code, out, stderr)
 	}
 
 	_, repeat, found := strings.Cut(out, "repeat with: bin/cartwheel ")
@@ -117,7 +119,8 @@ func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
 		"--junit", filepath.Join(dir, "junit.xml"), "--summary", filepath.Join(dir, "job.md"))
 	if code != exitInvalid || !strings.Contains(stderr, "2 seeds from 7") ||
 		!strings.Contains(stderr, "seed 8 failed in ") || !strings.Contains(out, "--schedule") {
-		t.Fatalf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+		t.Fatalf("got exit code %d, want %d, and seed 8 failed with its schedule:\n%s\n%s",
+			code, exitInvalid, out, stderr)
 	}
 
 	for file, want := range map[string]string{
@@ -140,7 +143,8 @@ func TestHuntFindsASeededBug(t *testing.T) {
 		"--seeds", "2", "--nemesis", "partition", "--shrink", "0", "--results", t.TempDir())
 	if code != exitInvalid || !strings.Contains(out, "--mutant M14\n") ||
 		!strings.Contains(out, "EXPECTED FAILURE: 2 of 2 seeds") {
-		t.Errorf("got exit code %d; output:\n%s\n%s", code, out, stderr)
+		t.Errorf("got exit code %d, want %d, and 2 expected failures of M14:\n%s\n%s",
+			code, exitInvalid, out, stderr)
 	}
 }
 

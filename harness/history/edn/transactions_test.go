@@ -42,7 +42,7 @@ func TestTransactionsSurviveWritingAndReading(t *testing.T) {
 		h, _, err := Read(&text, Options{Shape: Transactions})
 		if err != nil || len(h) != 2 || !bytes.Equal(h[0].Args, args) ||
 			!bytes.Equal(h[1].Result, args) || strings.Contains(written, `["r" `) {
-			t.Fatalf("seed %d: %s became %s and then %+v, %v", seed, args, written, h, err)
+			t.Fatalf("seed %d: %s became %s and then %+v, %v; want it unchanged", seed, args, written, h, err)
 		}
 	}
 }

@@ -73,7 +73,7 @@ func TestDotsCauseNoLostWritesOrFalseSiblings(t *testing.T) {
 		o.Coordinators = min(o.Coordinators, 3)
 		o.Rule, o.Rand = ancestor.Shared, rand.New(rand.NewPCG(seed, 1))
 		if got := ancestor.Play(o); got.Lost > 0 {
-			t.Fatalf("one vector a key: %+v", got)
+			t.Fatalf("one vector a key: %+v; want nothing lost", got)
 		}
 	})
 }

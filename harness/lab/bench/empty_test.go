@@ -115,7 +115,7 @@ func TestEmptyQuorumNeedsAnotherNode(t *testing.T) {
 
 	l, err := measureHealthChecks(t.Context(), c, 2, 50*time.Millisecond, quorumOf)
 	if err := errors.Join(err, l.Err); err != nil || l.Done == 0 {
-		t.Errorf("with three nodes: got %d quorums, %v", l.Done, err)
+		t.Errorf("with three nodes: got %d quorums, %v; want some", l.Done, err)
 	}
 
 	if err := errors.Join(c.Stop(1), c.Stop(2)); err != nil {

@@ -32,7 +32,7 @@ func TestEtcdRequestsMatchItsProtoFiles(t *testing.T) {
 		}
 		var back []byte
 		if err := (rawCodec{}).Unmarshal(sent, &back); err != nil || !bytes.Equal(back, c.got) {
-			t.Errorf("%s: the codec made %x of it, %v", c.name, back, err)
+			t.Errorf("%s: the codec made %x of it, %v; want it unchanged", c.name, back, err)
 		}
 	}
 

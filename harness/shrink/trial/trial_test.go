@@ -129,10 +129,10 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 
 	stored, ok, err := Load(res.Dir)
 	if err != nil || !ok {
-		t.Fatalf("the recorded folder has a case: %t, %v", ok, err)
+		t.Fatalf("the recorded folder has a case: %t, %v; want true", ok, err)
 	}
 	if shown, err := trial.Judge(t.Context(), stored); err != nil || !shown {
-		t.Errorf("the stored case shows it: %t, %v", shown, err)
+		t.Errorf("the stored case shows it: %t, %v; want true", shown, err)
 	}
 	if _, ok, err := Load(root); ok || err != nil {
 		t.Errorf("a folder without a case has one: %t, %v", ok, err)

@@ -43,6 +43,6 @@ func TestRolesAreFoundInTheRingAndAmongHints(t *testing.T) {
 
 	if got, err := New().Find(t.Context(), start(t, &fakeNode{}),
 		harness.Role{Name: harness.HintHolder}); len(got) > 0 || err != nil {
-		t.Errorf("nobody holds hints: got %v, %v", got, err)
+		t.Errorf("nobody holds hints: got %v, %v; want none", got, err)
 	}
 }

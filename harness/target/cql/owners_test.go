@@ -25,12 +25,12 @@ func TestOwnersFollowATokenAroundTheRing(t *testing.T) {
 
 	members[2].datacenter = "b"
 	if got, err := tokenOwners(members, 15, map[string]string{"": "1", "b": "3"}); fmt.Sprint(got) != "[::2 ::3]" {
-		t.Errorf("got %v, %v for two datacenters", got, err)
+		t.Errorf("got %v, %v for two datacenters; want [::2 ::3]", got, err)
 	}
 
 	members[2].datacenter = ""
 	members[1].rack = "other"
 	if got, err := ringSuccessors(members, 0, 2); err == nil {
-		t.Errorf("got %v for two racks", got)
+		t.Errorf("got %v for two racks, want an error", got)
 	}
 }

@@ -100,7 +100,7 @@ func TestImmediatelyOverwrittenPutReturnsNoSiblings(t *testing.T) {
 	}
 	r, err = c.Put(t.Context(), "k", "", nil, harness.WriteOptions{})
 	if err != nil || len(r.Siblings) != 1 || string(r.Token) != "clock" {
-		t.Errorf("an empty value: got %+v, %v", r, err)
+		t.Errorf("an empty value: got %+v, %v; want one sibling and the token clock", r, err)
 	}
 }
 
@@ -189,7 +189,7 @@ func TestWriteWithoutAConnectionDefinitelyFails(t *testing.T) {
 	}), "")
 	_, err = breaks.Put(t.Context(), "k", "v", nil, harness.WriteOptions{})
 	if err == nil || harness.Definite(err) {
-		t.Errorf("the connection breaks after the request: %v", err)
+		t.Errorf("the connection breaks after the request: %v; want an indefinite error", err)
 	}
 
 	over, cancel := context.WithCancel(t.Context())

@@ -49,7 +49,7 @@ func TestAnswersBecomeOutcomes(t *testing.T) {
 					http.NotFound(w, r)
 				case r.URL.Path == "/v1/schema/Cartwheel":
 				case r.URL.RawQuery != "consistency_level=ALL":
-					t.Errorf("got a request for %s", r.URL)
+					t.Errorf("got a request for %s, want consistency_level=ALL", r.URL)
 				case c.status == hangsUp:
 					panic(http.ErrAbortHandler)
 				default:

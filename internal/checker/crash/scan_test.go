@@ -112,7 +112,7 @@ func TestRulesAddAndIgnore(t *testing.T) {
 	ends := []Incident{{Type: Exit, At: 2 * time.Millisecond}}
 	if got := summary(scan(r, true, ends, "a\nfenced\nb\n")); got != "announcement " ||
 		!slices.Equal(ends[0].Text, []string{"a", "fenced"}) {
-		t.Errorf("got %q, and the exit %+v", got, ends[0])
+		t.Errorf("got %q, and the exit %+v; want an announcement, and the lines up to it", got, ends[0])
 	}
 
 	var fields []string

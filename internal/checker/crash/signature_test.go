@@ -205,7 +205,7 @@ func TestNamesOfOtherReports(t *testing.T) {
 
 	long := "BROKEN " + strings.Repeat("word ", 40)
 	if f := checkRestartedNode(t, long+"one", long+"two"); len(f.Anomalies) != 2 {
-		t.Errorf("long messages with different ends: got %s", namesIn(f))
+		t.Errorf("long messages with different ends: got %s; want 2 anomalies", namesIn(f))
 	}
 }
 

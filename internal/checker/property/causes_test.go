@@ -70,7 +70,8 @@ func TestLossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 			}
 			f = property.FinalState{Type: property.Register, AnyWinner: true}.LostWritesChecker().Check(t.Context(), h)
 			if f.Verdict != harness.Valid || strings.Contains(f.Summary, "clock skew") != (c.want != "") {
-				t.Errorf("if any write may win: got %s: %s", f.Verdict, f.Summary)
+				t.Errorf("if any write may win: got %s: %s; want valid, with clock skew mentioned: %t",
+					f.Verdict, f.Summary, c.want != "")
 			}
 		})
 	}

@@ -314,7 +314,7 @@ func TestFunctionThatNeverSucceedsGetsAWarning(t *testing.T) {
 			}
 		}
 		if got, _, _ := strings.Cut(warnings, ","); got != want || res.Verdict != harness.Valid {
-			t.Errorf("%s: got %s with the warnings %q", test, res.Verdict, warnings)
+			t.Errorf("%s: got %s with the warnings %q; want valid with %q", test, res.Verdict, warnings, want)
 		}
 		for _, limit := range []string{"satisfied a part of", "not tested, because no call succeeded"} {
 			if got := strings.Contains(res.Reasons[0], limit); got != (want != "") {

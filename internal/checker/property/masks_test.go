@@ -284,7 +284,7 @@ func TestStoreThatKeepsWholeRowsIsBlamedOnlyUnderTheClaim(t *testing.T) {
 	if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Verdict == harness.Invalid && strings.Contains(findingText(f), "remove merges-fields")
 	}) {
-		t.Errorf("with the claim: got %s: %q", res.Verdict, res.Reasons)
+		t.Errorf("with the claim: got %s: %q; want invalid, with the advice to remove it", res.Verdict, res.Reasons)
 	}
 }
 

@@ -28,7 +28,7 @@ func TestClaimsSayHowManyNodesAreNeeded(t *testing.T) {
 func roundTrip(t *testing.T, text string) {
 	if c, err := Parse(text); err == nil {
 		if again, err := Parse(c.String()); err != nil || again != c {
-			t.Errorf("%q is printed as %q, which gives %v, %v", text, c, again, err)
+			t.Errorf("%q is printed as %q, which gives %v, %v; want the same", text, c, again, err)
 		}
 	}
 }

@@ -163,7 +163,7 @@ func TestArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 
 	want := fmt.Sprintf("table (200000 bytes): %v\nconf (1048583 bytes): %v\n", errTooBig, errSecret)
 	if fmt.Sprint(names) != "[wal meta LEFT-OUT.txt]" || string(last) != want {
-		t.Errorf("got %v, the last with %q", names, last)
+		t.Errorf("got %v, the last with %q; want wal, meta and LEFT-OUT.txt with %q", names, last, want)
 	}
 }
 

@@ -35,7 +35,8 @@ func TestFloodIsNamedAndCappedButSearchedInFull(t *testing.T) {
 	found, _ := crash.Incidents(h)
 	saved, err := os.ReadFile(filepath.Join(dir, "n1.log"))
 	if err != nil || len(saved) > 2*keptMax || len(found) != 2 {
-		t.Fatalf("saved %d bytes, and found %d crashes: %v", len(saved), len(found), err)
+		t.Fatalf("saved %d bytes, and found %d crashes: %v; want at most %d, and 2",
+			len(saved), len(found), err, 2*keptMax)
 	}
 
 	lines := strings.Split(string(saved), "\n")

@@ -54,7 +54,8 @@ func checkParse(t *testing.T, list string) {
 		again, err := Parse(fmt.Sprintf("%s=%s", d.Node, d))
 		if err != nil || again[0] != d || d.Host[0] == '-' || d.Host[strings.LastIndex(d.Host, "@")+1] == '-' ||
 			strings.ContainsAny(d.Host, " \n;$`'\"\\|&") {
-			t.Errorf("%q: got %+v, and from that %+v, %v", list, d, again, err)
+			t.Errorf("%q: got %+v, and from that %+v, %v; want the same, with a host that is safe in a command",
+				list, d, again, err)
 		}
 	}
 }

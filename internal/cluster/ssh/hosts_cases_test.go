@@ -175,7 +175,7 @@ func testWrappers(t *testing.T, l lab) {
 		ctx, c := t.Context(), l.startCluster(wrapper...)
 		must(t, c.Kill(ctx, "n1"), c.Restart(ctx, "n1"), c.Pause(ctx, "n1"), c.Resume(ctx, "n1"))
 		if got := l.faults(0); strings.Contains(got, "paused") {
-			t.Errorf("%s: after Resume the host has: %s", wrapper[0], got)
+			t.Errorf("%s: after Resume the host has: %s; want nothing paused", wrapper[0], got)
 		}
 		must(t, c.Kill(ctx, "n1"), c.Restart(ctx, "n1"))
 		must(t, c.Pause(ctx, "n1"), c.Kill(ctx, "n1"), c.Stop(ctx))

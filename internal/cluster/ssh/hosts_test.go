@@ -384,7 +384,7 @@ func TestHosts(t *testing.T) {
 		must(t, os.WriteFile(strict, []byte("HostKeyAlias unknown\nInclude "+l.config+"\n"), 0o600))
 		if err := cluster(t, strict).SurveyHosts().Err; err == nil ||
 			!strings.Contains(err.Error(), "Host key verification failed") {
-			t.Errorf("an unknown host key: got %v", err)
+			t.Errorf("an unknown host key: got %v; want a failed verification", err)
 		}
 	})
 

@@ -31,7 +31,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		}
 		printed := given.Arguments()
 		if again, err := Parse(printed[1:]); err != nil || again != given {
-			t.Errorf("%q is printed as %q, which gives %+v, %v", args, printed, again, err)
+			t.Errorf("%q is printed as %q, which gives %+v, %v; want the same", args, printed, again, err)
 		}
 	}
 }

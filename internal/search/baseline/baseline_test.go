@@ -77,7 +77,7 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	gittest.ExpectFiles(t, filepath.Dir(dir), own)
 	want := suite.Config{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
 	if got != want || b.Commit != old || b.Name != "commit "+old[:7] {
-		t.Errorf("got %+v with the run %+v", b, got)
+		t.Errorf("got %+v with the run %+v, want commit %s with %+v", b, got, old, want)
 	}
 }
 

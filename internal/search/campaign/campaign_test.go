@@ -76,7 +76,7 @@ func TestInterruptedCampaignResumesFromItsCheckpoint(t *testing.T) {
 			}
 			defer func() { err = errors.Join(err, c.Close()) }()
 			if _, err := Lock(file); !errors.Is(err, ErrLocked) {
-				t.Errorf("a second lock: got %v", err)
+				t.Errorf("a second lock: got %v; want ErrLocked", err)
 			}
 			if data, err := os.ReadFile(file); err == nil && Decode(data, &done) != nil {
 				t.Fatalf("cannot decode %s", data)

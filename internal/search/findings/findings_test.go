@@ -177,7 +177,7 @@ func TestRecordKeepsOtherRows(t *testing.T) {
 		other := writeTempFile(t, "other", text)
 		err := SaveRow(other, "a/1", Row{})
 		if left, _ := os.ReadFile(other); err == nil || string(left) != text {
-			t.Errorf("%q: got %v, and the file has %q", text, err, left)
+			t.Errorf("%q: got %v, and the file has %q; want an error and the file unchanged", text, err, left)
 		}
 	}
 }

@@ -31,7 +31,7 @@ func TestGatherDispatchesOnlyMissingParts(t *testing.T) {
 
 	build = "b"
 	if err := RunMissingParts(t.Context(), dir, plan, play, t.Logf); !errors.Is(err, ErrOtherHunt) {
-		t.Errorf("with another build: got %v", err)
+		t.Errorf("with another build: got %v; want ErrOtherHunt", err)
 	}
 
 	r, err := Merge(dir, false)

@@ -106,7 +106,7 @@ func TestPartIsClaimedOnce(t *testing.T) {
 			t.Fatal(err)
 		}
 		if _, err := ClaimPart(dir, 0); !errors.Is(err, ErrClaimed) {
-			t.Errorf("a second claim: got %v", err)
+			t.Errorf("a second claim: got %v; want ErrClaimed", err)
 		}
 		if err := c.Close(); err != nil {
 			t.Fatal(err)

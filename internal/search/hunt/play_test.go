@@ -70,7 +70,7 @@ func testOptions(seed uint64, do func(uint64) seeds.Outcome) Options {
 func runPart(t testing.TB, p Part, o Options) Part {
 	t.Helper()
 	if err := RunPart(t.Context(), &p, o); err != nil || !p.Done() {
-		t.Fatalf("got %v, and %d seeds are left", err, p.Left())
+		t.Fatalf("got %v, and %d seeds are left; want the part done", err, p.Left())
 	}
 	return p
 }
@@ -128,7 +128,7 @@ func TestManySeedsLeaveASmallFileAndAShortLog(t *testing.T) {
 		o.Say = func(string, ...any) { lines++ }
 		p := runPart(t, Part{Plan: Plan{Seeds: 20_000, Parts: 1, Shrink: 3}}, o)
 		if size := len(p.Encode()); size > 1500 || lines > 70 {
-			t.Errorf("got %d bytes and %d lines", size, lines)
+			t.Errorf("got %d bytes and %d lines, want at most 1500 and 70", size, lines)
 		}
 	})
 }
@@ -184,7 +184,7 @@ func TestFailureOnRealNodesCountsBeforeALowerSeedHasEnded(t *testing.T) {
 
 	err = RunPart(t.Context(), &p, o)
 	if err != nil || !slices.Equal(ran, []uint64{1, 2, 4, 5}) || !p.Done() || p.Ahead != nil || p.Tally.Failures != 1 {
-		t.Errorf("resumed with the seeds %v: %+v, %v", ran, p, err)
+		t.Errorf("resumed with the seeds %v: %+v, %v; want 1, 2, 4, 5, and the part done with 1 failure", ran, p, err)
 	}
 }
 

@@ -105,7 +105,7 @@ func TestUnknownOKStillNeedsAValidSeed(t *testing.T) {
 	var tl Tally
 	tl.Add(unknown)
 	if got := tl.Verdict(Rules{UnknownOK: true}, true); got != harness.Unknown {
-		t.Errorf("one unknown seed alone: got %s", got)
+		t.Errorf("one unknown seed alone: got %s; want unknown", got)
 	}
 
 	tl.Add(valid)

@@ -38,7 +38,7 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 
 	put(checkpointFile, data[:len(data)/2])
 	if _, err := s.loadCheckpoint("abc"); err == nil || !strings.Contains(err.Error(), "truncated") {
-		t.Errorf("half a checkpoint: got %v", err)
+		t.Errorf("half a checkpoint: got %v; want it reported as truncated", err)
 	}
 }
 

@@ -69,7 +69,8 @@ func TestRareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 		})
 		if len(faultFree) != want || !best.NeedsFault ||
 			every == 1 && fmt.Sprint(best.Case.Test.Workload, failure.FaultKinds(best.Case.Faults)) != "unique[pause]" {
-			t.Errorf("one run in %d fails: got %+v after %q", every, best.Case, tried)
+			t.Errorf("one run in %d fails: got %+v after %q; want a case that needs a fault, and %d runs without",
+				every, best.Case, tried, want)
 		}
 	}
 }

@@ -64,7 +64,7 @@ func FuzzParseOptions(f *testing.F) {
 			return
 		}
 		if again, err := parseOptions(a.String()[1:]); err != nil || again != a {
-			t.Errorf("%q is read as %s, and that as %s, %v", words, a, again, err)
+			t.Errorf("%q is read as %s, and that as %s, %v; want the same", words, a, again, err)
 		}
 	})
 }

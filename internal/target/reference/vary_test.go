@@ -71,7 +71,7 @@ func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 func TestRandomRatesScaleWithTheLoad(t *testing.T) {
 	drawn := harness.StoreOptions{HintRate: 100, TransferRate: 200}
 	if got := scaleRates(drawn, harness.StoreOptions{}, 450); got != drawn {
-		t.Errorf("in a usual run: %+v", got)
+		t.Errorf("in a usual run: %+v; want it unchanged", got)
 	}
 	got := scaleRates(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
 	if want := (harness.StoreOptions{HintRate: 100, TransferRate: 3000}); got != want {

@@ -36,7 +36,7 @@ func clientWithReplies(t *testing.T, replies ...reply) (c *Client, requests func
 		defer mu.Unlock()
 		if !strings.Contains(r.Header.Get("Authorization"), "Credential=key-id/") ||
 			!strings.HasPrefix(r.URL.Path, "/named") {
-			t.Errorf("got a request for %s with %v", r.URL, r.Header)
+			t.Errorf("got a request for %s with %v, want the named bucket and the given key", r.URL, r.Header)
 		}
 		next := replies[min(len(seen), len(replies)-1)]
 		seen = append(seen, r.Method+r.Header.Get("If-Match")+r.Header.Get("If-None-Match"))

@@ -192,7 +192,7 @@ func TestValueHasATimeToLive(t *testing.T) {
 	}
 	if _, _, err := runCtl(t, append([]string{"put", "a", "1", "--ttl", "-1s"}, at...)...); !errors.Is(err,
 		store.ErrInvalid) {
-		t.Errorf("a negative time to live: %v", err)
+		t.Errorf("a negative time to live: %v; want ErrInvalid", err)
 	}
 }
 

@@ -15,14 +15,14 @@ func TestDrainAndItsUndo(t *testing.T) {
 
 	_, _, err := runCtl(t, append([]string{"put", "cart:1", "milk"}, at...)...)
 	if err == nil || exitCode(err) != 1 || !strings.Contains(errorWithAdvice(err), "drain --undo") {
-		t.Errorf("put through a drained node: %v", err)
+		t.Errorf("put through a drained node: %v; want exit code 1 and the advice to undo the drain", err)
 	}
 
 	i := slices.IndexFunc(at, func(flag string) bool { return strings.HasPrefix(flag, "n2=") })
 	both := append(slices.Clone(at), "--server", strings.TrimPrefix(at[i], "n2="))
 	if out, _, err := runCtl(t, append([]string{"put", "cart:1", "milk"}, both...)...); err != nil ||
 		!strings.Contains(out, "ok") {
-		t.Errorf("put with another node to ask: %q, %v", out, err)
+		t.Errorf("put with another node to ask: %q, %v; want ok", out, err)
 	}
 
 	if _, _, err := runCtl(t, append([]string{"drain"}, both...)...); exitCode(err) != 254 {

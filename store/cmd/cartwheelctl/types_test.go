@@ -60,6 +60,6 @@ func TestValueComesFromStandardInput(t *testing.T) {
 	}
 	if err := put(make([]byte, 2*store.ValueSizeBytesMax)); exitCode(err) != 1 ||
 		!strings.Contains(errorWithAdvice(err), "store larger ones in parts") {
-		t.Errorf("a value that is too large: %v", err)
+		t.Errorf("a value that is too large: %v; want exit code 1 and the advice to split it", err)
 	}
 }

@@ -177,7 +177,7 @@ func TestInMemoryNodeRestartsEmpty(t *testing.T) {
 
 		numbers = append(numbers, st.NodeNumber)
 		if _, _, err := admin.Backup(t.Context(), "b"); !errors.Is(err, store.ErrInvalid) {
-			t.Errorf("a backup in memory: %v", err)
+			t.Errorf("a backup in memory: %v; want ErrInvalid", err)
 		}
 		if err := errors.Join(admin.Close(), c.Close(), stop()); err != nil {
 			t.Error(err)

@@ -66,7 +66,7 @@ func TestDaemonOnAFullDiskServesReads(t *testing.T) {
 		t.Helper()
 		for _, key := range acked {
 			if got, err := c.Get(t.Context(), key, store.ReadOptions{}); err != nil || len(got.Siblings) != 1 {
-				t.Fatalf("%s: %q of %d keys has %d versions, %v", when, key, len(acked), len(got.Siblings), err)
+				t.Fatalf("%s: %q of %d keys has %d versions, %v; want 1", when, key, len(acked), len(got.Siblings), err)
 			}
 		}
 	}
@@ -91,10 +91,10 @@ func TestDaemonOnAFullDiskServesReads(t *testing.T) {
 		}
 	}
 	if err := put(-1); client.Outcome(err) != store.OutcomeNotWritten {
-		t.Errorf("a put on the full disk: %v", err)
+		t.Errorf("a put on the full disk: %v; want it not written", err)
 	}
 	if st, err := a.Status(t.Context()); err != nil || !strings.Contains(st.Fault, syscall.ENOSPC.Error()) {
-		t.Errorf("the node says %q of its disk, %v", st.Fault, err)
+		t.Errorf("the node says %q of its disk, %v; want ENOSPC", st.Fault, err)
 	}
 	has(c, "on the full disk")
 	if err := stop(); err != nil {

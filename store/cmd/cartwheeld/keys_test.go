@@ -58,7 +58,7 @@ func TestKeyHasAURL(t *testing.T) {
 	sendRequest(t, "PUT", cart+"?w=quorum&dw=1", "milk,eggs", contextHeader, first.context()).expect(t, 204, "")
 	second := sendRequest(t, "PUT", cart, "milk,\r\n--soap", contextHeader, first.context()).expect(t, 204, "")
 	if second.context() != "" || second.Header.Get(siblingsHeader) != "2" {
-		t.Errorf("a put that leaves siblings: %v", second.Header)
+		t.Errorf("a put that leaves siblings: %v; want 2 siblings and no context", second.Header)
 	}
 	both := sendRequest(t, "GET", cart, "").expect(t, 300, "")
 	if got := both.siblings(t); !slices.Equal(got, []string{"milk,\r\n--soap", "milk,eggs"}) {

@@ -350,7 +350,7 @@ func TestNodeWithEarlierStreamsGetsOrdinaryCalls(t *testing.T) {
 		defer f.close()
 		f.waitForStream()
 		if got, err := f.get(t.Context(), "milk"); err != nil || got != "milk" || f.ordinary.Load() != 1 {
-			t.Errorf("got %q, %v, after %d ordinary calls", got, err, f.ordinary.Load())
+			t.Errorf("got %q, %v, after %d ordinary calls; want milk after 1", got, err, f.ordinary.Load())
 		}
 	})
 }
@@ -381,7 +381,7 @@ func TestDrainedServerFinishesCallsInFlight(t *testing.T) {
 
 		close(release)
 		if g := <-got; g != "milk <nil>" {
-			t.Errorf("the call that was under way: %s", g)
+			t.Errorf("the call that was under way: %s; want milk and no error", g)
 		}
 		<-stopped
 	})
