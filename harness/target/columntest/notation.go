@@ -62,7 +62,8 @@ func (r *frameReader) readValue(kind string) (v any) {
 // A frameBody is the body of a response frame. Its methods append to it.
 type frameBody []byte
 
-func (b frameBody) appendShort(n int) frameBody     { return binary.BigEndian.AppendUint16(b, uint16(n)) }
+func (b frameBody) appendShort(n int) frameBody { return binary.BigEndian.AppendUint16(b, uint16(n)) }
+
 func (b frameBody) appendInt(n int) frameBody       { return binary.BigEndian.AppendUint32(b, uint32(n)) }
 func (b frameBody) appendString(s string) frameBody { return append(b.appendShort(len(s)), s...) }
 func (b frameBody) appendBytes(v []byte) frameBody  { return append(b.appendInt(len(v)), v...) }

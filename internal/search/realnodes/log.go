@@ -29,8 +29,8 @@ type logEntry struct {
 	Unsupported []string `json:"unsupported,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
-	Observed *runObservation       `json:"observed,omitempty"`
-	Suspects []suspect `json:"suspects,omitempty"`
+	Observed *runObservation `json:"observed,omitempty"`
+	Suspects []suspect       `json:"suspects,omitempty"`
 }
 
 // failures returns the named failures of the entry's run.
