@@ -3,9 +3,11 @@ package checker
 import (
 	"context"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
+	"cartwheel/internal/checker/batch"
 )
 
 // Outliving wraps a checker of responses so that it skips keys for which all replicas of an
@@ -21,34 +23,49 @@ func Outliving(c harness.Checker) harness.Checker {
 
 type lostDiskExemptChecker struct{ harness.Checker }
 
-func (o lostDiskExemptChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if index.DisksLost(h) == 0 {
-		return o.Checker.Check(ctx, h)
+func (o outlivingChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+	return o.CheckBatches(ctx, batch.Of(h))
+}
+
+func (o outlivingChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	if index.DisksLost(h.Shared()) == 0 {
+		return batch.Check(ctx, o.Checker, h)
 	}
-	if hasDiskRollback(h) {
-		return Measured(onOldDisks, o.Checker).Check(ctx, h)
+	if hasDiskRollback(h.Shared()) {
+		return batch.Check(ctx, Measured(onOldDisks, o.Checker), h)
 	}
 
-	x, err := index.Build(ctx, h)
+	gone, err := keysGoneWithDisks(ctx, h)
 	if err != nil {
-		return o.Checker.Check(ctx, h)
+		return batch.Check(ctx, o.Checker, h)
 	}
 
+	left := h.Select(func(op *harness.Op) bool { return !gone[op.Key] })
+	read := func(op harness.Op) bool { return op.F == harness.Get && op.Kind == harness.OK }
+	if len(gone) > 0 && !slices.ContainsFunc(left.Outline(), read) {
+		return batch.Check(ctx, Measured("survival of all copies", o.Checker), h)
+	}
+	return batch.Check(ctx, withOwnIndex(o.Checker), left)
+}
+
+// keysGoneWithDisks returns the keys with an acknowledged write whose replicas were all lost.
+func keysGoneWithDisks(ctx context.Context, h *batch.History) (map[string]bool, error) {
 	gone := map[string]bool{}
-	for _, k := range x.Keys {
-		for i := range k.Writes {
-			if k.Writes[i].Acked() && k.GoneWithDisks(&k.Writes[i]) {
-				gone[k.Name] = true
+	for lines := range h.Batches() {
+		x, err := index.Build(ctx, lines)
+		if err != nil {
+			return nil, err
+		}
+
+		for _, k := range x.Keys {
+			for i := range k.Writes {
+				if k.Writes[i].Acked() && k.GoneWithDisks(&k.Writes[i]) {
+					gone[strings.Clone(k.Name)] = true
+				}
 			}
 		}
 	}
-
-	left := slices.DeleteFunc(slices.Clone(h), func(op harness.Op) bool { return gone[op.Key] })
-	read := func(op harness.Op) bool { return op.F == harness.Get && op.Kind == harness.OK }
-	if len(gone) > 0 && !slices.ContainsFunc(left, read) {
-		return Measured("survival of all copies", o.Checker).Check(ctx, h)
-	}
-	return withOwnIndex(o.Checker).Check(ctx, left)
+	return gone, nil
 }
 
 // Alone returns a copy of the checker that builds its own index; see [ShareIndex].

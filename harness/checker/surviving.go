@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
+	"cartwheel/internal/checker/batch"
 )
 
 // Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a
@@ -16,13 +17,17 @@ func Surviving(c harness.Checker) harness.Checker { return diskLossChecker{c} }
 type diskLossChecker struct{ harness.Checker }
 
 func (c diskLossChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if final, _ := c.Checker.(finalReadsChecker); hasDiskRollback(h) && !final.only {
-		return Measured(onOldDisks, c.Checker).Check(ctx, h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c diskLossChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	if final, _ := c.Checker.(finalReadsChecker); hasDiskRollback(h.Shared()) && !final.only {
+		return batch.Check(ctx, Measured(onOldDisks, c.Checker), h)
 	}
-	if index.DisksLost(h) > 1 {
-		return Measured("survival of several lost disks", c.Checker).Check(ctx, h)
+	if index.DisksLost(h.Shared()) > 1 {
+		return batch.Check(ctx, Measured("survival of several lost disks", c.Checker), h)
 	}
-	return c.Checker.Check(ctx, h)
+	return batch.Check(ctx, c.Checker, h)
 }
 
 const onOldDisks = "recency on a disk that was rolled back"
@@ -40,8 +45,12 @@ func hasDiskRollback(h []harness.Op) bool {
 type accurateClocksChecker struct{ harness.Checker }
 
 func (c accurateClocksChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	if slices.ContainsFunc(h, func(op harness.Op) bool { return op.Fault != nil && op.Fault.Skew != nil }) {
-		return Measured("expiry under clock skew", c.Checker).Check(ctx, h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c accurateClocksChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	if slices.ContainsFunc(h.Shared(), func(op harness.Op) bool { return op.Fault != nil && op.Fault.Skew != nil }) {
+		return batch.Check(ctx, Measured("expiry under clock skew", c.Checker), h)
 	}
-	return c.Checker.Check(ctx, h)
+	return batch.Check(ctx, c.Checker, h)
 }

@@ -68,11 +68,7 @@ func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.His
 	switch {
 	case c.Outcome != harness.ClaimHeld:
 	case c.Name == property.MergesFields:
-		lines, err := h.All()
-		if err != nil {
-			return []harness.ClaimResult{claim.NotChecked(c.Name, err.Error())}
-		}
-		c = property.MergeClaim(res.Plan.Terms, lines, findings(func(f harness.Finding) bool {
+		c = property.MergeClaim(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
 			return !slices.Contains(wholeRun, f.Checker) &&
 				cmp.Or(workloadOfFinding(f), res.Plan.Workload) == field.Workload
 		}))

@@ -115,12 +115,12 @@ func (f *finalReader) awaitCopiesConverged(
 
 	round := func(ctx context.Context, keys []string) ([]string, error) {
 		f.errorsByNode = f.readCopies(ctx, keys)
-		h, err := f.linesOfKeys(keys)
+		h, err := f.historyOfKeys(keys)
 		if err != nil {
 			return nil, err
 		}
-		unsettled := property.UnsettledOwners(w.Terms, h)
-		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), nil
+		unsettled := property.UnsettledOwners(ctx, w.Terms, h)
+		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), h.Err()
 	}
 
 	switch claimed := w.Terms.Replication; {

@@ -260,10 +260,7 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 		return keys, nil
 	}
 
-	h, err := f.linesOfKeys(keys)
-	if errors.Is(err, batch.ErrTooLarge) {
-		return keys, nil // the run only waits longer
-	}
+	h, err := f.historyOfKeys(keys)
 	if err != nil {
 		return nil, err
 	}
@@ -284,15 +281,25 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 	}
 
 	f.lostKeys += len(lost)
-	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), nil
+	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), h.Err()
 }
 
-// forEachBatchOfKeys yields the history lines about the keys, and the lines of faults if faults is
-// set. It omits the final reads of earlier rounds. Unless perKey is set, there is only one batch.
-func (f *finalReader) forEachBatchOfKeys(keys []string, faults, perKey bool, yield func([]harness.Op)) error {
+// historyOfKeys returns the shared lines and the lines about the keys, without the final reads of
+// earlier rounds.
+func (f *finalReader) historyOfKeys(keys []string) (*batch.History, error) {
+	h, isAboutKeys, err := f.narrowHistory(keys, true)
+	if err != nil {
+		return nil, err
+	}
+	return h.Select(isAboutKeys), nil
+}
+
+// narrowHistory returns a history with at least the lines about the keys, and a predicate for those
+// lines. Without perKey, it allows for operations on several keys.
+func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History, func(*harness.Op) bool, error) {
 	h, err := f.readHistory()
 	if err != nil {
-		return err
+		return nil, nil, err
 	}
 
 	hasEmptyKey := slices.Contains(keys, "")
@@ -308,49 +315,56 @@ func (f *finalReader) forEachBatchOfKeys(keys []string, faults, perKey bool, yie
 		}
 	}
 
-	keep := func(op *harness.Op) bool {
+	return h, func(op *harness.Op) bool {
 		if op.F == harness.ReplicaRead {
 			return op.Index >= f.roundFrom
 		}
 		about := isWanted(op.Key) || slices.ContainsFunc(op.Keys, isWanted)
-		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "") ||
-			faults && op.Process == harness.NemesisProcess
-	}
-	if !perKey && !h.InMemory() {
-		lines, err := h.Select(keep).All()
-		if err != nil {
-			return err
-		}
-		h = batch.Of(lines)
-	}
-
-	for lines := range h.Batches() {
-		yield(harness.Select(lines, keep))
-	}
-	return h.Err()
-}
-
-// linesOfKeys is forEachBatchOfKeys with the lines of faults, in one batch.
-func (f *finalReader) linesOfKeys(keys []string) (all []harness.Op, err error) {
-	err = f.forEachBatchOfKeys(keys, true, false, func(lines []harness.Op) { all = lines })
-	return all, err
+		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "")
+	}, nil
 }
 
 // unconvergedKeys returns the keys that have not converged according to the workload.
 func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
 	w := f.opts.Workload
-	wanted := make(map[string]bool)
-	err := f.forEachBatchOfKeys(keys, w.Terms.Has(harness.PutTTL), w.UnsettledPerKey, func(lines []harness.Op) {
+	h, isAboutKeys, err := f.narrowHistory(keys, w.UnsettledPerKey)
+	if err != nil {
+		return nil, err
+	}
+
+	needsFaults := w.Terms.Has(harness.PutTTL)
+	keep := func(op *harness.Op) bool {
+		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
+	}
+	switch {
+	case h.InMemory():
+	case !w.UnsettledPerKey:
+		lines, err := h.Select(keep).All()
+		if err != nil {
+			return nil, err
+		}
+		h = batch.Of(lines)
+	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
+		ctx = property.WithReadableCopies(ctx)
+	}
+
+	unsettled := make(map[string]bool)
+	for lines := range h.Batches() {
 		if err := catchPanic(func() error {
-			for _, key := range w.Unsettled(ctx, lines) {
-				wanted[strings.Clone(key)] = true
+			for _, key := range w.Unsettled(ctx, harness.Select(lines, keep)) {
+				unsettled[strings.Clone(key)] = true
 			}
 			return nil
 		}); err != nil {
 			f.recordProblem("workload %s: %v", w.Name, err)
 		}
-	})
-	return slices.DeleteFunc(keys, func(key string) bool { return !wanted[key] }), err
+	}
+	return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), h.Err()
+}
+
+// isFinalCopy reports whether a line shows a node's own copy after the load.
+func isFinalCopy(op harness.Op) bool {
+	return op.F == harness.GetLocal && op.Phase == harness.Final && op.Kind == harness.OK
 }
 
 // readKey reads a key on all its replicas. It reports whether no reread is needed: the replicas

@@ -14,7 +14,7 @@ import (
 func (f *finalReader) listUntilConverged(
 	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
-	h, err := f.readAllLines()
+	h, err := f.readHistory()
 	if err != nil {
 		return 0, false, err
 	}
@@ -35,7 +35,7 @@ func (f *finalReader) listUntilConverged(
 			}
 		}
 
-		h, err := f.readAllLines()
+		h, err := f.readHistory()
 		if err != nil {
 			return nil, err
 		}
@@ -44,7 +44,7 @@ func (f *finalReader) listUntilConverged(
 		for _, scan := range scans {
 			prefixes = append(prefixes, scan.Page.Prefix)
 		}
-		return prefixes, nil
+		return prefixes, h.Err()
 	}
 	return f.rereadUntilConverged(ctx, deadline, round)
 }

@@ -34,15 +34,6 @@ func (r *runState) readHistory() (*batch.History, error) {
 	return h, cmp.Or(err, h.Err())
 }
 
-// readAllLines is readHistory for callers that need every line at once.
-func (r *runState) readAllLines() ([]harness.Op, error) {
-	h, err := r.readHistory()
-	if err != nil {
-		return nil, err
-	}
-	return h.All()
-}
-
 // historySize returns the size of the history so far, and whether it is still kept in memory.
 func (r *runState) historySize() (size batch.Size, inMemory bool) {
 	j := &r.parsed

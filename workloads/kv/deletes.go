@@ -51,9 +51,8 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		p.LocalReads = true
 		p.Checks = append(p.Checks, property.WithProperties(property.LocalCopiesChecker(t), property.Convergence))
 		unsettled := p.Unsettled
-		p.UnsettledPerKey = false
 		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {
-			return append(unsettled(ctx, h), property.UnsettledCopies(t, h)...)
+			return append(unsettled(ctx, h), property.UnsettledCopies(ctx, t, h)...)
 		}
 	}
 	return p, nil

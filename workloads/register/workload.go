@@ -95,7 +95,8 @@ func checkers(mode checker.Mode) []harness.Checker {
 // linearizability, under any fault that separates nodes.
 func missedQuorumEvent() harness.Event {
 	return harness.Event{
-		Name: "an operation found no quorum",
+		Name:   "an operation found no quorum",
+		PerKey: true,
 		Count: workload.CountLines(func(op harness.Op) bool {
 			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
 		}),
@@ -108,8 +109,9 @@ func missedQuorumEvent() harness.Event {
 func idleKeyReadEvent() harness.Event {
 	const while = 5 * time.Second
 	return harness.Event{
-		Name:  "a key was read 5 s after its last put",
-		Needs: func(p harness.Plan) bool { return p.Time >= 2*while },
+		Name:   "a key was read 5 s after its last put",
+		PerKey: true,
+		Needs:  func(p harness.Plan) bool { return p.Time >= 2*while },
 		Count: func(h []harness.Op) int {
 			last, n := map[string]time.Duration{}, 0
 			for _, op := range h {

@@ -89,7 +89,8 @@ func checkers(claims checker.Claims) []harness.Checker {
 // it.
 func staleReplicaEvent() harness.Event {
 	return harness.Event{
-		Name: "a read found a stale replica",
+		Name:   "a read found a stale replica",
+		PerKey: true,
 		Count: workload.CountLines(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
@@ -123,7 +124,8 @@ func wrongContextEvent() harness.Event {
 // retriedPutEvent counts puts that were acknowledged at the second attempt or later.
 func retriedPutEvent() harness.Event {
 	return harness.Event{
-		Name: "a retried put was acknowledged",
+		Name:   "a retried put was acknowledged",
+		PerKey: true,
 		Count: workload.CountLines(func(op harness.Op) bool {
 			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
@@ -136,7 +138,8 @@ func retriedPutEvent() harness.Event {
 // ask other replicas. A run without such reads has not tested floors.
 func floorNeededEvent() harness.Event {
 	return harness.Event{
-		Name: "a read asked more replicas to catch up with its session",
+		Name:   "a read asked more replicas to catch up with its session",
+		PerKey: true,
 		Count: workload.CountLines(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				len(op.Context) > 0 && countReplies(op.Meta) > 1

@@ -72,8 +72,12 @@ func (c checker) Under(t finding.Terms) harness.Checker {
 }
 
 func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	return finding.NewChecker(checkerName, func(ctx context.Context, h []harness.Op) harness.Finding {
-		counted := outcomesFinding(ctx, batch.Of(h))
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	return batch.NewChecker(checkerName, func(ctx context.Context, h *batch.History) harness.Finding {
+		counted := outcomesFinding(ctx, h)
 		if c.plan == nil || counted.Verdict != harness.Valid {
 			return counted
 		}
@@ -82,7 +86,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 			f.Summary = counted.Summary + "; " + f.Summary
 		}
 		return f
-	}).Check(ctx, h)
+	}).CheckBatches(ctx, h)
 }
 
 // Outcomes only counts outcomes, like [Availability] without a plan. Use it for third-party
@@ -99,14 +103,20 @@ func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 
 // checkRequests reports requests that failed but had to succeed, and those that succeeded but had
 // to fail.
-func (c checker) checkRequests(ctx context.Context, h []harness.Op, figures map[string]float64) harness.Finding {
+func (c checker) checkRequests(ctx context.Context, h *batch.History, figures map[string]float64) harness.Finding {
 	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted, Detour)
 	j := newModel(*c.plan, h)
-	for i, r := range calls.OfClients(h) {
-		if i%1024 == 0 && ctx.Err() != nil {
+	for lines := range h.Batches() {
+		j.beginBatch(lines)
+		for i, r := range calls.OfClients(lines) {
+			if i%1024 == 0 && ctx.Err() != nil {
+				break
+			}
+			j.checkRequest(r, found)
+		}
+		if ctx.Err() != nil {
 			break
 		}
-		j.checkRequest(r, found)
 	}
 
 	j.findOutOfService(found)

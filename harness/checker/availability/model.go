@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -19,9 +20,9 @@ import (
 type availabilityModel struct {
 	plan     harness.Plan
 	timeline *timeline.Timeline
-	owners   map[string][]harness.NodeID // by key; nil if the membership changed
-	// For each context, the latest response so far that returned it.
-	issued map[string]issuedContext
+	owners   map[string][]harness.NodeID // by key of the batch; nil if the membership changed
+	// For each context of the batch, the latest response so far that returned it.
+	issued map[keyContext]issuedContext
 	// For each disk fault, the time of the first failed write, which may have revealed the fault.
 	firstFailures  map[string]time.Duration
 	whileHealthy   map[harness.NodeID]outcomeCounts // of the requests while no fault was active
@@ -30,45 +31,55 @@ type availabilityModel struct {
 	seen, required, unserved int
 }
 
+// A keyContext is a context with the key for which it is valid.
+type keyContext struct{ key, context string }
+
 // An issuedContext describes the response that returned a context.
 type issuedContext struct {
-	key  string
 	node harness.NodeID
 	from time.Duration // when the request was invoked
 	till time.Duration // when the response arrived
 }
 
-func newModel(p harness.Plan, h []harness.Op) *availabilityModel {
+func newModel(p harness.Plan, h *batch.History) *availabilityModel {
 	nodes := p.Nodes
 	if len(nodes) == 0 {
-		nodes = timeline.InitialNodes(h)
+		nodes = timeline.InitialNodes(h.Outline())
 	}
 
 	m := &availabilityModel{
 		plan:           p,
-		timeline:       timeline.New(nodes, h),
-		owners:         map[string][]harness.NodeID{},
-		issued:         map[string]issuedContext{},
+		timeline:       timeline.New(nodes, h.Shared()),
 		firstFailures:  map[string]time.Duration{},
 		whileHealthy:   map[harness.NodeID]outcomeCounts{},
 		firstRequestAt: map[int]time.Duration{},
 	}
 
-	for _, op := range h {
-		switch {
-		case op.Kind == harness.Invoke:
-		case op.F == harness.ReplicaRead && !slices.Contains(m.owners[op.Key], op.Node):
-			m.owners[op.Key] = append(m.owners[op.Key], op.Node)
+	for op := range h.Lines() {
+		if first, known := m.firstRequestAt[op.Process]; !known || op.Time < first {
+			m.firstRequestAt[op.Process] = op.Time
 		}
-		m.noteFirstFailure(op)
+		m.noteFirstFailure(*op)
 	}
+	return m
+}
 
+// beginBatch forgets the keys of the last batch, and finds the owners of those in lines.
+func (m *availabilityModel) beginBatch(lines []harness.Op) {
+	m.issued = map[keyContext]issuedContext{}
 	if slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
 		return w.Fault.Does(harness.ChangesMembers)
 	}) {
-		m.owners = nil // the final owners may differ from those during the run
+		return // the final owners may differ from those during the run
 	}
-	return m
+
+	m.owners = map[string][]harness.NodeID{}
+	for i := range lines {
+		op := &lines[i]
+		if op.F == harness.ReplicaRead && op.Kind != harness.Invoke && !slices.Contains(m.owners[op.Key], op.Node) {
+			m.owners[op.Key] = append(m.owners[op.Key], op.Node)
+		}
+	}
 }
 
 // noteFirstFailure records the first failed write after each disk fault began. Until that write,
@@ -128,9 +139,6 @@ func (m *availabilityModel) mustServe(op harness.Op, at *timeline.Reach) bool {
 // checkRequest applies all rules to one request.
 func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	m.seen++
-	if _, known := m.firstRequestAt[r.Inv.Process]; !known {
-		m.firstRequestAt[r.Inv.Process] = r.Inv.Time
-	}
 	if r.Done.GivenUp {
 		return
 	}
@@ -188,7 +196,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 // to report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
 // mix up contexts on purpose.
 func (m *availabilityModel) isValidRequest(r calls.Call) bool {
-	if issued, known := m.issued[string(r.Inv.Context)]; len(r.Inv.Context) > 0 && (!known || issued.key != r.Inv.Key) {
+	if _, known := m.issued[keyContext{r.Inv.Key, string(r.Inv.Context)}]; len(r.Inv.Context) > 0 && !known {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
@@ -219,9 +227,9 @@ func (m *availabilityModel) isDecidable(r calls.Call, at *timeline.Reach) bool {
 	if len(r.Inv.Context) == 0 {
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	issued, known := m.issued[string(r.Inv.Context)]
+	issued, known := m.issued[keyContext{r.Inv.Key, string(r.Inv.Context)}]
 	switch {
-	case !known || issued.key != r.Inv.Key:
+	case !known:
 		return false
 	case r.Inv.IsWrite():
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
@@ -241,8 +249,8 @@ func (m *availabilityModel) mustSatisfySession(r calls.Call, issued issuedContex
 // noteContext records the context that a response returned.
 func (m *availabilityModel) noteContext(r calls.Call) {
 	if r.Done.Kind == harness.OK && len(r.Done.Token) > 0 {
-		m.issued[string(r.Done.Token)] = issuedContext{
-			key: r.Inv.Key, node: r.Inv.Node, from: r.Inv.Time, till: r.Done.Time,
+		m.issued[keyContext{r.Inv.Key, string(r.Done.Token)}] = issuedContext{
+			node: r.Inv.Node, from: r.Inv.Time, till: r.Done.Time,
 		}
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -40,28 +41,31 @@ type contentsOptions struct {
 }
 
 func newContentsChecker(o contentsOptions) harness.Checker {
-	return finding.NewChecker("contents", func(ctx context.Context, h []harness.Op) harness.Finding {
+	return batch.NewChecker("contents", func(ctx context.Context, h *batch.History) harness.Finding {
 		return checkContents(ctx, h, o)
 	})
 }
 
-func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harness.Finding {
-	keys, _, err := groupCollections(h, harness.Add)
-	if err != nil {
-		return finding.Unknown("%v", err)
-	}
-
+func checkContents(ctx context.Context, h *batch.History, o contentsOptions) harness.Finding {
 	c := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, TwiceElement, ReturnedElement)
-	removes := possibleRemoves(h)
-	adds, removed, reads := 0, 0, 0
-	for _, k := range keys {
-		if ctx.Err() != nil {
-			break
+	var keys, adds, removed, reads int
+	for lines := range h.Batches() {
+		collections, _, err := groupCollections(lines, harness.Add)
+		if err != nil {
+			return finding.Unknown("%v", err)
 		}
-		k.checkElements(c)
-		adds, removed, reads = adds+len(k.adds), removed+len(removes[k.key]), reads+len(k.reads)
-		for _, r := range k.reads {
-			k.checkRead(c, r, removes[k.key], o)
+
+		keys += len(collections)
+		removes := removesOf(lines)
+		for _, k := range collections {
+			if ctx.Err() != nil {
+				break
+			}
+			k.checkElements(c)
+			adds, removed, reads = adds+len(k.adds), removed+len(removes[k.key]), reads+len(k.reads)
+			for _, r := range k.reads {
+				k.checkRead(c, r, removes[k.key], o)
+			}
 		}
 	}
 
@@ -72,7 +76,7 @@ func checkContents(ctx context.Context, h []harness.Op, o contentsOptions) harne
 
 	return c.Among(adds).Finding(fmt.Sprintf("%s, %d of them removed again, in %s of %s",
 		story.Count(adds, "add", "adds"), removed, story.Count(reads, "read", "reads"),
-		story.Count(len(keys), "key", "keys")), doubts, map[string]float64{
+		story.Count(keys, "key", "keys")), doubts, map[string]float64{
 		"attempted": float64(adds), "removed": float64(removed), "reads": float64(reads),
 	})
 }

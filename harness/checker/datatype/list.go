@@ -12,20 +12,16 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // List checks keys that are lists, which clients append to ([harness.Append]) and read whole. All
 // reads of a key must be prefixes of one order. Each read must contain the elements that were
 // acknowledged, or returned by another read, before it began. With unique elements this is
 // equivalent to linearizability.
-func List() harness.Checker { return finding.NewChecker("list-append", checkLists) }
+func List() harness.Checker { return batch.NewChecker("list-append", checkLists) }
 
-func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
-	keys, others, err := groupCollections(h, harness.Append)
-	if err != nil {
-		return finding.Unknown("%v", err)
-	}
-
+func checkLists(ctx context.Context, h *batch.History) harness.Finding {
 	found := finding.Collect(
 		finding.Terms{},
 		TwoOrders,
@@ -36,13 +32,13 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 	)
 
 	appends, reads := 0, 0
-	for _, c := range keys {
-		if ctx.Err() != nil {
-			break
-		}
+	keys, others, err := forEachCollection(ctx, h, harness.Append, func(c *collection) {
 		appends, reads = appends+len(c.adds), reads+len(c.reads)
 		c.checkElements(found)
 		c.checkOrder(found)
+	})
+	if err != nil {
+		return finding.Unknown("%v", err)
 	}
 
 	var doubts []string
@@ -57,7 +53,7 @@ func checkLists(ctx context.Context, h []harness.Op) harness.Finding {
 	}
 
 	return found.Among(appends).Finding(fmt.Sprintf("%s and %s of %s", story.Count(appends, "append", "appends"),
-		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+		story.Count(reads, "read", "reads"), story.Count(keys, "key", "keys")),
 		doubts, map[string]float64{"appends": float64(appends), "reads": float64(reads)})
 }
 

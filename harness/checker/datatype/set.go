@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -36,11 +37,11 @@ const (
 // it. It is lost if a later read lacks it and no read after that returns it again. If it does
 // reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
 // checker.
-func Set() harness.Checker { return finding.NewChecker("set", checkSets) }
+func Set() harness.Checker { return batch.NewChecker("set", checkSets) }
 
 // FreshSet is [Set] for stores that guarantee linearizable sets: a stale read is a violation too.
 func FreshSet() harness.Checker {
-	return finding.NewChecker("set", func(ctx context.Context, h []harness.Op) harness.Finding {
+	return batch.NewChecker("set", func(ctx context.Context, h *batch.History) harness.Finding {
 		return checkSetsWith(ctx, h, true)
 	})
 }
@@ -105,6 +106,27 @@ func groupCollections(h []harness.Op, add string) (out []*collection, removes in
 	return out, removes, nil
 }
 
+// forEachCollection applies [groupCollections] to each batch, and visits the keys until ctx ends.
+func forEachCollection(
+	ctx context.Context, h *batch.History, add string, visit func(*collection),
+) (keys, otherWrites int, err error) {
+	for lines := range h.Batches() {
+		collections, others, err := groupCollections(lines, add)
+		if err != nil {
+			return 0, 0, err
+		}
+
+		keys, otherWrites = keys+len(collections), otherWrites+others
+		for _, c := range collections {
+			if ctx.Err() != nil {
+				return keys, otherWrites, nil
+			}
+			visit(c)
+		}
+	}
+	return keys, otherWrites, nil
+}
+
 // elementsShown concatenates the items of the live siblings, in the order returned.
 func elementsShown(siblings []harness.Sibling) []string {
 	var all []string
@@ -114,28 +136,23 @@ func elementsShown(siblings []harness.Sibling) []string {
 	return all
 }
 
-func checkSets(ctx context.Context, h []harness.Op) harness.Finding {
+func checkSets(ctx context.Context, h *batch.History) harness.Finding {
 	return checkSetsWith(ctx, h, false)
 }
 
-func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Finding {
-	keys, removes, err := groupCollections(h, harness.Add)
-	if err != nil {
-		return finding.Unknown("%v", err)
-	}
-
+func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Finding {
 	found := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, StaleSet)
 	figures := map[string]float64{
 		"attempted": 0, "acknowledged": 0, "reads": 0, "stable": 0,
 		"lost": 0, "never_read": 0, "stale": 0,
 	}
 
-	for _, c := range keys {
-		if ctx.Err() != nil {
-			break
-		}
+	keys, removes, err := forEachCollection(ctx, h, harness.Add, func(c *collection) {
 		c.checkElements(found)
 		c.checkOutcomes(found, figures, fresh)
+	})
+	if err != nil {
+		return finding.Unknown("%v", err)
 	}
 
 	var doubts []string
@@ -151,7 +168,7 @@ func checkSetsWith(ctx context.Context, h []harness.Op, fresh bool) harness.Find
 
 	found.Among(int(figures["attempted"]))
 	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s", figures["attempted"],
-		figures["acknowledged"], figures["reads"], story.Count(len(keys), "key", "keys")), doubts, figures)
+		figures["acknowledged"], figures["reads"], story.Count(keys, "key", "keys")), doubts, figures)
 }
 
 // checkElements reports elements that a read returned before they were added, or that were never

@@ -36,7 +36,7 @@ const (
 // must count at least the increments acknowledged before it began, and at most those attempted
 // before it ended. At the end, every replica must count all acknowledged increments; indeterminate
 // ones are optional. For decrements the bounds are reversed.
-func SiblingCounter() harness.Checker { return index.NewChecker("counter", checkCounters) }
+func SiblingCounter() harness.Checker { return index.NewKeyChecker("counter", checkCounters) }
 
 // siblingCounterCounts accumulates the figures over all counters.
 type siblingCounterCounts struct {
@@ -49,7 +49,7 @@ type siblingCounterCounts struct {
 func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostCount, ImpossibleCount, CountBehind)
 	var t siblingCounterCounts
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 )
 
@@ -19,7 +20,7 @@ import (
 // returns the count as its only value, or no value for 0. As for [SiblingCounter], a read must
 // count at least the increments acknowledged before it began, and at most those attempted before
 // it ended. These are the bounds of Jepsen's counter checker.
-func StoreCounter() harness.Checker { return finding.NewChecker("tally", checkStoreCounters) }
+func StoreCounter() harness.Checker { return batch.NewChecker("tally", checkStoreCounters) }
 
 // A storeCounter holds the increments and reads of one key.
 type storeCounter struct {
@@ -33,31 +34,22 @@ type storeCounterRead struct {
 	count int
 }
 
-func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
+func checkStoreCounters(ctx context.Context, h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, ImpossibleCount, CountBehind)
-	keys, err := storeCounters(h)
-	if err != nil {
-		return finding.Unknown("%v", err)
-	}
-
-	adds, reads := 0, 0
-	for _, key := range slices.Sorted(maps.Keys(keys)) {
-		if ctx.Err() != nil {
-			break
+	var keys, adds, reads int
+	for lines := range h.Batches() {
+		counters, err := storeCounters(lines)
+		if err != nil {
+			return finding.Unknown("%v", err)
 		}
-		t := keys[key]
-		adds, reads = adds+len(t.increments), reads+len(t.reads)
-		all := newTimedSums(t.increments)
-		for _, r := range t.reads {
-			b := all.bounds(r.Inv.Time, r.Done.Time)
-			switch {
-			case r.count < b.least || r.count > b.most:
-				found.Add(ImpossibleCount, 0, func() harness.Anomaly { return t.explain(key, r, b) })
-			case r.count < b.low || r.count > b.high:
-				found.Add(CountBehind, max(b.low-r.count, r.count-b.high), func() harness.Anomaly {
-					return t.explain(key, r, b)
-				})
+
+		for _, key := range slices.Sorted(maps.Keys(counters)) {
+			if ctx.Err() != nil {
+				break
 			}
+			t := counters[key]
+			keys, adds, reads = keys+1, adds+len(t.increments), reads+len(t.reads)
+			t.checkReads(key, found)
 		}
 	}
 
@@ -67,8 +59,23 @@ func checkStoreCounters(ctx context.Context, h []harness.Op) harness.Finding {
 	}
 
 	return found.Among(adds).Finding(fmt.Sprintf("%s and %s of %s", story.Count(adds, "add", "adds"),
-		story.Count(reads, "read", "reads"), story.Count(len(keys), "key", "keys")),
+		story.Count(reads, "read", "reads"), story.Count(keys, "key", "keys")),
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
+}
+
+func (t *storeCounter) checkReads(key string, found *finding.Collector) {
+	all := newTimedSums(t.increments)
+	for _, r := range t.reads {
+		b := all.bounds(r.Inv.Time, r.Done.Time)
+		switch {
+		case r.count < b.least || r.count > b.most:
+			found.Add(ImpossibleCount, 0, func() harness.Anomaly { return t.explain(key, r, b) })
+		case r.count < b.low || r.count > b.high:
+			found.Add(CountBehind, max(b.low-r.count, r.count-b.high), func() harness.Anomaly {
+				return t.explain(key, r, b)
+			})
+		}
+	}
 }
 
 // storeCounters groups a history by key. It fails if an amount or a count is not an integer.

@@ -12,7 +12,8 @@ import (
 // [replica.LostWrites] reports such a delete as lost.
 func TombstoneCollected() harness.Event {
 	return harness.Event{
-		Name: "a tombstone was collected",
+		Name:   "a tombstone was collected",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,
@@ -27,7 +28,8 @@ func TombstoneCollected() harness.Event {
 // tombstone nor a value.
 func WrittenAfterCollection() harness.Event {
 	return harness.Event{
-		Name: "a key was written again after its tombstone was collected",
+		Name:   "a key was written again after its tombstone was collected",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,

@@ -18,7 +18,8 @@ import (
 // the paper).
 func Hinted() harness.Event {
 	return harness.Event{
-		Name: "a write was hinted",
+		Name:   "a write was hinted",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
 				if !op.IsWrite() || op.Kind != harness.OK || op.Meta == nil {
@@ -52,7 +53,8 @@ func PartitionsNodes(f harness.Fault) bool {
 // shows that the partition affected real requests.
 func CutOff() harness.Event {
 	return harness.Event{
-		Name: "a partition made a client's request fail",
+		Name:   "a partition made a client's request fail",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			faults := timeline.Windows(h)
 			return countPairs(h, func(inv, done harness.Op) bool {
@@ -74,7 +76,8 @@ func CutOff() harness.Event {
 // acknowledged put used the context of a response with two or more live siblings.
 func SiblingsMerged() harness.Event {
 	return harness.Event{
-		Name: "a client merged siblings",
+		Name:   "a client merged siblings",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countInIndex(h, func(x *index.Index) int {
 				n := 0
@@ -98,7 +101,8 @@ func SiblingsMerged() harness.Event {
 // membership tour, which keeps adding nodes that may reach both sides.
 func MinorityAck() harness.Event {
 	return harness.Event{
-		Name: "a cut-off minority acknowledged a write",
+		Name:   "a cut-off minority acknowledged a write",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			all, requests := timeline.InitialNodes(h), calls.OfClients(h)
 			counted := make(map[calls.Call]bool) // partitions may overlap
@@ -158,7 +162,8 @@ func isStoredOnlyOn(done harness.Op, nodes []harness.NodeID) bool {
 // Repaired is the event that read repair updated a replica (section 5).
 func Repaired() harness.Event {
 	return harness.Event{
-		Name: "a read repaired a replica",
+		Name:   "a read repaired a replica",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
 				return op.F == harness.Get && op.Meta != nil &&
@@ -176,15 +181,17 @@ func Repaired() harness.Event {
 // detect stale reads.
 func StaleRead() harness.Event {
 	return harness.Event{
-		Name:  "a read missed an acknowledged write",
-		Count: func(h []harness.Op) int { return countInIndex(h, causality.StaleReads) },
+		Name:   "a read missed an acknowledged write",
+		PerKey: true,
+		Count:  func(h []harness.Op) int { return countInIndex(h, causality.StaleReads) },
 	}
 }
 
 // Branched is the event that a get returned two or more live siblings.
 func Branched() harness.Event {
 	return harness.Event{
-		Name: "a read showed siblings",
+		Name:   "a read showed siblings",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
 				return op.F == harness.Get && op.Kind == harness.OK && len(index.Live(op.Siblings)) > 1
@@ -197,7 +204,8 @@ func Branched() harness.Event {
 // Forwarded is the event that the contacted node forwarded a write to another coordinator.
 func Forwarded() harness.Event {
 	return harness.Event{
-		Name: "a write was forwarded",
+		Name:   "a write was forwarded",
+		PerKey: true,
 		Count: func(h []harness.Op) int {
 			return countCompletions(h, func(op harness.Op) bool {
 				return op.IsWrite() && op.Kind == harness.OK && op.Meta != nil && op.Meta.Forwarded

@@ -26,7 +26,7 @@ const NotTwoAtomic = "not-2-atomic"
 // because a read sees the last acknowledged write and at most one more is in progress (Lamport's
 // regular register, 1986). The checker needs no contexts. For histories with contexts and
 // siblings, use [causality.Recency], which is exact.
-func Staleness() harness.Checker { return index.NewChecker("staleness", checkStaleness) }
+func Staleness() harness.Checker { return index.NewKeyChecker("staleness", checkStaleness) }
 
 // registerCounts accumulates the figures over all registers.
 type registerCounts struct {
@@ -41,7 +41,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	var t registerCounts
 	var doubts []string
 	worst := make(map[string]float64)
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}
@@ -63,7 +63,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 			t.more++
 			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainTwoAtomic(k, x, v) })
 		}
-		worst[k.Name] = delta.Seconds()
+		finding.KeepGreatest(worst, k.Name, delta.Seconds())
 	}
 
 	if t.reads == 0 && len(doubts) == 0 {

@@ -21,7 +21,7 @@ import (
 // faults corrupted the disks of several nodes, every copy of the record may be affected. The
 // verdict is then unknown, both for such a record and for a difference between replicas that
 // recurs after every repair.
-func Audits() harness.Checker { return index.NewChecker("audits", checkAudits) }
+func Audits() harness.Checker { return index.NewKeyChecker("audits", checkAudits) }
 
 func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
@@ -68,7 +68,11 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 		}
 	}
 
-	if len(x.Times) == 0 {
+	lines := 0
+	for part := range x.Batches() {
+		lines += len(part.Times)
+	}
+	if lines == 0 {
 		return finding.Unknown("an empty history")
 	}
 	if len(x.Audits) == 0 {

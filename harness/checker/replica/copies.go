@@ -16,12 +16,12 @@ const CopyWentBack = "copy-went-back"
 
 // Copies checks that no replica regresses between rounds of final reads. Versions are only merged
 // or superseded, so a replica must still cover every write that it covered before.
-func Copies() harness.Checker { return index.NewChecker("copies", checkCopies) }
+func Copies() harness.Checker { return index.NewKeyChecker("copies", checkCopies) }
 
 func checkCopies(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(CopyWentBack)
 	probes, compared := 0, 0
-	for _, k := range x.Keys {
+	for k := range x.AllKeys() {
 		if ctx.Err() != nil {
 			break
 		}

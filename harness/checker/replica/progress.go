@@ -10,18 +10,19 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // Progress checks that the store finishes its background work within a time limit after the last
 // fault: delivering hints, converging replicas, completing membership changes and collecting
 // tombstones. The verdict is unknown if the store's status could not be queried. It is also
 // unknown if faults may have corrupted several copies of a record, since those can never converge.
-func Progress() harness.Checker { return finding.NewChecker("progress", checkProgress) }
+func Progress() harness.Checker { return batch.NewChecker("progress", checkProgress) }
 
-func checkProgress(_ context.Context, h []harness.Op) harness.Finding {
+func checkProgress(_ context.Context, h *batch.History) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.Unfinished)
 	begun, waited := harness.Op{}, 0
-	for _, op := range h {
+	for _, op := range h.Shared() {
 		if op.Phase != harness.Settle || op.Process != harness.FinalProcess {
 			continue
 		}
@@ -29,7 +30,7 @@ func checkProgress(_ context.Context, h []harness.Op) harness.Finding {
 			begun = op
 			continue
 		}
-		if waited++; len(op.Flaws) > 0 && damageRemains(h) {
+		if waited++; len(op.Flaws) > 0 && damageRemains(h.Shared()) {
 			return finding.Unknown("the store had not finished, but faults may have damaged several copies of a record")
 		}
 

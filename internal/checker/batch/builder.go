@@ -98,7 +98,7 @@ func (b *Builder) spill(position int, op *harness.Op) {
 	var err error
 	b.record, err = appendRecord(b.record[:0], position, op, t)
 	b.file.fail(err)
-	b.buckets[hashKey(op.Key)%bucketCount].add(b.file, b.record)
+	b.buckets[hashKey(op.KeyOrPrefix())%bucketCount].add(b.file, b.record)
 }
 
 // History returns the lines so far. Later calls of Add do not affect the result.
@@ -109,6 +109,7 @@ func (b *Builder) History() *History {
 
 	s := &spilledHistory{
 		file:         b.file,
+		dir:          b.options.Dir,
 		size:         b.size,
 		buckets:      slices.Clone(b.buckets),
 		types:        b.types.byID,

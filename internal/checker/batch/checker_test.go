@@ -13,6 +13,8 @@ import (
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/target/reference"
 	"cartwheel/workloads/kv"
 )
 
@@ -21,6 +23,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
 		checkertest.Forgets, checkertest.BlindReplace, checkertest.NoAntiEntropy, checkertest.Reaps,
 	}
+	workloads := reference.Workloads()
 	verdicts := make(map[harness.Verdict]int)
 	for seed := range 64 {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -38,6 +41,12 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			for _, name := range checker.Names() {
 				c, _ := checker.Named(name)
 				verdicts[batchtest.ExpectSameWhenSpilled(t, checker.Under(claims, c)[0], lines, spilled)]++
+			}
+			plan := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
+			batchtest.Compare(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
+
+			for _, w := range workloads {
+				batchtest.CompareEvents(t, w.Events, lines, spilled)
 			}
 		})
 	}
@@ -70,7 +79,30 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 	}
 }
 
-func TestNeedsAllIsFalseForTheWorkloadsOfSoakTests(t *testing.T) {
+// partsNeedingAll names the parts of a workload that need the whole history.
+func partsNeedingAll(t *testing.T, w harness.Workload) (names []string) {
+	for _, c := range slices.Concat(w.Checkers, w.IfCollected, []harness.Checker{property.Replicas(w.Terms)}) {
+		if needsPlan, ok := c.(harness.PlanAware); ok {
+			c = needsPlan.Brief(harness.Plan{Terms: w.Terms})
+		}
+		if batch.NeedsAll(t.Context(), c) {
+			names = append(names, c.Name())
+		}
+	}
+
+	for _, e := range w.Events {
+		if !e.PerKey {
+			names = append(names, e.Name)
+		}
+	}
+	if w.Unsettled != nil && !w.UnsettledPerKey {
+		names = append(names, "Unsettled")
+	}
+	return names
+}
+
+// This test and the next one check the table under "Long runs" in docs/reference/CHECKS.md.
+func TestNeedsAllIsFalseForWorkloadsWithoutTransactions(t *testing.T) {
 	plain := []harness.ConsistencyModel{
 		harness.Linearizable, harness.SessionOrder, harness.Quorum, harness.LastWriteWins,
 	}
@@ -78,20 +110,32 @@ func TestNeedsAllIsFalseForTheWorkloadsOfSoakTests(t *testing.T) {
 	all := slices.Concat(plain, siblings)
 	for name, models := range map[string][]harness.ConsistencyModel{
 		"register": all, "cas-register": all, "unique": all, "delete": all, "cart": siblings,
+		"set": all, "counter": all, "list-append": plain, "ttl": all, "scan": all, "fields": plain,
 	} {
 		for _, model := range models {
-			terms := harness.Terms{Promise: model}
-			terms.Can, terms.Contexts = []string{harness.Get, harness.Put, harness.Delete, harness.CAS}, true
+			terms := harness.Terms{Promise: model, Listings: harness.Listings{Rows: true}}
+			terms.Contexts = slices.Contains(siblings, model)
+			terms.Can = []string{
+				harness.Get, harness.Put, harness.Delete, harness.CAS, harness.Add, harness.Append,
+				harness.GetLocal, harness.PutTTL, harness.Scan, harness.GetFields, harness.PutFields,
+			}
 			w, err := kv.New(name, terms)
 			if err != nil {
 				t.Fatal(err)
 			}
 
-			for _, c := range w.Checkers {
-				if batch.NeedsAll(t.Context(), c) {
-					t.Errorf("%s under %s: got true for %s, want false", name, model, c.Name())
-				}
+			if got := partsNeedingAll(t, w); got != nil {
+				t.Errorf("%s under %s: got %q, want nothing that needs the whole history", name, model, got)
 			}
+		}
+	}
+}
+
+func TestNeedsAllIsFalseForMostWorkloadsOfTheReferenceStore(t *testing.T) {
+	exceptions := []string{"session-mixed", "episodes"}
+	for _, w := range reference.Workloads() {
+		if got, want := partsNeedingAll(t, w), slices.Contains(exceptions, w.Name); (got != nil) != want {
+			t.Errorf("%s: got %q that need the whole history, want some: %t", w.Name, got, want)
 		}
 	}
 }

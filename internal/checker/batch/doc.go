@@ -4,6 +4,7 @@
 // one to a temporary file, grouped by key. Either way the result is a [History], with these views:
 //
 //   - [History.Batches]: all lines of some keys at a time, with the lines of the faults
+//   - [History.BatchesBy]: the same for groups of keys, such as those with a listed prefix
 //   - [History.Requests]: the times and outcomes of all client requests, without their values
 //   - [History.Outline]: the faults, the phases, and the first and last line of each type
 //   - [History.All]: every line, if the history fits into memory

@@ -9,8 +9,16 @@ func appendNumbers(out []byte, numbers ...int64) []byte {
 	return out
 }
 
-func appendText[T string | []byte](out []byte, text T) []byte {
+func appendText[T ~string | []byte](out []byte, text T) []byte {
 	return append(binary.AppendVarint(out, int64(len(text))), text...)
+}
+
+func appendTexts[T ~string](out []byte, texts []T) []byte {
+	out = appendNumbers(out, int64(len(texts)))
+	for _, text := range texts {
+		out = appendText(out, text)
+	}
+	return out
 }
 
 func appendBool(out []byte, b bool) []byte {
@@ -49,6 +57,13 @@ func (d *decoder) text() string {
 	}
 	d.offset += length
 	return d.data[d.offset-length : d.offset]
+}
+
+func decodeTexts[T ~string](d *decoder) (texts []T) {
+	for range d.number() {
+		texts = append(texts, T(d.text()))
+	}
+	return texts
 }
 
 func (d *decoder) bytes() []byte { return append([]byte(nil), d.text()...) }

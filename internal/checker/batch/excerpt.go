@@ -2,14 +2,15 @@ package batch
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
 )
 
 // Excerpt returns at least the lines that explain the anomalies of some findings: the shared lines,
-// and all lines of the keys that the anomalies or their operations name. If those do not fit into
-// memory, it returns only the shared lines.
+// and all lines of the keys that the anomalies or their operations name. Scans are included only
+// if they are named. If all that does not fit into memory, it returns only the shared lines.
 func (h *History) Excerpt(findings ...harness.Finding) []harness.Op {
 	if h.InMemory() {
 		return h.lines
@@ -25,6 +26,8 @@ func (h *History) Excerpt(findings ...harness.Finding) []harness.Op {
 		}
 	}
 
+	named := maps.Clone(missing)
+	h = h.Select(func(op *harness.Op) bool { return op.Page == nil || named[op.Index] })
 	lines, err := h.OfKeys(keys).All()
 	for i := range lines {
 		delete(missing, lines[i].Index)

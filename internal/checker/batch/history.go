@@ -112,16 +112,28 @@ func (h *History) Outline() []harness.Op {
 func (h *History) isComplete() bool { return h.transform == nil && h.filter.keepsAll() }
 
 // Batches yields the history in one or more batches. A batch has all lines of some keys and the
-// shared lines, in their original order. Operations without a single key count as one key. The
-// caller may keep a batch, but a string of a line may keep megabytes of other lines in memory.
+// shared lines, in their original order. The scans of a prefix stay together, and so do all other
+// operations without a single key. The caller may keep a batch, but a string of a line may keep
+// megabytes of other lines in memory.
 func (h *History) Batches() iter.Seq[[]harness.Op] {
-	return func(yield func([]harness.Op) bool) {
-		if h.InMemory() {
-			yield(h.lines)
-			return
-		}
+	if h.InMemory() {
+		return slices.Values([][]harness.Op{h.lines})
+	}
+	return h.decodeBatches(h.spilled.batches(h.filter, h.progress))
+}
 
-		for records := range h.spilled.batches(h.filter, h.progress) {
+// BatchesBy is like Batches, but keeps all keys of a group in one batch. groupOf gets a key, or the
+// prefix of a scan. Each iteration over a long history makes a temporary copy of it.
+func (h *History) BatchesBy(groupOf func(key string) string) iter.Seq[[]harness.Op] {
+	if h.InMemory() || h.Len() == 0 {
+		return h.Batches()
+	}
+	return h.decodeBatches(h.spilled.regroup(h.filter, groupOf, h.progress))
+}
+
+func (h *History) decodeBatches(batches iter.Seq[[]encodedLine]) iter.Seq[[]harness.Op] {
+	return func(yield func([]harness.Op) bool) {
+		for records := range batches {
 			lines, err := h.spilled.decode(records)
 			if err != nil {
 				h.spilled.file.fail(err)

@@ -113,6 +113,10 @@ func setNonZero(v reflect.Value) {
 	switch v.Kind() {
 	case reflect.Pointer:
 		v.Set(reflect.New(v.Type().Elem()))
+		switch v.Interface().(type) {
+		case *harness.Page, *harness.Listing, *harness.Meta: // the others are stored as JSON
+			setNonZero(v.Elem())
+		}
 	case reflect.Slice:
 		v.Set(reflect.MakeSlice(v.Type(), 1, 1))
 		setNonZero(v.Index(0))

@@ -3,6 +3,7 @@ package batch
 import (
 	"encoding/json"
 	"fmt"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -18,19 +19,14 @@ const positionBytes = 5
 // rareFields are stored as JSON, which is several times slower.
 type rareFields struct {
 	Request  *harness.Request  `json:",omitzero"`
-	Page     *harness.Page     `json:",omitzero"`
-	Listing  *harness.Listing  `json:",omitzero"`
-	Meta     *harness.Meta     `json:",omitzero"`
 	Fault    *harness.Fault    `json:",omitzero"`
 	Evidence *harness.Evidence `json:",omitzero"`
 	Keys     []string          `json:",omitzero"`
-	Owners   []harness.NodeID  `json:",omitzero"`
 	Flaws    []harness.Flaw    `json:",omitzero"`
 }
 
 func hasRareFields(op *harness.Op) bool {
-	return op.Request != nil || op.Page != nil || op.Listing != nil || op.Meta != nil || op.Fault != nil ||
-		op.Evidence != nil || op.Keys != nil || op.Owners != nil || op.Flaws != nil
+	return op.Request != nil || op.Fault != nil || op.Evidence != nil || op.Keys != nil || op.Flaws != nil
 }
 
 func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte, error) {
@@ -48,7 +44,7 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 	// Most lines have none of the remaining fields, and end here.
 	length := len(op.Element) + len(op.Error) + len(op.State) + len(op.Write) + len(op.StoredKey) +
 		len(op.Context) + len(op.Token) + len(op.Args) + len(op.Result)
-	if length == 0 && !op.Blamed && !op.GivenUp && op.TTL == 0 && !hasRareFields(op) {
+	if length == 0 && !op.Blamed && !op.GivenUp && op.TTL == 0 && !hasNestedFields(op) && !hasRareFields(op) {
 		return out, nil
 	}
 
@@ -59,14 +55,13 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 		out = appendText(out, data)
 	}
 	out = appendNumbers(appendBool(appendBool(out, op.Blamed), op.GivenUp), int64(op.TTL))
+	out = appendNestedFields(out, op)
 
 	if !hasRareFields(op) {
 		return out, nil
 	}
 
-	rare, err := json.Marshal(rareFields{
-		op.Request, op.Page, op.Listing, op.Meta, op.Fault, op.Evidence, op.Keys, op.Owners, op.Flaws,
-	})
+	rare, err := json.Marshal(rareFields{op.Request, op.Fault, op.Evidence, op.Keys, op.Flaws})
 	if err != nil {
 		return out, fmt.Errorf("encode history line %d: %w", position+1, err)
 	}
@@ -113,6 +108,7 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 	op.Element, op.Error, op.State, op.Write, op.StoredKey = in.text(), in.text(), in.text(), in.text(), in.text()
 	op.Context, op.Token, op.Args, op.Result = in.bytes(), in.bytes(), in.bytes(), in.bytes()
 	op.Blamed, op.GivenUp, op.TTL = in.bool(), in.bool(), time.Duration(in.number())
+	decodeNestedFields(&in, op)
 	if in.atEnd() {
 		return nil
 	}
@@ -121,8 +117,61 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 	if err := json.Unmarshal(in.bytes(), &rare); err != nil {
 		return fmt.Errorf("decode history line %d: %w", position+1, err)
 	}
-	op.Request, op.Page, op.Listing, op.Meta = rare.Request, rare.Page, rare.Listing, rare.Meta
-	op.Fault, op.Evidence = rare.Fault, rare.Evidence
-	op.Keys, op.Owners, op.Flaws = rare.Keys, rare.Owners, rare.Flaws
+	op.Request, op.Fault, op.Evidence = rare.Request, rare.Fault, rare.Evidence
+	op.Keys, op.Flaws = rare.Keys, rare.Flaws
 	return nil
+}
+
+// hasNestedFields reports whether a line has one of the lists and structs that are frequent in some
+// workloads.
+func hasNestedFields(op *harness.Op) bool {
+	return op.Owners != nil || op.Page != nil || op.Listing != nil || op.Meta != nil
+}
+
+func appendNestedFields(out []byte, op *harness.Op) []byte {
+	out = appendTexts(out, op.Owners)
+	if out = appendBool(out, op.Page != nil); op.Page != nil {
+		out = appendNumbers(appendText(appendText(out, op.Page.Prefix), op.Page.After), int64(op.Page.Limit))
+	}
+	if out = appendBool(out, op.Listing != nil); op.Listing != nil {
+		out = appendText(appendTexts(out, op.Listing.Keys), op.Listing.Next)
+	}
+
+	m := op.Meta
+	if out = appendBool(out, m != nil); m == nil {
+		return out
+	}
+	out = appendBool(appendBool(appendBool(appendText(out, m.Coordinator), m.Forwarded), m.Degraded), m.Buffered)
+	out = appendNumbers(out, int64(m.Hinted), int64(m.Repairs), int64(m.Rounds), int64(m.Attempts))
+	out = appendNumbers(out, int64(len(m.Replies)))
+	for _, r := range m.Replies {
+		out = appendNumbers(appendText(appendText(appendText(out, r.Node), r.For), r.State), int64(r.RTT))
+	}
+	return out
+}
+
+func decodeNestedFields(in *decoder, op *harness.Op) {
+	op.Owners = decodeTexts[harness.NodeID](in)
+	if in.bool() {
+		op.Page = &harness.Page{Prefix: in.text(), After: in.text(), Limit: int(in.number())}
+	}
+	if in.bool() {
+		op.Listing = &harness.Listing{Keys: decodeTexts[string](in), Next: in.text()}
+	}
+	if !in.bool() {
+		return
+	}
+
+	op.Meta = &harness.Meta{
+		Coordinator: harness.NodeID(in.text()), Forwarded: in.bool(), Degraded: in.bool(), Buffered: in.bool(),
+		Hinted: int(in.number()), Repairs: int(in.number()), Rounds: int(in.number()), Attempts: int(in.number()),
+	}
+	replies := int(in.number())
+	op.Meta.Replies = slices.Grow(op.Meta.Replies, replies)
+	for range replies {
+		op.Meta.Replies = append(op.Meta.Replies, harness.Reply{
+			Node: harness.NodeID(in.text()), For: harness.NodeID(in.text()),
+			State: in.text(), RTT: time.Duration(in.number()),
+		})
+	}
 }

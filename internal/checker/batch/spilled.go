@@ -11,6 +11,7 @@ import (
 // spilledHistory is a history in a temporary file.
 type spilledHistory struct {
 	file         *tempFile
+	dir          string // see [Options.Dir]
 	size         Size
 	buckets      []bucket
 	types        []*lineType
@@ -43,9 +44,13 @@ func (s *spilledHistory) bucketsFor(f lineFilter) iter.Seq2[int, *bucket] {
 		}
 	}
 
+	// Scans have no key, and are in the buckets of their prefixes.
+	isScan := func(t *lineType) bool { return t.hasPage }
+	all := f.keys == nil || (*f.keys)[""] && slices.ContainsFunc(s.types, isScan)
+
 	return func(yield func(int, *bucket) bool) {
 		for i := range s.buckets {
-			if (f.keys == nil || hasKey[i]) && !yield(i, &s.buckets[i]) {
+			if (all || hasKey[i]) && !yield(i, &s.buckets[i]) {
 				return
 			}
 		}
@@ -108,6 +113,42 @@ func (s *spilledHistory) batches(f lineFilter, progress func(share float64)) ite
 			records = records[:0]
 		}
 		yield(records)
+	}
+}
+
+// regroup copies the records that pass a filter to another temporary file, with each group in one
+// bucket, and yields the records of each bucket.
+func (s *spilledHistory) regroup(
+	f lineFilter, groupOf func(key string) string, progress func(share float64),
+) iter.Seq[[]encodedLine] {
+	return func(yield func([]encodedLine) bool) {
+		file := createTempFile(s.dir)
+		defer file.close()
+
+		buckets := make([]bucket, bucketCount)
+		f.usedSince = 0
+		for records := range s.batches(f, progress) {
+			for _, l := range records {
+				key := l.key()
+				if key == "" {
+					var op harness.Op
+					s.file.fail(l.decode(&op, s.types))
+					key = op.KeyOrPrefix()
+				}
+				buckets[hashKey(groupOf(key))%bucketCount].add(file, []byte(l))
+			}
+		}
+
+		for i := range buckets {
+			records := slices.Collect(buckets[i].records(file))
+			s.file.fail(file.firstError())
+			if progress != nil {
+				progress(float64(i) / bucketCount)
+			}
+			if s.file.firstError() != nil || len(records) > 0 && !yield(records) {
+				return
+			}
+		}
 	}
 }
 

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -27,13 +28,13 @@ const (
 // ReplicasChecker checks the samples of the nodes' own copies, see [harness.Workload.CrashReads].
 // An anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
 // the history may have different data types.
-func ReplicasChecker(terms harness.Terms) harness.Checker {
-	return replicasChecker{finding.NewChecker("replicas", func(ctx context.Context, h []harness.Op) harness.Finding {
+func Replicas(terms harness.Terms) harness.Checker {
+	return replicasChecker{batch.NewChecker("replicas", func(ctx context.Context, h *batch.History) harness.Finding {
 		return checkReplicas(ctx, terms, h)
 	})}
 }
 
-type replicasChecker struct{ harness.Checker }
+type replicasChecker struct{ batch.Checker }
 
 // ExplainsMinimally marks the explanations as complete: each has a write and a few reads.
 func (replicasChecker) ExplainsMinimally() {}
@@ -45,8 +46,11 @@ type replicasCheck struct {
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
 
-	// Reasons why the claims of convergence and of durable replicas could not be decided.
-	convergenceDoubts, durabilityDoubts []string
+	durabilityDoubts []string // why the claim of durable replicas could not be decided
+
+	waited      bool // the wait for the copies to converge is over
+	undecided   undecidedKeys
+	replication replicationCounts
 
 	compared, acrossCrashes int // pairs of successive reads of a copy
 
@@ -94,36 +98,20 @@ func (c *replicasCheck) report(kind string, claimed bool, rank int, explain func
 	}
 }
 
-func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) harness.Finding {
-	var kinds []string
-	for _, a := range copyAnomalies {
-		kinds = append(kinds, a.kind)
-	}
+func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) harness.Finding {
+	s := collectSamples(ctx, terms, h)
+	c := s.checkAllBatches(ctx)
 
-	c := &replicasCheck{
-		copySamples: collectSamples(terms, h), found: finding.Collect(finding.Terms{}, kinds...),
-		unclaimed: make(map[string]int),
+	// Two discoveries about one key change the rules for all keys, also for those of earlier batches.
+	if !h.InMemory() && s.indexFailed {
+		s.undoesWrites = false
+		c = s.checkAllBatches(ctx)
 	}
-
-	c.initClaimCounts()
-	if c.nonEmptyReads > 0 { // if no copy had a value, the client may not support this data type
-		c.linkContexts(ctx, h)
-		for _, k := range c.keys {
-			if ctx.Err() != nil {
-				return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
-			}
-			c.noteLosses(k)
-			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
-				c.checkSuccessiveReads(k, n)
-			}
-		}
-		c.reportLosses()
-		for _, k := range c.keys {
-			if ctx.Err() == nil {
-				c.checkWriteQuorums(k)
-			}
-		}
-		c.convergenceDoubts = c.compareOwnerCopies(h)
+	if !h.InMemory() && s.undoesWrites && terms.Replication.W > 0 {
+		c = s.checkAllBatches(ctx)
+	}
+	if c == nil {
+		return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
 	}
 
 	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() {
@@ -132,11 +120,53 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h []harness.Op) har
 	return c.buildFinding()
 }
 
+// checkAllBatches returns nil if ctx ends before all copies have been followed.
+func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
+	var kinds []string
+	for _, a := range copyAnomalies {
+		kinds = append(kinds, a.kind)
+	}
+
+	c := &replicasCheck{
+		copySamples: s,
+		found:       finding.Collect(finding.Terms{}, kinds...),
+		unclaimed:   make(map[string]int),
+		waited:      s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
+		replication: make(replicationCounts),
+	}
+	c.initClaimCounts()
+	if c.nonEmptyReads == 0 { // the client may not support this data type
+		return c
+	}
+
+	for lines, keys := range s.batches() {
+		c.linkContexts(ctx, lines)
+		for _, k := range keys {
+			if ctx.Err() != nil {
+				return nil
+			}
+			c.noteLosses(k)
+			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
+				c.checkSuccessiveReads(k, n)
+			}
+		}
+		c.reportLosses()
+
+		for _, k := range keys {
+			if ctx.Err() == nil {
+				c.checkWriteQuorums(k)
+			}
+			c.compareOwnerCopies(k)
+		}
+	}
+	return c
+}
+
 // hadCrash reports whether a fault killed a node that then had to keep its copies.
 func (s *copySamples) hadCrash() bool {
-	return !s.changesMembers() && slices.ContainsFunc(s.faults, func(f faultPeriod) bool {
+	return !s.changesMembers() && slices.ContainsFunc(s.kills, func(f *faultPeriod) bool {
 		intact := func(n harness.NodeID) bool { return !s.mayLoseData(n, f.from, f.to) }
-		return f.Does(harness.KillsNodes) && slices.ContainsFunc(f.Nodes, intact)
+		return slices.ContainsFunc(f.Nodes, intact)
 	})
 }
 
@@ -147,7 +177,7 @@ func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
 func (c *replicasCheck) buildFinding() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
 		story.Count(c.successfulReads, "local copy", "local copies"),
-		story.Count(len(c.keys), "key", "keys"), c.compared, c.acrossCrashes)
+		story.Count(c.keyCount, "key", "keys"), c.compared, c.acrossCrashes)
 	counted := c.written.Result("").Checked
 	if claimed := c.terms.Replication; counted > 0 && claimed.W <= len(c.nodes) {
 		checked += fmt.Sprintf(", and W = %d for %s", claimed.W, story.Count(counted, "write", "writes"))
@@ -156,7 +186,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 		checked = "no local copy: " + c.explainNoCopies()
 	}
 
-	doubts := slices.Concat(c.convergenceDoubts, c.durabilityDoubts)
+	doubts := slices.Concat(c.convergenceDoubts(), c.durabilityDoubts)
 	f := c.found.Finding(checked, doubts, map[string]float64{
 		"copies": float64(c.successfulReads), "compared": float64(c.compared), "writes": float64(counted),
 	})

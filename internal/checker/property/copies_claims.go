@@ -49,7 +49,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		if c.nonEmptyReads == 0 {
 			r.Detail = c.explainNoCopies()
 		}
-		sampled := len(c.keys) > 0 || !c.terms.Has(harness.GetLocal)
+		sampled := c.keyCount > 0 || !c.terms.Has(harness.GetLocal)
 		r.Unexercised = r.Outcome == harness.ClaimNotChecked && !(exercised && sampled)
 		all = append(all, r)
 	}
@@ -69,7 +69,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 	if claimed.N > 0 {
 		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
-			c.underReplicationDoubts()...)
+			c.underReplicationDoubts(c.replication)...)
 		needsNodes(claimed.N)
 	}
 
@@ -102,7 +102,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	}
 
 	if claimed.Converges {
-		add(c.converged, intact, failure, c.convergenceDoubts...)
+		add(c.converged, intact, failure, c.convergenceDoubts()...)
 		needsNodes(2)
 	}
 	if c.claimsReplication() && c.nonEmptyReads > 0 {
@@ -129,39 +129,32 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	return all
 }
 
-// keysByWorkload groups the keys by workload. In a mixed run, the name of a key begins with its
-// workload and "--". The keys of one workload are no evidence for those of another, which may have
-// another data type.
-func (s *copySamples) keysByWorkload() map[string][]*sampledKey {
-	groups := make(map[string][]*sampledKey)
-	for _, k := range s.keys {
-		workload, _, mixed := strings.Cut(k.name, "--")
-		if !mixed {
-			workload = ""
-		}
-		groups[workload] = append(groups[workload], k)
+// replicationCounts has, by workload, how many written keys have a copy after the load, and how many
+// of those have too few.
+type replicationCounts map[string]struct{ stored, short int }
+
+func (all replicationCounts) add(k *sampledKey, p keyPlacement) {
+	if p.held == 0 || len(k.acked) == 0 {
+		return
 	}
-	return groups
+
+	counts := all[k.workload()]
+	counts.stored++
+	if p.held < p.want {
+		counts.short++
+	}
+	all[k.workload()] = counts
 }
 
 // underReplicationDoubts returns a doubt for each workload in which most keys have fewer than N
 // copies, although no fault can have kept a write from a node.
-func (s *copySamples) underReplicationDoubts() (doubts []string) {
+func (s *copySamples) underReplicationDoubts(counts replicationCounts) (doubts []string) {
 	if len(s.faults) > 0 {
 		return nil
 	}
 
-	groups := s.keysByWorkload()
-	for _, workload := range slices.Sorted(maps.Keys(groups)) {
-		var short, stored int
-		for _, k := range groups[workload] {
-			if p := s.finalPlacement(k); p.copiesWithValue > 0 && len(k.acked) > 0 {
-				stored++
-				if p.copiesWithValue < p.want {
-					short++
-				}
-			}
-		}
+	for _, workload := range slices.Sorted(maps.Keys(counts)) {
+		short, stored := counts[workload].short, counts[workload].stored
 		if 2*short > stored {
 			doubts = append(doubts, fmt.Sprintf("%d of %s%s had fewer copies, without any fault: if the "+
 				"store is slow to replicate, raise --settle",
@@ -175,14 +168,8 @@ func (s *copySamples) underReplicationDoubts() (doubts []string) {
 // the load.
 func (s *copySamples) unsampledWorkloadDoubts() (doubts []string) {
 	const attemptsMin = 5 // fewer attempts may all have failed because of faults
-	groups := s.keysByWorkload()
-	for _, workload := range slices.Sorted(maps.Keys(groups)) {
-		var failed, read int
-		for _, k := range groups[workload] {
-			failed += k.failedInLoad
-			read += k.readInLoad
-		}
-		if read == 0 && failed >= attemptsMin && s.nonEmptyReads > 0 {
+	for _, workload := range slices.Sorted(maps.Keys(s.failedInLoad)) {
+		if s.readInLoad[workload] == 0 && s.failedInLoad[workload] >= attemptsMin && s.nonEmptyReads > 0 {
 			doubts = append(doubts, fmt.Sprintf("get-local failed throughout the load%s: %s",
 				story.With(" in ", workload), s.firstReadError))
 		}
@@ -192,7 +179,7 @@ func (s *copySamples) unsampledWorkloadDoubts() (doubts []string) {
 
 // mayLoseCopies reports whether a fault of the run changed members, set a clock or damaged a disk.
 func (s *copySamples) mayLoseCopies() bool {
-	return slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+	return slices.ContainsFunc(s.faults, func(p *faultPeriod) bool {
 		return p.Does(harness.ChangesMembers|harness.SkewsClocks) || p.DiskLoss() != harness.NoDiskLoss
 	})
 }
@@ -202,7 +189,7 @@ func (s *copySamples) explainNoCopies() string {
 	switch {
 	case s.terms.Promise != "" && !s.terms.Has(harness.GetLocal):
 		return "the client has no get-local: add it, or remove replication from the target file"
-	case len(s.keys) == 0:
+	case s.keyCount == 0:
 		return "this workload reads no local copies"
 	case s.firstReadError != "":
 		return "get-local failed: " + s.firstReadError

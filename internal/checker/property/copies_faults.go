@@ -19,8 +19,13 @@ type faultPeriod struct {
 	verified         bool
 }
 
-func (p faultPeriod) affects(n harness.NodeID) bool {
+func (p *faultPeriod) affects(n harness.NodeID) bool {
 	return len(p.Nodes) == 0 && p.Spare == "" || p.Spare == n || slices.Contains(p.Nodes, n)
+}
+
+// losesDataLater reports whether the fault causes a loss that may show long after its healing.
+func (p *faultPeriod) losesDataLater() bool {
+	return p.Disk != nil && p.Disk.Damages() || p.RewindsDisk()
 }
 
 // A rebalancePeriod is the injection or the healing of a membership change, in which keys get other
@@ -42,10 +47,10 @@ func (s *copySamples) noteFaults(h []harness.Op) {
 		f, begins := op.Fault, op.Kind == harness.Invoke
 		if _, known := faults[f.ID]; !known {
 			faults[f.ID] = len(s.faults)
-			s.faults = append(s.faults, faultPeriod{Fault: *f, from: op.Time, to: timeline.Forever})
+			s.faults = append(s.faults, &faultPeriod{Fault: *f, from: op.Time, to: timeline.Forever})
 		}
 
-		switch p := &s.faults[faults[f.ID]]; {
+		switch p := s.faults[faults[f.ID]]; {
 		case op.Action != timeline.Heal:
 			p.injected = op.Time
 			if e := op.Evidence; e != nil && e.Injected > 0 { // an eviction is recorded late
@@ -69,6 +74,18 @@ func (s *copySamples) noteFaults(h []harness.Op) {
 			s.moves[at].to = op.Time
 		}
 	}
+
+	s.restarts = s.faultsThat(harness.MayRestart | harness.RunsTask)
+	s.kills = s.faultsThat(harness.KillsNodes)
+	s.skews = s.faultsThat(harness.SkewsClocks)
+	s.scripts = s.faultsThat(harness.RunsUserCode)
+	s.dataLosses = slices.DeleteFunc(slices.Clone(s.faults), func(p *faultPeriod) bool {
+		return !p.losesDataLater() && !p.Does(harness.RunsUserCode|harness.ChangesMembers)
+	})
+}
+
+func (s *copySamples) faultsThat(effects harness.Effect) []*faultPeriod {
+	return slices.DeleteFunc(slices.Clone(s.faults), func(p *faultPeriod) bool { return !p.Does(effects) })
 }
 
 func (s *copySamples) changesMembers() bool { return len(s.moves) > 0 }
@@ -84,14 +101,14 @@ func (s *copySamples) rebalancesBetween(from, to time.Duration) (moves []rebalan
 
 // mayLoseData reports whether a fault allows even a durable node to lose data in an interval.
 func (s *copySamples) mayLoseData(n harness.NodeID, from, to time.Duration) bool {
-	return slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+	return slices.ContainsFunc(s.dataLosses, func(p *faultPeriod) bool {
 		// A store that claims nothing about replication may have a primary. If the primary loses
 		// data, the other nodes copy that loss, so a fault on any node counts.
 		concerned := p.affects(n) || !s.claimsReplication()
 		switch {
 		case p.from > to:
 			return false
-		case p.Disk != nil && p.Disk.Damages(), p.RewindsDisk(): // the loss may show much later
+		case p.losesDataLater():
 			return concerned
 		}
 		return from <= p.to && (p.Does(harness.RunsUserCode) || concerned && p.Does(harness.ChangesMembers))
@@ -101,9 +118,8 @@ func (s *copySamples) mayLoseData(n harness.NodeID, from, to time.Duration) bool
 // restartingFault returns the first fault that may have restarted a node in an interval, or nil. An
 // administrative task may restart a node, too.
 func (s *copySamples) restartingFault(n harness.NodeID, from, to time.Duration) *faultPeriod {
-	for i := range s.faults {
-		p := &s.faults[i]
-		if p.from <= to && from <= p.to && p.affects(n) && p.Does(harness.MayRestart|harness.RunsTask) {
+	for _, p := range s.restarts {
+		if p.from <= to && from <= p.to && p.affects(n) {
 			return p
 		}
 	}
@@ -120,10 +136,8 @@ func (s *copySamples) isUndisturbed(n harness.NodeID, from, to time.Duration) bo
 // faultKeepingDown returns a fault that verifiably kept a node's process from running throughout an
 // interval, or nil. It omits the kills after which an orchestrator starts the node.
 func (s *copySamples) faultKeepingDown(n harness.NodeID, from, to time.Duration) *faultPeriod {
-	for i := range s.faults {
-		p := &s.faults[i]
-		if p.verified && p.injected < from && to < p.healed && slices.Contains(p.Nodes, n) &&
-			p.Does(harness.KillsNodes) && p.Point == nil &&
+	for _, p := range s.kills {
+		if p.verified && p.injected < from && to < p.healed && slices.Contains(p.Nodes, n) && p.Point == nil &&
 			(p.Does(harness.DropsUnsynced) || !p.Does(harness.NeedsRealNodes)) {
 			return p
 		}
@@ -134,15 +148,11 @@ func (s *copySamples) faultKeepingDown(n harness.NodeID, from, to time.Duration)
 // hadClockFault reports whether a fault has set a clock before a time. A healed fault counts too,
 // because its effect lives on in logical clocks and in timestamps that lie in the future.
 func (s *copySamples) hadClockFault(at time.Duration) bool {
-	return slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
-		return p.from <= at && p.Does(harness.SkewsClocks)
-	})
+	return slices.ContainsFunc(s.skews, func(p *faultPeriod) bool { return p.from <= at })
 }
 
 // hadScriptFault reports whether a user's own fault was active in an interval. Such a fault may
 // have done anything in that time, such as setting a clock.
 func (s *copySamples) hadScriptFault(from, to time.Duration) bool {
-	return slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
-		return p.from <= to && from <= p.to && p.Does(harness.RunsUserCode)
-	})
+	return slices.ContainsFunc(s.scripts, func(p *faultPeriod) bool { return p.from <= to && from <= p.to })
 }

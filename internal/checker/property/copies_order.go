@@ -16,9 +16,10 @@ func (s *copySamples) keepsSiblings() bool {
 	return s.terms.Promise.Base() == harness.SiblingsKept || s.terms.Promise == "" && s.terms.Contexts
 }
 
-// linkContexts finds out what each write supersedes, in a store with siblings.
+// linkContexts finds out what each write of a batch supersedes, in a store with siblings.
 func (s *copySamples) linkContexts(ctx context.Context, h []harness.Op) {
-	if !s.keepsSiblings() {
+	s.causal = nil
+	if !s.keepsSiblings() || s.indexFailed {
 		return
 	}
 
@@ -26,6 +27,7 @@ func (s *copySamples) linkContexts(ctx context.Context, h []harness.Op) {
 	if err != nil {
 		// Other checkers report the error. Without s.causal, mayReplace assumes that any later
 		// write may supersede an earlier write.
+		s.indexFailed = true
 		return
 	}
 

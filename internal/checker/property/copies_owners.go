@@ -2,6 +2,7 @@ package property
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"maps"
 	"slices"
@@ -12,6 +13,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 )
 
@@ -31,28 +33,30 @@ type keyPlacement struct {
 // reads. These are the keys with a copy that differs, is missing or could not be read. If the store
 // does not claim that copies converge, such keys are returned only until enough keys have confirmed
 // that the store keeps N copies. Keys for which nodes name conflicting owners are always returned.
-func UnsettledOwners(terms harness.Terms, h []harness.Op) map[string]bool {
-	s, names := collectSamples(terms, h), make(map[string]bool)
-	var replicated claim.CaseCounter
-	for _, k := range s.keys {
-		p := s.finalPlacement(k)
-		p.countCopies(&replicated)
-		if p.kind != "" || p.failedRead != nil && s.successfulReads > 0 {
-			names[k.name] = true
+func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+	s := collectSamples(ctx, terms, h)
+	unsettled, conflicting := make(map[string]bool), make(map[string]bool)
+	var replicated claim.Count
+	counts := make(replicationCounts)
+	for _, keys := range s.batches() {
+		for _, k := range keys {
+			p := s.finalPlacement(k)
+			p.countCopies(&replicated)
+			counts.add(k, p)
+			if s.conflictingViews(k) != nil {
+				conflicting[strings.Clone(k.name)] = true
+			} else if p.kind != "" || p.unread != nil && s.successfulReads > 0 {
+				unsettled[strings.Clone(k.name)] = true
+			}
 		}
 	}
 
 	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
-		s.underReplicationDoubts() == nil {
-		clear(names)
+		s.underReplicationDoubts(counts) == nil {
+		return conflicting
 	}
-
-	for _, k := range s.keys {
-		if s.conflictingViews(k) != nil {
-			names[k.name] = true
-		}
-	}
-	return names
+	maps.Copy(unsettled, conflicting)
+	return unsettled
 }
 
 // finalOwners returns the owners on which the nodes' last answers agree. Only answers between the
@@ -153,78 +157,86 @@ func largestEqualGroup(copies []*operation) (most int) {
 	return most
 }
 
-// compareOwnerCopies finds the keys whose copies are missing on an owner, or differ between owners.
-// If the store claims that copies converge, the runner has already reread such keys until its
+// undecidedKeys counts the keys whose copies neither confirm nor refute convergence.
+type undecidedKeys struct {
+	late, spare, unread int
+	readError           string // of the first unread key
+}
+
+func (u *undecidedKeys) addUnread(failed *operation) {
+	u.unread++
+	u.readError = cmp.Or(u.readError, fmt.Sprintf("%s: %q", failed.inv.Node, failed.done.Error))
+}
+
+func (u *undecidedKeys) unreadDoubt() string {
+	return fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(u.unread, "key", "keys"), u.readError)
+}
+
+// compareOwnerCopies reports a key whose copy is missing on an owner, or differs between owners. If
+// the store claims that copies converge, the runner has already reread such keys until its
 // deadline.
-func (c *replicasCheck) compareOwnerCopies(h []harness.Op) (doubts []string) {
-	claimed := c.terms.Replication.Converges
-	var unread, late, spare int
-	var failure string
-
-	// The wait is over only if the final reads have begun.
-	waited := !slices.ContainsFunc(h, isStillConverging) &&
-		slices.ContainsFunc(c.keys, func(k *sampledKey) bool { return len(k.finalReads) > 0 })
-	for _, k := range c.keys {
-		if len(k.readsAfterLoad) == 0 { // the key was sampled only during the load
-			continue
-		}
-
-		p := c.finalPlacement(k)
-		if p.failedRead != nil {
-			unread++
-			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", p.failedRead.inv.Node, p.failedRead.done.Error))
-		}
-		if p.owners != nil {
-			c.named.Pass()
-		} else {
-			c.named.Exempt("whose owners are not known")
-		}
-
-		c.checkOwnerAgreement(k, waited)
-		c.checkZoneSpread(k, p, waited)
-		reported := false
-		switch {
-		case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
-		case p.kind == "" && p.exempt == "" && p.failedRead == nil:
-			c.converged.Pass()
-		case p.kind == "":
-			c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
-		// Repair may need the node that is missing.
-		case claimed && (!waited || p.failedRead != nil || len(c.states.RefusingNodes()) > 0):
-			late++
-			c.converged.Exempt("that the store had not finished")
-		case claimed && p.spare:
-			spare++
-			c.converged.Exempt("whose odd copy may be a spare one")
-		default:
-			c.converged.Violate()
-			reported = claimed
-			c.report(p.kind, claimed, len(k.ops), func() harness.Anomaly {
-				return c.explainPlacement(k, p, endOfLoad(h))
-			})
-		}
-
-		switch {
-		case reported && p.kind == replica.MissingReplica:
-			c.replicated.Violate()
-		case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
-			p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
-			c.replicated.Exempt("for which fewer than N nodes were left")
-		default:
-			p.countCopies(&c.replicated)
-		}
+func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
+	if len(k.readsAfterLoad) == 0 { // the key was sampled only during the load
+		return
 	}
 
-	if late > 0 {
+	p := c.finalPlacement(k)
+	c.replication.add(k, p)
+	if p.unread != nil {
+		c.undecided.addUnread(p.unread)
+	}
+	if p.owners != nil {
+		c.named.Pass()
+	} else {
+		c.named.Exempt("whose owners are not known")
+	}
+
+	c.checkOwnerAgreement(k, c.waited)
+	c.checkZoneSpread(k, p, c.waited)
+
+	claimed, reported := c.terms.Replication.Converges, false
+	switch {
+	case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
+	case p.kind == "" && p.exempt == "" && p.unread == nil:
+		c.converged.Pass()
+	case p.kind == "":
+		c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
+	// Repair may need the node that is missing.
+	case claimed && (!c.waited || p.unread != nil || len(c.states.RefusingNodes()) > 0):
+		c.undecided.late++
+		c.converged.Exempt("that the store had not finished")
+	case claimed && p.spare:
+		c.undecided.spare++
+		c.converged.Exempt("whose odd copy may be a spare one")
+	default:
+		c.converged.Violate()
+		reported = claimed
+		c.report(p.kind, claimed, len(k.ops), func() harness.Anomaly {
+			return c.explainPlacement(k, p, endOfLoad(c.outline))
+		})
+	}
+
+	switch {
+	case reported && p.kind == replica.MissingReplica:
+		c.replicated.Violate()
+	case p.unread == nil && p.held > 0 && p.held >= p.want && p.held < min(c.terms.Replication.N, len(c.nodes)):
+		c.replicated.Exempt("for which fewer than N nodes were left")
+	default:
+		p.countCopies(&c.replicated)
+	}
+}
+
+// convergenceDoubts returns the reasons why the claim of convergence could not be decided.
+func (c *replicasCheck) convergenceDoubts() (doubts []string) {
+	if late := c.undecided.late; late > 0 {
 		doubts = append(doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
 			"finished", story.Count(late, "key", "keys")))
 	}
-	if spare > 0 {
+	if spare := c.undecided.spare; spare > 0 {
 		doubts = append(doubts, spareCopyDoubt(spare))
 	}
-	if claimed && unread > 0 {
-		doubts = append(doubts,
-			fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(unread, "key", "keys"), failure))
+	if c.terms.Replication.Converges && c.undecided.unread > 0 {
+		doubts = append(doubts, c.undecided.unreadDoubt())
 	}
 	return doubts
 }

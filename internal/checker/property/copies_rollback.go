@@ -40,10 +40,9 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 // that while data moves, just before a crash, or while the node may still replay its log.
 func (s *copySamples) showsLastingState(read *operation) bool {
 	from, to := read.inv.Time, read.end+SyncTime
-	return len(s.rebalancesBetween(from, read.end)) == 0 && !slices.ContainsFunc(s.faults, func(p faultPeriod) bool {
+	return len(s.movesIn(from, read.end)) == 0 && !slices.ContainsFunc(s.restarts, func(p *faultPeriod) bool {
 		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
-		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves &&
-			p.Does(harness.MayRestart|harness.RunsTask)
+		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves
 	})
 }
 
@@ -104,7 +103,8 @@ type copyLoss struct {
 	restart          *faultPeriod // of the node between the two reads, or nil
 }
 
-// reportLosses reports what copies have lost. All copies must have been followed by then.
+// reportLosses reports what the copies of a batch have lost. All of them must have been followed
+// by then.
 func (c *replicasCheck) reportLosses() {
 	for _, l := range c.losses {
 		switch {
@@ -119,6 +119,7 @@ func (c *replicasCheck) reportLosses() {
 				"crash, but the store also undoes writes of that key without a crash"}
 		}
 	}
+	c.losses = nil
 }
 
 func (l copyLoss) explain() harness.Anomaly {

@@ -2,7 +2,9 @@ package property
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -11,21 +13,37 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/storeerror"
 )
 
 // copySamples are the reads of local copies in a history, with all that is needed to interpret
-// them.
+// them. It keeps only what concerns all keys, and [copySamples.batches] yields the keys.
 type copySamples struct {
-	terms  harness.Terms
-	keys   []*sampledKey
+	terms   harness.Terms
+	history *batch.History
+	outline []harness.Op
+	wanted  func(harness.Op) bool // a key is sampled if it has such an operation
+	cached  []*sampledKey         // all keys, if the history is in memory
+
 	nodes  []harness.NodeID // all nodes that were ever sent a request, or added by a fault
-	faults []faultPeriod
 	states nodestate.States
 	moves  []rebalancePeriod
-	causal map[int]*index.Write // by the index of the invocation, if contexts order writes
+	faults []*faultPeriod
+	// Subsets of faults, which spare a long run the search of all faults for each operation.
+	restarts, kills, dataLosses, skews, scripts []*faultPeriod
+
+	// causal has the writes of the current batch by the index of the invocation, if contexts order
+	// writes.
+	causal      map[int]*index.Write
+	indexFailed bool // some batch could not be indexed
+
+	keyCount      int
+	hasFinalReads bool
+	// By workload: how many reads of copies succeeded and failed during the load.
+	readInLoad, failedInLoad map[string]int
 
 	successfulReads, nonEmptyReads int    // successful reads, and those that showed a value
 	firstReadError                 string // the first error of a read
@@ -61,37 +79,93 @@ func HasCopySamples(h []harness.Op) bool {
 	return slices.ContainsFunc(h, harness.Op.IsSample)
 }
 
-func collectSamples(terms harness.Terms, h []harness.Op) *copySamples {
-	return collectSamplesWhere(terms, h, harness.Op.IsSample)
+func collectSamples(ctx context.Context, terms harness.Terms, h *batch.History) *copySamples {
+	return collectSamplesWhere(ctx, terms, h, harness.Op.IsSample)
 }
 
 // collectSamplesWhere returns the samples of the keys that have an operation for which wanted
 // returns true.
-func collectSamplesWhere(terms harness.Terms, h []harness.Op, wanted func(harness.Op) bool) *copySamples {
-	s := &copySamples{terms: terms, nodes: timeline.NodesOf(h)}
-	s.noteFaults(h)
-	for name, own := range calls.ByKey(calls.FromHistory(h)) {
-		if !slices.ContainsFunc(own, func(c calls.Call) bool { return wanted(*c.Inv) }) {
+func collectSamplesWhere(
+	ctx context.Context, terms harness.Terms, h *batch.History, wanted func(harness.Op) bool,
+) *copySamples {
+	s := &copySamples{
+		terms: terms, history: h, outline: h.Outline(), wanted: wanted,
+		readInLoad: make(map[string]int), failedInLoad: make(map[string]int),
+	}
+	s.nodes = timeline.NodesOf(s.outline)
+	s.noteFaults(s.outline)
+
+	for lines := range h.Batches() {
+		keys := s.parseKeys(lines)
+		for _, k := range keys {
+			s.countKey(k)
+		}
+		if h.InMemory() {
+			s.cached = keys
+		}
+		if ctx.Err() != nil {
+			break
+		}
+	}
+	return s
+}
+
+func (s *copySamples) countKey(k *sampledKey) {
+	s.keyCount++
+	s.hasFinalReads = s.hasFinalReads || len(k.finalReads) > 0
+	s.readInLoad[k.workload()] += k.readInLoad
+	s.failedInLoad[k.workload()] += k.failedInLoad
+	if n := s.terms.Replication.N; n > 0 && k.countHolders() > n {
+		s.spareCopies = true
+	}
+}
+
+// workload returns the key's workload in a mixed run, and otherwise "". The keys of one workload
+// are no evidence for those of another, which may have another data type.
+func (k *sampledKey) workload() string {
+	if workload, _, mixed := strings.Cut(k.name, "--"); mixed {
+		return workload
+	}
+	return ""
+}
+
+// batches yields the lines of each batch with its sampled keys.
+func (s *copySamples) batches() iter.Seq2[[]harness.Op, []*sampledKey] {
+	return func(yield func([]harness.Op, []*sampledKey) bool) {
+		for lines := range s.history.Batches() {
+			keys := s.cached
+			if !s.history.InMemory() {
+				scratch := *s // s has already counted these reads
+				keys = scratch.parseKeys(lines)
+			}
+			if s.otherNames {
+				for _, k := range keys {
+					k.ownerViews = nil
+				}
+			}
+
+			if !yield(lines, keys) {
+				return
+			}
+		}
+	}
+}
+
+// parseKeys returns the sampled keys of a batch. It counts their reads, and notes their errors.
+func (s *copySamples) parseKeys(lines []harness.Op) (keys []*sampledKey) {
+	for name, own := range calls.ByKey(calls.Of(lines)) {
+		if !slices.ContainsFunc(own, func(c calls.Call) bool { return s.wanted(*c.Inv) }) {
 			continue
 		}
 		var ops []*operation
 		for _, c := range own {
 			ops = append(ops, new(operationOf(c)))
 		}
-		if t, known := typeOfKey(ops); known {
-			s.addKey(name, t, ops)
+		if k := s.parseKey(name, ops); k != nil {
+			keys = append(keys, k)
 		}
 	}
-
-	for _, k := range s.keys {
-		if s.otherNames {
-			k.ownerViews = nil
-		}
-		if n := terms.Replication.N; n > 0 && k.countHolders() > n {
-			s.spareCopies = true
-		}
-	}
-	return s
+	return keys
 }
 
 // typeOfKey infers a key's data type from its operations. The type is unknown if a function with
@@ -117,7 +191,13 @@ func typeOfKey(ops []*operation) (t Type, known bool) {
 	return t, true
 }
 
-func (s *copySamples) addKey(name string, t Type, ops []*operation) {
+// parseKey returns nil if the effect of one of the key's writes is not known.
+func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
+	t, known := typeOfKey(ops)
+	if !known {
+		return nil
+	}
+
 	k := &sampledKey{
 		keyHistory:     &keyHistory{name: name, typ: t, byValue: make(map[string]*operation)},
 		copies:         make(map[harness.NodeID][]*operation),
@@ -137,7 +217,7 @@ func (s *copySamples) addKey(name string, t Type, ops []*operation) {
 			k.finalReads = append(k.finalReads, o)
 		case !o.isWrite() || o.outcome == harness.Fail:
 		case o.decode(t) != nil:
-			return
+			return nil
 		default:
 			k.add(o)
 			if o.isDelete() {
@@ -147,7 +227,7 @@ func (s *copySamples) addKey(name string, t Type, ops []*operation) {
 			}
 		}
 	}
-	s.keys = append(s.keys, k)
+	return k
 }
 
 func (s *copySamples) addSample(k *sampledKey, o *operation) {

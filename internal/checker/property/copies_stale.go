@@ -1,9 +1,9 @@
 package property
 
 import (
-	"cmp"
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 )
 
 // LocalCopiesChecker checks [Convergence] of registers by the nodes' own copies, see
@@ -21,54 +22,74 @@ import (
 //
 // A copy is checked only if it holds a value, because the node may not be a replica of the key.
 // Only the last round of reads counts, so a store may rely on read repair.
-func LocalCopiesChecker(terms harness.Terms) harness.Checker {
-	return newChecker("local-copies", Register,
-		func(_ context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
-			s := collectSamples(terms, h)
-			return s.checkCopies(keys, s.keepOwnerReads(keys))
-		})
+func LocalCopies(terms harness.Terms) harness.Checker {
+	return batch.NewChecker("local-copies", func(ctx context.Context, h *batch.History) harness.Finding {
+		return collectSamples(ctx, terms, h).checkCopies(ctx)
+	})
 }
 
-// UnsettledCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or a
-// doubt.
-func UnsettledCopies(terms harness.Terms, h []harness.Op) (names []string) {
-	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
-	s := collectSamples(terms, h)
-	enough := s.keepOwnerReads(keys)
-	supported := slices.ContainsFunc(keys, (*keyHistory).anyCopyRead)
-	for _, k := range keys {
-		_, odd := k.staleCopies()
-		leftover := enough[k] && s.mayHaveLeftoverCopies()
-		if len(odd) > 0 && !leftover || supported && k.failedCopyRead() != nil {
+type readableCopiesKey struct{}
+
+// WithReadableCopies tells [UnsettledCopies] that the store supports get-local, which a single
+// batch of keys may not show.
+func WithReadableCopies(ctx context.Context) context.Context {
+	return context.WithValue(ctx, readableCopiesKey{}, true)
+}
+
+// UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
+func UnsettledCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (names []string) {
+	s := collectSamples(ctx, terms, batch.Of(h))
+	supported := ctx.Value(readableCopiesKey{}) != nil
+	var unread []string
+	for k, enough := range s.registers() {
+		supported = supported || k.anyCopyRead()
+		leftover := enough && s.mayHaveLeftoverCopies()
+		if _, odd := k.staleCopies(); len(odd) > 0 && !leftover {
 			names = append(names, k.name)
+		} else if k.failedCopyRead() != nil {
+			unread = append(unread, k.name)
 		}
+	}
+
+	if supported {
+		names = append(names, unread...)
 	}
 	return names
 }
 
+// registers yields every key as a register, with the result of [copySamples.keepOwnerReads].
+func (s *copySamples) registers() iter.Seq2[*keyHistory, bool] {
+	return func(yield func(*keyHistory, bool) bool) {
+		for lines, sampled := range s.batches() {
+			owners := make(map[string][]harness.NodeID)
+			for _, k := range sampled {
+				owners[k.name] = s.finalOwners(k, timeline.Forever)
+			}
+
+			keys, _ := groupByKey(Register, lines) // no error: any response is a valid register value
+			for _, k := range keys {
+				if !yield(k, s.keepOwnerReads(k, owners[k.name])) {
+					return
+				}
+			}
+		}
+	}
+}
+
 // keepOwnerReads drops the reads of local copies that prove nothing: a node that does not own a key
-// may keep an old copy, and a damaged node may refuse its last read. keepOwnerReads returns the
-// keys whose owners are unknown but that have N current copies. An old copy of such a key may be on
-// a node that does not own the key.
-func (s *copySamples) keepOwnerReads(keys []*keyHistory) (enough map[*keyHistory]bool) {
-	owners := make(map[string][]harness.NodeID)
-	for _, k := range s.keys {
-		owners[k.name] = s.finalOwners(k, timeline.Forever)
+// may keep an old copy, and a damaged node may refuse its last read. keepOwnerReads returns true
+// if the owners are unknown, but the key has N current copies. An old copy of such a key may be on a
+// node that does not own the key.
+func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (enough bool) {
+	refused := make(map[harness.NodeID]bool)
+	for _, r := range k.localReads {
+		refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDown(r.inv.Node)
 	}
 
-	enough = make(map[*keyHistory]bool)
-	for _, k := range keys {
-		refused := make(map[harness.NodeID]bool)
-		for _, r := range k.localReads {
-			refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDown(r.inv.Node)
-		}
-		named := owners[k.name]
-		k.localReads = slices.DeleteFunc(k.localReads, func(r *operation) bool {
-			return refused[r.inv.Node] || named != nil && !slices.Contains(named, r.inv.Node)
-		})
-		enough[k] = named == nil && k.countCurrentCopies() >= max(1, s.terms.Replication.N)
-	}
-	return enough
+	k.localReads = slices.DeleteFunc(k.localReads, func(r *operation) bool {
+		return refused[r.inv.Node] || owners != nil && !slices.Contains(owners, r.inv.Node)
+	})
+	return owners == nil && k.countCurrentCopies() >= max(1, s.terms.Replication.N)
 }
 
 // countCurrentCopies counts the nodes whose last copy is what the last final reads show.
@@ -129,16 +150,22 @@ func copiesWithExtraValues(copies []*operation, read *operation) []*operation {
 	})
 }
 
-func (s *copySamples) checkCopies(keys []*keyHistory, enough map[*keyHistory]bool) harness.Finding {
+func (s *copySamples) checkCopies(ctx context.Context) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica)
-	var read, late, unread, exempt, spare int
-	var failure string
-	for _, k := range keys {
+	var keys, read, late, exempt int
+	var undecided undecidedKeys
+	supported := false
+	for k, enough := range s.registers() {
+		if ctx.Err() != nil {
+			return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
+		}
+
+		keys++
+		supported = supported || k.anyCopyRead()
 		first, last := k.firstAndLastCopies()
 		read += len(last)
 		if r := k.failedCopyRead(); r != nil {
-			unread++
-			failure = cmp.Or(failure, fmt.Sprintf("%s: %q", r.inv.Node, r.done.Error))
+			undecided.addUnread(r)
 		}
 
 		final, odd := k.staleCopies()
@@ -149,12 +176,12 @@ func (s *copySamples) checkCopies(keys []*keyHistory, enough map[*keyHistory]boo
 			continue
 		}
 
-		if enough[k] && s.mayHaveLeftoverCopies() {
+		if enough && s.mayHaveLeftoverCopies() {
 			exempt++
 			continue
 		}
-		if enough[k] && s.spareCopies {
-			spare++
+		if enough && s.spareCopies {
+			undecided.spare++
 			continue
 		}
 
@@ -175,19 +202,18 @@ func (s *copySamples) checkCopies(keys []*keyHistory, enough map[*keyHistory]boo
 	checked := story.Count(read, "local copy", "local copies")
 	var doubts []string
 	switch {
-	case unread == 0:
-	case slices.ContainsFunc(keys, (*keyHistory).anyCopyRead):
-		doubts = append(doubts,
-			fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(unread, "key", "keys"), failure))
+	case undecided.unread == 0:
+	case supported:
+		doubts = append(doubts, undecided.unreadDoubt())
 	default: // built-in clients offer get-local even if the store does not support it
-		checked += ", because no node answered the call: " + failure
+		checked += ", because no node answered the call: " + undecided.readError
 	}
 
 	if late > 0 {
 		checked += fmt.Sprintf(", %d of them stale until the final reads had begun", late)
 	}
-	if spare > 0 {
-		doubts = append(doubts, spareCopyDoubt(spare))
+	if undecided.spare > 0 {
+		doubts = append(doubts, spareCopyDoubt(undecided.spare))
 	}
 	if exempt > 0 {
 		checked += fmt.Sprintf("; exempt: %s whose old copy may be on a node that is no owner",
@@ -196,7 +222,7 @@ func (s *copySamples) checkCopies(keys []*keyHistory, enough map[*keyHistory]boo
 
 	f := buildFinding(found.Among(read), checked, doubts,
 		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},
-		summaryClause{replica.StaleReplica, "of " + story.Count(len(keys), "key", "keys") +
+		summaryClause{replica.StaleReplica, "of " + story.Count(keys, "key", "keys") +
 			" kept a value in a local copy that reads do not show"})
 	return f
 }

@@ -4,11 +4,13 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/replica"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/isolation"
 )
 
@@ -63,29 +65,34 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding 
 // rereading the keys that are [CertainlyLostKeys].
 const StopWaitingOp = "stop-waiting"
 
-// CertainlyLostKeys returns the keys with an acknowledged write that neither the last final reads
-// nor any local copy shows. Under a quorum model these reads are violations, whatever happens
-// later.
-func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h []harness.Op) map[string]bool {
-	if terms.Replication.Sloppy || len(diskLossesOf(h)) > 0 { // quorums need not overlap
+// CertainlyLost returns the keys with an acknowledged write that neither the last final reads nor
+// any local copy shows. Under a quorum model these reads are violations, whatever happens later.
+func CertainlyLost(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+	if terms.Replication.Sloppy || len(diskLossesOf(h.Shared())) > 0 { // quorums need not overlap
 		return nil
 	}
 
-	s := collectSamplesWhere(terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
-	s.linkContexts(ctx, h)
+	s := collectSamplesWhere(ctx, terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
 	lost := make(map[string]bool)
-	for _, k := range s.keys {
-		var copies []*operation
-		for _, reads := range k.copies {
-			copies = append(copies, reads[len(reads)-1])
-		}
-		if slices.ContainsFunc(k.acked, func(w *operation) bool {
-			return s.isLostAtEnd(k, w) && s.allReadsLack(k, copies, w)
-		}) {
-			lost[k.name] = true
+	for lines, keys := range s.batches() {
+		s.linkContexts(ctx, lines)
+		for _, k := range keys {
+			if s.isLostEverywhere(k) {
+				lost[strings.Clone(k.name)] = true
+			}
 		}
 	}
 	return lost
+}
+
+func (s *copySamples) isLostEverywhere(k *sampledKey) bool {
+	var copies []*operation
+	for _, reads := range k.copies {
+		copies = append(copies, reads[len(reads)-1])
+	}
+	return slices.ContainsFunc(k.acked, func(w *operation) bool {
+		return s.isLostAtEnd(k, w) && s.allReadsLack(k, copies, w)
+	})
 }
 
 // isStillConverging reports whether a history line shows that the runner stopped waiting too early:

@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -58,18 +59,21 @@ func ExpiryOf(t harness.Terms) Expiry {
 }
 
 // Checker returns the checker.
-func (e Expiry) Checker() harness.Checker { return newChecker("expiry", Register, e.check) }
+func (e Expiry) Checker() harness.Checker { return newKeyChecker("expiry", Register, e.check) }
 
-// SessionsChecker is like the function [SessionsChecker], but leaves out the reads that an expiry
-// explains.
-func (e Expiry) SessionsChecker() harness.Checker {
-	return newChecker("steady", Register,
-		func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
-			t := newExpiryModel(e.Granularity, h)
-			for _, k := range keys {
-				k.ops = t.withoutExpiredReads(k)
-			}
-			return checkSessions(ctx, slices.Values(keys), batch.Of(h))
+// Sessions is like the function [Sessions], but leaves out the reads that an expiry explains.
+func (e Expiry) Sessions() harness.Checker {
+	return newKeyChecker("steady", Register,
+		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
+			t := newExpiryModel(e.Granularity, h.Shared())
+			return checkSessions(ctx, func(yield func(*keyHistory) bool) {
+				for k := range keys {
+					k.ops = t.withoutExpiredReads(k)
+					if !yield(k) {
+						return
+					}
+				}
+			}, h)
 		})
 }
 
@@ -100,8 +104,9 @@ func (t expiryModel) withoutExpiredReads(k *keyHistory) (ops []*operation) {
 // [harness.Workload].
 func (e Expiry) UnsettledKeys(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
-	c := e.newCheck(keys, h)
+	c := e.newCheck(h)
 	for _, k := range keys {
+		c.confirmWrites(k)
 		f, acked := FinalState{}.classifyLastRound(k), c.writesOf(k)
 		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
 		if !f.allAnswered || slices.ContainsFunc(f.reads, misses) || f.differ && !c.mayDifferByExpiry(k, f) {
@@ -115,6 +120,7 @@ func (e Expiry) UnsettledKeys(_ context.Context, h []harness.Op) (names []string
 type expiryCheck struct {
 	expiryModel
 	model      harness.ConsistencyModel
+	doubles    bool
 	found      *finding.Collector
 	faults     []timeline.Window
 	losses     faultSpans
@@ -126,14 +132,16 @@ type expiryCheck struct {
 	unsettled           int               // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
-	vanished []func() harness.Anomaly // values that were never shown again
-	returned int                      // misses after which the value was shown again
+	vanished         int                      // values that were never shown again
+	vanishedExamples []func() harness.Anomaly // only the first, because each keeps its batch in memory
+	returned         int                      // misses after which the value was shown again
 }
 
-func (e Expiry) newCheck(keys []*keyHistory, h []harness.Op) *expiryCheck {
+func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c := &expiryCheck{
 		expiryModel: newExpiryModel(e.Granularity, h),
 		model:       e.Model,
+		doubles:     e.Doubles,
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
@@ -150,18 +158,22 @@ func (e Expiry) newCheck(keys []*keyHistory, h []harness.Op) *expiryCheck {
 	if e.Model.Base() == harness.LastWriteWins {
 		c.kept.Name = string(NoLostKeys)
 	}
-	if !e.MayApplyTwice {
-		for _, k := range keys {
-			c.confirmIndeterminateWrites(k, e.Model)
-		}
-	}
 	return c
 }
 
-func (e Expiry) check(_ context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
-	c := e.newCheck(keys, h)
-	for _, k := range keys {
-		reads := slices.Collect(k.successfulReads())
+func (c *expiryCheck) confirmWrites(k *keyHistory) {
+	if !c.doubles {
+		c.confirmIndeterminateWrites(k, c.model)
+	}
+}
+
+func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
+	c, puts := e.newCheck(h.Outline()), make(putsByTTL)
+	for k := range keys {
+		c.confirmWrites(k)
+		puts.add(k)
+
+		reads := slices.Collect(k.reads())
 		for _, w := range k.possiblePutsBy(timeline.Forever) {
 			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
 				c.shown++
@@ -176,16 +188,16 @@ func (e Expiry) check(_ context.Context, keys []*keyHistory, h []harness.Op) har
 
 	checked := fmt.Sprintf("%s with a TTL, %d of them also after their time",
 		story.Count(c.shown, "value", "values"), c.due)
-	if c.returned == 0 && len(c.vanished) >= vanishedMin {
-		for _, explain := range c.vanished {
-			c.addAnomaly(ExpiredEarly, 0, explain)
+	if c.returned == 0 && c.vanished >= vanishedMin {
+		for i := range c.vanished {
+			c.addAnomaly(ExpiredEarly, 0, c.vanishedExamples[min(i, finding.ExamplesMax-1)])
 		}
-	} else if len(c.vanished) > 0 {
+	} else if c.vanished > 0 {
 		checked += fmt.Sprintf("; %d were gone early, which only --promises quorum can tell from "+
-			"stale reads", len(c.vanished))
+			"stale reads", c.vanished)
 	}
 
-	refused := refusedTTLs(keys)
+	refused := puts.describeRefused()
 	f := c.found.Finding(checked, c.doubts(refused), map[string]float64{
 		"shown": float64(c.shown), "expired": float64(c.due),
 	})
@@ -254,27 +266,38 @@ func (c *expiryCheck) doubts(refused string) (doubts []string) {
 	return doubts
 }
 
-// refusedTTLs describes the shortest TTL that the store has repeatedly been sent but has never
-// accepted, or returns "".
-func refusedTTLs(keys []*keyHistory) string {
-	const triesMin = 2
-	failed := make(map[time.Duration][]*operation)
-	taken := make(map[time.Duration]bool)
-	for _, k := range keys {
-		for _, w := range k.ops {
-			if w.effectiveBy() < timeline.Forever {
-				taken[w.inv.TTL] = true
-			} else if w.inv.TTL > 0 {
-				failed[w.inv.TTL] = append(failed[w.inv.TTL], w)
-			}
-		}
-	}
+// putsByTTL has the outcomes of the puts with each TTL.
+type putsByTTL map[time.Duration]struct {
+	accepted     bool
+	failed       int
+	firstFailure harness.Op
+}
 
-	for _, ttl := range slices.Sorted(maps.Keys(failed)) {
-		if puts := failed[ttl]; !taken[ttl] && len(puts) >= triesMin {
+func (all putsByTTL) add(k *keyHistory) {
+	for _, w := range k.ops {
+		if w.inv.TTL <= 0 {
+			continue
+		}
+
+		puts := all[w.inv.TTL]
+		if w.effectiveBy() < timeline.Forever {
+			puts.accepted = true
+		} else if puts.failed++; puts.failed == 1 || w.done.Index < puts.firstFailure.Index {
+			puts.firstFailure = *w.done
+		}
+		all[w.inv.TTL] = puts
+	}
+}
+
+// describeRefused describes the shortest TTL that the store has repeatedly been sent but has never
+// accepted, or returns "".
+func (all putsByTTL) describeRefused() string {
+	const triesMin = 2
+	for _, ttl := range slices.Sorted(maps.Keys(all)) {
+		if puts := all[ttl]; !puts.accepted && puts.failed >= triesMin {
 			return fmt.Sprintf("all %d puts with a TTL of %v failed, one with %q. If the store has a "+
 				"minimum TTL, state a third of it as ttl-granularity in the target file",
-				len(puts), ttl, puts[0].done.Error)
+				puts.failed, ttl, puts.firstFailure.Error)
 		}
 	}
 	return ""
@@ -410,7 +433,9 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 	}
 
 	if vanished != nil {
-		c.vanished = append(c.vanished, vanished)
+		if c.vanished++; c.vanished <= finding.ExamplesMax {
+			c.vanishedExamples = append(c.vanishedExamples, vanished)
+		}
 	}
 	if excused {
 		c.fresh.Exempt(diskLost)

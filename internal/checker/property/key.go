@@ -298,19 +298,6 @@ func (k *keyHistory) describeRead(read *operation) string {
 	return "[" + strings.Join(values, ", ") + "]"
 }
 
-// newChecker returns a checker that passes the whole history, grouped by key, to check.
-func newChecker(
-	name string, t Type, check func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding,
-) harness.Checker {
-	return finding.NewChecker(name, func(ctx context.Context, h []harness.Op) harness.Finding {
-		keys, err := groupByKey(t, h)
-		if err != nil {
-			return finding.Unknown("%v", err)
-		}
-		return check(ctx, keys, h)
-	})
-}
-
 // newKeyChecker returns a checker that looks at one key at a time, and so needs little memory. The
 // keys of a long history are not sorted, and check should keep only those of its examples.
 func newKeyChecker(

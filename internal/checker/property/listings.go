@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/nodestate"
 )
@@ -50,24 +51,30 @@ func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 	if !forbidsStaleReads(p) && !slices.Contains(weak, p) {
 		return nil, fmt.Errorf("cannot check listings against %s: claim eventual or quorum", p)
 	}
-	return newChecker("listings", Register,
-		func(ctx context.Context, keys []*keyHistory, h []harness.Op) harness.Finding {
-			c := newListingCheck(t, keys, h)
-			if optional && len(c.all) == 0 {
-				return c.findingWithoutScans(h)
+	return batch.NewChecker("listings", func(ctx context.Context, h *batch.History) harness.Finding {
+		h = h.SkipKeysIdleSince(0) // a new listing also shows idle keys
+		c := newListingCheck(t, h)
+		for lines := range h.BatchesBy(c.shortestPrefix) {
+			if ctx.Err() != nil {
+				break
 			}
-			return c.check(ctx, h)
-		}), nil
+			c.loadBatch(lines)
+			c.checkBatch(ctx)
+		}
+
+		if optional && c.counts.all == 0 {
+			return c.findingWithoutScans()
+		}
+		return c.conclude()
+	}), nil
 }
 
 // findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
-func (c *listingCheck) findingWithoutScans(h []harness.Op) harness.Finding {
+func (c *listingCheck) findingWithoutScans() harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
-	f.Claims = []harness.ClaimResult{claim.NotExercised(c.shown.Name, f.Summary)}
-	for _, op := range h {
-		if op.Page != nil && op.Error != "" {
-			f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", op.Error)}
-		}
+	f.Claims = []harness.ClaimResult{claim.Unexercised(c.shown.Name, f.Summary)}
+	if last := c.lastFailure.Error; last != "" {
+		f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", last)}
 	}
 	return f
 }
@@ -80,28 +87,41 @@ func forbidsStaleReads(p harness.ConsistencyModel) bool {
 type listingCheck struct {
 	harness.Listings
 	expiryModel
-	keys       []*keyHistory
-	acked      map[*keyHistory]*ackedWrites
-	all        []*listing
-	final      map[prefixOnNode]*listing
+	*scanSummary
+	terms      harness.Terms
 	faults     []timeline.Window
 	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
+	// The current batch.
+	keys  []*keyHistory
+	acked map[*keyHistory]*ackedWrites
+	all   []*listing
+	final map[prefixOnNode]*listing
+
+	counts      listingCounts
 	found       *finding.Collector
 	shown       claim.CaseCounter // counts each key of each listing
 	form, order claim.CaseCounter // these count whole listings
 }
 
-func newListingCheck(t harness.Terms, keys []*keyHistory, h []harness.Op) *listingCheck {
+// listingCounts counts the listings of all batches.
+type listingCounts struct {
+	all, paged, stale int
+	// The final listings that are required, and those of them that decide nothing.
+	final, failed, endless, unsettled int
+}
+
+func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
+	outline := h.Outline()
 	c := &listingCheck{
 		Listings:    t.Listings,
-		expiryModel: newExpiryModel(t.TTLGranularity, h),
-		keys:        keys,
-		acked:       make(map[*keyHistory]*ackedWrites),
-		faults:      timeline.Windows(h),
-		losses:      diskLossesOf(h),
-		converging:  slices.ContainsFunc(h, isStillConverging),
+		expiryModel: newExpiryModel(t.TTLGranularity, outline),
+		scanSummary: summarizeScans(h, nodestate.Of(outline)),
+		terms:       t,
+		faults:      timeline.Windows(outline),
+		losses:      diskLossesOf(outline),
+		converging:  slices.ContainsFunc(outline, isStillConverging),
 		found: finding.Collect(finding.Terms{}, UnlistedKey, TruncatedListing, ListedDeleted,
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
@@ -112,62 +132,74 @@ func newListingCheck(t harness.Terms, keys []*keyHistory, h []harness.Op) *listi
 	if forbidsStaleReads(c.Promise) {
 		c.shown.Name = "no stale listings"
 	}
+	return c
+}
 
-	c.all, c.final = listingsOf(h)
+// loadBatch replaces the current batch. It must have all the keys that its listings may show.
+func (c *listingCheck) loadBatch(lines []harness.Op) {
+	c.keys, _ = groupByKey(Register, lines) // no error: any response is a valid register value
+	c.all, c.final = c.listingsOf(lines)
+
+	t := c.terms
 	anyWinner := c.Promise.Base() == harness.LastWriteWins || t.Promise.Base() == harness.LastWriteWins
 	model := t.Promise
 	if model == harness.Linearizable && c.Promise != harness.Linearizable {
 		model = harness.Quorum // an indeterminate write may reach listings later than gets
 	}
 
-	for _, k := range keys {
+	c.acked = make(map[*keyHistory]*ackedWrites)
+	for _, k := range c.keys {
 		if !t.Doubles {
 			c.confirmIndeterminateWrites(k, model)
 		}
 		c.acked[k] = c.indexAckedWrites(k, anyWinner)
 	}
-	return c
 }
 
-func (c *listingCheck) check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c *listingCheck) checkBatch(ctx context.Context) {
+	c.counts.all += len(c.all)
+	c.counts.addFinal(c.final)
+
 	fresh := forbidsStaleReads(c.Promise)
-	paged, stale, unsettled := 0, 0, 0
 	for _, l := range c.all {
 		if ctx.Err() != nil {
 			break
 		}
 		if len(l.lines) > 2 {
-			paged++
+			c.counts.paged++
 		}
 
 		c.checkWellFormed(l)
 		var wrong []*operation
 		if fresh {
 			wrong = c.mismatches(l, c.missedWrite, &c.shown)
-		} else if len(c.mismatches(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
-			stale++
+		} else if len(c.mismatches(l, c.missedWrite, new(claim.Count))) > 0 {
+			c.counts.stale++
 		}
 
 		if len(wrong) == 0 && c.isFinal(l) {
 			if c.converging && c.contradictsFinalReads(l) {
-				unsettled++
+				c.counts.unsettled++
 				continue
 			}
 			wrong = c.mismatches(l, c.contradictingRead, &c.shown)
 		}
 		c.report(l, wrong)
 	}
+}
 
-	doubts := listingDoubts(c.final, unsettled, lastScanError(h))
-	if len(c.final) == 0 && len(c.all) > 0 && fresh && len(nodestate.FromHistory(h).RefusingNodes()) > 0 {
+func (c *listingCheck) conclude() harness.Finding {
+	n := c.counts
+	doubts := n.doubts(c.lastFailure.Error)
+	if n.final == 0 && n.all > 0 && forbidsStaleReads(c.Promise) && c.anyNodeIsDown {
 		doubts = nil // the listings of the load have tested this claim
 	}
 
-	f := c.found.Among(len(c.all)).Finding(fmt.Sprintf("%s, %d of them with several pages",
-		story.Count(len(c.all), "listing", "listings"), paged), doubts,
-		map[string]float64{"listings": float64(len(c.all)), "stale_listings": float64(stale)})
-	if stale > 0 {
-		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", stale)
+	f := c.found.Among(n.all).Finding(fmt.Sprintf("%s, %d of them with several pages",
+		story.Count(n.all, "listing", "listings"), n.paged), doubts,
+		map[string]float64{"listings": float64(n.all), "stale_listings": float64(n.stale)})
+	if n.stale > 0 {
+		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", n.stale)
 	}
 
 	f.Claims = []harness.ClaimResult{c.shown.Result("raise --time or --gap-time"), c.form.Result("")}
@@ -193,17 +225,24 @@ func (c *listingCheck) isFinal(l *listing) bool {
 
 // UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
 // that may be wrong only because the store is still converging.
-func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
-	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
-	c := newListingCheck(t, keys, h)
-	for i, at := range slices.SortedFunc(maps.Keys(c.final), func(a, b prefixOnNode) int {
+func UnsettledListings(t harness.Terms, h *batch.History) (scans []harness.Op) {
+	c := newListingCheck(t, h)
+	unsettled := make(map[prefixOnNode]bool) // has an entry for every final listing
+	for lines := range h.BatchesBy(c.shortestPrefix) {
+		c.loadBatch(lines)
+		for at, l := range c.final {
+			if l != nil && l.isTooLong() { // the other listings would be too long as well
+				return nil
+			}
+			at.prefix = strings.Clone(at.prefix)
+			unsettled[at] = l == nil || !l.isComplete() || l.hasDuplicates() && !c.Repeats || c.contradictsFinalReads(l)
+		}
+	}
+
+	for i, at := range slices.SortedFunc(maps.Keys(unsettled), func(a, b prefixOnNode) int {
 		return cmp.Or(cmp.Compare(a.prefix, b.prefix), cmp.Compare(a.node, b.node))
 	}) {
-		l := c.final[at]
-		if l != nil && l.isTooLong() { // the other listings would be too long as well
-			return nil
-		}
-		if l == nil || !l.isComplete() || l.hasDuplicates() && !c.Repeats || c.contradictsFinalReads(l) {
+		if unsettled[at] {
 			scans = append(scans, harness.Op{F: harness.Scan, Node: at.node, Page: &harness.Page{
 				Prefix: at.prefix, Limit: finalPageLimit(i),
 			}})
@@ -212,43 +251,39 @@ func UnsettledListings(t harness.Terms, h []harness.Op) (scans []harness.Op) {
 	return scans
 }
 
-// lastScanError quotes the error of the last scan that failed, or returns "".
-func lastScanError(h []harness.Op) string {
-	for i := range slices.Backward(h) {
-		if h[i].Page != nil && h[i].Error != "" {
-			return fmt.Sprintf(" (last error: %q)", h[i].Error)
-		}
-	}
-	return ""
-}
-
-func listingDoubts(final map[prefixOnNode]*listing, unsettled int, lastError string) (doubts []string) {
-	failed, endless := 0, 0
+func (n *listingCounts) addFinal(final map[prefixOnNode]*listing) {
+	n.final += len(final)
 	for _, l := range final {
 		switch {
 		case l != nil && l.isComplete():
 		case l != nil && l.isTooLong():
-			endless++
+			n.endless++
 		default:
-			failed++
+			n.failed++
 		}
 	}
+}
 
-	if len(final) == 0 {
+func (n *listingCounts) doubts(lastError string) (doubts []string) {
+	if lastError != "" {
+		lastError = fmt.Sprintf(" (last error: %q)", lastError)
+	}
+
+	if n.final == 0 {
 		doubts = append(doubts, "no scan or no final read succeeded"+lastError)
 	}
-	if failed > 0 && endless == 0 {
+	if n.failed > 0 && n.endless == 0 {
 		doubts = append(doubts, fmt.Sprintf("%d of %d final listings failed, did not end or were not sent%s",
-			failed, len(final), lastError))
+			n.failed, n.final, lastError))
 	}
 
-	if endless > 0 {
+	if n.endless > 0 {
 		doubts = append(doubts, fmt.Sprintf("a final listing had over %d pages: if the store "+
 			"examines all its keys for a prefix, test it with less other data", pagesMax))
 	}
-	if unsettled > 0 {
+	if n.unsettled > 0 {
 		doubts = append(doubts, fmt.Sprintf("%d of %d final listings differ from the final reads, "+
-			"but the store had not finished", unsettled, len(final)))
+			"but the store had not finished", n.unsettled, n.final))
 	}
 	return doubts
 }
@@ -272,10 +307,10 @@ func (c *listingCheck) checkWellFormed(l *listing) {
 		times[name]++
 		var kind, why string
 		switch {
-		case len(puts) == 0:
-			kind, why = ListedPhantom, ", which no client had written"
 		case !strings.HasPrefix(name, l.first.Page.Prefix):
 			kind, why = ListedPhantom, ", which lacks the prefix"
+		case len(puts) == 0:
+			kind, why = ListedPhantom, ", which no client had written"
 		case times[name] > 1 && !c.Repeats && times[name] > c.maxOccurrences(l, puts):
 			kind, why = ListedTwice, " twice"+targetFieldHint("repeats")
 		case times[name] == 1 && c.Ordered && name < previous:

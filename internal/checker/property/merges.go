@@ -2,11 +2,13 @@ package property
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/workload/field"
 )
@@ -22,18 +24,10 @@ const catchUpTime = time.Second
 // A store that keeps the latest whole row loses a write only if a replica changes another field of
 // the row before that write has reached the replica. So a field counts as a case only if a fault
 // may have kept its last write from a replica until another field was written.
-func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding) harness.ClaimResult {
-	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
-	rows := make(map[string][]*keyHistory)
-	for _, k := range keys {
-		if name, row := field.SplitKey(k.name); name != "" && len(k.acked) > 0 {
-			rows[row] = append(rows[row], k)
-		}
-	}
-
+func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Finding) harness.ClaimResult {
 	var faults []timeline.Window
-	if len(timeline.NodesOf(h)) > 1 {
-		faults = timeline.Windows(h)
+	if len(timeline.NodesOf(h.Outline())) > 1 {
+		faults = timeline.Windows(h.Shared())
 	}
 
 	verdict := harness.Valid
@@ -47,7 +41,7 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding)
 		return w.Fault.Does(harness.RunsUserCode)
 	})
 	assumed := 0 // the fields that count only because of a user's fault, whose effect is not known
-	for _, row := range rows {
+	for row := range writtenRows(h) {
 		for _, k := range row {
 			switch {
 			case !k.hadToMerge(row, faults):
@@ -79,6 +73,32 @@ func MergeClaim(terms harness.Terms, h []harness.Op, findings []harness.Finding)
 
 	result.Unexercised = result.Outcome == harness.ClaimNotChecked
 	return result
+}
+
+// writtenRows yields, for each row, the fields that have an acknowledged write.
+func writtenRows(h *batch.History) iter.Seq[[]*keyHistory] {
+	rowOf := func(key string) string {
+		_, row := field.Split(key)
+		return row
+	}
+
+	return func(yield func([]*keyHistory) bool) {
+		for lines := range h.BatchesBy(rowOf) {
+			keys, _ := groupByKey(Register, lines) // no error: any response is a valid register value
+			rows := make(map[string][]*keyHistory)
+			for _, k := range keys {
+				if name, row := field.Split(k.name); name != "" && len(k.acked) > 0 {
+					rows[row] = append(rows[row], k)
+				}
+			}
+
+			for _, row := range rows {
+				if !yield(row) {
+					return
+				}
+			}
+		}
+	}
 }
 
 // hadToMerge reports whether a replica may have changed another field of the row while a fault had

@@ -3,10 +3,12 @@ package property
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
 )
@@ -46,31 +48,77 @@ type prefixOnNode struct {
 	node   harness.NodeID
 }
 
-// listingsOf joins the pages of a history into listings. final has an entry for each prefix and
-// each node that answered a final read: the last listing of that prefix through that node after the
-// load, or nil.
-func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing) {
-	open, prefixes := make(map[int]*listing), make(map[string]bool)
-	nodes := make(map[harness.NodeID]bool)
-	final = make(map[prefixOnNode]*listing)
-	for _, c := range calls.FromHistory(h) {
-		inv, done := c.Inv, c.Done
-		if done.Kind != harness.OK {
-			continue
+// A scanSummary is what the listings of every batch need to know about the whole history.
+type scanSummary struct {
+	prefixes      map[string]bool         // of all scans
+	readNodes     map[harness.NodeID]bool // the nodes that answered a final read
+	lastFailure   harness.Op              // of any scan
+	anyNodeIsDown bool                    // a damaged node does not serve
+
+	// excusedNodes may lack a complete final listing, because their scans have failed. That is
+	// allowed only if the node is damaged, or if any damaged node is down: a scan may need every node.
+	excusedNodes map[harness.NodeID]bool
+}
+
+func summarizeScans(h *batch.History, states nodestate.States) *scanSummary {
+	s := &scanSummary{
+		prefixes:      make(map[string]bool),
+		readNodes:     make(map[harness.NodeID]bool),
+		anyNodeIsDown: len(states.RefusingNodes()) > 0,
+		excusedNodes:  make(map[harness.NodeID]bool),
+	}
+	for op := range h.Lines() {
+		if op.F == harness.ReplicaRead && op.Kind == harness.OK {
+			s.readNodes[op.Node] = true
 		}
-		if inv.F == harness.ReplicaRead {
-			nodes[inv.Node] = true
-		}
-		if inv.Page == nil || done.Listing == nil {
+		if op.Page == nil {
 			continue
 		}
 
-		l := open[inv.Process]
+		s.prefixes[strings.Clone(op.Page.Prefix)] = true
+		if op.Error != "" && op.Index >= s.lastFailure.Index {
+			s.lastFailure = *op
+		}
+		if op.Error != "" && op.Process == harness.FinalProcess {
+			s.excusedNodes[op.Node] = s.anyNodeIsDown || states.MayBeDown(op.Node)
+		}
+	}
+	return s
+}
+
+// shortestPrefix returns the shortest listed prefix of a key, or else the key. A listing has the
+// same result as all the keys that it may show.
+func (s *scanSummary) shortestPrefix(key string) string {
+	for length := range len(key) {
+		if s.prefixes[key[:length]] {
+			return key[:length]
+		}
+	}
+	return key
+}
+
+// listingsOf joins the pages of a batch into listings. final has an entry for each prefix and
+// each node that answered a final read: the last listing of that prefix through that node after the
+// load, or nil.
+func (s *scanSummary) listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing) {
+	type scanner struct {
+		process int
+		prefix  string
+	}
+	open, prefixes := make(map[scanner]*listing), make(map[string]bool)
+	final = make(map[prefixOnNode]*listing)
+	for _, c := range calls.Of(h) {
+		inv, done := c.Inv, c.Done
+		if done.Kind != harness.OK || inv.Page == nil || done.Listing == nil {
+			continue
+		}
+
+		by := scanner{inv.Process, inv.Page.Prefix}
+		l := open[by]
 		if inv.Page.After == "" {
 			l = &listing{first: inv}
-			all, open[inv.Process], prefixes[inv.Page.Prefix] = append(all, l), l, true
-		} else if l == nil || l.last.Listing.Next != inv.Page.After || l.first.Node != inv.Node ||
-			l.first.Page.Prefix != inv.Page.Prefix {
+			all, open[by], prefixes[inv.Page.Prefix] = append(all, l), l, true
+		} else if l == nil || l.last.Listing.Next != inv.Page.After || l.first.Node != inv.Node {
 			continue
 		}
 
@@ -85,34 +133,19 @@ func listingsOf(h []harness.Op) (all []*listing, final map[prefixOnNode]*listing
 	}
 
 	for prefix := range prefixes {
-		for n := range nodes {
+		for n := range s.readNodes {
 			if final[prefixOnNode{prefix, n}] == nil {
 				final[prefixOnNode{prefix, n}] = nil
 			}
 		}
 	}
 
-	excuseListings(final, h)
-	return all, final
-}
-
-// excuseListings removes from final the listings that are missing or incomplete because scans
-// through their node have failed. It does so only if that node is damaged, or if any damaged node
-// is down, because a scan may need every node.
-func excuseListings(final map[prefixOnNode]*listing, h []harness.Op) {
-	nodes := nodestate.FromHistory(h)
-	anyDown := len(nodes.RefusingNodes()) > 0
-	excused := make(map[harness.NodeID]bool)
-	for _, op := range h {
-		if op.Process == harness.FinalProcess && op.Page != nil && op.Error != "" {
-			excused[op.Node] = anyDown || nodes.MayBeDown(op.Node)
-		}
-	}
 	for at, l := range final {
-		if excused[at.node] && (l == nil || !l.isComplete()) {
+		if s.excusedNodes[at.node] && (l == nil || !l.isComplete()) {
 			delete(final, at)
 		}
 	}
+	return all, final
 }
 
 // possiblePutsBy returns the puts that may have taken effect by a time.

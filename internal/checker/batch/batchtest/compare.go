@@ -65,7 +65,7 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 
 	// If one checker needs the whole history, the runner has given it to the others too.
 	needsAll := func(c harness.Checker) bool { return batch.NeedsAll(t.Context(), c) }
-	if o.Workload.CrashReads || slices.ContainsFunc(o.Workload.Checkers, needsAll) {
+	if slices.ContainsFunc(o.Workload.Checkers, needsAll) {
 		spilled := Spill(t, lines, o.Batches.BatchLines)
 		for _, c := range o.Workload.Checkers {
 			if needsPlan, ok := c.(harness.PlanAware); ok {
@@ -88,6 +88,22 @@ func ExpectSameWhenSpilled(
 		t.Errorf("%s: got the error %v, and these differences (-whole +batches):\n%s", c.Name(), spilled.Err(), diff)
 	}
 	return whole.Verdict
+}
+
+// CompareEvents fails the test unless the events that take batches occur as often in lines as in
+// their spilled copy.
+func CompareEvents(t testing.TB, events []harness.Event, lines []harness.Op, spilled *batch.History) {
+	t.Helper()
+	batches := slices.Collect(spilled.Batches())
+	for _, e := range events {
+		got := 0
+		for _, part := range batches {
+			got += e.Count(part)
+		}
+		if want := e.Count(lines); e.PerKey && got != want {
+			t.Errorf("%s: got %d in batches, want %d", e.Name, got, want)
+		}
+	}
 }
 
 // withoutExamples ignores what may depend on batches: the choice of examples, the texts that quote
