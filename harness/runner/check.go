@@ -39,7 +39,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 		checking = batch.ShowProgress(checking, show)
 	}
 
-	res := CheckBatches(checking, rec.Plan, o.Workload, h, budget)
+	res := checkRun(checking, rec.Plan, o.Workload, h, budget)
 	res.Started, res.Dir = rec.Started, rec.Dir
 	if rec.Trouble != nil {
 		res = withRunProblem(res, rec.Trouble.Error())
@@ -66,15 +66,15 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Attach != nil {
 		errs = append(errs, catchPanic(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if err := catchPanic(func() error { return writeReports(o, res, h) }); err != nil {
+	if err := catchPanic(func() error { return writeReports(ctx, o, res, h) }); err != nil {
 		errs = append(errs, fmt.Errorf("write report: %w", err))
 	}
 	return res, errors.Join(errs...)
 }
 
-func writeReports(o Options, res harness.Result, h *batch.History) error {
-	if o.ReportBatches != nil {
-		if err := o.ReportBatches(res.Dir, res, h); err != nil {
+func writeReports(ctx context.Context, o Options, res harness.Result, h *batch.History) error {
+	if report := batch.RunOptionsFrom(ctx).Report; report != nil {
+		if err := report(res.Dir, res, h); err != nil {
 			return err
 		}
 	}
@@ -98,11 +98,11 @@ func writeReports(o Options, res harness.Result, h *batch.History) error {
 func Check(
 	ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op, budget time.Duration,
 ) harness.Result {
-	return CheckBatches(ctx, p, w, batch.Of(h), budget)
+	return checkRun(ctx, p, w, batch.Of(h), budget)
 }
 
-// CheckBatches is [Check] for a history that need not be in memory.
-func CheckBatches(
+// checkRun is [Check] for a history that need not be in memory.
+func checkRun(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
 ) harness.Result {
 	return checkHistory(ctx, p, w, h, h.Validate(true), budget, true)

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
 )
 
@@ -108,10 +107,6 @@ type Options struct {
 	Progress func(Progress)
 	// Report writes the human-readable report into the run's folder; optional.
 	Report func(dir string, res harness.Result, h []harness.Op) error
-	// ReportBatches is like Report, but does not need the history to fit into memory; optional.
-	ReportBatches func(dir string, res harness.Result, h *batch.History) error
-	// Batches says when [Run] moves the history from memory to a temporary file; optional.
-	Batches batch.Options
 	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
 	Mask   func(text string) string
 	Logger *slog.Logger // default: no log

@@ -13,6 +13,8 @@ import (
 
 // A journalReader parses each line of the journal once.
 type journalReader struct {
+	options batch.Options
+
 	mu    sync.Mutex
 	from  *history.Reader
 	lines *batch.Builder

@@ -93,7 +93,7 @@ func (r *runState) warnOfShortage(ctx context.Context) {
 // the result of partNeedingWholeHistory.
 func (r *runState) describeShortage(d resourceDemand, needsWhole string) string {
 	// The margin covers the operations until the next estimate, and further rounds of final reads.
-	if available := r.opts.Batches.MemoryLimit() / 10 * 8; d.memory > available {
+	if available := r.parsed.options.MemoryLimit() / 10 * 8; d.memory > available {
 		why := ""
 		if needsWhole != "" {
 			why = " because " + needsWhole + " needs the whole history at once"

@@ -14,15 +14,18 @@ import (
 )
 
 // runWithNotes runs a test without faults whose history is not in memory, and returns its notes.
-func runWithNotes(t *testing.T, c harness.Checker, adjust func(*runner.Options)) (res harness.Result, notes string) {
+func runWithNotes(
+	t *testing.T, c harness.Checker, memoryBytes int64, adjust func(*runner.Options),
+) (res harness.Result, notes string) {
 	synctest.Test(t, func(t *testing.T) {
 		o := newFixture(storeBugs{}, 7).options
-		o.Workload, o.Nemesis, o.Dir, o.Batches.SpillBytes = blindWriteWorkload(c), nil, t.TempDir(), 1
+		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(c), nil, t.TempDir()
 		o.Progress = func(p runner.Progress) { notes += p.Note + "\n" + p.SoFar + "\n" }
 		adjust(&o)
 
+		batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1, MemoryBytes: memoryBytes}}
 		var err error
-		if res, err = runner.Run(t.Context(), o); err != nil {
+		if res, err = runner.Run(batch.WithRunOptions(t.Context(), batches), o); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -36,8 +39,8 @@ func TestRunEndsTheLoadWhileItsHistoryCanStillBeChecked(t *testing.T) {
 		needsAll := checkerFunc(func(context.Context, []harness.Op) harness.Finding {
 			return harness.Finding{Verdict: found}
 		})
-		res, notes := runWithNotes(t, needsAll, func(o *runner.Options) {
-			o.Time, o.Rate, o.PreviewEvery, o.Batches.MemoryBytes = time.Hour, 100, time.Second, 4<<20
+		res, notes := runWithNotes(t, needsAll, 4<<20, func(o *runner.Options) {
+			o.Time, o.Rate, o.PreviewEvery = time.Hour, 100, time.Second
 		})
 
 		if res.Verdict != want || res.Findings[len(res.Findings)-1].Verdict != found ||
@@ -61,7 +64,7 @@ func TestPreviewsGoOnInALongHistory(t *testing.T) {
 		}
 		return harness.Finding{Verdict: harness.Valid}
 	})
-	_, notes := runWithNotes(t, latePhantom, func(o *runner.Options) {
+	_, notes := runWithNotes(t, latePhantom, 0, func(o *runner.Options) {
 		o.Time, o.PreviewEvery = 18*time.Second, 5*time.Second
 	})
 
@@ -77,7 +80,7 @@ func TestRunReportsALowRateAndTheProgressOfALongCheck(t *testing.T) {
 		time.Sleep(15 * time.Second)
 		return harness.Finding{Verdict: harness.Valid}
 	})
-	res, notes := runWithNotes(t, slow, func(o *runner.Options) { o.Time, o.Rate = time.Second/10, 50_000 })
+	res, notes := runWithNotes(t, slow, 0, func(o *runner.Options) { o.Time, o.Rate = time.Second/10, 50_000 })
 
 	if want := "of the requested 50000 operations a second"; !strings.Contains(strings.Join(res.Reasons, "\n"), want) {
 		t.Errorf("got the reasons %q, want %q", res.Reasons, want)

@@ -111,12 +111,13 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 
-	o.Batches.Dir = cmp.Or(o.Batches.Dir, r.recording.Dir)
+	r.parsed.options = batch.RunOptionsFrom(ctx).Options
+	r.parsed.options.Dir = cmp.Or(r.parsed.options.Dir, r.recording.Dir)
 	if !concludes { // the caller gets all lines
-		o.Batches.SpillBytes = resource.Unlimited
+		r.parsed.options.SpillBytes = resource.Unlimited
 	}
 
-	r.parsed.lines = batch.NewBuilder(o.Batches)
+	r.parsed.lines = batch.NewBuilder(r.parsed.options)
 	if o.Planned != nil {
 		o.Planned(r.recording.Plan, r.recording.Dir)
 	}

@@ -8,7 +8,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
@@ -78,15 +77,10 @@ func storeMemo(ctx context.Context, t engine.Test) *sync.Map {
 }
 
 func (r *Rounds) run(ctx context.Context, p preparedJob) (harness.Result, error) {
-	o, report := &p.Options, p.Options.ReportBatches
+	o := &p.Options
 	r.series.Keep, p.rounds, o.Series = !p.job.hasExternalNodes(), r, &r.series
 	r.series.WriteOnce = together.Prefix(kv.Unique)
-	o.ReportBatches = func(dir string, res harness.Result, h *batch.History) error {
-		if res.Verdict == harness.Valid && !r.reportsValid {
-			return nil
-		}
-		return report(dir, res, h)
-	}
+	p.SkipsValidReport = !r.reportsValid
 
 	if c := r.series.Cluster(); c != nil {
 		o.Workload.Terms.Version = r.version

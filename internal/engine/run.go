@@ -48,6 +48,8 @@ type Run struct {
 	Options runner.Options // without Cluster and Target
 	// CreateSchema is called while a node reports a missing table or bucket. It is optional.
 	CreateSchema func(context.Context) error
+	// SkipsValidReport leaves a valid run without its report.
+	SkipsValidReport bool
 
 	monitor *monitor.Options // for real nodes
 }
@@ -164,7 +166,6 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Keep:          env.KeepCluster,
 		Mask:          env.Secrets.Mask,
 		Planned:       log.captureRunDir(r.onPlanned),
-		ReportBatches: r.writeReports,
 		Progress:      env.Progress,
 		Journal:       env.Journal,
 		Logger:        env.Logger,
@@ -206,9 +207,18 @@ func (r *Run) onPlanned(p harness.Plan, dir string) {
 	}
 }
 
+// WithReport returns a context with which the runner writes the run's report.
+func (r *Run) WithReport(ctx context.Context) context.Context {
+	return batch.WithRunOptions(ctx, batch.RunOptions{Report: r.writeReports})
+}
+
 func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (err error) {
-	if r.Env.WriteExtraFiles != nil {
-		err = r.Env.WriteExtraFiles(dir, res)
+	if r.SkipsValidReport && res.Verdict == harness.Valid {
+		return nil
+	}
+
+	if r.Env.Pages != nil {
+		err = r.Env.Pages(dir, res)
 	}
 	return errors.Join(err, maskLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
 }
@@ -261,7 +271,7 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewInterval
 	o.Monitor = r.monitor
-	res, err := runner.Run(running, o)
+	res, err := runner.Run(r.WithReport(running), o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
 			err = fmt.Errorf("%w; %s", err, nodeLogTail(res.Dir, e.Node))

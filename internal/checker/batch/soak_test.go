@@ -48,12 +48,12 @@ func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
 	cluster := fake.New(3)
 	o := runner.Options{
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
-		Time: time.Minute, Rate: 50, Batches: batch.Options{SpillBytes: 1 << 20},
-		Dir: cmp.Or(*soakResults, t.TempDir()), ReportBatches: report.WriteBatches,
+		Time: time.Minute, Rate: 50, Dir: cmp.Or(*soakResults, t.TempDir()),
 	}
+	batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteBatches}
 	if *soakOps > 0 {
 		resource.LimitHeap()
-		o.Time, o.Rate, o.Batches = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
+		o.Time, o.Rate, batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
 	}
 
 	terms := harness.Terms{Promise: model, Availability: "majority"}
@@ -71,7 +71,7 @@ func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
 	described := target.Store{Name: "memory", Protocol: target.Clients(terms.Abilities, connect)}
 	o.Target = described.Target(target.Run{Workload: workload, Terms: o.Workload.Terms})
 
-	res, err := runner.Run(t.Context(), o)
+	res, err := runner.Run(batch.WithRunOptions(t.Context(), batches), o)
 	if err != nil || res.Verdict != harness.Invalid || len(res.Doubts) > 0 {
 		t.Fatalf("got %s with %q and the error %v, want invalid without doubts", res.Verdict, res.Reasons, err)
 	}

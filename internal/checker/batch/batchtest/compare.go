@@ -50,8 +50,8 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 		o.Journal = io.Discard
 	}
 	o.Journal = io.MultiWriter(&journal, o.Journal)
-	o.Batches = batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
-	batched, err := runner.Run(t.Context(), o)
+	options := batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
+	batched, err := runner.Run(batch.WithRunOptions(t.Context(), batch.RunOptions{Options: options}), o)
 	if err != nil {
 		return batched, err
 	}
@@ -66,7 +66,7 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	// If one checker needs the whole history, the runner has given it to the others too.
 	needsAll := func(c harness.Checker) bool { return batch.NeedsAll(t.Context(), c) }
 	if slices.ContainsFunc(o.Workload.Checkers, needsAll) {
-		spilled := Spill(t, lines, o.Batches.BatchLines)
+		spilled := Spill(t, lines, options.BatchLines)
 		for _, c := range o.Workload.Checkers {
 			if needsPlan, ok := c.(harness.PlanAware); ok {
 				c = needsPlan.Brief(whole.Plan)
