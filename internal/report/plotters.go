@@ -18,8 +18,11 @@ import (
 // bandLabel is the height that one row of fault names takes at the top of a plot.
 const bandLabel = vg.Length(13)
 
+// bandEdgesMin is the least width of an unnamed band with edges. They would hide a narrower one.
+const bandEdgesMin = vg.Length(2)
+
 // faultBands shades the time of each fault and writes its name at the top. Overlapping
-// faults write theirs in different rows.
+// faults write theirs in different rows. A name is left out if the one before it is in the way.
 type faultBands struct {
 	windows []faultWindow
 	rows    []int // row of each window's name
@@ -65,6 +68,7 @@ func assignRows(ws []faultWindow) (rows []int, depth int) {
 
 func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 	x, _ := p.Transforms(&c)
+	labelEnds := make([]vg.Length, b.depth) // by row
 	for i, w := range b.windows {
 		left, right := x(w.Start.Seconds()), x(w.Stop.Seconds())
 		c.FillPolygon(bandRole(w.Fault).color, []vg.Point{
@@ -73,16 +77,25 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 			{X: right, Y: c.Max.Y},
 			{X: left, Y: c.Max.Y},
 		})
-		edge := draw.LineStyle{Color: roleBorder.color, Width: 0.5}
-		c.StrokeLine2(edge, left, c.Min.Y, left, c.Max.Y)
-		c.StrokeLine2(edge, right, c.Min.Y, right, c.Max.Y)
+		if right-left >= bandEdgesMin || left >= labelEnds[b.rows[i]] {
+			edge := draw.LineStyle{Color: roleBorder.ink, Width: 0.5}
+			c.StrokeLine2(edge, left, c.Min.Y, left, c.Max.Y)
+			c.StrokeLine2(edge, right, c.Min.Y, right, c.Max.Y)
+		}
+
 		style := text.Style{
 			Color: roleInk.color, Font: font.Font{Typeface: "Liberation", Variant: "Sans", Size: 10},
 			YAlign: draw.YTop, Handler: p.TextHandler,
 		}
 		room := int((right - left) / 5.2)
-		name := plaintext.Truncate(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
-		c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(b.rows[i])}, name)
+		name := plaintext.Clip(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
+		if row := b.rows[i]; left >= labelEnds[row] {
+			c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(row)}, name)
+			labelEnds[row] = right
+			if room < len(w.Fault.ID) { // the name is wider than its band
+				labelEnds[row] = left + style.Width(name+"  ")
+			}
+		}
 	}
 }
 
