@@ -36,6 +36,8 @@ func (b *bucket) add(file *tempFile, record []byte) {
 	b.buffered = appendText(b.buffered, record)
 }
 
+func (b *bucket) isEmpty() bool { return len(b.buffered) == 0 }
+
 func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {
 	return func(yield func(encodedLine) bool) {
 		yieldAll := func(data []byte) bool {

@@ -146,7 +146,7 @@ func (h *History) decodeBatches(batches iter.Seq[[]encodedLine]) iter.Seq[[]harn
 	}
 }
 
-// Streams yields each batch as a sequence of its lines, without the shared ones. A line is valid
+// Streams yields batches as sequences of their lines, without the shared ones. A line is valid
 // only until the next one. That is faster than Batches, and needs far less memory for a large key.
 func (h *History) Streams() iter.Seq[iter.Seq[*harness.Op]] {
 	return func(yield func(iter.Seq[*harness.Op]) bool) {
@@ -159,8 +159,11 @@ func (h *History) Streams() iter.Seq[iter.Seq[*harness.Op]] {
 			return
 		}
 
-		for records := range h.spilled.batches(h.filter, h.progress) {
-			if !yield(h.spilled.stream(records)) {
+		for i, b := range h.spilled.bucketsFor(h.filter) {
+			if h.progress != nil {
+				h.progress(float64(i) / bucketCount)
+			}
+			if h.Err() != nil || !b.isEmpty() && !yield(h.spilled.stream(h.spilled.selectRecords(b, h.filter))) {
 				return
 			}
 		}

@@ -1,6 +1,7 @@
 package batch
 
 import (
+	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -198,20 +199,24 @@ func (s *spilledHistory) decode(records []encodedLine) ([]harness.Op, error) {
 	return lines, nil
 }
 
-// stream yields the lines of some records in their original order, all in the same variable.
-func (s *spilledHistory) stream(records []encodedLine) iter.Seq[*harness.Op] {
+// stream yields the lines of some records, all in the same variable.
+func (s *spilledHistory) stream(records iter.Seq[encodedLine]) iter.Seq[*harness.Op] {
 	const savings = 6 // how many times less memory a checker needs if it does not keep the lines
-	slices.Sort(records)
 
 	return func(yield func(*harness.Op) bool) {
-		err := Size{Lines: len(records) / savings}.CheckFits(s.memoryBytes)
 		var op harness.Op
-		for i := 0; i < len(records) && err == nil; i++ {
+		lines := 0
+		for l := range records {
+			lines++
 			op = harness.Op{}
-			if err = records[i].decode(&op, s.types); err == nil && !yield(&op) {
+			size := Size{Lines: lines / savings}
+			if err := cmp.Or(size.CheckFits(s.memoryBytes), l.decode(&op, s.types)); err != nil {
+				s.file.fail(err)
+				return
+			}
+			if !yield(&op) {
 				return
 			}
 		}
-		s.file.fail(err)
 	}
 }
