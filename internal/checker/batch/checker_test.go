@@ -23,7 +23,13 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 		checkertest.Correct, checkertest.NoPruning, checkertest.NoContext, checkertest.LastWins,
 		checkertest.Forgets, checkertest.BlindReplace, checkertest.NoAntiEntropy, checkertest.Reaps,
 	}
-	workloads := reference.Workloads()
+	var events []harness.Event
+	for _, w := range reference.Workloads() {
+		events = append(events, w.Events...)
+	}
+	slices.SortFunc(events, func(a, b harness.Event) int { return strings.Compare(a.Name, b.Name) })
+	events = slices.CompactFunc(events, func(a, b harness.Event) bool { return a.Name == b.Name })
+
 	verdicts := make(map[harness.Verdict]int)
 	for seed := range 64 {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
@@ -45,9 +51,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			plan := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
 			batchtest.Compare(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
 
-			for _, w := range workloads {
-				batchtest.CompareEvents(t, w.Events, lines, spilled)
-			}
+			batchtest.CompareEvents(t, events, lines, spilled)
 		})
 	}
 

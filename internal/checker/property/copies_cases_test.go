@@ -2,12 +2,15 @@ package property_test
 
 import (
 	"maps"
+	"math/rand/v2"
 	"slices"
+	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/property"
 )
 
@@ -179,6 +182,39 @@ W eventual w ttl:a put:b OWNERS n1=b n2= n3=
 		if got != row[0] {
 			t.Errorf("%sgot %q: %s, want %q", line, got, findingText(f), row[0])
 		}
+	}
+}
+
+// The keys of these histories influence each other, through spare copies and undone writes.
+func TestReplicasFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
+	verdicts := make(map[harness.Verdict]int)
+	for seed := range uint64(200) {
+		random := rand.New(rand.NewPCG(seed, 0))
+		pick := func(choices ...string) string { return choices[random.IntN(len(choices))] }
+		reads := func(values ...string) (script string) {
+			for _, n := range []string{" n1=", " n2=", " n3="} {
+				script += n + pick(values...)
+			}
+			return script + pick(" n4=", " n4=", " n4=a")
+		}
+
+		var h []harness.Op
+		for key := range 3 {
+			script := "put:a" + reads("a", "a", "") + " put:b" + reads("b", "b", "a") +
+				pick(" quiet", " quiet owners:n1,n2,n3") + reads("b", "b", "b", "b", "a") + pick("", "", "", " lost")
+			for _, op := range copyHistory(script) {
+				op.Key, op.Index, op.Time = strconv.Itoa(key), len(h), time.Duration(len(h))*s/10
+				h = append(h, op)
+			}
+		}
+
+		terms := harness.Terms{Promise: harness.EventuallyOne}
+		terms.Replication = harness.Replication{N: 3, W: 2, Converges: seed%2 == 0}
+		verdicts[batchtest.Compare(t, property.Replicas(terms), h, batchtest.Spill(t, h, 1))]++
+	}
+
+	if verdicts[harness.Valid] == 0 || verdicts[harness.Invalid] == 0 {
+		t.Errorf("got the verdicts %v, want valid and invalid ones", verdicts)
 	}
 }
 
