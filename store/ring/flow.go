@@ -1,5 +1,7 @@
 package ring
 
+import "math/bits"
+
 // A flowNetwork is a directed graph with capacities and costs. It computes the cheapest flow from
 // source to sink by shortest augmenting paths with potentials (Edmonds and Karp 1972). Costs must
 // not be negative.
@@ -11,6 +13,7 @@ type flowNetwork struct {
 	// State of the last search, reused because one layout takes thousands of searches.
 	distance, cameFrom []int
 	queue              vertexHeap
+	nearest            vertexSet // queued at the current distance, as most vertices are; cheaper than queue
 }
 
 const source, sink = 0, 1
@@ -21,6 +24,7 @@ func newFlowNetwork(vertices int) *flowNetwork {
 	return &flowNetwork{
 		out: make([][]int, vertices), potential: make([]int, vertices),
 		distance: make([]int, vertices), cameFrom: make([]int, vertices),
+		nearest: make(vertexSet, vertices/64+1),
 	}
 }
 
@@ -48,8 +52,8 @@ func (n *flowNetwork) augment() bool {
 
 	distance[source] = 0
 	*line = append((*line)[:0], vertexDistance{0, source})
-	for len(*line) > 0 {
-		here := line.pop()
+	clear(n.nearest)
+	for here, found := n.popNearest(0); found; here, found = n.popNearest(here.distance) {
 		if here.distance > distance[here.vertex] {
 			continue
 		}
@@ -65,7 +69,11 @@ func (n *flowNetwork) augment() bool {
 			d := here.distance + a.cost + n.potential[here.vertex] - n.potential[a.to]
 			if d < distance[a.to] {
 				distance[a.to], came[a.to] = d, at
-				line.push(vertexDistance{d, a.to})
+				if d == here.distance {
+					n.nearest.flip(a.to)
+				} else {
+					line.push(vertexDistance{d, a.to})
+				}
 			}
 		}
 	}
@@ -82,6 +90,33 @@ func (n *flowNetwork) augment() bool {
 		n.pushUnit(came[v])
 	}
 	return true
+}
+
+// popNearest removes the least queued vertex. current is the distance of the one before.
+func (n *flowNetwork) popNearest(current int) (vertexDistance, bool) {
+	v, found := n.nearest.least()
+	next := vertexDistance{current, v}
+	if len(n.queue) > 0 && (!found || n.queue[0].less(next)) {
+		return n.queue.pop(), true
+	}
+	if found {
+		n.nearest.flip(v)
+	}
+	return next, found
+}
+
+// A vertexSet has a bit for each vertex.
+type vertexSet []uint64
+
+func (s vertexSet) flip(vertex int) { s[vertex/64] ^= 1 << (vertex % 64) }
+
+func (s vertexSet) least() (vertex int, found bool) {
+	for i, word := range s {
+		if word != 0 {
+			return 64*i + bits.TrailingZeros64(word), true
+		}
+	}
+	return 0, false
 }
 
 type vertexDistance struct{ distance, vertex int }
