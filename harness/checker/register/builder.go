@@ -78,6 +78,9 @@ func (b *registerBuilder) invoke(op *harness.Op) openCall {
 	if op.Action != "" {
 		o.line = new(*op)
 	}
+	if len(r.ops) == cap(r.ops) { // append grows in smaller steps, and so copies more
+		r.ops = append(make([]registerOp, 0, 2*len(r.ops)), r.ops...)
+	}
 	r.ops = append(r.ops, o)
 	return openCall{op.F, r, len(r.ops) - 1}
 }
