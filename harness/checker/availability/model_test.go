@@ -37,7 +37,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := &availabilityModel{
-				owners: map[string][]harness.NodeID{}, issued: map[string]issuedContext{},
+				owners: map[string][]harness.NodeID{}, issued: map[keyContext]issuedContext{},
 				timeline: &timeline.Timeline{
 					Nodes: all, Reaches: map[string]*timeline.Reach{},
 					Windows: []timeline.Window{{

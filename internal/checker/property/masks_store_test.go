@@ -255,6 +255,9 @@ func (r *ringStore) write(op harness.Op) error {
 func (r *ringStore) scan(p harness.Page) *harness.Listing {
 	page := new(harness.Listing)
 	for _, key := range slices.Sorted(maps.Keys(r.log)) {
+		if len(r.log[key]) == 0 { // "whole-rows" has undone its only write
+			continue
+		}
 		last := r.log[key][len(r.log[key])-1]
 		key, isRow := strings.CutSuffix(key, fieldMark+"a")
 		if strings.Contains(key, fieldMark) || isRow && r.has("unlisted-rows") {

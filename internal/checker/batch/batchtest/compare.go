@@ -111,6 +111,7 @@ func CompareEvents(t testing.TB, events []harness.Event, lines []harness.Op, spi
 var withoutExamples = cmp.Options{
 	cmpopts.IgnoreFields(harness.Result{}, "Plan", "Reasons"),
 	cmpopts.IgnoreFields(harness.ClaimResult{}, "Detail"),
+	cmpopts.IgnoreSliceElements(func(doubt string) bool { return strings.HasPrefix(doubt, "not checked: ") }),
 	cmpopts.AcyclicTransformer("withoutExamples", func(f harness.Finding) harness.Finding {
 		if strings.HasSuffix(f.Checker, "causal") && f.Verdict == harness.Valid {
 			f.Summary, f.Figures = "", nil
