@@ -72,7 +72,7 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	}
 
 	began := time.Now()
-	text, err := c.process.sendOperation(ctx, request)
+	text, err := c.process.sendOperation(ctx, lineOf(request))
 	if trace := c.options.Trace; trace != nil {
 		trace(c.options.maskSecrets(string(request)), c.options.maskSecrets(text))
 	}

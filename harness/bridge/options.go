@@ -97,7 +97,7 @@ func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, er
 	}
 
 	began := time.Now()
-	text, err := p.exchangeLines(ctx, hello) // the process may have greeted already
+	text, err := p.exchangeLines(ctx, lineOf(hello)) // the process may have greeted already
 	var able Able
 	if err == nil {
 		able, err = parseGreeting(text, o.maskSecrets)

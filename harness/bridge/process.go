@@ -114,7 +114,7 @@ var errExited = errors.New("the client has ended")
 
 // sendOperation sends an operation and returns the answer's line. A definite error means that the
 // operation was not sent. After an error the process cannot be used any more.
-func (p *process) sendOperation(ctx context.Context, request []byte) (string, error) {
+func (p *process) sendOperation(ctx context.Context, request lineWriter) (string, error) {
 	if err := p.out.checkIdle(); err != nil {
 		return "", harness.NotDone(err)
 	}
@@ -126,13 +126,13 @@ func (p *process) sendOperation(ctx context.Context, request []byte) (string, er
 }
 
 // exchangeLines writes a line and reads one.
-func (p *process) exchangeLines(ctx context.Context, request []byte) (string, error) {
+func (p *process) exchangeLines(ctx context.Context, request lineWriter) (string, error) {
 	stop := context.AfterFunc(ctx, func() {
 		past := time.Unix(1, 0)
 		_, _ = p.in.SetDeadline(past), p.out.from.SetDeadline(past) // pipes have deadlines
 	})
 
-	_, err := p.in.Write(request)
+	err := request(p.in)
 	text := ""
 	// EPIPE: the client may have printed why it ended
 	if err == nil || errors.Is(err, syscall.EPIPE) {

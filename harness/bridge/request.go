@@ -3,6 +3,7 @@ package bridge
 import (
 	"encoding/json"
 	"fmt"
+	"io"
 	"unicode/utf16"
 	"unicode/utf8"
 
@@ -50,6 +51,16 @@ func newClientRequest(op harness.Op) clientRequest {
 		r.Element = &op.Element
 	}
 	return r
+}
+
+// A lineWriter writes one request, with the end of its line.
+type lineWriter func(io.Writer) error
+
+func lineOf(data []byte) lineWriter {
+	return func(out io.Writer) error {
+		_, err := out.Write(data)
+		return err
+	}
 }
 
 // encodeLine encodes a value as a line of JSON. It uses only ASCII, so a client reads it correctly

@@ -1,11 +1,14 @@
 package bridge
 
 import (
+	"bufio"
+	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"slices"
 	"strings"
 	"time"
@@ -98,15 +101,33 @@ func (w *Workload) Generate(
 
 // Check asks the program for its verdict on a history, with its summary and anomalies.
 func (w *Workload) Check(ctx context.Context, h []harness.Op) (f harness.Finding, err error) {
-	request := struct {
-		Do      string       `json:"do"`
-		History []harness.Op `json:"history"`
-	}{"check", append([]harness.Op{}, h...)}
-	err = w.call(ctx, Answers, request, verdictExample, func(text []byte) (err error) {
+	request := func(out io.Writer) error { return writeCheckRequest(out, h) }
+	err = w.callWith(ctx, Answers, request, verdictExample, func(text []byte) (err error) {
 		f, err = parseVerdict(text)
 		return err
 	})
 	return f, err
+}
+
+// writeCheckRequest encodes one operation at a time, because the whole line may not fit into memory.
+func writeCheckRequest(out io.Writer, h []harness.Op) error {
+	buffered := bufio.NewWriterSize(out, 64<<10) // it keeps its first error
+	_, _ = buffered.WriteString(`{"do":"check","history":[`)
+	for i := range h {
+		line, err := encodeLine(&h[i])
+		if err != nil {
+			return err
+		}
+		if i > 0 {
+			_ = buffered.WriteByte(',')
+		}
+		if _, err := buffered.Write(bytes.TrimSuffix(line, []byte("\n"))); err != nil {
+			return err
+		}
+	}
+
+	_, _ = buffered.WriteString("]}\n")
+	return buffered.Flush()
 }
 
 // Close ends the program's input and waits for it. It returns an error if the program then prints
@@ -137,14 +158,19 @@ func (w *Workload) call(ctx context.Context, rule string, request any, example s
 	if err != nil {
 		return w.stopWithError("was not asked: " + err.Error())
 	}
+	return w.callWith(ctx, rule, lineOf(data), example, parse)
+}
 
+func (w *Workload) callWith(
+	ctx context.Context, rule string, request lineWriter, example string, parse func([]byte) error,
+) error {
 	send := w.process.sendOperation
 	if rule == Greets { // it may have greeted already
 		send = w.process.exchangeLines
 	}
 
 	began := time.Now()
-	text, err := send(ctx, data)
+	text, err := send(ctx, request)
 	if err == nil {
 		err = parse([]byte(text))
 	}

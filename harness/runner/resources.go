@@ -46,6 +46,8 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 	d := resourceDemand{memory: total.Memory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
+	} else if w := r.opts.Workload; w.Unsettled != nil && !w.UnsettledPerKey {
+		d.memory += d.memory / 2 // the final reads load the history too, and the workload may keep it
 	}
 	return d
 }
@@ -96,7 +98,7 @@ func (r *runState) describeShortage(d resourceDemand, needsWhole string) string 
 	if available := r.parsed.options.MemoryLimit() / 10 * 8; d.memory > available {
 		why := ""
 		if needsWhole != "" {
-			why = " because " + needsWhole + " needs the whole history at once"
+			why = " (" + needsWhole + " needs the whole history at once)"
 		}
 		return fmt.Sprintf("about %s of memory%s, and %s can be used",
 			resource.FormatBytes(d.memory), why, resource.FormatBytes(available))

@@ -21,7 +21,10 @@ func MemoryLimit() int64 {
 
 	var data syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
-		limit = int64(min(uint64(limit), data.Cur))
+		// This limit also covers static data and the runtime's own mappings.
+		kibibytes, _ := readNumber(os.DirFS("/"), "proc/self/status", "VmData:")
+		overhead := max(0, kibibytes<<10-int64(samples[0].Value.Uint64()))
+		limit = int64(min(uint64(limit), data.Cur-min(uint64(overhead), data.Cur/2)))
 	}
 	return limit
 }

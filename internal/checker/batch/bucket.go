@@ -16,6 +16,7 @@ const (
 type bucket struct {
 	written  []extent
 	buffered []byte
+	lines    int
 }
 
 // hashKey is FNV-1a with its halves folded. It has no seed, so that a history always has the same
@@ -34,9 +35,8 @@ func (b *bucket) add(file *tempFile, record []byte) {
 		b.buffered = make([]byte, 0, extentBytes)
 	}
 	b.buffered = appendText(b.buffered, record)
+	b.lines++
 }
-
-func (b *bucket) isEmpty() bool { return len(b.buffered) == 0 }
 
 func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {
 	return func(yield func(encodedLine) bool) {

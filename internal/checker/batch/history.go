@@ -163,7 +163,7 @@ func (h *History) Streams() iter.Seq[iter.Seq[*harness.Op]] {
 			if h.progress != nil {
 				h.progress(float64(i) / bucketCount)
 			}
-			if h.Err() != nil || !b.isEmpty() && !yield(h.spilled.stream(h.spilled.selectRecords(b, h.filter))) {
+			if h.Err() != nil || b.lines > 0 && !yield(h.spilled.stream(b, h.filter)) {
 				return
 			}
 		}

@@ -27,13 +27,15 @@ const (
 func (s Size) Memory() int64 { return int64(s.Lines)*memoryPerLine + s.Bytes*memoryPerByte }
 
 // CheckFits returns [ErrTooLarge] if a check of all these lines at once needs more than limitBytes.
-func (s Size) CheckFits(limitBytes int64) error {
-	if s.Memory() <= limitBytes {
+func (s Size) CheckFits(limitBytes int64) error { return checkFits(s.Lines, s.Memory(), limitBytes) }
+
+func checkFits(lines int, neededBytes, limitBytes int64) error {
+	if neededBytes <= limitBytes {
 		return nil
 	}
 	return fmt.Errorf("%w: the check needs %d or more history lines at once, which take about %s, and %s "+
 		"are available; run 'cartwheel check' on a machine with more memory",
-		ErrTooLarge, s.Lines, resource.FormatBytes(s.Memory()), resource.FormatBytes(limitBytes))
+		ErrTooLarge, lines, resource.FormatBytes(neededBytes), resource.FormatBytes(limitBytes))
 }
 
 // dataBytes returns the size of the fields of a line that can be large.

@@ -1,7 +1,6 @@
 package batch
 
 import (
-	"cmp"
 	"iter"
 	"slices"
 	"strings"
@@ -199,24 +198,34 @@ func (s *spilledHistory) decode(records []encodedLine) ([]harness.Op, error) {
 	return lines, nil
 }
 
-// stream yields the lines of some records, all in the same variable.
-func (s *spilledHistory) stream(records iter.Seq[encodedLine]) iter.Seq[*harness.Op] {
-	const savings = 6 // how many times less memory a checker needs if it does not keep the lines
-
+// stream yields the lines of a bucket that pass a filter, all in the same variable.
+func (s *spilledHistory) stream(b *bucket, f lineFilter) iter.Seq[*harness.Op] {
 	return func(yield func(*harness.Op) bool) {
+		if err := s.checkStreamFits(b, f); err != nil {
+			s.file.fail(err)
+			return
+		}
+
 		var op harness.Op
-		lines := 0
-		for l := range records {
-			lines++
+		for l := range s.selectRecords(b, f) {
 			op = harness.Op{}
-			size := Size{Lines: lines / savings}
-			if err := cmp.Or(size.CheckFits(s.memoryBytes), l.decode(&op, s.types)); err != nil {
-				s.file.fail(err)
-				return
-			}
-			if !yield(&op) {
+			err := l.decode(&op, s.types)
+			if s.file.fail(err); err != nil || !yield(&op) {
 				return
 			}
 		}
 	}
+}
+
+func (s *spilledHistory) checkStreamFits(b *bucket, f lineFilter) error {
+	const perLine = memoryPerLine / 6 // the checker does not keep the lines
+	if int64(b.lines)*perLine <= s.memoryBytes {
+		return nil
+	}
+
+	lines := 0
+	for range s.selectRecords(b, f) {
+		lines++
+	}
+	return checkFits(lines, int64(lines)*perLine, s.memoryBytes)
 }

@@ -68,6 +68,7 @@ func (c userChecker) Check(ctx context.Context, h []harness.Op) harness.Finding 
 // clientView returns a copy of the client operations. Final reads are included under the function
 // that the client executed, not as ReplicaRead.
 func clientView(h []harness.Op) (view []harness.Op) {
+	view = slices.Grow(view, len(h))
 	for _, op := range h {
 		if op.F == harness.ReplicaRead {
 			op.F, op.Action = cmp.Or(op.Action, harness.Get), ""

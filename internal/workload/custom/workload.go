@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/availability"
 	"cartwheel/harness/generator"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/workload"
 )
@@ -62,7 +63,11 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 type informationalChecker struct{ harness.Checker }
 
 func (c informationalChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
-	f := c.Checker.Check(ctx, h)
+	return c.CheckBatches(ctx, batch.Of(h))
+}
+
+func (c informationalChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+	f := batch.Check(ctx, c.Checker, h)
 	f.Claims, f.Informational = []harness.ClaimResult{}, true
 	return f
 }
@@ -90,6 +95,10 @@ type convergenceTracker struct {
 
 func (t *convergenceTracker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
 	first := len(t.history) == 0
+	if first {
+		t.history = make([]harness.Op, 0, len(h))
+	}
+
 	state, left := map[string]string{}, map[string]bool{}
 	for _, op := range h {
 		if first || op.F == harness.ReplicaRead {
