@@ -109,7 +109,7 @@ func (w *Workload) Check(ctx context.Context, h []harness.Op) (f harness.Finding
 	return f, err
 }
 
-// writeCheckRequest encodes one operation at a time, because the whole line may not fit into memory.
+// writeCheckRequest encodes one operation at a time, because the whole line may be huge.
 func writeCheckRequest(out io.Writer, h []harness.Op) error {
 	buffered := bufio.NewWriterSize(out, 64<<10) // it keeps its first error
 	_, _ = buffered.WriteString(`{"do":"check","history":[`)

@@ -102,7 +102,7 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) h
 	s := collectSamples(ctx, terms, h)
 	c := s.checkAllBatches(ctx)
 
-	// Two discoveries about one key change the rules for all keys, also for those of earlier batches.
+	// Two discoveries about one key change the rules for all keys, also in earlier batches.
 	if !h.InMemory() && s.indexFailed {
 		s.undoesWrites = false
 		c = s.checkAllBatches(ctx)

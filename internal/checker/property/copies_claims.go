@@ -129,8 +129,8 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	return all
 }
 
-// replicationCounts has, by workload, how many written keys have a copy after the load, and how many
-// of those have too few.
+// replicationCounts has, by workload, how many written keys have a copy after the load, and how
+// many of those have too few.
 type replicationCounts map[string]struct{ stored, short int }
 
 func (all replicationCounts) add(k *sampledKey, p keyPlacement) {

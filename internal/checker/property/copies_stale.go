@@ -78,8 +78,8 @@ func (s *copySamples) registers() iter.Seq2[*keyHistory, bool] {
 
 // keepOwnerReads drops the reads of local copies that prove nothing: a node that does not own a key
 // may keep an old copy, and a damaged node may refuse its last read. keepOwnerReads returns true
-// if the owners are unknown, but the key has N current copies. An old copy of such a key may be on a
-// node that does not own the key.
+// if the owners are unknown, but the key has N current copies. An old copy of such a key may be on
+// a node that does not own the key.
 func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (enough bool) {
 	refused := make(map[harness.NodeID]bool)
 	for _, r := range k.localReads {

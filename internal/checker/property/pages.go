@@ -56,7 +56,7 @@ type scanSummary struct {
 	anyNodeIsDown bool                    // a damaged node does not serve
 
 	// excusedNodes may lack a complete final listing, because their scans have failed. That is
-	// allowed only if the node is damaged, or if any damaged node is down: a scan may need every node.
+	// allowed only if the node is damaged, or any damaged node is down: a scan may need them all.
 	excusedNodes map[harness.NodeID]bool
 }
 
