@@ -3,20 +3,21 @@
 # Measures the harness against that of a revision, and against itself on ten times the input, and
 # prints Markdown tables. The two sides of a row alternate, and each figure is the median of ROUNDS
 # (default 3). It fails only if a command does. With "long" it measures long histories instead, also
-# against Porcupine.
+# against Porcupine. OPS is then the number of operations of a whole run (default 1000000).
 . internal/make/common.sh
 need /usr/bin/time time
 export LC_ALL=C
 new=$(cd "$(dirname "$1")" && pwd)/$(basename "$1") revision=$2 rounds=${3:-3}
 dir=$(mktemp -d)
-trap 'rm -rf "$dir"' EXIT
+store=
+trap '[ -z "$store" ] || kill "$store"; rm -rf "$dir"' EXIT
 
 mkdir "$dir/src"
 git archive "$revision" | tar -x -C "$dir/src"
 (cd "$dir/src" && CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
 	-o "$dir/old" ./harness/cmd/cartwheel) || exit
 if [ "${4:-}" = long ]; then
-	go build -o "$dir/porcupine" ./harness/lab/bench/testdata/porcupine
+	go build -o "$dir/" ./harness/lab/bench/testdata/{porcupine,memstore}
 	go test -c -o "$dir/soak" ./internal/checker/batch
 fi
 cd "$dir"
@@ -73,6 +74,8 @@ measure() {
 		/maximum resident set size/ { print cpu, $1 / 1024 }' log >>"$file"
 }
 
+operations() { sed -n 's/^operations: \([0-9]*\),.*/\1/p' "$1"; }
+
 median() { sort -n | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
 
 # compare TITLE A B prints a row: the CPU time and peak memory of two command lines, and the ratios
@@ -91,6 +94,7 @@ compare() {
 			elif [ $status != 0 ]; then
 				cat log >&2 && return 1
 			fi
+			mv log $side.log
 		done
 	done
 	for side in 2 3; do
@@ -118,9 +122,20 @@ if [ "${4:-}" = long ]; then
 	against "the same, against $revision" "$check keys.1000000"
 	against "check, 1M operations on one key, against $revision" "$check json.1000000"
 	against "sim, 30 seeds, against $revision" "$sim --time 20s --seeds 30"
+
+	ops=${OPS:-1000000}
+	mkfifo nodes
+	./memstore >nodes &
+	store=$!
+	read -r nodes <nodes
+	test="test --target redis --nodes-at $nodes --workload register --nemesis none --concurrency 30"
+	row=$(against "test, COUNTS operations, against $revision" "$test --rate 5000 --time $((ops / 5))ms")
+	# A busy machine does not reach the rate, so the row says how much work each side has done.
+	echo "${row/COUNTS/$(operations 2.log) and $(operations 3.log)}"
+
 	for workload in register unique cart; do
 		soak="./soak -test.run TestSoak/$workload -soak-ops"
-		compare "a whole run of $workload, 1M operations against 100,000" "$soak 100000" "$soak 1000000"
+		compare "a whole run of $workload, $ops operations against a tenth" "$soak $((ops / 10))" "$soak $ops"
 	done
 	exit
 fi
