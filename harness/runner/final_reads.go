@@ -336,6 +336,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 	keep := func(op *harness.Op) bool {
 		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
 	}
+	selected := h.Map(func(lines []harness.Op) []harness.Op { return harness.Select(lines, keep) })
 	switch {
 	case h.InMemory():
 	case !w.UnsettledPerKey:
@@ -343,15 +344,15 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 		if err != nil {
 			return nil, err
 		}
-		h = batch.Of(lines)
+		selected = batch.Of(slices.DeleteFunc(lines, func(op harness.Op) bool { return !keep(&op) }))
 	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
 		ctx = property.WithReadableCopies(ctx)
 	}
 
 	unsettled := make(map[string]bool)
-	for lines := range h.Batches() {
+	for lines := range selected.Batches() {
 		if err := catchPanic(func() error {
-			for _, key := range w.Unsettled(ctx, harness.Select(lines, keep)) {
+			for _, key := range w.Unsettled(ctx, lines) {
 				unsettled[strings.Clone(key)] = true
 			}
 			return nil

@@ -47,7 +47,7 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
 	} else if w := r.opts.Workload; w.Unsettled != nil && !w.UnsettledPerKey {
-		d.memory += d.memory / 2 // the final reads load the history too, and the workload may keep it
+		d.memory *= 2 // the final reads load the history too, and the workload may keep it
 	}
 	return d
 }

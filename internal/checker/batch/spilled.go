@@ -218,7 +218,7 @@ func (s *spilledHistory) stream(b *bucket, f lineFilter) iter.Seq[*harness.Op] {
 }
 
 func (s *spilledHistory) checkStreamFits(b *bucket, f lineFilter) error {
-	const perLine = memoryPerLine / 6 // the checker does not keep the lines
+	const perLine = memoryPerLine / 4 // the checker does not keep the lines
 	if int64(b.lines)*perLine <= s.memoryBytes {
 		return nil
 	}
