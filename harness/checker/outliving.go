@@ -23,11 +23,11 @@ func Outliving(c harness.Checker) harness.Checker {
 
 type lostDiskExemptChecker struct{ harness.Checker }
 
-func (o outlivingChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (o lostDiskExemptChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return o.CheckBatches(ctx, batch.Of(h))
 }
 
-func (o outlivingChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (o lostDiskExemptChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	if index.DisksLost(h.Shared()) == 0 {
 		return batch.Check(ctx, o.Checker, h)
 	}

@@ -217,8 +217,8 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 		return nil
 	}
 
-	if r.Env.Pages != nil {
-		err = r.Env.Pages(dir, res)
+	if r.Env.WriteExtraFiles != nil {
+		err = r.Env.WriteExtraFiles(dir, res)
 	}
 	return errors.Join(err, maskLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
 }

@@ -78,7 +78,7 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 			{X: left, Y: c.Max.Y},
 		})
 		if right-left >= bandEdgesMin || left >= labelEnds[b.rows[i]] {
-			edge := draw.LineStyle{Color: roleBorder.ink, Width: 0.5}
+			edge := draw.LineStyle{Color: roleBorder.color, Width: 0.5}
 			c.StrokeLine2(edge, left, c.Min.Y, left, c.Max.Y)
 			c.StrokeLine2(edge, right, c.Min.Y, right, c.Max.Y)
 		}
@@ -88,7 +88,7 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 			YAlign: draw.YTop, Handler: p.TextHandler,
 		}
 		room := int((right - left) / 5.2)
-		name := plaintext.Clip(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
+		name := plaintext.Truncate(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
 		if row := b.rows[i]; left >= labelEnds[row] {
 			c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(row)}, name)
 			labelEnds[row] = right

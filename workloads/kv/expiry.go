@@ -39,7 +39,7 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 
 	expiry, g := property.ExpiryOf(t), newTTLGenerator(t)
 	p.Invariant = "the expiry of values"
-	p.Unsettled, p.UnsettledPerKey = expiry.Unsettled, true
+	p.Unsettled, p.UnsettledPerKey = expiry.UnsettledKeys, true
 	p.Rest = 2 * g.shortestTTL
 
 	p.Checkers = []harness.Checker{

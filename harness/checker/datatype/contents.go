@@ -56,7 +56,7 @@ func checkContents(ctx context.Context, h *batch.History, o contentsOptions) har
 		}
 
 		keys += len(collections)
-		removes := removesOf(lines)
+		removes := possibleRemoves(lines)
 		for _, k := range collections {
 			if ctx.Err() != nil {
 				break

@@ -49,9 +49,9 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 				verdicts[batchtest.ExpectSameWhenSpilled(t, checker.Under(claims, c)[0], lines, spilled)]++
 			}
 			plan := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
-			batchtest.Compare(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
+			batchtest.ExpectSameWhenSpilled(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
 
-			batchtest.CompareEvents(t, events, lines, spilled)
+			batchtest.ExpectSameEvents(t, events, lines, spilled)
 		})
 	}
 
@@ -85,7 +85,7 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 
 // partsNeedingAll names the parts of a workload that need the whole history.
 func partsNeedingAll(t *testing.T, w harness.Workload) (names []string) {
-	for _, c := range slices.Concat(w.Checkers, w.IfCollected, []harness.Checker{property.Replicas(w.Terms)}) {
+	for _, c := range slices.Concat(w.Checkers, w.IfCollected, []harness.Checker{property.ReplicasChecker(w.Terms)}) {
 		if needsPlan, ok := c.(harness.PlanAware); ok {
 			c = needsPlan.Brief(harness.Plan{Terms: w.Terms})
 		}

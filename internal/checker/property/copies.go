@@ -28,7 +28,7 @@ const (
 // ReplicasChecker checks the samples of the nodes' own copies, see [harness.Workload.CrashReads].
 // An anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
 // the history may have different data types.
-func Replicas(terms harness.Terms) harness.Checker {
+func ReplicasChecker(terms harness.Terms) harness.Checker {
 	return replicasChecker{batch.NewChecker("replicas", func(ctx context.Context, h *batch.History) harness.Finding {
 		return checkReplicas(ctx, terms, h)
 	})}

@@ -210,7 +210,7 @@ func TestReplicasFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 
 		terms := harness.Terms{Promise: harness.EventuallyOne}
 		terms.Replication = harness.Replication{N: 3, W: 2, Converges: seed%2 == 0}
-		verdicts[batchtest.Compare(t, property.Replicas(terms), h, batchtest.Spill(t, h, 1))]++
+		verdicts[batchtest.ExpectSameWhenSpilled(t, property.ReplicasChecker(terms), h, batchtest.Spill(t, h, 1))]++
 	}
 
 	if verdicts[harness.Valid] == 0 || verdicts[harness.Invalid] == 0 {

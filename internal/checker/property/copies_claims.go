@@ -134,13 +134,13 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 type replicationCounts map[string]struct{ stored, short int }
 
 func (all replicationCounts) add(k *sampledKey, p keyPlacement) {
-	if p.held == 0 || len(k.acked) == 0 {
+	if p.copiesWithValue == 0 || len(k.acked) == 0 {
 		return
 	}
 
 	counts := all[k.workload()]
 	counts.stored++
-	if p.held < p.want {
+	if p.copiesWithValue < p.want {
 		counts.short++
 	}
 	all[k.workload()] = counts

@@ -36,7 +36,7 @@ type keyPlacement struct {
 func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
 	s := collectSamples(ctx, terms, h)
 	unsettled, conflicting := make(map[string]bool), make(map[string]bool)
-	var replicated claim.Count
+	var replicated claim.CaseCounter
 	counts := make(replicationCounts)
 	for _, keys := range s.batches() {
 		for _, k := range keys {
@@ -45,7 +45,7 @@ func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History)
 			counts.add(k, p)
 			if s.conflictingViews(k) != nil {
 				conflicting[strings.Clone(k.name)] = true
-			} else if p.kind != "" || p.unread != nil && s.successfulReads > 0 {
+			} else if p.kind != "" || p.failedRead != nil && s.successfulReads > 0 {
 				unsettled[strings.Clone(k.name)] = true
 			}
 		}
@@ -182,8 +182,8 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 
 	p := c.finalPlacement(k)
 	c.replication.add(k, p)
-	if p.unread != nil {
-		c.undecided.addUnread(p.unread)
+	if p.failedRead != nil {
+		c.undecided.addUnread(p.failedRead)
 	}
 	if p.owners != nil {
 		c.named.Pass()
@@ -197,12 +197,12 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	claimed, reported := c.terms.Replication.Converges, false
 	switch {
 	case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
-	case p.kind == "" && p.exempt == "" && p.unread == nil:
+	case p.kind == "" && p.exempt == "" && p.failedRead == nil:
 		c.converged.Pass()
 	case p.kind == "":
 		c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
 	// Repair may need the node that is missing.
-	case claimed && (!c.waited || p.unread != nil || len(c.states.RefusingNodes()) > 0):
+	case claimed && (!c.waited || p.failedRead != nil || len(c.states.RefusingNodes()) > 0):
 		c.undecided.late++
 		c.converged.Exempt("that the store had not finished")
 	case claimed && p.spare:
@@ -219,7 +219,8 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	switch {
 	case reported && p.kind == replica.MissingReplica:
 		c.replicated.Violate()
-	case p.unread == nil && p.held > 0 && p.held >= p.want && p.held < min(c.terms.Replication.N, len(c.nodes)):
+	case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
+		p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
 		c.replicated.Exempt("for which fewer than N nodes were left")
 	default:
 		p.countCopies(&c.replicated)

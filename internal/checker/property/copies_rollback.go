@@ -40,7 +40,7 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 // that while data moves, just before a crash, or while the node may still replay its log.
 func (s *copySamples) showsLastingState(read *operation) bool {
 	from, to := read.inv.Time, read.end+SyncTime
-	return len(s.movesIn(from, read.end)) == 0 && !slices.ContainsFunc(s.restarts, func(p *faultPeriod) bool {
+	return len(s.rebalancesBetween(from, read.end)) == 0 && !slices.ContainsFunc(s.restarts, func(p *faultPeriod) bool {
 		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
 		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves
 	})

@@ -153,7 +153,7 @@ func (s *copySamples) batches() iter.Seq2[[]harness.Op, []*sampledKey] {
 
 // parseKeys returns the sampled keys of a batch. It counts their reads, and notes their errors.
 func (s *copySamples) parseKeys(lines []harness.Op) (keys []*sampledKey) {
-	for name, own := range calls.ByKey(calls.Of(lines)) {
+	for name, own := range calls.ByKey(calls.FromHistory(lines)) {
 		if !slices.ContainsFunc(own, func(c calls.Call) bool { return s.wanted(*c.Inv) }) {
 			continue
 		}

@@ -22,7 +22,7 @@ import (
 //
 // A copy is checked only if it holds a value, because the node may not be a replica of the key.
 // Only the last round of reads counts, so a store may rely on read repair.
-func LocalCopies(terms harness.Terms) harness.Checker {
+func LocalCopiesChecker(terms harness.Terms) harness.Checker {
 	return batch.NewChecker("local-copies", func(ctx context.Context, h *batch.History) harness.Finding {
 		return collectSamples(ctx, terms, h).checkCopies(ctx)
 	})
@@ -36,7 +36,8 @@ func WithReadableCopies(ctx context.Context) context.Context {
 	return context.WithValue(ctx, readableCopiesKey{}, true)
 }
 
-// UnsettledCopies returns the keys for which [LocalCopies] would report an anomaly or a doubt.
+// UnsettledCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or a
+// doubt.
 func UnsettledCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (names []string) {
 	s := collectSamples(ctx, terms, batch.Of(h))
 	supported := ctx.Value(readableCopiesKey{}) != nil

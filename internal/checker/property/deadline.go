@@ -65,9 +65,10 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding 
 // rereading the keys that are [CertainlyLostKeys].
 const StopWaitingOp = "stop-waiting"
 
-// CertainlyLost returns the keys with an acknowledged write that neither the last final reads nor
-// any local copy shows. Under a quorum model these reads are violations, whatever happens later.
-func CertainlyLost(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+// CertainlyLostKeys returns the keys with an acknowledged write that neither the last final reads
+// nor any local copy shows. Under a quorum model these reads are violations, whatever happens
+// later.
+func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
 	if terms.Replication.Sloppy || len(diskLossesOf(h.Shared())) > 0 { // quorums need not overlap
 		return nil
 	}

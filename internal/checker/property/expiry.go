@@ -61,8 +61,8 @@ func ExpiryOf(t harness.Terms) Expiry {
 // Checker returns the checker.
 func (e Expiry) Checker() harness.Checker { return newKeyChecker("expiry", Register, e.check) }
 
-// Sessions is like the function [Sessions], but leaves out the reads that an expiry explains.
-func (e Expiry) Sessions() harness.Checker {
+// SessionsChecker is like [SessionsChecker], but leaves out the reads that an expiry explains.
+func (e Expiry) SessionsChecker() harness.Checker {
 	return newKeyChecker("steady", Register,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 			t := newExpiryModel(e.Granularity, h.Shared())
@@ -141,7 +141,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c := &expiryCheck{
 		expiryModel: newExpiryModel(e.Granularity, h),
 		model:       e.Model,
-		doubles:     e.Doubles,
+		doubles:     e.MayApplyTwice,
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
@@ -173,7 +173,7 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 		c.confirmWrites(k)
 		puts.add(k)
 
-		reads := slices.Collect(k.reads())
+		reads := slices.Collect(k.successfulReads())
 		for _, w := range k.possiblePutsBy(timeline.Forever) {
 			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
 				c.shown++

@@ -65,14 +65,14 @@ func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 		if optional && c.counts.all == 0 {
 			return c.findingWithoutScans()
 		}
-		return c.conclude()
+		return c.buildFinding()
 	}), nil
 }
 
 // findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
 func (c *listingCheck) findingWithoutScans() harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
-	f.Claims = []harness.ClaimResult{claim.Unexercised(c.shown.Name, f.Summary)}
+	f.Claims = []harness.ClaimResult{claim.NotExercised(c.shown.Name, f.Summary)}
 	if last := c.lastFailure.Error; last != "" {
 		f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", last)}
 	}
@@ -117,7 +117,7 @@ func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
 	c := &listingCheck{
 		Listings:    t.Listings,
 		expiryModel: newExpiryModel(t.TTLGranularity, outline),
-		scanSummary: summarizeScans(h, nodestate.Of(outline)),
+		scanSummary: summarizeScans(h, nodestate.FromHistory(outline)),
 		terms:       t,
 		faults:      timeline.Windows(outline),
 		losses:      diskLossesOf(outline),
@@ -173,7 +173,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 		var wrong []*operation
 		if fresh {
 			wrong = c.mismatches(l, c.missedWrite, &c.shown)
-		} else if len(c.mismatches(l, c.missedWrite, new(claim.Count))) > 0 {
+		} else if len(c.mismatches(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
 			c.counts.stale++
 		}
 
@@ -188,7 +188,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 	}
 }
 
-func (c *listingCheck) conclude() harness.Finding {
+func (c *listingCheck) buildFinding() harness.Finding {
 	n := c.counts
 	doubts := n.doubts(c.lastFailure.Error)
 	if n.final == 0 && n.all > 0 && forbidsStaleReads(c.Promise) && c.anyNodeIsDown {

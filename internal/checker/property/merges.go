@@ -78,7 +78,7 @@ func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Findin
 // writtenRows yields, for each row, the fields that have an acknowledged write.
 func writtenRows(h *batch.History) iter.Seq[[]*keyHistory] {
 	rowOf := func(key string) string {
-		_, row := field.Split(key)
+		_, row := field.SplitKey(key)
 		return row
 	}
 
@@ -87,7 +87,7 @@ func writtenRows(h *batch.History) iter.Seq[[]*keyHistory] {
 			keys, _ := groupByKey(Register, lines) // no error: any response is a valid register value
 			rows := make(map[string][]*keyHistory)
 			for _, k := range keys {
-				if name, row := field.Split(k.name); name != "" && len(k.acked) > 0 {
+				if name, row := field.SplitKey(k.name); name != "" && len(k.acked) > 0 {
 					rows[row] = append(rows[row], k)
 				}
 			}

@@ -107,7 +107,7 @@ func (s *scanSummary) listingsOf(h []harness.Op) (all []*listing, final map[pref
 	}
 	open, prefixes := make(map[scanner]*listing), make(map[string]bool)
 	final = make(map[prefixOnNode]*listing)
-	for _, c := range calls.Of(h) {
+	for _, c := range calls.FromHistory(h) {
 		inv, done := c.Inv, c.Done
 		if done.Kind != harness.OK || inv.Page == nil || done.Listing == nil {
 			continue

@@ -90,9 +90,9 @@ func ExpectSameWhenSpilled(
 	return whole.Verdict
 }
 
-// CompareEvents fails the test unless the events that take batches occur as often in lines as in
+// ExpectSameEvents fails the test unless the events that take batches occur as often in lines as in
 // their spilled copy.
-func CompareEvents(t testing.TB, events []harness.Event, lines []harness.Op, spilled *batch.History) {
+func ExpectSameEvents(t testing.TB, events []harness.Event, lines []harness.Op, spilled *batch.History) {
 	t.Helper()
 	batches := slices.Collect(spilled.Batches())
 	for _, e := range events {
