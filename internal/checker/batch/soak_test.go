@@ -39,12 +39,18 @@ func TestSoak(t *testing.T) {
 		"register": harness.EventuallyOne, "unique": harness.Linearizable, "cart": harness.SiblingsKept,
 	} {
 		t.Run(workload, func(t *testing.T) {
-			synctest.Test(t, func(t *testing.T) { runSoak(t, workload, model) })
+			synctest.Test(t, func(t *testing.T) { runSoak(t, workload, harness.Terms{Promise: model}) })
 		})
 	}
+
+	t.Run("get-local", func(t *testing.T) {
+		terms := harness.Terms{Promise: harness.EventuallyOne}
+		terms.Can, terms.Replication = []string{harness.GetLocal}, harness.Replication{N: 3, W: 2, Converges: true}
+		synctest.Test(t, func(t *testing.T) { runSoak(t, "register", terms) })
+	})
 }
 
-func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
+func runSoak(t *testing.T, workload string, terms harness.Terms) {
 	cluster := fake.New(3)
 	o := runner.Options{
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
@@ -56,8 +62,8 @@ func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
 		o.Time, o.Rate, batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
 	}
 
-	terms := harness.Terms{Promise: model, Availability: "majority"}
-	terms.Can, terms.Contexts = []string{harness.Get, harness.Put, harness.Delete}, model == harness.SiblingsKept
+	terms.Availability, terms.Contexts = "majority", terms.Promise == harness.SiblingsKept
+	terms.Can = append(terms.Can, harness.Get, harness.Put, harness.Delete)
 	var err error
 	if o.Workload, err = kv.New(workload, terms); err != nil {
 		t.Fatal(err)
@@ -77,6 +83,9 @@ func runSoak(t *testing.T, workload string, model harness.ConsistencyModel) {
 	}
 	t.Logf("%+v under %d faults: %s", res.Stats, len(res.Faults), res.Reasons[0])
 	for _, f := range res.Findings {
+		if f.Checker == "replicas" { // it reports each write of the key
+			f.Anomalies = slices.CompactFunc(f.Anomalies, func(a, b harness.Anomaly) bool { return a.Key == b.Key })
+		}
 		if f.Verdict != harness.Valid && (len(f.Anomalies) != 1 || f.Anomalies[0].Key != store.lostKey) {
 			t.Errorf("%s: got %q, want one anomaly of key %s", f.Checker, f.Summary, store.lostKey)
 		}
@@ -171,6 +180,11 @@ func (c soakClient) Delete(
 	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
 	return c.use(ctx, key, &harness.Sibling{Tombstone: true}, token)
+}
+
+// Do answers get-local.
+func (c soakClient) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
+	return c.use(ctx, op.Key, nil, nil)
 }
 
 func (soakClient) Close() error { return nil }

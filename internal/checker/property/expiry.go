@@ -61,7 +61,8 @@ func ExpiryOf(t harness.Terms) Expiry {
 // Checker returns the checker.
 func (e Expiry) Checker() harness.Checker { return newKeyChecker("expiry", Register, e.check) }
 
-// SessionsChecker is like [SessionsChecker], but leaves out the reads that an expiry explains.
+// SessionsChecker is like the function [SessionsChecker], but leaves out the reads that an expiry
+// explains.
 func (e Expiry) SessionsChecker() harness.Checker {
 	return newKeyChecker("steady", Register,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
