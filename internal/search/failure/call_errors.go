@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -27,6 +28,8 @@ const (
 
 	callsMin     = 8               // for a measurement, and as many errors for a severe one
 	recoveryTime = 3 * time.Second // after a fault, in which no call is counted
+	// crashNoticeTime is the longest time from a node's own crash until the history records it.
+	crashNoticeTime = 10 * time.Second
 	// A call that fails after slowCallTime has kept its client from making other calls. So it
 	// counts slowCallWeight times towards callsMin.
 	slowCallTime, slowCallWeight = time.Second, 4
@@ -61,7 +64,7 @@ type callCount struct {
 
 // A call is an operation of a client.
 type call struct {
-	invoked         time.Duration
+	invoked, ended  time.Duration
 	inTransition    bool // it began while a fault was being injected or healed
 	group           callGroup
 	node            harness.NodeID
@@ -131,6 +134,10 @@ type callCounter struct {
 	// their node serves again.
 	mayHang  bool
 	heldBack map[nodeService][]call
+
+	// So is a crash. Calls are counted only once no crash can turn out to have come before them.
+	recent     []call
+	lastServed map[harness.NodeID]time.Duration
 }
 
 // measureErrors returns the measurements of [FrequentErrors].
@@ -159,8 +166,9 @@ func measureErrors(res harness.Result) (all []Measurement, err error) {
 
 func newCallCounter(res harness.Result) *callCounter {
 	return &callCounter{
-		res:      res,
-		heldBack: map[nodeService][]call{},
+		res:        res,
+		lastServed: map[harness.NodeID]time.Duration{},
+		heldBack:   map[nodeService][]call{},
 		mayHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			return f.Checker == "liveness" && f.Verdict != harness.Valid
 		}),
@@ -171,6 +179,8 @@ func newCallCounter(res harness.Result) *callCounter {
 }
 
 func (c *callCounter) add(op harness.Op) {
+	c.countCallsUntil(op.Time - crashNoticeTime)
+
 	switch {
 	case op.Fault != nil:
 		c.addFaultLine(op)
@@ -195,8 +205,18 @@ func (c *callCounter) addFaultLine(op harness.Op) {
 		maps.DeleteFunc(c.pending, func(_ int, pending call) bool { return op.Time-pending.invoked < slowCallTime })
 	}
 
+	if !IsInjected(*op.Fault) && len(c.active) > before {
+		c.dropCallsSinceCrash(op.Fault.Nodes)
+	}
 	if op.Fault.Does(harness.ChangesMembers) || op.Fault.LeavesDamage() {
 		c.removed = append(c.removed, op.Fault.Nodes...)
+	}
+}
+
+// dropCallsSinceCrash forgets the recent calls that ended after a crashed node had last served.
+func (c *callCounter) dropCallsSinceCrash(crashed []harness.NodeID) {
+	for _, node := range crashed {
+		c.recent = slices.DeleteFunc(c.recent, func(recent call) bool { return recent.ended > c.lastServed[node] })
 	}
 }
 
@@ -225,15 +245,14 @@ func (c *callCounter) addInvocation(op harness.Op) {
 func (c *callCounter) addCompletion(op harness.Op) {
 	service := nodeService{op.Node, op.Changes()}
 	if op.Kind == harness.OK {
-		for _, earlier := range c.heldBack[service] {
-			c.countCall(earlier)
-		}
+		c.lastServed[op.Node] = op.Time
+		c.recent = append(c.recent, c.heldBack[service]...)
 		delete(c.heldBack, service)
 	}
 
 	completed, counts := c.pending[op.Process]
 	completed.succeeded, completed.errorText = op.Kind == harness.OK, op.Error
-	completed.slow = op.Time-completed.invoked >= slowCallTime
+	completed.ended, completed.slow = op.Time, op.Time-completed.invoked >= slowCallTime
 	if !counts || completed.inTransition && !completed.slow {
 		return
 	}
@@ -241,7 +260,15 @@ func (c *callCounter) addCompletion(op harness.Op) {
 	if c.mayHang && completed.slow && !completed.succeeded {
 		c.heldBack[service] = append(c.heldBack[service], completed)
 	} else {
-		c.countCall(completed)
+		c.recent = append(c.recent, completed)
+	}
+}
+
+// countCallsUntil counts the recent calls that had ended by a time.
+func (c *callCounter) countCallsUntil(end time.Duration) {
+	for len(c.recent) > 0 && c.recent[0].ended <= end {
+		c.countCall(c.recent[0])
+		c.recent = c.recent[1:]
 	}
 }
 
@@ -296,6 +323,8 @@ func clientFunction(op harness.Op) string {
 // measurements returns two measurements for each group of calls: of all nodes together, and of the
 // node with most errors. Which node that is may be chance, so the site does not name it.
 func (c *callCounter) measurements() (all []Measurement) {
+	c.countCallsUntil(math.MaxInt64)
+
 	for _, group := range c.groups {
 		byNode := c.counts[group]
 		if total := byNode[allNodes]; !total.isEnough(total.calls()) {

@@ -112,3 +112,30 @@ func TestTimeoutsCountUnlessNodeHangsForGood(t *testing.T) {
 		}
 	}
 }
+
+func TestCallCounterIgnoresErrorsOfCrashThatIsRecordedLate(t *testing.T) {
+	nodes := []harness.NodeID{"n1", "n2", "n3"}
+	const crashedAt, recordedAt = 4 * time.Second, 6 * time.Second
+
+	for failsBefore, want := range map[bool][]string{false: nil, true: {"frequent-errors in put without faults in w"}} {
+		counter := newCallCounter(harness.Result{Plan: harness.Plan{Nodes: nodes, Workload: "w"}})
+		for i := range 60 {
+			op := harness.Op{Time: recordedAt * time.Duration(i) / 60, F: harness.Put, Node: nodes[i%3]}
+			op.Kind = harness.Invoke
+			counter.add(op)
+
+			op.Kind = harness.OK
+			if op.Time >= crashedAt || failsBefore && i%2 == 0 {
+				op.Kind, op.Error = harness.Fail, "no quorum"
+			}
+			counter.add(op)
+		}
+
+		crash := &harness.Fault{ID: "r1", Kind: "kill", Name: harness.OwnCrash, Nodes: nodes[:1]}
+		counter.add(harness.Op{Time: recordedAt, Kind: harness.Invoke, Action: "inject", Fault: crash})
+
+		if diff := cmp.Diff(want, severeNames(counter.measurements())); diff != "" {
+			t.Errorf("errors before the crash: %t (-want +got):\n%s", failsBefore, diff)
+		}
+	}
+}
