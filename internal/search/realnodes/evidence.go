@@ -133,7 +133,7 @@ func (c *baselineComparison) needsDecision(s *suspect) bool {
 }
 
 // isSuspected reports whether an undecided failure keeps the hunt from passing. That is so if it
-// keeps recurring, or if the search has found it and the hunt has ended before a replay missed it.
+// keeps recurring, or if the search has found it and the time has ended before a replay missed it.
 func (c *baselineComparison) isSuspected(s *suspect) bool {
 	if c.baselineHasShown(s) {
 		return c.keepsRecurring(s, hitsMin+1)
@@ -143,7 +143,8 @@ func (c *baselineComparison) isSuspected(s *suspect) bool {
 		_, missed := c.countRecurrences(s, test)
 		return missed > 0
 	})
-	return c.keepsRecurring(s, 2) || c.ended && !s.foundByReplay && !wasMissed
+	ranOutOfTime := c.ended && len(c.regressions()) == 0 // a proven regression ends the hunt on purpose
+	return c.keepsRecurring(s, 2) || ranOutOfTime && !s.foundByReplay && !wasMissed
 }
 
 // suspicionScore grows with each run of the current build that shows a failure. It falls with each
