@@ -59,6 +59,10 @@ func (f *File) hasBackends(images map[string]container.Config) bool {
 // isBehindGateway reports whether a node that lacks the gateway's port serves no clients on another
 // port.
 func (f *File) isBehindGateway(s, gateway types.ServiceConfig, image container.Config) bool {
+	if f.looksLikeGatewayOf(gateway, s) && reliesOn(gateway, s) && !reliesOn(s, gateway) {
+		return true // peers would know each other, or know the published node as their seed
+	}
+
 	port, err := f.clientPort(s, image)
 	seen, observed := f.observation(s)
 	switch {

@@ -57,6 +57,8 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		gateway  = "gw: {image: s, ports: [80]}, "
 		proxy    = "gw: {image: proxy, ports: [80], command: 'meta:7'}, "
 		oneImage = "gw: {image: all, ports: [80], depends_on: [db]}, db: {image: all, scale: 2, ports: [9, 10]}, "
+		router   = "gw: {image: s, ports: [80], command: 'db:9'}, "
+		peer     = "db: {image: s, scale: 2, command: 'join gw:80', volumes: [/data]}"
 
 		// Each role has its name, its nodes, whether it serves clients, and whether it holds data.
 		twoRoles = "{[{gw [gw] true false} {db [db-1 db-2] false true}"
@@ -75,6 +77,7 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 		want     string
 	}{
 		"one image":      {gateway + storage, port, 9, twoRoles + "] []}"},
+		"no flags":       {router + storage, Options{}, 9, twoRoles},
 		"exposed ports":  {gateway + "db: {image: s, scale: 2, expose: [9], volumes: [/data]}", port, 9, twoRoles},
 		"one data flag":  {gateway + storage, Options{Port: 80, Data: "/data"}, 9, twoRoles},
 		"named services": {proxy + storage, Options{Port: 80, Services: []string{"db", "gw"}}, 9, twoRoles},
@@ -99,6 +102,7 @@ func TestRolesAreInferredOnlyIfSomeNodesCannotServeClients(t *testing.T) {
 
 		// Only a service without a volume is published, but each node has a port that clients can call.
 		"observed own ports":      {gateway + storage, Options{}, 9, advice},
+		"mutual peers":            {router + peer, Options{}, 9, advice},
 		"exposed own ports":       {gateway + "replica: {image: s, expose: [81], volumes: [/data]}", port, 0, advice},
 		"a seed without a volume": {"seed: {image: s, ports: [80]}, " + storage, port, 9, noRoles},
 
