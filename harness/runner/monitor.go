@@ -139,7 +139,12 @@ func (r *runState) saveData(ctx context.Context, res harness.Result) {
 	defer cancel()
 
 	var saving sync.WaitGroup
+	layout := harness.LayoutOf(r.opts.Cluster)
 	for _, n := range r.nodes {
+		if len(layout.DataRoles()) > 0 && !layout.RoleOf(n).HasData {
+			continue
+		}
+
 		saving.Go(func() {
 			err := r.monitor.Load().SaveData(ctx, n, filepath.Join(r.recording.Dir, dataDir), r.opts.Monitor.KeepData)
 			if err != nil {
