@@ -81,7 +81,7 @@ func TestExpiringContents(t *testing.T) {
 				Kind: harness.Invoke, F: "inject", Fault: &harness.Fault{Skew: &harness.Skew{}},
 			})
 			if f := c.Check(t.Context(), h); f.Verdict != harness.Valid {
-				t.Errorf("with wrong clocks: %s: %s", f.Verdict, f.Summary)
+				t.Errorf("with wrong clocks: %s: %s; want valid", f.Verdict, f.Summary)
 			}
 		})
 	}

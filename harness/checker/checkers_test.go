@@ -5,11 +5,12 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"reflect"
 	"slices"
 	"strings"
 	"sync"
 	"testing"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
@@ -71,8 +72,8 @@ func TestChecksAreDeterministicAndDoNotModifyHistory(t *testing.T) {
 		for _, c := range allCheckers() {
 			first, second := c.Check(t.Context(), h), c.Check(t.Context(), h)
 			first.Picture, second.Picture = nil, nil
-			if !reflect.DeepEqual(first, second) {
-				t.Errorf("%s, %s: two findings\n%+v\n%+v", b, c.Name(), first, second)
+			if diff := cmp.Diff(first, second); diff != "" {
+				t.Errorf("%s, %s: want the same finding twice (-first +second):\n%s", b, c.Name(), diff)
 			}
 		}
 		if fmt.Sprintf("%+v", h) != before {
@@ -140,7 +141,9 @@ func TestEveryBugIsCaught(t *testing.T) {
 				}
 				if f.Counts[c.kind] > 0 != slices.ContainsFunc(f.Anomalies,
 					func(a harness.Anomaly) bool { return a.Kind == c.kind }) {
-					t.Fatalf("seed %d: %d counted, but the examples are: %+v", seed, f.Counts[c.kind], f.Anomalies)
+					t.Fatalf("seed %d: %d counted, but the examples are: %+v; "+
+						"want examples exactly if some are counted",
+						seed, f.Counts[c.kind], f.Anomalies)
 				}
 				for _, a := range f.Anomalies {
 					if len(a.Story) == 0 || len(a.Ops) == 0 || !slices.IsSorted(a.Ops) {
@@ -172,7 +175,7 @@ func TestKeysAreCheckedIndependently(t *testing.T) {
 					}
 				}
 				if got := c.Check(t.Context(), h).Counts; !maps.Equal(got, sum) {
-					t.Errorf("seed %d, %s, %s: together %v, one by one %v", seed, b, c.Name(), got, sum)
+					t.Errorf("seed %d, %s, %s: together %v, one by one %v; want the same", seed, b, c.Name(), got, sum)
 				}
 			}
 		}
@@ -191,8 +194,8 @@ func TestSharedIndexGivesSameFindings(t *testing.T) {
 			for i := range alone {
 				wg.Go(func() {
 					got, want := together[i].Check(t.Context(), h), alone[i].Check(t.Context(), h)
-					if !reflect.DeepEqual(got, want) {
-						t.Errorf("seed %d, %s, %s:\ngot  %+v\nwant %+v", seed, b, want.Checker, got, want)
+					if diff := cmp.Diff(want, got); diff != "" {
+						t.Errorf("seed %d, %s, %s (-want +got):\n%s", seed, b, want.Checker, diff)
 					}
 				})
 			}

@@ -67,7 +67,8 @@ func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 	})
 
 	if anomalies < 50 || after >= before {
-		t.Errorf("%d anomalies, of %d lines %d are left", anomalies, before, after)
+		t.Errorf("%d anomalies, of %d lines %d are left; want at least 50 anomalies, and fewer lines",
+			anomalies, before, after)
 	}
 	t.Logf("%d anomalies: %d lines, %d in cores", anomalies, before, after)
 }

@@ -108,7 +108,7 @@ func TestGuaranteeTableIsConsistent(t *testing.T) {
 		}
 		for _, kind := range g.kinds {
 			if seen[kind] {
-				t.Errorf("%s is in two rows", kind)
+				t.Errorf("%s is in two rows, want one", kind)
 			}
 			seen[kind] = true
 		}

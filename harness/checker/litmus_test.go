@@ -109,7 +109,7 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 	}
 
 	if len(kinds) < 30 {
-		t.Fatalf("only %d kinds of anomalies: %v", len(kinds), kinds)
+		t.Fatalf("only %d kinds of anomalies: %v; want at least 30", len(kinds), kinds)
 	}
 	return kinds
 }

@@ -39,7 +39,7 @@ func TestStreamMatchesWholeHistoryCheck(t *testing.T) {
 				want := c.Check(t.Context(), h)
 				if got[i].Checker != want.Checker || got[i].Verdict != want.Verdict ||
 					!maps.Equal(got[i].Counts, want.Counts) || !maps.Equal(got[i].Figures, want.Figures) {
-					t.Errorf("seed %d, %s:\nstream %+v\nwhole  %+v", seed, b, got[i], want)
+					t.Errorf("seed %d, %s, as a stream:\ngot  %+v\nwant %+v", seed, b, got[i], want)
 				}
 				if want.Verdict == harness.Invalid && want.Checker != "causal" &&
 					(len(got[i].Anomalies) == 0 || len(got[i].Anomalies[0].Story) == 0) {

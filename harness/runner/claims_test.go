@@ -16,7 +16,7 @@ func TestNoClaimHoldsWithoutACount(t *testing.T) {
 		}}
 		got := collectClaims(res, batch.Of(nil))
 		if len(got) != 2 || got[0].Missed() != (cases == 0) || got[1].Missed() != (cases == 0) {
-			t.Errorf("with %d cases: got %+v", cases, got)
+			t.Errorf("with %d cases: got %+v; want 2 claims, missed: %t", cases, got, cases == 0)
 		}
 	}
 }

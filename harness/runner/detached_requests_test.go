@@ -41,7 +41,7 @@ func runWithSlowRequests(t *testing.T, keepsRate bool, every uint64) (begun, ope
 
 		open := 0
 		if fx.store.opened > 10+5*32+res.Stats.Info {
-			t.Errorf("%d clients were opened", fx.store.opened)
+			t.Errorf("%d clients were opened, want at most %d", fx.store.opened, 10+5*32+res.Stats.Info)
 		}
 
 		for _, op := range h {
@@ -79,7 +79,7 @@ func TestRequestsThatHangUnderAFaultDoNotStopTheOthers(t *testing.T) {
 		t.Errorf("threads that wait began %d requests, with up to %d open", begun, open)
 	}
 	if begun, _, _ := runWithSlowRequests(t, true, 10); begun < 900 {
-		t.Errorf("%d of about 1200 requests began", begun)
+		t.Errorf("%d of about 1200 requests began, want at least 900", begun)
 	}
 }
 

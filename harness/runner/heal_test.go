@@ -82,7 +82,7 @@ func TestRunEndsWhenANodeCannotStart(t *testing.T) {
 		c.exits = func() bool { return true }
 		fx.options.Progress = func(p runner.Progress) {
 			if strings.Contains(p.Note, "healed") {
-				t.Errorf("the progress says %q", p.Note)
+				t.Errorf("the progress says %q, want no mention of \"healed\"", p.Note)
 			}
 		}
 		res, h, err := fx.run(t)
@@ -187,7 +187,7 @@ func TestNodeThatAnswersClientsDoesNotGetTheWholeStartupLimit(t *testing.T) {
 		o.StartLimit, o.ConvergeLimit = runner.DefaultStartup, 30*time.Second
 		res, _, err := fx.run(t)
 		if at := res.Faults[0].Evidence.Healed; err != nil || at < 30*time.Second || at > 70*time.Second {
-			t.Errorf("%v: the wait ended at %v", err, at)
+			t.Errorf("%v: the wait ended at %v; want no error, and 30s to 70s", err, at)
 		}
 	})
 }

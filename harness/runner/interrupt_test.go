@@ -41,7 +41,8 @@ func TestInterruptEndsTheCollectionOfLogs(t *testing.T) {
 			// The unread part of the log may announce the exit, so the store is not blamed.
 			if took := time.Since(began) - at; took > 3*time.Second || res.Verdict != harness.Unknown ||
 				!strings.Contains(joinReasons(res), "interrupted") {
-				t.Errorf("ended %v after an interrupt at %v: %s, %s", took, at, res.Verdict, joinReasons(res))
+				t.Errorf("ended %v after an interrupt at %v: %s, %s; want at most 3s, unknown, interrupted",
+					took, at, res.Verdict, joinReasons(res))
 			}
 		})
 	}

@@ -24,6 +24,6 @@ func TestLatencyCoversOnlyAcknowledgedOperations(t *testing.T) {
 		t.Errorf("got %+v, want %+v", got, want)
 	}
 	if got := latencyPercentiles(batch.Of(h[:1])); got != (harness.Latency{}) {
-		t.Errorf("got %+v of nothing", got)
+		t.Errorf("got %+v of nothing, want zero latencies", got)
 	}
 }

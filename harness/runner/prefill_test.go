@@ -159,7 +159,7 @@ func TestSlowChangeStillOutlastsTheTombstones(t *testing.T) {
 			t.Fatal(err)
 		}
 		if e := res.Faults[1].Evidence; (e.Healed - e.Injected).Round(time.Second) != 5*time.Second {
-			t.Errorf("the change lasted from %v to %v", e.Injected, e.Healed)
+			t.Errorf("the change lasted from %v to %v, want 5s", e.Injected, e.Healed)
 		}
 	})
 }

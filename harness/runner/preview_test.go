@@ -49,7 +49,8 @@ func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 			t.Errorf("told %q and stored %q, want %q and the last of them", reported, stored, want)
 		}
 		if err != nil || res.Verdict != harness.Valid || res.SoFar != "" {
-			t.Errorf("in the end: %s %q, so far %q, %v", res.Verdict, res.Reasons, res.SoFar, err)
+			t.Errorf("in the end: %s %q, so far %q, %v; want valid, with no interim result",
+				res.Verdict, res.Reasons, res.SoFar, err)
 		}
 	})
 }

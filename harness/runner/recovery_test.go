@@ -81,7 +81,8 @@ func runWithSlowRestarts(
 
 	for _, f := range res.Faults {
 		if !f.Evidence.Proven() || f.Evidence.Healed+2*time.Second > res.Phases[1].Start {
-			t.Errorf("%s, in a load until %v: %+v", f.Fault.ID, res.Phases[1].Start, f.Evidence)
+			t.Errorf("%s, in a load until %v: %+v; want it verified, and healed at least 2s before the end",
+				f.Fault.ID, res.Phases[1].Start, f.Evidence)
 		}
 	}
 	return timeline.Windows(h)
@@ -97,10 +98,10 @@ func TestKillLastsUntilItsNodesServe(t *testing.T) {
 				for i, w := range all {
 					if down := w.To - w.From - (w.Fault.Stop - w.Fault.Start); down < takes-time.Millisecond ||
 						down > takes+time.Second {
-						t.Errorf("%v was healed %v after the restart", w, down)
+						t.Errorf("%v was healed %v after the restart, want %v to %v", w, down, takes, takes+time.Second)
 					}
 					if i > 0 && w.From-all[i-1].To < w.Fault.Start-all[i-1].Fault.Stop-time.Millisecond {
-						t.Errorf("%v began too soon after %v", w, all[i-1])
+						t.Errorf("%v began too soon after %v, want at least the planned gap", w, all[i-1])
 					}
 				}
 			})

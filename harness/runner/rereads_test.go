@@ -56,13 +56,13 @@ func TestHalfOfTheKeysThatAReplicaMissedAreReadAsItReturns(t *testing.T) {
 			if op.F == harness.Get {
 				read[op.Key] = true
 				if !missed[op.Key] || op.Time < stop || op.Time > stop+2*time.Second {
-					t.Errorf("%s was read at %v", op.Key, op.Time)
+					t.Errorf("%s was read at %v; want only missed keys, within 2s after %v", op.Key, op.Time, stop)
 				}
 			}
 		}
 
 		if len(read) <= len(missed)/3 || len(read) > len(missed)*2/3 {
-			t.Errorf("%d of %d keys were read", len(read), len(missed))
+			t.Errorf("%d of %d keys were read, want one to two thirds", len(read), len(missed))
 		}
 	})
 }

@@ -11,13 +11,14 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"reflect"
 	"runtime"
 	"slices"
 	"strings"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
@@ -112,11 +113,13 @@ func TestRoleIsResolvedAtInjection(t *testing.T) {
 				for _, f := range res.Faults {
 					if r := f.Fault.Role; r == nil || r.Name != "coordinator" ||
 						tt.want == "" && (r.Key == "" || !slices.Equal(f.Fault.Nodes, []harness.NodeID{"n3"})) {
-						t.Errorf("the history has %+v", f.Fault)
+						t.Errorf("the history has %+v; want the role coordinator, with a key and n3 if it was resolved",
+							f.Fault)
 					}
 				}
 				if len(res.Faults) == 0 || res.Plan.Schedule[0].Nodes != nil {
-					t.Errorf("%d faults, planned %+v", len(res.Faults), res.Plan.Schedule)
+					t.Errorf("%d faults, planned %+v; want some, planned without nodes",
+						len(res.Faults), res.Plan.Schedule)
 				}
 			})
 		})
@@ -191,7 +194,7 @@ func TestOvertimeExtendsLoadForLateFaults(t *testing.T) {
 				t.Errorf("with %v of overtime the last operation began at %v, want about %v", overtime, last, want)
 			}
 			if e := res.Faults[0].Evidence; overtime > 5*time.Second && e.Healed-e.Injected < time.Second {
-				t.Errorf("active from %v to %v", e.Injected, e.Healed)
+				t.Errorf("active from %v to %v, want at least 1s", e.Injected, e.Healed)
 			}
 		})
 	}
@@ -226,11 +229,11 @@ func TestGoodRunIsValidWithVerifiedFaults(t *testing.T) {
 			phases = append(phases, p.Phase)
 		}
 
-		if !reflect.DeepEqual(phases, []harness.Phase{harness.Load, harness.Settle, harness.Final}) {
+		if !slices.Equal(phases, []harness.Phase{harness.Load, harness.Settle, harness.Final}) {
 			t.Errorf("phases %v, want load, settle, final", phases)
 		}
 		if running, starts := fx.cluster.Running(); running || starts != 1 {
-			t.Errorf("running %t after %d starts", running, starts)
+			t.Errorf("running %t after %d starts, want stopped after 1", running, starts)
 		}
 		if !fx.cluster.Healthy() {
 			t.Error("the cluster is not healed")
@@ -558,7 +561,7 @@ func TestRecheckKeepsReasonForIncompleteRun(t *testing.T) {
 		t.Fatal(err)
 	}
 	if _, _, err := runner.CheckDir(t.Context(), rec.Dir, find, time.Minute); !errors.Is(err, runner.ErrStored) {
-		t.Errorf("a damaged verdict: got %v", err)
+		t.Errorf("a damaged verdict: got %v; want ErrStored", err)
 	}
 }
 
@@ -623,11 +626,11 @@ func TestRunThatStallsEndsAsUnknown(t *testing.T) {
 		}
 
 		if took := time.Since(began); took > 5*time.Minute || len(h) < 20 {
-			t.Errorf("it took %v, with %d lines", took, len(h))
+			t.Errorf("it took %v, with %d lines; want at most 5m and at least 20", took, len(h))
 		}
 		if stacks, err := os.ReadFile(filepath.Join(res.Dir, "goroutines.txt")); err != nil ||
 			!bytes.Contains(stacks, []byte("(*store).Quiet")) {
-			t.Errorf("goroutines: %d bytes, %v", len(stacks), err)
+			t.Errorf("goroutines: %d bytes, %v; want stacks with (*store).Quiet", len(stacks), err)
 		}
 		if running, _ := fx.cluster.Running(); running {
 			t.Error("the cluster runs on")
@@ -673,7 +676,8 @@ func TestStuckClientBecomesInfoAndItsThreadGoesOn(t *testing.T) {
 		}
 
 		if gone == nil || !strings.Contains(gone.Error, "did not return within 1s") || after < 20 {
-			t.Fatalf("info %+v, then %d operations of the next process", gone, after)
+			t.Fatalf("info %+v, then %d operations of the next process; want a timeout of 1s, then at least 20",
+				gone, after)
 		}
 
 		for _, p := range history.Pairs(h) {
@@ -711,7 +715,8 @@ func TestInfoReplacesTheProcessAndItsClient(t *testing.T) {
 		}
 
 		if infos < 3 || highest < 3 || fx.store.opened < infos+1 || fx.store.opened > infos+2 {
-			t.Fatalf("%d infos, processes up to %d, %d clients opened", infos, highest, fx.store.opened)
+			t.Fatalf("%d infos, processes up to %d, %d clients opened; want at least 3, at least 3, and %d or %d",
+				infos, highest, fx.store.opened, infos+1, infos+2)
 		}
 		if err := history.Validate(h); err != nil {
 			t.Fatal(err)
@@ -778,7 +783,7 @@ func TestInterruptedRunHealsStopsAndSavesResults(t *testing.T) {
 			t.Errorf("the stored verdict does not say why: %v\n%s", err, stored)
 		}
 		if running, _ := fx.cluster.Running(); running || !fx.cluster.Healthy() {
-			t.Fatalf("running %t, healed %t", running, fx.cluster.Healthy())
+			t.Fatalf("running %t, healed %t; want stopped and healed", running, fx.cluster.Healthy())
 		}
 		if len(res.Faults) != 1 || !res.Faults[0].Evidence.Proven() || res.Stats.OK < 100 {
 			t.Fatalf("faults %+v, %+v; want one verified fault and 100 successes", res.Faults, res.Stats)
@@ -924,7 +929,8 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 	var planned, reported string
 	fx.options.Planned = func(p harness.Plan, dir string) {
 		if _, starts := fx.cluster.Running(); starts > 0 || len(p.Schedule) == 0 {
-			t.Errorf("the plan of %d faults came after %d starts", len(p.Schedule), starts)
+			t.Errorf("the plan of %d faults came after %d starts; want some faults, before any start",
+				len(p.Schedule), starts)
 		}
 		planned = dir
 	}
@@ -939,7 +945,8 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 		t.Fatal(err)
 	}
 	if planned != res.Dir || reported != fmt.Sprint(res.Dir, res.Verdict, true) {
-		t.Errorf("planned in %q, reported %q", planned, reported)
+		t.Errorf("planned in %q, reported %q; want %q, %q",
+			planned, reported, res.Dir, fmt.Sprint(res.Dir, res.Verdict, true))
 	}
 
 	if want := filepath.Join(root, "20261122T210409Z-a-suite-1-11"); res.Dir != want ||
@@ -947,7 +954,7 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 		t.Errorf("folder %q, want %q; started %v", res.Dir, want, res.Started)
 	}
 	if link, err := os.Readlink(filepath.Join(root, "latest")); err != nil || link != filepath.Base(res.Dir) {
-		t.Errorf("latest points to %q: %v", link, err)
+		t.Errorf("latest points to %q: %v; want %q", link, err, filepath.Base(res.Dir))
 	}
 
 	for _, name := range []string{"schedule.json", "verdict.json", "junit.xml", "logs/n1.log"} {
@@ -974,15 +981,15 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if !reflect.DeepEqual(h, h2) {
-		t.Error("the stored history differs from the journal")
+	if diff := cmp.Diff(h, h2); diff != "" {
+		t.Errorf("the stored history differs from the journal (-want +got):\n%s", diff)
 	}
 
 	stored.Dir = again.Dir
 	was, _ := json.Marshal(stored)
 	is, _ := json.Marshal(again)
 	if !bytes.Equal(was, is) {
-		t.Errorf("judged again:\n%s\nbefore:\n%s", is, was)
+		t.Errorf("checked again:\ngot  %s\nwant %s", is, was)
 	}
 }
 
@@ -1010,7 +1017,8 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	}
 	if res, _, err := runner.CheckDir(t.Context(), path, find, time.Minute); err != nil ||
 		res.Verdict != harness.Unknown || !strings.Contains(joinReasons(res), "malformed") {
-		t.Fatalf("a malformed history: %v, %s %q", err, res.Verdict, res.Reasons)
+		t.Fatalf("a malformed history: %v, %s %q; want unknown, with \"malformed\" as a reason",
+			err, res.Verdict, res.Reasons)
 	}
 }
 
@@ -1049,7 +1057,9 @@ func TestProgressReportsEveryPhaseAndFault(t *testing.T) {
 
 		if phases[harness.Load] < 60 || phases[runner.Starting] == 0 ||
 			phases[runner.Judging] != 1 || struck != len(res.Faults) || active == 0 {
-			t.Fatalf("phases %v, %d injections of %d, %d active", phases, struck, len(res.Faults), active)
+			t.Fatalf("phases %v, %d injections of %d, %d active; "+
+				"want a start, at least 60 of load, one check, all injections, and some active",
+				phases, struck, len(res.Faults), active)
 		}
 		if fastest < 30 || fastest > 120 {
 			t.Errorf("fastest %f operations a second, at a rate of 50", fastest)

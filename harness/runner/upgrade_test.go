@@ -39,7 +39,8 @@ func TestUpgradeNeedsBothVersionsToServeAtOnce(t *testing.T) {
 		remark, doubt := mixedVersionCoverage(p, faults, batch.Of(h))
 		if got := append(remark, doubt...); len(got) != 1 || !strings.Contains(got[0], tt.want) ||
 			(len(doubt) > 0) != strings.Contains(tt.want, "never") {
-			t.Errorf("%v: got %q and the doubts %q", tt.served, remark, doubt)
+			t.Errorf("%v: got %q and the doubts %q; want one with %q, a doubt only if it says \"never\"",
+				tt.served, remark, doubt, tt.want)
 		}
 	}
 }

@@ -66,7 +66,8 @@ func TestReplicasAreOnDistinctNodesAndZones(t *testing.T) {
 				in[zoneOf[n]], nodes[n] = true, true
 			}
 			if len(nodes) != to.Replicas() || len(in) != min(to.Replicas(), len(zones)) {
-				t.Fatalf("partition %d: owners %v lie in %d zones of %d", p, to.Owners(p), len(in), len(zones))
+				t.Fatalf("partition %d: owners %v lie in %d zones of %d; want %d nodes in %d zones",
+					p, to.Owners(p), len(in), len(zones), to.Replicas(), min(to.Replicas(), len(zones)))
 			}
 			list := slices.Sorted(slices.Values(to.PreferenceList(p)))
 			if len(slices.Compact(list)) != len(to.Members()) {
@@ -100,12 +101,14 @@ func TestSharesFollowCapacity(t *testing.T) {
 			share := float64(to.Partitions()*to.Replicas()*s.Capacity) / float64(capacities)
 			if _, member := to.Member(s.ID); member && !full &&
 				(float64(s.After) <= share-1 || float64(s.After) >= share+1) {
-				t.Fatalf("%s holds %d partitions, its capacity's share is %.2f", s.ID, s.After, share)
+				t.Fatalf("%s holds %d partitions, its capacity's share is %.2f; want a difference below 1",
+					s.ID, s.After, share)
 			}
 		}
 
 		if sum != to.Partitions()*to.Replicas() {
-			t.Fatalf("nodes hold %d replicas of %d partitions", sum, to.Partitions())
+			t.Fatalf("nodes hold %d replicas of %d partitions, want %d",
+				sum, to.Partitions(), to.Partitions()*to.Replicas())
 		}
 	})
 }
@@ -253,7 +256,7 @@ func TestMovesComeFromAllOldOwners(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := fmt.Sprint(Moves(from, to)); got != "[{0 n3 [n1 n2]}]" {
-		t.Errorf("got moves %s", got)
+		t.Errorf("got moves %s, want [{0 n3 [n1 n2]}]", got)
 	}
 
 	var got []string
@@ -295,7 +298,7 @@ func TestBadRolesAreRefused(t *testing.T) {
 		{{"n1"}, {"n1", "n2"}},
 	} {
 		if _, err := Restore(Plain(members(3)), owners); err == nil {
-			t.Errorf("owners %v were taken", owners)
+			t.Errorf("owners %v were taken, want an error", owners)
 		}
 	}
 }

@@ -139,6 +139,6 @@ func TestMembersAreFoundById(t *testing.T) {
 		t.Error("found a node that is no member")
 	}
 	if got := l.Members(); len(got) != 4 || l.Replicas() != DefaultReplicas {
-		t.Errorf("got %v, %d replicas", got, l.Replicas())
+		t.Errorf("got %v, %d replicas; want 4 members, %d replicas", got, l.Replicas(), DefaultReplicas)
 	}
 }

@@ -34,7 +34,7 @@ func TestStrictRequestMustSucceedWithEnoughOwners(t *testing.T) {
 		m.plan.Write = harness.WriteOptions{W: c.w, Strict: true}
 		at := timeline.ReachUnder(nodes, []harness.Fault{c.fault})
 		if got := m.mustServe(harness.Op{F: c.f, Key: "k", Node: "n4"}, at); got != c.want {
-			t.Errorf("%s: mustServe is %v", c.why, got)
+			t.Errorf("%s: mustServe is %v; want %v", c.why, got, c.want)
 		}
 	}
 }

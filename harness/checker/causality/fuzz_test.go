@@ -49,7 +49,8 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		for _, k := range x.Keys {
 			con, ok := linearizeSiblings(k)
 			if legal := ref.isLinearizable(k.Name); legal != (con == nil) || !ok {
-				t.Fatalf("seed %d, key %s: by Porcupine linearizable: %t, by pairs: %t\n%s",
+				t.Fatalf("seed %d, key %s: by Porcupine linearizable: %t, by pairs: %t; "+
+					"want the same, and a decided result\n%s",
 					seed, k.Name, legal, con == nil, checkertest.Print(h))
 			}
 			kinds["linearizable "+strconv.FormatBool(con == nil)]++
@@ -89,7 +90,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		Stale, OwnWriteUnread, ReadWentBack, WriteOvertaken, ReadOvertaken, CausalityBroken,
 	} {
 		if kinds[kind] < n/1000 {
-			t.Errorf("only %d of %d histories with %s", kinds[kind], n, kind)
+			t.Errorf("only %d of %d histories with %s, want at least %d", kinds[kind], n, kind, n/1000)
 		}
 	}
 	t.Logf("%d histories: %v", n, kinds)

@@ -137,7 +137,7 @@ func TestOnlyLongSearchesRunInChild(t *testing.T) {
 		ctx := checker.WithSearcher(t.Context(), func(_ context.Context, s checker.Search) checker.Answer {
 			asked++
 			if len(s.Steps) != tt.writes+2 || s.Memory != 1<<30 {
-				t.Errorf("asked for %d steps in %d bytes", len(s.Steps), s.Memory)
+				t.Errorf("asked for %d steps in %d bytes, want %d steps in 1 GiB", len(s.Steps), s.Memory, tt.writes+2)
 			}
 			return checker.Answer{Doubt: "too hard"}
 		})

@@ -179,7 +179,7 @@ func TestFastAndSlowJudgesOfCountersAgree(t *testing.T) {
 	}
 
 	if seen["right true"] < n/20 || seen["right false"] < n/20 {
-		t.Errorf("the histories are one-sided: %v", seen)
+		t.Errorf("the histories are one-sided: %v; want at least %d of each outcome", seen, n/20)
 	}
 	t.Logf("%d histories: %v", n, seen)
 }
@@ -207,11 +207,12 @@ func TestCounterBoundsAreTightForUnitSteps(t *testing.T) {
 			for number := -12; o.read && number <= 12; number++ {
 				if got, want := number >= b.low &&
 					number <= b.high, isPossibleCount(ops, o, number, true); got != want {
-					t.Fatalf("%d within %+v: %t, by every choice %t\n%+v", number, b, got, want, ops)
+					t.Fatalf("%d within %+v: %t, by every choice %t; want the same\n%+v", number, b, got, want, ops)
 				}
 				if got, want := number >= b.least &&
 					number <= b.most, isPossibleCount(ops, o, number, false); got != want {
-					t.Fatalf("%d possible within %+v: %t, by every choice %t\n%+v", number, b, got, want, ops)
+					t.Fatalf("%d possible within %+v: %t, by every choice %t; want the same\n%+v",
+						number, b, got, want, ops)
 				}
 			}
 		}

@@ -52,7 +52,7 @@ func TestListCheckerAgreesWithPorcupine(t *testing.T) {
 	}
 
 	if seen[true] < 200 || seen[false] < 200 {
-		t.Errorf("the histories are one-sided: %v", seen)
+		t.Errorf("the histories are one-sided: %v; want at least 200 of each outcome", seen)
 	}
 }
 

@@ -193,6 +193,6 @@ func TestFastAndSlowJudgesOfSetsAgree(t *testing.T) {
 	}
 
 	if seen[true] < n/20 || seen[false] < n/20 {
-		t.Errorf("the histories are one-sided: %v", seen)
+		t.Errorf("the histories are one-sided: %v; want at least %d of each outcome", seen, n/20)
 	}
 }

@@ -38,16 +38,8 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 					}
 
 					if got, want := a.Holds(w), slices.Contains(heard, id); got != want && !a.Incomplete {
-						t.Fatalf(
-							"seed %d, key %s, answer %d (op %d), write %s: covered %t, received %t",
-							seed,
-							k.Name,
-							i,
-							k.Lines[a.Inv].Index,
-							id,
-							got,
-							want,
-						)
+						t.Fatalf("seed %d, key %s, answer %d (op %d), write %s: covered %t, received %t; want the same",
+							seed, k.Name, i, k.Lines[a.Inv].Index, id, got, want)
 					}
 					compared++
 				}
@@ -56,7 +48,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 	}
 
 	if compared < 50_000 {
-		t.Errorf("only %d memberships compared", compared)
+		t.Errorf("only %d memberships compared, want at least 50000", compared)
 	}
 }
 

@@ -57,7 +57,7 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 
 		p := Predict(&s, c.n)
 		if p == nil || p.r != c.r || p.w != c.w {
-			t.Fatalf("%+v: the prediction is %+v", c, p)
+			t.Fatalf("%+v: the prediction is %+v; want one with the same R and W", c, p)
 		}
 
 		for _, wait := range waits {
@@ -74,7 +74,7 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 		}
 
 		if c.r+c.w > c.n && p.probabilityAfter(0) != 1 {
-			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f", c, p.probabilityAfter(0))
+			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f; want 1", c, p.probabilityAfter(0))
 		}
 		if c.r+c.w <= c.n && p.probabilityAfter(0) > 0.99 {
 			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.probabilityAfter(0))
@@ -98,6 +98,6 @@ func TestNoPredictionFromTooFewReplies(t *testing.T) {
 		recordFastestReplies(&s.writes, []time.Duration{time.Millisecond}, 1)
 	}
 	if p := Predict(&s, 3); p != nil {
-		t.Errorf("predicted %+v of 10 answers", p)
+		t.Errorf("predicted %+v of 10 answers, want no prediction", p)
 	}
 }

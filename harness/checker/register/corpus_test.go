@@ -98,7 +98,7 @@ func TestKnownVerdictsOfTheEtcdCorpus(t *testing.T) {
 		counts[f.Verdict]++
 		for _, a := range f.Anomalies {
 			if len(a.Story) < 2 || len(a.Story) > 25 {
-				t.Errorf("%s: a story of %d sentences", filepath.Base(name), len(a.Story))
+				t.Errorf("%s: a story of %d sentences; want 2 to 25", filepath.Base(name), len(a.Story))
 			}
 		}
 	}

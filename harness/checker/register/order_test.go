@@ -98,7 +98,8 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 		}
 		got := newOrderSearch(steps).search(t.Context(), false, generousLimit())
 		if got.doubt != "" || got.legal != want.Legal {
-			t.Fatalf("got %+v, Porcupine says %t of %+v\n%s", got, want.Legal, c, describe(steps))
+			t.Fatalf("got %+v, Porcupine says %t of %+v; want agreement and no doubt\n%s",
+				got, want.Legal, c, describe(steps))
 		}
 		verdicts[got.legal]++
 	}
@@ -136,7 +137,8 @@ func TestJudgesOfProofsAgree(t *testing.T) {
 
 		alone := Search{Steps: proof, Time: time.Minute, Memory: 1 << 30}.Answer(t.Context())
 		if alone.Doubt != "" || alone.Legal {
-			t.Fatalf("the proof alone: %+v\n%s\nof\n%s", alone, describe(proof), describe(steps))
+			t.Fatalf("the proof alone: %+v; want it illegal, with no doubt\n%s\nof\n%s",
+				alone, describe(proof), describe(steps))
 		}
 	}
 
@@ -247,7 +249,7 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 		a := Search{Steps: steps, Time: 10 * time.Second, Memory: 2 << 30}.Answer(b.Context())
 		theirs += time.Since(began)
 		if k.doubt != "" || a.Doubt == "" && a.Legal != k.legal {
-			b.Fatalf("legal %t %s, Porcupine says %+v", k.legal, k.doubt, a)
+			b.Fatalf("legal %t %s, Porcupine says %+v; want agreement and no doubt", k.legal, k.doubt, a)
 		}
 	}
 

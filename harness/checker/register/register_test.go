@@ -112,7 +112,8 @@ func TestThreeJudgesOfRegistersAgree(t *testing.T) {
 		con := findZoneConflict(reg.ops)
 		legal, doubt := l.search(t.Context(), reg.searchSteps())
 		if (con == nil) != want || legal != want || doubt != "" {
-			t.Fatalf("every order: %t, zones: %t, Porcupine: %t %s\n%+v", want, con == nil, legal, doubt, reg.ops)
+			t.Fatalf("every order: %t, zones: %t, Porcupine: %t %s; want agreement and no doubt\n%+v",
+				want, con == nil, legal, doubt, reg.ops)
 		}
 		if con != nil && isLinearizableByBruteForce(slices.DeleteFunc(slices.Clone(reg.ops), func(o registerOp) bool {
 			return !slices.Contains(con.lineIndices(), o.inv)
@@ -142,7 +143,7 @@ func TestZonesAndPorcupineAgreeOnLongHistories(t *testing.T) {
 		reg := randomRegister(r, 60)
 		con := findZoneConflict(reg.ops)
 		if legal, doubt := l.search(t.Context(), reg.searchSteps()); doubt != "" || legal != (con == nil) {
-			t.Fatalf("zones: %t, Porcupine: %t %s\n%+v", con == nil, legal, doubt, reg.ops)
+			t.Fatalf("zones: %t, Porcupine: %t %s; want agreement and no doubt\n%+v", con == nil, legal, doubt, reg.ops)
 		}
 	}
 }

@@ -115,7 +115,7 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 
 		two := isKAtomic(reg.ops, []string{""}, 2)
 		if got := v.isTwoAtomic(); got != two {
-			t.Fatalf("2-atomic: %t, by every order %t\n%+v", got, two, reg.ops)
+			t.Fatalf("2-atomic: %t, by every order %t; want the same\n%+v", got, two, reg.ops)
 		}
 
 		seen[fmt.Sprintf("2-atomic %t", two)]++
@@ -124,10 +124,11 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 			(delta == 0 || !isLinearizableByBruteForce(withEarlierReads(reg.ops, delta-1), "")) {
 			seen[fmt.Sprintf("late %t", delta > 0)]++
 		} else {
-			t.Fatalf("Delta is %d\n%+v", delta, reg.ops)
+			t.Fatalf("Delta is %d, want the least shift of reads that makes the history linearizable\n%+v",
+				delta, reg.ops)
 		}
 		if gamma > delta || (gamma == 0) != (delta == 0) {
-			t.Fatalf("Gamma %d, Delta %d\n%+v", gamma, delta, reg.ops)
+			t.Fatalf("Gamma %d, Delta %d; want Gamma <= Delta, and both zero or neither\n%+v", gamma, delta, reg.ops)
 		}
 
 		most, oldest := 0, time.Duration(0)
@@ -150,7 +151,7 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 
 	for _, kind := range []string{"2-atomic true", "2-atomic false", "late true", "late false", "smaller"} {
 		if seen[kind] < n/20 {
-			t.Errorf("only %d of %d histories are %s", seen[kind], n, kind)
+			t.Errorf("only %d of %d histories are %s, want at least %d", seen[kind], n, kind, n/20)
 		}
 	}
 	t.Logf("%d histories: %v", n, seen)

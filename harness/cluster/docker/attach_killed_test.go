@@ -104,7 +104,7 @@ func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
 	}
 	struck := fmt.Sprint(f.states(names))
 	if struck != "[running paused exited running]" {
-		t.Errorf("nodes are %s", struck)
+		t.Errorf("nodes are %s, want [running paused exited running]", struck)
 	}
 	k.kill(t)
 	// Stop the sidecar of the partitioned node as well. Also freeze a node with SIGSTOP, as a run
@@ -124,14 +124,14 @@ func TestCleanRestoresAttachedNodesAfterRunIsKilled(t *testing.T) {
 		t.Error("a sidecar is still there")
 	}
 	if stopped, err := stoppedBySignal(t.Context(), f.factory.cli, names[3]); stopped || err != nil {
-		t.Errorf("%s is stopped: %v, %v", names[3], stopped, err)
+		t.Errorf("%s is stopped: %v, %v; want false", names[3], stopped, err)
 	}
 	for name, now := range f.containerStates(names, "") {
 		if name == names[2] && !strings.Contains(now.rules, "-A ") {
 			now.rules = before[name].rules // a restart created a new, empty network namespace
 		}
 		if now != before[name] {
-			t.Errorf("%s was %+v and is %+v", name, before[name], now)
+			t.Errorf("%s was %+v and is %+v, want the same", name, before[name], now)
 		}
 	}
 }

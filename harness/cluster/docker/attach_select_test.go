@@ -88,7 +88,7 @@ func TestNodesAreSelectedByProjectNameIDOrLabel(t *testing.T) {
 
 	_, err := selectContainers(nil, Attachment{At: []string{"x"}})
 	if err == nil || !strings.Contains(err.Error(), "no container is running") {
-		t.Errorf("an empty engine: got %v", err)
+		t.Errorf("an empty engine: got %v; want an error that no container is running", err)
 	}
 }
 
@@ -133,7 +133,7 @@ func TestUnsuitableContainersAreRefusedWithRemedy(t *testing.T) {
 
 	err := checkAttachable(make([]userContainer, nodesMax+1))
 	if err == nil || !strings.Contains(err.Error(), "64 nodes at most") {
-		t.Errorf("too many: got %v", err)
+		t.Errorf("too many: got %v; want an error that names the limit of 64 nodes", err)
 	}
 }
 

@@ -157,10 +157,10 @@ func TestAttachedClusterConforms(t *testing.T) {
 	})...)
 	clustertest.Run(t, func() harness.Cluster { return a })
 	if got := a.Shapes(); !slices.Contains(got, harness.ShapeDelay) {
-		t.Errorf("packets can be shaped by %v", got)
+		t.Errorf("packets can be shaped by %v, want delay among them", got)
 	}
 	if left := leftoversOf(t, runName(t)); !left.isEmpty() {
-		t.Errorf("left behind: %+v", left)
+		t.Errorf("left behind: %+v; want nothing", left)
 	}
 }
 
@@ -183,7 +183,7 @@ func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 	}
 	for l, open := range got {
 		if open == slices.Contains(cut, l) {
-			t.Errorf("%s: %s->%s is open: %v", when, l.From, l.To, open)
+			t.Errorf("%s: %s->%s is open: %v; want %v", when, l.From, l.To, open, !open)
 		}
 	}
 }
@@ -222,7 +222,7 @@ func TestPartitionsFollowNodesThatSwapAddresses(t *testing.T) {
 	expectOpen(t, a, "after the swap", cut, back)
 	for _, n := range a.Nodes() {
 		if at := a.Address(n); !strings.HasPrefix(at, "127.0.0.1:") {
-			t.Errorf("clients reach %s at %s", n, at)
+			t.Errorf("clients reach %s at %s, want a port of 127.0.0.1", n, at)
 		}
 		awaitResponse(t, a.Address(n))
 	}
@@ -255,7 +255,7 @@ func TestSecondRunOnANodeIsRefused(t *testing.T) {
 	}
 
 	if left := leftoversOf(t, b.cluster.opts.Run); !left.isEmpty() {
-		t.Errorf("left behind: %+v", left)
+		t.Errorf("left behind: %+v; want nothing", left)
 	}
 	expectOpen(t, a, "after the second run")
 
@@ -266,7 +266,7 @@ func TestSecondRunOnANodeIsRefused(t *testing.T) {
 		t.Errorf("after the end of the first run: %v", err)
 	}
 	if got := f.states(names[:2]); !slices.Equal(got, []string{"running", "running"}) {
-		t.Errorf("its nodes are %v", got)
+		t.Errorf("its nodes are %v, want both running", got)
 	}
 }
 
@@ -280,7 +280,7 @@ func TestClientsReachNodesByARelay(t *testing.T) {
 	answer := harness.Link{From: "n1", To: harness.Clients}
 	address := a.Address("n1")
 	if !strings.HasPrefix(address, "127.0.0.1:") || address == a.Address("n2") {
-		t.Fatalf("nodes are reached at %s and %s", address, a.Address("n2"))
+		t.Fatalf("nodes are reached at %s and %s, want different ports of 127.0.0.1", address, a.Address("n2"))
 	}
 
 	awaitResponse(t, address)
@@ -288,11 +288,11 @@ func TestClientsReachNodesByARelay(t *testing.T) {
 		mustSucceed(t, a.Cut(ctx, "f1", []harness.Link{cut}))
 		for l, open := range mustProbe(t, a, request, answer) {
 			if open == (l == cut) {
-				t.Errorf("%v is cut, %v is open: %v", cut, l, open)
+				t.Errorf("%v is cut, %v is open: %v; want %v", cut, l, open, !open)
 			}
 		}
 		if output, err := queryNode(address, 300*time.Millisecond); err == nil {
-			t.Errorf("%v is cut, and n1 said %q", cut, output)
+			t.Errorf("%v is cut, and n1 said %q; want no answer", cut, output)
 		}
 		mustSucceed(t, a.Mend(ctx, "f1"))
 		awaitResponse(t, address)
@@ -405,7 +405,7 @@ func TestIPv6IsBlockedBetweenAttachedNodes(t *testing.T) {
 		t.Errorf("got %q, want a timeout", got)
 	}
 	if got := in("n1", "ip -6 neighbour show fe80::2"); !strings.Contains(got, "lladdr") {
-		t.Errorf("neighbor discovery failed: %q", got)
+		t.Errorf("neighbor discovery failed: %q; want an entry with lladdr", got)
 	}
 }
 

@@ -74,7 +74,7 @@ func TestClockSkewIsPerNodeAndSurvivesRestart(t *testing.T) {
 	}
 
 	if got, err := c.Offset(ctx, "n1"); err == nil {
-		t.Errorf("a dead node's clock: got %s", got)
+		t.Errorf("a dead node's clock: got %s; want an error", got)
 	}
 	if err := c.Restart(ctx, "n1"); err != nil {
 		t.Fatal(err)

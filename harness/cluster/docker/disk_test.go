@@ -74,7 +74,7 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 		see(fmt.Sprintf("%+v", f.fault), "n1", f.want, f.fault.Slow)
 		see("the other", "n2", "<nil>", 0)
 		if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit == 0 {
-			t.Errorf("%+v: hit %d calls, %v", f.fault, hit, err)
+			t.Errorf("%+v: hit %d calls, %v; want at least one", f.fault, hit, err)
 		}
 	}
 
@@ -102,7 +102,7 @@ func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
 
 	see("healed", "n1", "<nil>", 0)
 	if hit, err := c.Disturbed(ctx, "n1"); err != nil || hit != 0 {
-		t.Errorf("a healed disk has hit %d calls, %v", hit, err)
+		t.Errorf("a healed disk has hit %d calls, %v; want none", hit, err)
 	}
 }
 

@@ -125,7 +125,7 @@ func TestClusterConforms(t *testing.T) {
 		return c
 	})
 	if left := leftoversOf(t, run); !left.isEmpty() {
-		t.Errorf("left behind: %+v", left)
+		t.Errorf("left behind: %+v; want nothing", left)
 	}
 }
 
@@ -198,7 +198,7 @@ func TestClientsReachPartitionedNodesButNotPausedOnes(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
-		t.Errorf("a paused node said %q", got)
+		t.Errorf("a paused node said %q, want no answer", got)
 	}
 	if err := c.Resume(t.Context(), "n1"); err != nil {
 		t.Fatal(err)
@@ -235,11 +235,12 @@ func TestClientsAreCutOff(t *testing.T) {
 		open, err := c.Probe(t.Context(), links)
 		for _, l := range links {
 			if err != nil || open[l] == (l == cut) {
-				t.Errorf("%s->%s is cut: %s->%s is open: %v, %v", cut.From, cut.To, l.From, l.To, open[l], err)
+				t.Errorf("%s->%s is cut: %s->%s is open: %v, %v; want %v",
+					cut.From, cut.To, l.From, l.To, open[l], err, l != cut)
 			}
 		}
 		if output, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
-			t.Errorf("%s->%s is cut, and n1 said %q", cut.From, cut.To, output)
+			t.Errorf("%s->%s is cut, and n1 said %q; want no answer", cut.From, cut.To, output)
 		}
 
 		awaitResponse(t, c.Address("n2"))
@@ -274,7 +275,7 @@ func TestAdminPortWorksDuringClientPartition(t *testing.T) {
 	o.Nodes, o.AdminPort, o.Env = 1, chatterPort+1, []string{fmt.Sprintf("ADMIN=%d", chatterPort+1)}
 	c := startCluster(t, o)
 	if c.AdminAddress("n1") == c.Address("n1") {
-		t.Fatalf("both are at %s", c.Address("n1"))
+		t.Fatalf("both are at %s, want different admin and client addresses", c.Address("n1"))
 	}
 
 	request, answer := harness.Link{From: harness.Clients, To: "n1"}, harness.Link{
@@ -289,10 +290,10 @@ func TestAdminPortWorksDuringClientPartition(t *testing.T) {
 		}
 		awaitResponse(t, c.AdminAddress("n1"))
 		if output, err := queryNode(c.Address("n1"), 300*time.Millisecond); err == nil {
-			t.Errorf("%v are cut, and n1 told a client %q", cut, output)
+			t.Errorf("%v are cut, and n1 told a client %q; want no answer", cut, output)
 		}
 		if open, err := c.Probe(t.Context(), cut); err != nil || open[cut[0]] {
-			t.Errorf("probed while %v are cut: %v, %v", cut, open, err)
+			t.Errorf("probed while %v are cut: %v, %v; want the first link closed", cut, open, err)
 		}
 		if err := c.Mend(t.Context(), "f1"); err != nil {
 			t.Fatal(err)
@@ -498,7 +499,7 @@ func TestFailedStartLeavesNothing(t *testing.T) {
 				t.Errorf("got %v, want %q in it", err, test.want)
 			}
 			if left := leftoversOf(t, o.Run); !left.isEmpty() {
-				t.Errorf("left behind: %+v", left)
+				t.Errorf("left behind: %+v; want nothing", left)
 			}
 		})
 	}

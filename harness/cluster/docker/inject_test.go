@@ -73,7 +73,7 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 		}
 		rules, err := sites[2].Shell.Script(ctx, RemoveRulesScript()+"\niptables-nft-save || iptables-legacy-save")
 		if err != nil || strings.Contains(rules, "CARTWHEEL") {
-			t.Errorf("after the rules were removed: got %q, %v", rules, err)
+			t.Errorf("after the rules were removed: got %q, %v; want no CARTWHEEL chain", rules, err)
 		}
 		return nil
 	}))

@@ -55,7 +55,7 @@ func TestRestartKeepsAddressRulesVolumeAndLogs(t *testing.T) {
 
 		expectAlive(t, c, "the other, after "+end.name, "n2", true)
 		if output, err := queryNode(address, 300*time.Millisecond); err == nil {
-			t.Errorf("after %s: it said %q", end.name, output)
+			t.Errorf("after %s: it said %q; want no answer", end.name, output)
 		}
 
 		// Probes involve only the host container, so they verify rules while the store is dead.
@@ -74,7 +74,7 @@ func TestRestartKeepsAddressRulesVolumeAndLogs(t *testing.T) {
 
 		expectAlive(t, c, "after restart", n, true)
 		if now := c.Address(n); now != address {
-			t.Errorf("after %s: published at %s, was %s", end.name, now, address)
+			t.Errorf("after %s: published at %s, was %s; want the same", end.name, now, address)
 		}
 		if again := awaitResponse(t, address); again == first || !strings.Contains(again, "lives: ") {
 			t.Errorf("after %s: it says %q, as before: its volume did not record the restart", end.name, again)
@@ -122,7 +122,7 @@ func TestKillEndsAPause(t *testing.T) {
 
 		expectAlive(t, c, name, "n1", false)
 		if frozen, err := c.Paused(ctx, "n1"); err != nil || frozen {
-			t.Errorf("frozen %s and killed: it is paused: %v, %v", name, frozen, err)
+			t.Errorf("frozen %s and killed: it is paused: %v, %v; want false", name, frozen, err)
 		}
 		if err := c.Pause(ctx, "n1"); err == nil {
 			t.Errorf("a dead node was paused without an error")
@@ -135,7 +135,7 @@ func TestKillEndsAPause(t *testing.T) {
 			t.Fatal(err)
 		}
 		if frozen, err := c.Paused(ctx, "n1"); err != nil || frozen {
-			t.Errorf("the restarted node is paused: %v, %v", frozen, err)
+			t.Errorf("the restarted node is paused: %v, %v; want false", frozen, err)
 		}
 	}
 }
@@ -231,7 +231,7 @@ func TestRestartedPodGetsItsRulesBack(t *testing.T) {
 		saved, err := p.Shell.Run(ctx, "", "bash", "-c",
 			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`, "ip6tables-"+r.backend+"-save")
 		if err != nil || saved != "none\n" && strings.Count(saved, "cartwheel/jump") != 1 {
-			t.Errorf("%s: rules of IPv6: %v\n%s", loss.name, err, saved)
+			t.Errorf("%s: rules of IPv6: %v; want none, or exactly one cartwheel/jump\n%s", loss.name, err, saved)
 		}
 
 		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.backend+"-save", "-t", "mangle")

@@ -65,7 +65,7 @@ func TestPullsUseDockerLogin(t *testing.T) {
 		"#!/bin/sh\nread -r at\nprintf '{\"Username\": \"bob\", \"Secret\": \"for %s\"}' \"$at\"\n")
 	write("docker-credential-locked", "#!/bin/sh\necho the keychain is locked\nexit 1\n")
 	if got, err := pull(t, private, http.StatusOK); err != nil || got != (auth{}) {
-		t.Errorf("without config.json: got %+v, %v", got, err)
+		t.Errorf("without config.json: got %+v, %v; want no credentials", got, err)
 	}
 
 	for _, c := range []struct {

@@ -73,7 +73,7 @@ func TestModuleIsBuiltOnce(t *testing.T) {
 	})
 
 	if version, err := StoreVersion(t.Context(), ref, nil); err != nil || version != "1.2.3" {
-		t.Errorf("got version %q, %v", version, err)
+		t.Errorf("got version %q, %v; want 1.2.3", version, err)
 	}
 
 	derived := fmt.Sprintf("shop:%d", os.Getpid())

@@ -167,7 +167,7 @@ func TestTornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
 		for f, file := range strings.Split(files, "\n") {
 			sectors := strings.Fields(file)
 			if len(sectors) < 12 {
-				t.Errorf("file %d has lost synced sectors: %s", f, file)
+				t.Errorf("file %d has lost synced sectors: %s; want at least 12 sectors", f, file)
 			}
 			for i, sector := range sectors {
 				part := map[int]string{0: "synced", 1: "overwritten", 2: "synced", 3: "tail"}[i/4]

@@ -20,7 +20,8 @@ func TestPartitionFollowsANodeThatComesAndGoes(t *testing.T) {
 		t.Helper()
 		got, err := c.Probe(ctx, []harness.Link{cut, open})
 		if _, told := got[cut]; err != nil || told != present || got[cut] || got[open] != present {
-			t.Fatalf("present: %t: got %v, %v", present, got, err)
+			t.Fatalf("present: %t: got %v, %v; want only %v open if present, and otherwise nothing about %v",
+				present, got, err, open, cut)
 		}
 	}
 

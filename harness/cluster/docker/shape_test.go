@@ -172,7 +172,7 @@ func TestEveryShapeAffectsPacketsAsSpecified(t *testing.T) {
 				t.Fatal(err)
 			}
 			if got, err := c.Shaped(t.Context(), "f1"); err == nil {
-				t.Errorf("a fault that was undone has counts: %v", got)
+				t.Errorf("a fault that was undone has counts: %v; want an error", got)
 			}
 
 			eventually(t, "the link is good again", func() (bool, string) {
@@ -234,7 +234,7 @@ func TestShapesCombineWithEachOtherAndPartitions(t *testing.T) {
 	must(err)
 	must(r.cli.ContainerKill(ctx, r.factory.containerName(peer{node: "n2"}, "shaper"), "SIGKILL"))
 	if got, err := c.Shaped(ctx, "f2"); err == nil {
-		t.Errorf("a dead shaper's counts: %v", got)
+		t.Errorf("a dead shaper's counts: %v; want an error", got)
 	}
 
 	// Shaping again starts a new shaper.
@@ -269,6 +269,6 @@ func TestUnsupportedShapesAreRefused(t *testing.T) {
 		t.Errorf("delay where there is no queue: got %v", err)
 	}
 	if active, err := c.links.Active(t.Context()); active || err != nil {
-		t.Errorf("a fault is active: got %v, %v", active, err)
+		t.Errorf("a fault is active: got %v, %v; want false", active, err)
 	}
 }

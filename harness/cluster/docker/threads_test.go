@@ -12,6 +12,6 @@ func TestGoProgramThatHandlesSIGQUITStillDumpsItsThreads(t *testing.T) {
 	var dump strings.Builder
 	mustSucceed(t, startCluster(t, o).dumpThreads(t.Context(), "n1", &dump))
 	if !strings.Contains(dump.String(), "\nmain.main()") {
-		t.Errorf("got the dump:\n%s", &dump)
+		t.Errorf("want main.main() in the dump, got:\n%s", &dump)
 	}
 }

@@ -27,7 +27,7 @@ func TestOnlyAFaultStartsATracerThatSeesAllProcesses(t *testing.T) {
 
 	mustSucceed(t, probeTracer(t.Context(), r.factory, c.kernel().shaperImage, node.storeContainer()))
 	if n := powerful(); n != 0 {
-		t.Errorf("%d such containers before any fault", n)
+		t.Errorf("%d such containers before any fault, want none", n)
 	}
 
 	mustSucceed(t, c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}))

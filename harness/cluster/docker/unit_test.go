@@ -32,7 +32,7 @@ func TestOptionsReportAllProblemsAtOnce(t *testing.T) {
 		t.Fatal(err)
 	}
 	if got := fmt.Sprint(c.Nodes()); got != "[n1 n2 n3 n4 n5]" {
-		t.Errorf("nodes: got %s", got)
+		t.Errorf("nodes: got %s; want [n1 n2 n3 n4 n5]", got)
 	}
 }
 

@@ -131,7 +131,7 @@ func TestKilledRunsAreCleanedUp(t *testing.T) {
 		t.Fatal(err)
 	}
 	if left := leftoversOf(t, run); !left.isEmpty() {
-		t.Errorf("left behind: %+v", left)
+		t.Errorf("left behind: %+v; want nothing", left)
 	}
 	if done.Runs < 1 || done.Containers < 4 {
 		t.Errorf("got %+v, want at least the killed run's 4 containers", done)
@@ -165,7 +165,7 @@ func (b bystanderCluster) checkUnharmed(t *testing.T) {
 	t.Helper()
 	if now := leftoversOf(t, b.cluster.opts.Run); len(now.containers) != len(b.has.containers) ||
 		len(now.volumes) != len(b.has.volumes) || len(now.networks) != 1 {
-		t.Errorf("the live run has %+v, had %+v", now, b.has)
+		t.Errorf("the live run has %+v, had %+v; want as many containers and volumes, and one network", now, b.has)
 	}
 	awaitResponse(t, b.cluster.Address("n1"))
 	back := harness.Link{From: b.cut.To, To: b.cut.From}

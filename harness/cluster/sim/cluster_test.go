@@ -93,7 +93,7 @@ func TestKilledNodeKeepsOnlySyncedData(t *testing.T) {
 
 		must(t, c.Restart(ctx, "n1"))
 		if got, err := get(c, "n1", "lost"); got != "2" || err != nil {
-			t.Errorf("after an orderly end: got %q, %v", got, err)
+			t.Errorf("after an orderly end: got %q, %v; want \"2\"", got, err)
 		}
 	})
 }
@@ -132,7 +132,7 @@ func TestDiskLinkAndClockFaultsTakeEffect(t *testing.T) {
 		must(t, c.Shape(ctx, "f1", links, harness.Shape{Delay: time.Second}))
 		begin := time.Now()
 		if open, err := c.Probe(ctx, links); err != nil || !open[links[0]] || time.Since(begin) < time.Second {
-			t.Errorf("a slow link: %v, %v after %v", open, err, time.Since(begin))
+			t.Errorf("a slow link: %v, %v after %v; want it open after at least 1s", open, err, time.Since(begin))
 		}
 	})
 }
@@ -157,7 +157,7 @@ func TestStoppedClusterRejectsOperations(t *testing.T) {
 		}
 
 		if err := c.Kill(ctx, "n9"); err == nil || errors.Is(err, ErrStopped) {
-			t.Errorf("kill an unknown node: got %v", err)
+			t.Errorf("kill an unknown node: got %v; want an error other than ErrStopped", err)
 		}
 	})
 }
@@ -185,11 +185,12 @@ func TestLogsKeepTheNewestLines(t *testing.T) {
 		must(t, c.Logs(t.Context(), "n1", &log))
 		lines := strings.Split(strings.TrimSpace(log.String()), "\n")
 		if log.Len() > 4200 || len(lines) < 10 || !strings.Contains(lines[0], "dropped") {
-			t.Fatalf("%d bytes, %d lines, the first %q", log.Len(), len(lines), lines[0])
+			t.Fatalf("%d bytes, %d lines, the first %q; want at most 4200, at least 10, and a note on dropped lines",
+				log.Len(), len(lines), lines[0])
 		}
 		for _, l := range lines[1:] {
 			if !strings.HasPrefix(l, "time=") {
-				t.Errorf("a torn line: %q", l)
+				t.Errorf("a torn line: %q; want the prefix time=", l)
 			}
 		}
 	})
@@ -252,18 +253,19 @@ func TestSameSeedGivesSameRun(t *testing.T) {
 		seen, tally := runUnderFaults(t, seed)
 		if !strings.Contains(seen, "Unavailable") || !strings.Contains(seen, "DeadlineExceeded") ||
 			tally.Packets < 1000 {
-			t.Errorf("seed %d: too little happened in %d packets", seed, tally.Packets)
+			t.Errorf("seed %d: too little happened in %d packets; want at least 1000, Unavailable and DeadlineExceeded",
+				seed, tally.Packets)
 		}
 		sums[tally.Sum] = true
 		for _, procs := range []int{1, 8} {
 			runtime.GOMAXPROCS(procs)
 			if again, sum := runUnderFaults(t, seed); again != seen || sum != tally {
-				t.Errorf("seed %d at GOMAXPROCS %d: %+v, then %+v", seed, procs, tally, sum)
+				t.Errorf("seed %d at GOMAXPROCS %d: %+v, then %+v; want the same", seed, procs, tally, sum)
 			}
 		}
 	}
 
 	if len(sums) != 2 {
-		t.Errorf("2 seeds gave %d distinct runs", len(sums))
+		t.Errorf("2 seeds gave %d distinct runs, want 2", len(sums))
 	}
 }

@@ -74,7 +74,7 @@ func TestConnectionRecoversWithinTwoSecondsOfHeal(t *testing.T) {
 						}
 					}
 					if took := pingUntilOK(t, conn); took > 2*time.Second {
-						t.Errorf("in use %v after the heal", took)
+						t.Errorf("in use %v after the heal, want at most 2s", took)
 					}
 				})
 			})
@@ -96,7 +96,7 @@ func TestKeepaliveEndsCallsToAFrozenNode(t *testing.T) {
 		}
 		must(t, c.Resume(t.Context(), "n2"))
 		if took := pingUntilOK(t, conn); took > 2*time.Second {
-			t.Errorf("in use %v after it went on", took)
+			t.Errorf("in use %v after it went on, want at most 2s", took)
 		}
 	})
 }
@@ -110,13 +110,13 @@ func TestConnectionRecoversAfterRestart(t *testing.T) {
 		must(t, c.Kill(t.Context(), "n2"))
 		time.Sleep(10 * time.Millisecond)
 		if err := ping(conn); status.Code(err) != codes.Unavailable {
-			t.Errorf("a dead node: got %v", err)
+			t.Errorf("a dead node: got %v; want Unavailable", err)
 		}
 
 		time.Sleep(time.Minute)
 		must(t, c.Restart(t.Context(), "n2"))
 		if took := pingUntilOK(t, conn); took > 2*time.Second {
-			t.Errorf("found %v after its start", took)
+			t.Errorf("found %v after its start, want at most 2s", took)
 		}
 
 		time.Sleep(2 * time.Second) // let the client's connection recover, too
@@ -134,7 +134,7 @@ func TestMessageLargerThanFlowControlWindow(t *testing.T) {
 		value := strings.Repeat("0123456789abcdef", 64<<10)
 		must(t, put(c, "n1", "big", value, true))
 		if got, err := get(c, "n1", "big"); got != value || err != nil {
-			t.Errorf("got %d bytes of %d, %v", len(got), len(value), err)
+			t.Errorf("got %d bytes of %d, %v; want the value unchanged", len(got), len(value), err)
 		}
 	})
 }
@@ -152,7 +152,7 @@ func TestStopClosesClientConnections(t *testing.T) {
 		must(t, ping(conn))
 		must(t, c.Stop(t.Context()))
 		if err := ping(conn); status.Code(err) != codes.Canceled {
-			t.Errorf("got %v from a stopped cluster", err)
+			t.Errorf("got %v from a stopped cluster, want Canceled", err)
 		}
 		if _, err := c.Conn(3, "n1"); !errors.Is(err, ErrStopped) {
 			t.Errorf("got %v, want ErrStopped", err)

@@ -77,14 +77,14 @@ func TestRunReplaysByteForByte(t *testing.T) {
 			runtime.GOMAXPROCS(8)
 			again, rec2 := play(t, seed, w)
 			if !bytes.Equal(again, first) || rec2.Tally != rec.Tally {
-				t.Errorf("%s, seed %d at GOMAXPROCS 8: %+v, then %+v\n%s",
+				t.Errorf("%s, seed %d at GOMAXPROCS 8: %+v, then %+v; want the same\n%s",
 					w.Name, seed, rec.Tally, rec2.Tally, firstDifferentLine(first, again))
 			}
 			sums[rec.Tally] = true
 		}
 
 		if len(sums) != 2 {
-			t.Errorf("%s: 2 seeds gave %d runs", w.Name, len(sums))
+			t.Errorf("%s: 2 seeds gave %d runs; want 2", w.Name, len(sums))
 		}
 	}
 }
@@ -134,7 +134,7 @@ func TestInterruptedRunEndsSoon(t *testing.T) {
 	if last.Time > time.Minute || slices.ContainsFunc(rec.History, func(op harness.Op) bool {
 		return op.F == runner.EndOp
 	}) {
-		t.Errorf("the history went on until %v", last.Time)
+		t.Errorf("the history went on until %v; want at most 1m, and no end operation", last.Time)
 	}
 }
 
@@ -178,7 +178,7 @@ func TestSavedRunHasTrace(t *testing.T) {
 	o.Report = func(dir string, _ harness.Result, h []harness.Op) error {
 		lines, err := trace.Load(dir)
 		if err != nil || len(lines) < 1000 || len(lines) > trace.LinesMax {
-			t.Errorf("the report finds %d lines, %v", len(lines), err)
+			t.Errorf("the report finds %d lines, %v; want 1000 to %d", len(lines), err, trace.LinesMax)
 		}
 
 		// The trace and the history use the same clock: each client request is sent at the time of
@@ -202,7 +202,7 @@ func TestSavedRunHasTrace(t *testing.T) {
 		}
 
 		if requests < 50 {
-			t.Errorf("only %d requests of clients", requests)
+			t.Errorf("only %d requests of clients, want at least 50", requests)
 		}
 		return nil
 	}

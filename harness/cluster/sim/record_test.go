@@ -46,7 +46,8 @@ func TestTraceClassifiesMessages(t *testing.T) {
 	for seed := uint64(1); seed <= 4; seed++ {
 		lines, tally := recordedCartLoad(t, Options{Seed: seed}, true)
 		if n := countMessages(lines); uint64(n) < tally.Packets {
-			t.Errorf("seed %d: %d messages in the trace, of %d packets", seed, n, tally.Packets)
+			t.Errorf("seed %d: %d messages in the trace, of %d packets; want at least one for each packet",
+				seed, n, tally.Packets)
 		}
 		all = append(all, lines...)
 	}
@@ -158,7 +159,7 @@ func recordingChangesNothing(t *testing.T, o Options) {
 	first, with := recordedCartLoad(t, o, true)
 	none, without := recordedCartLoad(t, o, false)
 	if with != without || none != nil {
-		t.Errorf("recorded %+v, unrecorded %+v with %d lines", with, without, len(none))
+		t.Errorf("recorded %+v, unrecorded %+v with %d lines; want the same, and no lines", with, without, len(none))
 	}
 	again, _ := recordedCartLoad(t, o, true)
 	if !slices.EqualFunc(first, again, func(a, b trace.Line) bool {
@@ -185,7 +186,7 @@ func TestTraceTimesAreRelativeToZero(t *testing.T) {
 				t.Errorf("got %+v, want n2 killed at 1s", l)
 			}
 			if l.Event == trace.Message && (l.Time < -time.Second || l.Time > 2*time.Second) {
-				t.Errorf("a message is of another time: %+v", l)
+				t.Errorf("a message is of another time: %+v; want -1s to 2s", l)
 			}
 		}
 	})

@@ -28,7 +28,7 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 		must(t, c.Start(t.Context()))
 		must(t, c.Add(t.Context(), "n9"))
 		if got := c.Spares(); !slices.Equal(got, []harness.NodeID{"n9"}) || len(c.Nodes()) != o.Nodes {
-			t.Errorf("spares %v, nodes %v", got, c.Nodes())
+			t.Errorf("spares %v, nodes %v; want [n9] and %d nodes", got, c.Nodes(), o.Nodes)
 		}
 		if s := lives["n9"]; len(s.Members) != 0 || len(s.Seeds) != o.Nodes {
 			t.Errorf("an added machine is told of %d members and %d seeds", len(s.Members), len(s.Seeds))
@@ -47,7 +47,7 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 		must(t, c.Remove(t.Context(), "n9"))
 		must(t, c.Remove(t.Context(), "n9"))
 		if err := put(c, "n9", "k", "v", true); err == nil || len(c.Spares()) != 0 {
-			t.Errorf("it is gone, and answers: %v; spares %v", err, c.Spares())
+			t.Errorf("put through the removed node: %v, spares %v; want an error and no spares", err, c.Spares())
 		}
 
 		must(t, put(c, "n2", "k", "v", true))
@@ -55,10 +55,10 @@ func TestAddRemoveAndWipeMachines(t *testing.T) {
 		must(t, c.Wipe(t.Context(), "n2"))
 		must(t, c.Restart(t.Context(), "n2"))
 		if s, again := lives["n2.2"]; !again || len(s.Members) != 0 || len(s.Seeds) != o.Nodes-1 {
-			t.Errorf("after its wipe n2 is %+v", s)
+			t.Errorf("after its wipe n2 is %+v, want it restarted with no members and %d seeds", s, o.Nodes-1)
 		}
 		if v, err := get(c, "n2", "k"); err != nil || v != "" {
-			t.Errorf("its disk is empty, and shows %q, %v", v, err)
+			t.Errorf("its disk is empty, and shows %q, %v; want no value", v, err)
 		}
 
 		must(t, c.Add(t.Context(), "n9"))
@@ -113,7 +113,7 @@ func TestRewindRestoresDiskSnapshot(t *testing.T) {
 		must(t, c.Rewind(t.Context(), "n2"))
 		must(t, c.Restart(t.Context(), "n2"))
 		if v, err := get(c, "n2", "k"); err != nil || v != "now" {
-			t.Errorf("the newest image shows %q, %v", v, err)
+			t.Errorf("the newest image shows %q, %v; want \"now\"", v, err)
 		}
 		must(t, c.Stop(t.Context()))
 	})

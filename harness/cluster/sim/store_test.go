@@ -183,19 +183,21 @@ func checkReplay(t *testing.T, grpc bool) {
 		runtime.GOMAXPROCS(1)
 		first, sum, trace := run(seed)
 		if ok := strings.Count(first, "<nil>\n"); ok < 100 || ok == 200 {
-			t.Errorf("seed %d: %d of 200 operations succeeded", seed, ok)
+			t.Errorf("seed %d: %d of 200 operations succeeded; want 100 to 199", seed, ok)
 		}
 		runtime.GOMAXPROCS(8)
 		again, sum2, trace2 := run(seed)
 		if again != first || sum2 != sum {
-			t.Errorf("seed %d at GOMAXPROCS 8: %+v, then %+v\n%s\n%s", seed, sum, sum2,
-				firstDifference(strings.Split(first, "\n"), strings.Split(again, "\n")), firstDifference(trace, trace2))
+			t.Errorf("seed %d at GOMAXPROCS 8: %+v, then %+v; want the same\n%s\n%s",
+				seed, sum, sum2,
+				firstDifference(strings.Split(first, "\n"), strings.Split(again, "\n")),
+				firstDifference(trace, trace2))
 		}
 		seen[sum.Sum] = true
 	}
 
 	if len(seen) != seeds {
-		t.Errorf("%d seeds gave %d traces", seeds, len(seen))
+		t.Errorf("%d seeds gave %d traces, want one for each seed", seeds, len(seen))
 	}
 }
 

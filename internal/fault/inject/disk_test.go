@@ -85,7 +85,8 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 	} {
 		output, err := d.run(DamageCommand(d.path, tt.fault, tt.patterns...))
 		if err != nil || !strings.HasPrefix(output, tt.name+" ") || d.read(tt.name) != tt.want {
-			t.Errorf("%+v: %q, %v; the file is %.20q", tt.fault, output, err, d.read(tt.name))
+			t.Errorf("%+v: %q, %v; the file is %.20q; want %s named, with the content %.20q",
+				tt.fault, output, err, d.read(tt.name), tt.name, tt.want)
 		}
 		if output, err := d.run(RepairCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
 			t.Errorf("%+v: repaired: %.20q, %q, %v; want the original contents", tt.fault, d.read(tt.name), output, err)
@@ -102,7 +103,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 
 	d.write("data/1.log", "new")
 	if output, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
-		t.Errorf("the rewritten file is %q, %q, %v", d.read("data/1.log"), output, err)
+		t.Errorf("the rewritten file is %q, %q, %v; want \"new\"", d.read("data/1.log"), output, err)
 	}
 }
 

@@ -306,7 +306,7 @@ func TestQueueSupportIsDetectedByBinding(t *testing.T) {
 			return nil
 		})
 		if err != nil || k.Queue != binds || k.Backend != "nft" {
-			t.Errorf("a queue can be bound: %t; got %+v, %v", binds, k, err)
+			t.Errorf("a queue can be bound: %t; got %+v, %v; want Queue to match, and the backend nft", binds, k, err)
 		}
 	}
 }
@@ -317,7 +317,7 @@ func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 	p := &Location{Addresses: []Address{on("a", "10.1.0.2"), on("b", "10.2.0.2")}}
 	other := &Location{Addresses: []Address{on("b", "10.2.0.3"), on("c", "10.3.0.3")}}
 	if got := fmt.Sprint(p.reachableAddresses(other), other.reachableAddresses(p)); got != "[10.2.0.3] [10.2.0.2]" {
-		t.Errorf("they reach each other at %s", got)
+		t.Errorf("they reach each other at %s, want [10.2.0.3] [10.2.0.2]", got)
 	}
 
 	text := renderInputRules(p.peers("n1"), map[harness.NodeID]linkFaults{"n1": {cuts: []string{"f1"}}})
@@ -331,7 +331,7 @@ func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 
 	for mark, n := range marks {
 		if n > 1 {
-			t.Errorf("%d rules have the mark %s", n, mark)
+			t.Errorf("%d rules have the mark %s, want at most 1", n, mark)
 		}
 	}
 

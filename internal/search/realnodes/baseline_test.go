@@ -60,7 +60,7 @@ func TestBaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 	}}
 
 	if o := newRunObservation(endedAttempt(round{}, harness.Unknown), nil); len(o.Checks) > 0 {
-		t.Errorf("an unknown run has checked %q", o.Checks)
+		t.Errorf("an unknown run has checked %q, want nothing", o.Checks)
 	}
 	if got := c.evidenceFor(s, "t").baseline; len(got) != 1 {
 		t.Errorf("got %v, want one baseline run", got)
@@ -94,7 +94,8 @@ func TestHuntWithABaselineFailsOnlyForARegression(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			r, out := huntWithBaseline(t, c.old, "", c.faulty...)
 			if got := append(r.Groups, hunt.Group{})[0].Comparison; r.Verdict != c.verdict || got.Answer != c.answer {
-				t.Errorf("%+v: got %s, %+v, %q\n%s", c, r.Verdict, got, r.Problems, out)
+				t.Errorf("%+v: got %s, %+v, %q; want %s, %v\n%s",
+					c, r.Verdict, got, r.Problems, c.verdict, c.answer, out)
 			}
 		})
 	}

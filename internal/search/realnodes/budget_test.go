@@ -75,7 +75,7 @@ func TestRunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 			_, _ = fmt.Fprintf(&seen, "{%s}\n", line)
 			time.Sleep(time.Minute)
 			if cut := running.Err() != nil; cut != (i == 3) {
-				t.Errorf("after %s: cut off: %t", line, cut)
+				t.Errorf("after %s: cut off: %t; want %t", line, cut, !cut)
 			}
 		}
 	})
@@ -94,7 +94,7 @@ func TestRunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
 			_, _ = fmt.Fprintln(&seen, `{"kind":"ok","node":"n1"}`)
 			time.Sleep(time.Minute)
 			if cut := running.Err() != nil; cut != inTime {
-				t.Errorf("served in time: %t, cut off: %t", inTime, cut)
+				t.Errorf("served in time: %t, cut off: %t; want the same", inTime, cut)
 			}
 		})
 	}
@@ -106,7 +106,7 @@ func TestLastRoundLeavesTimeForASlowEnd(t *testing.T) {
 	r := round{Purpose: forSearch, Test: engine.Test{Time: time.Minute}}
 	p.recordValidRound(r, 40*time.Second)
 	if got := p.faultDeadline(r); got != 30*time.Second {
-		t.Errorf("faults begin for %v", got)
+		t.Errorf("faults begin for %v, want 30s", got)
 	}
 	p.elapsed += 35 * time.Second
 	if got := p.faultDeadline(r); got != shortestLoad {

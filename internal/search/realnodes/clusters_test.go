@@ -63,7 +63,7 @@ func TestSlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
 		all := clusterPool{offer: testOffer(true), busy: []*pooledCluster{{observer: new(historyObserver)}}}
 		all.capacity = machineCapacity{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
 		if all.capacity.adjust(machineSample(idle, 200, memoryRoom), 3); all.hasRoom(1) != want {
-			t.Errorf("%d %% idle: room is %t", idle, !want)
+			t.Errorf("%d %% idle: room is %t; want %t", idle, !want, want)
 		}
 	}
 }
@@ -76,7 +76,8 @@ func TestRoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
 	for _, phase := range []harness.Phase{harness.Load, harness.Settle} {
 		_, _ = fmt.Fprintf(seen, `{"process":-2,"kind":"invoke","phase":%q}`+"\n", phase)
 		if room := all.hasRoom(1); room != (phase == harness.Settle) || all.hasRoom(2) {
-			t.Errorf("in the phase %s: room is %t", phase, room)
+			t.Errorf("in the phase %s: room for one is %t, for two %t; want %t, false",
+				phase, room, all.hasRoom(2), phase == harness.Settle)
 		}
 	}
 }
@@ -121,7 +122,7 @@ func TestControlRunsAndReplaysGetNodesThatHadNoFault(t *testing.T) {
 		used := &pooledCluster{shape: round{Purpose: why}.clusterShape(), kinds: []string{"kill"}}
 		all := clusterPool{offer: testOffer(true), workers: 1, idle: []*pooledCluster{used}}
 		if c, _ := all.acquire(round{Purpose: why}, new(historyObserver)); (c == used) != reuses {
-			t.Errorf("%s: its nodes had %v", why, c.kinds)
+			t.Errorf("%s: its nodes had %v; want the used cluster: %t", why, c.kinds, reuses)
 		}
 	}
 }

@@ -121,7 +121,7 @@ func TestNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 		}
 
 		if sizes[0] < 2 || sizes[1] != 1 {
-			t.Errorf("the state had runs with %v faults", sizes)
+			t.Errorf("the state had runs with %v faults; want at least 2, and then 1", sizes)
 		}
 	})
 }

@@ -32,7 +32,7 @@ func TestOldFailuresComeFirstAndThenWhatWasTriedLeast(t *testing.T) {
 			r = p.passSeed()
 		}
 		if old.Workload != "bank" || r.Nemesis != least {
-			t.Errorf("%s, and then %s in place of %s", old.Workload, r.Nemesis, least)
+			t.Errorf("got %s, and then %s; want bank, and then %s", old.Workload, r.Nemesis, least)
 		}
 	}
 }
@@ -182,6 +182,6 @@ func TestShortHuntsMixInAWorkloadThatHasCrashedNodes(t *testing.T) {
 	}
 
 	if mixed < 1 || mixed > 2 {
-		t.Errorf("%d of 9 rounds had it", mixed)
+		t.Errorf("%d of 9 rounds had it, want 1 or 2", mixed)
 	}
 }

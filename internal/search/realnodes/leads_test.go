@@ -44,7 +44,7 @@ func TestLeadGetsOneTrial(t *testing.T) {
 
 		later := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{Planned: p.tried})
 		if again := len(later.withLeadsOf(res)) > 0; again == (kind == harness.LeadLoggedError) {
-			t.Errorf("%s: followed up again in the next hunt: %t", kind, again)
+			t.Errorf("%s: followed up again in the next hunt: %t; want %t", kind, again, !again)
 		}
 	}
 }
@@ -92,7 +92,7 @@ func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
 	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
 	p.passSeed()
 	if r := p.passSeed(); len(noted) != 1 || r.About != "" {
-		t.Errorf("%v, then a trial for %q", noted, r.About)
+		t.Errorf("%v, then a trial for %q; want one lead, and no trial", noted, r.About)
 	}
 }
 
@@ -103,7 +103,7 @@ func TestRestartThatMissesStartupIsALead(t *testing.T) {
 			s.restarting = restarting
 			r, out := s.hunt(t, h, "kill=all", 1)
 			if r.Verdict != harness.Valid || len(r.Tally.Leads) != want {
-				t.Fatalf("%s with the leads %v\n%s", r.Verdict, r.Tally.Leads, out)
+				t.Fatalf("%s with the leads %v, want valid with %d\n%s", r.Verdict, r.Tally.Leads, want, out)
 			}
 			for _, l := range r.Tally.Leads {
 				if _, err := os.Stat(filepath.Join(h.Folder, l.Run, "test.json")); err != nil {
@@ -132,7 +132,8 @@ func TestOpenLeadReachesTheNextNight(t *testing.T) {
 		r, out := newFakeStore().hunt(t, h, "kill=all", 2)
 		state, _ := readState(file, "fake")
 		if l := r.Tally.Leads; len(l) != 1 || l[0].Outcome != "seed 1 showed no violation" || len(state.Leads) > 0 {
-			t.Errorf("got %+v, and %+v in the state\n%s", l, state.Leads, out)
+			t.Errorf("got %+v, and %+v in the state; want one lead without a violation, and none in the state\n%s",
+				l, state.Leads, out)
 		}
 	})
 }

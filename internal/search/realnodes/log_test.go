@@ -39,11 +39,13 @@ func TestKillLosesNoFailureThatWasPrinted(t *testing.T) {
 			resumed.Folder = s.folderSnapshotAt(t, h, "kill=one", 1, text)
 			state, _ := readState(filepath.Join(resumed.Folder, "state.json"), "fake")
 			if r, err := hunt.Merge(resumed.Folder, false); r.Verdict != harness.Invalid || len(state.Failures) == 0 {
-				t.Errorf("after %q: %s, %v; the state has %v", text, r.Verdict, err, state.Failures)
+				t.Errorf("after %q: %s, %v; the state has %v; want invalid, with a failure",
+					text, r.Verdict, err, state.Failures)
 			}
 			r, out := newFakeStore().hunt(t, resumed, "kill=one", 1)
 			if r.Verdict != harness.Invalid || r.Tally.Valid != 1 || r.Tally.Failures != 1 {
-				t.Errorf("after %q, the resumed hunt is %s: %+v\n%s", text, r.Verdict, r.Tally, out)
+				t.Errorf("after %q, the resumed hunt is %s: %+v; want invalid, with 1 valid run and 1 failure\n%s",
+					text, r.Verdict, r.Tally, out)
 			}
 		})
 	}

@@ -31,7 +31,8 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 		h.dropSlowExpiry()
 		said := strings.Contains(strings.Join(h.offer.Skipped, ""), "--workload ttl --time 12m")
 		if slices.Contains(h.offer.Workloads, "ttl") != c.kept || said == c.kept {
-			t.Errorf("%+v: got %q, and left out %q", c, h.offer.Workloads, h.offer.Skipped)
+			t.Errorf("%+v: got %q, and left out %q; want ttl kept: %t, and otherwise advice on how to run it",
+				c, h.offer.Workloads, h.offer.Skipped, c.kept)
 		}
 	}
 }
@@ -72,7 +73,7 @@ func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
 	for checker, want := range map[string]int{"crashes": 0, "availability": 1} {
 		res := harness.Result{Findings: []harness.Finding{{Checker: checker, Verdict: harness.Invalid}}}
 		if got := withFailedCalls("scan", res, persistentState{}); len(got) != want {
-			t.Errorf("beside %s: got %+v", checker, got)
+			t.Errorf("beside %s: got %+v; want %d entries", checker, got, want)
 		}
 	}
 }
@@ -85,7 +86,7 @@ func TestHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
 		h := &Hunt{planner: new(planner)}
 		h.Workloads = []string{workload}
 		if got := h.claimsOfSkippedWorkloads(logEntry{}, terms); len(got) != want {
-			t.Errorf("--workload %s: got %+v", workload, got)
+			t.Errorf("--workload %s: got %+v; want %d entries", workload, got, want)
 		}
 	}
 }

@@ -141,7 +141,7 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 	}
 
 	if len(starts) < 20 {
-		t.Errorf("20 seeds have %d plans", len(starts))
+		t.Errorf("20 seeds have %d plans, want 20", len(starts))
 	}
 }
 
@@ -182,7 +182,7 @@ func TestOnlyARoundThatHasBegunChangesTheNextChoice(t *testing.T) {
 		t.Errorf("got %+v, and then %+v; want the same round", first, again)
 	}
 	if beside.Seed == first.Seed || beside.Pattern == first.Pattern {
-		t.Errorf("%+v runs beside %+v", beside, first)
+		t.Errorf("%+v runs beside %+v, want another seed and pattern", beside, first)
 	}
 }
 
@@ -215,7 +215,8 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 		switch {
 		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytes,
 			r.Rate*float64(r.valueBytes()) > byteRate:
-			t.Errorf("seed %d writes too much: %+v", r.Seed, r)
+			t.Errorf("seed %d writes too much: %+v; want at most %d bytes a value, %d in all, %d a second",
+				r.Seed, r, o.ValueLimit, roundBytes, byteRate)
 		case r.isHeavy() && r.Availability != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
 		case r.Workload == "delete" && r.Time != 0:
@@ -280,7 +281,8 @@ func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 		got := sizes[pt.name]
 		if pt.prefersSmallCluster != slices.Contains(got, 3) ||
 			pt.prefersSmallCluster && !slices.Equal(got[:2], []int{3, 0}) {
-			t.Errorf("%s has the sizes %v", pt.name, got)
+			t.Errorf("%s has the sizes %v; want 3 and then 0 if it prefers a small cluster, and otherwise no 3",
+				pt.name, got)
 		}
 	}
 }

@@ -94,7 +94,8 @@ func TestUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
 		h.finishAttempt(t.Context(), a)
 		if n := h.log.Part.Tally; n.Seeds != 1 || n.Unknown != unknown || n.Valid != 1-unknown ||
 			len(n.Limits) != n.Valid || len(h.log.Part.Groups) != unknown {
-			t.Errorf("cut off: %t: got %+v", cut, n)
+			t.Errorf("cut off: %t: got %+v; want 1 seed: %d unknown with a group, %d valid with a limit",
+				cut, n, unknown, 1-unknown)
 		}
 	}
 }
@@ -124,7 +125,8 @@ func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 		}
 		_, err := new(suite.Rounds).Run(t.Context(), k, suite.Round{NoLoad: true}, suite.Hooks{})
 		if err != nil || s.pauses.Load() == 0 || len(s.values) > 0 {
-			t.Errorf("got %d pauses, the values %v, and %v", s.pauses.Load(), s.values, err)
+			t.Errorf("got %d pauses, the values %v, and %v; want some pauses, no values and no error",
+				s.pauses.Load(), s.values, err)
 		}
 	})
 }
@@ -143,7 +145,7 @@ func TestStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 			endedAttempt(searchRoundWith("membership,kill"), harness.Unknown, joinRecord(time.Minute, false)))
 		r, _ := h.planner.next(time.Hour, nil)
 		if len(r.Faults) != 1 || r.Purpose != forStuckChange || r.isPartOfSearch() {
-			t.Fatalf("the control run is %+v", r)
+			t.Fatalf("the control run is %+v; want one fault, for a stuck change, outside the search", r)
 		}
 
 		h.finishAttempt(t.Context(), endedAttempt(r, harness.Unknown, c.control))
@@ -153,7 +155,7 @@ func TestStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 			t.Errorf("want %q, got %s: %+v, %v", c.says, got.Verdict, got.Groups, err)
 		}
 		if cell := got.Tally.Grid[hunt.WholeCluster]["membership"]; strings.Join(cell.Failures, "") != c.name {
-			t.Errorf("the grid has %+v", cell)
+			t.Errorf("the grid has %+v, want the failures %q", cell, c.name)
 		}
 		if again, _ := splitFaultChoices(h.planner.offer.Faults, "membership"); len(again) > 0 {
 			t.Error("the hunt would wait for another join")

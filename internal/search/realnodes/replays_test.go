@@ -53,7 +53,8 @@ func TestFailuresWithAnOldExplanationWaitForTheSearch(t *testing.T) {
 		p, s := plannerWithSuspect("stale-read under kill",
 			seen, c.injected, runObservation{Sightings: []observedAnomaly{old}})
 		if _, due := (replaySource{}).next(p); !due || p.comparison.isLikelyRegression(s) != c.likely {
-			t.Errorf("%+v: the suspicion is %d", c, p.comparison.suspicionScore(s))
+			t.Errorf("%+v: the suspicion is %d; want a replay due, and likely a regression: %t",
+				c, p.comparison.suspicionScore(s), c.likely)
 		}
 	}
 }
@@ -87,7 +88,7 @@ func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 	}
 
 	if got := newRunObservation(a, nil).Checks; !slices.Equal(got, []string{"set recency"}) {
-		t.Errorf("it has checked %q", got)
+		t.Errorf("it has checked %q, want only \"set recency\"", got)
 	}
 }
 
@@ -96,7 +97,7 @@ func TestAnomalyOnAnotherSizeOfClusterClearsNothing(t *testing.T) {
 		_, s := plannerWithSuspect("stale-read under kill",
 			staleSet, "kill", runObservation{Nodes: nodes, Sightings: []observedAnomaly{staleSet}})
 		if s.settled != settled {
-			t.Errorf("on %d nodes: %s", nodes, s.answer())
+			t.Errorf("on %d nodes: settled is %t (%s), want %t", nodes, s.settled, s.answer(), settled)
 		}
 	}
 }

@@ -47,7 +47,7 @@ func TestHistoryEncodingRoundTrips(t *testing.T) {
 			for j, v := range back.Live() {
 				if v.ID != h.live[j].ID || v.Layout.Digest() != h.live[j].Layout.Digest() ||
 					!slices.Equal(v.Layout.Roles(), h.live[j].Layout.Roles()) {
-					t.Fatalf("seed %d: version %v came back as %v", seed, h.live[j], v)
+					t.Fatalf("seed %d: version %v came back as %v; want it unchanged", seed, h.live[j], v)
 				}
 			}
 			if !h.Settled() {
@@ -58,7 +58,8 @@ func TestHistoryEncodingRoundTrips(t *testing.T) {
 			a, errA := Merge(h, other)
 			c, errB := Merge(back, other)
 			if (errA == nil) != (errB == nil) || errA == nil && !bytes.Equal(a.Encode(), c.Encode()) {
-				t.Fatalf("seed %d: merged with %v: %v, %v", seed, describe(other), errA, errB)
+				t.Fatalf("seed %d: merged with %v: %v, %v; want the same result from both",
+					seed, describe(other), errA, errB)
 			}
 		}
 	}

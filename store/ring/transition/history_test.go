@@ -87,10 +87,11 @@ func TestLifeOfAChange(t *testing.T) {
 	h = h.SyncAcked("n4", two)
 	expect("write 2, read 2")
 	if !h.Settled() || !h.Fenced("n3") || h.Coordinates("n3") || h.Serves(1, 0) {
-		t.Errorf("n3 has left: settled %v, removed %v", h.Settled(), h.Removed())
+		t.Errorf("n3 has left: settled %v, removed %v; want it settled, n3 fenced, and version 1 no longer served",
+			h.Settled(), h.Removed())
 	}
 	if _, err := h.Commit("n1", 3, ring.Plain(members("n1", "n2", "n3", "n4"))); !errors.Is(err, ErrRemoved) {
-		t.Errorf("n3 came back under its old id: %v", err)
+		t.Errorf("n3 came back under its old id: %v; want ErrRemoved", err)
 	}
 }
 
@@ -114,7 +115,8 @@ func TestAbortRestoresTheOldOwnersAndFencesNobody(t *testing.T) {
 		h = h.SyncAcked(n, h.Newest())
 	}
 	if !h.Settled() || h.Oldest().Number != 3 || h.Fenced("n3") || h.Fenced("n4") {
-		t.Errorf("after the abort: live %v, removed %v", h.Live(), h.Removed())
+		t.Errorf("after the abort: live %v, removed %v; want it settled at version 3, with n3 and n4 not fenced",
+			h.Live(), h.Removed())
 	}
 	if _, err := h.Commit("n1", 4, ring.Plain(members("n1", "n2", "n3", "n4"))); err != nil {
 		t.Errorf("the node that was to join may not try again: %v", err)
@@ -140,7 +142,7 @@ func TestDeadNodeHoldsAChangeUpUntilItIsRemovedByForce(t *testing.T) {
 		}
 	}
 	if got := describe(h); got != "write 3, read 3" || !h.Fenced("n4") {
-		t.Errorf("got %s, removed %v", got, h.Removed())
+		t.Errorf("got %s, removed %v; want write 3, read 3, and n4 fenced", got, h.Removed())
 	}
 }
 
@@ -161,13 +163,13 @@ func TestNodeThatDiesWhileItLeavesIsRemovedByForce(t *testing.T) {
 				{3, 3, 0},
 				{3, 3, 3},
 			}[step] {
-				t.Errorf("%s has noted %+v", n, notes)
+				t.Errorf("%s has noted %+v; want the first %d notes at 3, and the rest at 0", n, notes, step+1)
 			}
 		}
 	}
 
 	if step, _ := h.Pending(); !h.Settled() || !h.Fenced("n3") || step != "" {
-		t.Errorf("got %s, removed %v", describe(h), h.Removed())
+		t.Errorf("got %s, removed %v; want it settled, n3 fenced, and no pending step", describe(h), h.Removed())
 	}
 }
 
@@ -215,7 +217,7 @@ func TestSettledSweepRejectsEarlierVersions(t *testing.T) {
 		}
 	}
 	if got, err := Decode(h.Encode()); err != nil || got.Swept() != 3 {
-		t.Errorf("decoded: swept %d, %v", got.Swept(), err)
+		t.Errorf("decoded: swept %d, %v; want 3", got.Swept(), err)
 	}
 }
 
@@ -352,7 +354,7 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 				must(t)(Merge(must(t)(Merge(ab, c)), b)),
 			} {
 				if key(got) != want {
-					t.Fatalf("seed %d: the order of three decides:\n%s\n%s", seed, want, key(got))
+					t.Fatalf("seed %d: the order of three decides:\ngot  %s\nwant %s", seed, key(got), want)
 				}
 			}
 			if len(slices.Compact([]string{key(a), key(b), key(c)})) == 3 {
@@ -362,7 +364,7 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 	}
 
 	if joined < 100 {
-		t.Errorf("%d times were three different histories joined", joined)
+		t.Errorf("%d times were three different histories joined, want at least 100", joined)
 	}
 }
 

@@ -25,7 +25,7 @@ func TestPartsAreJoinedInTheOrderOfTime(t *testing.T) {
 		var got bytes.Buffer
 		n, err := Join(&got, [][]byte{buildCapture(o, 5, 6), buildCapture(o), nil, buildCapture(o, 3, 4)})
 		if err != nil || n != 4 || !bytes.Equal(got.Bytes(), buildCapture(o, 3, 4, 5, 6)) {
-			t.Errorf("%v: got %d packets, %v, %x", o, n, err, got.Bytes())
+			t.Errorf("%v: got %d packets, %v, %x; want the 4 packets 3 to 6", o, n, err, got.Bytes())
 		}
 	}
 }
@@ -36,7 +36,7 @@ func TestTruncatedLastPacketIsOmitted(t *testing.T) {
 		var got bytes.Buffer
 		n, err := Join(&got, [][]byte{whole[:len(whole)-cut]})
 		if err != nil || n != 1 || !bytes.Equal(got.Bytes(), buildCapture(binary.LittleEndian, 3)) {
-			t.Errorf("%d bytes short: got %d packets, %v", cut, n, err)
+			t.Errorf("%d bytes short: got %d packets, %v; want only packet 3", cut, n, err)
 		}
 	}
 }

@@ -69,12 +69,13 @@ func TestPacketActionsMatchShapes(t *testing.T) {
 		}
 		if got.delay < least || got.delay > most || got.duplicates != want.duplicates ||
 			got.corrupted != want.corrupted || got.lost {
-			t.Fatalf("under %+v: got %+v", faults, got)
+			t.Fatalf("under %+v: got %+v; want a delay of %v to %v, duplicates %v, corrupted %v, and no loss",
+				faults, got, least, most, want.duplicates, want.corrupted)
 		}
 
 		for _, f := range faults {
 			if n := s.hitCounts()[peer.String()][f.Name]; f.Shape.Jitter == 0 && (n == 1) != hit[f.Name] {
-				t.Fatalf("under %+v: %s counts %d", faults, f.Name, n)
+				t.Fatalf("under %+v: %s counts %d; want one hit: %t", faults, f.Name, n, hit[f.Name])
 			}
 		}
 	})
@@ -107,7 +108,7 @@ func TestRateLimitedLinkQueuesUntilFull(t *testing.T) {
 		"f1",
 		harness.Shape{Delay: 1},
 	}}}); err != nil || f.hitCounts()[peer.String()]["f1"] != 23 {
-		t.Errorf("a fault that stays lost its count: %v, %v", f.hitCounts(), err)
+		t.Errorf("a fault that stays lost its count: %v, %v; want 23", f.hitCounts(), err)
 	}
 }
 
@@ -146,7 +147,7 @@ func TestSenderIsReadFromTheHeader(t *testing.T) {
 
 	six := []byte{0x60, 8: 0xfd, 23: 1, 24: 0xfd, 39: 2, 40: 0}
 	if from, to, _ := packetAddresses(six); from.String() != "fd00::1" || to.String() != "fd00::2" {
-		t.Errorf("IPv6: got %v, %v", from, to)
+		t.Errorf("IPv6: got %v, %v; want fd00::1, fd00::2", from, to)
 	}
 	if got := flipPayloadBit(six, 0); got[ipv6HeaderBytes] != 1 {
 		t.Errorf("IPv6: the payload was not corrupted: %v", got)

@@ -65,10 +65,10 @@ func TestCrashLosesWhatWasNotSyncedAndNothingElse(t *testing.T) {
 
 		d.Crash()
 		if err := set(kv, "e", "1", true); !errors.Is(err, ErrDead) {
-			t.Errorf("a write after the crash gave: %v", err)
+			t.Errorf("a write after the crash gave: %v; want ErrDead", err)
 		}
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrDead) {
-			t.Errorf("a read after the crash gave: %v", err)
+			t.Errorf("a read after the crash gave: %v; want ErrDead", err)
 		}
 
 		closeKV(t, kv)
@@ -144,18 +144,18 @@ func TestOperationsTakeVirtualTime(t *testing.T) {
 		read := took(func() { _, _, _ = kv.Get([]byte("a")) })
 		look := took(func() { contents(t, kv) })
 		if write < 50*time.Microsecond || write >= 3*time.Millisecond {
-			t.Errorf("a write took %v", write)
+			t.Errorf("a write took %v, want 50µs to 3ms", write)
 		}
 
 		for _, d := range []time.Duration{read, look} {
 			if d < 10*time.Microsecond || d >= 200*time.Microsecond {
-				t.Errorf("a read took %v", d)
+				t.Errorf("a read took %v, want 10µs to 200µs", d)
 			}
 		}
 
 		disturb(t, d, harness.DiskFault{Slow: time.Second})
 		if slow := took(func() { _, _, _ = kv.Get([]byte("a")) }); slow < time.Second {
-			t.Errorf("a slow disk's read took %v", slow)
+			t.Errorf("a slow disk's read took %v, want at least 1s", slow)
 		}
 	})
 }
@@ -183,7 +183,7 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 					flipped += bits.OnesCount8(b ^ "value"[i])
 				}
 				if flipped > 1 {
-					t.Fatalf("%d bits are wrong", flipped)
+					t.Fatalf("%d bits are wrong, want at most 1", flipped)
 				}
 				n += flipped
 			}
@@ -200,12 +200,12 @@ func TestBitFlipsAffectOnlyReads(t *testing.T) {
 			scans[contents(t, kv)[0]] = true
 		}
 		if len(scans) < 5 {
-			t.Errorf("scans brought %v", scans)
+			t.Errorf("scans brought %v, want at least 5 different results", scans)
 		}
 
 		disturb(t, d, harness.DiskFault{})
 		if n := wrong(20); n > 0 {
-			t.Errorf("%d reads of a healed disk were wrong", n)
+			t.Errorf("%d reads of a healed disk were wrong, want none", n)
 		}
 	})
 }
@@ -268,12 +268,12 @@ func TestFailedWritesMayTakeEffect(t *testing.T) {
 
 		disturb(t, d, harness.DiskFault{WriteErrors: 1, ReadErrors: 1})
 		if _, _, err := kv.Get([]byte("a")); !errors.Is(err, ErrIO) {
-			t.Errorf("a read gave %v", err)
+			t.Errorf("a read gave %v, want ErrIO", err)
 		}
 
 		for i := range 40 {
 			if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); !errors.Is(err, ErrIO) {
-				t.Errorf("a write gave %v", err)
+				t.Errorf("a write gave %v, want ErrIO", err)
 			}
 		}
 		if hit := d.Disturbed(); hit != 41 {
@@ -304,11 +304,11 @@ func TestFullOrReadOnlyDiskKeepsData(t *testing.T) {
 			disturb(t, d, fault)
 			for i := range 20 {
 				if err := set(kv, fmt.Sprintf("k%02d", i), "1", true); !errors.Is(err, want) {
-					t.Errorf("%+v: a write gave %v", fault, err)
+					t.Errorf("%+v: a write gave %v; want %v", fault, err, want)
 				}
 			}
 			if got := contents(t, kv); !slices.Equal(got, []string{"a=1"}) || d.Disturbed() != 20 {
-				t.Errorf("%+v: %v, %d operations hit", fault, got, d.Disturbed())
+				t.Errorf("%+v: %v, %d operations hit; want [a=1] and 20", fault, got, d.Disturbed())
 			}
 
 			disturb(t, d, harness.DiskFault{})
@@ -379,7 +379,7 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 
 	d := New(Options{Name: "n1"})
 	if _, err := d.Disturb(harness.DiskFault{Rotten: 1}); err == nil || d.Disturbed() != 0 || d.Damaged() {
-		t.Errorf("an empty disk was damaged: %v", err)
+		t.Errorf("an empty disk was damaged: %v; want an error and no damage", err)
 	}
 
 	write(d.fs, "a/1.log", "0123456789")
@@ -404,7 +404,7 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 		disturb(t, d, harness.DiskFault{})
 		d.Crash()
 		if got, err := readFile(d.fs, tt.file); string(got) != "0123456789" || err != nil || d.Damaged() {
-			t.Errorf("%+v: made whole it is %q, %v", tt.fault, got, err)
+			t.Errorf("%+v: made whole it is %q, %v; want 0123456789 and no damage", tt.fault, got, err)
 		}
 	}
 
@@ -412,6 +412,6 @@ func TestFileCorruptionAndRestore(t *testing.T) {
 	write(d.fs, "a/b/2.sst", "new")
 	disturb(t, d, harness.DiskFault{})
 	if got, err := readFile(d.fs, "a/b/2.sst"); string(got) != "new" || err != nil {
-		t.Errorf("what the store has written since is %q, %v", got, err)
+		t.Errorf("what the store has written since is %q, %v; want \"new\"", got, err)
 	}
 }

@@ -36,7 +36,7 @@ func TestLaterCrashesKeepAPrefixOfTheLog(t *testing.T) {
 			t.Errorf("seed %d left %v, want the synced write and a prefix of the others", seed, got)
 		}
 		if again := survivors(t, seed); !slices.Equal(got, again) {
-			t.Errorf("seed %d left %v, and then %v", seed, got, again)
+			t.Errorf("seed %d left %v, and then %v; want the same", seed, got, again)
 		}
 		seen[len(got)] = true
 	}

@@ -51,7 +51,7 @@ func TestHashAvalanche(t *testing.T) {
 		a, b := rapid.Uint64().Draw(t, "a"), rapid.Uint64().Draw(t, "b")
 		bit := rapid.IntRange(0, 63).Draw(t, "bit")
 		if n := bits.OnesCount64(Hash(a, b) ^ Hash(a^1<<bit, b)); n < 8 || n > 56 {
-			t.Fatalf("%d of 64 bits changed", n)
+			t.Fatalf("%d of 64 bits changed, want 8 to 56", n)
 		}
 	})
 }
@@ -100,6 +100,6 @@ func TestChanceMatchesProbability(t *testing.T) {
 		}
 	}
 	if hits < 2300 || hits > 2700 {
-		t.Errorf("a chance of 0.25 came true %d times in 10000", hits)
+		t.Errorf("a chance of 0.25 came true %d times in 10000, want 2300 to 2700", hits)
 	}
 }

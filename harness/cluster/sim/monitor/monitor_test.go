@@ -178,7 +178,7 @@ func TestCorrectStorePassesAndRunsUnchanged(t *testing.T) {
 	m := monitor.New(func(*node.Config) {})
 	watched, alone := runScenario(t, noBug, m.Watch), runScenario(t, noBug, nil)
 	if watched != alone {
-		t.Errorf("packets: %v with a monitor, %v without", watched, alone)
+		t.Errorf("packets: %v with a monitor, %v without; want the same", watched, alone)
 	}
 	if flaws := m.Flaws(); len(flaws) > 0 {
 		t.Errorf("got the violations %v, want none", flaws)

@@ -113,7 +113,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 
 	slices.SortFunc(outs, func(a, b Outcome) int { return int(a.Seed) - int(b.Seed) })
 	if len(outs) != 20 || sum.Seeds != 20 {
-		t.Fatalf("%d outcomes, summary %+v", len(outs), sum)
+		t.Fatalf("%d outcomes, summary %+v; want 20 outcomes and seeds", len(outs), sum)
 	}
 
 	for i, o := range outs {
@@ -122,7 +122,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 			want = Failed // it also diverges, but the failure takes precedence
 		}
 		if o.Differs != (i%10 == 9) {
-			t.Errorf("seed %d: differs %v", i, o.Differs)
+			t.Errorf("seed %d: differs %v; want %v", i, o.Differs, !o.Differs)
 		}
 		if o.Seed != uint64(i) || o.End != want {
 			t.Errorf("seed %d: got %s for seed %d, want %s", i, o.End, o.Seed, want)
@@ -131,7 +131,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 		switch want {
 		case Failed:
 			if i != 19 && string(o.Report.Data) != `{"why":"three"}` || o.Again == nil {
-				t.Errorf("seed %d: report %+v", i, o.Report)
+				t.Errorf("seed %d: report %+v, rerun %+v; want the reason \"three\" and a rerun", i, o.Report, o.Again)
 			}
 		case Crashed:
 			if !strings.Contains(o.Stderr, fmt.Sprintf("five of %d", i)) {
@@ -159,7 +159,7 @@ func TestEverySeedHasItsOutcome(t *testing.T) {
 		}
 	}
 	if sum.Rechecks != 16 || sum.PerMinute() <= 0 {
-		t.Errorf("%d rechecks, %v a minute", sum.Rechecks, sum.PerMinute())
+		t.Errorf("%d rechecks, %v a minute; want 16 and a positive rate", sum.Rechecks, sum.PerMinute())
 	}
 }
 

@@ -72,7 +72,7 @@ func TestMetadataAndAddressesArePropagated(t *testing.T) {
 		want := metadata.Pairs("method", "/cartwheel.store.v1.Peer/ReplicaGet", "from", "sim://c7")
 		if !reflect.DeepEqual(header, want) ||
 			!reflect.DeepEqual(trailer, metadata.Pairs("echo", "a+b")) || at.Addr.String() != "sim://n1" {
-			t.Errorf("got header %v, trailer %v, peer %v", header, trailer, at.Addr)
+			t.Errorf("got header %v, trailer %v, peer %v; want %v, echo a+b, sim://n1", header, trailer, at.Addr, want)
 		}
 	})
 }
@@ -155,7 +155,7 @@ func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 		_, took, err := fetch(n.Dial("c0", "n1"), "k", timeout)
 		wantCode(t, err, codes.DeadlineExceeded)
 		if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
-			t.Errorf("the handler ended with %v", err)
+			t.Errorf("the handler ended with %v, want DeadlineExceeded", err)
 		}
 		if took < timeout || took > timeout+pauseMax || left > timeout || left < timeout-pauseMax {
 			t.Errorf("the caller waited %v and the handler had %v, want %v each", took, left, timeout)

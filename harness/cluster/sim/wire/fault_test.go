@@ -50,7 +50,7 @@ func TestCallsOverBlockedLinkTimeOut(t *testing.T) {
 					dropped += d
 				}
 				if (dropped > 0) != (c.code != codes.OK) {
-					t.Errorf("%d packets dropped", dropped)
+					t.Errorf("%d packets dropped; want drops: %t", dropped, c.code != codes.OK)
 				}
 
 				n.Mend("f1")
@@ -110,10 +110,10 @@ func TestDroppedPacketsAreRetransmittedAfterHeal(t *testing.T) {
 
 		slices.Sort(at)
 		if at[0] < time.Second {
-			t.Errorf("one arrived at %v, during the cut", at[0])
+			t.Errorf("one arrived at %v, during the cut; want 1s or later", at[0])
 		}
 		if distinct := slices.Compact(slices.Clone(at)); len(distinct) != len(at) {
-			t.Errorf("%d arrivals share %d instants", len(at), len(distinct))
+			t.Errorf("%d arrivals share %d instants, want one each", len(at), len(distinct))
 		}
 	})
 }
@@ -171,7 +171,7 @@ func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 
 		wg.Wait()
 		if got := len(a.called()) + len(b.called()); got != 0 || !n.Frozen("n1") {
-			t.Errorf("%d calls came through a freeze, frozen: %v", got, n.Frozen("n1"))
+			t.Errorf("%d calls came through a freeze, frozen: %v; want 0 and true", got, n.Frozen("n1"))
 		}
 
 		thaw := n.now()
@@ -181,11 +181,11 @@ func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 		at := append(a.called(), b.called()...)
 		slices.Sort(at)
 		if len(at) == 0 || at[0] <= thaw || at[len(at)-1] > thaw+50*time.Millisecond {
-			t.Errorf("after the thaw at %v came %v", thaw, at)
+			t.Errorf("after the thaw at %v came %v, want arrivals within the next 50ms", thaw, at)
 		}
 
 		if distinct := slices.Compact(slices.Clone(at)); len(distinct) != len(at) {
-			t.Errorf("%d arrivals share %d instants", len(at), len(distinct))
+			t.Errorf("%d arrivals share %d instants, want one each", len(at), len(distinct))
 		}
 		if _, _, err := fetch(a.proc.Dial("n2"), "k", time.Second); err != nil {
 			t.Error(err)
@@ -201,7 +201,7 @@ func TestKillEndsFreeze(t *testing.T) {
 		_, took, err := fetch(n.Dial("c0", "n1"), "k", time.Second)
 		wantCode(t, err, codes.Unavailable)
 		if took < 100*time.Millisecond || n.Frozen("n1") {
-			t.Errorf("refused after %v, frozen: %v", took, n.Frozen("n1"))
+			t.Errorf("refused after %v, frozen: %v; want at least 100ms, and false", took, n.Frozen("n1"))
 		}
 	})
 }
@@ -215,12 +215,13 @@ func TestShapesDisturbALink(t *testing.T) {
 	}{
 		{"delay", harness.Shape{Delay: 100 * time.Millisecond}, func(t *testing.T, took []time.Duration, served int) {
 			if slices.Min(took) < 100*time.Millisecond || slices.Max(took) > 110*time.Millisecond {
-				t.Errorf("took %v to %v", slices.Min(took), slices.Max(took))
+				t.Errorf("took %v to %v, want within 100ms to 110ms", slices.Min(took), slices.Max(took))
 			}
 		}},
 		{"jitter", harness.Shape{Jitter: 100 * time.Millisecond}, func(t *testing.T, took []time.Duration, served int) {
 			if slices.Min(took) > 20*time.Millisecond || slices.Max(took) < 90*time.Millisecond {
-				t.Errorf("took %v to %v", slices.Min(took), slices.Max(took))
+				t.Errorf("took %v to %v, want a spread from at most 20ms to at least 90ms",
+					slices.Min(took), slices.Max(took))
 			}
 		}},
 		{"loss", harness.Shape{Loss: 0.2}, func(t *testing.T, took []time.Duration, served int) {
@@ -237,7 +238,7 @@ func TestShapesDisturbALink(t *testing.T) {
 		}},
 		{"duplicate", harness.Shape{Duplicate: 1}, func(t *testing.T, took []time.Duration, served int) {
 			if served != calls { // TCP drops the duplicate
-				t.Errorf("%d calls were served %d times", calls, served)
+				t.Errorf("%d calls were served %d times, want once each", calls, served)
 			}
 			// The mean is 5.5ms without duplication; with it, the faster copy counts.
 			if mean := mean(took); mean > 5*time.Millisecond {
@@ -253,7 +254,8 @@ func TestShapesDisturbALink(t *testing.T) {
 			// The packets are simultaneous, so none queues behind another. Each takes the time of
 			// its own hundred bytes.
 			if served != calls || slices.Min(took) < 80*time.Millisecond {
-				t.Errorf("%d of %d served, the first in %v", served, calls, slices.Min(took))
+				t.Errorf("%d of %d served, the first in %v; want all, in at least 80ms",
+					served, calls, slices.Min(took))
 			}
 		}},
 	} {
@@ -278,7 +280,7 @@ func TestShapesDisturbALink(t *testing.T) {
 				time.Sleep(time.Second)
 				c.check(t, took, len(s.called()))
 				if hit := n.Shaped("f1")[links("c0", "n1")[0]]; hit < calls/8 {
-					t.Errorf("%d packets were hit", hit)
+					t.Errorf("%d packets were hit, want at least %d", hit, calls/8)
 				}
 
 				n.Unshape("f1")
@@ -286,7 +288,7 @@ func TestShapesDisturbALink(t *testing.T) {
 					t.Error("a healed fault still has counts")
 				}
 				if _, d, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err != nil || d >= 10*time.Millisecond {
-					t.Errorf("after the heal: %v, %v", d, err)
+					t.Errorf("after the heal: %v, %v; want an answer in under 10ms", d, err)
 				}
 			})
 		})
@@ -310,7 +312,7 @@ func TestEveryThirdPacketIsLost(t *testing.T) {
 			}
 		}
 		if hit := n.Shaped("f1")[links("c0", "n1")[0]]; !slices.Equal(late, []int{2, 4, 6, 8}) || hit != 4 {
-			t.Errorf("%v were sent again, %d packets were hit", late, hit)
+			t.Errorf("%v were sent again, %d packets were hit; want [2 4 6 8] and 4", late, hit)
 		}
 	})
 }
@@ -405,7 +407,7 @@ func TestProbeDistinguishesBlockedFromOpenLinks(t *testing.T) {
 		}
 
 		if d := n.Dropped("f1"); d[links("n1", "n2")[0]] != 0 {
-			t.Errorf("probes were counted: %v", d)
+			t.Errorf("probes were counted: %v; want 0 from n1 to n2", d)
 		}
 
 		ctx, cancel := context.WithCancel(t.Context())

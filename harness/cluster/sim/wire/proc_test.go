@@ -62,7 +62,7 @@ func TestKillCancelsOutgoingCalls(t *testing.T) {
 			t.Error("a dead caller got an answer")
 		}
 		if at := <-ended; at > 105*time.Millisecond {
-			t.Errorf("the handler went on until %v", at)
+			t.Errorf("the handler went on until %v, want at most 105ms", at)
 		}
 	})
 }
@@ -94,7 +94,7 @@ func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 	o := Options{Unsent: func(err error) error { return errors.Join(errUnsent, err) }}
 	inBubble(t, o, func(t *testing.T, n *Net) {
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); !errors.Is(err, errUnsent) {
-			t.Errorf("nobody listened: got %v", err)
+			t.Errorf("nobody listened: got %v; want errUnsent", err)
 		}
 		s := serve(t, n, "n1", func(
 			ctx context.Context, _ *storepb.ReplicaGetRequest,
@@ -104,7 +104,7 @@ func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 		})
 		time.AfterFunc(100*time.Millisecond, s.proc.Close)
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil || errors.Is(err, errUnsent) {
-			t.Errorf("the process died while it served: got %v", err)
+			t.Errorf("the process died while it served: got %v; want an error other than errUnsent", err)
 		}
 	})
 
@@ -113,7 +113,7 @@ func TestUnsentMarksOnlyRefusedConnections(t *testing.T) {
 		s := serve(t, n, "n1", nil)
 		time.AfterFunc(5*time.Millisecond, s.proc.Close)
 		if _, _, err := fetch(n.Dial("c0", "n1"), "k", time.Second); err == nil || errors.Is(err, errUnsent) {
-			t.Errorf("the connection was there and broke: got %v", err)
+			t.Errorf("the connection was there and broke: got %v; want an error other than errUnsent", err)
 		}
 	})
 }

@@ -109,7 +109,7 @@ func TestSameSeedGivesSameRunUnderAnyScheduler(t *testing.T) {
 			runtime.GOMAXPROCS(procs)
 			again, sum, lines := scenario(t, seed)
 			if again != seen || sum != tally {
-				t.Fatalf("seed %d at GOMAXPROCS %d differs: %+v, then %+v\n%s",
+				t.Fatalf("seed %d at GOMAXPROCS %d differs: %+v, then %+v; want the same\n%s",
 					seed, procs, tally, sum, firstDifference(trace, lines))
 			}
 		}
@@ -117,7 +117,7 @@ func TestSameSeedGivesSameRunUnderAnyScheduler(t *testing.T) {
 	}
 
 	if len(seeds) != 6 {
-		t.Errorf("6 seeds gave %d traces", len(seeds))
+		t.Errorf("6 seeds gave %d traces, want 6", len(seeds))
 	}
 }
 

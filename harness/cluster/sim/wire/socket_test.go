@@ -49,7 +49,7 @@ func inPair(t *testing.T, o Options, f func(t *testing.T, n *Net, n1, n2 *Proc, 
 func mustWrite(t *testing.T, c net.Conn, text string) {
 	t.Helper()
 	if n, err := c.Write([]byte(text)); n != len(text) || err != nil {
-		t.Fatalf("wrote %d of %q: %v", n, text, err)
+		t.Fatalf("wrote %d of %q: %v; want all bytes", n, text, err)
 	}
 }
 
@@ -96,10 +96,10 @@ func TestSocketCarriesBytesInOrder(t *testing.T) {
 
 			got, err := io.ReadAll(far)
 			if err != nil || !bytes.Equal(got, sent) {
-				t.Fatalf("seed %d: %d bytes of %d arrived, %v", seed, len(got), len(sent), err)
+				t.Fatalf("seed %d: %d bytes of %d arrived, %v; want all, unchanged", seed, len(got), len(sent), err)
 			}
 			if n.Tally().Packets < 100 {
-				t.Errorf("only %d packets", n.Tally().Packets)
+				t.Errorf("only %d packets, want at least 100", n.Tally().Packets)
 			}
 		})
 	}
@@ -117,7 +117,7 @@ func TestPartitionBreaksOnlySendingEnd(t *testing.T) {
 		}
 
 		if _, err := near.Write([]byte("more")); !errors.Is(err, syscall.ETIMEDOUT) {
-			t.Errorf("write to a broken connection: got %v", err)
+			t.Errorf("write to a broken connection: got %v; want ETIMEDOUT", err)
 		}
 		if err := far.SetReadDeadline(time.Now().Add(time.Minute)); err != nil {
 			t.Fatal(err)
@@ -146,13 +146,13 @@ func TestDeadProcessResetsItsConnections(t *testing.T) {
 		}
 
 		if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("Accept in a dead process: %v", err)
+			t.Errorf("Accept in a dead process: %v; want net.ErrClosed", err)
 		}
 		if _, err := n2.Connect(t.Context(), "n1"); !errors.Is(err, syscall.ENETDOWN) {
-			t.Errorf("Connect from a dead process: %v", err)
+			t.Errorf("Connect from a dead process: %v; want ENETDOWN", err)
 		}
 		if _, err := n1.Connect(t.Context(), "n2"); !errors.Is(err, syscall.ECONNREFUSED) {
-			t.Errorf("connect to a dead process: got %v", err)
+			t.Errorf("connect to a dead process: got %v; want ECONNREFUSED", err)
 		}
 	})
 }
@@ -226,7 +226,7 @@ func TestFrozenProcessAcceptsConnectionsAndQueuesData(t *testing.T) {
 		begin := n.now()
 		near, far := connectPair(t, n1, n2, l)
 		if n.now()-begin > 10*time.Millisecond {
-			t.Errorf("the connection stood after %v", n.now()-begin)
+			t.Errorf("the connection stood after %v, want at most 10ms", n.now()-begin)
 		}
 		mustWrite(t, near, "ping")
 		mustWrite(t, far, "pong") // its goroutines still run, but its packets are held
@@ -281,7 +281,7 @@ func TestWriteFailsWhenUnreadDataExceedsLimit(t *testing.T) {
 			mustWrite(t, near, string(chunk))
 		}
 		if _, err := near.Write(chunk); !errors.Is(err, syscall.ENOBUFS) {
-			t.Errorf("got %v after 72 MiB that nobody read", err)
+			t.Errorf("got %v after 72 MiB that nobody read, want ENOBUFS", err)
 		}
 	})
 }
@@ -300,7 +300,7 @@ func TestClosedListenerRefuses(t *testing.T) {
 			t.Errorf("got %v, want ECONNREFUSED", err)
 		}
 		if _, err := l.Accept(); !errors.Is(err, net.ErrClosed) {
-			t.Errorf("accept: got %v", err)
+			t.Errorf("accept: got %v; want net.ErrClosed", err)
 		}
 	})
 }
