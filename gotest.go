@@ -129,7 +129,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 	open := func(ctx context.Context, h thirdparty.Hello) (Client, error) {
 		return r.Open(ctx, string(h.Node), h.Address)
 	}
-	own, err := r.customWorkload()
+	own, err := r.generatorWorkload()
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
@@ -238,8 +238,8 @@ func Check(name string, find func(history []Op) ([]Anomaly, error)) Checker {
 	})
 }
 
-// customWorkload returns the workload of the run's generator, or nil.
-func (r Run) customWorkload() (*custom.Workload, error) {
+// generatorWorkload returns the workload of the run's generator, or nil.
+func (r Run) generatorWorkload() (*custom.Workload, error) {
 	switch {
 	case r.Generator == nil && (r.FinalRead != nil || r.Guarantee != ""):
 		return nil, errors.New("a run with FinalRead or Guarantee needs a Generator")
