@@ -23,7 +23,7 @@ func (f Fault) DiskLoss() DiskLoss {
 		return LostAtInject
 	case f.Disk != nil && f.Disk.HarmsFile(): // the node may notice when it is restarted
 		return LostAtHeal
-	case f.Does(losesDiskLater):
+	case f.Does(losesDiskOnHeal):
 		return LostAtHeal
 	case f.Does(losesDisk):
 		return LostAtInject

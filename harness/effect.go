@@ -22,10 +22,10 @@ const (
 	RunsUserCode                      // the user's code may do anything to any node
 	KillsAgain                        // healing kills a node once more while it starts
 
-	failsIO        // reads or writes of a disk return errors
-	losesDisk      // a member's disk is gone once the fault is injected
-	losesDiskLater // a member's disk is gone once the fault is healed
-	rewindsDisk    // a member runs on an old copy of its disk
+	failsIO         // reads or writes of a disk return errors
+	losesDisk       // a member's disk is gone once the fault is injected
+	losesDiskOnHeal // a member's disk is gone once the fault is healed
+	rewindsDisk     // a member runs on an old copy of its disk
 )
 
 // OwnCrash is the name of a kill that no nemesis has injected: its nodes have crashed by
@@ -66,9 +66,9 @@ var faultEffects = map[string]Effect{
 
 	"membership=replace": losesDisk,
 	"membership=rebuild": losesDisk,
-	"membership=zombie":  losesDiskLater,
-	"membership=evict":   losesDiskLater,
-	"membership=rewind":  losesDiskLater | rewindsDisk,
+	"membership=zombie":  losesDiskOnHeal,
+	"membership=evict":   losesDiskOnHeal,
+	"membership=rewind":  losesDiskOnHeal | rewindsDisk,
 
 	"operator=" + TaskDrain: RefusesClients,
 }

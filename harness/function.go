@@ -63,8 +63,8 @@ const (
 	reservedFunction  // only the harness and the reference store have it
 )
 
-// functions declares every function that is not a workload's own.
-var functions = []struct {
+// builtInFunctions declares every function that is not a workload's own.
+var builtInFunctions = []struct {
 	name   string
 	traits Trait
 }{
@@ -89,7 +89,7 @@ var functions = []struct {
 
 // Of reports whether a function has any of the traits. An unknown function has none.
 func (t Trait) Of(function string) bool {
-	for _, f := range functions {
+	for _, f := range builtInFunctions {
 		if f.name == function {
 			return f.traits&t != 0
 		}
@@ -99,7 +99,7 @@ func (t Trait) Of(function string) bool {
 
 // Functions lists the functions that have any of the traits.
 func (t Trait) Functions() (names []string) {
-	for _, f := range functions {
+	for _, f := range builtInFunctions {
 		if f.traits&t != 0 {
 			names = append(names, f.name)
 		}

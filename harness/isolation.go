@@ -71,8 +71,8 @@ var elleAliases = map[string]ConsistencyModel{
 	"strong-pl-2":         "strong-read-committed",
 }
 
-// elleOnly lists the models of Elle that no checker here decides, in lower case.
-var elleOnly = []string{
+// unsupportedElleModels lists the models of Elle that no checker here decides, in lower case.
+var unsupportedElleModels = []string{
 	"1sr", "causal", "causal-cerone", "consistent-view", "cursor-stability",
 	"forward-consistent-view", "monotonic-atomic-view", "monotonic-reads",
 	"monotonic-snapshot-read", "monotonic-view", "monotonic-writes", "parallel-snapshot-isolation",

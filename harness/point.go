@@ -66,16 +66,16 @@ func (p Point) String() string {
 	return s
 }
 
-// holdMax limits [Point.Hold], because other faults wait for a crash.
-const holdMax = 10 * time.Second
+// crashHoldMax limits [Point.Hold], because other faults wait for a crash.
+const crashHoldMax = 10 * time.Second
 
 // Valid returns an error if no store could reach the point.
 func (p Point) Valid() error {
 	switch {
 	case (p.Call == "") == (p.Function == ""):
 		return errors.New(`a point needs either a "call" or a "function"`)
-	case p.Hold < 0 || p.Hold > holdMax:
-		return fmt.Errorf("hold %v: want 0 to %v, in nanoseconds", p.Hold, holdMax)
+	case p.Hold < 0 || p.Hold > crashHoldMax:
+		return fmt.Errorf("hold %v: want 0 to %v, in nanoseconds", p.Hold, crashHoldMax)
 	case p.Function != "" && p.Starting:
 		return errors.New(`only a "call" can be "starting"`)
 	case slices.Contains([]string{"", AnyPoint}, p.Call):

@@ -100,7 +100,7 @@ func ParseConsistencyModel(s string) (ConsistencyModel, error) {
 	}
 
 	problem := "unknown consistency model"
-	if slices.Contains(elleOnly, name) {
+	if slices.Contains(unsupportedElleModels, name) {
 		problem = "cartwheel cannot check Elle's consistency model"
 	}
 	return "", fmt.Errorf("%s %q: choose one of %s", problem, s, strings.Join(known, ", "))
