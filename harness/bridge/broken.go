@@ -41,14 +41,14 @@ func (b *Broken) Error() string {
 	return fmt.Sprintf("%s; a client %s: %s", b.Problem, b.Rule, b.Remedy)
 }
 
-// clientError is an error that the client reported in its answer.
-type clientError struct {
+// clientReportedError is an error that the client reported in its answer.
+type clientReportedError struct {
 	text string
 	fail bool
 }
 
-func (s clientError) Error() string  { return s.text }
-func (s clientError) Definite() bool { return s.fail }
+func (s clientReportedError) Error() string  { return s.text }
+func (s clientReportedError) Definite() bool { return s.fail }
 
 // quoteOutput quotes a client's output for an error message, shortened to 120 bytes.
 func quoteOutput(text string) string {

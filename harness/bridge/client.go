@@ -66,13 +66,13 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 		return harness.Reading{}, harness.NotDone(err)
 	}
 
-	request, err := encodeLine(newClientRequest(op))
+	request, err := encodeASCIIJSONLine(newClientRequest(op))
 	if err != nil {
 		return harness.Reading{}, harness.NotDone(err)
 	}
 
 	began := time.Now()
-	text, err := c.process.sendOperation(ctx, lineOf(request))
+	text, err := c.process.sendOperation(ctx, lineWriterFor(request))
 	if trace := c.options.Trace; trace != nil {
 		trace(c.options.maskSecrets(string(request)), c.options.maskSecrets(text))
 	}
@@ -124,9 +124,9 @@ func (c *Client) Close() error {
 	c.closed = true
 	p := c.process
 	c.process = nil
-	if p == nil || !p.stop(p.farewell) {
+	if p == nil || !p.stop(p.exitGrace) {
 		return nil
 	}
-	return newViolation(Ends, fmt.Sprintf("the client was still running %v after the end of its input", p.farewell),
+	return newViolation(Ends, fmt.Sprintf("the client was still running %v after the end of its input", p.exitGrace),
 		"leave the loop that reads operations when there is no further line")
 }

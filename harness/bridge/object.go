@@ -51,7 +51,7 @@ func parseObject(text []byte, names []string) (o jsonObject, err error) {
 		if !slices.Contains(names, name) {
 			return nil, &formatError{
 				problem: fmt.Sprintf("has an unknown field %q", name),
-				remedy:  cmp.Or(fieldAdvice[name], "its fields are "+strings.Join(names, ", ")),
+				remedy:  cmp.Or(wrongFieldAdvice[name], "its fields are "+strings.Join(names, ", ")),
 			}
 		}
 	}

@@ -66,7 +66,7 @@ func (o Options) Ask(ctx context.Context, h Hello) (Able, error) {
 	if err != nil {
 		return Able{}, err
 	}
-	p.stop(p.farewell)
+	p.stop(p.exitGrace)
 	return able, nil
 }
 
@@ -97,7 +97,7 @@ func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, er
 	}
 
 	began := time.Now()
-	text, err := p.exchangeLines(ctx, lineOf(hello)) // the process may have greeted already
+	text, err := p.writeAndReadLine(ctx, lineWriterFor(hello)) // the process may have greeted already
 	var able Able
 	if err == nil {
 		able, err = parseGreeting(text, o.maskSecrets)
@@ -118,7 +118,7 @@ func (o Options) maskSecrets(text string) string {
 
 // encodeHello returns the first line for a client.
 func (o Options) encodeHello(h Hello) ([]byte, error) {
-	return encodeLine(struct {
+	return encodeASCIIJSONLine(struct {
 		Protocol int                       `json:"protocol"`
 		Node     harness.NodeID            `json:"node"`
 		Address  string                    `json:"address"`

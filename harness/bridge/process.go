@@ -26,13 +26,13 @@ type process struct {
 	cmd    *exec.Cmd
 	in     *os.File
 	out    *stdoutReader
-	stderr *stderrReader
+	stderr *stderrForwarder
 	exited chan struct{} // closed when the process has ended and its children were killed
 	tasks  sync.WaitGroup
 	once   sync.Once
 
-	farewell time.Duration // see [Options]
-	answered *atomic.Bool  // likewise; never nil
+	exitGrace time.Duration // see [Options]
+	answered  *atomic.Bool  // likewise; never nil
 }
 
 // defaultEnv has default environment variables for clients. The harness's own environment and
@@ -50,7 +50,7 @@ func (o Options) startProcess(node harness.NodeID) (*process, error) {
 		return nil, harness.NotDone(err)
 	}
 
-	p := &process{exited: make(chan struct{}), farewell: cmp.Or(o.Farewell, farewellDefault)}
+	p := &process{exited: make(chan struct{}), exitGrace: cmp.Or(o.Farewell, farewellDefault)}
 	p.answered = cmp.Or(o.Answered, new(atomic.Bool))
 	p.cmd = &exec.Cmd{
 		Path:        path,
@@ -80,7 +80,7 @@ func (o Options) startProcess(node harness.NodeID) (*process, error) {
 
 	closeAll([2]*os.File{pipes[0][0]}, [2]*os.File{pipes[1][1]}, [2]*os.File{pipes[2][1]})
 	p.in, p.out = pipes[0][1], newStdoutReader(pipes[1][0], o.maskSecrets)
-	p.stderr = &stderrReader{
+	p.stderr = &stderrForwarder{
 		from:   pipes[2][0],
 		to:     o.Stderr,
 		mask:   o.maskSecrets,
@@ -115,18 +115,18 @@ var errExited = errors.New("the client has ended")
 // sendOperation sends an operation and returns the answer's line. A definite error means that the
 // operation was not sent. After an error the process cannot be used any more.
 func (p *process) sendOperation(ctx context.Context, request lineWriter) (string, error) {
-	if err := p.out.checkIdle(); err != nil {
+	if err := p.out.checkSilentAndOpen(); err != nil {
 		return "", harness.NotDone(err)
 	}
-	text, err := p.exchangeLines(ctx, request)
+	text, err := p.writeAndReadLine(ctx, request)
 	if err == nil {
 		p.answered.Store(true)
 	}
 	return text, err
 }
 
-// exchangeLines writes a line and reads one.
-func (p *process) exchangeLines(ctx context.Context, request lineWriter) (string, error) {
+// writeAndReadLine writes a line and reads one.
+func (p *process) writeAndReadLine(ctx context.Context, request lineWriter) (string, error) {
 	stop := context.AfterFunc(ctx, func() {
 		past := time.Unix(1, 0)
 		_, _ = p.in.SetDeadline(past), p.out.from.SetDeadline(past) // pipes have deadlines
@@ -162,7 +162,7 @@ func (p *process) stopAndExplain(err error, rule string, after time.Duration) er
 			b.Remedy = hangAdvice
 		}
 	case errors.Is(err, errExited):
-		p.stop(p.farewell)
+		p.stop(p.exitGrace)
 		b.Problem = fmt.Sprintf("the client ended before it answered, with %v", p.cmd.ProcessState)
 		if rule == Answers {
 			b.Rule, b.Remedy = Stays, "handle the errors of the store, and keep reading until standard input ends"
@@ -171,7 +171,7 @@ func (p *process) stopAndExplain(err error, rule string, after time.Duration) er
 		return err
 	}
 
-	if last := p.stderr.last; len(last) > 0 {
+	if last := p.stderr.tail; len(last) > 0 {
 		b.Problem += "; it had printed: " + strings.Join(last, " | ")
 	}
 	return b

@@ -71,14 +71,14 @@ func (o Options) findProgram() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("find client program %s: %w", name, err)
 	}
-	if problem, remedy := diagnoseProgram(path, name); problem != "" {
+	if problem, remedy := diagnoseStartFailure(path, name); problem != "" {
 		return "", newViolation(Starts, name+" "+problem, remedy)
 	}
 	return path, nil
 }
 
-// diagnoseProgram returns why a file cannot be started, and what to do.
-func diagnoseProgram(path, name string) (problem, remedy string) {
+// diagnoseStartFailure returns why a file cannot be started, and what to do.
+func diagnoseStartFailure(path, name string) (problem, remedy string) {
 	interpreter, script := interpreters[filepath.Ext(name)]
 	info, err := os.Stat(path)
 	switch {

@@ -56,16 +56,16 @@ func newClientRequest(op harness.Op) clientRequest {
 // A lineWriter writes one request, with the end of its line.
 type lineWriter func(io.Writer) error
 
-func lineOf(data []byte) lineWriter {
+func lineWriterFor(data []byte) lineWriter {
 	return func(out io.Writer) error {
 		_, err := out.Write(data)
 		return err
 	}
 }
 
-// encodeLine encodes a value as a line of JSON. It uses only ASCII, so a client reads it correctly
-// with any encoding of standard input.
-func encodeLine(value any) ([]byte, error) {
+// encodeASCIIJSONLine encodes a value as a line of JSON. It uses only ASCII, so a client reads it
+// correctly with any encoding of standard input.
+func encodeASCIIJSONLine(value any) ([]byte, error) {
 	text, err := json.Marshal(value)
 	if err != nil {
 		return nil, fmt.Errorf("write a line for the client: %w", err)

@@ -30,8 +30,8 @@ var (
 	greetingFields = []string{"protocol", "can", "contexts", "doubles", "collects", "decrements", "rewrites"}
 )
 
-// fieldAdvice says what to write in place of the wrong fields that clients often use.
-var fieldAdvice = map[string]string{
+// wrongFieldAdvice says what to write in place of the wrong fields that clients often use.
+var wrongFieldAdvice = map[string]string{
 	"value":   `write the result of a get as "siblings":[{"value":"a"}]`,
 	"values":  `write the result of a get as "siblings":[{"value":"a"},{"value":"b"}]`,
 	"items":   `a set or list is one sibling: "siblings":[{"value":"{\"items\":[\"1\",\"2\"]}"}]`,
@@ -120,7 +120,7 @@ func (c clientResponse) validate() error {
 
 // checkFieldsFor returns a mistake if the answer has a field that belongs to another function.
 func (c clientResponse) checkFieldsFor(op harness.Op) error {
-	remedy := fieldAdvice["value"]
+	remedy := wrongFieldAdvice["value"]
 	if op.Page != nil {
 		remedy = `write a page as "keys":["a","b"], with "next":"TOKEN" unless it is the last`
 	}
@@ -135,7 +135,7 @@ func (c clientResponse) checkFieldsFor(op harness.Op) error {
 	case r.Siblings != nil && (op.Page != nil || op.Fields != nil):
 		field = `"siblings"`
 	case r.Listing != nil && op.Page == nil:
-		field, remedy = `"keys" or "next", which only a scan has`, fieldAdvice["key"]
+		field, remedy = `"keys" or "next", which only a scan has`, wrongFieldAdvice["key"]
 	case len(r.Fields) > 0 && op.Fields == nil:
 		field = `"fields", which only a read of a row has`
 	case len(r.Owners) > 0 && op.F != harness.Owners:
@@ -158,7 +158,7 @@ func (c clientResponse) asError(f string) error {
 		c.error = fmt.Sprintf("the client answered %s and gave no reason", c.kind)
 	}
 	// Clients often pass on the body of an HTTP error, with its line break.
-	return clientError{text: strings.TrimSpace(c.error), fail: c.kind == harness.Fail}
+	return clientReportedError{text: strings.TrimSpace(c.error), fail: c.kind == harness.Fail}
 }
 
 func parseSibling(raw []byte) (v harness.Sibling, err error) {

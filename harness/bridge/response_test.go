@@ -102,7 +102,7 @@ func TestRequestsRoundTrip(t *testing.T) {
 		}
 
 		want.Context = rapid.SliceOfN(rapid.Byte(), 0, 9).Draw(t, "context")
-		line, err := encodeLine(newClientRequest(want))
+		line, err := encodeASCIIJSONLine(newClientRequest(want))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -14,24 +14,24 @@ import (
 
 // Limits for passing on the standard error of a process, in bytes.
 const (
-	printedLine  = 4 << 10  // the rest of a longer line is dropped
-	printedBurst = 64 << 10 // at once
-	printedRate  = 16 << 10 // per second, after the burst
+	stderrLineBytesMax   = 4 << 10  // the rest of a longer line is dropped
+	stderrBurstBytes     = 64 << 10 // at once
+	stderrBytesPerSecond = 16 << 10 // per second, after the burst
 )
 
 // How much of standard error an error message repeats.
 const (
-	lastLines   = 5
-	lastLineMax = 300
+	stderrTailLines        = 5
+	stderrTailLineBytesMax = 300
 )
 
-// A stderrReader reads a client's standard error, and forwards it with a rate limit.
-type stderrReader struct {
+// A stderrForwarder reads a client's standard error, and forwards it with a rate limit.
+type stderrForwarder struct {
 	from   *os.File
 	to     io.Writer // may be nil
 	mask   func(string) string
 	prefix string
-	last   []string // the last few lines; read them only after the process has ended
+	tail   []string // the last few lines; read them only after the process has ended
 
 	budget  float64 // bytes that may be passed on now
 	at      time.Time
@@ -43,14 +43,14 @@ type stderrReader struct {
 var stderrLock = make(chan struct{}, 1)
 
 // readLoop reads until the output ends.
-func (p *stderrReader) readLoop() {
-	p.budget, p.at = printedBurst, time.Now()
-	in := bufio.NewReaderSize(p.from, 4*printedLine) // a secret may cross the limit of a line
+func (p *stderrForwarder) readLoop() {
+	p.budget, p.at = stderrBurstBytes, time.Now()
+	in := bufio.NewReaderSize(p.from, 4*stderrLineBytesMax) // a secret may cross the limit of a line
 	for cut := false; ; {
 		text, err := in.ReadSlice('\n')
 		if !cut {
 			line := p.mask(string(text))
-			line = strings.TrimSpace(line[:min(len(line), printedLine)])
+			line = strings.TrimSpace(line[:min(len(line), stderrLineBytesMax)])
 			p.handleLine(plaintext.Lines(strings.ToValidUTF8(line, "\uFFFD")))
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
@@ -61,17 +61,17 @@ func (p *stderrReader) readLoop() {
 	}
 }
 
-func (p *stderrReader) handleLine(text string) {
+func (p *stderrForwarder) handleLine(text string) {
 	if text == "" {
 		return
 	}
-	if len(p.last) == lastLines {
-		p.last = append(p.last[:0], p.last[1:]...)
+	if len(p.tail) == stderrTailLines {
+		p.tail = append(p.tail[:0], p.tail[1:]...)
 	}
 
-	p.last = append(p.last, strings.ToValidUTF8(text[:min(len(text), lastLineMax)], ""))
+	p.tail = append(p.tail, strings.ToValidUTF8(text[:min(len(text), stderrTailLineBytesMax)], ""))
 	now := time.Now()
-	p.budget = min(printedBurst, p.budget+now.Sub(p.at).Seconds()*printedRate)
+	p.budget = min(stderrBurstBytes, p.budget+now.Sub(p.at).Seconds()*stderrBytesPerSecond)
 	p.at = now
 	if float64(len(text)) > p.budget {
 		p.dropped++
@@ -82,13 +82,13 @@ func (p *stderrReader) handleLine(text string) {
 }
 
 // reportDropped logs how many lines were dropped.
-func (p *stderrReader) reportDropped() {
+func (p *stderrForwarder) reportDropped() {
 	if p.dropped > 0 {
 		p.forwardLine(
 			fmt.Sprintf(
 				"(%d lines left out: more than %d KiB a second)",
 				p.dropped,
-				printedRate>>10,
+				stderrBytesPerSecond>>10,
 			),
 		)
 		p.dropped = 0
@@ -96,7 +96,7 @@ func (p *stderrReader) reportDropped() {
 }
 
 // forwardLine prints a line, and charges all of it to the budget, which may become negative.
-func (p *stderrReader) forwardLine(text string) {
+func (p *stderrForwarder) forwardLine(text string) {
 	if p.to == nil {
 		return
 	}

@@ -74,9 +74,9 @@ func (r *stdoutReader) readLongLine(part []byte) ([]byte, error) {
 	}
 }
 
-// checkIdle returns an error if the client has printed something since its last answer, or has
-// exited. It does not block.
-func (r *stdoutReader) checkIdle() error {
+// checkSilentAndOpen returns an error if the client has printed something since its last answer, or
+// has exited. It does not block.
+func (r *stdoutReader) checkSilentAndOpen() error {
 	raw, err := r.from.SyscallConn()
 	if err != nil {
 		return fmt.Errorf("look for output: %w", err)

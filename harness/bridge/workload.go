@@ -92,7 +92,7 @@ func (w *Workload) Generate(
 		Completed []harness.Op  `json:"completed"`
 	}{"generate", process, at, append([]harness.Op{}, completed...)}
 	err = w.call(ctx, Answers, request, operationExample, func(text []byte) (err error) {
-		d, err = parseDraw(text, w.Needs)
+		d, err = parseGeneratorResponse(text, w.Needs)
 		return err
 	})
 	d.Op.Process = process
@@ -102,7 +102,7 @@ func (w *Workload) Generate(
 // Check asks the program for its verdict on a history, with its summary and anomalies.
 func (w *Workload) Check(ctx context.Context, h []harness.Op) (f harness.Finding, err error) {
 	request := func(out io.Writer) error { return writeCheckRequest(out, h) }
-	err = w.callWith(ctx, Answers, request, verdictExample, func(text []byte) (err error) {
+	err = w.callWithLineWriter(ctx, Answers, request, verdictExample, func(text []byte) (err error) {
 		f, err = parseVerdict(text)
 		return err
 	})
@@ -114,7 +114,7 @@ func writeCheckRequest(out io.Writer, h []harness.Op) error {
 	buffered := bufio.NewWriterSize(out, 64<<10) // it keeps its first error
 	_, _ = buffered.WriteString(`{"do":"check","history":[`)
 	for i := range h {
-		line, err := encodeLine(&h[i])
+		line, err := encodeASCIIJSONLine(&h[i])
 		if err != nil {
 			return err
 		}
@@ -139,12 +139,12 @@ func (w *Workload) Close() error {
 	}
 
 	_ = p.in.Close() // nothing is buffered
-	_ = p.out.from.SetReadDeadline(time.Now().Add(p.farewell))
+	_ = p.out.from.SetReadDeadline(time.Now().Add(p.exitGrace))
 	text, err := p.out.readLine()
 	if err == nil || errors.As(err, new(*Broken)) {
 		return w.stopWithError("printed more lines than it was asked for, such as " + quoteOutput(p.out.mask(text)))
 	}
-	if killed := p.stop(p.farewell); !killed && !p.cmd.ProcessState.Success() {
+	if killed := p.stop(p.exitGrace); !killed && !p.cmd.ProcessState.Success() {
 		return w.stopWithError(fmt.Sprintf("ended with %v", p.cmd.ProcessState))
 	}
 
@@ -154,19 +154,19 @@ func (w *Workload) Close() error {
 
 // call sends one line and parses the answer. After an error the process has ended.
 func (w *Workload) call(ctx context.Context, rule string, request any, example string, parse func([]byte) error) error {
-	data, err := encodeLine(request)
+	data, err := encodeASCIIJSONLine(request)
 	if err != nil {
 		return w.stopWithError("was not asked: " + err.Error())
 	}
-	return w.callWith(ctx, rule, lineOf(data), example, parse)
+	return w.callWithLineWriter(ctx, rule, lineWriterFor(data), example, parse)
 }
 
-func (w *Workload) callWith(
+func (w *Workload) callWithLineWriter(
 	ctx context.Context, rule string, request lineWriter, example string, parse func([]byte) error,
 ) error {
 	send := w.process.sendOperation
 	if rule == Greets { // it may have greeted already
-		send = w.process.exchangeLines
+		send = w.process.writeAndReadLine
 	}
 
 	began := time.Now()
@@ -186,7 +186,7 @@ func (w *Workload) callWith(
 	case errors.Is(err, errTimedOut):
 		return w.stopWithError(fmt.Sprintf("gave no answer in %v", time.Since(began).Round(time.Second/10)))
 	case errors.Is(err, errExited):
-		w.process.stop(w.process.farewell)
+		w.process.stop(w.process.exitGrace)
 		return w.stopWithError(fmt.Sprintf("ended before it answered, with %v", w.process.cmd.ProcessState))
 	case errors.As(err, &b):
 		return w.stopWithError(strings.TrimPrefix(b.Problem, "the client ") + " (log to standard error)")
@@ -200,7 +200,7 @@ func (w *Workload) stopWithError(what string) error {
 	p := w.process
 	w.process = nil
 	p.stop(0)
-	if last := p.stderr.last; len(last) > 0 {
+	if last := p.stderr.tail; len(last) > 0 {
 		what += ", and its standard error ends with: " + strings.Join(last, " | ")
 	}
 	return errors.New("the workload program " + what)
@@ -233,8 +233,8 @@ func parseWorkloadGreeting(text []byte) (g WorkloadGreeting, err error) {
 	return g, err
 }
 
-// parseDraw reads an operation, {"wait":true} or {"done":true}.
-func parseDraw(text []byte, functions []string) (d harness.Draw, err error) {
+// parseGeneratorResponse reads an operation, {"wait":true} or {"done":true}.
+func parseGeneratorResponse(text []byte, functions []string) (d harness.Draw, err error) {
 	switch o, _ := parseObject(text, []string{"wait", "done"}); { // otherwise it is an operation
 	case len(o) == 1 && string(o["wait"]) == "true":
 		d.State = harness.Pending

@@ -14,7 +14,7 @@ import (
 
 func TestMalformedWorkloadOutputIsRejected(t *testing.T) {
 	greeting := func(text []byte) error { _, err := parseWorkloadGreeting(text); return err }
-	operation := func(text []byte) error { _, err := parseDraw(text, []string{"a"}); return err }
+	operation := func(text []byte) error { _, err := parseGeneratorResponse(text, []string{"a"}); return err }
 	verdict := func(text []byte) error { _, err := parseVerdict(text); return err }
 	for _, c := range []struct {
 		parse      func([]byte) error
@@ -46,13 +46,13 @@ func TestMalformedWorkloadOutputIsRejected(t *testing.T) {
 func TestGeneratedOperationsRoundTrip(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		text := rapid.String()
-		args, _ := encodeLine(rapid.MapOf(text, rapid.SliceOf(rapid.Int())).Draw(t, "args"))
+		args, _ := encodeASCIIJSONLine(rapid.MapOf(text, rapid.SliceOf(rapid.Int())).Draw(t, "args"))
 		want := harness.Op{
 			F: "a", Key: text.Draw(t, "key"), Keys: rapid.SliceOfN(text, 1, 3).Draw(t, "keys"),
 			Value: text.Draw(t, "value"), ReadOnly: rapid.Bool().Draw(t, "read only"),
 			Args: args[:len(args)-1],
 		}
-		written, _ := encodeLine(map[string]any{
+		written, _ := encodeASCIIJSONLine(map[string]any{
 			"f": want.F, "key": want.Key, "keys": want.Keys, "value": want.Value,
 			"read_only": want.ReadOnly, "args": want.Args, "context": nil,
 		})
@@ -71,7 +71,7 @@ func FuzzLinesOfWorkloads(f *testing.F) {
 		if g, err := parseWorkloadGreeting(text); err == nil && g.Final != nil && !slices.Contains(g.Needs, g.Final.F) {
 			t.Errorf("the final read %q is not among %q", g.Final.F, g.Needs)
 		}
-		if d, err := parseDraw(text, []string{"enqueue"}); err == nil && d.Op.Args != nil && !json.Valid(d.Op.Args) {
+		if d, err := parseGeneratorResponse(text, []string{"enqueue"}); err == nil && d.Op.Args != nil && !json.Valid(d.Op.Args) {
 			t.Errorf("the arguments %q are not JSON", d.Op.Args)
 		}
 		if got, err := parseVerdict(text); err == nil && harness.Worst(got.Verdict) != got.Verdict {

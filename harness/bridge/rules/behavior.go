@@ -33,7 +33,7 @@ func checkManyOperations(ctx context.Context, t *clientTester) error {
 	defer func() { _ = c.Close() }() // checkExit tests Close
 
 	key, began := t.newKey(), time.Now()
-	for i := 0; i < 200 && time.Since(began) < t.limits.many; i++ {
+	for i := 0; i < 200 && time.Since(began) < t.limits.manyOperations; i++ {
 		if _, err := t.expectSuccessWith(ctx, c, harness.Op{F: harness.Get, Key: key}); err != nil {
 			return err
 		}
@@ -78,7 +78,7 @@ func checkTwoClients(ctx context.Context, t *clientTester) error {
 
 // checkConnectionRefused tries every standard function at an address where nothing listens.
 func checkConnectionRefused(ctx context.Context, t *clientTester) error {
-	nowhere, err := closedPort()
+	nowhere, err := closedLoopbackAddress()
 	if err != nil {
 		return err
 	}
@@ -98,7 +98,7 @@ func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 			ctx,
 			c,
 			harness.Op{F: f, Key: t.prefix, Value: "a", Element: "a"},
-			t.limits.silent,
+			t.limits.withheldResponse,
 		)
 
 		var b *bridge.Broken
@@ -145,8 +145,8 @@ func checkLostResponse(ctx context.Context, t *clientTester) error {
 	return cause
 }
 
-// checkLateResponse tries a put on a connection that stays open, but never returns a response.
-func checkLateResponse(ctx context.Context, t *clientTester) error {
+// checkWithheldResponse tries a put on a connection that stays open, but never returns a response.
+func checkWithheldResponse(ctx context.Context, t *clientTester) error {
 	return t.writeWithoutResponse(ctx, harness.Put, true)
 }
 
@@ -180,7 +180,7 @@ func (t *clientTester) writeWithoutResponse(ctx context.Context, f string, mute 
 	}
 	defer func() { _ = c.Close() }() // checkExit tests Close
 
-	_, err = t.doWithTimeout(ctx, c, op, t.limits.silent)
+	_, err = t.doWithTimeout(ctx, c, op, t.limits.withheldResponse)
 	if !proxy.triggered.Load() {
 		return skipError(
 			"the write was not seen on its way to the store: it is encrypted, or goes elsewhere",

@@ -35,15 +35,17 @@ func (t *clientTester) open(ctx context.Context, h bridge.Hello) (client, error)
 	}, nil
 }
 
-// isAboutPrograms reports whether a rule does not depend on the store.
-func isAboutPrograms(r rule) bool { return len(r.needs) == 0 || r.name == lateResponseRule }
+// isStoreIndependent reports whether a rule does not depend on the store.
+func isStoreIndependent(r rule) bool {
+	return len(r.requiredFunctions) == 0 || r.name == withheldResponseRule
+}
 
 // applicableRules returns the rules that are checked for the trial's kind of client.
 func (t *clientTester) applicableRules(all []rule) []rule {
 	if t.claims.BuiltIn == nil {
 		return all
 	}
-	return slices.DeleteFunc(all, func(r rule) bool { return isAboutPrograms(r) || len(t.missingFunctions(r)) > 0 })
+	return slices.DeleteFunc(all, func(r rule) bool { return isStoreIndependent(r) || len(t.missingFunctions(r)) > 0 })
 }
 
 // A builtInClient has a connection for each workload, because the workload tells a built-in client

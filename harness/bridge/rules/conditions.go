@@ -30,12 +30,12 @@ func checkCASMismatch(ctx context.Context, t *clientTester) error {
 		return err
 	}
 	op := harness.Op{F: harness.CAS, Key: key, Element: "x", Value: "b"}
-	return t.expectRefusal(ctx, op, "a cas that expected another value", "a")
+	return t.expectConditionFailure(ctx, op, "a cas that expected another value", "a")
 }
 
 func checkCASOfMissingKey(ctx context.Context, t *clientTester) error {
 	op := harness.Op{F: harness.CAS, Key: t.newKey(), Element: "x", Value: "b"}
-	return t.expectRefusal(ctx, op, "a cas of a key that never existed")
+	return t.expectConditionFailure(ctx, op, "a cas of a key that never existed")
 }
 
 func checkPutIfAbsent(ctx context.Context, t *clientTester) error {
@@ -50,15 +50,15 @@ func checkPutIfAbsent(ctx context.Context, t *clientTester) error {
 	if err != nil {
 		return err
 	}
-	return t.expectRefusal(ctx, putIfAbsentOp(op.Key, "b"), "a put-if-absent of an existing key", "a")
+	return t.expectConditionFailure(ctx, putIfAbsentOp(op.Key, "b"), "a put-if-absent of an existing key", "a")
 }
 
 func putIfAbsentOp(key, value string) harness.Op {
 	return harness.Op{F: harness.PutIfAbsent, Action: harness.PutIfAbsent, Key: key, Value: value}
 }
 
-// expectRefusal sends a write whose condition does not hold. The key must keep its values.
-func (t *clientTester) expectRefusal(ctx context.Context, op harness.Op, what string, values ...string) error {
+// expectConditionFailure sends a write whose condition does not hold. The key must keep its values.
+func (t *clientTester) expectConditionFailure(ctx context.Context, op harness.Op, what string, values ...string) error {
 	switch _, err := t.expectSuccess(ctx, op); {
 	case err == nil:
 		return t.excuseIfKnown(property.IgnoredCondition,

@@ -11,8 +11,9 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// lateMax is the coarsest granularity for which the check waits until a value has expired.
-const lateMax = 2 * time.Minute
+// ttlGranularityMax is the coarsest granularity for which the check waits until a value has
+// expired.
+const ttlGranularityMax = 2 * time.Minute
 
 func checkTTL(ctx context.Context, t *clientTester) error {
 	const remedy = `pass "ttl" to the store; it is in seconds`
@@ -21,7 +22,7 @@ func checkTTL(ctx context.Context, t *clientTester) error {
 	if _, err := t.tryOptionalFunction(ctx, long); err != nil {
 		return err
 	}
-	if late > lateMax {
+	if late > ttlGranularityMax {
 		return skipError(fmt.Sprintf("the store took a TTL, but may need %v to remove the value", late))
 	}
 
@@ -45,7 +46,7 @@ func checkTTL(ctx context.Context, t *clientTester) error {
 			return t.excuseIfKnown(property.OutlivedTTL,
 				violationf(remedy+". If the store is this late by design, pass --ttl-granularity, and "+
 					"state the same in the target file", "a value with a TTL of %v was not gone after %v",
-					short.TTL, short.TTL+late+t.limits.show))
+					short.TTL, short.TTL+late+t.limits.writeVisible))
 		}
 	}
 }

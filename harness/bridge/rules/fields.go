@@ -10,10 +10,10 @@ import (
 	"cartwheel/internal/workload/field"
 )
 
-// checkFields creates a row, and then sets and removes single fields, as runs do.
-func checkFields(ctx context.Context, t *clientTester) error {
+// checkRowFieldUpdates creates a row, and then sets and removes single fields, as runs do.
+func checkRowFieldUpdates(ctx context.Context, t *clientTester) error {
 	key, want := t.newKey(), map[string]string{}
-	t.row = key
+	t.rowKey = key
 	if _, err := t.tryOptionalFunction(ctx, fieldReadOp(harness.GetFields, key, field.Names()...)); err != nil {
 		return err
 	}
@@ -45,7 +45,7 @@ func checkFields(ctx context.Context, t *clientTester) error {
 	if !t.supports(harness.GetLocal) {
 		return nil
 	}
-	return t.findCopy(ctx, fieldReadOp(harness.GetLocal, key, field.Created), "1",
+	return t.expectValueOnSomeNode(ctx, fieldReadOp(harness.GetLocal, key, field.Created), "1",
 		`answer a get-local with "names" as you answer get-fields`)
 }
 
@@ -71,7 +71,7 @@ func (t *clientTester) awaitFields(ctx context.Context, key string, names []stri
 		if maps.Equal(shown, want) {
 			return nil
 		}
-		if ctx.Err() != nil || time.Since(began) > t.limits.show {
+		if ctx.Err() != nil || time.Since(began) > t.limits.writeVisible {
 			return violationf(remedy, "row %q had the fields %q, want %q", key, shown, want)
 		}
 	}

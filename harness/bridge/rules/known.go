@@ -16,7 +16,7 @@ const (
 // A storeDeviation is a broken rule whose cause may be the store, and not the client.
 type storeDeviation struct {
 	error
-	failure string // its name in a list of known failures
+	knownFailureName string // its name in a list of known failures
 }
 
 func (d storeDeviation) Unwrap() error { return d.error }
@@ -28,7 +28,7 @@ func (t *clientTester) excuseIfKnown(anomaly string, err error) error {
 	known := cmp.Or(t.claims.Known, &failure.Known{})
 	for _, entry := range known.Names() {
 		if s := failure.Parse(entry); s.Symptom == anomaly && len(s.Kinds) == 0 {
-			t.accepted = cmp.Or(t.accepted, &Result{
+			t.knownFailure = cmp.Or(t.knownFailure, &Result{
 				OK: true, Problem: problemText(err), Failure: entry,
 				Accepted: known.Failures[known.EntryOf(entry)],
 			})

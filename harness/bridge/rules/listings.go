@@ -13,15 +13,15 @@ import (
 	"cartwheel/internal/target/thirdparty"
 )
 
-// beginScans returns a new key that no other begins with, after a first scan has worked.
-func (t *clientTester) beginScans(ctx context.Context) (stem string, err error) {
+// probeNewScanPrefix returns a new key that no other begins with, after a first scan has worked.
+func (t *clientTester) probeNewScanPrefix(ctx context.Context) (stem string, err error) {
 	stem = t.newKey() + "-"
 	_, err = t.tryOptionalFunction(ctx, harness.Op{F: harness.Scan, Page: &harness.Page{Prefix: stem, Limit: 1}})
 	return stem, err
 }
 
 func checkScan(ctx context.Context, t *clientTester) error {
-	stem, err := t.beginScans(ctx)
+	stem, err := t.probeNewScanPrefix(ctx)
 	if err != nil {
 		return err
 	}
@@ -29,7 +29,7 @@ func checkScan(ctx context.Context, t *clientTester) error {
 	for _, ending := range []string{"a", "m", "m1", "m10", "m2", "m3", "z"} {
 		keys = append(keys, stem+ending)
 	}
-	if err := t.putNumbered(ctx, keys); err != nil {
+	if err := t.putIndexAsValue(ctx, keys); err != nil {
 		return err
 	}
 	return t.awaitListing(ctx, harness.Page{Prefix: stem + "m", Limit: 2}, keys)
@@ -38,7 +38,7 @@ func checkScan(ctx context.Context, t *clientTester) error {
 // checkScanOfSpecialKeys lists both keys of each form that runs use, together and as prefixes.
 // Pages have one key, since tokens may contain keys. It leaves out keys that gets confuse.
 func checkScanOfSpecialKeys(ctx context.Context, t *clientTester) error {
-	if _, err := t.beginScans(ctx); err != nil {
+	if _, err := t.probeNewScanPrefix(ctx); err != nil {
 		return err
 	}
 
@@ -46,7 +46,7 @@ func checkScanOfSpecialKeys(ctx context.Context, t *clientTester) error {
 	for name, endings := range thirdparty.KeyForms() {
 		stem := t.newKey() + "-"
 		keys := []string{stem + endings[0], stem + endings[1]}
-		err := t.putNumbered(ctx, keys)
+		err := t.putIndexAsValue(ctx, keys)
 		for i := 0; i < len(keys) && err == nil; i++ {
 			_, err = t.awaitValues(ctx, keys[i], fmt.Sprint(i))
 		}
@@ -69,8 +69,8 @@ func checkScanOfSpecialKeys(ctx context.Context, t *clientTester) error {
 	return nil
 }
 
-// putNumbered gives each new key its position as the value.
-func (t *clientTester) putNumbered(ctx context.Context, keys []string) error {
+// putIndexAsValue gives each new key its position as the value.
+func (t *clientTester) putIndexAsValue(ctx context.Context, keys []string) error {
 	t.keys = append(t.keys, keys...)
 	for i, key := range keys {
 		if err := t.put(ctx, key, fmt.Sprint(i), nil); err != nil {
@@ -92,7 +92,7 @@ func (t *clientTester) awaitListing(ctx context.Context, first harness.Page, key
 		}
 
 		distinct := slices.Compact(slices.Clone(got))
-		if !slices.Equal(distinct, want) && time.Since(began) <= t.limits.show {
+		if !slices.Equal(distinct, want) && time.Since(began) <= t.limits.writeVisible {
 			continue
 		}
 

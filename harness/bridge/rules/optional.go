@@ -19,7 +19,7 @@ import (
 func optionalRules() []rule {
 	getPutAnd := func(f string) []string { return []string{harness.Get, harness.Put, f} }
 	return []rule{
-		{"returns a node's own copy for get-local", getPutAnd(harness.GetLocal), checkLocal},
+		{"returns a node's own copy for get-local", getPutAnd(harness.GetLocal), checkGetLocal},
 		{"names the owners of a key", getPutAnd(harness.Owners), checkOwners},
 		{"lists the keys of a prefix in pages", getPutAnd(harness.Scan), checkScan},
 		{"lists keys with special characters", getPutAnd(harness.Scan), checkScanOfSpecialKeys},
@@ -27,7 +27,7 @@ func optionalRules() []rule {
 		{"puts a value that expires after its TTL", getPutAnd(harness.PutTTL), checkTTL},
 		{
 			"changes and reads single fields of a row",
-			append(getPutAnd(harness.GetFields), harness.PutFields), checkFields,
+			append(getPutAnd(harness.GetFields), harness.PutFields), checkRowFieldUpdates,
 		},
 	}
 }
@@ -54,7 +54,7 @@ func (t *clientTester) tryOptionalFunction(ctx context.Context, op harness.Op) (
 	return got, err
 }
 
-func checkLocal(ctx context.Context, t *clientTester) error {
+func checkGetLocal(ctx context.Context, t *clientTester) error {
 	const remedy = "answer as for a get, with no siblings if the node has no copy"
 	op := harness.Op{F: harness.GetLocal, Key: t.newKey(), ReadOnly: true}
 	got, err := t.tryOptionalFunction(ctx, op)
@@ -69,11 +69,11 @@ func checkLocal(ctx context.Context, t *clientTester) error {
 	if err != nil {
 		return err
 	}
-	return t.findCopy(ctx, op, "a", remedy)
+	return t.expectValueOnSomeNode(ctx, op, "a", remedy)
 }
 
-// findCopy sends a get-local to each node, until one shows the value.
-func (t *clientTester) findCopy(ctx context.Context, op harness.Op, want, remedy string) error {
+// expectValueOnSomeNode sends a get-local to each node, until one shows the value.
+func (t *clientTester) expectValueOnSomeNode(ctx context.Context, op harness.Op, want, remedy string) error {
 	for _, n := range slices.Sorted(maps.Keys(t.hello.Nodes)) {
 		h := t.hello
 		h.Node, h.Address = n, h.Nodes[n]

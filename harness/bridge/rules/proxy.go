@@ -94,7 +94,7 @@ func (t *responseDropper) serve(ctx context.Context, client net.Conn) {
 		}
 	})
 
-	t.forwardRequests(client, node)
+	t.forwardAndDetectMarker(client, node)
 	if t.triggered.Load() {
 		if !t.mute {
 			_ = client.Close()
@@ -103,9 +103,9 @@ func (t *responseDropper) serve(ctx context.Context, client net.Conn) {
 	}
 }
 
-// forwardRequests copies data from the client to the node. It returns when the client closes the
-// connection, or when the marker was seen and mute is not set.
-func (t *responseDropper) forwardRequests(client, node net.Conn) {
+// forwardAndDetectMarker copies data from the client to the node. It returns when the client closes
+// the connection, or when the marker was seen and mute is not set.
+func (t *responseDropper) forwardAndDetectMarker(client, node net.Conn) {
 	buf, recent := make([]byte, 32<<10), []byte(nil)
 	for {
 		n, err := client.Read(buf)

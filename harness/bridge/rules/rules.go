@@ -50,27 +50,27 @@ var ErrNoStore = errors.New("nothing listens there")
 
 // timeLimits has the time limits of the checks.
 type timeLimits struct {
-	answer time.Duration // for an operation on a healthy store
-	show   time.Duration // until a get shows what was written
+	answer       time.Duration // for an operation on a healthy store
+	writeVisible time.Duration // until a get shows what was written
 	// for an operation whose response is withheld; longer than the timeout of a run
-	silent time.Duration
-	many   time.Duration // for checkManyOperations
+	withheldResponse time.Duration
+	manyOperations   time.Duration // for checkManyOperations
 }
 
 var defaultLimits = timeLimits{
-	answer: 5 * time.Second, show: 3 * time.Second, silent: 6 * time.Second, many: 5 * time.Second,
+	answer: 5 * time.Second, writeVisible: 3 * time.Second, withheldResponse: 6 * time.Second, manyOperations: 5 * time.Second,
 }
 
 // A rule is checked on a live node.
 type rule struct {
-	name  string
-	needs []string // functions that the client must support
-	check func(context.Context, *clientTester) error
+	name              string
+	requiredFunctions []string // functions that the client must support
+	check             func(context.Context, *clientTester) error
 }
 
-// lateResponseRule names the rule whose check mostly waits, and so runs in parallel with the
+// withheldResponseRule names the rule whose check mostly waits, and so runs in parallel with the
 // others.
-const lateResponseRule = "answers info if a write's response is late"
+const withheldResponseRule = "answers info if a write's response is late"
 
 // allRules returns the rules in the order of their checks. Simple rules come first, because others
 // rely on them.
@@ -85,8 +85,8 @@ func allRules() []rule {
 		{"applies a cas if the value matches", []string{get, put, cas}, checkCASMatch},
 		{"answers fail without an error if a cas does not match", []string{get, put, cas}, checkCASMismatch},
 		{"answers fail to a cas of a missing key", []string{get, cas}, checkCASOfMissingKey},
-		{"returns the elements of an add as items", []string{get, add}, checkCollection(add)},
-		{"returns the elements of an append as items", []string{get, list}, checkCollection(list)},
+		{"returns the elements of an add as items", []string{get, add}, newCollectionCheck(add)},
+		{"returns the elements of an append as items", []string{get, list}, newCollectionCheck(list)},
 		{"preserves special characters in values", []string{get, put}, checkSpecialValues},
 		{"preserves special characters in keys", []string{get, put}, checkSpecialKeys},
 		{"answers fail to an unknown function, and keeps running", nil, checkUnknownFunction},
@@ -94,7 +94,7 @@ func allRules() []rule {
 		{"returns what another client wrote", []string{get, put}, checkTwoClients},
 		{"does not answer ok without a connection", nil, checkConnectionRefused},
 		{"answers info if a write's response is lost", nil, checkLostResponse},
-		{lateResponseRule, []string{put}, checkLateResponse},
+		{withheldResponseRule, []string{put}, checkWithheldResponse},
 	}
 }
 
@@ -131,7 +131,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
 	}
 	if t.abilities.Decrements {
-		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkDecrements})
+		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkNegativeCounter})
 	}
 	if t.supports(txn.Txn) {
 		all = slices.Concat(all, txnRules())
@@ -139,7 +139,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 
 	all = t.applicableRules(all)
 	for i, r := range all {
-		if r.name == lateResponseRule && len(t.missingFunctions(r)) == 0 {
+		if r.name == withheldResponseRule && len(t.missingFunctions(r)) == 0 {
 			all[i].check = t.startInBackground(ctx, r.check)
 		}
 	}
@@ -161,12 +161,12 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 			res = resultFromError(r.name, err)
 		}
 
-		if t.accepted != nil && (res.OK || res.Skipped) {
-			res = *t.accepted
+		if t.knownFailure != nil && (res.OK || res.Skipped) {
+			res = *t.knownFailure
 			res.Rule = r.name
 		}
 
-		t.accepted = nil
+		t.knownFailure = nil
 		if text := t.transcript.drain(); !res.OK {
 			res.Transcript = text
 		}
@@ -179,7 +179,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 
 // missingFunctions returns the functions that a rule needs and the client does not support.
 func (t *clientTester) missingFunctions(r rule) []string {
-	return slices.DeleteFunc(slices.Clone(r.needs), t.supports)
+	return slices.DeleteFunc(slices.Clone(r.requiredFunctions), t.supports)
 }
 
 // resultFromError converts the error of a check into a result.
@@ -192,7 +192,7 @@ func resultFromError(name string, err error) Result {
 	case errors.As(err, &broken):
 		d, _ := errors.AsType[storeDeviation](err)
 		return Result{
-			Failure: d.failure,
+			Failure: d.knownFailureName,
 			Rule:    cmp.Or(broken.Rule, name),
 			Problem: broken.Problem,
 			Remedy:  broken.Remedy,
@@ -207,7 +207,7 @@ func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) b
 	err := t.options.Check()
 	var broken *bridge.Broken
 	if err == nil {
-		nowhere, greetErr := closedPort()
+		nowhere, greetErr := closedLoopbackAddress()
 		if err = greetErr; err == nil {
 			t.abilities, err = t.options.Ask(ctx, t.helloWithAddress(nowhere))
 		}
@@ -231,8 +231,8 @@ func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) b
 	return true
 }
 
-// closedPort returns a loopback address where nothing listens.
-func closedPort() (string, error) {
+// closedLoopbackAddress returns a loopback address where nothing listens.
+func closedLoopbackAddress() (string, error) {
 	l, err := net.Listen("tcp", "127.0.0.1:0")
 	if err != nil {
 		return "", fmt.Errorf("find a closed port: %w", err)

@@ -61,7 +61,7 @@ func expectPass(t *testing.T, o bridge.Options, skipped int) {
 func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) {
 	t.Helper()
 	patient := timeLimits{
-		answer: 10 * time.Second, show: 5 * time.Second, silent: 7 * time.Second, many: time.Second,
+		answer: 10 * time.Second, writeVisible: 5 * time.Second, withheldResponse: 7 * time.Second, manyOperations: time.Second,
 	}
 	all, left := results(t, patient, tried, o)
 	all = slices.DeleteFunc(all, func(r Result) bool { return r.OK && r.Rule == blindPutRule })
@@ -194,8 +194,8 @@ func TestSeededClientBugsAreDetected(t *testing.T) {
 	}
 
 	short := timeLimits{
-		answer: 10 * time.Second, show: 200 * time.Millisecond, silent: 5 * time.Second,
-		many: 10 * time.Second,
+		answer: 10 * time.Second, writeVisible: 200 * time.Millisecond, withheldResponse: 5 * time.Second,
+		manyOperations: 10 * time.Second,
 	}
 
 	for _, b := range loadSeededBugs(t) {
@@ -232,7 +232,7 @@ func TestSeededClientBugsAreDetected(t *testing.T) {
 func TestUnreachableStoreIsReported(t *testing.T) {
 	t.Parallel()
 	python := bridgetest.Python(t)
-	nowhere, err := closedPort()
+	nowhere, err := closedLoopbackAddress()
 	if err != nil {
 		t.Fatal(err)
 	}

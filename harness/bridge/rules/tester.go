@@ -25,14 +25,14 @@ type clientTester struct {
 	limits    timeLimits
 	prefix    string // prefix of all keys
 	keys      []string
-	row       string // the key that has fields, which a get need not show
+	rowKey    string // the key that has fields, which a get need not show
 	client    client // nil until needed
 
-	transcript transcript
-	accepted   *Result // the first known failure that the current rule has shown
+	transcript   transcript
+	knownFailure *Result // the first known failure that the current rule has shown
 
-	other *clientTester  // runs in parallel, if there is one
-	tasks sync.WaitGroup // the goroutine of other
+	backgroundTester *clientTester  // runs in parallel, if there is one
+	tasks            sync.WaitGroup // the goroutine of other
 }
 
 func newClientTester(o bridge.Options, h bridge.Hello, c Claims, l timeLimits) *clientTester {
@@ -47,13 +47,13 @@ func newClientTester(o bridge.Options, h bridge.Hello, c Claims, l timeLimits) *
 func (t *clientTester) startInBackground(
 	ctx context.Context, try func(context.Context, *clientTester) error,
 ) func(context.Context, *clientTester) error {
-	t.other = newClientTester(t.options, t.hello, t.claims, t.limits)
-	t.other.abilities = t.abilities
+	t.backgroundTester = newClientTester(t.options, t.hello, t.claims, t.limits)
+	t.backgroundTester.abilities = t.abilities
 	outcome := make(chan error, 1)
-	t.tasks.Go(func() { outcome <- try(ctx, t.other) })
+	t.tasks.Go(func() { outcome <- try(ctx, t.backgroundTester) })
 	return func(context.Context, *clientTester) error {
 		err := <-outcome
-		t.transcript = t.other.transcript
+		t.transcript = t.backgroundTester.transcript
 		return err
 	}
 }
@@ -180,7 +180,7 @@ func (t *clientTester) pollForValues(ctx context.Context, do opExecutor, key str
 		if slices.Equal(slices.Sorted(slices.Values(values)), want) {
 			return got.Token, nil
 		}
-		if ctx.Err() != nil || time.Since(began) > t.limits.show {
+		if ctx.Err() != nil || time.Since(began) > t.limits.writeVisible {
 			return nil, wrongValuesError{violationf(
 				`answer a get with "siblings":[{"value":...}], and with none for a missing key`,
 				"a get of %q showed %s, want %s", key, formatValues(values), formatValues(want))}
@@ -216,8 +216,8 @@ func formatValues(values []string) string {
 // deleteKeys deletes the keys, if the client can delete.
 func (t *clientTester) deleteKeys(ctx context.Context) {
 	t.tasks.Wait()
-	if t.other != nil {
-		t.keys = append(t.keys, t.other.keys...)
+	if t.backgroundTester != nil {
+		t.keys = append(t.keys, t.backgroundTester.keys...)
 	}
 
 	for _, key := range t.keys {
@@ -225,7 +225,7 @@ func (t *clientTester) deleteKeys(ctx context.Context) {
 			break
 		}
 		got, err := t.expectSuccess(ctx, harness.Op{F: harness.Get, Key: key})
-		if err == nil && (len(got.Siblings) > 0 || key == t.row) {
+		if err == nil && (len(got.Siblings) > 0 || key == t.rowKey) {
 			_, err = t.expectSuccess(ctx, harness.Op{F: harness.Delete, Key: key, Context: got.Token})
 		}
 		if err != nil && !errors.As(err, &failedOpError{}) {

@@ -7,8 +7,8 @@ import (
 )
 
 const (
-	exchangesMax = 3   // a wrong answer, and the writes that it should have shown
-	lineMax      = 300 // bytes
+	transcriptExchangesMax = 3   // a wrong answer, and the writes that it should have shown
+	transcriptLineBytesMax = 300 // bytes
 )
 
 // A transcript has the last requests and answers of the rule that is being checked.
@@ -24,7 +24,7 @@ func (t *transcript) add(request, answer string) {
 		answer = "(no answer)"
 	}
 	t.exchanges = append(t.exchanges, sent+truncateLine(answer))
-	t.exchanges = slices.Delete(t.exchanges, 0, max(0, len(t.exchanges)-exchangesMax))
+	t.exchanges = slices.Delete(t.exchanges, 0, max(0, len(t.exchanges)-transcriptExchangesMax))
 }
 
 // drain returns the transcript, and empties it.
@@ -36,8 +36,8 @@ func (t *transcript) drain() string {
 
 func truncateLine(line string) string {
 	line = strings.TrimSpace(line)
-	if len(line) <= lineMax {
+	if len(line) <= transcriptLineBytesMax {
 		return line
 	}
-	return fmt.Sprintf("%s... (%d bytes)", strings.ToValidUTF8(line[:lineMax], ""), len(line))
+	return fmt.Sprintf("%s... (%d bytes)", strings.ToValidUTF8(line[:transcriptLineBytesMax], ""), len(line))
 }

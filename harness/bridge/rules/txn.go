@@ -15,14 +15,14 @@ import (
 // registers.
 func txnRules() []rule {
 	return []rule{
-		{"returns the reads of a txn on lists", nil, checkTransaction(txn.Append, "[1,2]")},
-		{"returns the reads of a txn on registers", nil, checkTransaction(txn.Write, "2")},
+		{"returns the reads of a txn on lists", nil, newTransactionCheck(txn.Append, "[1,2]")},
+		{"returns the reads of a txn on registers", nil, newTransactionCheck(txn.Write, "2")},
 	}
 }
 
-// checkTransaction returns a check that reads a key, writes 1 and 2, and reads it again, all in
+// newTransactionCheck returns a check that reads a key, writes 1 and 2, and reads it again, all in
 // one transaction.
-func checkTransaction(write, want string) func(context.Context, *clientTester) error {
+func newTransactionCheck(write, want string) func(context.Context, *clientTester) error {
 	return func(ctx context.Context, t *clientTester) error {
 		key := t.newKey()
 		read := txn.MicroOp{F: txn.Read, Key: key}

@@ -95,8 +95,8 @@ func checkDelete(ctx context.Context, t *clientTester) error {
 	return err
 }
 
-// checkCollection returns a check that adds or appends elements and reads them back.
-func checkCollection(f string) func(context.Context, *clientTester) error {
+// newCollectionCheck returns a check that adds or appends elements and reads them back.
+func newCollectionCheck(f string) func(context.Context, *clientTester) error {
 	return func(ctx context.Context, t *clientTester) error {
 		key, want := t.newKey(), []string{"2", "1", "3"}
 		for _, e := range want {
@@ -133,9 +133,9 @@ func checkCollection(f string) func(context.Context, *clientTester) error {
 
 const decrementRule = "subtracts a negative number from a counter"
 
-// checkDecrements takes a counter below 0. It needs a client of its own, because only the workload
-// in the hello message tells a counter from a set.
-func checkDecrements(ctx context.Context, t *clientTester) error {
+// checkNegativeCounter takes a counter below 0. It needs a client of its own, because only the
+// workload in the hello message tells a counter from a set.
+func checkNegativeCounter(ctx context.Context, t *clientTester) error {
 	hello := t.hello
 	hello.Workload = "counter"
 	c, err := t.open(ctx, hello)
@@ -160,7 +160,7 @@ func checkDecrements(ctx context.Context, t *clientTester) error {
 }
 
 func checkSpecialValues(ctx context.Context, t *clientTester) error {
-	return t.roundTrip(ctx, changedValue, []specialText{
+	return t.putAndReadBack(ctx, changedValue, []specialText{
 		{"quotes", `say "a" and 'b'`},
 		{"backslashes", `C:\new\table \u0041 \\`},
 		{"line ends", "one\ntwo\r\nthree\n"},
@@ -177,7 +177,7 @@ func checkSpecialValues(ctx context.Context, t *clientTester) error {
 
 func checkSpecialKeys(ctx context.Context, t *clientTester) error {
 	stem := t.newKey()
-	return t.roundTrip(ctx, changedKey, []specialText{
+	return t.putAndReadBack(ctx, changedKey, []specialText{
 		{"a slash", "a/b"},
 		{"an escaped slash", "a%2Fb"},
 		{"a blank", "a b"},
@@ -194,7 +194,7 @@ func checkSpecialKeys(ctx context.Context, t *clientTester) error {
 // wrapWithExampleName adds to an error the name of the example that caused it.
 func wrapWithExampleName(name string, err error) error {
 	if d, ok := errors.AsType[storeDeviation](err); ok {
-		return storeDeviation{wrapWithExampleName(name, d.error), d.failure}
+		return storeDeviation{wrapWithExampleName(name, d.error), d.knownFailureName}
 	}
 	var b *bridge.Broken
 	if !errors.As(err, &b) {
@@ -208,9 +208,9 @@ func wrapWithExampleName(name string, err error) error {
 // A specialText is text that clients are likely to change by mistake.
 type specialText struct{ name, text string }
 
-// roundTrip puts all examples and reads them back. An example that the store refuses is skipped,
-// because that is not the client's fault.
-func (t *clientTester) roundTrip(
+// putAndReadBack puts all examples and reads them back. An example that the store refuses is
+// skipped, because that is not the client's fault.
+func (t *clientTester) putAndReadBack(
 	ctx context.Context, anomaly string, all []specialText, pair func(specialText) (key, value string),
 ) error {
 	type entry struct{ name, key, value string }
