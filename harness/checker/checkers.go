@@ -71,7 +71,7 @@ func Contents(fresh bool) harness.Checker { return datatype.Contents(fresh) }
 // ExpiringContents checks sets whose elements expire by the nodes' clocks:
 // [datatype.ExpiringContents]. If a clock was skewed, its anomalies are only measured.
 func ExpiringContents(ttl time.Duration) harness.Checker {
-	return accurateClocksChecker{datatype.ExpiringContents(ttl)}
+	return clockSkewExemptChecker{datatype.ExpiringContents(ttl)}
 }
 
 // Episodes reports responses that contradict the model of a model-based test sequence:

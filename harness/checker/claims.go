@@ -41,7 +41,7 @@ type Claims struct {
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
 
-	all bool // treat every anomaly as a violation, so that tests see the explanations
+	forbidsAllAnomalies bool // treat every anomaly as a violation, so that tests see the explanations
 }
 
 // ClaimsOf returns the claims for requests to a store with the given number of replicas per key.
@@ -68,7 +68,7 @@ func (c Claims) Promise(kind string) bool {
 	for _, g := range guaranteeTable {
 		for _, k := range g.kinds {
 			if k == kind {
-				return c.all || !(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.sessions)
+				return c.forbidsAllAnomalies || !(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
 			}
 		}
 	}

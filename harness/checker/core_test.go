@@ -27,7 +27,7 @@ func TestEveryAnomalyHasMinimalCounterexample(t *testing.T) {
 				d.ScanArgs(t, "mode", (*string)(&claims.Mode))
 			}
 
-			claims.Sessions, claims.all = d.HasArg("clients-retry"), d.HasArg("told")
+			claims.Sessions, claims.forbidsAllAnomalies = d.HasArg("clients-retry"), d.HasArg("told")
 			h := checkertest.History(t, d.Input)
 			for _, arg := range d.CmdArgs {
 				if slices.Contains(scriptOptions, arg.Key) {

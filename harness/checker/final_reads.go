@@ -15,13 +15,13 @@ func WithFinalReads(c harness.Checker) harness.Checker { return finalReadsChecke
 // OnlyFinalReads is [WithFinalReads] for stores that guarantee nothing about earlier reads. It
 // omits all other gets, and the final reads from before the nodes converged.
 func OnlyFinalReads(c harness.Checker) harness.Checker {
-	return finalReadsChecker{Checker: c, only: true, last: true}
+	return finalReadsChecker{Checker: c, onlyFinalReads: true, onlyLastPerNode: true}
 }
 
 type finalReadsChecker struct {
 	harness.Checker
-	only bool // ignore all gets but the final reads
-	last bool // only each node's last final read of a key counts
+	onlyFinalReads  bool // ignore all gets but the final reads
+	onlyLastPerNode bool // only each node's last final read of a key counts
 }
 
 func (s finalReadsChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
@@ -29,25 +29,25 @@ func (s finalReadsChecker) Check(ctx context.Context, h []harness.Op) harness.Fi
 }
 
 func (s finalReadsChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	if s.only || h.MayHave(harness.ReplicaRead) {
-		h = h.Map(s.asGets)
+	if s.onlyFinalReads || h.MayHave(harness.ReplicaRead) {
+		h = h.Map(s.finalReadsAsGets)
 	}
 	return batch.Check(ctx, s.Checker, h)
 }
 
-// asGets returns a history in which the final reads are gets of clients.
-func (s finalReadsChecker) asGets(h []harness.Op) []harness.Op {
+// finalReadsAsGets returns a history in which the final reads are gets of clients.
+func (s finalReadsChecker) finalReadsAsGets(h []harness.Op) []harness.Op {
 	client := 0
 	last := make(map[string]int) // position of each node's last read of each key
 	for i := range h {
 		op := &h[i]
 		client = max(client, op.Process+1)
 		if op.F == harness.ReplicaRead {
-			last[string(op.Node)+"\x00"+op.Key+"\x00"+lineStage(*op)] = i
+			last[string(op.Node)+"\x00"+op.Key+"\x00"+invokeOrCompletionTag(*op)] = i
 		}
 	}
 
-	if len(last) == 0 && !s.only {
+	if len(last) == 0 && !s.onlyFinalReads {
 		return h
 	}
 
@@ -57,7 +57,7 @@ func (s finalReadsChecker) asGets(h []harness.Op) []harness.Op {
 	for i, op := range h {
 		switch {
 		case op.F == harness.ReplicaRead:
-			if s.last && last[string(op.Node)+"\x00"+op.Key+"\x00"+lineStage(op)] != i {
+			if s.onlyLastPerNode && last[string(op.Node)+"\x00"+op.Key+"\x00"+invokeOrCompletionTag(op)] != i {
 				continue
 			}
 			// The final reads belong to one new process, and to further ones where they overlap.
@@ -73,7 +73,7 @@ func (s finalReadsChecker) asGets(h []harness.Op) []harness.Op {
 			if op.Kind == harness.Info {
 				op.Kind = harness.Fail // a read has no effect, so indeterminate equals failed
 			}
-		case s.only && op.Process >= 0 && op.F == harness.Get:
+		case s.onlyFinalReads && op.Process >= 0 && op.F == harness.Get:
 			continue
 		}
 		out = append(out, op)
@@ -81,8 +81,8 @@ func (s finalReadsChecker) asGets(h []harness.Op) []harness.Op {
 	return out
 }
 
-// lineStage distinguishes invocations from completions, for use in map keys.
-func lineStage(op harness.Op) string {
+// invokeOrCompletionTag distinguishes invocations from completions, for use in map keys.
+func invokeOrCompletionTag(op harness.Op) string {
 	if op.Kind == harness.Invoke {
 		return "begun"
 	}

@@ -92,7 +92,7 @@ func (g guarantee) describeForMode(m Mode) string {
 	switch {
 	case g.modes[m]:
 		return "yes"
-	case g.sessions:
+	case g.holdsWithSessions:
 		return "clients"
 	}
 	return "measured"

@@ -144,7 +144,7 @@ func TestLitmusScripts(t *testing.T) {
 				if d.HasArg("mode") {
 					d.ScanArgs(t, "mode", (*string)(&claims.Mode))
 				}
-				claims.Sessions, claims.all, claims.Collects = d.HasArg("clients-retry"),
+				claims.Sessions, claims.forbidsAllAnomalies, claims.Collects = d.HasArg("clients-retry"),
 					d.HasArg("told"), d.HasArg("collects")
 				claims.Uncompared, claims.Doubles = d.HasArg("uncompared"), d.HasArg("doubles")
 				claims.ThroughNodes = d.HasArg("through-nodes")

@@ -9,18 +9,18 @@ import (
 
 // Measured runs a checker for a property, named by what, that the store does not guarantee. Its
 // anomalies are reported, but the finding is always valid.
-func Measured(what string, c harness.Checker) harness.Checker { return measuringChecker{c, what} }
+func Measured(what string, c harness.Checker) harness.Checker { return measureOnlyChecker{c, what} }
 
-type measuringChecker struct {
+type measureOnlyChecker struct {
 	harness.Checker
 	what string
 }
 
-func (m measuringChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (m measureOnlyChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return m.CheckBatches(ctx, batch.Of(h))
 }
 
-func (m measuringChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (m measureOnlyChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	f := batch.Check(ctx, m.Checker, h)
 	prefix := m.what + " is not guaranteed, but was satisfied: "
 	switch f.Verdict {

@@ -93,7 +93,7 @@ func checkersOf(model string) []harness.Checker {
 	// final reads.
 	switch model {
 	case "register", "cas-register", "set", "counter", "list-append":
-		all[0] = finalReadsChecker{Checker: all[0], last: true}
+		all[0] = finalReadsChecker{Checker: all[0], onlyLastPerNode: true}
 	}
 	return ShareIndex(Under(claims, all...)...)
 }

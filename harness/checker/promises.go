@@ -6,13 +6,13 @@ import (
 
 // A guarantee is one row of the table of guarantees: a property, and the modes that guarantee it.
 type guarantee struct {
-	property       string // description for docs/store/GUARANTEES.md
-	checker        string // name of the checker that checks it
-	kinds          []string
-	modes          map[Mode]bool
-	sessions       bool   // guaranteed in every mode to clients that use sessions
-	needsNoRetries bool   // guaranteed only if clients never retry a write
-	note           string // conditions of the guarantee, or why it does not hold
+	property          string // description for docs/store/GUARANTEES.md
+	checker           string // name of the checker that checks it
+	kinds             []string
+	modes             map[Mode]bool
+	holdsWithSessions bool   // guaranteed in every mode to clients that use sessions
+	needsNoRetries    bool   // guaranteed only if clients never retry a write
+	note              string // conditions of the guarantee, or why it does not hold
 }
 
 var (
@@ -196,12 +196,12 @@ var guaranteeTable = []guarantee{
 	{
 		property: "read your writes: a session sees its own acknowledged writes",
 		checker:  "sessions",
-		kinds:    []string{OwnWriteUnread}, modes: strictModes, sessions: true,
+		kinds:    []string{OwnWriteUnread}, modes: strictModes, holdsWithSessions: true,
 		note: "under the same conditions as for recency",
 	},
 	{
 		property: "monotonic reads: a session sees no less than it saw before", checker: "sessions",
-		kinds: []string{ReadWentBack}, modes: writeBackOnly, sessions: true,
+		kinds: []string{ReadWentBack}, modes: writeBackOnly, holdsWithSessions: true,
 		note: "a read may see a write that has reached one replica, and the next read miss that replica",
 	},
 	{

@@ -21,7 +21,7 @@ func (c diskLossChecker) Check(ctx context.Context, h []harness.Op) harness.Find
 }
 
 func (c diskLossChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	if final, _ := c.Checker.(finalReadsChecker); hasDiskRollback(h.Shared()) && !final.only {
+	if final, _ := c.Checker.(finalReadsChecker); hasDiskRollback(h.Shared()) && !final.onlyFinalReads {
 		return batch.Check(ctx, Measured(onOldDisks, c.Checker), h)
 	}
 	if index.DisksLost(h.Shared()) > 1 {
@@ -40,15 +40,15 @@ func hasDiskRollback(h []harness.Op) bool {
 	})
 }
 
-// accurateClocksChecker wraps a checker that relies on accurate clocks. If a fault skewed a clock,
+// clockSkewExemptChecker wraps a checker that relies on accurate clocks. If a fault skewed a clock,
 // its anomalies are only measured.
-type accurateClocksChecker struct{ harness.Checker }
+type clockSkewExemptChecker struct{ harness.Checker }
 
-func (c accurateClocksChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c clockSkewExemptChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
 }
 
-func (c accurateClocksChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (c clockSkewExemptChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	if slices.ContainsFunc(h.Shared(), func(op harness.Op) bool { return op.Fault != nil && op.Fault.Skew != nil }) {
 		return batch.Check(ctx, Measured("expiry under clock skew", c.Checker), h)
 	}

@@ -81,7 +81,7 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 		if c.plan == nil || counted.Verdict != harness.Valid {
 			return counted
 		}
-		f := c.checkRequests(ctx, h, counted.Figures)
+		f := c.checkRequiredOutcomes(ctx, h, counted.Figures)
 		if f.Verdict == harness.Valid {
 			f.Summary = counted.Summary + "; " + f.Summary
 		}
@@ -101,9 +101,9 @@ func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 	return harness.Finding{Verdict: harness.Valid, Summary: summary, Figures: figures}
 }
 
-// checkRequests reports requests that failed but had to succeed, and those that succeeded but had
-// to fail.
-func (c checker) checkRequests(ctx context.Context, h *batch.History, figures map[string]float64) harness.Finding {
+// checkRequiredOutcomes reports requests that failed but had to succeed, and those that succeeded
+// but had to fail.
+func (c checker) checkRequiredOutcomes(ctx context.Context, h *batch.History, figures map[string]float64) harness.Finding {
 	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted, Detour)
 	j := newModel(*c.plan, h)
 	for lines := range h.Batches() {
@@ -119,7 +119,7 @@ func (c checker) checkRequests(ctx context.Context, h *batch.History, figures ma
 		}
 	}
 
-	j.findOutOfService(found)
+	j.reportOutOfServiceNodes(found)
 	figures["owed"], figures["unserved"] = float64(j.required), float64(j.unserved)
 	return found.Among(j.required).Finding(
 		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request", "requests"), j.required),

@@ -12,8 +12,8 @@ import (
 )
 
 const (
-	// healthyAfter is the time after a fault in which nodes may still avoid each other.
-	healthyAfter = 6 * time.Second
+	// faultRecoveryTime is the time after a fault in which nodes may still avoid each other.
+	faultRecoveryTime = 6 * time.Second
 	// healthyLatencyMax is the latency limit without faults. It is far above a few simulated round
 	// trips and syncs, and below the time after which a node gives up on a peer.
 	healthyLatencyMax = 200 * time.Millisecond
@@ -22,17 +22,17 @@ const (
 	faultLatencyMax = 950 * time.Millisecond
 )
 
-// describeDetour describes how a successful request was slower, or used more fallback nodes, than
-// the active faults justify. It returns "" for a normal request. Fallback nodes and timeouts mask
-// many bugs from all other checkers.
-func (m *availabilityModel) describeDetour(r calls.Call, at *timeline.Reach) string {
+// describeDelayOrFallback describes how a successful request was slower, or used more fallback
+// nodes, than the active faults justify. It returns "" for a normal request. Fallback nodes and
+// timeouts mask many bugs from all other checkers.
+func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.Reach) string {
 	if !harness.Simulated(m.plan.World) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
 		!m.isValidRequest(r) || !r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
 		return ""
 	}
 
 	took := r.Latency()
-	if !m.timeline.FaultFree(r.Inv.Time-healthyAfter, r.Done.Time) {
+	if !m.timeline.FaultFree(r.Inv.Time-faultRecoveryTime, r.Done.Time) {
 		if took > faultLatencyMax && !at.Uncertain && !m.plan.Store.Routed && !r.Done.Meta.Forwarded &&
 			m.optionsOf(*r.Inv).Read.Repair != "blocking" && m.mustServe(*r.Inv, at) &&
 			m.timeline.Unchanged(r.Inv.Time, r.Done.Time, 0) {
@@ -52,7 +52,7 @@ func (m *availabilityModel) describeDetour(r calls.Call, at *timeline.Reach) str
 	return ""
 }
 
-func explainDetour(r calls.Call, detour string) harness.Anomaly {
+func explainDelayOrFallback(r calls.Call, detour string) harness.Anomaly {
 	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, %s.",
 			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), detour),

@@ -22,11 +22,11 @@ type availabilityModel struct {
 	timeline *timeline.Timeline
 	owners   map[string][]harness.NodeID // by key of the batch; nil if the membership changed
 	// For each context of the batch, the latest response so far that returned it.
-	issued map[keyContext]issuedContext
+	issuedContexts map[keyContext]issuedContext
 	// For each disk fault, the time of the first failed write, which may have revealed the fault.
-	firstFailures  map[string]time.Duration
-	whileHealthy   map[harness.NodeID]outcomeCounts // of the requests while no fault was active
-	firstRequestAt map[int]time.Duration            // by process: when its first request began
+	firstFailedWriteAt map[string]time.Duration
+	faultFreeOutcomes  map[harness.NodeID]outcomeCounts // of the requests while no fault was active
+	firstRequestAt     map[int]time.Duration            // by process: when its first request began
 
 	seen, required, unserved int
 }
@@ -48,25 +48,25 @@ func newModel(p harness.Plan, h *batch.History) *availabilityModel {
 	}
 
 	m := &availabilityModel{
-		plan:           p,
-		timeline:       timeline.New(nodes, h.Shared()),
-		firstFailures:  map[string]time.Duration{},
-		whileHealthy:   map[harness.NodeID]outcomeCounts{},
-		firstRequestAt: map[int]time.Duration{},
+		plan:               p,
+		timeline:           timeline.New(nodes, h.Shared()),
+		firstFailedWriteAt: map[string]time.Duration{},
+		faultFreeOutcomes:  map[harness.NodeID]outcomeCounts{},
+		firstRequestAt:     map[int]time.Duration{},
 	}
 
 	for op := range h.Lines() {
 		if first, known := m.firstRequestAt[op.Process]; !known || op.Time < first {
 			m.firstRequestAt[op.Process] = op.Time
 		}
-		m.noteFirstFailure(*op)
+		m.recordFirstFailedWrite(*op)
 	}
 	return m
 }
 
 // beginBatch forgets the keys of the last batch, and finds the owners of those in lines.
 func (m *availabilityModel) beginBatch(lines []harness.Op) {
-	m.issued = map[keyContext]issuedContext{}
+	m.issuedContexts = map[keyContext]issuedContext{}
 	if slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
 		return w.Fault.Does(harness.ChangesMembers)
 	}) {
@@ -82,9 +82,9 @@ func (m *availabilityModel) beginBatch(lines []harness.Op) {
 	}
 }
 
-// noteFirstFailure records the first failed write after each disk fault began. Until that write,
-// no node can have detected the fault.
-func (m *availabilityModel) noteFirstFailure(op harness.Op) {
+// recordFirstFailedWrite records the first failed write after each disk fault began. Until that
+// write, no node can have detected the fault.
+func (m *availabilityModel) recordFirstFailedWrite(op harness.Op) {
 	if !op.IsWrite() || op.Process < 0 || op.Kind == harness.Invoke || op.Kind == harness.OK {
 		return
 	}
@@ -92,8 +92,8 @@ func (m *availabilityModel) noteFirstFailure(op harness.Op) {
 		if w.Fault.Disk == nil || op.Time < w.From {
 			continue
 		}
-		if at, ok := m.firstFailures[w.Fault.ID]; !ok || op.Time < at {
-			m.firstFailures[w.Fault.ID] = op.Time
+		if at, ok := m.firstFailedWriteAt[w.Fault.ID]; !ok || op.Time < at {
+			m.firstFailedWriteAt[w.Fault.ID] = op.Time
 		}
 	}
 }
@@ -142,7 +142,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	if r.Done.GivenUp {
 		return
 	}
-	defer m.noteContext(r)
+	defer m.recordIssuedContext(r)
 
 	if r.Done.Blamed && m.isValidRequest(r) {
 		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainWrongRejection(r) })
@@ -156,8 +156,8 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	if m.isMisrouted(r) {
 		c.Add(Misrouted, r.Inv.Index, func() harness.Anomaly { return explainMisrouted(r) })
 	}
-	if detour := m.describeDetour(r, at); detour != "" {
-		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDetour(r, detour) })
+	if detour := m.describeDelayOrFallback(r, at); detour != "" {
+		c.Add(Detour, r.Inv.Index, func() harness.Anomaly { return explainDelayOrFallback(r, detour) })
 	}
 	if m.plan.Store.Routed && at != m.timeline.Healthy {
 		return // the client may have contacted a node other than the recorded one
@@ -167,16 +167,16 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	if strict && r.Done.Kind == harness.OK && need > 0 && len(owners) > 0 {
 		if most := at.MostOwners(r.Inv.Node, owners); most < need {
 			c.Add(AckedShort, most-need, func() harness.Anomaly {
-				return m.explainShortQuorum(r, owners, most, need)
+				return m.explainImpossibleQuorum(r, owners, most, need)
 			})
 		}
 	}
 
-	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.isDecidable(r, at) {
+	if at.Uncertain || m.optionsOf(*r.Inv).MayBeFull || !m.isStoreAccountable(r, at) {
 		return
 	}
 	if at == m.timeline.Healthy {
-		m.whileHealthy[r.Inv.Node] = m.whileHealthy[r.Inv.Node].plus(countOutcome(r.Done.Kind))
+		m.faultFreeOutcomes[r.Inv.Node] = m.faultFreeOutcomes[r.Inv.Node].plus(countOutcome(r.Done.Kind))
 	} else if !m.mustServe(*r.Inv, at) {
 		return
 	}
@@ -196,7 +196,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 // to report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
 // mix up contexts on purpose.
 func (m *availabilityModel) isValidRequest(r calls.Call) bool {
-	if _, known := m.issued[keyContext{r.Inv.Key, string(r.Inv.Context)}]; len(r.Inv.Context) > 0 && !known {
+	if _, known := m.issuedContexts[keyContext{r.Inv.Key, string(r.Inv.Context)}]; len(r.Inv.Context) > 0 && !known {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
@@ -221,13 +221,14 @@ func (m *availabilityModel) isMisrouted(r calls.Call) bool {
 		m.timeline.FaultFree(r.Inv.Time-layoutLearningTime, r.Done.Time)
 }
 
-// isDecidable reports whether the store can be held responsible for a request's outcome: the nodes
-// had time to detect the last change, and there was no reason to reject the request's context.
-func (m *availabilityModel) isDecidable(r calls.Call, at *timeline.Reach) bool {
+// isStoreAccountable reports whether the store can be held responsible for a request's outcome: the
+// nodes had time to detect the last change, and there was no reason to reject the request's
+// context.
+func (m *availabilityModel) isStoreAccountable(r calls.Call, at *timeline.Reach) bool {
 	if len(r.Inv.Context) == 0 {
 		return m.timeline.Stable(r.Inv.Time, r.Done.Time)
 	}
-	issued, known := m.issued[keyContext{r.Inv.Key, string(r.Inv.Context)}]
+	issued, known := m.issuedContexts[keyContext{r.Inv.Key, string(r.Inv.Context)}]
 	switch {
 	case !known:
 		return false
@@ -246,10 +247,10 @@ func (m *availabilityModel) mustSatisfySession(r calls.Call, issued issuedContex
 		r.Done.Time, 0) && at.Isolated(r.Inv.Node) && at.Hears(r.Inv.Node, issued.node)
 }
 
-// noteContext records the context that a response returned.
-func (m *availabilityModel) noteContext(r calls.Call) {
+// recordIssuedContext records the context that a response returned.
+func (m *availabilityModel) recordIssuedContext(r calls.Call) {
 	if r.Done.Kind == harness.OK && len(r.Done.Token) > 0 {
-		m.issued[keyContext{r.Inv.Key, string(r.Done.Token)}] = issuedContext{
+		m.issuedContexts[keyContext{r.Inv.Key, string(r.Done.Token)}] = issuedContext{
 			node: r.Inv.Node, from: r.Inv.Time, till: r.Done.Time,
 		}
 	}
@@ -260,31 +261,31 @@ func (m *availabilityModel) noteContext(r calls.Call) {
 func (m *availabilityModel) isExcusedByDiskFault(r calls.Call, at *timeline.Reach) bool {
 	return r.Inv.IsWrite() && len(at.ReadOnly) > 0 &&
 		slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
-			first, ok := m.firstFailures[w.Fault.ID]
+			first, ok := m.firstFailedWriteAt[w.Fault.ID]
 			return ok && w.Fault.Disk != nil && w.From <= r.Inv.Time && r.Inv.Time <= first
 		})
 }
 
-// A node is out of service if it got at least requestsMin requests and failed them all, while the
-// other nodes served at least the fraction servesMin of theirs.
+// A node is out of service if it got at least outOfServiceRequestsMin requests and failed them all,
+// while the other nodes served at least the fraction peerSuccessShareMin of theirs.
 const (
-	requestsMin = 20
-	servesMin   = 0.5
+	outOfServiceRequestsMin = 20
+	peerSuccessShareMin     = 0.5
 )
 
-// findOutOfService reports nodes that served no request while no fault was active and the other
-// nodes worked.
-func (m *availabilityModel) findOutOfService(c *finding.Collector) {
-	for _, n := range slices.Sorted(maps.Keys(m.whileHealthy)) {
+// reportOutOfServiceNodes reports nodes that served no request while no fault was active and the
+// other nodes worked.
+func (m *availabilityModel) reportOutOfServiceNodes(c *finding.Collector) {
+	for _, n := range slices.Sorted(maps.Keys(m.faultFreeOutcomes)) {
 		var others outcomeCounts
-		for other, it := range m.whileHealthy {
+		for other, it := range m.faultFreeOutcomes {
 			if other != n {
 				others = others.plus(it)
 			}
 		}
 
-		it := m.whileHealthy[n]
-		if it.ok > 0 || it.total() < requestsMin || others.total() < requestsMin || others.successShare() < servesMin {
+		it := m.faultFreeOutcomes[n]
+		if it.ok > 0 || it.total() < outOfServiceRequestsMin || others.total() < outOfServiceRequestsMin || others.successShare() < peerSuccessShareMin {
 			continue
 		}
 
@@ -343,7 +344,7 @@ func explainMisrouted(r calls.Call) harness.Anomaly {
 	)
 }
 
-func (m *availabilityModel) explainShortQuorum(r calls.Call, owners []harness.NodeID, most, need int) harness.Anomaly {
+func (m *availabilityModel) explainImpossibleQuorum(r calls.Call, owners []harness.NodeID, most, need int) harness.Anomaly {
 	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
 			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time), need),

@@ -37,7 +37,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			d := &availabilityModel{
-				owners: map[string][]harness.NodeID{}, issued: map[keyContext]issuedContext{},
+				owners: map[string][]harness.NodeID{}, issuedContexts: map[keyContext]issuedContext{},
 				timeline: &timeline.Timeline{
 					Nodes: all, Reaches: map[string]*timeline.Reach{},
 					Windows: []timeline.Window{{
@@ -47,7 +47,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 				},
 			}
 
-			d.noteContext(calls.Call{
+			d.recordIssuedContext(calls.Call{
 				Inv:  &harness.Op{F: harness.Put, Key: "k", Node: c.node, Time: c.at},
 				Done: &harness.Op{Kind: harness.OK, Token: []byte("seen"), Time: c.at + s/10},
 			})
@@ -59,7 +59,7 @@ func TestSessionReadMustSucceedOnItsSideOfPartition(t *testing.T) {
 				Kind: harness.Fail,
 				Time: 15 * s,
 			}}
-			if got := d.isDecidable(r, d.timeline.During(r.Inv.Time, r.Done.Time)); got != c.want {
+			if got := d.isStoreAccountable(r, d.timeline.During(r.Inv.Time, r.Done.Time)); got != c.want {
 				t.Errorf("got %t, want %t", got, c.want)
 			}
 		})

@@ -16,9 +16,9 @@ import (
 // CausalityBroken is the kind of anomaly that [Causal] finds.
 const CausalityBroken = "causality-broken"
 
-// causalCellsMax limits the total size of the vector clocks (operations times sessions) to 512
+// vectorEntriesMax limits the total size of the vector clocks (operations times sessions) to 512
 // MiB.
-const causalCellsMax = 128 << 20
+const vectorEntriesMax = 128 << 20
 
 var errTooManySessions = errors.New("too many sessions and operations to track causal dependencies")
 
@@ -36,7 +36,7 @@ func checkCausal(ctx context.Context, x *index.Index) harness.Finding {
 	sessions := make(map[int32]int32)
 	for part := range x.Batches() {
 		s := newSweep(part)
-		err := s.run(ctx, func(m missingWrite) {
+		err := s.run(ctx, func(m missedDependency) {
 			c.Add(CausalityBroken, 0, func() harness.Anomaly { return m.explain(x) })
 		})
 		if err != nil {
@@ -58,22 +58,23 @@ func checkCausal(ctx context.Context, x *index.Index) harness.Finding {
 	})
 }
 
-// A clockSweep processes a history in line order and tracks vector clocks. A clock holds, for each
-// session, the number of its operations that happened before a given point.
-type clockSweep struct {
+// A vectorClockSweep processes a history in line order and tracks vector clocks. A clock holds, for
+// each session, the number of its operations that happened before a given point.
+type vectorClockSweep struct {
 	x             *index.Index
-	effects       []lineEffect // by line
+	effects       []writeOrResponseRef // by line
 	sessions      map[int32]int32
 	clocks        []index.Vector               // current clock of each session
-	known         []map[int32][]observedWrites // by key and session
-	writes        [][]index.Vector             // clock of each write, by key
+	observedByKey []map[int32][]observedWrites // by key and session
+	writeVectors  [][]index.Vector             // clock of each write, by key
 	answers       []map[int32]index.Vector
 	cells         int
 	checked, open int
 }
 
-// A lineEffect identifies the write that a history line invokes, or the response that it records.
-type lineEffect struct {
+// A writeOrResponseRef identifies the write that a history line invokes, or the response that it
+// records.
+type writeOrResponseRef struct {
 	key    int32
 	number int32 // position in Key.Writes or Key.Answers
 	kind   int8  // writeLine, responseLine, or 0 for any other line
@@ -91,23 +92,23 @@ type observedWrites struct {
 	set  index.Vector
 }
 
-// A missingWrite is a causal dependency that a get did not cover.
-type missingWrite struct {
+// A missedDependency is a causal dependency that a get did not cover.
+type missedDependency struct {
 	k      *index.Key
 	answer int32
 	write  *index.Write
 	line   int32 // the response through which a client observed the write
 }
 
-func newSweep(x *index.Index) *clockSweep {
-	s := &clockSweep{x: x, effects: make([]lineEffect, len(x.Times)), sessions: make(map[int32]int32)}
+func newSweep(x *index.Index) *vectorClockSweep {
+	s := &vectorClockSweep{x: x, effects: make([]writeOrResponseRef, len(x.Times)), sessions: make(map[int32]int32)}
 	for i, k := range x.Keys {
-		s.writes = append(s.writes, make([]index.Vector, len(k.Writes)))
-		s.known = append(s.known, make(map[int32][]observedWrites))
+		s.writeVectors = append(s.writeVectors, make([]index.Vector, len(k.Writes)))
+		s.observedByKey = append(s.observedByKey, make(map[int32][]observedWrites))
 		foreign := make(map[int32]index.Vector) // answers whose context another process used
 		for j := range k.Writes {
 			w := &k.Writes[j]
-			s.effects[w.Inv] = lineEffect{int32(i), int32(j), writeLine}
+			s.effects[w.Inv] = writeOrResponseRef{int32(i), int32(j), writeLine}
 			if w.From != index.None && k.Answers[w.From].Process != w.Process {
 				foreign[w.From] = nil
 			}
@@ -115,14 +116,14 @@ func newSweep(x *index.Index) *clockSweep {
 		s.answers = append(s.answers, foreign)
 		for j := range k.Answers {
 			if a := &k.Answers[j]; !a.Replica {
-				s.effects[a.Done] = lineEffect{int32(i), int32(j), responseLine}
+				s.effects[a.Done] = writeOrResponseRef{int32(i), int32(j), responseLine}
 			}
 		}
 	}
 	return s
 }
 
-func (s *clockSweep) sessionNumber(process int32) int32 {
+func (s *vectorClockSweep) sessionNumber(process int32) int32 {
 	n, ok := s.sessions[process]
 	if !ok {
 		n = int32(len(s.sessions))
@@ -132,7 +133,7 @@ func (s *clockSweep) sessionNumber(process int32) int32 {
 	return n
 }
 
-func (s *clockSweep) run(ctx context.Context, found func(missingWrite)) error {
+func (s *vectorClockSweep) run(ctx context.Context, found func(missedDependency)) error {
 	for line, h := range s.effects {
 		if line%4096 == 0 && ctx.Err() != nil {
 			return context.Cause(ctx)
@@ -151,20 +152,20 @@ func (s *clockSweep) run(ctx context.Context, found func(missingWrite)) error {
 				clock = clock.Union(s.answers[h.key][w.From])
 			}
 			clock = clock.With(q, clock.At(q)+1)
-			s.clocks[q], s.writes[h.key][h.number] = clock, clock
+			s.clocks[q], s.writeVectors[h.key][h.number] = clock, clock
 			s.cells += len(clock)
 		case responseLine:
 			s.applyResponse(h, k, int32(line), found)
 		}
 
-		if s.cells > causalCellsMax {
+		if s.cells > vectorEntriesMax {
 			return errTooManySessions
 		}
 	}
 	return nil
 }
 
-func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found func(missingWrite)) {
+func (s *vectorClockSweep) applyResponse(h writeOrResponseRef, k *index.Key, line int32, found func(missedDependency)) {
 	a := &k.Answers[h.number]
 	q := s.sessionNumber(a.Process)
 	clock := s.clocks[q]
@@ -174,7 +175,7 @@ func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found
 	} else {
 		for _, w := range k.Seen(a) {
 			if w >= 0 {
-				clock = clock.Union(s.writes[h.key][w])
+				clock = clock.Union(s.writeVectors[h.key][w])
 			}
 		}
 		switch {
@@ -193,7 +194,7 @@ func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found
 		s.cells += len(clock)
 	}
 
-	bySession := s.known[h.key]
+	bySession := s.observedByKey[h.key]
 	list := bySession[q]
 	if n := len(list); n > 0 {
 		set = list[n-1].set.Union(set)
@@ -202,10 +203,10 @@ func (s *clockSweep) applyResponse(h lineEffect, k *index.Key, line int32, found
 }
 
 // checkGet verifies that a get covers every write to its key that happened before it.
-func (s *clockSweep) checkGet(h lineEffect, k *index.Key, clock index.Vector, found func(missingWrite)) {
+func (s *vectorClockSweep) checkGet(h writeOrResponseRef, k *index.Key, clock index.Vector, found func(missedDependency)) {
 	a := &k.Answers[h.number]
-	bySession := s.known[h.key]
-	worst := missingWrite{}
+	bySession := s.observedByKey[h.key]
+	worst := missedDependency{}
 	for q, list := range bySession {
 		n := clock.At(q)
 		j := sort.Search(len(list), func(j int) bool { return list[j].seq > n })
@@ -214,7 +215,7 @@ func (s *clockSweep) checkGet(h lineEffect, k *index.Key, clock index.Vector, fo
 		}
 		w := k.FirstMissing(a, list[j-1].set)
 		if worst.write == nil || w.Inv < worst.write.Inv || w == worst.write && list[j-1].line < worst.line {
-			worst = missingWrite{k, h.number, w, list[j-1].line}
+			worst = missedDependency{k, h.number, w, list[j-1].line}
 		}
 	}
 
@@ -223,7 +224,7 @@ func (s *clockSweep) checkGet(h lineEffect, k *index.Key, clock index.Vector, fo
 	}
 }
 
-func (m missingWrite) explain(x *index.Index) harness.Anomaly {
+func (m missedDependency) explain(x *index.Index) harness.Anomaly {
 	k, a := m.k, &m.k.Answers[m.answer]
 	put, get, learnt := k.Lines[m.write.Inv], k.Lines[a.Inv], k.Lines[m.line]
 	return harness.Anomaly{

@@ -38,7 +38,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		ref := newReference(h)
 		_, sane := ref.gets()
 		kinds["sane "+strconv.FormatBool(sane)]++
-		if f := checkSanity(t.Context(), x); (f.Verdict != harness.Invalid) != sane {
+		if f := checkSiblingSanity(t.Context(), x); (f.Verdict != harness.Invalid) != sane {
 			t.Fatalf("seed %d: %s, want sane %t\n%s", seed, f.Summary, sane, checkertest.Print(h))
 		}
 		if !sane {
@@ -47,7 +47,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 
 		got, want := make(map[string]int), ref.countSessionViolations()
 		for _, k := range x.Keys {
-			con, ok := linearizeSiblings(k)
+			con, ok := findMVRConflict(k)
 			if legal := ref.isLinearizable(k.Name); legal != (con == nil) || !ok {
 				t.Fatalf("seed %d, key %s: by Porcupine linearizable: %t, by pairs: %t; "+
 					"want the same, and a decided result\n%s",
@@ -59,7 +59,7 @@ func TestFastAndSlowJudgesOfSiblingsAgree(t *testing.T) {
 		}
 
 		sweep := newSweep(x)
-		err = sweep.run(t.Context(), func(missingWrite) { got[CausalityBroken]++ })
+		err = sweep.run(t.Context(), func(missedDependency) { got[CausalityBroken]++ })
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -37,7 +37,7 @@ func checkMultiValueRegister(ctx context.Context, x *index.Index) harness.Findin
 		if ctx.Err() != nil {
 			break
 		}
-		con, ok := linearizeSiblings(k)
+		con, ok := findMVRConflict(k)
 		if !ok {
 			skipped++
 			continue
@@ -77,9 +77,9 @@ type mvrConflict struct {
 	a, b         orderedOp
 }
 
-// linearizeSiblings returns a conflict if the key is not linearizable. ok is false if the key
+// findMVRConflict returns a conflict if the key is not linearizable. ok is false if the key
 // cannot be checked, because the causal past of some response is unknown.
-func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
+func findMVRConflict(k *index.Key) (con *mvrConflict, ok bool) {
 	if k.NoTombstones {
 		return nil, false
 	}
@@ -141,12 +141,12 @@ func linearizeSiblings(k *index.Key) (con *mvrConflict, ok bool) {
 		}
 		ops = append(ops, o)
 	}
-	return findInversion(k, ops), true
+	return findRealTimeInversion(k, ops), true
 }
 
-// findInversion finds an operation that must be ordered before another, but began after that one
-// had ended.
-func findInversion(k *index.Key, ops []orderedOp) *mvrConflict {
+// findRealTimeInversion finds an operation that must be ordered before another, but began after
+// that one had ended.
+func findRealTimeInversion(k *index.Key, ops []orderedOp) *mvrConflict {
 	ended := slices.DeleteFunc(
 		slices.Clone(ops),
 		func(o orderedOp) bool { return o.done == index.None },

@@ -42,7 +42,7 @@ func checkRecency(ctx context.Context, x *index.Index) harness.Finding {
 	var reads, open, afterWrite, staleKeys int
 	var ages []time.Duration
 	var versions []int
-	curve := pbs.Curve{Predicted: pbs.Predict(replicaStats(x))}
+	curve := pbs.Curve{Predicted: pbs.Predict(replicaLatenciesAndCount(x))}
 	lagging := make(map[string]time.Duration) // the longest lag of a key
 
 	// lags has one entry for every acknowledged write.
@@ -248,9 +248,9 @@ func StaleReads(x *index.Index) int {
 	return n
 }
 
-// replicaStats returns the response times of replicas, and the most common number of replicas per
-// key in the final reads, or 0 if there are none.
-func replicaStats(x *index.Index) (latencies *pbs.Latencies, copies int) {
+// replicaLatenciesAndCount returns the response times of replicas, and the most common number of
+// replicas per key in the final reads, or 0 if there are none.
+func replicaLatenciesAndCount(x *index.Index) (latencies *pbs.Latencies, copies int) {
 	latencies = new(pbs.Latencies)
 	var keys [bits.UintSize]int
 	for part := range x.Batches() {

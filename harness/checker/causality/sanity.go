@@ -27,9 +27,9 @@ const (
 // Sanity checks each response in isolation. A response may contain only writes that began before
 // it ended and did not definitely fail. It may contain each only once, and never together with its
 // successor (section 4.4 of the paper). Responses with equal contexts must have equal siblings.
-func Sanity() harness.Checker { return index.NewKeyChecker("sanity", checkSanity) }
+func Sanity() harness.Checker { return index.NewKeyChecker("sanity", checkSiblingSanity) }
 
-func checkSanity(ctx context.Context, x *index.Index) harness.Finding {
+func checkSiblingSanity(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(Phantom, FailedVisible, Future, FalseSibling, UnequalSiblings, DuplicateSibling, OwnWriteMissing)
 	answers, unknownContexts := 0, 0
 	keys := 0
@@ -43,10 +43,10 @@ func checkSanity(ctx context.Context, x *index.Index) harness.Finding {
 				break // the verdict will be unknown, unless a violation was already found
 			}
 			answers++
-			checkOrigins(k, c, a, x.Terms.Doubles)
-			checkSuccessors(k, c, a, x.Terms.Doubles)
-			checkOwnWrite(k, c, a)
-			checkSameContext(k, c, first, int32(i))
+			checkSiblingOrigins(k, c, a, x.Terms.Doubles)
+			checkSupersededSiblings(k, c, a, x.Terms.Doubles)
+			checkPutInOwnResponse(k, c, a)
+			checkEqualContextSiblings(k, c, first, int32(i))
 		}
 	}
 
@@ -79,9 +79,9 @@ func checkSanity(ctx context.Context, x *index.Index) harness.Finding {
 // w was not acknowledged.
 func mayBeAppliedTwice(w *index.Write, allowed bool) bool { return allowed && !w.Acked() }
 
-// checkOrigins reports siblings that are duplicated, or that come from a nonexistent, failed or
-// future write.
-func checkOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
+// checkSiblingOrigins reports siblings that are duplicated, or that come from a nonexistent, failed
+// or future write.
+func checkSiblingOrigins(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
 	seen := k.Seen(a)
 	for n, s := range seen {
 		switch {
@@ -163,8 +163,8 @@ func explainFailedVisible(k *index.Key, a *index.Answer, n int, s int32) harness
 	return out
 }
 
-// checkSuccessors reports a sibling that another sibling of the same response supersedes.
-func checkSuccessors(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
+// checkSupersededSiblings reports a sibling that another sibling of the same response supersedes.
+func checkSupersededSiblings(k *index.Key, c *finding.Collector, a *index.Answer, doubles bool) {
 	seen := k.Seen(a)
 	if len(seen) < 2 {
 		return
@@ -209,8 +209,9 @@ func explainFalseSibling(k *index.Key, a *index.Answer, s, t int32) harness.Anom
 		k.TellAnswer(a)+".")}
 }
 
-// checkOwnWrite reports an acknowledged put that its own response neither contains nor supersedes.
-func checkOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
+// checkPutInOwnResponse reports an acknowledged put that its own response neither contains nor
+// supersedes.
+func checkPutInOwnResponse(k *index.Key, c *finding.Collector, a *index.Answer) {
 	if a.Write == index.None || a.Incomplete || a.Shown == 0 && a.Token == 0 {
 		return
 	}
@@ -235,10 +236,10 @@ func checkOwnWrite(k *index.Key, c *finding.Collector, a *index.Answer) {
 	})
 }
 
-// checkSameContext reports responses that have equal contexts but different siblings. A context is
-// the store's own summary of what a response covers, so it must determine the siblings. The
-// index's covered sets follow from the siblings and need no comparison.
-func checkSameContext(k *index.Key, c *finding.Collector, first map[int32]int32, i int32) {
+// checkEqualContextSiblings reports responses that have equal contexts but different siblings. A
+// context is the store's own summary of what a response covers, so it must determine the siblings.
+// The index's covered sets follow from the siblings and need no comparison.
+func checkEqualContextSiblings(k *index.Key, c *finding.Collector, first map[int32]int32, i int32) {
 	a := &k.Answers[i]
 	if a.Token == 0 || a.Write != index.None && a.Set == 0 {
 		return

@@ -108,7 +108,7 @@ func checkSessionsOfKey(k *index.Key, found func(sessionViolation)) (checkedRead
 			continue
 		default:
 			checkedReads++
-			checkRead(k, int32(i), s, begun, found)
+			checkReadAgainstSession(k, int32(i), s, begun, found)
 			s.seen, s.lastGet = s.seen.Union(a.Covered), int32(i)
 		}
 		state[a.Process] = s
@@ -116,7 +116,7 @@ func checkSessionsOfKey(k *index.Key, found func(sessionViolation)) (checkedRead
 	return checkedReads, open
 }
 
-func checkRead(k *index.Key, i int32, s session, begun []session, found func(sessionViolation)) {
+func checkReadAgainstSession(k *index.Key, i int32, s session, begun []session, found func(sessionViolation)) {
 	a := &k.Answers[i]
 	if !a.Covered.Covers(s.own) {
 		found(sessionViolation{OwnWriteUnread, i, s.own, index.None, index.None})

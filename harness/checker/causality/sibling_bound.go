@@ -10,17 +10,17 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// siblingBound returns the number of siblings in an answer, including tombstones, and the maximum
-// that is possible. The maximum allows one sibling for each chain whose latest write is not
+// siblingCountAndBound returns the number of siblings in an answer, including tombstones, and the
+// maximum that is possible. The maximum allows one sibling for each chain whose latest write is not
 // superseded by a sibling. It returns 0, 0 if no sibling is a phantom, a duplicate or superseded.
 //
 // Writes that the store may have stored twice do not count.
-func siblingBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
+func siblingCountAndBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
 	seen := slices.DeleteFunc(slices.Clone(k.Seen(a)), func(s int32) bool {
 		return s == index.Doubtful || s >= 0 && mayBeAppliedTwice(&k.Writes[s], doubles)
 	})
 	if len(seen) < 2 || !slices.ContainsFunc(seen, func(s int32) bool {
-		return whyTooMany(k, seen, s) != ""
+		return excessSiblingReason(k, seen, s) != ""
 	}) {
 		return 0, 0
 	}
@@ -45,8 +45,8 @@ func isSupersededByAny(k *index.Key, seen []int32, s int32) bool {
 	})
 }
 
-// whyTooMany returns the reason why sibling s should not be there, or "".
-func whyTooMany(k *index.Key, seen []int32, s int32) string {
+// excessSiblingReason returns the reason why sibling s should not be there, or "".
+func excessSiblingReason(k *index.Key, seen []int32, s int32) string {
 	switch {
 	case s < 0:
 		return "it was never written"
@@ -67,7 +67,7 @@ func whyTooMany(k *index.Key, seen []int32, s int32) string {
 	return ""
 }
 
-func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Anomaly {
+func explainTooManySiblings(k *index.Key, a *index.Answer, shown, bound int) harness.Anomaly {
 	out := harness.Anomaly{Key: k.Name, Ops: []int{k.Lines[a.Inv].Index, k.Lines[a.Done].Index}}
 	out.Story = []string{
 		fmt.Sprintf(
@@ -83,7 +83,7 @@ func explainTooMany(k *index.Key, a *index.Answer, shown, bound int) harness.Ano
 	explained := make(map[int32]bool)
 	seen := k.Seen(a)
 	for _, s := range seen {
-		if why := whyTooMany(k, seen, s); s >= 0 && why != "" && !explained[s] {
+		if why := excessSiblingReason(k, seen, s); s >= 0 && why != "" && !explained[s] {
 			explained[s] = true
 			inv := k.Lines[k.Writes[s].Inv]
 			out.Ops = append(out.Ops, inv.Index)

@@ -43,9 +43,9 @@ func (ref *referenceChecker) maxSiblings(get int) int {
 	return most
 }
 
-// The test compares siblingBound with the largest set of concurrent writes. There may be more
-// chains than that, so the bound may be too lenient. It must never be too strict, and must usually
-// be exact.
+// The test compares siblingCountAndBound with the largest set of concurrent writes. There may be
+// more chains than that, so the bound may be too lenient. It must never be too strict, and must
+// usually be exact.
 func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 13))
 	right, kind, within := 0, 0, 0
@@ -65,7 +65,7 @@ func TestFastAndSlowJudgesOfSiblingBoundAgree(t *testing.T) {
 				if !a.IsGet() || k.UnknownContexts > 0 {
 					continue
 				}
-				shown, bound := siblingBound(k, a, false)
+				shown, bound := siblingCountAndBound(k, a, false)
 				want := len(h[a.Done].Siblings) > ref.maxSiblings(int(a.Inv))
 				switch {
 				case shown > bound && !want:

@@ -46,9 +46,9 @@ func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 			}
 			most = max(most, n)
 			mostOfKey = max(mostOfKey, n)
-			if shown, bound := siblingBound(k, a, x.Terms.Doubles); shown > bound {
+			if shown, bound := siblingCountAndBound(k, a, x.Terms.Doubles); shown > bound {
 				c.Add(TooManySiblings, shown, func() harness.Anomaly {
-					return explainTooMany(k, a, shown, bound)
+					return explainTooManySiblings(k, a, shown, bound)
 				})
 			}
 		}

@@ -32,7 +32,7 @@ func History(t testing.TB, text string) []harness.Op {
 }
 
 func parseHistory(text string) ([]harness.Op, error) {
-	p := parser{open: make(map[int]harness.Op)}
+	p := parser{pendingOps: make(map[int]harness.Op)}
 	for _, line := range strings.Split(text, "\n") {
 		fields := strings.Fields(line)
 		if len(fields) == 0 || strings.HasPrefix(fields[0], "#") {
@@ -46,9 +46,9 @@ func parseHistory(text string) ([]harness.Op, error) {
 }
 
 type parser struct {
-	h    []harness.Op
-	now  time.Duration
-	open map[int]harness.Op // by process
+	h          []harness.Op
+	now        time.Duration
+	pendingOps map[int]harness.Op // by process
 }
 
 func (p *parser) add(op harness.Op) {
@@ -139,7 +139,7 @@ func (p *parser) parseLine(fields []string) error {
 		}
 		op.Process, op.Kind, op.Node = process, harness.Invoke, harness.NodeID(options["node"])
 		p.add(op)
-		p.open[process] = op
+		p.pendingOps[process] = op
 		words = words[n:]
 	}
 
@@ -147,7 +147,7 @@ func (p *parser) parseLine(fields []string) error {
 		return nil
 	}
 
-	op, ok := p.open[process]
+	op, ok := p.pendingOps[process]
 	if !ok {
 		return errors.New("no operation is open")
 	}

@@ -28,31 +28,31 @@ const (
 	Reaps         Bug = "tombstones are forgotten while others lack them"
 )
 
-// A copyState is one replica of a key, as explicit sets: all writes that it has received (heard),
-// and those that are not superseded (siblings).
-type copyState struct {
+// A replicaState is one replica of a key, as explicit sets: all writes that it has received
+// (heard), and those that are not superseded (siblings).
+type replicaState struct {
 	heard    map[string]bool
 	siblings map[string]harness.Sibling
 }
 
-func newCopy() copyState {
-	return copyState{heard: make(map[string]bool), siblings: make(map[string]harness.Sibling)}
+func newReplicaState() replicaState {
+	return replicaState{heard: make(map[string]bool), siblings: make(map[string]harness.Sibling)}
 }
 
-func (c copyState) clone() copyState {
-	return copyState{heard: maps.Clone(c.heard), siblings: maps.Clone(c.siblings)}
+func (c replicaState) clone() replicaState {
+	return replicaState{heard: maps.Clone(c.heard), siblings: maps.Clone(c.siblings)}
 }
 
 // merge merges o into c. A sibling survives if the other replica also has it, or has never
 // received it.
-func (c *copyState) merge(o copyState, b Bug) {
+func (c *replicaState) merge(o replicaState, b Bug) {
 	if b == BlindReplace {
 		*c = o.clone()
 		return
 	}
 
-	out := newCopy()
-	for _, pair := range [][2]copyState{{*c, o}, {o, *c}} {
+	out := newReplicaState()
+	for _, pair := range [][2]replicaState{{*c, o}, {o, *c}} {
 		for id, s := range pair[0].siblings {
 			if _, both := pair[1].siblings[id]; both || !pair[1].heard[id] || b == NoPruning {
 				out.siblings[id] = s
@@ -62,14 +62,14 @@ func (c *copyState) merge(o copyState, b Bug) {
 	}
 
 	if b == LastWins {
-		last := slices.MaxFunc(append(slices.Collect(maps.Keys(out.siblings)), ""), compareByAge)
+		last := slices.MaxFunc(append(slices.Collect(maps.Keys(out.siblings)), ""), compareWriteIDs)
 		maps.DeleteFunc(out.siblings, func(id string, _ harness.Sibling) bool { return id != last })
 	}
 	*c = out
 }
 
-// compareByAge compares ids like v7, which are numbered in the order of their writes.
-func compareByAge(a, b string) int {
+// compareWriteIDs compares ids like v7, which are numbered in the order of their writes.
+func compareWriteIDs(a, b string) int {
 	if len(a) != len(b) {
 		return len(a) - len(b)
 	}
@@ -77,7 +77,7 @@ func compareByAge(a, b string) int {
 }
 
 // write adds a version that supersedes the writes listed in its context.
-func (c *copyState) write(id string, s harness.Sibling, context []string, b Bug) {
+func (c *replicaState) write(id string, s harness.Sibling, context []string, b Bug) {
 	if b == NoContext {
 		context = nil
 	}
@@ -94,11 +94,11 @@ func (c *copyState) write(id string, s harness.Sibling, context []string, b Bug)
 
 // token lists the writes that the replica has received. Tests use it as the oracle for the index's
 // Covered sets.
-func (c copyState) token() []byte {
+func (c replicaState) token() []byte {
 	return []byte(strings.Join(slices.Sorted(maps.Keys(c.heard)), " "))
 }
 
-func (c copyState) sortedSiblings() []harness.Sibling {
+func (c replicaState) sortedSiblings() []harness.Sibling {
 	var out []harness.Sibling
 	for _, id := range slices.Sorted(maps.Keys(c.siblings)) {
 		out = append(out, c.siblings[id])
@@ -112,12 +112,12 @@ const (
 	simSteps    = 300
 )
 
-// A simulation runs clients against replicas of two carts, one step at a time.
-type simulation struct {
+// A cartSimulation runs clients against replicas of two carts, one step at a time.
+type cartSimulation struct {
 	r          *rand.Rand
 	bug        Bug
 	h          []harness.Op
-	copies     map[string][]copyState
+	copies     map[string][]replicaState
 	clients    []*simClient
 	lateWrites []func() // indeterminate writes that may still take effect
 	writes     int
@@ -126,18 +126,18 @@ type simulation struct {
 
 type simClient struct {
 	process       int
-	op            *harness.Op // in flight
-	answer        *copyState  // the result, once the operation has been executed
+	op            *harness.Op   // in flight
+	answer        *replicaState // the result, once the operation has been executed
 	indeterminate bool
 	lastRead      harness.Op
 }
 
 // Simulate returns a random history of a store with the given bug.
 func Simulate(seed uint64, b Bug) []harness.Op {
-	s := &simulation{r: rand.New(rand.NewPCG(seed, 1)), bug: b, copies: make(map[string][]copyState)}
+	s := &cartSimulation{r: rand.New(rand.NewPCG(seed, 1)), bug: b, copies: make(map[string][]replicaState)}
 	for _, key := range []string{"c1", "c2"} {
 		for range simReplicas {
-			s.copies[key] = append(s.copies[key], newCopy())
+			s.copies[key] = append(s.copies[key], newReplicaState())
 		}
 	}
 
@@ -163,22 +163,22 @@ func Simulate(seed uint64, b Bug) []harness.Op {
 	return s.h
 }
 
-func (s *simulation) add(op harness.Op) {
+func (s *cartSimulation) recordOp(op harness.Op) {
 	s.time += time.Duration(s.r.IntN(3)) * time.Millisecond // sometimes the same instant
 	op.Index, op.Time = len(s.h), s.time
 	s.h = append(s.h, op)
 }
 
 // step invokes, executes or completes a client's operation.
-func (s *simulation) step(c *simClient) {
+func (s *cartSimulation) step(c *simClient) {
 	switch {
 	case c.op == nil:
 		op := s.nextOp(c)
 		op.Process, op.Kind, op.Phase = c.process, harness.Invoke, harness.Load
-		s.add(op)
+		s.recordOp(op)
 		c.op = &op
 	case c.answer == nil:
-		answer := newCopy()
+		answer := newReplicaState()
 		c.indeterminate = s.r.IntN(12) == 0
 		do := func() { answer = s.execute(*c.op) }
 		if op := *c.op; c.indeterminate && s.r.IntN(2) == 0 {
@@ -197,7 +197,7 @@ func (s *simulation) step(c *simClient) {
 		default:
 			op.Kind, op.Error = harness.Fail, "no answer"
 		}
-		s.add(op)
+		s.recordOp(op)
 		if op.F == harness.Get && op.Kind == harness.OK {
 			c.lastRead = op
 		}
@@ -209,7 +209,7 @@ func (s *simulation) step(c *simClient) {
 }
 
 // nextOp chooses a get, or a write based on the client's last read. Some writes have no context.
-func (s *simulation) nextOp(c *simClient) harness.Op {
+func (s *cartSimulation) nextOp(c *simClient) harness.Op {
 	read := c.lastRead
 	if read.Key == "" || s.r.IntN(3) == 0 {
 		return harness.Op{F: harness.Get, Key: []string{"c1", "c2"}[s.r.IntN(2)]}
@@ -257,7 +257,7 @@ func cartItems(siblings []harness.Sibling) []string {
 	return slices.Sorted(maps.Keys(all))
 }
 
-func (s *simulation) execute(op harness.Op) copyState {
+func (s *cartSimulation) execute(op harness.Op) replicaState {
 	copies := s.copies[op.Key]
 	order := s.r.Perm(simReplicas)
 	if op.F == harness.Get {
@@ -290,7 +290,7 @@ func (s *simulation) execute(op harness.Op) copyState {
 	if s.bug == Reaps {
 		for i := range copies {
 			if !slices.ContainsFunc(copies[i].sortedSiblings(), isLive) {
-				copies[i] = newCopy()
+				copies[i] = newReplicaState()
 			}
 		}
 	}
@@ -298,7 +298,7 @@ func (s *simulation) execute(op harness.Op) copyState {
 }
 
 // convergeAndRead runs anti-entropy until the replicas converge, and then reads them all.
-func (s *simulation) convergeAndRead() {
+func (s *cartSimulation) convergeAndRead() {
 	for _, key := range slices.Sorted(maps.Keys(s.copies)) {
 		copies := s.copies[key]
 		if s.bug != NoAntiEntropy {
@@ -318,10 +318,10 @@ func (s *simulation) convergeAndRead() {
 				Key:     key,
 				Node:    harness.NodeID(fmt.Sprintf("n%d", i+1)),
 			}
-			s.add(op)
+			s.recordOp(op)
 			op.Kind, op.Siblings, op.Token = harness.OK, c.sortedSiblings(), c.token()
 			op.State = string(op.Token) + "|" + harness.SiblingSet(op.Siblings)
-			s.add(op)
+			s.recordOp(op)
 		}
 	}
 }

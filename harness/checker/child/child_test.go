@@ -38,7 +38,7 @@ func TestMain(m *testing.M) {
 	case "die":
 		panic("something broke")
 	case "flood":
-		fmt.Fprint(os.Stderr, strings.Repeat("#", 10*keepMax))
+		fmt.Fprint(os.Stderr, strings.Repeat("#", 10*keptOutputBytesMax))
 		os.Exit(1)
 	case "babble":
 		fmt.Println("legal, I think")
@@ -103,8 +103,8 @@ func TestChildOutputIsLimited(t *testing.T) {
 	a := childWithRole(t, "flood").Search(t.Context(), checker.Search{
 		Steps: searchSteps("b"), Time: time.Minute, Memory: 1 << 30,
 	})
-	if got := strings.Count(a.Doubt, "#"); got != keepMax {
-		t.Errorf("kept %d bytes of the child's output, want %d", got, keepMax)
+	if got := strings.Count(a.Doubt, "#"); got != keptOutputBytesMax {
+		t.Errorf("kept %d bytes of the child's output, want %d", got, keptOutputBytesMax)
 	}
 }
 

@@ -16,8 +16,8 @@ import (
 // graceDefault is the time that a child gets in addition to its budget, for starting and replying.
 const graceDefault = 3 * time.Second
 
-// keepMax is the number of bytes of a child's output that are kept; the rest is dropped.
-const keepMax = 16 << 10
+// keptOutputBytesMax is the number of bytes of a child's output that are kept; the rest is dropped.
+const keptOutputBytesMax = 16 << 10
 
 // A Process says how to start a child: a program that calls [Serve] on its standard input
 // and output.
@@ -39,7 +39,7 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 	var out, stderr headBuffer
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &stderr, time.Second
 	cmd.Env = append(append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%d", s.Memory)), p.Env...)
-	err := runChild(cmd, s)
+	err := runSearchInChild(cmd, s)
 	var a checker.Answer
 	switch {
 	case ctx.Err() != nil:
@@ -58,9 +58,9 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 	return a
 }
 
-// runChild sends the search to the child and waits for it. The child's input stays open meanwhile,
-// because the child exits when its input ends.
-func runChild(cmd *exec.Cmd, s checker.Search) error {
+// runSearchInChild sends the search to the child and waits for it. The child's input stays open
+// meanwhile, because the child exits when its input ends.
+func runSearchInChild(cmd *exec.Cmd, s checker.Search) error {
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return fmt.Errorf("open its input: %w", err)
@@ -84,11 +84,11 @@ func isOutOfMemory(stderr string) bool {
 	}, func(words string) bool { return strings.Contains(stderr, words) })
 }
 
-// headBuffer is a writer that keeps only the first keepMax bytes. It must not embed a bytes.Buffer:
-// io.Copy would call the buffer's ReadFrom and bypass the limit.
+// headBuffer is a writer that keeps only the first keptOutputBytesMax bytes. It must not embed a
+// bytes.Buffer: io.Copy would call the buffer's ReadFrom and bypass the limit.
 type headBuffer []byte
 
 func (h *headBuffer) Write(p []byte) (int, error) {
-	*h = append(*h, p[:min(len(p), keepMax-len(*h))]...)
+	*h = append(*h, p[:min(len(p), keptOutputBytesMax-len(*h))]...)
 	return len(p), nil
 }

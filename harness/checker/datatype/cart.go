@@ -99,18 +99,18 @@ func (t cartCounts) figures() map[string]float64 {
 // A cartHistory is a key whose values hold items.
 type cartHistory struct {
 	*index.Key
-	x       *index.Index
-	adds    map[string][]int // for each element, the writes that added it
-	removes map[string][]int // the writes that may have removed it
-	final   map[string]bool
-	copies  []index.CopyRead // the successful reads of the last round
-	allRead bool             // every read of the last round succeeded
+	x                 *index.Index
+	adds              map[string][]int // for each element, the writes that added it
+	removes           map[string][]int // the writes that may have removed it
+	final             map[string]bool
+	finalReplicaReads []index.CopyRead // the successful reads of the last round
+	allFinalReadsOK   bool             // every read of the last round succeeded
 }
 
 func newCart(k *index.Key, x *index.Index) *cartHistory {
 	c := &cartHistory{
 		Key: k, x: x, adds: make(map[string][]int), removes: make(map[string][]int),
-		final: make(map[string]bool), allRead: len(k.FinalReads()) > 0,
+		final: make(map[string]bool), allFinalReadsOK: len(k.FinalReads()) > 0,
 	}
 
 	for _, i := range slices.Sorted(maps.Keys(k.Changes)) {
@@ -125,19 +125,19 @@ func newCart(k *index.Key, x *index.Index) *cartHistory {
 
 	for _, r := range k.FinalReads() {
 		if r.Answer == index.None {
-			c.allRead = false
+			c.allFinalReadsOK = false
 			continue
 		}
-		c.copies = append(c.copies, r)
-		for _, e := range liveItems(r.Siblings) {
+		c.finalReplicaReads = append(c.finalReplicaReads, r)
+		for _, e := range unionOfLiveItems(r.Siblings) {
 			c.final[e] = true
 		}
 	}
 	return c
 }
 
-// liveItems returns the sorted union of the items in the live siblings.
-func liveItems(siblings []harness.Sibling) []string {
+// unionOfLiveItems returns the sorted union of the items in the live siblings.
+func unionOfLiveItems(siblings []harness.Sibling) []string {
 	var all []string
 	for _, s := range siblings {
 		if !s.Tombstone {
@@ -207,7 +207,7 @@ func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e
 		t.survivors++
 	case removed || c.wasEmptiedAfter(&c.Writes[add]):
 		t.removed++
-	case !c.allRead:
+	case !c.allFinalReadsOK:
 		t.unread++
 	case c.GoneWithDisks(&c.Writes[add]):
 		t.gone++
@@ -224,7 +224,7 @@ func (c *cartHistory) wasRemoved(e string) bool {
 		w := &c.Writes[r]
 		saw := w.Incomplete || w.From != index.None && slices.ContainsFunc(c.Seen(&c.Answers[w.From]),
 			func(s int32) bool { return slices.Contains(itemsOf(c.Changes[s].Value), e) })
-		return saw && slices.ContainsFunc(c.copies, func(f index.CopyRead) bool {
+		return saw && slices.ContainsFunc(c.finalReplicaReads, func(f index.CopyRead) bool {
 			a := &c.Answers[f.Answer]
 			return a.Holds(w) || a.Incomplete
 		})
@@ -236,7 +236,7 @@ func (c *cartHistory) wasEmptiedAfter(add *index.Write) bool {
 	return slices.ContainsFunc(c.Deletes, func(i int32) bool {
 		d := &c.Writes[i]
 		return d.Effective() && d.Supersedes(add) &&
-			(c.NoTombstones || slices.ContainsFunc(c.copies, func(f index.CopyRead) bool {
+			(c.NoTombstones || slices.ContainsFunc(c.finalReplicaReads, func(f index.CopyRead) bool {
 				a := &c.Answers[f.Answer]
 				return a.Holds(d) || a.Incomplete
 			}))
@@ -245,8 +245,8 @@ func (c *cartHistory) wasEmptiedAfter(add *index.Write) bool {
 
 func (c *cartHistory) explainLost(e string, add int) harness.Anomaly {
 	w := &c.Writes[add]
-	absent := make([]index.CopyRead, 0, len(c.copies))
-	for _, r := range c.copies {
+	absent := make([]index.CopyRead, 0, len(c.finalReplicaReads))
+	for _, r := range c.finalReplicaReads {
 		if !c.Answers[r.Answer].Holds(w) {
 			absent = append(absent, r)
 		}
@@ -313,8 +313,8 @@ func (c *cartHistory) explainPhantom(e string) harness.Anomaly {
 		a.Ops = append(a.Ops, c.Lines[c.Writes[i].Inv].Index)
 	}
 
-	for _, r := range c.copies {
-		if slices.Contains(liveItems(c.Lines[r.Done].Siblings), e) {
+	for _, r := range c.finalReplicaReads {
+		if slices.Contains(unionOfLiveItems(c.Lines[r.Done].Siblings), e) {
 			a.Ops = append(a.Ops, c.Lines[r.Done].Index)
 			a.Story = append(a.Story, fmt.Sprintf("%s holds %s (op %d).",
 				r.Node, story.Siblings(c.Lines[r.Done].Siblings), c.Lines[r.Inv].Index))

@@ -26,18 +26,18 @@ const ReturnedElement = "returned-element"
 // acknowledged before it, so that later reads omit the element. Stores with sloppy quorums do not
 // guarantee this, because the remove may miss the add.
 func Contents(fresh bool) harness.Checker {
-	return newContentsChecker(contentsOptions{fresh: fresh})
+	return newContentsChecker(contentsOptions{mustOmitRemoved: fresh})
 }
 
 // ExpiringContents is [Contents] with fresh set, for elements that expire after ttl.
 func ExpiringContents(ttl time.Duration) harness.Checker {
-	return newContentsChecker(contentsOptions{fresh: true, ttl: ttl})
+	return newContentsChecker(contentsOptions{mustOmitRemoved: true, ttl: ttl})
 }
 
 // contentsOptions configure the checks of [Contents].
 type contentsOptions struct {
-	fresh bool          // reads must omit removed elements
-	ttl   time.Duration // lifetime of an element; 0 means forever
+	mustOmitRemoved bool          // reads must omit removed elements
+	ttl             time.Duration // lifetime of an element; 0 means forever
 }
 
 func newContentsChecker(o contentsOptions) harness.Checker {
@@ -61,7 +61,7 @@ func checkContents(ctx context.Context, h *batch.History, o contentsOptions) har
 			if ctx.Err() != nil {
 				break
 			}
-			k.checkElements(c)
+			k.checkPhantomAndFuture(c)
 			adds, removed, reads = adds+len(k.adds), removed+len(removes[k.key]), reads+len(k.reads)
 			for _, r := range k.reads {
 				k.checkRead(c, r, removes[k.key], o)
@@ -114,27 +114,27 @@ func (c *collection) checkRead(
 		switch {
 		case shown[e] == 0 && a.AckedAt() < r.Inv.Time && !began:
 			found.Add(LostElement, 0, func() harness.Anomaly {
-				return c.explainElementOf(r,
+				return c.explainWrongMembership(r,
 					"lacked", a, fmt.Sprintf("which %s had added, acknowledged at %s, and no client had removed",
 						story.Op(*a.Inv), story.Time(a.AckedAt())))
 			})
 		case shown[e] > 1:
 			found.Add(TwiceElement, 0, func() harness.Anomaly {
-				return c.explainElementOf(r, "showed", a, "more often than it was added")
+				return c.explainWrongMembership(r, "showed", a, "more often than it was added")
 			})
 		case shown[e] == 1 && o.ttl > 0 && a.AckedAt() < r.Inv.Time-o.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
-				return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had added for %v, acknowledged at %s",
+				return c.explainWrongMembership(r, "showed", a, fmt.Sprintf("which %s had added for %v, acknowledged at %s",
 					story.Op(*a.Inv), o.ttl, story.Time(a.AckedAt())))
 			})
-		case shown[e] == 1 && o.fresh:
+		case shown[e] == 1 && o.mustOmitRemoved:
 			i := slices.IndexFunc(removes, func(m calls.Call) bool {
 				return a.AckedAt() < m.Inv.Time && m.AckedAt() < r.Inv.Time
 			})
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
-					return c.explainElementOf(r, "showed", a, fmt.Sprintf("which %s had removed, acknowledged at %s",
+					return c.explainWrongMembership(r, "showed", a, fmt.Sprintf("which %s had removed, acknowledged at %s",
 						story.Op(*m.Inv), story.Time(m.AckedAt())), m.Inv.Index)
 				})
 			}
@@ -142,8 +142,8 @@ func (c *collection) checkRead(
 	}
 }
 
-// explainElementOf explains why a read was wrong to return, or to omit, an added element.
-func (c *collection) explainElementOf(
+// explainWrongMembership explains why a read was wrong to return, or to omit, an added element.
+func (c *collection) explainWrongMembership(
 	r collectionRead, did string, a calls.Call, why string, more ...int,
 ) harness.Anomaly {
 	e := a.Inv.Element

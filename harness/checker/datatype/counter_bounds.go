@@ -13,22 +13,22 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// sessionSums is the value of a counter that clients build on siblings. It is a PN-counter, with
+// pnCounter is the value of a counter that clients build on siblings. It is a PN-counter, with
 // each session's total increments and decrements.
-type sessionSums struct {
+type pnCounter struct {
 	Up   map[string]int `json:"up"`
 	Down map[string]int `json:"down"`
 }
 
-// parseSums parses the value of a counter.
-func parseSums(value string) (s sessionSums, ok bool) {
+// parsePNCounter parses the value of a counter.
+func parsePNCounter(value string) (s pnCounter, ok bool) {
 	ok = strings.HasPrefix(value, "{") && json.Unmarshal([]byte(value), &s) == nil
 	return s, ok
 }
 
 // mergedWith returns the per-session maximum of s and o, without modifying either.
-func (s sessionSums) mergedWith(o sessionSums) sessionSums {
-	return sessionSums{maxPerKey(s.Up, o.Up), maxPerKey(s.Down, o.Down)}
+func (s pnCounter) mergedWith(o pnCounter) pnCounter {
+	return pnCounter{maxPerKey(s.Up, o.Up), maxPerKey(s.Down, o.Down)}
 }
 
 func maxPerKey(a, b map[string]int) map[string]int {
@@ -42,7 +42,7 @@ func maxPerKey(a, b map[string]int) map[string]int {
 }
 
 // isIncludedIn reports whether o includes every increment and decrement of s.
-func (s sessionSums) isIncludedIn(o sessionSums) bool {
+func (s pnCounter) isIncludedIn(o pnCounter) bool {
 	for who, n := range s.Up {
 		if o.Up[who] < n {
 			return false
@@ -56,7 +56,7 @@ func (s sessionSums) isIncludedIn(o sessionSums) bool {
 	return true
 }
 
-func (s sessionSums) total() int {
+func (s pnCounter) total() int {
 	n := 0
 	for _, up := range s.Up {
 		n += up
@@ -83,13 +83,14 @@ func signedAmount(action, element string) (amount int, ok bool) {
 
 // An increment adds a positive or negative amount to a counter.
 type increment struct {
-	amount      int
-	call, acked time.Duration // acked is timeline.Forever if it was not acknowledged
-	failed      bool          // it definitely failed
+	amount             int
+	invokedAt, ackedAt time.Duration // acked is timeline.Forever if it was not acknowledged
+	failed             bool          // it definitely failed
 }
 
-// timedSums holds the prefix sums of increments, by invocation time and by acknowledgement time.
-type timedSums struct{ called, acked runningSum }
+// incrementPrefixSums holds the prefix sums of increments, by invocation time and by
+// acknowledgement time.
+type incrementPrefixSums struct{ called, acked runningSum }
 
 // A runningSum holds prefix sums over time, separately for positive and negative increments.
 type runningSum struct {
@@ -97,11 +98,11 @@ type runningSum struct {
 	up, down []int // down holds absolute values
 }
 
-func newTimedSums(all []increment) timedSums {
-	return timedSums{
-		called: newRunningSum(all, func(i increment) (time.Duration, bool) { return i.call, !i.failed }),
+func newIncrementPrefixSums(all []increment) incrementPrefixSums {
+	return incrementPrefixSums{
+		called: newRunningSum(all, func(i increment) (time.Duration, bool) { return i.invokedAt, !i.failed }),
 		acked: newRunningSum(all, func(i increment) (time.Duration, bool) {
-			return i.acked, i.acked < timeline.Forever
+			return i.ackedAt, i.ackedAt < timeline.Forever
 		}),
 	}
 }
@@ -110,18 +111,18 @@ func newRunningSum(all []increment, when func(increment) (time.Duration, bool)) 
 	selected := make([]increment, 0, len(all))
 	for _, i := range all {
 		if at, ok := when(i); ok {
-			i.call = at
+			i.invokedAt = at
 			selected = append(selected, i)
 		}
 	}
 
-	slices.SortFunc(selected, func(a, b increment) int { return cmp.Compare(a.call, b.call) })
+	slices.SortFunc(selected, func(a, b increment) int { return cmp.Compare(a.invokedAt, b.invokedAt) })
 	r := runningSum{
 		at: make([]time.Duration, len(selected)),
 		up: make([]int, len(selected)+1), down: make([]int, len(selected)+1),
 	}
 	for n, i := range selected {
-		r.at[n], r.up[n+1], r.down[n+1] = i.call, r.up[n]+max(i.amount, 0), r.down[n]+max(-i.amount, 0)
+		r.at[n], r.up[n+1], r.down[n+1] = i.invokedAt, r.up[n]+max(i.amount, 0), r.down[n]+max(-i.amount, 0)
 	}
 	return r
 }
@@ -141,7 +142,7 @@ type counterBounds struct {
 	acked                  int // sum of the acknowledged increments
 }
 
-func (t timedSums) bounds(call, ret time.Duration) counterBounds {
+func (t incrementPrefixSums) bounds(call, ret time.Duration) counterBounds {
 	up, down := t.acked.sumsBefore(call, false)
 	allUp, allDown := t.called.sumsBefore(ret, true)
 	return counterBounds{least: -allDown, low: up - allDown, high: allUp - down, most: allUp, acked: up - down}

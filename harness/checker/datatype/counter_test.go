@@ -192,18 +192,18 @@ func TestCounterBoundsAreTightForUnitSteps(t *testing.T) {
 		var incs []increment
 		for _, o := range ops {
 			if i := (increment{
-				amount: o.by, call: o.call, acked: timeline.Forever,
+				amount: o.by, invokedAt: o.call, ackedAt: timeline.Forever,
 				failed: o.kind == harness.Fail,
 			}); !o.read {
 				if o.kind == harness.OK {
-					i.acked = o.ret
+					i.ackedAt = o.ret
 				}
 				incs = append(incs, i)
 			}
 		}
 
 		for _, o := range ops {
-			b := newTimedSums(incs).bounds(o.call, o.ret)
+			b := newIncrementPrefixSums(incs).bounds(o.call, o.ret)
 			for number := -12; o.read && number <= 12; number++ {
 				if got, want := number >= b.low &&
 					number <= b.high, isPossibleCount(ops, o, number, true); got != want {

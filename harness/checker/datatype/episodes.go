@@ -18,9 +18,9 @@ import (
 // soon afterwards that nodes may still have used the skewed time.
 func Episodes() harness.Checker { return finding.NewChecker("episodes", checkEpisodes) }
 
-// clockMemory is how long a node of the reference store may keep using its peers' clock readings,
-// plus a margin for its timers (docs/store/OPERATIONS.md#clocks).
-const clockMemory = 12 * time.Second
+// peerClockRetention is how long a node of the reference store may keep using its peers' clock
+// readings, plus a margin for its timers (docs/store/OPERATIONS.md#clocks).
+const peerClockRetention = 12 * time.Second
 
 func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
 	c := finding.Collect(finding.Terms{}, harness.WrongAnswer)
@@ -37,7 +37,7 @@ func checkEpisodes(_ context.Context, h []harness.Op) harness.Finding {
 			continue
 		}
 		if op.Action == harness.OfTime && slices.ContainsFunc(skews, func(w timeline.Window) bool {
-			return w.Begun <= op.Time && begun[op.Process].Time-clockMemory <= w.To
+			return w.Begun <= op.Time && begun[op.Process].Time-peerClockRetention <= w.To
 		}) {
 			continue
 		}

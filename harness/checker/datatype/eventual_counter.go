@@ -24,13 +24,13 @@ func EventualCounter() harness.Checker {
 }
 
 func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding {
-	keys, err := storeCounters(h)
+	keys, err := storeCountersByKey(h)
 	if err != nil {
 		return finding.Unknown("%v", err)
 	}
 
 	found := finding.Collect(finding.Terms{}, ImpossibleCount, LostCount)
-	finals := finalGets(h)
+	finals := finalReadIndices(h)
 	adds, reads, unread, unsettled := 0, 0, 0, 0
 	for _, key := range slices.Sorted(maps.Keys(keys)) {
 		if ctx.Err() != nil {
@@ -61,9 +61,9 @@ func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding 
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
-// finalGets returns the indices of the invocations of final reads. If one process has read a node
-// several times in the final phase, only the last of those reads counts.
-func finalGets(h []harness.Op) map[int]bool {
+// finalReadIndices returns the indices of the invocations of final reads. If one process has read a
+// node several times in the final phase, only the last of those reads counts.
+func finalReadIndices(h []harness.Op) map[int]bool {
 	type reader struct {
 		key     string
 		node    harness.NodeID
@@ -97,9 +97,9 @@ func finalGets(h []harness.Op) map[int]bool {
 
 // checkFinal checks final reads, given in invocation order. It returns the number of wrong reads
 // that may just have been too early: they were not marked as final, and a later read was correct.
-func (t *storeCounter) checkFinal(key string, final []storeCounterRead, found *finding.Collector) (unsettled int) {
+func (t *storeCounterHistory) checkFinal(key string, final []storeCounterRead, found *finding.Collector) (unsettled int) {
 	possible := possibleSums(t.increments, final[0].Inv.Time)
-	all, lastRight, lost := newTimedSums(t.increments), time.Duration(-1), false
+	all, lastRight, lost := newIncrementPrefixSums(t.increments), time.Duration(-1), false
 	for _, r := range slices.Backward(final) {
 		b := all.bounds(r.Inv.Time, r.Done.Time)
 		within := b.low <= r.count && r.count <= b.high
@@ -143,7 +143,7 @@ func possibleSums(increments []increment, from time.Duration) rangeSet {
 	sum := 0
 	var optional []int
 	for _, i := range increments {
-		if i.acked < from {
+		if i.ackedAt < from {
 			sum += i.amount
 		} else if !i.failed {
 			optional = append(optional, i.amount)

@@ -11,10 +11,10 @@ import (
 
 func TestPossibleSumsAreThoseOfAllSubsets(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		increments := []increment{{amount: 7}, {amount: 100, acked: timeline.Forever, failed: true}}
+		increments := []increment{{amount: 7}, {amount: 100, ackedAt: timeline.Forever, failed: true}}
 		want := map[int]bool{7: true}
 		for _, amount := range rapid.SliceOfN(rapid.IntRange(-20, 20), 0, 6).Draw(t, "unknown") {
-			increments = append(increments, increment{amount: amount, acked: timeline.Forever})
+			increments = append(increments, increment{amount: amount, ackedAt: timeline.Forever})
 			for sum := range maps.Clone(want) {
 				want[sum+amount] = true
 			}

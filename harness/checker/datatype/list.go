@@ -34,7 +34,7 @@ func checkLists(ctx context.Context, h *batch.History) harness.Finding {
 	appends, reads := 0, 0
 	keys, others, err := forEachCollection(ctx, h, harness.Append, func(c *collection) {
 		appends, reads = appends+len(c.adds), reads+len(c.reads)
-		c.checkElements(found)
+		c.checkPhantomAndFuture(found)
 		c.checkOrder(found)
 	})
 	if err != nil {
@@ -74,39 +74,39 @@ func (c *collection) checkOrder(found *finding.Collector) {
 		if at, ok := firstDifference(r.items, longest.items); !ok {
 			whole = false
 			found.Add(TwoOrders, len(r.items), func() harness.Anomaly {
-				return c.explainOrders(r, longest, at)
+				return c.explainConflictingOrders(r, longest, at)
 			})
 		}
 		if e, ok := firstDuplicate(r.items); ok {
 			whole = false
 			found.Add(TwiceElement, len(r.items), func() harness.Anomaly {
-				return c.explainElement(r, e, "twice")
+				return c.explainUnexpectedElement(r, e, "twice")
 			})
 		}
 	}
 
 	if whole {
-		c.checkGrowth(found, longest.items)
+		c.checkStaleReads(found, longest.items)
 	}
 }
 
-// A lengthBound is the minimum length of the list from a given time on, with the reason.
-type lengthBound struct {
+// A minLengthSince is the minimum length of the list from a given time on, with the reason.
+type minLengthSince struct {
 	from   time.Duration
 	length int
 	why    string
 	ops    []int
 }
 
-// checkGrowth reports reads that lack an element which was acknowledged or returned before they
+// checkStaleReads reports reads that lack an element which was acknowledged or returned before they
 // began.
-func (c *collection) checkGrowth(found *finding.Collector, order []string) {
+func (c *collection) checkStaleReads(found *finding.Collector, order []string) {
 	place := make(map[string]int, len(order))
 	for i, e := range order {
 		place[e] = i + 1
 	}
 
-	var bounds []lengthBound
+	var bounds []minLengthSince
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
 		a := c.adds[e]
 		if a.AckedAt() == timeline.Forever {
@@ -116,22 +116,22 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 		if !ok {
 			length = len(order) + 1 // after all elements that reads returned
 		}
-		bounds = append(bounds, lengthBound{a.AckedAt(), length, fmt.Sprintf("%s was acknowledged at %s",
+		bounds = append(bounds, minLengthSince{a.AckedAt(), length, fmt.Sprintf("%s was acknowledged at %s",
 			story.Op(*a.Inv), story.Time(a.AckedAt())), []int{a.Inv.Index, a.Done.Index}})
 	}
 
 	for _, r := range c.reads {
-		bounds = append(bounds, lengthBound{
+		bounds = append(bounds, minLengthSince{
 			r.Done.Time, len(r.items), fmt.Sprintf("%s had shown %s by %s",
 				story.Op(*r.Inv), story.Count(len(r.items), "element", "elements"), story.Time(r.Done.Time)),
 			[]int{r.Inv.Index, r.Done.Index},
 		})
 	}
 
-	slices.SortStableFunc(bounds, func(a, b lengthBound) int { return cmp.Compare(a.from, b.from) })
+	slices.SortStableFunc(bounds, func(a, b minLengthSince) int { return cmp.Compare(a.from, b.from) })
 	reads := slices.Clone(c.reads)
 	slices.SortStableFunc(reads, func(a, b collectionRead) int { return cmp.Compare(a.Inv.Time, b.Inv.Time) })
-	most, next := lengthBound{}, 0
+	most, next := minLengthSince{}, 0
 	for _, r := range reads {
 		for ; next < len(bounds) && bounds[next].from < r.Inv.Time; next++ {
 			if bounds[next].length > most.length {
@@ -158,12 +158,12 @@ func (c *collection) checkGrowth(found *finding.Collector, order []string) {
 			})
 		}
 	}
-	c.checkRealTime(found, order)
+	c.checkRealTimeAppendOrder(found, order)
 }
 
-// checkRealTime reports an append that ended before another began, but follows it in the list.
-// Acknowledged elements that no read returned are placed last.
-func (c *collection) checkRealTime(found *finding.Collector, order []string) {
+// checkRealTimeAppendOrder reports an append that ended before another began, but follows it in the
+// list. Acknowledged elements that no read returned are placed last.
+func (c *collection) checkRealTimeAppendOrder(found *finding.Collector, order []string) {
 	shown := len(order)
 	seen := make(map[string]bool, shown)
 	for _, e := range order {
@@ -240,7 +240,7 @@ func firstDuplicate(list []string) (string, bool) {
 	return "", false
 }
 
-func (c *collection) explainOrders(a, b collectionRead, at int) harness.Anomaly {
+func (c *collection) explainConflictingOrders(a, b collectionRead, at int) harness.Anomaly {
 	part := func(r collectionRead) string {
 		if at >= len(r.items) {
 			return "nothing more"

@@ -37,7 +37,7 @@ func TestListCheckerAgreesWithPorcupine(t *testing.T) {
 		)
 
 		for _, c := range keys {
-			c.checkElements(found)
+			c.checkPhantomAndFuture(found)
 			c.checkOrder(found)
 		}
 
@@ -132,7 +132,7 @@ func searchLists(h []harness.Op) bool {
 			if done.Kind != harness.OK {
 				continue
 			}
-			o.Input = step{read: strings.Join(elementsShown(done.Siblings), " ")}
+			o.Input = step{read: strings.Join(concatLiveItems(done.Siblings), " ")}
 		}
 		ops = append(ops, o)
 	}

@@ -88,7 +88,7 @@ func groupCollections(h []harness.Op, add string) (out []*collection, removes in
 							done.Index, story.Value(s.Value), `want {"items":["1","2"]}`)
 					}
 				}
-				c.reads = append(c.reads, collectionRead{call, elementsShown(done.Siblings)})
+				c.reads = append(c.reads, collectionRead{call, concatLiveItems(done.Siblings)})
 			}
 			continue
 		}
@@ -127,8 +127,8 @@ func forEachCollection(
 	return keys, otherWrites, nil
 }
 
-// elementsShown concatenates the items of the live siblings, in the order returned.
-func elementsShown(siblings []harness.Sibling) []string {
+// concatLiveItems concatenates the items of the live siblings, in the order returned.
+func concatLiveItems(siblings []harness.Sibling) []string {
 	var all []string
 	for _, s := range index.Live(siblings) {
 		all = append(all, itemsOf(s.Value)...)
@@ -148,8 +148,8 @@ func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Fi
 	}
 
 	keys, removes, err := forEachCollection(ctx, h, harness.Add, func(c *collection) {
-		c.checkElements(found)
-		c.checkOutcomes(found, figures, fresh)
+		c.checkPhantomAndFuture(found)
+		c.classifyElements(found, figures, fresh)
 	})
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -171,16 +171,16 @@ func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Fi
 		figures["acknowledged"], figures["reads"], story.Count(keys, "key", "keys")), doubts, figures)
 }
 
-// checkElements reports elements that a read returned before they were added, or that were never
-// added.
-func (c *collection) checkElements(found *finding.Collector) {
+// checkPhantomAndFuture reports elements that a read returned before they were added, or that were
+// never added.
+func (c *collection) checkPhantomAndFuture(found *finding.Collector) {
 	for _, r := range c.reads {
 		for _, e := range r.items {
 			a, ok := c.adds[e]
 			switch {
 			case !ok, a.Done.Kind == harness.Fail:
 				found.Add(PhantomElement, 0, func() harness.Anomaly {
-					return c.explainElement(
+					return c.explainUnexpectedElement(
 						r,
 						e,
 						"which was never added, or only by an add that definitely failed",
@@ -188,7 +188,7 @@ func (c *collection) checkElements(found *finding.Collector) {
 				})
 			case a.Inv.Time > r.Done.Time:
 				found.Add(FutureElement, 0, func() harness.Anomaly {
-					return c.explainElement(
+					return c.explainUnexpectedElement(
 						r,
 						e,
 						fmt.Sprintf("which %s began to add only at %s", story.Op(*a.Inv), story.Time(a.Inv.Time)),
@@ -200,7 +200,7 @@ func (c *collection) checkElements(found *finding.Collector) {
 	}
 }
 
-func (c *collection) explainElement(r collectionRead, e, why string, more ...int) harness.Anomaly {
+func (c *collection) explainUnexpectedElement(r collectionRead, e, why string, more ...int) harness.Anomaly {
 	return harness.Anomaly{
 		Key:     c.key,
 		Element: e,
@@ -210,8 +210,8 @@ func (c *collection) explainElement(r collectionRead, e, why string, more ...int
 	}
 }
 
-// checkOutcomes classifies each element as stable, stale, lost or never read.
-func (c *collection) checkOutcomes(found *finding.Collector, figures map[string]float64, fresh bool) {
+// classifyElements classifies each element as stable, stale, lost or never read.
+func (c *collection) classifyElements(found *finding.Collector, figures map[string]float64, fresh bool) {
 	figures["reads"] += float64(len(c.reads))
 	shown := map[string][]int{} // positions of the reads that returned each element
 	for i, r := range c.reads {
@@ -234,7 +234,7 @@ func (c *collection) checkOutcomes(found *finding.Collector, figures map[string]
 			continue // its add may never have taken effect
 		}
 
-		present, absent, lacking := c.summarizeReads(shown[e], known)
+		present, absent, lacking := c.summarizeElementReads(shown[e], known)
 		switch {
 		case absent > present:
 			figures["lost"]++
@@ -257,11 +257,11 @@ func (c *collection) checkOutcomes(found *finding.Collector, figures map[string]
 	}
 }
 
-// summarizeReads summarizes the reads of one element, given the positions (shown) of those that
-// returned it. present is the last of these. lacking is the number of reads that began after the
-// element was known and omitted it, and absent is the last of those. -1 means no such read. The
+// summarizeElementReads summarizes the reads of one element, given the positions (shown) of those
+// that returned it. present is the last of these. lacking is the number of reads that began after
+// the element was known and omitted it, and absent is the last of those. -1 means no such read. The
 // running time does not depend on the number of reads that omit the element.
-func (c *collection) summarizeReads(shown []int, known time.Duration) (present, absent, lacking int) {
+func (c *collection) summarizeElementReads(shown []int, known time.Duration) (present, absent, lacking int) {
 	first := sort.Search(len(c.reads), func(i int) bool { return c.reads[i].Inv.Time > known })
 	early, _ := slices.BinarySearch(shown, first)
 	present, absent, lacking = -1, -1, len(c.reads)-first-len(shown[early:])

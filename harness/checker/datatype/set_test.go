@@ -159,8 +159,8 @@ func lostElements(h []harness.Op) (lost []string) {
 		case op.Kind == harness.OK && op.F == harness.Add:
 			learn(op.Element, op.Time)
 		case op.Kind == harness.OK:
-			reads = append(reads, read{call[op.Process], elementsShown(op.Siblings)})
-			for _, e := range elementsShown(op.Siblings) {
+			reads = append(reads, read{call[op.Process], concatLiveItems(op.Siblings)})
+			for _, e := range concatLiveItems(op.Siblings) {
 				learn(e, op.Time)
 			}
 		}

@@ -36,17 +36,17 @@ const (
 // must count at least the increments acknowledged before it began, and at most those attempted
 // before it ended. At the end, every replica must count all acknowledged increments; indeterminate
 // ones are optional. For decrements the bounds are reversed.
-func SiblingCounter() harness.Checker { return index.NewKeyChecker("counter", checkCounters) }
+func SiblingCounter() harness.Checker { return index.NewKeyChecker("counter", checkSiblingCounters) }
 
 // siblingCounterCounts accumulates the figures over all counters.
 type siblingCounterCounts struct {
 	keys, reads, unchecked, finals, unread, moving int
-	attempted, acknowledged, open                  int // increments and decrements
+	attempted, acknowledged, indeterminate         int // increments and decrements
 	// Summed over all keys: the final count, and its uncertainty from indeterminate increments.
-	final, slack int
+	final, finalUncertainty int
 }
 
-func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
+func checkSiblingCounters(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(LostCount, ImpossibleCount, CountBehind)
 	var t siblingCounterCounts
 	for k := range x.AllKeys() {
@@ -88,16 +88,16 @@ func checkCounters(ctx context.Context, x *index.Index) harness.Finding {
 func (t siblingCounterCounts) figures() map[string]float64 {
 	return map[string]float64{
 		"attempted": float64(t.attempted), "acknowledged": float64(t.acknowledged),
-		"unknown": float64(t.open),
+		"unknown": float64(t.indeterminate),
 		"reads":   float64(t.reads), "unjudged": float64(t.unchecked), "copies": float64(t.finals),
-		"final_sum": float64(t.final), "final_slack": float64(t.slack),
+		"final_sum": float64(t.final), "final_slack": float64(t.finalUncertainty),
 	}
 }
 
 // A siblingCounter is a key that holds a counter.
 type siblingCounter struct {
 	*index.Key
-	sums       timedSums
+	sums       incrementPrefixSums
 	increments []increment
 	writes     []int32 // the write of each increment
 }
@@ -111,29 +111,29 @@ func newSiblingCounter(k *index.Key) *siblingCounter {
 			continue
 		}
 		inc := increment{
-			amount: amount,
-			call:   k.Times[w.Inv],
-			acked:  timeline.Forever,
-			failed: !w.Effective(),
+			amount:    amount,
+			invokedAt: k.Times[w.Inv],
+			ackedAt:   timeline.Forever,
+			failed:    !w.Effective(),
 		}
 		if w.Acked() && !k.GoneWithDisks(w) {
-			inc.acked = k.Times[w.Done]
+			inc.ackedAt = k.Times[w.Done]
 		}
 		n.increments, n.writes = append(n.increments, inc), append(n.writes, i)
 	}
 
-	n.sums = newTimedSums(n.increments)
+	n.sums = newIncrementPrefixSums(n.increments)
 	return n
 }
 
 // mergeSiblings merges the siblings of an answer. ok is false if one of them is a tombstone, cannot
 // be attributed to a write, or is not a counter.
-func (n *siblingCounter) mergeSiblings(a *index.Answer) (s sessionSums, ok bool) {
+func (n *siblingCounter) mergeSiblings(a *index.Answer) (s pnCounter, ok bool) {
 	for _, w := range n.Seen(a) {
 		if w < 0 || n.Key.Writes[w].Tombstone {
 			return s, false
 		}
-		v, ok := parseSums(n.Changes[w].Value)
+		v, ok := parsePNCounter(n.Changes[w].Value)
 		if !ok {
 			return s, false
 		}
@@ -146,10 +146,10 @@ func (n *siblingCounter) checkReads(x *index.Index, c *finding.Collector, t *sib
 	for _, inc := range n.increments {
 		t.attempted++
 		switch {
-		case inc.acked < timeline.Forever:
+		case inc.ackedAt < timeline.Forever:
 			t.acknowledged++
 		case !inc.failed:
-			t.open++
+			t.indeterminate++
 		}
 	}
 	for i := range n.Answers {
@@ -198,7 +198,7 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *sib
 		v := s.total()
 		answered++
 		if t.finals++; i == 0 {
-			t.final, t.slack = t.final+v, t.slack+b.high-b.low
+			t.final, t.finalUncertainty = t.final+v, t.finalUncertainty+b.high-b.low
 		}
 
 		switch {
@@ -224,8 +224,8 @@ func (n *siblingCounter) checkFinal(x *index.Index, c *finding.Collector, t *sib
 	}
 }
 
-// explainedMax is the number of increments that an explanation lists.
-const explainedMax = 5
+// listedIncrementsMax is the number of increments that an explanation lists.
+const listedIncrementsMax = 5
 
 func (n *siblingCounter) explainRead(x *index.Index, a *index.Answer, v int, b counterBounds) harness.Anomaly {
 	inv, done := n.Lines[a.Inv], n.Lines[a.Done]
@@ -235,21 +235,21 @@ func (n *siblingCounter) explainRead(x *index.Index, a *index.Answer, v int, b c
 			story.Subject(inv), n.Name, story.Time(inv.Time), v, story.Time(done.Time), b),
 	}
 	if v >= b.least && v <= b.most {
-		n.listMissing(&out, a.Covered, func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
+		n.appendMissingIncrements(&out, a.Covered, func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
 	}
 	out.Story = append(out.Story, x.FaultsDuring(inv.Time, done.Time)...)
 	return out
 }
 
 func (n *siblingCounter) explainFinal(
-	x *index.Index, r index.CopyRead, s sessionSums, b counterBounds,
+	x *index.Index, r index.CopyRead, s pnCounter, b counterBounds,
 ) harness.Anomaly {
 	a := &n.Answers[r.Answer]
 	out := harness.Anomaly{Key: n.Name, Ops: []int{n.Lines[a.Inv].Index, n.Lines[a.Done].Index}}
 	out.Story = []string{fmt.Sprintf("The final read of counter %s at %s shows %d (op %d); %s.",
 		n.Name, r.Node, s.total(), n.Lines[a.Inv].Index, b)}
-	n.listMissing(&out, a.Covered, func(i int32) bool {
-		v, ok := parseSums(n.Changes[i].Value)
+	n.appendMissingIncrements(&out, a.Covered, func(i int32) bool {
+		v, ok := parsePNCounter(n.Changes[i].Value)
 		return ok && !v.isIncludedIn(s)
 	})
 	if x.Unrest != "" {
@@ -258,16 +258,16 @@ func (n *siblingCounter) explainFinal(
 	return out
 }
 
-// listMissing adds to an explanation the acknowledged increments that are not in covered and that
-// satisfy match.
-func (n *siblingCounter) listMissing(out *harness.Anomaly, covered index.Vector, match func(int32) bool) {
+// appendMissingIncrements adds to an explanation the acknowledged increments that are not in
+// covered and that satisfy match.
+func (n *siblingCounter) appendMissingIncrements(out *harness.Anomaly, covered index.Vector, match func(int32) bool) {
 	missing := slices.DeleteFunc(slices.Clone(n.writes), func(i int32) bool {
 		w := &n.Key.Writes[i]
 		return !w.Acked() || w.In(covered) || !match(i)
 	})
 	for i, m := range missing {
 		inv, done := n.Lines[n.Key.Writes[m].Inv], n.Lines[n.Key.Writes[m].Done]
-		if i == explainedMax {
+		if i == listedIncrementsMax {
 			out.Story = append(out.Story, fmt.Sprintf("It misses %d more increments.", len(missing)-i))
 			break
 		}

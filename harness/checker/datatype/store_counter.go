@@ -22,11 +22,11 @@ import (
 // it ended. These are the bounds of Jepsen's counter checker.
 func StoreCounter() harness.Checker { return batch.NewChecker("tally", checkStoreCounters) }
 
-// A storeCounter holds the increments and reads of one key.
-type storeCounter struct {
-	increments []increment
-	lines      []*harness.Op // the invocation of each increment
-	reads      []storeCounterRead
+// A storeCounterHistory holds the increments and reads of one key.
+type storeCounterHistory struct {
+	increments  []increment
+	invocations []*harness.Op // the invocation of each increment
+	reads       []storeCounterRead
 }
 
 type storeCounterRead struct {
@@ -38,7 +38,7 @@ func checkStoreCounters(ctx context.Context, h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, ImpossibleCount, CountBehind)
 	var keys, adds, reads int
 	for lines := range h.Batches() {
-		counters, err := storeCounters(lines)
+		counters, err := storeCountersByKey(lines)
 		if err != nil {
 			return finding.Unknown("%v", err)
 		}
@@ -63,8 +63,8 @@ func checkStoreCounters(ctx context.Context, h *batch.History) harness.Finding {
 		doubts, map[string]float64{"attempted": float64(adds), "reads": float64(reads)})
 }
 
-func (t *storeCounter) checkReads(key string, found *finding.Collector) {
-	all := newTimedSums(t.increments)
+func (t *storeCounterHistory) checkReads(key string, found *finding.Collector) {
+	all := newIncrementPrefixSums(t.increments)
 	for _, r := range t.reads {
 		b := all.bounds(r.Inv.Time, r.Done.Time)
 		switch {
@@ -78,14 +78,14 @@ func (t *storeCounter) checkReads(key string, found *finding.Collector) {
 	}
 }
 
-// storeCounters groups a history by key. It fails if an amount or a count is not an integer.
-func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
-	keys := make(map[string]*storeCounter)
+// storeCountersByKey groups a history by key. It fails if an amount or a count is not an integer.
+func storeCountersByKey(h []harness.Op) (map[string]*storeCounterHistory, error) {
+	keys := make(map[string]*storeCounterHistory)
 	for _, c := range calls.OfClients(h) {
 		inv, done := c.Inv, c.Done
 		t := keys[inv.Key]
 		if t == nil {
-			t = new(storeCounter)
+			t = new(storeCounterHistory)
 			keys[inv.Key] = t
 		}
 
@@ -95,8 +95,8 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 			if err != nil {
 				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index, inv.Element)
 			}
-			i := increment{amount: amount, call: inv.Time, acked: c.AckedAt(), failed: done.Kind == harness.Fail}
-			t.increments, t.lines = append(t.increments, i), append(t.lines, inv)
+			i := increment{amount: amount, invokedAt: inv.Time, ackedAt: c.AckedAt(), failed: done.Kind == harness.Fail}
+			t.increments, t.invocations = append(t.increments, i), append(t.invocations, inv)
 		case inv.F != harness.Get:
 			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index, inv.F)
 		case done.Kind == harness.OK:
@@ -117,13 +117,13 @@ func storeCounters(h []harness.Op) (map[string]*storeCounter, error) {
 
 // explain describes a read that is out of bounds. It names the last increment acknowledged before
 // the read began or, for an impossible count, the last one attempted before it ended.
-func (t *storeCounter) explain(key string, r storeCounterRead, b counterBounds) harness.Anomaly {
+func (t *storeCounterHistory) explain(key string, r storeCounterRead, b counterBounds) harness.Anomaly {
 	out := harness.Anomaly{Key: key, Element: strconv.Itoa(r.count), Ops: []int{r.Inv.Index, r.Done.Index}}
 	out.Story = []string{fmt.Sprintf("%s%s, called at %s, showed %d at %s; %s.", story.Subject(*r.Inv),
 		story.With(" of counter ", key), story.Time(r.Inv.Time), r.count, story.Time(r.Done.Time), b)}
 	explain := func(last int, what string, at func(increment) time.Duration) {
 		if last != index.None {
-			inv := t.lines[last]
+			inv := t.invocations[last]
 			out.Ops = append(out.Ops, inv.Index)
 			out.Story = append(out.Story, fmt.Sprintf("The last %s before was %s, at %s.",
 				what, story.Op(*inv), story.Time(at(t.increments[last]))))
@@ -132,18 +132,18 @@ func (t *storeCounter) explain(key string, r storeCounterRead, b counterBounds) 
 
 	acked, called := index.None, index.None
 	for i, inc := range t.increments {
-		if inc.acked < r.Inv.Time && (acked == index.None || inc.acked >= t.increments[acked].acked) {
+		if inc.ackedAt < r.Inv.Time && (acked == index.None || inc.ackedAt >= t.increments[acked].ackedAt) {
 			acked = i
 		}
-		if inc.call <= r.Done.Time && !inc.failed {
+		if inc.invokedAt <= r.Done.Time && !inc.failed {
 			called = i
 		}
 	}
 
 	if r.count < b.least || r.count > b.most {
-		explain(called, "attempted", func(i increment) time.Duration { return i.call })
+		explain(called, "attempted", func(i increment) time.Duration { return i.invokedAt })
 	} else {
-		explain(acked, "acknowledged", func(i increment) time.Duration { return i.acked })
+		explain(acked, "acknowledged", func(i increment) time.Duration { return i.ackedAt })
 	}
 	return out
 }

@@ -17,7 +17,7 @@ func TombstoneCollected() harness.Event {
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,
-				func(x *index.Index) int { return countInKeys(x, countCollectedDeletes) },
+				func(x *index.Index) int { return sumOverKeys(x, countCollectedDeletes) },
 			)
 		},
 	}
@@ -33,13 +33,13 @@ func WrittenAfterCollection() harness.Event {
 		Count: func(h []harness.Op) int {
 			return countInIndex(
 				h,
-				func(x *index.Index) int { return countInKeys(x, countPutsAfterCollection) },
+				func(x *index.Index) int { return sumOverKeys(x, countPutsAfterCollection) },
 			)
 		},
 	}
 }
 
-func countInKeys(x *index.Index, n func(*index.Key) int) (all int) {
+func sumOverKeys(x *index.Index, n func(*index.Key) int) (all int) {
 	for _, k := range x.Keys {
 		all += n(k)
 	}
@@ -50,7 +50,7 @@ func countInKeys(x *index.Index, n func(*index.Key) int) (all int) {
 // collected.
 func countCollectedDeletes(k *index.Key) (n int) {
 	for i := range k.Writes {
-		if wasCollected(k, &k.Writes[i]) {
+		if wasTombstoneCollected(k, &k.Writes[i]) {
 			n++
 		}
 	}
@@ -68,7 +68,7 @@ func countPutsAfterCollection(k *index.Key) (n int) {
 		}
 		if slices.ContainsFunc(k.Deletes, func(d int32) bool {
 			gone := &k.Writes[d]
-			return gone.Done != index.None && gone.Done < w.Inv && wasCollected(k, gone)
+			return gone.Done != index.None && gone.Done < w.Inv && wasTombstoneCollected(k, gone)
 		}) && !slices.ContainsFunc(k.FinalReads(), func(r index.CopyRead) bool {
 			return r.Answer == index.None || !k.Answers[r.Answer].Holds(w)
 		}) {
@@ -78,9 +78,9 @@ func countPutsAfterCollection(k *index.Key) (n int) {
 	return n
 }
 
-// wasCollected reports whether w is an acknowledged delete whose tombstone was observed, and that
-// none of the final reads covers.
-func wasCollected(k *index.Key, w *index.Write) bool {
+// wasTombstoneCollected reports whether w is an acknowledged delete whose tombstone was observed,
+// and that none of the final reads covers.
+func wasTombstoneCollected(k *index.Key, w *index.Write) bool {
 	if !w.Tombstone || !w.TombstoneKnown || !w.Acked() || len(k.FinalReads()) == 0 {
 		return false
 	}

@@ -57,7 +57,7 @@ func CutOff() harness.Event {
 		PerKey: true,
 		Count: func(h []harness.Op) int {
 			faults := timeline.Windows(h)
-			return countPairs(h, func(inv, done harness.Op) bool {
+			return countCompletedCalls(h, func(inv, done harness.Op) bool {
 				return done.Kind != harness.OK && slices.ContainsFunc(faults, func(w timeline.Window) bool {
 					return w.Fault.OfClients() && w.Overlaps(inv.Time, inv.Time) &&
 						slices.ContainsFunc(w.Fault.Links, func(l harness.Link) bool {
@@ -134,8 +134,8 @@ func MinorityAck() harness.Event {
 	}
 }
 
-// latenessMax is how much later than planned a fault may end on a busy machine.
-const latenessMax = 10 * time.Second
+// faultEndDelayMax is how much later than planned a fault may end on a busy machine.
+const faultEndDelayMax = 10 * time.Second
 
 // mayInterfere reports whether fault g may overlap fault f, and either affects one of the nodes or
 // changes the membership.
@@ -144,7 +144,7 @@ func mayInterfere(g, f harness.Fault, nodes []harness.NodeID) bool {
 		return slices.Contains(g.Nodes, n) ||
 			slices.ContainsFunc(g.Links, func(l harness.Link) bool { return l.From == n || l.To == n })
 	})
-	late := latenessMax
+	late := faultEndDelayMax
 	if g.Kind == f.Kind {
 		late = 0 // faults of one kind run one after the other
 	}
@@ -225,8 +225,8 @@ func countCompletions(h []harness.Op, match func(harness.Op) bool) int {
 	return n
 }
 
-// countPairs counts the completed client operations that satisfy match.
-func countPairs(h []harness.Op, match func(inv, done harness.Op) bool) int {
+// countCompletedCalls counts the completed client operations that satisfy match.
+func countCompletedCalls(h []harness.Op, match func(inv, done harness.Op) bool) int {
 	n := 0
 	for _, c := range calls.OfClients(h) {
 		if c.Completed() && match(*c.Inv, *c.Done) {

@@ -6,21 +6,21 @@ import (
 	"slices"
 )
 
-// greatestMax is the number of keys for which per-key figures are reported.
-const greatestMax = 10
+// keysWithFiguresMax is the number of keys for which per-key figures are reported.
+const keysWithFiguresMax = 10
 
 // Greatest returns the ten keys with the greatest values, in descending order of value.
 func Greatest[T cmp.Ordered](by map[string]T) []string {
 	keys := slices.Sorted(maps.Keys(by))
 	slices.SortStableFunc(keys, func(a, b string) int { return cmp.Compare(by[b], by[a]) })
-	return keys[:min(len(keys), greatestMax)]
+	return keys[:min(len(keys), keysWithFiguresMax)]
 }
 
 // KeepGreatest sets the value of a key. To keep the map small, it may remove keys that are not among
 // the [Greatest].
 func KeepGreatest[T cmp.Ordered](by map[string]T, key string, value T) {
 	by[key] = value
-	if len(by) > 4*greatestMax {
+	if len(by) > 4*keysWithFiguresMax {
 		greatest := Greatest(by)
 		maps.DeleteFunc(by, func(key string, _ T) bool { return !slices.Contains(greatest, key) })
 	}

@@ -24,7 +24,7 @@ type builder struct {
 }
 
 func newBuilder() *builder {
-	b := &builder{x: &Index{Latencies: new(pbs.Latencies), collected: new(collectedKeys)}}
+	b := &builder{x: &Index{Latencies: new(pbs.Latencies), collected: new(tombstoneGCKeyCache)}}
 	for range max(1, runtime.GOMAXPROCS(0)) {
 		b.shards = append(b.shards, newShard())
 	}
@@ -102,15 +102,15 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 	return b.x, nil
 }
 
-// linesAtOnce is how many lines of a long history are handed to the shards at a time.
-const linesAtOnce = 1 << 16
+// linesPerChunk is how many lines of a long history are handed to the shards at a time.
+const linesPerChunk = 1 << 16
 
 // Build indexes a history. It fails if ctx is done, or if reads cannot be attributed to writes, as
 // when two writes have the same value.
 func Build(ctx context.Context, h []harness.Op) (*Index, error) {
 	b := newBuilder()
 	b.x.Lines = h
-	for part := range slices.Chunk(h, linesAtOnce) {
+	for part := range slices.Chunk(h, linesPerChunk) {
 		if ctx.Err() != nil {
 			return nil, context.Cause(ctx)
 		}

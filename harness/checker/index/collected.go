@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness/checker/finding"
 )
 
-// collectedKeys caches the keys of an index as adjusted by withTombstonesCollected. All checkers
-// share it.
-type collectedKeys struct {
+// tombstoneGCKeyCache caches the keys of an index as adjusted by withTombstonesCollected. All
+// checkers share it.
+type tombstoneGCKeyCache struct {
 	once sync.Once
 	keys []*Key
 }

@@ -15,13 +15,13 @@ type lostDisk struct {
 	until time.Duration // latest time at which the data was lost
 	// partial is set if only some files were damaged. The other owners can restore their contents.
 	partial bool
-	// hinderedFrom is the earliest time at which another kind of fault may have prevented that
+	// repairBlockedFrom is the earliest time at which another kind of fault may have prevented that
 	// repair.
-	hinderedFrom time.Duration
+	repairBlockedFrom time.Duration
 }
 
-// lostDuring maps each type of disk loss to the fault action that destroys the data.
-var lostDuring = map[harness.DiskLoss]string{
+// destructiveActionByLoss maps each type of disk loss to the fault action that destroys the data.
+var destructiveActionByLoss = map[harness.DiskLoss]string{
 	harness.LostAtInject: timeline.Inject, harness.LostAtHeal: timeline.Heal,
 }
 
@@ -32,14 +32,14 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		if op.Process != harness.NemesisProcess || op.Fault == nil {
 			continue
 		}
-		if during, loses := lostDuring[op.Fault.DiskLoss()]; !loses || op.Action != during {
+		if during, loses := destructiveActionByLoss[op.Fault.DiskLoss()]; !loses || op.Action != during {
 			continue
 		}
 		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile()
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
 				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,
-				until: timeline.Forever, hinderedFrom: timeline.Forever,
+				until: timeline.Forever, repairBlockedFrom: timeline.Forever,
 			})
 		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
 			return d.fault == op.Fault.ID
@@ -55,7 +55,7 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 	for _, w := range timeline.Windows(h) {
 		for i, d := range out {
 			if !w.Fault.Does(harness.DisturbsDisk|harness.SkewsClocks) && d.until <= w.To {
-				out[i].hinderedFrom = min(d.hinderedFrom, w.Begun)
+				out[i].repairBlockedFrom = min(d.repairBlockedFrom, w.Begun)
 			}
 		}
 	}
@@ -73,25 +73,25 @@ func DisksLost(h []harness.Op) int {
 	return len(nodes)
 }
 
-// A storedCopy is a replica that counted towards a write's quorum. If the node was a fallback,
+// A quorumReplica is a replica that counted towards a write's quorum. If the node was a fallback,
 // owner is the node that it substituted for.
-type storedCopy struct{ node, owner harness.NodeID }
+type quorumReplica struct{ node, owner harness.NodeID }
 
 // A placement lists the nodes that coordinated and stored a write, according to its
 // acknowledgement.
 type placement struct {
 	coordinator harness.NodeID
-	copies      []storedCopy
+	copies      []quorumReplica
 }
 
 // placementTable interns the placements of a shard's writes, since many writes have the same one.
 type placementTable struct {
-	ids  map[string]int32
-	sets []placement // sets[0] is for writes whose placement is unknown
-	name []byte      // scratch buffer
+	ids     map[string]int32
+	sets    []placement // sets[0] is for writes whose placement is unknown
+	scratch []byte      // scratch buffer
 }
 
-func newPlacements() *placementTable {
+func newPlacementTable() *placementTable {
 	return &placementTable{ids: make(map[string]int32), sets: make([]placement, 1)}
 }
 
@@ -102,27 +102,27 @@ func (h *placementTable) intern(m *harness.Meta) int32 {
 		return 0
 	}
 
-	h.name = append(append(h.name[:0], m.Coordinator...), ' ')
-	told := len(h.name)
+	h.scratch = append(append(h.scratch[:0], m.Coordinator...), ' ')
+	told := len(h.scratch)
 	for _, r := range m.Replies {
 		if isOnDisk(m, r) {
-			h.name = append(append(append(append(h.name, r.Node...), '/'), r.For...), ' ')
+			h.scratch = append(append(append(append(h.scratch, r.Node...), '/'), r.For...), ' ')
 		}
 	}
-	if len(h.name) == told {
+	if len(h.scratch) == told {
 		return 0
 	}
 
-	id, known := h.ids[string(h.name)]
+	id, known := h.ids[string(h.scratch)]
 	if !known {
 		set := placement{coordinator: m.Coordinator}
 		for _, r := range m.Replies {
 			if isOnDisk(m, r) {
-				set.copies = append(set.copies, storedCopy{r.Node, r.For})
+				set.copies = append(set.copies, quorumReplica{r.Node, r.For})
 			}
 		}
 		id = int32(len(h.sets))
-		h.ids[string(h.name)], h.sets = id, append(h.sets, set)
+		h.ids[string(h.scratch)], h.sets = id, append(h.sets, set)
 	}
 	return id
 }
@@ -148,7 +148,7 @@ func (k *Key) GoneWithDisks(w *Write) bool {
 			if k.Times[w.Inv] <= d.until &&
 				(slices.Contains(d.nodes, c.node) || c.owner != "" && slices.Contains(d.nodes, c.owner)) {
 				gone, whole = true, whole || !d.partial
-				first, last = min(first, d.hinderedFrom), max(last, d.until)
+				first, last = min(first, d.repairBlockedFrom), max(last, d.until)
 			}
 		}
 		if !gone {
@@ -178,9 +178,9 @@ func (x *Index) NodesFailed() bool {
 	})
 }
 
-// handOffTime is how long a coordinator may take to send a write to all owners or their fallback
-// nodes. It allows for several consecutive timeouts of one second.
-const handOffTime = 5 * time.Second
+// writePropagationMax is how long a coordinator may take to send a write to all owners or their
+// fallback nodes. It allows for several consecutive timeouts of one second.
+const writePropagationMax = 5 * time.Second
 
 // HandOffCutShort reports whether a write may have permanently missed some owners. There are three
 // cases: its coordinator was killed before it could send the write to all of them (on SIGTERM it
@@ -191,7 +191,7 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 		return false
 	}
 
-	from, to := k.Times[w.Inv], k.Times[w.Done]+handOffTime
+	from, to := k.Times[w.Inv], k.Times[w.Done]+writePropagationMax
 	affected := func(n harness.NodeID, by func(timeline.Window) bool) bool {
 		return slices.ContainsFunc(x.Faults, func(v timeline.Window) bool {
 			return slices.Contains(v.Fault.Nodes, n) && v.Begun <= to && by(v)
@@ -204,7 +204,7 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 			return from <= v.To
 		}
 		return v.Fault.EndsProcesses() && v.Fault.Signal != "TERM" && from <= v.From
-	}) || !slices.ContainsFunc(reported.copies, func(c storedCopy) bool {
+	}) || !slices.ContainsFunc(reported.copies, func(c quorumReplica) bool {
 		return !affected(
 			c.node,
 			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// cellsMax limits the total size of one key's vectors to 256 million entries (1 GiB). Only a key
-// with very many blind writes approaches it, since each such write starts a new chain.
-const cellsMax = 256 << 20
+// vectorEntriesPerKeyMax limits the total size of one key's vectors to 256 million entries (1 GiB).
+// Only a key with very many blind writes approaches it, since each such write starts a new chain.
+const vectorEntriesPerKeyMax = 256 << 20
 
 var errTooWide = errors.New("too many concurrent writes to compare")
 
@@ -38,7 +38,7 @@ type Index struct {
 	Latencies *pbs.Latencies // response times of the replicas
 	Terms     finding.Terms  // the guarantees that the current checker enforces
 	// Built on first use, for checkers that allow for garbage-collected tombstones.
-	collected *collectedKeys
+	collected *tombstoneGCKeyCache
 	// batches yields the index of each batch, if the history is not in memory.
 	batches iter.Seq[*Index]
 }
@@ -85,12 +85,12 @@ type Key struct {
 	// garbage-collected.
 	TombstonesCollected bool
 
-	Sights         []int32          // the writes that each answer contains, concatenated; see Seen
-	tombstoneNames []string         // names of the tombstones that responses contained
-	Deletes        []int32          // positions of the deletes in Writes
-	byWrite        map[string]int   // maps a tombstone's name to its delete
-	Changes        map[int32]Change // by write, for the writes that have an Action
-	build          *keyBuildState   // nil once the index is built
+	Sights            []int32          // the writes that each answer contains, concatenated; see Seen
+	tombstoneNames    []string         // names of the tombstones that responses contained
+	Deletes           []int32          // positions of the deletes in Writes
+	deleteByTombstone map[string]int   // maps a tombstone's name to its delete
+	Changes           map[int32]Change // by write, for the writes that have an Action
+	build             *keyBuildState   // nil once the index is built
 }
 
 // writeOutcome is the result of a write, stored in one byte.

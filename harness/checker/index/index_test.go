@@ -24,7 +24,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 
 		for _, k := range x.Keys {
 			names := make(map[int]string) // maps a delete to its tombstone's name
-			for name, w := range k.byWrite {
+			for name, w := range k.deleteByTombstone {
 				names[w] = name
 			}
 
@@ -55,7 +55,7 @@ func TestIndexAgreesWithExplicitSets(t *testing.T) {
 func TestSharedIndexIsBuiltOnceAndReleased(t *testing.T) {
 	h := checkertest.Simulate(1, checkertest.Correct)
 	c := &indexCache{members: 2, indices: make(map[*harness.Op]*cacheEntry)}
-	a, b := c.sourceForChecker(0), c.sourceForChecker(1)
+	a, b := c.indexBuilderFor(0), c.indexBuilderFor(1)
 	x, err := a(t.Context(), h)
 	if err != nil {
 		t.Fatal(err)
@@ -74,10 +74,10 @@ func TestSharedIndexIsBuiltOnceAndReleased(t *testing.T) {
 	cut, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	c = &indexCache{members: 2, indices: make(map[*harness.Op]*cacheEntry)}
-	if _, err := c.sourceForChecker(0)(cut, h); err == nil {
+	if _, err := c.indexBuilderFor(0)(cut, h); err == nil {
 		t.Error("Build succeeded with a canceled context")
 	}
-	if _, err := c.sourceForChecker(1)(t.Context(), h); err != nil {
+	if _, err := c.indexBuilderFor(1)(t.Context(), h); err != nil {
 		t.Errorf("one checker's canceled context made another fail: %v", err)
 	}
 }

@@ -6,9 +6,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A lineOrder groups a shard's lines by a hash of their key, for cache locality. The lines of one
+// A lineBuckets groups a shard's lines by a hash of their key, for cache locality. The lines of one
 // key stay in order.
-type lineOrder struct {
+type lineBuckets struct {
 	bucket []uint16 // bucket of each line; 0 if the line belongs to another shard
 	next   []int32  // for each bucket, the next free position in order
 	order  []int32
@@ -23,7 +23,7 @@ const (
 var shardSeed = maphash.MakeSeed() // random: the sharding does not affect results
 
 // linesOfShard returns the positions in h of one shard's lines, grouped by bucket.
-func (d *lineOrder) linesOfShard(h []harness.Op, shard, shards uint64) []int32 {
+func (d *lineBuckets) linesOfShard(h []harness.Op, shard, shards uint64) []int32 {
 	buckets := uint64(min(len(h)/bucketLines+1, bucketsMax))
 	d.bucket = append(d.bucket[:0], make([]uint16, len(h))...)
 	d.next = append(d.next[:0], make([]int32, buckets+1)...)

@@ -41,7 +41,7 @@ func (k *Key) computeCausalPasts(ctx context.Context) error {
 		if a.Shown > 1 && before == nil {
 			k.cells += len(a.Covered)
 		}
-		if k.cells > cellsMax {
+		if k.cells > vectorEntriesPerKeyMax {
 			return errTooWide
 		}
 	}
@@ -120,7 +120,7 @@ func (k *Key) placeInChain(i int32) error {
 	k.Chains[w.Chain] = append(k.Chains[w.Chain], i)
 	w.Pos = int32(len(k.Chains[w.Chain]))
 	w.Covered = w.Covered.With(w.Chain, w.Pos)
-	if k.cells += len(w.Covered); k.cells > cellsMax {
+	if k.cells += len(w.Covered); k.cells > vectorEntriesPerKeyMax {
 		return errTooWide
 	}
 	return nil

@@ -11,13 +11,13 @@ import (
 
 // keyBuildState holds the state of a key that is needed only while the index is built.
 type keyBuildState struct {
-	byValue map[fingerprint]int32 // maps a value to its write
-	byToken map[fingerprint]int32 // maps a context to its number
-	latest  []int32               // for each context, the last answer that had it
-	before  []int32               // for each answer, the previous one with the same context
-	early   []prematureValue
-	name    map[string]int32 // maps a tombstone's name to its number
-	open    []pendingOp      // operations in progress
+	byValue             map[fingerprint]int32 // maps a value to its write
+	byToken             map[fingerprint]int32 // maps a context to its number
+	lastAnswerByContext []int32               // for each context, the last answer that had it
+	prevWithSameContext []int32               // for each answer, the previous one with the same context
+	early               []prematureValue
+	tombstoneNumbers    map[string]int32 // maps a tombstone's name to its number
+	pendingOps          []pendingOp      // operations in progress
 
 	// The most recent context and value. The next line usually repeats them, which saves a map
 	// lookup.
@@ -39,11 +39,11 @@ func encodeTombstoneName(name int32) int32 { return Doubtful - 1 - name }
 
 func newKey(key string) *Key {
 	return &Key{
-		Name:    key,
-		byWrite: make(map[string]int),
+		Name:              key,
+		deleteByTombstone: make(map[string]int),
 		build: &keyBuildState{
 			byValue: make(map[fingerprint]int32),
-			byToken: make(map[fingerprint]int32), latest: []int32{None}, recentWrite: None,
+			byToken: make(map[fingerprint]int32), lastAnswerByContext: []int32{None}, recentWrite: None,
 		},
 	}
 }
@@ -57,7 +57,7 @@ type shard struct {
 	placements *placementTable
 	err        error // the error on the earliest line that makes the history uncheckable
 	errLine    int32
-	order      lineOrder
+	order      lineBuckets
 }
 
 // fail records err, unless an earlier line already has an error.
@@ -81,7 +81,7 @@ type pendingOp struct {
 }
 
 func newShard() *shard {
-	return &shard{keys: make(map[string]*Key), final: make(map[keyOnNode]pendingOp), placements: newPlacements()}
+	return &shard{keys: make(map[string]*Key), final: make(map[keyOnNode]pendingOp), placements: newPlacementTable()}
 }
 
 func (s *shard) getOrAddKey(name string) *Key {
@@ -111,7 +111,7 @@ func (s *shard) addLine(line int32, op *harness.Op) {
 			p.write = int32(len(k.Writes))
 			s.fail(line, k.recordWriteInvocation(line, op))
 		}
-		k.build.open = append(k.build.open, p)
+		k.build.pendingOps = append(k.build.pendingOps, p)
 	default:
 		if p, ok := s.getOrAddKey(op.Key).takePending(op.Process); ok {
 			s.addCompletion(line, op, p)
@@ -121,14 +121,14 @@ func (s *shard) addLine(line int32, op *harness.Op) {
 
 // takePending removes and returns the pending operation of a process.
 func (k *Key) takePending(process int) (p pendingOp, ok bool) {
-	open := k.build.open
+	open := k.build.pendingOps
 	i := slices.IndexFunc(open, func(p pendingOp) bool { return p.process == process })
 	if i < 0 {
 		return p, false
 	}
 	p = open[i]
 	open[i] = open[len(open)-1]
-	k.build.open = open[:len(open)-1]
+	k.build.pendingOps = open[:len(open)-1]
 	return p, true
 }
 
@@ -195,7 +195,7 @@ func (k *Key) recordWriteInvocation(line int32, op *harness.Op) error {
 
 // recordDeleteName records the name that the client gave to a delete.
 func (k *Key) recordDeleteName(n int32, name string) error {
-	if other, ok := k.byWrite[name]; ok {
+	if other, ok := k.deleteByTombstone[name]; ok {
 		return fmt.Errorf(
 			"key %q: the deletes of lines %d and %d are both named %q, so reads cannot be attributed to either",
 			k.Name,
@@ -204,22 +204,22 @@ func (k *Key) recordDeleteName(n int32, name string) error {
 			name,
 		)
 	}
-	k.byWrite[name] = int(n)
+	k.deleteByTombstone[name] = int(n)
 	return nil
 }
 
-// sourcesMax limits the backward search for the response that supplied a context. Any response
-// with that context will do, since all must have the same siblings; the sanity checker verifies
-// that.
-const sourcesMax = 1000
+// contextLookbackMax limits the backward search for the response that supplied a context. Any
+// response with that context will do, since all must have the same siblings; the sanity checker
+// verifies that.
+const contextLookbackMax = 1000
 
 // contextSource finds the answer that supplied a write's context: the latest one to the same
 // process, or else the latest one to any process. Among the process's own, it prefers one that
 // lists siblings.
 func (k *Key) contextSource(op *harness.Op) int32 {
-	latest := k.build.latest[k.contextNumber(op.Context, false)]
+	latest := k.build.lastAnswerByContext[k.contextNumber(op.Context, false)]
 	best := latest
-	for a, n := latest, 0; a != None && n < sourcesMax; a, n = k.build.before[a], n+1 {
+	for a, n := latest, 0; a != None && n < contextLookbackMax; a, n = k.build.prevWithSameContext[a], n+1 {
 		switch {
 		case k.Answers[a].Process != int32(op.Process):
 		case !k.Answers[a].isBareAck():
@@ -242,9 +242,9 @@ func (k *Key) contextNumber(token []byte, add bool) int32 {
 
 	n := s.byToken[f]
 	if n == 0 && add {
-		n = int32(len(s.latest))
+		n = int32(len(s.lastAnswerByContext))
 		s.byToken[f] = n
-		s.latest = append(s.latest, None)
+		s.lastAnswerByContext = append(s.lastAnswerByContext, None)
 	}
 	if n != 0 {
 		s.recentToken, s.recentNumber = f, n
@@ -258,11 +258,11 @@ func (k *Key) recordAnswer(a Answer, op *harness.Op) int32 {
 	before := int32(None)
 	if len(op.Token) > 0 {
 		a.Token = k.contextNumber(op.Token, true)
-		before = k.build.latest[a.Token]
-		k.build.latest[a.Token] = n
+		before = k.build.lastAnswerByContext[a.Token]
+		k.build.lastAnswerByContext[a.Token] = n
 	}
 
-	k.build.before = append(k.build.before, before)
+	k.build.prevWithSameContext = append(k.build.prevWithSameContext, before)
 	a.first = int32(len(k.Sights))
 	if a.Write != None && len(op.Siblings) == 0 && len(op.Token) > 0 {
 		// The response lists no siblings, so its context is only known to cover a put itself.
@@ -295,14 +295,14 @@ func (k *Key) recordAnswer(a Answer, op *harness.Op) int32 {
 func (k *Key) writeOfSibling(s *harness.Sibling) (int32, fingerprint) {
 	value := fingerprintOf(s.Value)
 	if s.Tombstone {
-		if k.build.name == nil {
-			k.build.name = make(map[string]int32)
+		if k.build.tombstoneNumbers == nil {
+			k.build.tombstoneNumbers = make(map[string]int32)
 		}
-		name, ok := k.build.name[s.Write]
+		name, ok := k.build.tombstoneNumbers[s.Write]
 		if !ok {
 			name = int32(len(k.tombstoneNames))
 			k.tombstoneNames = append(k.tombstoneNames, s.Write)
-			k.build.name[s.Write] = name
+			k.build.tombstoneNumbers[s.Write] = name
 		}
 		value[1]++
 		return encodeTombstoneName(name), value

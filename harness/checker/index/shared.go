@@ -17,7 +17,7 @@ func Share(checkers ...harness.Checker) []harness.Checker {
 		if own, ok := c.(*Checker); ok {
 			member := *own
 			ic.members++
-			member.buildIndex = ic.sourceForChecker(i)
+			member.buildIndex = ic.indexBuilderFor(i)
 			out[i] = &member
 		}
 	}
@@ -48,7 +48,7 @@ type cacheEntry struct {
 	err    error
 }
 
-func (c *indexCache) sourceForChecker(id int) func(context.Context, []harness.Op) (*Index, error) {
+func (c *indexCache) indexBuilderFor(id int) func(context.Context, []harness.Op) (*Index, error) {
 	return func(ctx context.Context, h []harness.Op) (*Index, error) {
 		if len(h) == 0 {
 			return Build(ctx, h)

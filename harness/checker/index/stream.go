@@ -40,7 +40,7 @@ func NewStream(checkers ...harness.Checker) (*Stream, error) {
 // Add takes the next line. The stream keeps the strings and the siblings of some lines,
 // never the line itself.
 func (s *Stream) Add(op harness.Op) {
-	if s.buffer = append(s.buffer, op); len(s.buffer) == linesAtOnce {
+	if s.buffer = append(s.buffer, op); len(s.buffer) == linesPerChunk {
 		s.flush()
 	}
 }
@@ -100,7 +100,7 @@ func (s *Stream) addExplanations(ctx context.Context, again iter.Seq[harness.Op]
 	wanted := make(map[string]bool)
 	for i, f := range out {
 		if f.Verdict == harness.Invalid {
-			s.addAffectedKeys(ctx, s.checks[i], wanted)
+			s.addViolatingKeys(ctx, s.checks[i], wanted)
 		}
 	}
 	if len(wanted) == 0 {
@@ -127,8 +127,8 @@ func (s *Stream) addExplanations(ctx context.Context, again iter.Seq[harness.Op]
 	}
 }
 
-// addAffectedKeys adds to wanted the first few keys for which the checker reports a violation.
-func (s *Stream) addAffectedKeys(ctx context.Context, c *Checker, wanted map[string]bool) {
+// addViolatingKeys adds to wanted the first few keys for which the checker reports a violation.
+func (s *Stream) addViolatingKeys(ctx context.Context, c *Checker, wanted map[string]bool) {
 	found := 0
 	view := s.index.withTerms(c.terms)
 	for _, k := range view.Keys {

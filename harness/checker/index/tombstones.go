@@ -22,7 +22,7 @@ func (k *Key) attributeSiblings() {
 	}
 
 	k.attributeTombstones()
-	for _, d := range k.byWrite {
+	for _, d := range k.deleteByTombstone {
 		if d >= 0 {
 			k.Writes[d].TombstoneKnown = true
 		}
@@ -33,7 +33,7 @@ func (k *Key) attributeSiblings() {
 			continue
 		}
 		k.Sights[i] = None
-		if w, ok := k.byWrite[k.decodeTombstoneName(s)]; ok {
+		if w, ok := k.deleteByTombstone[k.decodeTombstoneName(s)]; ok {
 			k.Sights[i] = int32(w)
 		}
 	}
@@ -44,18 +44,18 @@ func (k *Key) decodeTombstoneName(sight int32) string { return k.tombstoneNames[
 
 // tombstoneAttribution is the working state for attributing a key's tombstones to deletes.
 type tombstoneAttribution struct {
-	deletes []int
-	taken   map[int]bool
-	own     map[int][]string // for each acknowledged delete, the tombstones in its response
-	first   map[string]int32 // for each tombstone, the first line that contains it
+	deletes              []int
+	taken                map[int]bool
+	tombstonesByDelete   map[int][]string // for each acknowledged delete, the tombstones in its response
+	firstLineByTombstone map[string]int32 // for each tombstone, the first line that contains it
 }
 
 // attributeTombstones attributes tombstones to deletes. A delete's response contains its own
 // tombstone, and possibly others. A tombstone that was seen before a delete was invoked cannot be
 // that delete's. Tombstones that remain ambiguous are marked Doubtful.
 func (k *Key) attributeTombstones() {
-	t := tombstoneAttribution{taken: make(map[int]bool), own: make(map[int][]string), first: make(map[string]int32)}
-	for _, d := range k.byWrite { // deletes that their clients named
+	t := tombstoneAttribution{taken: make(map[int]bool), tombstonesByDelete: make(map[int][]string), firstLineByTombstone: make(map[string]int32)}
+	for _, d := range k.deleteByTombstone { // deletes that their clients named
 		t.taken[d] = true
 	}
 
@@ -66,11 +66,11 @@ func (k *Key) attributeTombstones() {
 				continue
 			}
 			name := k.decodeTombstoneName(s)
-			if _, ok := t.first[name]; !ok {
-				t.first[name] = a.Done
+			if _, ok := t.firstLineByTombstone[name]; !ok {
+				t.firstLineByTombstone[name] = a.Done
 			}
 			if a.Write != None && k.Writes[a.Write].Tombstone {
-				t.own[int(a.Write)] = append(t.own[int(a.Write)], name)
+				t.tombstonesByDelete[int(a.Write)] = append(t.tombstonesByDelete[int(a.Write)], name)
 			}
 		}
 	}
@@ -80,11 +80,11 @@ func (k *Key) attributeTombstones() {
 	}
 
 	for _, d := range t.deletes { // the usual case: the response has exactly one new tombstone
-		fresh := slices.DeleteFunc(slices.Clone(t.own[d]), func(n string) bool {
-			return t.first[n] < k.Writes[d].Inv
+		fresh := slices.DeleteFunc(slices.Clone(t.tombstonesByDelete[d]), func(n string) bool {
+			return t.firstLineByTombstone[n] < k.Writes[d].Inv
 		})
-		if _, known := k.byWrite[append(fresh, "")[0]]; len(fresh) == 1 && fresh[0] != "" && !known && !t.taken[d] {
-			k.byWrite[fresh[0]] = d
+		if _, known := k.deleteByTombstone[append(fresh, "")[0]]; len(fresh) == 1 && fresh[0] != "" && !known && !t.taken[d] {
+			k.deleteByTombstone[fresh[0]] = d
 			t.taken[d] = true
 		}
 	}
@@ -92,11 +92,11 @@ func (k *Key) attributeTombstones() {
 	for again := true; again; {
 		again = false
 		for _, name := range k.tombstoneNames {
-			if _, ok := k.byWrite[name]; ok {
+			if _, ok := k.deleteByTombstone[name]; ok {
 				continue
 			}
 			if d := k.onlyCandidateDelete(name, t); d != None {
-				k.byWrite[name] = d
+				k.deleteByTombstone[name] = d
 				t.taken[d] = true
 				again = true
 			}
@@ -104,8 +104,8 @@ func (k *Key) attributeTombstones() {
 	}
 
 	for _, name := range k.tombstoneNames {
-		if _, ok := k.byWrite[name]; !ok && len(k.candidateDeletes(name, t, nil)) > 0 {
-			k.byWrite[name] = Doubtful
+		if _, ok := k.deleteByTombstone[name]; !ok && len(k.candidateDeletes(name, t, nil)) > 0 {
+			k.deleteByTombstone[name] = Doubtful
 		}
 	}
 }
@@ -120,12 +120,12 @@ func (k *Key) onlyCandidateDelete(name string, t tombstoneAttribution) int {
 	}
 
 	for _, d := range t.deletes {
-		if t.taken[d] || t.first[name] < k.Writes[d].Inv {
+		if t.taken[d] || t.firstLineByTombstone[name] < k.Writes[d].Inv {
 			continue
 		}
-		left := slices.DeleteFunc(slices.Clone(t.own[d]), func(n string) bool {
-			_, known := k.byWrite[n]
-			return known || t.first[n] < k.Writes[d].Inv
+		left := slices.DeleteFunc(slices.Clone(t.tombstonesByDelete[d]), func(n string) bool {
+			_, known := k.deleteByTombstone[n]
+			return known || t.firstLineByTombstone[n] < k.Writes[d].Inv
 		})
 		slices.Sort(left)
 		if left = slices.Compact(left); len(left) == 1 && left[0] == name {
@@ -133,7 +133,7 @@ func (k *Key) onlyCandidateDelete(name string, t tombstoneAttribution) int {
 		}
 	}
 
-	if c := k.candidateDeletes(name, t, t.own); len(c) == 1 {
+	if c := k.candidateDeletes(name, t, t.tombstonesByDelete); len(c) == 1 {
 		return c[0]
 	}
 	return None
@@ -146,7 +146,7 @@ func (k *Key) candidateDeletes(name string, t tombstoneAttribution, own map[int]
 	var effective, failed []int
 	for _, d := range t.deletes {
 		w := &k.Writes[d]
-		if t.taken[d] || t.first[name] < w.Inv || len(own[d]) > 0 && !slices.Contains(own[d], name) {
+		if t.taken[d] || t.firstLineByTombstone[name] < w.Inv || len(own[d]) > 0 && !slices.Contains(own[d], name) {
 			continue
 		}
 		if w.Effective() {

@@ -30,7 +30,7 @@ func (v *Curve) Add(after time.Duration, seen bool) {
 		p.seen++
 	}
 	if v.Predicted != nil {
-		p.predicted += v.Predicted.probabilityAfter(after)
+		p.predicted += v.Predicted.visibleProbabilityAfter(after)
 	}
 }
 

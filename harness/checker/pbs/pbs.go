@@ -11,11 +11,11 @@ import (
 )
 
 const (
-	delaySteps   = 8                  // buckets for each doubling of the latency
-	delayBuckets = 32 * delaySteps    // up to 36 minutes
-	answersMax   = 16                 // limit on the number of replies counted per request
-	trials       = 10_000             // standard error of a point of the curve: at most 0.5 %
-	seed         = 0x9e3779b97f4a7c15 // arbitrary, but fixed so that curves are repeatable
+	bucketsPerDoubling   = 8                       // buckets for each doubling of the latency
+	delayBuckets         = 32 * bucketsPerDoubling // up to 36 minutes
+	repliesPerRequestMax = 16                      // limit on the number of replies counted per request
+	trials               = 10_000                  // standard error of a point of the curve: at most 0.5 %
+	seed                 = 0x9e3779b97f4a7c15      // arbitrary, but fixed so that curves are repeatable
 	// A prediction needs at least this many replies to gets, and as many to puts.
 	repliesMin = 100
 )
@@ -24,11 +24,11 @@ const (
 // it has a quorum, so the latencies of the slower replicas are censored: we know only that they
 // exceed that of the last reply.
 type latencyHistogram struct {
-	byLatency           [delayBuckets]int // replies, by latency
-	requestsByLastReply [delayBuckets]int // requests, by the latency of their last reply
-	others              [delayBuckets]int // total replies to the requests counted in requestsByLastReply
-	quorums             [answersMax]int   // requests, by their number of replies
-	replies             int
+	byLatency            [delayBuckets]int         // replies, by latency
+	requestsByLastReply  [delayBuckets]int         // requests, by the latency of their last reply
+	repliesByLastReply   [delayBuckets]int         // total replies to the requests counted in requestsByLastReply
+	requestsByReplyCount [repliesPerRequestMax]int // requests, by their number of replies
+	replies              int
 }
 
 // Latencies records how long replicas took to serve the gets and writes of a history.
@@ -67,8 +67,8 @@ func (h *latencyHistogram) add(replies []harness.Reply) {
 
 	if n > 0 {
 		h.requestsByLastReply[delayBucket(last)]++
-		h.others[delayBucket(last)] += n
-		h.quorums[min(n, answersMax-1)]++
+		h.repliesByLastReply[delayBucket(last)] += n
+		h.requestsByReplyCount[min(n, repliesPerRequestMax-1)]++
 		h.replies += n
 	}
 }
@@ -77,10 +77,10 @@ func (h *latencyHistogram) merge(o *latencyHistogram) {
 	for i := range h.byLatency {
 		h.byLatency[i] += o.byLatency[i]
 		h.requestsByLastReply[i] += o.requestsByLastReply[i]
-		h.others[i] += o.others[i]
+		h.repliesByLastReply[i] += o.repliesByLastReply[i]
 	}
-	for i := range h.quorums {
-		h.quorums[i] += o.quorums[i]
+	for i := range h.requestsByReplyCount {
+		h.requestsByReplyCount[i] += o.requestsByReplyCount[i]
 	}
 	h.replies += o.replies
 }
@@ -88,8 +88,8 @@ func (h *latencyHistogram) merge(o *latencyHistogram) {
 // usualQuorum returns the most common number of replies to a request.
 func (h *latencyHistogram) usualQuorum() int {
 	most := 0
-	for n, requests := range h.quorums {
-		if requests > h.quorums[most] {
+	for n, requests := range h.requestsByReplyCount {
+		if requests > h.requestsByReplyCount[most] {
 			most = n
 		}
 	}
@@ -98,24 +98,24 @@ func (h *latencyHistogram) usualQuorum() int {
 
 func delayBucket(d time.Duration) int {
 	us := float64(d) / float64(time.Microsecond)
-	return min(max(0, int(math.Log2(max(us, 1))*delaySteps)), delayBuckets-1)
+	return min(max(0, int(math.Log2(max(us, 1))*bucketsPerDoubling)), delayBuckets-1)
 }
 
-// delayOf holds the midpoint of each bucket.
-var delayOf = func() (middle [delayBuckets]time.Duration) {
+// bucketMidpoints holds the midpoint of each bucket.
+var bucketMidpoints = func() (middle [delayBuckets]time.Duration) {
 	for i := range middle {
-		middle[i] = time.Duration(math.Exp2((float64(i)+0.5)/delaySteps) * float64(time.Microsecond))
+		middle[i] = time.Duration(math.Exp2((float64(i)+0.5)/bucketsPerDoubling) * float64(time.Microsecond))
 	}
 	return middle
 }()
 
-// distribution estimates the cumulative distribution of latencies over all n replicas, with the
+// estimateCDF estimates the cumulative distribution of latencies over all n replicas, with the
 // Kaplan-Meier estimator (JASA 1958). A replica that did not reply is censored at the time when
 // its request ended. The remaining probability is assigned to the longest observed latency.
-func (h *latencyHistogram) distribution(n int) (cumulative [delayBuckets]float64) {
+func (h *latencyHistogram) estimateCDF(n int) (cumulative [delayBuckets]float64) {
 	risk := 0
 	for i := range h.byLatency {
-		risk += h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.others[i])
+		risk += h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.repliesByLastReply[i])
 	}
 
 	left, last := 1.0, 0
@@ -125,7 +125,7 @@ func (h *latencyHistogram) distribution(n int) (cumulative [delayBuckets]float64
 			last = i
 		}
 		cumulative[i] = 1 - left
-		risk -= h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.others[i])
+		risk -= h.byLatency[i] + max(0, n*h.requestsByLastReply[i]-h.repliesByLastReply[i])
 	}
 
 	for i := last; i < delayBuckets; i++ {
@@ -141,7 +141,7 @@ func (h *latencyHistogram) distribution(n int) (cumulative [delayBuckets]float64
 type Prediction struct {
 	n, r, w int
 	// For each trial, the delay from the acknowledgement until the write was visible; sorted.
-	visible []time.Duration
+	visibilityDelays []time.Duration
 }
 
 // Predict returns the prediction for n replicas. It returns nil if there are too few replies, or
@@ -152,16 +152,16 @@ func Predict(s *Latencies, n int) *Prediction {
 		return nil
 	}
 
-	rs, ws := s.reads.distribution(n), s.writes.distribution(n)
+	rs, ws := s.reads.estimateCDF(n), s.writes.estimateCDF(n)
 	rnd := rand.New(rand.NewPCG(seed, 0))
 	draw := func(from *[delayBuckets]float64) time.Duration {
 		at := rnd.Float64()
-		return delayOf[sort.Search(delayBuckets-1, func(i int) bool { return from[i] > at })]
+		return bucketMidpoints[sort.Search(delayBuckets-1, func(i int) bool { return from[i] > at })]
 	}
 
 	type replica struct{ write, read time.Duration }
 	all := make([]replica, n)
-	p.visible = make([]time.Duration, 0, trials)
+	p.visibilityDelays = make([]time.Duration, 0, trials)
 	for range trials {
 		for i := range all {
 			all[i] = replica{draw(&ws), draw(&rs)}
@@ -173,15 +173,16 @@ func Predict(s *Latencies, n int) *Prediction {
 		for _, a := range all[:p.r] {
 			visible = min(visible, a.write/2-a.read/2-acked)
 		}
-		p.visible = append(p.visible, max(0, visible))
+		p.visibilityDelays = append(p.visibilityDelays, max(0, visible))
 	}
 
-	slices.Sort(p.visible)
+	slices.Sort(p.visibilityDelays)
 	return p
 }
 
-// probabilityAfter returns the probability that a get sees a write that was acknowledged t earlier.
-func (p *Prediction) probabilityAfter(t time.Duration) float64 {
-	n := sort.Search(len(p.visible), func(i int) bool { return p.visible[i] > t })
-	return float64(n) / float64(len(p.visible))
+// visibleProbabilityAfter returns the probability that a get sees a write that was acknowledged t
+// earlier.
+func (p *Prediction) visibleProbabilityAfter(t time.Duration) float64 {
+	n := sort.Search(len(p.visibilityDelays), func(i int) bool { return p.visibilityDelays[i] > t })
+	return float64(n) / float64(len(p.visibilityDelays))
 }

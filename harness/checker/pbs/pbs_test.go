@@ -62,7 +62,7 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 
 		for _, wait := range waits {
 			want := float64(truth[wait]) / trials
-			if got := p.probabilityAfter(wait); math.Abs(got-want) > 0.03 {
+			if got := p.visibleProbabilityAfter(wait); math.Abs(got-want) > 0.03 {
 				t.Errorf(
 					"%+v: %s after its acknowledgement a write is visible to %.3f, predicted %.3f",
 					c,
@@ -73,11 +73,11 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 			}
 		}
 
-		if c.r+c.w > c.n && p.probabilityAfter(0) != 1 {
-			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f; want 1", c, p.probabilityAfter(0))
+		if c.r+c.w > c.n && p.visibleProbabilityAfter(0) != 1 {
+			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f; want 1", c, p.visibleProbabilityAfter(0))
 		}
-		if c.r+c.w <= c.n && p.probabilityAfter(0) > 0.99 {
-			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.probabilityAfter(0))
+		if c.r+c.w <= c.n && p.visibleProbabilityAfter(0) > 0.99 {
+			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.visibleProbabilityAfter(0))
 		}
 	}
 }

@@ -76,7 +76,7 @@ func (b *registerBuilder) invoke(op *harness.Op) openCall {
 		o.value = op.Value
 	}
 	if op.Action != "" {
-		o.line = new(*op)
+		o.invocation = new(*op)
 	}
 	if len(r.ops) == cap(r.ops) { // append grows in smaller steps, and so copies more
 		r.ops = append(make([]registerOp, 0, 2*len(r.ops)), r.ops...)

@@ -28,8 +28,8 @@ import (
 // error is ignored.
 func Register() harness.Checker { return casChecker{Linearizable(Budget{}).(linearizabilityChecker)} }
 
-// shortPictureTime limits the time for visualizing a register whose verdict needed no search.
-const shortPictureTime = 200 * time.Millisecond
+// quickVisualizeTimeout limits the time for visualizing a register whose verdict needed no search.
+const quickVisualizeTimeout = 200 * time.Millisecond
 
 type casChecker struct{ linearizabilityChecker }
 
@@ -40,7 +40,7 @@ func (c casChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func (c casChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	c.budget = c.budget.withContextLimit(ctx)
+	c.budget = c.budget.withContextMemoryLimit(ctx)
 	f := c.checkRegisters(ctx, h)
 	f.Checker = c.Name()
 	return f
@@ -60,18 +60,18 @@ func (c casChecker) checkRegisters(ctx context.Context, h *batch.History) harnes
 		}
 	}
 
-	f := c.checkWith(ctx, h, untilSearchIsNeeded, decideByZones, shortPictureTime)
+	f := c.checkWith(ctx, h, untilSearchIsNeeded, decideByZones, quickVisualizeTimeout)
 	switch {
 	case !needsSearch:
 		return f
 	case hasSiblings: // that violation needs no search
-		return c.checkWith(ctx, h, registersByBatch(h), decideByZones, shortPictureTime)
+		return c.checkWith(ctx, h, registersByBatch(h), decideByZones, quickVisualizeTimeout)
 	}
 	return c.searchRegisters(ctx, h)
 }
 
 func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harness.Finding {
-	batches := func(yield func([]*casKey) bool) {
+	batches := func(yield func([]*casKeyHistory) bool) {
 		for lines := range h.Batches() {
 			if !yield(groupCASOpsByKey(lines)) {
 				return
@@ -82,7 +82,7 @@ func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harne
 	found := finding.Collect(finding.Terms{}, NotLinearizable)
 	var doubts []string
 	var keys, total int
-	c.checkKeys(ctx, batches, func(k *casKey) {
+	c.searchKeysInRounds(ctx, batches, func(k *casKeyHistory) {
 		keys++
 		total += len(k.ops)
 		switch {
@@ -109,19 +109,19 @@ func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harne
 // less.
 const firstRoundTime = 100 * time.Millisecond
 
-// checkKeys searches all keys in up to three rounds. The first round is brief. In the second, each
-// undecided key gets an equal share of the time, and the third divides what is left. A violation
-// on any key decides the verdict and ends the search. Each key is passed to report once.
-func (c casChecker) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey], report func(*casKey)) {
+// searchKeysInRounds searches all keys in up to three rounds. The first round is brief. In the
+// second, each undecided key gets an equal share of the time, and the third divides what is left. A
+// violation on any key decides the verdict and ends the search. Each key is passed to report once.
+func (c casChecker) searchKeysInRounds(ctx context.Context, batches iter.Seq[[]*casKeyHistory], report func(*casKeyHistory)) {
 	end := time.Now().Add(c.budget.Time)
 	if deadline, ok := ctx.Deadline(); ok {
 		// Reserve a tenth of the time for explaining violations.
 		end = deadline.Add(-time.Until(deadline) / 10)
 	}
 
-	var undecided []*casKey
+	var undecided []*casKeyHistory
 	failed := false
-	search := func(keys []*casKey, isFirstRound bool) {
+	search := func(keys []*casKeyHistory, isFirstRound bool) {
 		failed = c.searchRound(ctx, keys, end, isFirstRound) || failed
 		for _, k := range keys {
 			if k.timedOut && ctx.Err() == nil && time.Until(end) > 0 {
@@ -150,7 +150,7 @@ func (c casChecker) checkKeys(ctx context.Context, batches iter.Seq[[]*casKey], 
 }
 
 // searchRound divides the time until end among keys, and reports whether one is not linearizable.
-func (c casChecker) searchRound(ctx context.Context, keys []*casKey, end time.Time, isFirstRound bool) bool {
+func (c casChecker) searchRound(ctx context.Context, keys []*casKeyHistory, end time.Time, isFirstRound bool) bool {
 	ctx, stop := context.WithCancel(ctx)
 	defer stop()
 
@@ -158,7 +158,7 @@ func (c casChecker) searchRound(ctx context.Context, keys []*casKey, end time.Ti
 	var left atomic.Int64
 	left.Store(int64(len(keys)))
 	forEachInParallel(len(keys), func(i int) {
-		turns := (left.Add(-1) + searchesMax) / searchesMax
+		turns := (left.Add(-1) + concurrentSearchesMax) / concurrentSearchesMax
 		share := time.Until(end) / time.Duration(turns)
 		if isFirstRound {
 			share = min(share, firstRoundTime)
@@ -176,8 +176,8 @@ func (c casChecker) searchRound(ctx context.Context, keys []*casKey, end time.Ti
 	return failed.Load()
 }
 
-// A casKey is a key with its operations, in invocation order.
-type casKey struct {
+// A casKeyHistory is a key with its operations, in invocation order.
+type casKeyHistory struct {
 	name          string
 	ops           []casOp
 	fitsZoneCheck bool // values are unique, and there is no compare-and-set or append
@@ -186,13 +186,13 @@ type casKey struct {
 	registerResult
 	legal          bool
 	counterexample []int         // positions in ops of a counterexample, if known
-	part           failingSubset // a non-linearizable part, if the search found one
+	failingSubset  failingSubset // a non-linearizable part, if the search found one
 	stuckOp        int           // the operation that the search could not get past
 	took           time.Duration
 	timedOut       bool // the search timed out
 }
 
-func (k *casKey) check(ctx context.Context, l searchLimit) {
+func (k *casKeyHistory) check(ctx context.Context, l searchLimit) {
 	began := time.Now()
 	if k.registerResult = (registerResult{doubt: k.unsupportedOp}); k.unsupportedOp != "" {
 		return
@@ -203,11 +203,11 @@ func (k *casKey) check(ctx context.Context, l searchLimit) {
 		return
 	}
 	if k.hasAppends() {
-		k.checkText(ctx, l)
+		k.checkWithAppends(ctx, l)
 		return
 	}
 
-	q := newOrderSearch(toSearchSteps(k.ops))
+	q := newLinearizationSearch(toSearchSteps(k.ops))
 	for _, i := range q.findObviousViolation() {
 		k.counterexample = append(k.counterexample, int(i))
 	}
@@ -221,16 +221,16 @@ func (k *casKey) check(ctx context.Context, l searchLimit) {
 	}
 }
 
-// firstTries is the number of states after which a search first pauses. Nearly all searches need
-// fewer.
-const firstTries = 1 << 13
+// statesBeforeFirstPause is the number of states after which a search first pauses. Nearly all
+// searches need fewer.
+const statesBeforeFirstPause = 1 << 13
 
 // search looks for a linearization of all operations. A long search pauses periodically to test
 // only the operations near the point where it is stuck. If those have no linearization, there is
 // no need to backtrack over earlier ones. Porcupine runs concurrently, because it tries orders in
 // a different sequence and sometimes finishes first.
-func (k *casKey) search(ctx context.Context, q *orderSearch, l searchLimit) searchResult {
-	l.tries = firstTries
+func (k *casKeyHistory) search(ctx context.Context, q *linearizationSearch, l searchLimit) searchResult {
+	l.pauseAfterStates = statesBeforeFirstPause
 	s := q.search(ctx, false, l)
 	if !s.paused {
 		return s
@@ -251,13 +251,13 @@ func (k *casKey) search(ctx context.Context, q *orderSearch, l searchLimit) sear
 	})
 
 	for s.paused {
-		around, all := k.newShrinker(ctx, int(s.stuckOp), searchLimit{l.until, l.memory / 4, l.tries / 8})
+		around, all := k.newShrinker(ctx, int(s.stuckOp), searchLimit{l.until, l.memory / 4, l.pauseAfterStates / 8})
 		if part, ok := around.findFailingSuffix(all); ok {
-			k.part = part
+			k.failingSubset = part
 			s = searchResult{stuckOp: s.stuckOp}
 			break
 		}
-		l.tries *= 2
+		l.pauseAfterStates *= 2
 		s = q.resume(ctx, l)
 	}
 
@@ -276,7 +276,7 @@ func registerOps(ops []casOp) []registerOp {
 	for i, o := range ops {
 		out[i] = registerOp{
 			process: o.Process, write: o.F == harness.Put, value: o.Value, call: o.Call,
-			ret: o.Return, inv: o.inv.Index, done: o.done, line: o.inv,
+			ret: o.Return, inv: o.inv.Index, done: o.done, invocation: o.inv,
 		}
 	}
 	return out
@@ -291,9 +291,9 @@ type casOp struct {
 
 // groupCASOpsByKey groups the operations by key, and sorts the keys by name. No read may have
 // siblings.
-func groupCASOpsByKey(h []harness.Op) (sorted []*casKey) {
+func groupCASOpsByKey(h []harness.Op) (sorted []*casKeyHistory) {
 	for name, own := range calls.ByKey(calls.OfClients(h)) {
-		k := &casKey{name: name}
+		k := &casKeyHistory{name: name}
 		for _, c := range own {
 			k.add(c)
 		}
@@ -306,7 +306,7 @@ func groupCASOpsByKey(h []harness.Op) (sorted []*casKey) {
 }
 
 // add appends a call to the key's operations, unless it had no effect or its result is unknown.
-func (k *casKey) add(c calls.Call) {
+func (k *casKeyHistory) add(c calls.Call) {
 	inv, kind := c.Inv, c.Done.Kind
 	o := casOp{SearchStep{
 		Process: inv.Process, F: inv.F, Old: inv.Element, Value: inv.Value,
@@ -343,13 +343,13 @@ func toSearchSteps(ops []casOp) []SearchStep {
 	return steps
 }
 
-// explainedMax is the number of operations that an explanation lists, if the counterexample is
+// listedOpsMax is the number of operations that an explanation lists, if the counterexample is
 // long.
-const explainedMax = 40
+const listedOpsMax = 40
 
 // explain describes a small non-linearizable subset of the key's operations. If the values in the
 // subset are unique, it uses the zone check's explanation.
-func (k *casKey) explain(ctx context.Context) harness.Anomaly {
+func (k *casKeyHistory) explain(ctx context.Context) harness.Anomaly {
 	if k.counterexample == nil {
 		k.counterexample = k.shrink(ctx)
 	}
@@ -380,8 +380,8 @@ func (k *casKey) explain(ctx context.Context) harness.Anomaly {
 
 	a.Story = append(a.Story, fmt.Sprintf("No order of the operations%s explains what they saw; %s enough to show it.",
 		onKeyClause(k.name), enough))
-	if len(few) > explainedMax {
-		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", explainedMax))
+	if len(few) > listedOpsMax {
+		a.Story = append(a.Story, fmt.Sprintf("The last %d of them are:", listedOpsMax))
 	}
 
 	for i, o := range few {
@@ -389,7 +389,7 @@ func (k *casKey) explain(ctx context.Context) harness.Anomaly {
 		if o.done != index.None {
 			a.Ops = append(a.Ops, o.done)
 		}
-		if i >= len(few)-explainedMax {
+		if i >= len(few)-listedOpsMax {
 			a.Story = append(a.Story, o.describe())
 		}
 	}

@@ -139,11 +139,11 @@ func TestSearchReportsExceededLimit(t *testing.T) {
 // A key whose search uses up the time budget must not keep other keys from being checked.
 func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	steps := hardSteps()
-	keys := []*casKey{keyOf(steps), keyOf(steps), keyOf(steps)}
+	keys := []*casKeyHistory{keyOf(steps), keyOf(steps), keyOf(steps)}
 	easy := groupCASOpsByKey(numberLines(sequentialHistory("x", repeatedValueSteps(10)...)))
 	keys = append(keys, easy...)
 	c := casChecker{linearizabilityChecker{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
-	c.checkKeys(context.WithoutCancel(t.Context()), slices.Values([][]*casKey{keys}), func(*casKey) {})
+	c.searchKeysInRounds(context.WithoutCancel(t.Context()), slices.Values([][]*casKeyHistory{keys}), func(*casKeyHistory) {})
 	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].timedOut {
 		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt, keys[0].timedOut)
 	}

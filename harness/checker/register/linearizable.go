@@ -42,16 +42,17 @@ func WithMemory(ctx context.Context, bytes int64) context.Context {
 	return context.WithValue(ctx, memoryLimitKey{}, bytes)
 }
 
-// withContextLimit returns the budget with the memory limit from [WithMemory], if ctx has one.
-func (b Budget) withContextLimit(ctx context.Context) Budget {
+// withContextMemoryLimit returns the budget with the memory limit from [WithMemory], if ctx has
+// one.
+func (b Budget) withContextMemoryLimit(ctx context.Context) Budget {
 	if bytes, ok := ctx.Value(memoryLimitKey{}).(int64); ok {
 		b.Memory = bytes
 	}
 	return b
 }
 
-// searchesMax is the number of keys that are searched concurrently. It limits memory use.
-const searchesMax = 2
+// concurrentSearchesMax is the number of keys that are searched concurrently. It limits memory use.
+const concurrentSearchesMax = 2
 
 // Linearizable checks that each key is a linearizable register. It is for workloads with one
 // writer per key, strict quorums and write-back reads. A key then has one live version at a time,
@@ -70,7 +71,7 @@ func (l linearizabilityChecker) Check(ctx context.Context, h []harness.Op) harne
 }
 
 func (l linearizabilityChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	l.budget = l.budget.withContextLimit(ctx)
+	l.budget = l.budget.withContextMemoryLimit(ctx)
 	f := l.check(ctx, h)
 	f.Checker = l.Name()
 	return f
@@ -85,7 +86,7 @@ type registerResult struct {
 
 func (l linearizabilityChecker) check(ctx context.Context, h *batch.History) harness.Finding {
 	return l.checkWith(ctx, h, registersByBatch(h),
-		func(r *register) registerResult { return l.checkRegister(ctx, r) }, pictureTime)
+		func(r *register) registerResult { return l.checkRegister(ctx, r) }, visualizeTimeout)
 }
 
 // checkWith applies rule to every register. If picture is positive, it spends up to that long on
@@ -133,11 +134,11 @@ func (l linearizabilityChecker) checkWith(
 	return f
 }
 
-// forEachInParallel calls a function with 0 to n-1, on searchesMax goroutines.
+// forEachInParallel calls a function with 0 to n-1, on concurrentSearchesMax goroutines.
 func forEachInParallel(n int, call func(int)) {
 	var begun atomic.Int64
 	var wg sync.WaitGroup
-	for range min(searchesMax, n) {
+	for range min(concurrentSearchesMax, n) {
 		wg.Go(func() {
 			for i := int(begun.Add(1)); i <= n; i = int(begun.Add(1)) {
 				call(i - 1)
@@ -155,12 +156,12 @@ func decideByZones(r *register) registerResult {
 func (l linearizabilityChecker) checkRegister(ctx context.Context, r *register) registerResult {
 	con := findZoneConflict(r.ops)
 	legal, doubt := l.search(ctx, r.searchSteps())
-	return reconcileResults(con, legal, doubt)
+	return reconcileZonesAndSearch(con, legal, doubt)
 }
 
-// reconcileResults combines the result of the zone check, which is exact, with that of Porcupine's
-// search. If doubt is set, the search did not finish and is ignored.
-func reconcileResults(con *conflict, legal bool, doubt string) registerResult {
+// reconcileZonesAndSearch combines the result of the zone check, which is exact, with that of
+// Porcupine's search. If doubt is set, the search did not finish and is ignored.
+func reconcileZonesAndSearch(con *conflict, legal bool, doubt string) registerResult {
 	if doubt == "" && legal != (con == nil) {
 		return registerResult{doubt: fmt.Sprintf(
 			"the checkers disagree: by Porcupine it is linearizable: %t; by zones: %t", legal, con == nil)}

@@ -12,33 +12,33 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// An orderSearch searches for a linearization of the operations on one register. It uses Lowe's
-// just-in-time linearization (Testing for linearizability, 2017): it processes invocations and
-// completions in time order, and branches only at the completion of an operation that has not yet
-// taken effect. Four rules that are specific to registers prune the search:
+// A linearizationSearch searches for a linearization of the operations on one register. It uses
+// Lowe's just-in-time linearization (Testing for linearizability, 2017): it processes invocations
+// and completions in time order, and branches only at the completion of an operation that has not
+// yet taken effect. Four rules that are specific to registers prune the search:
 //
 //   - A read-only operation takes effect as early as possible, since it cannot block another.
 //   - Among operations with the same effect, the one that ends first takes effect first.
 //   - An indeterminate write takes effect only just before an operation that needs its value.
 //   - A value is not overwritten if an operation still needs it and no write can restore it.
-type orderSearch struct {
+type linearizationSearch struct {
 	effects       []opEffect
 	events        []opEvent
 	values        []valueUse
-	classes       []optionalClass
+	classes       []optionalOpGroup
 	lastMissedCAS int32 // last completion of a compare-and-set that missed
 
 	slots, doneWords, width int
 
-	at         int32   // running reflects the events before this one
-	running    []int32 // the operation in each slot, or noOp
-	stack      []uint64
-	seen       seenStates
-	wanted     []int32
-	isWanted   []bool
-	candidates []candidateOp
-	tried      []bool // indexed by opEffect.kind
-	stuck      int32  // the furthest event that the search has reached but not passed
+	at            int32   // running reflects the events before this one
+	running       []int32 // the operation in each slot, or noOp
+	stack         []uint64
+	seen          seenStates
+	wanted        []int32
+	isWanted      []bool
+	candidates    []candidateOp
+	tried         []bool // indexed by opEffect.kind
+	furthestEvent int32  // the furthest event that the search has reached but not passed
 }
 
 // noOp stands for no operation, and anything for no particular value.
@@ -49,20 +49,20 @@ const (
 
 // An opEffect is an operation's precondition and the value that it writes.
 type opEffect struct {
-	needs    int32 // the value that the register must hold, or anyValue
-	negated  bool  // inverts needs: the register must hold any other value
-	sets     int32 // the value that it writes; anyValue if it is read-only
-	kind     int32 // shared by all operations with the same effect
-	optional bool  // indeterminate: it may take effect at any later time, or never
-	call     int32 // position of its invocation in events
-	end      int32 // position of its completion; math.MaxInt32 if it is optional
-	slot     int32
+	requiredValue int32 // the value that the register must hold, or anyValue
+	negated       bool  // inverts needs: the register must hold any other value
+	writtenValue  int32 // the value that it writes; anyValue if it is read-only
+	kind          int32 // shared by all operations with the same effect
+	optional      bool  // indeterminate: it may take effect at any later time, or never
+	call          int32 // position of its invocation in events
+	end           int32 // position of its completion; math.MaxInt32 if it is optional
+	slot          int32
 }
 
-func (o *opEffect) readOnly() bool { return o.sets == anyValue }
+func (o *opEffect) readOnly() bool { return o.writtenValue == anyValue }
 
 func (o *opEffect) isPossibleOn(state int32) bool {
-	return o.needs == anyValue || (o.needs == state) != o.negated
+	return o.requiredValue == anyValue || (o.requiredValue == state) != o.negated
 }
 
 type opEvent struct {
@@ -79,8 +79,8 @@ type valueUse struct {
 	optional []int32 // the optional classes that write it
 }
 
-// An optionalClass groups the optional operations that have the same effect.
-type optionalClass struct {
+// An optionalOpGroup groups the optional operations that have the same effect.
+type optionalOpGroup struct {
 	needs, sets int32
 	calls       []int32
 	bit         int // state bit of its first operation
@@ -92,9 +92,9 @@ type candidateOp struct {
 	rank      int32 // the lowest rank is tried first
 }
 
-// newOrderSearch prepares a search. The steps may be in any order.
-func newOrderSearch(steps []SearchStep) *orderSearch {
-	q := &orderSearch{effects: make([]opEffect, len(steps)), lastMissedCAS: -1}
+// newLinearizationSearch prepares a search. The steps may be in any order.
+func newLinearizationSearch(steps []SearchStep) *linearizationSearch {
+	q := &linearizationSearch{effects: make([]opEffect, len(steps)), lastMissedCAS: -1}
 	ids, kinds := map[string]int32{"": 0}, map[opEffect]int32{}
 	id := func(v string) int32 {
 		if _, ok := ids[v]; !ok {
@@ -104,19 +104,19 @@ func newOrderSearch(steps []SearchStep) *orderSearch {
 	}
 
 	for i, s := range steps {
-		o := opEffect{needs: anyValue, sets: anyValue, end: math.MaxInt32}
+		o := opEffect{requiredValue: anyValue, writtenValue: anyValue, end: math.MaxInt32}
 		switch {
 		case s.F == harness.Get:
-			o.needs = id(s.Value)
+			o.requiredValue = id(s.Value)
 		case s.F == harness.Put:
-			o.sets = id(s.Value)
+			o.writtenValue = id(s.Value)
 			o.optional = s.Return == timeline.Forever
 		case s.Missed:
-			o.needs, o.negated = id(s.Old), true
+			o.requiredValue, o.negated = id(s.Old), true
 		default:
 			o.optional = s.Unknown
-			if o.needs = id(s.Old); s.Old != s.Value {
-				o.sets = id(s.Value)
+			if o.requiredValue = id(s.Old); s.Old != s.Value {
+				o.writtenValue = id(s.Value)
 			}
 		}
 
@@ -137,7 +137,7 @@ func newOrderSearch(steps []SearchStep) *orderSearch {
 
 // sortEvents orders invocations and completions by time, and assigns slots. Intervals are closed:
 // an operation that begins when another ends is concurrent with it.
-func (q *orderSearch) sortEvents(steps []SearchStep) {
+func (q *linearizationSearch) sortEvents(steps []SearchStep) {
 	for i := range steps {
 		q.events = append(q.events, opEvent{op: int32(i)})
 		if !q.effects[i].optional {
@@ -177,7 +177,7 @@ func (q *orderSearch) sortEvents(steps []SearchStep) {
 }
 
 // indexValues records when each value is written and needed, and sizes the search state.
-func (q *orderSearch) indexValues() {
+func (q *linearizationSearch) indexValues() {
 	classes := map[int32]int32{}
 	for _, e := range q.events {
 		o := &q.effects[e.op]
@@ -185,8 +185,8 @@ func (q *orderSearch) indexValues() {
 			continue
 		}
 
-		if o.needs != anyValue && !o.negated {
-			v := &q.values[o.needs]
+		if o.requiredValue != anyValue && !o.negated {
+			v := &q.values[o.requiredValue]
 			v.last = max(v.last, o.end)
 			if !o.optional {
 				v.needed = append(v.needed, o.call)
@@ -200,14 +200,14 @@ func (q *orderSearch) indexValues() {
 		switch {
 		case o.readOnly():
 		case !o.optional:
-			q.values[o.sets].written = append(q.values[o.sets].written, o.call)
+			q.values[o.writtenValue].written = append(q.values[o.writtenValue].written, o.call)
 		default:
 			c, ok := classes[o.kind]
 			if !ok {
 				c = int32(len(q.classes))
 				classes[o.kind] = c
-				q.classes = append(q.classes, optionalClass{needs: o.needs, sets: o.sets})
-				q.values[o.sets].optional = append(q.values[o.sets].optional, c)
+				q.classes = append(q.classes, optionalOpGroup{needs: o.requiredValue, sets: o.writtenValue})
+				q.values[o.writtenValue].optional = append(q.values[o.writtenValue].optional, c)
 			}
 			q.classes[c].calls = append(q.classes[c].calls, o.call)
 		}
@@ -231,7 +231,7 @@ func (q *orderSearch) indexValues() {
 	for i := range q.running {
 		q.running[i] = noOp
 	}
-	q.seen = seenStates{width: q.width, base: 1 + q.doneWords}
+	q.seen = seenStates{width: q.width, exactWords: 1 + q.doneWords}
 }
 
 // A searchState is packed into a few words. It holds the next event, the register's
@@ -243,19 +243,21 @@ func packState(at, value int32) uint64 { return uint64(at)<<32 | uint64(uint32(v
 
 func (s searchState) value() int32 { return int32(uint32(s[0])) }
 
-func (q *orderSearch) isDone(s searchState, slot int32) bool { return s[1+slot/64]>>(slot%64)&1 == 1 }
+func (q *linearizationSearch) isDone(s searchState, slot int32) bool {
+	return s[1+slot/64]>>(slot%64)&1 == 1
+}
 
-func (q *orderSearch) markDone(s searchState, slot int32) { s[1+slot/64] |= 1 << (slot % 64) }
+func (q *linearizationSearch) markDone(s searchState, slot int32) { s[1+slot/64] |= 1 << (slot % 64) }
 
-func (q *orderSearch) isUsed(s searchState, bit int) bool {
+func (q *linearizationSearch) isOptionalOpUsed(s searchState, bit int) bool {
 	return s[1+q.doneWords+bit/64]>>(bit%64)&1 == 1
 }
 
 // A searchLimit bounds a search.
 type searchLimit struct {
-	until  time.Time
-	memory int64 // bytes
-	tries  int   // pause after this many states; 0 for never
+	until            time.Time
+	memory           int64 // bytes
+	pauseAfterStates int   // pause after this many states; 0 for never
 }
 
 // A searchResult is the result of a search. If there is no linearization, then the operations
@@ -271,7 +273,7 @@ type searchResult struct {
 
 // search starts a search for a linearization. The register is initially empty, or, if open is set,
 // may hold any value.
-func (q *orderSearch) search(ctx context.Context, open bool, l searchLimit) searchResult {
+func (q *linearizationSearch) search(ctx context.Context, open bool, l searchLimit) searchResult {
 	first := make(searchState, q.width)
 	q.stack = append(q.stack, first...)
 	if open {
@@ -284,11 +286,11 @@ func (q *orderSearch) search(ctx context.Context, open bool, l searchLimit) sear
 }
 
 // resume continues a paused search.
-func (q *orderSearch) resume(ctx context.Context, l searchLimit) searchResult {
+func (q *linearizationSearch) resume(ctx context.Context, l searchLimit) searchResult {
 	s := make(searchState, q.width)
 	for tries := 0; len(q.stack) > 0; tries++ {
-		if tries == l.tries && tries > 0 {
-			return searchResult{paused: true, stuckOp: q.events[q.stuck].op}
+		if tries == l.pauseAfterStates && tries > 0 {
+			return searchResult{paused: true, stuckOp: q.events[q.furthestEvent].op}
 		}
 
 		if tries%256 == 0 {
@@ -312,11 +314,11 @@ func (q *orderSearch) resume(ctx context.Context, l searchLimit) searchResult {
 			return searchResult{legal: true}
 		}
 	}
-	return searchResult{stuckOp: q.events[q.stuck].op}
+	return searchResult{stuckOp: q.events[q.furthestEvent].op}
 }
 
 // lastCompletedOp returns the operation that completes last.
-func (q *orderSearch) lastCompletedOp() int32 {
+func (q *linearizationSearch) lastCompletedOp() int32 {
 	for _, e := range slices.Backward(q.events) {
 		if e.end {
 			return e.op
@@ -327,7 +329,7 @@ func (q *orderSearch) lastCompletedOp() int32 {
 
 // advanceToBranch advances from a state to the next branching point, and pushes the successor
 // states. It reports whether it reached the end of the history.
-func (q *orderSearch) advanceToBranch(s searchState) bool {
+func (q *linearizationSearch) advanceToBranch(s searchState) bool {
 	value := s.value()
 	q.rewindTo(int32(s[0] >> 32))
 	for ; int(q.at) < len(q.events); q.at++ {
@@ -344,7 +346,7 @@ func (q *orderSearch) advanceToBranch(s searchState) bool {
 			s[1+o.slot/64] &^= 1 << (o.slot % 64)
 			q.running[o.slot] = noOp
 		default:
-			q.stuck = max(q.stuck, q.at)
+			q.furthestEvent = max(q.furthestEvent, q.at)
 			s[0] = packState(q.at, value)
 			if q.seen.add(s) {
 				q.pushSuccessors(s)
@@ -356,7 +358,7 @@ func (q *orderSearch) advanceToBranch(s searchState) bool {
 }
 
 // rewindTo rewinds running to an earlier event, which is usually close by.
-func (q *orderSearch) rewindTo(at int32) {
+func (q *linearizationSearch) rewindTo(at int32) {
 	for ; q.at > at; q.at-- {
 		e := q.events[q.at-1]
 		if o := &q.effects[e.op]; o.optional {
@@ -368,7 +370,7 @@ func (q *orderSearch) rewindTo(at int32) {
 }
 
 // pushSuccessors pushes all successor states, with the most promising one on top.
-func (q *orderSearch) pushSuccessors(s searchState) {
+func (q *linearizationSearch) pushSuccessors(s searchState) {
 	value, ending := s.value(), &q.effects[q.events[q.at].op]
 	q.candidates = q.candidates[:0]
 	for _, i := range q.running {
@@ -380,7 +382,7 @@ func (q *orderSearch) pushSuccessors(s searchState) {
 			continue
 		}
 		rank := o.end
-		if o.sets == ending.needs && !ending.negated {
+		if o.writtenValue == ending.requiredValue && !ending.negated {
 			rank -= math.MaxInt32 / 2
 		}
 		q.addCandidate(candidateOp{i, noOp, rank})
@@ -399,7 +401,7 @@ func (q *orderSearch) pushSuccessors(s searchState) {
 
 // addCandidate adds an option. Among operations with the same effect, it keeps only the one that
 // ends first.
-func (q *orderSearch) addCandidate(o candidateOp) {
+func (q *linearizationSearch) addCandidate(o candidateOp) {
 	kind := q.effects[o.op].kind
 	if !q.tried[kind] {
 		q.tried[kind] = true
@@ -415,7 +417,7 @@ func (q *orderSearch) addCandidate(o candidateOp) {
 
 // addOptionalCandidates adds the optional operations that produce a value which a running operation
 // needs.
-func (q *orderSearch) addOptionalCandidates(s searchState) {
+func (q *linearizationSearch) addOptionalCandidates(s searchState) {
 	if len(q.classes) == 0 {
 		return
 	}
@@ -434,8 +436,8 @@ func (q *orderSearch) addOptionalCandidates(s searchState) {
 		}
 		if o := &q.effects[i]; o.negated {
 			all = true // a missed compare-and-set accepts any other value
-		} else if o.needs != anyValue {
-			want(o.needs)
+		} else if o.requiredValue != anyValue {
+			want(o.requiredValue)
 		}
 	}
 
@@ -468,12 +470,12 @@ func (q *orderSearch) addOptionalCandidates(s searchState) {
 
 // nextUnusedBit returns the state bit of the first operation in a class that has been invoked but
 // has not taken effect, or -1.
-func (q *orderSearch) nextUnusedBit(s searchState, c *optionalClass) int {
+func (q *linearizationSearch) nextUnusedBit(s searchState, c *optionalOpGroup) int {
 	for i, call := range c.calls {
 		if call > q.at {
 			break
 		}
-		if !q.isUsed(s, c.bit+i) {
+		if !q.isOptionalOpUsed(s, c.bit+i) {
 			return c.bit + i
 		}
 	}
@@ -482,7 +484,7 @@ func (q *orderSearch) nextUnusedBit(s searchState, c *optionalClass) int {
 
 // pushSuccessor pushes the state in which an operation has taken effect, unless that overwrites a
 // value which another operation still needs.
-func (q *orderSearch) pushSuccessor(s searchState, next candidateOp) {
+func (q *linearizationSearch) pushSuccessor(s searchState, next candidateOp) {
 	from := len(q.stack)
 	q.stack = append(q.stack, s...)
 	t := searchState(q.stack[from:])
@@ -495,7 +497,7 @@ func (q *orderSearch) pushSuccessor(s searchState, next candidateOp) {
 	} else {
 		o := &q.effects[next.op]
 		q.markDone(t, o.slot)
-		blind, value = o.needs == anyValue, o.sets
+		blind, value = o.requiredValue == anyValue, o.writtenValue
 	}
 
 	t[0] = packState(q.at, value)
@@ -510,8 +512,8 @@ func (q *orderSearch) pushSuccessor(s searchState, next candidateOp) {
 		}
 		o := &q.effects[i]
 		// A write whose value is never needed again can be ordered just before this one.
-		hidden := blind && !o.readOnly() && o.needs == anyValue && q.lastMissedCAS < q.at &&
-			q.values[o.sets].last < q.at
+		hidden := blind && !o.readOnly() && o.requiredValue == anyValue && q.lastMissedCAS < q.at &&
+			q.values[o.writtenValue].last < q.at
 		if hidden || o.readOnly() && o.isPossibleOn(value) {
 			q.markDone(t, o.slot)
 		}
@@ -520,7 +522,7 @@ func (q *orderSearch) pushSuccessor(s searchState, next candidateOp) {
 
 // losesNeededValue reports whether an operation still needs a value that was just overwritten, and
 // no write can restore it in time.
-func (q *orderSearch) losesNeededValue(s searchState, value int32) bool {
+func (q *linearizationSearch) losesNeededValue(s searchState, value int32) bool {
 	v := &q.values[value]
 	if len(v.optional) > 0 {
 		return false
@@ -536,10 +538,10 @@ func (q *orderSearch) losesNeededValue(s searchState, value int32) bool {
 			continue
 		}
 		o := &q.effects[i]
-		if o.sets == value {
+		if o.writtenValue == value {
 			return false
 		}
-		if o.needs == value && !o.negated {
+		if o.requiredValue == value && !o.negated {
 			deadline = min(deadline, o.end)
 		}
 	}
@@ -550,6 +552,6 @@ func (q *orderSearch) losesNeededValue(s searchState, value int32) bool {
 	if i, _ := slices.BinarySearch(v.written, q.at); i < len(v.written) && v.written[i] < deadline {
 		return false
 	}
-	q.stuck = max(q.stuck, deadline)
+	q.furthestEvent = max(q.furthestEvent, deadline)
 	return true
 }

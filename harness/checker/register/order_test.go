@@ -96,7 +96,7 @@ func TestJudgesOfRepeatedValuesAgree(t *testing.T) {
 		if want.Doubt != "" {
 			t.Fatalf("got the doubt %q from Porcupine, want a verdict", want.Doubt)
 		}
-		got := newOrderSearch(steps).search(t.Context(), false, generousLimit())
+		got := newLinearizationSearch(steps).search(t.Context(), false, generousLimit())
 		if got.doubt != "" || got.legal != want.Legal {
 			t.Fatalf("got %+v, Porcupine says %t of %+v; want agreement and no doubt\n%s",
 				got, want.Legal, c, describe(steps))
@@ -181,7 +181,7 @@ func TestJudgesOfPartsAgree(t *testing.T) {
 			}
 			if len(few) > 1 {
 				at := r.IntN(len(few))
-				few = s.withoutRange(few, at, at+1+r.IntN(len(few)-at))
+				few = s.withoutUnneededInRange(few, at, at+1+r.IntN(len(few)-at))
 			}
 		}
 	}
@@ -258,8 +258,8 @@ func compare(b *testing.B, steps func(int) []SearchStep) {
 }
 
 // keyOf returns a key with the given operations. Operation i gets history index i.
-func keyOf(steps []SearchStep) *casKey {
-	k := &casKey{name: "x"}
+func keyOf(steps []SearchStep) *casKeyHistory {
+	k := &casKeyHistory{name: "x"}
 	for i, s := range steps {
 		k.ops = append(k.ops, casOp{SearchStep: s, inv: &harness.Op{Index: i}, done: i})
 	}

@@ -17,32 +17,32 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// stepOverhead is the estimated size of one step of Porcupine's search in bytes, not counting its
-// bitset of linearized operations.
-const stepOverhead = 160
+// stepOverheadBytes is the estimated size of one step of Porcupine's search in bytes, not counting
+// its bitset of linearized operations.
+const stepOverheadBytes = 160
 
-// A memoryMeter adds a memory limit to Porcupine, which has none. Once the budget is exceeded, it
+// A memoryLimiter adds a memory limit to Porcupine, which has none. Once the budget is exceeded, it
 // makes every step fail. That ends the search quickly, and its result must be ignored.
-type memoryMeter struct {
+type memoryLimiter struct {
 	ctx          context.Context
 	bytesPerStep int64 // estimated bytes that each successful step retains
 	bytesLeft    atomic.Int64
 	reason       atomic.Pointer[string]
 }
 
-func newMemoryMeter(ctx context.Context, n int, memory int64) *memoryMeter {
-	m := &memoryMeter{ctx: ctx, bytesPerStep: int64(n)/8 + stepOverhead}
+func newMemoryLimiter(ctx context.Context, n int, memory int64) *memoryLimiter {
+	m := &memoryLimiter{ctx: ctx, bytesPerStep: int64(n)/8 + stepOverheadBytes}
 	m.bytesLeft.Store(memory)
 	return m
 }
 
-func (m *memoryMeter) stop(reason string) bool {
+func (m *memoryLimiter) stop(reason string) bool {
 	m.reason.CompareAndSwap(nil, &reason)
 	return false
 }
 
 // tryChargeStep reports whether one more successful step is within the budget.
-func (m *memoryMeter) tryChargeStep() bool {
+func (m *memoryLimiter) tryChargeStep() bool {
 	switch {
 	case m.reason.Load() != nil:
 		return false
@@ -54,11 +54,11 @@ func (m *memoryMeter) tryChargeStep() bool {
 	return true
 }
 
-var registerSeed = maphash.MakeSeed() // random: the hashes do not affect results
+var stateHashSeed = maphash.MakeSeed() // random: the hashes do not affect results
 
 // registerModel is Porcupine's model of a register with unique values. m may be nil if the model
 // is only used for drawing.
-func registerModel(m *memoryMeter) porcupine.Model {
+func registerModel(m *memoryLimiter) porcupine.Model {
 	step := func(_ context.Context, state, input, _ any) (bool, any) {
 		o := input.(registerOp)
 		if !o.write && o.value != state.(string) {
@@ -76,7 +76,7 @@ func registerModel(m *memoryMeter) porcupine.Model {
 			return step(context.Background(), state, input, output)
 		},
 		Equal: func(a, b any) bool { return a.(string) == b.(string) },
-		Hash:  func(state any) uint64 { return maphash.String(registerSeed, state.(string)) },
+		Hash:  func(state any) uint64 { return maphash.String(stateHashSeed, state.(string)) },
 		DescribeOperation: func(input, _ any) string {
 			o := input.(registerOp)
 			return o.describe()
@@ -121,9 +121,9 @@ func (r *register) searchSteps() []SearchStep {
 	return out
 }
 
-// pictureTime limits the search for a visualization, which is slower because it collects all
+// visualizeTimeout limits the search for a visualization, which is slower because it collects all
 // longest partial linearizations. Those not found in time are omitted.
-const pictureTime = 3 * time.Second
+const visualizeTimeout = 3 * time.Second
 
 // visualize returns Porcupine's HTML visualization of a register, annotated with the faults. It
 // returns nil if the register exceeds the budget.
@@ -135,7 +135,7 @@ func (l linearizabilityChecker) visualize(
 		return nil
 	}
 
-	m := newMemoryMeter(ctx, 8*len(ops), l.budget.Memory) // partial linearizations take 8 bytes per op
+	m := newMemoryLimiter(ctx, 8*len(ops), l.budget.Memory) // partial linearizations take 8 bytes per op
 	_, info := porcupine.CheckOperationsVerbose(registerModel(m), toPorcupineOps(ops), min(limit, l.budget.Time))
 	var notes []porcupine.Annotation
 	end := ops[0].call

@@ -4,7 +4,7 @@ package register
 // prove one, or nil. An operation is refuted if it saw a value that had not been written yet. It is
 // also refuted if the value was definitely overwritten: another write began after all writes of the
 // value had ended, and ended before the operation began.
-func (q *orderSearch) findObviousViolation() []int32 {
+func (q *linearizationSearch) findObviousViolation() []int32 {
 	type written struct {
 		end int32 // latest completion among the value's writes so far
 		by  int32 // the value's most recently invoked write
@@ -22,19 +22,19 @@ func (q *orderSearch) findObviousViolation() []int32 {
 	over := make([]int32, len(q.effects))
 	for _, e := range q.events {
 		o := &q.effects[e.op]
-		needs := o.needs != anyValue && !o.negated && !o.optional
+		needs := o.requiredValue != anyValue && !o.negated && !o.optional
 		switch {
 		case !e.end:
-			if over[e.op] = newest[0]; needs && newest[0] != noOp && q.effects[newest[0]].sets == o.needs {
+			if over[e.op] = newest[0]; needs && newest[0] != noOp && q.effects[newest[0]].writtenValue == o.requiredValue {
 				over[e.op] = newest[1]
 			}
 			if !o.readOnly() {
-				values[o.sets] = written{max(o.end, values[o.sets].end), e.op}
+				values[o.writtenValue] = written{max(o.end, values[o.writtenValue].end), e.op}
 			}
 			continue
 		case needs:
-			w, x := values[o.needs], over[e.op]
-			if w.by == noOp && o.needs != 0 {
+			w, x := values[o.requiredValue], over[e.op]
+			if w.by == noOp && o.requiredValue != 0 {
 				return []int32{e.op}
 			}
 			if x != noOp && w.end < q.effects[x].call {
@@ -53,17 +53,17 @@ func (q *orderSearch) findObviousViolation() []int32 {
 }
 
 // updateNewestWrites updates the pair of newest writes with one that has just completed.
-func (q *orderSearch) updateNewestWrites(newest [2]int32, op int32) [2]int32 {
+func (q *linearizationSearch) updateNewestWrites(newest [2]int32, op int32) [2]int32 {
 	o := &q.effects[op]
 	for i, n := range newest {
 		if n == noOp || q.effects[n].call < o.call {
-			if i == 0 && n != noOp && q.effects[n].sets != o.sets {
+			if i == 0 && n != noOp && q.effects[n].writtenValue != o.writtenValue {
 				newest[1] = n
 			}
 			newest[i] = op
 			break
 		}
-		if q.effects[n].sets == o.sets {
+		if q.effects[n].writtenValue == o.writtenValue {
 			break
 		}
 	}

@@ -27,7 +27,7 @@ type registerOp struct {
 	call                time.Duration
 	ret                 time.Duration // timeline.Forever for a write that may take effect at any later time
 	inv, done           int           // indexes of its history lines; done may be index.None
-	line                *harness.Op   // its invocation, or nil if the value says enough about it
+	invocation          *harness.Op   // its invocation, or nil if the value says enough about it
 }
 
 func siblingsAnomaly(inv, done harness.Op) harness.Anomaly {

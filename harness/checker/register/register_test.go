@@ -56,7 +56,7 @@ func randomRegister(r *rand.Rand, n int) *register {
 		ret := call + time.Duration(r.IntN(4))
 		o := registerOp{
 			process: p, call: call, ret: ret, inv: i, done: i, write: r.IntN(5) < 2,
-			line: &harness.Op{F: harness.Put},
+			invocation: &harness.Op{F: harness.Put},
 		}
 
 		at := call + time.Duration(r.Int64N(int64(ret-call)+1))
@@ -165,7 +165,7 @@ func TestDisagreementIsUnknown(t *testing.T) {
 		{name: "no answer, but a contradiction", con: con, doubt: "time", invalid: true},
 		{name: "no answer and no contradiction", doubt: "time"},
 	} {
-		got := reconcileResults(c.con, c.legal, c.doubt)
+		got := reconcileZonesAndSearch(c.con, c.legal, c.doubt)
 		if (got.conflict != nil) != c.invalid || !strings.Contains(got.doubt, c.unsure) ||
 			(got.doubt == "") != (c.unsure == "") {
 			t.Errorf("%s: got %+v, want invalid %t, doubt %q", c.name, got, c.invalid, c.unsure)

@@ -78,7 +78,7 @@ func WithSearcher(ctx context.Context, s Searcher) context.Context {
 
 // Answer runs the search in this process, until it exceeds its budget or ctx is done.
 func (s Search) Answer(ctx context.Context) Answer {
-	m := newMemoryMeter(ctx, len(s.Steps), s.Memory)
+	m := newMemoryLimiter(ctx, len(s.Steps), s.Memory)
 	ops := make([]porcupine.Operation, len(s.Steps))
 	lanes := clientNumbers{}
 	for i, o := range s.Steps {
@@ -95,7 +95,7 @@ func (s Search) Answer(ctx context.Context) Answer {
 			return ok && m.tryChargeStep(), next
 		},
 		Equal: func(a, b any) bool { return a.(string) == b.(string) },
-		Hash:  func(state any) uint64 { return maphash.String(registerSeed, state.(string)) },
+		Hash:  func(state any) uint64 { return maphash.String(stateHashSeed, state.(string)) },
 	}
 
 	result := porcupine.CheckOperationsTimeout(model, ops, s.Time)
@@ -109,19 +109,19 @@ func (s Search) Answer(ctx context.Context) Answer {
 	return Answer{Legal: result == porcupine.Ok}
 }
 
-// localMemory is the number of bytes that a search may use in this process if there is a Searcher.
-// Nearly all searches need far less.
-const localMemory = 32 << 20
+// localSearchBytesMax is the number of bytes that a search may use in this process if there is a
+// Searcher. Nearly all searches need far less.
+const localSearchBytesMax = 32 << 20
 
-// runLocallyOrInChild runs the search in this process. If that exceeds localMemory, it restarts the
-// search with the context's Searcher.
+// runLocallyOrInChild runs the search in this process. If that exceeds localSearchBytesMax, it
+// restarts the search with the context's Searcher.
 func (s Search) runLocallyOrInChild(ctx context.Context) Answer {
 	elsewhere, ok := ctx.Value(searcherKey{}).(Searcher)
-	if !ok || s.Memory <= localMemory {
+	if !ok || s.Memory <= localSearchBytesMax {
 		return s.Answer(ctx)
 	}
 	little := s
-	little.Memory = localMemory
+	little.Memory = localSearchBytesMax
 	if a := little.Answer(ctx); !a.outOfMemory {
 		return a
 	}

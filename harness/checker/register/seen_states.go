@@ -5,11 +5,11 @@ import "math/bits"
 // seenStates is a hash set of the states that a search has expanded. A state subsumes those that
 // differ from it only by having used more optional operations.
 type seenStates struct {
-	width, base int // words per state, and how many of them must match exactly
-	count       int
-	chunks      [][]uint64
-	next        []int32 // hash chain: 1-based index of the next state, or 0 at the end
-	buckets     []int32
+	width, exactWords int // words per state, and how many of them must match exactly
+	count             int
+	chunks            [][]uint64
+	next              []int32 // hash chain: 1-based index of the next state, or 0 at the end
+	buckets           []int32
 }
 
 const statesInChunk = 1 << 10
@@ -25,7 +25,7 @@ func (m *seenStates) at(i int32) searchState {
 
 func (m *seenStates) bucket(s searchState) int {
 	h := uint64(0)
-	for _, w := range s[:m.base] {
+	for _, w := range s[:m.exactWords] {
 		hi, lo := bits.Mul64(h^w^0x9e3779b97f4a7c15, 0xd6e8feb86659fd93)
 		h = hi ^ lo
 	}
@@ -57,7 +57,7 @@ func (m *seenStates) add(s searchState) bool {
 
 func (m *seenStates) subsumes(old, s searchState) bool {
 	for i, w := range old {
-		if i < m.base && w != s[i] || w&^s[i] != 0 {
+		if i < m.exactWords && w != s[i] || w&^s[i] != 0 {
 			return false
 		}
 	}

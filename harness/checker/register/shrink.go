@@ -31,7 +31,7 @@ type failingSubset struct {
 
 // newShrinker returns the starting point for shrinking: all operations invoked before operation
 // last completed.
-func (k *casKey) newShrinker(ctx context.Context, last int, l searchLimit) (*shrinker, failingSubset) {
+func (k *casKeyHistory) newShrinker(ctx context.Context, last int, l searchLimit) (*shrinker, failingSubset) {
 	s := &shrinker{ctx: ctx, limit: l, ops: k.ops, to: k.ops[last].Return}
 	all := failingSubset{from: beforeAll}
 	for i, o := range k.ops {
@@ -55,16 +55,17 @@ func (s *shrinker) findFailingSuffix(all failingSubset) (failingSubset, bool) {
 	return all, false
 }
 
-// shrinkTime is the minimum time allowed for shrinking. It nearly always takes a few milliseconds.
-const shrinkTime = 100 * time.Millisecond
+// shrinkBudgetMin is the minimum time allowed for shrinking. It nearly always takes a few
+// milliseconds.
+const shrinkBudgetMin = 100 * time.Millisecond
 
 // shrink returns a small non-linearizable subset of the operations. It takes no longer than the
-// original search did, or shrinkTime if that is more.
-func (k *casKey) shrink(ctx context.Context) []int {
+// original search did, or shrinkBudgetMin if that is more.
+func (k *casKeyHistory) shrink(ctx context.Context) []int {
 	s, all := k.newShrinker(ctx, k.stuckOp, searchLimit{
-		until: time.Now().Add(max(k.took, shrinkTime)), memory: 256 << 20,
+		until: time.Now().Add(max(k.took, shrinkBudgetMin)), memory: 256 << 20,
 	})
-	few := k.part
+	few := k.failingSubset
 	if few.ops == nil {
 		few, _ = s.findFailingSuffix(all)
 	}
@@ -94,7 +95,7 @@ func (s *shrinker) isNonLinearizable(subset []int, from time.Duration) bool {
 		}
 		steps = append(steps, o)
 	}
-	found := newOrderSearch(steps).search(s.ctx, from != beforeAll, s.limit)
+	found := newLinearizationSearch(steps).search(s.ctx, from != beforeAll, s.limit)
 	return found.doubt == "" && !found.paused && !found.legal
 }
 
@@ -104,7 +105,7 @@ func (s *shrinker) reduce(few []int, from time.Duration) []int {
 	for size := (len(few) + 1) / 2; size > 0; {
 		smaller := false
 		for at := 0; at < len(few) && time.Now().Before(s.limit.until); {
-			rest := s.withoutRange(few, at, min(at+size, len(few)))
+			rest := s.withoutUnneededInRange(few, at, min(at+size, len(few)))
 			if len(rest) < len(few) && s.isNonLinearizable(rest, from) {
 				few, smaller = rest, true
 			} else {
@@ -120,9 +121,9 @@ func (s *shrinker) reduce(few []int, from time.Duration) []int {
 	return few
 }
 
-// withoutRange removes few[from:to], but keeps the writes whose values a remaining operation needs.
-// Otherwise the rest would be non-linearizable merely because a write is missing.
-func (s *shrinker) withoutRange(few []int, from, to int) []int {
+// withoutUnneededInRange removes few[from:to], but keeps the writes whose values a remaining
+// operation needs. Otherwise the rest would be non-linearizable merely because a write is missing.
+func (s *shrinker) withoutUnneededInRange(few []int, from, to int) []int {
 	needed, all := make(map[string]bool), false
 	for i, op := range few {
 		if i < from || i >= to {
@@ -167,7 +168,7 @@ func (s *shrinker) addNeededValue(values map[string]bool, op int) (other bool) {
 
 // withInitialWrites adds, for each value that few needs but does not write, its last write before
 // from. The result is non-linearizable even for a register that starts empty.
-func (k *casKey) withInitialWrites(few, all []int, from time.Duration) []int {
+func (k *casKeyHistory) withInitialWrites(few, all []int, from time.Duration) []int {
 	s := &shrinker{ops: k.ops}
 	needed := make(map[string]bool)
 	for _, i := range few {

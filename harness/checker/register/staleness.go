@@ -28,8 +28,8 @@ const NotTwoAtomic = "not-2-atomic"
 // siblings, use [causality.Recency], which is exact.
 func Staleness() harness.Checker { return index.NewKeyChecker("staleness", checkStaleness) }
 
-// registerCounts accumulates the figures over all registers.
-type registerCounts struct {
+// stalenessStats accumulates the figures over all registers.
+type stalenessStats struct {
 	keys, reads, behind, atomic, two, more int
 	delta, gamma                           time.Duration
 	ages                                   []time.Duration
@@ -38,7 +38,7 @@ type registerCounts struct {
 
 func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(NotTwoAtomic)
-	var t registerCounts
+	var t stalenessStats
 	var doubts []string
 	worst := make(map[string]float64)
 	for k := range x.AllKeys() {
@@ -61,7 +61,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 			t.two++
 		default:
 			t.more++
-			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainTwoAtomic(k, x, v) })
+			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainNotTwoAtomic(k, x, v) })
 		}
 		finding.KeepGreatest(worst, k.Name, delta.Seconds())
 	}
@@ -93,7 +93,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 	return c.Among(t.reads).Finding(checked, doubts, figures)
 }
 
-func (t *registerCounts) add(v *versionedRegister) time.Duration {
+func (t *stalenessStats) add(v *versionedRegister) time.Duration {
 	delta, gamma := v.deltaAndGamma()
 	t.keys++
 	t.reads += len(v.reads)
@@ -107,7 +107,7 @@ func (t *registerCounts) add(v *versionedRegister) time.Duration {
 	return delta
 }
 
-func (t *registerCounts) figures() map[string]float64 {
+func (t *stalenessStats) figures() map[string]float64 {
 	f := map[string]float64{
 		"registers": float64(t.keys), "reads": float64(t.reads), "behind": float64(t.behind),
 		"linearizable_keys": float64(t.atomic), "two_atomic_keys": float64(t.two),
@@ -119,9 +119,9 @@ func (t *registerCounts) figures() map[string]float64 {
 	return f
 }
 
-// explainTwoAtomic describes a minimal subset of the register's operations that is not 2-atomic.
-func explainTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) harness.Anomaly {
-	part := v.minimize()
+// explainNotTwoAtomic describes a minimal subset of the register's operations that is not 2-atomic.
+func explainNotTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) harness.Anomaly {
+	part := v.minimalNotTwoAtomic()
 	out := harness.Anomaly{Key: k.Name}
 	out.Story = append(
 		out.Story,
@@ -171,9 +171,10 @@ func explainTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) harnes
 	return out
 }
 
-// minimize removes reads, and then writes with their reads, as long as the rest is not 2-atomic.
-// Such removals cannot introduce a violation. It tries large chunks first, then single operations.
-func (v *versionedRegister) minimize() *versionedRegister {
+// minimalNotTwoAtomic removes reads, and then writes with their reads, as long as the rest is not
+// 2-atomic. Such removals cannot introduce a violation. It tries large chunks first, then single
+// operations.
+func (v *versionedRegister) minimalNotTwoAtomic() *versionedRegister {
 	keep := v
 	for size := len(v.reads); size > 0; size /= 2 {
 		for at := 0; at < len(keep.reads); {

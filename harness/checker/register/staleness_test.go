@@ -141,7 +141,7 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 		}
 
 		if !two {
-			if part := v.minimize(); part.isTwoAtomic() {
+			if part := v.minimalNotTwoAtomic(); part.isTwoAtomic() {
 				t.Fatalf("the operations of the proof alone are 2-atomic: %+v\n%+v", part, reg.ops)
 			} else if len(part.writes)+len(part.reads) < len(v.writes)+len(v.reads) {
 				seen["smaller"]++

@@ -13,13 +13,13 @@ import (
 
 // hasAppends reports whether clients append text to the key. The result of an append depends on the
 // previous value, so only Porcupine can check such a key.
-func (k *casKey) hasAppends() bool {
+func (k *casKeyHistory) hasAppends() bool {
 	return slices.ContainsFunc(k.ops, func(o casOp) bool { return o.F == harness.Append })
 }
 
-// checkText searches for a linearization of operations that include appends. If there is none, the
-// counterexample is the shortest non-linearizable prefix.
-func (k *casKey) checkText(ctx context.Context, l searchLimit) {
+// checkWithAppends searches for a linearization of operations that include appends. If there is
+// none, the counterexample is the shortest non-linearizable prefix.
+func (k *casKeyHistory) checkWithAppends(ctx context.Context, l searchLimit) {
 	if slices.ContainsFunc(k.ops, func(o casOp) bool {
 		return o.F == harness.Get && strings.HasPrefix(o.Value, `{"items":`)
 	}) {
@@ -27,7 +27,7 @@ func (k *casKey) checkText(ctx context.Context, l searchLimit) {
 		return
 	}
 
-	a := k.searchText(ctx, l, timeline.Forever)
+	a := k.searchWithAppends(ctx, l, timeline.Forever)
 	if k.legal, k.doubt = a.Legal, a.Doubt; a.Doubt != "" {
 		k.timedOut = !a.outOfMemory
 		k.doubt += "; 'cartwheel check' gives it more with --budget and --memory"
@@ -45,7 +45,7 @@ func (k *casKey) checkText(ctx context.Context, l searchLimit) {
 
 	slices.Sort(ends)
 	first := sort.Search(len(ends)-1, func(i int) bool {
-		a := k.searchText(ctx, l, ends[i])
+		a := k.searchWithAppends(ctx, l, ends[i])
 		return !a.Legal && a.Doubt == ""
 	})
 	for i, o := range k.ops {
@@ -55,8 +55,8 @@ func (k *casKey) checkText(ctx context.Context, l searchLimit) {
 	}
 }
 
-// searchText runs Porcupine on the history up to the given time.
-func (k *casKey) searchText(ctx context.Context, l searchLimit, until time.Duration) Answer {
+// searchWithAppends runs Porcupine on the history up to the given time.
+func (k *casKeyHistory) searchWithAppends(ctx context.Context, l searchLimit, until time.Duration) Answer {
 	var steps []SearchStep
 	for _, o := range k.ops {
 		if o.Return > until { // still running at that time, so indeterminate

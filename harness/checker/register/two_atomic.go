@@ -15,34 +15,34 @@ import (
 // If no read does so, each write that could come last is tried in turn. A failed attempt is
 // undone. An attempt that satisfies all its constraints is final.
 func (v *versionedRegister) isTwoAtomic() bool {
-	b := newBackwardOrderSearch(v)
+	b := newTwoAtomicSearch(v)
 	for b.remaining > 0 {
-		if !slices.ContainsFunc(b.candidates(), b.placeChain) {
+		if !slices.ContainsFunc(b.possibleLastWrites(), b.placeChain) {
 			return false
 		}
 	}
 	return true
 }
 
-// backwardOrderSearch holds the writes and reads that isTwoAtomic has not placed yet.
-type backwardOrderSearch struct {
+// twoAtomicSearch holds the writes and reads that isTwoAtomic has not placed yet.
+type twoAtomicSearch struct {
 	v                   *versionedRegister
 	remaining           int
-	byCall, byEnd       *removableOrder // the writes, sorted by invocation and by completion
-	reads               *removableOrder // sorted by invocation
+	byCall, byEnd       *dancingLinksList // the writes, sorted by invocation and by completion
+	reads               *dancingLinksList // sorted by invocation
 	readsByWrite        [][]int32
 	placedNow, takenNow []int32
 }
 
-func newBackwardOrderSearch(v *versionedRegister) *backwardOrderSearch {
-	b := &backwardOrderSearch{v: v, remaining: len(v.writes), readsByWrite: make([][]int32, len(v.writes))}
-	b.byCall = newRemovableOrder(len(v.writes), func(i int32) time.Duration { return v.writes[i].call })
-	b.byEnd = newRemovableOrder(
+func newTwoAtomicSearch(v *versionedRegister) *twoAtomicSearch {
+	b := &twoAtomicSearch{v: v, remaining: len(v.writes), readsByWrite: make([][]int32, len(v.writes))}
+	b.byCall = newDancingLinksList(len(v.writes), func(i int32) time.Duration { return v.writes[i].call })
+	b.byEnd = newDancingLinksList(
 		len(v.writes),
 		func(i int32) time.Duration { return v.writes[i].ret },
 	)
 
-	b.reads = newRemovableOrder(
+	b.reads = newDancingLinksList(
 		len(v.reads),
 		func(i int32) time.Duration { return v.reads[i].call },
 	)
@@ -53,9 +53,9 @@ func newBackwardOrderSearch(v *versionedRegister) *backwardOrderSearch {
 	return b
 }
 
-// candidates returns the remaining writes that could come last, because no other remaining write
-// began after they ended.
-func (b *backwardOrderSearch) candidates() []int32 {
+// possibleLastWrites returns the remaining writes that could come last, because no other remaining
+// write began after they ended.
+func (b *twoAtomicSearch) possibleLastWrites() []int32 {
 	var out []int32
 	last := b.byCall.last()
 	if last == index.None {
@@ -69,7 +69,7 @@ func (b *backwardOrderSearch) candidates() []int32 {
 
 // placeChain places write w last, followed by the chain of predecessors that this forces. On
 // failure it undoes all of these.
-func (b *backwardOrderSearch) placeChain(w int32) bool {
+func (b *twoAtomicSearch) placeChain(w int32) bool {
 	b.placedNow, b.takenNow = b.placedNow[:0], b.takenNow[:0]
 	for w != index.None {
 		before, ok := b.placeWrite(w)
@@ -84,7 +84,7 @@ func (b *backwardOrderSearch) placeChain(w int32) bool {
 
 // placeWrite puts write w last among the remaining writes. It returns the write that must directly
 // precede w, or index.None if there is no such constraint.
-func (b *backwardOrderSearch) placeWrite(w int32) (before int32, ok bool) {
+func (b *twoAtomicSearch) placeWrite(w int32) (before int32, ok bool) {
 	end := b.v.writes[w].ret
 	if last := b.byCall.last(); b.v.writes[last].call > end {
 		return index.None, false
@@ -114,12 +114,12 @@ func (b *backwardOrderSearch) placeWrite(w int32) (before int32, ok bool) {
 	return before, true
 }
 
-func (b *backwardOrderSearch) takeRead(r int32) {
+func (b *twoAtomicSearch) takeRead(r int32) {
 	b.reads.remove(r)
 	b.takenNow = append(b.takenNow, r)
 }
 
-func (b *backwardOrderSearch) undo() {
+func (b *twoAtomicSearch) undo() {
 	for _, r := range slices.Backward(b.takenNow) {
 		b.reads.restore(r)
 	}
@@ -130,20 +130,20 @@ func (b *backwardOrderSearch) undo() {
 	}
 }
 
-// A removableOrder is a sorted, doubly linked list of the numbers 0 to n-1. Removed entries keep
+// A dancingLinksList is a sorted, doubly linked list of the numbers 0 to n-1. Removed entries keep
 // their links, so they can be restored in reverse order (dancing links).
-type removableOrder struct {
+type dancingLinksList struct {
 	prev, next []int32 // entry n is the sentinel
 	removed    []bool
 }
 
-func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
+func newDancingLinksList(n int, key func(int32) time.Duration) *dancingLinksList {
 	order := make([]int32, n)
 	for i := range order {
 		order[i] = int32(i)
 	}
 	slices.SortStableFunc(order, func(a, b int32) int { return cmp.Compare(key(a), key(b)) })
-	l := &removableOrder{make([]int32, n+1), make([]int32, n+1), make([]bool, n)}
+	l := &dancingLinksList{make([]int32, n+1), make([]int32, n+1), make([]bool, n)}
 	at := int32(n)
 	for _, i := range append(order, int32(n)) {
 		l.next[at], l.prev[i] = i, at
@@ -153,22 +153,22 @@ func newRemovableOrder(n int, key func(int32) time.Duration) *removableOrder {
 }
 
 // last returns the last remaining entry, or index.None.
-func (l *removableOrder) last() int32 { return l.predecessor(int32(len(l.removed))) }
+func (l *dancingLinksList) last() int32 { return l.predecessor(int32(len(l.removed))) }
 
 // predecessor returns the remaining entry before i, or index.None.
-func (l *removableOrder) predecessor(i int32) int32 {
+func (l *dancingLinksList) predecessor(i int32) int32 {
 	if p := l.prev[i]; int(p) < len(l.removed) {
 		return p
 	}
 	return index.None
 }
 
-func (l *removableOrder) remove(i int32) {
+func (l *dancingLinksList) remove(i int32) {
 	l.next[l.prev[i]], l.prev[l.next[i]] = l.next[i], l.prev[i]
 	l.removed[i] = true
 }
 
-func (l *removableOrder) restore(i int32) {
+func (l *dancingLinksList) restore(i int32) {
 	l.next[l.prev[i]], l.prev[l.next[i]] = i, i
 	l.removed[i] = false
 }

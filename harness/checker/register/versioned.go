@@ -160,12 +160,12 @@ func shortestDurationWhere(enough func(time.Duration) bool) time.Duration {
 	return time.Duration(sort.Search(int(long), func(d int) bool { return enough(time.Duration(d)) }))
 }
 
-// lagMax limits the number of missed versions that are counted for one read.
-const lagMax = 1000
+// missedVersionsMax limits the number of missed versions that are counted for one read.
+const missedVersionsMax = 1000
 
-// forEachReadLag calls report for each read. versions is the number of writes, up to [lagMax], that
-// definitely took effect after the write it returned and before it began. age is the time from the
-// earliest completion of those to the start of the read.
+// forEachReadLag calls report for each read. versions is the number of writes, up to
+// [missedVersionsMax], that definitely took effect after the write it returned and before it began.
+// age is the time from the earliest completion of those to the start of the read.
 func (v *versionedRegister) forEachReadLag(report func(versions int, age time.Duration)) {
 	writes := slices.Clone(v.writes)
 	slices.SortStableFunc(
@@ -187,7 +187,7 @@ func (v *versionedRegister) forEachReadLag(report func(versions int, age time.Du
 			continue
 		}
 		n := 0
-		for i := next; i < len(writes) && writes[i].call < r.call && n < lagMax; i++ {
+		for i := next; i < len(writes) && writes[i].call < r.call && n < missedVersionsMax; i++ {
 			if writes[i].ret < r.call {
 				n++
 			}

@@ -291,7 +291,7 @@ func (c *valueCluster) explainOrder(d *valueCluster) string {
 // describe formats an operation with its value.
 func (o *registerOp) describe() string {
 	if o.write {
-		line := cmp.Or(o.line, &harness.Op{F: harness.Put, Value: o.value})
+		line := cmp.Or(o.invocation, &harness.Op{F: harness.Put, Value: o.value})
 		return fmt.Sprintf("%s (op %d)", story.Title(*line), o.inv)
 	}
 	value := "nothing"

@@ -96,7 +96,7 @@ func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 	figures := convergenceFigures(agreed, slowest, copies, keys)
 	checked := fmt.Sprintf("%s of %s", story.Count(copies, words.final, words.finals), story.Count(keys, "key", "keys"))
 	if x.Terms.ThroughNodes && len(agreed) == keys {
-		checked += story.Converged(countLateKeys(x))
+		checked += story.Converged(countLateConvergingKeys(x))
 	}
 	if half > 0 {
 		checked += fmt.Sprintf(", %s with a write on only some replicas, whose coordinator may have failed",
@@ -120,7 +120,7 @@ func divergenceKind(k *index.Key, x *index.Index, read []index.CopyRead, odd int
 
 	behind := make(map[harness.NodeID]bool)
 	for _, l := range findLosses(k, x, new(lossCounts)) {
-		if !l.isPartial(k) {
+		if !l.isStillOnSomeNode(k) {
 			return ""
 		}
 		for _, r := range l.Absent {
@@ -190,9 +190,9 @@ func timeToConverge(k *index.Key, x *index.Index) time.Duration {
 	return max(0, k.Times[last[len(last)-1].Done]-since)
 }
 
-// countLateKeys counts the keys whose first final reads did not return their final state. It also
-// returns the time from the end of the load until the last of them did.
-func countLateKeys(x *index.Index) (late int, until time.Duration) {
+// countLateConvergingKeys counts the keys whose first final reads did not return their final state.
+// It also returns the time from the end of the load until the last of them did.
+func countLateConvergingKeys(x *index.Index) (late int, until time.Duration) {
 	var loadEnd, at time.Duration
 	same := func(a, b index.CopyRead) bool { return a.Answer != index.None && a.State == b.State }
 	for part := range x.Batches() {
@@ -265,7 +265,7 @@ func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harne
 
 	for _, r := range k.FinalReads() {
 		if r.Answer == index.None {
-			a.Story = append(a.Story, describeUnanswered(k, r))
+			a.Story = append(a.Story, describeFailedFinalRead(k, r))
 		}
 	}
 

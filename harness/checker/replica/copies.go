@@ -16,9 +16,9 @@ const CopyWentBack = "copy-went-back"
 
 // Copies checks that no replica regresses between rounds of final reads. Versions are only merged
 // or superseded, so a replica must still cover every write that it covered before.
-func Copies() harness.Checker { return index.NewKeyChecker("copies", checkCopies) }
+func Copies() harness.Checker { return index.NewKeyChecker("copies", checkReplicaRegression) }
 
-func checkCopies(ctx context.Context, x *index.Index) harness.Finding {
+func checkReplicaRegression(ctx context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(CopyWentBack)
 	probes, compared := 0, 0
 	for k := range x.AllKeys() {
@@ -43,7 +43,7 @@ func checkCopies(ctx context.Context, x *index.Index) harness.Finding {
 				}
 				compared++
 				if !k.Answers[now.Answer].Covered.Covers(k.Answers[was.Answer].Covered) {
-					c.Add(CopyWentBack, 0, func() harness.Anomaly { return explainWentBack(k, was, now) })
+					c.Add(CopyWentBack, 0, func() harness.Anomaly { return explainReplicaRegression(k, was, now) })
 				}
 			}
 		}
@@ -61,7 +61,7 @@ func checkCopies(ctx context.Context, x *index.Index) harness.Finding {
 	)
 }
 
-func explainWentBack(k *index.Key, was, now index.CopyRead) harness.Anomaly {
+func explainReplicaRegression(k *index.Key, was, now index.CopyRead) harness.Anomaly {
 	w := k.FirstMissing(&k.Answers[now.Answer], k.Answers[was.Answer].Covered)
 	put := k.Lines[w.Inv]
 	return harness.Anomaly{

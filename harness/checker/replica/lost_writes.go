@@ -38,8 +38,8 @@ type Loss struct {
 	Returned int              // for a delete, a deleted write that reappeared; else None
 }
 
-// isPartial reports whether some node still shows the write.
-func (l Loss) isPartial(k *index.Key) bool {
+// isStillOnSomeNode reports whether some node still shows the write.
+func (l Loss) isStillOnSomeNode(k *index.Key) bool {
 	return len(l.Absent) < len(successfulReads(k.FinalReads())) && l.Returned == index.None
 }
 
@@ -78,7 +78,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 
 		losses := findLosses(k, x, &t)
 		if x.Terms.ThroughNodes {
-			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.isPartial(k) })
+			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.isStillOnSomeNode(k) })
 		}
 		if x.Unrest != "" && !k.Stuck() {
 			t.moving += len(losses)

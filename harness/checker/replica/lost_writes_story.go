@@ -13,8 +13,8 @@ import (
 )
 
 const (
-	expectedMax        = 8 // maximum number of expected writes in an explanation
-	storySuccessorsMax = 2 // maximum number of surviving writes that are explained
+	listedExpectedWritesMax = 8 // maximum number of expected writes in an explanation
+	explainedSurvivorsMax   = 2 // maximum number of surviving writes that are explained
 )
 
 // TellLoss explains a lost write: which nodes stored it, what every final read returned, why
@@ -57,7 +57,7 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 	for _, r := range last {
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index)
 		if r.Answer == index.None {
-			a.Story = append(a.Story, describeUnanswered(k, r))
+			a.Story = append(a.Story, describeFailedFinalRead(k, r))
 			continue
 		}
 		a.Ops = append(a.Ops, k.Lines[r.Done].Index)
@@ -65,24 +65,24 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 			r.Node, story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
 
-	explainSuccessors(k, &a, l)
+	explainSurvivingWrites(k, &a, l)
 	explainLastSeen(k, &a, x, l)
 	explainEqualTokens(k, &a, w)
 	return a
 }
 
-// explainSuccessors describes the contexts of the writes that survived. Their writers had not seen
-// the lost write, so it should have remained as their sibling.
-func explainSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
+// explainSurvivingWrites describes the contexts of the writes that survived. Their writers had not
+// seen the lost write, so it should have remained as their sibling.
+func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss) {
 	lost := &k.Writes[l.Write]
 	shown := k.Seen(&k.Answers[l.Absent[0].Answer])
-	explained, unseen := 0, writeName(k, lost)
+	explained, unseen := 0, formatWrittenValue(k, lost)
 	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
 	}
 
 	for _, s := range shown {
-		if s < 0 || explained == storySuccessorsMax || int(s) == l.Returned {
+		if s < 0 || explained == explainedSurvivorsMax || int(s) == l.Returned {
 			continue
 		}
 
@@ -115,13 +115,13 @@ func explainSuccessors(k *index.Key, a *harness.Anomaly, l Loss) {
 
 	a.Story = append(
 		a.Story,
-		fmt.Sprintf("Expected at the end: {%s}.", strings.Join(expectedWrites(k), ", ")),
+		fmt.Sprintf("Expected at the end: {%s}.", strings.Join(expectedFinalWrites(k), ", ")),
 	)
 }
 
-// expectedWrites returns the writes that should be present at the end: all that were acknowledged
-// or observed, except those that another such write supersedes.
-func expectedWrites(k *index.Key) []string {
+// expectedFinalWrites returns the writes that should be present at the end: all that were
+// acknowledged or observed, except those that another such write supersedes.
+func expectedFinalWrites(k *index.Key) []string {
 	must := make(map[int]bool)
 	for i := range k.Writes {
 		if k.Writes[i].Acked() {
@@ -140,17 +140,17 @@ func expectedWrites(k *index.Key) []string {
 	var out []string
 	for _, i := range all {
 		if !k.Writes[i].In(older) {
-			out = append(out, writeName(k, &k.Writes[i]))
+			out = append(out, formatWrittenValue(k, &k.Writes[i]))
 		}
 	}
 
-	if len(out) > expectedMax {
-		out = append(out[:expectedMax], fmt.Sprintf("and %d more", len(out)-expectedMax))
+	if len(out) > listedExpectedWritesMax {
+		out = append(out[:listedExpectedWritesMax], fmt.Sprintf("and %d more", len(out)-listedExpectedWritesMax))
 	}
 	return out
 }
 
-func writeName(k *index.Key, w *index.Write) string {
+func formatWrittenValue(k *index.Key, w *index.Write) string {
 	if w.Tombstone {
 		return "a tombstone"
 	}

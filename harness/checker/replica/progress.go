@@ -30,7 +30,7 @@ func checkProgress(_ context.Context, h *batch.History) harness.Finding {
 			begun = op
 			continue
 		}
-		if waited++; len(op.Flaws) > 0 && damageRemains(h.Shared()) {
+		if waited++; len(op.Flaws) > 0 && mayHaveIrreparableDamage(h.Shared()) {
 			return finding.Unknown("the store had not finished, but faults may have damaged several copies of a record")
 		}
 
@@ -51,8 +51,8 @@ func checkProgress(_ context.Context, h *batch.History) harness.Finding {
 	return c.Among(waited).Finding(story.Count(waited, "wait for the store", "waits for the store"), nil, nil)
 }
 
-// damageRemains reports whether an audit has found a record that may be beyond repair.
-func damageRemains(h []harness.Op) bool {
+// mayHaveIrreparableDamage reports whether an audit has found a record that may be beyond repair.
+func mayHaveIrreparableDamage(h []harness.Op) bool {
 	corrupted := corruptedNodes(timeline.Windows(h))
 	return slices.ContainsFunc(h, func(op harness.Op) bool {
 		return slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool {

@@ -57,6 +57,6 @@ func (w finalReadWording) describeLacking(absent int, reads []index.CopyRead) st
 	return fmt.Sprintf("%d of %d %s%s do not show it", absent, n, w.sources, which)
 }
 
-func describeUnanswered(k *index.Key, r index.CopyRead) string {
+func describeFailedFinalRead(k *index.Key, r index.CopyRead) string {
 	return fmt.Sprintf("%s could not be read at the end (op %d).", r.Node, k.Lines[r.Inv].Index)
 }

@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// valueMax is the maximum length of a formatted value, in characters.
-const valueMax = 60
+// valueCharsMax is the maximum length of a formatted value, in characters.
+const valueCharsMax = 60
 
 // Time formats an offset from the start of the run.
 func Time(d time.Duration) string { return fmt.Sprintf("+%.3f s", d.Seconds()) }
@@ -37,20 +37,20 @@ func Count(n int, one, many string) string {
 	return fmt.Sprintf("%d %s", n, many)
 }
 
-// numberedValue matches the carts and counters that our workloads write. Their ids are unique.
-var numberedValue = regexp.MustCompile(`^\{(?:"down":\{[^}]*\},)?"id":"(v\d+)","(?:items|up)":`)
+// valueWithIDPattern matches the carts and counters that our workloads write. Their ids are unique.
+var valueWithIDPattern = regexp.MustCompile(`^\{(?:"down":\{[^}]*\},)?"id":"(v\d+)","(?:items|up)":`)
 
 // Value formats a value for a sentence, so that different values read differently. It quotes a
 // value that would not show as it is, and replaces the end of a long one by a checksum. A cart or
 // counter of our workloads is named by its id.
 func Value(value string) string {
-	if m := numberedValue.FindStringSubmatch(value); m != nil {
+	if m := valueWithIDPattern.FindStringSubmatch(value); m != nil {
 		return m[1]
 	}
-	if utf8.RuneCountInString(value) <= valueMax {
+	if utf8.RuneCountInString(value) <= valueCharsMax {
 		return plaintext.QuoteIfNeeded(value)
 	}
-	head := fmt.Sprintf("%.*s…", valueMax-10, value)
+	head := fmt.Sprintf("%.*s…", valueCharsMax-10, value)
 	return fmt.Sprintf("%s#%08x", plaintext.QuoteIfNeeded(head), crc32.ChecksumIEEE([]byte(value)))
 }
 

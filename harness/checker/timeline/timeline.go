@@ -67,7 +67,7 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 		}
 		f := v.Fault
 		name += " " + f.ID
-		if again := t.restartedNodes(v, to); len(again) > 0 {
+		if again := t.restartedDuringPause(v, to); len(again) > 0 {
 			f.Nodes = slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
 				return slices.Contains(again, n)
 			})
@@ -87,9 +87,9 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 	return t.Reaches[name]
 }
 
-// restartedNodes returns the nodes of a pause that another fault may have restarted before until.
-// The new process on such a node is not paused.
-func (t *Timeline) restartedNodes(pause Window, until time.Duration) (out []harness.NodeID) {
+// restartedDuringPause returns the nodes of a pause that another fault may have restarted before
+// until. The new process on such a node is not paused.
+func (t *Timeline) restartedDuringPause(pause Window, until time.Duration) (out []harness.NodeID) {
 	if !pause.Fault.Does(harness.FreezesNodes) {
 		return nil
 	}

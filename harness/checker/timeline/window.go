@@ -108,8 +108,8 @@ func MayLose(faults []Window, written time.Duration) bool {
 // Overlaps reports whether the fault was active at any time in the interval.
 func (w Window) Overlaps(from, to time.Duration) bool { return w.From <= to && from <= w.To }
 
-// slowInjection is the duration from which a description gives both ends of an injection.
-const slowInjection = 10 * time.Millisecond
+// slowInjectionThreshold is the duration from which a description gives both ends of an injection.
+const slowInjectionThreshold = 10 * time.Millisecond
 
 // String describes the fault, the affected nodes and links, and its times.
 func (w Window) String() string {
@@ -125,7 +125,7 @@ func (w Window) String() string {
 		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
 	}
 
-	if w.Evidence.Injected-w.Evidence.Began() < slowInjection {
+	if w.Evidence.Injected-w.Evidence.Began() < slowInjectionThreshold {
 		fmt.Fprintf(&b, ") from %s", story.Time(w.From))
 	} else {
 		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.Evidence.Began()), story.Time(w.From))
