@@ -90,16 +90,16 @@ func testShaping(t testStep, c harness.Cluster, s harness.Shaper) {
 	}
 
 	shape := shapeByName[s.Shapes()[0]]
-	t.run("overlapping", func(t testStep) { testShapingsTogether(shaperTester{t, s}, links, shape) })
+	t.run("overlapping", func(t testStep) { testOverlappingShapings(shaperTester{t, s}, links, shape) })
 	t.run("invalid shapings are refused", func(t testStep) {
-		testShapingsRefused(shaperTester{t, s}, links, shape)
+		testInvalidShapings(shaperTester{t, s}, links, shape)
 	})
 	if p, ok := c.(harness.Partitioner); ok {
 		expectBlocked(t, c, p, "after all shapings", nil)
 	}
 }
 
-func testShapingsTogether(s shaperTester, links []harness.Link, shape harness.Shape) {
+func testOverlappingShapings(s shaperTester, links []harness.Link, shape harness.Shape) {
 	one := links[:1]
 	s.shape("f1", links, shape)
 	s.shape("f2", one, shape)
@@ -114,7 +114,7 @@ func testShapingsTogether(s shaperTester, links []harness.Link, shape harness.Sh
 	s.unshape("f2")
 }
 
-func testShapingsRefused(s shaperTester, links []harness.Link, shape harness.Shape) {
+func testInvalidShapings(s shaperTester, links []harness.Link, shape harness.Shape) {
 	ctx := s.Context()
 	for what, err := range map[string]error{
 		"an unknown node": s.Shape(ctx, "wrong", []harness.Link{{
@@ -138,7 +138,7 @@ func testShapingsRefused(s shaperTester, links []harness.Link, shape harness.Sha
 // clockSlack is the tolerance for the time that reading a node's clock takes.
 const clockSlack = 2 * time.Second
 
-func testClocks(t testStep, c harness.Cluster, k harness.ClockSkewer) {
+func testClockSkew(t testStep, c harness.Cluster, k harness.ClockSkewer) {
 	ctx, ids := t.Context(), c.Nodes()
 	expectOffset := func(when string, n harness.NodeID, want time.Duration) {
 		t.Helper()
@@ -212,9 +212,9 @@ var diskFaultByName = map[string]harness.DiskFault{
 	harness.DiskTruncated:   {Truncated: 0.5},
 }
 
-// testDisks tests only the disk fault API, not the faults' effects, because the nodes need not use
-// their disks.
-func testDisks(t testStep, c harness.Cluster, d harness.DiskFaulter) {
+// testDiskFaultAPI tests only the disk fault API, not the faults' effects, because the nodes need
+// not use their disks.
+func testDiskFaultAPI(t testStep, c harness.Cluster, d harness.DiskFaulter) {
 	ctx, n := t.Context(), c.Nodes()[0]
 	undisturb := func() {
 		t.Helper()

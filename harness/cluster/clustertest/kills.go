@@ -48,7 +48,7 @@ func testKills(t testStep, c harness.Cluster, k harness.Killer) {
 		name string
 		do   func(context.Context, harness.NodeID) error
 	}{{"kill", k.Kill}, {"terminate", k.Terminate}} {
-		addresses := joinAddresses(c)
+		addresses := concatNodeAddresses(c)
 		for range 2 {
 			n.applyTo(end.name, end.do, all[0])
 			n.notInState[all[0]] = true
@@ -62,7 +62,7 @@ func testKills(t testStep, c harness.Cluster, k harness.Killer) {
 			delete(n.notInState, all[0])
 			n.check("after a restart")
 		}
-		if now := joinAddresses(c); now != addresses {
+		if now := concatNodeAddresses(c); now != addresses {
 			t.Errorf("%s and restart: addresses were %s and are %s", end.name, addresses, now)
 		}
 	}
@@ -147,7 +147,7 @@ func testKillsDuringPartition(t testStep, c harness.Cluster, k harness.Killer, p
 	expectBlocked(t, c, p, "after the heal", nil)
 }
 
-func joinAddresses(c harness.Cluster) (all string) {
+func concatNodeAddresses(c harness.Cluster) (all string) {
 	for _, id := range c.Nodes() {
 		all += c.Address(id) + " "
 	}

@@ -9,7 +9,7 @@ import (
 // spareNode is a node name that no cluster under test has initially.
 const spareNode = harness.NodeID("n99")
 
-func testMachines(t testStep, c harness.Cluster, r harness.Resizer) {
+func testResizing(t testStep, c harness.Cluster, r harness.Resizer) {
 	ctx, first := t.Context(), c.Nodes()
 	expectSpares := func(when string, want ...harness.NodeID) {
 		t.Helper()

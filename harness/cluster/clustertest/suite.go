@@ -54,14 +54,14 @@ func Run(tb testing.TB, fresh func() harness.Cluster) {
 		t.run("shapes", func(t testStep) { testShaping(t, c, s) })
 	}
 	if k, ok := c.(harness.ClockSkewer); ok {
-		t.run("clocks", func(t testStep) { testClocks(t, c, k) })
+		t.run("clocks", func(t testStep) { testClockSkew(t, c, k) })
 	}
 
 	if d, ok := c.(harness.DiskFaulter); ok {
-		t.run("disks", func(t testStep) { testDisks(t, c, d) })
+		t.run("disks", func(t testStep) { testDiskFaultAPI(t, c, d) })
 	}
 	if r, ok := c.(harness.Resizer); ok {
-		t.run("machines", func(t testStep) { testMachines(t, c, r) })
+		t.run("machines", func(t testStep) { testResizing(t, c, r) })
 	}
 	if l, ok := c.(harness.LogFetcher); ok {
 		t.run("logs", func(t testStep) { testLogs(t, c, l) })
