@@ -126,11 +126,11 @@ func Attach(ctx context.Context, a Attachment) (*Attached, error) {
 			Run: a.Run, Nodes: len(nodes), Port: port,
 			Capture: a.Capture, HostImage: a.HostImage, Logger: a.Logger,
 		}.withDefaults(), assigned),
-		containers:     nodes,
-		local:          local,
-		refused:        unsupportedFaults(nodes, all),
-		commonNetwork:  sharedEndpoints(nodes)[0].network,
-		sharedNetworks: sharedNetworkIDs(nodes),
+		containers:        nodes,
+		local:             local,
+		unsupportedFaults: unsupportedFaults(nodes, all),
+		commonNetwork:     sharedEndpoints(nodes)[0].network,
+		sharedNetworks:    sharedNetworkIDs(nodes),
 	}
 
 	c.Cluster.createPods = c.startSidecars
@@ -222,9 +222,9 @@ func inspectAllContainers(ctx context.Context, cli *client.Client) ([]userContai
 	return all, err
 }
 
-// joinsMax limits a chain of containers that each join the next one's network namespace. Compose
-// creates only one level.
-const joinsMax = 4
+// namespaceChainMax limits a chain of containers that each join the next one's network namespace.
+// Compose creates only one level.
+const namespaceChainMax = 4
 
 // inspectContainer inspects a container. If it has joined another container's network namespace,
 // the result has that container's network settings.
@@ -235,7 +235,7 @@ func inspectContainer(ctx context.Context, cli *client.Client, id string) (userC
 	}
 
 	u, joined := newUserContainer(c), c.HostConfig.NetworkMode
-	for range joinsMax {
+	for range namespaceChainMax {
 		if !joined.IsContainer() {
 			break
 		}

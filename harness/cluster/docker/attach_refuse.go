@@ -141,7 +141,7 @@ func unsupportedFaults(nodes, all []userContainer) map[string]error {
 			}
 		}
 
-		for _, network := range c.ipv6 {
+		for _, network := range c.ipv6Networks {
 			if onIPv6[network]++; onIPv6[network] == min(2, len(nodes)) {
 				refused["partition"] = fmt.Errorf(
 					"the network %s has IPv6 addresses, and network faults in containers apply "+

@@ -47,10 +47,10 @@ func (v inventory) restoreAttachedNodes(
 }
 
 const (
-	releaseRounds = 6 // how often release inspects a node
-	releaseStarts = 2 // attempts to start a node that keeps exiting
-	// stayUp is how long a node must keep running for its start to count.
-	stayUp = 2 * time.Second
+	restoreRoundsMax = 6 // how often release inspects a node
+	restoreStartsMax = 2 // attempts to start a node that keeps exiting
+	// stableUptimeMin is how long a node must keep running for its start to count.
+	stableUptimeMin = 2 * time.Second
 )
 
 // errNotRestored means that a user's container is down, or may still have a fault.
@@ -62,9 +62,9 @@ var errNotRestored = errors.New("was not restored")
 func restoreAttachedNode(ctx context.Context, cli *client.Client, sidecar engineObject) error {
 	var restoreErr error
 	var started userContainer // the node just after we last started it
-	name, cleared, starts := sidecar.attached, false, 0
-	for round := range releaseRounds {
-		now, err := inspectContainer(ctx, cli, sidecar.attached)
+	name, cleared, starts := sidecar.userContainerID, false, 0
+	for round := range restoreRoundsMax {
+		now, err := inspectContainer(ctx, cli, sidecar.userContainerID)
 		if errdefs.IsNotFound(err) {
 			return nil // somebody has removed it
 		}
@@ -73,15 +73,15 @@ func restoreAttachedNode(ctx context.Context, cli *client.Client, sidecar engine
 		if err == nil {
 			name = now.name
 			exited := !isAlive(now) || started.startedAt != "" && started.startedAt != now.startedAt
-			if exited && starts == releaseStarts {
+			if exited && starts == restoreStartsMax {
 				// it may share a namespace that still exists
-				_ = removeRules(ctx, cli, sidecar.id, now)
+				_ = removeFilterChains(ctx, cli, sidecar.id, now)
 				return fmt.Errorf("%s %w: it exits when it is started; see 'docker logs %[1]s', "+
 					"then run 'docker start %[1]s && cartwheel clean'", name, errNotRestored)
 			}
 			if changed, err = startOrUnpause(ctx, cli, now); exited {
-				changed, wait, starts = true, stayUp, starts+1
-				started, _ = inspectContainer(ctx, cli, sidecar.attached) // the next round reports an error
+				changed, wait, starts = true, stableUptimeMin, starts+1
+				started, _ = inspectContainer(ctx, cli, sidecar.userContainerID) // the next round reports an error
 			}
 		}
 
@@ -90,12 +90,12 @@ func restoreAttachedNode(ctx context.Context, cli *client.Client, sidecar engine
 			return nil
 		}
 		if err == nil && !changed {
-			err = removeRules(ctx, cli, sidecar.id, now)
+			err = removeFilterChains(ctx, cli, sidecar.id, now)
 			cleared = err == nil
 		}
 
 		restoreErr = err
-		if starts == releaseStarts && err != nil && !isAlive(started) {
+		if starts == restoreStartsMax && err != nil && !isAlive(started) {
 			break // the engine's error says why it cannot start
 		}
 		if !ctxtime.Sleep(ctx, wait) {
@@ -130,8 +130,9 @@ func startOrUnpause(ctx context.Context, cli *client.Client, c userContainer) (b
 	return true, startContainer(ctx, cli, c.id)
 }
 
-// removeRules removes our chains from a container's network. It starts the sidecar if needed.
-func removeRules(ctx context.Context, cli *client.Client, sidecar string, c userContainer) error {
+// removeFilterChains removes our chains from a container's network. It starts the sidecar if
+// needed.
+func removeFilterChains(ctx context.Context, cli *client.Client, sidecar string, c userContainer) error {
 	if c.startedAt == "" {
 		return nil // it has no network
 	}

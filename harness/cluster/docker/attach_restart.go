@@ -35,7 +35,7 @@ func (c *attachedCluster) endProcess(
 	if err := stop(ctx, n); err != nil {
 		return err
 	}
-	_, err := c.locatePresentNodes(ctx, []harness.NodeID{n})
+	_, err := c.locateAndEnsureRules(ctx, []harness.NodeID{n})
 	return err
 }
 
@@ -48,7 +48,7 @@ func (c *attachedCluster) Restart(ctx context.Context, n harness.NodeID) error {
 			return err
 		}
 		if isAlive(now) {
-			_, err := c.followNamespace(ctx, r, n, p)
+			_, err := c.syncSidecarNamespace(ctx, r, n, p)
 			return err
 		}
 
@@ -63,7 +63,7 @@ func (c *attachedCluster) Restart(ctx context.Context, n harness.NodeID) error {
 			_ = r.cli.ContainerPause(ctx, p.storeContainer())
 		}
 
-		_, err = c.followNamespace(ctx, r, n, p)
+		_, err = c.syncSidecarNamespace(ctx, r, n, p)
 		c.reapplySkew(ctx, r, n, p)
 		if err := errors.Join(err, p.thaw(ctx, r.cli)); err != nil {
 			return err
@@ -79,10 +79,10 @@ func (c *attachedCluster) Restart(ctx context.Context, n harness.NodeID) error {
 
 func isAlive(c userContainer) bool { return c.state == "running" || c.state == "paused" }
 
-// locatePresentNodes returns the locations of the nodes that have a network namespace, and makes
+// locateAndEnsureRules returns the locations of the nodes that have a network namespace, and makes
 // sure that their rules are installed. A node may have restarted on its own, for example by its
 // restart policy.
-func (c *attachedCluster) locatePresentNodes(
+func (c *attachedCluster) locateAndEnsureRules(
 	ctx context.Context, nodes []harness.NodeID,
 ) (map[harness.NodeID]*inject.Location, error) {
 	r, err := c.runningState()
@@ -105,7 +105,7 @@ func (c *attachedCluster) locatePresentNodes(
 			return err
 		}
 		defer unlock(p.busy)
-		locations[slices.Index(nodes, n)], err = c.followNamespace(ctx, r, n, p)
+		locations[slices.Index(nodes, n)], err = c.syncSidecarNamespace(ctx, r, n, p)
 		return err
 	})
 
@@ -118,9 +118,9 @@ func (c *attachedCluster) locatePresentNodes(
 	return all, err
 }
 
-// followNamespace moves a node's sidecar to the node's current network namespace, and returns that
-// location, or nil if the node has no network. The caller holds p.busy.
-func (c *attachedCluster) followNamespace(
+// syncSidecarNamespace moves a node's sidecar to the node's current network namespace, and returns
+// that location, or nil if the node has no network. The caller holds p.busy.
+func (c *attachedCluster) syncSidecarNamespace(
 	ctx context.Context, r *runningCluster, n harness.NodeID, p *pod,
 ) (*inject.Location, error) {
 	now, err := inspectContainer(ctx, r.cli, p.storeContainer())
@@ -188,7 +188,7 @@ func (c *attachedCluster) Probe(ctx context.Context, links []harness.Link) (map[
 	}
 
 	for range probeAttempts {
-		before, err := c.locatePresentNodes(ctx, inject.NodesOf(links))
+		before, err := c.locateAndEnsureRules(ctx, inject.NodesOf(links))
 		if err != nil {
 			return nil, fmt.Errorf("probe: %w", err)
 		}
@@ -197,7 +197,7 @@ func (c *attachedCluster) Probe(ctx context.Context, links []harness.Link) (map[
 			return !bothEndsHaveNetwork(before, l)
 		})
 		seen, probeErr := c.Cluster.Probe(ctx, links)
-		after, err := c.locatePresentNodes(ctx, inject.NodesOf(links))
+		after, err := c.locateAndEnsureRules(ctx, inject.NodesOf(links))
 		if err != nil {
 			return nil, fmt.Errorf("probe: %w", errors.Join(probeErr, err))
 		}

@@ -44,7 +44,7 @@ type userContainer struct {
 	networkMode  string // the engine's network mode, such as "host" or "none"
 	startedAt    string // when the owner started; empty if the owner is not running
 	endpoints    []networkEndpoint
-	ipv6         []string                 // names of the networks on which it has an IPv6 address
+	ipv6Networks []string                 // names of the networks on which it has an IPv6 address
 	ports        map[int][]netip.AddrPort // exposed TCP ports, and where they are published
 }
 
@@ -101,7 +101,7 @@ func newUserContainer(c container.InspectResponse) userContainer {
 
 	for name, n := range c.NetworkSettings.Networks {
 		if n.GlobalIPv6Address != "" { // the network may have no IPv4 at all
-			u.ipv6 = append(u.ipv6, name)
+			u.ipv6Networks = append(u.ipv6Networks, name)
 		}
 		address, err := netip.ParseAddr(n.IPAddress)
 		if err != nil {
@@ -121,7 +121,7 @@ func newUserContainer(c container.InspectResponse) userContainer {
 // withNetworkOf returns c with the network settings of owner, whose namespace it has joined.
 func (c userContainer) withNetworkOf(owner userContainer) userContainer {
 	own := c.ports
-	c.ipv6 = owner.ipv6
+	c.ipv6Networks = owner.ipv6Networks
 	c.networkOwner, c.networkMode, c.startedAt, c.endpoints = owner.networkOwner,
 		owner.networkMode, owner.startedAt, owner.endpoints
 	c.ports = maps.Clone(owner.ports)

@@ -146,7 +146,7 @@ func TestUnsafeFaultsAreRefusedForAttachedNodes(t *testing.T) {
 	sidecar := manyGuests[2].withNetworkOf(nodes[1])
 	autoRemove, six := slices.Clone(nodes), slices.Clone(nodes)
 	autoRemove[0].autoRemove = true
-	six[0].ipv6, six[1].ipv6 = []string{"net"}, []string{"net"}
+	six[0].ipv6Networks, six[1].ipv6Networks = []string{"net"}, []string{"net"}
 
 	for what, got := range map[string]error{
 		"has joined the network of other": unsupportedFaults(nodes,
@@ -190,7 +190,7 @@ func TestDockerDesktopNeedsRelayUnlessPortIsOnLoopback(t *testing.T) {
 		{true, "127.0.0.1:7000", "127.0.0.1:7000"},
 	} {
 		u := userContainer{ports: map[int][]netip.AddrPort{80: {netip.MustParseAddrPort(c.published)}}}
-		here := localNetwork{isLocalAddress: netip.Addr.IsLoopback, desktop: c.desktop}
+		here := localNetwork{isLocalAddress: netip.Addr.IsLoopback, isDockerDesktop: c.desktop}
 		if got := here.location(u, nil, 80).Endpoint; got != c.want {
 			t.Errorf("%+v: got %q, want %q", c, got, c.want)
 		}

@@ -20,22 +20,22 @@ import (
 // when they exit, may return at other addresses, and must be left as they were found.
 type attachedCluster struct {
 	*Cluster
-	local          localNetwork     // this machine's addresses at the time of Attach
-	containers     []userContainer  // the containers at the time of Attach, in node order
-	commonNetwork  string           // ID of a network that all nodes are on
-	sharedNetworks map[string]bool  // IDs of the networks that at least two nodes are on
-	refused        map[string]error // unsupported kinds of fault, with the reasons
+	local             localNetwork     // this machine's addresses at the time of Attach
+	containers        []userContainer  // the containers at the time of Attach, in node order
+	commonNetwork     string           // ID of a network that all nodes are on
+	sharedNetworks    map[string]bool  // IDs of the networks that at least two nodes are on
+	unsupportedFaults map[string]error // unsupported kinds of fault, with the reasons
 
-	relayed bool   // use a relay even if clients could connect directly
-	relay   *relay // nil if there is none; only Start writes it
+	forceRelay bool   // use a relay even if clients could connect directly
+	relay      *relay // nil if there is none; only Start writes it
 }
 
 // Refuses returns the reason why a kind of fault cannot be injected, or nil.
 func (c *attachedCluster) Refuses(kind string) error {
-	if err := c.refused[kind]; err != nil {
+	if err := c.unsupportedFaults[kind]; err != nil {
 		return err
 	}
-	if err := c.refused["kill"]; err != nil && kind == "crash" {
+	if err := c.unsupportedFaults["kill"]; err != nil && kind == "crash" {
 		return err
 	}
 	return c.Cluster.Refuses(kind)
@@ -68,7 +68,7 @@ func (c *attachedCluster) startSidecars(ctx context.Context, p *podFactory) (map
 		return nil, "", err
 	}
 
-	p.opts.Capture, p.device = c.captureFilterAndDevice(pods)
+	p.opts.Capture, p.captureDevice = c.captureFilterAndDevice(pods)
 	r := &runningCluster{cli: p.cli, factory: p, pods: pods}
 	if err := c.startRelay(ctx, r); err != nil {
 		closeShells(pods)
@@ -89,7 +89,7 @@ func (c *attachedCluster) startSidecars(ctx context.Context, p *podFactory) (map
 // startRelay makes a relay if clients need one.
 func (c *attachedCluster) startRelay(ctx context.Context, r *runningCluster) (err error) {
 	c.relay = nil
-	need := c.relayed
+	need := c.forceRelay
 	for _, p := range r.pods {
 		need = need || p.Location.Load().Endpoint == ""
 	}
@@ -110,7 +110,7 @@ func (c *attachedCluster) startRelay(ctx context.Context, r *runningCluster) (er
 // clientLocation returns the location at which clients reach a node: through the relay if they need
 // it.
 func (c *attachedCluster) clientLocation(n harness.NodeID, at *inject.Location) *inject.Location {
-	if c.relay == nil || at.Endpoint != "" && !c.relayed {
+	if c.relay == nil || at.Endpoint != "" && !c.forceRelay {
 		return at
 	}
 	return c.relay.relayedLocation(n, at)
@@ -135,7 +135,7 @@ func (c *attachedCluster) startSidecar(
 	nodePod.storeID.Store(id)
 	sidecar := p.toolboxSpec(container.NetworkMode("container:" + now.networkOwner))
 	sidecar.name = sidecarName(now.networkOwner)
-	sidecar.config.Labels = map[string]string{labelAttached: id, labelFound: now.state}
+	sidecar.config.Labels = map[string]string{labelAttached: id, labelInitialState: now.state}
 	nodePod.host, err = p.createContainer(ctx, peer{node: n}, "companion", sidecar)
 	if errdefs.IsConflict(err) {
 		other, err := inspectContainer(ctx, p.cli, sidecarName(now.networkOwner))
@@ -225,7 +225,7 @@ func (c *attachedCluster) writeTimestampedLogs(ctx context.Context, n harness.No
 			container.LogsOptions{Since: sidecar.Created}, &written)
 	}
 	if err == nil && written.n == 0 {
-		err = copyTimestampedLogs(ctx, r.cli, p.storeContainer(), container.LogsOptions{Tail: lastLines}, w)
+		err = copyTimestampedLogs(ctx, r.cli, p.storeContainer(), container.LogsOptions{Tail: logTailLines}, w)
 	}
 	return wrapError(err, "logs of %s", n)
 }

@@ -273,7 +273,7 @@ func TestSecondRunOnANodeIsRefused(t *testing.T) {
 func TestClientsReachNodesByARelay(t *testing.T) {
 	l := newAttachFixture(t)
 	a := l.attach(l.startContainers(2, quietContainers)...)
-	a.cluster.relayed = true
+	a.cluster.forceRelay = true
 	l.start(a)
 	ctx := t.Context()
 	request := harness.Link{From: harness.Clients, To: "n1"}

@@ -33,14 +33,14 @@ const CaptureAll = "all"
 var ErrFilter = errors.New("tcpdump rejects this filter")
 
 const (
-	captureDir    = "/capture"
-	captureFiles  = 8                // files in the ring; the oldest is overwritten
-	captureFileMB = 8                // size of each file, in millions of bytes
-	captureBuffer = 4096             // size of the kernel's capture buffer, in KiB
-	captureLimit  = 10 * time.Second // timeout for tcpdump to start
-	captureLag    = time.Second      // tcpdump reads the kernel's buffer at least this often
-	captureBegun  = "listening on"   // what tcpdump prints once it has started
-	clientsHost   = "clients"        // the gateway's name in a filter
+	captureDir          = "/capture"
+	captureFiles        = 8                // files in the ring; the oldest is overwritten
+	captureFileMB       = 8                // size of each file, in millions of bytes
+	captureBufferKiB    = 4096             // size of the kernel's capture buffer, in KiB
+	captureStartTimeout = 10 * time.Second // timeout for tcpdump to start
+	captureLag          = time.Second      // tcpdump reads the kernel's buffer at least this often
+	captureStartMessage = "listening on"   // what tcpdump prints once it has started
+	gatewayFilterName   = "clients"        // the gateway's name in a filter
 )
 
 // captureFilter returns the tcpdump filter for [Options.Capture].
@@ -51,12 +51,12 @@ func (p *podFactory) captureFilter() string {
 	return fmt.Sprintf("net %s and (not host %s or tcp port %d)", p.subnet, p.gateway(), p.opts.Port)
 }
 
-// captureHosts returns the host names that a filter may use, as NAME:ADDRESS entries.
-func (p *podFactory) captureHosts() []string {
+// captureHostEntries returns the host names that a filter may use, as NAME:ADDRESS entries.
+func (p *podFactory) captureHostEntries() []string {
 	if p.opts.Capture == "" {
 		return nil
 	}
-	hosts := []string{clientsHost + ":" + p.gateway().String()}
+	hosts := []string{gatewayFilterName + ":" + p.gateway().String()}
 	for _, m := range p.peers {
 		hosts = append(hosts, string(m.node)+":"+m.address.String())
 	}
@@ -70,7 +70,7 @@ func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) 
 		return nil
 	}
 
-	nodePod.capture, err = p.startSidecar(ctx, self.node, "capture", containerSpec{
+	nodePod.captureContainer, err = p.startSidecar(ctx, self.node, "capture", containerSpec{
 		config: &container.Config{
 			Image:      p.hostImage,
 			User:       "0:0",
@@ -78,8 +78,8 @@ func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) 
 			// Capture whole packets and write each at once. Do not resolve names, drop privileges
 			// or use promiscuous mode.
 			Cmd: []string{
-				"tcpdump", "-i", cmp.Or(p.device, "eth0"), "-n", "-p", "-Z", "root", "-U", "-s",
-				"0", "-B", strconv.Itoa(captureBuffer),
+				"tcpdump", "-i", cmp.Or(p.captureDevice, "eth0"), "-n", "-p", "-Z", "root", "-U", "-s",
+				"0", "-B", strconv.Itoa(captureBufferKiB),
 				"-C", strconv.Itoa(captureFileMB), "-W", strconv.Itoa(captureFiles), "-w",
 				captureDir + "/ring", "--", p.captureFilter(),
 			},
@@ -102,7 +102,7 @@ func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) 
 		},
 	})
 	if err == nil {
-		err = p.awaitCaptureStart(ctx, nodePod.capture, 1)
+		err = p.awaitCaptureStart(ctx, nodePod.captureContainer, 1)
 	}
 	return wrapError(err, "record packets")
 }
@@ -112,7 +112,7 @@ func (p *podFactory) startCapture(ctx context.Context, self peer, nodePod *pod) 
 func (p *podFactory) awaitCaptureStart(ctx context.Context, id string, lives int) error {
 	for begun := time.Now(); ; {
 		output, err := logsOf(ctx, p.cli, id)
-		if err != nil || strings.Count(output, captureBegun) >= lives {
+		if err != nil || strings.Count(output, captureStartMessage) >= lives {
 			return err
 		}
 		state, err := p.cli.ContainerInspect(ctx, id)
@@ -121,8 +121,8 @@ func (p *podFactory) awaitCaptureStart(ctx context.Context, id string, lives int
 			return fmt.Errorf("inspect: %w", err)
 		case !state.State.Running:
 			return fmt.Errorf("tcpdump ended with status %d: %s", state.State.ExitCode, strings.TrimSpace(output))
-		case time.Since(begun) > captureLimit:
-			return fmt.Errorf("tcpdump has not started after %s: %s", captureLimit, strings.TrimSpace(output))
+		case time.Since(begun) > captureStartTimeout:
+			return fmt.Errorf("tcpdump has not started after %s: %s", captureStartTimeout, strings.TrimSpace(output))
 		}
 		if !ctxtime.Sleep(ctx, 20*time.Millisecond) {
 			return ctx.Err()
@@ -133,17 +133,17 @@ func (p *podFactory) awaitCaptureStart(ctx context.Context, id string, lives int
 // restartCapture restarts tcpdump in the new network namespace of a restarted host container. The
 // ring starts again at its first file; earlier files remain until they are overwritten.
 func (p *podFactory) restartCapture(ctx context.Context, nodePod *pod) error {
-	if nodePod.capture == "" {
+	if nodePod.captureContainer == "" {
 		return nil
 	}
-	output, err := logsOf(ctx, p.cli, nodePod.capture)
+	output, err := logsOf(ctx, p.cli, nodePod.captureContainer)
 	if err == nil {
 		err = callWithoutCancel(ctx, func(ctx context.Context) error {
-			return p.cli.ContainerRestart(ctx, nodePod.capture, container.StopOptions{})
+			return p.cli.ContainerRestart(ctx, nodePod.captureContainer, container.StopOptions{})
 		})
 	}
 	if err == nil {
-		err = p.awaitCaptureStart(ctx, nodePod.capture, strings.Count(output, captureBegun)+1)
+		err = p.awaitCaptureStart(ctx, nodePod.captureContainer, strings.Count(output, captureStartMessage)+1)
 	}
 	return wrapError(err, "record packets again")
 }
@@ -155,7 +155,7 @@ func (c *Cluster) Captures() bool { return c.opts.Capture != "" }
 // are kept.
 func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := c.pod(n)
-	if err == nil && p.capture == "" {
+	if err == nil && p.captureContainer == "" {
 		err = errors.New("its packets are not recorded: see Options.Capture")
 	}
 	if err != nil {
@@ -167,11 +167,11 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 
 	// On exit tcpdump flushes its buffer and prints how many packets it missed. Files can still be
 	// copied from a stopped container.
-	if err := r.cli.ContainerStop(ctx, p.capture, container.StopOptions{}); err != nil {
+	if err := r.cli.ContainerStop(ctx, p.captureContainer, container.StopOptions{}); err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
 
-	parts, err := r.readCaptureFiles(ctx, p.capture)
+	parts, err := r.readCaptureFiles(ctx, p.captureContainer)
 	if err != nil {
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
@@ -181,8 +181,8 @@ func (c *Cluster) Capture(ctx context.Context, n harness.NodeID, w io.Writer) er
 		return fmt.Errorf("packets of %s: %w", n, err)
 	}
 
-	output, err := logsOf(ctx, r.cli, p.capture)
-	if missed := countDroppedPackets(output); missed > 0 {
+	output, err := logsOf(ctx, r.cli, p.captureContainer)
+	if missed := countCaptureDrops(output); missed > 0 {
 		c.opts.Logger.Warn("tcpdump was too slow for some packets", "node", n, "missed", missed, "kept", packets)
 	}
 	return wrapError(err, "packets of %s: logs of tcpdump", n)
@@ -214,8 +214,8 @@ func (r *runningCluster) readCaptureFiles(ctx context.Context, id string) (parts
 	}
 }
 
-// countDroppedPackets sums the "packets dropped by kernel" counts in tcpdump's output.
-func countDroppedPackets(output string) (missed int) {
+// countCaptureDrops sums the "packets dropped by kernel" counts in tcpdump's output.
+func countCaptureDrops(output string) (missed int) {
 	for line := range strings.Lines(output) {
 		if count, ok := strings.CutSuffix(strings.TrimSpace(line), " packets dropped by kernel"); ok {
 			n, err := strconv.Atoi(count)

@@ -21,7 +21,7 @@ func TestCaptureFilterFollowsOptions(t *testing.T) {
 		peers:  []peer{{node: "n1", address: netip.MustParseAddr("10.9.8.11")}},
 		opts:   Options{Port: 7000},
 	}
-	if hosts := p.captureHosts(); hosts != nil {
+	if hosts := p.captureHostEntries(); hosts != nil {
 		t.Errorf("got hosts %v where nothing is recorded, want none", hosts)
 	}
 
@@ -29,7 +29,7 @@ func TestCaptureFilterFollowsOptions(t *testing.T) {
 	if got, want := p.captureFilter(), "net 10.9.8.0/24 and (not host 10.9.8.1 or tcp port 7000)"; got != want {
 		t.Errorf("got filter %q, want %q", got, want)
 	}
-	if got, want := fmt.Sprint(p.captureHosts()), "[clients:10.9.8.1 n1:10.9.8.11]"; got != want {
+	if got, want := fmt.Sprint(p.captureHostEntries()), "[clients:10.9.8.1 n1:10.9.8.11]"; got != want {
 		t.Errorf("got hosts %s, want %s", got, want)
 	}
 
@@ -41,7 +41,7 @@ func TestCaptureFilterFollowsOptions(t *testing.T) {
 
 func TestMissedPacketsAreSummedAcrossRestarts(t *testing.T) {
 	output := "listening on eth0\n10 packets captured\n12 packets received by filter\n2 packets dropped by kernel\nlistening on eth0\n3 packets dropped by kernel\n"
-	if got := countDroppedPackets(output); got != 5 {
+	if got := countCaptureDrops(output); got != 5 {
 		t.Errorf("got %d, want 5", got)
 	}
 }

@@ -77,13 +77,13 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 		}
 
 		condemned := left.filterByOwner(func(o ownerProcess) bool {
-			return scope == All || o.isStale(machine, now, isLeaseHolderGone)
+			return scope == All || o.isGone(machine, now, isLeaseHolderGone)
 		})
 		if removeErr, done.Leaked = nil, 0; condemned.isEmpty() {
 			break
 		}
 
-		for _, path := range condemned.leases(machine) {
+		for _, path := range condemned.leasePaths(machine) {
 			leases[path] = true
 		}
 
@@ -102,13 +102,13 @@ func clean(ctx context.Context, cli *client.Client, scope Scope) (Cleaned, error
 	}
 
 	for path := range leases {
-		dropLease(path)
+		removeStaleLease(path)
 	}
 	if scope != Images {
 		return done, nil
 	}
 
-	images, err := removeImages(ctx, cli, labelImage)
+	images, err := removeImages(ctx, cli, labelImageKind)
 	done.Images = images
 	return done, wrapError(err, "clean")
 }
@@ -123,13 +123,13 @@ func ignoreNotFound[T any](_ T, err error) error {
 
 // An engineObject is a container, network or volume that a run created.
 type engineObject struct {
-	id, run  string
-	owner    ownerProcess
-	attached string // for a sidecar: the ID of the user's container
-	role     string
+	id, run         string
+	owner           ownerProcess
+	userContainerID string // for a sidecar: the ID of the user's container
+	role            string
 }
 
-func (o engineObject) isSidecar() bool { return o.attached != "" }
+func (o engineObject) isSidecar() bool { return o.userContainerID != "" }
 
 // An inventory lists objects by type.
 type inventory struct {
@@ -152,8 +152,8 @@ func (v inventory) filterByOwner(f func(ownerProcess) bool) inventory {
 	return inventory{pick(v.containers), pick(v.networks), pick(v.volumes)}
 }
 
-// leases returns the lock files of the inventory's owners on this machine, without duplicates.
-func (v inventory) leases(machine string) []string {
+// leasePaths returns the lock files of the inventory's owners on this machine, without duplicates.
+func (v inventory) leasePaths(machine string) []string {
 	paths := map[string]bool{}
 	for _, o := range slices.Concat(v.containers, v.networks, v.volumes) {
 		if o.owner.machine == machine && o.owner.lease != "" {
@@ -169,7 +169,7 @@ func listObjects(ctx context.Context, cli *client.Client, f filters.Args) (inven
 	object := func(id string, labels map[string]string) engineObject {
 		return engineObject{
 			id: id, run: labels[labelRun], owner: ownerOf(labels),
-			attached: labels[labelAttached], role: labels[labelRole],
+			userContainerID: labels[labelAttached], role: labels[labelRole],
 		}
 	}
 

@@ -60,14 +60,14 @@ func (k *nodeClocks) close() {
 func (c *Cluster) Refuses(kind string) error {
 	switch kind {
 	case "clock":
-		return c.detectClocks()
+		return c.detectClockSkewSupport()
 	case "crash", "stall":
 		return c.checkTracingAllowed()
 	}
 	return nil
 }
 
-func (c *Cluster) detectClocks() error {
+func (c *Cluster) detectClockSkewSupport() error {
 	c.clocks.detect.Do(func() {
 		ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 		defer cancel()
@@ -81,10 +81,10 @@ func (c *Cluster) detectClocks() error {
 
 		host := c.opts.HostImage
 		if host == "" {
-			host, err = hostImage(ctx, cli, c.opts.Logger)
+			host, err = ensureHostImage(ctx, cli, c.opts.Logger)
 		}
 		if err == nil {
-			c.clocks.image, err = probeClockSkew(ctx, cli, host, c.opts.Root, c.opts.Logger)
+			c.clocks.image, err = probeClockSkewSupport(ctx, cli, host, c.opts.Root, c.opts.Logger)
 		}
 
 		// errNoProgram includes its own remedy
@@ -98,8 +98,8 @@ func (c *Cluster) detectClocks() error {
 const clockRemedy = "use an amd64 or arm64 engine that has cgroups and grants SYS_PTRACE, on a " +
 	"kernel that neither seals system mappings nor restricts /proc/PID/mem; or choose other faults"
 
-// probeClockSkew skews the clock of an idle container, and returns the image of the sidecar.
-func probeClockSkew(
+// probeClockSkewSupport skews the clock of an idle container, and returns the image of the sidecar.
+func probeClockSkewSupport(
 	ctx context.Context, cli *client.Client, host, root string, log *slog.Logger,
 ) (image string, err error) {
 	if version, err := cli.ServerVersion(ctx); err != nil {
@@ -107,7 +107,7 @@ func probeClockSkew(
 	} else if version.Arch != "amd64" && version.Arch != "arm64" {
 		return "", fmt.Errorf("there is no vDSO patch for its architecture, %s", version.Arch)
 	}
-	if image, err = shaperImage(ctx, cli, root, log); err != nil {
+	if image, err = ensureShaperImage(ctx, cli, root, log); err != nil {
 		return "", err
 	}
 
@@ -118,15 +118,15 @@ func probeClockSkew(
 		}
 		idle := &pod{}
 		idle.storeID.Store(id)
-		clock := inject.NewClock(p.clockOpener("n1", idle, image, false), nil)
+		clock := inject.NewClock(p.clockSidecarOpener("n1", idle, image, false), nil)
 		defer clock.Close()
 		return clock.ProbeSkew(ctx)
 	})
 }
 
-// checkClockSkew adds to a report whether clocks can be skewed.
-func (r *Report) checkClockSkew(ctx context.Context, cli *client.Client, host, root string) {
-	switch _, err := probeClockSkew(ctx, cli, host, root, nil); {
+// checkClockSkewSupport adds to a report whether clocks can be skewed.
+func (r *Report) checkClockSkewSupport(ctx context.Context, cli *client.Client, host, root string) {
+	switch _, err := probeClockSkewSupport(ctx, cli, host, root, nil); {
 	case errors.Is(err, errNoProgram):
 		r.addCheck("clock skew", Lacking, err.Error(), "or choose other faults")
 	case err != nil:
@@ -140,7 +140,7 @@ func (r *Report) checkClockSkew(ctx context.Context, cli *client.Client, host, r
 func (c *Cluster) clock(n harness.NodeID) (*inject.Clock, error) {
 	r, p, err := c.pod(n)
 	if err == nil {
-		err = c.detectClocks()
+		err = c.detectClockSkewSupport()
 	}
 	if err != nil {
 		return nil, err
@@ -153,7 +153,7 @@ func (c *Cluster) clock(n harness.NodeID) (*inject.Clock, error) {
 	}
 	if c.clocks.byNode[n] == nil {
 		attached := c.opts.Image == ""
-		c.clocks.byNode[n] = inject.NewClock(r.factory.clockOpener(n, p, c.clocks.image, attached), nil)
+		c.clocks.byNode[n] = inject.NewClock(r.factory.clockSidecarOpener(n, p, c.clocks.image, attached), nil)
 	}
 	return c.clocks.byNode[n], nil
 }
@@ -202,9 +202,9 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Dur
 	return offset, wrapError(err, "offset of %s's clock", n)
 }
 
-// clockOpener returns a function that starts a node's clock sidecar, replacing the previous one.
-// The sidecar of an attached node also marks it as needing clean-up, see [resetClock].
-func (p *podFactory) clockOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
+// clockSidecarOpener returns a function that starts a node's clock sidecar, replacing the previous
+// one. The sidecar of an attached node also marks it as needing clean-up, see [resetClock].
+func (p *podFactory) clockSidecarOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
 	var last string
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 		state, err := p.cli.ContainerInspect(ctx, node.storeContainer())
@@ -225,13 +225,13 @@ func (p *podFactory) clockOpener(n harness.NodeID, node *pod, image string, atta
 		if last, err = p.createContainer(ctx, peer{node: n}, roleClock, s); err != nil {
 			return nil, err
 		}
-		return startAttached(ctx, p.cli, last)
+		return startWithStdio(ctx, p.cli, last)
 	}
 }
 
-// startAttached starts a container and returns a connection to its standard input and output. The
+// startWithStdio starts a container and returns a connection to its standard input and output. The
 // container reads EOF when the connection is closed or this process dies.
-func startAttached(ctx context.Context, cli *client.Client, id string) (io.ReadWriteCloser, error) {
+func startWithStdio(ctx context.Context, cli *client.Client, id string) (io.ReadWriteCloser, error) {
 	conn, err := cli.ContainerAttach(ctx, id, container.AttachOptions{
 		Stream: true, Stdin: true, Stdout: true, Stderr: true,
 	})
@@ -261,7 +261,7 @@ func resetClock(ctx context.Context, cli *client.Client, sidecar string) error {
 		return err
 	}
 
-	conn, err := startAttached(ctx, cli, sidecar)
+	conn, err := startWithStdio(ctx, cli, sidecar)
 	if err != nil {
 		return err
 	}

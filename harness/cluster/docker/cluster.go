@@ -51,17 +51,17 @@ type linkFaults interface {
 
 // runningCluster is the state that Start creates. Only the set of pods changes afterwards.
 type runningCluster struct {
-	cli     *client.Client
-	lease   *lease
-	factory *podFactory
-	backend string // "nft" or "legacy"
-	tracers tracerSidecars
+	cli             *client.Client
+	lease           *lease
+	factory         *podFactory
+	iptablesBackend string // "nft" or "legacy"
+	tracers         tracerSidecars
 
 	mu    sync.Mutex // guards the fields below; never held while blocking
 	pods  map[harness.NodeID]*pod
 	added []peer // nodes added after Start, in order of creation
 
-	removedLogs sync.Map // logs of removed nodes, by node
+	removedNodeLogs sync.Map // logs of removed nodes, by node
 }
 
 // pod returns the node's pod, nil if there is none.
@@ -169,11 +169,11 @@ func (c *Cluster) Start(ctx context.Context) (err error) {
 
 	c.mu.Lock()
 	c.running = r
-	c.links.Start(r.backend, nodes)
+	c.links.Start(r.iptablesBackend, nodes)
 	c.mu.Unlock()
 
 	c.opts.Logger.Info("cluster started",
-		"run", c.opts.Run, "nodes", len(c.nodes), "backend", r.backend, "took", time.Since(begun))
+		"run", c.opts.Run, "nodes", len(c.nodes), "backend", r.iptablesBackend, "took", time.Since(begun))
 	return nil
 }
 
@@ -193,7 +193,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 	defer func() {
 		if err != nil {
 			// Clean up even if ctx was canceled.
-			cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+			cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 			defer cancel()
 			err = errors.Join(err, removeRun(cleanupCtx, cli, c.opts.Run))
 			held.release()
@@ -212,7 +212,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 
 	plan.usesLoopDevices = c.loop.wanted.Load()
 	if plan.hostImage = c.opts.HostImage; plan.hostImage == "" {
-		if plan.hostImage, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
+		if plan.hostImage, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
 			return nil, err
 		}
 	}
@@ -225,7 +225,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 
 	r = &runningCluster{cli: cli, lease: held, factory: plan}
 	r.tracers.image = func() string { return c.kernel().shaperImage }
-	r.pods, r.backend, err = c.createPods(ctx, plan)
+	r.pods, r.iptablesBackend, err = c.createPods(ctx, plan)
 	return r, err
 }
 
@@ -242,7 +242,7 @@ func (c *Cluster) startOwnPods(
 	}
 	if c.opts.Direct && !hasProxyInEnv() { // the rules for clients match the gateway either way
 		local, err := inspectLocalNetwork(ctx, p.cli)
-		p.direct = err == nil && local.bridges[p.network].Addr() == p.gateway()
+		p.clientsConnectDirectly = err == nil && local.bridges[p.network].Addr() == p.gateway()
 	}
 	for i, n := range c.nodes {
 		self := peer{node: n, address: hostAddress(p.subnet, i)}
@@ -256,7 +256,7 @@ func (c *Cluster) startOwnPods(
 	case err != nil:
 	case c.opts.Project != nil:
 		err = p.startProject(ctx, pods)
-	case c.opts.restartsAtStart():
+	case c.opts.restartsOnStartupExit():
 		err = p.startWithRestarts(ctx, pods)
 	}
 	if err != nil {
@@ -268,7 +268,7 @@ func (c *Cluster) startOwnPods(
 // Stop removes everything that Start created. It ignores the cancellation of ctx, and has its own
 // timeout of 15 s.
 func (c *Cluster) Stop(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 	defer cancel()
 
 	if err := lock(ctx, c.lifecycle); err != nil {
@@ -309,7 +309,7 @@ func (c *Cluster) Logs(ctx context.Context, n harness.NodeID, w io.Writer) error
 }
 
 func (c *Cluster) writeTimestampedLogs(ctx context.Context, n harness.NodeID, w io.Writer) error {
-	if logs, ok := c.removedLogs(n); ok {
+	if logs, ok := c.removedNodeLogs(n); ok {
 		_, err := w.Write(logs)
 		return wrapError(err, "logs of %s", n)
 	}

@@ -32,11 +32,11 @@ func engineOptions() (name string, opts []client.Opt, err error) {
 	dir := cmp.Or(os.Getenv("DOCKER_CONFIG"), filepath.Join(home, ".docker"))
 	host, opts := os.Getenv(client.EnvOverrideHost), []client.Opt{client.FromEnv}
 	if host == "" {
-		name = chosenContext(dir)
+		name = selectedDockerContext(dir)
 	}
 
 	if name != "" {
-		if host, opts, err = openContext(filepath.Join(dir, "contexts"), name); err != nil {
+		if host, opts, err = loadDockerContext(filepath.Join(dir, "contexts"), name); err != nil {
 			return name, nil, fmt.Errorf("docker context %q: %w", name, err)
 		}
 	}
@@ -47,8 +47,8 @@ func engineOptions() (name string, opts []client.Opt, err error) {
 	return name, opts, nil
 }
 
-// chosenContext returns the name of the selected context, or "" for the default engine.
-func chosenContext(dir string) string {
+// selectedDockerContext returns the name of the selected context, or "" for the default engine.
+func selectedDockerContext(dir string) string {
 	name := os.Getenv("DOCKER_CONTEXT")
 	if name == "" {
 		var config struct{ CurrentContext string }
@@ -62,8 +62,8 @@ func chosenContext(dir string) string {
 	return name
 }
 
-// openContext reads a stored context, with its certificates if it has any.
-func openContext(store, name string) (host string, opts []client.Opt, err error) {
+// loadDockerContext reads a stored context, with its certificates if it has any.
+func loadDockerContext(store, name string) (host string, opts []client.Opt, err error) {
 	id := fmt.Sprintf("%x", sha256.Sum256([]byte(name)))
 	var c dockerContext
 	if err := readJSON(filepath.Join(store, "meta", id, "meta.json"), &c); err != nil {

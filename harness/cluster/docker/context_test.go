@@ -104,7 +104,7 @@ func TestNoContextIsSelectedByDefault(t *testing.T) {
 		storeFile(t, dir, "config.json", config)
 		for _, name := range []string{"", "default"} {
 			t.Setenv("DOCKER_CONTEXT", name)
-			if got := chosenContext(dir); got != "" {
+			if got := selectedDockerContext(dir); got != "" {
 				t.Errorf("DOCKER_CONTEXT=%q, config %s: got %q, want no context", name, config, got)
 			}
 		}

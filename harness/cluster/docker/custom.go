@@ -43,7 +43,7 @@ func Pods(o Options) (harness.Cluster, error) {
 	if err != nil || o.Custom == nil {
 		return c, err
 	}
-	custom := &customCluster{thirdPartyCapabilities: c, cluster: c, thirdPartyDisks: disksOfStartedNodes(c, o.Data)}
+	custom := &thirdPartyCluster{thirdPartyCapabilities: c, cluster: c, thirdPartyDisks: disksOfStartedNodes(c, o.Data)}
 	custom.once = setupRunner{
 		steps: len(o.Custom.Once), run: custom.runSetupCommand, listening: custom.allNodesListen,
 		busy: make(chan struct{}, 1),
@@ -51,8 +51,8 @@ func Pods(o Options) (harness.Cluster, error) {
 	return custom, nil
 }
 
-// customCluster is a cluster that runs a third-party store.
-type customCluster struct {
+// thirdPartyCluster is a cluster that runs a third-party store.
+type thirdPartyCluster struct {
 	thirdPartyCapabilities
 	thirdPartyDisks
 	cluster *Cluster
@@ -64,7 +64,7 @@ var ErrEnded = harness.ErrEnded
 
 // Ready checks that a node is serving. The first time that all nodes are ready, it runs the
 // commands of [Custom.Once], which the store may need before it can serve clients.
-func (c *customCluster) Ready(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Ready(ctx context.Context, n harness.NodeID) error {
 	if err := c.checkServing(ctx, n); err != nil {
 		return err
 	}
@@ -83,17 +83,17 @@ func (c *customCluster) Ready(ctx context.Context, n harness.NodeID) error {
 	if err != nil {
 		return err
 	}
-	return c.cluster.flushSetup(ctx, n)
+	return c.cluster.syncDiskAfterSetup(ctx, n)
 }
 
 // Stop removes everything that Start made.
-func (c *customCluster) Stop(ctx context.Context) error {
+func (c *thirdPartyCluster) Stop(ctx context.Context) error {
 	c.once.close()
 	return c.thirdPartyCapabilities.Stop(ctx)
 }
 
 // checkServing checks that a node's container is running and that its readiness command succeeds.
-func (c *customCluster) checkServing(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) checkServing(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.cluster.pod(n)
 	if err != nil {
 		return err
@@ -121,7 +121,7 @@ func (c *customCluster) checkServing(ctx context.Context, n harness.NodeID) erro
 }
 
 // runSetupCommand runs a command of Once in the first node's container.
-func (c *customCluster) runSetupCommand(ctx context.Context, step int) (string, int, error) {
+func (c *thirdPartyCluster) runSetupCommand(ctx context.Context, step int) (string, int, error) {
 	r, err := c.cluster.runningState()
 	if err != nil {
 		return "", 0, err
@@ -132,7 +132,7 @@ func (c *customCluster) runSetupCommand(ctx context.Context, step int) (string, 
 
 // allNodesListen reports whether all nodes have opened the port for clients. The kernel's tables
 // have ports in hexadecimal, and the state 0A for a socket that listens.
-func (c *customCluster) allNodesListen(ctx context.Context) bool {
+func (c *thirdPartyCluster) allNodesListen(ctx context.Context) bool {
 	return forEachConcurrently(c.cluster.nodes, func(n harness.NodeID) error {
 		_, p, err := c.cluster.pod(n)
 		if err == nil {
@@ -144,12 +144,12 @@ func (c *customCluster) allNodesListen(ctx context.Context) bool {
 }
 
 // Exec runs a command in a node's container, and returns its output and its exit status.
-func (c *customCluster) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int, error) {
+func (c *thirdPartyCluster) Exec(ctx context.Context, n harness.NodeID, command []string) (string, int, error) {
 	return c.cluster.exec(ctx, n, command)
 }
 
 // Inside returns the host:port at which other nodes reach the node.
-func (c *customCluster) Inside(n harness.NodeID) string {
+func (c *thirdPartyCluster) Inside(n harness.NodeID) string {
 	r, err := c.cluster.runningState()
 	if err != nil {
 		return ""
@@ -158,7 +158,7 @@ func (c *customCluster) Inside(n harness.NodeID) string {
 }
 
 // HostNames returns the names that a compose file gives the node.
-func (c *customCluster) HostNames(n harness.NodeID) []string {
+func (c *thirdPartyCluster) HostNames(n harness.NodeID) []string {
 	if s := c.cluster.opts.Project.serviceOf(n); s != nil {
 		return s.Aliases
 	}
@@ -167,7 +167,7 @@ func (c *customCluster) HostNames(n harness.NodeID) []string {
 
 // Terminate sends the stop signal and kills the store after a timeout, like "docker stop". A
 // third-party store may wait forever for peers that it cannot reach.
-func (c *customCluster) Terminate(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Terminate(ctx context.Context, n harness.NodeID) error {
 	return terminateOrKill(ctx, c.thirdPartyCapabilities, n)
 }
 

@@ -11,7 +11,7 @@ import (
 )
 
 // FollowLog copies the lines that a node logs from now on, until its container or ctx ends.
-func (c *customCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {
+func (c *thirdPartyCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {
 	r, p, err := c.cluster.pod(n)
 	if err == nil {
 		err = copyTimestampedLogs(ctx, r.cli, p.storeContainer(),
@@ -21,4 +21,4 @@ func (c *customCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Wr
 }
 
 // TriedBefore is [Cluster.TriedBefore].
-func (c *customCluster) TriedBefore(counts map[string]int) { c.cluster.TriedBefore(counts) }
+func (c *thirdPartyCluster) TriedBefore(counts map[string]int) { c.cluster.TriedBefore(counts) }

@@ -46,7 +46,7 @@ func (r *runningCluster) damageFiles(ctx context.Context, n harness.NodeID, p *p
 	}
 
 	p.files.node = n
-	if err := r.changeFiles(ctx, p, func(dir string) []string {
+	if err := r.runOnDataVolume(ctx, p, func(dir string) []string {
 		return inject.DamageCommand(dir, f, r.factory.opts.Damage.Files...)
 	}); err != nil {
 		return err
@@ -59,25 +59,25 @@ func (r *runningCluster) damageFiles(ctx context.Context, n harness.NodeID, p *p
 	return nil
 }
 
-// repairFile undoes the last damage, if there is any. The caller holds p.busy.
-func (r *runningCluster) repairFile(ctx context.Context, p *pod) error {
+// undoFileDamage undoes the last damage, if there is any. The caller holds p.busy.
+func (r *runningCluster) undoFileDamage(ctx context.Context, p *pod) error {
 	if !p.files.undoable {
 		return nil
 	}
 	if err := r.checkStopped(ctx, p); err != nil {
 		return err
 	}
-	if err := r.changeFiles(ctx, p, inject.RepairCommand); err != nil {
+	if err := r.runOnDataVolume(ctx, p, inject.RepairCommand); err != nil {
 		return err
 	}
 	p.files.undoable = false
 	return nil
 }
 
-// changeFiles runs a command in a temporary container that mounts the store's data, and a volume
-// for the command's backups. The container is removed at once, because a remaining mount would
-// keep the file system mounted during a power loss.
-func (r *runningCluster) changeFiles(ctx context.Context, p *pod, command func(dir string) []string) error {
+// runOnDataVolume runs a command in a temporary container that mounts the store's data, and a
+// volume for the command's backups. The container is removed at once, because a remaining mount
+// would keep the file system mounted during a power loss.
+func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command func(dir string) []string) error {
 	n := p.files.node
 	data, below, err := dataMount(ctx, r.cli, p.storeContainer(), r.factory.opts.forNode(n).Data)
 	if err := errors.Join(err, r.factory.checkDiskAttached(ctx, n)); err != nil {

@@ -17,7 +17,7 @@ import (
 )
 
 var (
-	_ nemesis.ThirdPartyDisks = (*customCluster)(nil)
+	_ nemesis.ThirdPartyDisks = (*thirdPartyCluster)(nil)
 	_ nemesis.ThirdPartyDisks = (*Attached)(nil)
 )
 
@@ -67,7 +67,7 @@ func runInDataDir(t *testing.T, c *Cluster, n harness.NodeID, script string) str
 	r, p, err := c.pod(n)
 	if err == nil {
 		p.files.node = n
-		err = r.changeFiles(t.Context(), p, func(dir string) []string {
+		err = r.runOnDataVolume(t.Context(), p, func(dir string) []string {
 			return []string{"bash", "-ec", "cd " + dir + "; echo -n .; " + script}
 		})
 	}
@@ -115,7 +115,7 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 	}
 	pods, err := Pods(o)
 	must(err)
-	c := pods.(*customCluster)
+	c := pods.(*thirdPartyCluster)
 	c.cluster.loop.wanted.Store(true) // skip the probe in PreparePower, which has its own test
 	must(c.Start(ctx))
 	t.Cleanup(func() { must(c.Stop(context.Background())) })

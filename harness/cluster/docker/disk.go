@@ -32,14 +32,14 @@ func (c *Cluster) injectDiskFault(ctx context.Context, n harness.NodeID, f harne
 		if err := f.Valid(); err != nil {
 			return err
 		}
-		if err := errors.Join(r.stopDiskFault(ctx, n, p), r.repairFile(ctx, p)); err != nil {
+		if err := errors.Join(r.stopDiskFault(ctx, n, p), r.undoFileDamage(ctx, p)); err != nil {
 			return err
 		}
 		if f.HarmsFile() {
-			p.fault, p.affectedCalls = harness.DiskFault{}, 0 // nothing is traced
+			p.diskFault, p.affectedCalls = harness.DiskFault{}, 0 // nothing is traced
 			return r.damageFiles(ctx, n, p, f)
 		}
-		p.fault, p.affectedCalls = f, 0
+		p.diskFault, p.affectedCalls = f, 0
 		return r.startDiskFault(ctx, n, p)
 	})
 }
@@ -47,8 +47,8 @@ func (c *Cluster) injectDiskFault(ctx context.Context, n harness.NodeID, f harne
 // Undisturb heals the node's disk fault.
 func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "heal the disk of", n, func(r *runningCluster, p *pod) error {
-		p.fault = harness.DiskFault{} // even after an error, a restart must not inject it again
-		if err := errors.Join(r.stopDiskFault(ctx, n, p), r.repairFile(ctx, p)); err != nil {
+		p.diskFault = harness.DiskFault{} // even after an error, a restart must not inject it again
+		if err := errors.Join(r.stopDiskFault(ctx, n, p), r.undoFileDamage(ctx, p)); err != nil {
 			return err
 		}
 		p.affectedCalls = 0
@@ -72,11 +72,11 @@ func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, 
 // startDiskFault applies the node's disk fault to its present processes. A dead store gets it when
 // it has restarted. The caller holds p.busy.
 func (r *runningCluster) startDiskFault(ctx context.Context, n harness.NodeID, p *pod) error {
-	if p.fault == (harness.DiskFault{}) {
+	if p.diskFault == (harness.DiskFault{}) {
 		return nil
 	}
 	p.traced = true
-	_, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.InjectDiskFault, Disk: p.fault})
+	_, err := r.tracers.sendRequest(ctx, r.factory, n, p, tracer.Request{Op: tracer.InjectDiskFault, Disk: p.diskFault})
 	if err != nil && errors.Is(checkStillRunning(ctx, r.cli, p.storeContainer()), ErrEnded) {
 		return nil
 	}

@@ -42,10 +42,10 @@ type thirdPartyDisks struct {
 	diskFaulter
 	cluster *Cluster
 
-	attached        bool
-	optInReason     error // why "all" omits faults of the data directory; nil if it includes them
-	protectedReason error // why only delays are allowed
-	untracedReason  error // why the store's processes must not be traced
+	attached         bool
+	optInReason      error // why "all" omits faults of the data directory; nil if it includes them
+	delaysOnlyReason error // why only delays are allowed
+	untracedReason   error // why the store's processes must not be traced
 }
 
 // disksOfStartedNodes returns the disks of nodes that the run starts. data is the data directory in
@@ -53,7 +53,7 @@ type thirdPartyDisks struct {
 func disksOfStartedNodes(c *Cluster, data string) thirdPartyDisks {
 	d := thirdPartyDisks{diskFaulter: c, cluster: c}
 	if p := c.opts.Project; p != nil {
-		d.optInReason, d.protectedReason = p.NoData, p.NoData
+		d.optInReason, d.delaysOnlyReason = p.NoData, p.NoData
 	} else if data == "" {
 		d.optInReason = errors.New(`the target file does not say where the store writes: add "data"`)
 	}
@@ -68,9 +68,9 @@ func attachedDisks(
 	d := thirdPartyDisks{diskFaulter: ac.Cluster, cluster: ac.Cluster, attached: true}
 	ac.opts.Data, ac.opts.Damage = a.AllowDamage, a.Damage
 	if a.AllowDamage == "" {
-		d.protectedReason = errors.New("it can destroy the data of attached containers: " +
+		d.delaysOnlyReason = errors.New("it can destroy the data of attached containers: " +
 			"allow that with --allow-damage DIR, their data directory")
-		d.optInReason = d.protectedReason
+		d.optInReason = d.delaysOnlyReason
 	} else if !path.IsAbs(a.AllowDamage) {
 		return d, fmt.Errorf("--allow-damage %s: write the data directory's absolute path in the "+
 			"containers", a.AllowDamage)
@@ -85,7 +85,7 @@ func attachedDisks(
 		if mode := c.HostConfig.PidMode; mode != "" {
 			d.untracedReason = fmt.Errorf("%s shares its processes with others (--pid %s), "+
 				"which the fault would hit too: start it without", node.name, mode)
-			ac.refused["crash"], ac.refused["stall"] = d.untracedReason, d.untracedReason
+			ac.unsupportedFaults["crash"], ac.unsupportedFaults["stall"] = d.untracedReason, d.untracedReason
 		}
 		if a.AllowDamage == "" || ac.lacksData(ac.nodes[i]) {
 			continue
@@ -112,7 +112,7 @@ func (d thirdPartyDisks) OnlyByName(kind string) error {
 		return errors.New("it changes the code of running processes, so attached containers get " +
 			"it only by name")
 	}
-	if kind == "disk" || kind == "power" && d.protectedReason == nil {
+	if kind == "disk" || kind == "power" && d.delaysOnlyReason == nil {
 		return d.optInReason
 	}
 	return nil
@@ -125,11 +125,11 @@ func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damag
 func (d thirdPartyDisks) RefusesDisk(name string) error {
 	replacesDisk := name == harness.DiskOld || name == harness.DiskEmpty
 	files := replacesDisk || slices.Contains(inject.DiskFaults(false), name)
-	switch nodes := d.cluster.dataNodeCount(); {
+	switch nodes := d.cluster.largestDataRoleSize(); {
 	case !replacesDisk && !slices.Contains(inject.DiskFaults(true), name):
 		return errors.New("only a simulation supports it")
-	case name != harness.DiskSlow && d.protectedReason != nil:
-		return d.protectedReason
+	case name != harness.DiskSlow && d.delaysOnlyReason != nil:
+		return d.delaysOnlyReason
 	case replacesDisk && !slices.Contains(d.cluster.opts.Damage.Survives, name):
 		return fmt.Errorf("many correct stores, such as those on Raft, do not survive an %s disk: "+
 			"if this one promises to, add \"damage: {survives: [%[1]s]}\" to its target file", name)

@@ -17,12 +17,12 @@ type Dockerfile struct {
 	Flags   []string // of "docker build"
 }
 
-// fromSource has the images that this process has built from a user's sources. All runs of a hunt
-// must test the same code, even if the user edits it meanwhile.
-var fromSource sync.Map
+// imagesBuiltFromSource has the images that this process has built from a user's sources. All runs
+// of a hunt must test the same code, even if the user edits it meanwhile.
+var imagesBuiltFromSource sync.Map
 
-// oncePerProcess returns the image that was built for a description, or builds it.
-func oncePerProcess(ctx context.Context, description any, build func(key string) (string, error)) (string, error) {
+// buildImageOnce returns the image that was built for a description, or builds it.
+func buildImageOnce(ctx context.Context, description any, build func(key string) (string, error)) (string, error) {
 	key := digest(fmt.Appendf(nil, "%#v", description))
 	l, err := awaitLease(ctx, "source-"+key)
 	if err != nil {
@@ -30,13 +30,13 @@ func oncePerProcess(ctx context.Context, description any, build func(key string)
 	}
 	defer l.release()
 
-	if ref, ok := fromSource.Load(key); ok {
+	if ref, ok := imagesBuiltFromSource.Load(key); ok {
 		return ref.(string), nil
 	}
 
 	ref, err := build(key)
 	if err == nil {
-		fromSource.Store(key, ref)
+		imagesBuiltFromSource.Store(key, ref)
 	}
 	return ref, err
 }
@@ -44,7 +44,7 @@ func oncePerProcess(ctx context.Context, description any, build func(key string)
 // DockerfileImage builds an image once in a process, and returns a name that depends on its
 // content. It runs the docker command, which has BuildKit, .dockerignore and the user's logins.
 func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
-	ref, err := oncePerProcess(ctx, d, func(key string) (string, error) {
+	ref, err := buildImageOnce(ctx, d, func(key string) (string, error) {
 		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
@@ -53,7 +53,7 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 
 		latest := "cartwheel-build:latest-" + key
 		cmd := exec.CommandContext(ctx, "docker", "build", "--force-rm", "--tag", latest,
-			"--label", labelImage+"=build")
+			"--label", labelImageKind+"=build")
 		if d.Inline != "" {
 			d.File, cmd.Stdin = "-", strings.NewReader(d.Inline)
 		}
@@ -64,7 +64,7 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 
 		// In containerd's image store an attestation changes each build's ID (moby/moby#48391).
 		cmd.Env = append(cmd.Environ(), "BUILDX_NO_DEFAULT_ATTESTATIONS=1")
-		if host := cli.DaemonHost(); strings.HasPrefix(host, "unix://") { // see [otherSockets]
+		if host := cli.DaemonHost(); strings.HasPrefix(host, "unix://") { // see [perUserEngineSockets]
 			cmd.Env = append(cmd.Env, "DOCKER_HOST="+host)
 		}
 		if output, err := cmd.CombinedOutput(); err != nil {

@@ -74,8 +74,8 @@ func Examine(ctx context.Context, root string) Report {
 	exists, ref := r.checkHostImage(ctx, cli)
 	if exists {
 		if r.checkKernel(ctx, cli, ref, root) {
-			r.checkPowerLoss(ctx, cli, ref)
-			r.checkClockSkew(ctx, cli, ref, root)
+			r.checkPowerLossSupport(ctx, cli, ref)
+			r.checkClockSkewSupport(ctx, cli, ref, root)
 		}
 	} else {
 		r.addCheck("packet filter",
@@ -137,7 +137,7 @@ func (r *Report) checkStoreImage(ctx context.Context, cli *client.Client, root s
 // if it exists.
 func (r *Report) checkHostImage(ctx context.Context, cli *client.Client) (bool, string) {
 	const name = "host image"
-	ref, _, err := hostRef()
+	ref, _, err := hostImageRefAndRecipe()
 	if err != nil {
 		r.addCheck(name, Broken, err.Error(), "build this program again")
 		return false, ""
@@ -240,7 +240,7 @@ func withTemporaryRun(
 		labels:    ownerProcess{machine: machineName(), lease: l.path, since: time.Now()}.labels(run),
 	}
 	defer func() {
-		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 		defer cancel()
 		err = errors.Join(err, removeRun(cleanupCtx, cli, run))
 	}()
@@ -267,7 +267,7 @@ func (r *Report) checkLeftovers(ctx context.Context, cli *client.Client) {
 	}
 
 	machine, now := machineName(), time.Now()
-	stale := all.filterByOwner(func(o ownerProcess) bool { return o.isStale(machine, now, isLeaseHolderGone) })
+	stale := all.filterByOwner(func(o ownerProcess) bool { return o.isGone(machine, now, isLeaseHolderGone) })
 	if stale.isEmpty() {
 		r.addCheck("leftovers", Fine, fmt.Sprintf("none; %d containers of live runs", len(all.containers)), "")
 		return

@@ -47,7 +47,7 @@ func connectEngine(ctx context.Context) (*client.Client, error) {
 	}
 
 	if host == client.DefaultDockerHost {
-		for _, socket := range otherSockets() {
+		for _, socket := range perUserEngineSockets() {
 			if _, err := os.Stat(socket); err != nil {
 				continue
 			}
@@ -91,8 +91,8 @@ func ping(ctx context.Context, cli *client.Client) error {
 	return nil
 }
 
-// otherSockets lists the sockets of per-user engines: rootless and desktop ones.
-func otherSockets() []string {
+// perUserEngineSockets lists the sockets of per-user engines: rootless and desktop ones.
+func perUserEngineSockets() []string {
 	sockets := []string{fmt.Sprintf("/run/user/%d/docker.sock", os.Getuid())}
 	if home, err := os.UserHomeDir(); err == nil {
 		for _, s := range []string{

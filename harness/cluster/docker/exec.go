@@ -161,4 +161,4 @@ func (c *Cluster) ContainerID(n harness.NodeID) string {
 // ContainerID returns the id of a node's container.
 func (a *Attached) ContainerID(n harness.NodeID) string { return a.cluster.ContainerID(n) }
 
-func (c *customCluster) ContainerID(n harness.NodeID) string { return c.cluster.ContainerID(n) }
+func (c *thirdPartyCluster) ContainerID(n harness.NodeID) string { return c.cluster.ContainerID(n) }

@@ -23,9 +23,9 @@ func (c *attachedCluster) captureFilterAndDevice(pods map[harness.NodeID]*pod) (
 			for _, w := range p.Location.Load().Addresses {
 				names[string(n)] = append(names[string(n)], w.IP.String())
 			}
-			names[clientsHost] = nil
+			names[gatewayFilterName] = nil
 			for _, a := range p.Location.Load().Clients.Gateways {
-				names[clientsHost] = append(names[clientsHost], a.String())
+				names[gatewayFilterName] = append(names[gatewayFilterName], a.String())
 			}
 		}
 		return resolveFilterNames(c.opts.Capture, names), device

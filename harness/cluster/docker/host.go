@@ -20,8 +20,8 @@ import (
 // debianBase is the base image of host.Dockerfile.
 const debianBase = "debian:bookworm-slim"
 
-// baseTimeout limits the making of a base image from Debian's packages.
-const baseTimeout = 10 * time.Minute
+// baseImageTimeout limits the making of a base image from Debian's packages.
+const baseImageTimeout = 10 * time.Minute
 
 // HostImage makes the image of the host containers, unless it is there, and returns its
 // name. It builds on Debian's base image if that is present or can be pulled, otherwise
@@ -35,7 +35,7 @@ func HostImage(ctx context.Context, _ string, log *slog.Logger) (string, error) 
 	if log == nil {
 		log = slog.New(slog.DiscardHandler)
 	}
-	return hostImage(ctx, cli, log)
+	return ensureHostImage(ctx, cli, log)
 }
 
 // HasHostImage reports whether [HostImage] has nothing to make.
@@ -45,15 +45,15 @@ func HasHostImage(ctx context.Context, _ string) (bool, error) {
 		return false, fmt.Errorf("host image: %w", err)
 	}
 	defer func() { _ = cli.Close() }()
-	ref, _, err := hostRef()
+	ref, _, err := hostImageRefAndRecipe()
 	if err != nil {
 		return false, fmt.Errorf("host image: %w", err)
 	}
 	return hasImage(ctx, cli, ref)
 }
 
-func hostImage(ctx context.Context, cli *client.Client, log *slog.Logger) (string, error) {
-	ref, recipe, err := hostRef()
+func ensureHostImage(ctx context.Context, cli *client.Client, log *slog.Logger) (string, error) {
+	ref, recipe, err := hostImageRefAndRecipe()
 	if err != nil {
 		return "", fmt.Errorf("host image: %w", err)
 	}
@@ -69,7 +69,7 @@ func buildDebianImage(
 	ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind string, recipe []byte, packages []string,
 ) error {
 	log.Info("building image, this happens once", "image", ref)
-	buildErr := pullIfMissingWithin(ctx, cli, debianBase, optionalTimeout)
+	buildErr := pullIfMissingWithin(ctx, cli, debianBase, buildablePullTimeout)
 	if buildErr == nil {
 		if buildErr = buildImage(ctx, cli, ref, kind, []buildContextFile{{
 			name: "Dockerfile", mode: 0o644,
@@ -84,14 +84,15 @@ func buildDebianImage(
 	}
 
 	log.Info("base image not usable, making one from Debian's packages", "image", debianBase, "err", buildErr)
-	if importErr := importBase(ctx, cli, ref, kind, packages); importErr != nil {
+	if importErr := importDebianBaseImage(ctx, cli, ref, kind, packages); importErr != nil {
 		return errors.Join(buildErr, importErr)
 	}
 	return nil
 }
 
-// hostRef names the host image after its recipes, so that it is made again when they change.
-func hostRef() (ref string, recipe []byte, err error) {
+// hostImageRefAndRecipe names the host image after its recipes, so that it is made again when they
+// change.
+func hostImageRefAndRecipe() (ref string, recipe []byte, err error) {
 	recipe, err = recipes.Recipes.ReadFile("host.Dockerfile")
 	if err != nil {
 		return "", nil, err
@@ -103,13 +104,13 @@ func hostRef() (ref string, recipe []byte, err error) {
 	return "cartwheel-host:" + digest(recipe, script), recipe, nil
 }
 
-// importBase makes an image from Debian's packages.
-func importBase(ctx context.Context, cli *client.Client, ref, kind string, packages []string) (err error) {
+// importDebianBaseImage makes an image from Debian's packages.
+func importDebianBaseImage(ctx context.Context, cli *client.Client, ref, kind string, packages []string) (err error) {
 	version, err := cli.ServerVersion(ctx)
 	if err != nil {
 		return fmt.Errorf("engine version: %w", err)
 	}
-	ctx, cancel := context.WithTimeout(ctx, baseTimeout)
+	ctx, cancel := context.WithTimeout(ctx, baseImageTimeout)
 	defer cancel()
 
 	dir, err := os.MkdirTemp("", "cartwheel-base-")
@@ -147,7 +148,7 @@ func importBase(ctx context.Context, cli *client.Client, ref, kind string, packa
 	progress, err := cli.ImageImport(ctx, image.ImportSource{Source: source, SourceName: "-"}, ref, image.ImportOptions{
 		Changes: []string{
 			`CMD ["sleep", "infinity"]`,
-			fmt.Sprintf("LABEL %s=true %s=%s", labelOurs, labelImage, kind),
+			fmt.Sprintf("LABEL %s=true %s=%s", labelOurs, labelImageKind, kind),
 		},
 	})
 	if err != nil {

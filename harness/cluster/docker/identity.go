@@ -19,9 +19,9 @@ import (
 	"github.com/docker/docker/api/types/container"
 )
 
-// labelSource marks an image with a program that was compiled from a local Go package. Its value
-// is the program's path in the image, a space, and a hash of the program's source.
-const labelSource = "cartwheel.source"
+// labelSourceHash marks an image with a program that was compiled from a local Go package. Its
+// value is the program's path in the image, a space, and a hash of the program's source.
+const labelSourceHash = "cartwheel.source"
 
 // ImageContents returns a short hash of an image that is present. Unlike the image's ID, the hash
 // does not depend on when or in which folder the image was built, as long as its build tools
@@ -46,14 +46,14 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 	}
 
 	config := found.Config
-	if config == nil || isFromRegistry(found.RepoDigests, engine.DriverStatus) && config.Labels[labelImage] == "" {
+	if config == nil || isFromRegistry(found.RepoDigests, engine.DriverStatus) && config.Labels[labelImageKind] == "" {
 		sum := sha256.Sum256([]byte(strings.Join(found.RootFS.Layers, " ")))
 		return fmt.Sprintf("%x", sum[:6]), nil
 	}
 
 	// The digest of a layer covers the modification times of its files, so each build changes it.
-	return oncePerProcess(ctx, []string{"contents", found.ID}, func(string) (string, error) {
-		program, source, _ := strings.Cut(config.Labels[labelSource], " ")
+	return buildImageOnce(ctx, []string{"contents", found.ID}, func(string) (string, error) {
+		program, source, _ := strings.Cut(config.Labels[labelSourceHash], " ")
 		sum := sha256.New()
 		_, _ = fmt.Fprintf(sum, "%q\n", []any{
 			config.Entrypoint, config.Cmd, config.Env, config.User, config.WorkingDir, source,
@@ -70,7 +70,7 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 			if err != nil {
 				return err
 			}
-			return errors.Join(describeFiles(sum, tar.NewReader(files), program), files.Close())
+			return errors.Join(writeTarFingerprint(sum, tar.NewReader(files), program), files.Close())
 		})
 		return fmt.Sprintf("%x", sum.Sum(nil)[:6]), err
 	})
@@ -84,16 +84,17 @@ func isFromRegistry(repoDigests []string, driverStatus [][2]string) bool {
 		!slices.Contains(driverStatus, [2]string{"driver-type", "io.containerd.snapshotter.v1"})
 }
 
-// byProduct matches the logs and caches that a build leaves behind. They contain its time.
-var byProduct = regexp.MustCompile(`^/(var/(log|cache|lib/apt/lists)/|etc/shadow-?$|` +
+// buildByproductPattern matches the logs and caches that a build leaves behind. They contain its
+// time.
+var buildByproductPattern = regexp.MustCompile(`^/(var/(log|cache|lib/apt/lists)/|etc/shadow-?$|` +
 	`root/\.(cache/(go-build|pip)|npm|config/go)/)|/(\.git|__pycache__)(/|$)`)
 
-// jarMax is the size of the largest Java archive that is compared by its entries.
-const jarMax = 256 << 20
+// comparedJarBytesMax is the size of the largest Java archive that is compared by its entries.
+const comparedJarBytesMax = 256 << 20
 
-// describeFiles writes the names, permissions and contents of the files in an archive, but not
-// their times. It leaves out the file at the path except.
-func describeFiles(w io.Writer, files *tar.Reader, except string) error {
+// writeTarFingerprint writes the names, permissions and contents of the files in an archive, but
+// not their times. It leaves out the file at the path except.
+func writeTarFingerprint(w io.Writer, files *tar.Reader, except string) error {
 	for {
 		h, err := files.Next()
 		if errors.Is(err, io.EOF) {
@@ -103,13 +104,13 @@ func describeFiles(w io.Writer, files *tar.Reader, except string) error {
 		}
 
 		name := path.Join("/", h.Name)
-		if name == except || byProduct.MatchString(name) {
+		if name == except || buildByproductPattern.MatchString(name) {
 			continue
 		}
 
 		_, _ = fmt.Fprintf(w, "\n%q %o %d:%d %q\n", name, h.Mode, h.Uid, h.Gid, h.Linkname)
-		if path.Ext(name) == ".jar" && h.Size <= jarMax {
-			err = describeJar(w, files)
+		if path.Ext(name) == ".jar" && h.Size <= comparedJarBytesMax {
+			err = writeJarChecksums(w, files)
 		} else {
 			_, err = io.Copy(w, files)
 		}
@@ -119,8 +120,8 @@ func describeFiles(w io.Writer, files *tar.Reader, except string) error {
 	}
 }
 
-// describeJar writes the names and checksums of the entries of a Java archive.
-func describeJar(w io.Writer, jar io.Reader) error {
+// writeJarChecksums writes the names and checksums of the entries of a Java archive.
+func writeJarChecksums(w io.Writer, jar io.Reader) error {
 	data, err := io.ReadAll(jar)
 	if err != nil {
 		return err
@@ -136,9 +137,9 @@ func describeJar(w io.Writer, jar io.Reader) error {
 	return nil
 }
 
-// sourceFormat makes "go list" print a line for each package outside the standard library, with
-// tabs between the package's description, its directory and its files.
-const sourceFormat = "{{if not .Standard}}{{.ImportPath}} {{.DefaultGODEBUG}} " +
+// goListSourceTemplate makes "go list" print a line for each package outside the standard library,
+// with tabs between the package's description, its directory and its files.
+const goListSourceTemplate = "{{if not .Standard}}{{.ImportPath}} {{.DefaultGODEBUG}} " +
 	"{{with .Module}}{{.GoVersion}}{{end}}\t{{.Dir}}{{range .GoFiles}}\t{{.}}{{end}}" +
 	"{{range .SFiles}}\t{{.}}{{end}}{{range .HFiles}}\t{{.}}{{end}}" +
 	"{{range .SysoFiles}}\t{{.}}{{end}}{{range .EmbedFiles}}\t{{.}}{{end}}{{end}}"
@@ -152,7 +153,7 @@ func (l Local) sourceHash(ctx context.Context, arch string) (string, error) {
 		return "", fmt.Errorf("go env: %w", err)
 	}
 
-	listed, err := l.goCommand(ctx, arch, "list", "-tags="+l.Tags, "-deps", "-f", sourceFormat).Output()
+	listed, err := l.goCommand(ctx, arch, "list", "-tags="+l.Tags, "-deps", "-f", goListSourceTemplate).Output()
 	if err != nil {
 		return "", fmt.Errorf("go list: %w", err)
 	}

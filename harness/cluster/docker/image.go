@@ -41,31 +41,31 @@ type Build struct {
 // carries a hash of its content: equal binaries share an image, a changed one never takes over
 // another's name.
 func StoreImage(ctx context.Context, b Build) (string, error) {
-	ref, err := storeImage(ctx, b)
+	ref, err := ensureStoreImage(ctx, b)
 	return ref, wrapError(err, "store image")
 }
 
-func storeImage(ctx context.Context, b Build) (string, error) {
+func ensureStoreImage(ctx context.Context, b Build) (string, error) {
 	cli, err := connectEngine(ctx)
 	if err != nil {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
-	return binaryImage(ctx, cli, b, "store", "cartwheeld", buildContextFile{name: "data/", mode: 0o755})
+	return ensureBinaryImage(ctx, cli, b, "store", "cartwheeld", buildContextFile{name: "data/", mode: 0o755})
 }
 
-// shaperImage builds the image of the packet shaper.
-func shaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string, error) {
-	ref, err := binaryImage(ctx, cli, Build{
+// ensureShaperImage builds the image of the packet shaper.
+func ensureShaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string, error) {
+	ref, err := ensureBinaryImage(ctx, cli, Build{
 		Root: root, Package: "./harness/cmd/shaper",
 		Logger: log,
 	}, "shaper", "shaper")
 	return ref, wrapError(err, "shaper image")
 }
 
-// binaryImage builds an image from docker/KIND.Dockerfile. The build context holds the binary
+// ensureBinaryImage builds an image from docker/KIND.Dockerfile. The build context holds the binary
 // under the given name, and the files in more.
-func binaryImage(
+func ensureBinaryImage(
 	ctx context.Context, cli *client.Client, b Build, kind, name string, more ...buildContextFile,
 ) (string, error) {
 	if b.Logger == nil {
@@ -232,7 +232,7 @@ func buildImage(ctx context.Context, cli *client.Client, ref, kind string, files
 	}
 
 	built, err := cli.ImageBuild(ctx, &archive, build.ImageBuildOptions{
-		Tags: []string{ref}, Labels: map[string]string{labelOurs: "true", labelImage: kind},
+		Tags: []string{ref}, Labels: map[string]string{labelOurs: "true", labelImageKind: kind},
 		Remove: true, ForceRemove: true, Version: build.BuilderV1,
 	})
 	if err != nil {

@@ -33,7 +33,7 @@ func removeImages(ctx context.Context, cli *client.Client, label string) (remove
 			continue
 		}
 		for _, name := range im.RepoTags {
-			if !isTagOfKind(name, im.Labels[labelImage]) {
+			if !isTagOfKind(name, im.Labels[labelImageKind]) {
 				continue
 			}
 			did, err := cli.ImageRemove(ctx, name, image.RemoveOptions{PruneChildren: true})

@@ -39,7 +39,7 @@ func TestImagesInUseAreNotRemoved(t *testing.T) {
 	names := func() (all []string) {
 		t.Helper()
 		images, err := cli.ImageList(context.Background(), image.ListOptions{
-			Filters: filters.NewArgs(filters.Arg("label", labelImage+"="+kind)),
+			Filters: filters.NewArgs(filters.Arg("label", labelImageKind+"="+kind)),
 		})
 		if err != nil {
 			t.Fatal(err)
@@ -79,7 +79,7 @@ func TestImagesInUseAreNotRemoved(t *testing.T) {
 		}
 	}()
 
-	if n, err := removeImages(t.Context(), cli, labelImage+"="+kind); err != nil || n != 1 {
+	if n, err := removeImages(t.Context(), cli, labelImageKind+"="+kind); err != nil || n != 1 {
 		t.Errorf("removed %d images, %v, want the idle one", n, err)
 	}
 	want := []string{ours + ":busy", ours + ":busy-too", theirs + ":child", theirs + ":kept"}

@@ -59,7 +59,7 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 
 	host := c.opts.HostImage
 	if host == "" {
-		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
+		if host, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
 			return k, err
 		}
 	}
@@ -67,7 +67,7 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 	key := engineProbe{what: "kernel", engine: cli.DaemonHost(), image: host}
 	if known, ok := passedProbes.Load(key); ok {
 		k = known.(kernelSupport)
-		k.shaperImage, err = shaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
+		k.shaperImage, err = ensureShaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
 		return k, err
 	}
 	if k, err = probeKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
@@ -92,12 +92,12 @@ func probeKernel(
 
 		k.started = true
 		var buildErr error
-		k.shaperImage, buildErr = shaperImage(ctx, cli, root, log)
+		k.shaperImage, buildErr = ensureShaperImage(ctx, cli, root, log)
 		k.KernelSupport, err = inject.DetectKernel(ctx, containerRunFunc(cli, id), func() error {
 			if buildErr != nil {
 				return buildErr
 			}
-			return p.probeQueue(ctx, k.shaperImage, id)
+			return p.probeNetfilterQueue(ctx, k.shaperImage, id)
 		})
 
 		k.Reset = inject.CanReset(ctx, containerRunFunc(cli, id))

@@ -17,9 +17,9 @@ import (
 const (
 	killTimeout = 20 * time.Second
 	termTimeout = 15 * time.Second
-	// askAgain is the time after which the stop signal is sent again. A container's PID 1 ignores
-	// signals until it has installed a handler, for example just after it starts.
-	askAgain = 5 * time.Second
+	// stopSignalResendAfter is the time after which the stop signal is sent again. A container's
+	// PID 1 ignores signals until it has installed a handler, for example just after it starts.
+	stopSignalResendAfter = 5 * time.Second
 )
 
 // Kill sends SIGKILL to the node's store, even if it is paused, and returns once the engine
@@ -63,7 +63,7 @@ func (p *pod) terminate(ctx context.Context, cli *client.Client, timeout time.Du
 
 	var asked time.Time
 	return p.repeatUntilExited(ctx, cli, timeout, func(bool) error {
-		if time.Since(asked) < askAgain {
+		if time.Since(asked) < stopSignalResendAfter {
 			return nil // some stores treat a second signal as a forced exit
 		}
 		err := cli.ContainerKill(ctx, p.storeContainer(), cmp.Or(p.stopSignal, "SIGTERM"))
@@ -75,7 +75,7 @@ func (p *pod) terminate(ctx context.Context, cli *client.Client, timeout time.Du
 }
 
 // Restart starts the node's store again in its pod, and returns once it listens or after
-// listenLimit. It first restores the pod's host container and rules if they were lost. Restarting
+// listenTimeout. It first restores the pod's host container and rules if they were lost. Restarting
 // a running node is not an error. If the store exits at once, the error includes its last output.
 func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "restart", n, func(r *runningCluster, p *pod) error {

@@ -208,7 +208,7 @@ func TestRestartedPodGetsItsRulesBack(t *testing.T) {
 		lose func() error
 	}{
 		{"flushed", func() error {
-			_, err := p.Shell.Run(ctx, "", "iptables-"+r.backend, "-t", "mangle", "-F", "INPUT")
+			_, err := p.Shell.Run(ctx, "", "iptables-"+r.iptablesBackend, "-t", "mangle", "-F", "INPUT")
 			return err
 		}},
 		{"host container ended", func() error { return r.cli.ContainerKill(ctx, p.host, "SIGKILL") }},
@@ -229,12 +229,12 @@ func TestRestartedPodGetsItsRulesBack(t *testing.T) {
 		}
 
 		saved, err := p.Shell.Run(ctx, "", "bash", "-c",
-			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`, "ip6tables-"+r.backend+"-save")
+			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`, "ip6tables-"+r.iptablesBackend+"-save")
 		if err != nil || saved != "none\n" && strings.Count(saved, "cartwheel/jump") != 1 {
 			t.Errorf("%s: rules of IPv6: %v; want none, or exactly one cartwheel/jump\n%s", loss.name, err, saved)
 		}
 
-		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.backend+"-save", "-t", "mangle")
+		saved, err = p.Shell.Run(ctx, "", "iptables-"+r.iptablesBackend+"-save", "-t", "mangle")
 		if err != nil || strings.Count(saved, "-j CARTWHEEL-IN") != 1 || strings.Count(saved, "-j CARTWHEEL-OUT") != 1 {
 			t.Errorf("%s: want each chain entered once: %v\n%s", loss.name, err, saved)
 		}

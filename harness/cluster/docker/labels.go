@@ -20,14 +20,14 @@ const (
 	labelRole = "cartwheel.role" // containers: "host", "store", "companion", ...
 	labelPid  = "cartwheel.pid"  // the creating process, for diagnostics only
 	// the host name of that process; its lease can be checked only there
-	labelMachine = "cartwheel.machine"
-	labelLease   = "cartwheel.lease" // path of the process's lock file
-	labelSince   = "cartwheel.since" // when the run began, in Unix seconds
+	labelMachine  = "cartwheel.machine"
+	labelLease    = "cartwheel.lease" // path of the process's lock file
+	labelRunStart = "cartwheel.since" // when the run began, in Unix seconds
 	// on sidecars: the ID of the container that they are attached to
 	labelAttached = "cartwheel.attached"
 	// on sidecars: that container's initial state, for diagnostics only
-	labelFound = "cartwheel.found"
-	labelImage = "cartwheel.image" // images, which outlive runs: "store" or "host"
+	labelInitialState = "cartwheel.found"
+	labelImageKind    = "cartwheel.image" // images, which outlive runs: "store" or "host"
 )
 
 // An ownerProcess is the process that created an object, according to the object's labels.
@@ -39,17 +39,17 @@ type ownerProcess struct {
 
 func (o ownerProcess) labels(run string) map[string]string {
 	return map[string]string{
-		labelOurs:    "true",
-		labelRun:     run,
-		labelPid:     strconv.Itoa(os.Getpid()),
-		labelMachine: o.machine,
-		labelLease:   o.lease,
-		labelSince:   strconv.FormatInt(o.since.Unix(), 10),
+		labelOurs:     "true",
+		labelRun:      run,
+		labelPid:      strconv.Itoa(os.Getpid()),
+		labelMachine:  o.machine,
+		labelLease:    o.lease,
+		labelRunStart: strconv.FormatInt(o.since.Unix(), 10),
 	}
 }
 
 func ownerOf(labels map[string]string) ownerProcess {
-	seconds, err := strconv.ParseInt(labels[labelSince], 10, 64)
+	seconds, err := strconv.ParseInt(labels[labelRunStart], 10, 64)
 	if err != nil {
 		seconds = 0 // treat an invalid label as very old
 	}
@@ -77,7 +77,7 @@ func Unreleased(prefix string) (some bool, forget func()) {
 	})
 	return len(paths) > 0, func() {
 		for _, path := range paths {
-			dropLease(path)
+			removeStaleLease(path)
 		}
 	}
 }
@@ -96,16 +96,16 @@ func acquireRunLease(ctx context.Context, run string) (*lease, error) {
 
 // Ownerless reports whether the run that created an object with these labels is gone.
 func Ownerless(labels map[string]string) bool {
-	return ownerOf(labels).isStale(machineName(), time.Now(), isLeaseHolderGone)
+	return ownerOf(labels).isGone(machineName(), time.Now(), isLeaseHolderGone)
 }
 
 // abandonedAfter is the age at which a run counts as abandoned if its lease cannot be checked. No
 // run lasts that long.
 const abandonedAfter = 6 * time.Hour
 
-// isStale reports whether the owner is gone. A live owner on this machine is never stale, however
+// isGone reports whether the owner is gone. A live owner on this machine is never stale, however
 // old its run. If the lease cannot be checked from here, the run's age decides.
-func (o ownerProcess) isStale(machine string, now time.Time, gone func(path string) (bool, error)) bool {
+func (o ownerProcess) isGone(machine string, now time.Time, gone func(path string) (bool, error)) bool {
 	if o.machine == machine && o.lease != "" {
 		if dead, err := gone(o.lease); err == nil {
 			return dead

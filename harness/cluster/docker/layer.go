@@ -22,7 +22,7 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 		return "", err
 	}
 
-	binary, err := b.selfOrProgram(ctx, arch)
+	binary, err := b.ownExecutableOrBuild(ctx, arch)
 	if err != nil {
 		return "", err
 	}
@@ -54,9 +54,9 @@ func ProgramImage(ctx context.Context, base string, b Build) (ref string, err er
 	})
 }
 
-// selfOrProgram returns the running executable if it is the requested program and is a static
-// Linux binary for arch. Otherwise it builds or finds the program.
-func (b Build) selfOrProgram(ctx context.Context, arch string) ([]byte, error) {
+// ownExecutableOrBuild returns the running executable if it is the requested program and is a
+// static Linux binary for arch. Otherwise it builds or finds the program.
+func (b Build) ownExecutableOrBuild(ctx context.Context, arch string) ([]byte, error) {
 	self, ok := debug.ReadBuildInfo()
 	if ok && self.Path == path.Join(self.Main.Path, b.mainPackage()) && b.Overlay == "" && runtime.GOOS == "linux" &&
 		runtime.GOARCH == arch && slices.Contains(self.Settings, debug.BuildSetting{Key: "CGO_ENABLED", Value: "0"}) {

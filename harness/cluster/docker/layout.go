@@ -29,8 +29,9 @@ func (c *Cluster) CheckListening(ctx context.Context, n harness.NodeID) error {
 	return err
 }
 
-// dataNodeCount returns the size of the largest role that holds data, or of a cluster without roles.
-func (c *Cluster) dataNodeCount() (count int) {
+// largestDataRoleSize returns the size of the largest role that holds data, or of a cluster without
+// roles.
+func (c *Cluster) largestDataRoleSize() (count int) {
 	if len(c.layout.Roles) == 0 {
 		return len(c.nodes)
 	}

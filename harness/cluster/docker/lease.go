@@ -80,8 +80,9 @@ func (l *lease) release() {
 	l.file = nil
 }
 
-// dropLease removes the lock file of a killed process, if it belongs to this user and is unlocked.
-func dropLease(path string) {
+// removeStaleLease removes the lock file of a killed process, if it belongs to this user and is
+// unlocked.
+func removeStaleLease(path string) {
 	name, ok := strings.CutSuffix(filepath.Base(path), ".lock")
 	if !ok || filepath.Dir(path) != leaseDir() {
 		return

@@ -24,7 +24,7 @@ type Local struct {
 // LocalImage builds an image with a local program once in a process, and returns a name that
 // depends on its content.
 func LocalImage(ctx context.Context, l Local) (string, error) {
-	ref, err := oncePerProcess(ctx, l, func(string) (string, error) {
+	ref, err := buildImageOnce(ctx, l, func(string) (string, error) {
 		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
@@ -58,7 +58,7 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 			if err != nil {
 				return "", err
 			}
-			recipe = fmt.Appendf(recipe, "LABEL %s=\"/usr/local/bin/%s %s\"\n", labelSource, l.Program, source)
+			recipe = fmt.Appendf(recipe, "LABEL %s=\"/usr/local/bin/%s %s\"\n", labelSourceHash, l.Program, source)
 		}
 
 		ref := "cartwheel-local:" + digest(recipe, binary)

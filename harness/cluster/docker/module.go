@@ -116,7 +116,7 @@ func StoreVersion(ctx context.Context, image string, packages []string) (string,
 		return "", wrapError(err, "version of %s", image)
 	}
 
-	kind := found.Config.Labels[labelImage]
+	kind := found.Config.Labels[labelImageKind]
 	if !slices.ContainsFunc(found.RepoTags, func(name string) bool { return isTagOfKind(name, kind) }) {
 		return "", nil
 	}

@@ -36,7 +36,7 @@ func (c *Cluster) Monitor() monitor.Sources {
 	}
 }
 
-func (c *customCluster) Monitor() monitor.Sources {
+func (c *thirdPartyCluster) Monitor() monitor.Sources {
 	s := c.cluster.withWrapperRestarts(c.cluster.Monitor())
 	s.Children = c.cluster.watchChildExits
 	return s
@@ -140,8 +140,9 @@ func copyTimestampedLogs(
 	return errors.Join(err, logs.Close())
 }
 
-// partSize is where the engine splits a line (defaultBufSize in moby's daemon/logger/copier.go).
-const partSize = 16 << 10
+// logLineSplitBytes is where the engine splits a line (defaultBufSize in moby's
+// daemon/logger/copier.go).
+const logLineSplitBytes = 16 << 10
 
 // lineJoiningWriter is a writer that expects one engine log message per write. It joins the parts
 // of a long line, each of which has a timestamp, and terminates a line that a process left
@@ -157,16 +158,16 @@ func (l *lineJoiningWriter) Write(p []byte) (int, error) {
 		_, text, _ = bytes.Cut(p, []byte(" "))
 	}
 	ended := bytes.HasSuffix(p, []byte("\n"))
-	if l.open = !ended && len(p) > partSize; !ended && !l.open {
+	if l.open = !ended && len(p) > logLineSplitBytes; !ended && !l.open {
 		text = append(bytes.Clone(text), '\n')
 	}
 	_, err := l.to.Write(text)
 	return len(p), err
 }
 
-// copyFrom passes a tar archive of a path in a node's container to read. It works while the store
-// is paused or dead.
-func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string, read func(io.Reader) error) error {
+// readPathAsTar passes a tar archive of a path in a node's container to read. It works while the
+// store is paused or dead.
+func (c *Cluster) readPathAsTar(ctx context.Context, n harness.NodeID, path string, read func(io.Reader) error) error {
 	// The engine mounts the container's volumes for this, which must not overlap a power loss.
 	return c.withNodeLock(ctx, "read "+path+" of", n, func(r *runningCluster, p *pod) error {
 		archive, _, err := r.cli.CopyFromContainer(ctx, p.storeContainer(), path)
@@ -180,7 +181,7 @@ func (c *Cluster) copyFrom(ctx context.Context, n harness.NodeID, path string, r
 }
 
 func (c *Cluster) readFile(ctx context.Context, n harness.NodeID, path string, w io.Writer) error {
-	return c.copyFrom(ctx, n, path, func(archive io.Reader) error {
+	return c.readPathAsTar(ctx, n, path, func(archive io.Reader) error {
 		files := tar.NewReader(archive)
 		h, err := files.Next()
 		switch {
@@ -202,7 +203,7 @@ func (c *Cluster) archiveData(ctx context.Context, n harness.NodeID, w io.Writer
 	if c.Pause(ctx, n) == nil { // it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), n)) }()
 	}
-	return c.copyFrom(ctx, n, c.opts.forNode(n).Data, func(archive io.Reader) error {
+	return c.readPathAsTar(ctx, n, c.opts.forNode(n).Data, func(archive io.Reader) error {
 		_, err := io.Copy(w, archive)
 		return err
 	})

@@ -40,7 +40,7 @@ func (c *Cluster) watchChildExits(ctx context.Context, n harness.NodeID, report 
 	}
 	defer removeContainer(ctx, r.cli, id)
 
-	conn, err := startAttached(ctx, r.cli, id)
+	conn, err := startWithStdio(ctx, r.cli, id)
 	if err != nil {
 		return err
 	}

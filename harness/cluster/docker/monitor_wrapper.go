@@ -54,9 +54,9 @@ type wrapperRestartCounter struct {
 	commands map[string]string // the commands of its processes at that check, by PID
 }
 
-// listenersScript prints the inodes of the sockets that listen at a port. The kernel lists such
-// sockets first (Documentation/networking/proc_net_tcp.rst).
-const listenersScript = `for table in /proc/net/tcp /proc/net/tcp6; do
+// listenerInodesScript prints the inodes of the sockets that listen at a port. The kernel lists
+// such sockets first (Documentation/networking/proc_net_tcp.rst).
+const listenerInodesScript = `for table in /proc/net/tcp /proc/net/tcp6; do
 	[ -r $table ] || continue
 	while read -r _ at _ state _ _ _ _ _ inode _; do
 		[[ $state = 0A || $state = st ]] || break
@@ -65,7 +65,7 @@ const listenersScript = `for table in /proc/net/tcp /proc/net/tcp6; do
 done`
 
 func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *pod) error {
-	out, err := w.shell.Script(ctx, listenersScript, fmt.Sprintf("%04X", p.port()))
+	out, err := w.shell.Script(ctx, listenerInodesScript, fmt.Sprintf("%04X", p.port()))
 	sockets := strings.Fields(out)
 	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
 	if err == nil && len(sockets) == 0 {

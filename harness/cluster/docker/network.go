@@ -17,8 +17,8 @@ import (
 )
 
 const (
-	subnetsTried = 12 // how many free subnets are tried before giving up
-	firstHost    = 11 // node i has the subnet's address firstHost+i; the gateway has 1
+	subnetAttemptsMax      = 12 // how many free subnets are tried before giving up
+	firstNodeAddressOffset = 11 // node i has the subnet's address firstNodeAddressOffset+i; the gateway has 1
 )
 
 // nthSubnet returns the i-th subnet that runs can use, starting at 10.213.0.0/24.
@@ -29,7 +29,7 @@ func nthSubnet(i int) netip.Prefix {
 // hostAddress returns the address of the i-th node in a subnet.
 func hostAddress(s netip.Prefix, i int) netip.Addr {
 	a := s.Addr().As4()
-	a[3] = byte(firstHost + i)
+	a[3] = byte(firstNodeAddressOffset + i)
 	return netip.AddrFrom4(a)
 }
 
@@ -60,7 +60,7 @@ func createNetwork(
 	ctx context.Context, cli *client.Client, run string, labels map[string]string, fixed netip.Prefix,
 ) (string, netip.Prefix, error) {
 	var refusals []error
-	for attempt := range subnetsTried {
+	for attempt := range subnetAttemptsMax {
 		used, err := usedSubnets(ctx, cli)
 		if err != nil {
 			return "", netip.Prefix{}, fmt.Errorf("network: %w", err)
@@ -72,7 +72,7 @@ func createNetwork(
 				return "", fixed, fmt.Errorf("network: the fixed addresses need %s, which is in use: "+
 					"stop the project or the run that has it, or remove ipv4_address from the file", fixed)
 			}
-			free = slices.Repeat([]netip.Prefix{fixed}, subnetsTried)
+			free = slices.Repeat([]netip.Prefix{fixed}, subnetAttemptsMax)
 		}
 
 		if len(free) <= attempt {

@@ -14,17 +14,17 @@ import (
 )
 
 const (
-	// onceRetries is how long a failing command is tried again after all nodes have opened their
-	// port. A store that listens may still have to elect a leader.
-	onceRetries = time.Minute
-	oncePause   = time.Second // between two attempts
-	onceOutput  = 4 << 10     // how many trailing bytes of output an error includes
+	// setupRetryTimeout is how long a failing command is tried again after all nodes have opened
+	// their port. A store that listens may still have to elect a leader.
+	setupRetryTimeout    = time.Minute
+	setupRetryPause      = time.Second // between two attempts
+	setupOutputTailBytes = 4 << 10     // how many trailing bytes of output an error includes
 )
 
 // Exit statuses with which shells and the engine report a command that could not be run.
 const (
-	notExecutable = 126
-	notFound      = 127
+	exitNotExecutable = 126
+	exitNotFound      = 127
 )
 
 // A setupRunner runs the commands of [Custom.Once] in order. A command that runs or has succeeded
@@ -55,7 +55,7 @@ func (s *setupRunner) runRemaining(ctx context.Context, ready func() error) erro
 
 	for ; s.next < s.steps; s.next++ {
 		if s.attempt == nil {
-			if errors.Is(s.lastErr, harness.ErrSetup) || s.lastErr != nil && !ctxtime.Sleep(ctx, oncePause) {
+			if errors.Is(s.lastErr, harness.ErrSetup) || s.lastErr != nil && !ctxtime.Sleep(ctx, setupRetryPause) {
 				return s.lastErr
 			}
 			if err := ready(); err != nil {
@@ -89,8 +89,8 @@ func (s *setupRunner) runRemaining(ctx context.Context, ready func() error) erro
 			if s.listening(ctx) {
 				s.failingSince = time.Now()
 			}
-		case time.Since(s.failingSince) >= onceRetries:
-			s.lastErr = fmt.Errorf("%w for %v: %w", harness.ErrSetup, onceRetries, s.lastErr)
+		case time.Since(s.failingSince) >= setupRetryTimeout:
+			s.lastErr = fmt.Errorf("%w for %v: %w", harness.ErrSetup, setupRetryTimeout, s.lastErr)
 		}
 		return s.lastErr
 	}
@@ -115,9 +115,9 @@ func (s *setupRunner) runStep(ctx context.Context, step int) error {
 	if status == 0 {
 		return nil
 	}
-	output = strings.ToValidUTF8(output[max(0, len(output)-onceOutput):], "")
+	output = strings.ToValidUTF8(output[max(0, len(output)-setupOutputTailBytes):], "")
 	err = fmt.Errorf("once[%d]: exit status %d: %s", step, status, strings.TrimSpace(output))
-	if status == notExecutable || status == notFound {
+	if status == exitNotExecutable || status == exitNotFound {
 		return fmt.Errorf("%w: %w", harness.ErrSetup, err)
 	}
 	return err

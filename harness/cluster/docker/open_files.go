@@ -19,7 +19,7 @@ const openFilesMax = 1 << 20
 // Containers inherit containerd's limit, which is 1024 since version 2.1.5 (moby/moby#51485).
 func openFilesLimit(ctx context.Context, cli *client.Client, hostImage string) ([]*container.Ulimit, error) {
 	key := []string{"open files", cli.DaemonHost()}
-	limits, err := oncePerProcess(ctx, key, func(string) (limits string, err error) {
+	limits, err := buildImageOnce(ctx, key, func(string) (limits string, err error) {
 		err = withTemporaryRun(ctx, cli, hostImage, "limits", func(p *podFactory) error {
 			id, err := p.startIdleHost(ctx)
 			if err == nil {

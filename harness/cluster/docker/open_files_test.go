@@ -23,7 +23,7 @@ func TestLimitOfOpenFilesIsReadInAContainer(t *testing.T) {
 	cli, err := connectEngine(t.Context())
 	mustSucceed(t, err)
 	defer func() { _ = cli.Close() }()
-	host, err := hostImage(t.Context(), cli, logger(t))
+	host, err := ensureHostImage(t.Context(), cli, logger(t))
 	mustSucceed(t, err)
 	_, err = openFilesLimit(t.Context(), cli, host)
 	mustSucceed(t, err)

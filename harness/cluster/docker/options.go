@@ -69,14 +69,14 @@ type Options struct {
 	Direct bool
 	Logger *slog.Logger // default discards
 
-	dataUnknown bool // a third-party store may write anywhere
+	dataDirUnknown bool // a third-party store may write anywhere
 }
 
 // Limits of a cluster.
 const (
-	nodesMax    = 64
-	callTimeout = 2 * time.Minute // for an engine call that must not be canceled
-	stopTimeout = time.Minute     // for removing all of a run's objects
+	nodesMax          = 64
+	callTimeout       = 2 * time.Minute // for an engine call that must not be canceled
+	runRemovalTimeout = time.Minute     // for removing all of a run's objects
 )
 
 func (o Options) withDefaults() Options {
@@ -88,7 +88,7 @@ func (o Options) withDefaults() Options {
 	}
 
 	if o.Data == "" {
-		o.Data, o.dataUnknown = "/data", o.Custom != nil
+		o.Data, o.dataDirUnknown = "/data", o.Custom != nil
 	}
 	if o.Bind == "" {
 		o.Bind = "127.0.0.1"

@@ -32,10 +32,10 @@ import (
 
 // A pod is one node: its containers' ids and where it is reached.
 type pod struct {
-	inject.Node // its shell runs in the host container
-	host        string
-	storeID     atomic.Value // string; changes after a wipe
-	capture     string       // the tcpdump container; empty without capture
+	inject.Node      // its shell runs in the host container
+	host             string
+	storeID          atomic.Value // string; changes after a wipe
+	captureContainer string       // the tcpdump container; empty without capture
 	// blueprint is the specification of the store's container, or nil for an attached node.
 	blueprint atomic.Pointer[storeBlueprint]
 	// busy is a lock that is held while the store is paused, resumed, stopped, started or wiped.
@@ -45,8 +45,8 @@ type pod struct {
 	wipeCount      int         // how often the store's volume was recreated; guarded by busy
 
 	// The state of disk faults, guarded by busy.
-	fault  harness.DiskFault // the active fault, which persists across restarts
-	traced bool              // the tracer has that fault
+	diskFault harness.DiskFault // the active fault, which persists across restarts
+	traced    bool              // the tracer has that fault
 	// affectedCalls counts the calls that this fault has affected, apart from the tracer's present
 	// count, or the files that it damaged.
 	affectedCalls uint64
@@ -65,20 +65,20 @@ func (p *pod) port() int { return p.Location.Load().Clients.Port }
 
 // A podFactory is what all pods of a run have in common.
 type podFactory struct {
-	cli             *client.Client
-	opts            Options
-	links           *inject.Links
-	labels          map[string]string
-	hostImage       string
-	network         string
-	subnet          netip.Prefix        // the network's subnet
-	peers           []peer              // the initial nodes
-	device          string              // the device to capture on; default eth0
-	ulimits         []*container.Ulimit // of stores, see [openFilesLimit]
-	unstarted       bool                // startPod leaves the store's container stopped
-	direct          bool                // clients use the nodes' own addresses
-	usesLoopDevices bool                // data volumes are on loop devices, see power.go
-	unchecked       []string            // services whose health check cannot run
+	cli                    *client.Client
+	opts                   Options
+	links                  *inject.Links
+	labels                 map[string]string
+	hostImage              string
+	network                string
+	subnet                 netip.Prefix        // the network's subnet
+	peers                  []peer              // the initial nodes
+	captureDevice          string              // the device to capture on; default eth0
+	ulimits                []*container.Ulimit // of stores, see [openFilesLimit]
+	leaveStoreStopped      bool                // startPod leaves the store's container stopped
+	clientsConnectDirectly bool                // clients use the nodes' own addresses
+	usesLoopDevices        bool                // data volumes are on loop devices, see power.go
+	unrunnableHealthChecks []string            // services whose health check cannot run
 }
 
 // A peer is a node and its address on the plan's network.
@@ -221,7 +221,7 @@ func (p *podFactory) startPod(
 	if err := eg.Wait(); err != nil {
 		return nil, "", err
 	}
-	if p.unstarted || p.opts.Project != nil || p.opts.restartsAtStart() {
+	if p.leaveStoreStopped || p.opts.Project != nil || p.opts.restartsOnStartupExit() {
 		return nodePod, backend, nil
 	}
 	if err := p.startContainer(ctx, nodePod.storeContainer()); err != nil {
@@ -241,13 +241,13 @@ func (p *podFactory) installRulesAndCapture(
 	return backend, p.startCapture(ctx, self, nodePod)
 }
 
-// listenLimit limits the wait for a store to listen. A slower start is not an error: callers keep
+// listenTimeout limits the wait for a store to listen. A slower start is not an error: callers keep
 // waiting.
-const listenLimit = 5 * time.Second
+const listenTimeout = 5 * time.Second
 
-// listenScript exits once a process listens on a port, or soon after listenLimit. It sleeps with a
-// builtin, because on a busy machine starting a process costs more than the check.
-const listenScript = `printf -v port %04X "$1"
+// awaitListenerScript exits once a process listens on a port, or soon after listenTimeout. It
+// sleeps with a builtin, because on a busy machine starting a process costs more than the check.
+const awaitListenerScript = `printf -v port %04X "$1"
 exec 9<> <(:) # a pipe to which nobody writes
 for ((i = 0; i < 125; i++)); do
 	grep -qsE "^ *[0-9]+: [0-9A-F]+:$port [0-9A-F:]+ 0A" /proc/net/tcp /proc/net/tcp6 && exit
@@ -257,7 +257,7 @@ done`
 // awaitListening waits until a newly started store listens or exits. If it exits, the error says
 // why.
 func (p *podFactory) awaitListening(ctx context.Context, nodePod *pod) error {
-	brief, enough := context.WithTimeout(ctx, listenLimit)
+	brief, enough := context.WithTimeout(ctx, listenTimeout)
 	defer enough()
 
 	ended, broken := p.cli.ContainerWait(brief, nodePod.storeContainer(), container.WaitConditionNotRunning)
@@ -266,7 +266,7 @@ func (p *podFactory) awaitListening(ctx context.Context, nodePod *pod) error {
 	asking.Go(func() {
 		defer asked()
 		// Ignore the result: the container's state is checked below.
-		_, _ = nodePod.Shell.Run(brief, "", "bash", "-c", listenScript, "listen", strconv.Itoa(nodePod.port()))
+		_, _ = nodePod.Shell.Run(brief, "", "bash", "-c", awaitListenerScript, "listen", strconv.Itoa(nodePod.port()))
 	})
 
 	select {
@@ -305,7 +305,7 @@ func (p *podFactory) startSidecar(
 
 // removeContainer removes a container. If that fails, the container is removed with the run.
 func removeContainer(ctx context.Context, cli *client.Client, id string) {
-	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 	defer cancel()
 	_ = cli.ContainerRemove(cleanupCtx, id, container.RemoveOptions{Force: true})
 }
@@ -364,7 +364,7 @@ func (p *podFactory) hostSpec(self peer) containerSpec {
 	c := p.toolboxSpec(container.NetworkMode(p.network))
 	c.config.Hostname = string(self.node)
 	c.config.ExposedPorts, c.host.PortBindings = p.publishedPorts()
-	c.host.ExtraHosts = p.captureHosts()
+	c.host.ExtraHosts = p.captureHostEntries()
 	if s := p.opts.Project.serviceOf(self.node); s != nil {
 		return p.withServiceNetwork(s, c)
 	}
@@ -467,7 +467,7 @@ func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) error {
 		if port == 0 {
 			return "", nil
 		}
-		if p.direct {
+		if p.clientsConnectDirectly {
 			return net.JoinHostPort(nodePod.IP().String(), strconv.Itoa(port)), nil
 		}
 		if state.NetworkSettings != nil {
@@ -488,8 +488,8 @@ func (p *podFactory) recordEndpoints(ctx context.Context, nodePod *pod) error {
 	return errors.Join(cerr, aerr)
 }
 
-// lastLines is how many log lines are shown to explain why a store is not running.
-const lastLines = "20"
+// logTailLines is how many log lines are shown to explain why a store is not running.
+const logTailLines = "20"
 
 // checkStillRunning returns nil if the store is running, or else [ErrEnded] with its last log
 // lines.
@@ -506,7 +506,7 @@ func checkStillRunning(ctx context.Context, cli *client.Client, id string) error
 
 func lastOutput(ctx context.Context, cli *client.Client, id string) string {
 	var last bytes.Buffer
-	if err := copyLogs(ctx, cli, id, container.LogsOptions{Tail: lastLines}, &last); err != nil {
+	if err := copyLogs(ctx, cli, id, container.LogsOptions{Tail: logTailLines}, &last); err != nil {
 		fmt.Fprintf(&last, "(no logs: %v)", err)
 	}
 	return last.String()

@@ -29,7 +29,7 @@ import (
 // keeper and the store are gone, so [Clean] frees a run's devices by removing its containers, and
 // cannot touch others.
 const (
-	keeperRole = "keeper"
+	diskKeeperRole = "keeper"
 	// The journal is committed when the store syncs, and not every 5 s. Inode tables are sparse,
 	// and need not be zeroed.
 	loopMountOptions = "commit=300,noinit_itable"
@@ -51,9 +51,9 @@ type loopDisks struct {
 
 var (
 	_ harness.PowerCutter = (*Cluster)(nil)
-	_ harness.PowerCutter = (*customCluster)(nil)
+	_ harness.PowerCutter = (*thirdPartyCluster)(nil)
 	_ harness.PowerTearer = (*Cluster)(nil)
-	_ harness.PowerTearer = (*customCluster)(nil)
+	_ harness.PowerTearer = (*thirdPartyCluster)(nil)
 )
 
 // PreparePower puts the nodes' data on loop devices. The first call cuts the power of a container
@@ -90,7 +90,7 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 
 	host := c.opts.HostImage
 	if host == "" {
-		if host, err = hostImage(ctx, cli, c.opts.Logger); err != nil {
+		if host, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (o Options) checkDataOnOneVolume(ctx context.Context, cli *client.Client) e
 // probePowerLoss cuts the power of an idle container.
 func probePowerLoss(ctx context.Context, cli *client.Client, hostImage string) error {
 	return withTemporaryRun(ctx, cli, hostImage, "power", func(p *podFactory) error {
-		idle, err := p.startIdleOnLoop(ctx, "n1")
+		idle, err := p.startIdlePodOnLoopDevice(ctx, "n1")
 		if err == nil {
 			_, err = p.cutPower(ctx, "n1", idle, 1)
 		}
@@ -133,9 +133,9 @@ func probePowerLoss(ctx context.Context, cli *client.Client, hostImage string) e
 	})
 }
 
-// startIdleOnLoop starts a pod with an idle container in place of the store, and its data on a
-// loop device.
-func (p *podFactory) startIdleOnLoop(ctx context.Context, n harness.NodeID) (*pod, error) {
+// startIdlePodOnLoopDevice starts a pod with an idle container in place of the store, and its data
+// on a loop device.
+func (p *podFactory) startIdlePodOnLoopDevice(ctx context.Context, n harness.NodeID) (*pod, error) {
 	p.usesLoopDevices = true
 	s := p.toolboxSpec("none")
 	s.host.Mounts = []mount.Mount{p.volumeMount(n, "data", p.opts.Data)}
@@ -145,8 +145,8 @@ func (p *podFactory) startIdleOnLoop(ctx context.Context, n harness.NodeID) (*po
 	return idle, err
 }
 
-// checkPowerLoss reports whether nodes can lose power.
-func (r *Report) checkPowerLoss(ctx context.Context, cli *client.Client, hostImage string) {
+// checkPowerLossSupport reports whether nodes can lose power.
+func (r *Report) checkPowerLossSupport(ctx context.Context, cli *client.Client, hostImage string) {
 	if err := probePowerLoss(ctx, cli, hostImage); err != nil {
 		r.addCheck("power loss", Lacking, err.Error(), powerRemedy)
 		return
@@ -177,10 +177,10 @@ func (p *podFactory) ensureLoopVolume(ctx context.Context, self peer) error {
 	}
 
 	step := "clear" // a wiped node reuses its device
-	_, err := p.cli.ContainerInspect(ctx, p.containerName(self, keeperRole))
+	_, err := p.cli.ContainerInspect(ctx, p.containerName(self, diskKeeperRole))
 	if errdefs.IsNotFound(err) {
 		step = "attach"
-		_, err = p.startSidecar(ctx, self.node, keeperRole, p.diskKeeperSpec(self.node))
+		_, err = p.startSidecar(ctx, self.node, diskKeeperRole, p.diskKeeperSpec(self.node))
 	}
 	if err != nil {
 		return err
@@ -218,7 +218,7 @@ func (p *podFactory) diskKeeperSpec(n harness.NodeID) containerSpec {
 
 // runPowerCommand runs a command of [inject.PowerCommand] for a node's disk.
 func (p *podFactory) runPowerCommand(ctx context.Context, n harness.NodeID, args ...string) (string, error) {
-	out, err := execInContainer(ctx, p.cli, p.containerName(peer{node: n}, keeperRole),
+	out, err := execInContainer(ctx, p.cli, p.containerName(peer{node: n}, diskKeeperRole),
 		"", inject.PowerCommand(args...)...)
 	return strings.TrimSpace(out), wrapError(err, "loop device: %s", args[0])
 }
@@ -229,17 +229,17 @@ func (p *podFactory) checkDiskAttached(ctx context.Context, n harness.NodeID) er
 	if !p.usesLoopDevices {
 		return nil
 	}
-	state, err := p.cli.ContainerInspect(ctx, p.containerName(peer{node: n}, keeperRole))
+	state, err := p.cli.ContainerInspect(ctx, p.containerName(peer{node: n}, diskKeeperRole))
 	if err == nil && !state.State.Running {
 		err = errors.New("it has ended")
 	}
 	return wrapError(err, "the container that keeps the node's disk")
 }
 
-// flushSetup syncs a node's disk when the node serves for the first time. A real machine would have
-// written its setup long before a power loss, with or without a sync. What a store writes before
-// it is ready is also no evidence that its data is on this disk.
-func (c *Cluster) flushSetup(ctx context.Context, n harness.NodeID) error {
+// syncDiskAfterSetup syncs a node's disk when the node serves for the first time. A real machine
+// would have written its setup long before a power loss, with or without a sync. What a store
+// writes before it is ready is also no evidence that its data is on this disk.
+func (c *Cluster) syncDiskAfterSetup(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.pod(n)
 	if err != nil || !r.factory.usesLoopDevices {
 		return err
@@ -337,7 +337,7 @@ func (p *podFactory) powerOff(
 	}
 
 	if err == nil && pod.undroppable == nil && !since.IsZero() {
-		if w, err := p.findWrites(ctx, n, pod, since, device); err != nil { // it may be dead
+		if w, err := p.findUndroppableWrites(ctx, n, pod, since, device); err != nil { // it may be dead
 			p.opts.Logger.Warn("writes beyond the disk were not inspected", "node", n, "err", err)
 		} else if !cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
 			pod.undroppable = &w
@@ -385,14 +385,14 @@ func (p *pod) freezeAll(ctx context.Context, cli *client.Client) (froze bool, er
 }
 
 // PreparePower implements [harness.PowerCutter].
-func (c *customCluster) PreparePower() error { return c.cluster.PreparePower() }
+func (c *thirdPartyCluster) PreparePower() error { return c.cluster.PreparePower() }
 
 // CutPower implements [harness.PowerCutter].
-func (c *customCluster) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
+func (c *thirdPartyCluster) CutPower(ctx context.Context, n harness.NodeID) (harness.PowerCut, error) {
 	return c.cluster.CutPower(ctx, n)
 }
 
 // TearPower implements [harness.PowerTearer].
-func (c *customCluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32) (harness.PowerCut, error) {
+func (c *thirdPartyCluster) TearPower(ctx context.Context, n harness.NodeID, seed uint32) (harness.PowerCut, error) {
 	return c.cluster.TearPower(ctx, n, seed)
 }

@@ -33,7 +33,7 @@ func withLoopPods(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod
 	}
 	defer func() { _ = cli.Close() }()
 
-	host, err := hostImage(ctx, cli, logger(t))
+	host, err := ensureHostImage(ctx, cli, logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -41,7 +41,7 @@ func withLoopPods(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod
 	if err := withTemporaryRun(ctx, cli, host, runName(t), func(p *podFactory) error {
 		var pods []loopPod
 		for _, n := range nodes {
-			idle, err := p.startIdleOnLoop(ctx, n)
+			idle, err := p.startIdlePodOnLoopDevice(ctx, n)
 			if err != nil {
 				return err
 			}
@@ -72,7 +72,7 @@ func (p loopPod) inStore(t *testing.T, script string) string {
 
 func (p loopPod) inKeeper(t *testing.T, script string) string {
 	t.Helper()
-	return p.script(t, p.factory.containerName(peer{node: p.node}, keeperRole), script)
+	return p.script(t, p.factory.containerName(peer{node: p.node}, diskKeeperRole), script)
 }
 
 // The test tries the guard only on a second loop device that it has created. If the guard were

@@ -17,9 +17,9 @@ import (
 // [harness.PowerCut].
 type undroppableWrites struct{ outside, direct string }
 
-// findWrites inspects a frozen store. device is the number of its disk. The sidecar may read the
-// store's files and descriptors, and sees no other container.
-func (p *podFactory) findWrites(
+// findUndroppableWrites inspects a frozen store. device is the number of its disk. The sidecar may
+// read the store's files and descriptors, and sees no other container.
+func (p *podFactory) findUndroppableWrites(
 	ctx context.Context, n harness.NodeID, pod *pod, since time.Time, device string,
 ) (undroppableWrites, error) {
 	id, err := p.startSidecar(ctx, n,
@@ -29,18 +29,18 @@ func (p *podFactory) findWrites(
 	}
 	defer removeContainer(ctx, p.cli, id)
 	out, err := execInContainer(ctx, p.cli, id, "", inject.UndroppableWritesCommand(since, device)...)
-	return summarizeWrites(out), err
+	return summarizeUndroppableWrites(out), err
 }
 
-// notData matches files that programs write besides their data.
-var notData = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(pid|pyc)$`)
+// nonDataFilePattern matches files that programs write besides their data.
+var nonDataFilePattern = regexp.MustCompile(`^/(var/log|run)/|/(logs|hsperfdata_[^/]*)/|\.(pid|pyc)$`)
 
-// summarizeWrites names the first few directories of each kind in the output of
+// summarizeUndroppableWrites names the first few directories of each kind in the output of
 // [inject.UndroppableWritesCommand].
-func summarizeWrites(out string) undroppableWrites {
+func summarizeUndroppableWrites(out string) undroppableWrites {
 	dirs := map[string][]string{}
 	for entry := range strings.SplitSeq(out, "\x00") {
-		if kind, file, _ := strings.Cut(entry, " "); kind == "direct" || !notData.MatchString(file) {
+		if kind, file, _ := strings.Cut(entry, " "); kind == "direct" || !nonDataFilePattern.MatchString(file) {
 			dirs[kind] = append(dirs[kind], fmt.Sprintf("%q", path.Dir(file)))
 		}
 	}

@@ -98,7 +98,7 @@ func (p *Project) address(within netip.Prefix, service *Service) netip.Addr {
 func (o Options) forNode(n harness.NodeID) Options {
 	if s := o.Project.serviceOf(n); s != nil {
 		o.Image, o.Port, o.Data = s.Config.Image, s.Port, cmp.Or(s.Data, o.Data)
-		o.dataUnknown = o.dataUnknown && s.Data == ""
+		o.dataDirUnknown = o.dataDirUnknown && s.Data == ""
 	}
 	return o
 }

@@ -9,7 +9,7 @@ func TestFilesAreCopiedThroughLinksAndIntoNewDirectories(t *testing.T) {
 	mustSucceed(t, err)
 	defer func() { _ = cli.Close() }()
 
-	host, err := hostImage(ctx, cli, logger(t))
+	host, err := ensureHostImage(ctx, cli, logger(t))
 	mustSucceed(t, err)
 	mustSucceed(t, withTemporaryRun(ctx, cli, host, "copies", func(p *podFactory) error {
 		s := p.toolboxSpec("none")

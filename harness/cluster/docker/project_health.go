@@ -20,14 +20,14 @@ const (
 	healthRetries  = 3
 )
 
-// healthGrace is the least time that a health check gets, whatever its own settings or the
+// healthCheckTimeMin is the least time that a health check gets, whatever its own settings or the
 // deadline.
-const healthGrace = 15 * time.Second
+const healthCheckTimeMin = 15 * time.Second
 
 var (
 	errCheckCannotRun = errors.New("the image lacks its program")
 	// How dash, ash, bash and the engine report that. "|| exit 1" hides the exit status.
-	noProgram = regexp.MustCompile(`(?m)sh: (line )?(\d+: )?\S+: (command )?not found\r?$|` +
+	commandNotFoundPattern = regexp.MustCompile(`(?m)sh: (line )?(\d+: )?\S+: (command )?not found\r?$|` +
 		`exec: \\?".*(executable file not found|no such file)`)
 	firstProgram = regexp.MustCompile(`^[\w./-]+ `)
 )
@@ -35,7 +35,7 @@ var (
 // runHealthCheck runs the health check of a service, if there is one.
 func (p *podFactory) runHealthCheck(ctx context.Context, s *Service, id string) error {
 	if s == nil || s.Config.Healthcheck == nil || len(s.Config.Healthcheck.Test) < 2 ||
-		slices.Contains(p.unchecked, s.Name) {
+		slices.Contains(p.unrunnableHealthChecks, s.Name) {
 		return nil
 	}
 
@@ -57,7 +57,7 @@ func (p *podFactory) runHealthCheck(ctx context.Context, s *Service, id string) 
 	if err == nil && status != 0 {
 		err = fmt.Errorf("exit status %d: %s", status, strings.TrimSpace(output.String()))
 	}
-	if err != nil && noProgram.MatchString(err.Error()) {
+	if err != nil && commandNotFoundPattern.MatchString(err.Error()) {
 		err = fmt.Errorf("%w: %w", errCheckCannotRun, err)
 	}
 	return wrapError(err, "health check")
@@ -65,7 +65,7 @@ func (p *podFactory) runHealthCheck(ctx context.Context, s *Service, id string) 
 
 // checkHealth runs a health check, which may last only a little beyond the deadline.
 func (p *projectStarter) checkHealth(ctx context.Context, s *startingService) error {
-	ctx, cancel := context.WithTimeout(ctx, max(time.Until(p.deadline), healthGrace))
+	ctx, cancel := context.WithTimeout(ctx, max(time.Until(p.deadline), healthCheckTimeMin))
 	defer cancel()
 	return p.runHealthCheck(ctx, s.Service, s.id)
 }
@@ -76,7 +76,7 @@ func (p *projectStarter) awaitHealthy(ctx context.Context, s *startingService) e
 	return p.pollWhilePending(ctx, s, func() error {
 		err := wrapError(p.checkHealth(ctx, s), "another service depends on it")
 		// A check may fall back to another program, and a start script may install the missing one.
-		if err == nil || errors.Is(err, errCheckCannotRun) && time.Since(began) > healthGrace &&
+		if err == nil || errors.Is(err, errCheckCannotRun) && time.Since(began) > healthCheckTimeMin &&
 			(s.pod == nil || p.checkListening(ctx, s) == nil) {
 			return err
 		}
@@ -87,7 +87,7 @@ func (p *projectStarter) awaitHealthy(ctx context.Context, s *startingService) e
 // awaitHealthyNode waits for the health check of a node that listens. Compose starts a project even
 // if such a check never passes, so its author may not know that it is broken.
 func (p *projectStarter) awaitHealthyNode(ctx context.Context, s *startingService) error {
-	if s.pod == nil || s.awaited ||
+	if s.pod == nil || s.healthRequired ||
 		!p.opts.Project.Layout.IsBackend(s.Node) && len(p.opts.Custom.Ready(s.Node, p.peerAddresses())) > 0 {
 		return nil
 	}
@@ -98,7 +98,7 @@ func (p *projectStarter) awaitHealthyNode(ctx context.Context, s *startingServic
 		case err == nil:
 			return nil
 		case errors.Is(err, errCheckCannotRun):
-			p.unchecked = append(p.unchecked, s.Name)
+			p.unrunnableHealthChecks = append(p.unrunnableHealthChecks, s.Name)
 			p.notef("warning: %s counts as ready once it answers a read (--ready names a command): %v", s.Name, err)
 			return nil
 		case time.Since(began) > s.unhealthyAfter():
@@ -114,5 +114,5 @@ func (p *projectStarter) awaitHealthyNode(ctx context.Context, s *startingServic
 func (s *Service) unhealthyAfter() time.Duration {
 	h := s.Config.Healthcheck
 	retries := time.Duration(cmp.Or(h.Retries, healthRetries))
-	return max(healthGrace, h.StartPeriod+retries*cmp.Or(h.Interval, healthInterval))
+	return max(healthCheckTimeMin, h.StartPeriod+retries*cmp.Or(h.Interval, healthInterval))
 }

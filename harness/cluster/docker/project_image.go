@@ -21,25 +21,25 @@ type PullPolicy struct {
 
 // Apply pulls an image if necessary, and at most once in a process.
 func (p PullPolicy) Apply(ctx context.Context, ref string) error {
-	_, err := oncePerProcess(ctx, []any{p, ref}, func(string) (string, error) {
+	_, err := buildImageOnce(ctx, []any{p, ref}, func(string) (string, error) {
 		cli, err := connectEngine(ctx)
 		if err != nil {
 			return "", err
 		}
 		defer func() { _ = cli.Close() }()
-		return ref, p.apply(ctx, cli, ref)
+		return ref, p.pullIfNeeded(ctx, cli, ref)
 	})
 	return wrapError(err, "image %s", ref)
 }
 
-func (p PullPolicy) apply(ctx context.Context, cli *client.Client, ref string) error {
+func (p PullPolicy) pullIfNeeded(ctx context.Context, cli *client.Client, ref string) error {
 	present, err := cli.ImageInspect(ctx, ref)
 	wanted := parsePlatform(p.Platform)
 	if p.Never || err == nil && (wanted == nil || wanted.Architecture == present.Architecture) &&
 		(p.MaxAge == 0 || time.Since(present.Metadata.LastTagTime).Abs() < p.MaxAge) {
 		return err
 	}
-	return pullImage(ctx, cli, ref, p.Platform, registryTimeout, stallTimeout)
+	return pullImage(ctx, cli, ref, p.Platform, registryTimeout, pullStallTimeout)
 }
 
 // parsePlatform reads OS/ARCH[/VARIANT]. It returns nil if there is no architecture.

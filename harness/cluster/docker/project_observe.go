@@ -33,7 +33,7 @@ func Observe(ctx context.Context, o Options) (map[string]Observation, error) {
 	}
 
 	trial := *o.Project
-	trial.Startup = max(cmp.Or(trial.Startup, defaultStartup), 2*portsSettle)
+	trial.Startup = max(cmp.Or(trial.Startup, defaultStartup), 2*portsSettleTime)
 	trial.observed, o.Project = map[string]Observation{}, &trial
 	c, err := New(o)
 	if err == nil {
@@ -45,8 +45,8 @@ func Observe(ctx context.Context, o Options) (map[string]Observation, error) {
 	return trial.observed, c.Stop(ctx)
 }
 
-// portsSettle is how long a service may take to open a further port.
-const portsSettle = 5 * time.Second
+// portsSettleTime is how long a service may take to open a further port.
+const portsSettleTime = 5 * time.Second
 
 // awaitSteadyState waits until a service exits, listens or is idle. Until then it may be forming
 // the cluster, and a load on separate nodes would blame the store.
@@ -56,7 +56,7 @@ func (p *projectStarter) awaitSteadyState(ctx context.Context, s *startingServic
 	var unfinished bool
 	var does string
 	err := p.pollWhilePending(ctx, s, func() error {
-		open, err := p.openPorts(ctx, s)
+		open, err := p.reachablePorts(ctx, s)
 		if err != nil {
 			return err
 		}
@@ -65,7 +65,7 @@ func (p *projectStarter) awaitSteadyState(ctx context.Context, s *startingServic
 		}
 
 		if does = fmt.Sprint("listens on ", open); len(open) > 0 {
-			if slices.Contains(open, s.Port) || time.Since(changed) > portsSettle || p.isOverdue() {
+			if slices.Contains(open, s.Port) || time.Since(changed) > portsSettleTime || p.isOverdue() {
 				return nil
 			}
 			return pendingf("it %s so far", does)
@@ -144,8 +144,8 @@ func classifyProcesses(processes [][]string) processActivity {
 	return result
 }
 
-// openPorts returns the TCP ports on which others can reach a service.
-func (p *podFactory) openPorts(ctx context.Context, s *startingService) ([]int, error) {
+// reachablePorts returns the TCP ports on which others can reach a service.
+func (p *podFactory) reachablePorts(ctx context.Context, s *startingService) ([]int, error) {
 	run := containerRunFunc(p.cli, s.host)
 	if s.pod != nil {
 		run = s.pod.Shell.Run
@@ -155,7 +155,8 @@ func (p *podFactory) openPorts(ctx context.Context, s *startingService) ([]int, 
 	return listOpenPorts(ctx, run)
 }
 
-// listOpenPorts is [podFactory.openPorts] for the network namespace in which run executes commands.
+// listOpenPorts is [podFactory.reachablePorts] for the network namespace in which run executes
+// commands.
 func listOpenPorts(ctx context.Context, run inject.RunFunc) ([]int, error) {
 	table, err := run(ctx, "", "sh", "-c", "cat /proc/net/tcp*")
 	return listeningPorts(table), wrapError(err, "list its ports")
@@ -163,13 +164,13 @@ func listOpenPorts(ctx context.Context, run inject.RunFunc) ([]int, error) {
 
 // The kernel prints an address as little-endian words, and 0A for a socket that listens.
 var (
-	listeningSocket = regexp.MustCompile(`(?m)^ *\d+: (\w+):([0-9A-F]{4}) \S+ 0A `)
-	loopbackAddress = regexp.MustCompile(`^((0{16}FFFF0000)?\w{6}7F|0{24}01000000)$`)
+	listeningSocketPattern = regexp.MustCompile(`(?m)^ *\d+: (\w+):([0-9A-F]{4}) \S+ 0A `)
+	loopbackHexPattern     = regexp.MustCompile(`^((0{16}FFFF0000)?\w{6}7F|0{24}01000000)$`)
 )
 
 func listeningPorts(table string) (ports []int) {
-	for _, m := range listeningSocket.FindAllStringSubmatch(table, -1) {
-		if port, _ := strconv.ParseUint(m[2], 16, 16); !loopbackAddress.MatchString(m[1]) {
+	for _, m := range listeningSocketPattern.FindAllStringSubmatch(table, -1) {
+		if port, _ := strconv.ParseUint(m[2], 16, 16); !loopbackHexPattern.MatchString(m[1]) {
 			ports = append(ports, int(port))
 		}
 	}

@@ -37,13 +37,13 @@ const (
 // with its index holds.
 type startingService struct {
 	*Service
-	id          string
-	pod         *pod   // nil unless it is a node
-	host        string // a toolbox in its network namespace; empty if its ports do not matter
-	reached     [Completed + 1]chan struct{}
-	awaited     bool   // another service needs it to be healthy
-	startedAt   string // in a trial: the engine's Unix time before its first start
-	observation Observation
+	id             string
+	pod            *pod   // nil unless it is a node
+	host           string // a toolbox in its network namespace; empty if its ports do not matter
+	reached        [Completed + 1]chan struct{}
+	healthRequired bool   // another service needs it to be healthy
+	startedAt      string // in a trial: the engine's Unix time before its first start
+	observation    Observation
 }
 
 // A projectStarter is one start of a project's services.
@@ -84,7 +84,7 @@ func (p *podFactory) startProject(ctx context.Context, pods map[harness.NodeID]*
 
 	for _, ss := range all {
 		for name, c := range ss.Needs {
-			all[name].awaited = all[name].awaited || c == Healthy
+			all[name].healthRequired = all[name].healthRequired || c == Healthy
 		}
 	}
 
@@ -163,7 +163,7 @@ func (p *projectStarter) startService(ctx context.Context, s *startingService) (
 	}
 
 	close(s.reached[Started])
-	if s.awaited {
+	if s.healthRequired {
 		if err := p.awaitHealthy(ctx, s); err != nil {
 			return err
 		}
@@ -189,7 +189,7 @@ func (p *projectStarter) startService(ctx context.Context, s *startingService) (
 
 // checkListening checks that a node has opened its port for clients.
 func (p *projectStarter) checkListening(ctx context.Context, s *startingService) error {
-	switch open, err := p.openPorts(ctx, s); {
+	switch open, err := p.reachablePorts(ctx, s); {
 	case err != nil || slices.Contains(open, s.Port):
 		return err
 	case len(p.opts.Custom.Once) > 0: // it may need those commands first
@@ -225,7 +225,7 @@ func (p *projectStarter) pollWhilePending(ctx context.Context, s *startingServic
 			return nil
 		case overdue && p.opts.Project == nil:
 			return fmt.Errorf("after restarts for %v (--startup): %w", p.limit, checkStillRunning(ctx, p.cli, s.id))
-		case overdue || !s.Restart && (s.pod == nil || !p.opts.restartsAtStart()):
+		case overdue || !s.Restart && (s.pod == nil || !p.opts.restartsOnStartupExit()):
 			return errors.Join(checkStillRunning(ctx, p.cli, s.id),
 				errors.New("--service names the nodes, and --without leaves a service out"))
 		default:

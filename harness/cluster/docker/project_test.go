@@ -71,7 +71,7 @@ func TestMissingProgramIsNotAMissingPage(t *testing.T) {
 		"404 page not found":                                       false,
 		"error: leader: not found":                                 false,
 	} {
-		if noProgram.MatchString(output) != want {
+		if commandNotFoundPattern.MatchString(output) != want {
 			t.Errorf("%q: want %v", output, want)
 		}
 	}
@@ -103,7 +103,7 @@ func TestPolicyDecidesWhetherAPresentImageIsPulled(t *testing.T) {
 		{Platform: "linux/arm64"}:              "pulled:linux/arm64",
 		{Platform: "linux/arm64", Never: true}: "<nil>",
 	} {
-		if got := fmt.Sprint(policy.apply(t.Context(), cli, "s")); !strings.HasSuffix(got, want) {
+		if got := fmt.Sprint(policy.pullIfNeeded(t.Context(), cli, "s")); !strings.HasSuffix(got, want) {
 			t.Errorf("%+v: got %q, want %q", policy, got, want)
 		}
 	}

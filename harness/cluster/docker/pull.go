@@ -15,9 +15,10 @@ const (
 	// registryTimeout is how long a pull waits for its first progress. The engine reports nothing
 	// while it tries its mirrors, for 15 s each (PingV2Registry and pullEndpoints in moby).
 	registryTimeout = 2 * time.Minute
-	// optionalTimeout replaces registryTimeout for an image that can also be built on this machine.
-	optionalTimeout = 15 * time.Second
-	stallTimeout    = 5 * time.Minute // without progress after the first
+	// buildablePullTimeout replaces registryTimeout for an image that can also be built on this
+	// machine.
+	buildablePullTimeout = 15 * time.Second
+	pullStallTimeout     = 5 * time.Minute // without progress after the first
 )
 
 // Pull pulls an image from its registry, unless it is present.
@@ -40,7 +41,7 @@ func pullIfMissingWithin(ctx context.Context, cli *client.Client, ref string, fi
 	if exists, err := hasImage(ctx, cli, ref); exists || err != nil {
 		return err
 	}
-	return pullImage(ctx, cli, ref, "", first, stallTimeout)
+	return pullImage(ctx, cli, ref, "", first, pullStallTimeout)
 }
 
 // pullImage pulls an image. It gives up if no registry answers within the time first, or if the

@@ -18,10 +18,10 @@ import (
 type localNetwork struct {
 	isLocalAddress func(netip.Addr) bool   // reports whether an address is this machine's
 	bridges        map[string]netip.Prefix // this machine's address on each network's bridge
-	// desktop says that the engine is Docker Desktop. It forwards a port that is published on all
-	// addresses from an address that cannot be known (docker/desktop-feedback#255), so no rule
-	// could match the clients. Ports on the loopback address arrive from the gateway.
-	desktop bool
+	// isDockerDesktop says that the engine is Docker Desktop. It forwards a port that is published
+	// on all addresses from an address that cannot be known (docker/desktop-feedback#255), so no
+	// rule could match the clients. Ports on the loopback address arrive from the gateway.
+	isDockerDesktop bool
 }
 
 // inspectLocalNetwork inspects this machine's interfaces. It identifies a network's bridge by its
@@ -34,7 +34,7 @@ func inspectLocalNetwork(ctx context.Context, cli *client.Client) (localNetwork,
 		return l, err
 	}
 
-	l.desktop = strings.Contains(info.OperatingSystem, "Docker Desktop")
+	l.isDockerDesktop = strings.Contains(info.OperatingSystem, "Docker Desktop")
 	networks, err := cli.NetworkList(ctx, network.ListOptions{})
 	if err != nil {
 		return l, err
@@ -104,7 +104,7 @@ func networkContains(n network.Summary, a netip.Addr) bool {
 func (l localNetwork) publishedAddress(c userContainer, port int) (string, bool) {
 	for _, at := range c.ports[port] {
 		host := at.Addr()
-		if l.desktop && !host.IsLoopback() {
+		if l.isDockerDesktop && !host.IsLoopback() {
 			continue
 		}
 		if host.IsUnspecified() {
@@ -135,7 +135,7 @@ func (l localNetwork) describeRoute(c userContainer, port int) string {
 	if at, ok := l.directAddress(c, port); ok {
 		return at + ", its own address: this machine is on its network"
 	}
-	if l.desktop && len(c.ports[port]) > 0 {
+	if l.isDockerDesktop && len(c.ports[port]) > 0 {
 		return "through a relay container: Docker Desktop hides the source of connections to its published port"
 	}
 	return "through a relay container: its port is not published, and this machine is not on its network"

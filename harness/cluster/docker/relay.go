@@ -19,13 +19,13 @@ import (
 // per node, and forwards it with NAT rules in its own namespace. The nodes see the relay's address
 // as the source of all clients.
 type relay struct {
-	id      string
-	address netip.Addr                // on the nodes' network
-	clients map[harness.NodeID]string // the published host:port for each node
-	nodes   []harness.NodeID          // the nodes in port order, starting at relayPort
+	id                 string
+	address            netip.Addr                // on the nodes' network
+	publishedAddresses map[harness.NodeID]string // the published host:port for each node
+	nodes              []harness.NodeID          // the nodes in port order, starting at firstRelayPort
 }
 
-const relayPort = 7001 // the relay's port for the first node
+const firstRelayPort = 7001 // the relay's port for the first node
 
 // relayScript installs the relay's NAT chain, and replaces its rules with those on standard input.
 const relayScript = `read -rd '' rules
@@ -40,13 +40,13 @@ exit 1`
 
 // startRelay makes a relay for the nodes on a network.
 func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, networkID string) (*relay, error) {
-	created := &relay{clients: map[harness.NodeID]string{}, nodes: nodes}
+	created := &relay{publishedAddresses: map[harness.NodeID]string{}, nodes: nodes}
 	s := p.toolboxSpec("bridge") // the nodes' network may be internal, and cannot publish ports then
 	s.host.Sysctls = map[string]string{"net.ipv4.ip_forward": "1"}
 	s.config.ExposedPorts, s.host.PortBindings = nat.PortSet{}, nat.PortMap{}
 	for i := range nodes {
-		s.config.ExposedPorts[tcpPort(relayPort+i)] = struct{}{}
-		s.host.PortBindings[tcpPort(relayPort+i)] = []nat.PortBinding{{HostIP: p.opts.Bind}}
+		s.config.ExposedPorts[tcpPort(firstRelayPort+i)] = struct{}{}
+		s.host.PortBindings[tcpPort(firstRelayPort+i)] = []nat.PortBinding{{HostIP: p.opts.Bind}}
 	}
 
 	var err error
@@ -78,10 +78,10 @@ func (p *podFactory) startRelay(ctx context.Context, nodes []harness.NodeID, net
 	}
 
 	for i, n := range nodes {
-		for _, at := range inspected.ports[relayPort+i] {
-			created.clients[n] = at.String()
+		for _, at := range inspected.ports[firstRelayPort+i] {
+			created.publishedAddresses[n] = at.String()
 		}
-		if created.clients[n] == "" || !created.address.IsValid() {
+		if created.publishedAddresses[n] == "" || !created.address.IsValid() {
 			return nil, errors.New("relay: the engine has not published its ports, " +
 				"or it shares no network with the nodes")
 		}
@@ -97,7 +97,7 @@ func (r *runningCluster) updateRelay(ctx context.Context, relay *relay, networkI
 		for _, w := range at.Addresses {
 			if w.Network == networkID && at.Since != "" {
 				fmt.Fprintf(&rules, "-A CARTWHEEL-RELAY -p tcp -m tcp --dport %d "+
-					"-j DNAT --to-destination %s:%d\n", relayPort+i, w.IP, at.Clients.Port)
+					"-j DNAT --to-destination %s:%d\n", firstRelayPort+i, w.IP, at.Clients.Port)
 			}
 		}
 	}
@@ -108,7 +108,7 @@ func (r *runningCluster) updateRelay(ctx context.Context, relay *relay, networkI
 // relayedLocation returns a copy of at in which clients reach the node through the relay.
 func (r *relay) relayedLocation(n harness.NodeID, at *inject.Location) *inject.Location {
 	moved := *at
-	moved.Endpoint = r.clients[n]
+	moved.Endpoint = r.publishedAddresses[n]
 	moved.Clients.Gateways = append([]netip.Addr{r.address}, at.Clients.Gateways...)
 	return &moved
 }

@@ -51,11 +51,11 @@ func (r *runningCluster) addNode(ctx context.Context, n harness.NodeID) error {
 	}
 
 	own := *r.factory
-	own.opts.Image, own.unstarted = r.imageForJoiningNode(r.factory.nodes(), n), own.opts.Custom != nil
+	own.opts.Image, own.leaveStoreStopped = r.imageForJoiningNode(r.factory.nodes(), n), own.opts.Custom != nil
 	own.peers = append(slices.Clone(own.peers), self)
 	p, backend, err := own.startPod(ctx, self, r.factory.joinCommand(self, 0))
-	if err == nil && backend != r.backend {
-		err = fmt.Errorf("its packet filter is %s, those of the others are %s", backend, r.backend)
+	if err == nil && backend != r.iptablesBackend {
+		err = fmt.Errorf("its packet filter is %s, those of the others are %s", backend, r.iptablesBackend)
 	}
 
 	if err == nil {
@@ -66,7 +66,7 @@ func (r *runningCluster) addNode(ctx context.Context, n harness.NodeID) error {
 	}
 	if err != nil {
 		// Clean up even if ctx was canceled.
-		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), stopTimeout)
+		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 		defer cancel()
 		err = errors.Join(err, r.factory.links.Remove(cleanupCtx, n), r.removeNodeObjects(cleanupCtx, n))
 		r.forgetNode(n)
@@ -130,7 +130,7 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 
 	var logs bytes.Buffer
 	if c.writeTimestampedLogs(ctx, n, &logs) == nil { // an earlier attempt may have removed the container
-		r.removedLogs.Store(n, logs.Bytes())
+		r.removedNodeLogs.Store(n, logs.Bytes())
 	}
 	if err := errors.Join(c.links.Remove(ctx, n), r.removeNodeObjects(ctx, n)); err != nil {
 		return fmt.Errorf("remove %s: %w", n, err)
@@ -141,13 +141,13 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// removedLogs returns the saved logs of a removed node.
-func (c *Cluster) removedLogs(n harness.NodeID) ([]byte, bool) {
+// removedNodeLogs returns the saved logs of a removed node.
+func (c *Cluster) removedNodeLogs(n harness.NodeID) ([]byte, bool) {
 	r, err := c.runningState()
 	if err != nil || r.pod(n) != nil {
 		return nil, false
 	}
-	stored, _ := r.removedLogs.Load(n)
+	stored, _ := r.removedNodeLogs.Load(n)
 	logs, ok := stored.([]byte)
 	return logs, ok
 }
@@ -189,7 +189,7 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 		}
 
 		// finish any pending repair before the volume is removed
-		if err := r.repairFile(ctx, p); err != nil {
+		if err := r.undoFileDamage(ctx, p); err != nil {
 			return err
 		}
 
@@ -234,27 +234,27 @@ func (r *runningCluster) peerAddresses() map[harness.NodeID]string {
 	return all.peerAddresses()
 }
 
-var _ harness.Resizer = (*customCluster)(nil)
+var _ harness.Resizer = (*thirdPartyCluster)(nil)
 
-func (c *customCluster) Add(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Add(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Add(ctx, n)
 }
 
-func (c *customCluster) Remove(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Remove(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Remove(ctx, n)
 }
 
 // Expect lets partitions and packet faults name a node before it is added and after it is removed.
-func (c *customCluster) Expect(n harness.NodeID) { c.cluster.links.Expect(n) }
+func (c *thirdPartyCluster) Expect(n harness.NodeID) { c.cluster.links.Expect(n) }
 
-func (c *customCluster) Spares() []harness.NodeID { return c.cluster.Spares() }
+func (c *thirdPartyCluster) Spares() []harness.NodeID { return c.cluster.Spares() }
 
-func (c *customCluster) Wipe(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Wipe(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Wipe(ctx, n)
 }
 
 // Enlist recreates a dead node's container, so that it joins the given members when it starts.
-func (c *customCluster) Enlist(ctx context.Context, n harness.NodeID, members []harness.NodeID) error {
+func (c *thirdPartyCluster) Enlist(ctx context.Context, n harness.NodeID, members []harness.NodeID) error {
 	o := c.cluster.opts
 	return c.cluster.withNodeLock(ctx, "enlist", n, func(r *runningCluster, p *pod) error {
 		if o.Custom.Joining == nil {

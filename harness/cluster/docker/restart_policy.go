@@ -8,8 +8,9 @@ import (
 	"cartwheel/harness"
 )
 
-// restartsAtStart reports whether all nodes are started again if they exit while the cluster starts.
-func (o Options) restartsAtStart() bool { return o.Custom != nil && o.Custom.RestartFor > 0 }
+// restartsOnStartupExit reports whether all nodes are started again if they exit while the cluster
+// starts.
+func (o Options) restartsOnStartupExit() bool { return o.Custom != nil && o.Custom.RestartFor > 0 }
 
 // startWithRestarts starts the stores of pods that have no [Project], and restarts those that exit
 // until all of them listen.

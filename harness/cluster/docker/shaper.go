@@ -24,9 +24,9 @@ func (c *Cluster) startShaper(ctx context.Context, n harness.NodeID) (inject.Ope
 	return containerOpener(r.cli, id), func(ctx context.Context) { removeContainer(ctx, r.cli, id) }, nil
 }
 
-// probeQueue returns nil if a shaper can bind the packet queue in the network of a host container.
-// The probe's container is removed with the run.
-func (p *podFactory) probeQueue(ctx context.Context, image, host string) error {
+// probeNetfilterQueue returns nil if a shaper can bind the packet queue in the network of a host
+// container. The probe's container is removed with the run.
+func (p *podFactory) probeNetfilterQueue(ctx context.Context, image, host string) error {
 	id, err := p.createContainer(ctx, peer{node: "n1"}, "shaper", shaperSpec(image, host, "probe"))
 	if err == nil {
 		err = p.startContainer(ctx, id)

@@ -13,11 +13,11 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// quitScript makes JVMs and Go programs dump their threads, and prints their process IDs. Other
-// programs would only exit. A JVM has a thread with a known name, and the executable of a Go
+// threadDumpScript makes JVMs and Go programs dump their threads, and prints their process IDs.
+// Other programs would only exit. A JVM has a thread with a known name, and the executable of a Go
 // program has the marker of package debug/buildinfo. Go programs get SIGABRT, because some of them
 // take SIGQUIT as a request to shut down. The first process comes last, as its end kills the rest.
-const quitScript = `for p in /proc/[2-9]* /proc/1?* /proc/1; do
+const threadDumpScript = `for p in /proc/[2-9]* /proc/1?* /proc/1; do
 	if grep -qsx 'VM Thread' $p/task/*/comm; then
 		kill -QUIT ${p#/proc/} && echo ${p#/proc/}
 	elif LC_ALL=C grep -qsaF $'\xff Go buildinf:' $p/exe; then
@@ -26,12 +26,12 @@ const quitScript = `for p in /proc/[2-9]* /proc/1?* /proc/1; do
 done 2>/dev/null
 true`
 
-// dumpStart matches the first line of a dump by Go or by the JVM.
-var dumpStart = regexp.MustCompile(`(?m)^.*(SIGABRT: abort|Full thread dump)`)
+// threadDumpStartPattern matches the first line of a dump by Go or by the JVM.
+var threadDumpStartPattern = regexp.MustCompile(`(?m)^.*(SIGABRT: abort|Full thread dump)`)
 
 const (
-	dumpEvery = 500 * time.Millisecond // the dump is complete once it has not grown for so long
-	dumpPolls = 20
+	threadDumpQuietTime = 500 * time.Millisecond // the dump is complete once it has not grown for so long
+	dumpPolls           = 20
 )
 
 // dumpThreads implements [monitor.Sources.Threads] for stores in Go or on the JVM. Their images may
@@ -41,13 +41,13 @@ func (c *Cluster) dumpThreads(ctx context.Context, n harness.NodeID, w io.Writer
 	if err != nil {
 		return err
 	}
-	if err := c.sendQuitSignal(ctx, n); err != nil {
+	if err := c.triggerThreadDump(ctx, n); err != nil {
 		return err
 	}
 
 	var dump []byte
 	for range dumpPolls {
-		if !ctxtime.Sleep(ctx, dumpEvery) {
+		if !ctxtime.Sleep(ctx, threadDumpQuietTime) {
 			return ctx.Err()
 		}
 		log, err := c.nodeOutput(ctx, n)
@@ -55,7 +55,7 @@ func (c *Cluster) dumpThreads(ctx context.Context, n harness.NodeID, w io.Writer
 			return err
 		}
 		added := log[min(len(before), len(log)):]
-		start := dumpStart.FindIndex(added)
+		start := threadDumpStartPattern.FindIndex(added)
 		if start == nil {
 			continue
 		}
@@ -79,8 +79,8 @@ func (c *Cluster) nodeOutput(ctx context.Context, n harness.NodeID) ([]byte, err
 	return log.Bytes(), err
 }
 
-// sendQuitSignal runs [quitScript] among the processes of a node.
-func (c *Cluster) sendQuitSignal(ctx context.Context, n harness.NodeID) error {
+// triggerThreadDump runs [threadDumpScript] among the processes of a node.
+func (c *Cluster) triggerThreadDump(ctx context.Context, n harness.NodeID) error {
 	r, p, err := c.pod(n)
 	if err != nil {
 		return err
@@ -104,7 +104,7 @@ func (c *Cluster) sendQuitSignal(ctx context.Context, n harness.NodeID) error {
 	defer removeContainer(ctx, r.cli, id)
 
 	// The script ends with the node's first process, so an error does not mean that it has failed.
-	signaled, err := execInContainer(ctx, r.cli, id, "", "bash", "-c", quitScript)
+	signaled, err := execInContainer(ctx, r.cli, id, "", "bash", "-c", threadDumpScript)
 	if err == nil && signaled == "" {
 		return errors.New("it runs neither a Go program nor a JVM")
 	}

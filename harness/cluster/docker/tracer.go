@@ -44,7 +44,7 @@ func (all *tracerSidecars) sendRequest(
 	t := all.byNode[n]
 	all.mu.Unlock()
 
-	if q.Container = node.storeContainer(); !p.opts.forNode(n).dataUnknown {
+	if q.Container = node.storeContainer(); !p.opts.forNode(n).dataDirUnknown {
 		q.Dir = p.opts.forNode(n).Data
 	}
 	return t.SendRequest(ctx, q)
@@ -69,7 +69,7 @@ func (p *podFactory) tracerOpener(n harness.NodeID, image func() string, pids co
 		if err != nil {
 			return nil, err
 		}
-		return startAttached(ctx, p.cli, id)
+		return startWithStdio(ctx, p.cli, id)
 	}
 }
 

@@ -122,7 +122,7 @@ func TestSubnetsAvoidThoseInUse(t *testing.T) {
 // A manually started cluster inherits labels from our images, but must not count as a leftover.
 func TestRunFilterMatchesOnlyObjectsOfRuns(t *testing.T) {
 	run := ownerProcess{}.labels("r1")
-	byHand := map[string]string{labelOurs: "true", labelImage: "store"}
+	byHand := map[string]string{labelOurs: "true", labelImageKind: "store"}
 	for _, c := range []struct {
 		run    string
 		labels map[string]string
@@ -167,13 +167,13 @@ func TestOwnerIsStale(t *testing.T) {
 	} {
 		t.Run(test.name, func(t *testing.T) {
 			labels := ownerProcess{machine: test.machine, lease: test.lease, since: now.Add(-test.age)}.labels("r")
-			if got := ownerOf(labels).isStale("here", now, gone); got != test.want {
+			if got := ownerOf(labels).isGone("here", now, gone); got != test.want {
 				t.Errorf("got %v, want %v", got, test.want)
 			}
 		})
 	}
 
-	if !ownerOf(nil).isStale("here", now.Add(abandonedAfter), gone) {
+	if !ownerOf(nil).isGone("here", now.Add(abandonedAfter), gone) {
 		t.Error("objects without an owner must be stale")
 	}
 }
@@ -263,7 +263,7 @@ func TestKillReleasesALease(t *testing.T) {
 		t.Errorf("after the kill: holder is gone: got %v, %v; want gone", gone, err)
 	}
 
-	dropLease(path)
+	removeStaleLease(path)
 	if _, err := os.Stat(path); !errors.Is(err, os.ErrNotExist) {
 		t.Errorf("the killed process's file: got %v, want it removed", err)
 	}
@@ -274,7 +274,7 @@ func TestKillReleasesALease(t *testing.T) {
 	}
 	defer l.release()
 
-	dropLease(path)
+	removeStaleLease(path)
 	if _, err := os.Stat(path); err != nil {
 		t.Errorf("a held lease's file was removed: %v", err)
 	}

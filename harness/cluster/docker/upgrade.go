@@ -91,7 +91,7 @@ func (r *runningCluster) imageForJoiningNode(members []harness.NodeID, self harn
 
 var (
 	_ harness.Upgrader = (*Cluster)(nil)
-	_ harness.Upgrader = (*customCluster)(nil)
+	_ harness.Upgrader = (*thirdPartyCluster)(nil)
 )
 
 // Upgrading reports whether there is an [Options.Upgrade].
@@ -127,13 +127,13 @@ func (c *Cluster) Image(ctx context.Context, n harness.NodeID) (name string, upg
 	return name, upgraded, err
 }
 
-func (c *customCluster) Upgrading() bool { return c.cluster.Upgrading() }
+func (c *thirdPartyCluster) Upgrading() bool { return c.cluster.Upgrading() }
 
-func (c *customCluster) Upgrade(ctx context.Context, n harness.NodeID) error {
+func (c *thirdPartyCluster) Upgrade(ctx context.Context, n harness.NodeID) error {
 	return c.cluster.Upgrade(ctx, n)
 }
 
-func (c *customCluster) Image(ctx context.Context, n harness.NodeID) (string, bool, error) {
+func (c *thirdPartyCluster) Image(ctx context.Context, n harness.NodeID) (string, bool, error) {
 	return c.cluster.Image(ctx, n)
 }
 

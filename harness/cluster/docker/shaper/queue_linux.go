@@ -29,8 +29,8 @@ const (
 	verdictDrop   = 0
 	verdictAccept = 1
 
-	heldMax    = 8192    // the kernel drops packets beyond this queue length
-	bufferSize = 8 << 20 // socket receive buffer; this size needs CAP_NET_ADMIN
+	queuedPacketsMax = 8192    // the kernel drops packets beyond this queue length
+	bufferSize       = 8 << 20 // socket receive buffer; this size needs CAP_NET_ADMIN
 )
 
 // A netfilterQueue receives packets and sends verdicts. Verdicts may be sent in any order and from
@@ -59,7 +59,7 @@ func (q *netfilterQueue) setUp(number uint16) (err error) {
 		return err
 	}
 
-	length := binary.BigEndian.AppendUint32(nil, heldMax)
+	length := binary.BigEndian.AppendUint32(nil, queuedPacketsMax)
 	params := append(binary.BigEndian.AppendUint32(nil, 0xffff), copyPacket)
 	for _, a := range []netlink.Attribute{
 		{Type: attrConfigCmd, Data: []byte{cmdBind, 0, 0, syscall.AF_INET}},

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/sync/errgroup"
 )
 
-// failuresMax is how many consecutive receive errors end the shaper.
-const failuresMax = 100
+// receiveErrorsMax is how many consecutive receive errors end the shaper.
+const receiveErrorsMax = 100
 
 // Serve shapes packets as requested through [Ask], until ctx is done. It needs CAP_NET_ADMIN and
 // CAP_NET_RAW.
@@ -68,7 +68,7 @@ func processPackets(
 		}
 		if err != nil {
 			// The kernel also reports an error here if a queued packet's device has gone.
-			if failures++; failures > failuresMax {
+			if failures++; failures > receiveErrorsMax {
 				return err
 			}
 			log.Warn("no packet received", "err", err)
