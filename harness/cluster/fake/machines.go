@@ -55,8 +55,8 @@ func (c *Cluster) Wipe(_ context.Context, n harness.NodeID) error {
 	return nil
 }
 
-// takeWiped reports whether a node's disk was wiped since the last call.
-func (c *Cluster) takeWiped(n harness.NodeID) bool {
+// takeWipedFlag reports whether a node's disk was wiped since the last call.
+func (c *Cluster) takeWipedFlag(n harness.NodeID) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	was := c.wiped[n]

@@ -44,7 +44,7 @@ func (s *Store) Ready(context.Context, harness.Cluster, harness.NodeID) error { 
 // has been wiped.
 func (s *Store) Join(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	if f, ok := c.(*Cluster); ok && s.wasReplaced(n) {
-		if f.takeWiped(n) {
+		if f.takeWipedFlag(n) {
 			s.clearReplaced(n)
 			return s.changeMembers(ctx, c, "", n)
 		}
@@ -62,7 +62,7 @@ func (s *Store) Leave(ctx context.Context, c harness.Cluster, n harness.NodeID) 
 // wiped, as in a real replacement.
 func (s *Store) Replace(ctx context.Context, c harness.Cluster, gone, by harness.NodeID) error {
 	keeps := false // the replaced node still has its disk
-	if f, ok := c.(*Cluster); ok && !f.takeWiped(gone) {
+	if f, ok := c.(*Cluster); ok && !f.takeWipedFlag(gone) {
 		keeps = true
 		if alive, err := f.Alive(ctx, gone); err != nil || alive {
 			return fmt.Errorf("fake: replace %s: it lives, and has not lost its disk", gone)
