@@ -30,20 +30,20 @@ type Attached struct {
 
 // An attachedNodeState holds the state of a node in an attached cluster.
 type attachedNodeState struct {
-	helper     *faultHelper
-	networkPID string       // pid of a helper process in the pod's network namespace
-	host       string       // the pod's machine
-	exitHidden bool         // the process's exit is hidden from Kubernetes
-	cordoned   string       // the machine that was cordoned to drain this pod
-	log        bytes.Buffer // logs of earlier processes; grows until it exceeds logMax
-	logged     string       // the last container whose log is in log
+	helper              *faultHelper
+	networkPID          string       // pid of a helper process in the pod's network namespace
+	host                string       // the pod's machine
+	exitHidden          bool         // the process's exit is hidden from Kubernetes
+	cordonedMachine     string       // the machine that was cordoned to drain this pod
+	log                 bytes.Buffer // logs of earlier processes; grows until it exceeds keptLogBytesMax
+	lastLoggedContainer string       // the last container whose log is in log
 
 	// the last container that ended by itself, and the last whose pod was deleted while it ran
-	exited, deleted string
+	lastExitedContainer, lastDeletedContainer string
 }
 
-// logMax limits the bytes of log that are kept from a node's earlier processes.
-const logMax = 32 << 20
+// keptLogBytesMax limits the bytes of log that are kept from a node's earlier processes.
+const keptLogBytesMax = 32 << 20
 
 // Attach returns a cluster that is not started.
 func Attach(o Options, w Workload) *Attached {
@@ -77,7 +77,7 @@ func (c *Attached) Start(ctx context.Context) error {
 	}
 
 	c.since = time.Now()
-	err := c.createClients(ctx, "cartwheel-clients-of-"+c.workload.Name)
+	err := c.createClientPod(ctx, "cartwheel-clients-of-"+c.workload.Name)
 	if err == nil {
 		_, err = c.opts.awaitPodRunning(ctx, c.clients.pod)
 	}
@@ -109,7 +109,7 @@ func (c *Attached) Logs(ctx context.Context, id harness.NodeID, w io.Writer) err
 }
 
 func (c *Attached) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.withNode(ctx, "logs of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "logs of", id, func(n *node) error {
 		if _, err := w.Write(n.log.Bytes()); err != nil {
 			return err
 		}

@@ -27,7 +27,7 @@ func (c *Attached) trackPod(ctx context.Context, id harness.NodeID) {
 			return
 		case <-tick.C:
 		}
-		err := c.withNode(ctx, "follow", id, func(n *node) error {
+		err := c.withNodeLock(ctx, "follow", id, func(n *node) error {
 			_, err := c.refreshNode(ctx, n)
 			return err
 		})
@@ -78,12 +78,12 @@ func (n *node) recordContainerEnd(pod corev1.Pod, running bool) {
 	switch container := n.process.container; {
 	case container == "":
 	case n.podNetwork.Load().uid == string(pod.UID) && evictedByKubelet(pod):
-		n.deleted = container // the kubelet says so only after it has ended the container
-	case container == n.exited:
+		n.lastDeletedContainer = container // the kubelet says so only after it has ended the container
+	case container == n.lastExitedContainer:
 	case !n.podNetwork.Load().belongsTo(pod):
-		n.deleted = container
+		n.lastDeletedContainer = container
 	case !running:
-		n.exited = container
+		n.lastExitedContainer = container
 	}
 }
 

@@ -19,8 +19,8 @@ func TestDeletionExplainsNoEarlierExit(t *testing.T) {
 			n.podNetwork.Store(&podNetwork{uid: "a"})
 			n.recordContainerEnd(own, running)
 			n.recordContainerEnd(corev1.Pod{ObjectMeta: next}, false)
-			if n.deleted != want {
-				t.Errorf("running %t, then %s: deleted %q, want %q", running, name, n.deleted, want)
+			if n.lastDeletedContainer != want {
+				t.Errorf("running %t, then %s: deleted %q, want %q", running, name, n.lastDeletedContainer, want)
 			}
 		}
 	}
@@ -37,8 +37,8 @@ func TestOnlyAnEvictionByTheKubeletExplainsAnEarlierExit(t *testing.T) {
 		pod.Status.Conditions = []corev1.PodCondition{
 			{Type: corev1.DisruptionTarget, Status: corev1.ConditionTrue, Reason: reason},
 		}
-		if n.recordContainerEnd(pod, false); n.deleted != want {
-			t.Errorf("%s: deleted %q, want %q", reason, n.deleted, want)
+		if n.recordContainerEnd(pod, false); n.lastDeletedContainer != want {
+			t.Errorf("%s: deleted %q, want %q", reason, n.lastDeletedContainer, want)
 		}
 	}
 }

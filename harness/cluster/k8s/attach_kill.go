@@ -19,13 +19,13 @@ import (
 // wait, and Kubernetes may need them healed before it starts the pod.
 const processWaitLimit = time.Minute
 
-// orderedWaitLimit is the shorter limit for a pod that waits for an earlier pod of its StatefulSet
-// to become ready.
-const orderedWaitLimit = 5 * time.Second
+// earlierPodWaitLimit is the shorter limit for a pod that waits for an earlier pod of its
+// StatefulSet to become ready.
+const earlierPodWaitLimit = 5 * time.Second
 
 // Kill sends SIGKILL to the store's container. The exit is hidden from Kubernetes until Restart.
 func (c *Attached) Kill(ctx context.Context, id harness.NodeID) error {
-	return c.stopProcess(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
+	return c.stopProcessHidingExit(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate sends SIGTERM, and SIGKILL after a timeout, because a graceful shutdown may wait for
@@ -34,7 +34,7 @@ func (c *Attached) Terminate(ctx context.Context, id harness.NodeID) error {
 	if frozen, _ := c.Paused(ctx, id); frozen { // c.end reports any error
 		return fmt.Errorf("terminate %s: %w", id, errFrozen)
 	}
-	return c.stopProcess(ctx, "terminate", id, func(n *node) error {
+	return c.stopProcessHidingExit(ctx, "terminate", id, func(n *node) error {
 		if err := n.signalAndWait(ctx, "TERM", stateDead); !errors.Is(err, context.DeadlineExceeded) {
 			return err
 		}
@@ -45,7 +45,7 @@ func (c *Attached) Terminate(ctx context.Context, id harness.NodeID) error {
 // DeletePod deletes the node's pod, with its hooks and its grace period. The pod stays in the
 // terminating state until Restart.
 func (c *Attached) DeletePod(ctx context.Context, id harness.NodeID) error {
-	return c.stopProcess(ctx, "delete", id, func(n *node) error {
+	return c.stopProcessHidingExit(ctx, "delete", id, func(n *node) error {
 		return c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 	})
 }
@@ -56,7 +56,7 @@ var errBudget = errors.New("the disruption budget is exhausted")
 // evicts no other pod.
 func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, err error) {
 	// Start with a dry run, so that a refused attempt does not cordon and uncordon the machine.
-	err = c.withNode(ctx, "drain", id, func(n *node) (err error) {
+	err = c.withNodeLock(ctx, "drain", id, func(n *node) (err error) {
 		if allowed, err = c.opts.Client.Evict(ctx, n.pod, true); apierrors.IsNotFound(err) {
 			return nil // the replacement pod does not exist yet
 		}
@@ -66,11 +66,11 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 		return false, err
 	}
 
-	err = c.stopProcess(ctx, "drain", id, func(n *node) error {
+	err = c.stopProcessHidingExit(ctx, "drain", id, func(n *node) error {
 		if err := c.opts.Client.Cordon(ctx, c.opts.Run, n.host); err != nil {
 			return err
 		}
-		n.cordoned = n.host
+		n.cordonedMachine = n.host
 		if allowed, err := c.opts.Client.Evict(ctx, n.pod, false); allowed || err != nil {
 			return err
 		}
@@ -82,10 +82,10 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 	return err == nil, err
 }
 
-// stopProcess hides the exit of a node's process from Kubernetes, calls stop to end the process,
-// and waits until it is dead.
-func (c *Attached) stopProcess(ctx context.Context, what string, id harness.NodeID, stop func(*node) error) error {
-	return c.withNode(ctx, what, id, func(n *node) error {
+// stopProcessHidingExit hides the exit of a node's process from Kubernetes, calls stop to end the
+// process, and waits until it is dead.
+func (c *Attached) stopProcessHidingExit(ctx context.Context, what string, id harness.NodeID, stop func(*node) error) error {
+	return c.withNodeLock(ctx, what, id, func(n *node) error {
 		if !n.exitHidden {
 			// Wait for a live process first. Otherwise Kubernetes would restart the node during
 			// the fault.
@@ -107,9 +107,9 @@ func (c *Attached) stopProcess(ctx context.Context, what string, id harness.Node
 // Restart reveals the store's exit to Kubernetes, and waits for the new process. A replacement pod
 // briefly lacks the active network faults, until Restart returns.
 func (c *Attached) Restart(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "restart", id, func(n *node) error {
+	return c.withNodeLock(ctx, "restart", id, func(n *node) error {
 		if n.exitHidden {
-			if n.logged = n.process.container; n.log.Len() < logMax {
+			if n.lastLoggedContainer = n.process.container; n.log.Len() < keptLogBytesMax {
 				if err := c.copyCurrentLog(ctx, n, &n.log); err != nil {
 					c.opts.Logger.Warn("log of a killed process was lost", "node", id, "err", err)
 				}
@@ -140,11 +140,11 @@ func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 		case time.Since(begun) > processWaitLimit:
 			return false, fmt.Errorf("it has no process: %s",
 				cmp.Or(why, "no process of its container is visible on its machine"))
-		case pod.UID == "" && time.Since(begun) > orderedWaitLimit && c.waitsForEarlierPods(ctx, n):
+		case pod.UID == "" && time.Since(begun) > earlierPodWaitLimit && c.waitsForEarlierPods(ctx, n):
 			return false, errors.New("its StatefulSet waits for an earlier pod")
 		case podCondition(pod, corev1.PodScheduled).Status == corev1.ConditionFalse:
 			return false, c.uncordon(ctx, n) // no other machine can run the pod
-		case n.helper != nil && c.isInCrashBackoff(pod) && c.workload.persistent && !c.waitsForEarlierPods(ctx, n):
+		case n.helper != nil && c.isInCrashBackoff(pod) && c.workload.hasPersistentVolumes && !c.waitsForEarlierPods(ctx, n):
 			// A replacement pod starts without back-off, and keeps the node's volumes.
 			return false, c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 		}
@@ -153,11 +153,11 @@ func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 }
 
 func (c *Attached) uncordon(ctx context.Context, n *node) (err error) {
-	if n.cordoned == "" {
+	if n.cordonedMachine == "" {
 		return nil
 	}
-	if err = c.opts.Client.Uncordon(ctx, c.opts.Run, n.cordoned); err == nil {
-		n.cordoned = ""
+	if err = c.opts.Client.Uncordon(ctx, c.opts.Run, n.cordonedMachine); err == nil {
+		n.cordonedMachine = ""
 	}
 	return err
 }
@@ -173,7 +173,7 @@ func (c *Attached) isInCrashBackoff(pod corev1.Pod) bool {
 // ready.
 func (c *Attached) waitsForEarlierPods(ctx context.Context, n *node) bool {
 	earlier := c.workload.Pods[:slices.Index(c.workload.Pods, n.pod)]
-	return !c.workload.parallel && slices.ContainsFunc(earlier, func(name string) bool {
+	return !c.workload.startsPodsInParallel && slices.ContainsFunc(earlier, func(name string) bool {
 		pod, err := c.opts.getPod(ctx, name)
 		return err != nil || pod.DeletionTimestamp != nil ||
 			podCondition(pod, corev1.PodReady).Status != corev1.ConditionTrue

@@ -15,8 +15,8 @@ import (
 
 const (
 	restoreLimit = time.Minute
-	// stayUp is how long a container must keep running to count as running.
-	stayUp = 2 * time.Second
+	// stableUptimeMin is how long a container must keep running to count as running.
+	stableUptimeMin = 2 * time.Second
 )
 
 // Restore undoes all faults, even if ctx has ended. It fails unless our rules are gone and the
@@ -58,7 +58,7 @@ func (c *Attached) podsOn(h *faultHelper) (pods []string) {
 	return pods
 }
 
-// awaitRunning waits until Kubernetes has reported the same running container for stayUp.
+// awaitRunning waits until Kubernetes has reported the same running container for stableUptimeMin.
 func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
 	var container, why string
 	var since time.Time
@@ -72,7 +72,7 @@ func (c *Attached) awaitRunning(ctx context.Context, n *node) error {
 		if now, why = c.runningContainer(n, pod); now == "" || now != container {
 			container, since = now, time.Now()
 		}
-		return now != "" && time.Since(since) >= stayUp, nil
+		return now != "" && time.Since(since) >= stableUptimeMin, nil
 	})
 	if err != nil {
 		return fmt.Errorf("the store is down: %s; see '%s', and replace the pod with '%s'",

@@ -22,9 +22,9 @@ type clientPod struct {
 
 const clientsContainer = "clients"
 
-// createClients creates the client pod. The pod's name serves as a lock: it is an error if a live
+// createClientPod creates the client pod. The pod's name serves as a lock: it is an error if a live
 // run has a pod of that name. Objects left by a dead run are removed first.
-func (c *baseCluster) createClients(ctx context.Context, name string) error {
+func (c *baseCluster) createClientPod(ctx context.Context, name string) error {
 	o := c.opts
 	pod := o.podManifest(name,
 		containerSpec(clientsContainer, o.Clients, []string{kube.Program, "pod", "idle"}),
@@ -62,13 +62,13 @@ func (c *clientPod) probeAddress(ctx context.Context, address string) {
 	_, _ = c.shell.Script(ctx, `timeout 0.2 bash -c ": >/dev/tcp/${1/://}"`, address)
 }
 
-// nameScript changes /etc/hosts by one write in place, so that no reader finds a name missing. The
-// file never gets shorter, since addresses are padded.
-const nameScript = `{ grep -v " $2\$" /etc/hosts; printf '%-15s %s\n' "$1" "$2"; } >/tmp/hosts &&
+// hostsUpdateScript changes /etc/hosts by one write in place, so that no reader finds a name
+// missing. The file never gets shorter, since addresses are padded.
+const hostsUpdateScript = `{ grep -v " $2\$" /etc/hosts; printf '%-15s %s\n' "$1" "$2"; } >/tmp/hosts &&
 cat /tmp/hosts 1<>/etc/hosts`
 
 // setHostsEntry maps a pod's name to its current address in the client pod's hosts file.
 func (c *clientPod) setHostsEntry(ctx context.Context, pod string, at netip.Addr) error {
-	_, err := c.shell.Script(ctx, nameScript, at.String(), pod)
+	_, err := c.shell.Script(ctx, hostsUpdateScript, at.String(), pod)
 	return err
 }

@@ -92,8 +92,8 @@ func (c *baseCluster) node(id harness.NodeID) *node {
 	return c.nodes[id]
 }
 
-// withNode calls do with the node's lock held.
-func (c *baseCluster) withNode(ctx context.Context, what string, id harness.NodeID, do func(*node) error) error {
+// withNodeLock calls do with the node's lock held.
+func (c *baseCluster) withNodeLock(ctx context.Context, what string, id harness.NodeID, do func(*node) error) error {
 	n := c.node(id)
 	if n == nil {
 		return fmt.Errorf("%s %s: there is no such node", what, id)
@@ -113,12 +113,12 @@ func (c *baseCluster) withNode(ctx context.Context, what string, id harness.Node
 	return nil
 }
 
-// forEachNode calls [baseCluster.withNode] for all nodes concurrently.
+// forEachNode calls [baseCluster.withNodeLock] for all nodes concurrently.
 func (c *baseCluster) forEachNode(ctx context.Context, what string, do func(*node) error) error {
 	errs := make([]error, len(c.ids))
 	var all sync.WaitGroup
 	for i, id := range c.ids {
-		all.Go(func() { errs[i] = c.withNode(ctx, what, id, do) })
+		all.Go(func() { errs[i] = c.withNodeLock(ctx, what, id, do) })
 	}
 	all.Wait()
 	return errors.Join(errs...)

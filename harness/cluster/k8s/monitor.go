@@ -26,7 +26,7 @@ func (c *Own) Monitor() monitor.Sources {
 		Data:         c.copyData,
 		SeesRestarts: true,
 		Process: func(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
-			err = c.withNode(ctx, "look at", id, func(n *node) (err error) {
+			err = c.withNodeLock(ctx, "look at", id, func(n *node) (err error) {
 				p.IDs, err = n.processIDs(ctx)
 				return err
 			})
@@ -49,13 +49,13 @@ func (n *node) processIDs(ctx context.Context) ([]string, error) {
 }
 
 func (c *Attached) inspectProcess(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
-	err = c.withNode(ctx, "look at", id, func(n *node) error {
+	err = c.withNodeLock(ctx, "look at", id, func(n *node) error {
 		pod, err := c.refreshNode(ctx, n)
 		if err != nil {
 			return err
 		}
 		p = lastTermination(pod, c.workload.containerStatus(pod))
-		p.Deleted = n.deleted
+		p.Deleted = n.lastDeletedContainer
 		p.IDs, err = n.processIDs(ctx)
 		return err
 	})
@@ -76,10 +76,10 @@ func lastTermination(pod corev1.Pod, s corev1.ContainerStatus) (p monitor.Proces
 
 // savePreviousLog saves the log of a container that has ended without us, when the next one runs.
 func (c *Attached) savePreviousLog(ctx context.Context, n *node) {
-	if n.process.container == "" || n.process.container == n.logged || n.log.Len() >= logMax {
+	if n.process.container == "" || n.process.container == n.lastLoggedContainer || n.log.Len() >= keptLogBytesMax {
 		return
 	}
-	n.logged = n.process.container
+	n.lastLoggedContainer = n.process.container
 	if err := c.opts.copyLog(ctx, n.pod, kube.LogOptions{
 		Container: c.workload.Container, Since: c.since, Timestamps: true, Previous: true,
 	}, &n.log); err != nil {
@@ -87,13 +87,14 @@ func (c *Attached) savePreviousLog(ctx context.Context, n *node) {
 	}
 }
 
-// fileScript prints a plus and the end of a file, as a process sees it; nothing if there is none.
-const fileScript = `[ -d "/proc/$1/root/" ] || { echo "the store is down" >&2 && exit 1; }
+// fileTailScript prints a plus and the end of a file, as a process sees it; nothing if there is
+// none.
+const fileTailScript = `[ -d "/proc/$1/root/" ] || { echo "the store is down" >&2 && exit 1; }
 if [ -e "/proc/$1/root$2" ]; then echo -n + && tail -c "$3" "/proc/$1/root$2"; fi`
 
 func (c *baseCluster) readFile(ctx context.Context, id harness.NodeID, path string, w io.Writer) error {
-	return c.withNode(ctx, "read "+path+" of", id, func(n *node) error {
-		out, err := n.shell().Run(ctx, "", "bash", "-c", fileScript,
+	return c.withNodeLock(ctx, "read "+path+" of", id, func(n *node) error {
+		out, err := n.shell().Run(ctx, "", "bash", "-c", fileTailScript,
 			"file", n.process.pid, path, strconv.Itoa(monitor.WindowMax))
 		if text, exists := strings.CutPrefix(out, "+"); exists {
 			_, err = io.WriteString(w, text)
@@ -108,7 +109,7 @@ func (c *Own) copyData(ctx context.Context, id harness.NodeID, w io.Writer) (err
 	if c.Pause(ctx, id) == nil { // so that its files fit together; it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), id)) }()
 	}
-	return c.withNode(ctx, "read the data of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "read the data of", id, func(n *node) error {
 		archive, err := c.opts.Client.Exec(ctx, n.pod, toolsContainer, "tar", "-C", "/", "-c", dataDir[1:])
 		if err != nil {
 			return err

@@ -172,7 +172,7 @@ func (n *namespace) checkUntouched() {
 	c := Attach(o, Workload{Pods: statefulSetPodNames("cartwheel", 1, 5), Container: "store"})
 	defer func() { n.must(c.Stop(ctx)) }()
 
-	n.must(c.createClients(ctx, "inspector"))
+	n.must(c.createClientPod(ctx, "inspector"))
 	_, err := o.awaitPodRunning(ctx, "inspector")
 	n.must(err)
 	n.must(c.forEachNode(ctx, "inspect", func(pod *node) error {

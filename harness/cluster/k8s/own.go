@@ -85,7 +85,7 @@ func (c *Own) Start(ctx context.Context) error {
 
 func (c *Own) start(ctx context.Context) error {
 	run, pod := c.opts.Run, c.podManifest("")
-	if err := c.createClients(ctx, run.Name+"-clients"); err != nil {
+	if err := c.createClientPod(ctx, run.Name+"-clients"); err != nil {
 		return err
 	}
 
@@ -150,7 +150,7 @@ func (c *Own) startStore(ctx context.Context, n *node) error {
 	}
 
 	// Ignore cancellation, which could leave a process running whose id we never learn.
-	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), podLimit)
+	detached, cancel := context.WithTimeout(context.WithoutCancel(ctx), podStartTimeout)
 	defer cancel()
 
 	output, err := n.shell().Script(detached, processScript,
@@ -165,12 +165,12 @@ func (c *Own) startStore(ctx context.Context, n *node) error {
 
 // Kill ends the store by SIGKILL. Its pod stays.
 func (c *Own) Kill(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
+	return c.withNodeLock(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate ends the store by SIGTERM.
 func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "terminate", id, func(n *node) error {
+	return c.withNodeLock(ctx, "terminate", id, func(n *node) error {
 		if err := n.failIfInState(ctx, errFrozen, statePaused); err != nil {
 			return err
 		}
@@ -180,12 +180,12 @@ func (c *Own) Terminate(ctx context.Context, id harness.NodeID) error {
 
 // Restart starts the store again in its pod.
 func (c *Own) Restart(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "restart", id, func(n *node) error { return c.startStore(ctx, n) })
+	return c.withNodeLock(ctx, "restart", id, func(n *node) error { return c.startStore(ctx, n) })
 }
 
 // Skew writes the node's clock file. Only a client can measure the offset.
 func (c *Own) Skew(ctx context.Context, id harness.NodeID, s harness.Skew) error {
-	return c.withNode(ctx, "skew the clock of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "skew the clock of", id, func(n *node) error {
 		return n.shell().Skew(ctx, c.store.ClockFile, s)
 	})
 }
@@ -196,7 +196,7 @@ func (c *Own) Logs(ctx context.Context, id harness.NodeID, w io.Writer) error {
 }
 
 func (c *Own) copyTimestampedLogs(ctx context.Context, id harness.NodeID, w io.Writer) error {
-	return c.withNode(ctx, "logs of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "logs of", id, func(n *node) error {
 		return c.opts.copyLog(ctx, n.pod, kube.LogOptions{Container: toolsContainer, Timestamps: true}, w)
 	})
 }

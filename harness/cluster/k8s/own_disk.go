@@ -17,7 +17,7 @@ func (c *Own) DiskFaults() []string { return slices.Clone(c.diskFaults) }
 // Disturb damages a file, or makes system calls slow or fail. The fault persists across restarts
 // of the store.
 func (c *Own) Disturb(ctx context.Context, id harness.NodeID, f harness.DiskFault) error {
-	return c.withNode(ctx, "disturb the disk of", id, func(n *node) error {
+	return c.withNodeLock(ctx, "disturb the disk of", id, func(n *node) error {
 		err := f.Valid()
 		for _, what := range f.Does() {
 			if !slices.Contains(c.diskFaults, what) {
@@ -56,7 +56,7 @@ func (n *node) applyDiskFault(ctx context.Context) error {
 
 // Undisturb heals a node's disk fault.
 func (c *Own) Undisturb(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "heal the disk of", id, func(n *node) error { return n.healDiskFault(ctx) })
+	return c.withNodeLock(ctx, "heal the disk of", id, func(n *node) error { return n.healDiskFault(ctx) })
 }
 
 func (n *node) healDiskFault(ctx context.Context) error {
@@ -74,7 +74,7 @@ func (n *node) healDiskFault(ctx context.Context) error {
 
 // Disturbed counts the system calls or files that the active fault has affected.
 func (c *Own) Disturbed(ctx context.Context, id harness.NodeID) (hit uint64, err error) {
-	err = c.withNode(ctx, "check the disk of", id, func(n *node) (err error) {
+	err = c.withNodeLock(ctx, "check the disk of", id, func(n *node) (err error) {
 		if hit = 1; !n.disk.HarmsFile() {
 			hit, err = n.shell().Traced(ctx)
 		}

@@ -26,7 +26,7 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 		return fmt.Errorf("add %s: a node of that name exists", id)
 	}
 
-	err := c.withNode(ctx, "add", id, func(n *node) error {
+	err := c.withNodeLock(ctx, "add", id, func(n *node) error {
 		if err := c.opts.Client.Create(ctx, kube.Pods, c.podManifest(n.pod), nil); err != nil {
 			return err
 		}
@@ -62,7 +62,7 @@ func (c *Own) Remove(ctx context.Context, id harness.NodeID) error {
 		return nil
 	}
 
-	return c.withNode(ctx, "remove", id, func(n *node) error {
+	return c.withNodeLock(ctx, "remove", id, func(n *node) error {
 		if n.podNetwork.Load() != nil {
 			defer n.shell().Close()
 		}
@@ -91,7 +91,7 @@ func (c *Own) Spares() []harness.NodeID {
 
 // Wipe empties the disk of a dead node. After its next start the node joins as a new member.
 func (c *Own) Wipe(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "wipe", id, func(n *node) error {
+	return c.withNodeLock(ctx, "wipe", id, func(n *node) error {
 		if err := n.failIfInState(ctx, errInUse, stateRunning, statePaused); err != nil {
 			return err
 		}

@@ -18,8 +18,8 @@ import (
 const (
 	// toolsContainer names the container of our pods in which shells run.
 	toolsContainer = "tools"
-	// podLimit is how long a pod may take to find a machine, pull its image and start.
-	podLimit = 3 * time.Minute
+	// podStartTimeout is how long a pod may take to find a machine, pull its image and start.
+	podStartTimeout = 3 * time.Minute
 	// idleScript is a container's first process: it reaps orphans and exits on SIGTERM.
 	idleScript = `trap exit TERM; sleep infinity & wait`
 )
@@ -63,7 +63,7 @@ func (o Options) getPod(ctx context.Context, name string) (pod corev1.Pod, err e
 
 // awaitPodRunning waits until all containers of a pod of ours run, and returns its address.
 func (o Options) awaitPodRunning(ctx context.Context, name string) (netip.Addr, error) {
-	ctx, cancel := context.WithTimeout(ctx, podLimit)
+	ctx, cancel := context.WithTimeout(ctx, podStartTimeout)
 	defer cancel()
 
 	var pod corev1.Pod
@@ -87,9 +87,9 @@ func (o Options) awaitPodRunning(ctx context.Context, name string) (netip.Addr, 
 	return podIPv4(pod)
 }
 
-// permanentReasons are the waiting reasons that do not resolve without user action
+// permanentWaitReasons are the waiting reasons that do not resolve without user action
 // (pkg/kubelet/images/types.go of Kubernetes).
-var permanentReasons = []string{"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"}
+var permanentWaitReasons = []string{"ErrImageNeverPull", "ImagePullBackOff", "InvalidImageName"}
 
 // whyNotRunning returns why a pod is not running, or "" if it is. final means that waiting will not
 // help.
@@ -100,7 +100,7 @@ func whyNotRunning(pod corev1.Pod) (why string, final bool) {
 
 	for _, c := range pod.Status.ContainerStatuses {
 		if w := c.State.Waiting; w != nil {
-			return w.Reason + " " + w.Message, slices.Contains(permanentReasons, w.Reason)
+			return w.Reason + " " + w.Message, slices.Contains(permanentWaitReasons, w.Reason)
 		}
 		if t := c.State.Terminated; t != nil {
 			return fmt.Sprintf("%s ended: %s %s", c.Name, t.Reason, t.Message), true

@@ -35,8 +35,8 @@ const (
 	stateDead    = "dead"
 )
 
-// signalLimit is how long a process may take to react to a signal.
-const signalLimit = 15 * time.Second
+// signalTimeout is how long a process may take to react to a signal.
+const signalTimeout = 15 * time.Second
 
 var errFrozen = errors.New("it is paused, and cannot handle SIGTERM")
 
@@ -55,7 +55,7 @@ func (n *node) signalAndWait(ctx context.Context, signal string, states ...strin
 	if signal == "TERM" {
 		p.container = "" // the main process shuts its children down itself
 	}
-	ctx, cancel := context.WithTimeout(ctx, signalLimit)
+	ctx, cancel := context.WithTimeout(ctx, signalTimeout)
 	defer cancel()
 	_, err := n.shell().Script(ctx, processScript, "signal", p.pid, p.startTime, signal, p.container)
 	if err != nil {
@@ -86,7 +86,7 @@ func (n *node) failIfInState(ctx context.Context, refusalErr error, states ...st
 
 // Pause stops the store's processes by SIGSTOP.
 func (c *baseCluster) Pause(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "pause", id, func(n *node) error {
+	return c.withNodeLock(ctx, "pause", id, func(n *node) error {
 		if err := n.failIfInState(ctx, errors.New("it is dead"), stateDead); err != nil {
 			return err
 		}
@@ -96,7 +96,7 @@ func (c *baseCluster) Pause(ctx context.Context, id harness.NodeID) error {
 
 // Resume sends SIGCONT to the store's processes.
 func (c *baseCluster) Resume(ctx context.Context, id harness.NodeID) error {
-	return c.withNode(ctx, "resume", id, func(n *node) error {
+	return c.withNodeLock(ctx, "resume", id, func(n *node) error {
 		return n.signalAndWait(ctx, "CONT", stateRunning, stateDead)
 	})
 }
@@ -113,7 +113,7 @@ func (c *baseCluster) Alive(ctx context.Context, id harness.NodeID) (bool, error
 
 func (c *baseCluster) isInState(ctx context.Context, id harness.NodeID, states ...string) (bool, error) {
 	var state string
-	err := c.withNode(ctx, "check", id, func(n *node) (err error) {
+	err := c.withNodeLock(ctx, "check", id, func(n *node) (err error) {
 		state, err = n.processState(ctx)
 		return err
 	})

@@ -19,9 +19,9 @@ type Workload struct {
 	Container string   // name of the store's container
 	Port      int      // the store's client port
 
-	persistent bool // a new pod gets the volumes of the old one
-	parallel   bool // a new pod does not wait until others are ready
-	dualStack  bool
+	hasPersistentVolumes bool // a new pod gets the volumes of the old one
+	startsPodsInParallel bool // a new pod does not wait until others are ready
+	dualStack            bool
 }
 
 // parallelPolicy is the policy of a StatefulSet whose pods do not wait for each other.
@@ -113,12 +113,12 @@ func (s statefulSet) toWorkload(name string, port int) (Workload, error) {
 	}
 
 	return Workload{
-		Name:       name,
-		Pods:       statefulSetPodNames(name, s.Spec.Ordinals.Start, s.Spec.Replicas),
-		Container:  store.Name,
-		Port:       port,
-		persistent: slices.ContainsFunc(s.Spec.VolumeClaimTemplates, mounted),
-		parallel:   s.Spec.PodManagementPolicy == parallelPolicy,
+		Name:                 name,
+		Pods:                 statefulSetPodNames(name, s.Spec.Ordinals.Start, s.Spec.Replicas),
+		Container:            store.Name,
+		Port:                 port,
+		hasPersistentVolumes: slices.ContainsFunc(s.Spec.VolumeClaimTemplates, mounted),
+		startsPodsInParallel: s.Spec.PodManagementPolicy == parallelPolicy,
 	}, nil
 }
 

@@ -31,7 +31,7 @@ func TestWorkloadSelectsContainerAndPort(t *testing.T) {
 			t.Fatal(err)
 		}
 		w, err := set.toWorkload("s", c.port)
-		got := fmt.Sprintln(w.Pods, w.Container, w.Port, w.persistent, err)
+		got := fmt.Sprintln(w.Pods, w.Container, w.Port, w.hasPersistentVolumes, err)
 		if !strings.Contains(got, c.want) {
 			t.Errorf("%s, port %d: got %s, want %s", c.pod, c.port, got, c.want)
 		}

@@ -17,11 +17,11 @@ const (
 )
 
 const (
-	retriesPerIndex = 3  // for each index; evictions do not count
-	failedMax       = 10 // failed indexes after which the whole Job fails
-	bytesPerCore    = 512 << 20
-	nobodyUID       = 65534
-	containerName   = "cartwheel"
+	retriesPerIndex  = 3  // for each index; evictions do not count
+	failedIndexesMax = 10 // failed indexes after which the whole Job fails
+	bytesPerCore     = 512 << 20
+	nobodyUID        = 65534
+	containerName    = "cartwheel"
 )
 
 type object = map[string]any
@@ -36,7 +36,7 @@ func (o Options) manifest(run kube.Run) object {
 			"completions":          o.Count,
 			"parallelism":          min(o.AtOnce, o.Count),
 			"backoffLimitPerIndex": retriesPerIndex,
-			"maxFailedIndexes":     min(failedMax, o.Count),
+			"maxFailedIndexes":     min(failedIndexesMax, o.Count),
 			"podFailurePolicy": object{"rules": []object{{
 				"action":          "Ignore",
 				"onPodConditions": []object{{"type": corev1.DisruptionTarget, "status": "True"}},

@@ -16,13 +16,13 @@ import (
 
 // Limits for reading the log of a pod.
 const (
-	logBytesMax = 16 << 20
-	logLimit    = 30 * time.Second
+	logBytesMax    = 16 << 20
+	logReadTimeout = 30 * time.Second
 )
 
-// collectResult reads the result of a pod that has succeeded. It then deletes the pod to keep pod
-// lists short; the Job still records its index as complete.
-func (w *jobWatcher) collectResult(ctx context.Context, p corev1.Pod) error {
+// collectResultAndDeletePod reads the result of a pod that has succeeded. It then deletes the pod
+// to keep pod lists short; the Job still records its index as complete.
+func (w *jobWatcher) collectResultAndDeletePod(ctx context.Context, p corev1.Pod) error {
 	if reason, message := podProblem(p.Status); reason != "" {
 		w.reportOnce(reason, fmt.Sprintf("pod %s: %s: %s", p.Name, reason, lastLine([]byte(message))))
 	}
@@ -45,7 +45,7 @@ func (w *jobWatcher) collectResult(ctx context.Context, p corev1.Pod) error {
 }
 
 func (w *jobWatcher) readLog(ctx context.Context, pod string) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, logLimit)
+	ctx, cancel := context.WithTimeout(ctx, logReadTimeout)
 	defer cancel()
 	stream, err := w.client.Logs(ctx, pod, kube.LogOptions{Container: containerName})
 	if err != nil {

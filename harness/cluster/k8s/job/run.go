@@ -30,9 +30,9 @@ type Options struct {
 }
 
 const (
-	pollEvery   = time.Second
-	restPerPod  = 10 * time.Millisecond // added per pod, so large Jobs are polled less often
-	outageLimit = 5 * time.Minute       // how long requests may fail
+	pollEvery       = time.Second
+	pollDelayPerPod = 10 * time.Millisecond // added per pod, so large Jobs are polled less often
+	outageTimeout   = 5 * time.Minute       // how long requests may fail
 )
 
 // errOutage marks request errors that may be temporary.
@@ -79,8 +79,8 @@ func (w *jobWatcher) watch(ctx context.Context) error {
 		switch {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case errors.Is(err, errOutage) && time.Since(answered) < outageLimit:
-			w.reportOnce("outage", fmt.Sprintf("%v; trying again for %v", err, outageLimit))
+		case errors.Is(err, errOutage) && time.Since(answered) < outageTimeout:
+			w.reportOnce("outage", fmt.Sprintf("%v; trying again for %v", err, outageTimeout))
 		case err != nil || ended:
 			return err
 		default:
@@ -90,7 +90,7 @@ func (w *jobWatcher) watch(ctx context.Context) error {
 				w.reportOnce("no pods", "there are no pods: see kubectl describe job/"+w.Name)
 			}
 		}
-		ctxtime.Sleep(ctx, pollEvery+time.Duration(pods)*restPerPod)
+		ctxtime.Sleep(ctx, pollEvery+time.Duration(pods)*pollDelayPerPod)
 	}
 }
 
@@ -110,7 +110,7 @@ func (w *jobWatcher) poll(ctx context.Context) (ended bool, count int, err error
 	}
 
 	for _, p := range pods {
-		if err := w.collectResult(ctx, p); err != nil {
+		if err := w.collectResultAndDeletePod(ctx, p); err != nil {
 			return false, len(pods), err
 		}
 	}

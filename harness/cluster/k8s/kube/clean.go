@@ -24,16 +24,16 @@ type Run struct {
 
 // Begin starts a run of this process. It counts as live until end is called or the process dies.
 func Begin(ctx context.Context, name string) (r Run, end func(), err error) {
-	owner, end, err := docker.Claim(ctx, claimPrefix+name)
+	owner, end, err := docker.Claim(ctx, leasePrefix+name)
 	return Run{Name: name, Owner: owner}, end, err
 }
 
-// claimPrefix distinguishes the leases of Kubernetes runs from those of Docker runs.
-const claimPrefix = "k8s-"
+// leasePrefix distinguishes the leases of Kubernetes runs from those of Docker runs.
+const leasePrefix = "k8s-"
 
 // Killed reports whether a run that started on this machine died before it cleaned up. It does not
 // contact a cluster. After a call of forget, those runs are no longer reported.
-func Killed() (some bool, forget func()) { return docker.Unreleased(claimPrefix) }
+func Killed() (some bool, forget func()) { return docker.Unreleased(leasePrefix) }
 
 // Meta returns the metadata for an object of the run. Pod templates also need it, with an empty
 // name.
@@ -46,12 +46,12 @@ func (r Run) Meta(name string) metav1.ObjectMeta {
 // Selector selects the objects of the run.
 func (r Run) Selector() string { return LabelRun + "=" + r.Name }
 
-// createdResources lists the resources that runs create. Controllers come before pods, so that
+// createdResourceKinds lists the resources that runs create. Controllers come before pods, so that
 // deleted pods are not recreated.
-var createdResources = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
+var createdResourceKinds = []Resource{Jobs, StatefulSets, Pods, ConfigMaps}
 
-// removeLimit is how long the deletion of objects may take.
-const removeLimit = 2 * time.Minute
+// deleteTimeout is how long the deletion of objects may take.
+const deleteTimeout = 2 * time.Minute
 
 // Remove deletes the objects of a run and waits until they are gone, even if ctx has ended.
 func (c *Client) Remove(ctx context.Context, r Run) error {
@@ -72,7 +72,7 @@ func (c *Client) Clean(ctx context.Context, all bool) (int, error) {
 
 // deleteUntilGone deletes until it finds nothing, because a controller may still create a pod.
 func (c *Client) deleteUntilGone(ctx context.Context, selector string, live bool) (int, error) {
-	ctx, cancel := context.WithTimeout(ctx, removeLimit)
+	ctx, cancel := context.WithTimeout(ctx, deleteTimeout)
 	defer cancel()
 
 	seen := map[string]bool{}
@@ -81,7 +81,7 @@ func (c *Client) deleteUntilGone(ctx context.Context, selector string, live bool
 		return 0, err
 	}
 
-	for _, r := range createdResources {
+	for _, r := range createdResourceKinds {
 		err := Await(ctx, func() (bool, error) {
 			var found []metav1.PartialObjectMetadata
 			err := c.List(ctx, r, selector, &found)

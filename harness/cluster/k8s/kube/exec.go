@@ -47,7 +47,7 @@ func (c *Client) Exec(ctx context.Context, pod, container string, command ...str
 	ctx, cancel := context.WithCancel(klog.NewContext(context.WithoutCancel(ctx), klog.Logger{}))
 	s := &execStream{PipeReader: r, PipeWriter: w, cancel: cancel}
 	s.streams.Go(func() {
-		var stderr prefixBuffer
+		var stderr headBuffer
 		err := either.StreamWithContext(ctx,
 			remotecommand.StreamOptions{Stdin: stdin, Stdout: errorIgnoringWriter{stdout}, Stderr: &stderr})
 		if err != nil {
@@ -85,20 +85,20 @@ func (w errorIgnoringWriter) Write(b []byte) (int, error) {
 	return len(b), nil
 }
 
-// prefixBuffer keeps the first 4 KiB that are written to it.
-type prefixBuffer struct {
+// headBuffer keeps the first 4 KiB that are written to it.
+type headBuffer struct {
 	mu   sync.Mutex
 	kept []byte
 }
 
-func (p *prefixBuffer) Write(b []byte) (int, error) {
+func (p *headBuffer) Write(b []byte) (int, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.kept = append(p.kept, b[:min(len(b), 4<<10-len(p.kept))]...)
 	return len(b), nil
 }
 
-func (p *prefixBuffer) text() string {
+func (p *headBuffer) text() string {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	return string(bytes.TrimSpace(p.kept))

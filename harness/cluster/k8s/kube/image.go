@@ -71,7 +71,7 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	if c.opts.Registry != "" {
 		image.Name = strings.TrimSuffix(c.opts.Registry, "/") + "/" + ref
 		image.Pull = corev1.PullIfNotPresent
-	} else if c.isImageLoaded(ctx, ref) {
+	} else if c.isImageOnAllMachines(ctx, ref) {
 		return image, nil
 	}
 
@@ -82,8 +82,8 @@ func (c *Client) Deliver(ctx context.Context, ref string) (Image, error) {
 	return image, nil
 }
 
-// isImageLoaded reports whether all machines are known to have an image.
-func (c *Client) isImageLoaded(ctx context.Context, ref string) bool {
+// isImageOnAllMachines reports whether all machines are known to have an image.
+func (c *Client) isImageOnAllMachines(ctx context.Context, ref string) bool {
 	isImage := func(name string) bool {
 		full, err := reference.ParseNormalizedNamed(name)
 		return err == nil && reference.FamiliarString(full) == ref

@@ -30,8 +30,8 @@ var (
 	StatefulSets = Resource{Group: "apps", Name: "statefulsets"}
 )
 
-// requestLimit is the timeout of non-streaming requests.
-const requestLimit = 30 * time.Second
+// requestTimeout is the timeout of non-streaming requests.
+const requestTimeout = 30 * time.Second
 
 func (c *Client) newRequest(verb string, r Resource) *rest.Request {
 	path := "/api/v1"
@@ -52,7 +52,7 @@ func sendJSON(ctx context.Context, q *rest.Request, what string, body, into any)
 		q = q.Body(data)
 	}
 
-	result := q.Timeout(requestLimit).Do(ctx)
+	result := q.Timeout(requestTimeout).Do(ctx)
 	data, err := result.Raw()
 	if err != nil {
 		err = result.Error() // includes the server's message

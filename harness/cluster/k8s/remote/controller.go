@@ -91,7 +91,7 @@ type controllerService struct {
 }
 
 func (s *controllerService) Job(_ bool, j *Job) (err error) {
-	*j = describeCluster(s.cluster)
+	*j = jobWithClusterInfo(s.cluster)
 	j.Files, j.Journal = s.files, s.hooks.Journal != nil
 	if j.Dir, err = os.Getwd(); err == nil {
 		j.Knobs, err = json.Marshal(s.config)

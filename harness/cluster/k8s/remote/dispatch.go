@@ -28,9 +28,9 @@ type Own interface {
 	Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error
 }
 
-// describeCluster collects the results of the cluster's methods that cannot fail, so that the pod
-// needs no call for them.
-func describeCluster(c Cluster) Job {
+// jobWithClusterInfo collects the results of the cluster's methods that cannot fail, so that the
+// pod needs no call for them.
+func jobWithClusterInfo(c Cluster) Job {
 	j := Job{
 		World: c.World(), Nodes: c.Nodes(), Layout: clusterLayout(c), Shapes: c.Shapes(),
 		Refused: map[string]string{},

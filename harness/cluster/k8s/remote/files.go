@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// filesMax limits the total bytes of the files that are copied to the pod.
-	filesMax = 256 << 20
-	// partMax limits the bytes of result files in one message.
-	partMax = 1 << 20
+	// copiedFilesBytesMax limits the total bytes of the files that are copied to the pod.
+	copiedFilesBytesMax = 256 << 20
+	// fileChunkBytesMax limits the bytes of result files in one message.
+	fileChunkBytesMax = 1 << 20
 )
 
 // ReadFiles reads files and whole folders for [Serve].
@@ -27,8 +27,8 @@ func ReadFiles(paths []string) (files []File, err error) {
 		if err != nil || !info.Mode().IsRegular() {
 			return err
 		}
-		if size += info.Size(); size > filesMax {
-			return fmt.Errorf("more than %d MiB: put them into an image", filesMax>>20)
+		if size += info.Size(); size > copiedFilesBytesMax {
+			return fmt.Errorf("more than %d MiB: put them into an image", copiedFilesBytesMax>>20)
 		}
 		f := File{Mode: info.Mode().Perm() | 0o600}
 		if f.Path, err = filepath.Abs(path); err == nil {
@@ -60,7 +60,7 @@ func (f File) write() error {
 
 // sendFolder sends all files of a folder in parts.
 func sendFolder(dir fs.FS, send func(File) error) error {
-	buffer := make([]byte, partMax)
+	buffer := make([]byte, fileChunkBytesMax)
 	return fs.WalkDir(dir, ".", func(path string, d fs.DirEntry, err error) error {
 		if err != nil || !d.Type().IsRegular() {
 			return err
@@ -70,12 +70,12 @@ func sendFolder(dir fs.FS, send func(File) error) error {
 			return err
 		}
 		defer func() { _ = from.Close() }()
-		for offset := int64(0); ; offset += partMax {
+		for offset := int64(0); ; offset += fileChunkBytesMax {
 			n, err := io.ReadFull(from, buffer)
 			if err == nil || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 				err = send(File{Path: path, Offset: offset, Data: buffer[:n]})
 			}
-			if err != nil || n < partMax {
+			if err != nil || n < fileChunkBytesMax {
 				return err
 			}
 		}

@@ -49,8 +49,8 @@ func (p *clusterProxy) Monitor() monitor.Sources {
 	return s
 }
 
-// answerMax is how many bytes of a log or an archive one answer may have.
-const answerMax = 256 << 20
+// answerBytesMax is how many bytes of a log or an archive one answer may have.
+const answerBytesMax = 256 << 20
 
 // handleMonitorCall answers the calls of [clusterProxy.Monitor]. Yes says that a file does not
 // exist.
@@ -78,8 +78,8 @@ func handleMonitorCall(ctx context.Context, c Cluster, q Call) (a Answer, err er
 type limitedBuffer struct{ kept bytes.Buffer }
 
 func (l *limitedBuffer) Write(p []byte) (int, error) {
-	if l.kept.Len()+len(p) > answerMax {
-		return 0, fmt.Errorf("it is larger than %d MiB", answerMax>>20)
+	if l.kept.Len()+len(p) > answerBytesMax {
+		return 0, fmt.Errorf("it is larger than %d MiB", answerBytesMax>>20)
 	}
 	return l.kept.Write(p)
 }

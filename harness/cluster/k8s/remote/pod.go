@@ -74,7 +74,7 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 	}
 
 	res, err = suite.RunInPod(ctx, k, newClusterProxy(controller, job), hooks)
-	for part := range slices.Chunk(journal.Bytes(), partMax) {
+	for part := range slices.Chunk(journal.Bytes(), fileChunkBytesMax) {
 		err = errors.Join(err, controller.Call("Home.Journal", part, new(bool)))
 	}
 

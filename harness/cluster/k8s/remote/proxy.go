@@ -26,27 +26,27 @@ type clusterProxy struct {
 // Nemeses detect what a cluster supports by type assertions, so each kind of cluster has its own
 // proxy type.
 type (
-	attachedProxy struct{ *clusterProxy }
-	ownProxy      struct{ *clusterProxy }
+	attachedClusterProxy struct{ *clusterProxy }
+	ownClusterProxy      struct{ *clusterProxy }
 )
 
 var (
-	_ nemesis.Evictor     = attachedProxy{}
-	_ Own                 = ownProxy{}
-	_ harness.ClockSkewer = ownProxy{}
+	_ nemesis.Evictor     = attachedClusterProxy{}
+	_ Own                 = ownClusterProxy{}
+	_ harness.ClockSkewer = ownClusterProxy{}
 )
 
 func newClusterProxy(controller controllerClient, job Job) Cluster {
 	p := &clusterProxy{controller: controller, job: job, resizing: make(chan struct{}, 1)}
 	p.layout.Store(&job.Layout)
 	if job.Own {
-		return ownProxy{p}
+		return ownClusterProxy{p}
 	}
-	return attachedProxy{p}
+	return attachedClusterProxy{p}
 }
 
-// callLimit bounds a call whose context has no deadline.
-const callLimit = 10 * time.Minute
+// defaultCallTimeout bounds a call whose context has no deadline.
+const defaultCallTimeout = 10 * time.Minute
 
 // call waits for the answer even if ctx is cancelled meanwhile. Otherwise the healing of a fault
 // could overtake its injection.
@@ -54,7 +54,7 @@ func (p *clusterProxy) call(ctx context.Context, q Call) (a Answer, err error) {
 	if err := ctx.Err(); err != nil {
 		return a, err
 	}
-	q.Limit = callLimit
+	q.Limit = defaultCallTimeout
 	if deadline, ok := ctx.Deadline(); ok {
 		q.Limit = time.Until(deadline)
 	}
@@ -155,56 +155,56 @@ func (p *clusterProxy) Logs(ctx context.Context, n harness.NodeID, w io.Writer) 
 	return err
 }
 
-func (p attachedProxy) DeletePod(ctx context.Context, n harness.NodeID) error {
+func (p attachedClusterProxy) DeletePod(ctx context.Context, n harness.NodeID) error {
 	return p.callWithoutResult(ctx, Call{Method: "DeletePod", Node: n})
 }
 
-func (p attachedProxy) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
+func (p attachedClusterProxy) Drain(ctx context.Context, n harness.NodeID) (bool, error) {
 	a, err := p.call(ctx, Call{Method: "Drain", Node: n})
 	return a.Yes, err
 }
 
-func (p ownProxy) AdminAddress(n harness.NodeID) string { return p.layout.Load().Admin[n] }
-func (p ownProxy) DiskFaults() []string                 { return slices.Clone(p.job.DiskFaults) }
+func (p ownClusterProxy) AdminAddress(n harness.NodeID) string { return p.layout.Load().Admin[n] }
+func (p ownClusterProxy) DiskFaults() []string                 { return slices.Clone(p.job.DiskFaults) }
 
-func (p ownProxy) Spares() []harness.NodeID { return slices.Clone(p.layout.Load().Spares) }
+func (p ownClusterProxy) Spares() []harness.NodeID { return slices.Clone(p.layout.Load().Spares) }
 
 // Offset measures the clock in the pod, because the user's machine cannot reach the node.
-func (p ownProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
+func (p ownClusterProxy) Offset(ctx context.Context, n harness.NodeID) (time.Duration, error) {
 	return docker.ClockOffset(func() (time.Time, error) { return cartwheel.Wall(ctx, p, n) })
 }
 
-func (p ownProxy) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
+func (p ownClusterProxy) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) error {
 	return p.callWithoutResult(ctx, Call{Method: "Skew", Node: n, Skew: s})
 }
 
-func (p ownProxy) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
+func (p ownClusterProxy) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	return p.callWithoutResult(ctx, Call{Method: "Disturb", Node: n, Disk: f})
 }
 
-func (p ownProxy) Undisturb(ctx context.Context, n harness.NodeID) error {
+func (p ownClusterProxy) Undisturb(ctx context.Context, n harness.NodeID) error {
 	return p.callWithoutResult(ctx, Call{Method: "Undisturb", Node: n})
 }
 
-func (p ownProxy) Disturbed(ctx context.Context, n harness.NodeID) (uint64, error) {
+func (p ownClusterProxy) Disturbed(ctx context.Context, n harness.NodeID) (uint64, error) {
 	a, err := p.call(ctx, Call{Method: "Disturbed", Node: n})
 	return a.Count, err
 }
 
-func (p ownProxy) Wipe(ctx context.Context, n harness.NodeID) error {
+func (p ownClusterProxy) Wipe(ctx context.Context, n harness.NodeID) error {
 	return p.callWithoutResult(ctx, Call{Method: "Wipe", Node: n})
 }
 
-func (p ownProxy) Add(ctx context.Context, n harness.NodeID) error {
+func (p ownClusterProxy) Add(ctx context.Context, n harness.NodeID) error {
 	return p.resize(ctx, Call{Method: "Add", Node: n})
 }
 
-func (p ownProxy) Remove(ctx context.Context, n harness.NodeID) error {
+func (p ownClusterProxy) Remove(ctx context.Context, n harness.NodeID) error {
 	return p.resize(ctx, Call{Method: "Remove", Node: n})
 }
 
 // resize makes a call that changes the layout, and fetches the new one.
-func (p ownProxy) resize(ctx context.Context, q Call) error {
+func (p ownClusterProxy) resize(ctx context.Context, q Call) error {
 	if err := p.callWithoutResult(ctx, q); err != nil {
 		return err
 	}

@@ -37,7 +37,7 @@ func TestProxyForwardsFaults(t *testing.T) {
 		t.Fatal(err)
 	}
 	_, err := serve(ctx, c, suite.Config{}, suite.Hooks{}, func(conn net.Conn) {
-		p := newClusterProxy(controllerClient{rpc.NewClient(conn)}, describeCluster(c))
+		p := newClusterProxy(controllerClient{rpc.NewClient(conn)}, jobWithClusterInfo(c))
 		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
 		if err := errors.Join(p.Cut(ctx, "f1", links[:1]), p.Pause(ctx, "n3")); err != nil {
 			t.Error(err)
@@ -65,7 +65,7 @@ func (unrestorable) Restore(context.Context) error { return errors.New("db-1 is 
 func TestStopReportsAFailedRestore(t *testing.T) {
 	c := unrestorable{fake.New(3)}
 	_, _ = serve(t.Context(), c, suite.Config{}, suite.Hooks{}, func(conn net.Conn) {
-		err := newClusterProxy(controllerClient{rpc.NewClient(conn)}, describeCluster(c)).Stop(t.Context())
+		err := newClusterProxy(controllerClient{rpc.NewClient(conn)}, jobWithClusterInfo(c)).Stop(t.Context())
 		if err == nil || err.Error() != "db-1 is down" {
 			t.Errorf("got %v, want the error of Restore", err)
 		}
@@ -85,8 +85,8 @@ func TestSentinelErrorsSurviveRPC(t *testing.T) {
 func TestResultsAreCopiedOnlyIntoTheRunFolder(t *testing.T) {
 	s := &controllerService{dir: t.TempDir()}
 	files := fstest.MapFS{
-		"empty": {}, "logs/exact": {Data: make([]byte, partMax)},
-		"large": {Data: bytes.Repeat([]byte("odd"), partMax-1)},
+		"empty": {}, "logs/exact": {Data: make([]byte, fileChunkBytesMax)},
+		"large": {Data: bytes.Repeat([]byte("odd"), fileChunkBytesMax-1)},
 	}
 	if err := sendFolder(files, func(f File) error { return s.Store(f, nil) }); err != nil {
 		t.Fatal(err)
