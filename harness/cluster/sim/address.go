@@ -19,7 +19,7 @@ type addressChanges struct{ begun, finished int }
 func (c *Cluster) AddAddress(n harness.NodeID) string {
 	c.mu.Lock()
 	if v := c.nodes[n]; v != nil {
-		v.moves.begun = v.moves.finished + 1
+		v.addressChanges.begun = v.addressChanges.finished + 1
 	}
 	c.mu.Unlock()
 	return c.newestAddress(n)
@@ -30,7 +30,7 @@ func (c *Cluster) DropAddress(n harness.NodeID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v := c.nodes[n]; v != nil {
-		v.moves.finished = v.moves.begun
+		v.addressChanges.finished = v.addressChanges.begun
 	}
 }
 
@@ -38,7 +38,7 @@ func (c *Cluster) addressChangesOf(n harness.NodeID) addressChanges {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v := c.nodes[n]; v != nil {
-		return v.moves
+		return v.addressChanges
 	}
 	return addressChanges{}
 }

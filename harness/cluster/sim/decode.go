@@ -18,9 +18,9 @@ import (
 // them up in the history by write ID.
 const tracedValueBytesMax = 200
 
-// readRequest decodes a request into a trace line. It ignores decoding errors, since traces are
-// only for debugging.
-func readRequest(m wire.Message) trace.Line {
+// requestTraceLine decodes a request into a trace line. It ignores decoding errors, since traces
+// are only for debugging.
+func requestTraceLine(m wire.Message) trace.Line {
 	l := trace.Line{Method: path.Base(m.Method)}
 	read := func(p proto.Message) bool { return proto.Unmarshal(m.Body, p) == nil }
 	switch l.Method {
@@ -58,7 +58,7 @@ func readRequest(m wire.Message) trace.Line {
 		var r storepb.ReplicaMergeRequest
 		if read(&r) {
 			l.Key, l.For, l.Versions = string(r.GetKey()),
-				harness.Machine(harness.NodeID(r.GetHintFor())), stateVersions(r.GetState())
+				harness.Machine(harness.NodeID(r.GetHintFor())), siblingsFromState(r.GetState())
 		}
 	case "ReadReplica":
 		var r storepb.ReadReplicaRequest
@@ -79,8 +79,8 @@ func fillDeleteLine(l *trace.Line, r *storepb.DeleteRequest) {
 	l.Versions = []harness.Sibling{tracedSibling(nil, true, r.GetWriteId())}
 }
 
-// readReply decodes the reply to a request into a trace line.
-func readReply(m wire.Message, request trace.Line) trace.Line {
+// replyTraceLine decodes the reply to a request into a trace line.
+func replyTraceLine(m wire.Message, request trace.Line) trace.Line {
 	l := trace.Line{Method: request.Method, What: request.What, Key: request.Key, For: request.For}
 	if m.Status.Code() != codes.OK {
 		l.Error = m.Status.Code().String() + ": " + m.Status.Message()
@@ -92,28 +92,28 @@ func readReply(m wire.Message, request trace.Line) trace.Line {
 	case "Get":
 		var r storepb.GetReply
 		if read(&r) {
-			l.Versions = protoVersions(r.GetVersions())
+			l.Versions = siblingsFromProto(r.GetVersions())
 		}
 	case "Put", "Delete", "Forward":
 		var r storepb.PutReply
 		if read(&r) {
-			l.Versions = protoVersions(r.GetVersions())
+			l.Versions = siblingsFromProto(r.GetVersions())
 		}
 	case "ReplicaGet":
 		var r storepb.ReplicaGetReply
 		if read(&r) {
-			l.Versions = stateVersions(r.GetState())
+			l.Versions = siblingsFromState(r.GetState())
 		}
 	case "ReadReplica":
 		var r storepb.ReadReplicaReply
 		if read(&r) {
-			l.Versions = protoVersions(r.GetVersions())
+			l.Versions = siblingsFromProto(r.GetVersions())
 		}
 	}
 	return l
 }
 
-func stateVersions(state []byte) []harness.Sibling {
+func siblingsFromState(state []byte) []harness.Sibling {
 	if len(state) == 0 {
 		return nil
 	}
@@ -128,7 +128,7 @@ func stateVersions(state []byte) []harness.Sibling {
 	return out
 }
 
-func protoVersions(versions []*storepb.Version) []harness.Sibling {
+func siblingsFromProto(versions []*storepb.Version) []harness.Sibling {
 	var out []harness.Sibling
 	for _, v := range versions {
 		out = append(out, tracedSibling(v.GetValue(), v.GetTombstone(), v.GetWriteId()))

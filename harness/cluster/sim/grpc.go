@@ -19,9 +19,9 @@ import (
 
 // A nodeTransport connects one process of a node to the network.
 type nodeTransport interface {
-	// peer returns the process's connection to a node, the same one on every call. The node need
-	// not be up, or even exist.
-	peer(to harness.NodeID) (grpc.ClientConnInterface, error)
+	// peerConn returns the process's connection to a node, the same one on every call. The node
+	// need not be up, or even exist.
+	peerConn(to harness.NodeID) (grpc.ClientConnInterface, error)
 	// listen starts serving the services that register adds.
 	listen(register func(grpc.ServiceRegistrar)) error
 	// close kills the process if it is running, and waits for its handlers to return.
@@ -40,7 +40,7 @@ func (c *Cluster) newTransport(id harness.NodeID, p *wire.Proc) nodeTransport {
 // transport.
 type directTransport struct{ proc *wire.Proc }
 
-func (p directTransport) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
+func (p directTransport) peerConn(to harness.NodeID) (grpc.ClientConnInterface, error) {
 	return p.proc.Dial(to), nil
 }
 
@@ -65,7 +65,7 @@ type grpcTransport struct {
 	closed bool // closed: no new connections are made
 }
 
-func (p *grpcTransport) peer(to harness.NodeID) (grpc.ClientConnInterface, error) {
+func (p *grpcTransport) peerConn(to harness.NodeID) (grpc.ClientConnInterface, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
@@ -131,7 +131,7 @@ func (p *grpcTransport) close() {
 func dialGRPC(
 	j callJitter, keys *secrets, to harness.NodeID, connect func(context.Context) (net.Conn, error),
 ) (*grpc.ClientConn, error) {
-	secure, err := keys.dialOptions(j.at)
+	secure, err := keys.dialOptions(j.owner)
 	if err != nil {
 		return nil, err
 	}

@@ -27,7 +27,7 @@ func connN1ToN2(t *testing.T, c *Cluster) *grpc.ClientConn {
 	t.Helper()
 	_, v, err := c.findMachine("n1")
 	must(t, err)
-	conn, err := v.currentProcess().transport.peer("n2")
+	conn, err := v.currentProcess().transport.peerConn("n2")
 	must(t, err)
 	return conn.(jitteredStreamConn).Beneath().(*grpc.ClientConn)
 }

@@ -21,21 +21,21 @@ import (
 // jitterMax is the longest delay that a stagger adds to a call.
 const jitterMax = 20 * time.Microsecond
 
-// callHeader carries a call's hash to its server.
-const callHeader = "sim-call"
+// callHashHeader carries a call's hash to its server.
+const callHashHeader = "sim-call"
 
 // A callJitter delays each call of a process slightly, so that it is served and returns at a
 // distinct virtual instant. Otherwise the Go scheduler would choose the order of messages that
 // arrive in one segment, or of calls whose shared context ends.
 type callJitter struct {
-	seed uint64
-	at   harness.NodeID // the node or client that it belongs to
+	seed  uint64
+	owner harness.NodeID // the node or client that it belongs to
 
 	calls *callRecorder // records all calls; may be nil
 }
 
 func (c *Cluster) newCallJitter(at harness.NodeID) callJitter {
-	return callJitter{seed: c.opts.Seed, at: at, calls: c.calls}
+	return callJitter{seed: c.opts.Seed, owner: at, calls: c.calls}
 }
 
 // beginCall records an outgoing call and returns its hash. The hash covers the caller, the target,
@@ -45,9 +45,9 @@ func (j callJitter) beginCall(ctx context.Context, to harness.NodeID, method str
 	if m, ok := req.(proto.Message); ok { // gRPC itself reports other types
 		body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m)
 	}
-	name = fate.Hash(fate.String(string(j.at)), fate.String(string(to)+method), fate.Bytes(body),
+	name = fate.Hash(fate.String(string(j.owner)), fate.String(string(to)+method), fate.Bytes(body),
 		fate.String(store.RequestOf(ctx)), uint64(time.Now().UnixNano()))
-	j.calls.recordSent(name, harness.Link{From: j.at, To: to}, method, body)
+	j.calls.recordSent(name, harness.Link{From: j.owner, To: to}, method, body)
 	return name
 }
 
@@ -62,7 +62,7 @@ func (j callJitter) clientInterceptor(to harness.NodeID) grpc.UnaryClientInterce
 		opts ...grpc.CallOption,
 	) error {
 		name := j.beginCall(ctx, to, method, req)
-		ctx = metadata.AppendToOutgoingContext(ctx, callHeader, strconv.FormatUint(name, 16))
+		ctx = metadata.AppendToOutgoingContext(ctx, callHashHeader, strconv.FormatUint(name, 16))
 		err := invoke(ctx, method, req, reply, cc, opts...)
 		j.calls.recordReturned(name, err)
 		j.sleep('c', name)
@@ -86,7 +86,7 @@ func (s jitteredStreamConn) Try(
 		return false, nil // whether a canceled call is still sent would depend on scheduling
 	}
 	name := s.beginCall(ctx, s.to, method, req)
-	headers = append(slices.Clip(headers), callHeader, strconv.FormatUint(name, 16))
+	headers = append(slices.Clip(headers), callHashHeader, strconv.FormatUint(name, 16))
 	if handled, err = s.Client.Try(ctx, headers, method, req, reply, opts...); handled {
 		s.calls.recordReturned(name, err)
 		s.sleep('c', name)
@@ -98,7 +98,7 @@ func (j callJitter) serverInterceptor(
 	ctx context.Context, req any, _ *grpc.UnaryServerInfo, handler grpc.UnaryHandler,
 ) (any, error) {
 	md, _ := metadata.FromIncomingContext(ctx)
-	header := strings.Join(md.Get(callHeader), ",")
+	header := strings.Join(md.Get(callHashHeader), ",")
 	name, _ := strconv.ParseUint(header, 16, 64) // a call without a valid hash is not recorded
 	j.calls.recordReceived(name)
 	j.sleep('s', fate.String(header))

@@ -26,17 +26,17 @@ const dataDir = "cartwheel"
 // A machine hosts a node. Its disk, clock and log persist across restarts. Starting and stopping
 // it requires the cluster's lock.
 type machine struct {
-	cluster  *Cluster
-	net      *wire.Net
-	id       harness.NodeID
-	spare    bool // it was added after the cluster started
-	wipes    int  // number of times its disk was wiped
-	disk     *disk.Disk
-	clock    *wallClock
-	log      *logBuffer
-	starts   uint64
-	snapshot *vfs.MemFS     // snapshot of the disk, or nil
-	moves    addressChanges // guarded by the cluster's mu
+	cluster        *Cluster
+	net            *wire.Net
+	id             harness.NodeID
+	spare          bool // it was added after the cluster started
+	wipes          int  // number of times its disk was wiped
+	disk           *disk.Disk
+	clock          *wallClock
+	log            *logBuffer
+	starts         uint64
+	snapshot       *vfs.MemFS     // snapshot of the disk, or nil
+	addressChanges addressChanges // guarded by the cluster's mu
 
 	restarting atomic.Bool // the process is restarting itself, and counts as alive
 
@@ -141,7 +141,7 @@ func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 		if !ok {
 			return nil
 		}
-		conn, err := p.transport.peer(id)
+		conn, err := p.transport.peerConn(id)
 		if err != nil {
 			s.Logger.Warn("no connection to a node", "peer", id, "err", err)
 			return nil

@@ -13,12 +13,12 @@ import (
 // what a corrupted byte affects. So a simulated engine is flushed by a byte count, before its real
 // memtable can fill.
 const (
-	memtableBytesMax = 192 << 10 // Pebble's first memtable has 256 KiB
-	entryBytes       = 64        // overhead per entry; the real average is lower
+	memtableBytesMax   = 192 << 10 // Pebble's first memtable has 256 KiB
+	entryOverheadBytes = 64        // overhead per entry; the real average is lower
 )
 
-// A memtable wraps an engine, and flushes it before a write that would exceed sizeBytes.
-type memtable struct {
+// An autoFlushKV wraps an engine, and flushes it before a write that would exceed sizeBytes.
+type autoFlushKV struct {
 	storage.Flusher
 	sizeBytes int
 
@@ -26,13 +26,13 @@ type memtable struct {
 	usedBytes int
 }
 
-// withMemtable wraps an engine in a memtable of the given size; 0 means the maximum.
-func withMemtable(kv storage.KV, sizeBytes int) storage.KV {
+// withAutoFlush wraps an engine in a memtable of the given size; 0 means the maximum.
+func withAutoFlush(kv storage.KV, sizeBytes int) storage.KV {
 	sizeBytes = min(cmp.Or(sizeBytes, memtableBytesMax), memtableBytesMax)
-	return &memtable{Flusher: kv.(storage.Flusher), sizeBytes: sizeBytes}
+	return &autoFlushKV{Flusher: kv.(storage.Flusher), sizeBytes: sizeBytes}
 }
 
-func (m *memtable) Apply(b *storage.Batch, sync bool) error {
+func (m *autoFlushKV) Apply(b *storage.Batch, sync bool) error {
 	if m.addAndCheckFull(b) {
 		if err := m.Flush(); err != nil {
 			return err
@@ -42,9 +42,9 @@ func (m *memtable) Apply(b *storage.Batch, sync bool) error {
 }
 
 // addAndCheckFull adds a batch to the byte count, and reports whether a flush must precede it.
-func (m *memtable) addAndCheckFull(b *storage.Batch) bool {
+func (m *autoFlushKV) addAndCheckFull(b *storage.Batch) bool {
 	size := 0
-	b.Changes(func(key, value []byte, _ bool) { size += entryBytes + len(key) + len(value) })
+	b.Changes(func(key, value []byte, _ bool) { size += entryOverheadBytes + len(key) + len(value) })
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	full := m.usedBytes > 0 && m.usedBytes+size > m.sizeBytes

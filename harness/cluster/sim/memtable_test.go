@@ -13,13 +13,13 @@ import (
 )
 
 func TestPowerLossIsDeterministic(t *testing.T) {
-	const writes, entry = 5000, entryBytes + len("key00000") + len("value")
+	const writes, entry = 5000, entryOverheadBytes + len("key00000") + len("value")
 	for _, size := range []int{8 << 10, 0} {
 		synctest.Test(t, func(t *testing.T) {
 			fs := vfs.NewCrashableMem()
 			engine, err := storage.OpenPebble(storage.PebbleOptions{FS: fs, Dir: "data"})
 			must(t, err)
-			kv := withMemtable(engine, size)
+			kv := withAutoFlush(engine, size)
 			for i := range writes {
 				var b storage.Batch
 				b.Set(fmt.Appendf(nil, "key%05d", i), []byte("value"))

@@ -53,7 +53,7 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 			rec = &Recording{Recording: r, Tally: cluster.Tally()}
 			if o.Dir != "" {
 				if lines := cluster.Trace(r.Epoch); lines != nil {
-					r.Attach = attachTrace(r.Dir, lines)
+					r.Attach = newTraceSaver(r.Dir, lines)
 				}
 			}
 		}
@@ -65,9 +65,9 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 	return rec, nil
 }
 
-// attachTrace returns a function that saves the trace in a run's folder. It runs after the check,
+// newTraceSaver returns a function that saves the trace in a run's folder. It runs after the check,
 // so that the trace can be shortened around the anomaly.
-func attachTrace(dir string, lines []trace.Line) func(harness.Result, []harness.Op) error {
+func newTraceSaver(dir string, lines []trace.Line) func(harness.Result, []harness.Op) error {
 	return func(res harness.Result, h []harness.Op) error {
 		focus, _ := trace.FocusOf(res, h, lines)
 		return trace.Write(dir, trace.Shorten(lines, focus, trace.LinesMax))

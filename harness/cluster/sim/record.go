@@ -13,20 +13,20 @@ import (
 	"cartwheel/harness/trace"
 )
 
-// heldMax limits the trace lines held in memory. A run of half a minute produces tens of
+// traceLinesMax limits the trace lines held in memory. A run of half a minute produces tens of
 // thousands.
-const heldMax = 500_000
+const traceLinesMax = 500_000
 
 // A traceRecorder collects a cluster's trace. Times are relative to the cluster's creation. A nil
 // recorder records nothing.
 type traceRecorder struct {
 	begin time.Time
 
-	mu      sync.Mutex    // never held while waiting
-	net     time.Duration // when the current network was started
-	decoded map[messageID]trace.Line
-	lines   []trace.Line
-	dropped int
+	mu               sync.Mutex    // never held while waiting
+	networkStartedAt time.Duration // when the current network was started
+	decoded          map[messageID]trace.Line
+	lines            []trace.Line
+	dropped          int
 }
 
 // messageID identifies a message by its call and its kind.
@@ -45,7 +45,7 @@ func (c *Cluster) Record() {
 		return
 	}
 	also := c.opts.Wire.Trace
-	c.opts.Wire.Message = c.trace.decodeMessage
+	c.opts.Wire.Message = c.trace.decodeAndKeepMessage
 	c.opts.Wire.Trace = func(p wire.Packet) {
 		c.trace.recordPacket(p)
 		if also != nil {
@@ -76,7 +76,7 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	if r.dropped > 0 {
 		last := trace.Line{
 			Event:  trace.Left,
-			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped, heldMax),
+			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped, traceLinesMax),
 		}
 		last.Time = out[len(out)-1].Time
 		last.Ended = last.Time
@@ -91,7 +91,7 @@ func (r *traceRecorder) recordNetworkStart() {
 	}
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	r.net = time.Since(r.begin)
+	r.networkStartedAt = time.Since(r.begin)
 }
 
 // recordEvent records an event at the current time.
@@ -106,33 +106,33 @@ func (r *traceRecorder) recordEvent(l trace.Line) {
 	r.add(l)
 }
 
-// decodeMessage decodes a message, and keeps the result until its packet is recorded.
-func (r *traceRecorder) decodeMessage(m wire.Message) {
+// decodeAndKeepMessage decodes a message, and keeps the result until its packet is recorded.
+func (r *traceRecorder) decodeAndKeepMessage(m wire.Message) {
 	r.mu.Lock()
 	request := r.decoded[messageID{m.Call, wire.Request}]
 	r.mu.Unlock()
 
 	var l trace.Line
 	if m.Kind == wire.Request {
-		l = readRequest(m)
+		l = requestTraceLine(m)
 		l.What = requestPurpose(l)
 	} else {
-		l = readReply(m, request)
+		l = replyTraceLine(m, request)
 	}
 
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	if len(r.lines) < heldMax {
+	if len(r.lines) < traceLinesMax {
 		r.decoded[messageID{m.Call, m.Kind}] = l
 	}
 }
 
-// now returns the time since the current network was started.
-func (r *traceRecorder) now() time.Duration {
+// sinceNetworkStart returns the time since the current network was started.
+func (r *traceRecorder) sinceNetworkStart() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	return time.Since(r.begin) - r.net
+	return time.Since(r.begin) - r.networkStartedAt
 }
 
 // recordPacket records a packet's fate, together with its decoded message.
@@ -147,7 +147,7 @@ func (r *traceRecorder) recordPacket(p wire.Packet) {
 	}
 
 	l.Event = trace.Message
-	l.Time, l.Ended = r.net+p.Sent, r.net+p.Ended
+	l.Time, l.Ended = r.networkStartedAt+p.Sent, r.networkStartedAt+p.Ended
 	l.From, l.To = p.Link.From, p.Link.To
 	l.Kind, l.Fate = p.Kind.String(), p.Fate.String()
 	l.Call = strconv.FormatUint(p.Call, 16)
@@ -159,7 +159,7 @@ func (r *traceRecorder) recordPacket(p wire.Packet) {
 
 // add appends a line, unless the trace is full. The caller holds r.mu.
 func (r *traceRecorder) add(l trace.Line) {
-	if len(r.lines) == heldMax {
+	if len(r.lines) == traceLinesMax {
 		r.dropped++
 		return
 	}
@@ -170,9 +170,9 @@ func (c *Cluster) recordEvent(event string, n harness.NodeID, detail string) {
 	c.trace.recordEvent(trace.Line{Event: event, Node: n, Detail: detail})
 }
 
-// stackMax is the number of stack frames that isCalledBy examines. That is enough, because calls to
-// replicas are made near the root of their goroutines.
-const stackMax = 48
+// stackFramesMax is the number of stack frames that isCalledBy examines. That is enough, because
+// calls to replicas are made near the root of their goroutines.
+const stackFramesMax = 48
 
 // requestPurpose classifies a request for the trace. Most methods have one purpose, but
 // replication, hints and repairs all send the same messages. Each of those subsystems calls from
@@ -210,7 +210,7 @@ func requestPurpose(l trace.Line) string {
 
 // isCalledBy reports whether the call stack has a function whose name begins with prefix.
 func isCalledBy(prefix string) bool {
-	var pcs [stackMax]uintptr
+	var pcs [stackFramesMax]uintptr
 	frames := runtime.CallersFrames(pcs[:runtime.Callers(2, pcs[:])])
 	for {
 		f, more := frames.Next()

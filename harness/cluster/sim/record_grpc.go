@@ -23,12 +23,12 @@ type callRecorder struct {
 
 // An openCall is a call in progress.
 type openCall struct {
-	link              harness.Link
-	method            string
-	size              int
-	sent, got, served time.Duration // as in wire.Packet; 0: not yet
-	replySizeBytes    int
-	status            *status.Status // the handler's result
+	link                         harness.Link
+	method                       string
+	size                         int
+	sentAt, receivedAt, servedAt time.Duration // as in wire.Packet; 0: not yet
+	replySizeBytes               int
+	status                       *status.Status // the handler's result
 }
 
 // recordSent records that a request was sent. The calling goroutine must call it, because its stack
@@ -37,10 +37,10 @@ func (c *callRecorder) recordSent(name uint64, l harness.Link, method string, bo
 	if c == nil {
 		return
 	}
-	c.trace.decodeMessage(wire.Message{Link: l, Kind: wire.Request, Method: method, Call: name, Body: body})
+	c.trace.decodeAndKeepMessage(wire.Message{Link: l, Kind: wire.Request, Method: method, Call: name, Body: body})
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.open[name] = &openCall{link: l, method: method, size: len(body), sent: c.trace.now()}
+	c.open[name] = &openCall{link: l, method: method, size: len(body), sentAt: c.trace.sinceNetworkStart()}
 }
 
 // recordReceived records that the server has received the request.
@@ -50,8 +50,8 @@ func (c *callRecorder) recordReceived(name uint64) {
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if o := c.open[name]; o != nil && o.got == 0 {
-		o.got = c.trace.now()
+	if o := c.open[name]; o != nil && o.receivedAt == 0 {
+		o.receivedAt = c.trace.sinceNetworkStart()
 	}
 }
 
@@ -75,10 +75,10 @@ func (c *callRecorder) recordServed(name uint64, reply any, err error) {
 		m.Body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(p)
 	}
 
-	c.trace.decodeMessage(m)
+	c.trace.decodeAndKeepMessage(m)
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	o.served, o.replySizeBytes, o.status = c.trace.now(), len(m.Body), m.Status
+	o.servedAt, o.replySizeBytes, o.status = c.trace.sinceNetworkStart(), len(m.Body), m.Status
 }
 
 // recordReturned records the end of a call, and emits the packets of its request and reply.
@@ -88,7 +88,7 @@ func (c *callRecorder) recordReturned(name uint64, err error) {
 	}
 
 	c.mu.Lock()
-	o, now := c.open[name], c.trace.now()
+	o, now := c.open[name], c.trace.sinceNetworkStart()
 	delete(c.open, name)
 	c.mu.Unlock()
 
@@ -98,14 +98,14 @@ func (c *callRecorder) recordReturned(name uint64, err error) {
 
 	request := wire.Packet{
 		Link: o.link, Kind: wire.Request, Method: o.method, Call: name,
-		SizeBytes: o.size, Sent: o.sent, Ended: o.got,
+		SizeBytes: o.size, Sent: o.sentAt, Ended: o.receivedAt,
 	}
-	if o.got == 0 { // ignore the error code: for a lost request it depends on scheduling
+	if o.receivedAt == 0 { // ignore the error code: for a lost request it depends on scheduling
 		request.Ended, request.Fate = now, wire.Lost
 	}
 
 	c.trace.recordPacket(request)
-	if o.served == 0 {
+	if o.servedAt == 0 {
 		return
 	}
 
@@ -115,7 +115,7 @@ func (c *callRecorder) recordReturned(name uint64, err error) {
 		Method:    o.method,
 		Call:      name,
 		SizeBytes: o.replySizeBytes,
-		Sent:      o.served,
+		Sent:      o.servedAt,
 		Ended:     now,
 	}
 	if status.Code(err) != o.status.Code() { // the reply was lost, or the caller gave up first

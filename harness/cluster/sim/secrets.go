@@ -28,12 +28,12 @@ const (
 	clientCert   = "client"
 )
 
-// formerCert names the files of the previous operator certificate.
-const formerCert = "former"
+// previousOperatorCert names the files of the previous operator certificate.
+const previousOperatorCert = "former"
 
 // Client numbers of the harness's own connections. Client -1 is a regular operator.
 const (
-	formerOperator       = -2 - iota // has the previous token
+	callerWithOldToken   = -2 - iota // has the previous token
 	tokenlessCaller                  // has an empty token
 	callerWithNodeCert               // has the token, and the certificate of a node
 	callerWithClientCert             // has the token, and the certificate of a client
@@ -44,18 +44,18 @@ const (
 // files, which the store's production code reads. No result depends on their contents. A nil
 // *secrets disables TLS.
 type secrets struct {
-	dir     string
-	issued  atomic.Int64 // number of times the certificates and token were issued
-	next    string       // folder of the newest certificate authority
-	trusted []byte       // that authority's certificate
+	dir          string
+	issueCount   atomic.Int64 // number of times the certificates and token were issued
+	newestCADir  string       // folder of the newest certificate authority
+	newestCACert []byte       // that authority's certificate
 
-	mu      sync.Mutex                     // guards the rest
-	callers map[string]*credentials.Source // by name; reused, which tests that they reload
-	former  map[harness.NodeID]bool        // newcomers that use the previous certificate
+	mu               sync.Mutex                     // guards the rest
+	callers          map[string]*credentials.Source // by name; reused, which tests that they reload
+	usesPreviousCert map[harness.NodeID]bool        // newcomers that use the previous certificate
 }
 
 func newSecrets() (s *secrets, err error) {
-	s = &secrets{callers: map[string]*credentials.Source{}, former: map[harness.NodeID]bool{}}
+	s = &secrets{callers: map[string]*credentials.Source{}, usesPreviousCert: map[harness.NodeID]bool{}}
 	if s.dir, err = os.MkdirTemp("", "cartwheel-secrets-"); err != nil {
 		return nil, err
 	}
@@ -86,8 +86,8 @@ func oneYearValidity() credentials.Period {
 // trustNextAuthority creates the next certificate authority, and trusts it in addition to the
 // current one.
 func (s *secrets) trustNextAuthority() error {
-	next := s.path(fmt.Sprint("authority-", s.issued.Load()))
-	if next == s.next {
+	next := s.path(fmt.Sprint("authority-", s.issueCount.Load()))
+	if next == s.newestCADir {
 		return nil
 	}
 	if err := os.Mkdir(next, 0o700); err != nil {
@@ -102,19 +102,19 @@ func (s *secrets) trustNextAuthority() error {
 		return err
 	}
 
-	bundle := slices.Concat(s.trusted, own)
-	s.next, s.trusted = next, own
+	bundle := slices.Concat(s.newestCACert, own)
+	s.newestCADir, s.newestCACert = next, own
 	return os.WriteFile(s.path("ca.pem"), bundle, 0o600)
 }
 
 // reissue replaces all certificates with ones from the newest authority, and replaces the token.
 func (s *secrets) reissue() error {
-	authority, err := credentials.OpenAuthority(s.next, rand.Reader, oneYearValidity())
+	authority, err := credentials.OpenAuthority(s.newestCADir, rand.Reader, oneYearValidity())
 	if err != nil {
 		return err
 	}
-	if s.issued.Load() > 0 {
-		if err := moveCertFiles(s.files(operatorCert), s.files(formerCert)); err != nil {
+	if s.issueCount.Load() > 0 {
+		if err := moveCertFiles(s.files(operatorCert), s.files(previousOperatorCert)); err != nil {
 			return err
 		}
 	}
@@ -125,7 +125,7 @@ func (s *secrets) reissue() error {
 			return err
 		}
 	}
-	return os.WriteFile(s.path("token"), []byte(operatorToken(s.issued.Add(1))+"\n"), 0o600)
+	return os.WriteFile(s.path("token"), []byte(operatorToken(s.issueCount.Add(1))+"\n"), 0o600)
 }
 
 func moveCertFiles(from, to credentials.Files) error {
@@ -163,16 +163,16 @@ func (s *secrets) dialOptions(who harness.NodeID) ([]grpc.DialOption, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
-	name, bearer := operatorCert, func() string { return operatorToken(s.issued.Load()) }
+	name, bearer := operatorCert, func() string { return operatorToken(s.issueCount.Load()) }
 	switch {
-	case who == clientName(formerOperator):
-		bearer = func() string { return operatorToken(s.issued.Load() - 1) }
+	case who == clientName(callerWithOldToken):
+		bearer = func() string { return operatorToken(s.issueCount.Load() - 1) }
 	case who == clientName(tokenlessCaller):
 		bearer = func() string { return "" }
 	case who == clientName(callerWithClientCert), partitionGroup(who) == harness.Clients:
 		name = clientCert
-	case s.former[who]:
-		name = formerCert
+	case s.usesPreviousCert[who]:
+		name = previousOperatorCert
 	case who == clientName(callerWithNodeCert), !strings.HasPrefix(string(who), "c-"):
 		name = nodeCert
 	}
@@ -214,8 +214,8 @@ func (c *Cluster) Newcomers() (present, former int) {
 	s := c.secrets
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	present = newcomer - 2*len(s.former)
-	s.former[clientName(present-1)] = true
+	present = newcomer - 2*len(s.usesPreviousCert)
+	s.usesPreviousCert[clientName(present-1)] = true
 	return present, present - 1
 }
 
@@ -225,5 +225,5 @@ func (c *Cluster) Strangers() []int {
 	if !c.opts.GRPC || !c.opts.Secure {
 		return nil
 	}
-	return []int{formerOperator, tokenlessCaller, callerWithNodeCert, callerWithClientCert}
+	return []int{callerWithOldToken, tokenlessCaller, callerWithNodeCert, callerWithClientCert}
 }

@@ -26,7 +26,7 @@ func Store(configure func(*node.Config)) Open {
 
 		memtableBytes := c.MemtableSizeBytes
 		c.Dir, c.FS, c.MemtableSizeBytes = s.Dir, s.FS, 0
-		c.Disk = func(kv storage.KV) storage.KV { return s.Disk(withMemtable(kv, memtableBytes)) }
+		c.Disk = func(kv storage.KV) storage.KV { return s.Disk(withAutoFlush(kv, memtableBytes)) }
 		c.Clock, c.Now = s.Clock, s.Now
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again

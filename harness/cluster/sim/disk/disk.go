@@ -107,10 +107,10 @@ func (d *Disk) Disturbed() uint64 {
 	return d.affectedOps
 }
 
-// countHit counts an operation if the fault affects it. It is called when the operation begins,
-// since the fault may change before it ends. Operations of a killed process are not counted,
-// because their number is not deterministic.
-func (m *Mount) countHit(affected bool) {
+// countAffectedOp counts an operation if the fault affects it. It is called when the operation
+// begins, since the fault may change before it ends. Operations of a killed process are not
+// counted, because their number is not deterministic.
+func (m *Mount) countAffectedOp(affected bool) {
 	if !affected {
 		return
 	}
@@ -149,7 +149,7 @@ func (d *Disk) Crash() {
 	name := fate.Hash(d.opts.Seed, fate.String(d.opts.Name), uint64(time.Now().UnixNano()))
 	if tears && engine != nil && fate.Chance(0.75, fate.Hash(name, 't')) {
 		// An engine that has failed writes nothing, and the disk then has only the synced data.
-		_ = tearLog(engine, m.fs, after, name)
+		_ = tearWAL(engine, m.fs, after, name)
 	}
 	close(m.dead)
 }
@@ -241,9 +241,9 @@ func (v *faultyKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) error {
 	})
 }
 
-// earlyMax is the longest delay before an early write reaches the engine. The rest of its latency
-// follows afterwards.
-const earlyMax = 20 * time.Microsecond
+// earlyWriteDelayMax is the longest delay before an early write reaches the engine. The rest of its
+// latency follows afterwards.
+const earlyWriteDelayMax = 20 * time.Microsecond
 
 // Apply waits either before or after the engine's write, at random. So a write that is in progress
 // during a crash may or may not be on disk.
@@ -257,11 +257,11 @@ func (v *faultyKV) Apply(b *storage.Batch, sync bool) error {
 	refusalErr := writeRefusalError(fault)
 	early := fate.Chance(0.5, fate.Hash(name, 'e')) && refusalErr == nil
 	b, spoilt := corruptBatch(b, fault, name)
-	v.mount.countHit(fails || refusalErr != nil || fault.Slow > 0 || spoilt)
+	v.mount.countAffectedOp(fails || refusalErr != nil || fault.Slow > 0 || spoilt)
 
 	before := d
 	if early { // still wait a little: simultaneous writes would reach the files in random order
-		before = min(d, fate.Between(1, earlyMax, fate.Hash(name, 'b')))
+		before = min(d, fate.Between(1, earlyWriteDelayMax, fate.Hash(name, 'b')))
 	}
 	if err := v.mount.sleep(before); err != nil {
 		return err
@@ -355,7 +355,7 @@ func (m *Mount) maybeFlipBit(name uint64, value []byte) []byte {
 	if len(value) == 0 || !fate.Chance(chance, fate.Hash(name, 'b')) {
 		return value
 	}
-	m.countHit(true)
+	m.countAffectedOp(true)
 	return withFlippedBit(value, name)
 }
 
@@ -363,7 +363,7 @@ func (m *Mount) maybeFlipBit(name uint64, value []byte) []byte {
 func (m *Mount) simulateRead(what uint64) (uint64, error) {
 	d, fault, name := m.planOperation(what, m.disk.opts.ReadMin, m.disk.opts.ReadMax)
 	fails := fate.Chance(fault.ReadErrors, fate.Hash(name, 'f'))
-	m.countHit(fails || fault.Slow > 0)
+	m.countAffectedOp(fails || fault.Slow > 0)
 	if err := m.sleep(d); err != nil {
 		return 0, err
 	}

@@ -12,19 +12,19 @@ import (
 	"cartwheel/store/storage"
 )
 
-// tearLog adds a prefix of the log's unsynced data to after, the disk that a power loss has left.
+// tearWAL adds a prefix of the log's unsynced data to after, the disk that a power loss has left.
 // The hash name chooses its length, so it usually ends within a record.
 //
 // The engine buffers its log until it syncs, and a sync takes no virtual time. So a crash never
 // interrupts one. This starts a last write instead, whose own record is always incomplete.
-func tearLog(engine storage.KV, before, after vfs.FS, name uint64) error {
+func tearWAL(engine storage.KV, before, after vfs.FS, name uint64) error {
 	var last storage.Batch
 	last.Delete([]byte("torn"))
 	if err := engine.Apply(&last, true); err != nil {
 		return err
 	}
 
-	return eachLog(after, "", func(file string) error {
+	return forEachWAL(after, "", func(file string) error {
 		synced, err := readFile(after, file)
 		if err != nil {
 			return err
@@ -54,8 +54,8 @@ func tornContents(synced, written []byte, name uint64) []byte {
 	return append(written[:cut:cut], synced[min(cut, len(synced)):]...)
 }
 
-// eachLog calls fn for each write-ahead log below dir.
-func eachLog(fs vfs.FS, dir string, fn func(file string) error) error {
+// forEachWAL calls fn for each write-ahead log below dir.
+func forEachWAL(fs vfs.FS, dir string, fn func(file string) error) error {
 	names, err := fs.List(dir)
 	if err != nil {
 		return fmt.Errorf("list %q: %w", dir, err)
@@ -65,7 +65,7 @@ func eachLog(fs vfs.FS, dir string, fn func(file string) error) error {
 		if strings.HasSuffix(name, ".log") {
 			err = errors.Join(err, fn(at))
 		} else if info, statErr := fs.Stat(at); statErr == nil && info.IsDir() {
-			err = errors.Join(err, eachLog(fs, at, fn))
+			err = errors.Join(err, forEachWAL(fs, at, fn))
 		}
 	}
 	return err

@@ -12,26 +12,27 @@ import (
 )
 
 const (
-	idleAfter    = 2 * time.Second // a peer is probed after this long without a call
-	flushDefault = 100 * time.Millisecond
+	probeAfterIdle = 2 * time.Second // a peer is probed after this long without a call
+	flushDefault   = 100 * time.Millisecond
 )
 
-// checkProbes verifies that the node calls each peer regularly, whether the peer is up or down.
-func (ps *processState) checkProbes() {
+// checkPeersCalledRegularly verifies that the node calls each peer regularly, whether the peer is
+// up or down.
+func (ps *processState) checkPeersCalledRegularly() {
 	h := ps.layouts()
 	maps.DeleteFunc(ps.links, func(n store.NodeID, _ *peerLink) bool {
 		_, ok := h.Member(n)
 		return !ok
 	})
 	for _, m := range h.Members() {
-		if k := ps.linkTo(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*idleAfter {
-			ps.recordViolation(peersStayInTouch, "it has not probed %s for %v", m.ID, 2*idleAfter)
+		if k := ps.linkTo(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*probeAfterIdle {
+			ps.recordViolation(peersStayInTouch, "it has not probed %s for %v", m.ID, 2*probeAfterIdle)
 		}
 	}
 }
 
-// checkSyncs verifies that buffered writes are synced within the configured time.
-func (ps *processState) checkSyncs() {
+// checkSyncDeadline verifies that buffered writes are synced within the configured time.
+func (ps *processState) checkSyncDeadline() {
 	limit := cmp.Or(ps.config.FlushAfter, flushDefault)
 	for _, e := range ps.engines {
 		if e.synced < e.writes && ps.now-e.dirtySince > limit+promptLatency {
@@ -47,13 +48,13 @@ type antiEntropyRound struct {
 	ours, theirs transition.History
 }
 
-// refillsFrom is a number of records. If a node has an empty partition for which a peer has more
-// than this, the node may conclude that its disk is new, and refuse reads as it does after
+// refillRecordThreshold is a number of records. If a node has an empty partition for which a peer
+// has more than this, the node may conclude that its disk is new, and refuse reads as it does after
 // corruption.
-const refillsFrom = 32
+const refillRecordThreshold = 32
 
-// checkCall checks an outgoing call when it begins.
-func (ps *processState) checkCall(c *peerCall, k *peerLink, ofClient bool) {
+// checkOutgoingCall checks an outgoing call when it begins.
+func (ps *processState) checkOutgoingCall(c *peerCall, k *peerLink, ofClient bool) {
 	switch q := c.req.(type) {
 	case *storepb.FetchRequest:
 		if ps.now < ps.pause.until && ps.pause.of == ps.currentTransfer() {
@@ -64,21 +65,21 @@ func (ps *processState) checkCall(c *peerCall, k *peerLink, ofClient bool) {
 			ps.checkFetchedKeyDiffers(store.Key(q.GetKey()), ps.round)
 		}
 	case *storepb.TreeLeavesRequest:
-		k.handoff.repairs = q
+		k.handoff.lastLeavesRequest = q
 	case *storepb.ReplicaMergeRequest:
-		if ps.checkFormat(q.GetState()); !ofClient {
-			ps.checkDelivery(c, q, &k.handoff)
+		if ps.checkCompatibleFormat(q.GetState()); !ofClient {
+			ps.checkHintRateLimit(c, q, &k.handoff)
 		}
 	case *storepb.ReapRequest:
-		ps.checkCollector(q, k)
+		ps.checkReapOrder(q, k)
 	case *storepb.TreeNodesRequest:
 		p := ring.Partition(q.GetPartition())
-		if peer := ps.processes[c.to]; peer != nil && ps.sizes[p] == 0 && peer.sizes[p] > refillsFrom {
-			ps.refills, ps.anyDiskDamaged = true, true
+		if peer := ps.processes[c.to]; peer != nil && ps.recordsPerPartition[p] == 0 && peer.recordsPerPartition[p] > refillRecordThreshold {
+			ps.mayBeRefilling, ps.anyDiskDamaged = true, true
 		}
 	case *storepb.TreeRootsRequest:
-		ps.checkRound(ps.round)
-		k.handoff.repairs = nil
+		ps.checkRoundConverged(ps.round)
+		k.handoff.lastLeavesRequest = nil
 		if peer := ps.processes[c.to]; peer != nil {
 			ps.round = antiEntropyRound{peer, ps.now, ps.layouts(), peer.layouts()}
 		}
@@ -94,8 +95,8 @@ type rateLimitPause struct {
 // A transferID identifies the copying of data for one layout version. A node restarts its transfer
 // when it learns of a newer version, and again when it may start copying for that version.
 type transferID struct {
-	newest transition.Stamp
-	copies uint64 // the id of the version
+	newest        transition.Stamp
+	syncVersionID uint64 // the id of the version
 }
 
 func (ps *processState) currentTransfer() transferID {
@@ -111,10 +112,10 @@ func (ps *processState) recordReply(req, answer any, k *peerLink) {
 	case *storepb.ReapReply:
 		q := req.(*storepb.ReapRequest)
 		if q.GetStep() == storepb.ReapRequest_READY && a.GetWaitsFor() == "" {
-			k.ready = cmp.Or(k.ready, q.GetStamp().GetVersion())
+			k.reapReadyVersion = cmp.Or(k.reapReadyVersion, q.GetStamp().GetVersion())
 		}
 	case *storepb.TreeNodesReply:
-		k.compared[ring.Partition(req.(*storepb.TreeNodesRequest).GetPartition())] = ps.now
+		k.treeComparedAt[ring.Partition(req.(*storepb.TreeNodesRequest).GetPartition())] = ps.now
 	case *storepb.FetchReply:
 		ps.checkPrunedEntriesStored(a)
 		size := 0 // count only half, since the node may measure sizes differently
@@ -143,15 +144,15 @@ func (ps *processState) checkFetchedKeyDiffers(key store.Key, r antiEntropyRound
 	}
 }
 
-// keysOfRound is the maximum number of keys that one round repairs.
-const keysOfRound = 1024
+// repairsPerRoundMax is the maximum number of keys that one round repairs.
+const repairsPerRoundMax = 1024
 
-// checkRound verifies that after an undisturbed round, both nodes have every record that either
-// had before.
-func (ps *processState) checkRound(r antiEntropyRound) {
+// checkRoundConverged verifies that after an undisturbed round, both nodes have every record that
+// either had before.
+func (ps *processState) checkRoundConverged(r antiEntropyRound) {
 	if r.peer == nil || !ps.isHealthy() || !r.peer.isHealthy() || !ps.isPeerResponsive(r.peer.ID, r.began) ||
 		!ps.isInStableLayout(r.ours) || !r.peer.isInStableLayout(r.theirs) ||
-		r.ours.Stamp() != r.theirs.Stamp() || len(ps.keys) > keysOfRound {
+		r.ours.Stamp() != r.theirs.Stamp() || len(ps.keys) > repairsPerRoundMax {
 		return
 	}
 	for from, to := range map[*processState]*processState{ps: r.peer, r.peer: ps} {

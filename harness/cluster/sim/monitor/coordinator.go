@@ -31,7 +31,7 @@ func (ps *processState) checkCoordinatorReply(v *servedCall) {
 	ps.checkNoIdleWait(v)
 	var missed *store.QuorumError
 	if errors.As(v.err, &missed) && missed.Meta.Coordinator == ps.ID {
-		ps.checkFailure(v, missed.Meta)
+		ps.checkQuorumFailureCause(v, missed.Meta)
 	}
 
 	ps.checkSessionReadAsksAll(v)
@@ -48,7 +48,7 @@ func (ps *processState) checkCoordinatorReply(v *servedCall) {
 
 	if went {
 		if ps.isInStableLayout(v.layoutsAtStart) && ps.ownsKey(v, int(m.GetN())) {
-			ps.recordViolation(noDetours, "it forwarded %v, which it owns", r)
+			ps.recordViolation(responsiveOwnersAreUsed, "it forwarded %v, which it owns", r)
 		}
 		return
 	}
@@ -56,8 +56,8 @@ func (ps *processState) checkCoordinatorReply(v *servedCall) {
 	ps.checkFallbacks(v, m)
 	ps.checkOldRequestsAwaited(v)
 	if r.write != nil {
-		ps.checkWrite(v, int(m.GetN()))
-		ps.checkReply(v, m)
+		ps.checkWriteReachesOwners(v, int(m.GetN()))
+		ps.checkWriteReplyMeta(v, m)
 	} else if ps.isInStableLayout(v.layoutsAtStart) {
 		ps.checkRead(v, m)
 	}
@@ -74,9 +74,9 @@ func (ps *processState) ownsKey(v *servedCall, n int) bool {
 	return slices.Contains(preferredNodes(v.layoutsAtStart.Read(), v.request.key, n), ps.ID)
 }
 
-// countTrustedNodes counts the nodes among the first n of the preference list that the coordinator
-// had no reason to avoid.
-func (ps *processState) countTrustedNodes(v *servedCall, n int) (count int) {
+// countResponsiveOwners counts the nodes among the first n of the preference list that the
+// coordinator had no reason to avoid.
+func (ps *processState) countResponsiveOwners(v *servedCall, n int) (count int) {
 	for _, o := range preferredNodes(v.layoutsAtStart.Read(), v.request.key, n) {
 		if ps.isPeerResponsive(o, v.began) {
 			count++
@@ -97,28 +97,29 @@ func (ps *processState) checkNoIdleWait(v *servedCall) {
 	if errors.As(v.err, &behind) { // it may pause between rounds without making calls
 		idle -= time.Duration(behind.Meta.Rounds) * promptLatency / 2
 	}
-	if idle > promptLatency && (!r.floor || behind != nil) {
+	if idle > promptLatency && (!r.isSessionRead || behind != nil) {
 		ps.recordViolation(availableWhenReachable, "%v waited for %v with no call under way",
 			r, idle.Round(time.Millisecond))
 	}
 }
 
-// checkFailure verifies that a request missed its quorum only because too few nodes responded.
-func (ps *processState) checkFailure(v *servedCall, m store.Meta) {
+// checkQuorumFailureCause verifies that a request missed its quorum only because too few nodes
+// responded.
+func (ps *processState) checkQuorumFailureCause(v *servedCall, m store.Meta) {
 	r := v.request
 	if v.abandoned || errors.Is(v.err, context.DeadlineExceeded) || !ps.isInStableLayout(v.layoutsAtStart) ||
 		r.write != nil && !ps.ownsKey(v, m.N) {
 		return
 	}
 
-	owners, nodes, needed := ps.countTrustedNodes(v, m.N), ps.countTrustedNodes(v, ring.MembersMax), r.owners
+	owners, nodes, needed := ps.countResponsiveOwners(v, m.N), ps.countResponsiveOwners(v, ring.MembersMax), r.requiredOwners
 	if r.strict {
 		nodes = owners
 	}
 	if r.repair == store.RepairBlocking {
 		needed = max(needed, m.N-m.Need+1)
 	}
-	if owners >= needed && nodes >= max(m.Need, r.nodes) {
+	if owners >= needed && nodes >= max(m.Need, r.requiredNodes) {
 		ps.recordViolation(availableWhenReachable, "%v failed, although %d nodes answer it: %v", r, nodes, v.err)
 	}
 }
@@ -134,11 +135,11 @@ func (ps *processState) checkFallbacks(v *servedCall, m *storepb.Meta) {
 	for _, a := range m.GetReplies() {
 		owner := store.NodeID(a.GetForNode())
 		if n := store.NodeID(a.GetNode()); r.write != nil && owner != "" && !isMember(v.layoutsAtStart, n) {
-			ps.recordViolation(noDetours, "%v offered a hint to %s, which is leaving", r, n)
+			ps.recordViolation(responsiveOwnersAreUsed, "%v offered a hint to %s, which is leaving", r, n)
 		}
-		if a.GetNode() != string(ps.ID) && !r.floor &&
+		if a.GetNode() != string(ps.ID) && !r.isSessionRead &&
 			ps.isInStableLayout(v.layoutsAtStart) && ps.isPeerResponsive(owner, v.began) {
-			ps.recordViolation(noDetours, "%v asked %s instead of %s, which answers", r, a.GetNode(), owner)
+			ps.recordViolation(responsiveOwnersAreUsed, "%v asked %s instead of %s, which answers", r, a.GetNode(), owner)
 		}
 	}
 }

@@ -44,7 +44,7 @@ func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 		return
 	}
 	// Skip a record that an earlier process may have repaired, or that turned out to be intact.
-	if c := ps.copies[u.Key][""]; u.Key != "" && (g.from == 0 || c == nil || c.write == 0 || c.since < g.since) {
+	if c := ps.copies[u.Key][""]; u.Key != "" && (g.from == 0 || c == nil || c.batchNumber == 0 || c.since < g.since) {
 		return
 	}
 	ps.checkOwnersConsulted(u, g)
@@ -52,7 +52,7 @@ func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 
 func (ps *processState) checkOwnersConsulted(u storage.Unreadable, g unreadableGap) {
 	for _, o := range g.under.Owners(u.Partition) {
-		if o != ps.ID && ps.linkTo(o).compared[u.Partition] <= g.from {
+		if o != ps.ID && ps.linkTo(o).treeComparedAt[u.Partition] <= g.from {
 			ps.recordViolation(damageIsRepaired, "it takes damage in partition %d for repaired, and has not asked %s",
 				u.Partition, o)
 		}
@@ -71,9 +71,9 @@ func (ps *processState) checkGapsSurviveRestart(last *processState) {
 	}
 }
 
-// checkReadable verifies that a node does not answer from data that was unreadable throughout the
-// call.
-func (ps *processState) checkReadable(v *servedCall, p ring.Partition, key store.Key) {
+// checkUnreadableNotServed verifies that a node does not answer from data that was unreadable
+// throughout the call.
+func (ps *processState) checkUnreadableNotServed(v *servedCall, p ring.Partition, key store.Key) {
 	if slices.ContainsFunc([]store.Key{"", key}, func(key store.Key) bool {
 		g, ok := ps.gaps[storage.Unreadable{Partition: p, Key: key}]
 		return ok && g.since < v.began

@@ -10,9 +10,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// tornWrites is the number of final writes that a corrupted log may lose unnoticed. Corruption at
-// the end of a log is indistinguishable from a power loss.
-const tornWrites = 2
+// tornWritesMax is the number of final writes that a corrupted log may lose unnoticed. Corruption
+// at the end of a log is indistinguishable from a power loss.
+const tornWritesMax = 2
 
 // checkDiskRead compares a copy that the node has read from disk with what it last wrote.
 func (ps *processState) checkDiskRead(c *storedCopy) {
@@ -25,7 +25,7 @@ func (ps *processState) checkDiskRead(c *storedCopy) {
 		}
 	case was.mustExist():
 		ps.recordViolation(copiesOnlyGrow, "%v is not what it wrote there", c)
-	case was.write+tornWrites <= was.engine.synced && ps.Harm() == disk.Damaged:
+	case was.batchNumber+tornWritesMax <= was.engine.synced && ps.Harm() == disk.Damaged:
 		if !ps.loggedError {
 			ps.recordViolation(damageIsRepaired, "damage has undone a write of %v, and it has not noticed", c)
 		}
@@ -39,31 +39,31 @@ func (ps *processState) checkDiskRead(c *storedCopy) {
 // checkDiskWrite checks a write or deletion of a copy.
 func (ps *processState) checkDiskWrite(c *storedCopy) {
 	was, h, owner := ps.copies[c.Key][c.Target], ps.historyOf(c.Key), cmp.Or(c.Target, ps.ID)
-	c.before = was.versionVector(true)
+	c.priorDurableVector = was.versionVector(true)
 	ps.setCopy(c)
 	for _, n := range slices.Compact([]store.NodeID{owner, ps.ID}) {
-		h.reached[n] = h.reached[n].Join(c.Set.Vector)
+		h.everStoredByNode[n] = h.everStoredByNode[n].Join(c.Set.Vector)
 	}
 
 	for _, v := range ps.recordVersions(c) {
 		ps.checkTimestampAdvances(v, was)
 	}
 	if c.Target == "" {
-		ps.changed = ps.now
+		ps.lastWriteAt = ps.now
 	}
 
 	switch {
 	case was == nil:
 	case c.Set.IsZero():
-		ps.checkDeletion(was)
+		ps.checkCopySafeToDelete(was)
 	case was.mustExist() && !version.Merge(was.Set, c.Set).Equal(c.Set):
 		ps.recordViolation(copiesOnlyGrow, "it replaced %v by one that knows less", c)
 	}
 }
 
-// checkDeletion verifies that a copy was safe to delete: it had no live values, or its owners have
-// it.
-func (ps *processState) checkDeletion(c *storedCopy) {
+// checkCopySafeToDelete verifies that a copy was safe to delete: it had no live values, or its
+// owners have it.
+func (ps *processState) checkCopySafeToDelete(c *storedCopy) {
 	if c.Target == "" && c.isCollectable() {
 		ps.checkCollectedTombstone(c)
 	}
@@ -83,9 +83,9 @@ func (ps *processState) checkDeletion(c *storedCopy) {
 	}
 }
 
-// checkRestored verifies that a node does not serve a record that was lost to corruption until it
-// has recovered the versions that the other owners had.
-func (ps *processState) checkRestored(key store.Key, answer []byte) {
+// checkLostRecordRecovered verifies that a node does not serve a record that was lost to corruption
+// until it has recovered the versions that the other owners had.
+func (ps *processState) checkLostRecordRecovered(key store.Key, answer []byte) {
 	was, h := ps.lost[key], ps.layouts()
 	if was == nil || h.Stamp().Number > 1 || ps.covers(key, decodeSet(answer).Vector, was.Set) {
 		return

@@ -14,17 +14,17 @@ import (
 
 // A diskState is the monitor's view of a node's disk. It persists across restarts.
 type diskState struct {
-	copies map[store.Key]keyCopies
-	sizes  [ring.PartitionsMax]int // number of records in each partition
-	hints  int
+	copies              map[store.Key]keyCopies
+	recordsPerPartition [ring.PartitionsMax]int // number of records in each partition
+	hints               int
 
-	changed      time.Duration // when the node last wrote a record
+	lastWriteAt  time.Duration // when the node last wrote a record
 	newestLayout uint64        // the newest layout version under which it has served
 
-	damaged     bool                      // the disk was corrupted, so any data may be missing
-	loggedError bool                      // the node has logged an error since the corruption
-	lost        map[store.Key]*storedCopy // records that were lost to corruption
-	refills     bool                      // the node may have concluded that its disk is new
+	damaged        bool                      // the disk was corrupted, so any data may be missing
+	loggedError    bool                      // the node has logged an error since the corruption
+	lost           map[store.Key]*storedCopy // records that were lost to corruption
+	mayBeRefilling bool                      // the node may have concluded that its disk is new
 }
 
 // keyCopies holds a node's copies of one key: its hints by owner, and its own record under "".
@@ -33,12 +33,12 @@ type keyCopies map[store.NodeID]*storedCopy
 // A storedCopy is a record or a hint on a node's disk. It is immutable.
 type storedCopy struct {
 	storage.Hint
-	sizeBytes int
-	pruned    bool // the node has pruned entries from its version vector
-	since     time.Duration
-	engine    *monitoredEngine
-	write     int            // the number of the batch that wrote it
-	before    version.Vector // the durable vector at the time of this write
+	sizeBytes          int
+	pruned             bool // the node has pruned entries from its version vector
+	since              time.Duration
+	engine             *monitoredEngine
+	batchNumber        int            // the number of the batch that wrote it
+	priorDurableVector version.Vector // the durable vector at the time of this write
 }
 
 func (c *storedCopy) String() string {
@@ -48,7 +48,7 @@ func (c *storedCopy) String() string {
 	return fmt.Sprintf("its hint of key %q for %s", c.Key, c.Target)
 }
 
-func (c *storedCopy) isSynced() bool { return c.write <= c.engine.synced }
+func (c *storedCopy) isSynced() bool { return c.batchNumber <= c.engine.synced }
 
 // mustExist reports whether the node must still have the copy: its disk is not corrupted, and the
 // copy was synced or its process is still running.
@@ -63,7 +63,7 @@ func (c *storedCopy) versionVector(durable bool) version.Vector {
 	case c == nil:
 		return nil
 	case durable && !c.isSynced():
-		return c.before
+		return c.priorDurableVector
 	}
 	return c.Set.Vector
 }
@@ -72,7 +72,7 @@ func (c *storedCopy) versionVector(durable bool) version.Vector {
 type keyHistory struct {
 	dots map[store.WriteID]version.Vector // a retried write may have several dots
 	// For each node, all events that were ever stored on it or in a hint for it.
-	reached map[store.NodeID]version.Vector
+	everStoredByNode map[store.NodeID]version.Vector
 	// Events that nodes may forget, because they were superseded and their tombstones collected.
 	collected version.Vector
 }
@@ -80,7 +80,7 @@ type keyHistory struct {
 func (m *Monitor) historyOf(key store.Key) *keyHistory {
 	if m.keys[key] == nil {
 		m.keys[key] = &keyHistory{
-			dots: map[store.WriteID]version.Vector{}, reached: map[store.NodeID]version.Vector{},
+			dots: map[store.WriteID]version.Vector{}, everStoredByNode: map[store.NodeID]version.Vector{},
 		}
 	}
 	return m.keys[key]
@@ -114,7 +114,7 @@ func (m *Monitor) lacksVersions(n store.NodeID, c *storedCopy) bool {
 func (s *diskState) setCopy(c *storedCopy) {
 	count := &s.hints
 	if c.Target == "" {
-		count = &s.sizes[c.Partition]
+		count = &s.recordsPerPartition[c.Partition]
 	}
 	if s.copies[c.Key][c.Target] != nil {
 		*count--

@@ -56,7 +56,7 @@ func (e *monitoredEngine) Apply(b *storage.Batch, sync bool) error {
 		}
 		b.Changes(func(key, value []byte, _ bool) {
 			if c := e.decodeCopy(key, value); c != nil {
-				c.since, c.write = e.proc.now, e.writes
+				c.since, c.batchNumber = e.proc.now, e.writes
 				e.proc.checkDiskWrite(c)
 			}
 		})

@@ -2,8 +2,8 @@ package monitor
 
 import "time"
 
-// gossipWithin is twice the default gossip interval.
-const gossipWithin = 2 * time.Second
+// gossipIntervalMax is twice the default gossip interval.
+const gossipIntervalMax = 2 * time.Second
 
 // A gossipState tracks a process's gossip exchanges.
 type gossipState struct {
@@ -19,10 +19,10 @@ func (ps *processState) beginGossip() (ended func()) {
 	}
 }
 
-// checkGossip verifies that the node gossips regularly.
-func (ps *processState) checkGossip() {
+// checkGossipInterval verifies that the node gossips regularly.
+func (ps *processState) checkGossipInterval() {
 	if ps.node != nil && ps.gossip.open == 0 && len(ps.layouts().Members()) > 1 &&
-		ps.now-ps.gossip.ended > gossipWithin {
-		ps.recordViolation(peersStayInTouch, "it has not gossiped for %v", gossipWithin)
+		ps.now-ps.gossip.ended > gossipIntervalMax {
+		ps.recordViolation(peersStayInTouch, "it has not gossiped for %v", gossipIntervalMax)
 	}
 }

@@ -10,18 +10,18 @@ import (
 )
 
 const (
-	handsOffWithin = 3 * time.Second
-	hintRate       = 10 << 20 // the store's default, in bytes per second
-	slowStart      = 16       // the factor by which the rate drops after a failure
+	handsOffWithin        = 3 * time.Second
+	hintRate              = 10 << 20 // the store's default, in bytes per second
+	hintRateBackoffFactor = 16       // the factor by which the rate drops after a failure
 )
 
 // A handoff tracks a process's delivery of hints to one owner.
 type handoff struct {
 	// The latest request for leaves in the current anti-entropy round. Writes to that partition
 	// may be repairs rather than hints.
-	repairs *storepb.TreeLeavesRequest
-	paid    time.Duration // when the rate limit catches up with the bytes sent
-	sent    []*peerCall
+	lastLeavesRequest *storepb.TreeLeavesRequest
+	rateLimitedUntil  time.Duration // when the rate limit catches up with the bytes sent
+	sent              []*peerCall
 }
 
 // hintSendTime returns the time that sending these bytes takes at the hint rate limit.
@@ -30,26 +30,26 @@ func (ps *processState) hintSendTime(bytes int) time.Duration {
 	return time.Duration(bytes) * time.Second / time.Duration(rate)
 }
 
-// checkDelivery verifies that hints are sent within their rate limit.
-func (ps *processState) checkDelivery(c *peerCall, q *storepb.ReplicaMergeRequest, h *handoff) {
+// checkHintRateLimit verifies that hints are sent within their rate limit.
+func (ps *processState) checkHintRateLimit(c *peerCall, q *storepb.ReplicaMergeRequest, h *handoff) {
 	hint := ps.copies[store.Key(q.GetKey())][c.to]
 	if hint == nil {
 		return
 	}
-	repairs := h.repairs != nil && h.repairs.GetPartition() == uint32(hint.Partition)
+	repairs := h.lastLeavesRequest != nil && h.lastLeavesRequest.GetPartition() == uint32(hint.Partition)
 	if h.sent = append(h.sent, c); repairs || ps.newestLayout > 1 {
 		return
 	}
-	if h.paid > ps.now+time.Second {
+	if h.rateLimitedUntil > ps.now+time.Second {
 		ps.recordViolation(limitsHold, "it sends %s hints faster than their rate allows", c.to)
 	}
 	// Count only half, because a call that falls back from the stream is observed twice.
-	h.paid = max(h.paid, ps.now-time.Second) + ps.hintSendTime(len(q.GetState())/2)
+	h.rateLimitedUntil = max(h.rateLimitedUntil, ps.now-time.Second) + ps.hintSendTime(len(q.GetState())/2)
 }
 
-// checkHints verifies that hints stay within their size limit, and are delivered promptly while
-// their owner is responsive.
-func (ps *processState) checkHints() {
+// checkHintSizeAndDelay verifies that hints stay within their size limit, and are delivered
+// promptly while their owner is responsive.
+func (ps *processState) checkHintSizeAndDelay() {
 	if ps.hints == 0 {
 		for _, k := range ps.links {
 			k.handoff.sent = nil
@@ -70,16 +70,16 @@ func (ps *processState) checkHints() {
 			ps.recordViolation(limitsHold, "it keeps more than %d bytes of hints for %s", most, owner)
 		}
 		if ps.newestLayout == 1 && ps.isPeerResponsive(owner, ps.now) &&
-			ps.idleTime(ps.links[owner], since) > handsOffWithin {
+			ps.handoffIdleTime(ps.links[owner], since) > handsOffWithin {
 			ps.recordViolation(hintsAreDelivered, "its hints for %s have waited for %v while that node answers",
 				owner, handsOffWithin)
 		}
 	}
 }
 
-// idleTime returns how long, after since, the node could have sent hints over a link but did not.
-// Each delivery gets a time allowance, because background work may be throttled.
-func (ps *processState) idleTime(k *peerLink, since time.Duration) time.Duration {
+// handoffIdleTime returns how long, after since, the node could have sent hints over a link but did
+// not. Each delivery gets a time allowance, because background work may be throttled.
+func (ps *processState) handoffIdleTime(k *peerLink, since time.Duration) time.Duration {
 	since, each := max(since, k.healthySince), promptLatency/2
 	if ps.config.AdmissionTarget > 0 {
 		each = handsOffWithin
@@ -87,7 +87,7 @@ func (ps *processState) idleTime(k *peerLink, since time.Duration) time.Duration
 	idle := ps.now - since
 	for _, c := range slices.Backward(k.handoff.sent) {
 		q := c.req.(*storepb.ReplicaMergeRequest)
-		idle -= each + 2*slowStart*ps.hintSendTime(len(q.GetKey())+len(q.GetState()))
+		idle -= each + 2*hintRateBackoffFactor*ps.hintSendTime(len(q.GetKey())+len(q.GetState()))
 		if c.began < since {
 			break
 		}

@@ -25,7 +25,7 @@ type monitoredProcess struct {
 func (p monitoredProcess) Register(r grpc.ServiceRegistrar) { p.Process.Register(registrar{r, p.proc}) }
 
 func (p monitoredProcess) Close() error {
-	defer p.proc.handleEvent(func() { p.proc.closed = true })
+	defer p.proc.handleEvent(func() { p.proc.closedCleanly = true })
 	return p.Process.Close()
 }
 
@@ -41,7 +41,7 @@ func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 		tapped.Methods[i].Handler = func(
 			service any, ctx context.Context, decode func(any) error, outer grpc.UnaryServerInterceptor,
 		) (any, error) {
-			return m.Handler(service, ctx, decode, r.proc.interceptorBehind(outer))
+			return m.Handler(service, ctx, decode, r.proc.monitorInterceptorAfter(outer))
 		}
 	}
 	r.ServiceRegistrar.RegisterService(&tapped, service)
@@ -60,9 +60,9 @@ type servedCall struct {
 	request        *clientRequest     // nil unless it is a get, put or delete
 }
 
-// interceptorBehind returns an interceptor that monitors the calls which pass the outer
+// monitorInterceptorAfter returns an interceptor that monitors the calls which pass the outer
 // interceptor, if there is one.
-func (ps *processState) interceptorBehind(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
+func (ps *processState) monitorInterceptorAfter(outer grpc.UnaryServerInterceptor) grpc.UnaryServerInterceptor {
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 		watched := func(ctx context.Context, req any) (any, error) {
 			v := &servedCall{method: path.Base(info.FullMethod), req: req, ofClient: requestID(ctx) != ""}
@@ -140,7 +140,7 @@ func (s monitoredStream) Try(
 	if handled, err = s.carrier.Try(ctx, headers, method, req, answer, o...); handled {
 		ended(answer, err)
 	} else {
-		ended(nil, errPlain)
+		ended(nil, errRetryAsUnary)
 	}
 	return handled, err
 }

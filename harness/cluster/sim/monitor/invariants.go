@@ -65,7 +65,7 @@ var (
 	// A buffered write reaches the disk within the configured time.
 	buffersAreSynced = invariant{"buffers-are-synced", harness.Neglected}
 	// Reads use a new layout only when its owners have the data.
-	dataMovesFirst = invariant{"data-moves-first", harness.Neglected}
+	dataMovesBeforeReads = invariant{"data-moves-first", harness.Neglected}
 	// The configured limits on requests, rates and hints hold.
 	limitsHold = invariant{"limits-hold", harness.Neglected}
 	// A node keeps probing and gossiping.
@@ -73,7 +73,7 @@ var (
 	// A node reports drains and members to its process.
 	processIsNotified = invariant{"process-is-notified", harness.Neglected}
 	// After a crash, a node uses new actor IDs in version vectors.
-	crashesEndActors = invariant{"crashes-end-actors", harness.Neglected}
+	newActorsAfterCrash = invariant{"crashes-end-actors", harness.Neglected}
 )
 
 // Invariants against needless failures, delays and work.
@@ -81,7 +81,7 @@ var (
 	// A request fails or waits only if it has to.
 	availableWhenReachable = invariant{"available-when-reachable", harness.Needless}
 	// A node does not avoid an owner that answers.
-	noDetours = invariant{"no-detours", harness.Needless}
+	responsiveOwnersAreUsed = invariant{"no-detours", harness.Needless}
 	// Equal copies are not repaired.
 	repairsNeedDifferences = invariant{"repairs-need-differences", harness.Needless}
 	// A clean restart keeps the identity, so that vectors stay short.

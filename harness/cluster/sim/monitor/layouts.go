@@ -11,8 +11,8 @@ import (
 
 // A layoutChange is a layout version that some node has seen.
 type layoutChange struct {
-	toCopy map[store.NodeID][]*storedCopy // the records that each new owner must copy
-	read   bool                           // some node has used it for reads
+	toCopy       map[store.NodeID][]*storedCopy // the records that each new owner must copy
+	usedForReads bool                           // some node has used it for reads
 }
 
 // checkLayouts checks each layout version when it first appears, and when reads first use it.
@@ -26,14 +26,14 @@ func (ps *processState) checkLayouts() {
 	}
 
 	v := h.Newest()
-	if was := ps.newest; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
+	if was := ps.layoutAtLastCall; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
 		ps.recordViolation(layoutsOnlyAdvance, "a sweep has replaced an operator's version %d", v.Number)
 	}
 
-	ps.newest = v
+	ps.layoutAtLastCall = v
 	c := ps.changes[v.ID]
 	if c == nil {
-		c = &layoutChange{read: len(h.Live()) != 2} // check only a single pending version
+		c = &layoutChange{usedForReads: len(h.Live()) != 2} // check only a single pending version
 		ps.changes[v.ID] = c
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
@@ -41,7 +41,7 @@ func (ps *processState) checkLayouts() {
 					v.Number, m.ID)
 			}
 		}
-		if from := h.Oldest().Layout; !c.read && from.Digest() != v.Layout.Digest() {
+		if from := h.Oldest().Layout; !c.usedForReads && from.Digest() != v.Layout.Digest() {
 			c.toCopy = ps.recordsToCopy(h)
 			if problem := cmp.Or(describeUnfairLayout(v.Layout), describeWastefulMoves(from, v.Layout)); problem != "" {
 				ps.recordViolation(fairLayouts, "in version %d of the layout %s", v.Number, problem)
@@ -52,14 +52,14 @@ func (ps *processState) checkLayouts() {
 	if synced := h.Notes(ps.ID).Synced; synced == v.Number && !h.Settled() {
 		for _, n := range h.Waits() {
 			if h.Notes(n).Acked < synced {
-				ps.recordViolation(dataMovesFirst, "it copied for version %d before %s wrote by it", synced, n)
+				ps.recordViolation(dataMovesBeforeReads, "it copied for version %d before %s wrote by it", synced, n)
 			}
 		}
 	}
 
-	if !c.read && h.Read().ID == v.ID {
+	if !c.usedForReads && h.Read().ID == v.ID {
 		ps.checkDataMoved(v, c)
-		c.read, c.toCopy = true, nil
+		c.usedForReads, c.toCopy = true, nil
 	}
 }
 
@@ -83,11 +83,11 @@ func (ps *processState) checkDataMoved(v transition.Version, c *layoutChange) {
 	for _, m := range v.Layout.Members() {
 		if o := ps.processes[m.ID]; o != nil && o.isHealthy() && o.node != nil &&
 			o.layouts().Stamp().Number < v.Number {
-			ps.recordViolation(dataMovesFirst, "it reads by version %d, which %s does not know", v.Number, m.ID)
+			ps.recordViolation(dataMovesBeforeReads, "it reads by version %d, which %s does not know", v.Number, m.ID)
 		}
 		for _, was := range c.toCopy[m.ID] {
 			if was.mustExist() && ps.lacksVersions(m.ID, was) {
-				ps.recordViolation(dataMovesFirst, "it reads by version %d, but %s has not copied key %q",
+				ps.recordViolation(dataMovesBeforeReads, "it reads by version %d, but %s has not copied key %q",
 					v.Number, m.ID, was.Key)
 			}
 		}
@@ -100,7 +100,7 @@ func (ps *processState) checkOldRequestsAwaited(v *servedCall) {
 	noted := ps.layouts().Notes(ps.ID)
 	if write := v.request.write != nil; write && noted.Acked > v.layoutsAtStart.Newest().Number ||
 		!write && noted.SyncAcked > max(v.layoutsAtStart.Read().Number, v.layoutsAtStart.Notes(ps.ID).SyncAcked) {
-		ps.recordViolation(dataMovesFirst, "a change of the layout did not wait for %v", v.request)
+		ps.recordViolation(dataMovesBeforeReads, "a change of the layout did not wait for %v", v.request)
 	}
 }
 

@@ -23,9 +23,9 @@ type peerLink struct {
 	lastListed   time.Duration // when the peer last returned a page of keys
 	healthySince time.Duration // since when all calls have succeeded promptly; 0 if the last one did not
 	// When the peer last returned its hash tree of each partition.
-	compared map[ring.Partition]time.Duration
-	ready    uint64 // first layout version under which the peer agreed to collect tombstones
-	handoff  handoff
+	treeComparedAt   map[ring.Partition]time.Duration
+	reapReadyVersion uint64 // first layout version under which the peer agreed to collect tombstones
+	handoff          handoff
 }
 
 // A peerCall is an RPC from one node to another.
@@ -37,7 +37,7 @@ type peerCall struct {
 
 func (ps *processState) linkTo(to store.NodeID) *peerLink {
 	if ps.links[to] == nil {
-		ps.links[to] = &peerLink{lastUsed: ps.now, compared: map[ring.Partition]time.Duration{}}
+		ps.links[to] = &peerLink{lastUsed: ps.now, treeComparedAt: map[ring.Partition]time.Duration{}}
 	}
 	return ps.links[to]
 }
@@ -55,7 +55,7 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 	c, k := &peerCall{to: to, req: req}, (*peerLink)(nil)
 	ps.handleEvent(func() {
 		k, c.began = ps.linkTo(to), ps.now
-		ps.checkCall(c, k, store.RequestOf(ctx) != "")
+		ps.checkOutgoingCall(c, k, store.RequestOf(ctx) != "")
 		k.open, k.lastUsed = append(k.open, c), ps.now
 		if r := ps.requests[store.RequestOf(ctx)]; r != nil {
 			r.calls = append(r.calls, c)
@@ -81,5 +81,5 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 	}
 }
 
-// errPlain marks a call that the stream did not handle. It is retried as a unary call.
-var errPlain = errors.New("no stream")
+// errRetryAsUnary marks a call that the stream did not handle. It is retried as a unary call.
+var errRetryAsUnary = errors.New("no stream")

@@ -10,9 +10,9 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// checkPage verifies that a page of keys contains every record of the node within the page's
-// range.
-func (ps *processState) checkPage(v *servedCall, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
+// checkKeyPageComplete verifies that a page of keys contains every record of the node within the
+// page's range.
+func (ps *processState) checkKeyPageComplete(v *servedCall, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return // no key with the prefix sorts after that
@@ -26,7 +26,7 @@ func (ps *processState) checkPage(v *servedCall, q *storepb.ReplicaListRequest, 
 
 	for _, p := range q.GetPartitions() {
 		if len(ps.gaps) > 0 && !slices.Contains(a.GetUnreadable(), p) {
-			ps.checkReadable(v, ring.Partition(p), "")
+			ps.checkUnreadableNotServed(v, ring.Partition(p), "")
 		}
 	}
 
@@ -39,9 +39,9 @@ func (ps *processState) checkPage(v *servedCall, q *storepb.ReplicaListRequest, 
 	}
 }
 
-// checkListing verifies that a key listing heard from a read quorum of the owners of every
+// checkListingQuorum verifies that a key listing heard from a read quorum of the owners of every
 // partition.
-func (ps *processState) checkListing(v *servedCall, prefix string) {
+func (ps *processState) checkListingQuorum(v *servedCall, prefix string) {
 	if !ps.isInStableLayout(v.layoutsAtStart) {
 		return
 	}

@@ -24,7 +24,7 @@ type Monitor struct {
 
 	mu              sync.Mutex // guards the rest and all lives; never held while waiting
 	now             time.Duration
-	wall            time.Time                      // the latest time that any node's clock has shown
+	latestWallTime  time.Time                      // the latest time that any node's clock has shown
 	processes       map[store.NodeID]*processState // the latest process of each node
 	keys            map[store.Key]*keyHistory
 	changes         map[uint64]*layoutChange // by the id of their version
@@ -51,8 +51,8 @@ type processState struct {
 	inheritsDisk      bool // it is the first process that the monitor sees on this disk
 	draining          bool
 	notified          notifiedState
-	newest            transition.Version // the newest layout version when it last served a call
-	closed            bool               // Close ran without a kill before it
+	layoutAtLastCall  transition.Version // the newest layout version when it last served a call
+	closedCleanly     bool               // Close ran without a kill before it
 	lastHintRejection time.Duration      // when it last rejected a hint for lack of space
 }
 
@@ -95,7 +95,7 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 		st, _ := n.Status(context.Background()) // cannot fail on an open node
 		ps.handleEvent(func() {
 			ps.node = n
-			ps.checkIdentity(last, st)
+			ps.checkIdentityAfterRestart(last, st)
 		})
 		return monitoredProcess{p, ps}, nil
 	}
@@ -156,13 +156,13 @@ func (ps *processState) handleEvent(event func()) {
 	defer ps.mu.Unlock()
 
 	ps.now = ps.Now()
-	if wall := ps.Clock.Now(); wall.After(ps.wall) {
-		ps.wall = wall
+	if wall := ps.Clock.Now(); wall.After(ps.latestWallTime) {
+		ps.latestWallTime = wall
 	}
 	if harm >= disk.Damaged {
 		ps.damaged, ps.anyDiskDamaged = true, true
 	}
-	if ps.node != nil && (ps.damaged || ps.refills) {
+	if ps.node != nil && (ps.damaged || ps.mayBeRefilling) {
 		ps.trackUnreadable()
 	}
 	if ps.now-ps.lastTick >= tickEvery {
@@ -182,13 +182,13 @@ func (m *Monitor) tick() {
 
 	for _, s := range m.processes {
 		if s.isHealthy() {
-			s.checkProbes()
-			s.checkGossip()
-			s.checkSyncs()
-			s.checkHints()
+			s.checkPeersCalledRegularly()
+			s.checkGossipInterval()
+			s.checkSyncDeadline()
+			s.checkHintSizeAndDelay()
 		}
 		maps.DeleteFunc(s.requests, func(_ string, r *clientRequest) bool {
-			return m.now-r.began > requestsKept
+			return m.now-r.began > requestRetention
 		})
 	}
 }
@@ -208,7 +208,7 @@ func (ps *processState) hasEnded() bool {
 
 // isHealthy reports whether the process is running on a healthy disk, and is not refilling it.
 func (ps *processState) isHealthy() bool {
-	return !ps.hasEnded() && ps.Harm() == disk.Well && !ps.refills
+	return !ps.hasEnded() && ps.Harm() == disk.Well && !ps.mayBeRefilling
 }
 
 func (ps *processState) layouts() transition.History {

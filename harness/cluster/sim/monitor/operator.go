@@ -19,8 +19,8 @@ type notifiedState struct {
 	members  []store.Member
 }
 
-// checkNotice verifies that the callbacks have reported the same state that operators see.
-func (ps *processState) checkNotice(v *servedCall) {
+// checkNotifiedState verifies that the callbacks have reported the same state that operators see.
+func (ps *processState) checkNotifiedState(v *servedCall) {
 	if ps.notified.draining != ps.draining {
 		ps.recordViolation(processIsNotified, "draining is %t, and it has not told its process", ps.draining)
 	}
@@ -33,27 +33,27 @@ func (ps *processState) checkNotice(v *servedCall) {
 
 // checkStatus compares the status that a node reports with what the monitor has observed.
 func (ps *processState) checkStatus(st admin.Status) {
-	if age := ps.now - ps.changed; ps.isHealthy() && promptLatency < age && age < st.WriteAge {
+	if age := ps.now - ps.lastWriteAt; ps.isHealthy() && promptLatency < age && age < st.WriteAge {
 		ps.recordViolation(truthfulStatus, "it changed a record %v ago, and says %v", age, st.WriteAge)
 	}
-	ps.checkTrees(st)
+	ps.checkTreeScanSchedule(st)
 	for _, p := range st.Peers {
 		if !p.Up && ps.isPeerResponsive(p.Node, ps.now) {
-			ps.recordViolation(noDetours, "it believes that %s is down, which answers", p.Node)
+			ps.recordViolation(responsiveOwnersAreUsed, "it believes that %s is down, which answers", p.Node)
 		}
 	}
 }
 
-// checksWithin allows for the start of a full scan of the records, and for its pass over empty
+// treeScanGrace allows for the start of a full scan of the records, and for its pass over empty
 // partitions.
-const checksWithin = 25 * time.Second
+const treeScanGrace = 25 * time.Second
 
-// checkTrees verifies that the scheduled scan of all records takes place.
-func (ps *processState) checkTrees(st admin.Status) {
+// checkTreeScanSchedule verifies that the scheduled scan of all records takes place.
+func (ps *processState) checkTreeScanSchedule(st admin.Status) {
 	if !ps.isHealthy() || ps.anyDiskDamaged {
 		return
 	}
-	slowest := checksWithin + time.Duration(len(ps.copies))*time.Second/admission.ShareMin
+	slowest := treeScanGrace + time.Duration(len(ps.copies))*time.Second/admission.ShareMin
 	if every := ps.config.CheckInterval; every > 0 && ps.config.RepairInterval == 0 &&
 		st.Uptime > every+slowest && st.Counters["repair_checks"] == 0 {
 		ps.recordViolation(antiEntropyRepairs, "it has not checked its hash trees in %v", st.Uptime.Round(time.Second))
@@ -99,10 +99,10 @@ func (ps *processState) checkPartitionCounts(v *servedCall, m admin.Members) {
 	}
 }
 
-// checkIdentity compares a new process's identity with that of the previous one. After a crash, a
-// node must use a new incarnation. After a clean shutdown it must keep the old one, or version
-// vectors would grow.
-func (ps *processState) checkIdentity(last *processState, st admin.Status) {
+// checkIdentityAfterRestart compares a new process's identity with that of the previous one. After
+// a crash, a node must use a new incarnation. After a clean shutdown it must keep the old one, or
+// version vectors would grow.
+func (ps *processState) checkIdentityAfterRestart(last *processState, st admin.Status) {
 	ps.identity = storage.Identity{Node: st.NodeNumber, Incarnation: st.Incarnation}
 	if last != nil {
 		ps.checkGapsSurviveRestart(last)
@@ -116,9 +116,9 @@ func (ps *processState) checkIdentity(last *processState, st admin.Status) {
 	case step > 100: // also catches a decrease, which wraps around
 		ps.recordViolation(truthfulStatus, "its incarnation has jumped from %d to %d",
 			last.identity.Incarnation, ps.identity.Incarnation)
-	case last.Harm() == disk.Off && !last.closed && !raised:
-		ps.recordViolation(crashesEndActors, "it has crashed, and goes on with the same incarnation")
-	case last.Harm() == disk.Well && last.closed && raised, ps.identity.Node != last.identity.Node:
+	case last.Harm() == disk.Off && !last.closedCleanly && !raised:
+		ps.recordViolation(newActorsAfterCrash, "it has crashed, and goes on with the same incarnation")
+	case last.Harm() == disk.Well && last.closedCleanly && raised, ps.identity.Node != last.identity.Node:
 		ps.recordViolation(stableIdentity, "it has taken a new identity")
 	}
 }

@@ -12,9 +12,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// repairsWithin is the time after a reply within which read repair must begin, including the wait
-// for late answers.
-const repairsWithin = 500 * time.Millisecond
+// readRepairDelayMax is the time after a reply within which read repair must begin, including the
+// wait for late answers.
+const readRepairDelayMax = 500 * time.Millisecond
 
 // checkRead checks a read that succeeded while the layout was stable.
 func (ps *processState) checkRead(v *servedCall, m *storepb.Meta) {
@@ -24,12 +24,12 @@ func (ps *processState) checkRead(v *servedCall, m *storepb.Meta) {
 	result, _ := version.DecodeToken(r.key, v.answer.(*storepb.GetReply).GetContext())
 	h, behind := ps.historyOf(r.key), 0
 	for _, o := range owners {
-		if !h.reached[o].Includes(result.Vector) {
+		if !h.everStoredByNode[o].Includes(result.Vector) {
 			behind++
 		}
 		// A read with sampled repair may skip owners, but must ask them if it becomes slow.
 		asked := firstCallTo[storepb.ReplicaGetRequest](r, o)
-		if r.floor && asked != nil && !asked.req.(*storepb.ReplicaGetRequest).GetRecall() {
+		if r.isSessionRead && asked != nil && !asked.req.(*storepb.ReplicaGetRequest).GetRecall() {
 			ps.recordViolation(readsAskOwners, "%v has a floor, and did not ask %s for pruned entries", r, o)
 		}
 		if o != ps.ID && ps.isPeerResponsive(o, v.began) && (asked == nil || asked.began > v.began+promptLatency) &&
@@ -41,10 +41,10 @@ func (ps *processState) checkRead(v *servedCall, m *storepb.Meta) {
 	if r.repair == store.RepairBlocking && behind >= int(m.GetNeed()) && ps.newestLayout == 1 && !ps.anyDiskDamaged {
 		ps.recordViolation(readsRepair, "%v with blocking repair left %d owners behind", r, behind)
 	}
-	if !r.floor { // a session read may get several answers from one node
-		ps.checkAfter(repairsWithin, func() {
+	if !r.isSessionRead { // a session read may get several answers from one node
+		ps.checkAfter(readRepairDelayMax, func() {
 			for _, o := range owners {
-				ps.checkRepair(v, m, o, result.Vector)
+				ps.checkReadRepair(v, m, o, result.Vector)
 			}
 		})
 	}
@@ -65,8 +65,8 @@ func (ps *processState) checkSessionReadAsksAll(v *servedCall) {
 	}
 }
 
-// checkRepair verifies that read repair writes to owner o if it was stale, and not otherwise.
-func (ps *processState) checkRepair(v *servedCall, m *storepb.Meta, o store.NodeID, result version.Vector) {
+// checkReadRepair verifies that read repair writes to owner o if it was stale, and not otherwise.
+func (ps *processState) checkReadRepair(v *servedCall, m *storepb.Meta, o store.NodeID, result version.Vector) {
 	r := v.request
 	asked := firstCallTo[storepb.ReplicaGetRequest](r, o)
 	// It answered too late.

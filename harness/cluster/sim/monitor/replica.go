@@ -24,7 +24,7 @@ func (ps *processState) checkServedCall(v *servedCall) {
 	case v.request != nil:
 		ps.checkCoordinatorReply(v)
 	case v.err != nil:
-		ps.checkRefusal(v)
+		ps.checkErrorJustified(v)
 	default:
 		ps.checkAnswer(v)
 	}
@@ -33,9 +33,9 @@ func (ps *processState) checkServedCall(v *servedCall) {
 // stampedRequest is implemented by the requests between nodes, which carry a layout stamp.
 type stampedRequest interface{ GetStamp() *storepb.Stamp }
 
-// checkRefusal verifies that an error has a legitimate cause. Only operators send invalid requests
-// or corrupted archives.
-func (ps *processState) checkRefusal(v *servedCall) {
+// checkErrorJustified verifies that an error has a legitimate cause. Only operators send invalid
+// requests or corrupted archives.
+func (ps *processState) checkErrorJustified(v *servedCall) {
 	if !ps.isHealthy() || v.abandoned || v.method == "Restore" && errors.Is(v.err, store.ErrCorrupt) {
 		return
 	}
@@ -75,14 +75,14 @@ func (ps *processState) checkAnswer(v *servedCall) {
 		ps.checkMerge(v, q)
 	case *storepb.HandOverRequest:
 		for _, s := range q.GetStates() {
-			ps.checkStored(s.GetKey(), "", s.GetState(), true)
+			ps.checkAckedVersionsOnDisk(s.GetKey(), "", s.GetState(), true)
 		}
 	case *storepb.ReplicaGetRequest:
 		if key := store.Key(q.GetKey()); v.layoutsAtStart.Joined() {
-			ps.checkReadable(v, v.layoutsAtStart.Newest().Layout.Partition(key), key)
+			ps.checkUnreadableNotServed(v, v.layoutsAtStart.Newest().Layout.Partition(key), key)
 		}
 		ps.checkPrunedEntriesInRead(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
-		ps.checkRestored(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
+		ps.checkLostRecordRecovered(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
 		for _, c := range ps.copies[store.Key(q.GetKey())] {
 			if c.Target == "" || ps.isHealthy() { // after a disk fault, the node may ignore a hint
 				ps.checkAnswerIncludes(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())
@@ -93,11 +93,11 @@ func (ps *processState) checkAnswer(v *servedCall) {
 	case *storepb.TreeLeavesRequest:
 		ps.checkTreeLeaves(v, q, v.answer.(*storepb.TreeLeavesReply))
 	case *storepb.ReplicaListRequest:
-		ps.checkPage(v, q, v.answer.(*storepb.ReplicaListReply))
+		ps.checkKeyPageComplete(v, q, v.answer.(*storepb.ReplicaListReply))
 	case *storepb.ListRequest:
-		ps.checkListing(v, string(q.GetPrefix()))
+		ps.checkListingQuorum(v, string(q.GetPrefix()))
 	case *storepb.StageRequest:
-		ps.checkPlan(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
+		ps.checkPlanShares(v, rpc.PlanOf(v.answer.(*storepb.PlanReply)))
 	case *storepb.ReapRequest:
 		ps.checkReapReply(v, q, v.answer.(*storepb.ReapReply))
 		ps.checkPruning(v, q, v.answer.(*storepb.ReapReply))
@@ -107,10 +107,10 @@ func (ps *processState) checkAnswer(v *servedCall) {
 		ps.checkPartitionCounts(v, m)
 	case *storepb.DrainRequest:
 		ps.draining = !q.GetUndo()
-		ps.checkNotice(v)
+		ps.checkNotifiedState(v)
 	case *storepb.StatusRequest:
 		ps.checkStatus(rpc.StatusOf(v.answer.(*storepb.StatusReply)))
-		ps.checkNotice(v)
+		ps.checkNotifiedState(v)
 	}
 }
 
@@ -124,7 +124,7 @@ func decodeSet(state []byte) version.Set {
 // checkMerge checks a replica write from another node. If it is part of a client's request,
 // background work must not delay it.
 func (ps *processState) checkMerge(v *servedCall, q *storepb.ReplicaMergeRequest) {
-	ps.checkStored(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
+	ps.checkAckedVersionsOnDisk(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
 	if to := q.GetHintFor(); to != "" && to != string(ps.ID) && !v.layoutsAtStart.Stays(ps.ID) {
 		ps.recordViolation(handoffBeforeDelete, "it takes a hint although it is leaving")
 	}
@@ -141,8 +141,8 @@ func (ps *processState) checkFetchReply(v *servedCall, q *storepb.FetchRequest, 
 	}
 }
 
-// checkStored verifies that the versions which a node acknowledged are on its disk.
-func (ps *processState) checkStored(name []byte, hintFor string, state []byte, durable bool) {
+// checkAckedVersionsOnDisk verifies that the versions which a node acknowledged are on its disk.
+func (ps *processState) checkAckedVersionsOnDisk(name []byte, hintFor string, state []byte, durable bool) {
 	key, target := store.Key(name), store.NodeID(hintFor)
 	if target == ps.ID {
 		target = ""

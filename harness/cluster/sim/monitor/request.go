@@ -15,21 +15,21 @@ import (
 	"cartwheel/store/version"
 )
 
-// requestsKept is how long requests are remembered. It exceeds the duration of any request.
-const requestsKept = time.Minute
+// requestRetention is how long requests are remembered. It exceeds the duration of any request.
+const requestRetention = time.Minute
 
 // A clientRequest is a get, put or delete at its coordinator, with its bucket's defaults applied.
 type clientRequest struct {
-	key           store.Key
-	write         *store.Write // nil for a get
-	strict        bool
-	owners, nodes int // how many owners, and how many distinct nodes, must answer
-	repair        store.RepairMode
-	floor         bool // a session read, which waits for what the session has seen
-	began, ended  time.Duration
-	calls         []*peerCall
-	concurrent    int  // number of other requests in progress when it began
-	duplicateID   bool // another request has the same ID, so their calls are mixed up
+	key                           store.Key
+	write                         *store.Write // nil for a get
+	strict                        bool
+	requiredOwners, requiredNodes int // how many owners, and how many distinct nodes, must answer
+	repair                        store.RepairMode
+	isSessionRead                 bool // a session read, which waits for what the session has seen
+	began, ended                  time.Duration
+	calls                         []*peerCall
+	concurrent                    int  // number of other requests in progress when it began
+	duplicateID                   bool // another request has the same ID, so their calls are mixed up
 }
 
 func (r *clientRequest) String() string {
@@ -76,12 +76,12 @@ func requestOf(req any, buckets store.Buckets) *clientRequest {
 		b := buckets.Of(key)
 		floor, _ := version.DecodeToken(key, o.Floor)
 		return &clientRequest{
-			key:    key,
-			strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
-			owners: cmp.Or(o.PR, b.PR),
-			nodes:  cmp.Or(o.NodeConfirms, b.NodeConfirms),
-			repair: cmp.Or(o.Repair, b.Repair),
-			floor:  len(floor.Vector) > 0,
+			key:            key,
+			strict:         cmp.Or(o.Mode, b.Mode) == store.Strict,
+			requiredOwners: cmp.Or(o.PR, b.PR),
+			requiredNodes:  cmp.Or(o.NodeConfirms, b.NodeConfirms),
+			repair:         cmp.Or(o.Repair, b.Repair),
+			isSessionRead:  len(floor.Vector) > 0,
 		}
 	case *storepb.ForwardRequest:
 		if q.GetPut() != nil {
@@ -99,7 +99,7 @@ func requestOf(req any, buckets store.Buckets) *clientRequest {
 	o, b := w.Options, buckets.Of(w.Key)
 	return &clientRequest{
 		key: w.Key, write: &w, strict: cmp.Or(o.Mode, b.Mode) == store.Strict,
-		owners: cmp.Or(o.PW, b.PW), nodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
+		requiredOwners: cmp.Or(o.PW, b.PW), requiredNodes: cmp.Or(o.NodeConfirms, b.NodeConfirms),
 	}
 }
 

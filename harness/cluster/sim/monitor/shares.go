@@ -33,7 +33,7 @@ func describeUnfairLayout(l *ring.Layout) string {
 
 	for p := range ring.Partition(l.Partitions()) {
 		for _, o := range l.Owners(p) {
-			if first := l.Owners(p)[0]; (partitionShare{leads[first], roles[first].Capacity}).exceeds(
+			if first := l.Owners(p)[0]; (partitionShare{leads[first], roles[first].Capacity}).exceedsPerCapacity(
 				partitionShare{leads[o], roles[o].Capacity}) {
 				return fmt.Sprintf("%s is the first owner of %d partitions and %s of %d",
 					first, leads[first], o, leads[o])
@@ -46,8 +46,8 @@ func describeUnfairLayout(l *ring.Layout) string {
 // A partitionShare is the number of partitions that a node or zone has, with its capacity.
 type partitionShare struct{ partitions, capacity int }
 
-// exceeds reports whether a has more per capacity than b, beyond what rounding explains.
-func (a partitionShare) exceeds(b partitionShare) bool {
+// exceedsPerCapacity reports whether a has more per capacity than b, beyond what rounding explains.
+func (a partitionShare) exceedsPerCapacity(b partitionShare) bool {
 	return (a.partitions-1)*b.capacity >= (b.partitions+1)*a.capacity
 }
 
@@ -61,7 +61,7 @@ func describeUnevenShares(shares []ring.Share, like *ring.Layout) string {
 		zones[a.Zone], room[a.Zone] = partitionShare{z.partitions + a.After, z.capacity + a.Capacity}, room[a.Zone]+q
 		for _, b := range shares {
 			if a.Zone == b.Zone && b.After < q &&
-				(partitionShare{a.After, a.Capacity}).exceeds(partitionShare{b.After, b.Capacity}) {
+				(partitionShare{a.After, a.Capacity}).exceedsPerCapacity(partitionShare{b.After, b.Capacity}) {
 				return fmt.Sprintf("%s owns %d partitions and %s %d, with capacities of %d and %d",
 					a.ID, a.After, b.ID, b.After, a.Capacity, b.Capacity)
 			}
@@ -77,7 +77,7 @@ func describeUnevenShares(shares []ring.Share, like *ring.Layout) string {
 	for _, a := range names {
 		for _, b := range names {
 			x, y := zones[a], zones[b]
-			if x.partitions > least && y.partitions < min(most, room[b]) && x.exceeds(y) {
+			if x.partitions > least && y.partitions < min(most, room[b]) && x.exceedsPerCapacity(y) {
 				return fmt.Sprintf("zone %q owns %d partitions and %q %d, with capacities of %d and %d",
 					a, x.partitions, b, y.partitions, x.capacity, y.capacity)
 			}
@@ -86,8 +86,8 @@ func describeUnevenShares(shares []ring.Share, like *ring.Layout) string {
 	return ""
 }
 
-// checkPlan verifies that the shares in a staged plan are proportional to capacity.
-func (ps *processState) checkPlan(v *servedCall, p admin.Plan) {
+// checkPlanShares verifies that the shares in a staged plan are proportional to capacity.
+func (ps *processState) checkPlanShares(v *servedCall, p admin.Plan) {
 	if !ps.isInStableLayout(v.layoutsAtStart) {
 		return
 	}

@@ -17,12 +17,12 @@ func (c *storedCopy) isCollectable() bool {
 	})
 }
 
-// checkCollector verifies the order of garbage collection: an owner is asked to delete only after
+// checkReapOrder verifies the order of garbage collection: an owner is asked to delete only after
 // it has reported ready and a sweep has followed.
-func (ps *processState) checkCollector(q *storepb.ReapRequest, k *peerLink) {
+func (ps *processState) checkReapOrder(q *storepb.ReapRequest, k *peerLink) {
 	deletes := q.GetStep() == storepb.ReapRequest_DROP || q.GetStep() == storepb.ReapRequest_PRUNE
 	if deletes && len(q.GetLeaves())+len(q.GetRetired()) > 0 &&
-		(k.ready == 0 || k.ready >= q.GetStamp().GetVersion()) {
+		(k.reapReadyVersion == 0 || k.reapReadyVersion >= q.GetStamp().GetVersion()) {
 		ps.recordViolation(tombstonesOutliveValues, "it sends a %v before a sweep has followed READY", q.GetStep())
 	}
 }
@@ -39,7 +39,7 @@ func (ps *processState) checkCollectedTombstone(tomb *storedCopy) {
 	for _, v := range tomb.Set.Versions {
 		// Clock skew may have made the stamp later.
 		gone := time.Unix(0, cmp.Or(v.Expires, v.Stamp))
-		if age := ps.wall.Sub(gone); age < ps.config.TombstoneGrace {
+		if age := ps.latestWallTime.Sub(gone); age < ps.config.TombstoneGrace {
 			ps.recordViolation(tombstonesOutliveValues, "it deleted %v %v too early",
 				tomb, (ps.config.TombstoneGrace - age).Round(time.Millisecond))
 		}

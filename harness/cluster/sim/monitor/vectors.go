@@ -95,9 +95,9 @@ func (ps *processState) checkTimestampAdvances(v version.Version, was *storedCop
 	}
 }
 
-// checkFormat verifies that versions are sent in the first release's format, unless one of them
-// expires (docs/dev/FORMATS.md).
-func (ps *processState) checkFormat(state []byte) {
+// checkCompatibleFormat verifies that versions are sent in the first release's format, unless one
+// of them expires (docs/dev/FORMATS.md).
+func (ps *processState) checkCompatibleFormat(state []byte) {
 	expires := slices.ContainsFunc(decodeSet(state).Versions, func(v version.Version) bool {
 		return v.Expires != 0
 	})

@@ -9,12 +9,12 @@ import (
 	"cartwheel/store/version"
 )
 
-// hintsWithin is the time after a reply that a coordinator needs to try all nodes in turn.
-const hintsWithin = 5 * time.Second
+// writePropagationMax is the time after a reply that a coordinator needs to try all nodes in turn.
+const writePropagationMax = 5 * time.Second
 
-// checkWrite verifies that a write is on the coordinator's disk, and that it soon reaches each
-// owner in each live layout, or a hint for that owner.
-func (ps *processState) checkWrite(v *servedCall, n int) {
+// checkWriteReachesOwners verifies that a write is on the coordinator's disk, and that it soon
+// reaches each owner in each live layout, or a hint for that owner.
+func (ps *processState) checkWriteReachesOwners(v *servedCall, n int) {
 	r, h := v.request, ps.historyOf(v.request.key)
 	has := func(events version.Vector) bool {
 		return slices.ContainsFunc(h.dots[r.write.WriteID], events.Covers)
@@ -25,10 +25,10 @@ func (ps *processState) checkWrite(v *servedCall, n int) {
 		ps.recordViolation(durableAcks, "it acknowledged %v that it has not synced", r)
 	}
 
-	ps.checkAfter(hintsWithin, func() {
+	ps.checkAfter(writePropagationMax, func() {
 		for _, layout := range v.layoutsAtStart.Live() {
 			for _, o := range preferredNodes(layout, r.key, n) {
-				if !has(h.reached[o]) && !ps.anyDiskDamaged && ps.lastHintRejection < v.began {
+				if !has(h.everStoredByNode[o]) && !ps.anyDiskDamaged && ps.lastHintRejection < v.began {
 					ps.recordViolation(writesReachOwners, "%v has reached neither %s nor a hint for it", r, o)
 				}
 			}
@@ -36,9 +36,9 @@ func (ps *processState) checkWrite(v *servedCall, n int) {
 	})
 }
 
-// checkReply verifies that a write's reply counts as durable only the replicas that were asked to
-// sync, and lists every owner that was skipped.
-func (ps *processState) checkReply(v *servedCall, m *storepb.Meta) {
+// checkWriteReplyMeta verifies that a write's reply counts as durable only the replicas that were
+// asked to sync, and lists every owner that was skipped.
+func (ps *processState) checkWriteReplyMeta(v *servedCall, m *storepb.Meta) {
 	r, disks := v.request, uint32(1)
 	for _, c := range r.calls {
 		if q, ok := c.req.(*storepb.ReplicaMergeRequest); ok && !q.GetBuffered() {

@@ -222,23 +222,23 @@ func differentGOMAXPROCS() int {
 	return 1
 }
 
-// killsMax is the number of workers that must be killed during one job before the job is blamed,
-// for example for running out of memory.
-const killsMax = 3
+// workerKillsPerJobMax is the number of workers that must be killed during one job before the job
+// is blamed, for example for running out of memory.
+const workerKillsPerJobMax = 3
 
 // runWithRetries runs a job in w, or in a new worker if w is nil. If an external signal kills the
 // worker, it retries the job in a new one.
 func (p *workerPool) runWithRetries(
 	ctx context.Context, w *worker, j Job, out *Outcome,
 ) (*worker, *Report, End, error) {
-	for range killsMax {
+	for range workerKillsPerJobMax {
 		next, report, end, err := p.runOnce(ctx, w, j, out)
 		if !errors.Is(err, errKilled) {
 			return next, report, end, err
 		}
 		w = nil
 	}
-	out.Stderr = fmt.Sprintf("its worker was killed %d times\n%s", killsMax, out.Stderr)
+	out.Stderr = fmt.Sprintf("its worker was killed %d times\n%s", workerKillsPerJobMax, out.Stderr)
 	return nil, nil, Crashed, nil
 }
 

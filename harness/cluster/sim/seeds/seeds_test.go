@@ -84,7 +84,7 @@ func seedsUpTo(n uint64) iter.Seq[uint64] {
 }
 
 func TestSeedOfKilledWorkerIsRetried(t *testing.T) {
-	for kills, want := range map[int]End{killsMax - 1: Passed, killsMax: Crashed} {
+	for kills, want := range map[int]End{workerKillsPerJobMax - 1: Passed, workerKillsPerJobMax: Crashed} {
 		started := 0
 		sum, err := Run(t.Context(), Options{
 			Seeds: seedsUpTo(1), Workers: 1,

@@ -21,17 +21,17 @@ var (
 	errProtocol = errors.New("the worker's output violates the protocol")
 )
 
-// beginTime is the time that a worker has to start up and announce a job.
-const beginTime = time.Minute
+// workerStartTimeout is the time that a worker has to start up and announce a job.
+const workerStartTimeout = time.Minute
 
-// dumpTime is the time that a hung worker has to print its stacks.
-const dumpTime = 10 * time.Second
+// stackDumpTimeout is the time that a hung worker has to print its stacks.
+const stackDumpTimeout = 10 * time.Second
 
 // A worker is a child process.
 type worker struct {
 	cmd         *exec.Cmd
 	jobs        io.WriteCloser
-	lines       chan workerMessage // closed when the worker has closed its output
+	messages    chan workerMessage // closed when the worker has closed its output
 	protocolErr error              // why lines was closed; valid only afterwards
 	stderr      *headBuffer
 	exited      chan struct{} // closed when the process has ended
@@ -40,7 +40,7 @@ type worker struct {
 
 func startWorker(cmd *exec.Cmd) (*worker, error) {
 	w := &worker{
-		cmd: cmd, lines: make(chan workerMessage, 2), stderr: &headBuffer{max: 1 << 20},
+		cmd: cmd, messages: make(chan workerMessage, 2), stderr: &headBuffer{max: 1 << 20},
 		exited: make(chan struct{}),
 	}
 
@@ -66,7 +66,7 @@ func startWorker(cmd *exec.Cmd) (*worker, error) {
 
 // readMessages forwards the worker's messages to w.lines until its output ends.
 func (w *worker) readMessages(out io.Reader) {
-	defer close(w.lines)
+	defer close(w.messages)
 	dec := json.NewDecoder(out)
 	for {
 		var m workerMessage
@@ -77,7 +77,7 @@ func (w *worker) readMessages(out io.Reader) {
 			}
 			return
 		}
-		w.lines <- m
+		w.messages <- m
 	}
 }
 
@@ -87,12 +87,12 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
 		return nil, errors.Join(errDied, err)
 	}
-	timer := time.NewTimer(limit + beginTime)
+	timer := time.NewTimer(limit + workerStartTimeout)
 	defer timer.Stop()
 
 	for {
 		select {
-		case m, ok := <-w.lines:
+		case m, ok := <-w.messages:
 			if m.Begin {
 				timer.Reset(limit)
 			}
@@ -117,7 +117,7 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 // dumpStacks sends SIGQUIT to a hung worker, and returns the goroutine stacks that it prints.
 func (w *worker) dumpStacks() string {
 	if err := w.cmd.Process.Signal(syscall.SIGQUIT); err == nil {
-		timer := time.NewTimer(dumpTime)
+		timer := time.NewTimer(stackDumpTimeout)
 		defer timer.Stop()
 		w.drain(timer.C)
 	}
@@ -129,9 +129,9 @@ func (w *worker) dumpStacks() string {
 func (w *worker) drain(limit <-chan time.Time) {
 	for {
 		select {
-		case _, ok := <-w.lines:
+		case _, ok := <-w.messages:
 			if !ok {
-				w.lines = nil // now wait only for the exit
+				w.messages = nil // now wait only for the exit
 			}
 		case <-w.exited:
 			return
@@ -157,7 +157,7 @@ func (w *worker) close() {
 		return
 	}
 	_ = w.jobs.Close() // fails only if the worker has already exited
-	timer := time.NewTimer(dumpTime)
+	timer := time.NewTimer(stackDumpTimeout)
 	defer timer.Stop()
 	w.drain(timer.C)
 	w.kill()

@@ -42,13 +42,13 @@ func (c *Conn) NewStream(context.Context, *grpc.StreamDesc, string, ...grpc.Call
 	return nil, status.Error(codes.Unimplemented, "the simulated network carries unary calls only")
 }
 
-// pauseMax is the longest delay that a call has inside its own process: before it is sent, and
+// localDelayMax is the longest delay that a call has inside its own process: before it is sent, and
 // before it returns after a cancellation or the process's death.
-const pauseMax = 20 * time.Microsecond
+const localDelayMax = 20 * time.Microsecond
 
 // localDelay returns a short deterministic delay for a call inside its own process.
 func (n *Net) localDelay(why uint64, call *rpcCall) time.Duration {
-	return fate.Between(1, pauseMax, fate.Hash(n.opts.Seed, why, call.hash))
+	return fate.Between(1, localDelayMax, fate.Hash(n.opts.Seed, why, call.hash))
 }
 
 // An rpcCall is the state of one RPC, shared by the caller and the server.
@@ -232,7 +232,7 @@ func (n *Net) sendRequest(call *rpcCall) {
 	f.deliver = func() (Fate, func()) {
 		p := n.listeningProc(call.conn.link.To)
 		if p == nil || call.target != nil && p != call.target {
-			n.sendReset(call, "connection refused: nobody listens", call.tryRefuse())
+			n.sendReset(call, "connection refused: nobody listens", call.refuseIfUndelivered())
 			return Refused, nil
 		}
 		return p.acceptRequest(call)
@@ -259,9 +259,9 @@ func (n *Net) sendCancel(call *rpcCall, owner *Proc) {
 	n.send(p)
 }
 
-// tryRefuse reports whether the request definitely never reached a process. If so, it also ensures
-// that no duplicate will be served later.
-func (call *rpcCall) tryRefuse() bool {
+// refuseIfUndelivered reports whether the request definitely never reached a process. If so, it
+// also ensures that no duplicate will be served later.
+func (call *rpcCall) refuseIfUndelivered() bool {
 	call.mu.Lock()
 	defer call.mu.Unlock()
 	call.refused = call.refused || call.target == nil && !call.admitted

@@ -157,7 +157,7 @@ func TestDeadlineIsSentAsRemainingTime(t *testing.T) {
 		if err := <-ended; !errors.Is(err, context.DeadlineExceeded) {
 			t.Errorf("the handler ended with %v, want DeadlineExceeded", err)
 		}
-		if took < timeout || took > timeout+pauseMax || left > timeout || left < timeout-pauseMax {
+		if took < timeout || took > timeout+localDelayMax || left > timeout || left < timeout-localDelayMax {
 			t.Errorf("the caller waited %v and the handler had %v, want %v each", took, left, timeout)
 		}
 	})
@@ -231,8 +231,8 @@ func TestImmediateFailuresReturnAtDistinctTimes(t *testing.T) {
 				}
 
 				slices.Sort(took)
-				if took[0] == 0 || took[calls-1] > pauseMax || len(slices.Compact(slices.Clone(took))) != calls {
-					t.Errorf("they failed after %v, want %d different times of at most %v", took, calls, pauseMax)
+				if took[0] == 0 || took[calls-1] > localDelayMax || len(slices.Compact(slices.Clone(took))) != calls {
+					t.Errorf("they failed after %v, want %d different times of at most %v", took, calls, localDelayMax)
 				}
 			})
 		})

@@ -59,7 +59,7 @@ func (n *Net) dropIfBlocked(l harness.Link, count bool) (lost bool) {
 	if len(n.cuts) == 0 {
 		return false
 	}
-	l = n.groupLink(l)
+	l = n.linkBetweenGroups(l)
 	for _, p := range n.cuts {
 		if p.links[l] {
 			lost = true
@@ -71,22 +71,22 @@ func (n *Net) dropIfBlocked(l harness.Link, count bool) (lost bool) {
 	return lost
 }
 
-// groupLink replaces each end of a link by its group, if it has one; see Options.Crowd.
-func (n *Net) groupLink(l harness.Link) harness.Link {
+// linkBetweenGroups replaces each end of a link by its group, if it has one; see Options.Crowd.
+func (n *Net) linkBetweenGroups(l harness.Link) harness.Link {
 	if n.opts.Crowd == nil {
 		return l
 	}
 	return harness.Link{From: cmp.Or(n.opts.Crowd(l.From), l.From), To: cmp.Or(n.opts.Crowd(l.To), l.To)}
 }
 
-// probesMax is the number of echoes per probe, so that a lossy link is not mistaken for a blocked
-// one.
-const probesMax = 3
+// echoesPerProbe is the number of echoes per probe, so that a lossy link is not mistaken for a
+// blocked one.
+const echoesPerProbe = 3
 
 // Probe sends up to three echoes over the link, one after the other, and reports whether one
 // arrived. Kernels handle echoes, so the process at the other end need not be running.
 func (n *Net) Probe(ctx context.Context, l harness.Link) (bool, error) {
-	for i := range uint64(probesMax) {
+	for i := range uint64(echoesPerProbe) {
 		n.mu.Lock()
 		name := fate.Hash('p', i)
 		effects, lost := n.applyShaping(l, name, 0, false), n.dropIfBlocked(l, false)

@@ -47,11 +47,11 @@ func (n *Net) transmitUnlessFrozen(p *packet) {
 // queueIfFrozen queues a packet if the process at the given end is frozen, and reports whether it
 // did. Packets that a kernel sends or handles are never held. The caller holds n.mu.
 func (n *Net) queueIfFrozen(p *packet, at harness.NodeID) bool {
-	waiting, frozen := n.frozen[at]
+	waiting, frozen := n.frozenQueues[at]
 	if !frozen || !p.arrived && p.owner == nil || p.arrived && p.forKernel {
 		return false
 	}
-	n.frozen[at] = append(waiting, p)
+	n.frozenQueues[at] = append(waiting, p)
 	return true
 }
 
@@ -135,22 +135,22 @@ func (n *Net) deliverToProcess(p *packet) {
 func (n *Net) Freeze(id harness.NodeID) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if _, ok := n.frozen[id]; !ok {
-		n.frozen[id] = []*packet{}
+	if _, ok := n.frozenQueues[id]; !ok {
+		n.frozenQueues[id] = []*packet{}
 	}
 }
 
-// thawTime is the longest delay before a thawed process handles a queued packet.
-const thawTime = 3 * time.Millisecond
+// thawDelayMax is the longest delay before a thawed process handles a queued packet.
+const thawDelayMax = 3 * time.Millisecond
 
 // Thaw ends a Freeze. The queued packets are released shortly afterwards, at distinct times.
 func (n *Net) Thaw(id harness.NodeID) {
 	n.mu.Lock()
-	waiting := n.frozen[id]
-	delete(n.frozen, id)
+	waiting := n.frozenQueues[id]
+	delete(n.frozenQueues, id)
 	n.mu.Unlock()
 	for _, p := range waiting {
-		d := fate.Between(1, thawTime, fate.Hash(n.decisionHash(p, 't'), uint64(p.sentAt)))
+		d := fate.Between(1, thawDelayMax, fate.Hash(n.decisionHash(p, 't'), uint64(p.sentAt)))
 		if p.arrived {
 			time.AfterFunc(d, func() { n.deliverToProcess(p) })
 		} else {
@@ -163,6 +163,6 @@ func (n *Net) Thaw(id harness.NodeID) {
 func (n *Net) Frozen(id harness.NodeID) bool {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	_, ok := n.frozen[id]
+	_, ok := n.frozenQueues[id]
 	return ok
 }

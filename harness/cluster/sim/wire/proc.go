@@ -186,7 +186,7 @@ func (call *rpcCall) handlerContext(p *Proc) (context.Context, context.CancelFun
 		LocalAddr: nodeAddr(p.id),
 	})
 	ctx = metadata.NewIncomingContext(ctx, call.meta.Copy())
-	ctx = grpc.NewContextWithServerTransportStream(ctx, &handlerStream{method: call.method})
+	ctx = grpc.NewContextWithServerTransportStream(ctx, &handlerMetadataStream{method: call.method})
 	if call.timeout > 0 {
 		return context.WithTimeout(ctx, call.timeout)
 	}
@@ -206,7 +206,7 @@ func (p *Proc) serve(ctx context.Context, call *rpcCall, m methodImpl) {
 		return nil
 	}, nil)
 	r := encodeResponse(call.method, out, err)
-	s := grpc.ServerTransportStreamFromContext(ctx).(*handlerStream)
+	s := grpc.ServerTransportStreamFromContext(ctx).(*handlerMetadataStream)
 	r.header, r.trailer = s.metadata()
 
 	p.mu.Lock()

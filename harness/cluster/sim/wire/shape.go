@@ -14,14 +14,14 @@ type shaping struct {
 	fault    string
 	hash     uint64 // hash of the fault's ID
 	shape    harness.Shape
-	affected map[harness.Link]uint64         // number of affected packets
-	queues   map[harness.Link]rateLimitQueue // state of the rate-limited links
-	sent     map[harness.Link]sendCounter    // state of the links that drop every nth packet
+	affected map[harness.Link]uint64             // number of affected packets
+	queues   map[harness.Link]rateLimitQueue     // state of the rate-limited links
+	sent     map[harness.Link]sendInstantCounter // state of the links that drop every nth packet
 }
 
-// sendCounter counts the instants at which packets were sent on a link. Simultaneous packets count
-// as one, since their order depends on the scheduler.
-type sendCounter struct {
+// sendInstantCounter counts the instants at which packets were sent on a link. Simultaneous packets
+// count as one, since their order depends on the scheduler.
+type sendInstantCounter struct {
 	at    time.Duration // the last such instant
 	count int
 }
@@ -30,22 +30,22 @@ type sendCounter struct {
 // but not for each other, since their order depends on the scheduler. Later packets wait for all of
 // them.
 type rateLimitQueue struct {
-	at   time.Duration // the last instant at which packets were queued
-	free time.Duration // when the packets from before that instant have been sent
-	due  time.Duration // total transmission time of the packets of that instant
+	at           time.Duration // the last instant at which packets were queued
+	freeAt       time.Duration // when the packets from before that instant have been sent
+	transmitTime time.Duration // total transmission time of the packets of that instant
 }
 
 // enqueue queues a packet whose transmission takes the given time. It returns the new queue and the
-// packet's delay. A packet that would wait longer than queueMax is dropped.
+// packet's delay. A packet that would wait longer than queueDelayMax is dropped.
 func (q rateLimitQueue) enqueue(now, takes time.Duration) (after rateLimitQueue, late time.Duration, lost bool) {
 	if now > q.at {
-		q = rateLimitQueue{at: now, free: max(now, q.free+q.due)}
+		q = rateLimitQueue{at: now, freeAt: max(now, q.freeAt+q.transmitTime)}
 	}
-	if q.free-now > queueMax {
+	if q.freeAt-now > queueDelayMax {
 		return q, 0, true
 	}
-	late = q.free - now + takes
-	q.due += takes
+	late = q.freeAt - now + takes
+	q.transmitTime += takes
 	return q, late, false
 }
 
@@ -62,7 +62,7 @@ func (n *Net) Shape(fault string, s harness.Shape, links []harness.Link) {
 		shape:    s,
 		affected: map[harness.Link]uint64{},
 		queues:   map[harness.Link]rateLimitQueue{},
-		sent:     map[harness.Link]sendCounter{},
+		sent:     map[harness.Link]sendInstantCounter{},
 	}
 
 	n.shapes[fault] = sh
@@ -112,10 +112,10 @@ func (n *Net) Shaped(fault string) map[harness.Link]uint64 {
 
 // Parameters of reordering and rate limiting.
 const (
-	overtakenMin = 10 * time.Millisecond // minimum delay of a reordered packet
-	overtakenMax = 50 * time.Millisecond // maximum delay of a reordered packet
-	queueMax     = time.Second           // a packet that would queue longer is dropped
-	headersBytes = 80                    // overhead per packet
+	reorderDelayMin = 10 * time.Millisecond // minimum delay of a reordered packet
+	reorderDelayMax = 50 * time.Millisecond // maximum delay of a reordered packet
+	queueDelayMax   = time.Second           // a packet that would queue longer is dropped
+	headersBytes    = 80                    // overhead per packet
 )
 
 // packetEffects is the combined effect of the shapings on one packet.
@@ -143,13 +143,13 @@ func (n *Net) applyShaping(l harness.Link, name uint64, size int, count bool) (s
 			t.delay += fate.Between(0, s.Jitter, fate.Hash(n.opts.Seed, 'j', sh.hash, hashLink(l), uint64(now), name))
 		}
 		if chance(s.Reorder, 'o') {
-			t.delay += fate.Between(overtakenMin, overtakenMax,
+			t.delay += fate.Between(reorderDelayMin, reorderDelayMax,
 				fate.Hash(n.opts.Seed, 'q', sh.hash, hashLink(l), uint64(now), name))
 		}
 
 		if s.Nth > 0 && count {
 			if last := sh.sent[l]; last.count == 0 || last.at < now {
-				sh.sent[l] = sendCounter{now, last.count + 1}
+				sh.sent[l] = sendInstantCounter{now, last.count + 1}
 			}
 			t.lost = t.lost || sh.sent[l].count%s.Nth == 0
 		}

@@ -28,13 +28,13 @@ type Socket struct {
 
 	opened chan struct{} // closed when the connection is established or has failed
 
-	mu          sync.Mutex // never held while waiting
-	peer        *Socket    // the other end; nil until the connection request has arrived
-	wake        sync.Cond  // wakes readers
-	established bool
-	closeErr    error // why the socket is closed or broken; nil while it works
-	deadline    time.Time
-	alarm       *time.Timer // wakes readers at the deadline
+	mu                sync.Mutex // never held while waiting
+	peer              *Socket    // the other end; nil until the connection request has arrived
+	wake              sync.Cond  // wakes readers
+	established       bool
+	closeErr          error // why the socket is closed or broken; nil while it works
+	deadline          time.Time
+	readDeadlineTimer *time.Timer // wakes readers at the deadline
 
 	// Sending state.
 	last   *segment // the newest segment
@@ -42,11 +42,11 @@ type Socket struct {
 	unread int      // bytes that the other end has not read
 
 	// Receiving state.
-	outOfOrder map[uint64]*segment // out-of-order segments, by number
-	next       uint64              // number of the segment that is to be read next
-	spacing    bool                // the next segment has arrived, and a timer will release it
-	readable   []byte
-	ended      bool // the other end has closed, and all its data has arrived
+	outOfOrder       map[uint64]*segment // out-of-order segments, by number
+	next             uint64              // number of the segment that is to be read next
+	releaseScheduled bool                // the next segment has arrived, and a timer will release it
+	readable         []byte
+	peerClosed       bool // the other end has closed, and all its data has arrived
 }
 
 // A segment holds the bytes that a process writes to a socket at one instant. The accepting end's
@@ -158,14 +158,14 @@ func (s *Socket) receiveSegment(g *segment) (Fate, func()) {
 	return Delivered, nil
 }
 
-// gapTime is the longest delay between two queued segments becoming readable.
-const gapTime = 200 * time.Microsecond
+// segmentGapMax is the longest delay between two queued segments becoming readable.
+const segmentGapMax = 200 * time.Microsecond
 
 // releaseNextSegment makes the next segment readable if it has arrived, and schedules the following
 // one for a distinct later instant. The caller holds s.mu.
 func (s *Socket) releaseNextSegment() {
 	g := s.outOfOrder[s.next]
-	if g == nil || s.spacing {
+	if g == nil || s.releaseScheduled {
 		return
 	}
 
@@ -177,18 +177,18 @@ func (s *Socket) releaseNextSegment() {
 	}
 
 	s.readable = append(s.readable, g.bytes...)
-	s.ended = s.ended || g.end
+	s.peerClosed = s.peerClosed || g.end
 	s.wake.Broadcast()
 	if s.outOfOrder[s.next] == nil {
 		return
 	}
 
-	s.spacing = true
-	gap := fate.Between(1, gapTime, fate.Hash(s.net.opts.Seed, 'g', s.hash, s.next, uint64(s.net.now())))
+	s.releaseScheduled = true
+	gap := fate.Between(1, segmentGapMax, fate.Hash(s.net.opts.Seed, 'g', s.hash, s.next, uint64(s.net.now())))
 	time.AfterFunc(gap, func() {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.spacing = false
+		s.releaseScheduled = false
 		s.releaseNextSegment()
 	})
 }
@@ -208,7 +208,7 @@ func (s *Socket) Read(b []byte) (int, error) {
 			s.mu.Unlock()
 			s.peer.acknowledgeRead(n)
 			return n, nil
-		case s.closeErr == nil && s.ended:
+		case s.closeErr == nil && s.peerClosed:
 			s.mu.Unlock()
 			return 0, io.EOF
 		case s.closeErr == nil && !s.deadline.IsZero() && !time.Now().Before(s.deadline):
@@ -288,8 +288,8 @@ func (s *Socket) markClosed(cause error) {
 		s.established = true
 		close(s.opened)
 	}
-	if s.alarm != nil {
-		s.alarm.Stop()
+	if s.readDeadlineTimer != nil {
+		s.readDeadlineTimer.Stop()
 	}
 	s.wake.Broadcast()
 }
@@ -336,13 +336,13 @@ func (s *Socket) SetReadDeadline(t time.Time) error {
 	if s.closeErr != nil {
 		return s.opError("set", s.closeErr)
 	}
-	if s.alarm != nil {
-		s.alarm.Stop()
-		s.alarm = nil
+	if s.readDeadlineTimer != nil {
+		s.readDeadlineTimer.Stop()
+		s.readDeadlineTimer = nil
 	}
 
 	if s.deadline = t; !t.IsZero() {
-		s.alarm = time.AfterFunc(time.Until(t), func() {
+		s.readDeadlineTimer = time.AfterFunc(time.Until(t), func() {
 			s.mu.Lock()
 			defer s.mu.Unlock()
 			s.wake.Broadcast()

@@ -7,24 +7,24 @@ import (
 	"google.golang.org/grpc/metadata"
 )
 
-// A handlerStream collects the metadata that a handler returns through grpc.SetHeader and similar
-// functions.
-type handlerStream struct {
+// A handlerMetadataStream collects the metadata that a handler returns through grpc.SetHeader and
+// similar functions.
+type handlerMetadataStream struct {
 	method string
 
 	mu              sync.Mutex
-	sent            bool // SendHeader was called, so the header is final
+	headerSent      bool // SendHeader was called, so the header is final
 	header, trailer metadata.MD
 }
 
 var errHeaderSent = errors.New("the header was sent already")
 
-func (s *handlerStream) Method() string { return s.method }
+func (s *handlerMetadataStream) Method() string { return s.method }
 
-func (s *handlerStream) SetHeader(md metadata.MD) error {
+func (s *handlerMetadataStream) SetHeader(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.sent {
+	if s.headerSent {
 		return errHeaderSent
 	}
 	s.header = metadata.Join(s.header, md)
@@ -32,22 +32,22 @@ func (s *handlerStream) SetHeader(md metadata.MD) error {
 }
 
 // SendHeader only makes the header final, because a unary call's header travels with its reply.
-func (s *handlerStream) SendHeader(md metadata.MD) error {
+func (s *handlerMetadataStream) SendHeader(md metadata.MD) error {
 	err := s.SetHeader(md)
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.sent = true
+	s.headerSent = true
 	return err
 }
 
-func (s *handlerStream) SetTrailer(md metadata.MD) error {
+func (s *handlerMetadataStream) SetTrailer(md metadata.MD) error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.trailer = metadata.Join(s.trailer, md)
 	return nil
 }
 
-func (s *handlerStream) metadata() (header, trailer metadata.MD) {
+func (s *handlerMetadataStream) metadata() (header, trailer metadata.MD) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.header, s.trailer
