@@ -18,8 +18,8 @@ type attachFlags struct {
 	port      int
 }
 
-// examineAttached prints what a run could do with containers that are running already.
-func (a *app) examineAttached(ctx context.Context, at attachFlags) error {
+// printAttachedSupport prints what a run could do with containers that are running already.
+func (a *app) printAttachedSupport(ctx context.Context, at attachFlags) error {
 	cluster, err := docker.Attach(ctx, docker.Attachment{Run: "doctor", At: at.selectors, Port: at.port})
 	if err != nil {
 		return err

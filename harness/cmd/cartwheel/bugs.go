@@ -30,14 +30,15 @@ func addBuiltBugFlags(f *pflag.FlagSet, k *suite.Config) {
 	_ = f.MarkHidden("built")
 }
 
-// notReferenceError returns the error for an attempt to seed a bug in a third-party store.
-func notReferenceError(b program.Bug, store string) error {
+// bugInThirdPartyStoreError returns the error for an attempt to seed a bug in a third-party store.
+func bugInThirdPartyStoreError(b program.Bug, store string) error {
 	return fmt.Errorf("%w: %s: bugs can be seeded only in the reference store, but the run tested %s",
 		errUsage, b, store)
 }
 
-// runWithBug builds this program with a bug, runs a command in that build, and adopts its verdict.
-func (a *app) runWithBug(ctx context.Context, b program.Bug, args ...string) error {
+// rebuildAndRunWithBug builds this program with a bug, runs a command in that build, and adopts its
+// verdict.
+func (a *app) rebuildAndRunWithBug(ctx context.Context, b program.Bug, args ...string) error {
 	return b.Build(ctx, a.progressf, func(binary string) (err error) {
 		a.verdict, err = program.RunInOtherBuild(ctx, a.out, a.err, binary, args...)
 		return err

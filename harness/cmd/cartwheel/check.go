@@ -64,7 +64,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
 
-			ctx := checker.WithMemory(withChildSearch(c.Context()), memory<<20)
+			ctx := checker.WithMemory(withSearchInSubprocess(c.Context()), memory<<20)
 			ctx = batch.ShowProgress(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
@@ -76,11 +76,11 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 					"a stored run takes only --promises quorum", errUsage)
 			}
 			if m.Model != "" {
-				m.Budget, m.page = budget, page
-				return a.checkModel(ctx, m, args)
+				m.Budget, m.reportDir = budget, page
+				return a.checkFilesAgainstModel(ctx, m, args)
 			}
 
-			res, h, err := checkStored(ctx, args[0], workload, promise, budget)
+			res, h, err := checkStoredRun(ctx, args[0], workload, promise, budget)
 			defer h.Close()
 
 			if errors.Is(err, fs.ErrNotExist) {
@@ -93,7 +93,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			a.verdict = res.Verdict
 			own := res.Dir
 			if res.Dir = page; page == "" { // a page in the folder would show the old verdict
-				return a.printResult(res)
+				return a.printAndRecordResult(res)
 			}
 
 			if same, err := sameFolder(own, page); err == nil && !same {
@@ -104,7 +104,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			if err := report.WriteBatches(page, res, h); err != nil {
 				return err
 			}
-			return a.printResult(res)
+			return a.printAndRecordResult(res)
 		},
 	}
 
@@ -134,8 +134,9 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 	return c
 }
 
-// checkStored checks a stored run against its own model, or against a quorum model if one is given.
-func checkStored(
+// checkStoredRun checks a stored run against its own model, or against a quorum model if one is
+// given.
+func checkStoredRun(
 	ctx context.Context, path, workload string, quorum harness.ConsistencyModel, budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	if quorum == "" {

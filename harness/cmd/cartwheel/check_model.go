@@ -16,8 +16,8 @@ import (
 // modelCheckFlags holds the flags of "check --model".
 type modelCheckFlags struct {
 	imported.Options
-	json bool
-	page string // the folder for a report; empty: none
+	json      bool
+	reportDir string // the folder for a report; empty: none
 }
 
 // modelHelp lists the models for the help text.
@@ -29,15 +29,15 @@ func modelHelp() string {
 	return b.String()
 }
 
-// checkModel checks each file, and keeps the worst verdict. A file that cannot be read is reported,
-// and the others are still checked.
-func (a *app) checkModel(ctx context.Context, o modelCheckFlags, files []string) error {
-	o.KeepHistory = o.page != ""
+// checkFilesAgainstModel checks each file, and keeps the worst verdict. A file that cannot be read
+// is reported, and the others are still checked.
+func (a *app) checkFilesAgainstModel(ctx context.Context, o modelCheckFlags, files []string) error {
+	o.KeepHistory = o.reportDir != ""
 	c, err := imported.New(o.Options)
 	if err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
-	if o.page != "" && len(files) > 1 {
+	if o.reportDir != "" && len(files) > 1 {
 		return fmt.Errorf("%w: --report takes one history, got %d", errUsage, len(files))
 	}
 
@@ -49,8 +49,8 @@ func (a *app) checkModel(ctx context.Context, o modelCheckFlags, files []string)
 			unreadable = append(unreadable, fmt.Errorf("%w: %s: %w", errUsage, name, err))
 			continue
 		}
-		if res.Dir = o.page; o.page != "" {
-			if err := report.WriteFor(o.page, res, h); err != nil {
+		if res.Dir = o.reportDir; o.reportDir != "" {
+			if err := report.WriteFor(o.reportDir, res, h); err != nil {
 				return err
 			}
 		}

@@ -10,14 +10,14 @@ import (
 	"cartwheel/harness/checker/child"
 )
 
-// searchName is the hidden command that this program runs in a child process.
-const searchName = "search-register"
+// linearizeCommandName is the hidden command that this program runs in a child process.
+const linearizeCommandName = "search-register"
 
-// searchCommand searches for a linearizable order in a child process, so that its memory can be
-// limited.
-func (a *app) searchCommand() *cobra.Command {
+// linearizeChildCommand searches for a linearizable order in a child process, so that its memory
+// can be limited.
+func (a *app) linearizeChildCommand() *cobra.Command {
 	return &cobra.Command{
-		Use:    searchName,
+		Use:    linearizeCommandName,
 		Hidden: true,
 		Short:  "Answer one search for linearizability from standard input",
 		Args:   withUsageError(cobra.NoArgs),
@@ -27,11 +27,11 @@ func (a *app) searchCommand() *cobra.Command {
 	}
 }
 
-// withChildSearch makes checkers run long searches in child processes of this program.
-func withChildSearch(ctx context.Context) context.Context {
+// withSearchInSubprocess makes checkers run long searches in child processes of this program.
+func withSearchInSubprocess(ctx context.Context) context.Context {
 	program, err := os.Executable()
 	if err != nil {
 		return ctx
 	}
-	return checker.WithSearcher(ctx, child.Process{Command: []string{program, searchName}}.Search)
+	return checker.WithSearcher(ctx, child.Process{Command: []string{program, linearizeCommandName}}.Search)
 }

@@ -16,7 +16,7 @@ func TestLinearizabilitySearchRunsInAChildProcess(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	p := child.Process{Command: []string{program, searchName}}
+	p := child.Process{Command: []string{program, linearizeCommandName}}
 	for value, legal := range map[string]bool{"a": true, "b": false} {
 		a := p.Search(t.Context(), checker.Search{
 			Steps: []checker.SearchStep{

@@ -36,22 +36,22 @@ func (p *ciOutput) arguments() (args []string) {
 	return args
 }
 
-// printResult prints a result, and keeps it for writeCIFiles.
-func (a *app) printResult(res harness.Result) error {
+// printAndRecordResult prints a result, and keeps it for writeCIFiles.
+func (a *app) printAndRecordResult(res harness.Result) error {
 	a.ci.results = append(a.ci.results, res)
 	return report.Text(a.out, res)
 }
 
-// publishSearchResult sets the verdict of a search and writes the CI files. r is nil if the search
-// did not start.
-func (a *app) publishSearchResult(r *hunt.Result) error {
+// setVerdictAndWriteCIFiles sets the verdict of a search and writes the CI files. r is nil if the
+// search did not start.
+func (a *app) setVerdictAndWriteCIFiles(r *hunt.Result) error {
 	if r == nil {
 		return nil
 	}
 	a.verdict = r.Verdict
 	a.printNextStepAfterHunt(*r)
-	return errors.Join(writeToFile(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
-		writeToFile(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
 }
 
 // writeCIFiles writes the CI files, unless there was no run.
@@ -59,13 +59,13 @@ func (a *app) writeCIFiles() error {
 	if len(a.ci.results) == 0 {
 		return nil
 	}
-	return errors.Join(writeToFile(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
-		writeToFile(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
 }
 
-// writeToFile opens the named file with openFlag and writes to it. It does nothing if name is
+// writeFileIfNamed opens the named file with openFlag and writes to it. It does nothing if name is
 // empty.
-func writeToFile[T any](name string, openFlag int, write func(io.Writer, T) error, value T) (err error) {
+func writeFileIfNamed[T any](name string, openFlag int, write func(io.Writer, T) error, value T) (err error) {
 	if name == "" {
 		return nil
 	}

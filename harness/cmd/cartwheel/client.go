@@ -242,7 +242,7 @@ func (a *app) checkClient(
 	claims.Known.Include(known.Known)
 	a.print("Checking the client against node %s, without faults. A correct client:", h.Node)
 	printer := rulePrinter{app: a, mask: o.Mask, knownFile: cmp.Or(known.file, failure.KnownFile)}
-	printer.builtIn = claims.BuiltIn != nil
+	printer.builtInClient = claims.BuiltIn != nil
 	err := claims.Try(ctx, o, h, printer.printResult)
 
 	if printer.broken > 0 {

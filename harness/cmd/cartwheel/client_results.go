@@ -15,15 +15,16 @@ import (
 // A rulePrinter prints and counts the results of "client check".
 type rulePrinter struct {
 	*app
-	mask      func(string) string
-	knownFile string
-	builtIn   bool // the user cannot change the client
+	mask          func(string) string
+	knownFile     string
+	builtInClient bool // the user cannot change the client
 
 	passed, accepted, broken, skipped int
 }
 
-// ruleTitles rewords the rules whose names are exported constants, which must keep their values.
-var ruleTitles = map[string]string{
+// ruleTitleOverrides rewords the rules whose names are exported constants, which must keep their
+// values.
+var ruleTitleOverrides = map[string]string{
 	bridge.Greets: "answers the first line of its input before it connects to the store",
 	bridge.Names:  `lists valid function names in "can"`,
 	bridge.Words:  "uses only the fields and outcomes of the protocol in its answers",
@@ -32,7 +33,7 @@ var ruleTitles = map[string]string{
 }
 
 func (p *rulePrinter) printResult(r rules.Result) {
-	r.Rule = cmp.Or(ruleTitles[r.Rule], r.Rule)
+	r.Rule = cmp.Or(ruleTitleOverrides[r.Rule], r.Rule)
 	switch {
 	case r.Skipped:
 		p.skipped++
@@ -59,7 +60,7 @@ func (p *rulePrinter) printResult(r rules.Result) {
 }
 
 func (p *rulePrinter) printRemedy(r rules.Result) {
-	if p.builtIn {
+	if p.builtInClient {
 		r.Remedy = `read the store's log, and check the settings that "cartwheel targets NAME" lists for the client`
 	}
 	if r.Failure == "" {

@@ -50,12 +50,12 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 
 			a.print("SEED %d", k.Seed)
 			return storeComparison{
-				app:     a,
-				configs: [2]string(args),
-				common:  changedFlagArgs(c.Flags()),
-				seed:    k.Seed,
-				rounds:  rounds,
-				dir:     newResultsPath(k.Results, "compare"),
+				app:         a,
+				configs:     [2]string(args),
+				commonFlags: changedFlagArgs(c.Flags()),
+				firstSeed:   k.Seed,
+				rounds:      rounds,
+				dir:         newResultsPath(k.Results, "compare"),
 			}.run(c.Context())
 		},
 	}

@@ -26,11 +26,11 @@ import (
 // of "test".
 type storeComparison struct {
 	*app
-	configs [2]string
-	common  []string // flags for both configurations
-	seed    uint64   // of the first round; later rounds count up from it
-	rounds  int
-	dir     string // gets a folder for each run
+	configs     [2]string
+	commonFlags []string // flags for both configurations
+	firstSeed   uint64   // of the first round; later rounds count up from it
+	rounds      int
+	dir         string // gets a folder for each run
 }
 
 // A comparisonRun is one run of a comparison.
@@ -39,9 +39,9 @@ type comparisonRun struct {
 	harness.Result
 }
 
-// runOrder yields the runs in order. The configurations alternate in going first, so that other
-// load on the machine affects both alike.
-func (c storeComparison) runOrder(yield func(comparisonRun) bool) {
+// alternatingRuns yields the runs in order. The configurations alternate in going first, so that
+// other load on the machine affects both alike.
+func (c storeComparison) alternatingRuns(yield func(comparisonRun) bool) {
 	for i := range 2 * c.rounds {
 		if !yield(comparisonRun{round: i / 2, config: (i/2 + i) % 2}) {
 			return
@@ -63,11 +63,11 @@ func (c storeComparison) run(ctx context.Context) error {
 
 	sides := [2]report.Side{{Name: c.maskedConfig(0)}, {Name: c.maskedConfig(1)}}
 	err = campaign.Campaign[comparisonRun, comparisonRun]{
-		Tests: c.runOrder,
+		Tests: c.alternatingRuns,
 		Pool: campaign.FixedPool(1, func(ctx context.Context, r comparisonRun) (_ comparisonRun, err error) {
 			c.print("round %d of %d: %s", r.round+1, c.rounds, c.maskedConfig(r.config))
 			child := exec.CommandContext(ctx, self,
-				append(args[r.config], "--seed", fmt.Sprint(c.seed+uint64(r.round)))...)
+				append(args[r.config], "--seed", fmt.Sprint(c.firstSeed+uint64(r.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
 			child.WaitDelay = program.StopTime
 			if r.Result, err = program.RunChildTest(ctx, child, c.dir); err != nil {
@@ -127,7 +127,7 @@ func (c storeComparison) testArguments(config string) (args []string, revision s
 		store, revision = target.OwnName, rest
 	}
 
-	args = slices.Concat([]string{"test", "--target", store}, c.common, words[1:])
+	args = slices.Concat([]string{"test", "--target", store}, c.commonFlags, words[1:])
 	k, err := runflags.Parse(args[1:], c.testCommand().Flags())
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", errUsage, err)

@@ -14,7 +14,7 @@ import (
 	"cartwheel/harness/report"
 )
 
-func (a *app) coverageCommand() *cobra.Command {
+func (a *app) faultCoverageCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:   "coverage [FOLDER]",
 		Short: "Show which faults were tested with which workloads",
@@ -30,12 +30,12 @@ For the code coverage of the reference store, see "cartwheel hunt --coverage".`,
 			if len(args) > 0 {
 				dir = args[0]
 			}
-			return a.printCoverage(dir)
+			return a.printFaultCoverage(dir)
 		},
 	}
 }
 
-func (a *app) printCoverage(dir string) error {
+func (a *app) printFaultCoverage(dir string) error {
 	runs, err := report.Stored(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf(

@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// errNotUsable means that this machine cannot run a cluster in containers.
-var errNotUsable = errors.New("containers cannot run on this machine: fix the problems above, or use --cluster sim")
+// errCannotRunContainers means that this machine cannot run a cluster in containers.
+var errCannotRunContainers = errors.New("containers cannot run on this machine: fix the problems above, or use --cluster sim")
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachFlags
@@ -28,10 +28,10 @@ func (a *app) doctorCommand() *cobra.Command {
 		RunE: func(c *cobra.Command, _ []string) error {
 			if hosts.SSH+hosts.SSHConfig+hosts.Target != "" {
 				hosts.Port, hosts.Attach = at.port, strings.Join(at.selectors, ",")
-				return a.examineHosts(c.Context(), hosts)
+				return a.printHostPlan(c.Context(), hosts)
 			}
 			if kubernetes || at.onKubernetes() {
-				return a.examineKubernetes(c.Context(), at)
+				return a.printRoleAndAccessChecks(c.Context(), at)
 			}
 
 			r := docker.Examine(c.Context(), "")
@@ -47,10 +47,10 @@ func (a *app) doctorCommand() *cobra.Command {
 				return fmt.Errorf("print findings: %w", err)
 			}
 			if !r.Usable() {
-				return errNotUsable
+				return errCannotRunContainers
 			}
 			if len(at.selectors) > 0 {
-				return a.examineAttached(c.Context(), at)
+				return a.printAttachedSupport(c.Context(), at)
 			}
 			return nil
 		},

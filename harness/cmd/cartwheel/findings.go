@@ -62,7 +62,7 @@ were inconclusive.`,
 			a.print("SEED %d", r.Seed)
 			r.Folder, r.Program = newResultsPath(results, "findings"), programName(os.Args[0])
 			r.OnDone = func(f findings.Finding, row findings.Row) error {
-				a.printFinding(f, row)
+				a.printAndRecordFinding(f, row)
 				if record == "" {
 					return nil
 				}
@@ -82,8 +82,8 @@ were inconclusive.`,
 	return c
 }
 
-// printFinding prints a finding's result, and adds it to the command's verdict.
-func (a *app) printFinding(f findings.Finding, row findings.Row) {
+// printAndRecordFinding prints a finding's result, and adds it to the command's verdict.
+func (a *app) printAndRecordFinding(f findings.Finding, row findings.Row) {
 	verdict := row.Verdict()
 	a.verdict = harness.Worst(cmp.Or(a.verdict, verdict), verdict)
 	word := map[harness.Verdict]string{

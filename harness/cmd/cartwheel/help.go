@@ -87,7 +87,7 @@ func commandHelp(c *cobra.Command) (text string) {
 // groups.
 func flagHelp(flags *pflag.FlagSet) (text string) {
 	if flags.Lookup("nemesis") == nil {
-		return wrapFlags(flags)
+		return wrappedFlagUsages(flags)
 	}
 
 	listed := map[string]bool{}
@@ -119,7 +119,7 @@ func flagHelp(flags *pflag.FlagSet) (text string) {
 
 		group.VisitAll(func(f *pflag.Flag) { listed[f.Name] = true })
 		if group.HasAvailableFlags() {
-			text += "\n " + g.title + "\n" + wrapFlags(group)
+			text += "\n " + g.title + "\n" + wrappedFlagUsages(group)
 		}
 	}
 	return text
@@ -131,8 +131,8 @@ var (
 	zeroDefault = regexp.MustCompile(`\s+\(default\s+(0s|\[\])\)`)
 )
 
-// wrapFlags describes flags, and keeps "(default VALUE)" on one line.
-func wrapFlags(flags *pflag.FlagSet) string {
+// wrappedFlagUsages describes flags, and keeps "(default VALUE)" on one line.
+func wrappedFlagUsages(flags *pflag.FlagSet) string {
 	text := zeroDefault.ReplaceAllString(flags.FlagUsagesWrapped(helpWidth), "")
 	return splitDefault.ReplaceAllString(text, "\n$1(default ")
 }

@@ -15,7 +15,7 @@ import (
 type shortHelp struct {
 	text, examples, flags string
 	// descriptions with defaults, for flags whose own also cover the reference store
-	usage map[string]string
+	flagUsageOverrides map[string]string
 }
 
 const targetUsage = `your target file, which "cartwheel init" writes, or a store from ` +
@@ -33,7 +33,7 @@ history against the store's consistency model. The report is results/latest/inde
   cartwheel test --target etcd --nemesis kill`,
 		flags: "target compose attach client promises set workload nemesis time rate seed count " +
 			"startup settle results",
-		usage: map[string]string{
+		flagUsageOverrides: map[string]string{
 			"target":   targetUsage,
 			"promises": promisesUsage,
 			"set":      "a setting of the target, as NAME=VALUE; may be repeated",
@@ -49,7 +49,7 @@ If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.`,
   cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
 		flags: "target compose attach client promises budget workload nemesis baseline known state " +
 			"fail-fast workers junit summary results",
-		usage: map[string]string{
+		flagUsageOverrides: map[string]string{
 			"target":    targetUsage,
 			"promises":  promisesUsage,
 			"budget":    "time for searching and shrinking (default: 30m)",
@@ -63,8 +63,8 @@ If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.`,
 	},
 }
 
-// onRealNodesInstead has what a hunt on real nodes does in place of a simulation's defaults.
-var onRealNodesInstead = map[string]string{
+// realNodeHuntDefaults has what a hunt on real nodes does in place of a simulation's defaults.
+var realNodeHuntDefaults = map[string]string{
 	"seeds": "as many as fit the budget", "nodes": "the target's", "rate": "drawn for each run",
 	"time": "drawn for each run",
 }
@@ -86,7 +86,7 @@ func addHelpAll(root *cobra.Command) {
 			}
 		})
 		if c.Name() == "hunt" {
-			for name, instead := range onRealNodesInstead {
+			for name, instead := range realNodeHuntDefaults {
 				c.Flags().Lookup(name).Usage += ". On real nodes: " + instead + ". In simulation:"
 			}
 		}
@@ -98,7 +98,7 @@ func (h shortHelp) print(c *cobra.Command) {
 	shown.SortFlags = false
 	for name := range strings.FieldsSeq(h.flags) {
 		f := *c.Flags().Lookup(name)
-		if usage, has := h.usage[name]; has {
+		if usage, has := h.flagUsageOverrides[name]; has {
 			f.Usage = usage
 			f.DefValue = map[string]string{"duration": "0", "int": "0", "stringSlice": "[]"}[f.Value.Type()]
 		}
@@ -106,5 +106,5 @@ func (h shortHelp) print(c *cobra.Command) {
 	}
 	_, _ = fmt.Fprintf(c.OutOrStdout(), "%s\n\nUsage:\n  %s\n\nExamples:\n%s\n\nCommon flags:\n%s\n"+
 		"Exit codes: 0 valid, 1 invalid, 2 unknown. All flags: %s --help-all\n",
-		h.text, c.UseLine(), h.examples, wrapFlags(shown), c.CommandPath())
+		h.text, c.UseLine(), h.examples, wrappedFlagUsages(shown), c.CommandPath())
 }

@@ -47,7 +47,7 @@ func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 	}
 
 	budget := new(app).huntCommand().Flags().Lookup("budget").DefValue
-	if !strings.Contains(shortHelps["hunt"].usage["budget"], strings.TrimSuffix(budget, "0s")) {
+	if !strings.Contains(shortHelps["hunt"].flagUsageOverrides["budget"], strings.TrimSuffix(budget, "0s")) {
 		t.Errorf("the default of --budget is %s", budget)
 	}
 }

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// examineHosts prints what a run would do on hosts, and where.
-func (a *app) examineHosts(ctx context.Context, k suite.Config) error {
+// printHostPlan prints what a run would do on hosts, and where.
+func (a *app) printHostPlan(ctx context.Context, k suite.Config) error {
 	hosts, store, err := suite.Hosts(ctx, k)
 	if err != nil {
 		return err

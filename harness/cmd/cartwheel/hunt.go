@@ -26,12 +26,12 @@ import (
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
 	search.Hunt
-	budget       time.Duration // on real nodes
-	overtime     time.Duration // likewise
-	failFast     bool          // likewise
-	known, state string        // likewise
-	baseline     string        // likewise
-	split        bool          // this process runs one part, and another one merges
+	budget          time.Duration // on real nodes
+	overtime        time.Duration // likewise
+	failFast        bool          // likewise
+	known, state    string        // likewise
+	baseline        string        // likewise
+	mergedElsewhere bool          // this process runs one part, and another one merges
 
 	platform string // "k8s", or empty for this machine
 	kube     kube.Options
@@ -90,7 +90,7 @@ leaves these files in a new folder of the results:
 			} else if real {
 				return a.huntOnRealNodes(c.Context(), c.Flags(), h)
 			}
-			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.validate(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.validateAndSetDefaults(c.Flags())); err != nil {
 				return err
 			}
 
@@ -98,7 +98,7 @@ leaves these files in a new folder of the results:
 			case coverage:
 				cover.Dir = newResultsPath(h.Results, "hunt")
 				r, err := s.RunCoverageGuided(c.Context(), cover)
-				return errors.Join(err, a.publishSearchResult(r))
+				return errors.Join(err, a.setVerdictAndWriteCIFiles(r))
 			case h.jobParts != "":
 				return a.huntInPod(c.Context(), h)
 			case h.platform != "":
@@ -157,11 +157,12 @@ leaves these files in a new folder of the results:
 	return c
 }
 
-// validate refuses flags that do not go together, and sets defaults that depend on other flags.
-func (h *huntOptions) validate(f *pflag.FlagSet) error {
+// validateAndSetDefaults refuses flags that do not go together, and sets defaults that depend on
+// other flags.
+func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 	coverage, _ := f.GetBool("coverage") // the flag exists
 	ofParts := []string{"part", "parts", "shrink", "folder", "on"}
-	h.split = f.Changed("part")
+	h.mergedElsewhere = f.Changed("part")
 	switch {
 	case coverage && slices.ContainsFunc(ofParts, f.Changed):
 		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage, strings.Join(ofParts, ", --"))
@@ -171,17 +172,17 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: --corpus needs --coverage", errUsage)
 	case h.platform != "" && h.platform != "k8s":
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.platform)
-	case h.platform != "" && (h.split || h.pods < 1):
+	case h.platform != "" && (h.mergedElsewhere || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
 	case h.Bug.IsSet() && (coverage || h.platform != ""):
 		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.Bug)
 	case h.platform != "" && h.Config.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
-	case h.split && (f.Changed("junit") || f.Changed("summary")):
+	case h.mergedElsewhere && (f.Changed("junit") || f.Changed("summary")):
 		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"", errUsage)
 	case h.platform == "" && f.Changed("pods"):
 		return fmt.Errorf("%w: --pods needs --on k8s", errUsage)
-	case h.platform == "" && h.jobParts == "" && h.split != f.Changed("parts"):
+	case h.platform == "" && h.jobParts == "" && h.mergedElsewhere != f.Changed("parts"):
 		return fmt.Errorf("%w: give both --part and --parts", errUsage)
 	case f.Changed("parts"):
 	case h.platform != "":
@@ -195,14 +196,14 @@ func (h *huntOptions) validate(f *pflag.FlagSet) error {
 // huntLocally runs one part on this machine. If that is the whole hunt, it also prints the verdict.
 func (a *app) huntLocally(ctx context.Context, h huntOptions) error {
 	p, err := h.RunPart(ctx)
-	return a.finishPart(ctx, h, p, err)
+	return a.finishHuntPart(ctx, h, p, err)
 }
 
-func (a *app) finishPart(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
+func (a *app) finishHuntPart(ctx context.Context, h huntOptions, p hunt.Part, err error) error {
 	if err := a.explainHuntError(ctx, err); err != nil {
 		// An error must not hide the failures before it.
-		if len(p.Groups) > 0 && !h.split && !errors.Is(err, errUsage) {
-			err = errors.Join(err, a.mergeParts(h.Folder, h.UnknownOK))
+		if len(p.Groups) > 0 && !h.mergedElsewhere && !errors.Is(err, errUsage) {
+			err = errors.Join(err, a.mergeHuntParts(h.Folder, h.UnknownOK))
 		}
 		return err
 	}
@@ -210,8 +211,8 @@ func (a *app) finishPart(ctx context.Context, h huntOptions, p hunt.Part, err er
 	if h.Folder == "" { // it was interrupted before it began
 		return nil
 	}
-	if !h.split {
-		return a.mergeParts(h.Folder, h.UnknownOK)
+	if !h.mergedElsewhere {
+		return a.mergeHuntParts(h.Folder, h.UnknownOK)
 	}
 
 	a.print("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s",

@@ -66,7 +66,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 	if err := a.explainHuntError(ctx, hunt.RunMissingParts(ctx, h.Folder, plan, run, a.progressf)); err != nil {
 		return err
 	}
-	return a.mergeParts(h.Folder, h.UnknownOK)
+	return a.mergeHuntParts(h.Folder, h.UnknownOK)
 }
 
 // huntInPod runs the part that this pod's Job index selects, and prints the encoded result.

@@ -25,7 +25,7 @@ other flags or another build. With any of these the hunt is not valid.`,
 		Example: `  cartwheel hunt merge parts`,
 		Args:    withUsageError(cobra.ExactArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
-			err := a.mergeParts(args[0], unknownOK)
+			err := a.mergeHuntParts(args[0], unknownOK)
 			if errors.Is(err, hunt.ErrNoParts) || errors.Is(err, fs.ErrNotExist) || errors.Is(err, syscall.ENOTDIR) {
 				return fmt.Errorf("%w: %w", errUsage, err)
 			}
@@ -38,7 +38,7 @@ other flags or another build. With any of these the hunt is not valid.`,
 	return c
 }
 
-func (a *app) mergeParts(folder string, unknownOK bool) error {
+func (a *app) mergeHuntParts(folder string, unknownOK bool) error {
 	r, err := hunt.Merge(folder, unknownOK)
 	if err != nil {
 		return err
@@ -49,5 +49,5 @@ func (a *app) mergeParts(folder string, unknownOK bool) error {
 		return err
 	}
 	a.print("report: %s", filepath.Join(folder, report.HuntFile))
-	return a.publishSearchResult(&r)
+	return a.setVerdictAndWriteCIFiles(&r)
 }

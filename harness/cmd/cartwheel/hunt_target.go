@@ -15,36 +15,36 @@ import (
 	"cartwheel/internal/search/realnodes"
 )
 
-// targetSeeds is the default number of seeds on real nodes. It is so large that the budget ends
-// the hunt first.
-const targetSeeds = 100_000
+// defaultRealNodeSeeds is the default number of seeds on real nodes. It is so large that the budget
+// ends the hunt first.
+const defaultRealNodeSeeds = 100_000
 
-// searchFlagsOfHunts are the flags outside of [option.Table] that a hunt on real nodes has in
+// sharedHuntFlags are the flags outside of [option.Table] that a hunt on real nodes has in
 // common with one in simulation.
-var searchFlagsOfHunts = []string{
+var sharedHuntFlags = []string{
 	"workload", "seeds", "first", "part", "parts", "shrink", "folder", "results", "allow-unknown",
 	"keep-going", "workers", "junit", "summary", "figures",
 }
 
-// realNodeFlags are those that only a hunt on real nodes has.
-var realNodeFlags = []string{
+// realNodesOnlyFlags are those that only a hunt on real nodes has.
+var realNodesOnlyFlags = []string{
 	"budget", "fail-fast", "known", "state", "baseline", "overtime", "k8s-client-image", "k8s-copy",
 }
 
-// storeFlags are the flags that make a hunt one on real nodes.
-var storeFlags = []string{"target", "compose", "attach", "nodes-at", "ssh"}
+// flagsImplyingRealNodes are the flags that make a hunt one on real nodes.
+var flagsImplyingRealNodes = []string{"target", "compose", "attach", "nodes-at", "ssh"}
 
 // isSimulationOnlyFlag reports whether a hunt on real nodes refuses a flag.
 func isSimulationOnlyFlag(g *pflag.Flag) bool {
 	o, _ := option.Lookup(g.Name)
 	return o.In&option.Hunt == 0 && !strings.HasPrefix(g.Name, "k8s-") &&
-		!slices.Contains(slices.Concat(searchFlagsOfHunts, realNodeFlags), g.Name)
+		!slices.Contains(slices.Concat(sharedHuntFlags, realNodesOnlyFlags), g.Name)
 }
 
 // isRealNodesOnlyFlag reports whether a hunt in simulation refuses a flag.
 func isRealNodesOnlyFlag(g *pflag.Flag) bool {
 	o, _ := option.Lookup(g.Name)
-	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodeFlags, g.Name)
+	return o.In&(option.Hunt|option.Sim) == option.Hunt || slices.Contains(realNodesOnlyFlags, g.Name)
 }
 
 // wantsRealNodes reports whether the flags or the environment ask for a hunt on real nodes. Only
@@ -54,9 +54,9 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 	simulated := false
 	f.Visit(func(g *pflag.Flag) { simulated = simulated || isSimulationOnlyFlag(g) })
 	err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool {
-		return !simulated && slices.Contains(storeFlags, g.Name)
+		return !simulated && slices.Contains(flagsImplyingRealNodes, g.Name)
 	})
-	if real = slices.ContainsFunc(storeFlags, f.Changed); real && err == nil {
+	if real = slices.ContainsFunc(flagsImplyingRealNodes, f.Changed); real && err == nil {
 		err = a.setFlagsFromEnv(f, func(g *pflag.Flag) bool { return !isSimulationOnlyFlag(g) })
 	}
 
@@ -75,7 +75,7 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 
 // huntOnRealNodes runs a hunt on real nodes. Flags that were not given have the defaults of a test.
 func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
-	if err := errors.Join(h.validate(f), refuseZero(f, "budget")); err != nil {
+	if err := errors.Join(h.validateAndSetDefaults(f), refuseZero(f, "budget")); err != nil {
 		return err
 	}
 	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
@@ -99,7 +99,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		h.Shrink = 1
 	}
 	if !f.Changed("seeds") {
-		h.Seeds = targetSeeds
+		h.Seeds = defaultRealNodeSeeds
 	} else if !f.Changed("budget") {
 		h.budget = 0
 	}
@@ -109,5 +109,5 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	}
 	p, err := real.RunPart(ctx)
 	h.Folder = real.Folder
-	return a.finishPart(ctx, h, p, err)
+	return a.finishHuntPart(ctx, h, p, err)
 }

@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness/suite"
 )
 
-// examineKubernetes prints the RBAC role that a run needs. Check results are printed as YAML
+// printRoleAndAccessChecks prints the RBAC role that a run needs. Check results are printed as YAML
 // comments, so that the whole output can be piped to "kubectl apply".
-func (a *app) examineKubernetes(ctx context.Context, at attachFlags) error {
+func (a *app) printRoleAndAccessChecks(ctx context.Context, at attachFlags) error {
 	c, set, err := a.k8s.Connect(strings.Join(at.selectors, ","))
 	if err != nil {
 		return err

@@ -69,7 +69,7 @@ invalid, 2 the control has no verdict.`,
 			}
 
 			b := budget.orDefault(s.Cluster)
-			s.Runs, s.Time, s.Logger = b.runs, b.time, newLogger(a.err, verbose)
+			s.Runs, s.Time, s.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
 			s.Results, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
 			s.Default = len(ids) == 0 && !gate
 			return a.testMutants(ctx, s, document)
@@ -98,15 +98,15 @@ invalid, 2 the control has no verdict.`,
 
 // A mutantBudget is the value of --budget: how many runs a bug gets before it counts as not found.
 type mutantBudget struct {
-	runs int
-	time time.Duration // of each load
+	runs         int
+	loadDuration time.Duration // of each load
 }
 
 func (b *mutantBudget) String() string {
 	if *b == (mutantBudget{}) {
 		return ""
 	}
-	return fmt.Sprintf("%dx%v", b.runs, b.time)
+	return fmt.Sprintf("%dx%v", b.runs, b.loadDuration)
 }
 
 func (b *mutantBudget) Type() string { return "RUNSxTIME" }

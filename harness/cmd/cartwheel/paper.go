@@ -43,7 +43,7 @@ func (a *app) paperCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if err := a.showFigure(f, r, dir); err != nil {
+				if err := a.printFigureAndWriteCharts(f, r, dir); err != nil {
 					return err
 				}
 			}
@@ -85,8 +85,8 @@ func selectFigures(all []paper.Figure, names []string) (out []paper.Figure, err 
 	return out, nil
 }
 
-// showFigure prints the results beside the published ones, and writes the charts.
-func (a *app) showFigure(f paper.Figure, r paper.Result, dir string) error {
+// printFigureAndWriteCharts prints the results beside the published ones, and writes the charts.
+func (a *app) printFigureAndWriteCharts(f paper.Figure, r paper.Result, dir string) error {
 	a.print("\n%s  section %s: %s", f.Name, f.Section, f.Title)
 	a.print("  published: %s", f.Published)
 	for _, t := range r.Tables {

@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness/cluster/k8s/remote"
 )
 
-// podCommand is the hidden command that a Kubernetes run executes in the pods that it creates.
-func (a *app) podCommand() *cobra.Command {
+// inPodCommand is the hidden command that a Kubernetes run executes in the pods that it creates.
+func (a *app) inPodCommand() *cobra.Command {
 	return &cobra.Command{
 		Use:    "pod idle|play|hold PID",
 		Hidden: true,

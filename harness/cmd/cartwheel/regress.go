@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// exitSkip makes "git bisect run" skip a commit, see git-bisect(1).
-const exitSkip = 125
+// exitBisectSkip makes "git bisect run" skip a commit, see git-bisect(1).
+const exitBisectSkip = 125
 
 var errSkip = errors.New("this commit cannot be tested")
 

@@ -36,9 +36,9 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	if err := os.Remove("redis_client.py"); err != nil {
 		t.Fatal(err)
 	}
-	expectOutput(t, []string{"regress", "--bisect"}, exitSkip, "redis_client.py")
+	expectOutput(t, []string{"regress", "--bisect"}, exitBisectSkip, "redis_client.py")
 	write("message_queue.py", "#!/bin/sh\nexit 1\n")
-	expectOutput(t, []string{"regress", "--bisect"}, exitSkip, "the workload program ended")
+	expectOutput(t, []string{"regress", "--bisect"}, exitBisectSkip, "the workload program ended")
 }
 
 func TestTestPrintsAHuntThatWorks(t *testing.T) {

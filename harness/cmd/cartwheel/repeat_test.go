@@ -42,7 +42,7 @@ func TestCountRepeatsARunAndPrintsItsFailureRate(t *testing.T) {
 
 func TestFailureRateExcludesUnknownRuns(t *testing.T) {
 	var b strings.Builder
-	a := &app{out: &b, figures: true}
+	a := &app{out: &b, showMeasurements: true}
 	a.printFailureRate([]harness.Verdict{harness.Valid, harness.Unknown, harness.Invalid, harness.Valid}, 4)
 	if want := "figure repro_rate 0.3333 1"; !strings.Contains(b.String(), want) ||
 		!strings.Contains(b.String(), "1 unknown") {

@@ -21,8 +21,8 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// errDiffers means that a simulated run gave another history than before.
-var errDiffers = errors.New("the replay differs")
+// errHistoryDiffers means that a simulated run gave another history than before.
+var errHistoryDiffers = errors.New("the replay differs")
 
 func (a *app) replayCommand() *cobra.Command {
 	var r suite.Replaying
@@ -61,7 +61,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
 			if store := thirdPartyStoreName(args[0]); p.IsSet() && !isSeed && store != "" {
-				return notReferenceError(p, store)
+				return bugInThirdPartyStoreError(p, store)
 			}
 
 			if p.IsSet() && (isSeed || replaysInSimulation(args[0], r.Cluster)) {
@@ -70,13 +70,13 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 					"--verbose=" + strconv.FormatBool(verbose),
 				}
 				if isSeed {
-					again = append(again, seedArgs(s)...)
+					again = append(again, simSettingsArgs(s)...)
 				}
-				return a.runWithBug(c.Context(), p, append(again, "--", args[0])...)
+				return a.rebuildAndRunWithBug(c.Context(), p, append(again, "--", args[0])...)
 			}
 
 			if isSeed {
-				return a.replaySeed(c.Context(), s, seed, r)
+				return a.runSeedTwiceAndCompare(c.Context(), s, seed, r)
 			}
 			r.Path, r.Overlay, r.Program = args[0], p.Overlay, programName(os.Args[0])
 			return a.replayFolder(c.Context(), r)
@@ -85,7 +85,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 
 	f := c.Flags()
 	a.k8s.Flags(f)
-	ofSeed = addSeedFlags(f, &s, option.Sim)
+	ofSeed = addSimSettingsFlags(f, &s, option.Sim)
 	f.StringVar(&r.Cluster, "cluster", "",
 		"where to repeat it: "+strings.Join(suite.Clusters(), ", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
@@ -140,16 +140,16 @@ func (a *app) replayFolder(ctx context.Context, r suite.Replaying) error {
 			why = "this build is deterministic, so the stored run came from a build with other " +
 				"source or with a seeded bug (--mutant, --overlay)"
 		}
-		return fmt.Errorf("%w: %s", errDiffers, why)
+		return fmt.Errorf("%w: %s", errHistoryDiffers, why)
 	}
 
 	a.verdict = out.Result.Verdict
 	return nil
 }
 
-// replaySeed runs a seed twice, the second time with another GOMAXPROCS, and compares the
-// histories.
-func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying) error {
+// runSeedTwiceAndCompare runs a seed twice, the second time with another GOMAXPROCS, and compares
+// the histories.
+func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying) error {
 	if err := s.Check(0); err != nil {
 		return err
 	}
@@ -186,7 +186,7 @@ func (a *app) replaySeed(ctx context.Context, s search.Settings, seed uint64, r 
 	if d := suite.Difference(first, second); d != "" {
 		a.print("DIFFERENT at %s", d)
 		return fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the "+
-			"simulation or in the store", errDiffers, seed)
+			"simulation or in the store", errHistoryDiffers, seed)
 	}
 
 	a.print("EQUAL: two runs gave the same history byte for byte, %d lines", bytes.Count(first, []byte("\n")))

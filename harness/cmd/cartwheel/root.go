@@ -39,21 +39,21 @@ const (
 
 // An app is what all commands share. Results go to out, progress and errors to err.
 type app struct {
-	lookupEnv func(string) (string, bool) // reads environment variables
-	out       io.Writer
-	err       io.Writer
-	verdict   harness.Verdict // set by commands that check a history
-	ci        ciOutput        // set by those that also write results for CI systems
-	k8s       play.Options    // set by those that use Kubernetes
-	figures   bool            // print measurements for benchmarks
+	lookupEnv        func(string) (string, bool) // reads environment variables
+	out              io.Writer
+	err              io.Writer
+	verdict          harness.Verdict // set by commands that check a history
+	ci               ciOutput        // set by those that also write results for CI systems
+	k8s              play.Options    // set by those that use Kubernetes
+	showMeasurements bool            // print measurements for benchmarks
 }
 
 // errUsage marks wrong arguments.
 var errUsage = program.ErrUsage
 
-// withoutClass strips the prefixes of sentinel errors that only select the exit code, leaving the
-// cause.
-var withoutClass = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrConfig.Error()+": ", "")
+// errorPrefixStripper strips the prefixes of sentinel errors that only select the exit code,
+// leaving the cause.
+var errorPrefixStripper = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrConfig.Error()+": ", "")
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
@@ -70,14 +70,14 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		a.verdict, err = harness.Worst(a.verdict, harness.Unknown), nil
 	}
 	if err != nil {
-		a.progressf("error: %s", plaintext.EscapeAndIndent(withoutClass.Replace(err.Error()), "  "))
+		a.progressf("error: %s", plaintext.EscapeAndIndent(errorPrefixStripper.Replace(err.Error()), "  "))
 	}
 
 	switch {
 	case a.verdict == harness.Invalid:
 		return exitInvalid
 	case skip:
-		return exitSkip
+		return exitBisectSkip
 	case errors.Is(err, errUsage), errors.Is(err, suite.ErrConfig),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
@@ -151,7 +151,7 @@ lines "figure NAME VALUE UNIT".`,
 
 	root.SetVersionTemplate(build.Template)
 	root.SetUsageFunc(printUsage)
-	root.PersistentFlags().BoolVar(&a.figures, "figures", false, "print measurements for benchmarks")
+	root.PersistentFlags().BoolVar(&a.showMeasurements, "figures", false, "print measurements for benchmarks")
 	_ = root.PersistentFlags().MarkHidden("figures") // the help text above describes it
 	root.SetOut(a.out)
 	root.SetErr(a.err)
@@ -160,11 +160,11 @@ lines "figure NAME VALUE UNIT".`,
 	})
 	root.AddCommand(a.initCommand(),
 		a.testCommand(), a.targetsCommand(), a.clientCommand(), a.checkCommand(),
-		a.searchCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
+		a.linearizeChildCommand(), a.exportCommand(), a.mutantsCommand(), a.anomalyCommand(),
 		a.paperCommand(), a.shrinkCommand(), a.simCommand(),
 		a.huntCommand(), a.replayCommand(), a.regressCommand(), a.serveCommand(),
-		a.findingsCommand(), a.compareCommand(), a.coverageCommand(), a.doctorCommand(),
-		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.podCommand())
+		a.findingsCommand(), a.compareCommand(), a.faultCoverageCommand(), a.doctorCommand(),
+		a.imagesCommand(), a.cleanCommand(), a.versionCommand(), a.inPodCommand())
 
 	addHelpAll(root)
 	manual.Add(root)
@@ -217,7 +217,7 @@ func (a *app) print(format string, args ...any) {
 
 // printMeasurement prints a measurement as "figure NAME VALUE UNIT", if --figures is set.
 func (a *app) printMeasurement(format string, args ...any) {
-	if a.figures {
+	if a.showMeasurements {
 		a.print("figure "+format, args...)
 	}
 }

@@ -20,8 +20,9 @@ import (
 	"cartwheel/internal/search/program"
 )
 
-// liveBudget is the default time for shrinking on real nodes, where each try takes a whole run.
-const liveBudget = 15 * time.Minute
+// realNodeShrinkBudget is the default time for shrinking on real nodes, where each try takes a
+// whole run.
+const realNodeShrinkBudget = 15 * time.Minute
 
 // thirdPartyStoreName returns the name of the store that a folder's run tested, or "" for the
 // reference store.
@@ -61,14 +62,14 @@ nothing to shrink, 255 the harness itself failed.`,
 			s.Path, s.Program = args[0], programName(os.Args[0])
 			if store := thirdPartyStoreName(s.Path); store != "" {
 				if p.IsSet() {
-					return notReferenceError(p, store)
+					return bugInThirdPartyStoreError(p, store)
 				}
 				if !c.Flags().Changed("budget") {
-					s.Budget = liveBudget
+					s.Budget = realNodeShrinkBudget
 				}
 			}
 			if p.IsSet() {
-				return a.runWithBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
+				return a.rebuildAndRunWithBug(c.Context(), p, "shrink", "--budget", s.Budget.String(),
 					"--anomaly", s.Anomaly, "--results", s.Results, "--planted", p.String(), "--", s.Path)
 			}
 			return a.shrinkRun(c.Context(), s)
@@ -77,7 +78,7 @@ nothing to shrink, 255 the harness itself failed.`,
 
 	f := c.Flags()
 	f.DurationVar(&s.Budget, "budget", time.Minute,
-		"time for the search, "+liveBudget.String()+" for a third-party store; 0s only repeats the run")
+		"time for the search, "+realNodeShrinkBudget.String()+" for a third-party store; 0s only repeats the run")
 	f.StringVar(&s.Anomaly, "anomaly", "", "kind of anomaly to look for (default: the first one in the report)")
 	f.StringVar(&s.Results, "results", "results", "folder for results")
 	addBugFlags(f, &p)

@@ -58,9 +58,9 @@ example that a write was hinted. Here it is enough if each happens in one of the
 			}
 			return s.WithBuild(c.Context(), func() error {
 				r, err := s.Run(c.Context())
-				publishErr := a.publishSearchResult(r)
+				publishErr := a.setVerdictAndWriteCIFiles(r)
 				if err == nil && results != "" {
-					err = a.reportFailures(c.Context(), s, r, results)
+					err = a.rerunFailuresForReports(c.Context(), s, r, results)
 				}
 				return errors.Join(err, publishErr)
 			})
@@ -82,8 +82,9 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	return c
 }
 
-// reportFailures reruns the first seed of each kind of failure, to write its history and report.
-func (a *app) reportFailures(ctx context.Context, s search.Search, r *hunt.Result, results string) error {
+// rerunFailuresForReports reruns the first seed of each kind of failure, to write its history and
+// report.
+func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *hunt.Result, results string) error {
 	self, err := os.Executable()
 	if err != nil {
 		return fmt.Errorf("find this program: %w", err)

@@ -24,7 +24,7 @@ func addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandS
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
-	addSeedFlags(f, &s.Settings, commands)
+	addSimSettingsFlags(f, &s.Settings, commands)
 	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
 	f.DurationVar(&s.Limit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
@@ -43,13 +43,13 @@ func addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandS
 		var unknown *pflag.NotExistError
 		if errors.As(err, &unknown) && c.Flags().Lookup("seeds") != nil &&
 			new(app).testCommand().Flags().Lookup(unknown.GetSpecifiedName()) != nil {
-			err = notSimulatedError("--" + unknown.GetSpecifiedName())
+			err = flagNeedsRealNodesError("--" + unknown.GetSpecifiedName())
 		}
 		return fmt.Errorf("%w: %w", errUsage, err)
 	})
 }
 
-func notSimulatedError(flag string) error {
+func flagNeedsRealNodesError(flag string) error {
 	return fmt.Errorf(`%s is for "cartwheel test": a simulation has no real nodes and no third-party store`, flag)
 }
 
@@ -66,18 +66,18 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 
 	cluster := f.Lookup("cluster").Value.String()
 	if !suite.Simulated(cluster) {
-		return fmt.Errorf("%w: %w", errUsage, notSimulatedError("--cluster "+cluster))
+		return fmt.Errorf("%w: %w", errUsage, flagNeedsRealNodesError("--cluster "+cluster))
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Progressf, s.Print, s.ReportMetric = seedArgs(s.Settings), a.progressf, a.print, a.printMeasurement
+	s.Flags, s.Progressf, s.Print, s.ReportMetric = simSettingsArgs(s.Settings), a.progressf, a.print, a.printMeasurement
 	s.Config.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }
 
-// addSeedFlags adds the flags that decide what a seed does. All commands that take a seed have
-// them, so that the same flags give the same run. It returns their names.
-func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandSet) []string {
+// addSimSettingsFlags adds the flags that decide what a seed does. All commands that take a seed
+// have them, so that the same flags give the same run. It returns their names.
+func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandSet) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
 	f.SetNormalizeFunc(runflags.NormalizeFlagName)
 	runflags.Add(own, &s.Config, commands)
@@ -105,11 +105,11 @@ func addSeedFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandS
 	return names
 }
 
-// seedArgs returns the arguments that addSeedFlags would parse to the same values.
-func seedArgs(s search.Settings) (args []string) {
+// simSettingsArgs returns the arguments that addSimSettingsFlags would parse to the same values.
+func simSettingsArgs(s search.Settings) (args []string) {
 	var same search.Settings
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	addSeedFlags(own, &same, option.Sim)
+	addSimSettingsFlags(own, &same, option.Sim)
 	same = s
 	own.VisitAll(func(g *pflag.Flag) {
 		o, _ := option.Lookup(g.Name)

@@ -89,7 +89,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			case mutant != "":
 				return a.testMutant(c, k, mutant, verbose)
 			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
-				return a.testSimulated(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
+				return a.testMutantInSimulation(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
 			}
 
 			err = a.runTest(c, k, verbose)
@@ -150,7 +150,7 @@ func (a *app) testMutant(c *cobra.Command, k suite.Config, mutant string, verbos
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
 	}
 	if suite.Simulated(k.Cluster) {
-		return a.testSimulated(c.Context(), k, p, verbose)
+		return a.testMutantInSimulation(c.Context(), k, p, verbose)
 	}
 
 	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
@@ -162,9 +162,9 @@ func (a *app) testMutant(c *cobra.Command, k suite.Config, mutant string, verbos
 	})
 }
 
-// testSimulated runs a simulation in a build of this program that has the bug.
-func (a *app) testSimulated(ctx context.Context, k suite.Config, p program.Bug, verbose bool) error {
-	return a.runWithBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
+// testMutantInSimulation runs a simulation in a build of this program that has the bug.
+func (a *app) testMutantInSimulation(ctx context.Context, k suite.Config, p program.Bug, verbose bool) error {
+	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
@@ -208,7 +208,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	if err != nil && len(res.Plan.Nodes) == 0 {
 		return err // there was no run
 	}
-	return errors.Join(err, printErr, a.printResult(res))
+	return errors.Join(err, printErr, a.printAndRecordResult(res))
 }
 
 func (a *app) printPlan(p harness.Plan, dir string) error {
