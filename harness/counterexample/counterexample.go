@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness/history"
 )
 
-// triesMax limits how often the checker runs.
-const triesMax = 400
+// checkerRunsMax limits how often the checker runs.
+const checkerRunsMax = 400
 
 // Of returns the indices of a small set of operations that reproduces anomaly a, from the finding
 // f of checker c. It lists invocations and completions in history order. It returns nil if no
@@ -20,14 +20,14 @@ const triesMax = 400
 // operations, the anomaly would change or disappear. h must be valid, and is not changed.
 func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Finding, a harness.Anomaly) []int {
 	m := newMinimizer(h, a)
-	m.found = f.Counts
+	m.anomalyCountByKind = f.Counts
 	shows := func(chosen []int) bool {
 		m.tries++
-		return m.reproduces(c.Check(ctx, m.subHistory(chosen)))
+		return m.reproduces(c.Check(ctx, m.subHistoryWithCauses(chosen)))
 	}
 
 	var left []int
-	for _, first := range [][]int{m.evidence, m.sameKey, m.all} {
+	for _, first := range [][]int{m.evidencePairs, m.sameKeyPairs, m.candidatePairs} {
 		if len(first) > 0 && ctx.Err() == nil && shows(first) {
 			left = first
 			break
@@ -39,7 +39,7 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 
 	for size := (len(left) + 1) / 2; size > 0 && len(left) > 1; {
 		smaller := false
-		for from := 0; from < len(left) && m.tries < triesMax && ctx.Err() == nil; {
+		for from := 0; from < len(left) && m.tries < checkerRunsMax && ctx.Err() == nil; {
 			rest := slices.Concat(left[:from], left[min(from+size, len(left)):])
 			if len(rest) > 0 && shows(rest) {
 				left, smaller = rest, true
@@ -47,7 +47,7 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 				from += size
 			}
 		}
-		if m.tries >= triesMax || ctx.Err() != nil {
+		if m.tries >= checkerRunsMax || ctx.Err() != nil {
 			break
 		}
 		if size == 1 && !smaller {
@@ -57,8 +57,8 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 	}
 
 	var out []int
-	for _, op := range m.subHistory(left) {
-		if !m.isRunMarker(op) {
+	for _, op := range m.subHistoryWithCauses(left) {
+		if !m.isEndOfRunMarker(op) {
 			out = append(out, op.Index)
 		}
 	}
@@ -70,18 +70,18 @@ type keyedValue struct{ key, text string }
 
 // A minimizer holds the history as pairs of invocation and completion.
 type minimizer struct {
-	h              []harness.Op
-	anomaly        harness.Anomaly
-	found          map[string]int // anomalies in the whole history, by kind
-	pairs          []history.Pair
-	pairByOp       map[int]int          // maps an operation's index to its pair
-	evidence       []int                // pairs that the anomaly names
-	sameKey        []int                // pairs on the anomaly's key
-	all            []int                // pairs of clients and of the final phase
-	opaque         []int                // pairs of writes that no response names, such as custom functions
-	writersByValue map[keyedValue][]int // pairs that wrote a value
-	pairByContext  map[keyedValue]int   // the first pair that received a context
-	tries          int
+	h                  []harness.Op
+	anomaly            harness.Anomaly
+	anomalyCountByKind map[string]int // anomalies in the whole history, by kind
+	pairs              []history.Pair
+	pairByOp           map[int]int          // maps an operation's index to its pair
+	evidencePairs      []int                // pairs that the anomaly names
+	sameKeyPairs       []int                // pairs on the anomaly's key
+	candidatePairs     []int                // pairs of clients and of the final phase
+	opaqueWritePairs   []int                // pairs of writes that no response names, such as custom functions
+	writersByValue     map[keyedValue][]int // pairs that wrote a value
+	pairByContext      map[keyedValue]int   // the first pair that received a context
+	tries              int
 }
 
 func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
@@ -98,34 +98,34 @@ func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
 
 	for i, p := range m.pairs {
 		inv := h[p.Invoke]
-		if inv.Process == harness.NemesisProcess || m.isRunMarker(inv) {
+		if inv.Process == harness.NemesisProcess || m.isEndOfRunMarker(inv) {
 			continue
 		}
 		m.indexPair(i)
-		m.all = append(m.all, i)
+		m.candidatePairs = append(m.candidatePairs, i)
 		lists := inv.Page != nil && strings.HasPrefix(a.Key, inv.Page.Prefix)
 		if inv.Key == a.Key || lists || slices.Contains(inv.Keys, a.Key) {
-			m.sameKey = append(m.sameKey, i)
+			m.sameKeyPairs = append(m.sameKeyPairs, i)
 		}
 	}
 
 	// Without any one of its adds, a counter that is also decremented would be wrong anyway.
-	adds := slices.DeleteFunc(slices.Clone(m.sameKey), func(i int) bool {
+	adds := slices.DeleteFunc(slices.Clone(m.sameKeyPairs), func(i int) bool {
 		return h[m.pairs[i].Invoke].F != harness.Add
 	})
 	if slices.ContainsFunc(adds, func(i int) bool {
 		return strings.HasPrefix(h[m.pairs[i].Invoke].Element, "-")
 	}) {
-		m.opaque = append(m.opaque, adds...)
+		m.opaqueWritePairs = append(m.opaqueWritePairs, adds...)
 	}
 
 	for _, index := range a.Ops {
-		if i, ok := m.pairByOp[index]; ok && slices.Contains(m.all, i) && !slices.Contains(m.evidence, i) {
-			m.evidence = append(m.evidence, i)
+		if i, ok := m.pairByOp[index]; ok && slices.Contains(m.candidatePairs, i) && !slices.Contains(m.evidencePairs, i) {
+			m.evidencePairs = append(m.evidencePairs, i)
 		}
 	}
 
-	slices.Sort(m.evidence)
+	slices.Sort(m.evidencePairs)
 	return m
 }
 
@@ -142,7 +142,7 @@ func (m *minimizer) indexPair(i int) {
 	}
 
 	if inv.IsCustom() && inv.Changes() {
-		m.opaque = append(m.opaque, i)
+		m.opaqueWritePairs = append(m.opaqueWritePairs, i)
 	} else if inv.Changes() {
 		m.writersByValue[keyedValue{inv.Key, written}] = append(m.writersByValue[keyedValue{inv.Key, written}], i)
 	}
@@ -158,9 +158,9 @@ func (m *minimizer) indexPair(i int) {
 
 func tombstoneValue(write string) string { return "\x00" + write }
 
-// isRunMarker reports whether a line belongs to the end of the run, for example "settle". Such
+// isEndOfRunMarker reports whether a line belongs to the end of the run, for example "settle". Such
 // lines are passed to the checker in every attempt, but are not part of the result.
-func (m *minimizer) isRunMarker(op harness.Op) bool {
+func (m *minimizer) isEndOfRunMarker(op harness.Op) bool {
 	return op.Process == harness.FinalProcess && op.F != harness.ReplicaRead &&
 		op.F != harness.Audit && op.F != harness.GetLocal
 }
@@ -169,7 +169,7 @@ func (m *minimizer) isRunMarker(op harness.Op) bool {
 // whole history lacks. A new kind would be an artifact of the removed operations.
 func (m *minimizer) reproduces(f harness.Finding) bool {
 	for kind, n := range f.Counts {
-		if n > 0 && m.found[kind] == 0 {
+		if n > 0 && m.anomalyCountByKind[kind] == 0 {
 			return false
 		}
 	}
@@ -180,8 +180,8 @@ func (m *minimizer) reproduces(f harness.Finding) bool {
 	})
 }
 
-// subHistory returns the chosen pairs, the pairs that explain them, and the frame.
-func (m *minimizer) subHistory(chosen []int) []harness.Op {
+// subHistoryWithCauses returns the chosen pairs, the pairs that explain them, and the frame.
+func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
 	keep := make(map[int]bool, 2*len(chosen))
 	for open := slices.Clone(chosen); len(open) > 0; open = open[1:] {
 		if i := open[0]; !keep[i] {
@@ -197,7 +197,7 @@ func (m *minimizer) subHistory(chosen []int) []harness.Op {
 		end = max(end, m.pairs[i].Completion)
 	}
 
-	for _, w := range m.opaque {
+	for _, w := range m.opaqueWritePairs {
 		if m.pairs[w].Invoke < end {
 			keep[w], end = true, max(end, m.pairs[w].Completion)
 		}
@@ -216,7 +216,7 @@ func (m *minimizer) subHistory(chosen []int) []harness.Op {
 
 	var positions []int
 	for i, p := range m.pairs {
-		if keep[i] || m.isRunMarker(m.h[p.Invoke]) {
+		if keep[i] || m.isEndOfRunMarker(m.h[p.Invoke]) {
 			positions = append(positions, p.Invoke)
 			if p.Completion >= 0 {
 				positions = append(positions, p.Completion)
@@ -285,7 +285,7 @@ func (m *minimizer) writesExplainingCAS(p history.Pair) (out []int) {
 		return out
 	}
 
-	for _, w := range m.sameKey {
+	for _, w := range m.sameKeyPairs {
 		q := m.pairs[w]
 		if m.h[q.Invoke].Changes() && q.Invoke < end && (q.Completion < 0 || m.h[q.Completion].Kind == harness.Info ||
 			m.h[q.Completion].Kind == harness.OK && q.Completion > since) {
