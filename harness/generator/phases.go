@@ -18,9 +18,9 @@ func Concat(gs ...harness.Generator) harness.Generator {
 }
 
 type phasesGenerator struct {
-	left    []harness.Generator // the first is the current phase; never modified in place
-	own     processSet          // those that are executing an operation of the current phase
-	barrier bool
+	left        []harness.Generator // the first is the current phase; never modified in place
+	busyInPhase processSet          // those that are executing an operation of the current phase
+	barrier     bool
 }
 
 func (g phasesGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
@@ -29,11 +29,11 @@ func (g phasesGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		if d.State != harness.Done {
 			g.left = append([]harness.Generator{next}, g.left[1:]...)
 			if g.barrier && d.State == harness.Ready {
-				g.own = g.own.with(d.Op.Process)
+				g.busyInPhase = g.busyInPhase.with(d.Op.Process)
 			}
 			return d, g
 		}
-		if len(g.own) > 0 {
+		if len(g.busyInPhase) > 0 {
 			return harness.Draw{State: harness.Pending}, g
 		}
 		g.left = g.left[1:]
@@ -46,7 +46,7 @@ func (g phasesGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 		g.left = append([]harness.Generator{g.left[0].Update(c, op)}, g.left[1:]...)
 	}
 	if op.Kind != harness.Invoke {
-		g.own = g.own.without(op.Process)
+		g.busyInPhase = g.busyInPhase.without(op.Process)
 	}
 	return g
 }

@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness"
 )
 
-// catchUp is the longest lag that Stagger compensates for with shorter gaps. Small scheduling
+// catchUpLagMax is the longest lag that Stagger compensates for with shorter gaps. Small scheduling
 // delays must not lower the rate, but a long stall must not cause a burst.
-const catchUp = 100 * time.Millisecond
+const catchUpLagMax = 100 * time.Millisecond
 
 // Stagger limits g to rate operations a second on average, for all threads together. The gaps are
 // random and exponential, like those of many independent users, and depend only on the seed. The
@@ -46,7 +46,7 @@ func (g staggerGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gene
 	if d.State == harness.Ready {
 		from := dueTime(c, d)
 		if g.taken > 0 {
-			from = max(g.next, from-catchUp)
+			from = max(g.next, from-catchUpLagMax)
 		}
 		g.next = from + g.nextGap()
 		g.taken++

@@ -10,7 +10,7 @@ import (
 // thread, so f must depend only on its argument. A thread's generator sees only the operations of
 // that thread. EachThread is done when all of them are.
 func EachThread(f func(thread int) harness.Generator) harness.Generator {
-	return threadGroups{newChild: f}
+	return threadGroupGenerator{newChild: f}
 }
 
 // A Share is a number of threads and the generator that they use.
@@ -32,7 +32,7 @@ func Reserve(rest harness.Generator, shares ...Share) harness.Generator {
 		pools = append(pools, s.Generator)
 	}
 
-	return threadGroups{
+	return threadGroupGenerator{
 		children: append(pools, rest),
 		pool: func(thread int) int {
 			i := 0
@@ -44,14 +44,14 @@ func Reserve(rest harness.Generator, shares ...Share) harness.Generator {
 	}
 }
 
-// threadGroups gives each child its own threads. Without pool, every thread is a lane.
-type threadGroups struct {
+// threadGroupGenerator gives each child its own threads. Without pool, every thread is a lane.
+type threadGroupGenerator struct {
 	children []harness.Generator // nil entries are done
 	newChild func(thread int) harness.Generator
 	pool     func(thread int) int
 }
 
-func (g threadGroups) groupIndex(c harness.GenContext, process int) int {
+func (g threadGroupGenerator) groupIndex(c harness.GenContext, process int) int {
 	t := c.Thread(process)
 	if g.pool == nil {
 		return t
@@ -60,7 +60,7 @@ func (g threadGroups) groupIndex(c harness.GenContext, process int) int {
 }
 
 // mutableCopy returns a copy that the caller may change. It has a child for every thread.
-func (g threadGroups) mutableCopy(c harness.GenContext) threadGroups {
+func (g threadGroupGenerator) mutableCopy(c harness.GenContext) threadGroupGenerator {
 	g.children = slices.Clone(g.children)
 	if g.pool == nil {
 		for t := len(g.children); t < len(c.All); t++ {
@@ -70,7 +70,7 @@ func (g threadGroups) mutableCopy(c harness.GenContext) threadGroups {
 	return g
 }
 
-func (g threadGroups) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
+func (g threadGroupGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	next := g.mutableCopy(c)
 	free := make(map[int][]int, len(c.Free))
 	var order []int // lanes with a free process, in order of first appearance
@@ -119,7 +119,7 @@ func (g threadGroups) Next(c harness.GenContext) (harness.Draw, harness.Generato
 }
 
 // allowedThreads lists the threads that this generator may use.
-func (g threadGroups) allowedThreads(c harness.GenContext) []int {
+func (g threadGroupGenerator) allowedThreads(c harness.GenContext) []int {
 	if c.Only != nil {
 		return c.Only
 	}
@@ -131,7 +131,7 @@ func (g threadGroups) allowedThreads(c harness.GenContext) []int {
 }
 
 // groupThreads lists the threads of one group.
-func (g threadGroups) groupThreads(c harness.GenContext, group int) []int {
+func (g threadGroupGenerator) groupThreads(c harness.GenContext, group int) []int {
 	if g.pool == nil {
 		return []int{group}
 	}
@@ -145,7 +145,7 @@ func (g threadGroups) groupThreads(c harness.GenContext, group int) []int {
 }
 
 // allDone reports whether the children of all groups are done.
-func (g threadGroups) allDone(c harness.GenContext) bool {
+func (g threadGroupGenerator) allDone(c harness.GenContext) bool {
 	for _, t := range g.allowedThreads(c) {
 		if g.children[g.groupIndex(c, t)] != nil {
 			return false
@@ -154,7 +154,7 @@ func (g threadGroups) allDone(c harness.GenContext) bool {
 	return true
 }
 
-func (g threadGroups) Update(c harness.GenContext, op harness.Op) harness.Generator {
+func (g threadGroupGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	if op.Process < 0 {
 		return g
 	}
