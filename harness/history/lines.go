@@ -29,9 +29,9 @@ const ByteOrderMark = "\uFEFF"
 // Lines reads text line by line. It keeps only one line in memory. It is not safe for concurrent
 // use.
 type Lines struct {
-	in     *bufio.Reader
-	long   []byte // a line that did not fit into in's buffer
-	number int
+	in       *bufio.Reader
+	longLine []byte // a line that did not fit into in's buffer
+	number   int
 }
 
 // NewLines reads from r. The caller closes r.
@@ -51,18 +51,18 @@ func (l *Lines) Next() ([]byte, error) {
 }
 
 func (l *Lines) next() ([]byte, error) {
-	l.long = l.long[:0]
+	l.longLine = l.longLine[:0]
 	for {
 		part, err := l.in.ReadSlice('\n')
-		if len(l.long) == 0 && !errors.Is(err, bufio.ErrBufferFull) {
+		if len(l.longLine) == 0 && !errors.Is(err, bufio.ErrBufferFull) {
 			return part, err
 		}
-		if len(l.long)+len(part) > LineMax {
+		if len(l.longLine)+len(part) > LineMax {
 			return nil, ErrTooLong
 		}
-		l.long = append(l.long, part...)
+		l.longLine = append(l.longLine, part...)
 		if !errors.Is(err, bufio.ErrBufferFull) {
-			return l.long, err
+			return l.longLine, err
 		}
 	}
 }

@@ -8,22 +8,22 @@ type Pair struct {
 	Completion int // -1: it never completed, which means the same as Info
 }
 
-// A sequenceID is a sequence of operations that never overlap, so a completion belongs to the last
+// A laneID is a sequence of operations that never overlap, so a completion belongs to the last
 // invocation of its lane. Each client process has a lane. So do the injection and the healing of
 // each fault, since faults may overlap, and each copy of a key in the final phase.
-type sequenceID struct {
+type laneID struct {
 	process int
 	a, b    string
 }
 
-func sequenceOf(op *harness.Op) sequenceID {
+func laneOf(op *harness.Op) laneID {
 	switch {
 	case op.Process == harness.NemesisProcess && op.Fault != nil:
-		return sequenceID{op.Process, op.Fault.ID, op.Action}
+		return laneID{op.Process, op.Fault.ID, op.Action}
 	case op.Process == harness.FinalProcess:
-		return sequenceID{op.Process, string(op.Node), op.Key}
+		return laneID{op.Process, string(op.Node), op.Key}
 	default:
-		return sequenceID{process: op.Process}
+		return laneID{process: op.Process}
 	}
 }
 
@@ -31,10 +31,10 @@ func sequenceOf(op *harness.Op) sequenceID {
 // valid, see [Validate]. A completion without an invocation is skipped.
 func Pairs(ops []harness.Op) []Pair {
 	pairs := make([]Pair, 0, len(ops)/2)
-	open := make(map[sequenceID]int)
+	open := make(map[laneID]int)
 	for i := range ops {
 		op := &ops[i]
-		d := sequenceOf(op)
+		d := laneOf(op)
 		if op.Kind == harness.Invoke {
 			open[d] = len(pairs)
 			pairs = append(pairs, Pair{Invoke: i, Completion: -1})

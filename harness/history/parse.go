@@ -25,16 +25,16 @@ var strictOptions = json.JoinOptions(
 	jsonv1.MergeWithLegacySemantics(true),
 )
 
-// unsetOp has a special value in each required field, to find out which are missing. Otherwise a
-// missing process would be read as process 0.
-var unsetOp = harness.Op{
+// missingFieldSentinels has a special value in each required field, to find out which are missing.
+// Otherwise a missing process would be read as process 0.
+var missingFieldSentinels = harness.Op{
 	Index: math.MinInt, Time: time.Duration(math.MinInt64), Process: math.MinInt, Kind: "\x00",
 	F: "\x00",
 }
 
 // parse reads one line.
 func (p *lineParser) parse(line []byte) (harness.Op, error) {
-	if p.scan(line, &p.parsed) {
+	if p.parseFastPath(line, &p.parsed) {
 		return p.parsed, nil
 	}
 	return p.parseStrictly(line)
@@ -43,7 +43,7 @@ func (p *lineParser) parse(line []byte) (harness.Op, error) {
 // parseStrictly reads any line, and defines what a line means.
 func (p *lineParser) parseStrictly(line []byte) (harness.Op, error) {
 	op := &p.parsed
-	*op = unsetOp
+	*op = missingFieldSentinels
 	if err := json.Unmarshal(line, op, strictOptions); err != nil {
 		if isTooDeep(line) {
 			return harness.Op{}, ErrTooDeep
@@ -55,11 +55,11 @@ func (p *lineParser) parseStrictly(line []byte) (harness.Op, error) {
 		name    string
 		missing bool
 	}{
-		{"index", op.Index == unsetOp.Index},
-		{"time", op.Time == unsetOp.Time},
-		{"process", op.Process == unsetOp.Process},
-		{"kind", op.Kind == unsetOp.Kind},
-		{"f", op.F == unsetOp.F},
+		{"index", op.Index == missingFieldSentinels.Index},
+		{"time", op.Time == missingFieldSentinels.Time},
+		{"process", op.Process == missingFieldSentinels.Process},
+		{"kind", op.Kind == missingFieldSentinels.Kind},
+		{"f", op.F == missingFieldSentinels.F},
 	} {
 		if f.missing {
 			return harness.Op{}, fmt.Errorf("not an operation: field %q is missing", f.name)
@@ -110,7 +110,7 @@ func readableJSONError(err error) error {
 			return fmt.Errorf("not an operation: field %q: %w", field, semanticErr.Err)
 		}
 		return fmt.Errorf("not an operation: field %q holds a %.60s, want %s", field, strings.TrimSpace(
-			semanticErr.JSONKind.String()+" "+string(semanticErr.JSONValue)), jsonType(semanticErr.GoType))
+			semanticErr.JSONKind.String()+" "+string(semanticErr.JSONValue)), describeExpectedJSON(semanticErr.GoType))
 	case errors.Is(err, jsontext.ErrDuplicateName) && errors.As(err, &broken):
 		return fmt.Errorf("not an operation: field %q is set twice", broken.JSONPointer.LastToken())
 	case errors.Is(err, io.ErrUnexpectedEOF), errors.Is(err, io.EOF):
@@ -180,8 +180,8 @@ func internText[T string | []byte](p *lineParser, text T) string {
 	return *entry
 }
 
-// jsonType describes the JSON value that a field of a Go type needs.
-func jsonType(t reflect.Type) string {
+// describeExpectedJSON describes the JSON value that a field of a Go type needs.
+func describeExpectedJSON(t reflect.Type) string {
 	switch zero := reflect.Zero(t); {
 	case zero.CanInt(), zero.CanUint():
 		return "a whole number, without quotes or a point"

@@ -68,15 +68,16 @@ func (r *Reader) Notes() []string { return r.notes }
 // Read returns all operations of a history. After an error it returns those before the bad line.
 func Read(r io.Reader) (ops []harness.Op, notes []string, err error) { return ReadSized(r, 0) }
 
-// sampleOps is the number of operations from which [ReadSized] estimates the length of a history.
-const sampleOps = 4096
+// sizeEstimateOps is the number of operations from which [ReadSized] estimates the length of a
+// history.
+const sizeEstimateOps = 4096
 
 // ReadSized is [Read] for a history of about sizeBytes; 0: unknown. It reserves memory for all
 // operations at once. A slice that grows step by step needs more than twice as much at its peak.
 func ReadSized(r io.Reader, sizeBytes int64) (ops []harness.Op, notes []string, err error) {
 	in := NewReader(r)
 	for {
-		if n := len(ops); n >= sampleOps && n == cap(ops) {
+		if n := len(ops); n >= sizeEstimateOps && n == cap(ops) {
 			// The factor is limited, because the rest of the file may not hold operations.
 			factor := min(1.02*float64(sizeBytes)/float64(in.bytes), 1000)
 			ops = slices.Grow(ops, max(1, int(float64(n)*factor)-n))

@@ -7,10 +7,11 @@ import (
 	"cartwheel/harness"
 )
 
-// scan reads a line several times as fast as parseStrictly, if the line is as a [Writer] writes it
-// and has only the common fields and ASCII text. Otherwise scan returns false, and the strict parser
-// decides. It never accepts a line that the strict parser would refuse or read differently.
-func (p *lineParser) scan(line []byte, op *harness.Op) bool {
+// parseFastPath reads a line several times as fast as parseStrictly, if the line is as a [Writer]
+// writes it and has only the common fields and ASCII text. Otherwise scan returns false, and the
+// strict parser decides. It never accepts a line that the strict parser would refuse or read
+// differently.
+func (p *lineParser) parseFastPath(line []byte, op *harness.Op) bool {
 	s := scanner{line: line, parser: p}
 	*op = harness.Op{}
 

@@ -22,7 +22,7 @@ var scannedLines = []string{
 // strict parser.
 func scanAndCompare(t *testing.T, p *lineParser, line []byte) bool {
 	var got harness.Op
-	if !p.scan(line, &got) {
+	if !p.parseFastPath(line, &got) {
 		return false
 	}
 

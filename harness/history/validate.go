@@ -55,23 +55,23 @@ type openInvocation struct {
 // operations under way, and a few bytes for each process that ended with an Info. It is not safe
 // for concurrent use.
 type Validator struct {
-	uniqueValues bool // no two puts of a key may write the same value
-	line         int  // the current line of the file, or a count if operations have no Line
-	lastIndex    int  // of the previous line
-	lastTime     time.Duration
-	open         map[sequenceID]*openInvocation // invocations without completion
-	spare        []*openInvocation              // entries of completed operations, for reuse
-	retired      map[int]int                    // client processes that ended with an Info, with its line number
-	values       map[keyValue]int               // the line number of each put
-	phase        int
-	problems     []error
+	uniqueValues   bool // no two puts of a key may write the same value
+	line           int  // the current line of the file, or a count if operations have no Line
+	lastIndex      int  // of the previous line
+	lastTime       time.Duration
+	open           map[laneID]*openInvocation // invocations without completion
+	spare          []*openInvocation          // entries of completed operations, for reuse
+	retired        map[int]int                // client processes that ended with an Info, with its line number
+	putLineByValue map[keyValue]int           // the line number of each put
+	phase          int
+	problems       []error
 }
 
 // NewValidator returns a Validator for a new history.
 func NewValidator() *Validator {
 	return &Validator{
-		open: make(map[sequenceID]*openInvocation), retired: make(map[int]int),
-		values: make(map[keyValue]int), lastIndex: math.MinInt,
+		open: make(map[laneID]*openInvocation), retired: make(map[int]int),
+		putLineByValue: make(map[keyValue]int), lastIndex: math.MinInt,
 	}
 }
 
@@ -157,7 +157,7 @@ func (v *Validator) checkOrder(op *harness.Op) error {
 }
 
 func (v *Validator) checkInvocation(op *harness.Op) error {
-	d := sequenceOf(op)
+	d := laneOf(op)
 	if o, ok := v.open[d]; ok {
 		return fmt.Errorf("process %d invokes again, but its operation of line %d has not "+
 			"completed", op.Process, o.line)
@@ -177,15 +177,15 @@ func (v *Validator) checkInvocation(op *harness.Op) error {
 	}
 
 	k := keyValue{op.Key, op.Value}
-	if line, ok := v.values[k]; ok {
+	if line, ok := v.putLineByValue[k]; ok {
 		return fmt.Errorf("put of %q to key %q repeats line %d: values must be unique", op.Value, op.Key, line)
 	}
-	v.values[k] = v.line
+	v.putLineByValue[k] = v.line
 	return nil
 }
 
 func (v *Validator) checkCompletion(op *harness.Op) error {
-	d := sequenceOf(op)
+	d := laneOf(op)
 	o, ok := v.open[d]
 	if !ok {
 		return fmt.Errorf("process %d completes what it never invoked", op.Process)

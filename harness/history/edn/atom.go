@@ -18,14 +18,15 @@ var (
 	decimalPattern  = regexp.MustCompile(`^[+-]?[0-9]+(\.[0-9]*)?M$`)
 )
 
-// numberMax is the longest number that is rewritten, in characters. Longer ones stay as they are.
-const numberMax = 1000
+// numberLengthMax is the longest number that is rewritten, in characters. Longer ones stay as they
+// are.
+const numberLengthMax = 1000
 
 // canonicalNumber returns the canonical form of a number, so that equal numbers are equal strings.
 // In Clojure 16, 0x10 and 16N are equal, and 16.0 differs from them. ok is false if word is not a
 // number.
 func canonicalNumber(word string) (s string, ok bool) {
-	if len(word) > numberMax || word == "" || !strings.ContainsAny(word[:1], "+-0123456789") {
+	if len(word) > numberLengthMax || word == "" || !strings.ContainsAny(word[:1], "+-0123456789") {
 		return word, false
 	}
 	if word[0] != '0' && strings.Trim(word, "0123456789") == "" { // the common case: only digits

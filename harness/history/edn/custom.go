@@ -32,7 +32,7 @@ func formatCustomOp(op harness.Op) (f, value string, err error) {
 
 	var out strings.Builder
 	if steps := []txn.MicroOp(nil); op.F == txn.Txn && json.Unmarshal(payload, &steps) == nil {
-		value, err = writeMicroOps(steps)
+		value, err = formatMicroOps(steps)
 		return op.F, value, err
 	}
 	err = writeJSONAsEDN(&out, jsontext.NewDecoder(bytes.NewReader(payload)))

@@ -18,8 +18,8 @@ type formScanner struct {
 	text []byte
 	pos  int
 
-	discards int  // the nesting depth of forms that #_ discards
-	tooDeep  bool // scanning has stopped, because the text is nested too deep
+	discardDepth int  // the nesting depth of forms that #_ discards
+	tooDeep      bool // scanning has stopped, because the text is nested too deep
 }
 
 // Classes of the bytes that end a name or a number. All others have class 0.
@@ -68,13 +68,13 @@ func (s *formScanner) skipIgnored() {
 			}
 		case rest[0] == '#' && len(rest) > 1 && rest[1] == '_':
 			s.pos += 2
-			if s.discards++; s.discards > history.DepthMax {
+			if s.discardDepth++; s.discardDepth > history.DepthMax {
 				s.pos, s.tooDeep = len(s.text), true
 			}
 			if s.skipIgnored(); s.pos < len(s.text) {
 				_ = s.scanForm() // if the text ends here, the caller will notice
 			}
-			s.discards--
+			s.discardDepth--
 		default:
 			return
 		}

@@ -15,13 +15,13 @@ import (
 	"cartwheel/harness/history"
 )
 
-// inJSON matches Jepsen's field "type", which our own histories call "kind".
-var inJSON = regexp.MustCompile(`"type"\s*:\s*":?(invoke|ok|fail|info)"`)
+// jepsenJSONPattern matches Jepsen's field "type", which our own histories call "kind".
+var jepsenJSONPattern = regexp.MustCompile(`"type"\s*:\s*":?(invoke|ok|fail|info)"`)
 
 // IsJSON reports whether the beginning of a file looks like a history with Jepsen's fields in JSON.
 func IsJSON(head []byte) bool {
 	head = bytes.TrimLeft(head, " \t\r\n["+history.ByteOrderMark)
-	return bytes.HasPrefix(head, []byte("{")) && inJSON.Match(head)
+	return bytes.HasPrefix(head, []byte("{")) && jepsenJSONPattern.Match(head)
 }
 
 // ReadJSON is [Read] for a history with Jepsen's fields in JSON, on lines or in an array.
@@ -73,7 +73,7 @@ func jsonToEDN(in *jsontext.Decoder) (string, error) {
 	case '"':
 		return jsonStringToEDN(t.String()), nil
 	case '0':
-		return trimFraction(t.String()), nil
+		return trimZeroFraction(t.String()), nil
 	case '[', '{':
 		open, shut := "[", "]"
 		if t.Kind() == '{' {
@@ -98,14 +98,14 @@ func jsonToEDN(in *jsontext.Decoder) (string, error) {
 // 1 as "1", so in JSON the two count as equal.
 func jsonStringToEDN(s string) string {
 	if canonical, ok := canonicalNumber(s); ok && canonical == s {
-		return trimFraction(s)
+		return trimZeroFraction(s)
 	}
 	return quoteString(s)
 }
 
-// trimFraction converts 1.0 to 1. JSON has only one number type, and programs format it
+// trimZeroFraction converts 1.0 to 1. JSON has only one number type, and programs format it
 // differently.
-func trimFraction(number string) string {
+func trimZeroFraction(number string) string {
 	if f, err := strconv.ParseFloat(number, 64); err == nil && f == math.Trunc(f) && math.Abs(f) < 1<<53 {
 		return strconv.FormatInt(int64(f), 10)
 	}

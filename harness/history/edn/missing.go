@@ -50,8 +50,8 @@ func showsEmptyRegister(op harness.Op) bool {
 		op.F == harness.Get && op.Kind == harness.OK && !slices.ContainsFunc(op.Siblings, live))
 }
 
-// initialWrite returns a write of the missing value, to be placed before a history.
-func initialWrite(ops []harness.Op) []harness.Op {
+// initialMissingValueWrite returns a write of the missing value, to be placed before a history.
+func initialMissingValueWrite(ops []harness.Op) []harness.Op {
 	put := harness.Op{Time: ops[0].Time, Kind: harness.Invoke, F: harness.Put}
 	for _, op := range ops {
 		put.Process = max(put.Process, op.Process+1)

@@ -25,14 +25,14 @@ var mapStartPattern = regexp.MustCompile(`^(?:[\s,\[(]|[;#].*\n)*(?:[{\])]|#_|#\
 // loggedOpPattern matches an invocation after the name of one of Jepsen's loggers.
 var loggedOpPattern = regexp.MustCompile(`jepsen\.\S+[ -]+\d+\s+:invoke\s`)
 
-// isPrintedHistory reports whether a file is a history.txt or a log, if it is a history at all. A
+// isTextHistoryOrLog reports whether a file is a history.txt or a log, if it is a history at all. A
 // log's first operation follows the test's map and the set-up, so it may be far from the beginning.
-func isPrintedHistory(head []byte) bool {
+func isTextHistoryOrLog(head []byte) bool {
 	return !mapStartPattern.Match(head) || loggedOpPattern.Match(head)
 }
 
-// testBegins is what Jepsen logs before the map of each test.
-var testBegins = regexp.MustCompile(`jepsen\.core\W+Running test:`)
+// testStartLogMarker is what Jepsen logs before the map of each test.
+var testStartLogMarker = regexp.MustCompile(`jepsen\.core\W+Running test:`)
 
 // readPrintedRecords returns a record for each line that matches printedOpPattern, and skips all
 // others. It fails if there is none, or if a log has several tests, each of which began with an
@@ -55,7 +55,7 @@ func readPrintedRecords(r io.Reader) (all *packedRecords, notes []string, err er
 		}
 
 		m := printedOpPattern.FindSubmatch(line[:min(len(line), HeadBytes)])
-		if m == nil && all.count > 0 && testBegins.Match(line) {
+		if m == nil && all.count > 0 && testStartLogMarker.Match(line) {
 			return nil, nil, fmt.Errorf("line %d: another test begins; split the log there", in.Number())
 		}
 		if m == nil || string(m[1]) == ":type" { // a line of a map that the log shows

@@ -37,7 +37,7 @@ const HeadBytes = 64 << 10
 // lines. [Read] also reads a log whose first operation comes later.
 func Is(head []byte) bool {
 	head = bytes.TrimPrefix(head, []byte(history.ByteOrderMark))
-	if isPrintedHistory(head) {
+	if isTextHistoryOrLog(head) {
 		return slices.ContainsFunc(bytes.Split(head, []byte("\n")), func(line []byte) bool {
 			return printedOpPattern.Match(bytes.TrimSpace(line))
 		})
@@ -62,7 +62,7 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 	}
 
 	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), readRecords
-	if isPrintedHistory(text) {
+	if isTextHistoryOrLog(text) {
 		find = readPrintedRecords
 	}
 
@@ -78,23 +78,23 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 func recordsToOps(all *packedRecords, notes []string, o Options) ([]harness.Op, []string, error) {
 	p := parser{
 		options: o, ops: make([]harness.Op, 0, all.count), open: map[int]openInvocation{},
-		names: map[string]int{},
+		processNumberByName: map[string]int{},
 	}
 
 	for _, rec := range all.all() {
 		f := jepsenFunctions[keywordText(rec.f)]
-		if p.options.Shape == AnyShape && needsTransactions(rec.f, rec.value) {
+		if p.options.Shape == AnyShape && isMultiOpOrEmptyTxn(rec.f, rec.value) {
 			p.options.Shape = Transactions
 		}
 		p.hasAdds = p.hasAdds || f == harness.Add || f == harness.Append
 		p.hasWrites = p.hasWrites || f == harness.Put || f == harness.CAS
 		if n, err := strconv.Atoi(string(rec.process)); err == nil {
-			p.firstNamed = max(p.firstNamed, n+1)
+			p.firstNamedProcess = max(p.firstNamedProcess, n+1)
 		}
 	}
 
 	if p.options.Shape == Transactions && !hasInvocations(all) {
-		all = withInvocations(all, o.Sessions)
+		all = withSyntheticInvocations(all, o.Sessions)
 		note := "all transactions count as concurrent"
 		if o.Sessions {
 			note = "a transaction counts as beginning when the previous one of its process ends"
@@ -119,8 +119,8 @@ func recordsToOps(all *packedRecords, notes []string, o Options) ([]harness.Op, 
 	if p.nilReads > 0 {
 		notes = append(notes, fmt.Sprintf("%d reads are :ok with nil, which says nothing about the value", p.nilReads))
 	}
-	if len(p.names) > 0 {
-		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamed))
+	if len(p.processNumberByName) > 0 {
+		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamedProcess))
 	}
 
 	p.applyFileIndices()
@@ -200,17 +200,17 @@ type openInvocation struct {
 }
 
 type parser struct {
-	options    Options
-	ops        []harness.Op
-	open       map[int]openInvocation // invocations without a completion, by process
-	indices    []int                  // the :index of each operation, until one is missing or out of order
-	names      map[string]int         // the numbers given to processes that have names in the file
-	firstNamed int                    // the first number for a named process
-	hasWrites  bool                   // the history has a write or a cas
-	hasAdds    bool                   // the history has an add or an append
-	skipped    int
-	nilReads   int // reads that were answered with nil
-	clock      int64
+	options             Options
+	ops                 []harness.Op
+	open                map[int]openInvocation // invocations without a completion, by process
+	indices             []int                  // the :index of each operation, until one is missing or out of order
+	processNumberByName map[string]int         // the numbers given to processes that have names in the file
+	firstNamedProcess   int                    // the first number for a named process
+	hasWrites           bool                   // the history has a write or a cas
+	hasAdds             bool                   // the history has an add or an append
+	skipped             int
+	nilReads            int // reads that were answered with nil
+	clock               int64
 }
 
 // addRecord adds the operation of a record. place is the record's position, and its default index.
@@ -295,10 +295,10 @@ func (p *parser) processNumber(r opRecord) (int, error) {
 		return 0, fmt.Errorf("process %.60s: want a number from 0 or a name", r.process)
 	}
 
-	if _, ok := p.names[name]; !ok {
-		p.names[name] = p.firstNamed + len(p.names)
+	if _, ok := p.processNumberByName[name]; !ok {
+		p.processNumberByName[name] = p.firstNamedProcess + len(p.processNumberByName)
 	}
-	return p.names[name], nil
+	return p.processNumberByName[name], nil
 }
 
 // applyFileIndices sets the indices to the file's own, if all operations have one.
@@ -406,7 +406,7 @@ func (p *parser) parseCompletion(op *harness.Op, r opRecord, o openInvocation) e
 		switch op.Error {
 		case "":
 			op.Error = "fail without a reason"
-		case otherValue:
+		case casMismatchError:
 			op.Error = ""
 		}
 	}

@@ -29,9 +29,9 @@ const (
 	Bank
 )
 
-// needsTransactions reports whether a value is a transaction with several micro-operations or none,
-// perhaps after an independent key.
-func needsTransactions(f, value []byte) bool {
+// isMultiOpOrEmptyTxn reports whether a value is a transaction with several micro-operations or
+// none, perhaps after an independent key.
+func isMultiOpOrEmptyTxn(f, value []byte) bool {
 	if len(f) > 0 && keywordText(f) != txn.Txn {
 		return false
 	}
@@ -51,10 +51,10 @@ func hasInvocations(all *packedRecords) bool {
 	return false
 }
 
-// withInvocations adds invocations to a history that has only completions, as many of Elle's
-// examples do. Each transaction begins as early as possible: at the start of the history, or with
-// sessions, after the previous one of its process.
-func withInvocations(all *packedRecords, sessions bool) *packedRecords {
+// withSyntheticInvocations adds invocations to a history that has only completions, as many of
+// Elle's examples do. Each transaction begins as early as possible: at the start of the history, or
+// with sessions, after the previous one of its process.
+func withSyntheticInvocations(all *packedRecords, sessions bool) *packedRecords {
 	var completions []opRecord
 	var first []int              // the first completion of each process
 	next := make(map[int]int)    // the next completion of the same process
@@ -193,8 +193,8 @@ func (p *parser) microOpsToJSON(op *harness.Op, value []byte) (text []byte, err 
 			text = append(text, ',')
 		}
 
-		text = append(appendString(append(text, '['), f), ',')
-		if text, err = appendJSON(append(appendString(text, key), ','), parts[2]); err != nil {
+		text = append(appendJSONString(append(text, '['), f), ',')
+		if text, err = appendEDNAsJSON(append(appendJSONString(text, key), ','), parts[2]); err != nil {
 			return nil, err
 		}
 		text = append(text, ']')
@@ -202,8 +202,8 @@ func (p *parser) microOpsToJSON(op *harness.Op, value []byte) (text []byte, err 
 	return append(text, ']'), nil
 }
 
-// writeMicroOps writes a transaction as Elle reads it, with keywords for the functions.
-func writeMicroOps(steps []txn.MicroOp) (string, error) {
+// formatMicroOps writes a transaction as Elle reads it, with keywords for the functions.
+func formatMicroOps(steps []txn.MicroOp) (string, error) {
 	all := make([]string, len(steps))
 	for i, s := range steps {
 		if !keywordName.MatchString(s.F) {
@@ -219,13 +219,14 @@ func writeMicroOps(steps []txn.MicroOp) (string, error) {
 	return "[" + strings.Join(all, " ") + "]", nil
 }
 
-func appendString(text []byte, s string) []byte {
+func appendJSONString(text []byte, s string) []byte {
 	quoted, _ := json.Marshal(s) // a string always has an encoding
 	return append(text, quoted...)
 }
 
-// appendJSON converts a value. Integers, nil and lists keep their type; all else becomes a string.
-func appendJSON(text, value []byte) ([]byte, error) {
+// appendEDNAsJSON converts a value. Integers, nil and lists keep their type; all else becomes a
+// string.
+func appendEDNAsJSON(text, value []byte) ([]byte, error) {
 	if n, err := strconv.ParseInt(string(value), 10, 64); err == nil {
 		return strconv.AppendInt(text, n, 10), nil
 	}
@@ -239,7 +240,7 @@ func appendJSON(text, value []byte) ([]byte, error) {
 		if n, convertErr := strconv.ParseInt(s, 10, 64); convertErr == nil { // a big integer such as 5N
 			return strconv.AppendInt(text, n, 10), err
 		}
-		return appendString(text, s), err
+		return appendJSONString(text, s), err
 	}
 
 	text = append(text, '[')
@@ -248,7 +249,7 @@ func appendJSON(text, value []byte) ([]byte, error) {
 			text = append(text, ',')
 		}
 		var err error
-		if text, err = appendJSON(text, item); err != nil {
+		if text, err = appendEDNAsJSON(text, item); err != nil {
 			return nil, err
 		}
 	}
@@ -279,7 +280,7 @@ func parseBalances(value []byte) (accounts []string, result []byte, err error) {
 		if accounts = append(accounts, account); len(accounts) > 1 {
 			result = append(result, ',')
 		}
-		if result, err = appendJSON(result, entry[1]); err != nil {
+		if result, err = appendEDNAsJSON(result, entry[1]); err != nil {
 			return nil, nil, err
 		}
 	}
@@ -296,7 +297,7 @@ func parseTransfer(value []byte) (accounts []string, args []byte, err error) {
 		case "to":
 			accounts[1], err = elementToString(all[i+1])
 		case "amount":
-			args, err = appendJSON([]byte(`{"amount":`), all[i+1])
+			args, err = appendEDNAsJSON([]byte(`{"amount":`), all[i+1])
 			args = append(args, '}')
 		}
 	}

@@ -41,7 +41,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 		missing = missingValueFor(ops)
 	}
 	if missing == absent && slices.ContainsFunc(ops, showsEmptyRegister) {
-		ops = slices.Concat(initialWrite(ops), ops)
+		ops = slices.Concat(initialMissingValueWrite(ops), ops)
 	}
 
 	index := 0
@@ -73,7 +73,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 		case op.Error != "":
 			fmt.Fprintf(out, ", :error %s", quoteString(op.Error))
 		case op.F == harness.CAS && op.Kind == harness.Fail:
-			fmt.Fprint(out, ", :error ", otherValue)
+			fmt.Fprint(out, ", :error ", casMismatchError)
 		case !lists && missing == plainNil && op.F == harness.Get && showsEmptyRegister(op):
 			fmt.Fprint(out, ", :absent true")
 		}
@@ -88,9 +88,9 @@ func Write(w io.Writer, ops []harness.Op) error {
 	return nil
 }
 
-// otherValue is the :error of a cas whose comparison failed. Jepsen's tools ignore it, and Read
-// understands it.
-const otherValue = ":other-value"
+// casMismatchError is the :error of a cas whose comparison failed. Jepsen's tools ignore it, and
+// Read understands it.
+const casMismatchError = ":other-value"
 
 // formatOp returns the :f and :value of an operation.
 func (v missingValue) formatOp(op harness.Op) (f, value string, err error) {
