@@ -84,12 +84,12 @@ func (o Outcome) Add(p Outcome) Outcome {
 // added it.
 type experiment struct {
 	Options
-	replicas []replicaState
-	pending  []message
-	clients  []client
-	items    []itemSet // by write: the items in its value, including its own
-	outcome  Outcome
-	step     uint64
+	replicas     []replicaState
+	pending      []message
+	clients      []client
+	itemsByWrite []itemSet // by write: the items in its value, including its own
+	outcome      Outcome
+	step         uint64
 }
 
 // A message is a version on its way to a copy.
@@ -100,10 +100,10 @@ type message struct {
 
 // A client reads and then writes. Other clients act in between.
 type client struct {
-	left  int
-	read  bool
-	past  causalContext
-	holds itemSet // the items that it has read
+	left      int
+	read      bool
+	past      causalContext
+	itemsRead itemSet // the items that it has read
 }
 
 // itemSet is a set of items, with one bit for each.
@@ -166,15 +166,15 @@ func Play(o Options) Outcome {
 // stepClient lets a client read, or write what it has read with one more item.
 func (w *experiment) stepClient(c *client) {
 	if !c.read {
-		c.past, c.holds = w.read()
+		c.past, c.itemsRead = w.read()
 		c.read = true
 		return
 	}
 
-	id := writeID(len(w.items))
-	w.items = append(w.items, c.holds.with(id))
+	id := writeID(len(w.itemsByWrite))
+	w.itemsByWrite = append(w.itemsByWrite, c.itemsRead.with(id))
 	at := w.Rand.IntN(w.Coordinators)
-	e := putEvent{node: at, epoch: 1, step: w.step, past: c.past, write: id, limit: w.Limit}
+	e := putEvent{node: at, epoch: 1, step: w.step, past: c.past, write: id, clockEntriesMax: w.Limit}
 	order := w.Rand.Perm(replicaCount)
 	var state replicaState
 	if at < replicaCount {
@@ -207,9 +207,9 @@ func (w *experiment) read() (causalContext, itemSet) {
 	var holds itemSet
 	superseded := false
 	for _, s := range shown {
-		holds = holds.union(w.items[s])
+		holds = holds.union(w.itemsByWrite[s])
 		superseded = superseded || slices.ContainsFunc(shown, func(other writeID) bool {
-			return other != s && w.items[other].has(s)
+			return other != s && w.itemsByWrite[other].has(s)
 		})
 	}
 
@@ -244,7 +244,7 @@ func (w *experiment) finalOutcome() Outcome {
 	}
 	var kept itemSet
 	for _, s := range all.siblingIDs() {
-		kept = kept.union(w.items[s])
+		kept = kept.union(w.itemsByWrite[s])
 	}
 	w.outcome.Lost = w.outcome.Added - kept.len()
 	return w.outcome

@@ -19,12 +19,12 @@ type causalContext struct {
 
 // A putEvent is a put, as its coordinator executes it.
 type putEvent struct {
-	node  int
-	epoch uint64 // only for dots: changes whenever the node has dropped the key
-	step  uint64
-	past  causalContext
-	write writeID
-	limit int // most entries of a clock
+	node            int
+	epoch           uint64 // only for dots: changes whenever the node has dropped the key
+	step            uint64
+	past            causalContext
+	write           writeID
+	clockEntriesMax int // most entries of a clock
 }
 
 // A replicaState is one copy of the key, with one kind of clock. It is immutable: methods return
@@ -67,7 +67,7 @@ func (pscs perSiblingClockState) put(e putEvent) replicaState {
 	if pscs.uniqueCounters {
 		counter = max(counter, pscs.context().clock.counterFor(e.node))
 	}
-	c := e.past.clock.withEntry(clockEntry{e.node, counter + 1, e.step}).truncated(e.limit)
+	c := e.past.clock.withEntry(clockEntry{e.node, counter + 1, e.step}).truncated(e.clockEntriesMax)
 	return pscs.add(clockedWrite{c, e.write})
 }
 

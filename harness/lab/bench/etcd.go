@@ -24,8 +24,8 @@ const (
 	etcdStartTimeout = 30 * time.Second // limit until a new cluster accepts its first write
 	etcdTimeout      = 5 * time.Second  // of a request, as in our own client
 	// size limit of etcd's database, which also keeps old values; etcd's default is 2 GiB
-	etcdQuota = 8 << 30
-	logTail   = 2048 // bytes of each member's log in an error
+	etcdQuota    = 8 << 30
+	logTailBytes = 2048 // bytes of each member's log in an error
 )
 
 // Etcd is a cluster of etcd on this machine, to compare our store with.
@@ -126,7 +126,7 @@ func (e *Etcd) logTailsError() (err error) {
 			err = errors.Join(err, readErr)
 			continue
 		}
-		text = bytes.TrimSpace(text[max(0, len(text)-logTail):])
+		text = bytes.TrimSpace(text[max(0, len(text)-logTailBytes):])
 		err = errors.Join(err, fmt.Errorf("%s ends:\n%s", name, text))
 	}
 	return err

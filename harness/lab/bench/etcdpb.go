@@ -10,30 +10,30 @@ import (
 // Fields of etcd's messages that a benchmark needs (api/etcdserverpb/rpc.proto,
 // api/mvccpb/kv.proto). They are few, and etcd's own client would add many dependencies.
 const (
-	putKey        protowire.Number = 1
-	putValue      protowire.Number = 2
-	rangeKey      protowire.Number = 1
-	rangeKVs      protowire.Number = 2
-	keyValueValue protowire.Number = 5
+	putKeyField   protowire.Number = 1
+	putValueField protowire.Number = 2
+	rangeKeyField protowire.Number = 1
+	rangeKVsField protowire.Number = 2
+	kvValueField  protowire.Number = 5
 )
 
 // encodeEtcdPut encodes a PutRequest.
 func encodeEtcdPut(key string, value []byte) []byte {
 	b := make([]byte, 0, len(key)+len(value)+12)
-	b = protowire.AppendString(protowire.AppendTag(b, putKey, protowire.BytesType), key)
-	return protowire.AppendBytes(protowire.AppendTag(b, putValue, protowire.BytesType), value)
+	b = protowire.AppendString(protowire.AppendTag(b, putKeyField, protowire.BytesType), key)
+	return protowire.AppendBytes(protowire.AppendTag(b, putValueField, protowire.BytesType), value)
 }
 
 // encodeEtcdRange encodes a RangeRequest for one key. It is linearizable, which is the default.
 func encodeEtcdRange(key string) []byte {
-	return protowire.AppendString(protowire.AppendTag(nil, rangeKey, protowire.BytesType), key)
+	return protowire.AppendString(protowire.AppendTag(nil, rangeKeyField, protowire.BytesType), key)
 }
 
 // decodeEtcdValues decodes the values of a RangeResponse. They share memory with reply.
 func decodeEtcdValues(reply []byte) (values [][]byte, err error) {
-	err = eachBytesField(reply, rangeKVs, func(kv []byte) error {
+	err = eachBytesField(reply, rangeKVsField, func(kv []byte) error {
 		var value []byte // an empty one is not sent
-		if err := eachBytesField(kv, keyValueValue, func(v []byte) error {
+		if err := eachBytesField(kv, kvValueField, func(v []byte) error {
 			value = v
 			return nil
 		}); err != nil {

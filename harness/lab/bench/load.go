@@ -66,7 +66,7 @@ func OpenEachSecond(
 	var worst []time.Duration
 	for range max(1, d/time.Second) {
 		l := Open(ctx, clients, min(d, time.Second), rate, op)
-		all.add(l)
+		all.mergeSequential(l)
 		worst = append(worst, l.Quantile(99.9))
 	}
 	slices.Sort(worst)
@@ -75,8 +75,8 @@ func OpenEachSecond(
 
 func newLoad() Load { return Load{Latencies: hdrhistogram.New(1, latencyMax.Microseconds(), 3)} }
 
-// add adds another load that ran before or after this one.
-func (l *Load) add(other Load) {
+// mergeSequential adds another load that ran before or after this one.
+func (l *Load) mergeSequential(other Load) {
 	l.Elapsed += other.Elapsed
 	l.Done += other.Done
 	l.Failed += other.Failed
@@ -118,7 +118,7 @@ func runClients(
 	wg.Wait()
 	sum := newLoad()
 	for _, l := range loads { // they ran at the same time, so Elapsed is set below
-		sum.add(l)
+		sum.mergeSequential(l)
 	}
 
 	sum.Elapsed = time.Since(begin)

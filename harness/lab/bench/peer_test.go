@@ -119,7 +119,7 @@ func (b bench) runRound(s *measurement) {
 	l := Closed(b.t.Context(), peerClients, b.each, s.op)
 	after, err := s.cpu()
 	b.checkFailureRate(l, err)
-	s.load.add(l)
+	s.load.mergeSequential(l)
 	s.used += after - before
 }
 

@@ -21,9 +21,9 @@ var referenceLossRates = map[ancestor.Rule][4]string{
 
 var clockSettings = [4]struct{ clients, coordinators int }{{2, 1}, {2, 3}, {8, 3}, {8, 1}}
 
-// measureClockLosses lets clients fill carts without any fault, with each kind of clock. Then it
-// does the same with the paper's clock when old entries are dropped.
-func measureClockLosses(ctx context.Context, o Options) (r Result, err error) {
+// measureLostAddsByClock lets clients fill carts without any fault, with each kind of clock. Then
+// it does the same with the paper's clock when old entries are dropped.
+func measureLostAddsByClock(ctx context.Context, o Options) (r Result, err error) {
 	run := func(e ancestor.Options) (sum ancestor.Outcome) {
 		for run := range o.runsOrDefault(50) {
 			e.Rand = o.rand(run)

@@ -17,13 +17,13 @@ import (
 
 // A simulatedLoad is a load on a simulated cluster of five nodes.
 type simulatedLoad struct {
-	clients int
-	nemesis string
-	read    harness.ReadOptions
-	write   harness.WriteOptions
-	routed  bool          // clients send requests directly to the nodes of a key
-	rate    float64       // operations a second of each client
-	time    time.Duration // length of the load
+	clients       int
+	nemesis       string
+	read          harness.ReadOptions
+	write         harness.WriteOptions
+	clientRouted  bool          // clients send requests directly to the nodes of a key
+	ratePerClient float64       // operations a second of each client
+	time          time.Duration // length of the load
 }
 
 // An opSample is the result of one operation.
@@ -49,7 +49,7 @@ func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, er
 	w.Read, w.Write, w.Checkers, w.Events = l.read, l.write, nil, nil
 	w.Invoke = w.Perform
 	target := cartwheel.Seeded(sim.Names(seed))
-	if l.routed {
+	if l.clientRouted {
 		target = target.Routed()
 	}
 
@@ -58,7 +58,7 @@ func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, er
 	}
 	rec, err := sim.Play(ctx, newCluster, runner.Options{
 		Seed: seed, Workload: w, Nemesis: faults, Target: target, Concurrency: l.clients,
-		Time: l.time, Rate: l.rate * float64(l.clients),
+		Time: l.time, Rate: l.ratePerClient * float64(l.clients),
 	})
 
 	switch {
@@ -136,9 +136,9 @@ func defaultQuorums(strict bool) (harness.ReadOptions, harness.WriteOptions) {
 	return harness.ReadOptions{R: 2, Strict: strict}, harness.WriteOptions{W: 2, Strict: strict}
 }
 
-// measureDivergence counts the versions that reads return: by the number of clients, and then under
-// faults with a single client.
-func measureDivergence(ctx context.Context, o Options) (r Result, err error) {
+// measureSiblingCounts counts the versions that reads return: by the number of clients, and then
+// under faults with a single client.
+func measureSiblingCounts(ctx context.Context, o Options) (r Result, err error) {
 	t := Table{Title: "gets by the number of versions returned", Head: []string{
 		"clients", "faults",
 		"gets", "1 or none", "2", "3", "4 and more",
@@ -160,7 +160,7 @@ func measureDivergence(ctx context.Context, o Options) (r Result, err error) {
 		read, write := defaultQuorums(false)
 		all, err := simulatedLoad{
 			clients: c.clients, nemesis: c.nemesis, read: read, write: write,
-			routed: true, rate: 5, time: 40 * time.Second,
+			clientRouted: true, ratePerClient: 5, time: 40 * time.Second,
 		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err
@@ -196,8 +196,8 @@ func measureDivergence(ctx context.Context, o Options) (r Result, err error) {
 	return r, nil
 }
 
-// measureRouting compares requests that servers route with requests that clients route.
-func measureRouting(ctx context.Context, o Options) (r Result, err error) {
+// compareClientServerRouting compares requests that servers route with requests that clients route.
+func compareClientServerRouting(ctx context.Context, o Options) (r Result, err error) {
 	t := Table{
 		Title: "latency in virtual milliseconds; a packet takes 0.5 to 5",
 		Head:  []string{"coordination", "99.9th read", "99.9th write", "average read", "average write"},
@@ -207,8 +207,8 @@ func measureRouting(ctx context.Context, o Options) (r Result, err error) {
 	var values [2][4]float64
 	for i, routed := range []bool{false, true} {
 		all, err := simulatedLoad{
-			clients: 10, nemesis: "none", read: read, write: write, routed: routed,
-			rate: 10, time: time.Minute,
+			clients: 10, nemesis: "none", read: read, write: write, clientRouted: routed,
+			ratePerClient: 10, time: time.Minute,
 		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err
@@ -269,7 +269,7 @@ func measureAvailability(ctx context.Context, o Options) (r Result, err error) {
 		read, write := defaultQuorums(c.strict)
 		all, err := simulatedLoad{
 			clients: 10, nemesis: c.nemesis, read: read, write: write,
-			routed: c.routed, rate: 5, time: 90 * time.Second,
+			clientRouted: c.routed, ratePerClient: 5, time: 90 * time.Second,
 		}.runSeeds(ctx, o)
 		if err != nil {
 			return r, err

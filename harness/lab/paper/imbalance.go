@@ -11,10 +11,10 @@ import (
 // A window is half an hour of requests. A few keys are very popular. Under high load more of them
 // are in use at the same time, which is how the paper explains its figure.
 const (
-	windowsPerDay  = 48     // in 24 hours
-	keysBusy       = 16_000 // keys in use in a window at the highest load
-	paretoExponent = 1.6    // exponent of the popularity of keys (Pareto)
-	loadSteps      = 8      // steps from an eighth of the load to all of it
+	windowsPerDay    = 48     // in 24 hours
+	activeKeysAtPeak = 16_000 // keys in use in a window at the highest load
+	paretoExponent   = 1.6    // exponent of the popularity of keys (Pareto)
+	loadSteps        = 8      // steps from an eighth of the load to all of it
 )
 
 // measureImbalance counts, for each window, the nodes whose load is far from the mean.
@@ -35,7 +35,7 @@ func measureImbalance(ctx context.Context, o Options) (r Result, err error) {
 		for window := range windowsPerDay {
 			rnd := o.rand(load<<16 | window)
 			served := make([]float64, ringNodes)
-			for range keysBusy * load / loadSteps {
+			for range activeKeysAtPeak * load / loadSteps {
 				requests := math.Pow(1-rnd.Float64(), -1/paretoExponent)
 				for _, n := range p.Owners(rnd.Uint64()) {
 					served[n] += requests

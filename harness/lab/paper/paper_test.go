@@ -86,8 +86,8 @@ func TestImbalanceFallsWithTheLoad(t *testing.T) {
 func shortLoad(clients int, routed bool) simulatedLoad {
 	read, write := defaultQuorums(false)
 	return simulatedLoad{
-		clients: clients, nemesis: "none", read: read, write: write, routed: routed,
-		rate: 10, time: 15 * time.Second,
+		clients: clients, nemesis: "none", read: read, write: write, clientRouted: routed,
+		ratePerClient: 10, time: 15 * time.Second,
 	}
 }
 

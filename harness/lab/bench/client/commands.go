@@ -16,8 +16,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// runCommand runs one of the commands of reference.yaml on the node of this container.
-func runCommand(name string, args []string) (err error) {
+// runNodeCommand runs one of the commands of reference.yaml on the node of this container.
+func runNodeCommand(name string, args []string) (err error) {
 	if name == "start" {
 		return execStore(args)
 	}
@@ -70,18 +70,18 @@ func runCommand(name string, args []string) (err error) {
 		if err != nil {
 			return err
 		}
-		return commitChanges(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2]})
+		return commitMemberChanges(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2]})
 	case name == "leave":
 		for _, m := range view.Nodes {
 			if m.ID == view.Node && m.State != "leaving" {
-				return commitChanges(ctx, admin, client.Wish{Kind: client.WishLeave, Node: m.ID})
+				return commitMemberChanges(ctx, admin, client.Wish{Kind: client.WishLeave, Node: m.ID})
 			}
 		}
 		return nil
 	case name == "remove" && len(args) == 1:
 		for _, m := range view.Nodes {
 			if strings.HasPrefix(string(m.ID)+".", args[0]+".") && m.State != "removed by force" {
-				return commitChanges(ctx, admin, client.Wish{Kind: client.WishForceRemove, Node: m.ID})
+				return commitMemberChanges(ctx, admin, client.Wish{Kind: client.WishForceRemove, Node: m.ID})
 			}
 		}
 		return nil
@@ -122,7 +122,7 @@ func setZones(ctx context.Context, admin *client.Admin, view client.Members, lis
 	}
 
 	if changes != nil {
-		if err := commitChanges(ctx, admin, changes...); err != nil {
+		if err := commitMemberChanges(ctx, admin, changes...); err != nil {
 			return err
 		}
 	}
@@ -136,8 +136,8 @@ func setZones(ctx context.Context, admin *client.Admin, view client.Members, lis
 	}
 }
 
-// commitChanges makes changes of members, in place of any that an earlier attempt has staged.
-func commitChanges(ctx context.Context, admin *client.Admin, changes ...client.Wish) error {
+// commitMemberChanges makes changes of members, in place of any that an earlier attempt has staged.
+func commitMemberChanges(ctx context.Context, admin *client.Admin, changes ...client.Wish) error {
 	plan, err := admin.Plan(ctx)
 	if err == nil && len(plan.Wishes) > 0 || errors.Is(err, store.ErrInvalid) {
 		_, err = admin.Abort(ctx, plan.Number)

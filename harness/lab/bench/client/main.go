@@ -38,7 +38,7 @@ type response struct {
 func main() {
 	var err error
 	if len(os.Args) > 1 {
-		err = runCommand(os.Args[1], os.Args[2:])
+		err = runNodeCommand(os.Args[1], os.Args[2:])
 	} else {
 		err = serve(json.NewDecoder(os.Stdin), json.NewEncoder(os.Stdout))
 	}
