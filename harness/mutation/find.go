@@ -93,9 +93,9 @@ func matchPrefix(code, want []sourceToken, renamed map[string]string) (end int, 
 
 // A sourceMatch is a range of source code that an edit matches.
 type sourceMatch struct {
-	file       string // below the module's root, with slashes
-	start, end int
-	renamed    map[string]string // names in the edit, and what they are called now
+	file          string // below the module's root, with slashes
+	start, end    int
+	renamedIdents map[string]string // names in the edit, and what they are called now
 }
 
 // findMatches returns all places where an edit fits. If there is none with the exact names, it
@@ -153,7 +153,7 @@ func (e Edit) applyAt(text string, at sourceMatch) string {
 	var b strings.Builder
 	last := 0
 	for _, one := range tokenize(to) {
-		if now, ok := at.renamed[one.text]; ok && one.token == token.IDENT {
+		if now, ok := at.renamedIdents[one.text]; ok && one.token == token.IDENT {
 			b.WriteString(to[last:one.start] + now)
 			last = one.end
 		}

@@ -193,7 +193,7 @@ func (x Matrix) WriteText(w io.Writer) error {
 		return fmt.Errorf("write matrix: %w", err)
 	}
 
-	x.writeFailureDetails(&b)
+	x.writeUnexpectedOutcomes(&b)
 	fmt.Fprintf(&b, "control: %s, %d valid, %d unknown, %d invalid\n", story.Count(len(x.Control), "run", "runs"),
 		x.countControls(harness.Valid), x.countControls(harness.Unknown), x.FalseAlarms())
 	if _, err := io.WriteString(w, b.String()); err != nil {
@@ -202,9 +202,9 @@ func (x Matrix) WriteText(w io.Writer) error {
 	return nil
 }
 
-// writeFailureDetails writes what happened in the runs of mutants that survived, and in runs of the
-// correct store that were not valid.
-func (x Matrix) writeFailureDetails(b *strings.Builder) {
+// writeUnexpectedOutcomes writes what happened in the runs of mutants that survived, and in runs of
+// the correct store that were not valid.
+func (x Matrix) writeUnexpectedOutcomes(b *strings.Builder) {
 	for _, r := range x.Mutants {
 		if r.Mutant.Unseen != "" && r.Killed {
 			fmt.Fprintf(b, "\n%s shows under %s alone; under %s:\n", r.Mutant.ID, r.Mutant.Nemesis, r.Mutant.Unseen)

@@ -72,7 +72,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 	}
 
 	tally := func(r trialResult) bool {
-		r.add(&x)
+		r.recordInMatrix(&x)
 		if progress != nil {
 			progress(x, r.trial, r.attempt)
 		}
@@ -100,9 +100,9 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 
 // A trialResult is a trial that has ended.
 type trialResult struct {
-	trial   Trial
-	attempt Attempt
-	add     func(*Matrix) // records the trial in the matrix
+	trial          Trial
+	attempt        Attempt
+	recordInMatrix func(*Matrix) // records the trial in the matrix
 }
 
 // testMutant tests a mutant until it is killed. It then repeats the same seeds under the faults

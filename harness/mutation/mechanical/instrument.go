@@ -99,10 +99,10 @@ func (p *instrumenter) visit(n ast.Node) bool {
 
 	switch n := n.(type) {
 	case *ast.CallExpr:
-		if slices.Contains(formatters, calleeName(n)) || calleeName(n) == "make" {
+		if slices.Contains(formattingFuncs, calleeName(n)) || calleeName(n) == "make" {
 			return false
 		}
-		p.swapArguments(n)
+		p.addSwappedArgsMutant(n)
 	case *ast.ExprStmt:
 		return !hasOnlyReportingCalls(&ast.BlockStmt{List: []ast.Stmt{n}})
 	case *ast.KeyValueExpr: // the key may have to be a constant
@@ -145,8 +145,8 @@ func (p *instrumenter) mutateLiteral(e ast.Expr) {
 	}
 }
 
-// swapArguments swaps the first two adjacent arguments that are variables of the same type.
-func (p *instrumenter) swapArguments(call *ast.CallExpr) {
+// addSwappedArgsMutant swaps the first two adjacent arguments that are variables of the same type.
+func (p *instrumenter) addSwappedArgsMutant(call *ast.CallExpr) {
 	if slices.Contains(symmetricFuncs, calleeName(call)) {
 		return
 	}
@@ -178,8 +178,8 @@ func (p *instrumenter) isVariable(e ast.Expr) bool {
 // symmetricFuncs are functions to which the order of their arguments does not matter.
 var symmetricFuncs = []string{"min", "max", "Equal"}
 
-// formatters are functions that build the text of a message.
-var formatters = []string{"Errorf", "Sprintf"}
+// formattingFuncs are functions that build the text of a message.
+var formattingFuncs = []string{"Errorf", "Sprintf"}
 
 // addSkippedCallMutants adds a mutant that skips the call for each statement that is only a call.
 func (p *instrumenter) addSkippedCallMutants(list []ast.Stmt) {
