@@ -17,13 +17,13 @@ func main() {
 		fmt.Fprintln(os.Stderr, "usage: archive FOLDER PREFIX")
 		os.Exit(2)
 	}
-	if err := write(os.Stdout, os.DirFS(os.Args[1]), os.Args[2]); err != nil {
+	if err := writeTarGz(os.Stdout, os.DirFS(os.Args[1]), os.Args[2]); err != nil {
 		fmt.Fprintln(os.Stderr, "archive:", err)
 		os.Exit(1)
 	}
 }
 
-func write(w io.Writer, folder fs.FS, prefix string) error {
+func writeTarGz(w io.Writer, folder fs.FS, prefix string) error {
 	zipped := gzip.NewWriter(w)
 	archive := tar.NewWriter(zipped)
 	err := fs.WalkDir(folder, ".", func(name string, _ fs.DirEntry, err error) error {

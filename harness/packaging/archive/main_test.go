@@ -13,7 +13,7 @@ import (
 
 func TestArchiveIsSortedAndIgnoresTheUmask(t *testing.T) {
 	var file bytes.Buffer
-	if err := write(&file, fstest.MapFS{
+	if err := writeTarGz(&file, fstest.MapFS{
 		".":    {Mode: fs.ModeDir | 0o700},
 		"tmp":  {Mode: fs.ModeDir | fs.ModeSticky | 0o777},
 		"run":  {Mode: 0o700, Data: []byte("code")},
