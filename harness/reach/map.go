@@ -29,9 +29,9 @@ type coverageBlock struct {
 	firstSeed uint64 // the first seed that reached it; valid if Count > 0
 }
 
-// storeSourceFile returns a profile's file relative to the module root, and whether it is
+// handwrittenStoreFile returns a profile's file relative to the module root, and whether it is
 // non-generated code of the store.
-func storeSourceFile(p *cover.Profile) (file string, ok bool) {
+func handwrittenStoreFile(p *cover.Profile) (file string, ok bool) {
 	file = strings.TrimPrefix(p.FileName, modulePrefix)
 	return file, strings.HasPrefix(file, "store/") && !strings.HasSuffix(file, ".pb.go")
 }
@@ -41,7 +41,7 @@ func storeSourceFile(p *cover.Profile) (file string, ok bool) {
 func (m *Map) Add(seed uint64, command string, profiles []*cover.Profile) bool {
 	i, fresh := 0, 0
 	for _, p := range profiles {
-		file, counts := storeSourceFile(p)
+		file, counts := handwrittenStoreFile(p)
 		if !counts {
 			continue
 		}

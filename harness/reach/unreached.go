@@ -17,9 +17,9 @@ import (
 	"golang.org/x/tools/cover"
 )
 
-// reasonOnlyInPrograms is the reason for code that only the commands contain, and the simulation
+// reasonNotLinkedInSim is the reason for code that only the commands contain, and the simulation
 // never links.
-const reasonOnlyInPrograms = "is part of the commands, which run only in containers"
+const reasonNotLinkedInSim = "is part of the commands, which run only in containers"
 
 // unreachedReasons explain why a randomized search does not reach some code. Each pattern is
 // matched against "FILE FUNCTION: the block's source", and the first match wins.
@@ -29,7 +29,7 @@ var unreachedReasons = []struct {
 }{
 	{
 		regexp.MustCompile(`^store/(cmd|build|machine|manual|metrics|spelling|credentials/certtest)/`),
-		reasonOnlyInPrograms,
+		reasonNotLinkedInSim,
 	},
 	{
 		regexp.MustCompile(`^store/(clock/followed|storage/(group|pace|release))\.go|^\S+ ` +
@@ -72,7 +72,7 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 
 	all, both, left := 0, 0, map[string]int{}
 	for _, p := range tests {
-		file, counts := storeSourceFile(p)
+		file, counts := handwrittenStoreFile(p)
 		if !counts {
 			continue
 		}
@@ -88,7 +88,7 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 			}
 			all += b.NumStmt
 			why := unreachedReason(describe(b))
-			if why != reasonOnlyInPrograms && hunted[blockPosition{file, b.StartLine, b.StartCol}] {
+			if why != reasonNotLinkedInSim && hunted[blockPosition{file, b.StartLine, b.StartCol}] {
 				both += b.NumStmt
 				continue
 			}
@@ -99,7 +99,7 @@ func (m *Map) Rest(root string, tests []*cover.Profile) (summary string, list []
 
 	lines := []string{fmt.Sprintf(
 		"unit tests reach %d statements, and the hunt %d of them: %d %%, or %d %% without the commands",
-		all, both, 100*both/max(all, 1), 100*both/max(all-left[reasonOnlyInPrograms], 1))}
+		all, both, 100*both/max(all, 1), 100*both/max(all-left[reasonNotLinkedInSim], 1))}
 	for _, why := range slices.SortedFunc(maps.Keys(left), func(a, b string) int {
 		return cmp.Or(left[b]-left[a], cmp.Compare(a, b))
 	}) {

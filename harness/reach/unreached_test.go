@@ -40,7 +40,7 @@ func d() { work() }
 		string(list) != `store/a.go:3-3: returns an error that no run has caused there
 store/a.go:4-4: parses or validates options, which are always valid in a hunt
 store/a.go:5-5: needs a case that no run has generated
-store/cmd/a.go:2-2: `+reasonOnlyInPrograms+"\n" {
+store/cmd/a.go:2-2: `+reasonNotLinkedInSim+"\n" {
 		t.Errorf(
 			"got error %v, summary\n%s\nand list\n%s\nwant a summary that begins with %q, and four explained blocks",
 			err, summary, list, head)
