@@ -14,19 +14,19 @@ import (
 	"cartwheel/internal/report/label"
 )
 
-// explainAnomalies adds to the anomalies of a run what may have triggered them.
-func explainAnomalies(res harness.Result, h []harness.Op) {
+// addLikelyTriggers adds to the anomalies of a run what may have triggered them.
+func addLikelyTriggers(res harness.Result, h []harness.Op) {
 	hasAnomalies := func(f harness.Finding) bool { return len(f.Anomalies) > 0 }
 	if !slices.ContainsFunc(res.Findings, hasAnomalies) {
 		return
 	}
 	if !res.Plan.ThirdParty() {
-		noteActiveFaults(res, h)
+		attachFaultsToAnomalies(res, h)
 		return
 	}
 
-	explainMissedWrites(res.Findings, h)
-	noteActiveFaults(res, h)
+	explainNonLinearizable(res.Findings, h)
+	attachFaultsToAnomalies(res, h)
 	requests := calls.OfClients(h)
 	for _, f := range res.Findings {
 		if f.Checker == "availability" || f.Checker == "liveness" {
@@ -40,10 +40,10 @@ func explainAnomalies(res harness.Result, h []harness.Op) {
 	}
 }
 
-// noteActiveFaults relates the anomalies of a run to its faults. It keeps the
+// attachFaultsToAnomalies relates the anomalies of a run to its faults. It keeps the
 // [harness.Anomaly.Faults] that a checker has set, because the checker knows better which faults
 // came too late to matter.
-func noteActiveFaults(res harness.Result, h []harness.Op) {
+func attachFaultsToAnomalies(res harness.Result, h []harness.Op) {
 	if len(res.Faults) == 0 {
 		return
 	}
@@ -59,7 +59,7 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 				}
 			}
 			if len(a.Ops) > 0 && a.Faults == nil {
-				a.Faults = faultsActiveDuring(spans, res.Faults, replicasOf(*a, h))
+				a.Faults = faultsActiveDuring(spans, res.Faults, replicasAndCoordinators(*a, h))
 			}
 			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name
 			cause.RelateFaults(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
@@ -67,9 +67,9 @@ func noteActiveFaults(res harness.Result, h []harness.Op) {
 	}
 }
 
-// replicasOf returns the replicas of an anomaly's key, together with the nodes that received the
-// anomaly's client requests.
-func replicasOf(a harness.Anomaly, h []harness.Op) cause.Replicas {
+// replicasAndCoordinators returns the replicas of an anomaly's key, together with the nodes that
+// received the anomaly's client requests.
+func replicasAndCoordinators(a harness.Anomaly, h []harness.Op) cause.Replicas {
 	var coordinators []harness.NodeID
 	for _, i := range a.Ops {
 		at, found := slices.BinarySearchFunc(h, i, func(op harness.Op, i int) int { return op.Index - i })
@@ -118,9 +118,9 @@ func faultsActiveDuring(spans []cause.EvidenceSpan, faults []harness.FaultRecord
 	return ids
 }
 
-// explainMissedWrites adds faults and final states to the explanations of non-linearizable
+// explainNonLinearizable adds faults and final states to the explanations of non-linearizable
 // registers, because the checkers of linearizability know about neither.
-func explainMissedWrites(findings []harness.Finding, h []harness.Op) {
+func explainNonLinearizable(findings []harness.Finding, h []harness.Op) {
 	for i, f := range findings {
 		brief := label.WithoutExample(f.Summary, f)
 		for j := range f.Anomalies {

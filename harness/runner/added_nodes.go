@@ -6,9 +6,9 @@ import (
 	"cartwheel/harness"
 )
 
-// A nodeExpecter is a cluster whose partitions and packet faults can name a node that is added or
-// removed while they are active.
-type nodeExpecter interface {
+// A futureNodeCluster is a cluster whose partitions and packet faults can name a node that is added
+// or removed while they are active.
+type futureNodeCluster interface {
 	harness.Resizer
 	Expect(n harness.NodeID)
 }
@@ -22,9 +22,9 @@ func (r *loadPhase) extendLinksToAddedNodes(f *harness.Fault) {
 	}
 
 	nodes := slices.Clone(r.nodes)
-	if c, ok := r.opts.Cluster.(nodeExpecter); ok {
+	if c, ok := r.opts.Cluster.(futureNodeCluster); ok {
 		for _, g := range r.recording.Plan.Schedule {
-			coming := g.Spare != "" && g.Start < f.Stop && (f.Start < g.Stop || r.isAwaited(g))
+			coming := g.Spare != "" && g.Start < f.Stop && (f.Start < g.Stop || r.isFaultOrRecoveryPending(g))
 			here := slices.Contains(c.Spares(), g.Spare) || slices.Contains(f.Nodes, g.Spare)
 			if (coming || here) && !slices.Contains(nodes, g.Spare) {
 				c.Expect(g.Spare)

@@ -15,9 +15,9 @@ func (r *runState) clientNodes() []harness.NodeID {
 	return r.recording.Plan.Layout.ClientNodes(r.nodes)
 }
 
-// examineBackends returns a report for each backend that does not serve at the end. No final read
-// shows such a node, because a gateway may answer without it.
-func (r *finalPhase) examineBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
+// findNonServingBackends returns a report for each backend that does not serve at the end. No final
+// read shows such a node, because a gateway may answer without it.
+func (r *finalPhase) findNonServingBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
 	backends := slices.DeleteFunc(slices.Clone(r.nodes), func(n harness.NodeID) bool {
 		return !r.recording.Plan.Layout.IsBackend(n)
 	})

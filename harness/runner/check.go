@@ -48,8 +48,8 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 		o.Series.rememberWrites(rec.Plan, o.Workload, h)
 	}
 	var stopErr error
-	if rec.release != nil {
-		if stopErr = rec.release(ctx, res); stopErr != nil {
+	if rec.saveDataAndStop != nil {
+		if stopErr = rec.saveDataAndStop(ctx, res); stopErr != nil {
 			res = withRunProblem(res, stopErr.Error())
 		}
 	}
@@ -234,7 +234,7 @@ func checkHistory(
 		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformedErr))
 	} else {
 		res.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
-		explainAnomalies(res, h.Excerpt(res.Findings...))
+		addLikelyTriggers(res, h.Excerpt(res.Findings...))
 		res.Claims = collectClaims(res, h)
 	}
 	if len(w.Checkers) == 0 {
@@ -247,7 +247,7 @@ func checkHistory(
 	doubts = append(doubts, unverifiedFaultDoubts(p, res.Faults)...)
 	doubts = append(doubts, bypassedPartitionDoubts(res)...)
 	mixed, unmixed := mixedVersionCoverage(p, res.Faults, h)
-	unwritten, untested := powerLossCoverage(res.Faults)
+	unwritten, untested := powerLossCoverageGaps(res.Faults)
 	if blamesPowerLoss(res) {
 		unwritten = nil
 	}
@@ -265,10 +265,10 @@ func checkHistory(
 
 	ofCheckers, _ := decideVerdict(res, nil)
 	res.Verdict, res.Reasons = decideVerdict(res, doubts)
-	noteRoleCoverage(&res)
+	addRoleFaultCoverage(&res)
 	addRefusingNodesReason(&res, outline)
 	res.Reasons = slices.Concat(refusedWriteReasons(res, h), res.Reasons, mixed, untested, lowRateRemarks(res))
-	thin := len(doubts) == len(res.Missing)+countMissedFaults(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
+	thin := len(doubts) == len(res.Missing)+countFaultsWithoutTarget(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
 	if ofCheckers != harness.Valid && !thin {
 		res.Doubts = doubts

@@ -45,7 +45,7 @@ func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 		}
 	}
 
-	all := findingClaims(res)
+	all := claimsOfAllFindings(res)
 	for _, c := range recorded {
 		all = append(all, decideRecordedClaim(c, res, h)...)
 	}
@@ -69,7 +69,7 @@ func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.His
 	case c.Outcome != harness.ClaimHeld:
 	case c.Name == property.MergesFields:
 		c = property.MergeClaim(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
-			return !slices.Contains(wholeRun, f.Checker) &&
+			return !slices.Contains(wholeRunCheckers, f.Checker) &&
 				cmp.Or(workloadOfFinding(f), res.Plan.Workload) == field.Workload
 		}))
 	case c.Name == property.ListingsClaim:
@@ -104,11 +104,11 @@ func combinedClaim(name string, findings []harness.Finding) harness.ClaimResult 
 	return c
 }
 
-// wholeRun are the checkers whose claims belong to no single workload.
-var wholeRun = []string{"availability", "crashes", "earlier", "liveness", "replicas"}
+// wholeRunCheckers are the checkers whose claims belong to no single workload.
+var wholeRunCheckers = []string{"availability", "crashes", "earlier", "liveness", "replicas"}
 
-// findingClaims returns the claims of a run's findings.
-func findingClaims(res harness.Result) (all []harness.ClaimResult) {
+// claimsOfAllFindings returns the claims of a run's findings.
+func claimsOfAllFindings(res harness.Result) (all []harness.ClaimResult) {
 	for _, f := range res.Findings {
 		// A user's own checker need not count its cases, and may object to any operation.
 		if f.Checked == 0 && len(f.Properties) == 0 && !f.Unchecked {
@@ -117,7 +117,7 @@ func findingClaims(res harness.Result) (all []harness.ClaimResult) {
 		for _, c := range claimsOfFinding(f, res.Findings) {
 			c.Checker = f.Checker
 			c.Workload = workloadOfFinding(f)
-			if !slices.Contains(wholeRun, f.Checker) {
+			if !slices.Contains(wholeRunCheckers, f.Checker) {
 				c.Workload = cmp.Or(c.Workload, res.Plan.Workload)
 			}
 			sameName := func(other harness.ClaimResult) bool {
@@ -140,7 +140,7 @@ func workloadOfFinding(f harness.Finding) string {
 // claimsOfFinding returns the claims of finding f. all has every finding of the run.
 func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimResult {
 	if f.Claims != nil {
-		return listedClaims(f)
+		return claimsListedByChecker(f)
 	}
 
 	c := harness.ClaimResult{
@@ -164,10 +164,10 @@ func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimRe
 	return []harness.ClaimResult{c}
 }
 
-// listedClaims returns the claims that a checker has listed itself. If the checker's verdict is
-// unknown, none of its claims counts as violated. They count as held only if the checker names
-// another claim as the one that it could not check.
-func listedClaims(f harness.Finding) []harness.ClaimResult {
+// claimsListedByChecker returns the claims that a checker has listed itself. If the checker's
+// verdict is unknown, none of its claims counts as violated. They count as held only if the checker
+// names another claim as the one that it could not check.
+func claimsListedByChecker(f harness.Finding) []harness.ClaimResult {
 	claims := slices.Clone(f.Claims)
 	if f.Verdict != harness.Unknown {
 		return claims

@@ -20,8 +20,8 @@ func (r *runState) clientStartLimit() time.Duration {
 	return 0
 }
 
-// needsStart reports whether a program must be started for the next operation.
-func (w *worker) needsStart() bool {
+// needsClientStart reports whether a program must be started for the next operation.
+func (w *worker) needsClientStart() bool {
 	return w.client == nil && w.startErr == nil && w.run.clientStartLimit() > 0
 }
 
@@ -38,7 +38,7 @@ func (w *worker) startClient(ctx context.Context) {
 
 // awaitClientsStarted waits until the programs of all threads have started, or have failed to.
 func (s *scheduler) awaitClientsStarted() {
-	for slices.ContainsFunc(s.threads, func(th clientThread) bool { return th.worker.starting }) {
+	for slices.ContainsFunc(s.threads, func(th clientThread) bool { return th.worker.startingClient }) {
 		s.handleResult(<-s.results)
 	}
 }

@@ -11,26 +11,27 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// A copySource is a target that reads a node's copy and its view of the owners without a client.
-type copySource interface {
+// A localCopySource is a target that reads a node's copy and its view of the owners without a
+// client.
+type localCopySource interface {
 	ReadCopy(ctx context.Context, c harness.Cluster, n harness.NodeID, key string) (harness.Reading, error)
 }
 
-// A copyReader reads the local copies of one node, one at a time.
-type copyReader struct {
+// A localCopyReader reads the local copies of one node, one at a time.
+type localCopyReader struct {
 	*worker
 	lock chan struct{} // the lock; it is held during a request
 
 	// ownersFailures counts consecutive failed requests for owners. The reader stops asking after
-	// failuresMax, because an old client may use that function name for something else.
+	// consecutiveFailuresMax, because an old client may use that function name for something else.
 	ownersFailures int
 }
 
 // lockCopyReader returns the reader of a node, and locks it until done is called.
-func (r *runState) lockCopyReader(ctx context.Context, n harness.NodeID) (c *copyReader, done func()) {
+func (r *runState) lockCopyReader(ctx context.Context, n harness.NodeID) (c *localCopyReader, done func()) {
 	known, _ := r.copyReaders.LoadOrStore(n,
-		&copyReader{worker: &worker{run: r, node: n}, lock: make(chan struct{}, 1)})
-	c = known.(*copyReader)
+		&localCopyReader{worker: &worker{run: r, node: n}, lock: make(chan struct{}, 1)})
+	c = known.(*localCopyReader)
 	c.lock <- struct{}{}
 	c.ctx = ctx
 	return c, func() { <-c.lock }
@@ -39,19 +40,19 @@ func (r *runState) lockCopyReader(ctx context.Context, n harness.NodeID) (c *cop
 // closeCopyReaders closes the clients of all copy readers. No reader may be in use.
 func (r *runState) closeCopyReaders() {
 	for _, c := range r.copyReaders.Range {
-		c.(*copyReader).closeClient()
+		c.(*localCopyReader).closeClient()
 	}
 	r.copyReaders.Clear()
 }
 
 // read reads the copy of op.Key, and then asks for the key's owners if owners is set. It returns
 // the completion of the read.
-func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
+func (c *localCopyReader) read(op harness.Op, owners bool) harness.Op {
 	op.F = harness.GetLocal
 	done := c.sendAndRecord(op, c.send)
 	if done.Kind != harness.OK {
 		c.closeClient() // many clients do not work any more once their node has restarted
-	} else if owners && c.run.opts.Workload.Terms.Has(harness.Owners) && c.ownersFailures < failuresMax {
+	} else if owners && c.run.opts.Workload.Terms.Has(harness.Owners) && c.ownersFailures < consecutiveFailuresMax {
 		op.F, op.Action, op.Element = harness.Owners, "", ""
 		c.ownersFailures++
 		if c.sendAndRecord(op, c.send).Kind == harness.OK {
@@ -64,7 +65,7 @@ func (c *copyReader) read(op harness.Op, owners bool) harness.Op {
 // sendAndRecord sends a request, writes its invocation and completion to the journal, and returns
 // the completion. It ignores journal errors, because the journal returns them again for the next
 // line.
-func (c *copyReader) sendAndRecord(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
+func (c *localCopyReader) sendAndRecord(op harness.Op, send func(harness.Op) harness.Op) harness.Op {
 	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
 	_, _ = c.run.journal.Append(op)
 	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
@@ -73,8 +74,8 @@ func (c *copyReader) sendAndRecord(op harness.Op, send func(harness.Op) harness.
 	return done
 }
 
-func (c *copyReader) send(op harness.Op) harness.Op {
-	source, direct := c.run.opts.Target.(copySource)
+func (c *localCopyReader) send(op harness.Op) harness.Op {
+	source, direct := c.run.opts.Target.(localCopySource)
 	if !direct {
 		out := c.execute(op)
 		if out.problem != "" {
@@ -97,9 +98,9 @@ func (r *runState) members() []harness.NodeID {
 	return r.clientNodes()
 }
 
-// unclaimedKeys limits for how many keys the local copies are read when no claim needs them, and
-// the copies serve only to explain other anomalies.
-const unclaimedKeys = 1000
+// diagnosticCopyKeysMax limits for how many keys the local copies are read when no claim needs
+// them, and the copies serve only to explain other anomalies.
+const diagnosticCopyKeysMax = 1000
 
 // awaitCopiesConverged reads the local copies before the final reads can repair them. If the store
 // claims that copies converge without reads, awaitCopiesConverged waits for that as
@@ -109,8 +110,8 @@ func (f *finalReader) awaitCopiesConverged(
 	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
 	w, keys := f.opts.Workload, slices.Clone(f.keys)
-	if _, direct := f.opts.Target.(copySource); direct || !w.CrashReads && !w.LocalReads {
-		return 0, false, nil // the final reads of a copySource are local, too
+	if _, direct := f.opts.Target.(localCopySource); direct || !w.CrashReads && !w.LocalReads {
+		return 0, false, nil // the final reads of a localCopySource are local, too
 	}
 
 	round := func(ctx context.Context, keys []string) ([]string, error) {
@@ -132,15 +133,15 @@ func (f *finalReader) awaitCopiesConverged(
 	case !w.LocalReads && claimed == harness.Replication{}:
 		draw := Stream(f.opts.Seed, "copies")
 		draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-		keys = keys[:min(len(keys), unclaimedKeys)]
+		keys = keys[:min(len(keys), diagnosticCopyKeysMax)]
 	}
 
 	f.readCopies(ctx, keys)
 	return 0, false, nil
 }
 
-// fullyComparedKeys is for how many keys every node is asked to name the owners.
-const fullyComparedKeys = 100
+// fullOwnerCheckKeys is for how many keys every node is asked to name the owners.
+const fullOwnerCheckKeys = 100
 
 // readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
 // first call, two nodes name the owners of each key, so that their answers can be compared. All
@@ -152,7 +153,7 @@ func (f *finalReader) readCopies(ctx context.Context, keys []string) (failed map
 	var reading sync.WaitGroup
 	for i, n := range nodes {
 		namesOwners := func(key int) bool {
-			return f.copyRounds > 0 || key < fullyComparedKeys || (key+i)%len(nodes) < 2
+			return f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2
 		}
 		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
 	}

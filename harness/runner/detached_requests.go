@@ -27,8 +27,8 @@ type detachedRequests struct {
 	// idleWorkers has the workers of slow requests that have ended. A thread that leaves a slow
 	// request behind reuses one of these workers, because starting a program costs as much as a
 	// hundred requests.
-	idleWorkers []*worker
-	heals       int32 // how many faults had been healed when the workers became idle
+	idleWorkers       []*worker
+	healCountWhenIdle int32 // how many faults had been healed when the workers became idle
 }
 
 // detachSlowRequests frees the threads whose requests are slow. The caller has found no free
@@ -102,18 +102,18 @@ func (s *scheduler) finishDetached(i int, op harness.Op) {
 	r := s.detached[i]
 	s.detached = slices.Delete(s.detached, i, i+1)
 	s.recordCompletion(*r.op, op)
-	if op.Kind == harness.Info || r.worker.starting {
+	if op.Kind == harness.Info || r.worker.startingClient {
 		r.worker.stop()
 		return
 	}
 	s.idleWorkers = append(s.idleWorkers, r.worker)
 }
 
-// stopStaleWorkers ends the idle workers once a fault has been healed. Their connections may be
-// broken, and the failures would count against the store under the next fault.
-func (s *scheduler) stopStaleWorkers() {
-	if heals := s.sampler.heals.Load(); heals != s.heals {
-		s.heals = heals
+// stopIdleWorkersAfterHeal ends the idle workers once a fault has been healed. Their connections
+// may be broken, and the failures would count against the store under the next fault.
+func (s *scheduler) stopIdleWorkersAfterHeal() {
+	if heals := s.sampler.heals.Load(); heals != s.healCountWhenIdle {
+		s.healCountWhenIdle = heals
 		s.stopIdleWorkers()
 	}
 }

@@ -9,15 +9,16 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// earlierDeletes is how many keys of an earlier run each later run deletes, until half are gone.
-const earlierDeletes = 10
+// earlierKeyDeletesPerRun is how many keys of an earlier run each later run deletes, until half are
+// gone.
+const earlierKeyDeletesPerRun = 10
 
-// deleteEarlierKeys deletes some keys of an earlier run, now that the store has settled. The keys
-// may have moved to other nodes since they were written, and later runs check that they stay
+// deleteSomeEarlierRunKeys deletes some keys of an earlier run, now that the store has settled. The
+// keys may have moved to other nodes since they were written, and later runs check that they stay
 // deleted. The series stops tracking a key unless its delete is acknowledged and shows on every
 // node.
-func (r *finalPhase) deleteEarlierKeys(
-	ctx context.Context, e *earlierRun, target harness.Target, reader harness.ReplicaReader, nodes []harness.NodeID,
+func (r *finalPhase) deleteSomeEarlierRunKeys(
+	ctx context.Context, e *earlierRunKeys, target harness.Target, reader harness.ReplicaReader, nodes []harness.NodeID,
 ) {
 	if !e.plan.Terms.Has(harness.Delete) || len(nodes) == 0 {
 		return
@@ -35,7 +36,7 @@ func (r *finalPhase) deleteEarlierKeys(
 		return r.opts.Workload.Perform(ctx, client, op)
 	}
 
-	for i := 0; i < earlierDeletes && len(e.puts) > len(e.deleted)+1; i++ {
+	for i := 0; i < earlierKeyDeletesPerRun && len(e.puts) > len(e.deleted)+1; i++ {
 		key := e.puts[0]
 		read := do(harness.Op{F: harness.Get, Key: key.Key, Value: key.Value})
 		if !property.ShowsEarlierValue(read) {

@@ -16,12 +16,13 @@ import (
 )
 
 const (
-	earlierKeys = 100 // how many keys of each run a [Series] remembers
-	earlierRuns = 16  // how many runs a Series remembers: the first run, and the latest ones
+	rememberedKeysPerRun = 100 // how many keys of each run a [Series] remembers
+	rememberedRunsMax    = 16  // how many runs a Series remembers: the first run, and the latest ones
 )
 
-// An earlierRun has keys that were written once, and that every node showed at the end of that run.
-type earlierRun struct {
+// An earlierRunKeys has keys that were written once, and that every node showed at the end of that
+// run.
+type earlierRunKeys struct {
 	plan    harness.Plan
 	puts    []harness.Op
 	deleted []harness.Op // the keys that later runs have deleted
@@ -40,9 +41,9 @@ func (s *Series) rememberWrites(p harness.Plan, w harness.Workload, h *batch.His
 		return
 	}
 
-	e, position := &earlierRun{plan: p}, 0
+	e, position := &earlierRunKeys{plan: p}, 0
 	for r := range acked.ByCompletion() {
-		if position == len(e.puts)*total/min(total, earlierKeys) {
+		if position == len(e.puts)*total/min(total, rememberedKeysPerRun) {
 			op := h.Invocation(r)
 			e.puts = append(e.puts, harness.Op{Key: op.Key, Value: op.Value, Element: fmt.Sprint(p.Seed)})
 		}
@@ -50,13 +51,13 @@ func (s *Series) rememberWrites(p harness.Plan, w harness.Workload, h *batch.His
 	}
 
 	s.earlierRuns = append(s.earlierRuns, e)
-	if len(s.earlierRuns) > earlierRuns {
+	if len(s.earlierRuns) > rememberedRunsMax {
 		s.earlierRuns = slices.Delete(s.earlierRuns, 1, 2)
 	}
 }
 
-// earlierReadsLimit is how long the reads of earlier runs' keys may take.
-func (r *runState) earlierReadsLimit() time.Duration {
+// earlierRunReadsLimit is how long the reads of earlier runs' keys may take.
+func (r *runState) earlierRunReadsLimit() time.Duration {
 	return r.opts.FinalLimit + 2*r.opts.ConvergeLimit
 }
 
@@ -67,7 +68,7 @@ func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.Replic
 	if s == nil || len(s.earlierRuns) == 0 || r.opts.Connect == nil || r.hasUnresponsiveNode() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.earlierReadsLimit())
+	ctx, cancel := context.WithTimeout(ctx, r.earlierRunReadsLimit())
 	defer cancel()
 
 	// Ask the current run's reader for the nodes, because it knows of membership changes.
@@ -91,7 +92,7 @@ func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.Replic
 // readEarlierRun reads the keys of an earlier run through every node. Until the deadline, it
 // rereads each key for which no node has given the expected answer.
 func (r *finalPhase) readEarlierRun(
-	ctx context.Context, e *earlierRun, nodes []harness.NodeID, deadline time.Duration,
+	ctx context.Context, e *earlierRunKeys, nodes []harness.NodeID, deadline time.Duration,
 ) {
 	target := r.opts.Connect(e.plan)
 	if c, ok := target.(io.Closer); ok {
@@ -109,7 +110,7 @@ func (r *finalPhase) readEarlierRun(
 		var reading sync.WaitGroup
 		for _, n := range nodes {
 			reading.Go(func() {
-				r.readEarlierThrough(ctx, reader, n, e.plan.Terms.Prefix, left, &shown)
+				r.readEarlierKeysViaNode(ctx, reader, n, e.plan.Terms.Prefix, left, &shown)
 			})
 		}
 		reading.Wait()
@@ -121,14 +122,14 @@ func (r *finalPhase) readEarlierRun(
 	}
 
 	if reader != nil && len(left) == 0 {
-		r.deleteEarlierKeys(ctx, e, target, reader, nodes)
+		r.deleteSomeEarlierRunKeys(ctx, e, target, reader, nodes)
 	}
 }
 
-// readEarlierThrough reads keys of an earlier run through one node, and adds each key with the
+// readEarlierKeysViaNode reads keys of an earlier run through one node, and adds each key with the
 // expected answer to shown. It ignores journal errors, because the journal returns them again for
 // the next line.
-func (r *finalPhase) readEarlierThrough(
+func (r *finalPhase) readEarlierKeysViaNode(
 	ctx context.Context,
 	reader harness.ReplicaReader,
 	n harness.NodeID,
@@ -138,7 +139,7 @@ func (r *finalPhase) readEarlierThrough(
 ) {
 	failures := 0
 	for _, put := range puts {
-		if failures >= failuresMax || r.isUnresponsive(n) {
+		if failures >= consecutiveFailuresMax || r.isUnresponsive(n) {
 			break
 		}
 

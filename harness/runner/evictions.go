@@ -16,8 +16,8 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// evictionsEvery is the interval between checks for an evicted pod, and for its return.
-const evictionsEvery = 250 * time.Millisecond
+// evictionPollEvery is the interval between checks for an evicted pod, and for its return.
+const evictionPollEvery = 250 * time.Millisecond
 
 // An evictionWatch records each pod that is evicted or deleted from outside the run as a kill. All
 // checkers then allow what a kill allows.
@@ -45,7 +45,7 @@ func (r *runState) watchEvictions(ctx context.Context) {
 
 // awaitEvictedNodes waits until the evicted nodes serve again, or have used up their time to start.
 func (w *evictionWatch) awaitEvictedNodes(ctx context.Context) {
-	for w != nil && w.underway.Load() > 0 && ctxtime.Sleep(ctx, evictionsEvery) {
+	for w != nil && w.underway.Load() > 0 && ctxtime.Sleep(ctx, evictionPollEvery) {
 	}
 }
 
@@ -66,7 +66,7 @@ func (w *evictionWatch) close() {
 }
 
 func (w *evictionWatch) followNode(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
-	for next := 0; ctxtime.Sleep(ctx, evictionsEvery); {
+	for next := 0; ctxtime.Sleep(ctx, evictionPollEvery); {
 		all := m.Evictions(n)
 		if next == len(all) || w.progress.snapshot().Phase == Starting {
 			continue // the clock of the history starts with the load
@@ -74,7 +74,7 @@ func (w *evictionWatch) followNode(ctx context.Context, m *monitor.Monitor, n ha
 		epoch := *w.epoch.Load()
 		after, seen := all[next].After.Sub(epoch), all[next].Seen.Sub(epoch)
 		if !w.isCoveredByFault(n, after, seen) {
-			w.recordEviction(ctx, n, max(1, after), func() bool {
+			w.recordAndAwaitRecovery(ctx, n, max(1, after), func() bool {
 				all := m.Evictions(n) // the new pod may be evicted, too
 				return all[len(all)-1].Replaced
 			})
@@ -91,8 +91,9 @@ func (w *evictionWatch) isCoveredByFault(n harness.NodeID, from, to time.Duratio
 	})
 }
 
-// recordEviction writes an eviction into the history, and waits until its node serves again.
-func (w *evictionWatch) recordEviction(
+// recordAndAwaitRecovery writes an eviction into the history, and waits until its node serves
+// again.
+func (w *evictionWatch) recordAndAwaitRecovery(
 	ctx context.Context, n harness.NodeID, began time.Duration, replaced func() bool,
 ) {
 	for _, counter := range []*atomic.Int32{&w.underway, &w.recoveries.activeFaults, &w.recoveries.underway} {
@@ -123,11 +124,11 @@ func (w *evictionWatch) recordEviction(
 
 	ctx, cancel := context.WithTimeout(ctx, w.opts.StartLimit)
 	defer cancel()
-	for !replaced() && ctxtime.Sleep(ctx, evictionsEvery) {
+	for !replaced() && ctxtime.Sleep(ctx, evictionPollEvery) {
 	}
 	appendLine(Heal, harness.Invoke, nil)
 	for ctx.Err() == nil && !w.isServing(ctx, n) {
-		ctxtime.Sleep(ctx, evictionsEvery)
+		ctxtime.Sleep(ctx, evictionPollEvery)
 	}
 	// If a new process has had its time to start, the checkers decide whether it has recovered.
 	if !replaced() || errors.Is(ctx.Err(), context.Canceled) {

@@ -18,13 +18,14 @@ import (
 const (
 	// keyFailuresMin is how often a key must fail, each time beside a request that succeeds.
 	keyFailuresMin = 8
-	// newKeysMax is how many new keys are written in search of a second key that refuses writes.
-	newKeysMax = 64
+	// refusalProbeKeysMax is how many new keys are written in search of a second key that refuses
+	// writes.
+	refusalProbeKeysMax = 64
 )
 
 // failsPersistently reports whether a request keeps failing until the store has had time to
 // recover, while a control request keeps succeeding. send reports whether a request was served.
-func (f finalWriter) failsPersistently(
+func (f finalWriteProber) failsPersistently(
 	ctx context.Context, request, control harness.Op, send func(harness.Op) bool,
 ) bool {
 	for !f.hadTimeToRecover() {
@@ -43,7 +44,7 @@ func (f finalWriter) failsPersistently(
 
 // confirmUnreadableKey retries one of the keys whose final reads have failed on every node. It
 // returns a report for each node that still cannot read the key, although it reads another key.
-func (f finalWriter) confirmUnreadableKey(
+func (f finalWriteProber) confirmUnreadableKey(
 	ctx context.Context, reads nodestate.FinalReads,
 ) map[harness.NodeID]nodestate.Report {
 	if len(reads.Failed) == 0 {
@@ -69,7 +70,7 @@ func (f finalWriter) confirmUnreadableKey(
 // retryRefusedWrites repeats writes that were refused in the load. It reports the first key that no
 // node takes within the time to recover, and whether there are more such keys. All nodes are tried,
 // because each key may have its own leader, but the nodes that are known to take writes come first.
-func (f finalWriter) retryRefusedWrites(
+func (f finalWriteProber) retryRefusedWrites(
 	ctx context.Context, nodes, writing []harness.NodeID,
 ) map[harness.NodeID]nodestate.Report {
 	var writers, others []*worker
@@ -84,11 +85,11 @@ func (f finalWriter) retryRefusedWrites(
 	}
 	workers := slices.Concat(writers, others)
 
-	refused := f.loadWriters.FirstRefused(repeatedWrites)
+	refused := f.loadWriters.FirstRefused(repeatCandidatesMax)
 	for i, write := range refused {
-		refusal := f.repeatWrite(workers, write)
+		refusal := f.tryWriteOnEachNode(workers, write)
 		for refusal != "" && f.now() < f.endOfRecovery() && ctxtime.Sleep(ctx, rereadPause) {
-			refusal = f.repeatWrite(workers, write)
+			refusal = f.tryWriteOnEachNode(workers, write)
 		}
 		if refusal == "" || ctx.Err() != nil {
 			continue
@@ -103,7 +104,7 @@ func (f finalWriter) retryRefusedWrites(
 
 // refusesSeveralKeys reports whether the store refuses the writes of two keys for good. It tries
 // the refused writes, and new keys that sort next to the first of them.
-func (f finalWriter) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
+func (f finalWriteProber) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
 	if f.newKeyWrite.F == "" {
 		return false
 	}
@@ -112,7 +113,7 @@ func (f finalWriter) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 		return op.F != harness.Put && op.F != harness.CAS && op.F != harness.Delete
 	})
 	var controls []harness.Op
-	for i := range newKeysMax {
+	for i := range refusalProbeKeysMax {
 		suspect, control := f.newKeyWrite, f.newKeyWrite
 		suspect.Key, control.Key = fmt.Sprintf("%s-s%d", refused[0].Key, i), fmt.Sprintf("%s-c%d", f.newKeyWrite.Key, i)
 		suspects, controls = append(suspects, suspect), append(controls, control)
@@ -121,7 +122,7 @@ func (f finalWriter) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 	// Writes that time out would make the search take minutes.
 	ctx, cancel := context.WithTimeout(ctx, f.opts.ConvergeLimit+f.opts.FinalLimit)
 	defer cancel()
-	send := func(op harness.Op) bool { return f.repeatWrite(workers, op) == "" }
+	send := func(op harness.Op) bool { return f.tryWriteOnEachNode(workers, op) == "" }
 	controls = append(f.loadWriters.LastAcknowledged(), controls...)
 	served := slices.IndexFunc(controls, func(op harness.Op) bool { return ctx.Err() == nil && send(op) })
 
@@ -137,9 +138,9 @@ func (f finalWriter) refusesSeveralKeys(ctx context.Context, workers []*worker, 
 	return found == 2
 }
 
-// repeatWrite sends a write through each worker until a node serves it, and then returns "".
+// tryWriteOnEachNode sends a write through each worker until a node serves it, and then returns "".
 // Otherwise it returns the error of the first node.
-func (f finalWriter) repeatWrite(workers []*worker, op harness.Op) (refusal string) {
+func (f finalWriteProber) tryWriteOnEachNode(workers []*worker, op harness.Op) (refusal string) {
 	for _, w := range workers {
 		if f.opts.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
 			read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: op.Key})

@@ -13,16 +13,16 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// lateFaultMax caps the minimum duration of a fault that was injected late.
-const lateFaultMax = 2 * time.Second
+// lateFaultMinDurationCap caps the minimum duration of a fault that was injected late.
+const lateFaultMinDurationCap = 2 * time.Second
 
-// pendingEvery is how often a load that runs past its planned time checks whether it may end.
-const pendingEvery = 100 * time.Millisecond
+// loadEndPollEvery is how often a load that runs past its planned time checks whether it may end.
+const loadEndPollEvery = 100 * time.Millisecond
 
 // runFault runs the i-th fault of the schedule. It heals the fault at the planned time, or at once
 // if the load ends. No fault begins after the end of the load. On a busy machine a fault may begin
-// late. It then still lasts half of its planned time, up to [lateFaultMax], because a shorter fault
-// would test nothing. See [recoveryTracker] for how recovery delays later faults.
+// late. It then still lasts half of its planned time, up to [lateFaultMinDurationCap], because a
+// shorter fault would test nothing. See [recoveryTracker] for how recovery delays later faults.
 func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <-chan struct{}) {
 	// Faults that are planned for the same instant begin a nanosecond apart, in the schedule's
 	// order.
@@ -47,13 +47,13 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		triggeredBy = r.awaitTrigger(ctx, &f)
 		delay = r.now() - f.Start
 	}
-	defer r.readBeforeCrash(ctx, f, f.Start+delay, over).Wait()
+	defer r.startCopyReadsBeforeCrash(ctx, f, f.Start+delay, over).Wait()
 
 	if !r.sleepUntil(ctx, f.Start+delay+own, over) {
 		return
 	}
 	if due := r.now(); r.opts.Recovery == Observed && f.On == nil {
-		r.recoveries.awaitHealed()
+		r.recoveries.awaitHealedFaultRecovery()
 		if delay += r.now() - due; ctx.Err() != nil {
 			return
 		}
@@ -101,14 +101,14 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	r.progress.addActiveFault(f)
 	stop := f.Stop + delay
 	if evidence.Injected > 0 {
-		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMax))
+		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMinDurationCap))
 		if f.On != nil {
 			stop = max(stop, evidence.Injected+f.On.Lasts)
 		}
 		stop = r.revertTimeAfterTombstones(f, stop)
 	}
 
-	stop = r.healTimeAfterChange(ctx, f, stop)
+	stop = r.healTimeAfterMemberChange(ctx, f, stop)
 	if !r.sleepUntil(ctx, stop+own, over) {
 		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}
@@ -116,7 +116,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	r.awaitOverlappingFault(ctx, f)
 	proven()
 	if restart != nil {
-		defer r.slowDownIfLong()()
+		defer r.throttleOnLongRecovery()()
 	}
 
 	r.runFaultAction(f, Heal, &evidence, func() error {
@@ -130,10 +130,10 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	})
 
 	ended()
-	r.reportHealed(f, evidence)
+	r.reportHealAndResample(f, evidence)
 	if restart != nil {
 		restart.healed.Store(true)
-		r.awaitClients(ctx, over)
+		r.awaitClientOpsSucceed(ctx, over)
 	}
 }
 
@@ -150,9 +150,9 @@ func (r *loadPhase) hasReachedOpsLimit() bool {
 	return r.opts.OpsUntil > 0 && r.journal.Len() >= 2*r.opts.OpsUntil
 }
 
-// amendSchedule makes the plan say what has happened, for replays: it removes the skipped faults,
-// and names the points that were reached.
-func (r *loadPhase) amendSchedule() error {
+// recordActualSchedule makes the plan say what has happened, for replays: it removes the skipped
+// faults, and names the points that were reached.
+func (r *loadPhase) recordActualSchedule() error {
 	var faults []harness.Fault
 	changed := false
 	for _, f := range r.recording.Plan.Schedule {
@@ -177,12 +177,12 @@ func (r *loadPhase) amendSchedule() error {
 	return saveJSON(filepath.Join(r.recording.Dir, scheduleFile), r.recording.Plan.Schedule)
 }
 
-// roleEvery is the polling interval while no node has a fault's role.
-const roleEvery = 100 * time.Millisecond
+// rolePollEvery is the polling interval while no node has a fault's role.
+const rolePollEvery = 100 * time.Millisecond
 
-// leaderLimit is how long a target may take to name its leader. The limit is long because the
-// target may have to start a program.
-const leaderLimit = 30 * time.Second
+// leaderQueryTimeout is how long a target may take to name its leader. The limit is long because
+// the target may have to start a program.
+const leaderQueryTimeout = 30 * time.Second
 
 var errNoNode = errors.New("no node")
 
@@ -200,7 +200,7 @@ func (r *loadPhase) resolveRole(ctx context.Context, f *harness.Fault, end time.
 
 	role, limit := *f.Role, r.opts.OpTimeout
 	if role.Name == harness.Leader {
-		limit = max(limit, leaderLimit)
+		limit = max(limit, leaderQueryTimeout)
 	}
 
 	for {
@@ -216,7 +216,7 @@ func (r *loadPhase) resolveRole(ctx context.Context, f *harness.Fault, end time.
 			f.Nodes, f.Role = nodes, &role
 			return nil
 		}
-		if now := r.now(); now+roleEvery >= end || !r.sleepUntil(ctx, now+roleEvery, over) {
+		if now := r.now(); now+rolePollEvery >= end || !r.sleepUntil(ctx, now+rolePollEvery, over) {
 			return errors.Join(fmt.Errorf("find the nodes for the fault: %w was %s in time", errNoNode, role.Name), err)
 		}
 	}
@@ -254,7 +254,7 @@ func (r *loadPhase) runFaultAction(f harness.Fault, action string, evidence *har
 		evidence.Problems[i] = r.opts.Mask(evidence.Problems[i])
 	}
 
-	r.opts.Series.compareChangeDurations(evidence.Changes)
+	r.opts.Series.trackMemberChangeDurations(evidence.Changes)
 	seen := *evidence
 	if seen.Reached != nil {
 		aimed := f

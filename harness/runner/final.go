@@ -19,7 +19,7 @@ type finalPhase struct {
 	loadEnd           time.Duration                       // when all operations and faults had ended
 	quiescent         bool                                // the store has reported that it is quiescent
 	unresponsiveNodes map[harness.NodeID]nodestate.Report // see [finalReader.awaitSuspectedNodes]
-	nodesWithStuckKey map[harness.NodeID]nodestate.Report // see [finalReader.retryTimedOutKey]
+	nodesWithStuckKey map[harness.NodeID]nodestate.Report // see [finalReader.diagnoseReadTimeout]
 }
 
 // runFinalPhase lets the store settle, and reads its final state.
@@ -70,10 +70,10 @@ func (r *finalPhase) readFinalState(ctx context.Context) error {
 		}
 	}
 
-	reports := r.examineBackends(ctx)
-	maps.Copy(reports, r.examineMembers(ctx))
-	r.recordIncidents(ctx, harness.Final)
-	r.recordReports(ctx, reports)
+	reports := r.findNonServingBackends(ctx)
+	maps.Copy(reports, r.findNonServingMembers(ctx))
+	r.saveLogsAndRecordCrashes(ctx, harness.Final)
+	r.recordReportsWithDumps(ctx, reports)
 	end.Kind = harness.OK
 	end.Result = targetClaims(r.opts.Target)
 
@@ -87,9 +87,9 @@ func (r *finalPhase) readFinalState(ctx context.Context) error {
 	return err
 }
 
-// auditOps is the timeout of an audit, in multiples of the operation timeout. An audit makes many
-// requests.
-const auditOps = 10
+// auditTimeoutFactor is the timeout of an audit, in multiples of the operation timeout. An audit
+// makes many requests.
+const auditTimeoutFactor = 10
 
 // auditNodes asks every node to check its own invariants. It returns only journal errors.
 func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) error {
@@ -102,7 +102,7 @@ func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) er
 			return err
 		}
 		err := catchPanic(func() (err error) {
-			attempt, cancel := context.WithTimeout(ctx, auditOps*r.opts.OpTimeout)
+			attempt, cancel := context.WithTimeout(ctx, auditTimeoutFactor*r.opts.OpTimeout)
 			defer cancel()
 			op.Flaws, err = auditor.Audit(attempt, r.opts.Cluster, n)
 			return err

@@ -20,26 +20,26 @@ import (
 const (
 	// rereadPause is the shortest pause between two rounds of final reads.
 	rereadPause = 500 * time.Millisecond
-	// failuresMax is how many consecutive final reads a third-party node may fail before it is
-	// skipped for the rest of the round. Each failure may take a whole timeout.
-	failuresMax = 3
-	// trendMin is the shortest wait that can show that keys are still converging.
-	trendMin = 5 * time.Second
+	// consecutiveFailuresMax is how many consecutive final reads a third-party node may fail before
+	// it is skipped for the rest of the round. Each failure may take a whole timeout.
+	consecutiveFailuresMax = 3
+	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
+	convergenceTrendWaitMin = 5 * time.Second
 )
 
 // finalReader reads keys on their replicas, in rounds.
 type finalReader struct {
 	*finalPhase
-	reader        harness.ReplicaReader
-	roundFrom     int                         // the index of the first line of the current round
-	errorsByNode  map[harness.NodeID][]string // each node's consecutive errors in this round
-	answersNeeded map[harness.NodeID]int      // answers needed to cancel a node's late timeouts
-	rounds        int                         // so far
-	copyRounds    int                         // calls of [finalReader.readCopies]
+	reader         harness.ReplicaReader
+	roundFirstLine int                         // the index of the first line of the current round
+	errorsByNode   map[harness.NodeID][]string // each node's consecutive errors in this round
+	answersNeeded  map[harness.NodeID]int      // answers needed to cancel a node's late timeouts
+	rounds         int                         // so far
+	copyRounds     int                         // calls of [finalReader.readCopies]
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
-	stuckKeys        []string      // whose reads hang, see [finalReader.retryTimedOutKey]
+	stuckKeys        []string      // whose reads hang, see [finalReader.diagnoseReadTimeout]
 	lostKeys         int           // how many keys are no longer read, see [finalReader.withoutLostKeys]
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
@@ -55,7 +55,7 @@ func (r *runState) finalReadsLimit() time.Duration {
 	if r.opts.Recovery == Reported {
 		return r.opts.FinalLimit
 	}
-	limit := 2*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + r.extraTimeForKeys() + trendMin
+	limit := 2*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + r.extraTimeForKeys() + convergenceTrendWaitMin
 	if r.opts.Workload.CrashReads { // the local copies are read first
 		limit *= 2
 	}
@@ -66,7 +66,7 @@ func (r *runState) finalReadsLimit() time.Duration {
 // are many.
 func (r *runState) extraTimeForKeys() time.Duration {
 	if n := r.keyCount.Load(); r.opts.Recovery == Observed && n >= readAheadKeys {
-		return time.Duration(n) * endTimePerOp
+		return time.Duration(n) * finalTimeoutPerOp
 	}
 	return 0
 }
@@ -94,7 +94,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		deadline = r.loadEnd + r.opts.ConvergeLimit
 	}
 
-	f.awaitSuspectedNodes(ctx, "", func(n harness.NodeID) int { return r.readTimeouts[n] })
+	f.awaitSuspectedNodes(ctx, "", func(n harness.NodeID) int { return r.lastReadTimedOut[n] })
 	copiesLeft, copiesProgressing, err := f.awaitCopiesConverged(ctx, deadline)
 	if err != nil {
 		return nil, err
@@ -102,7 +102,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 
 	left, progressing, err := f.rereadUntilConverged(ctx, deadline, f.readRound)
 	if err == nil && left+f.lostKeys == 0 && r.now() < deadline && f.mayRegress() {
-		r.progress.announce(func(p *Progress) {
+		r.progress.addUndroppableNote(func(p *Progress) {
 			p.Note = "all keys have converged; reading them again when --settle has passed"
 			p.Waits = deadline - r.now()
 		})
@@ -157,7 +157,7 @@ func (f *finalReader) rereadUntilConverged(
 	// converged.
 	var first, progress time.Duration
 	for round := 1; ; round++ {
-		before := len(keys) + f.abandonedKeys()
+		before := len(keys) + f.abandonedKeyCount()
 		if keys, err = read(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
 			return len(keys), false, err
 		}
@@ -167,7 +167,7 @@ func (f *finalReader) rereadUntilConverged(
 			first = now
 			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
 			deadline = max(deadline, now+least)
-		} else if len(keys)+f.abandonedKeys() < before {
+		} else if len(keys)+f.abandonedKeyCount() < before {
 			progress = now
 		}
 
@@ -180,15 +180,15 @@ func (f *finalReader) rereadUntilConverged(
 
 		if now >= deadline {
 			progressing = progress > now-(now-first)/3
-			if !progressing || f.opts.Recovery == Reported || now-first >= trendMin {
+			if !progressing || f.opts.Recovery == Reported || now-first >= convergenceTrendWaitMin {
 				return len(keys), progressing, nil
 			}
 			deadline = now + rereadPause
 		}
 
-		if len(keys) > failuresMax && f.opts.Recovery == Observed {
+		if len(keys) > consecutiveFailuresMax && f.opts.Recovery == Observed {
 			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
-			keys = slices.Concat(keys[failuresMax:], keys[:failuresMax])
+			keys = slices.Concat(keys[consecutiveFailuresMax:], keys[:consecutiveFailuresMax])
 		}
 
 		f.progress.addNote(story.Count(len(keys), "key", "keys") + " not converged yet")
@@ -202,12 +202,12 @@ func (f *finalReader) rereadUntilConverged(
 	}
 }
 
-// abandonedKeys returns how many keys are no longer read, although they have not converged.
-func (f *finalReader) abandonedKeys() int { return f.lostKeys + len(f.stuckKeys) }
+// abandonedKeyCount returns how many keys are no longer read, although they have not converged.
+func (f *finalReader) abandonedKeyCount() int { return f.lostKeys + len(f.stuckKeys) }
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReader) readRound(ctx context.Context, keys []string) (left []string, err error) {
-	f.roundFrom = f.journal.Len()
+	f.roundFirstLine = f.journal.Len()
 	f.errorsByNode = make(map[harness.NodeID][]string)
 	f.prefetched = nil
 	f.rounds++
@@ -215,7 +215,7 @@ func (f *finalReader) readRound(ctx context.Context, keys []string) (left []stri
 	case f.rounds > 1 && f.opts.Workload.LocalReads:
 		f.readCopies(ctx, keys)
 	case f.rounds == 2 && f.copyRounds > 0 && len(keys) < len(f.keys): // to explain what is wrong
-		f.readCopies(ctx, keys[:min(len(keys), unclaimedKeys)])
+		f.readCopies(ctx, keys[:min(len(keys), diagnosticCopyKeysMax)])
 	}
 
 	for i, key := range keys {
@@ -256,7 +256,7 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 
 	w := f.opts.Workload
 	checksRecency := w.Rereads && w.Terms.Promise.HasQuorum()
-	if !checksRecency || len(keys) == 0 || f.now() < f.unconvergedSince+trendMin || f.isPastSettleTime() {
+	if !checksRecency || len(keys) == 0 || f.now() < f.unconvergedSince+convergenceTrendWaitMin || f.isPastSettleTime() {
 		return keys, nil
 	}
 
@@ -317,7 +317,7 @@ func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History,
 
 	return h, func(op *harness.Op) bool {
 		if op.F == harness.ReplicaRead {
-			return op.Index >= f.roundFrom
+			return op.Index >= f.roundFirstLine
 		}
 		about := isWanted(op.Key) || slices.ContainsFunc(op.Keys, isWanted)
 		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "")
@@ -442,10 +442,10 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 		f.errorsByNode[n] = append(f.errorsByNode[n], op.Error)
 	}
 
-	timedOut := f.noteAnswer(op, f.now()-sent)
+	timedOut := f.countAnswerOrTimeout(op, f.now()-sent)
 	op, err := f.record(op)
 	if timedOut && (len(f.errorsByNode[n]) == 1 || f.hasStuckKey(n)) {
-		f.retryTimedOutKey(ctx, n, key)
+		f.diagnoseReadTimeout(ctx, n, key)
 		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node
 			delete(f.errorsByNode, n)
 		}
@@ -459,12 +459,12 @@ func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) er
 	const format = nodestate.NotSent + " %d failures: %s"
 	switch {
 	case f.isUnresponsive(n):
-		return fmt.Errorf(format, failuresMax, f.unresponsiveNodes[n].Error)
+		return fmt.Errorf(format, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
 	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
-		return fmt.Errorf(format, failuresMax, f.nodesWithStuckKey[n].Error)
-	case f.lateTimeouts(n) > failuresMax:
-		return fmt.Errorf(format, f.lateTimeouts(n), nodestate.FrequentTimeouts)
-	case len(errs) >= failuresMax:
+		return fmt.Errorf(format, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
+	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
+		return fmt.Errorf(format, f.timeoutsSinceSettle(n), nodestate.FrequentTimeouts)
+	case len(errs) >= consecutiveFailuresMax:
 		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
 	}
 	return nil

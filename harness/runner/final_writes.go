@@ -15,22 +15,23 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// repeatedWrites is how many of a node's writes of the load are candidates for being sent again.
-const repeatedWrites = 8
+// repeatCandidatesMax is how many of a node's writes of the load are candidates for being sent
+// again.
+const repeatCandidatesMax = 8
 
-// finalWriter finds out whether the store takes writes again. These writes are not recorded in the
-// history, so all reads of the run must be over.
-type finalWriter struct {
+// finalWriteProber finds out whether the store takes writes again. These writes are not recorded in
+// the history, so all reads of the run must be over.
+type finalWriteProber struct {
 	*finalPhase
 	history     *batch.History
 	loadWriters nodestate.WriteOutcomes
 	newKeyWrite harness.Op // the model for writes of new keys; zero if the workload has none
 }
 
-// awaitWrites returns a report for each of the nodes that must take writes and does not, or on
-// which the writes of a key hang. If there is no such node, it looks for keys that refuse writes.
-// Before any write can repair a key, it retries a key that no node could read.
-func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) map[harness.NodeID]nodestate.Report {
+// findUnwritableNodes returns a report for each of the nodes that must take writes and does not, or
+// on which the writes of a key hang. If there is no such node, it looks for keys that refuse
+// writes. Before any write can repair a key, it retries a key that no node could read.
+func (r *finalPhase) findUnwritableNodes(ctx context.Context, nodes []harness.NodeID) map[harness.NodeID]nodestate.Report {
 	if r.opts.Recovery != Observed || r.recoveries.givenUp.Load() {
 		return nil
 	}
@@ -38,7 +39,7 @@ func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) ma
 	if err != nil {
 		return nil // the run reads the history again at its end, and reports the error
 	}
-	f := finalWriter{finalPhase: r, history: h, loadWriters: nodestate.NewWriteOutcomes(h)}
+	f := finalWriteProber{finalPhase: r, history: h, loadWriters: nodestate.NewWriteOutcomes(h)}
 	f.newKeyWrite, _ = nodestate.WriteForNewKeys(h.Outline())
 	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.isDamaged)
 
@@ -70,7 +71,7 @@ func (r *finalPhase) awaitWrites(ctx context.Context, nodes []harness.NodeID) ma
 // write since the last fault, or the time to recover has passed. Followers are tried too, because
 // one of them may have become the leader. It returns the nodes that take writes, and reports for
 // the nodes that must take writes but do not.
-func (f finalWriter) awaitWritableNodes(
+func (f finalWriteProber) awaitWritableNodes(
 	ctx context.Context, nodes []harness.NodeID,
 ) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
 	writing = f.loadWriters.WritingSince(f.loadWriters.LastHealTime())
@@ -89,7 +90,7 @@ func (f finalWriter) awaitWritableNodes(
 			return writing, reports
 		}
 
-		if try >= failuresMax && f.hadTimeToRecover() || try > 0 && f.hasPermanentError(ctx, f.loadEnd) {
+		if try >= consecutiveFailuresMax && f.hadTimeToRecover() || try > 0 && f.hasPermanentError(ctx, f.loadEnd) {
 			overloaded := stop().severeDuration() > (f.now()-began)/2
 			for _, n := range awaited {
 				report := failures[n]
@@ -119,32 +120,32 @@ func (f finalWriter) awaitWritableNodes(
 
 // hadTimeToRecover reports whether both the time to settle and the store's time to recover from
 // the last fault have passed.
-func (f finalWriter) hadTimeToRecover() bool {
+func (f finalWriteProber) hadTimeToRecover() bool {
 	return f.isPastSettleTime() && f.now() >= f.endOfRecovery()
 }
 
 // endOfRecovery returns until when the last fault allows the store to reject requests.
-func (f finalWriter) endOfRecovery() time.Duration {
+func (f finalWriteProber) endOfRecovery() time.Duration {
 	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
 }
 
 // newProbeWrite returns a write for node n. The write has a new key if possible, because a store
 // may rightly refuse to repeat a write. Otherwise it repeats one of the last writes that n was
 // sent. If n was sent none, it repeats a write that the node "other" was sent.
-func (f finalWriter) newProbeWrite(n, other harness.NodeID, try int) harness.Op {
+func (f finalWriteProber) newProbeWrite(n, other harness.NodeID, try int) harness.Op {
 	if op := f.newKeyWrite; op.F != "" {
 		op.Key += fmt.Sprintf("-%dw%d", slices.Index(f.members(), n), try)
 		return op
 	}
-	sent := f.loadWriters.WritesThrough(n).Tail(repeatedWrites)
+	sent := f.loadWriters.WritesThrough(n).Tail(repeatCandidatesMax)
 	if len(sent) == 0 {
-		sent = f.loadWriters.WritesThrough(other).Tail(repeatedWrites)
+		sent = f.loadWriters.WritesThrough(other).Tail(repeatCandidatesMax)
 	}
 	return f.history.Invocation(sent[try%len(sent)])
 }
 
 // tryWrite sends one write with a new client. The report is empty if the node has served the write.
-func (f finalWriter) tryWrite(ctx context.Context, n harness.NodeID, op harness.Op) nodestate.Report {
+func (f finalWriteProber) tryWrite(ctx context.Context, n harness.NodeID, op harness.Op) nodestate.Report {
 	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
 	switch done, timedOut := w.sendUnrecorded(op); {
@@ -158,12 +159,12 @@ func (f finalWriter) tryWrite(ctx context.Context, n harness.NodeID, op harness.
 
 // retryTimedOutWrites repeats writes that timed out in the load, through a node that takes other
 // writes. It returns a report for the first key whose writes still time out.
-func (f finalWriter) retryTimedOutWrites(ctx context.Context, n harness.NodeID) nodestate.Report {
+func (f finalWriteProber) retryTimedOutWrites(ctx context.Context, n harness.NodeID) nodestate.Report {
 	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
 	suspects := f.loadWriters.TimedOutWrites(n)
-	for _, timeouts := range suspects[:min(len(suspects), repeatedWrites)] {
-		report := f.awaitAnswer(w, nodestate.Writes, 0, func(try int) harness.Op {
+	for _, timeouts := range suspects[:min(len(suspects), repeatCandidatesMax)] {
+		report := f.retryUntilAnswered(w, nodestate.Writes, 0, func(try int) harness.Op {
 			return f.history.Invocation(timeouts[try%len(timeouts)])
 		})
 		if report.TimesOut != "" {

@@ -27,8 +27,8 @@ func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Ch
 	return out
 }
 
-// wholeHistoryPredicate returns a predicate for the checkers that need the whole history at once.
-func wholeHistoryPredicate(ctx context.Context) func(harness.Checker) bool {
+// needsWholeHistoryFunc returns a predicate for the checkers that need the whole history at once.
+func needsWholeHistoryFunc(ctx context.Context) func(harness.Checker) bool {
 	return func(c harness.Checker) bool {
 		needs := true
 		_ = catchPanic(func() error { needs = batch.NeedsAll(ctx, c); return nil }) // the check reports a panic
@@ -43,7 +43,7 @@ const linesPerBudget = 2_000_000
 func runCheckers(
 	ctx context.Context, checkers []harness.Checker, h *batch.History, budget time.Duration,
 ) []harness.Finding {
-	if !h.InMemory() && slices.ContainsFunc(checkers, wholeHistoryPredicate(ctx)) {
+	if !h.InMemory() && slices.ContainsFunc(checkers, needsWholeHistoryFunc(ctx)) {
 		// The history has to be loaded anyway, and checkers can then share their indexes.
 		if lines, err := h.All(); err == nil {
 			h = batch.Of(lines)
@@ -89,8 +89,8 @@ func showCheckProgress(ctx context.Context, percents []atomic.Int32) (stop func(
 // Limits of the search for small counterexamples. Only the first few anomalies of each kind get a
 // counterexample, because people read only those.
 const (
-	minimizedMax   = 2
-	minimizeBudget = 3 * time.Second
+	minimizedPerKindMax = 2
+	minimizeBudget      = 3 * time.Second
 )
 
 // minimizeCounterexamples minimizes the counterexamples of the first anomalies of each kind. It
@@ -113,7 +113,7 @@ func minimizeCounterexamples(ctx context.Context, c harness.Checker, h *batch.Hi
 	triedByKind := make(map[string]int)
 	for i := range f.Anomalies {
 		a := &f.Anomalies[i]
-		if triedByKind[a.Kind]++; triedByKind[a.Kind] <= minimizedMax && f.Verdict == harness.Invalid {
+		if triedByKind[a.Kind]++; triedByKind[a.Kind] <= minimizedPerKindMax && f.Verdict == harness.Invalid {
 			a.Core = counterexample.Of(ctx, c, lines, *f, *a)
 		}
 	}

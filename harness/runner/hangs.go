@@ -16,40 +16,40 @@ import (
 // A node that hangs costs a whole timeout for each request. So the run asks all such nodes at the
 // same time until the time to settle has passed, and then sends them no further requests.
 
-// noteTimeout records whether the latest read of the load through a node has timed out. done is the
-// completion of op.
-func (s *scheduler) noteTimeout(op, done harness.Op) {
+// noteLastReadTimeout records whether the latest read of the load through a node has timed out.
+// done is the completion of op.
+func (s *scheduler) noteLastReadTimeout(op, done harness.Op) {
 	switch {
 	case op.Changes():
 	case nodestate.TimedOut(done, done.Time-op.Time):
 		// Count at most one timeout, because earlier timeouts may all have been of the same key.
-		s.readTimeouts[op.Node] = 1
+		s.lastReadTimedOut[op.Node] = 1
 	default:
-		s.readTimeouts[op.Node] = 0
+		s.lastReadTimedOut[op.Node] = 0
 	}
 }
 
-// answersPerTimeout is how many answers make up for one timeout, so that rare timeouts never add up
-// to a skipped node.
-const answersPerTimeout = 20
+// answersToCancelTimeout is how many answers make up for one timeout, so that rare timeouts never
+// add up to a skipped node.
+const answersToCancelTimeout = 20
 
-// noteAnswer counts a completed final read for [finalReader.lateTimeouts], and reports whether the
-// read has timed out.
-func (f *finalReader) noteAnswer(done harness.Op, took time.Duration) (timedOut bool) {
+// countAnswerOrTimeout counts a completed final read for [finalReader.timeoutsSinceSettle], and
+// reports whether the read has timed out.
+func (f *finalReader) countAnswerOrTimeout(done harness.Op, took time.Duration) (timedOut bool) {
 	timedOut = nodestate.TimedOut(done, took)
 	switch {
 	case !timedOut:
 		f.answersNeeded[done.Node] = max(0, f.answersNeeded[done.Node]-1)
 	case f.isPastSettleTime():
-		f.answersNeeded[done.Node] += answersPerTimeout
+		f.answersNeeded[done.Node] += answersToCancelTimeout
 	}
 	return timedOut
 }
 
-// lateTimeouts returns how many reads of a node have timed out since the time to settle has
-// passed. Every [answersPerTimeout] answers of the node cancel one timeout.
-func (f *finalReader) lateTimeouts(n harness.NodeID) int {
-	return (f.answersNeeded[n] + answersPerTimeout - 1) / answersPerTimeout
+// timeoutsSinceSettle returns how many reads of a node have timed out since the time to settle has
+// passed. Every [answersToCancelTimeout] answers of the node cancel one timeout.
+func (f *finalReader) timeoutsSinceSettle(n harness.NodeID) int {
+	return (f.answersNeeded[n] + answersToCancelTimeout - 1) / answersToCancelTimeout
 }
 
 func (r *finalPhase) isPastSettleTime() bool {
@@ -71,10 +71,10 @@ func (f *finalReader) awaitSuspectedNodes(ctx context.Context, except string, fa
 // key costs a timeout.
 const stuckKeysMax = 4
 
-// retryTimedOutKey is called when a final read of a key has timed out on a node. It finds out
+// diagnoseReadTimeout is called when a final read of a key has timed out on a node. It finds out
 // whether whole nodes hang or only that key does, as in a deadlock. In the second case other keys
 // are still read.
-func (f *finalReader) retryTimedOutKey(ctx context.Context, n harness.NodeID, key string) {
+func (f *finalReader) diagnoseReadTimeout(ctx context.Context, n harness.NodeID, key string) {
 	if !f.hasStuckKey(n) {
 		f.awaitSuspectedNodes(ctx, key, func(harness.NodeID) int { return 1 })
 		hung := f.awaitReadOfAnyKey(ctx, []string{key}, func(m harness.NodeID) int {
@@ -114,7 +114,7 @@ func (f *finalReader) awaitReadOfAnyKey(
 		}
 		w := &worker{run: f.runState, ctx: ctx, node: n}
 		defer w.closeClient()
-		return f.awaitAnswer(w, nodestate.Reads, failures(n), f.cyclingReads(keys))
+		return f.retryUntilAnswered(w, nodestate.Reads, failures(n), f.cyclingReads(keys))
 	})
 }
 
@@ -147,10 +147,11 @@ func (r *finalPhase) hasUnresponsiveNode() bool {
 	return false
 }
 
-// awaitAnswer sends requests to a worker's node until one does not time out, and then returns an
-// empty report. It gives up once the time to settle has passed and failuresMax requests have timed
-// out, counting the earlier timeouts that the caller passes as known.
-func (r *finalPhase) awaitAnswer(w *worker, what string, known int, request func(try int) harness.Op) nodestate.Report {
+// retryUntilAnswered sends requests to a worker's node until one does not time out, and then
+// returns an empty report. It gives up once the time to settle has passed and
+// consecutiveFailuresMax requests have timed out, counting the earlier timeouts that the caller
+// passes as known.
+func (r *finalPhase) retryUntilAnswered(w *worker, what string, known int, request func(try int) harness.Op) nodestate.Report {
 	began := r.now()
 	stop := r.measureOverload(w.ctx)
 	defer stop()
@@ -164,7 +165,7 @@ func (r *finalPhase) awaitAnswer(w *worker, what string, known int, request func
 			r.progress.addNote(fmt.Sprintf("waiting for %s, whose %s time out", w.node, what))
 		}
 		over := r.isPastSettleTime() || r.recoveries.givenUp.Load()
-		if over && known+try+1 >= failuresMax {
+		if over && known+try+1 >= consecutiveFailuresMax {
 			return nodestate.Report{
 				TimesOut: what, Error: done.Error,
 				Overloaded: stop().severeDuration() > (r.now()-began)/2,
@@ -175,7 +176,7 @@ func (r *finalPhase) awaitAnswer(w *worker, what string, known int, request func
 
 // sendUnrecorded sends a request that the history does not record.
 func (w *worker) sendUnrecorded(op harness.Op) (done harness.Op, timedOut bool) {
-	if w.needsStart() { // start the client first, so that its startup does not count as latency
+	if w.needsClientStart() { // start the client first, so that its startup does not count as latency
 		w.startClient(w.ctx)
 	}
 	op.Node = w.node
@@ -196,8 +197,8 @@ func (r *finalPhase) isListening(ctx context.Context, n harness.NodeID) bool {
 	return err == nil && conn.Close() == nil
 }
 
-// threadsLimit is how long a dump of a node's threads may take.
-const threadsLimit = 20 * time.Second
+// threadDumpTimeout is how long a dump of a node's threads may take.
+const threadDumpTimeout = 20 * time.Second
 
 // saveThreadDump saves a dump of a node's threads, and returns its path in the run's folder, or "".
 // It takes no dump if the cluster is to keep running, because a Go program exits after its dump.
@@ -206,7 +207,7 @@ func (r *finalPhase) saveThreadDump(ctx context.Context, n harness.NodeID) strin
 	if m == nil || m.Threads == nil || r.recording.Dir == "" || r.opts.Keep {
 		return ""
 	}
-	ctx, cancel := context.WithTimeout(ctx, threadsLimit)
+	ctx, cancel := context.WithTimeout(ctx, threadDumpTimeout)
 	defer cancel()
 
 	path := filepath.Join(logsDir, sanitizeFileName(string(n))+".threads.txt")

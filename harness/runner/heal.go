@@ -12,12 +12,12 @@ import (
 )
 
 const (
-	// exitsFor is how long a correct node may keep exiting whenever it is started, for example
-	// until its old lease has expired. The store's time limits can raise or lower this time, see
-	// [loadPhase.recoveryLimit].
-	exitsFor = 45 * time.Second
-	// slowAfter is the least time that a recovery takes before clients slow down.
-	slowAfter = 30 * time.Second
+	// restartExitTolerance is how long a correct node may keep exiting whenever it is started, for
+	// example until its old lease has expired. The store's time limits can raise or lower this
+	// time, see [loadPhase.recoveryLimit].
+	restartExitTolerance = 45 * time.Second
+	// throttleAfterRecoveryMin is the least time that a recovery takes before clients slow down.
+	throttleAfterRecoveryMin = 30 * time.Second
 )
 
 // healFault undoes a fault, even if the run was interrupted. If a node cannot be started, the run
@@ -54,9 +54,9 @@ func (r *runState) endEarly(reason string) {
 	}
 }
 
-// noteExit ends the run early if the error of a readiness check says that a node has exited for
-// good, although no fault is active and its files are intact.
-func (r *runState) noteExit(n harness.NodeID, err error) {
+// endEarlyIfExitedForGood ends the run early if the error of a readiness check says that a node has
+// exited for good, although no fault is active and its files are intact.
+func (r *runState) endEarlyIfExitedForGood(n harness.NodeID, err error) {
 	if errors.Is(err, harness.ErrEnded) && r.opts.Recovery == Observed && !r.isDamaged(n) &&
 		r.recoveries.activeFaults.Load() == 0 && !r.supervised.Load() {
 		r.endEarly(string(n) + " has exited")
@@ -76,16 +76,16 @@ func (r *runState) hasNodeExitedForGood(ctx context.Context) bool {
 		for _, n := range r.nodes {
 			if alive, err := k.Alive(ctx, n); err == nil && !alive {
 				ready := func() error { return r.opts.Target.Ready(ctx, r.opts.Cluster, n) }
-				r.noteExit(n, catchPanic(ready))
+				r.endEarlyIfExitedForGood(n, catchPanic(ready))
 			}
 		}
 	}
 	return r.recoveries.givenUp.Load()
 }
 
-// reportHealed reports the end of a fault, and samples local copies again to see the fault's
-// effects.
-func (r *loadPhase) reportHealed(f harness.Fault, e harness.Evidence) {
+// reportHealAndResample reports the end of a fault, and samples local copies again to see the
+// fault's effects.
+func (r *loadPhase) reportHealAndResample(f harness.Fault, e harness.Evidence) {
 	outcome := "healed"
 	down := func(n harness.NodeID) bool {
 		_, overdue := r.recoveries.overdueNodes.Load(n)
@@ -118,13 +118,13 @@ func (r *loadPhase) healRetryLimit(f harness.Fault) time.Duration {
 
 // recoveryLimit returns how long a node that has been started may wait for its peers.
 func (r *loadPhase) recoveryLimit() time.Duration {
-	return min(r.opts.StartLimit, max(exitsFor, r.opts.ConvergeLimit)+r.opts.Workload.Terms.Pace.Notice)
+	return min(r.opts.StartLimit, max(restartExitTolerance, r.opts.ConvergeLimit)+r.opts.Workload.Terms.Pace.Notice)
 }
 
-// slowDownIfLong slows the clients down once a recovery has taken longer than the planned load,
-// until done is called. Otherwise the wait would make up most of the history.
-func (r *loadPhase) slowDownIfLong() (done func()) {
-	timer := time.AfterFunc(max(slowAfter, r.opts.Time), func() { r.recoveries.longRecoveries.Add(1) })
+// throttleOnLongRecovery slows the clients down once a recovery has taken longer than the planned
+// load, until done is called. Otherwise the wait would make up most of the history.
+func (r *loadPhase) throttleOnLongRecovery() (done func()) {
+	timer := time.AfterFunc(max(throttleAfterRecoveryMin, r.opts.Time), func() { r.recoveries.longRecoveries.Add(1) })
 	return func() {
 		if !timer.Stop() {
 			r.recoveries.longRecoveries.Add(-1)
@@ -140,7 +140,7 @@ func (f *finalReader) awaitSkippedNodes(ctx context.Context, deadline time.Durat
 	ctx, cancel := context.WithTimeout(ctx, deadline-began)
 	defer cancel()
 	for _, n := range f.nodes {
-		for len(f.errorsByNode[n]) >= failuresMax && !f.isDamaged(n) &&
+		for len(f.errorsByNode[n]) >= consecutiveFailuresMax && !f.isDamaged(n) &&
 			catchPanic(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
 			if f.hasNodeExitedForGood(ctx) || f.hasPermanentError(ctx, began) || !ctxtime.Sleep(ctx, rereadPause) {
 				return

@@ -215,8 +215,8 @@ func unreachedPointDoubts(records []harness.FaultRecord) []string {
 		"the target file to their directory"}
 }
 
-// countMissedFaults counts the faults whose only problem is that they had nothing to affect.
-func countMissedFaults(records []harness.FaultRecord) (n int) {
+// countFaultsWithoutTarget counts the faults whose only problem is that they had nothing to affect.
+func countFaultsWithoutTarget(records []harness.FaultRecord) (n int) {
 	for _, r := range records {
 		if r.Evidence.Missed && len(r.Evidence.Problems) == 1 {
 			n++

@@ -23,7 +23,7 @@ func (f *finalReader) listUntilConverged(
 	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
 		failures := make(map[harness.NodeID]int)
 		for _, scan := range scans {
-			if failures[scan.Node] >= failuresMax || f.isUnresponsive(scan.Node) || ctx.Err() != nil {
+			if failures[scan.Node] >= consecutiveFailuresMax || f.isUnresponsive(scan.Node) || ctx.Err() != nil {
 				continue
 			}
 			last, err := f.readListing(ctx, scan)

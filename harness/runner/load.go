@@ -27,20 +27,20 @@ type loadPhase struct {
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
-	keys         []string               // the keys that clients used, sorted
-	hadScans     bool                   // the load had scans
-	readTimeouts map[harness.NodeID]int // 1 if the last read through the node has timed out
-	overload     overloadPeriods
+	keys             []string               // the keys that clients used, sorted
+	hadScans         bool                   // the load had scans
+	lastReadTimedOut map[harness.NodeID]int // 1 if the last read through the node has timed out
+	overload         overloadPeriods
 }
 
 // runLoadPhase runs the load, and meanwhile checks the history and restarts crashed nodes.
 func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	r := &loadPhase{runState: shared}
-	r.readTimeouts = make(map[harness.NodeID]int)
+	r.lastReadTimedOut = make(map[harness.NodeID]int)
 	r.resetEpoch()
-	stopChecking := r.startPreviews(ctx)
+	stopChecking := r.startPreviewChecks(ctx)
 	stopSupervising := r.startSupervisor(ctx)
-	stopWatching := r.watchResources(ctx)
+	stopWatching := r.endLoadOnLowResources(ctx)
 	err := r.runClientsAndFaults(ctx)
 	stopWatching()
 	stopSupervising()
@@ -87,11 +87,11 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 
 	stopMeasuring := r.measureOverload(ctx)
 	defer func() { r.overload = stopMeasuring() }()
-	defer r.watchOutage(ctx)()
+	defer r.endLoadOnTotalOutage(ctx)()
 
 	r.progress.enterPhase(harness.Load, r.opts.Time, "load began")
 	over := make(chan struct{})
-	stopSampling := r.startSampling(ctx)
+	stopSampling := r.startCopySampling(ctx)
 	var faults sync.WaitGroup
 	for i, f := range r.recording.Plan.Schedule {
 		faults.Go(func() { r.runFault(ctx, i, f, over) })
@@ -105,7 +105,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	r.keys = slices.AppendSeq(make([]string, 0, len(s.usedKeys)), maps.Keys(s.usedKeys))
 	slices.Sort(r.keys)
 
-	err = errors.Join(err, r.amendSchedule())
+	err = errors.Join(err, r.recordActualSchedule())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := catchPanic(c.Close); err != nil {
 			r.recordProblem("%v", err)

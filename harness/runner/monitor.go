@@ -13,11 +13,11 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// monitorLimit is how long it may take to fetch all logs, and to fetch all data.
-const monitorLimit = 3 * time.Minute
+// logAndDataFetchTimeout is how long it may take to fetch all logs, and to fetch all data.
+const logAndDataFetchTimeout = 3 * time.Minute
 
-// slowLogs is the time after which the progress says that the logs are being read.
-const slowLogs = 3 * time.Second
+// logFetchNoteAfter is the time after which the progress says that the logs are being read.
+const logFetchNoteAfter = 3 * time.Second
 
 // startMonitor begins to observe the nodes, if the options ask for it.
 func (r startPhase) startMonitor(ctx context.Context) error {
@@ -41,28 +41,28 @@ func (r startPhase) startMonitor(ctx context.Context) error {
 	return err
 }
 
-// recordIncidents saves the logs and adds the crashes to the history, under the given phase (which
-// may be empty). Only the first call has an effect. The history's clock is stopped meanwhile, so
-// that checkers do not count this time as time that the store had to recover.
-func (r *runState) recordIncidents(ctx context.Context, phase harness.Phase) {
+// saveLogsAndRecordCrashes saves the logs and adds the crashes to the history, under the given
+// phase (which may be empty). Only the first call has an effect. The history's clock is stopped
+// meanwhile, so that checkers do not count this time as time that the store had to recover.
+func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.Phase) {
 	m := r.unrecordedMonitor.Swap(nil)
 	if m == nil {
 		return
 	}
 
 	r.evictions.Load().close()
-	r.stoppedAt.Store(int64(r.now()))
+	r.clockStoppedAt.Store(int64(r.now()))
 	if s := r.opts.Series; s.Cluster() != nil {
 		s.observedUntil = time.Now()
 	}
 
 	graceful, release := withGracePeriod(ctx)
 	defer release()
-	ctx, cancel := context.WithTimeout(graceful, monitorLimit)
+	ctx, cancel := context.WithTimeout(graceful, logAndDataFetchTimeout)
 	defer cancel()
 
-	limit := r.progress.snapshot().Elapsed + monitorLimit
-	defer time.AfterFunc(slowLogs, func() {
+	limit := r.progress.snapshot().Elapsed + logAndDataFetchTimeout
+	defer time.AfterFunc(logFetchNoteAfter, func() {
 		r.progress.extendPhase(limit)
 		r.progress.addNote("still reading the logs of the nodes")
 	}).Stop()
@@ -95,15 +95,15 @@ func (r *runState) recordIncidents(ctx context.Context, phase harness.Phase) {
 
 // monitorAllowance returns how long the monitor may keep a run from recording anything.
 func (r watchdog) monitorAllowance() time.Duration {
-	if r.stoppedAt.Load() == 0 {
+	if r.clockStoppedAt.Load() == 0 {
 		return 0
 	}
-	return monitorLimit
+	return logAndDataFetchTimeout
 }
 
 // historyTime is the clock of the history.
 func (r *runState) historyTime() time.Duration {
-	if at := r.stoppedAt.Load(); at != 0 {
+	if at := r.clockStoppedAt.Load(); at != 0 {
 		return time.Duration(at)
 	}
 	return r.now()
@@ -122,20 +122,20 @@ func withCrashChecker(checkers []harness.Checker, h []harness.Op) []harness.Chec
 	return slices.Insert(slices.Clone(checkers), at, crash.Checker())
 }
 
-// keepsData reports whether the cluster must keep running until the verdict is known, so that its
-// data can be saved.
-func (r *runState) keepsData() bool {
+// keepsClusterUntilVerdict reports whether the cluster must keep running until the verdict is
+// known, so that its data can be saved.
+func (r *runState) keepsClusterUntilVerdict() bool {
 	m := r.monitor.Load()
-	return r.concludes && r.recording.Dir != "" && m != nil && m.Data != nil && r.opts.Monitor.KeepData > 0
+	return r.callerWillConclude && r.recording.Dir != "" && m != nil && m.Data != nil && r.opts.Monitor.KeepData > 0
 }
 
-// saveData saves the data directories if the run has failed. A failure to save them does not
-// change the verdict.
-func (r *runState) saveData(ctx context.Context, res harness.Result) {
+// saveDataDirsIfFailed saves the data directories if the run has failed. A failure to save them
+// does not change the verdict.
+func (r *runState) saveDataDirsIfFailed(ctx context.Context, res harness.Result) {
 	if res.Verdict == harness.Valid || res.Thin || res.Found() || ctx.Err() != nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, monitorLimit)
+	ctx, cancel := context.WithTimeout(ctx, logAndDataFetchTimeout)
 	defer cancel()
 
 	var saving sync.WaitGroup

@@ -47,8 +47,8 @@ func (r *runState) nodeStates() nodestate.States {
 // responses that it does give.
 func (r *runState) isDamaged(n harness.NodeID) bool { return r.nodeStates().MayBeDown(n) }
 
-// examineMembers returns a report for each member that does not serve after the final reads.
-func (r *finalPhase) examineMembers(ctx context.Context) map[harness.NodeID]nodestate.Report {
+// findNonServingMembers returns a report for each member that does not serve after the final reads.
+func (r *finalPhase) findNonServingMembers(ctx context.Context) map[harness.NodeID]nodestate.Report {
 	if harness.Simulated(r.recording.Plan.World) {
 		return nil
 	}
@@ -77,7 +77,7 @@ func (r *finalPhase) examineMembers(ctx context.Context) map[harness.NodeID]node
 	answering := slices.DeleteFunc(slices.Clone(r.members()), func(n harness.NodeID) bool {
 		return reports[n] != nodestate.Report{}
 	})
-	maps.Copy(reports, r.awaitWrites(ctx, answering))
+	maps.Copy(reports, r.findUnwritableNodes(ctx, answering))
 	return examineConcurrently(r.members(), func(n harness.NodeID) nodestate.Report {
 		report := reports[n]
 		if report.TimesOut != "" || report.RefusesWrites {
@@ -119,9 +119,9 @@ func (r *finalPhase) hasProcess(ctx context.Context, n harness.NodeID) (alive, k
 	return alive, err == nil
 }
 
-// recordReports adds the reports to the history, with dumps of the threads of nodes that hang. The
-// monitor must have finished, because a dump may end the process.
-func (r *finalPhase) recordReports(ctx context.Context, reports map[harness.NodeID]nodestate.Report) {
+// recordReportsWithDumps adds the reports to the history, with dumps of the threads of nodes that
+// hang. The monitor must have finished, because a dump may end the process.
+func (r *finalPhase) recordReportsWithDumps(ctx context.Context, reports map[harness.NodeID]nodestate.Report) {
 	for _, n := range r.allClientNodes() {
 		report, ok := reports[n]
 		if !ok {

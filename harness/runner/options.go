@@ -153,9 +153,9 @@ type Progress struct {
 // longer in a large cluster, where a node syncs with one peer at a time, and after a heavy load,
 // which leaves more to repair and read.
 const (
-	endTimePerNode = 12 * time.Second
-	endTimePerOp   = 20 * time.Millisecond
-	endTimeMax     = 10 * time.Minute // cap on the part that depends on the load
+	finalTimeoutPerNode   = 12 * time.Second
+	finalTimeoutPerOp     = 20 * time.Millisecond
+	finalTimeoutForOpsMax = 10 * time.Minute // cap on the part that depends on the load
 )
 
 func (o Options) withDefaults() Options {
@@ -172,8 +172,8 @@ func (o Options) withDefaults() Options {
 	}
 
 	o.Time = cmp.Or(o.Time, 30*time.Second)
-	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(endTimePerOp), float64(endTimeMax)))
-	end := max(time.Minute, time.Duration(nodes)*endTimePerNode, forLoad)
+	forLoad := time.Duration(min(o.Rate*o.Time.Seconds()*float64(finalTimeoutPerOp), float64(finalTimeoutForOpsMax)))
+	end := max(time.Minute, time.Duration(nodes)*finalTimeoutPerNode, forLoad)
 	if o.Recovery == 0 && o.ConvergeLimit > 0 {
 		o.Recovery = Observed
 	}

@@ -9,13 +9,13 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// outageEvery is the interval between checks whether any node still serves the load.
-const outageEvery = time.Second
+// outagePollEvery is the interval between checks whether any node still serves the load.
+const outagePollEvery = time.Second
 
-// watchOutage ends the load when no node is left to serve it, until stop is called. That is so if
-// all requests fail, and either a node has exited for good or the requests have been failing for
-// too long. Faults and the restarts after them do not count towards that time.
-func (r *loadPhase) watchOutage(ctx context.Context) (stop func()) {
+// endLoadOnTotalOutage ends the load when no node is left to serve it, until stop is called. That
+// is so if all requests fail, and either a node has exited for good or the requests have been
+// failing for too long. Faults and the restarts after them do not count towards that time.
+func (r *loadPhase) endLoadOnTotalOutage(ctx context.Context) (stop func()) {
 	if r.opts.Recovery != Observed {
 		return func() {}
 	}
@@ -27,7 +27,7 @@ func (r *loadPhase) watchOutage(ctx context.Context) (stop func()) {
 		s := &r.recoveries
 		var served int64
 		var lasted time.Duration
-		for ctxtime.Sleep(ctx, outageEvery) {
+		for ctxtime.Sleep(ctx, outagePollEvery) {
 			if last := max(s.lastRead.Load(), s.lastWrite.Load()); last != served {
 				served, lasted = last, 0
 				continue
@@ -36,8 +36,8 @@ func (r *loadPhase) watchOutage(ctx context.Context) (stop func()) {
 				continue
 			}
 
-			lasted += outageEvery
-			if lasted > superviseWithin && r.hasNodeExitedForGood(ctx) {
+			lasted += outagePollEvery
+			if lasted > crashDetectionLimit && r.hasNodeExitedForGood(ctx) {
 				return
 			}
 

@@ -14,15 +14,15 @@ import (
 )
 
 const (
-	overloadEvery   = 100 * time.Millisecond // sampling interval
-	overloadSamples = 10                     // samples per average
+	overloadSampleEvery = 100 * time.Millisecond // sampling interval
+	overloadSamples     = 10                     // samples per average
 	// The machine counts as overloaded if the harness's timers fire this late (lag), or if there
 	// are this many runnable threads per core (queue).
-	lagBusy, lagSevere     = 50 * time.Millisecond, 500 * time.Millisecond
-	queueBusy, queueSevere = 2, 8
+	timerLagBusy, timerLagSevere = 50 * time.Millisecond, 500 * time.Millisecond
+	queueBusy, queueSevere       = 2, 8
 	// If the CPUs were idle for at least this share of the time, a long run queue was only a burst
 	// in which no thread waited for long. The queue then does not count as severe.
-	idleEnough = 0.1
+	burstIdleShareMin = 0.1
 )
 
 // An overloadPeriods lists the times in which this machine was short of CPU.
@@ -44,17 +44,17 @@ func (r *runState) measureOverload(ctx context.Context) (stop func() overloadPer
 			from, queue, lag := r.now(), 0, time.Duration(0)
 			for range overloadSamples {
 				began := time.Now()
-				ctxtime.Sleep(ctx, overloadEvery)
-				queue, lag = queue+countRunnableThreads(), max(lag, time.Since(began)-overloadEvery)
+				ctxtime.Sleep(ctx, overloadSampleEvery)
+				queue, lag = queue+countRunnableThreads(), max(lag, time.Since(began)-overloadSampleEvery)
 			}
 			queue /= overloadSamples * max(1, before.Cores)
-			if idle, _ := monitor.MeasureMachine().IdleSince(before); idle >= idleEnough {
+			if idle, _ := monitor.MeasureMachine().IdleSince(before); idle >= burstIdleShareMin {
 				queue = min(queue, queueBusy)
 			}
-			r.nearOverload.Store(lag >= lagSevere/2 || queue >= queueSevere/2)
-			if lag >= lagBusy || queue >= queueBusy {
+			r.nearOverload.Store(lag >= timerLagSevere/2 || queue >= queueSevere/2)
+			if lag >= timerLagBusy || queue >= queueBusy {
 				all.add(uptime.OverloadPeriod{
-					From: from, To: r.now(), Severe: lag >= lagSevere || queue >= queueSevere,
+					From: from, To: r.now(), Severe: lag >= timerLagSevere || queue >= queueSevere,
 				})
 			}
 		}
@@ -77,7 +77,7 @@ func (all overloadPeriods) severeDuration() (sum time.Duration) {
 }
 
 func (all *overloadPeriods) add(o uptime.OverloadPeriod) {
-	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe && o.From-(*all)[n].To < overloadEvery {
+	if n := len(*all) - 1; n >= 0 && (*all)[n].Severe == o.Severe && o.From-(*all)[n].To < overloadSampleEvery {
 		(*all)[n].To = o.To
 		return
 	}

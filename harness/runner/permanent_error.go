@@ -9,15 +9,15 @@ import (
 )
 
 const (
-	permanentEvery = 2 * time.Second // interval between probes of all nodes
+	permanentErrorPollEvery = 2 * time.Second // interval between probes of all nodes
 	// How long all nodes must return the same error, in addition to the store's failure detection
 	// time. An error about missing data is clearer evidence than an unrecognized error.
-	missingAfter = 10 * time.Second
-	unknownAfter = 30 * time.Second
+	missingDataPermanentAfter = 10 * time.Second
+	unknownAfter              = 30 * time.Second
 )
 
-// A permanentError tracks an error that all nodes give, such as "stream not found".
-type permanentError struct {
+// A permanentErrorTracker tracks an error that all nodes give, such as "stream not found".
+type permanentErrorTracker struct {
 	mu            sync.Mutex // held by the one goroutine that probes; others do not wait for it
 	text          string
 	since, probed time.Duration
@@ -28,24 +28,24 @@ type permanentError struct {
 // shortens waits; the checkers decide what the failures mean.
 func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Duration) bool {
 	p := &r.permanentErr
-	if r.opts.Recovery != Observed || r.now() < waitingSince+permanentEvery ||
+	if r.opts.Recovery != Observed || r.now() < waitingSince+permanentErrorPollEvery ||
 		r.recoveries.activeFaults.Load() > 0 || !p.mu.TryLock() {
 		return false
 	}
 	defer p.mu.Unlock()
 
-	if r.now() < p.probed+permanentEvery {
+	if r.now() < p.probed+permanentErrorPollEvery {
 		return false
 	}
 
-	text := r.errorOfAllNodes(ctx)
+	text := r.sharedPermanentError(ctx)
 	if p.probed = r.now(); storeerror.CommonPermanentError(p.text, text) == "" {
 		p.text, p.since = text, p.probed
 	}
 
 	limit := unknownAfter
 	if storeerror.IsMissingSchema(text) {
-		limit = missingAfter
+		limit = missingDataPermanentAfter
 	}
 	if text == "" || p.probed < p.since+limit+r.opts.Workload.Terms.Pace.Notice {
 		return false
@@ -56,8 +56,8 @@ func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Dura
 	return true
 }
 
-// errorOfAllNodes returns the permanent error with which all nodes fail to serve, or "".
-func (r *runState) errorOfAllNodes(ctx context.Context) string {
+// sharedPermanentError returns the permanent error with which all nodes fail to serve, or "".
+func (r *runState) sharedPermanentError(ctx context.Context) string {
 	var texts []string
 	for _, n := range r.clientNodes() {
 		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.opts.OpTimeout)

@@ -6,10 +6,10 @@ import (
 	"cartwheel/harness"
 )
 
-// powerLossCoverage returns a doubt if no power loss has hit a node that wrote under load.
+// powerLossCoverageGaps returns a doubt if no power loss has hit a node that wrote under load.
 // Otherwise it returns which writes the power losses did not test. A single idle node is no reason
 // for doubt, because that node may own no keys.
-func powerLossCoverage(records []harness.FaultRecord) (doubts, limits []string) {
+func powerLossCoverageGaps(records []harness.FaultRecord) (doubts, limits []string) {
 	tested, why := false, ""
 	for _, r := range records {
 		if e := r.Evidence; r.Fault.Does(harness.DropsUnsynced) && e.Proven() {

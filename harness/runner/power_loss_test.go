@@ -18,7 +18,7 @@ func TestOnePowerLossMustHitWritesUnderLoad(t *testing.T) {
 		"[] [direct]":                          {fault("power", "", "direct"), fault("power", "", "direct")},
 		"[power loss was not tested: idle] []": {fault("power", "idle"), fault("kill", "")},
 	} {
-		if got := fmt.Sprint(powerLossCoverage(records)); got != want {
+		if got := fmt.Sprint(powerLossCoverageGaps(records)); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
 	}

@@ -17,14 +17,14 @@ import (
 // transfer can begin. So a run with such a fault first fills the cluster with extra keys. These
 // keys are not in the history: reading them all on every node would take longer than the run.
 const (
-	fillKeys    = 8000 // in a cluster, over all runs of a [Series]
-	fillBytes   = 512  // of a value
-	fillFor     = 15 * time.Second
-	fillWriters = 3 // for each node
+	prefillKeyCount       = 8000 // in a cluster, over all runs of a [Series]
+	prefillValueBytes     = 512  // of a value
+	prefillTimeLimit      = 15 * time.Second
+	prefillWritersPerNode = 3 // for each node
 )
 
-// aimsAtTransfer reports whether a fault waits for data to move between members.
-func aimsAtTransfer(f harness.Fault) bool {
+// waitsForDataTransfer reports whether a fault waits for data to move between members.
+func waitsForDataTransfer(f harness.Fault) bool {
 	return f.On != nil && harness.Fault{Kind: f.On.During}.Does(harness.ChangesMembers)
 }
 
@@ -36,28 +36,28 @@ func (r startPhase) prefillKeys(ctx context.Context) {
 	}
 
 	w := r.opts.Workload
-	if filled >= fillKeys || r.opts.Connect == nil || w.FinalRead != nil ||
-		!w.Terms.Has(harness.Put) || !slices.ContainsFunc(r.recording.Plan.Schedule, aimsAtTransfer) {
+	if filled >= prefillKeyCount || r.opts.Connect == nil || w.FinalRead != nil ||
+		!w.Terms.Has(harness.Put) || !slices.ContainsFunc(r.recording.Plan.Schedule, waitsForDataTransfer) {
 		return
 	}
 
 	plan := harness.Plan{Workload: "register"}
 	plan.Terms.Prefix = w.Terms.Prefix + "0fill-"
-	plan.Terms.Traffic.ValueBytes = fillBytes
+	plan.Terms.Traffic.ValueBytes = prefillValueBytes
 	target := r.opts.Connect(plan)
 	if c, ok := target.(io.Closer); ok {
 		defer func() { _ = catchPanic(c.Close) }() // a failure to close does not affect the run
 	}
 
-	deadline := r.now() + min(fillFor, r.opts.StartLimit)
+	deadline := r.now() + min(prefillTimeLimit, r.opts.StartLimit)
 	var begun, written atomic.Int64
 	var writing sync.WaitGroup
-	for _, n := range slices.Repeat(r.clientNodes(), fillWriters) {
+	for _, n := range slices.Repeat(r.clientNodes(), prefillWritersPerNode) {
 		writing.Go(func() {
 			_ = catchPanic(func() error { // the load will show what is wrong
 				return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {
 					i := begun.Add(1)
-					return i, filled+i <= fillKeys && r.now() < deadline
+					return i, filled+i <= prefillKeyCount && r.now() < deadline
 				})
 			})
 		})
@@ -80,7 +80,7 @@ func (r startPhase) prefillThroughNode(
 	written *atomic.Int64,
 	next func() (i int64, more bool),
 ) error {
-	ctx, cancel := context.WithTimeout(ctx, min(fillFor, r.opts.StartLimit)+r.opts.OpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, min(prefillTimeLimit, r.opts.StartLimit)+r.opts.OpTimeout)
 	defer cancel()
 
 	client, err := target.Open(ctx, r.opts.Cluster, n)

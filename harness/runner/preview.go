@@ -22,12 +22,13 @@ import (
 )
 
 const (
-	// previewPause is the pause after a preview, as a multiple of its duration. It leaves the CPU
-	// to the load.
-	previewPause = 30
-	// Once pauses have reached longPreviewPause, they are only busyPreviewPause times the duration.
-	longPreviewPause = 30 * time.Second
-	busyPreviewPause = 5
+	// previewPauseFactor is the pause after a preview, as a multiple of its duration. It leaves the
+	// CPU to the load.
+	previewPauseFactor = 30
+	// Once pauses have reached longPreviewPause, they are only busyPreviewPauseFactor times the
+	// duration.
+	longPreviewPause       = 30 * time.Second
+	busyPreviewPauseFactor = 5
 	// A preview may take Options.PreviewEvery, and as long again for each linesPerPreviewLimit.
 	linesPerPreviewLimit = 20_000
 )
@@ -38,8 +39,8 @@ type previewState struct {
 	announcedKinds map[string]bool // the kinds of violations that were announced
 }
 
-// startPreviews checks the history now and then while it grows, until stop is called.
-func (r *loadPhase) startPreviews(ctx context.Context) (stop func()) {
+// startPreviewChecks checks the history now and then while it grows, until stop is called.
+func (r *loadPhase) startPreviewChecks(ctx context.Context) (stop func()) {
 	if r.opts.PreviewEvery == 0 || r.recording.Dir == "" {
 		return func() {}
 	}
@@ -50,19 +51,19 @@ func (r *loadPhase) startPreviews(ctx context.Context) (stop func()) {
 		state := &previewState{announcedKinds: map[string]bool{}}
 		for pause := r.opts.PreviewEvery; ctxtime.Sleep(ctx, pause); {
 			began := time.Now()
-			if err := r.previewOnce(ctx, state); err != nil {
+			if err := r.checkHistorySoFar(ctx, state); err != nil {
 				r.opts.Logger.Warn("the history so far was not checked", "err", err)
 			}
 			took := time.Since(began)
-			pause = max(r.opts.PreviewEvery, min(previewPause*took, longPreviewPause), busyPreviewPause*took)
+			pause = max(r.opts.PreviewEvery, min(previewPauseFactor*took, longPreviewPause), busyPreviewPauseFactor*took)
 		}
 	})
 	return func() { cancel(); looking.Wait() }
 }
 
-// previewOnce checks the history so far, and writes the result to the progress and the run's
+// checkHistorySoFar checks the history so far, and writes the result to the progress and the run's
 // folder. It announces the kinds of violations that are certain, each only once.
-func (r *loadPhase) previewOnce(ctx context.Context, state *previewState) error {
+func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) error {
 	until := r.now().Round(time.Second).String()
 	// Fetch the exits before the history, so that the history has every fault that may explain an
 	// exit.
@@ -79,7 +80,7 @@ func (r *loadPhase) previewOnce(ctx context.Context, state *previewState) error 
 	res := r.provisionalResult()
 	var certain []harness.Anomaly
 	kinds := slices.Collect(maps.Keys(state.announcedKinds))
-	for _, f := range findViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
+	for _, f := range findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
 			if cause.IsCertainKind(a.Kind) {
@@ -95,7 +96,7 @@ func (r *loadPhase) previewOnce(ctx context.Context, state *previewState) error 
 	}
 
 	if watched {
-		r.noteCrashes(ctx, exits, h.Outline())
+		r.announceFirstCrashes(ctx, exits, h.Outline())
 	}
 	slices.Sort(kinds)
 	switch {
@@ -127,7 +128,7 @@ func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Che
 	size, inMemory := r.historySize()
 	fits := inMemory || size.Memory() <= min(r.parsed.options.MemoryLimit()/4, 2<<30)
 	for _, c := range passPlanToCheckers(r.opts.Workload.Checkers, r.recording.Plan) {
-		if fits || !wholeHistoryPredicate(ctx)(c) {
+		if fits || !needsWholeHistoryFunc(ctx)(c) {
 			checkers = append(checkers, c)
 		} else {
 			skipped = append(skipped, label.Checker(c.Name()))
@@ -143,9 +144,10 @@ func (r *loadPhase) exitsSoFar() (monitor.Snapshot, bool) {
 	return monitor.Snapshot{}, false
 }
 
-// noteCrashes announces the first crashes of a run, and reports whether there have been any. Once
-// it has found a crash it stops checking, because every further check would fetch the logs again.
-func (r *loadPhase) noteCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
+// announceFirstCrashes announces the first crashes of a run, and reports whether there have been
+// any. Once it has found a crash it stops checking, because every further check would fetch the
+// logs again.
+func (r *loadPhase) announceFirstCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) bool {
 	if r.crashed.Load() {
 		return true
 	}
@@ -195,12 +197,12 @@ func concatAndRenumber(lines ...[]harness.Op) []harness.Op {
 // proof even if the run is interrupted.
 func (r *loadPhase) announceViolation(a harness.Anomaly) {
 	note := fmt.Sprintf("found %s: %s (%s)", a.Kind, strings.Join(label.ExplanationStart(a), " "), r.recording.Dir)
-	r.progress.announce(func(p *Progress) { p.Note, p.Violation = note, &a })
+	r.progress.addUndroppableNote(func(p *Progress) { p.Note, p.Violation = note, &a })
 }
 
-// findViolations returns the invalid findings for a partial history. They are not a verdict: a
-// missing element may still reappear, and lost writes show only in the final reads.
-func findViolations(ctx context.Context, checkers []harness.Checker, h *batch.History) (invalid []harness.Finding) {
+// findProvisionalViolations returns the invalid findings for a partial history. They are not a
+// verdict: a missing element may still reappear, and lost writes show only in the final reads.
+func findProvisionalViolations(ctx context.Context, checkers []harness.Checker, h *batch.History) (invalid []harness.Finding) {
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.

@@ -19,14 +19,14 @@ type progressTracker struct {
 	counts         harness.Stats
 	activeFaults   []harness.Fault
 	previewSummary string
-	notes          []Progress // not shown yet, oldest first
+	pendingNotes   []Progress // not shown yet, oldest first
 	changed        chan struct{}
 	quit           chan struct{}
 	wg             sync.WaitGroup
 }
 
-// notesMax limits the notes that wait for a slow callback.
-const notesMax = 100
+// pendingNotesMax limits the notes that wait for a slow callback.
+const pendingNotesMax = 100
 
 func (t *progressTracker) start(show func(Progress)) {
 	t.changed, t.quit = make(chan struct{}, 1), make(chan struct{})
@@ -66,8 +66,8 @@ func (t *progressTracker) loop(show func(Progress)) {
 // showNotes calls the callback once for each new note.
 func (t *progressTracker) showNotes(show func(Progress), rates *rateMeter) {
 	t.mu.Lock()
-	notes := t.notes
-	t.notes = nil
+	notes := t.pendingNotes
+	t.pendingNotes = nil
 	t.mu.Unlock()
 	for _, p := range notes {
 		p.OpsPerSecond = rates.last
@@ -108,21 +108,21 @@ func (t *progressTracker) update(f func()) {
 
 // addNoteLocked adds a note. The caller holds the lock.
 func (t *progressTracker) addNoteLocked(note string) {
-	if len(t.notes) < notesMax {
+	if len(t.pendingNotes) < pendingNotesMax {
 		p := t.snapshotLocked()
 		p.Note = note
-		t.notes = append(t.notes, p)
+		t.pendingNotes = append(t.pendingNotes, p)
 	}
 }
 
 func (t *progressTracker) addNote(note string) { t.update(func() { t.addNoteLocked(note) }) }
 
-// announce adds a note that the callback may act on, and that is therefore never dropped.
-func (t *progressTracker) announce(describe func(*Progress)) {
+// addUndroppableNote adds a note that the callback may act on, and that is therefore never dropped.
+func (t *progressTracker) addUndroppableNote(describe func(*Progress)) {
 	t.update(func() {
 		p := t.snapshotLocked()
 		describe(&p)
-		t.notes = append(t.notes, p)
+		t.pendingNotes = append(t.pendingNotes, p)
 	})
 }
 

@@ -25,8 +25,8 @@ type recoveryTracker struct {
 	longRecoveries atomic.Int32     // recoveries for which clients slow down
 
 	underway           atomic.Int32 // faults that are active, or whose nodes are restarting
-	outage             atomic.Bool  // nodes do not serve, see [loadPhase.watchOutage] and [supervisor]
-	resourcesExhausted atomic.Bool  // memory or disk space is short, see [loadPhase.watchResources]
+	outage             atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [supervisor]
+	resourcesExhausted atomic.Bool  // memory or disk space is short, see [loadPhase.endLoadOnLowResources]
 	lastFailure        atomic.Int64 // time of the last operation that did not succeed
 
 	lastRead, lastWrite atomic.Int64 // time of the last successful read and write
@@ -48,11 +48,11 @@ type faultRecovery struct {
 	skipped bool          // the fault did not begin, see [loadPhase.shouldSkipFault]; read after done
 }
 
-// selectFaults selects the faults whose recovery the run waits for. With all set, for [Observed]
-// recovery, that is every fault. Otherwise a plan relies on how its faults overlap, so it is
-// stretched only if it consists of kills and is not simulated. Upgrades are always waited for, so
-// that they take one node down at a time.
-func (s *recoveryTracker) selectFaults(p harness.Plan, all bool) {
+// selectFaultsToAwait selects the faults whose recovery the run waits for. With all set, for
+// [Observed] recovery, that is every fault. Otherwise a plan relies on how its faults overlap, so
+// it is stretched only if it consists of kills and is not simulated. Upgrades are always waited
+// for, so that they take one node down at a time.
+func (s *recoveryTracker) selectFaultsToAwait(p harness.Plan, all bool) {
 	other := func(f harness.Fault) bool { return !f.EndsProcesses() }
 	all = all || !harness.Simulated(p.World) && !slices.ContainsFunc(p.Schedule, other)
 	for _, f := range p.Schedule {
@@ -73,8 +73,8 @@ func restartsNodes(f harness.Fault) bool {
 	return f.EndsProcesses() || f.Disk != nil && f.Disk.Fails()
 }
 
-// noteCompletion notes a client's completed operation.
-func (s *recoveryTracker) noteCompletion(op harness.Op) {
+// noteClientCompletion notes a client's completed operation.
+func (s *recoveryTracker) noteClientCompletion(op harness.Op) {
 	if op.Kind != harness.OK {
 		s.lastFailure.Store(int64(op.Time))
 		return
@@ -87,10 +87,11 @@ func (s *recoveryTracker) noteCompletion(op harness.Op) {
 	}
 }
 
-// awaitClients waits after the last active fault until clients have read and written again, so that
-// the next fault does not hit a store that is still down. It waits at most ConvergeLimit, and not
-// at all for a store that missed this limit after an earlier fault and has not recovered since.
-func (r *loadPhase) awaitClients(ctx context.Context, over <-chan struct{}) {
+// awaitClientOpsSucceed waits after the last active fault until clients have read and written
+// again, so that the next fault does not hit a store that is still down. It waits at most
+// ConvergeLimit, and not at all for a store that missed this limit after an earlier fault and has
+// not recovered since.
+func (r *loadPhase) awaitClientOpsSucceed(ctx context.Context, over <-chan struct{}) {
 	s, healed := &r.recoveries, r.now()
 	servedSince := func(t int64) bool { // a workload may have no reads or no writes
 		return !slices.ContainsFunc([]int64{s.lastRead.Load(), s.lastWrite.Load()}, func(last int64) bool {
@@ -110,7 +111,7 @@ func (r *loadPhase) awaitClients(ctx context.Context, over <-chan struct{}) {
 			s.lastMissedRecovery.Store(int64(r.now()))
 			return
 		}
-		if !r.sleepUntil(ctx, r.now()+pendingEvery, over) {
+		if !r.sleepUntil(ctx, r.now()+loadEndPollEvery, over) {
 			return
 		}
 	}
@@ -124,9 +125,9 @@ func (s *recoveryTracker) forFault(f harness.Fault) *faultRecovery {
 	return nil
 }
 
-// awaitEarlier waits for the restarts that are planned before a fault, and returns how much later
-// than planned the fault must begin.
-func (s *recoveryTracker) awaitEarlier(f harness.Fault) (delay time.Duration) {
+// awaitEarlierRestarts waits for the restarts that are planned before a fault, and returns how much
+// later than planned the fault must begin.
+func (s *recoveryTracker) awaitEarlierRestarts(f harness.Fault) (delay time.Duration) {
 	for _, g := range s.all {
 		if g.planned <= f.Start && g.planned < f.Stop {
 			<-g.done
@@ -136,9 +137,10 @@ func (s *recoveryTracker) awaitEarlier(f harness.Fault) (delay time.Duration) {
 	return delay
 }
 
-// awaitHealed waits for the recovery from faults that are over. A delayed fault can follow one that
-// it was planned to overlap, which [recoveryTracker.awaitEarlier] does not wait for.
-func (s *recoveryTracker) awaitHealed() {
+// awaitHealedFaultRecovery waits for the recovery from faults that are over. A delayed fault can
+// follow one that it was planned to overlap, which [recoveryTracker.awaitEarlierRestarts] does not
+// wait for.
+func (s *recoveryTracker) awaitHealedFaultRecovery() {
 	for _, g := range s.all {
 		if g.healed.Load() {
 			<-g.done
@@ -163,25 +165,27 @@ func (s *recoveryTracker) finish(g *faultRecovery) {
 	close(g.done)
 }
 
-// earlyEndTail is how long the load goes on after the last recovery, if faults were skipped.
-const earlyEndTail = time.Second
+// loadTailAfterSkippedFaults is how long the load goes on after the last recovery, if faults were
+// skipped.
+const loadTailAfterSkippedFaults = time.Second
 
-// earlyLoadEnd returns when the load may end, once all faults are over and some were skipped.
-func (s *recoveryTracker) earlyLoadEnd() (end time.Duration, cut bool) {
+// loadEndAfterSkippedFaults returns when the load may end, once all faults are over and some were
+// skipped.
+func (s *recoveryTracker) loadEndAfterSkippedFaults() (end time.Duration, cut bool) {
 	if _, final := s.scheduleDelay(); !final {
 		return 0, false
 	}
 	for _, g := range s.all {
 		if cut = cut || g.skipped; !g.skipped {
-			end = max(end, g.planned+g.delay+earlyEndTail)
+			end = max(end, g.planned+g.delay+loadTailAfterSkippedFaults)
 		}
 	}
 	return end, cut
 }
 
 const (
-	serveEvery = 250 * time.Millisecond // interval between readiness checks of a restarted node
-	serveNote  = 5 * time.Second        // after this, the progress shows why the node is not ready
+	readinessPollEvery = 250 * time.Millisecond // interval between readiness checks of a restarted node
+	notReadyNoteAfter  = 5 * time.Second        // after this, the progress shows why the node is not ready
 )
 
 // awaitRestartedNodes waits until the nodes of a kill serve again, and records that as the heal
@@ -195,7 +199,7 @@ func (r *loadPhase) awaitRestartedNodes(ctx context.Context, f harness.Fault, e 
 			err := r.awaitRestartedNode(ctx, n)
 			if err == nil {
 				r.recoveries.overdueNodes.Delete(n)
-				r.readAfterRestart(ctx, f, n)
+				r.rereadCopiesAfterRestart(ctx, f, n)
 			} else if ctx.Err() == nil {
 				r.recoveries.overdueNodes.Store(n, true)
 				if !r.recoveries.givenUp.Load() {
@@ -224,9 +228,9 @@ const DefaultStartup = 5 * time.Minute
 func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
 	_, overdue := r.recoveries.overdueNodes.Load(n)
-	startup, pause := r.opts.StartLimit, serveEvery
+	startup, pause := r.opts.StartLimit, readinessPollEvery
 	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
-		pause = copiesEvery
+		pause = crashReadPollEvery
 	}
 	if r.isDamaged(n) { // a damaged node may never serve again
 		startup = min(startup, r.opts.ConvergeLimit)
@@ -241,7 +245,7 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 		if !noActiveFault {
 			deadline = r.now() + startup
 		} else {
-			r.noteExit(n, err)
+			r.endEarlyIfExitedForGood(n, err)
 		}
 
 		at, _ := r.recoveries.lastSuccessByNode.LoadOrStore(n, time.Duration(0))
@@ -252,7 +256,7 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 			errors.Is(err, harness.ErrEnded) || r.hasPermanentError(ctx, began) || !ctxtime.Sleep(ctx, pause) {
 			return err
 		}
-		if !noted && r.now() >= began+serveNote {
+		if !noted && r.now() >= began+notReadyNoteAfter {
 			noted = true
 			r.progress.addNote(fmt.Sprintf("waiting for %s to serve again: %v", n, err))
 		}

@@ -11,13 +11,13 @@ import (
 )
 
 const (
-	rereadKeys  = 100                     // a reread chooses among this many latest keys
-	missedKeys  = 1000                    // the most keys that are remembered
-	rereadEvery = 5 * time.Millisecond    // the least time between two rereads
-	rereadFor   = 1500 * time.Millisecond // how long rereads go on after a heal
-	rereadsMax  = 600                     // for each heal or change, which may take minutes
+	rereadWindowKeys    = 100                     // a reread chooses among this many latest keys
+	missedKeysMax       = 1000                    // the most keys that are remembered
+	rereadEvery         = 5 * time.Millisecond    // the least time between two rereads
+	rereadTimeAfterHeal = 1500 * time.Millisecond // how long rereads go on after a heal
+	rereadsMax          = 600                     // for each heal or change, which may take minutes
 
-	triesPerDraw = 8 // see [scheduler.rereadAfterFailure]
+	requestsPerWorkloadOp = 8 // see [scheduler.rereadAfterFailure]
 )
 
 // rereadState are further reads by the clients, see [harness.Workload.Rereads]. A wrong quorum
@@ -29,17 +29,17 @@ type rereadState struct {
 	actionsInProgress atomic.Int32 // heals and membership changes in progress
 	until             atomic.Int64 // when the rereads after the last heal or change end
 	remaining         atomic.Int32 // reads that may still be sent
-	moved             atomic.Bool  // a membership change has ended, and no sweep has begun since
+	sweepDue          atomic.Bool  // a membership change has ended, and no sweep has begun since
 
 	// Only the scheduler uses the following fields.
-	keys    []string // written during outages, oldest first
-	lastKey string   // the key of the last acknowledged write
-	due     time.Duration
-	moving  bool // a node was joining or leaving at the last check
+	keys               []string // written during outages, oldest first
+	lastKey            string   // the key of the last acknowledged write
+	due                time.Duration
+	membershipChanging bool // a node was joining or leaving at the last check
 	// A sweep reads each key in the field keys once, before the store has time to repair a new
 	// owner.
-	sweep     []string         // the keys that are still to be read
-	receivers []harness.NodeID // the nodes through which the sweep reads; nil: any node
+	sweep      []string         // the keys that are still to be read
+	sweepNodes []harness.NodeID // the nodes through which the sweep reads; nil: any node
 }
 
 // trackFaultAction notes the start of the injection or the heal of a fault, and returns a function
@@ -58,18 +58,18 @@ func (x *rereadState) trackFaultAction(f harness.Fault, action string, now func(
 	x.actionsInProgress.Add(1)
 	x.remaining.Store(rereadsMax)
 	return func() {
-		x.until.Store(int64(now() + rereadFor))
+		x.until.Store(int64(now() + rereadTimeAfterHeal))
 		x.remaining.Store(rereadsMax)
 		x.actionsInProgress.Add(-1)
 		if moves {
-			x.moved.Store(true)
+			x.sweepDue.Store(true)
 		}
 	}
 }
 
-// noteWrite remembers the key of a write that a replica may have missed. It skips half of the rows:
-// a reread triggers read repair, which would hide bugs in hints and anti-entropy.
-func (x *rereadState) noteWrite(op harness.Op) {
+// notePossiblyMissedWrite remembers the key of a write that a replica may have missed. It skips
+// half of the rows: a reread triggers read repair, which would hide bugs in hints and anti-entropy.
+func (x *rereadState) notePossiblyMissedWrite(op harness.Op) {
 	if op.Kind != harness.OK || !op.Changes() || op.Key == "" || field.MayBeDropped(op.Key) {
 		return
 	}
@@ -79,14 +79,14 @@ func (x *rereadState) noteWrite(op harness.Op) {
 	}
 	x.lastKey = op.Key
 	if x.outages.Load() > 0 && !slices.Contains(x.keys, op.Key) {
-		x.keys = append(x.keys[max(0, len(x.keys)-missedKeys+1):], op.Key)
+		x.keys = append(x.keys[max(0, len(x.keys)-missedKeysMax+1):], op.Key)
 	}
 }
 
 // beginSweep starts to read all keys that a replica may have missed, oldest first.
 func (x *rereadState) beginSweep(receivers []harness.NodeID) {
 	x.sweep = slices.Clone(x.keys)
-	x.receivers = receivers
+	x.sweepNodes = receivers
 }
 
 // rereadIfDue begins a read if one is due, and reports whether it has. Half of the clients stay
@@ -95,12 +95,12 @@ func (s *scheduler) rereadIfDue(c harness.GenContext) bool {
 	x := &s.rereads
 
 	// The nemesis may know that data has moved seconds before it has verified the change.
-	moving := x.actionsInProgress.Load() > 0 && s.nodeRunningCommand("membership") != ""
-	if len(x.sweep) == 0 && (x.moving && !moving || x.moved.Swap(false)) {
+	moving := x.actionsInProgress.Load() > 0 && s.nodeRunningFaultCommand("membership") != ""
+	if len(x.sweep) == 0 && (x.membershipChanging && !moving || x.sweepDue.Swap(false)) {
 		x.beginSweep(nil)
 	}
 
-	x.moving = moving
+	x.membershipChanging = moving
 	if len(x.keys) == 0 || c.Time < x.due {
 		return false
 	}
@@ -111,7 +111,7 @@ func (s *scheduler) rereadIfDue(c harness.GenContext) bool {
 		if over || 2*len(c.Free) <= len(c.All) || x.remaining.Add(-1) < 0 {
 			return false
 		}
-		latest := x.keys[max(0, len(x.keys)-rereadKeys):]
+		latest := x.keys[max(0, len(x.keys)-rereadWindowKeys):]
 		op.Process = c.Free[c.Rand.IntN(len(c.Free))]
 		op.Key = latest[c.Rand.IntN(len(latest))]
 	}
@@ -125,15 +125,15 @@ func (s *scheduler) rereadIfDue(c harness.GenContext) bool {
 }
 
 // rereadAfterFailure begins a read on a thread that keeps failing, and reports whether it has. Only
-// one in every triesPerDraw requests of such a thread comes from the workload. Each failed write
-// would cost a new client and leave a key that proves nothing, whereas these reads show if a node
-// answers before it has its data.
+// one in every requestsPerWorkloadOp requests of such a thread comes from the workload. Each failed
+// write would cost a new client and leave a key that proves nothing, whereas these reads show if a
+// node answers before it has its data.
 func (s *scheduler) rereadAfterFailure(c harness.GenContext) bool {
 	if s.rereads.lastKey == "" || s.recoveries.underway.Load() == 0 {
 		return false
 	}
 	for _, process := range c.Free {
-		if th := s.threads[c.Thread(process)]; th.refusals > 1 && th.refusals%triesPerDraw != 0 {
+		if th := s.threads[c.Thread(process)]; th.fastFailures > 1 && th.fastFailures%requestsPerWorkloadOp != 0 {
 			s.beginReread(c, process, s.rereads.lastKey)
 			return true
 		}
@@ -154,14 +154,14 @@ func (s *scheduler) nextSweepRead(c harness.GenContext) (op harness.Op, ok bool)
 		return op, false
 	}
 	if !slices.ContainsFunc(s.threads, func(th clientThread) bool {
-		return slices.Contains(x.receivers, s.homeNodes[th.worker.thread%len(s.homeNodes)])
+		return slices.Contains(x.sweepNodes, s.homeNodes[th.worker.thread%len(s.homeNodes)])
 	}) {
-		x.receivers = nil // the receivers have left the cluster, or no client uses them
+		x.sweepNodes = nil // the receivers have left the cluster, or no client uses them
 	}
 
 	free := slices.DeleteFunc(slices.Clone(c.Free), func(process int) bool {
 		n := s.threads[c.Thread(process)].worker.node
-		return x.receivers != nil && !slices.Contains(x.receivers, n)
+		return x.sweepNodes != nil && !slices.Contains(x.sweepNodes, n)
 	})
 	if len(free) == 0 {
 		return op, false

@@ -25,8 +25,8 @@ const (
 	memoryPerOp      = 16
 )
 
-// usualRate stands in for the workload's default rate, which only its generator knows.
-const usualRate = 200
+// assumedDefaultRate stands in for the workload's default rate, which only its generator knows.
+const assumedDefaultRate = 200
 
 // A resourceDemand is the memory and the disk space that a whole run needs, in bytes.
 type resourceDemand struct{ memory, disk int64 }
@@ -57,7 +57,7 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 	w := r.opts.Workload
 	checkers := passPlanToCheckers(withCopiesChecker(w, r.recording.Plan, nil), r.recording.Plan)
-	if i := slices.IndexFunc(checkers, wholeHistoryPredicate(ctx)); i >= 0 {
+	if i := slices.IndexFunc(checkers, needsWholeHistoryFunc(ctx)); i >= 0 {
 		return fmt.Sprintf("the checker %q", checkers[i].Name())
 	}
 
@@ -65,7 +65,7 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 	switch {
 	case w.Unsettled != nil && !w.UnsettledPerKey, slices.ContainsFunc(w.Events, isAcrossKeys):
 		return "the workload"
-	case !r.concludes || r.opts.Report != nil:
+	case !r.callerWillConclude || r.opts.Report != nil:
 		return "the run"
 	}
 	return ""
@@ -74,7 +74,7 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 // warnOfShortage warns before the load if the run will probably not fit into memory or onto the disk.
 func (r *runState) warnOfShortage(ctx context.Context) {
 	const opsMin, opsMax = 10_000, 1 << 30
-	ops := int(min(cmp.Or(r.opts.Rate, usualRate)*r.opts.Time.Seconds(), float64(cmp.Or(r.opts.OpsUntil, opsMax))))
+	ops := int(min(cmp.Or(r.opts.Rate, assumedDefaultRate)*r.opts.Time.Seconds(), float64(cmp.Or(r.opts.OpsUntil, opsMax))))
 	if ops < opsMin {
 		return
 	}
@@ -111,10 +111,11 @@ func (r *runState) describeShortage(d resourceDemand, needsWhole string) string 
 	return ""
 }
 
-// watchResources ends the load while there is still enough memory and disk space for the final reads
-// and the check. It also parses the journal while that grows, which saves time after the load.
-func (r *loadPhase) watchResources(ctx context.Context) (stop func()) {
-	if r.recording.Dir == "" || !r.concludes {
+// endLoadOnLowResources ends the load while there is still enough memory and disk space for the
+// final reads and the check. It also parses the journal while that grows, which saves time after
+// the load.
+func (r *loadPhase) endLoadOnLowResources(ctx context.Context) (stop func()) {
+	if r.recording.Dir == "" || !r.callerWillConclude {
 		return func() {}
 	}
 

@@ -11,16 +11,16 @@ import (
 
 const adviceForMissedRole = "raise --time, or name its nodes in --nemesis"
 
-// noteRoleCoverage adds to a result which roles its faults have hit. If no fault has reached a
+// addRoleFaultCoverage adds to a result which roles its faults have hit. If no fault has reached a
 // service with data, it says so beside the verdict.
-func noteRoleCoverage(res *harness.Result) {
+func addRoleFaultCoverage(res *harness.Result) {
 	if len(res.Plan.Schedule) == 0 {
 		return
 	}
 
 	layout, reachedData := res.Plan.Layout, false
 	for _, role := range layout.Roles {
-		coverage := roleCoverage(role, res.Faults)
+		coverage := roleFaultCoverage(role, res.Faults)
 		res.Claims = append(res.Claims, coverage)
 		reachedData = reachedData || role.HasData && coverage.Checked > 0
 	}
@@ -46,9 +46,9 @@ func noteRoleCoverage(res *harness.Result) {
 	}
 }
 
-// roleCoverage counts the verified faults on the nodes of a role. Links count only for a fault that
-// names no nodes, because the isolation of any node cuts a link of every role.
-func roleCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harness.ClaimResult {
+// roleFaultCoverage counts the verified faults on the nodes of a role. Links count only for a fault
+// that names no nodes, because the isolation of any node cuts a link of every role.
+func roleFaultCoverage(role harness.ServiceRole, faults []harness.FaultRecord) harness.ClaimResult {
 	name, hits := "faults on the role "+role.Name, 0
 	for _, record := range faults {
 		f := record.Fault

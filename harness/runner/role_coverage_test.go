@@ -33,7 +33,7 @@ func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
 			Verdict: harness.Valid, Reasons: []string{"all held"},
 		}
 
-		noteRoleCoverage(&res)
+		addRoleFaultCoverage(&res)
 		if got := strings.Contains(res.Reasons[0], "no fault reached"); got != c.want {
 			t.Errorf("the isolation of %s in %v: got %q, want a remark: %v", c.isolated, c.layout, res.Reasons, c.want)
 		}

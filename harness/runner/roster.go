@@ -6,9 +6,10 @@ import (
 	"cartwheel/harness"
 )
 
-// followMembers redistributes idle threads over the store's members after a membership change.
-// Each thread continues as a new process with a new client, because a session does not span nodes.
-func (s *scheduler) followMembers() {
+// reassignThreadsToMembers redistributes idle threads over the store's members after a membership
+// change. Each thread continues as a new process with a new client, because a session does not span
+// nodes.
+func (s *scheduler) reassignThreadsToMembers() {
 	if s.roster == nil {
 		return
 	}
@@ -23,14 +24,14 @@ func (s *scheduler) followMembers() {
 		}
 		s.homeNodes = members
 		for t := range s.threads {
-			s.threads[t].stale = true
+			s.threads[t].membershipChanged = true
 		}
 	}
 
 	for t := range s.threads {
-		if th := &s.threads[t]; th.stale && th.op == nil {
+		if th := &s.threads[t]; th.membershipChanged && th.op == nil {
 			th.worker.stop()
-			th.worker, th.stale = s.startWorker(th.worker.ctx, t), false
+			th.worker, th.membershipChanged = s.startWorker(th.worker.ctx, t), false
 			th.process += len(s.threads)
 		}
 	}

@@ -52,9 +52,9 @@ type Recording struct {
 
 	// batches replaces History within [Run], where a long history need not be in memory.
 	batches *batch.History
-	// release saves the data of a failed run and stops the cluster. It is set only if the cluster
-	// has been left running until the verdict is known.
-	release func(context.Context, harness.Result) error
+	// saveDataAndStop saves the data of a failed run and stops the cluster. It is set only if the
+	// cluster has been left running until the verdict is known.
+	saveDataAndStop func(context.Context, harness.Result) error
 }
 
 // Run runs a test: [Record], then [Conclude].
@@ -96,13 +96,13 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	}
 
 	r := &runState{
-		opts:      o,
-		recording: &Recording{Started: o.Started, Plan: buildPlan(o)},
-		nodes:     o.Cluster.Nodes(),
-		concludes: concludes,
+		opts:               o,
+		recording:          &Recording{Started: o.Started, Plan: buildPlan(o)},
+		nodes:              o.Cluster.Nodes(),
+		callerWillConclude: concludes,
 	}
 
-	r.recoveries.selectFaults(r.recording.Plan, o.Recovery == Observed)
+	r.recoveries.selectFaultsToAwait(r.recording.Plan, o.Recovery == Observed)
 	r.resetEpoch()
 	if r.recording.Started.IsZero() {
 		r.recording.Started = *r.epoch.Load()
@@ -184,20 +184,20 @@ type runState struct {
 	progress  progressTracker
 
 	recoveries   recoveryTracker
-	permanentErr permanentError
+	permanentErr permanentErrorTracker
 	faultLines   faultLog
 	supervised   atomic.Bool // nodes that exit are restarted, see [supervisor]
 	nearOverload atomic.Bool // the machine is halfway to a severe overload
 
 	startingWorkers sync.Map // by *worker: since when it has been starting a program
-	copyReaders     sync.Map // by node: its *copyReader
+	copyReaders     sync.Map // by node: its *localCopyReader
 
-	clusterStarted    atomic.Bool                     // the cluster's Start has returned
-	concludes         bool                            // see [recordRun]
-	monitor           atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
-	unrecordedMonitor atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
-	evictions         atomic.Pointer[evictionWatch]   // nil: no process is polled
-	stoppedAt         atomic.Int64                    // when the history's clock was stopped; 0: it runs
+	clusterStarted     atomic.Bool                     // the cluster's Start has returned
+	callerWillConclude bool                            // see [recordRun]
+	monitor            atomic.Pointer[monitor.Monitor] // nil: the nodes are not observed
+	unrecordedMonitor  atomic.Pointer[monitor.Monitor] // the same, until its incidents are in the history
+	evictions          atomic.Pointer[evictionWatch]   // nil: no process is polled
+	clockStoppedAt     atomic.Int64                    // when the history's clock was stopped; 0: it runs
 
 	journal *history.Writer // all lines of the history
 	parsed  journalReader
@@ -251,7 +251,7 @@ func (r *runState) createRunFiles() error {
 	}
 
 	if err := errors.Join(
-		saveJSON(filepath.Join(r.recording.Dir, scheduleFile), nonNilFaults(r.recording.Plan.Schedule)),
+		saveJSON(filepath.Join(r.recording.Dir, scheduleFile), faultsOrEmpty(r.recording.Plan.Schedule)),
 		saveJSON(filepath.Join(r.recording.Dir, verdictFile), r.provisionalResult()),
 	); err != nil {
 		return err
@@ -316,7 +316,7 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 	graceful, release := withGracePeriod(ctx)
 	defer release()
 
-	r.recordIncidents(ctx, "")
+	r.saveLogsAndRecordCrashes(ctx, "")
 	logs, cancelLogs := context.WithTimeout(graceful, r.opts.StopLimit)
 	defer cancelLogs()
 
@@ -325,7 +325,7 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 
 	if running && r.recording.Dir != "" {
 		r.saveLogs(logs)
-		r.saveCaptures(ctx)
+		r.savePacketCaptures(ctx)
 	}
 
 	if c, ok := r.opts.Target.(io.Closer); ok { // the target may have clients of its own
@@ -336,12 +336,12 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 	if r.opts.Keep && running {
 		r.progress.addNote("the cluster keeps running")
 	}
-	if interrupted || !r.keepsData() {
+	if interrupted || !r.keepsClusterUntilVerdict() {
 		return r.stopCluster(ctx, running)
 	}
 
-	r.recording.release = func(ctx context.Context, res harness.Result) error {
-		r.saveData(ctx, res)
+	r.recording.saveDataAndStop = func(ctx context.Context, res harness.Result) error {
+		r.saveDataDirsIfFailed(ctx, res)
 		return secret.Error(r.stopCluster(ctx, running), r.opts.Mask)
 	}
 	return nil

@@ -15,18 +15,18 @@ import (
 
 const (
 	// the least time between two sampled writes, with and without a claim about replication
-	sampleEvery, sampleUnclaimedEvery = 100 * time.Millisecond, 500 * time.Millisecond
+	sampleEvery, sampleEveryWithoutClaim = 100 * time.Millisecond, 500 * time.Millisecond
 
-	afterFaultKeys = 30 // sampled keys that are read again after a fault
-	// After a failed read, the sampling of a node pauses for samplePause. The pause doubles with
-	// each further failure, and is reset when a read succeeds or a fault is healed.
-	samplePause  = time.Second
-	sampleAction = "sample" // the Action of these reads
+	keysResampledAfterFault = 30 // sampled keys that are read again after a fault
+	// After a failed read, the sampling of a node pauses for sampleFailureBackoff. The pause
+	// doubles with each further failure, and is reset when a read succeeds or a fault is healed.
+	sampleFailureBackoff = time.Second
+	sampleAction         = "sample" // the Action of these reads
 
-	copiesMax  = 100                    // most keys of one crash, and in one node's queue
-	copiesLead = 500 * time.Millisecond // how long before a crash its reads start
+	copyReadKeysMax  = 100                    // most keys of one crash, and in one node's queue
+	preCrashReadLead = 500 * time.Millisecond // how long before a crash its reads start
 	// polling interval for new writes, or for a restarted node
-	copiesEvery = 25 * time.Millisecond
+	crashReadPollEvery = 25 * time.Millisecond
 )
 
 // A copySampler chooses the local copies that are read during the load, see
@@ -47,8 +47,8 @@ type copySampler struct {
 }
 
 type sampleRequest struct {
-	key    string
-	owners bool // the node is also asked for the key's owners
+	key       string
+	askOwners bool // the node is also asked for the key's owners
 }
 
 type keyWrite struct {
@@ -61,8 +61,8 @@ type nodeCrash struct {
 	node  harness.NodeID
 }
 
-// startSampling reads samples until stop is called, which waits for the reads in flight.
-func (r *loadPhase) startSampling(ctx context.Context) (stop func()) {
+// startCopySampling reads samples until stop is called, which waits for the reads in flight.
+func (r *loadPhase) startCopySampling(ctx context.Context) (stop func()) {
 	if !r.opts.Workload.CrashReads {
 		return func() {}
 	}
@@ -73,9 +73,9 @@ func (r *loadPhase) startSampling(ctx context.Context) (stop func()) {
 	var reading sync.WaitGroup
 	for _, n := range slices.Compact(
 		slices.Sorted(slices.Values(r.recording.Plan.Layout.ClientNodes(r.allClientNodes())))) {
-		queue := make(chan sampleRequest, copiesMax)
+		queue := make(chan sampleRequest, copyReadKeysMax)
 		s.queues[n] = queue
-		reading.Go(func() { r.sampleNode(ctx, n, queue, over) })
+		reading.Go(func() { r.runNodeCopySampler(ctx, n, queue, over) })
 	}
 
 	return func() {
@@ -85,7 +85,7 @@ func (r *loadPhase) startSampling(ctx context.Context) (stop func()) {
 	}
 }
 
-func (r *loadPhase) sampleNode(
+func (r *loadPhase) runNodeCopySampler(
 	ctx context.Context, n harness.NodeID, queue <-chan sampleRequest, over <-chan struct{},
 ) {
 	var pause, resume time.Duration
@@ -102,10 +102,10 @@ func (r *loadPhase) sampleNode(
 			op := harness.Op{Key: s.key, Phase: harness.Load, Action: sampleAction}
 			switch {
 			case r.now() < resume:
-			case c.read(op, s.owners).Kind == harness.OK:
+			case c.read(op, s.askOwners).Kind == harness.OK:
 				pause = 0
 			default:
-				pause = max(samplePause, 2*pause)
+				pause = max(sampleFailureBackoff, 2*pause)
 				resume = r.now() + pause
 			}
 			done()
@@ -124,14 +124,14 @@ func (r *loadPhase) sampleWrite(op harness.Op) {
 	defer s.mu.Unlock()
 
 	s.writes = slices.DeleteFunc(s.writes, func(w keyWrite) bool { return w.key == op.Key })
-	s.writes = append(s.writes[max(0, len(s.writes)-copiesMax+1):], keyWrite{op.Key, op.Index})
+	s.writes = append(s.writes[max(0, len(s.writes)-copyReadKeysMax+1):], keyWrite{op.Key, op.Index})
 	if op.Time < s.due {
 		return
 	}
 
 	s.due, s.keys = op.Time+sampleEvery, append(s.keys, op.Key)
 	if r.opts.Workload.Terms.Replication == (harness.Replication{}) {
-		s.due = op.Time + sampleUnclaimedEvery
+		s.due = op.Time + sampleEveryWithoutClaim
 	}
 
 	r.enqueueSample(op.Key)
@@ -148,7 +148,7 @@ func (r *loadPhase) sampleAfterFault() {
 	defer s.mu.Unlock()
 	var keys []string
 	for _, key := range slices.Backward(s.keys) {
-		if len(keys) < afterFaultKeys && !slices.Contains(keys, key) {
+		if len(keys) < keysResampledAfterFault && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 			r.enqueueSample(key)
 		}
@@ -181,14 +181,14 @@ func (s *copySampler) newestUnreadWrite(read map[string]int) (keyWrite, bool) {
 	return keyWrite{}, false
 }
 
-// readBeforeCrash starts reading the local copies on the nodes that a fault will kill at the given
-// time. The reads do not delay the fault. The caller must wait for the returned group before the
-// load ends.
-func (r *loadPhase) readBeforeCrash(
+// startCopyReadsBeforeCrash starts reading the local copies on the nodes that a fault will kill at
+// the given time. The reads do not delay the fault. The caller must wait for the returned group
+// before the load ends.
+func (r *loadPhase) startCopyReadsBeforeCrash(
 	ctx context.Context, f harness.Fault, at time.Duration, over <-chan struct{},
 ) *sync.WaitGroup {
 	s, reading, nodes := &r.sampler, new(sync.WaitGroup), f.Nodes
-	if s.queues == nil || !f.Does(harness.KillsNodes) || !r.sleepUntil(ctx, at-copiesLead, over) {
+	if s.queues == nil || !f.Does(harness.KillsNodes) || !r.sleepUntil(ctx, at-preCrashReadLead, over) {
 		return reading
 	}
 	if len(nodes) == 0 { // the fault names a role, so any node may be chosen
@@ -201,7 +201,7 @@ func (r *loadPhase) readBeforeCrash(
 			for r.now() < at-property.SyncTime && ctx.Err() == nil {
 				write, ok := s.newestUnreadWrite(read)
 				if !ok {
-					ctxtime.Sleep(ctx, copiesEvery)
+					ctxtime.Sleep(ctx, crashReadPollEvery)
 					continue
 				}
 				if !r.readCopyAroundCrash(ctx, crash, write.key, harness.BeforeCrash) {
@@ -219,8 +219,8 @@ func (r *loadPhase) readBeforeCrash(
 	return reading
 }
 
-// readAfterRestart rereads the local copies that were read before a node's crash.
-func (r *loadPhase) readAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
+// rereadCopiesAfterRestart rereads the local copies that were read before a node's crash.
+func (r *loadPhase) rereadCopiesAfterRestart(ctx context.Context, f harness.Fault, n harness.NodeID) {
 	s, crash := &r.sampler, nodeCrash{f.ID, n}
 	s.mu.Lock()
 	keys := s.readBeforeCrash[crash]

@@ -100,8 +100,8 @@ func saveFile(path string, data []byte) error {
 	return nil
 }
 
-// nonNilFaults returns an empty list instead of nil, because people edit the file.
-func nonNilFaults(fs []harness.Fault) []harness.Fault {
+// faultsOrEmpty returns an empty list instead of nil, because people edit the file.
+func faultsOrEmpty(fs []harness.Fault) []harness.Fault {
 	if fs == nil {
 		return []harness.Fault{}
 	}
@@ -137,9 +137,9 @@ func (r *runState) saveLogs(ctx context.Context) {
 	}
 }
 
-// saveCaptures saves the recorded packets of all nodes, if any. Missing ones are reported, but do
-// not change the verdict.
-func (r *runState) saveCaptures(ctx context.Context) {
+// savePacketCaptures saves the recorded packets of all nodes, if any. Missing ones are reported,
+// but do not change the verdict.
+func (r *runState) savePacketCaptures(ctx context.Context) {
 	capturer, ok := r.opts.Cluster.(harness.Capturer)
 	if !ok || !capturer.Captures() {
 		return

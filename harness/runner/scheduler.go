@@ -42,12 +42,12 @@ type workerRequest struct {
 // A clientThread is one of the concurrent clients.
 type clientThread struct {
 	workerRequest
-	process int
-	stale   bool // the membership has changed since its worker started
+	process           int
+	membershipChanged bool // the membership has changed since its worker started
 
 	rereading    bool          // op is not from the generator, see [rereadState]
 	failures     int           // consecutive operations that did not succeed
-	refusals     int           // consecutive operations that failed within slowRequest
+	fastFailures int           // consecutive operations that failed within slowRequest
 	backoffUntil time.Duration // it begins no operation before this time
 }
 
@@ -62,12 +62,12 @@ const (
 // setBackoff decides how long a thread rests after an operation.
 func (s *scheduler) setBackoff(th *clientThread, op harness.Op) {
 	th.failures++
-	th.refusals++
+	th.fastFailures++
 	if op.Kind == harness.OK {
 		th.failures = 0
 	}
 	if op.Kind == harness.OK || op.Time-th.op.Time > slowRequest {
-		th.refusals = 0
+		th.fastFailures = 0
 	}
 
 	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
@@ -113,7 +113,7 @@ func (s *scheduler) loadEnd() time.Duration {
 	now := s.now()
 	delay, final := s.recoveries.scheduleDelay()
 	planned := s.opts.Time + delay
-	if end, cut := s.recoveries.earlyLoadEnd(); cut {
+	if end, cut := s.recoveries.loadEndAfterSkippedFaults(); cut {
 		planned = min(planned, end)
 	}
 
@@ -121,11 +121,11 @@ func (s *scheduler) loadEnd() time.Duration {
 	case s.recoveries.shouldEndLoad():
 		return 0
 	case !final:
-		return max(planned, now+pendingEvery)
+		return max(planned, now+loadEndPollEvery)
 	case now < planned || s.pendingFaults.Load() == 0:
 		return planned
 	}
-	return min(now+pendingEvery, planned+s.opts.Overtime)
+	return min(now+loadEndPollEvery, planned+s.opts.Overtime)
 }
 
 // startNextOp asks the generator for one operation, and starts it or waits.
@@ -137,8 +137,8 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 		return false
 	}
 
-	s.followMembers()
-	s.stopStaleWorkers()
+	s.reassignThreadsToMembers()
+	s.stopIdleWorkersAfterHeal()
 	c := s.generatorContext(now)
 	if len(c.Free) == 0 {
 		s.awaitResult(ctx, min(s.detachSlowRequests(now), s.nextAbandonTime(), s.nextBackoffEnd(now), s.loadEnd()))
@@ -180,7 +180,7 @@ func (s *scheduler) generatorContext(now time.Duration) harness.GenContext {
 	c := harness.GenContext{Time: now, All: make([]int, len(s.threads)), Rand: s.rand}
 	for t, th := range s.threads {
 		c.All[t] = th.process
-		if th.op == nil && !th.worker.starting && now >= th.backoffUntil {
+		if th.op == nil && !th.worker.startingClient && now >= th.backoffUntil {
 			c.Free = append(c.Free, th.process)
 		}
 	}
@@ -251,7 +251,7 @@ func (s *scheduler) awaitResult(ctx context.Context, until time.Duration) {
 // handleResult writes a worker's result to the journal, unless its operation was abandoned or it
 // only says that a program has started.
 func (s *scheduler) handleResult(out workerResult) {
-	out.worker.starting = out.starting
+	out.worker.startingClient = out.starting
 	if th := &s.threads[out.worker.thread]; th.worker == out.worker && th.op != nil {
 		s.finishOp(th, s.completionLine(*th.op, out))
 	}
@@ -305,12 +305,12 @@ func (s *scheduler) recordCompletion(invocation, op harness.Op) harness.Op {
 	if err != nil && s.err == nil {
 		s.err = err
 	}
-	s.noteTimeout(invocation, op)
+	s.noteLastReadTimeout(invocation, op)
 	s.progress.countCompletion(op.Kind)
-	s.recoveries.noteCompletion(op)
+	s.recoveries.noteClientCompletion(op)
 	s.sampleWrite(op)
 	if s.opts.Workload.Rereads {
-		s.rereads.noteWrite(op)
+		s.rereads.notePossiblyMissedWrite(op)
 	}
 	return op
 }

@@ -21,7 +21,7 @@ type Series struct {
 
 	cluster       harness.Cluster
 	observedUntil time.Time // up to when the nodes' logs and processes have been checked
-	earlierRuns   []*earlierRun
+	earlierRuns   []*earlierRunKeys
 	impaired      bool
 	prefilledKeys int64 // keys, see [startPhase.prefillKeys]
 
@@ -29,10 +29,10 @@ type Series struct {
 	longestChanges map[string]time.Duration // the longest that each membership change took to complete
 }
 
-// compareChangeDurations remembers how long completed membership changes took. In each pending
+// trackMemberChangeDurations remembers how long completed membership changes took. In each pending
 // change it sets TookBefore to the longest time that the same kind of change has taken. The series
 // may be nil.
-func (s *Series) compareChangeDurations(changes []harness.MemberChange) {
+func (s *Series) trackMemberChangeDurations(changes []harness.MemberChange) {
 	if s == nil {
 		return
 	}

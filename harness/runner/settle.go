@@ -70,9 +70,9 @@ func (r *finalPhase) scrubCorruptedNodes(ctx context.Context) {
 	}
 }
 
-// quietPoll is the interval between quiescence checks. Each check fetches all counters of all
-// nodes.
-const quietPoll = 500 * time.Millisecond
+// quiescencePollEvery is the interval between quiescence checks. Each check fetches all counters of
+// all nodes.
+const quiescencePollEvery = 500 * time.Millisecond
 
 // awaitQuiescence waits until the store is quiescent. On timeout it returns the last reason why it
 // was not. reported is true if the last response came from the store, and was not an error.
@@ -102,7 +102,7 @@ func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported
 		if r.hasNodeExitedForGood(ctx) {
 			return last, false // the wait ended early, so the store is not to blame
 		}
-		if r.hasPermanentError(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quietPoll) {
+		if r.hasPermanentError(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quiescencePollEvery) {
 			return last, reported
 		}
 	}

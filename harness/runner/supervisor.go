@@ -17,24 +17,24 @@ import (
 const (
 	// superviseEvery is the interval between checks for crashed nodes.
 	superviseEvery = 500 * time.Millisecond
-	// superviseWithin is how long it may take until a crash is recognized.
-	superviseWithin = 2 * time.Second
-	// startsMax is how often in a row a node is started without serving afterwards.
-	startsMax = 3
-	// The load ends after restartsMax restarts per node on average, because a store that crashes so
-	// often lets the run test little else.
-	restartsMax = 2
+	// crashDetectionLimit is how long it may take until a crash is recognized.
+	crashDetectionLimit = 2 * time.Second
+	// failedStartsMax is how often in a row a node is started without serving afterwards.
+	failedStartsMax = 3
+	// The load ends after meanRestartsPerNodeMax restarts per node on average, because a store that
+	// crashes so often lets the run test little else.
+	meanRestartsPerNodeMax = 2
 )
 
 // A supervisor restarts the nodes that crash under the load, so that the run goes on testing. It
 // acts only once a crash has made the run invalid, because a restart can excuse an exit.
 type supervisor struct {
 	*loadPhase
-	killer   harness.Killer
-	examined int // how many exits and fault lines the crash checker has seen
-	count    int // of restarts
-	starting sync.WaitGroup
-	failures map[harness.NodeID]*atomic.Int32 // starts since a node last served
+	killer       harness.Killer
+	examined     int // how many exits and fault lines the crash checker has seen
+	restarts     int // of restarts
+	starting     sync.WaitGroup
+	failedStarts map[harness.NodeID]*atomic.Int32 // starts since a node last served
 }
 
 // startSupervisor restarts crashed nodes until stop is called. Only the run's own nodes are
@@ -46,9 +46,9 @@ func (r *loadPhase) startSupervisor(ctx context.Context) (stop func()) {
 		return func() {}
 	}
 
-	s := &supervisor{loadPhase: r, killer: killer, failures: map[harness.NodeID]*atomic.Int32{}}
+	s := &supervisor{loadPhase: r, killer: killer, failedStarts: map[harness.NodeID]*atomic.Int32{}}
 	for _, n := range r.nodes {
-		s.failures[n] = new(atomic.Int32)
+		s.failedStarts[n] = new(atomic.Int32)
 	}
 
 	waiting, cancel := context.WithCancel(ctx)
@@ -63,7 +63,7 @@ func (r *loadPhase) startSupervisor(ctx context.Context) (stop func()) {
 		cancel()
 		watching.Wait()
 		// A node that starts may need its peers, which may crash meanwhile.
-		for quiet := time.Duration(0); quiet < superviseWithin; quiet += superviseEvery {
+		for quiet := time.Duration(0); quiet < crashDetectionLimit; quiet += superviseEvery {
 			s.restartCrashed(ctx)
 			if !r.supervised.Load() || !ctxtime.Sleep(ctx, superviseEvery) {
 				break
@@ -96,13 +96,13 @@ func (s *supervisor) restartCrashed(ctx context.Context) {
 	news := exits.Count() + len(faults)
 	if len(down) > 0 && !s.supervised.Load() && news > s.examined {
 		s.examined = news
-		s.supervised.Store(s.noteCrashes(ctx, exits, faults))
+		s.supervised.Store(s.announceFirstCrashes(ctx, exits, faults))
 	}
 
 	for _, n := range down {
 		switch {
 		case !s.supervised.Load():
-		case s.failures[n].Add(1) > startsMax, s.count > 2*restartsMax*len(s.nodes):
+		case s.failedStarts[n].Add(1) > failedStartsMax, s.restarts > 2*meanRestartsPerNodeMax*len(s.nodes):
 			s.endEarly(string(n) + " keeps crashing")
 		default:
 			s.restart(ctx, n)
@@ -120,7 +120,7 @@ func (r *loadPhase) isAnyCrashLooping(ctx context.Context, nodes []harness.NodeI
 	}
 
 	h := concatAndRenumber(r.faultLines.all(), exits.Lines(ctx, true))
-	if crash.Checker().Check(ctx, h).Counts[crash.Crash] < startsMax {
+	if crash.Checker().Check(ctx, h).Counts[crash.Crash] < failedStartsMax {
 		return false
 	}
 
@@ -132,7 +132,7 @@ func (r *loadPhase) isAnyCrashLooping(ctx context.Context, nodes []harness.NodeI
 		}
 	}
 
-	isLooping := func(n harness.NodeID) bool { return reports[n] >= startsMax }
+	isLooping := func(n harness.NodeID) bool { return reports[n] >= failedStartsMax }
 	return slices.ContainsFunc(nodes, isLooping)
 }
 
@@ -152,15 +152,15 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 // have the same effects. Checkers then allow what a kill allows, and a later failure is not
 // reported as having happened without any fault.
 func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
-	s.count++
-	if s.count == restartsMax*len(s.nodes) {
+	s.restarts++
+	if s.restarts == meanRestartsPerNodeMax*len(s.nodes) {
 		s.progress.addNote("the load ends early, because nodes keep crashing")
 		s.recoveries.outage.Store(true)
 	}
 
 	now := s.now()
 	f := harness.Fault{
-		ID: fmt.Sprint("r", s.count), Kind: "kill", Name: harness.OwnCrash,
+		ID: fmt.Sprint("r", s.restarts), Kind: "kill", Name: harness.OwnCrash,
 		Nodes: []harness.NodeID{n}, Start: now, Stop: now,
 	}
 
@@ -179,7 +179,7 @@ func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
 				return err
 			}
 			if s.awaitRestartedNode(ctx, n) == nil {
-				s.failures[n].Store(0)
+				s.failedStarts[n].Store(0)
 			}
 			e.Healed = s.now()
 			return nil

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	runningEvery = 5 * time.Millisecond   // interval for polling the nemesis
-	followAgain  = 100 * time.Millisecond // pause before following a log again after it has ended
-	// successorLimit is how long the heal of a fault waits for a later fault to begin. The limit
-	// prevents a deadlock, because the later fault may itself be waiting for that heal.
-	successorLimit = 20 * time.Second
+	nemesisPollEvery = 5 * time.Millisecond   // interval for polling the nemesis
+	logRefollowPause = 100 * time.Millisecond // pause before following a log again after it has ended
+	// nextFaultWaitLimit is how long the heal of a fault waits for a later fault to begin. The
+	// limit prevents a deadlock, because the later fault may itself be waiting for that heal.
+	nextFaultWaitLimit = 20 * time.Second
 )
 
 // A logFollower is a cluster that can copy the lines that a node logs from now on, until its
@@ -34,7 +34,7 @@ type logFollower interface {
 func (r *loadPhase) awaitEarlierRecoveries(i int) time.Duration {
 	plan := r.recording.Plan.Schedule
 	f := plan[i]
-	delay := r.recoveries.awaitEarlier(f)
+	delay := r.recoveries.awaitEarlierRestarts(f)
 	for j, g := range plan[:i] {
 		if f.On != nil && g.Start <= f.Start && f.Start < g.Stop {
 			return r.awaitEarlierRecoveries(j)
@@ -55,7 +55,7 @@ func (r *loadPhase) awaitOverlappingFault(ctx context.Context, f harness.Fault) 
 		if !follows || g.Kind != f.Kind {
 			continue
 		}
-		limited, cancel := context.WithTimeout(ctx, successorLimit)
+		limited, cancel := context.WithTimeout(ctx, nextFaultWaitLimit)
 		r.awaitInjected(limited, g)
 		cancel()
 		return
@@ -64,42 +64,43 @@ func (r *loadPhase) awaitOverlappingFault(ctx context.Context, f harness.Fault) 
 
 // awaitInjected waits until a fault is active or over, or ctx ends.
 func (r *loadPhase) awaitInjected(ctx context.Context, f harness.Fault) {
-	for r.isUpcoming(f) && ctxtime.Sleep(ctx, runningEvery) {
+	for r.isUpcoming(f) && ctxtime.Sleep(ctx, nemesisPollEvery) {
 	}
 }
 
 // isUpcoming reports whether a fault is neither active nor over.
 func (r *loadPhase) isUpcoming(f harness.Fault) bool {
 	isSameFault := func(active harness.Fault) bool { return active.ID == f.ID }
-	return r.isAwaited(f) && !slices.ContainsFunc(r.progress.snapshot().Active, isSameFault)
+	return r.isFaultOrRecoveryPending(f) && !slices.ContainsFunc(r.progress.snapshot().Active, isSameFault)
 }
 
-// nodeRunningCommand returns the node on which a command of a kind of fault is under way, or "".
-func (r *loadPhase) nodeRunningCommand(kind string) harness.NodeID {
+// nodeRunningFaultCommand returns the node on which a command of a kind of fault is under way, or
+// "".
+func (r *loadPhase) nodeRunningFaultCommand(kind string) harness.NodeID {
 	if n, ok := r.opts.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
 		return n.Running(kind)
 	}
 	return ""
 }
 
-// healTimeAfterChange returns when to heal a fault that is planned to be still active when a
+// healTimeAfterMemberChange returns when to heal a fault that is planned to be still active when a
 // membership change begins. A new machine may take longer to start than the fault lasts. So
-// healTimeAfterChange waits until the change's command runs, and counts the planned overlap from
-// then. This applies only in a run with faults that are aimed at data transfers; otherwise the
+// healTimeAfterMemberChange waits until the change's command runs, and counts the planned overlap
+// from then. This applies only in a run with faults that are aimed at data transfers; otherwise the
 // result is stop.
-func (r *loadPhase) healTimeAfterChange(ctx context.Context, f harness.Fault, stop time.Duration) time.Duration {
+func (r *loadPhase) healTimeAfterMemberChange(ctx context.Context, f harness.Fault, stop time.Duration) time.Duration {
 	plan := r.recording.Plan.Schedule
 	i := slices.IndexFunc(plan, func(g harness.Fault) bool {
 		return g.Does(harness.ChangesMembers) && f.Start < g.Start && g.Start < f.Stop
 	})
-	if i < 0 || f.On != nil || !slices.ContainsFunc(plan, aimsAtTransfer) {
+	if i < 0 || f.On != nil || !slices.ContainsFunc(plan, waitsForDataTransfer) {
 		return stop
 	}
-	ctx, cancel := context.WithTimeout(ctx, stop+successorLimit-r.now())
+	ctx, cancel := context.WithTimeout(ctx, stop+nextFaultWaitLimit-r.now())
 	defer cancel()
 
-	for change := plan[i]; r.isUpcoming(change) && ctxtime.Sleep(ctx, runningEvery); {
-		if r.nodeRunningCommand(change.Kind) != "" {
+	for change := plan[i]; r.isUpcoming(change) && ctxtime.Sleep(ctx, nemesisPollEvery); {
+		if r.nodeRunningFaultCommand(change.Kind) != "" {
 			return max(stop, r.now()+f.Stop-change.Start)
 		}
 	}
@@ -114,7 +115,7 @@ func (r *loadPhase) revertTimeAfterTombstones(f harness.Fault, stop time.Duratio
 	const deleting = 2 * time.Second
 	lifetime := r.opts.Workload.Terms.Pace.Tombstones
 	if !f.Does(harness.ChangesMembers) || lifetime == 0 || lifetime > f.Stop-f.Start ||
-		!slices.ContainsFunc(r.recording.Plan.Schedule, aimsAtTransfer) {
+		!slices.ContainsFunc(r.recording.Plan.Schedule, waitsForDataTransfer) {
 		return stop
 	}
 	return max(stop, r.now()+deleting+lifetime)
@@ -123,7 +124,7 @@ func (r *loadPhase) revertTimeAfterTombstones(f harness.Fault, stop time.Duratio
 // awaitTrigger waits for the condition of a fault, and aims the fault. It returns the node that has
 // met the condition, or "".
 func (r *loadPhase) awaitTrigger(ctx context.Context, f *harness.Fault) (triggerNode harness.NodeID) {
-	_, expects := r.opts.Cluster.(nodeExpecter)
+	_, expects := r.opts.Cluster.(futureNodeCluster)
 	slows := f.Shape != nil && f.Shape.Reset == 0 && f.On.SameNode && f.On.Delay == 0
 	for _, g := range r.recording.Plan.Schedule {
 		switch {
@@ -141,19 +142,19 @@ func (r *loadPhase) awaitTrigger(ctx context.Context, f *harness.Fault) (trigger
 	defer cancel()
 
 	if f.On.Event != "" {
-		triggerNode = r.awaitEvent(waiting, f.On.Event)
+		triggerNode = r.awaitLoggedEvent(waiting, f.On.Event)
 	}
 
 	mayRun := func(g harness.Fault) bool { // shrinking may have removed the awaited fault
-		return g.Kind == f.On.During && g.Start < f.Stop && r.isAwaited(g)
+		return g.Kind == f.On.During && g.Start < f.Stop && r.isFaultOrRecoveryPending(g)
 	}
 	plan := r.recording.Plan.Schedule
-	for triggerNode == "" && slices.ContainsFunc(plan, mayRun) && ctxtime.Sleep(waiting, runningEvery) {
-		triggerNode = r.nodeRunningCommand(f.On.During)
+	for triggerNode == "" && slices.ContainsFunc(plan, mayRun) && ctxtime.Sleep(waiting, nemesisPollEvery) {
+		triggerNode = r.nodeRunningFaultCommand(f.On.During)
 	}
 
 	if triggerNode == "" || !ctxtime.Sleep(ctx, f.On.Delay) ||
-		f.On.During != "" && r.nodeRunningCommand(f.On.During) == "" {
+		f.On.During != "" && r.nodeRunningFaultCommand(f.On.During) == "" {
 		return ""
 	}
 
@@ -161,15 +162,16 @@ func (r *loadPhase) awaitTrigger(ctx context.Context, f *harness.Fault) (trigger
 	// node leaves. Partitions and packet faults can be healed without the container, and the
 	// removal waits for a kill. Any other fault could no longer be healed.
 	reachable := slices.Contains(r.nodes, triggerNode) || expects && (f.Does(harness.BlocksLinks) || f.Shape != nil) ||
-		f.Does(harness.KillsNodes) && r.nodeRunningCommand("membership") == triggerNode
+		f.Does(harness.KillsNodes) && r.nodeRunningFaultCommand("membership") == triggerNode
 	if f.On.SameNode && reachable {
 		f.Nodes, f.Links = []harness.NodeID{triggerNode}, nil
 	}
 	return triggerNode
 }
 
-// isAwaited reports whether the run still waits for a fault, or for the recovery from it.
-func (r *loadPhase) isAwaited(f harness.Fault) bool {
+// isFaultOrRecoveryPending reports whether the run still waits for a fault, or for the recovery
+// from it.
+func (r *loadPhase) isFaultOrRecoveryPending(f harness.Fault) bool {
 	restart := r.recoveries.forFault(f)
 	if restart == nil {
 		return false
@@ -182,8 +184,8 @@ func (r *loadPhase) isAwaited(f harness.Fault) bool {
 	}
 }
 
-// awaitEvent returns the first node that logs an event, or "" when ctx ends.
-func (r *loadPhase) awaitEvent(ctx context.Context, event string) (triggerNode harness.NodeID) {
+// awaitLoggedEvent returns the first node that logs an event, or "" when ctx ends.
+func (r *loadPhase) awaitLoggedEvent(ctx context.Context, event string) (triggerNode harness.NodeID) {
 	logs, able := r.opts.Cluster.(logFollower)
 	if !able || r.opts.Monitor == nil {
 		r.recordProblem("a fault waits for the event %q, but the run cannot follow the logs of these "+
@@ -204,7 +206,7 @@ func (r *loadPhase) awaitEvent(ctx context.Context, event string) (triggerNode h
 	for _, n := range r.allClientNodes() {
 		from, to := io.Pipe()
 		following.Go(func() {
-			for again := true; again; again = ctxtime.Sleep(ctx, followAgain) {
+			for again := true; again; again = ctxtime.Sleep(ctx, logRefollowPause) {
 				_ = logs.FollowLog(ctx, n, to) // the node may not have been added yet
 			}
 			_ = to.Close() // never fails

@@ -50,7 +50,7 @@ func TestAnomaliesNameTheActiveFaults(t *testing.T) {
 	}
 
 	anomalies := []harness.Anomaly{{Ops: []int{0, 5}}, {Ops: []int{2}}, {Ops: []int{3, 6}}, {}}
-	noteActiveFaults(harness.Result{
+	attachFaultsToAnomalies(harness.Result{
 		Findings: []harness.Finding{{Anomalies: anomalies}},
 		Faults:   []harness.FaultRecord{fault("f1", 10, 20), fault("f2", 30, 0), fault("f3", 0, 0)},
 	}, h)

@@ -16,12 +16,12 @@ import (
 // sum of its time limits.
 var ErrStalled = errors.New("stalled")
 
-// stacksMax limits the size of the saved stack traces of a stalled run.
-const stacksMax = 16 << 20
+// stackDumpBytesMax limits the size of the saved stack traces of a stalled run.
+const stackDumpBytesMax = 16 << 20
 
-// createLimit is how long a cluster may take to create its machines, beyond the store's time to
-// start. That depends on the host and on images to pull, and not on the store.
-const createLimit = 15 * time.Minute
+// machineCreationTimeout is how long a cluster may take to create its machines, beyond the store's
+// time to start. That depends on the host and on images to pull, and not on the store.
+const machineCreationTimeout = 15 * time.Minute
 
 // A watchdog is a run with a watchdog, which detects a stall in any phase.
 type watchdog struct{ *runState }
@@ -107,7 +107,7 @@ func (r watchdog) awaitEndOrStall(done chan error) error {
 		if creating && r.clusterStarted.Load() {
 			creating, began, since = false, now, now
 		} else if creating {
-			slack += createLimit
+			slack += machineCreationTimeout
 		}
 		if phase != Starting || r.hasClientStartingSince(r.now()) {
 			slack += r.clientStartLimit()
@@ -128,7 +128,7 @@ func (r watchdog) awaitEndOrStall(done chan error) error {
 func (r watchdog) stallLimit(p harness.Phase) time.Duration {
 	switch p {
 	case Starting:
-		return 2*r.opts.StartLimit + fillFor // once for starting, and once for readiness
+		return 2*r.opts.StartLimit + prefillTimeLimit // once for starting, and once for readiness
 	case harness.Load: // at its end, faults are healed and clients are waited for
 		return max(r.opts.OpTimeout+r.opts.Grace+r.opts.FaultLimit+r.opts.StopLimit, r.maxOperationGap()) +
 			time.Duration(min(1, len(r.recoveries.all)))*r.opts.StartLimit
@@ -136,7 +136,7 @@ func (r watchdog) stallLimit(p harness.Phase) time.Duration {
 		return r.opts.SettleLimit
 	}
 	// The final phase may be silent between two responses, and while the cluster stops.
-	return max(auditOps*r.opts.OpTimeout+time.Second, 2*r.opts.StopLimit, r.opts.ConvergeLimit)
+	return max(auditTimeoutFactor*r.opts.OpTimeout+time.Second, 2*r.opts.StopLimit, r.opts.ConvergeLimit)
 }
 
 // maxOperationGap returns a generous bound on the gap between two operations, at the configured
@@ -153,9 +153,9 @@ func (r watchdog) maxRunTime() time.Duration {
 	o := r.opts
 	// A restart may wait for other faults to be healed, and then for its nodes.
 	o.Time += time.Duration(len(r.recoveries.all)) * (o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
-	audits := time.Duration(len(r.nodes)) * auditOps * o.OpTimeout
+	audits := time.Duration(len(r.nodes)) * auditTimeoutFactor * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
-		o.SettleLimit + r.finalReadsLimit() + o.EqualLimit + r.earlierReadsLimit() + audits + 3*o.StopLimit
+		o.SettleLimit + r.finalReadsLimit() + o.EqualLimit + r.earlierRunReadsLimit() + audits + 3*o.StopLimit
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.
@@ -163,7 +163,7 @@ func (r watchdog) saveStacks() {
 	if r.recording.Dir == "" {
 		return
 	}
-	stacks := make([]byte, stacksMax)
+	stacks := make([]byte, stackDumpBytesMax)
 	stacks = stacks[:runtime.Stack(stacks, true)]
 	if err := saveFile(filepath.Join(r.recording.Dir, stacksFile), stacks); err != nil {
 		r.opts.Logger.Warn("goroutines were not kept", "err", err)

@@ -20,9 +20,9 @@ type worker struct {
 	results chan<- workerResult
 	client  harness.Client // nil until needed and after every Info
 
-	cancelStart context.CancelFunc
-	startErr    error // why its program did not start
-	starting    bool  // the worker is starting its program; only the scheduler uses this
+	cancelStart    context.CancelFunc
+	startErr       error // why its program did not start
+	startingClient bool  // the worker is starting its program; only the scheduler uses this
 
 	retired atomic.Bool // no thread uses the worker, so it starts no further program
 }
@@ -45,7 +45,7 @@ func (s *scheduler) startWorker(ctx context.Context, thread int) *worker {
 		run: s.runState, ctx: ctx, thread: thread, node: home,
 		jobs: make(chan harness.Op, 1), stopped: make(chan struct{}), results: s.results,
 	}
-	w.starting = w.needsStart()
+	w.startingClient = w.needsClientStart()
 	ctx, w.cancelStart = context.WithCancel(ctx)
 	s.workers.Go(func() { w.loop(ctx) })
 	return w
@@ -63,7 +63,7 @@ func (w *worker) loop(ctx context.Context) {
 	defer w.closeClient()
 	for {
 		out := workerResult{worker: w}
-		if w.needsStart() {
+		if w.needsClientStart() {
 			if w.retired.Load() {
 				return
 			}
@@ -79,7 +79,7 @@ func (w *worker) loop(ctx context.Context) {
 			if out.op.Kind != harness.OK && out.op.Kind != harness.Fail {
 				w.closeClient() // the next process begins with a new client
 			}
-			out.starting = w.needsStart()
+			out.starting = w.needsClientStart()
 		}
 
 		select {
@@ -91,7 +91,7 @@ func (w *worker) loop(ctx context.Context) {
 }
 
 func (w *worker) execute(op harness.Op) workerResult {
-	if w.needsStart() {
+	if w.needsClientStart() {
 		w.startClient(w.ctx)
 	}
 	if w.startErr != nil {
