@@ -67,12 +67,12 @@ func Shrink(ctx context.Context, c Case, o Options) (Outcome, error) {
 		return s.outcome(false), ErrNotShown
 	}
 
-	for s.shrinkOnce(ctx) {
+	for s.runShrinkPass(ctx) {
 	}
 
 	// Rounding once is enough: later passes change times only by multiples of the rounding unit.
 	if s.activity = "rounding times"; s.roundTimes(ctx) {
-		for s.shrinkOnce(ctx) {
+		for s.runShrinkPass(ctx) {
 		}
 	}
 	return s.outcome(s.stopReason(ctx) == nil), s.err
@@ -155,8 +155,8 @@ func (s *shrinker) runAndKeepIfFailing(ctx context.Context, c Case) bool {
 	return shows
 }
 
-// shrinkOnce tries every way to make the case smaller once. It reports whether one succeeded.
-func (s *shrinker) shrinkOnce(ctx context.Context) bool {
+// runShrinkPass tries every way to make the case smaller once. It reports whether one succeeded.
+func (s *shrinker) runShrinkPass(ctx context.Context) bool {
 	shrank := false
 	for _, p := range removableParts {
 		s.activity = p.name
@@ -190,7 +190,7 @@ var removableParts = []removablePart{
 	{"faults", func(c Case) int { return len(c.Schedule) }, Case.withoutFaults},
 	{"clients", func(c Case) int { return len(c.Threads) }, Case.withoutThreads},
 	{"operations", func(c Case) int { return len(c.Steps) }, Case.withoutSteps},
-	{"targets of faults", Case.countTargets, Case.withoutTargets},
+	{"targets of faults", Case.countIndependentTargets, Case.withoutFaultTargets},
 }
 
 // removeChunks tries to remove chunks of parts, halving the chunk size until no single part can be

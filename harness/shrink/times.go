@@ -59,8 +59,8 @@ func (c Case) Rounded(to time.Duration) Case {
 	return c
 }
 
-// countTargets counts the nodes of all faults that affect several nodes independently.
-func (c Case) countTargets() int {
+// countIndependentTargets counts the nodes of all faults that affect several nodes independently.
+func (c Case) countIndependentTargets() int {
 	n := 0
 	for _, f := range c.Schedule {
 		if hasIndependentTargets(f) {
@@ -72,9 +72,9 @@ func (c Case) countTargets() int {
 
 func hasIndependentTargets(f harness.Fault) bool { return len(f.Links) == 0 && len(f.Nodes) > 1 }
 
-// withoutTargets removes a range of the nodes that countTargets counts. Each fault keeps at least
-// one node.
-func (c Case) withoutTargets(from, to int) Case {
+// withoutFaultTargets removes a range of the nodes that countIndependentTargets counts. Each fault
+// keeps at least one node.
+func (c Case) withoutFaultTargets(from, to int) Case {
 	c.Schedule = slices.Clone(c.Schedule)
 	at := 0
 	for i, f := range c.Schedule {

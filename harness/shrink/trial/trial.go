@@ -36,9 +36,9 @@ type Options struct {
 
 // A Trial runs cases. It is not safe for concurrent use.
 type Trial struct {
-	o       Options
-	checked harness.Workload // the workload with only Options.Checker
-	lastErr error            // why the last case did not run to its end
+	o                     Options
+	singleCheckerWorkload harness.Workload // the workload with only Options.Checker
+	lastErr               error            // why the last case did not run to its end
 }
 
 // New returns a Trial.
@@ -69,7 +69,7 @@ func New(o Options) (*Trial, error) {
 	if len(checked.Checkers) == 0 {
 		return nil, fmt.Errorf("workload %q has no checker %q", o.Workload.Name, o.Checker)
 	}
-	return &Trial{o: o, checked: checked}, nil
+	return &Trial{o: o, singleCheckerWorkload: checked}, nil
 }
 
 // Judge runs a case and reports whether it shows the anomaly. It is a [shrink.Judge].
@@ -77,7 +77,7 @@ func (t *Trial) Judge(ctx context.Context, c shrink.Case) (bool, error) {
 	limited, cancel := context.WithTimeout(ctx, t.o.Limit)
 	defer cancel()
 
-	o := t.runnerOptions(c, t.checked)
+	o := t.runnerOptions(c, t.singleCheckerWorkload)
 	rec, err := t.simulate(limited, c, o)
 	t.lastErr = err
 	switch {
