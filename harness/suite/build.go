@@ -22,7 +22,7 @@ func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image s
 	if err != nil {
 		return store, "", engine.Invalidf("%w", err)
 	}
-	if err := includeSecrets(secrets, store); err != nil {
+	if err := addTargetFileSecrets(secrets, store); err != nil {
 		return store, "", err
 	}
 	if err := j.checkStartable(store); err != nil {
@@ -36,6 +36,6 @@ func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image s
 		}
 	}
 
-	image, err = p.storeImage(ctx)
+	image, err = p.ensureStoreImage(ctx)
 	return p.store, image, err
 }

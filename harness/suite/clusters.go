@@ -18,9 +18,9 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
-// tiesRound is the unit to which sim-ties rounds arrival times, so that packets often arrive
-// simultaneously. Their latency is 0.5 to 5 ms.
-const tiesRound = 2 * time.Millisecond
+// simTiesRoundingUnit is the unit to which sim-ties rounds arrival times, so that packets often
+// arrive simultaneously. Their latency is 0.5 to 5 ms.
+const simTiesRoundingUnit = 2 * time.Millisecond
 
 // Tier returns the cluster name of a simulation tier: the default one, the one with real gRPC on
 // the simulated network, or the one in which messages arrive simultaneously.
@@ -94,9 +94,9 @@ func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 // imageNoteAfter is longer than it takes to find that an image is up to date.
 const imageNoteAfter = 5 * time.Second
 
-// storeImage returns the store's image or the one that is given, and pulls or builds it if
+// ensureStoreImage returns the store's image or the one that is given, and pulls or builds it if
 // necessary. Only a long wait gets a note.
-func (p preparedJob) storeImage(ctx context.Context) (string, error) {
+func (p preparedJob) ensureStoreImage(ctx context.Context) (string, error) {
 	given := p.Test.Image
 	noted := make(chan struct{})
 	timer := time.AfterFunc(imageNoteAfter, func() {
@@ -119,7 +119,7 @@ func (p preparedJob) storeImage(ctx context.Context) (string, error) {
 	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
 }
 
-func (p preparedJob) hostImage(ctx context.Context) (string, error) {
+func (p preparedJob) ensureHostImage(ctx context.Context) (string, error) {
 	if exists, err := docker.HasHostImage(ctx, ""); err == nil && !exists {
 		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
 	}
@@ -129,7 +129,7 @@ func (p preparedJob) hostImage(ctx context.Context) (string, error) {
 // runInDocker gets the store's image, and does the run in new containers.
 func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 	k, h := p.Test, p.hooks
-	image, err := p.storeImage(ctx)
+	image, err := p.ensureStoreImage(ctx)
 	if err != nil {
 		return engine.NotStartedResult(secret.Error(err, p.Env.Secrets.Mask))
 	}
@@ -139,7 +139,7 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 		}
 	}
 
-	host, err := p.hostImage(ctx)
+	host, err := p.ensureHostImage(ctx)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
@@ -158,7 +158,7 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 			p.Notef("%s", note)
 		}
 	}
-	if err := p.startOnOldVersion(ctx, &pods); err != nil {
+	if err := p.configureOldVersionStart(ctx, &pods); err != nil {
 		return engine.NotStartedResult(err)
 	}
 
@@ -183,7 +183,7 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 
 	tier := sim.Options{Nodes: k.Nodes, Seed: k.Seed, GRPC: k.Cluster == sim.WorldGRPC}
 	if k.Cluster == sim.WorldTies {
-		tier.Wire.Round = tiesRound
+		tier.Wire.Round = simTiesRoundingUnit
 	}
 
 	fresh, reached := p.store.Simulate(tier, o.Workload.Store)

@@ -55,7 +55,7 @@ func (j job) commandLine() string {
 }
 
 func (j job) arguments() []string {
-	usual := j.storeKind().Info() // defaults known without reading a target file
+	usual := j.placeholderStore().Info() // defaults known without reading a target file
 	t := j.WithDefaults(usual)
 	if j.hasDefaultTarget() {
 		t.Target = ""

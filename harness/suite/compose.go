@@ -66,22 +66,22 @@ func (j job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 	return s, err
 }
 
-// needsTrialStart reports whether the store's nodes are not known until its compose file has been
-// started.
-func (j job) needsTrialStart(s target.Store) bool {
+// needsComposeTrialStart reports whether the store's nodes are not known until its compose file has
+// been started.
+func (j job) needsComposeTrialStart(s target.Store) bool {
 	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.Trial != nil
 }
 
 // resolveAfterTrialStart is [job.resolve], after a trial start of a compose file that needs one.
 func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, error) {
 	p, err := j.resolve(ctx, h)
-	if err != nil || !j.needsTrialStart(p.store) {
+	if err != nil || !j.needsComposeTrialStart(p.store) {
 		return p, err
 	}
 
 	p.Notef("starting the services once, to see which of them listen and where they write " +
 		"(--service, --port and --data together skip this)")
-	host, err := p.hostImage(ctx)
+	host, err := p.ensureHostImage(ctx)
 	if err != nil {
 		return p, err
 	}

@@ -104,7 +104,7 @@ func (k Config) toJob() job {
 	j.flagsErr = option.SetTest(&j.Test, &k)
 	for _, o := range option.Table {
 		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
-			j.referenceOnly = append(j.referenceOnly, "--"+o.Name)
+			j.referenceOnlyFlags = append(j.referenceOnlyFlags, "--"+o.Name)
 		}
 	}
 	return j

@@ -29,7 +29,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	if res.Verdict != harness.Invalid {
 		return engine.Invalidf("the run is %s, so it has no violation to report", res.Verdict)
 	}
-	h, _, err := batch.ReadFile(context.Background(), filepath.Join(dir, historyName))
+	h, _, err := batch.ReadFile(context.Background(), filepath.Join(dir, historyFileName))
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}

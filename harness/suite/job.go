@@ -30,12 +30,12 @@ type job struct {
 	engine.Test
 	Made
 
-	results, program string // see [Config]
-	keep, built      bool
-	flagsErr         error           // what is wrong with Config.Flags
-	referenceOnly    []string        // flags that were given and that third-party stores lack
-	pods             harness.Cluster // see [RunInPod]
-	faults           []harness.Fault // see [engine.Env]
+	results, program   string // see [Config]
+	keep, built        bool
+	flagsErr           error           // what is wrong with Config.Flags
+	referenceOnlyFlags []string        // flags that were given and that third-party stores lack
+	pods               harness.Cluster // see [RunInPod]
+	faults             []harness.Fault // see [engine.Env]
 }
 
 func (j job) hasExternalNodes() bool {
@@ -51,14 +51,14 @@ func (j job) usesReferenceStore() bool {
 // hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
 func (j job) hasDefaultTarget() bool { return j.usesReferenceStore() && !j.hasExternalNodes() }
 
-// storeKind returns a store of the job's kind, without reading a target file. It has the policies
-// and defaults of that kind, but cannot run.
-func (j job) storeKind() engine.Store { return storeOfKind(!j.usesReferenceStore()) }
+// placeholderStore returns a store of the job's kind, without reading a target file. It has the
+// policies and defaults of that kind, but cannot run.
+func (j job) placeholderStore() engine.Store { return newPlaceholderStore(!j.usesReferenceStore()) }
 
-// storeKindOfPlan is [job.storeKind] for a stored run.
-func storeKindOfPlan(p harness.Plan) engine.Store { return storeOfKind(p.ThirdParty()) }
+// placeholderStoreForPlan is [job.placeholderStore] for a stored run.
+func placeholderStoreForPlan(p harness.Plan) engine.Store { return newPlaceholderStore(p.ThirdParty()) }
 
-func storeOfKind(thirdParty bool) engine.Store {
+func newPlaceholderStore(thirdParty bool) engine.Store {
 	if thirdParty {
 		return thirdparty.Store{}
 	}
@@ -120,9 +120,9 @@ func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, e
 			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,
 		}, nil
 	}
-	if len(j.referenceOnly) > 0 {
+	if len(j.referenceOnlyFlags) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",
-			strings.Join(slices.Sorted(slices.Values(j.referenceOnly)), ", "), s.Name,
+			strings.Join(slices.Sorted(slices.Values(j.referenceOnlyFlags)), ", "), s.Name,
 			thirdparty.KnownSettingsHint(s.Settings))
 	}
 

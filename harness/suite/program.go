@@ -16,7 +16,7 @@ import (
 	"cartwheel/internal/workload/custom"
 )
 
-func (j job) hasWorkloadProgram() bool { return j.storeKind().IsProgram(j.Workload) }
+func (j job) hasWorkloadProgram() bool { return j.placeholderStore().IsProgram(j.Workload) }
 
 // installWorkloadProgram installs the job's workload program, if it has one, in the store. Call
 // started with the prepared run to connect the program's log and sign the run's folder.

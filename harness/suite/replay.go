@@ -48,8 +48,8 @@ type Replayed struct {
 // Exact reports whether the histories were expected to be equal, and were.
 func (r Replayed) Exact() bool { return r.Inexact == "" && r.Difference == "" }
 
-// historyName is the journal in a run's folder.
-const historyName = "history.jsonl"
+// historyFileName is the journal in a run's folder.
+const historyFileName = "history.jsonl"
 
 // Replay repeats a stored run with the same test, seed and faults. The faults are read from its
 // schedule.json, which may have been edited. In simulation the history must be identical byte for
@@ -70,7 +70,7 @@ func Replay(ctx context.Context, r Replaying) (Replayed, error) {
 	}
 
 	out := Replayed{Stored: stored.Plan, Verdict: stored.Verdict}
-	want, err := os.ReadFile(filepath.Join(dir, historyName))
+	want, err := os.ReadFile(filepath.Join(dir, historyFileName))
 	if err != nil {
 		return out, engine.Invalidf("%w", err)
 	}
@@ -251,7 +251,7 @@ func replayCase(
 	if res, err = t.Record(ctx, c, root, engine.WriteReport, Shrinking{}.repeatCommand); err != nil {
 		return res, nil, err
 	}
-	if got, err = os.ReadFile(filepath.Join(res.Dir, historyName)); err != nil {
+	if got, err = os.ReadFile(filepath.Join(res.Dir, historyFileName)); err != nil {
 		return res, nil, fmt.Errorf("run a case: %w", err)
 	}
 	if results == "" {

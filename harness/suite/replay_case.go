@@ -27,18 +27,19 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 	for _, run := range append([]repro.Run{c.Run}, c.Earlier...) {
 		j.Test = run.Test
 		j.Where = c.Test.Where
-		if err := j.checkFaults(ctx, run.Faults); err != nil {
+		if err := j.validateSchedule(ctx, run.Faults); err != nil {
 			return engine.NotStartedResult(err)
 		}
 	}
 
-	return j.runCase(ctx, c, r.Hooks, func(dir string) string {
+	return j.runCaseUntilFailure(ctx, c, r.Hooks, func(dir string) string {
 		return programPathFrom(r.Program, "") + " replay " + Quoted(dir)
 	})
 }
 
-// checkFaults validates a schedule that the user may have edited, or whose nodes may have changed.
-func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
+// validateSchedule validates a schedule that the user may have edited, or whose nodes may have
+// changed.
+func (j job) validateSchedule(ctx context.Context, faults []harness.Fault) error {
 	j.faults = append([]harness.Fault{}, faults...)
 	p, err := j.resolveAfterTrialStart(ctx, Hooks{})
 	if err != nil {
@@ -50,9 +51,9 @@ func (j job) checkFaults(ctx context.Context, faults []harness.Fault) error {
 	return nil
 }
 
-// runCase runs a case in place of the job's test, until its failure shows. repeat returns the
-// command that repeats a run's folder.
-func (j job) runCase(
+// runCaseUntilFailure runs a case in place of the job's test, until its failure shows. repeat
+// returns the command that repeats a run's folder.
+func (j job) runCaseUntilFailure(
 	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (harness.Result, error) {
 	shown := h.Progress

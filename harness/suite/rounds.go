@@ -25,7 +25,7 @@ type Rounds struct {
 
 	series       runner.Series
 	version      string // of the store in the running cluster
-	reportsValid bool   // see Round.AlwaysReport
+	alwaysReport bool   // see Round.AlwaysReport
 }
 
 // A Round limits one run of [Rounds], see [runner.Options].
@@ -65,7 +65,7 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 		p.Session.SkipsFirstWrite = true
 		p.Options.Workload.Generator = func(harness.Setup) harness.Generator { return idleGenerator{} }
 	}
-	r.reportsValid = limits.AlwaysReport
+	r.alwaysReport = limits.AlwaysReport
 	return r.run(ctx, p)
 }
 
@@ -80,7 +80,7 @@ func (r *Rounds) run(ctx context.Context, p preparedJob) (harness.Result, error)
 	o := &p.Options
 	r.series.Keep, p.rounds, o.Series = !p.job.hasExternalNodes(), r, &r.series
 	r.series.WriteOnce = together.Prefix(kv.Unique)
-	p.SkipsValidReport = !r.reportsValid
+	p.SkipsValidReport = !r.alwaysReport
 
 	if c := r.series.Cluster(); c != nil {
 		o.Workload.Terms.Version = r.version
@@ -89,9 +89,9 @@ func (r *Rounds) run(ctx context.Context, p preparedJob) (harness.Result, error)
 	return p.execute(ctx)
 }
 
-// prepareCluster prepares a cluster that has not been started for the faults of later rounds. A
-// power loss, for example, needs a disk of its own.
-func (r *Rounds) prepareCluster(p preparedJob, c harness.Cluster) {
+// prepareForLaterFaults prepares a cluster that has not been started for the faults of later
+// rounds. A power loss, for example, needs a disk of its own.
+func (r *Rounds) prepareForLaterFaults(p preparedJob, c harness.Cluster) {
 	if r == nil || !r.series.Keep || r.series.Cluster() != nil {
 		return
 	}

@@ -82,7 +82,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 		err = engine.Invalidf("%w", err)
 	}
 
-	ferr := includeSecrets(secrets, store)
+	ferr := addTargetFileSecrets(secrets, store)
 	j, cerr := j.withSecretReferences(secrets, store.Settings)
 	if err == nil {
 		err = errors.Join(ferr, j.checkUpgrade(store))
@@ -121,7 +121,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	if env.ExternalCluster, err = j.attachCluster(ctx, store, h.Logger); err != nil {
 		return p, err
 	}
-	if j.needsTrialStart(store) {
+	if j.needsComposeTrialStart(store) {
 		j.Schedule = "" // it is read after the trial, which may rename the nodes
 	}
 
@@ -136,7 +136,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	started(run)
 	p = preparedJob{Run: run, job: j, store: store, hooks: h}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
-		terms.Settings, run.Env.WriteExtraFiles = p.storedSettings(terms.Settings), p.writeStorePage
+		terms.Settings, run.Env.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage
 	}
 	return p, nil
 }
@@ -174,7 +174,7 @@ func StoredWorkload(ctx context.Context, path, workload string) func(harness.Pla
 				p.Workload, p.Terms = whole.Plan.Workload, whole.Plan.Terms
 			}
 		}
-		name, store := cmp.Or(workload, p.Workload), storeKindOfPlan(p)
+		name, store := cmp.Or(workload, p.Workload), placeholderStoreForPlan(p)
 		switch {
 		case store.IsProgram(name):
 			return storedProgramWorkload(ctx, path, workload, p)

@@ -60,7 +60,7 @@ var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 // withSecretReferences moves the secrets of the job into the set, and leaves references in their
 // place.
 func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, error) {
-	if !j.storeKind().Info().MayHaveSecrets { // for the reference store, "pw" is a quorum
+	if !j.placeholderStore().Info().MayHaveSecrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}
 
@@ -74,7 +74,7 @@ func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, 
 				"settings, so put a value that has one into a variable, and write "+
 				"--set 'NAME=${%sNAME}'", previous, secret.EnvPrefix)
 		}
-		if ok && !isChoice(known, name) {
+		if ok && !hasFixedChoices(known, name) {
 			settings[i] = name + "=" + set.ExtractFromSetting(name, value)
 		}
 		afterSecret = settings[i] != setting
@@ -90,8 +90,8 @@ func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, 
 	return j, nil
 }
 
-// includeSecrets adds the secrets of a store's target file to the set.
-func includeSecrets(set secret.Set, store target.Store) error {
+// addTargetFileSecrets adds the secrets of a store's target file to the set.
+func addTargetFileSecrets(set secret.Set, store target.Store) error {
 	values, err := store.Secrets()
 	if set.AddForMasking(values...); err != nil {
 		return engine.Invalidf("%s: %w", store.Name, err)
@@ -99,8 +99,8 @@ func includeSecrets(set secret.Set, store target.Store) error {
 	return set.Load(os.LookupEnv, slices.Collect(maps.Values(target.Defaults(store.Settings)))...)
 }
 
-// isChoice reports whether a setting selects from fixed options, which are not secret.
-func isChoice(known []target.Setting, name string) bool {
+// hasFixedChoices reports whether a setting selects from fixed options, which are not secret.
+func hasFixedChoices(known []target.Setting, name string) bool {
 	return slices.ContainsFunc(known, func(s target.Setting) bool {
 		return s.Name == name && secret.IsChoice(name, s.Values)
 	})
@@ -111,7 +111,7 @@ func settingsWithoutSecrets(known []target.Setting) []target.Setting {
 	all := slices.Clone(known)
 	for i, s := range all {
 		all[i].Values = secret.RedactValues(s.Name, s.Values)
-		if !isChoice(known, s.Name) {
+		if !hasFixedChoices(known, s.Name) {
 			all[i].Attached = secret.RedactSetting(s.Name, s.Attached)
 			all[i].OwnImage = secret.RedactSetting(s.Name, s.OwnImage)
 		}
@@ -119,12 +119,12 @@ func settingsWithoutSecrets(known []target.Setting) []target.Setting {
 	return all
 }
 
-// storedSettings returns the settings as they are stored in the plan, without secrets. Secret
+// redactedSettings returns the settings as they are stored in the plan, without secrets. Secret
 // default values are added to the set, but need no variable, because the target file has them.
-func (p preparedJob) storedSettings(real map[string]string) map[string]string {
+func (p preparedJob) redactedSettings(real map[string]string) map[string]string {
 	stored := target.Defaults(settingsWithoutSecrets(p.store.Settings))
 	for _, name := range slices.Sorted(maps.Keys(stored)) {
-		if stored[name] != real[name] && !isChoice(p.store.Settings, name) {
+		if stored[name] != real[name] && !hasFixedChoices(p.store.Settings, name) {
 			p.Env.Secrets.ExtractFromSetting(name, real[name])
 		}
 	}

@@ -20,7 +20,7 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 	}
 
 	p.Session.Shell = p.job.shell(c)
-	p.rounds.prepareCluster(p, c)
+	p.rounds.prepareForLaterFaults(p, c)
 	return p.ExecuteOn(ctx, c, prepare)
 }
 

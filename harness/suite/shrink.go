@@ -17,9 +17,9 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// seedsMax is how many simulation seeds are tried to reproduce a run from a nondeterministic
-// backend.
-const seedsMax = 20
+// reproductionSeedsMax is how many simulation seeds are tried to reproduce a run from a
+// nondeterministic backend.
+const reproductionSeedsMax = 20
 
 // Shrinking holds the options of [Shrink].
 type Shrinking struct {
@@ -104,7 +104,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 // instead; the runs that follow locate and execute the program.
 func (s Shrinking) recheckStoredRun(ctx context.Context) (harness.Result, []harness.Op, error) {
 	stored, err := runner.Stored(s.Path)
-	if p := stored.Plan; err == nil && storeKindOfPlan(p).IsProgram(p.Workload) {
+	if p := stored.Plan; err == nil && placeholderStoreForPlan(p).IsProgram(p.Workload) {
 		return stored, nil, nil
 	}
 	return CheckStored(ctx, s.Path, "", time.Minute)
@@ -192,13 +192,13 @@ func (s Shrinking) searchSmallerCase(
 }
 
 // findReproducingSeed finds a seed with which the simulation shows the anomaly. For a deterministic
-// run it tries only the case's own seed, otherwise up to seedsMax.
+// run it tries only the case's own seed, otherwise up to reproductionSeedsMax.
 func (s Shrinking) findReproducingSeed(
 	ctx context.Context, t *trial.Trial, clusterKind string, c shrink.Case,
 ) (shrink.Case, int, error) {
 	seeds := 1
 	if !Exact(clusterKind) {
-		seeds = seedsMax
+		seeds = reproductionSeedsMax
 	}
 
 	var lastErr error

@@ -47,7 +47,7 @@ func (s Shrinking) shrinkOnRealNodes(
 		runs++
 		s.notef("run %d: %s in %v",
 			runs, story.Count(len(c.Faults), "fault", "faults"), c.Test.Time.Round(time.Millisecond))
-		return j.runCase(ctx, c, hooks, s.repeatCommand)
+		return j.runCaseUntilFailure(ctx, c, hooks, s.repeatCommand)
 	}
 
 	latest, linkErr := os.Readlink(filepath.Join(s.Results, "latest"))

@@ -78,7 +78,7 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
 	j := job{Test: t, Made: m}
 	// Use the current code, unless an upgrade names both versions.
-	if j.storeKind().Info().FromSource && !j.hasExternalNodes() && j.UpgradeFrom == "" {
+	if j.placeholderStore().Info().FromSource && !j.hasExternalNodes() && j.UpgradeFrom == "" {
 		j.Image = ""
 	}
 
@@ -100,7 +100,7 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 
 // canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
 func canSimulate(p harness.Plan) bool {
-	return storeKindOfPlan(p).Info().CanSimulate &&
+	return placeholderStoreForPlan(p).Info().CanSimulate &&
 		!engine.Test{Nemesis: p.Nemesis}.MayHaveEffect(harness.NeedsRealNodes) &&
 		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool { return f.Does(harness.NeedsRealNodes) })
 }
@@ -146,7 +146,7 @@ func (j job) locateFiles(dir string) (job, error) {
 	current.Test, original.Dir = j.WithRelativePaths(dir), dir
 	err := current.checkFilesExist()
 	switch {
-	case (err != nil || current.needsFileOf(dir)) && original.checkFilesExist() == nil:
+	case (err != nil || current.namesFileOnlyIn(dir)) && original.checkFilesExist() == nil:
 		return original, nil
 	case err != nil:
 		return j, fmt.Errorf("%w; it is not in %s, the run's original folder, either: "+
@@ -155,9 +155,9 @@ func (j job) locateFiles(dir string) (job, error) {
 	return current, nil
 }
 
-// needsFileOf reports whether a command or a setting names a file that is in dir, but not in the
-// current directory, as in "python3 client.py".
-func (j job) needsFileOf(dir string) bool {
+// namesFileOnlyIn reports whether a command or a setting names a file that is in dir, but not in
+// the current directory, as in "python3 client.py".
+func (j job) namesFileOnlyIn(dir string) bool {
 	names := []string{j.SSHConfig}
 	for _, line := range []string{j.Client, j.Workload, j.Ready, j.Quiescent} {
 		words, _ := bridge.Split(line) // an error is reported where the line is used

@@ -82,7 +82,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		return o, err
 	}
 
-	for _, name := range j.storeKind().Info().Workloads() {
+	for _, name := range j.placeholderStore().Info().Workloads() {
 		if slices.Contains(workloads, "all") && !slices.Contains(o.Workloads, name) {
 			o.Unfit = append(o.Unfit, name)
 		}
@@ -107,7 +107,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		return o, err
 	}
 
-	s := &faultSurveyor{Nemesis: p.Options.Nemesis, offer: &o, preparedJob: p, ctx: ctx}
+	s := &faultSupportProbe{Nemesis: p.Options.Nemesis, offer: &o, preparedJob: p, ctx: ctx}
 	p.Options.Nemesis = s
 	if _, err := p.execute(ctx); !errors.Is(err, errSurveyed) {
 		return o, err
@@ -123,7 +123,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 	o.Own = !j.hasExternalNodes() && !j.usesReferenceStore()
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
-		o.Build = p.buildID(ctx)
+		o.Build = p.storeImageID(ctx)
 		terms := p.Options.Workload.Terms
 		n := terms.Replication.N
 		if n > 2 && n == p.store.Least && n < o.Nodes && len(terms.Zones) == 0 {
@@ -143,11 +143,11 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 	return o, nil
 }
 
-// buildID identifies the store's image. It is only a hint for the user, so there is no error.
-func (p preparedJob) buildID(ctx context.Context) string {
+// storeImageID identifies the store's image. It is only a hint for the user, so there is no error.
+func (p preparedJob) storeImageID(ctx context.Context) string {
 	image := p.Test.Image
 	if image == "" {
-		image, _ = p.storeImage(ctx)
+		image, _ = p.ensureStoreImage(ctx)
 	}
 	contents, _ := docker.ImageContents(ctx, image)
 	return contents
@@ -176,7 +176,7 @@ func (j job) supportedWorkloads(
 		j.Attach, j.Port, j.There = nil, 0, fixed.New(nodes)
 	}
 
-	all := j.storeKind().Info().Workloads()
+	all := j.placeholderStore().Info().Workloads()
 	var functions []string // a client may offer other functions for each workload, but a run has one set
 	check := func(workload string) error {
 		j.Workload, j.Nemesis = workload, engine.NoNemesis
@@ -222,9 +222,10 @@ func (j job) supportedWorkloads(
 
 var errSurveyed = errors.New("the cluster was only surveyed")
 
-// A faultSurveyor replaces the nemesis of a run. Like any nemesis it is given the target and the
-// cluster before anything starts. It records which faults they support, and then aborts the run.
-type faultSurveyor struct {
+// A faultSupportProbe replaces the nemesis of a run. Like any nemesis it is given the target and
+// the cluster before anything starts. It records which faults they support, and then aborts the
+// run.
+type faultSupportProbe struct {
 	harness.Nemesis
 	preparedJob
 	offer  *Offer
@@ -232,16 +233,16 @@ type faultSurveyor struct {
 	target harness.Target
 }
 
-func (s *faultSurveyor) Meet(t harness.Target) { s.target = t }
+func (s *faultSupportProbe) Meet(t harness.Target) { s.target = t }
 
-func (s *faultSurveyor) check(n harness.Nemesis, c harness.Cluster) error {
+func (s *faultSupportProbe) check(n harness.Nemesis, c harness.Cluster) error {
 	if a, ok := n.(harness.TargetAware); ok {
 		a.Meet(s.target)
 	}
 	return n.Check(c)
 }
 
-func (s *faultSurveyor) Check(c harness.Cluster) error {
+func (s *faultSupportProbe) Check(c harness.Cluster) error {
 	if err := s.check(s.Nemesis, c); err != nil {
 		return err
 	}
@@ -279,7 +280,7 @@ func (s *faultSurveyor) Check(c harness.Cluster) error {
 }
 
 // whyOptIn says why a kind that holds threads is left out unless the user names it.
-func (s *faultSurveyor) whyOptIn(kind string, c harness.Cluster) error {
+func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 	optIn, ok := c.(interface{ OnlyByName(kind string) error })
 	if holds := kind == nemesis.CrashKind || kind == nemesis.StallKind; !ok || !holds || s.Test.Nemesis != AllNemeses {
 		return nil
@@ -290,7 +291,7 @@ func (s *faultSurveyor) whyOptIn(kind string, c harness.Cluster) error {
 // supportedFaults returns the faults of a kind that the cluster and the store support. On nodes
 // that the run did not start, it omits opt-in faults, except those that merely target a role or a
 // zone.
-func (s *faultSurveyor) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
+func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
 	for _, m := range k.Faults {
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {
 			continue

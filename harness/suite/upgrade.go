@@ -21,10 +21,10 @@ func (j job) checkUpgrade(s target.Store) error {
 		return nil
 	case j.hasExternalNodes() || cmp.Or(j.Cluster, "docker") != "docker" || s.Pods == nil:
 		return engine.Invalidf("--upgrade-from needs nodes that the run starts with --cluster docker")
-	case !j.storeKind().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
+	case !j.placeholderStore().Info().FromSource && s.Pods.Options(target.Run{}).Data == "":
 		return engine.Invalidf("--upgrade-from: an upgrade keeps only a node's data directory: "+
 			"name that of %s in the field data of its target file", s.Name)
-	case j.upgradesFromImage() || j.storeKind().Info().FromSource:
+	case j.upgradesFromImage() || j.placeholderStore().Info().FromSource:
 		return nil
 	}
 	_, err := j.oldStore()
@@ -46,9 +46,9 @@ func (j job) oldStore() (target.Store, error) {
 	return s, nil
 }
 
-// startOnOldVersion makes the nodes start on the old version. The image that pods had becomes the
-// upgrade target.
-func (p preparedJob) startOnOldVersion(ctx context.Context, pods *docker.Options) error {
+// configureOldVersionStart makes the nodes start on the old version. The image that pods had
+// becomes the upgrade target.
+func (p preparedJob) configureOldVersionStart(ctx context.Context, pods *docker.Options) error {
 	from := p.Test.UpgradeFrom
 	if from == "" {
 		return nil
@@ -80,7 +80,7 @@ func (p preparedJob) oldImage(ctx context.Context) (image, version string, err e
 	switch {
 	case p.job.upgradesFromImage():
 		return from, "", docker.Pull(ctx, from)
-	case p.job.storeKind().Info().FromSource:
+	case p.job.placeholderStore().Info().FromSource:
 		image, err = target.RevisionImage(ctx, from)
 		return image, "", err
 	}
