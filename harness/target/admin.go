@@ -28,8 +28,9 @@ func (s Store) CommandFaults() (faults []string) {
 	return faults
 }
 
-// A hookSpec is an administrative command that runs under load, and the way to verify its effect.
-type hookSpec struct {
+// An adminCommandSpec is an administrative command that runs under load, and the way to verify its
+// effect.
+type adminCommandSpec struct {
 	Run     commandWords `yaml:"run"`
 	Prints  string       `yaml:"prints"`
 	Changes commandWords `yaml:"changes"`

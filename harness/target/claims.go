@@ -19,7 +19,7 @@ type (
 		Zones     string `yaml:"zones"`
 		WPerZone  string `yaml:"w-per-zone"`
 	}
-	listingsSpec struct {
+	listingClaimsSpec struct {
 		Promises string `yaml:"promises"`
 		Ordered  string `yaml:"ordered"`
 		Rows     string `yaml:"rows"`

@@ -25,7 +25,7 @@ func CQL(dial func(ctx context.Context, network, address string) (net.Conn, erro
 			})
 		}, login.User, login.Password).withOptionalFunctions("local_reads", harness.GetLocal).
 		withOptionalFunctions("fields", harness.GetFields, harness.PutFields).
-		withRewritingSettings("updates=rewrite", "level=local_serial")
+		withReadModifyWriteSettings("updates=rewrite", "level=local_serial")
 }
 
 // Alternator returns DynamoDB's API, as ScyllaDB serves it. The transport may be nil.
@@ -36,5 +36,5 @@ func Alternator(transport http.RoundTripper) Protocol {
 				Address: h.Address, Workload: h.Workload, Transport: transport, Login: l,
 				Eventual: h.Settings["reads"] == "eventual", Region: h.Settings["region"],
 			}), nil
-		}, login.User, login.Password, login.Token, "region").withRewritingSettings("isolation=unsafe_rmw")
+		}, login.User, login.Password, login.Token, "region").withReadModifyWriteSettings("isolation=unsafe_rmw")
 }

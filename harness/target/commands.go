@@ -35,9 +35,9 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		pods.Options = func(r Run) docker.Options {
 			o, settings := options(r), thirdparty.TemplateSettings(r.Terms)
 			if o.Custom != nil {
-				o.Custom.Ready = templateDataFunc(newNodeTemplateData).command(s.Ready, settings)
+				o.Custom.Ready = templateDataFunc(newNodeTemplateData).commandRenderer(s.Ready, settings)
 				if j := o.Custom.Joining; j != nil {
-					j.Custom.Ready = templateDataFunc(joiningTemplateData).command(s.Ready, settings)
+					j.Custom.Ready = templateDataFunc(joiningTemplateData).commandRenderer(s.Ready, settings)
 				}
 			}
 			return o
@@ -47,8 +47,8 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 	return s, err
 }
 
-// command returns the function that fills the templates of a command for a node.
-func (at templateDataFunc) command(
+// commandRenderer returns the function that fills the templates of a command for a node.
+func (at templateDataFunc) commandRenderer(
 	words []string, settings map[string]string,
 ) func(harness.NodeID, map[harness.NodeID]string) []string {
 	return func(n harness.NodeID, members map[harness.NodeID]string) []string {

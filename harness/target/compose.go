@@ -138,8 +138,8 @@ func parseDuration(text string) (time.Duration, error) {
 	}))
 }
 
-// composeFields says what to write in place of fields of a compose file.
-var composeFields = map[string]string{
+// composeFieldAdvice says what to write in place of fields of a compose file.
+var composeFieldAdvice = map[string]string{
 	"services":    "a target file describes one service; to test a compose project, use --compose",
 	"env_file":    "list the variables in the field environment",
 	"ports":       "name the client port in the field port",
@@ -153,7 +153,7 @@ var composeFields = map[string]string{
 
 // withComposeAdvice adds advice to the error for an unknown field that compose files have.
 func withComposeAdvice(err error) error {
-	for field, advice := range composeFields {
+	for field, advice := range composeFieldAdvice {
 		if strings.HasSuffix(err.Error(), fmt.Sprintf("unknown field %q", field)) {
 			return fmt.Errorf("%w: %s", err, advice)
 		}

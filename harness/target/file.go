@@ -18,51 +18,51 @@ type targetFile struct {
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
 
-	Availability     string          `yaml:"availability"`
-	DurableReplicas  string          `yaml:"durable-replicas"`
-	Replication      replicationSpec `yaml:"replication"`
-	Listings         listingsSpec    `yaml:"listings"`
-	LocalQuorum      string          `yaml:"local-quorum"`
-	MergesFields     string          `yaml:"merges-fields"`
-	AtomicConditions string          `yaml:"atomic-conditions"`
-	TTLGranularity   string          `yaml:"ttl-granularity"`
+	Availability     string            `yaml:"availability"`
+	DurableReplicas  string            `yaml:"durable-replicas"`
+	Replication      replicationSpec   `yaml:"replication"`
+	Listings         listingClaimsSpec `yaml:"listings"`
+	LocalQuorum      string            `yaml:"local-quorum"`
+	MergesFields     string            `yaml:"merges-fields"`
+	AtomicConditions string            `yaml:"atomic-conditions"`
+	TTLGranularity   string            `yaml:"ttl-granularity"`
 
-	Image         string              `yaml:"image"`
-	ImageAdvice   string              `yaml:"image-advice"`
-	OldestVersion string              `yaml:"oldest-version"`
-	Compose       *composeSpec        `yaml:"compose"`
-	Roles         layout.Roles        `yaml:"roles"`
-	Restart       string              `yaml:"restart"`
-	Build         *buildSpec          `yaml:"build"`
-	Binary        string              `yaml:"binary"`
-	Rebuild       string              `yaml:"rebuild"` // read by internal/search/baseline
-	Packages      []string            `yaml:"packages"`
-	Module        string              `yaml:"module"`
-	Tags          []string            `yaml:"tags"`
-	Program       string              `yaml:"program"`
-	Nodes         int                 `yaml:"nodes"`
-	Zones         zoneList            `yaml:"zones"`
-	Least         int                 `yaml:"least"`
-	Entrypoint    commandWords        `yaml:"entrypoint"`
-	Command       commandWords        `yaml:"command"`
-	User          string              `yaml:"user"`
-	Environment   map[string]string   `yaml:"environment"`
-	Files         map[string]string   `yaml:"files"`
-	Port          int                 `yaml:"port"`
-	Data          string              `yaml:"data"`
-	Pauses        string              `yaml:"pauses"`
-	Ready         commandWords        `yaml:"ready"`
-	Once          []commandWords      `yaml:"once"`
-	Quiescent     commandWords        `yaml:"quiescent"`
-	Leader        commandWords        `yaml:"leader"`
-	Hooks         map[string]hookSpec `yaml:"hooks"`
-	Membership    membershipSpec      `yaml:"membership"`
-	SSH           sshServiceSpec      `yaml:"ssh"`
-	Startup       string              `yaml:"startup"`
-	Timeout       string              `yaml:"timeout"`
-	Notice        string              `yaml:"notice"`
-	Settle        string              `yaml:"settle"`
-	Tombstones    string              `yaml:"tombstones"`
+	Image         string                      `yaml:"image"`
+	ImageAdvice   string                      `yaml:"image-advice"`
+	OldestVersion string                      `yaml:"oldest-version"`
+	Compose       *composeSpec                `yaml:"compose"`
+	Roles         layout.Roles                `yaml:"roles"`
+	Restart       string                      `yaml:"restart"`
+	Build         *buildSpec                  `yaml:"build"`
+	Binary        string                      `yaml:"binary"`
+	Rebuild       string                      `yaml:"rebuild"` // read by internal/search/baseline
+	Packages      []string                    `yaml:"packages"`
+	Module        string                      `yaml:"module"`
+	Tags          []string                    `yaml:"tags"`
+	Program       string                      `yaml:"program"`
+	Nodes         int                         `yaml:"nodes"`
+	Zones         zoneList                    `yaml:"zones"`
+	Least         int                         `yaml:"least"`
+	Entrypoint    commandWords                `yaml:"entrypoint"`
+	Command       commandWords                `yaml:"command"`
+	User          string                      `yaml:"user"`
+	Environment   map[string]string           `yaml:"environment"`
+	Files         map[string]string           `yaml:"files"`
+	Port          int                         `yaml:"port"`
+	Data          string                      `yaml:"data"`
+	Pauses        string                      `yaml:"pauses"`
+	Ready         commandWords                `yaml:"ready"`
+	Once          []commandWords              `yaml:"once"`
+	Quiescent     commandWords                `yaml:"quiescent"`
+	Leader        commandWords                `yaml:"leader"`
+	Hooks         map[string]adminCommandSpec `yaml:"hooks"`
+	Membership    membershipSpec              `yaml:"membership"`
+	SSH           sshServiceSpec              `yaml:"ssh"`
+	Startup       string                      `yaml:"startup"`
+	Timeout       string                      `yaml:"timeout"`
+	Notice        string                      `yaml:"notice"`
+	Settle        string                      `yaml:"settle"`
+	Tombstones    string                      `yaml:"tombstones"`
 
 	Damage  damageSpec  `yaml:"damage"`
 	Crashes crash.Rules `yaml:"crashes"`

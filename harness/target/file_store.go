@@ -15,8 +15,8 @@ import (
 // fewest in which a majority survives the loss of one.
 const defaultNodes = 3
 
-// paceMax is the upper limit of startup, timeout, notice and settle.
-const paceMax = time.Hour
+// timeLimitMax is the upper limit of startup, timeout, notice and settle.
+const timeLimitMax = time.Hour
 
 // settings lists the settings in the file, sorted by name.
 func (f *targetFile) settings() []Setting {
@@ -94,14 +94,14 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 		return Store{}, err
 	}
 	if f.isStartable() {
-		s.Pods = &Pods{Image: origin.build, Options: f.containerOptions, Version: origin.storeVersion}
+		s.Pods = &Pods{Image: origin.pullOrBuild, Options: f.containerOptions, Version: origin.storeVersion}
 	}
 
 	if f.Compose != nil {
 		for i, name := range f.Compose.Files {
 			f.Compose.Files[i] = resolvePath(dir, name)
 		}
-		s.project = f
+		s.composeTargetFile = f
 		return s.WithCompose(Compose{})
 	}
 	return s, nil
@@ -145,7 +145,7 @@ func (t timeField) duration(settings map[string]string) (time.Duration, error) {
 	}
 
 	d, err := parseDuration(text)
-	most := paceMax
+	most := timeLimitMax
 	if t.name == "tombstones" { // runs do not wait this long
 		most = 10 * 365 * 24 * time.Hour
 	}
@@ -180,7 +180,7 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r Run) docker.Opt
 				}
 				return files
 			},
-			Ready: at.command(f.Ready, settings),
+			Ready: at.commandRenderer(f.Ready, settings),
 		},
 	}
 
@@ -189,14 +189,14 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r Run) docker.Opt
 		o.Custom.RestartFor = r.Terms.Pace.Startup
 	}
 	if f.Entrypoint != nil { // an empty one removes the image's
-		o.Custom.Entrypoint = at.command(f.Entrypoint, settings)
+		o.Custom.Entrypoint = at.commandRenderer(f.Entrypoint, settings)
 	}
 	if len(f.Command) > 0 {
-		o.Command = at.command(f.Command, settings)
+		o.Command = at.commandRenderer(f.Command, settings)
 	}
 
 	for _, step := range f.Once {
-		o.Custom.Once = append(o.Custom.Once, at.command(step, settings))
+		o.Custom.Once = append(o.Custom.Once, at.commandRenderer(step, settings))
 	}
 	return o
 }

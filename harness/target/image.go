@@ -28,7 +28,7 @@ type imageSource struct {
 	wantedVersion string        // the requested version; empty: the file's own
 
 	dockerfile   *docker.Dockerfile
-	local        string // a binary or Go package on this machine
+	localProgram string // a binary or Go package on this machine
 	startProgram string // the first word of the command, if the image has nothing but the program
 }
 
@@ -38,7 +38,7 @@ func (s *imageSource) addLocalSources(f *targetFile, dir string) {
 		s.dockerfile = f.Build.resolvedIn(dir)
 	}
 	if f.localProgramPath() != "" {
-		s.local, s.module.Package, s.module.Version = resolvePath(dir, f.localProgramPath()), "", ""
+		s.localProgram, s.module.Package, s.module.Version = resolvePath(dir, f.localProgramPath()), "", ""
 	}
 }
 
@@ -106,17 +106,17 @@ func (s imageSource) checkStartProgram() error {
 		"or add other programs with the field packages", s.startProgram, program)
 }
 
-// build returns the image, and pulls or builds it if necessary.
-func (s imageSource) build(ctx context.Context, b docker.Build) (string, error) {
+// pullOrBuild returns the image, and pulls or builds it if necessary.
+func (s imageSource) pullOrBuild(ctx context.Context, b docker.Build) (string, error) {
 	if err := s.checkStartProgram(); err != nil {
 		return "", err
 	}
 	image, err := s.baseImage(ctx, b)
-	if err != nil || s.local == "" {
+	if err != nil || s.localProgram == "" {
 		return image, err
 	}
 	return docker.LocalImage(ctx, docker.Local{
-		Path: s.local, Program: s.module.Program, Tags: s.module.Tags, Base: image,
+		Path: s.localProgram, Program: s.module.Program, Tags: s.module.Tags, Base: image,
 	})
 }
 

@@ -91,8 +91,8 @@ func (f *targetFile) localProgramPath() string {
 	return f.Binary
 }
 
-// checkLocal checks the fields that name files on this machine.
-func (f *targetFile) checkLocal(all *fieldProblems) {
+// checkLocalPathFields checks the fields that name files on this machine.
+func (f *targetFile) checkLocalPathFields(all *fieldProblems) {
 	all.require(f.Build == nil || f.Image == "" && len(f.Packages) == 0, "build",
 		"set only one of build, image and packages")
 	all.require(f.Binary == "" || f.Module == "", "binary", "set either binary or module")
@@ -109,7 +109,7 @@ func (f *targetFile) checkLocal(all *fieldProblems) {
 		all.require(len(f.Roles) == 0 || len(f.Compose.Services) == 0, "roles",
 			"they name the nodes: leave out compose.services")
 		all.require(len(f.Compose.Files) > 0, "compose", "name the compose file in its field files")
-		all.require(!f.isStartable() && f.Nodes == 0 && f.Vary[varyNodes] == nil && len(f.Membership.Members) == 0,
+		all.require(!f.isStartable() && f.Nodes == 0 && f.Vary[varyNodeCountKey] == nil && len(f.Membership.Members) == 0,
 			"compose", "the compose file describes the nodes: leave "+
 				"out image, packages, build, binary, module, nodes and membership")
 	}

@@ -25,8 +25,8 @@ type securableProtocol struct {
 	open      clientOpener
 	logins    sync.Map // by settings, so that clients share sessions and files are read once
 
-	optional map[string][]string // functions, by the setting that must be "on" for them
-	rewrites []string            // as NAME=VALUE, see [securableProtocol.withRewritingSettings]
+	functionsBySetting      map[string][]string // functions, by the setting that must be "on" for them
+	readModifyWriteSettings []string            // as NAME=VALUE, see [securableProtocol.withReadModifyWriteSettings]
 }
 
 func newSecurableProtocol(able harness.Abilities, open clientOpener, settings ...string) *securableProtocol {
@@ -35,17 +35,17 @@ func newSecurableProtocol(able harness.Abilities, open clientOpener, settings ..
 
 // withOptionalFunctions adds functions that clients have only if a setting is "on".
 func (s *securableProtocol) withOptionalFunctions(setting string, functions ...string) *securableProtocol {
-	if s.optional == nil {
-		s.optional = make(map[string][]string)
+	if s.functionsBySetting == nil {
+		s.functionsBySetting = make(map[string][]string)
 	}
-	s.optional[setting] = functions
+	s.functionsBySetting[setting] = functions
 	return s
 }
 
-// withRewritingSettings names the settings under which an add reads a whole value and writes it
-// back.
-func (s *securableProtocol) withRewritingSettings(settings ...string) *securableProtocol {
-	s.rewrites = settings
+// withReadModifyWriteSettings names the settings under which an add reads a whole value and writes
+// it back.
+func (s *securableProtocol) withReadModifyWriteSettings(settings ...string) *securableProtocol {
+	s.readModifyWriteSettings = settings
 	return s
 }
 
@@ -55,28 +55,28 @@ func (s *securableProtocol) LoginSettings() []string { return s.settings }
 
 // Able also reports invalid settings, so that they end a run before it starts.
 func (s *securableProtocol) Able(_ context.Context, h Hello) (harness.Abilities, error) {
-	_, err := s.login(h)
+	_, err := s.cachedLogin(h)
 	able := s.abilities
-	for _, setting := range slices.Sorted(maps.Keys(s.optional)) {
+	for _, setting := range slices.Sorted(maps.Keys(s.functionsBySetting)) {
 		if h.Settings[setting] == "on" {
-			able.Can = append(slices.Clip(able.Can), s.optional[setting]...)
+			able.Can = append(slices.Clip(able.Can), s.functionsBySetting[setting]...)
 		}
 	}
 	for name, value := range h.Settings {
-		able.Rewrites = able.Rewrites || slices.Contains(s.rewrites, name+"="+value)
+		able.Rewrites = able.Rewrites || slices.Contains(s.readModifyWriteSettings, name+"="+value)
 	}
 	return able, err
 }
 
 func (s *securableProtocol) Open(_ context.Context, h Hello) (harness.Client, error) {
-	l, err := s.login(h)
+	l, err := s.cachedLogin(h)
 	if err != nil {
 		return nil, err
 	}
 	return s.open(h, l.For(h.Node))
 }
 
-func (s *securableProtocol) login(h Hello) (login.Login, error) {
+func (s *securableProtocol) cachedLogin(h Hello) (login.Login, error) {
 	key := fmt.Sprintf("%q", h.Settings)
 	if l, known := s.logins.Load(key); known {
 		return l.(login.Login), nil

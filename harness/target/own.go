@@ -48,11 +48,11 @@ func Own() Store {
 
 			switch {
 			case o.Release != "":
-				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error {
+				tier.Watch = withSimStartHook(tier.Watch, func(s *sim.Seams) error {
 					return cartwheel.Inherit(o.Release, s.ID, s.FS, s.Dir)
 				})
 			case o.Grown:
-				tier.Watch = beforeStart(tier.Watch, func(s *sim.Seams) error { return bootstrapAlone(o, s) })
+				tier.Watch = withSimStartHook(tier.Watch, func(s *sim.Seams) error { return bootstrapAlone(o, s) })
 			}
 
 			newCluster := func() (*sim.Cluster, error) { return sim.NewStore(tier, cartwheel.Configure(o)) }
@@ -62,8 +62,9 @@ func Own() Store {
 	}
 }
 
-// beforeStart extends a watch so that do runs before each process of a simulated cluster starts.
-func beforeStart(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
+// withSimStartHook extends a watch so that do runs before each process of a simulated cluster
+// starts.
+func withSimStartHook(watch func(sim.Open) sim.Open, do func(*sim.Seams) error) func(sim.Open) sim.Open {
 	return func(open sim.Open) sim.Open {
 		if watch != nil {
 			open = watch(open)

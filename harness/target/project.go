@@ -23,10 +23,10 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 		s = s.Attached()
 	}
 
-	f := *cmp.Or(s.project, &targetFile{Damage: damageSpec(s.Damage), Compose: &composeSpec{}})
+	f := *cmp.Or(s.composeTargetFile, &targetFile{Damage: damageSpec(s.Damage), Compose: &composeSpec{}})
 	c = f.composeProject(c)
 	f.Compose, f.Port, f.Data = &composeSpec{c.Files, c.Services, c.Without}, c.Port, c.Data
-	s.project = &f
+	s.composeTargetFile = &f
 	s.Admin.Membership = Admin{}.Membership // the file does not say how a node joins
 	s.Pods = &Pods{Composed: true}          // also after an error, which other options may avoid
 

@@ -17,15 +17,15 @@ func RevisionImage(ctx context.Context, revision string) (image string, err erro
 		return "", err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	if err := unpackRevision(ctx, revision, dir); err != nil {
+	if err := extractGitRevision(ctx, revision, dir); err != nil {
 		return "", err
 	}
 	return docker.StoreImage(ctx, docker.Build{Root: dir})
 }
 
-// unpackRevision writes the files of a Git revision into dir. It uses the repository that contains
-// the working directory, and does not modify it.
-func unpackRevision(ctx context.Context, revision, dir string) error {
+// extractGitRevision writes the files of a Git revision into dir. It uses the repository that
+// contains the working directory, and does not modify it.
+func extractGitRevision(ctx context.Context, revision, dir string) error {
 	repository, err := git.Open(ctx, ".")
 	if err != nil {
 		return engine.Invalidf("%w", err)

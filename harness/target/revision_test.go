@@ -35,7 +35,7 @@ func TestRevisionIsUnpackedAsItWasCommitted(t *testing.T) {
 
 	t.Chdir("below")
 	dir := t.TempDir()
-	if err := unpackRevision(t.Context(), "v1", dir); err != nil {
+	if err := extractGitRevision(t.Context(), "v1", dir); err != nil {
 		t.Fatal(err)
 	}
 	if got, err := os.ReadFile(filepath.Join(dir, "file")); err != nil || string(got) != "old" {
@@ -43,7 +43,7 @@ func TestRevisionIsUnpackedAsItWasCommitted(t *testing.T) {
 	}
 
 	for _, wrong := range []string{"v2", "--list"} {
-		if err := unpackRevision(t.Context(), wrong, t.TempDir()); !errors.Is(err, engine.ErrInvalid) {
+		if err := extractGitRevision(t.Context(), wrong, t.TempDir()); !errors.Is(err, engine.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", wrong, err)
 		}
 	}

@@ -59,8 +59,8 @@ type Store struct {
 	// Connect returns the target for one run. Default: clients that use Protocol.
 	Connect func(r Run) harness.Target
 
-	secrets fileSecrets
-	project *targetFile // its compose files, and what a target file adds to them
+	secrets           fileSecrets
+	composeTargetFile *targetFile // its compose files, and what a target file adds to them
 }
 
 // Trial returns a command line that tests the store, with the extra arguments args. name is the

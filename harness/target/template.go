@@ -103,14 +103,14 @@ func hostOfAddress(address string) string {
 	return h
 }
 
-// list repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it, and ZONE if
-// nodes have one. The default separator is a comma.
-func (p nodeTemplateData) list(text string, separator ...string) string {
+// repeatForAllNodes repeats a text for each node, and replaces NODE, NUMBER and ADDRESS in it, and
+// ZONE if nodes have one. The default separator is a comma.
+func (p nodeTemplateData) repeatForAllNodes(text string, separator ...string) string {
 	return p.repeatForNodes("", text, separator)
 }
 
-// peers is [nodeTemplateData.list] without this node.
-func (p nodeTemplateData) peers(text string, separator ...string) string {
+// repeatForPeers is [nodeTemplateData.repeatForAllNodes] without this node.
+func (p nodeTemplateData) repeatForPeers(text string, separator ...string) string {
 	return p.repeatForNodes(p.Node, text, separator)
 }
 
@@ -130,7 +130,7 @@ func (p nodeTemplateData) repeatForNodes(except harness.NodeID, text string, sep
 }
 
 func (p nodeTemplateData) parseTemplate(text string) (*template.Template, error) {
-	return template.New("").Option("missingkey=error").Funcs(template.FuncMap{"list": p.list, "peers": p.peers}).Parse(
+	return template.New("").Option("missingkey=error").Funcs(template.FuncMap{"list": p.repeatForAllNodes, "peers": p.repeatForPeers}).Parse(
 		text)
 }
 

@@ -76,7 +76,7 @@ func (f *targetFile) validate() (all fieldProblems) {
 		all.require(false, "events."+name, "%v", err)
 	})
 	f.checkModule(&all)
-	f.checkLocal(&all)
+	f.checkLocalPathFields(&all)
 	f.checkTemplates(&all)
 	f.checkFindings(&all)
 

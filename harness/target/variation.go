@@ -16,8 +16,8 @@ type Variation struct {
 	Values     map[string][]string // of settings, by name
 }
 
-// varyNodes is the name in a file's "vary" that stands for the size of the cluster.
-const varyNodes = "nodes"
+// varyNodeCountKey is the name in a file's "vary" that stands for the size of the cluster.
+const varyNodeCountKey = "nodes"
 
 // parseVariation returns the fields "value-limit" and "vary", and reports their problems.
 func (f *targetFile) parseVariation(reportProblem func(field string, err error)) (v Variation) {
@@ -35,8 +35,8 @@ func (f *targetFile) parseVariation(reportProblem func(field string, err error))
 		i := slices.IndexFunc(settings, func(s Setting) bool { return s.Name == name })
 		switch {
 		case len(values) == 0:
-			reportProblem(field, fmt.Errorf("list the values to choose from, as in %s: [3, 5]", varyNodes))
-		case name == varyNodes:
+			reportProblem(field, fmt.Errorf("list the values to choose from, as in %s: [3, 5]", varyNodeCountKey))
+		case name == varyNodeCountKey:
 			for _, value := range values {
 				n, err := strconv.Atoi(value)
 				if err != nil || n < max(1, f.Least) || n > nodesMax {
@@ -45,7 +45,7 @@ func (f *targetFile) parseVariation(reportProblem func(field string, err error))
 				v.Sizes = append(v.Sizes, n)
 			}
 		case i < 0:
-			reportProblem(field, fmt.Errorf("it is neither %q nor one of the settings", varyNodes))
+			reportProblem(field, fmt.Errorf("it is neither %q nor one of the settings", varyNodeCountKey))
 		default:
 			for _, value := range values {
 				if _, weak := f.Weaker[name+"="+value]; weak {

@@ -126,7 +126,7 @@ func (t *Target) ReadReplica(
 
 	kind := keyType(key)
 	if kind == ListedKeys {
-		return t.listThrough(ctx, c, n, key)
+		return t.listElementsViaNode(ctx, c, n, key)
 	}
 	if kind != "" {
 		out, err := mergeTypedSiblings(kind, r.Siblings)
@@ -136,9 +136,9 @@ func (t *Target) ReadReplica(
 	return harness.Reading{Siblings: toHarnessSiblings(r.Siblings), Token: r.Context, State: digest(r.State)}, nil
 }
 
-// listThrough lists the elements of a key of ListedKeys through a node. In a quiescent cluster all
-// nodes return the same list.
-func (t *Target) listThrough(
+// listElementsViaNode lists the elements of a key of ListedKeys through a node. In a quiescent
+// cluster all nodes return the same list.
+func (t *Target) listElementsViaNode(
 	ctx context.Context, c harness.Cluster, n harness.NodeID, key string,
 ) (out harness.Reading, err error) {
 	kv, closer, err := t.openHarnessClient(c, n)

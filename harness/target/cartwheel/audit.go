@@ -32,7 +32,7 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 		err = t.checkAdminConsistency(ctx, c, n, st, report)
 	}
 	return slices.Concat(statusViolations(st, report), counterViolations(st, exact),
-		t.tombstoneViolations(report), layout, t.takeViolations()), err
+		t.uncollectedTombstoneFlaws(report), layout, t.takeViolations()), err
 }
 
 func checkTrees(ctx context.Context, a *client.Admin) (client.TreeReport, error) {
@@ -45,9 +45,9 @@ func (t *Target) Scrub(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	return err
 }
 
-// tombstoneViolations reports tombstones that are left although every node has searched for them
-// several times and nothing prevented their collection.
-func (t *Target) tombstoneViolations(report client.TreeReport) []harness.Flaw {
+// uncollectedTombstoneFlaws reports tombstones that are left although every node has searched for
+// them several times and nothing prevented their collection.
+func (t *Target) uncollectedTombstoneFlaws(report client.TreeReport) []harness.Flaw {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if !t.tombstoneWait.searchedEnough || report.Check == nil || report.Check.Tombstones == 0 {
@@ -56,31 +56,31 @@ func (t *Target) tombstoneViolations(report client.TreeReport) []harness.Flaw {
 	return []harness.Flaw{{
 		Kind: harness.TombstoneLeft, Count: report.Check.Tombstones,
 		What: fmt.Sprintf("%d tombstones that are still there after %d searches by every node in a quiescent cluster",
-			report.Check.Tombstones, searchesNeeded),
+			report.Check.Tombstones, tombstoneScansNeeded),
 	}}
 }
 
 // The layouts of two nodes are read one after the other, and tombstone collection may add a layout
 // version in between. So only a difference that persists counts.
 const (
-	differsMost  = 2 * time.Second // gossip reaches all nodes sooner
-	differsEvery = 250 * time.Millisecond
+	layoutAgreementTimeout   = 2 * time.Second // gossip reaches all nodes sooner
+	layoutAgreementPollEvery = 250 * time.Millisecond
 )
 
-// fetchStatusPair returns the status of a node and of the first machine. It waits until both know
-// the same versions of the layout, or until differsMost has passed.
-func fetchStatusPair(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, other client.Status, err error) {
-	for waited := time.Duration(0); ; waited += differsEvery {
+// fetchStatusesOnSameLayout returns the status of a node and of the first machine. It waits until
+// both know the same versions of the layout, or until layoutAgreementTimeout has passed.
+func fetchStatusesOnSameLayout(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, other client.Status, err error) {
+	for waited := time.Duration(0); ; waited += layoutAgreementPollEvery {
 		if st, err = fetchStatus(ctx, c, n); err != nil {
 			return st, other, err
 		}
 		if other, err = fetchStatus(ctx, c, c.Nodes()[0]); err != nil {
 			return st, other, err
 		}
-		if st.Version == other.Version && st.Live == other.Live || waited >= differsMost {
+		if st.Version == other.Version && st.Live == other.Live || waited >= layoutAgreementTimeout {
 			return st, other, nil
 		}
-		again := time.NewTimer(differsEvery)
+		again := time.NewTimer(layoutAgreementPollEvery)
 		select {
 		case <-again.C:
 		case <-ctx.Done():
@@ -93,7 +93,7 @@ func fetchStatusPair(ctx context.Context, c harness.Cluster, n harness.NodeID) (
 // auditLayout checks a node's layout: that it is well-formed, equals that of the first machine,
 // and records the nodes that have left.
 func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.NodeID) ([]harness.Flaw, error) {
-	st, other, err := fetchStatusPair(ctx, c, n)
+	st, other, err := fetchStatusesOnSameLayout(ctx, c, n)
 	if err != nil {
 		return nil, err
 	}
@@ -201,9 +201,9 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 	return out
 }
 
-// sameMax is how often a node may repair the same difference. Once is normal. It repeats each time
-// a fault keeps one owner from dropping a tombstone that the others have dropped.
-const sameMax = 3
+// repeatedRepairsMax is how often a node may repair the same difference. Once is normal. It repeats
+// each time a fault keeps one owner from dropping a tombstone that the others have dropped.
+const repeatedRepairsMax = 3
 
 // counterViolations compares a node's counters since startup with their limits. Timing-dependent
 // counters are checked only if exact is set, because real machines can stall a node.
@@ -252,7 +252,7 @@ func counterViolations(st client.Status, exact bool) (out []harness.Flaw) {
 		})
 	}
 
-	if repeats := st.Counters["repair_same"]; repeats > sameMax {
+	if repeats := st.Counters["repair_same"]; repeats > repeatedRepairsMax {
 		out = append(out, harness.Flaw{
 			Kind:  harness.EndlessRepair,
 			Count: int(repeats),

@@ -39,8 +39,8 @@ func (t *Target) takeViolations() (all []harness.Flaw) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	all, t.violations = t.violations, nil
-	if t.monitor != nil {
-		all = append(all, t.monitor()...)
+	if t.monitorFlaws != nil {
+		all = append(all, t.monitorFlaws()...)
 	}
 	return all
 }
@@ -96,14 +96,14 @@ func (c contractCheckingClient) checkResponse(
 	}
 }
 
-// checkStats checks a client's counters against its options. At most one read in ten may be
+// checkClientStats checks a client's counters against its options. At most one read in ten may be
 // hedged.
-func (t *Target) checkStats(n harness.NodeID, s client.Stats) {
+func (t *Target) checkClientStats(n harness.NodeID, s client.Stats) {
 	routed := t.routing == client.ClientDriven
 	t.expectContract(n, (routed || s.Direct+s.Refreshes == 0) && s.HedgeWins <= s.Hedged &&
-		(t.hedge != 0 || s.Hedged == 0) && s.Hedged <= s.Direct/10+hedgesSaved,
+		(t.hedgeDelay != 0 || s.Hedged == 0) && s.Hedged <= s.Direct/10+initialHedgeAllowance,
 		"its client counts %+v, which its options do not allow", s)
 }
 
-// hedgesSaved is how many hedges a client may earn before it knows the layout.
-const hedgesSaved = 10
+// initialHedgeAllowance is how many hedges a client may earn before it knows the layout.
+const initialHedgeAllowance = 10

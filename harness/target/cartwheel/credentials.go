@@ -57,9 +57,9 @@ func (t *Target) rotateCredentials(
 	return "admits operators, and nobody else", nil
 }
 
-// replaceAuthority replaces the certificate authority of a quiescent cluster, in which a failed
+// replaceCertAuthority replaces the certificate authority of a quiescent cluster, in which a failed
 // connection can have no other cause. The node must use the newest valid files at each step.
-func (t *Target) replaceAuthority(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+func (t *Target) replaceCertAuthority(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	r := asRotator(c)
 	if r == nil {
 		return nil

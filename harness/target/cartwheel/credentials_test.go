@@ -71,7 +71,7 @@ func TestCredentialsAreReplacedAndLargeMessagesPassOverGRPC(t *testing.T) {
 				}
 
 				time.Sleep(5 * time.Second) // let the nodes find each other
-				if err := errors.Join(target.replaceAuthority(ctx, cluster, "n3"),
+				if err := errors.Join(target.replaceCertAuthority(ctx, cluster, "n3"),
 					target.checkLarge(ctx, cluster, "n3"), cluster.Stop(ctx)); err != nil {
 					t.Fatal(err)
 				}

@@ -60,7 +60,7 @@ func (t *Target) checkAdminConsistency(
 	}
 
 	t.expectContract(n, trees.Check != nil, "it has not checked its trees")
-	if k := trees.Check; k != nil && k.Damaged == 0 && t.collectInterval == 0 {
+	if k := trees.Check; k != nil && k.Damaged == 0 && t.tombstoneGCInterval == 0 {
 		t.expectContract(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
 	if n == c.Nodes()[0] {
@@ -68,11 +68,11 @@ func (t *Target) checkAdminConsistency(
 		_, _ = t.sendInvalidRequests(ctx, c, n) // a node that has left refuses all requests anyway
 	}
 
-	err = errors.Join(t.checkStagedPlans(ctx, c, n), t.checkWaitingNodeGossip(ctx, c, n),
+	err = errors.Join(t.checkStagedPlans(ctx, c, n), t.checkJoinUsesLatestAddress(ctx, c, n),
 		t.checkAccessControl(ctx, c, n), t.checkPreexistingValues(ctx, c, n))
 	// Last, because these end the quiescence.
 	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] {
-		err = errors.Join(t.restoreAll(ctx, c), t.replaceAuthority(ctx, c, n))
+		err = errors.Join(t.restoreAll(ctx, c), t.replaceCertAuthority(ctx, c, n))
 	}
 	return err
 }
@@ -100,8 +100,8 @@ func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Member
 	}
 }
 
-// checkPlan checks that the shares and moves of a membership plan add up.
-func (t *Target) checkPlan(n harness.NodeID, p client.Plan) {
+// checkMembershipPlan checks that the shares and moves of a membership plan add up.
+func (t *Target) checkMembershipPlan(n harness.NodeID, p client.Plan) {
 	after := 0
 	for _, s := range p.Shares {
 		gains := 0
@@ -123,7 +123,7 @@ func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness
 	// Ignore the error: if this call fails, so do the audit's other calls.
 	_, _ = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
 		l, err := a.Ring(ctx)
-		if err != nil || len(trees.Trees) == 0 || t.collectInterval > 0 {
+		if err != nil || len(trees.Trees) == 0 || t.tombstoneGCInterval > 0 {
 			return l, err
 		}
 

@@ -11,8 +11,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// runEpisode runs one model-based test sequence (see package model).
-func (s *session) runEpisode(ctx context.Context, op harness.Op) (harness.Reading, error) {
+// runModelTestEpisode runs one model-based test sequence (see package model).
+func (s *session) runModelTestEpisode(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	seed, err := strconv.ParseUint(op.Element, 10, 64)
 	if err != nil {
 		return harness.Reading{}, fmt.Errorf("seed of an episode: %w", err)
@@ -37,7 +37,7 @@ func (t *Target) checkStagedPlans(ctx context.Context, c harness.Cluster, n harn
 			return m, err
 		}
 		return m, model.Plan(ctx, a, m, t.writeIDs.Named("plans of "+string(n)), func(p client.Plan) {
-			t.checkPlan(n, p)
+			t.checkMembershipPlan(n, p)
 		})
 	})
 

@@ -19,8 +19,8 @@ const (
 	earlyKeyCount = 20
 	// The keys from this index on are written only while the cluster has one node, so only
 	// transfers can copy them.
-	earlyKeysBusy = 10
-	updatesAtOnce = 5 // updates between two checks of whether a join is complete
+	firstTransferOnlyKey = 10
+	updatesPerJoinCheck  = 5 // updates between two checks of whether a join is complete
 )
 
 // keysWrittenDuringGrowth tracks the writes made while the cluster grows.
@@ -49,7 +49,7 @@ func (t *Target) checkAndOverwriteKey(ctx context.Context, c harness.Cluster, n 
 	if err != nil {
 		return err
 	}
-	e, key := &t.early, store.Key(earlyKey(i))
+	e, key := &t.growthKeys, store.Key(earlyKey(i))
 	e.updates++
 
 	// Each client needs its own random source. Otherwise their write ids would be equal, and the
@@ -80,8 +80,8 @@ func (t *Target) checkAndOverwriteKey(ctx context.Context, c harness.Cluster, n 
 }
 
 func (t *Target) writeEarlyKeys(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
-	for t.early.updates < earlyKeyCount {
-		if err := t.checkAndOverwriteKey(ctx, c, n, t.early.updates); err != nil {
+	for t.growthKeys.updates < earlyKeyCount {
+		if err := t.checkAndOverwriteKey(ctx, c, n, t.growthKeys.updates); err != nil {
 			return err
 		}
 	}
@@ -96,11 +96,11 @@ func (t *Target) joinUnderLoad(ctx context.Context, c harness.Cluster, n harness
 	}
 
 	members := c.Nodes()[:slices.Index(c.Nodes(), n)+1]
-	for range updatesAtOnce {
-		at := t.early.updates
+	for range updatesPerJoinCheck {
+		at := t.growthKeys.updates
 		// Keys and nodes rotate with different periods, so that each key is updated through each
 		// node.
-		via, key := members[at%(len(members)-1)], (at+at/earlyKeysBusy)%earlyKeysBusy
+		via, key := members[at%(len(members)-1)], (at+at/firstTransferOnlyKey)%firstTransferOnlyKey
 		if err := t.checkAndOverwriteKey(ctx, c, via, key); err != nil {
 			return err
 		}

@@ -197,7 +197,7 @@ func (t *Target) stagePlan(
 			plan, err = a.Stage(ctx, wishes...)
 		}
 		if err == nil {
-			t.checkPlan(at, plan)
+			t.checkMembershipPlan(at, plan)
 		}
 		return plan.Number, err
 	})

@@ -18,7 +18,7 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	case !harness.Simulated(c.World()):
 		return nil
 	case t.settings.Release != "":
-		return t.restoreReleased(ctx, c, n)
+		return t.restoreOldReleaseArchives(ctx, c, n)
 	case t.settings.Grown && n == c.Nodes()[0]:
 		return t.writeEarlyKeys(ctx, c, n)
 	case t.settings.Grown:
@@ -33,11 +33,11 @@ func (t *Target) checkPreexistingValues(ctx context.Context, c harness.Cluster, 
 	var values map[string][]string
 	switch {
 	case t.settings.Release != "":
-		if values, err = releasedValues(t.settings.Release); err != nil {
+		if values, err = valuesWrittenByRelease(t.settings.Release); err != nil {
 			return err
 		}
 	case t.settings.Grown:
-		values = t.early.values()
+		values = t.growthKeys.values()
 	}
 
 	for _, key := range slices.Sorted(maps.Keys(values)) {

@@ -17,10 +17,10 @@ import (
 
 // A setting is one field of [harness.StoreOptions], and everything that depends on it.
 type setting struct {
-	name  string // for --set NAME=VALUE
-	field any    // points to the field: *bool, *int, *uint64, *string or *time.Duration
-	flag  string // of cartwheeld, which gets the value unless it is zero
-	node  any    // points to the field of a simulated node that gets the value
+	name         string // for --set NAME=VALUE
+	field        any    // points to the field: *bool, *int, *uint64, *string or *time.Duration
+	daemonFlag   string // of cartwheeld, which gets the value unless it is zero
+	simNodeField any    // points to the field of a simulated node that gets the value
 }
 
 // settingsTable lists the settings, bound to o and to a simulated node's configuration c. A row
@@ -143,8 +143,8 @@ func daemonFlags(o harness.StoreOptions) (words []string) {
 
 	zero := settingsTable(new(harness.StoreOptions), new(storenode.Config))
 	for i, s := range settingsTable(&o, new(storenode.Config)) {
-		if text := asFlagValue(s.field).String(); s.flag != "" && text != asFlagValue(zero[i].field).String() {
-			words = append(words, "--"+s.flag, text)
+		if text := asFlagValue(s.field).String(); s.daemonFlag != "" && text != asFlagValue(zero[i].field).String() {
+			words = append(words, "--"+s.daemonFlag, text)
 		}
 	}
 	return words
@@ -155,8 +155,8 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 	known := modelCluster(o)
 	return func(c *storenode.Config) {
 		for _, s := range settingsTable(&o, c) {
-			if s.node != nil {
-				reflect.ValueOf(s.node).Elem().Set(reflect.ValueOf(s.field).Elem())
+			if s.simNodeField != nil {
+				reflect.ValueOf(s.simNodeField).Elem().Set(reflect.ValueOf(s.field).Elem())
 			}
 		}
 		c.Buckets, c.Durability = known.Buckets, known.Durability
@@ -166,7 +166,7 @@ func Configure(o harness.StoreOptions) func(*storenode.Config) {
 			c.Protocol.Max += int(c.Rand.Named("harness: release") % 2)
 		}
 		if o.Release != "" {
-			c.Partitions = releasedPartitions
+			c.Partitions = releaseDiskPartitions
 		}
 		if o.NoAntiEntropy {
 			c.RepairInterval = -1

@@ -42,17 +42,17 @@ type Attended interface {
 
 // A Target reaches the nodes of our store on a cluster.
 type Target struct {
-	writeIDs        store.Rand    // generates write ids; nil: random ids
-	collectInterval time.Duration // how often nodes search for tombstones; 0: never
-	clients         atomic.Int64  // clients opened so far; the number of the next one
-	backups         atomic.Int64  // number of backups so far
-	routing         client.Routing
-	hedge           time.Duration // when reads ask a second node; 0: never
-	sessions        bool          // clients use sessions of the client library
-	batchesRequests bool          // clients send requests for several keys in one call
-	settings        harness.StoreOptions
-	monitor         func() []harness.Flaw   // nil: there is none
-	early           keysWrittenDuringGrowth // of a growing cluster; only Prepare changes them
+	writeIDs            store.Rand    // generates write ids; nil: random ids
+	tombstoneGCInterval time.Duration // how often nodes search for tombstones; 0: never
+	clients             atomic.Int64  // clients opened so far; the number of the next one
+	backups             atomic.Int64  // number of backups so far
+	routing             client.Routing
+	hedgeDelay          time.Duration // when reads ask a second node; 0: never
+	sessions            bool          // clients use sessions of the client library
+	batchesRequests     bool          // clients send requests for several keys in one call
+	settings            harness.StoreOptions
+	monitorFlaws        func() []harness.Flaw   // nil: there is none
+	growthKeys          keysWrittenDuringGrowth // of a growing cluster; only Prepare changes them
 
 	mu            sync.Mutex // guards the fields below
 	departed      map[store.NodeID]bool
@@ -79,20 +79,20 @@ func (t *Target) Routed() *Target {
 // On tells the target how nodes and clients are set up. Call it before the target is used. It
 // returns t.
 func (t *Target) On(o harness.StoreOptions) *Target {
-	t.collectInterval, t.settings = o.TombstoneInterval, o
+	t.tombstoneGCInterval, t.settings = o.TombstoneInterval, o
 	t.sessions, t.batchesRequests = o.Sessions, o.Together
 	if o.Routed {
 		t.Routed()
 	}
 	if o.Hedged {
-		t.hedge = client.HedgeP95
+		t.hedgeDelay = client.HedgeP95
 	}
 	return t
 }
 
 // Monitored makes each audit include the violations that a monitor has seen since the previous
 // one. Call it before the target is used.
-func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitor = flaws }
+func (t *Target) Monitored(flaws func() []harness.Flaw) { t.monitorFlaws = flaws }
 
 // Name returns "cartwheel".
 func (t *Target) Name() string { return "cartwheel" }
@@ -102,7 +102,7 @@ func (t *Target) Gossips() bool { return true }
 
 // NeverRests reports whether replicas change even in a quiescent cluster: the collection of
 // tombstones goes on for ever.
-func (t *Target) NeverRests() bool { return t.collectInterval > 0 }
+func (t *Target) NeverRests() bool { return t.tombstoneGCInterval > 0 }
 
 // Open returns a client of one node. It does not wait for a connection.
 func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (harness.Client, error) {
@@ -114,21 +114,21 @@ func (t *Target) Open(_ context.Context, c harness.Cluster, n harness.NodeID) (h
 
 	links := &memberConnections{cluster: c, client: number, close: []func() error{closer}}
 	kv := client.New(conn, client.Options{
-		Rand: t.writeIDSource(number), Routing: t.routing, HedgeAfter: t.hedge,
+		Rand: t.writeIDSource(number), Routing: t.routing, HedgeAfter: t.hedgeDelay,
 		Connect: links.dial,
 	})
 
 	known := modelCluster(t.settings)
 	known.Virtual = harness.Simulated(c.World())
 	s := &session{kv: kv, conn: conn, cluster: known, requests: kv, close: func() error {
-		defer func() { t.checkStats(n, kv.Stats()) }()
+		defer func() { t.checkClientStats(n, kv.Stats()) }()
 		return errors.Join(kv.Close(), links.closeAll())
 	}}
 	if t.sessions {
 		s.requests = librarySession{kv.Session()}
 	}
 	if t.batchesRequests {
-		s.requests = &batchingClient{kv: kv}
+		s.requests = &decoyBatchingClient{kv: kv}
 	}
 
 	s.requests = contractCheckingClient{s.requests, t, n}

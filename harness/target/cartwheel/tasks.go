@@ -20,10 +20,10 @@ const archivesMax = 32
 
 // An archiveSet describes the archives that a node wrote in a restore task.
 type archiveSet struct {
-	node  store.NodeID // a new node runs on the machine if its disk is wiped
-	name  string
-	parts []ring.Partition
-	keys  []int // number of keys in each partition
+	node      store.NodeID // a new node runs on the machine if its disk is wiped
+	name      string
+	parts     []ring.Partition
+	keyCounts []int // number of keys in each partition
 }
 
 // Tasks returns the operator tasks that the store supports. Restore is left out if tombstones can
@@ -31,7 +31,7 @@ type archiveSet struct {
 // outlasts a grace period of an hour.
 func (t *Target) Tasks() []string {
 	all := []string{harness.TaskDrain, harness.TaskBackup, harness.TaskMisuse, harness.TaskRotate}
-	if t.collectInterval > 0 && t.settings.TombstoneGrace < time.Hour {
+	if t.tombstoneGCInterval > 0 && t.settings.TombstoneGrace < time.Hour {
 		return all
 	}
 	return append(all, harness.TaskRestore)
@@ -39,15 +39,15 @@ func (t *Target) Tasks() []string {
 
 // BeginTask starts an operator task, for example by draining the node.
 func (t *Target) BeginTask(ctx context.Context, c harness.Cluster, n harness.NodeID, task string) (string, error) {
-	return t.runTask(ctx, c, n, task, false)
+	return t.runAdminTask(ctx, c, n, task, false)
 }
 
 // EndTask completes an operator task, for example by undoing the drain.
 func (t *Target) EndTask(ctx context.Context, c harness.Cluster, n harness.NodeID, task string) (string, error) {
-	return t.runTask(ctx, c, n, task, true)
+	return t.runAdminTask(ctx, c, n, task, true)
 }
 
-func (t *Target) runTask(
+func (t *Target) runAdminTask(
 	ctx context.Context, c harness.Cluster, n harness.NodeID, task string, end bool,
 ) (string, error) {
 	switch {
@@ -129,7 +129,7 @@ func (t *Target) archivePartitions(ctx context.Context, c harness.Cluster, n har
 			return "", err
 		}
 		keys += file.Keys
-		s.parts, s.keys = append(s.parts, part), append(s.keys, file.Keys)
+		s.parts, s.keyCounts = append(s.parts, part), append(s.keyCounts, file.Keys)
 	}
 
 	t.mu.Lock()
@@ -174,8 +174,8 @@ func (t *Target) restoreArchives(ctx context.Context, c harness.Cluster, n harne
 	for i, p := range s.parts {
 		_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (struct{}, error) {
 			k, ch, err := a.Restore(ctx, s.name, p)
-			t.expectContract(n, err != nil || k == s.keys[i] && ch <= k,
-				"it restored %d keys and changed %d, from a backup of %d", k, ch, s.keys[i])
+			t.expectContract(n, err != nil || k == s.keyCounts[i] && ch <= k,
+				"it restored %d keys and changed %d, from a backup of %d", k, ch, s.keyCounts[i])
 			keys, changed = keys+k, changed+ch
 			return struct{}{}, err
 		})

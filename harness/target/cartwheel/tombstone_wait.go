@@ -10,10 +10,10 @@ import (
 	"cartwheel/store/client"
 )
 
-// searchesNeeded is how many searches for tombstones each node must complete after all replicas
-// are equal. By then every owner has every tombstone, and a search deletes what it confirms before
-// it ends.
-const searchesNeeded = 3
+// tombstoneScansNeeded is how many searches for tombstones each node must complete after all
+// replicas are equal. By then every owner has every tombstone, and a search deletes what it
+// confirms before it ends.
+const tombstoneScansNeeded = 3
 
 // A tombstoneWait waits after the load until all tombstones must have been collected. It follows
 // the nodes' status through three stages: no hints or requests are left; every pair of nodes has
@@ -33,7 +33,7 @@ func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) strin
 	defer t.mu.Unlock()
 
 	v := &t.tombstoneWait
-	if t.collectInterval == 0 || v.searchedEnough {
+	if t.tombstoneGCInterval == 0 || v.searchedEnough {
 		return ""
 	}
 
@@ -58,7 +58,7 @@ func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) strin
 
 	left := slices.DeleteFunc(nodes, func(n harness.NodeID) bool {
 		return v.searchesWhenEqual != nil &&
-			all[n].Counters["tombstones_looks"] >= v.searchesWhenEqual[n]+searchesNeeded
+			all[n].Counters["tombstones_looks"] >= v.searchesWhenEqual[n]+tombstoneScansNeeded
 	})
 	if v.searchedEnough = len(left) == 0; v.searchedEnough {
 		return ""

@@ -73,12 +73,12 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 			"n2": statusAt(85, 9, 200),
 		}, both},
 		{"one has looked often enough", statusByNode{
-			"n1": statusAt(90, 9, 100+searchesNeeded),
-			"n2": statusAt(95, 9, 200+searchesNeeded-1),
+			"n1": statusAt(90, 9, 100+tombstoneScansNeeded),
+			"n2": statusAt(95, 9, 200+tombstoneScansNeeded-1),
 		}, one},
 		{
 			"both have",
-			statusByNode{"n1": statusAt(99, 9, 100+searchesNeeded), "n2": statusAt(99, 9, 200+searchesNeeded)},
+			statusByNode{"n1": statusAt(99, 9, 100+tombstoneScansNeeded), "n2": statusAt(99, 9, 200+tombstoneScansNeeded)},
 			"",
 		},
 		{"once is enough", statusByNode{"n1": statusAt(99, 9, 0), "n2": with(statusAt(99, 9, 0),

@@ -10,9 +10,10 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// isOnlyComparing reports whether a node has nothing left to do but compare its trees with more
-// peers. One comparison must have succeeded since its last change, to show that anti-entropy runs.
-func isOnlyComparing(st client.Status) bool {
+// isOnlyComparingTrees reports whether a node has nothing left to do but compare its trees with
+// more peers. One comparison must have succeeded since its last change, to show that anti-entropy
+// runs.
+func isOnlyComparingTrees(st client.Status) bool {
 	return st.Live == 1 && st.Damage == "" && !isBusy(st) &&
 		slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool {
 			return p.Compared && p.CleanAge < st.WriteAge
@@ -25,7 +26,7 @@ func isOnlyComparing(st client.Status) bool {
 func areTreesEqual(ctx context.Context, c harness.Cluster, all map[harness.NodeID]client.Status) (bool, error) {
 	first := c.Nodes()[0]
 	for _, st := range all {
-		if !st.Settled && (!isOnlyComparing(st) || st.Version != all[first].Version) {
+		if !st.Settled && (!isOnlyComparingTrees(st) || st.Version != all[first].Version) {
 			return false, nil
 		}
 	}

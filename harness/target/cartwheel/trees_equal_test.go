@@ -49,7 +49,7 @@ func TestNodeWithOtherWorkIsNotOnlyComparing(t *testing.T) {
 		st := client.Status{Live: 1, WriteAge: time.Minute, Peers: []client.PeerStatus{
 			{Up: true, Compared: true, CleanAge: time.Second}, {Up: true},
 		}}
-		if change(&st); isOnlyComparing(st) != (name == "") {
+		if change(&st); isOnlyComparingTrees(st) != (name == "") {
 			t.Errorf("%q: got %t, want %t", name, name != "", name == "")
 		}
 	}

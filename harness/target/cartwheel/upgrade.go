@@ -26,8 +26,8 @@ var releaseDisks embed.FS
 
 // The size of the cluster that wrote those disks.
 const (
-	ReleasedNodes      = 5
-	releasedPartitions = 16
+	ReleasedNodes         = 5
+	releaseDiskPartitions = 16
 )
 
 // Releases returns the names of the releases whose disks a simulated cluster can start from.
@@ -87,9 +87,9 @@ func Inherit(release string, n store.NodeID, disk vfs.FS, dir string) error {
 	return errors.Join(parent.Sync(), parent.Close())
 }
 
-// restoreReleased makes a node restore the archives on its disk from an earlier release. Only the
-// intact one may succeed.
-func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// restoreOldReleaseArchives makes a node restore the archives on its disk from an earlier release.
+// Only the intact one may succeed.
+func (t *Target) restoreOldReleaseArchives(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	st, err := fetchStatus(ctx, c, n)
 	if err != nil {
 		return err
@@ -115,8 +115,8 @@ func (t *Target) restoreReleased(ctx context.Context, c harness.Cluster, n harne
 	return nil
 }
 
-// releasedValues returns the values that a release wrote to its disks, by key.
-func releasedValues(release string) (values map[string][]string, err error) {
+// valuesWrittenByRelease returns the values that a release wrote to its disks, by key.
+func valuesWrittenByRelease(release string) (values map[string][]string, err error) {
 	all, err := openReleaseDisks(release)
 	if err != nil {
 		return nil, err

@@ -30,8 +30,8 @@ const (
 	ListedKeys = "listed"
 )
 
-// theItem is the only item in a cart of SumKeys.
-const theItem = "item"
+// sumCartItem is the only item in a cart of SumKeys.
+const sumCartItem = "item"
 
 // keyType returns the type of a key, or "" for a plain key whose siblings the clients merge.
 func keyType(key string) string {
@@ -47,7 +47,7 @@ func keyType(key string) string {
 func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	switch {
 	case op.F == harness.Episode:
-		return s.runEpisode(ctx, op)
+		return s.runModelTestEpisode(ctx, op)
 	case op.Page != nil:
 		return s.scan(ctx, *op.Page)
 	case op.TTL > 0: // a Doer gets no options, and the one workload with TTLs needs strict quorums
@@ -89,7 +89,7 @@ func (s *session) Do(ctx context.Context, op harness.Op) (harness.Reading, error
 			return harness.Reading{}, harness.NotDone(fmt.Errorf("add %q: %w", op.Element, err))
 		}
 		if kind == SumKeys {
-			err = s.kv.Cart(key).Add(ctx, theItem, n)
+			err = s.kv.Cart(key).Add(ctx, sumCartItem, n)
 		} else {
 			err = s.kv.Counter(key).Add(ctx, int64(n))
 		}
@@ -214,7 +214,7 @@ func singleValueReading(value string, err error) (harness.Reading, error) {
 // quantity then appears as a duplicate or lost element.
 func cartText(kind string, items map[string]int) string {
 	if kind == SumKeys {
-		return strconv.Itoa(items[theItem])
+		return strconv.Itoa(items[sumCartItem])
 	}
 	var all []string
 	for _, item := range slices.Sorted(maps.Keys(items)) {

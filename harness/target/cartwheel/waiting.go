@@ -14,10 +14,10 @@ import (
 	"cartwheel/store/transport"
 )
 
-// checkWaitingNodeGossip gossips to the first node twice as a new node, with a different address
-// each time. A plan that joins the new node must use the later address. With credentials, the
-// gossip must be denied, because the harness is not a node.
-func (t *Target) checkWaitingNodeGossip(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
+// checkJoinUsesLatestAddress gossips to the first node twice as a new node, with a different
+// address each time. A plan that joins the new node must use the later address. With credentials,
+// the gossip must be denied, because the harness is not a node.
+func (t *Target) checkJoinUsesLatestAddress(ctx context.Context, c harness.Cluster, n harness.NodeID) (err error) {
 	if n != c.Nodes()[0] {
 		return nil
 	}

@@ -76,7 +76,7 @@ func dynamoResponse(answer row, err error) (*http.Response, error) {
 		status, kind := http.StatusBadRequest, dynamoException("")
 		switch {
 		case errors.As(err, &kind):
-		case errors.Is(err, errRefused):
+		case errors.Is(err, errConditionFailed):
 			kind = "ConditionalCheckFailedException"
 		case errors.As(err, new(Code)):
 			status, kind = http.StatusInternalServerError, "InternalServerError"
@@ -204,7 +204,7 @@ func (r dynamoRequest) applyExpressions(old attribute) (attribute, error) {
 			return old, fmt.Errorf("%w: %s", validationException, r.ConditionExpression)
 		}
 		if old.S == nil || *old.S != *values[m[1]].S {
-			return old, errRefused
+			return old, errConditionFailed
 		}
 	}
 

@@ -161,8 +161,8 @@ func (c *connection) handlePrepare(r *frameReader) (frameBody, error) {
 	}
 	id := fmt.Sprint("statement", len(c.prepared))
 	c.prepared[id] = st
-	b := frameBody{}.appendInt(resultPrepared).appendString(id).appendInt(oneTable).appendInt(len(st.bound))
-	b = b.appendInt(1).appendShort(st.key).appendColumns(st.table, st.bound)
+	b := frameBody{}.appendInt(resultPrepared).appendString(id).appendInt(globalTableSpecFlag).appendInt(len(st.bound))
+	b = b.appendInt(1).appendShort(st.keyBindIndex).appendColumns(st.table, st.bound)
 	if st.verb == "SELECT" {
 		return b.appendMetadata(st.table, st.selected, false), nil
 	}

@@ -68,7 +68,7 @@ func (b frameBody) appendInt(n int) frameBody       { return binary.BigEndian.Ap
 func (b frameBody) appendString(s string) frameBody { return append(b.appendShort(len(s)), s...) }
 func (b frameBody) appendBytes(v []byte) frameBody  { return append(b.appendInt(len(v)), v...) }
 
-func (b frameBody) value(v any) frameBody {
+func (b frameBody) appendValue(v any) frameBody {
 	switch v := v.(type) {
 	case string:
 		return b.appendBytes([]byte(v))
@@ -82,7 +82,7 @@ func (b frameBody) value(v any) frameBody {
 	case []string:
 		all := frameBody{}.appendInt(len(v))
 		for _, element := range v {
-			all = all.value(element)
+			all = all.appendValue(element)
 		}
 		return b.appendBytes(all)
 	}
@@ -97,8 +97,8 @@ var typeIDs = map[string][]int{
 
 // Flags of metadata.
 const (
-	oneTable   = 0x1
-	noMetadata = 0x4
+	globalTableSpecFlag = 0x1
+	noMetadata          = 0x4
 )
 
 // appendColumns appends the name of a table, and the names and types of columns.
@@ -118,7 +118,7 @@ func (b frameBody) appendMetadata(t table, all []column, skip bool) frameBody {
 	if skip {
 		return b.appendInt(noMetadata).appendInt(len(all))
 	}
-	return b.appendInt(oneTable).appendInt(len(all)).appendColumns(t, all)
+	return b.appendInt(globalTableSpecFlag).appendInt(len(all)).appendColumns(t, all)
 }
 
 // Kinds of results.
@@ -136,7 +136,7 @@ func rowsResult(t table, all []column, skip bool, r row) frameBody {
 	}
 	b = b.appendInt(1)
 	for _, c := range all {
-		b = b.value(r[c.name])
+		b = b.appendValue(r[c.name])
 	}
 	return b
 }

@@ -55,14 +55,14 @@ func parseSchema(schema string) map[string]table {
 
 // A statement reads, changes or deletes one row.
 type statement struct {
-	verb      string
-	table     table
-	selected  []column // the columns that are read
-	column    column   // the column that is changed
-	adds      bool     // the statement adds to the column's value
-	condition column   // the column in the IF clause; zero if there is none
-	bound     []column // the column of each bind marker
-	key       int      // the index of the primary key in bound
+	verb         string
+	table        table
+	selected     []column // the columns that are read
+	column       column   // the column that is changed
+	adds         bool     // the statement adds to the column's value
+	condition    column   // the column in the IF clause; zero if there is none
+	bound        []column // the column of each bind marker
+	keyBindIndex int      // the index of the primary key in bound
 }
 
 func (s *Store) parseStatement(text string) (st statement, err error) {
@@ -104,7 +104,7 @@ func (s *Store) parseStatement(text string) (st statement, err error) {
 		st.bound = append(st.bound, st.column)
 	}
 
-	st.key = len(st.bound)
+	st.keyBindIndex = len(st.bound)
 	st.bound = append(st.bound, st.table.columns[key])
 	if with == "?" {
 		st.bound = append(st.bound, st.condition)
@@ -147,7 +147,7 @@ func (s *Store) execute(coordinator harness.NodeID, st statement, p queryParamet
 		return nil, fmt.Errorf("%w: level %#x is invalid for %s", Invalid, p.level, st.verb)
 	}
 
-	key := fmt.Sprint(st.table.name, "/", p.values[st.key])
+	key := fmt.Sprint(st.table.name, "/", p.values[st.keyBindIndex])
 	if st.verb == "SELECT" {
 		r, err := s.readAndUpdateRow(coordinator, key, replicas, nil, nil)
 		return rowsResult(st.table, st.selected, p.omitMetadata, r), err
@@ -160,13 +160,13 @@ func (s *Store) execute(coordinator harness.NodeID, st statement, p queryParamet
 	}
 
 	var expected any
-	if len(p.values) > st.key+1 {
-		expected = p.values[st.key+1]
+	if len(p.values) > st.keyBindIndex+1 {
+		expected = p.values[st.keyBindIndex+1]
 	}
 
 	old, err := s.readAndUpdateRow(coordinator, key, max(replicas, s.quorum()),
 		func(r row) bool { return r[st.condition.name] == expected }, change)
-	if err != nil && !errors.Is(err, errRefused) {
+	if err != nil && !errors.Is(err, errConditionFailed) {
 		return nil, err
 	}
 

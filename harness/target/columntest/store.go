@@ -156,8 +156,8 @@ func (s *Store) nodesWithHintsDelivered(coordinator harness.NodeID, reached []ha
 	})
 }
 
-// errRefused means that the condition of a conditional write was not met.
-var errRefused = errors.New("the condition does not hold")
+// errConditionFailed means that the condition of a conditional write was not met.
+var errConditionFailed = errors.New("the condition does not hold")
 
 // readAndUpdateRow reads a row from the given number of replicas, and returns it. It atomically
 // applies change if the row meets the condition. Both functions may be nil.
@@ -200,7 +200,7 @@ func (s *Store) readAndUpdateRow(
 
 	switch {
 	case !holds:
-		return old, errRefused
+		return old, errConditionFailed
 	case change != nil:
 		return old, s.o.Stored()
 	}

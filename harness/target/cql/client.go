@@ -174,7 +174,7 @@ func (c *client) readModifyWrite(ctx context.Context, op harness.Op) error {
 
 	add := withElement
 	if c.o.Workload == "counter" {
-		add = withAmount
+		add = addToCounter
 	}
 
 	value, err := add(old, op.Element)
@@ -201,7 +201,7 @@ func withElement(old *string, element string) (string, error) {
 	return string(text), err
 }
 
-func withAmount(old *string, amount string) (string, error) {
+func addToCounter(old *string, amount string) (string, error) {
 	more, err := strconv.Atoi(amount)
 	if err != nil || old == nil {
 		return amount, err

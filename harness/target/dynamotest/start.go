@@ -11,7 +11,7 @@ import (
 const (
 	phaseRefusing = iota // the port is closed
 	phaseUnrouted        // the web server runs, but has no routes yet
-	phaseAlone           // the node sees no running vnode
+	phaseNoVnodes        // the node sees no running vnode
 	phaseServing
 )
 

@@ -19,7 +19,7 @@ const (
 	replicaCount = 3
 	quorum       = replicaCount/2 + 1
 	// how long a node waits for the coordinator of a forwarded put before it tries another
-	forwardLimit = 3 * time.Second
+	forwardedPutTimeout = 3 * time.Second
 	// the age at which a tombstone that all owners have is collected
 	tombstoneAge = 3 * time.Second
 )
@@ -51,12 +51,12 @@ type Options struct {
 type Store struct {
 	o Options
 
-	mu          sync.Mutex // guards the fields below; never held while waiting
-	vnodes      map[vnode]map[string]object
-	counts      map[string]uint64 // writes so far, by actor
-	links       map[harness.Link]*linkState
-	delayedPuts []delayedPut
-	startedAt   map[harness.NodeID]time.Time // when each node was last started
+	mu            sync.Mutex // guards the fields below; never held while waiting
+	vnodes        map[vnode]map[string]object
+	writesByActor map[string]uint64 // writes so far, by actor
+	links         map[harness.Link]*linkState
+	delayedPuts   []delayedPut
+	startedAt     map[harness.NodeID]time.Time // when each node was last started
 }
 
 // A vnode is the storage on a host for the keys of an owner. If they differ, the host is a
@@ -82,7 +82,7 @@ func New(o Options) *Store {
 		o.Send = func(harness.NodeID, harness.NodeID) bool { return true }
 	}
 	s := &Store{
-		o: o, vnodes: make(map[vnode]map[string]object), counts: make(map[string]uint64),
+		o: o, vnodes: make(map[vnode]map[string]object), writesByActor: make(map[string]uint64),
 		links: make(map[harness.Link]*linkState), startedAt: make(map[harness.NodeID]time.Time),
 	}
 	for _, n := range o.Nodes {
@@ -189,15 +189,15 @@ func countPrimaries(list []vnode) (n int) {
 
 // A quorumError is the error of a request that too few nodes have answered.
 type quorumError struct {
-	what      string // "PR" or "PW"; empty for a timeout
-	had, want int
+	unmetQuorum string // "PR" or "PW"; empty for a timeout
+	had, want   int
 }
 
 func (l quorumError) Error() string {
-	if l.what == "" {
+	if l.unmetQuorum == "" {
 		return "request timed out"
 	}
-	return fmt.Sprintf("%s-value unsatisfied: %d/%d", l.what, l.had, l.want)
+	return fmt.Sprintf("%s-value unsatisfied: %d/%d", l.unmetQuorum, l.had, l.want)
 }
 
 var errNotFound = errors.New("not found")
@@ -214,7 +214,7 @@ type request struct {
 // get reads a key through a node, with read repair.
 func (s *Store) get(ctx context.Context, via harness.NodeID, d request) (object, error) {
 	o, err := s.read(via, d)
-	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
+	if l := (quorumError{}); errors.As(err, &l) && l.unmetQuorum == "" {
 		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err
@@ -263,7 +263,7 @@ func (s *Store) read(via harness.NodeID, d request) (object, error) {
 // put writes a value through a node, and returns the resulting object.
 func (s *Store) put(ctx context.Context, via harness.NodeID, d request, v sibling, vv versionVector) (object, error) {
 	o, err := s.write(via, d, v, vv)
-	if l := (quorumError{}); errors.As(err, &l) && l.what == "" {
+	if l := (quorumError{}); errors.As(err, &l) && l.unmetQuorum == "" {
 		ctxtime.Sleep(ctx, d.timeout)
 	}
 	return o, err
@@ -281,8 +281,8 @@ func (s *Store) write(via harness.NodeID, d request, v sibling, vv versionVector
 
 	i := slices.IndexFunc(list, func(p vnode) bool { return p.host == via })
 	if i < 0 {
-		i = int(s.counts[""]) % len(list) // choose a coordinator round-robin
-		s.counts[""]++
+		i = int(s.writesByActor[""]) % len(list) // choose a coordinator round-robin
+		s.writesByActor[""]++
 	}
 
 	if first := list[i]; !s.currentLinkState(via, first.host).open {
@@ -290,7 +290,7 @@ func (s *Store) write(via harness.NodeID, d request, v sibling, vv versionVector
 		// another coordinator, so the value is stored twice.
 		s.delayedPuts = append(s.delayedPuts, delayedPut{via, first.host, time.Time{}, func() {
 			s.coordinateWrite(first, []vnode{first}, d, v, vv)
-		}}, delayedPut{via, via, time.Now().Add(forwardLimit), func() {
+		}}, delayedPut{via, via, time.Now().Add(forwardedPutTimeout), func() {
 			rest := slices.DeleteFunc(s.preferenceList(via, d.key), func(p vnode) bool {
 				return !s.currentLinkState(via, p.host).open
 			})
@@ -314,8 +314,8 @@ func (s *Store) coordinateWrite(
 	first vnode, list []vnode, d request, v sibling, vv versionVector,
 ) (o object, stored int) {
 	actor := string(first.host + "/" + first.owner)
-	s.counts[actor]++
-	v.dot = dot{actor, s.counts[actor]}
+	s.writesByActor[actor]++
+	v.dot = dot{actor, s.writesByActor[actor]}
 	v.tag = fmt.Sprintf("%x%s", v.dot.n, strings.ReplaceAll(actor, "/", "for"))
 	v.modified = time.Now()
 	had := s.vnodes[first][d.key]

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	responseBytesMax = 64 << 20 // bytes of an answer; no workload has values of this size
-	reasonMax        = 300      // bytes of an answer that an error repeats
+	responseBytesMax   = 64 << 20 // bytes of an answer; no workload has values of this size
+	quotedBodyBytesMax = 300      // bytes of an answer that an error repeats
 )
 
 // A Node is a connection to one node. It is not safe for concurrent use.
@@ -57,7 +57,7 @@ type StatusError struct {
 
 // Error returns the status and the beginning of the answer.
 func (e *StatusError) Error() string {
-	return fmt.Sprintf("status %d: %.*s", e.Status, reasonMax, bytes.TrimSpace(e.Body))
+	return fmt.Sprintf("status %d: %.*s", e.Status, quotedBodyBytesMax, bytes.TrimSpace(e.Body))
 }
 
 // Call sends a request and decodes the node's answer into answer, unless that is nil.

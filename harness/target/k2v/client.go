@@ -55,17 +55,17 @@ func New(o Options) harness.Client {
 	signed := func(*http.Request, string) error { return nil } // see [client.newSignedRequest]
 	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{Add: signed})
 	return &client{
-		http: login.Client(o.Transport), bucket: "http://" + o.Address + "/" + Bucket,
+		http: login.Client(o.Transport), bucketURL: "http://" + o.Address + "/" + Bucket,
 		region: o.Region, signer: v4.NewSigner(), key: key,
 	}
 }
 
 type client struct {
-	http   *http.Client
-	bucket string // the bucket's URL
-	region string
-	signer *v4.Signer
-	key    aws.Credentials
+	http      *http.Client
+	bucketURL string // the bucket's URL
+	region    string
+	signer    *v4.Signer
+	key       aws.Credentials
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
@@ -125,7 +125,7 @@ type httpResponse struct {
 // newSignedRequest makes a signed request. Each key is a partition with one item.
 func (c *client) newSignedRequest(ctx context.Context, method, key, value string, token []byte) (*http.Request, error) {
 	r, err := http.NewRequestWithContext(ctx, method,
-		c.bucket+"/"+url.PathEscape(key)+"?sort_key=value", strings.NewReader(value))
+		c.bucketURL+"/"+url.PathEscape(key)+"?sort_key=value", strings.NewReader(value))
 	if err != nil {
 		return nil, err
 	}
@@ -174,7 +174,7 @@ func (c *client) call(ctx context.Context, method, key, value string, token []by
 
 	var problem struct{ Code, Message string }
 	if json.Unmarshal(body, &problem) != nil {
-		problem.Message = string(body[:min(len(body), reasonMax)])
+		problem.Message = string(body[:min(len(body), quotedBodyBytesMax)])
 	}
 	if method == http.MethodGet && problem.Code == "NoSuchKey" {
 		return h, nil
@@ -187,5 +187,5 @@ func (c *client) call(ctx context.Context, method, key, value string, token []by
 	return h, err
 }
 
-// reasonMax limits how many bytes of a response that is not a K2V error are quoted.
-const reasonMax = 200
+// quotedBodyBytesMax limits how many bytes of a response that is not a K2V error are quoted.
+const quotedBodyBytesMax = 200

@@ -36,15 +36,15 @@ func (cc *clusterClient) redirectTarget(ctx context.Context, slot int, host stri
 	if _, named := cc.nodes[harness.NodeID(host)]; named {
 		return harness.NodeID(host), nil
 	}
-	id, err := cc.clientFor(cc.node).ownerID(ctx, slot)
+	id, err := cc.clientFor(cc.node).slotPrimaryID(ctx, slot)
 	if err == nil && cc.ids[id] == "" {
 		err = cc.discoverNodeIDs(ctx, id)
 	}
 	return cc.ids[id], err
 }
 
-// ownerID returns the ID of the primary of a slot, as this node knows it.
-func (c *client) ownerID(ctx context.Context, slot int) (id string, err error) {
+// slotPrimaryID returns the ID of the primary of a slot, as this node knows it.
+func (c *client) slotPrimaryID(ctx context.Context, slot int) (id string, err error) {
 	ranges, err := redis.Values(c.call(ctx, "CLUSTER", "SLOTS"))
 	if err != nil {
 		return "", err

@@ -46,12 +46,13 @@ func (h httpResponse) isNotFound() bool {
 	return h.status == http.StatusNotFound && strings.TrimSpace(string(h.body)) == "not found"
 }
 
-// reasonMax limits how many bytes of an error response are quoted. Some contain a stack trace.
-const reasonMax = 200
+// quotedBodyBytesMax limits how many bytes of an error response are quoted. Some contain a stack
+// trace.
+const quotedBodyBytesMax = 200
 
 func (h httpResponse) errorText() string {
 	text := bytes.TrimSpace(h.body)
-	return string(text[:min(len(text), reasonMax)])
+	return string(text[:min(len(text), quotedBodyBytesMax)])
 }
 
 // toReading returns the siblings, and the context that covers them.

@@ -136,14 +136,14 @@ func (c *client) fetchObject(ctx context.Context, path string) (*object, error) 
 	return &o, nil
 }
 
-// missingValue is what an object shows if it has lost its value. It cannot be the empty string,
+// lostValueMarker is what an object shows if it has lost its value. It cannot be the empty string,
 // because workloads write that, and the loss would look like that write.
-const missingValue = "(no value)"
+const lostValueMarker = "(no value)"
 
 func (c *client) read(ctx context.Context, path string) (r harness.Reading, err error) {
 	o, err := c.fetchObject(ctx, path)
 	if o != nil {
-		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(missingValue))}}
+		r.Siblings = []harness.Sibling{{Value: *cmp.Or(o.Properties["value"], new(lostValueMarker))}}
 	}
 	return r, err
 }

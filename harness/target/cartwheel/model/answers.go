@@ -64,12 +64,12 @@ func WrongRead(o store.ReadOptions, r store.ReadResult) string {
 		messageUnless(o.R == 0 || m.Need == o.R, "it used a different N or quorum"),
 		messageUnless(m.Repairs == repaired && (repaired == 0 || mayBlock), "repairs are counted wrong"),
 		messageUnless(len(r.Siblings) == 0 || knowing > 0, "it shows what no replica has"),
-		messageUnless(knowing >= m.Need || waitedForEnoughReplies(o, m), "it stopped looking for the key too early"))
+		messageUnless(knowing >= m.Need || honorsNotFoundMode(o, m), "it stopped looking for the key too early"))
 }
 
-// waitedForEnoughReplies reports whether a read that found the key on too few replicas waited for
+// honorsNotFoundMode reports whether a read that found the key on too few replicas waited for
 // as many answers as its not-found mode requires.
-func waitedForEnoughReplies(o store.ReadOptions, m store.Meta) bool {
+func honorsNotFoundMode(o store.ReadOptions, m store.Meta) bool {
 	enough := m.N
 	switch {
 	case o.NotFound <= store.NotFoundCounts:

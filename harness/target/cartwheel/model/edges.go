@@ -34,8 +34,8 @@ func (k *keysEpisode) putWithWrongContext(ctx context.Context) error {
 		k.shortName(other), k.shortName(key.name))
 }
 
-// fillWithSiblings adds siblings until the key is full, and then merges them.
-func (k *keysEpisode) fillWithSiblings(ctx context.Context) error {
+// fillSiblingsThenMerge adds siblings until the key is full, and then merges them.
+func (k *keysEpisode) fillSiblingsThenMerge(ctx context.Context) error {
 	key := k.keys[0]
 	put := func(past store.Context) (store.WriteResult, error) {
 		return k.kv.Put(ctx, key.name, nil, past, k.write)
@@ -108,10 +108,10 @@ func (k *keysEpisode) readWithUnreachableFloor(ctx context.Context) error {
 	return cmp.Or(k.disturbanceError(ctx), k.expectError(err, store.ErrSession))
 }
 
-// fillSession reads the maximum number of keys in one session, answered by the link without a
-// node. The session must then refuse another key.
-func (k *keysEpisode) fillSession(ctx context.Context) (err error) {
-	k.link.empty = true
+// checkSessionKeyLimit reads the maximum number of keys in one session, answered by the link
+// without a node. The session must then refuse another key.
+func (k *keysEpisode) checkSessionKeyLimit(ctx context.Context) (err error) {
+	k.link.fakeNotFound = true
 	get := func(n int) error {
 		_, err := k.session.Get(ctx, store.Key(strconv.Itoa(n)), store.ReadOptions{})
 		return err

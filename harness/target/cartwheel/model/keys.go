@@ -19,9 +19,9 @@ type keyModel struct {
 	name store.Key
 	live map[store.WriteID][]byte // siblings that are not tombstones
 	// All values written, including superseded ones but not expired ones.
-	everWritten map[store.WriteID][]byte
-	views       []observedResponse // responses about the key that had siblings
-	seen        []observedResponse // the views that the session received
+	everWritten  map[store.WriteID][]byte
+	views        []observedResponse // responses about the key that had siblings
+	sessionViews []observedResponse // the views that the session received
 }
 
 // An observedResponse is one response. A write with its context supersedes the siblings that it
@@ -40,10 +40,10 @@ type keysEpisode struct {
 	bucket   string
 	usesTTLs bool // use TTLs and, sometimes, the last-write-wins bucket
 	// Write without contexts and with few distinct values, so equal siblings accumulate.
-	equalValues bool
-	read        store.ReadOptions
-	write       store.WriteOptions
-	values      int // number of values written so far
+	equalValues   bool
+	read          store.ReadOptions
+	write         store.WriteOptions
+	valuesWritten int // number of values written so far
 }
 
 func (e *episode) runKeysEpisode(ctx context.Context, timed bool) error {
@@ -62,7 +62,7 @@ func (e *episode) runKeysEpisode(ctx context.Context, timed bool) error {
 	}
 
 	k.logCall(nil, "K is %q. Reads ask for %s, writes for %s.",
-		k.prefix, formatSetFields(k.read), formatSetFields(k.write))
+		k.prefix, formatNonZeroFields(k.read), formatNonZeroFields(k.write))
 	ends := []store.Key{"", "\x00", "0", "00", "0\xff", "1", "1/", "2", "3", "4", "5", "\xff", "\xff\xff"}
 	for _, i := range slices.Sorted(slices.Values(e.Perm(len(ends))[:pick(e.randomSource, 1, 2, 2, 13)])) {
 		k.keys = append(k.keys, &keyModel{
@@ -72,8 +72,8 @@ func (e *episode) runKeysEpisode(ctx context.Context, timed bool) error {
 	}
 
 	if !timed && e.oneIn(5) {
-		return pick(e.randomSource, k.fillWithSiblings, k.putWithoutWriteID,
-			k.readWithUnreachableFloor, k.readWithUnreachableFloor, k.fillSession)(ctx)
+		return pick(e.randomSource, k.fillSiblingsThenMerge, k.putWithoutWriteID,
+			k.readWithUnreachableFloor, k.readWithUnreachableFloor, k.checkSessionKeyLimit)(ctx)
 	}
 
 	k.equalValues = e.oneIn(6)
@@ -113,16 +113,16 @@ func (k *keysEpisode) get(ctx context.Context) error {
 		res, err := k.kv.Get(ctx, key.name, o)
 		return cmp.Or(k.logAndCheckCall(ctx, err, nil, "Get(%s)", name), k.checkRead(key, res))
 	default:
-		floors := slices.Clone(key.seen)
+		floors := slices.Clone(key.sessionViews)
 		if len(key.views) > 0 && k.oneIn(2) {
 			floors = append(floors, pick(k.randomSource, key.views...))
 			o.Floor = floors[len(floors)-1].context
 		}
 		res, err := k.session.Get(ctx, key.name, o)
-		key.seen = append(key.seen, observedResponse{res.Context, res.Siblings})
+		key.sessionViews = append(key.sessionViews, observedResponse{res.Context, res.Siblings})
 		return cmp.Or(k.logAndCheckCall(ctx, err, nil, "Session.Get(%s)", name), k.checkRead(key, res),
-			k.expect(contextCoversAll(key.name, k.link.read.Floor, floors), "It asked for less than it has seen."),
-			k.expect(k.link.read.Timeout > 0, "It has not told the node when to give up."))
+			k.expect(contextCoversAll(key.name, k.link.lastReadOptions.Floor, floors), "It asked for less than it has seen."),
+			k.expect(k.link.lastReadOptions.Timeout > 0, "It has not told the node when to give up."))
 	}
 }
 

@@ -33,7 +33,7 @@ type writeTrace struct {
 	faults []linkFault // faults to inject into the first attempts
 	before func()      // optional; called before the first attempt
 	// optional stale response to the write's reads, as from lagging replicas
-	stale *storepb.GetReply
+	staleReply *storepb.GetReply
 
 	began        time.Time
 	initialDelay time.Duration // delay before its first call; negative until that call
@@ -46,13 +46,13 @@ type writeTrace struct {
 type faultyLink struct {
 	grpc.ClientConnInterface
 
-	mu       sync.Mutex // guards the fields below and all trips
-	traces   map[store.Key]*writeTrace
-	read     store.ReadOptions // options of the last get
-	got      *storepb.GetReply // response to the last get
-	pageKeys uint32            // caps the page size, as a node may; 0: no limit
-	empty    bool              // answer all gets with "not found", without a node
-	failed   error
+	mu              sync.Mutex // guards the fields below and all trips
+	traces          map[store.Key]*writeTrace
+	lastReadOptions store.ReadOptions // options of the last get
+	lastGetReply    *storepb.GetReply // response to the last get
+	pageKeysMax     uint32            // caps the page size, as a node may; 0: no limit
+	fakeNotFound    bool              // answer all gets with "not found", without a node
+	failed          error
 }
 
 // traceWrites starts a new trace that records the next writes of a key.
@@ -92,7 +92,7 @@ func (l *faultyLink) clearUnexpectedError() {
 var (
 	errLost = status.Error(codes.Unavailable, "lost on purpose")
 	// The write then has two versions, and a context may cover only one of them.
-	errTwice = errors.New("the coordinator of a repeated write did not have the first attempt")
+	errWriteStoredTwice = errors.New("the coordinator of a repeated write did not have the first attempt")
 )
 
 func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer any, o ...grpc.CallOption) error {
@@ -124,7 +124,7 @@ func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer 
 		return err
 	}
 	if got, ok := answer.(*storepb.GetReply); ok {
-		l.got = got
+		l.lastGetReply = got
 	}
 
 	if t != nil {
@@ -132,7 +132,7 @@ func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer 
 		if !slices.Contains(t.stored, w.WriteID) {
 			t.stored = append(t.stored, w.WriteID)
 		} else if !contextCoversAll(w.Key, got, t.answers) {
-			l.recordUnexpectedError(errTwice)
+			l.recordUnexpectedError(errWriteStoredTwice)
 		}
 		t.answers = append(t.answers, observedResponse{context: got})
 	}
@@ -154,10 +154,10 @@ func (l *faultyLink) staleReplyFor(request any) *storepb.GetReply {
 	}
 
 	switch {
-	case ok && l.empty:
+	case ok && l.fakeNotFound:
 		return &storepb.GetReply{}
 	case ok && t != nil:
-		return t.stale
+		return t.staleReply
 	}
 	return nil
 }
@@ -171,10 +171,10 @@ func (l *faultyLink) recordRequest(request any) (t *writeTrace, m linkFault, bef
 	var w store.Write
 	switch q := request.(type) { // ignore decoding errors, which the node reports
 	case *storepb.GetRequest:
-		l.read = rpc.ReadOptionsOf(q.GetOptions())
+		l.lastReadOptions = rpc.ReadOptionsOf(q.GetOptions())
 	case *storepb.ListRequest:
-		if l.pageKeys > 0 {
-			q.Limit = min(q.GetLimit(), l.pageKeys)
+		if l.pageKeysMax > 0 {
+			q.Limit = min(q.GetLimit(), l.pageKeysMax)
 		}
 	case *storepb.PutRequest:
 		w, _ = rpc.PutOf(q)

@@ -28,7 +28,7 @@ func (k *keysEpisode) checkListing(ctx context.Context) error {
 
 	var err error
 	if byKeys {
-		k.link.pageKeys = uint32(limit)
+		k.link.pageKeysMax = uint32(limit)
 		for key, listErr := range k.kv.Keys(ctx, prefix) {
 			if err = listErr; err != nil || len(got) > len(k.keys) {
 				break

@@ -25,7 +25,7 @@ func (e *episode) runOptionsEpisode(ctx context.Context) error {
 
 	key := e.drawPrefix(pick(e.randomSource, name, name, name, name+"x"))
 	b := e.bucketOf(key)
-	e.logCall(nil, "The key is %q, and its bucket has %s.", key, formatSetFields(b))
+	e.logCall(nil, "The key is %q, and its bucket has %s.", key, formatNonZeroFields(b))
 	var past store.Context
 	var disturbanceErr error
 	for i := range 6 {
@@ -97,7 +97,7 @@ func (e *episode) readWithRandomOptions(ctx context.Context, key store.Key, b st
 	all.NotFound = cmp.Or(o.NotFound, b.NotFound)
 
 	want := validateQuorums(b, all.N, all.R, all.PR, all.NodeConfirms)
-	if err := e.logAndCheckCall(ctx, err, want, "Get(%s)", formatSetFields(o)); err != nil || want != nil {
+	if err := e.logAndCheckCall(ctx, err, want, "Get(%s)", formatNonZeroFields(o)); err != nil || want != nil {
 		return err
 	}
 	return e.expectNoContradiction(WrongRead(all, res), res.Meta)
@@ -139,20 +139,20 @@ func (e *episode) writeWithRandomOptions(
 		want = store.ErrInvalid
 	}
 
-	if err := e.logAndCheckCall(ctx, err, want, "%s(%s)", call, formatSetFields(o)); err != nil || want != nil {
+	if err := e.logAndCheckCall(ctx, err, want, "%s(%s)", call, formatNonZeroFields(o)); err != nil || want != nil {
 		return past, err
 	}
 	return res.Context, e.expectNoContradiction(WrongWrite(all, past, res), res.Meta)
 }
 
 func (e *episode) expectNoContradiction(problem string, m store.Meta) error {
-	return e.expect(problem == "", "The answer is wrong: %s. It says %s.", problem, formatSetFields(m))
+	return e.expect(problem == "", "The answer is wrong: %s. It says %s.", problem, formatNonZeroFields(m))
 }
 
 var zeroFieldPattern = regexp.MustCompile(`\w+:(0|0s|\[\]|default|false|)( |$)`)
 
-// formatSetFields prints the fields of a struct that are set.
-func formatSetFields(options any) string {
+// formatNonZeroFields prints the fields of a struct that are set.
+func formatNonZeroFields(options any) string {
 	text := fmt.Sprintf("%+v", options)
 	return "{" + strings.TrimSpace(zeroFieldPattern.ReplaceAllString(text[1:len(text)-1], "")) + "}"
 }

@@ -19,7 +19,7 @@ import (
 // use the node's plan. judge is called with each plan. The error is a *[Wrong], or that of a
 // failed call.
 func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan)) (err error) {
-	p := &planEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
+	p := &membershipPlanEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
 	p.now.roles = map[store.NodeID]ring.Role{}
 	for _, s := range m.Nodes {
 		p.now.roles[s.ID] = s.Role
@@ -61,7 +61,7 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, j
 	return p.expectError(err, store.ErrInvalid)
 }
 
-type planEpisode struct {
+type membershipPlanEpisode struct {
 	randomSource
 	transcript
 	members []store.NodeID
@@ -75,7 +75,7 @@ type planModel struct {
 	roles  map[store.NodeID]ring.Role
 }
 
-func (p *planEpisode) drawStagedChange() client.Wish {
+func (p *membershipPlanEpisode) drawStagedChange() client.Wish {
 	w := client.Wish{
 		Kind: pick(p.randomSource, client.WishSet, client.WishSet, client.WishSet, client.WishSet,
 			client.WishJoin, client.WishReplace, client.WishReplace, client.WishLeave),
@@ -112,7 +112,7 @@ func (p *planEpisode) drawStagedChange() client.Wish {
 
 // expectedPlanWith returns the model's plan with more wishes added, or the error that the node must
 // return.
-func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
+func (p *membershipPlanEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
 	m, forced := planModel{slices.Concat(p.now.staged, more), maps.Clone(p.now.roles)}, 0
 	for _, w := range more {
 		r, ok := m.roles[w.Node]
@@ -151,7 +151,7 @@ func (p *planEpisode) expectedPlanWith(more []client.Wish) (planModel, error) {
 
 // checkPlan checks that a plan has the model's wishes, a share for each role, and no partitions for
 // other nodes.
-func (p *planEpisode) checkPlan(plan client.Plan, stageErr error) error {
+func (p *membershipPlanEpisode) checkPlan(plan client.Plan, stageErr error) error {
 	if stageErr != nil {
 		return nil
 	}

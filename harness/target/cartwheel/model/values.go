@@ -19,13 +19,13 @@ import (
 // A crdtEpisode is an episode in which two clients change one CRDT.
 type crdtEpisode struct {
 	*episode
-	key  store.Key
-	ops  [2]crdtOps
-	adds []*crdtAddition
-	past []crdtSnapshot // one per read
+	key           store.Key
+	ops           [2]crdtOps
+	adds          []*crdtAddition
+	readSnapshots []crdtSnapshot // one per read
 
-	written version.Vector // the union of the vectors of all written values
-	author  [2]bool        // whether each client has an author that it must reuse
+	written         version.Vector // the union of the vectors of all written values
+	mustReuseAuthor [2]bool        // whether each client has an author that it must reuse
 }
 
 type crdtSnapshot struct {
@@ -46,7 +46,7 @@ func (e *episode) runCRDTEpisode(ctx context.Context) error {
 		var err error
 		switch {
 		case e.oneIn(8):
-			err = c.addForeignSibling(ctx, who)
+			err = c.addWrongTypeSibling(ctx, who)
 		case e.oneIn(3) && c.mergesPredictably():
 			var other error
 			err = c.makeEdit(ctx, who, func() { other = c.makeEdit(ctx, 1-who, nil) })
@@ -83,9 +83,9 @@ func (c *crdtEpisode) makeEdit(ctx context.Context, who int, meanwhile func()) e
 		}
 	}
 
-	if back := 2 + c.IntN(2); back <= len(c.past) && c.mergesPredictably() && c.oneIn(3) {
-		old := c.past[len(c.past)-back]
-		t.stale, seen = old.answer, old.adds
+	if back := 2 + c.IntN(2); back <= len(c.readSnapshots) && c.mergesPredictably() && c.oneIn(3) {
+		old := c.readSnapshots[len(c.readSnapshots)-back]
+		t.staleReply, seen = old.answer, old.adds
 		edit.name += fmt.Sprintf(", on the value of %d reads ago", back)
 	}
 
@@ -93,7 +93,7 @@ func (c *crdtEpisode) makeEdit(ctx context.Context, who int, meanwhile func()) e
 	c.link.traceWrites(c.key)
 	c.logCall(err, "%c: %s%s", 'A'+who, edit.name, t)
 	return cmp.Or(c.checkWriteOutcome(ctx, t, updateAttempts, err),
-		c.applyEdit(edit, seen, t, err), c.checkAuthorReuse(who, t))
+		c.checkAndApplyEdit(edit, seen, t, err), c.checkAuthorReuse(who, t))
 }
 
 // checkAuthorReuse checks that a client reuses its author unless a fault occurred, because each new
@@ -106,15 +106,15 @@ func (c *crdtEpisode) checkAuthorReuse(who int, t *writeTrace) error {
 			c.written = c.written.Join(parts.Vector)
 		}
 	}
-	calm, fresh := t.stale == nil && len(t.faults) == 0 && c.mergesPredictably(), len(c.written) > before
-	had := c.author[who]
-	c.author[who] = calm && (had || fresh)
+	calm, fresh := t.staleReply == nil && len(t.faults) == 0 && c.mergesPredictably(), len(c.written) > before
+	had := c.mustReuseAuthor[who]
+	c.mustReuseAuthor[who] = calm && (had || fresh)
 	return c.expect(!calm || !had || !fresh, "It has taken a new author.")
 }
 
-// applyEdit applies an edit to the model if it was stored. It checks that the written value
+// checkAndApplyEdit applies an edit to the model if it was stored. It checks that the written value
 // contains no removed parts.
-func (c *crdtEpisode) applyEdit(e crdtEdit, seen []*crdtAddition, t *writeTrace, err error) error {
+func (c *crdtEpisode) checkAndApplyEdit(e crdtEdit, seen []*crdtAddition, t *writeTrace, err error) error {
 	if err != nil && len(t.stored) == 0 {
 		return nil
 	}
@@ -143,7 +143,7 @@ func (c *crdtEpisode) checkRead(ctx context.Context, who int) error {
 		want[a.item] = c.ops[who].sum(want[a.item], *a)
 	}
 	got, err := c.ops[who].read(ctx)
-	c.past = append(c.past, crdtSnapshot{c.link.got, slices.Clone(c.adds)})
+	c.readSnapshots = append(c.readSnapshots, crdtSnapshot{c.link.lastGetReply, slices.Clone(c.adds)})
 	for _, m := range []map[string]int64{got, want} {
 		if m["sum"] == 0 {
 			delete(m, "sum")
@@ -157,10 +157,10 @@ func formatAmounts(value map[string]int64) string {
 	return strings.TrimPrefix(fmt.Sprintf("%#v", value), "map[string]int64")
 }
 
-// addForeignSibling adds a sibling of another type. Reads must then fail until a client calls Mend
-// or Clear.
-func (c *crdtEpisode) addForeignSibling(ctx context.Context, who int) error {
-	if c.author = [2]bool{}; c.oneIn(3) {
+// addWrongTypeSibling adds a sibling of another type. Reads must then fail until a client calls
+// Mend or Clear.
+func (c *crdtEpisode) addWrongTypeSibling(ctx context.Context, who int) error {
+	if c.mustReuseAuthor = [2]bool{}; c.oneIn(3) {
 		return c.logAndCheckCall(ctx, c.ops[who].repair(ctx), nil, "%c: Mend()", 'A'+who)
 	}
 

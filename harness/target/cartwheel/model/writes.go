@@ -35,8 +35,8 @@ func (k *keysEpisode) drawWrite(key *keyModel) plannedWrite {
 		return w
 	}
 
-	k.values++
-	w.Value = fmt.Appendf(nil, "v%d", k.values)
+	k.valuesWritten++
+	w.Value = fmt.Appendf(nil, "v%d", k.valuesWritten)
 	switch {
 	case k.equalValues || k.oneIn(8):
 		w.Value = pick(k.randomSource, nil, []byte("same"), []byte("same"), []byte{0})
@@ -75,8 +75,8 @@ func (k *keysEpisode) put(ctx context.Context) error {
 	var err, checkErr error
 	call, attempts := "Put", 1
 	switch {
-	case k.oneIn(3) && (!w.Tombstone || slices.ContainsFunc(w.model.seen, observedResponse.hasSiblings)):
-		call, w.past = "Session", w.model.seen
+	case k.oneIn(3) && (!w.Tombstone || slices.ContainsFunc(w.model.sessionViews, observedResponse.hasSiblings)):
+		call, w.past = "Session", w.model.sessionViews
 	case w.Tombstone:
 		call = "Delete"
 	case k.bucket == k.Owners && k.oneIn(3):
@@ -111,7 +111,7 @@ func (k *keysEpisode) put(ctx context.Context) error {
 		checkErr = k.checkLiveSiblings(w.model, w.past[0].siblings)
 	}
 	if call == "Session" && err == nil {
-		w.model.seen = append(w.model.seen, observedResponse{res.Context, res.Siblings})
+		w.model.sessionViews = append(w.model.sessionViews, observedResponse{res.Context, res.Siblings})
 	}
 	return cmp.Or(k.checkWriteOutcome(ctx, t, attempts, err),
 		checkErr, k.checkAndApplyWrite(w, t, res, err), waitForExpiry(ctx, w))
@@ -127,7 +127,7 @@ func (r observedResponse) hasSiblings() bool { return len(r.siblings) > 0 }
 func (k *keysEpisode) checkAndApplyWrite(p plannedWrite, t *writeTrace, res store.WriteResult, err error) error {
 	for _, w := range t.sent {
 		if w.Options != p.Options {
-			return k.expect(false, "It was sent with %s.", formatSetFields(w.Options))
+			return k.expect(false, "It was sent with %s.", formatNonZeroFields(w.Options))
 		}
 	}
 	if len(t.stored) == 0 {
