@@ -35,7 +35,7 @@ func addLikelyTriggers(res harness.Result, h []harness.Op) {
 			continue
 		}
 		for i := range f.Anomalies {
-			cause.AddIndeterminate(&f.Anomalies[i], requests)
+			cause.AddIndeterminateWrites(&f.Anomalies[i], requests)
 		}
 	}
 }
@@ -62,7 +62,7 @@ func attachFaultsToAnomalies(res harness.Result, h []harness.Op) {
 				a.Faults = faultsActiveDuring(spans, res.Faults, replicasAndCoordinators(*a, h))
 			}
 			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name
-			cause.RelateFaults(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
+			cause.SetNearAndLaterFaults(a, spans, proved, faults, uptime.RecoveryTime(res.Plan.Terms.Pace))
 		}
 	}
 }

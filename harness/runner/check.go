@@ -36,7 +36,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 			o.Progress(Progress{Phase: Judging, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
 		}
 		show(fmt.Sprintf("checking %d history lines", h.Len()))
-		checking = batch.ShowProgress(checking, show)
+		checking = batch.WithProgressFunc(checking, show)
 	}
 
 	res := checkRun(checking, rec.Plan, o.Workload, h, budget)

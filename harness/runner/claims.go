@@ -67,8 +67,8 @@ func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.His
 	}
 	switch {
 	case c.Outcome != harness.ClaimHeld:
-	case c.Name == property.MergesFields:
-		c = property.MergeClaim(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
+	case c.Name == property.FieldMergeClaim:
+		c = property.FieldMergeResult(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
 			return !slices.Contains(wholeRunCheckers, f.Checker) &&
 				cmp.Or(workloadOfFinding(f), res.Plan.Workload) == field.Workload
 		}))

@@ -120,7 +120,7 @@ func (f *finalReader) awaitCopiesConverged(
 		if err != nil {
 			return nil, err
 		}
-		unsettled := property.UnsettledOwners(ctx, w.Terms, h)
+		unsettled := property.KeysWithUnconvergedCopies(ctx, w.Terms, h)
 		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), h.Err()
 	}
 

@@ -39,7 +39,7 @@ func (r *finalPhase) deleteSomeEarlierRunKeys(
 	for i := 0; i < earlierKeyDeletesPerRun && len(e.puts) > len(e.deleted)+1; i++ {
 		key := e.puts[0]
 		read := do(harness.Op{F: harness.Get, Key: key.Key, Value: key.Value})
-		if !property.ShowsEarlierValue(read) {
+		if !property.ShowsEarlierRunValue(read) {
 			return
 		}
 
@@ -52,7 +52,7 @@ func (r *finalPhase) deleteSomeEarlierRunKeys(
 		if slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
 			f, read := r.readThroughNode(ctx, reader, n, key.Key), key
 			read.Siblings = f.Siblings
-			return !property.ShowsEarlierValue(harness.Complete(read, f.err))
+			return !property.ShowsEarlierRunValue(harness.Complete(read, f.err))
 		}) {
 			return
 		}

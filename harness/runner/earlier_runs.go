@@ -163,7 +163,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 		}
 
 		_, _ = r.journal.Append(op)
-		if property.ShowsEarlierValue(op) {
+		if property.ShowsEarlierRunValue(op) {
 			shown.Store(put.Key, true)
 		}
 	}

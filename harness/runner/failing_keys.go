@@ -45,7 +45,7 @@ func (f finalWriteProber) failsPersistently(
 // confirmUnreadableKey retries one of the keys whose final reads have failed on every node. It
 // returns a report for each node that still cannot read the key, although it reads another key.
 func (f finalWriteProber) confirmUnreadableKey(
-	ctx context.Context, reads nodestate.FinalReads,
+	ctx context.Context, reads nodestate.FinalReadSummary,
 ) map[harness.NodeID]nodestate.Report {
 	if len(reads.Failed) == 0 {
 		return nil

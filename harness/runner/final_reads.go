@@ -456,14 +456,14 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 // skipReason returns the error of a final read that is not worth sending, given the node's latest
 // errors in a row. Otherwise it returns nil.
 func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) error {
-	const format = nodestate.NotSent + " %d failures: %s"
+	const format = nodestate.NotSentPrefix + " %d failures: %s"
 	switch {
 	case f.isUnresponsive(n):
 		return fmt.Errorf(format, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
 	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
 		return fmt.Errorf(format, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
 	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
-		return fmt.Errorf(format, f.timeoutsSinceSettle(n), nodestate.FrequentTimeouts)
+		return fmt.Errorf(format, f.timeoutsSinceSettle(n), nodestate.FrequentTimeoutsSuffix)
 	case len(errs) >= consecutiveFailuresMax:
 		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
 	}

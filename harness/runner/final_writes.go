@@ -40,12 +40,12 @@ func (r *finalPhase) findUnwritableNodes(ctx context.Context, nodes []harness.No
 		return nil // the run reads the history again at its end, and reports the error
 	}
 	f := finalWriteProber{finalPhase: r, history: h, loadWriters: nodestate.NewWriteOutcomes(h)}
-	f.newKeyWrite, _ = nodestate.WriteForNewKeys(h.Outline())
+	f.newKeyWrite, _ = nodestate.TemplateWriteForNewKeys(h.Outline())
 	intact := len(nodes) == len(r.members()) && !slices.ContainsFunc(nodes, r.isDamaged)
 
 	var unreadable map[harness.NodeID]nodestate.Report
 	if intact {
-		unreadable = f.confirmUnreadableKey(ctx, nodestate.FinalReadsOf(h))
+		unreadable = f.confirmUnreadableKey(ctx, nodestate.SummarizeFinalReads(h))
 	}
 
 	writing, reports := f.awaitWritableNodes(ctx, nodes)
@@ -74,9 +74,9 @@ func (r *finalPhase) findUnwritableNodes(ctx context.Context, nodes []harness.No
 func (f finalWriteProber) awaitWritableNodes(
 	ctx context.Context, nodes []harness.NodeID,
 ) (writing []harness.NodeID, reports map[harness.NodeID]nodestate.Report) {
-	writing = f.loadWriters.WritingSince(f.loadWriters.LastHealTime())
+	writing = f.loadWriters.NodesAckingSince(f.loadWriters.LastHealTime())
 	writes := func(n harness.NodeID) bool { return slices.Contains(writing, n) }
-	excused := func(n harness.NodeID) bool { return f.isDamaged(n) || !f.loadWriters.MustWrite(n, writing) }
+	excused := func(n harness.NodeID) bool { return f.isDamaged(n) || !f.loadWriters.MustAcceptWrites(n, writing) }
 	began := f.now()
 	stop := f.measureOverload(ctx)
 	defer stop()
@@ -162,7 +162,7 @@ func (f finalWriteProber) tryWrite(ctx context.Context, n harness.NodeID, op har
 func (f finalWriteProber) retryTimedOutWrites(ctx context.Context, n harness.NodeID) nodestate.Report {
 	w := &worker{run: f.runState, ctx: ctx, node: n}
 	defer w.closeClient()
-	suspects := f.loadWriters.TimedOutWrites(n)
+	suspects := f.loadWriters.TrailingTimeoutsByKey(n)
 	for _, timeouts := range suspects[:min(len(suspects), repeatCandidatesMax)] {
 		report := f.retryUntilAnswered(w, nodestate.Writes, 0, func(try int) harness.Op {
 			return f.history.Invocation(timeouts[try%len(timeouts)])

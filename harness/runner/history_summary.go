@@ -124,7 +124,7 @@ func incompleteRunDoubts(h []harness.Op) []string {
 			// Nodes may keep pending work, such as hints, for a damaged node that is down, and so
 			// never become quiescent. That is no reason for doubt: the store has had its time to
 			// settle, and the final reads show whether that was enough.
-			if len(nodestate.FromHistory(h).RefusingNodes()) == 0 {
+			if len(nodestate.FromHistory(h).UnavailableDamagedNodes()) == 0 {
 				doubts = append(doubts, "the cluster did not become quiescent: "+op.Error)
 			}
 		case op.F == EndOp:

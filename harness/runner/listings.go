@@ -19,7 +19,7 @@ func (f *finalReader) listUntilConverged(
 		return 0, false, err
 	}
 
-	scans := property.UnsettledListings(f.opts.Workload.Terms, h)
+	scans := property.FinalScansToRepeat(f.opts.Workload.Terms, h)
 	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
 		failures := make(map[harness.NodeID]int)
 		for _, scan := range scans {
@@ -40,7 +40,7 @@ func (f *finalReader) listUntilConverged(
 			return nil, err
 		}
 
-		scans = property.UnsettledListings(f.opts.Workload.Terms, h)
+		scans = property.FinalScansToRepeat(f.opts.Workload.Terms, h)
 		for _, scan := range scans {
 			prefixes = append(prefixes, scan.Page.Prefix)
 		}

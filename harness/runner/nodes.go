@@ -45,7 +45,7 @@ func (r *runState) nodeStates() nodestate.States {
 
 // isDamaged reports whether a node may be down. The run then continues without it, and checks any
 // responses that it does give.
-func (r *runState) isDamaged(n harness.NodeID) bool { return r.nodeStates().MayBeDown(n) }
+func (r *runState) isDamaged(n harness.NodeID) bool { return r.nodeStates().MayBeDownFromDamage(n) }
 
 // findNonServingMembers returns a report for each member that does not serve after the final reads.
 func (r *finalPhase) findNonServingMembers(ctx context.Context) map[harness.NodeID]nodestate.Report {

@@ -126,7 +126,7 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 // the whole history are skipped once they would compete with the nodes for memory.
 func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Checker, skipped []string) {
 	size, inMemory := r.historySize()
-	fits := inMemory || size.Memory() <= min(r.parsed.options.MemoryLimit()/4, 2<<30)
+	fits := inMemory || size.EstimatedMemory() <= min(r.parsed.options.MemoryLimit()/4, 2<<30)
 	for _, c := range passPlanToCheckers(r.opts.Workload.Checkers, r.recording.Plan) {
 		if fits || !needsWholeHistoryFunc(ctx)(c) {
 			checkers = append(checkers, c)

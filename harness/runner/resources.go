@@ -43,7 +43,7 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 
 	total := batch.Size{Lines: load.Lines + 2*rounds*keys*len(r.nodes)}
 	total.Bytes = load.Bytes / int64(max(load.Lines, 1)) * int64(total.Lines)
-	d := resourceDemand{memory: total.Memory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
+	d := resourceDemand{memory: total.EstimatedMemory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
 	} else if w := r.opts.Workload; w.Unsettled != nil && !w.UnsettledPerKey {

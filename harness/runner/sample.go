@@ -198,7 +198,7 @@ func (r *loadPhase) startCopyReadsBeforeCrash(
 	for _, n := range r.recording.Plan.Layout.ClientNodes(nodes) {
 		reading.Go(func() {
 			read, crash := make(map[string]int), nodeCrash{f.ID, n}
-			for r.now() < at-property.SyncTime && ctx.Err() == nil {
+			for r.now() < at-property.DiskSyncGrace && ctx.Err() == nil {
 				write, ok := s.newestUnreadWrite(read)
 				if !ok {
 					ctxtime.Sleep(ctx, crashReadPollEvery)

@@ -72,7 +72,7 @@ func (f *targetFile) validate() (all fieldProblems) {
 	f.checkDamage(&all)
 	f.Crashes.Check(func(field string, err error) { all.require(false, "crashes."+field, "%v", err) })
 	f.parseVariation(func(field string, err error) { all.require(false, field, "%v", err) })
-	crash.CheckEvents(f.Events, func(name string, err error) {
+	crash.ValidateEventPatterns(f.Events, func(name string, err error) {
 		all.require(false, "events."+name, "%v", err)
 	})
 	f.checkModule(&all)

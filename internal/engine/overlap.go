@@ -30,7 +30,7 @@ func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis
 		Given:   t.faultTiming(harness.Terms{}),
 		Windows: t.Overlap == OverlapWindows,
 		Events:  slices.Sorted(maps.Keys(events)),
-		Outage:  uptime.OutageTime(terms.Pace),
+		Outage:  uptime.MinFaultTimeForOutage(terms.Pace),
 		Nodes:   t.Nodes,
 		Changes: t.MayHaveEffect(harness.ChangesMembers),
 	}

@@ -51,7 +51,7 @@ func partsWithoutSiblings(
 		return c, nil // no waiting: the first final read that lacks a write is a violation
 	}
 
-	c.Unsettled, c.UnsettledPerKey = final.UnsettledKeys, true
+	c.Unsettled, c.UnsettledPerKey = final.UnconvergedKeys, true
 	quorum := property.Quorum{Type: data, AnyWinner: final.AnyWinner, MayApplyTwice: t.Doubles}
 	addRecencyChecker(&c, t, quorum.StaleReadsChecker())
 
@@ -161,7 +161,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 
 	strict := claims
 	strict.Mode = checker.Strict
-	addRecencyChecker(&parts, t, property.OnIntactDisks(checker.Under(strict, checker.Recency())[0]))
+	addRecencyChecker(&parts, t, property.WithDiskLossExemption(checker.Under(strict, checker.Recency())[0]))
 	parts.CrashReads = t.Has(harness.GetLocal)
 	return parts, nil
 }

@@ -40,7 +40,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		return p, err
 	}
 
-	p.Generator, p.Events = deleteGeneratorFor(t), property.DeleteEvents()
+	p.Generator, p.Events = deleteGeneratorFor(t), property.RequiredDeleteEvents()
 	p.Adjustable = []string{harness.AdjustValueSize}
 	if t.Pace.Tombstones > 0 {
 		p.Rest = t.Pace.Tombstones + restSpread
@@ -52,7 +52,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Checks = append(p.Checks, property.WithProperties(property.LocalCopiesChecker(t), property.Convergence))
 		unsettled := p.Unsettled
 		p.Unsettled = func(ctx context.Context, h []harness.Op) []string {
-			return append(unsettled(ctx, h), property.UnsettledCopies(ctx, t, h)...)
+			return append(unsettled(ctx, h), property.KeysWithSuspectCopies(ctx, t, h)...)
 		}
 	}
 	return p, nil

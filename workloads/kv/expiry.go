@@ -39,7 +39,7 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 
 	expiry, g := property.ExpiryOf(t), newTTLGenerator(t)
 	p.Invariant = "the expiry of values"
-	p.Unsettled, p.UnsettledPerKey = expiry.UnsettledKeys, true
+	p.Unsettled, p.UnsettledPerKey = expiry.UnconvergedKeys, true
 	p.Rest = 2 * g.shortestTTL
 
 	p.Checkers = []harness.Checker{
@@ -82,7 +82,7 @@ type ttlGenerator struct {
 }
 
 func newTTLGenerator(t harness.Terms) ttlGenerator {
-	brief := property.ShortestTTL(t.TTLGranularity)
+	brief := property.ShortestTestableTTL(t.TTLGranularity)
 	longer := 2 * brief
 
 	// A lasting value outlives most runs, but not if the store takes seconds for milliseconds.

@@ -35,7 +35,7 @@ func (f finalStateChecker) checkers() []harness.Checker {
 }
 
 func (f finalStateChecker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
-	return f.UnsettledKeys(ctx, f.toSingleKeyOps(h))
+	return f.UnconvergedKeys(ctx, f.toSingleKeyOps(h))
 }
 
 // toSingleKeyOps turns each write of a transaction into an operation of its own, and converts the

@@ -54,7 +54,7 @@ func checkTTL(ctx context.Context, t *clientTester) error {
 // putWithShortTTL puts a value with a TTL of a second or, if the store refuses that, with the
 // shortest TTL that runs use.
 func (t *clientTester) putWithShortTTL(ctx context.Context) (op harness.Op, err error) {
-	shortest := property.ShortestTTL(t.claims.TTLGranularity)
+	shortest := property.ShortestTestableTTL(t.claims.TTLGranularity)
 	for _, ttl := range []time.Duration{time.Second, shortest} {
 		op = harness.Op{F: harness.PutTTL, Key: t.newKey(), Value: "a", TTL: ttl}
 		if _, err = t.expectSuccess(ctx, op); !errors.As(err, &failedOpError{}) {

@@ -10,7 +10,7 @@ import (
 // a value is too old if its write ended before an acknowledged write began. Values must be unique.
 func LastValue() harness.Checker {
 	final := property.FinalState{Type: property.Register}
-	return property.FirstViolation(final.LostWritesChecker(), final.ConvergenceChecker())
+	return property.FirstViolationPerKey(final.LostWritesChecker(), final.ConvergenceChecker())
 }
 
 // TimedSessions checks stores without contexts for read-your-writes and monotonic reads. A value is

@@ -176,7 +176,7 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	}
 
 	if seen != nil {
-		loss.Seen, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
+		loss.LastSeenAt, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
 		what := write
 		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
@@ -203,7 +203,7 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	}
 
 	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
-	loss.Missed, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
+	loss.MissedAt, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
 	a.Story = slices.Insert(a.Story, 1,
 		strings.TrimSpace(fmt.Sprintf("%s The first later response without %s was that to %s, at %s: %s.",
 			text, write, story.Op(inv), story.Time(done.Time), story.Siblings(done.Siblings))))

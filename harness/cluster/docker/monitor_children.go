@@ -62,7 +62,7 @@ func readExits(output io.Reader, report func(monitor.Event)) error {
 				return errors.New(lines.Text())
 			}
 			e.Type = crash.ChildExit
-			if e.Status = crash.ChildStatus(status, time.Duration(age)*time.Second/100); e.Status == "" {
+			if e.Status = crash.ChildFailureStatus(status, time.Duration(age)*time.Second/100); e.Status == "" {
 				continue
 			}
 		}

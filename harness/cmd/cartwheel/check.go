@@ -65,7 +65,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 			}
 
 			ctx := checker.WithMemory(withSearchInSubprocess(c.Context()), memory<<20)
-			ctx = batch.ShowProgress(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
+			ctx = batch.WithProgressFunc(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
 			}

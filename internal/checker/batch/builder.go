@@ -15,7 +15,8 @@ type Options struct {
 	// Dir is where the temporary file is created. If it is empty or cannot be written to, the file
 	// goes to the system's temporary folder, which may itself be in memory.
 	Dir string
-	// SpillBytes is the [Size.Memory] from which a history moves to the file. Default: 128 MiB.
+	// SpillBytes is the [Size.EstimatedMemory] from which a history moves to the file. Default: 128
+	// MiB.
 	SpillBytes int64
 	// BatchLines is the approximate length of a batch. A key is never divided. The default depends
 	// on the number of shared lines.
@@ -70,7 +71,7 @@ func (b *Builder) Add(op *harness.Op) {
 		b.lines = slices.Grow(b.lines, len(b.lines))
 	}
 	b.lines = append(b.lines, *op)
-	if b.size.Memory() < b.options.SpillBytes {
+	if b.size.EstimatedMemory() < b.options.SpillBytes {
 		return
 	}
 
@@ -86,7 +87,7 @@ func (b *Builder) Add(op *harness.Op) {
 
 func (b *Builder) spill(position int, op *harness.Op) {
 	b.validator.Add(*op)
-	if isShared(op) {
+	if belongsToEveryBatch(op) {
 		b.shared = append(b.shared, *op)
 		b.sharedAt = append(b.sharedAt, position)
 		return
@@ -97,7 +98,7 @@ func (b *Builder) spill(position int, op *harness.Op) {
 
 	var err error
 	b.record, err = appendRecord(b.record[:0], position, op, t)
-	b.file.fail(err)
+	b.file.recordFirstError(err)
 	b.buckets[hashKey(op.KeyOrPrefix())%bucketCount].add(b.file, b.record)
 }
 

@@ -30,9 +30,9 @@ func Check(ctx context.Context, c harness.Checker, h *History) harness.Finding {
 	return c.Check(ctx, lines)
 }
 
-// NeedsAll reports whether a checker, or one that it wraps, asks for the whole history. It finds
-// out by checking an empty history that cannot be loaded, so it never runs a user's checker.
-func NeedsAll(ctx context.Context, c harness.Checker) (asked bool) {
+// NeedsWholeHistory reports whether a checker, or one that it wraps, asks for the whole history. It
+// finds out by checking an empty history that cannot be loaded, so it never runs a user's checker.
+func NeedsWholeHistory(ctx context.Context, c harness.Checker) (asked bool) {
 	empty := &spilledHistory{file: new(tempFile), loadAll: func() ([]harness.Op, error) {
 		asked = true
 		return nil, ErrTooLarge

@@ -70,7 +70,7 @@ func (lineCounter) Check(_ context.Context, h []harness.Op) harness.Finding {
 func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 	lines := randomLines(1, 500)
 	c := checker.Among("own", func(string) bool { return true }, lineCounter{checker.Register()})
-	if !batch.NeedsAll(t.Context(), c) {
+	if !batch.NeedsWholeHistory(t.Context(), c) {
 		t.Error("NeedsAll: got false, want true")
 	}
 	if got := batch.Check(t.Context(), c, batchtest.Spill(t, lines, 1)); got.Checked != len(lines) {
@@ -89,7 +89,7 @@ func partsNeedingAll(t *testing.T, w harness.Workload) (names []string) {
 		if needsPlan, ok := c.(harness.PlanAware); ok {
 			c = needsPlan.Brief(harness.Plan{Terms: w.Terms})
 		}
-		if batch.NeedsAll(t.Context(), c) {
+		if batch.NeedsWholeHistory(t.Context(), c) {
 			names = append(names, c.Name())
 		}
 	}

@@ -53,7 +53,7 @@ func (h *History) Invocation(r Request) harness.Op {
 		var err error
 		ofKey := h.OfKeys(map[string]bool{r.Inv.Key: true})
 		lines, err = ofKey.Select(func(op *harness.Op) bool { return op.Index == r.Inv.Index }).All()
-		h.spilled.file.fail(err)
+		h.spilled.file.recordFirstError(err)
 	}
 
 	i, found := slices.BinarySearchFunc(lines, r.Inv.Index, func(op harness.Op, index int) int {

@@ -75,8 +75,9 @@ func (h *History) Close() {
 	}
 }
 
-// isShared reports whether a line belongs to every batch: it is about a fault, a node or a phase.
-func isShared(op *harness.Op) bool {
+// belongsToEveryBatch reports whether a line belongs to every batch: it is about a fault, a node or
+// a phase.
+func belongsToEveryBatch(op *harness.Op) bool {
 	return op.Process == harness.NemesisProcess ||
 		op.Process < 0 && op.Key == "" && op.F != harness.ReplicaRead && op.Page == nil
 }
@@ -97,7 +98,7 @@ func (h *History) Outline() []harness.Op {
 	switch {
 	case h.InMemory():
 		return h.lines
-	case h.isComplete():
+	case h.isUnmodifiedView():
 		return h.spilled.outline
 	}
 
@@ -108,8 +109,8 @@ func (h *History) Outline() []harness.Op {
 	return types.outline(h.Shared())
 }
 
-// isComplete reports whether a spilled history has all its lines, unchanged.
-func (h *History) isComplete() bool { return h.transform == nil && h.filter.keepsAll() }
+// isUnmodifiedView reports whether a spilled history has all its lines, unchanged.
+func (h *History) isUnmodifiedView() bool { return h.transform == nil && h.filter.keepsAll() }
 
 // Batches yields the history in one or more batches. A batch has all lines of some keys and the
 // shared lines, in their original order. The scans of a prefix stay together, and so do all other
@@ -136,7 +137,7 @@ func (h *History) decodeBatches(batches iter.Seq[[]encodedLine]) iter.Seq[[]harn
 		for records := range batches {
 			lines, err := h.spilled.decode(records)
 			if err != nil {
-				h.spilled.file.fail(err)
+				h.spilled.file.recordFirstError(err)
 				return
 			}
 			if !yield(h.applyTransform(lines)) {
@@ -173,7 +174,7 @@ func (h *History) Streams() iter.Seq[iter.Seq[*harness.Op]] {
 func unsharedLines(lines []harness.Op) iter.Seq[*harness.Op] {
 	return func(yield func(*harness.Op) bool) {
 		for i := range lines {
-			if !isShared(&lines[i]) && !yield(&lines[i]) {
+			if !belongsToEveryBatch(&lines[i]) && !yield(&lines[i]) {
 				return
 			}
 		}
@@ -241,7 +242,7 @@ func (h *History) Map(transform func([]harness.Op) []harness.Op) *History {
 func (h *History) Select(keep func(*harness.Op) bool) *History {
 	if h.InMemory() || h.transform != nil {
 		return h.Map(func(lines []harness.Op) []harness.Op {
-			return harness.Select(lines, func(op *harness.Op) bool { return isShared(op) || keep(op) })
+			return harness.Select(lines, func(op *harness.Op) bool { return belongsToEveryBatch(op) || keep(op) })
 		})
 	}
 
@@ -283,11 +284,11 @@ func (h *History) Requests() Requests {
 	switch {
 	case h.InMemory():
 		return h.requests()
-	case h.isComplete():
+	case h.isUnmodifiedView():
 		return h.spilled.requests
 	}
 
 	lines, err := h.All()
-	h.spilled.file.fail(err)
+	h.spilled.file.recordFirstError(err)
 	return requestsOf(lines)
 }

@@ -9,8 +9,9 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-// typeFields are the fields that many lines have in common. They determine a line's [RequestType].
-type typeFields struct {
+// lineTypeFields are the fields that many lines have in common. They determine a line's
+// [RequestType].
+type lineTypeFields struct {
 	kind      harness.Kind
 	f, action string
 	node      harness.NodeID
@@ -19,9 +20,9 @@ type typeFields struct {
 	ofClient, readOnly, hasKey, hasPage, hasTTL, isNegative bool
 }
 
-// A lineType is stored once for all lines with the same typeFields.
+// A lineType is stored once for all lines with the same lineTypeFields.
 type lineType struct {
-	typeFields
+	lineTypeFields
 	id          int
 	request     RequestType
 	first, last harness.Op // only lineTypes uses them
@@ -29,7 +30,7 @@ type lineType struct {
 
 // lineTypes numbers the types of a history's lines, and collects the history's outline.
 type lineTypes struct {
-	byFields   map[typeFields]*lineType
+	byFields   map[lineTypeFields]*lineType
 	byID       []*lineType
 	firstReply map[harness.NodeID]harness.Op // some nodes appear only in the replies of replicas
 }
@@ -37,11 +38,11 @@ type lineTypes struct {
 // add notes a line, and returns its type. Lines may come in any order.
 func (all *lineTypes) add(op *harness.Op) *lineType {
 	if all.byFields == nil {
-		all.byFields = make(map[typeFields]*lineType)
+		all.byFields = make(map[lineTypeFields]*lineType)
 		all.firstReply = make(map[harness.NodeID]harness.Op)
 	}
 
-	fields := typeFields{
+	fields := lineTypeFields{
 		kind:       op.Kind,
 		f:          op.F,
 		action:     op.Action,
@@ -57,7 +58,7 @@ func (all *lineTypes) add(op *harness.Op) *lineType {
 	t := all.byFields[fields]
 	switch {
 	case t == nil:
-		t = &lineType{typeFields: fields, id: len(all.byID), first: *op, last: *op}
+		t = &lineType{lineTypeFields: fields, id: len(all.byID), first: *op, last: *op}
 		t.request = RequestType{
 			Node:     op.Node,
 			F:        op.F,

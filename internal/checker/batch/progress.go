@@ -12,9 +12,9 @@ const progressInterval = 10 * time.Second
 
 type progressKey struct{}
 
-// ShowProgress returns a context under which a long check calls show now and then, never
+// WithProgressFunc returns a context under which a long check calls show now and then, never
 // concurrently. A short check does not call it.
-func ShowProgress(ctx context.Context, show func(message string)) context.Context {
+func WithProgressFunc(ctx context.Context, show func(message string)) context.Context {
 	var mu sync.Mutex
 	last := time.Now()
 	return context.WithValue(ctx, progressKey{}, func(message string) {
@@ -27,7 +27,7 @@ func ShowProgress(ctx context.Context, show func(message string)) context.Contex
 	})
 }
 
-// Progressf offers a message to the function of [ShowProgress], if there is one.
+// Progressf offers a message to the function of [WithProgressFunc], if there is one.
 func Progressf(ctx context.Context, format string, args ...any) {
 	if offer, ok := ctx.Value(progressKey{}).(func(string)); ok {
 		offer(fmt.Sprintf(format, args...))

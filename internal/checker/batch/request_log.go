@@ -89,11 +89,11 @@ func (l *requestLog) complete(op *harness.Op) {
 	b.to = max(b.to, op.Time)
 	b.completed++
 	if b.completed == requestsPerBlock && l.file != nil {
-		l.write(b)
+		l.spillBlock(b)
 	}
 }
 
-func (l *requestLog) write(b *requestBlock) {
+func (l *requestLog) spillBlock(b *requestBlock) {
 	out := l.encoded[:0]
 	var previous Invocation
 	for _, r := range b.requests {

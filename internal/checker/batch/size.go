@@ -23,11 +23,13 @@ const (
 	memoryPerByte = 4
 )
 
-// Memory estimates the bytes that a check of all these lines at once needs.
-func (s Size) Memory() int64 { return int64(s.Lines)*memoryPerLine + s.Bytes*memoryPerByte }
+// EstimatedMemory estimates the bytes that a check of all these lines at once needs.
+func (s Size) EstimatedMemory() int64 { return int64(s.Lines)*memoryPerLine + s.Bytes*memoryPerByte }
 
 // CheckFits returns [ErrTooLarge] if a check of all these lines at once needs more than limitBytes.
-func (s Size) CheckFits(limitBytes int64) error { return checkFits(s.Lines, s.Memory(), limitBytes) }
+func (s Size) CheckFits(limitBytes int64) error {
+	return checkFits(s.Lines, s.EstimatedMemory(), limitBytes)
+}
 
 func checkFits(lines int, neededBytes, limitBytes int64) error {
 	if neededBytes <= limitBytes {

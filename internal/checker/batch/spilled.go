@@ -77,7 +77,7 @@ func (s *spilledHistory) selectRecords(b *bucket, f lineFilter) iter.Seq[encoded
 			}
 			if f.lines != nil {
 				op = harness.Op{}
-				s.file.fail(l.decode(&op, s.types))
+				s.file.recordFirstError(l.decode(&op, s.types))
 			}
 			if !slices.ContainsFunc(f.lines, rejects) && !yield(l) {
 				return
@@ -132,7 +132,7 @@ func (s *spilledHistory) regroup(
 				key := l.key()
 				if key == "" {
 					var op harness.Op
-					s.file.fail(l.decode(&op, s.types))
+					s.file.recordFirstError(l.decode(&op, s.types))
 					key = op.KeyOrPrefix()
 				}
 				buckets[hashKey(groupOf(key))%bucketCount].add(file, []byte(l))
@@ -141,7 +141,7 @@ func (s *spilledHistory) regroup(
 
 		for i := range buckets {
 			records := slices.Collect(buckets[i].records(file))
-			s.file.fail(file.firstError())
+			s.file.recordFirstError(file.firstError())
 			if progress != nil {
 				progress(float64(i) / bucketCount)
 			}
@@ -202,7 +202,7 @@ func (s *spilledHistory) decode(records []encodedLine) ([]harness.Op, error) {
 func (s *spilledHistory) stream(b *bucket, f lineFilter) iter.Seq[*harness.Op] {
 	return func(yield func(*harness.Op) bool) {
 		if err := s.checkStreamFits(b, f); err != nil {
-			s.file.fail(err)
+			s.file.recordFirstError(err)
 			return
 		}
 
@@ -210,7 +210,7 @@ func (s *spilledHistory) stream(b *bucket, f lineFilter) iter.Seq[*harness.Op] {
 		for l := range s.selectRecords(b, f) {
 			op = harness.Op{}
 			err := l.decode(&op, s.types)
-			if s.file.fail(err); err != nil || !yield(&op) {
+			if s.file.recordFirstError(err); err != nil || !yield(&op) {
 				return
 			}
 		}

@@ -29,7 +29,7 @@ func createTempFile(dir string) *tempFile {
 
 	t := &tempFile{file: file}
 	if err != nil {
-		t.fail(fmt.Errorf("create a temporary file for a long history: %w", err))
+		t.recordFirstError(fmt.Errorf("create a temporary file for a long history: %w", err))
 		return t
 	}
 
@@ -38,8 +38,8 @@ func createTempFile(dir string) *tempFile {
 	return t
 }
 
-// fail records an error, unless it is nil or not the first.
-func (t *tempFile) fail(err error) {
+// recordFirstError records an error, unless it is nil or not the first.
+func (t *tempFile) recordFirstError(err error) {
 	if err != nil {
 		t.err.CompareAndSwap(nil, new(err))
 	}
@@ -56,7 +56,7 @@ func (t *tempFile) write(data []byte) extent {
 	e := extent{t.size, len(data)}
 	t.size += int64(len(data))
 	if _, err := t.file.WriteAt(data, e.offset); err != nil {
-		t.fail(fmt.Errorf("write the temporary file of a long history: %w", err))
+		t.recordFirstError(fmt.Errorf("write the temporary file of a long history: %w", err))
 	}
 	return e
 }
@@ -68,7 +68,7 @@ func (t *tempFile) read(e extent, buffer []byte) []byte {
 		buffer = make([]byte, e.length)
 	}
 	if _, err := t.file.ReadAt(buffer[:e.length], e.offset); err != nil {
-		t.fail(fmt.Errorf("read the temporary file of a long history: %w", err))
+		t.recordFirstError(fmt.Errorf("read the temporary file of a long history: %w", err))
 	}
 
 	if t.firstError() != nil {

@@ -12,8 +12,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// linksMax limits a list of links, in characters.
-const linksMax = 100
+// linkListCharsMax limits a list of links, in characters.
+const linkListCharsMax = 100
 
 // DescribeFault says what a fault did, as a clause: "n1, n2 lost power".
 func DescribeFault(w timeline.Window) string {
@@ -31,7 +31,7 @@ func DescribeFault(w timeline.Window) string {
 func describeEffect(f harness.Fault) string {
 	switch {
 	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
-		return "a partition cut " + plaintext.Truncate(story.Links(f.Links), linksMax)
+		return "a partition cut " + plaintext.Truncate(story.Links(f.Links), linkListCharsMax)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
 		return nodesWithVerb(f.Nodes) + " cut off"

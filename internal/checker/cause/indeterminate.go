@@ -10,14 +10,15 @@ import (
 	"cartwheel/internal/checker/calls"
 )
 
-// finalStateKinds lists the kinds of anomalies for which [AddIndeterminate] may put its sentence
-// third in the explanation instead of at the end. Reports lead with the first sentences, and for
-// these kinds there is room among them for a likely trigger.
+// finalStateKinds lists the kinds of anomalies for which [AddIndeterminateWrites] may put its
+// sentence third in the explanation instead of at the end. Reports lead with the first sentences,
+// and for these kinds there is room among them for a likely trigger.
 var finalStateKinds = strings.Fields("lost-write lost-element lost-count resurrected buried-write")
 
-// AddIndeterminate adds the indeterminate writes of an anomaly's key to the anomaly's Story and
-// Ops. Such writes prove nothing, but a write that was interrupted halfway is often the trigger.
-func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
+// AddIndeterminateWrites adds the indeterminate writes of an anomaly's key to the anomaly's Story
+// and Ops. Such writes prove nothing, but a write that was interrupted halfway is often the
+// trigger.
+func AddIndeterminateWrites(a *harness.Anomaly, all []calls.Call) {
 	if a.Key == "" || len(a.Ops) == 0 || len(a.Story) == 0 {
 		return
 	}
@@ -38,9 +39,9 @@ func AddIndeterminate(a *harness.Anomaly, all []calls.Call) {
 		return
 	}
 
-	from := max(0, min(earlier, len(writes)-namedMax))
+	from := max(0, min(earlier, len(writes)-namedFaultsMax))
 	var named []string
-	for _, c := range writes[from:min(from+namedMax, len(writes))] {
+	for _, c := range writes[from:min(from+namedFaultsMax, len(writes))] {
 		named = append(named, story.Op(*c.Inv)+" at "+story.Time(c.Inv.Time))
 		if !slices.Contains(a.Ops, c.Inv.Index) {
 			a.Ops = append(a.Ops, c.Inv.Index)

@@ -10,14 +10,14 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// namedMax is how many faults an explanation names during a write, and how many after it.
-const namedMax = 3
+// namedFaultsMax is how many faults an explanation names during a write, and how many after it.
+const namedFaultsMax = 3
 
 // A LostWrite has the times of a lost write.
 type LostWrite struct {
 	Sent, Acked time.Duration
-	Seen        time.Duration // when the last read that showed the write began; 0: no read did
-	Missed      time.Duration // when the next read, which missed the write, ended
+	LastSeenAt  time.Duration // when the last read that showed the write began; 0: no read did
+	MissedAt    time.Duration // when the next read, which missed the write, ended
 	Replicas    Replicas      // faults that did not affect these nodes are left out
 }
 
@@ -40,24 +40,24 @@ func (l LostWrite) Explain(a *harness.Anomaly, faults []timeline.Window) {
 	for i, w := range faults {
 		repeats := func(o timeline.Window) bool {
 			isOtherNode := func(n harness.NodeID) bool { return !slices.Contains(o.Fault.Nodes, n) }
-			return o.From > l.Acked && o.To >= l.Seen && o.Fault.Kind == w.Fault.Kind &&
+			return o.From > l.Acked && o.To >= l.LastSeenAt && o.Fault.Kind == w.Fault.Kind &&
 				!slices.ContainsFunc(w.Fault.Nodes, isOtherNode)
 		}
 
-		if DestroysData(w.Fault) && earliestEffect(w) <= l.Missed && w.To >= max(l.Sent, l.Seen) {
+		if DestroysData(w.Fault) && earliestEffect(w) <= l.MissedAt && w.To >= max(l.Sent, l.LastSeenAt) {
 			a.Near = append(a.Near, w.Fault.ID) // even if the explanation does not name this fault
 		}
 
 		held, since := nodesHeldAtPoint(w)
 		switch {
-		case earliestEffect(w) > l.Missed:
+		case earliestEffect(w) > l.MissedAt:
 		case w.To < l.Sent:
 			if before == nil || w.To > before.To {
 				before = &faults[i]
 			}
-		case (w.From <= l.Acked || held != nil && since <= l.Acked) && len(during) < namedMax:
+		case (w.From <= l.Acked || held != nil && since <= l.Acked) && len(during) < namedFaultsMax:
 			during = append(during, w)
-		case w.From > l.Acked && w.To >= l.Seen && len(after) < namedMax &&
+		case w.From > l.Acked && w.To >= l.LastSeenAt && len(after) < namedFaultsMax &&
 			!slices.ContainsFunc(slices.Concat(during, after), repeats):
 			after = append(after, w)
 		default:

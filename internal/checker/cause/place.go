@@ -14,11 +14,11 @@ type EvidenceSpan struct {
 	Final    bool // a read after the load, whose time says nothing about the cause
 }
 
-// RelateFaults relates faults to an anomaly by time: it sets [harness.Anomaly.Near] and
+// SetNearAndLaterFaults relates faults to an anomaly by time: it sets [harness.Anomaly.Near] and
 // [harness.Anomaly.Later]. recovery is how long the store may still be affected after a fault has
 // ended. proved says that the anomaly was a violation by the end of its last span, so that faults
 // which began later cannot have caused it.
-func RelateFaults(
+func SetNearAndLaterFaults(
 	a *harness.Anomaly, spans []EvidenceSpan, proved bool, faults []timeline.Window, recovery time.Duration,
 ) {
 	if len(spans) == 0 {

@@ -35,7 +35,7 @@ func TestOnlyAProvedAnomalyRulesOutLaterFaults(t *testing.T) {
 		if !c.proved {
 			spans = append(spans, EvidenceSpan{From: 53 * time.Second, To: 53 * time.Second, Final: true})
 		}
-		RelateFaults(&a, spans, c.proved, faults, 5*time.Second)
+		SetNearAndLaterFaults(&a, spans, c.proved, faults, 5*time.Second)
 		if got := fmt.Sprint(a.Near, a.Later); got != c.want {
 			t.Errorf("%+v: near and later are %s", c, got)
 		}
@@ -60,7 +60,7 @@ func TestRelateFaultsSuspectsAPowerLossIfOnlyFinalReadsShowTheAnomaly(t *testing
 		}
 
 		var a harness.Anomaly
-		RelateFaults(&a, c.spans, false, faults, 5)
+		SetNearAndLaterFaults(&a, c.spans, false, faults, 5)
 		if got := fmt.Sprint(a.Near); got != c.want {
 			t.Errorf("%s, then %v: near are %s, want %s", c.firstKind, c.spans, got, c.want)
 		}

@@ -26,7 +26,7 @@ func TestLossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 		{"without owners", harness.Fault{Kind: "kill", Nodes: []harness.NodeID{"n4"}}, true},
 	} {
 		a := harness.Anomaly{Story: []string{"Lost."}}
-		loss := LostWrite{Sent: 2, Acked: 3, Missed: 4, Replicas: ReplicasOf(h, c.key, "n3")}
+		loss := LostWrite{Sent: 2, Acked: 3, MissedAt: 4, Replicas: ReplicasOf(h, c.key, "n3")}
 		loss.Explain(&a, []timeline.Window{{Fault: c.fault, From: 1, To: 5}})
 		if (len(a.Faults) == 1) != c.named ||
 			strings.Contains(a.Story[1], "No fault was active on the key's replicas") == c.named {
@@ -44,7 +44,7 @@ func TestNearestIndeterminateWritesAreAdded(t *testing.T) {
 		})
 	}
 	a := harness.Anomaly{Key: "k", Ops: []int{12, 68}, Story: []string{"Lost.", "Note: wait."}}
-	AddIndeterminate(&a, all)
+	AddIndeterminateWrites(&a, all)
 	if !slices.Equal(a.Ops, []int{12, 68, 10, 30, 40}) || !strings.HasPrefix(a.Story[1], "The key had 6 writes") {
 		t.Errorf("got %v and %q, want operations [12 68 10 30 40] and a sentence about 6 writes", a.Ops, a.Story)
 	}

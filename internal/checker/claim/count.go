@@ -94,8 +94,9 @@ func NotExercised(name, why string) harness.ClaimResult {
 	return r
 }
 
-// Why a run has not exercised a form of unusual keys. The error of the probe follows FormRefused.
+// Why a run has not exercised a form of unusual keys. The error of the probe follows
+// KeyFormRefused.
 const (
-	FormRefused = "the store or its client refuses or changes them: "
-	FormUnused  = "the run had too few keys: raise --keys or --time"
+	KeyFormRefused = "the store or its client refuses or changes them: "
+	KeyFormUnused  = "the run had too few keys: raise --keys or --time"
 )

@@ -28,10 +28,10 @@ var followUpReports = []followUpReport{
 }
 
 const (
-	// consequenceWithin is how long a process may take from a report to its consequence.
-	consequenceWithin = 5 * time.Second
-	// earlierMax is how many reports are kept as possible causes.
-	earlierMax = 16
+	// followUpDelayMax is how long a process may take from a report to its consequence.
+	followUpDelayMax = 5 * time.Second
+	// earlierReportsMax is how many reports are kept as possible causes.
+	earlierReportsMax = 16
 )
 
 // assignSignature gives a report its signature, which is that of its cause if the report is a
@@ -46,7 +46,7 @@ func (s *Scanner) assignSignature(o *logReport) {
 
 	c := followUpReports[i]
 	for _, earlier := range slices.Backward(s.earlierReports) {
-		if !earlier.precedes(o.Incident, consequenceWithin) || s.hasExitBetween(earlier.Incident, o.Incident) {
+		if !earlier.precedes(o.Incident, followUpDelayMax) || s.hasExitBetween(earlier.Incident, o.Incident) {
 			return
 		}
 		isCause, text := c.cause.MatchString(earlier.lines[0]), s.maskedText(earlier)
@@ -66,7 +66,7 @@ func (s *Scanner) assignSignature(o *logReport) {
 
 // maskedText returns the whole text of a report, without secrets.
 func (s *Scanner) maskedText(o *logReport) string {
-	return strings.Join(s.maskLines(o.allLines()), "\n")
+	return strings.Join(s.maskLines(o.linesThroughTrace()), "\n")
 }
 
 // hasExitBetween reports whether the node's process has exited between two lines of its log.

@@ -56,7 +56,7 @@ func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 	custom.Custom, killed.Status, segfault.Status = true, killedStatus, "status 139"
 	child := func(seconds float64, wait int) Incident {
 		in := incidentAt(seconds, ChildExit)
-		in.Status = ChildStatus(wait, time.Minute)
+		in.Status = ChildFailureStatus(wait, time.Minute)
 		return in
 	}
 

@@ -6,8 +6,9 @@ import (
 	"time"
 )
 
-// dyingMax is how long a process may take from its crash report to its exit, as for a core dump.
-const dyingMax = 30 * time.Second
+// reportToExitMax is how long a process may take from its crash report to its exit, as for a core
+// dump.
+const reportToExitMax = 30 * time.Second
 
 // A crashEvent is a crash, or a reason for a warning.
 type crashEvent struct {
@@ -34,7 +35,7 @@ func (t incidentContext) crashEvents() (all []crashEvent) {
 		} else if in.Type == Exit {
 			exits = append(exits, in)
 		} else if in.Type == ChildExit {
-			if e, ok := t.childExitEvent(in); ok {
+			if e, ok := t.unloggedChildExitEvent(in); ok {
 				all = append(all, e)
 			}
 		}
@@ -67,7 +68,7 @@ func withoutCausingExceptions(all []crashEvent) []crashEvent {
 	return slices.DeleteFunc(slices.Clone(all), func(e crashEvent) bool {
 		return e.kind == "" && e.Signature.Kind != "" && slices.ContainsFunc(all, func(c crashEvent) bool {
 			return c.kind == Crash && c.Node == e.Node &&
-				e.precedes(c.Incident, consequenceWithin) && c.Signature.String() == e.Signature.String()
+				e.precedes(c.Incident, followUpDelayMax) && c.Signature.String() == e.Signature.String()
 		})
 	})
 }
@@ -81,7 +82,7 @@ func (t incidentContext) causeOfExit(exit Incident, reports []crashEvent) (cause
 		case r.Node != exit.Node || r.exit != nil || r.Type == Exit || r.excuse.why != "",
 			r.Type == ChildExit && r.kind == "":
 		case r.Type == OOM && exit.precedes(r.Incident, reportSpan), // Docker may report it late
-			(r.Type == Fatal || r.Type == OOM) && t.precedesWithoutRestart(r.Incident, exit, dyingMax):
+			(r.Type == Fatal || r.Type == OOM) && t.precedesWithoutRestart(r.Incident, exit, reportToExitMax):
 			return r
 		case cause == nil && t.precedesWithoutRestart(r.Incident, exit, reportSpan):
 			cause = r

@@ -88,7 +88,7 @@ func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	for _, w := range t.faults {
 		f := w.Fault
 		restarts := f.Does(harness.KillsNodes) || f.FailsDiskIO()
-		if restarts && slices.Contains(f.Nodes, e.Node) && e.isWithin(healStart(w), healEnd(w)+graceAfterHeal) {
+		if restarts && slices.Contains(f.Nodes, e.Node) && e.isWithin(healStart(w), healEnd(w)+exitGraceAfterHeal) {
 			restarted = fmt.Sprintf("That was within %.1f s of its restart after %s, in which %s.",
 				max(0.1, (e.At-healStart(w)).Seconds()), f.ID, cause.DescribeFault(w))
 		} else if !e.isWithin(w.Begun, healEnd(w)) {

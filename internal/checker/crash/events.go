@@ -23,12 +23,13 @@ const (
 	// burstSpan is how long the first burst of an event may last. The nth burst may last n times
 	// as long, so that a log which repeats a line for an hour has only some hundred bursts.
 	burstSpan = 20 * time.Millisecond
-	// catchUp is how long after its heal a fault may cause events, such as a state transfer.
-	catchUp = 5 * time.Second
+	// eventGraceAfterHeal is how long after its heal a fault may cause events, such as a state
+	// transfer.
+	eventGraceAfterHeal = 5 * time.Second
 )
 
-// CheckEvents calls report for each invalid entry of [Rules.Events].
-func CheckEvents(events map[string]string, report func(name string, err error)) {
+// ValidateEventPatterns calls report for each invalid entry of [Rules.Events].
+func ValidateEventPatterns(events map[string]string, report func(name string, err error)) {
 	for _, name := range slices.Sorted(maps.Keys(events)) {
 		if err := checkPattern(events[name]); err != nil {
 			report(name, err)
@@ -103,7 +104,7 @@ func faultKindsAt(faults []timeline.Window, at time.Duration) (kinds []string) {
 		return []string{harness.AtStartup}
 	}
 
-	for _, grace := range []time.Duration{0, catchUp} {
+	for _, grace := range []time.Duration{0, eventGraceAfterHeal} {
 		for _, f := range faults {
 			if f.Begun <= at && at <= healEnd(f)+grace && !slices.Contains(kinds, f.Fault.Kind) {
 				kinds = append(kinds, f.Fault.Kind)

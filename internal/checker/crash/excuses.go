@@ -12,15 +12,16 @@ import (
 
 const (
 	forever = time.Duration(math.MaxInt64 / 2)
-	// graceAfterHeal is how long after its heal a fault may still end a process: a store may meet
-	// the error of a failed write only at its next sync.
-	graceAfterHeal = 10 * time.Second
-	// announcedWithin is how long a store may take from the announcement of its exit to the exit.
-	announcedWithin = 10 * time.Second
-	// probedWithin is how long Kubernetes may take to end a process that has not answered its
+	// exitGraceAfterHeal is how long after its heal a fault may still end a process: a store may
+	// meet the error of a failed write only at its next sync.
+	exitGraceAfterHeal = 10 * time.Second
+	// announcementToExitMax is how long a store may take from the announcement of its exit to the
+	// exit.
+	announcementToExitMax = 10 * time.Second
+	// probeKillDelayMax is how long Kubernetes may take to end a process that has not answered its
 	// probes: the default grace period.
-	probedWithin = 30 * time.Second
-	killedStatus = "status 137" // of a container after SIGKILL
+	probeKillDelayMax = 30 * time.Second
+	killedStatus      = "status 137" // of a container after SIGKILL
 )
 
 // healStart returns when the heal of a fault began, or forever.
@@ -69,7 +70,7 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 	crashed := in.Type == Fatal || in.isByCrashSignal()
 	for _, w := range t.faults {
 		f := w.Fault
-		hit, until := slices.Contains(f.Nodes, in.Node), healEnd(w)+graceAfterHeal
+		hit, until := slices.Contains(f.Nodes, in.Node), healEnd(w)+exitGraceAfterHeal
 		if t.nodes[in.Node].DamagedBy == f.ID {
 			until = forever
 		}
@@ -79,7 +80,7 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 		case hit && f.Does(harness.KillsNodes) && t.killExplains(w, in):
 			return exemption{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
-		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) && !t.neverRecovers(w, in):
+		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) && !t.isFailedRecoveryAfterHeal(w, in):
 			return exemption{why: "on the faulty disk of " + f.ID}
 		case f.Does(harness.ChangesMembers) &&
 			(hit && in.isWithin(w.Begun, until) || f.Spare == in.Node && in.isWithin(w.Begun, forever)):
@@ -90,23 +91,23 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 	}
 
 	announced := func(a Incident) bool {
-		return t.precedesWithoutRestart(a, in, announcedWithin) || in.Type == ChildExit && in.precedes(a, reportSpan)
+		return t.precedesWithoutRestart(a, in, announcementToExitMax) || in.Type == ChildExit && in.precedes(a, reportSpan)
 	}
 	if found.why == "" && !defect && t.hasIncidentOnNode(in, AnnouncedExit, announced) {
 		return exemption{why: "as it had announced"}
 	}
 
-	dying := func(report Incident) bool { return t.precedesWithoutRestart(report, in, dyingMax) }
+	dying := func(report Incident) bool { return t.precedesWithoutRestart(report, in, reportToExitMax) }
 	if found.why == "" && in.Deleted && !crashed && !t.hasIncidentOnNode(in, Fatal, dying) {
 		return exemption{"because its pod was deleted or evicted from outside the run", true}
 	}
 	return found
 }
 
-// neverRecovers reports whether the process of an incident was started after the heal of the disk
-// fault w began, on a node that never came back. Such a process has met no injected disk error, so
-// the fault does not excuse the incident.
-func (t incidentContext) neverRecovers(w timeline.Window, in Incident) bool {
+// isFailedRecoveryAfterHeal reports whether the process of an incident was started after the heal
+// of the disk fault w began, on a node that never came back. Such a process has met no injected
+// disk error, so the fault does not excuse the incident.
+func (t incidentContext) isFailedRecoveryAfterHeal(w timeline.Window, in Incident) bool {
 	return t.nodes.HasExitedForGood(in.Node) && !w.HealFailed && t.hasIncidentOnNode(in, Start, func(s Incident) bool {
 		return healStart(w) <= s.At && s.At <= in.At
 	})
@@ -160,7 +161,7 @@ func (t incidentContext) doubtAboutExit(in Incident) string {
 			return o.Fault.ID != f.ID && in.isWithin(o.Begun, healEnd(o))
 		})
 		switch {
-		case in.Probed && in.isWithin(w.Begun, healEnd(w)+probedWithin):
+		case in.Probed && in.isWithin(w.Begun, healEnd(w)+probeKillDelayMax):
 			return "around " + f.ID + ", perhaps because its liveness probe failed"
 		case hit && f.Does(harness.RunsTask) && restarted && in.isWithin(w.Begun, healEnd(w)):
 			return "while the command of " + f.ID + " ran"

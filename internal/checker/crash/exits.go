@@ -9,10 +9,10 @@ import (
 // crashSignals are the signals of Linux that a process gets for an error of its own.
 var crashSignals = map[int]string{4: "SIGILL", 6: "SIGABRT", 7: "SIGBUS", 8: "SIGFPE", 11: "SIGSEGV"}
 
-// ChildStatus returns the Status of a [ChildExit] from a wait status and the age of the process.
-// The result is empty if the process ended normally: with status 0, by a signal such as SIGTERM, or
-// quickly with status 1, which is how a command such as grep answers "no".
-func ChildStatus(wait int, age time.Duration) string {
+// ChildFailureStatus returns the Status of a [ChildExit] from a wait status and the age of the
+// process. The result is empty if the process ended normally: with status 0, by a signal such as
+// SIGTERM, or quickly with status 1, which is how a command such as grep answers "no".
+func ChildFailureStatus(wait int, age time.Duration) string {
 	switch signal, code := wait&0x7f, wait>>8; {
 	case signal == 9:
 		return "SIGKILL"
@@ -38,7 +38,7 @@ func (in Incident) isByCrashSignal() bool {
 // mayExplainExit reports whether a report may be about an exit. For a child process the report may
 // also follow the exit, because a supervisor logs the exit of its child afterwards.
 func (t incidentContext) mayExplainExit(report, exit Incident) bool {
-	return t.precedesWithoutRestart(report, exit, dyingMax) || exit.Type != Exit && exit.precedes(report, reportSpan)
+	return t.precedesWithoutRestart(report, exit, reportToExitMax) || exit.Type != Exit && exit.precedes(report, reportSpan)
 }
 
 // precedesWithoutRestart reports whether an incident may have happened at most d before a later
@@ -50,10 +50,10 @@ func (t incidentContext) precedesWithoutRestart(in, later Incident, d time.Durat
 	})
 }
 
-// childExitEvent returns the event for the failure of a descendant of the node's first process,
-// unless a log has reported the failure. Only a death by a signal is a crash, because helpers and
-// workers may exit with any status.
-func (t incidentContext) childExitEvent(in Incident) (e crashEvent, ok bool) {
+// unloggedChildExitEvent returns the event for the failure of a descendant of the node's first
+// process, unless a log has reported the failure. Only a death by a signal is a crash, because
+// helpers and workers may exit with any status.
+func (t incidentContext) unloggedChildExitEvent(in Incident) (e crashEvent, ok bool) {
 	reported := func(r Incident) bool { return t.mayExplainExit(r, in) && t.findExemption(r).why == "" }
 	if t.hasIncidentOnNode(in, Fatal, reported) || t.hasIncidentOnNode(in, Sanitizer, reported) {
 		return e, false

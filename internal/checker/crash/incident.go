@@ -39,7 +39,8 @@ const (
 	Start Type = "start"
 	OOM   Type = "oom" // the kernel killed a process for lack of memory
 
-	// ChildExit is the failure of a descendant of the node's first process, see [ChildStatus].
+	// ChildExit is the failure of a descendant of the node's first process, see
+	// [ChildFailureStatus].
 	ChildExit Type = "child-exit"
 	// ChildrenWatched means that each ChildExit is seen from now until the first process exits.
 	ChildrenWatched Type = "children-watched"

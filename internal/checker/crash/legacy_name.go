@@ -69,7 +69,7 @@ func legacyCrashName(lines []string, message string) string {
 		return plaintext.Truncate(name, 160)
 	}
 
-	frames := framesOf(lines)
+	frames := nonRuntimeFrames(lines)
 	if len(frames) == 0 {
 		return ""
 	}

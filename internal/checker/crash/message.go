@@ -14,8 +14,8 @@ const dateWord = `(?:(?:Mon|Tues?|Wed(?:nes)?|Thu(?:rs)?|Fri|Sat(?:ur)?|Sun)(?:d
 var (
 	// variableWord matches words and quotations with a digit: keys, nodes, times and addresses.
 	variableWord = re(`\B"[^"\s]*\d[^"]*"|[^\s(),=\[\]{}]*\d[^\s(),=\[\]{}]*`)
-	// variableSequence matches a date or a list, once its numbers have been replaced by #.
-	variableSequence = re(`(?i)(?:\b` + dateWord + `[ ,.]+)*#(?:[ ,]+(?:#|` + dateWord + `\b))*`)
+	// maskedNumberSequence matches a date or a list, once its numbers have been replaced by #.
+	maskedNumberSequence = re(`(?i)(?:\b` + dateWord + `[ ,.]+)*#(?:[ ,]+(?:#|` + dateWord + `\b))*`)
 	// linePrefix matches what loggers put before a message, such as the thread and the level.
 	linePrefix = re(`^(?:[\s#:|,\]-]|\[[^\]]*\]|(?:ERROR|FATAL|WARN(?:ING)?|INFO|CRITICAL)\b)+`)
 
@@ -27,8 +27,8 @@ var (
 
 	// genericHeading matches first lines that are the same for all crashes of a store.
 	genericHeading = re(`BUG REPORT START|A fatal error has been detected by the Java`)
-	// belowHeading matches the line that says what has happened.
-	belowHeading = re(`==> .*|Guru Meditation: .*|crashed by signal.*|\bSIG[A-Z]+ \(.*|` +
+	// messageBelowHeading matches the line that says what has happened.
+	messageBelowHeading = re(`==> .*|Guru Meditation: .*|crashed by signal.*|\bSIG[A-Z]+ \(.*|` +
 		`(fatal error:|guarantee\(|assert\().*`)
 	whatLine     = re(`^terminate called .*'(.+)'\n +what\(\): +(.*)`)
 	rustPanic    = re(`^.*thread '.*?' (?:\(\d+\) )?(?:panicked at (?:\S+:\n)?)?(.*)`)
@@ -51,7 +51,7 @@ func messageOf(report string) string {
 		return m[1]
 	}
 	if genericHeading.MatchString(first) {
-		return cmp.Or(belowHeading.FindString(report), first)
+		return cmp.Or(messageBelowHeading.FindString(report), first)
 	}
 	return javaThread.ReplaceAllString(first, "")
 }
@@ -60,16 +60,16 @@ func messageOf(report string) string {
 // next.
 func stripVariableParts(message string) string {
 	if at := structuredLine.FindStringIndex(message); at != nil {
-		message = cmp.Or(textOfFields(message, at[0]), message)
+		message = cmp.Or(structuredLineMessage(message, at[0]), message)
 	}
-	message = variableSequence.ReplaceAllString(variableWord.ReplaceAllString(message, "#"), "#")
+	message = maskedNumberSequence.ReplaceAllString(variableWord.ReplaceAllString(message, "#"), "#")
 	message = cmp.Or(linePrefix.ReplaceAllString(message, ""), message)
 	return strings.Join(strings.Fields(message), " ")
 }
 
-// textOfFields returns the message of a line in JSON or logfmt, and then its other texts, such as
-// an error. The line's JSON object or its message begins at start.
-func textOfFields(line string, start int) string {
+// structuredLineMessage returns the message of a line in JSON or logfmt, and then its other texts,
+// such as an error. The line's JSON object or its message begins at start.
+func structuredLineMessage(line string, start int) string {
 	var messages, others []string
 	if start > 0 && line[start] == '{' {
 		messages = []string{strings.TrimSpace(line[:start])}

@@ -5,8 +5,8 @@ import (
 	"strings"
 )
 
-// A reportRule recognizes the first line of a report.
-type reportRule struct {
+// A reportStartRule recognizes the first line of a report.
+type reportStartRule struct {
 	literal string         // must be in the line; much faster to look for than the pattern
 	pattern *regexp.Regexp // nil: the literal is enough
 	typ     Type
@@ -40,7 +40,7 @@ var (
 )
 
 // builtinRules has the rules for all stores. The first that matches counts.
-var builtinRules = []reportRule{
+var builtinRules = []reportStartRule{
 	// Go: runtime/panic.go, runtime/signal_unix.go, net/http/server.go.
 	{"panic: ", re(`^panic: `), Fatal, joinsNothing},
 	{"fatal error: ", re(`^fatal error: `), Fatal, joinsNothing},
@@ -100,7 +100,7 @@ var builtinRules = []reportRule{
 	{": runtime error: ", re(`^\S+:\d+:\d+: runtime error: `), Sanitizer, joinsNothing},
 }
 
-func ruleFor(line string) *reportRule {
+func builtinRuleFor(line string) *reportStartRule {
 	for i := range builtinRules {
 		r := &builtinRules[i]
 		if strings.Contains(line, r.literal) && (r.pattern == nil || r.pattern.MatchString(line)) {

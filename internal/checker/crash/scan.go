@@ -11,9 +11,9 @@ import (
 
 // Limits of a report.
 const (
-	reportMax = 400 // lines
-	laterMax  = 150 // lines after a report that are searched for its stack trace
-	strayMax  = 4   // lines in a row that are no part of a trace, such as other threads' output
+	reportLinesMax = 400 // lines
+	laterLinesMax  = 150 // lines after a report that are searched for its stack trace
+	strayLinesMax  = 4   // lines in a row that are no part of a trace, such as other threads' output
 	// reportSpan is the longest time from a report's first line to its last line, and from an
 	// exception to the exit that the exception has caused.
 	reportSpan = 2 * time.Second
@@ -21,14 +21,15 @@ const (
 
 // Limits that keep a history small, for each log. Further reports are only counted.
 const (
-	stacksMax     = 50  // different stack traces of each type
-	examplesMax   = 3   // reports with equal stacks that keep their text
-	repeatsMax    = 500 // crashes with equal stacks
-	lastLinesKept = 8   // lines before an exit
+	distinctStacksMax = 50  // different stack traces of each type
+	examplesMax       = 3   // reports with equal stacks that keep their text
+	repeatsMax        = 500 // crashes with equal stacks
+	lastLinesKept     = 8   // lines before an exit
 )
 
-// tracesMax is how many stack traces of exceptions a scanner recognizes without parsing them again.
-const tracesMax = 1000
+// cachedTracesMax is how many stack traces of exceptions a scanner recognizes without parsing them
+// again.
+const cachedTracesMax = 1000
 
 // A Scanner finds the reports in one log. Its memory is bounded.
 type Scanner struct {
@@ -44,15 +45,15 @@ type Scanner struct {
 	seesRestarts                   bool
 	events                         map[string]patterns
 
-	openReport     *logReport
-	earlierReports []*logReport // the last reports, which may be the cause of the open one
-	recentLines    []string     // the last lines
-	lastLine       int
-	exitsPassed    int // how many exits in ends the scanner has passed, see attachLinesToExits
-	found          []Incident
-	stacks         map[Type]map[string]*repeatCount
-	traces         map[[sha256.Size]byte]*repeatCount // by the hash of an exception's stack trace
-	bursts         map[string][]EventBurst            // by event
+	openReport         *logReport
+	earlierReports     []*logReport // the last reports, which may be the cause of the open one
+	recentLines        []string     // the last lines
+	lastLine           int
+	exitsPassed        int // how many exits in ends the scanner has passed, see attachLinesToExits
+	found              []Incident
+	stacks             map[Type]map[string]*repeatCount
+	repeatsByTraceHash map[[sha256.Size]byte]*repeatCount // by the hash of an exception's stack trace
+	bursts             map[string][]EventBurst            // by event
 }
 
 type repeatCount struct{ count, last int } // last is an index in found
@@ -67,24 +68,25 @@ func (r Rules) Scanner(log string, ends []Incident, seesRestarts bool) *Scanner 
 	}
 
 	return &Scanner{
-		log:          log,
-		patterns:     compilePatterns(r.Patterns),
-		ignore:       compilePatterns(r.Ignore),
-		exitPatterns: compilePatterns(r.Exits),
-		processExits: ends,
-		seesRestarts: seesRestarts,
-		stacks:       map[Type]map[string]*repeatCount{},
-		events:       events,
-		bursts:       map[string][]EventBurst{},
-		traces:       map[[sha256.Size]byte]*repeatCount{},
+		log:                log,
+		patterns:           compilePatterns(r.Patterns),
+		ignore:             compilePatterns(r.Ignore),
+		exitPatterns:       compilePatterns(r.Exits),
+		processExits:       ends,
+		seesRestarts:       seesRestarts,
+		stacks:             map[Type]map[string]*repeatCount{},
+		events:             events,
+		bursts:             map[string][]EventBurst{},
+		repeatsByTraceHash: map[[sha256.Size]byte]*repeatCount{},
 	}
 }
 
 var (
 	// pythonChainLine matches what Python prints between the tracebacks of one exception.
 	pythonChainLine = re(`^(During handling of the above|The above exception was)`)
-	// failedBoot matches what Erlang prints before it writes the crash dump of a failed start.
-	failedBoot = re(`^(init terminating in do_boot|Runtime terminating during boot)`)
+	// erlangBootFailure matches what Erlang prints before it writes the crash dump of a failed
+	// start.
+	erlangBootFailure = re(`^(init terminating in do_boot|Runtime terminating during boot)`)
 
 	// What terminals, syslog and journalctl add to a line.
 	colourCodes  = re("\x1b\\[[0-9;]*m")
@@ -101,7 +103,7 @@ func stripDecorations(line string) string {
 	return strings.TrimRight(line, "\r\n")
 }
 
-var customRule = reportRule{typ: Fatal}
+var customRule = reportStartRule{typ: Fatal}
 
 // Add takes the next line, with its number in the log. The line was printed between the times
 // at-lag and at.
@@ -118,7 +120,7 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 		s.recordAnnouncedExit(atLine)
 	}
 
-	r := ruleFor(line)
+	r := builtinRuleFor(line)
 	atLine.Custom = s.patterns.match(line)
 	if atLine.Custom && (r == nil || r.typ == Exception) {
 		r = &customRule
@@ -137,15 +139,15 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	if n := len(s.found); r.joins == joinsFatalReport && n > 0 {
 		last := s.found[n-1]
 		dying := last.Type == Fatal || last.Type == Sanitizer || last.Type == AnnouncedExit
-		loop := ruleFor(last.Message) == r
+		loop := builtinRuleFor(last.Message) == r
 		if dying && !loop && last.precedes(atLine, reportSpan) && !s.hasExitBetween(last, atLine) {
 			return
 		}
 	}
 
 	s.openReport = &logReport{Incident: atLine, rule: r, lines: []string{line}}
-	if n := len(s.recentLines); r.joins == joinsFatalReport && n > 1 && failedBoot.MatchString(s.recentLines[n-2]) {
-		s.openReport.reason = s.recentLines[n-2]
+	if n := len(s.recentLines); r.joins == joinsFatalReport && n > 1 && erlangBootFailure.MatchString(s.recentLines[n-2]) {
+		s.openReport.bootFailureLine = s.recentLines[n-2]
 	}
 }
 
@@ -165,7 +167,7 @@ func (s *Scanner) closeReport() {
 
 	mayBeCrash := o.Type != Exception || s.precedesExit(o.Incident, reportSpan)
 	if mayBeCrash {
-		lines = o.allLines()
+		lines = o.linesThroughTrace()
 	}
 	if slices.ContainsFunc(lines, s.ignore.match) {
 		if o.Type != Exception || isMainThreadException(lines) {
@@ -179,7 +181,7 @@ func (s *Scanner) closeReport() {
 	} else {
 		s.keepException(o, lines)
 	}
-	s.earlierReports = append(s.earlierReports[max(0, len(s.earlierReports)+1-earlierMax):], o)
+	s.earlierReports = append(s.earlierReports[max(0, len(s.earlierReports)+1-earlierReportsMax):], o)
 }
 
 // keepCrash keeps a report that a process may have died of. lines are its whole, masked text.
@@ -187,7 +189,7 @@ func (s *Scanner) keepCrash(o *logReport, lines []string) {
 	o.fillFromReport(s.maskLines(o.headLines()))
 	o.Text = excerpt(lines)
 	if genericHeading.MatchString(o.Message) {
-		o.Message = plaintext.Truncate(messageOf(strings.Join(lines, "\n")), widthMax)
+		o.Message = plaintext.Truncate(messageOf(strings.Join(lines, "\n")), lineWidthMax)
 	}
 	s.assignSignature(o)
 	// Keep many equal crashes, because a fault may explain some of them and not others.
@@ -199,14 +201,14 @@ func (s *Scanner) keepCrash(o *logReport, lines []string) {
 func (s *Scanner) keepException(o *logReport, lines []string) {
 	trace := slices.DeleteFunc(slices.Clone(lines), isUnindented)
 	hash := sha256.Sum256([]byte(strings.Join(trace, "\n")))
-	if c := s.traces[hash]; c != nil && c.count >= examplesMax {
+	if c := s.repeatsByTraceHash[hash]; c != nil && c.count >= examplesMax {
 		s.found[c.last].Repeats++
 		return
 	}
 	o.fillFromReport(s.maskLines(lines))
 	c := s.keepIncident(o.Incident, examplesMax)
-	if len(s.traces) < tracesMax && slices.ContainsFunc(trace, sourcePosition.MatchString) {
-		s.traces[hash] = c
+	if len(s.repeatsByTraceHash) < cachedTracesMax && slices.ContainsFunc(trace, sourcePosition.MatchString) {
+		s.repeatsByTraceHash[hash] = c
 	}
 }
 
@@ -228,7 +230,7 @@ func (s *Scanner) recordAnnouncedExit(in Incident) {
 		!slices.ContainsFunc(s.processExits, func(end Incident) bool {
 			return end.isWithin(s.found[n-1].At, in.At)
 		})
-	if !again && s.precedesExit(in, announcedWithin) {
+	if !again && s.precedesExit(in, announcementToExitMax) {
 		s.found = append(s.found, in)
 	}
 }
@@ -248,7 +250,7 @@ func (s *Scanner) keepIncident(in Incident, limit int) *repeatCount {
 
 	stacks := s.stacks[in.Type]
 	key := in.deduplicationKey()
-	if stacks[key] == nil && len(stacks) >= stacksMax {
+	if stacks[key] == nil && len(stacks) >= distinctStacksMax {
 		key, in.Stack, in.Site = "others", "others", "other places"
 	}
 

@@ -158,7 +158,7 @@ func FuzzScanner(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, log string) {
 		for _, in := range scan(Rules{}, false, []Incident{incidentAt(1, Exit)}, log) {
-			if in.Site == "" || len(in.Text) > textMax || in.Line > strings.Count(log, "\n")+1 {
+			if in.Site == "" || len(in.Text) > excerptLinesMax || in.Line > strings.Count(log, "\n")+1 {
 				t.Errorf("got %+v, want a site, a bounded text and a line of the log", in)
 			}
 		}

@@ -25,8 +25,8 @@ type Signature struct {
 }
 
 const (
-	functionsMax = 3
-	partMax      = 120 // characters of a kind or of a function
+	functionsMax        = 3
+	signaturePartLenMax = 120 // characters of a kind or of a function
 )
 
 // String returns the name of the crash, or "" for the zero value.
@@ -69,7 +69,7 @@ func signatureOf(report string) Signature {
 	case strings.Contains(report, "WARNING: DATA RACE"):
 		kind, s.functions = "data race", []string{racingFunctions(report)}
 	case stackOverflow.MatchString(kind):
-		s.functions = recursingFunction(s.functions)
+		s.functions = collapseRecursion(s.functions)
 	case strings.Contains(report, "\nDuring handling of the above"):
 		// Either exception may be the bug: the first one, or the one that its handler has raised.
 		last := tracebackHeader + textAfterLast(report, tracebackHeader)
@@ -80,7 +80,7 @@ func signatureOf(report string) Signature {
 	signature := Signature{Kind: clipWithHash(kind), Functions: signatureFunctions(s.functions)}
 
 	if s.format == &rustTrace {
-		released, foreign := releasedRustTrace.functions(report)
+		released, foreign := legacyRustTrace.functions(report)
 		if len(released) == 0 {
 			released = foreign
 		}
@@ -105,7 +105,7 @@ func signatureFunctions(stack []string) (first []string) {
 func signatureWithoutStack(report string) Signature {
 	first, _, _ := strings.Cut(report, "\n")
 	message, kind := messageOf(report), firstMatchingKind(assertionRules, report)
-	if r := ruleFor(first); kind == "" && r != nil &&
+	if r := builtinRuleFor(first); kind == "" && r != nil &&
 		(r.joins == joinsFatalReport || genericHeading.MatchString(first)) {
 		kind = signalIn(message)
 	}
@@ -126,10 +126,10 @@ func racingFunctions(report string) string {
 	return strings.Join(slices.Compact(functions), " and ")
 }
 
-// recursingFunction returns one function of an endless recursion, because the function in which the
-// stack runs out is a matter of chance. If no function repeats, recursingFunction returns all
+// collapseRecursion returns one function of an endless recursion, because the function in which the
+// stack runs out is a matter of chance. If no function repeats, collapseRecursion returns all
 // functions.
-func recursingFunction(functions []string) []string {
+func collapseRecursion(functions []string) []string {
 	sorted := slices.Sorted(slices.Values(functions))
 	for i := 2; i < len(sorted); i++ {
 		if sorted[i] == sorted[i-2] {
@@ -141,7 +141,7 @@ func recursingFunction(functions []string) []string {
 
 // clipWithHash clips a long text, and adds a hash so that texts with different ends stay different.
 func clipWithHash(text string) string {
-	clipped := plaintext.Truncate(text, partMax)
+	clipped := plaintext.Truncate(text, signaturePartLenMax)
 	if clipped == text {
 		return text
 	}

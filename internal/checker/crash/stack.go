@@ -14,11 +14,11 @@ import (
 type traceFormat struct {
 	// frame matches one frame. The first group that is not empty is the function.
 	frame *regexp.Regexp
-	// foreign matches the text of frames that are in the runtime or in a dependency.
-	foreign *regexp.Regexp
+	// libraryFrame matches the text of frames that are in the runtime or in a dependency.
+	libraryFrame *regexp.Regexp
 	// sections returns the parts of a report that may show where the crash began, the best first.
 	sections func(report string) []string
-	// simplify, if set, rewrites a function before [perBuild] is applied.
+	// simplify, if set, rewrites a function before [buildSpecificParts] is applied.
 	simplify func(function string) string
 	// shorten, if set, returns a short name for a function, given the text of its frame.
 	shorten func(function, frame string) string
@@ -29,7 +29,7 @@ const erlangAtom = `(?:[a-z]\w*|'[^'\n]+')`
 var (
 	goTrace = traceFormat{
 		frame: re(`(?m)^[ \t]*(\S+)\([^()\n]*\)\n[ \t]+.+\.go:\d+`),
-		foreign: re(`@v\d|/vendor/|/usr/(local|lib)/go[^/]*/src/|_cgo_gotypes|^\s*(panic\(|` +
+		libraryFrame: re(`@v\d|/vendor/|/usr/(local|lib)/go[^/]*/src/|_cgo_gotypes|^\s*(panic\(|` +
 			`(bufio|bytes|compress|container|context|crypto|database|encoding|fmt|hash|internal|io|` +
 			`log|maps|math|net|os|reflect|regexp|runtime|slices|sort|strconv|strings|sync|time)[./])`),
 		sections: failedGoroutine,
@@ -37,7 +37,7 @@ var (
 	}
 	javaTrace = traceFormat{
 		frame: re(`(?m)^[ \t]*at (?:\S+/)?([\w.$<>-]+)\(`),
-		foreign: re(`[ /](javax?|jakarta|jdk|sun|kotlinx?|scala|clojure|akka|reactor|okhttp3|ch\.qos|` +
+		libraryFrame: re(`[ /](javax?|jakarta|jdk|sun|kotlinx?|scala|clojure|akka|reactor|okhttp3|ch\.qos|` +
 			`com\.(sun|google|fasterxml|sleepycat|codahale|esotericsoftware|lmax|zaxxer)|` +
 			`io\.(netty|grpc|vertx|micrometer)|org\.(rocksdb|iq80|mapdb|h2|sqlite|xerial|slf4j|yaml|` +
 			`eclipse|springframework|apache\.(commons|logging|log4j|lucene|thrift|http|pekko)))\.`),
@@ -45,23 +45,23 @@ var (
 		shorten:  func(function, _ string) string { return outerPackages.ReplaceAllString(function, "$1") },
 	}
 	pythonTrace = traceFormat{
-		frame:    re(`File ".+", line \d+,? in (\S+)`),
-		foreign:  re(`/lib(64)?/python|-packages/|"<frozen `),
-		sections: pythonCauses,
-		shorten:  withPythonModule,
+		frame:        re(`File ".+", line \d+,? in (\S+)`),
+		libraryFrame: re(`/lib(64)?/python|-packages/|"<frozen `),
+		sections:     pythonCauses,
+		shorten:      withPythonModule,
 	}
 	rustTrace = traceFormat{
-		frame: releasedRustTrace.frame,
+		frame: legacyRustTrace.frame,
 		// With v0 symbols, calls of closures and methods of primitive types do not begin with "core".
-		foreign: re(releasedRustTrace.foreign.String() + `|::ops::function::Fn\w*<.*>>::call|` +
+		libraryFrame: re(legacyRustTrace.libraryFrame.String() + `|::ops::function::Fn\w*<.*>>::call|` +
 			`^ *\d+: +(0x\w+ - )?<(\w+|\[.*\]|\*(const|mut) \S+)>::`),
-		sections: releasedRustTrace.sections,
+		sections: legacyRustTrace.sections,
 		simplify: rustname.Simplify,
 	}
-	// releasedRustTrace yields [Signature.ReleasedFunctions], and must not change.
-	releasedRustTrace = traceFormat{
+	// legacyRustTrace yields [Signature.ReleasedFunctions], and must not change.
+	legacyRustTrace = traceFormat{
 		frame: re(`(?m)^ *\d+: +(?:0x\w+ - )?(\S.*::.*)(?:\n +at .*)?`),
-		foreign: re(`/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/|^ *\d+: +(0x\w+ - )?` +
+		libraryFrame: re(`/rustc/|/rustlib/|/registry/src/|/git/checkouts/|/vendor/|^ *\d+: +(0x\w+ - )?` +
 			`(<\S{1,5} as |[<&]*(dyn )?)(std|core|alloc|__rustc|tokio|futures\w*|hyper|anyhow|backtrace)\b`),
 		sections: func(report string) []string { return []string{report} },
 		shorten:  func(function, _ string) string { return rustTrait.ReplaceAllString(function, "$1") },
@@ -71,7 +71,7 @@ var (
 			`)(?:/\d|\()|\{(` + erlangAtom + `,\s*` + erlangAtom + `),\s*(?:\d+|\[(?s:.*?)\]),\s*` +
 			`\[(?:\{file|\{error_info|\{_|\]\})|(?:\(\w+ [\d.]+\) )?\S+\.exs?:\d+: (?:anonymous fn/\d in )?` +
 			`([\w.?!]+)`),
-		foreign: re(`^(\{|[a-z ]+\s)(erlang|lists|maps|ets|dict|binary|gen|gen_\w+|proc_lib|init|` +
+		libraryFrame: re(`^(\{|[a-z ]+\s)(erlang|lists|maps|ets|dict|binary|gen|gen_\w+|proc_lib|init|` +
 			`erl_eval|supervisor|application_\w+)[:,]|^\((elixir|stdlib|kernel) |\b_?deps/`),
 		sections: func(report string) []string {
 			return []string{textAfterLast(report, "Reason for termination")}
@@ -86,16 +86,16 @@ var (
 			`(?:(?:void|bool|int|auto) )?(?:\(anonymous namespace\)::)?` +
 			`([A-Za-z_](?:[\w:~]|\(anonymous namespace\)|<[^()\n]*>)*).*` +
 			`|^# [CVv] +\[.*\] +([\w:~]+)|^# [Jj] .*?([\w.$]+)\(`), // the JVM's "Problematic frame"
-		foreign: re(`/usr/include/|/libsanitizer/|/compiler-rt/|\bsysdeps/|\bnptl/|/third.?party/|` +
+		libraryFrame: re(`/usr/include/|/libsanitizer/|/compiler-rt/|\bsysdeps/|\bnptl/|/third.?party/|` +
 			`\blib(c|pthread|stdc\+\+|gcc_s|[atm]san|jemalloc)[.-]|linux-vdso|\(_ZN?K?St`),
-		sections: belowSignalHandler,
+		sections: nativeTraceSections,
 	}
 	// An assertion of glibc or musl names one function.
 	assertionTrace = traceFormat{
 		frame: re(`:\d+: (?:[^(\n]* )?[*&]*([\w:~<>]+)(?:\(.*\).*)?: Assertion ` +
 			`|Assertion failed: .+ \(.+: (\w+): \d+\)`),
-		foreign:  re(`: (\S+ )*std::\S+\(`),
-		sections: rustTrace.sections,
+		libraryFrame: re(`: (\S+ )*std::\S+\(`),
+		sections:     rustTrace.sections,
 	}
 
 	traceFormats = []*traceFormat{
@@ -111,9 +111,9 @@ var (
 		`|Logger\)?\.(?i:panic|fatal)\w*$|^(__|(std|google|absl|boost)::)` +
 		`|(?i:(sig(nal|segv|abrt)?|crash|fault)_?handler|(log|print|dump)_?(stack_?|back)trace)` +
 		`|^(gsignal|printCrashReport|ExceptionalCondition|_start|start_thread|clone3?)$|\.<module>$`)
-	// perBuild matches the parts of a function's name that may change with each build: the numbers
-	// of closures, hashes, and the arguments of generic functions.
-	perBuild = re(closureSuffix.String() + `|::h[0-9a-f]{16}$|\[[0-9a-f]{8,16}\]|::\{+closure[^:]*|::<.*>$`)
+	// buildSpecificParts matches the parts of a function's name that may change with each build:
+	// the numbers of closures, hashes, and the arguments of generic functions.
+	buildSpecificParts = re(closureSuffix.String() + `|::h[0-9a-f]{16}$|\[[0-9a-f]{8,16}\]|::\{+closure[^:]*|::<.*>$`)
 
 	outerPackages        = re(`^(?:\w+\.)+(\w+\.[^.]+\.[^.]+)$`)
 	rustTrait            = re(`^<(\S+).* as .*>`)
@@ -124,9 +124,10 @@ var (
 	// signalReturn matches the frame that the C library puts below a signal handler.
 	signalReturn = re(`__restore_rt|__kernel_rt_sigreturn|<signal handler called>|` +
 		`lib(c|pthread)\.so[.\d]*\(\+0x`)
-	// markedThread matches the stack of the thread that Redis marks as the one that has crashed.
-	markedThread = re(`(?m)^\d+ \S+ \*\n(.+\n?)+`)
-	firstStack   = re(`(?m)^ +#0 (.+\n?)+`)
+	// redisCrashedThread matches the stack of the thread that Redis marks as the one that has
+	// crashed.
+	redisCrashedThread = re(`(?m)^\d+ \S+ \*\n(.+\n?)+`)
+	firstStack         = re(`(?m)^ +#0 (.+\n?)+`)
 )
 
 // A callStack is the functions that were running at a crash, the innermost first.
@@ -166,7 +167,7 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 		if f.simplify != nil {
 			function = f.simplify(function)
 		}
-		function = perBuild.ReplaceAllString(function, "")
+		function = buildSpecificParts.ReplaceAllString(function, "")
 		if f.shorten != nil {
 			function = f.shorten(function, m[0])
 		}
@@ -174,7 +175,7 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 		case strings.HasPrefix(m[0], "# C"): // the JVM prints no other frame
 			own = append(own, function)
 		case reporterFunction.MatchString(function), standardFrame.MatchString(m[0]):
-		case f.foreign.MatchString(m[0]):
+		case f.libraryFrame.MatchString(m[0]):
 			foreign = append(foreign, function)
 		default:
 			own = append(own, function)
@@ -228,10 +229,10 @@ func withPythonModule(function, frame string) string {
 	return strings.TrimSuffix(path.Base(file), ".py") + "." + function
 }
 
-// belowSignalHandler returns the sections of a native stack trace, the best first: the frames that
+// nativeTraceSections returns the sections of a native stack trace, the best first: the frames that
 // a signal has interrupted, if there was a signal, and then the whole trace.
-func belowSignalHandler(report string) []string {
-	trace := cmp.Or(markedThread.FindString(report), firstStack.FindString(report), report)
+func nativeTraceSections(report string) []string {
+	trace := cmp.Or(redisCrashedThread.FindString(report), firstStack.FindString(report), report)
 	if at := signalReturn.FindStringIndex(trace); at != nil && signalIn(report) != "" {
 		return []string{trace[at[1]:], trace}
 	}

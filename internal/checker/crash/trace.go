@@ -25,9 +25,9 @@ var (
 
 // Limits of what an incident keeps of a report.
 const (
-	framesMax = 8   // frames that tell stacks apart
-	textMax   = 24  // lines
-	widthMax  = 300 // characters of each line
+	framesMax       = 8   // frames that tell stacks apart
+	excerptLinesMax = 24  // lines
+	lineWidthMax    = 300 // characters of each line
 )
 
 const tracebackHeader = "Traceback (most recent call last):"
@@ -50,9 +50,9 @@ func (in *Incident) fillFromReport(lines []string) {
 		message += " " + strings.TrimSpace(lines[1])
 	}
 
-	in.Message = plaintext.Truncate(strings.TrimSpace(message), widthMax)
+	in.Message = plaintext.Truncate(strings.TrimSpace(message), lineWidthMax)
 	in.Function = legacyCrashName(lines, in.Message)
-	frames := framesOf(lines)
+	frames := nonRuntimeFrames(lines)
 	if python { // Python prints the innermost frame last
 		slices.Reverse(frames)
 	}
@@ -72,8 +72,8 @@ func isTraceback(line string) bool { return strings.Contains(line, tracebackHead
 
 func isUnindented(line string) bool { return line != "" && line[0] != ' ' && line[0] != '\t' }
 
-// framesOf returns the places in the code that a report names, without those of runtimes.
-func framesOf(lines []string) (frames []string) {
+// nonRuntimeFrames returns the places in the code that a report names, without those of runtimes.
+func nonRuntimeFrames(lines []string) (frames []string) {
 	goroutines := 0
 	for _, line := range lines {
 		if goroutineHeader.MatchString(line) {
@@ -92,14 +92,15 @@ func framesOf(lines []string) (frames []string) {
 	return frames
 }
 
-// excerpt shortens a text to at most textMax lines by leaving out the middle, and clips each line.
+// excerpt shortens a text to at most excerptLinesMax lines by leaving out the middle, and clips
+// each line.
 func excerpt(lines []string) (text []string) {
-	if over := len(lines) - textMax; over > 0 {
-		const head = textMax * 2 / 3
+	if over := len(lines) - excerptLinesMax; over > 0 {
+		const head = excerptLinesMax * 2 / 3
 		lines = slices.Concat(lines[:head], []string{"..."}, lines[head+over+1:])
 	}
 	for _, line := range lines {
-		text = append(text, plaintext.Truncate(strings.ReplaceAll(line, "\t", "    "), widthMax))
+		text = append(text, plaintext.Truncate(strings.ReplaceAll(line, "\t", "    "), lineWidthMax))
 	}
 	return text
 }

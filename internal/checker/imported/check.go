@@ -33,15 +33,15 @@ type Options struct {
 // A Checker checks history files against one model.
 type Checker struct {
 	Options
-	model      checker.Model
-	streamFrom int64 // the size in bytes from which a file is checked line by line
+	model                checker.Model
+	streamThresholdBytes int64 // the size in bytes from which a file is checked line by line
 }
 
 // New returns a Checker, or an error if the options do not fit the model.
 func New(o Options) (*Checker, error) {
 	o.Order = cmp.Or(o.Order, OrderAuto)
 	var err error
-	if o.Isolation, err = isolationModel(o.Isolation); err != nil {
+	if o.Isolation, err = canonicalIsolationName(o.Isolation); err != nil {
 		return nil, err
 	}
 
@@ -54,7 +54,7 @@ func New(o Options) (*Checker, error) {
 	case !slices.Contains([]string{OrderAuto, OrderLines, OrderTime}, o.Order):
 		return nil, fmt.Errorf("--order %q: want auto, lines or time", o.Order)
 	}
-	return &Checker{Options: o, model: m, streamFrom: streamBytes}, nil
+	return &Checker{Options: o, model: m, streamThresholdBytes: defaultStreamThreshold}, nil
 }
 
 var errNoOperations = errors.New("the file has no operations: docs/reference/HISTORY.md says what a line must contain")

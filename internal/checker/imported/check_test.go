@@ -50,7 +50,7 @@ func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
 		return refused, err.Error()
 	}
 
-	c.streamFrom = 1
+	c.streamThresholdBytes = 1
 	long, err := c.checkWithoutLoading(t.Context(), name)
 	if !errors.Is(err, errMustLoad) && (err != nil || long.Verdict != res.Verdict || long.Stats != res.Stats) {
 		t.Errorf("line by line: got %s with %q and %v, want %s", long.Verdict, long.Reasons, err, res.Verdict)

@@ -11,9 +11,9 @@ import (
 	"cartwheel/harness/history"
 )
 
-// A lineReader is [Options.normalizeHistory] for a file of JSON lines that is read one line at a
-// time.
-type lineReader struct {
+// A normalizingReader is [Options.normalizeHistory] for a file of JSON lines that is read one line
+// at a time.
+type normalizingReader struct {
 	in        *history.Reader
 	model     checker.Model
 	coverage  *writeCoverage
@@ -27,8 +27,8 @@ type lineReader struct {
 	hasRereads bool
 }
 
-func (c *Checker) newLineReader(file io.ReaderAt, lastReads map[readID]int) *lineReader {
-	return &lineReader{
+func (c *Checker) newNormalizingReader(file io.ReaderAt, lastReads map[readID]int) *normalizingReader {
+	return &normalizingReader{
 		in:        history.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)),
 		model:     c.model,
 		coverage:  c.newWriteCoverage(c.model),
@@ -39,9 +39,9 @@ func (c *Checker) newLineReader(file io.ReaderAt, lastReads map[readID]int) *lin
 }
 
 // Next returns the next line, or io.EOF.
-func (r *lineReader) Next() (op harness.Op, err error) {
+func (r *normalizingReader) Next() (op harness.Op, err error) {
 	op, err = r.in.Next()
-	for err == nil && r.isEarlierRead(&op) {
+	for err == nil && r.isSupersededReplicaRead(&op) {
 		op, err = r.in.Next()
 	}
 	if errors.Is(err, io.EOF) && r.lines == 0 {
@@ -59,8 +59,8 @@ func (r *lineReader) Next() (op harness.Op, err error) {
 	return op, err
 }
 
-// isEarlierRead reports whether [withoutEarlierReplicaReads] is known to remove a line.
-func (r *lineReader) isEarlierRead(op *harness.Op) bool {
+// isSupersededReplicaRead reports whether [withoutEarlierReplicaReads] is known to remove a line.
+func (r *normalizingReader) isSupersededReplicaRead(op *harness.Op) bool {
 	if op.F != harness.ReplicaRead || r.model.Unique {
 		return false
 	}
@@ -73,8 +73,8 @@ func (r *lineReader) isEarlierRead(op *harness.Op) bool {
 	return op.Line < last
 }
 
-// finish adds what the reader has noticed to the result of the check.
-func (r *lineReader) finish(o Options, res *harness.Result) {
+// annotateResult adds what the reader has noticed to the result of the check.
+func (r *normalizingReader) annotateResult(o Options, res *harness.Result) {
 	r.coverage.adjustVerdict(res)
 	res.Reasons = slices.Concat(res.Reasons, r.in.Notes(), o.clockNotes(&r.clock), r.processes.Notes())
 }

@@ -35,7 +35,7 @@ func (o Options) txnModels() []checker.Model {
 		model("long-fork",
 			"no two reads of registers see writes in opposite orders", isolation.Checker(isolation.Options{
 				Model:     cmp.Or(harness.ConsistencyModel(o.Isolation), harness.SnapshotIsolation),
-				Registers: true, AssumeWrites: true,
+				Registers: true, AllowUnrecordedWrites: true,
 			}), txn.Txn),
 		model("bank", "transfers between accounts; every read of all accounts shows the same total",
 			isolation.BankChecker(isolation.BankOptions{Total: o.Total, Overdrafts: o.Overdrafts}),
@@ -43,8 +43,8 @@ func (o Options) txnModels() []checker.Model {
 	}
 }
 
-// isolationModel returns our name for the isolation or quorum model that was named, if any.
-func isolationModel(name string) (string, error) {
+// canonicalIsolationName returns our name for the isolation or quorum model that was named, if any.
+func canonicalIsolationName(name string) (string, error) {
 	model, err := harness.ParseConsistencyModel(name)
 	switch {
 	case name == "":
@@ -88,7 +88,7 @@ func (o Options) findModel() (m checker.Model, err error) {
 	case (o.Total != nil || o.Overdrafts) && shape != edn.Bank:
 		err = fmt.Errorf("--total and --allow-negative-balances are for bank, not for %s", m.Name)
 	case promise.HasQuorum():
-		return withQuorum(m, promise)
+		return withQuorumCheckers(m, promise)
 	}
 	return m, err
 }

@@ -17,7 +17,7 @@ import (
 func (o Options) normalizeHistory(
 	m checker.Model, l loadedHistory, coverage *writeCoverage,
 ) (_ []harness.Op, notes []string, err error) {
-	sorted, err := o.sortByTime(l)
+	sorted, err := o.sortByTimeIfNeeded(l)
 	if err != nil {
 		return nil, nil, err
 	}

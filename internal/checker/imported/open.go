@@ -37,7 +37,7 @@ type loadedHistory struct {
 // readHistory reads a history. It recognises the format by the content, not by the name.
 func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err error) {
 	memoryBytes := o.memoryLimit(shape)
-	if err := checkFits(name, memoryBytes); err != nil {
+	if err := checkFitsInMemory(name, memoryBytes); err != nil {
 		return h, err
 	}
 
@@ -77,9 +77,9 @@ func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err
 // beginsLikeJSON matches objects and arrays of them, and an empty file.
 var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 
-// historyNames are the files that may hold the history in a folder of cartwheel or Jepsen, in order
-// of preference.
-var historyNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log"}
+// historyFileNames are the files that may hold the history in a folder of cartwheel or Jepsen, in
+// order of preference.
+var historyFileNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log"}
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
@@ -96,7 +96,7 @@ func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile 
 		closeFile = in.Close
 	}
 
-	if info, err := in.Stat(); err == nil && info.Size() > historyMax {
+	if info, err := in.Stat(); err == nil && info.Size() > historyBytesMax {
 		return nil, nil, errors.Join(errTooLarge, closeFile())
 	}
 
@@ -104,17 +104,18 @@ func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile 
 	if err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	limited := &sizeLimitedReader{in: unpacked, remaining: historyMax, memoryBytes: memoryBytes}
+	limited := &sizeLimitedReader{in: unpacked, remaining: historyBytesMax, memoryBytes: memoryBytes}
 	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
 }
 
-// historyMax is the size in bytes of the largest history that is held in memory, after unpacking.
-const historyMax int64 = 4 << 30
+// historyBytesMax is the size in bytes of the largest history that is held in memory, after
+// unpacking.
+const historyBytesMax int64 = 4 << 30
 
-var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyMax>>30)
+var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyBytesMax>>30)
 
-// memoryLimit returns the limit for [batch.Size.Memory]. The check of single keys needs about two
-// thirds of that estimate, unless it has to copy the history for its initial values.
+// memoryLimit returns the limit for [batch.Size.EstimatedMemory]. The check of single keys needs
+// about two thirds of that estimate, unless it has to copy the history for its initial values.
 func (o Options) memoryLimit(shape edn.Shape) int64 {
 	limit := min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
 	if shape == edn.SingleKeys && o.Initial == "" {
@@ -123,9 +124,9 @@ func (o Options) memoryLimit(shape edn.Shape) int64 {
 	return limit
 }
 
-// checkFits reads through a large file, and returns [batch.ErrTooLarge] if it cannot be loaded. A
-// parser would find that out too late, because it reserves memory for the whole file.
-func checkFits(name string, memoryBytes int64) error {
+// checkFitsInMemory reads through a large file, and returns [batch.ErrTooLarge] if it cannot be
+// loaded. A parser would find that out too late, because it reserves memory for the whole file.
+func checkFitsInMemory(name string, memoryBytes int64) error {
 	const memoryPerByteMax = 32
 	info, _ := os.Stat(name) // loading reports the error
 	if info == nil || !info.Mode().IsRegular() || info.Size() < memoryBytes/memoryPerByteMax {
@@ -178,7 +179,7 @@ func findHistoryFile(name string) (string, error) {
 		return name, nil
 	}
 
-	for _, n := range historyNames {
+	for _, n := range historyFileNames {
 		for _, packed := range []string{"", ".gz"} {
 			file := filepath.Join(name, n+packed)
 			if info, err := os.Stat(file); err == nil && info.Mode().IsRegular() {

@@ -17,8 +17,9 @@ const (
 	OrderTime  = "time"
 )
 
-// sortByTime sorts a history by time if Order requires it. It returns a note if it has sorted.
-func (o Options) sortByTime(l loadedHistory) (note string, err error) {
+// sortByTimeIfNeeded sorts a history by time if Order requires it. It returns a note if it has
+// sorted.
+func (o Options) sortByTimeIfNeeded(l loadedHistory) (note string, err error) {
 	h := l.ops
 	var clock history.Clock
 	for _, op := range h {
@@ -30,7 +31,7 @@ func (o Options) sortByTime(l loadedHistory) (note string, err error) {
 		return "", nil
 	}
 
-	coverage := slices.IndexFunc(h, newStepBackDetector())
+	coverage := slices.IndexFunc(h, newTimeRegressionDetector())
 	switch {
 	case o.Order == OrderTime && coverage >= 0:
 		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
@@ -49,9 +50,9 @@ func (o Options) sortByTime(l loadedHistory) (note string, err error) {
 		"clients used one clock; --order lines keeps the order of the file", stepBack, line), nil
 }
 
-// newStepBackDetector returns a function to call with each line in turn. It reports whether the
-// line's time is before that of the previous line of the same client.
-func newStepBackDetector() func(harness.Op) bool {
+// newTimeRegressionDetector returns a function to call with each line in turn. It reports whether
+// the line's time is before that of the previous line of the same client.
+func newTimeRegressionDetector() func(harness.Op) bool {
 	last := map[int]time.Duration{}
 	return func(op harness.Op) bool {
 		before, ok := last[op.Process]

@@ -9,8 +9,8 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// withQuorum returns a model of single keys with the checkers of a quorum model.
-func withQuorum(m checker.Model, p harness.ConsistencyModel) (checker.Model, error) {
+// withQuorumCheckers returns a model of single keys with the checkers of a quorum model.
+func withQuorumCheckers(m checker.Model, p harness.ConsistencyModel) (checker.Model, error) {
 	data, plain := map[string]property.Type{
 		"register": property.Register, "set": property.Set, "list-append": property.List,
 	}[m.Name]
@@ -26,12 +26,12 @@ func withQuorum(m checker.Model, p harness.ConsistencyModel) (checker.Model, err
 		m.Checkers = func() []harness.Checker { return []harness.Checker{q.RegularityChecker()} }
 	case m.Name == "counter" && p == harness.Quorum:
 		// The counter's usual checker already requires reads to include acknowledged writes.
-		m.Checkers = func() []harness.Checker { return []harness.Checker{property.OnIntactDisks(usual()[0])} }
+		m.Checkers = func() []harness.Checker { return []harness.Checker{property.WithDiskLossExemption(usual()[0])} }
 	case (m.Name == "mvr" || m.Name == "cart") && p != harness.QuorumLWW:
 		// A history does not say whether its store collects tombstones or repeats writes, so allow
 		// both.
 		strict := checker.Claims{Mode: checker.Strict, ThroughNodes: true, Collects: true, Doubles: true}
-		recency := property.OnIntactDisks(checker.Under(strict, checker.Recency())[0])
+		recency := property.WithDiskLossExemption(checker.Under(strict, checker.Recency())[0])
 		m.Checkers = func() []harness.Checker {
 			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }
 			return append(checker.ShareIndex(slices.DeleteFunc(usual(), replaced)...), recency)

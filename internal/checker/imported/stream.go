@@ -19,9 +19,9 @@ import (
 	"cartwheel/internal/resource"
 )
 
-// streamBytes is the file size from which a history is not loaded as a whole. That would take more
-// than ten times its size in memory.
-const streamBytes int64 = 8 << 20
+// defaultStreamThreshold is the file size from which a history is not loaded as a whole. That would
+// take more than ten times its size in memory.
+const defaultStreamThreshold int64 = 8 << 20
 
 // indexStreamFactor raises that size for [Checker.checkStream], which finds no counterexamples.
 const indexStreamFactor = 32
@@ -35,7 +35,7 @@ var errMustLoad = errors.New("the history cannot be checked line by line")
 func (c *Checker) checkWithoutLoading(ctx context.Context, name string) (harness.Result, error) {
 	name, _ = findHistoryFile(name) // loading reports the errors
 	info, err := os.Stat(name)
-	if err != nil || !info.Mode().IsRegular() || info.Size() < c.streamFrom ||
+	if err != nil || !info.Mode().IsRegular() || info.Size() < c.streamThresholdBytes ||
 		c.KeepHistory || c.Independent || c.Initial != "" || c.Order == OrderTime {
 		return harness.Result{}, errMustLoad
 	}
@@ -47,10 +47,10 @@ func (c *Checker) checkWithoutLoading(ctx context.Context, name string) (harness
 	defer func() { _ = file.Close() }() // the file was only read
 
 	stream, indexErr := checker.NewStream(c.model.Checkers()...)
-	needsAll := func(each harness.Checker) bool { return batch.NeedsAll(ctx, each) }
+	needsAll := func(each harness.Checker) bool { return batch.NeedsWholeHistory(ctx, each) }
 	switch {
 	case !hasJSONLines(file):
-	case indexErr == nil && info.Size() >= min(indexStreamFactor*c.streamFrom, resource.MemoryLimit()/16):
+	case indexErr == nil && info.Size() >= min(indexStreamFactor*c.streamThresholdBytes, resource.MemoryLimit()/16):
 		return c.checkStream(ctx, stream, file)
 	case indexErr != nil && !slices.ContainsFunc(c.model.Checkers(), needsAll):
 		return c.checkBatches(ctx, file)
@@ -70,11 +70,11 @@ func hasJSONLines(file io.ReaderAt) bool {
 // checkBatches checks a file in batches of keys.
 func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Result, error) {
 	options := batch.Options{Dir: filepath.Dir(file.Name()), SpillBytes: 1, MemoryBytes: c.memoryLimit(edn.SingleKeys)}
-	in := c.newLineReader(file, make(map[readID]int))
+	in := c.newNormalizingReader(file, make(map[readID]int))
 	h, err := batch.Read(ctx, in, options)
 	if err == nil && in.hasRereads {
 		h.Close()
-		in = c.newLineReader(file, in.lastReads)
+		in = c.newNormalizingReader(file, in.lastReads)
 		h, err = batch.Read(ctx, in, options)
 	}
 	if err != nil {
@@ -87,7 +87,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 	}
 
 	res := runner.CheckModelBatches(ctx, c.model.Name, c.model.Checkers(), c.model.Unique, h, c.Budget)
-	in.finish(c.Options, &res)
+	in.annotateResult(c.Options, &res)
 	res.Reasons = append(res.Reasons, c.usageHints(c.model, res, h.Excerpt(res.Findings...))...)
 	return res, nil
 }
@@ -95,9 +95,9 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 // checkStream builds the index of a file line by line. Unlike batches, that also works if one key
 // has millions of operations.
 func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, file *os.File) (harness.Result, error) {
-	var in *lineReader
+	var in *normalizingReader
 	res, err := runner.CheckStream(ctx, c.model.Name, s, func() iter.Seq2[harness.Op, error] {
-		in = c.newLineReader(file, make(map[readID]int))
+		in = c.newNormalizingReader(file, make(map[readID]int))
 		return func(yield func(harness.Op, error) bool) {
 			for {
 				op, err := in.Next()
@@ -108,7 +108,7 @@ func (c *Checker) checkStream(ctx context.Context, s *checker.Stream, file *os.F
 		}
 	}, c.Budget)
 	if err == nil {
-		in.finish(c.Options, &res)
+		in.annotateResult(c.Options, &res)
 	}
 	return res, err
 }

@@ -42,7 +42,7 @@ func TestStreamedHistoryGetsTheSameFindingsAsALoadedOne(t *testing.T) {
 			t.Fatal(err)
 		}
 
-		c.streamFrom = streamFrom
+		c.streamThresholdBytes = streamFrom
 		res, loaded, err := c.Check(t.Context(), name)
 		if got, want := loaded == nil, streamFrom == 1; got != want {
 			t.Fatalf("from %d bytes on: got streamed %t, want %t", streamFrom, got, want)
@@ -94,7 +94,7 @@ func TestCheckRefusesOnlyWhatMustBeLoadedAndCannotFit(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		c.streamFrom = 1
+		c.streamThresholdBytes = 1
 
 		res, _, err := c.Check(t.Context(), name)
 		if !errors.Is(err, want) || err == nil && res.Verdict != harness.Invalid {

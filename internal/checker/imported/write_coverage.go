@@ -23,9 +23,9 @@ type writeCoverage struct {
 }
 
 type keyWrites struct {
-	attempted bool
-	acked     int
-	covered   int // writes that were acknowledged before a successful read began
+	attempted       bool
+	acked           int
+	ackedBeforeRead int // writes that were acknowledged before a successful read began
 }
 
 // A readID identifies an open read. The process alone does not, because the final phase reads
@@ -61,13 +61,13 @@ func (b *writeCoverage) add(op *harness.Op) {
 		// A compare-and-set that fails without an error has seen another value.
 		if op.Kind == harness.OK || op.F == harness.CAS && op.Kind == harness.Fail && op.Error == "" {
 			b.reads++
-			k.covered = max(k.covered, b.openReads[r])
+			k.ackedBeforeRead = max(k.ackedBeforeRead, b.openReads[r])
 			b.sawWrite = b.sawWrite || k.attempted && b.showsWrite(op)
 		}
 		delete(b.openReads, r)
 	}
 
-	if op.Changes() && !b.changesNothing(op, k) {
+	if op.Changes() && !b.isNoOpWrite(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
 			k.acked++
@@ -75,8 +75,8 @@ func (b *writeCoverage) add(op *harness.Op) {
 	}
 }
 
-// changesNothing reports whether a write leaves its key as it is, so that no read can miss it.
-func (b *writeCoverage) changesNothing(op *harness.Op, k *keyWrites) bool {
+// isNoOpWrite reports whether a write leaves its key as it is, so that no read can miss it.
+func (b *writeCoverage) isNoOpWrite(op *harness.Op, k *keyWrites) bool {
 	switch {
 	case op.F == harness.Add:
 		return strings.HasSuffix(b.model.Name, "counter") && op.Element == "0"
@@ -116,7 +116,7 @@ func (b *writeCoverage) adjustVerdict(res *harness.Result) {
 
 	acked, covered := 0, 0
 	for _, k := range b.keys {
-		acked, covered = acked+k.acked, covered+k.covered
+		acked, covered = acked+k.acked, covered+k.ackedBeforeRead
 	}
 
 	why := "no successful read of a key began after an acknowledged write to it"

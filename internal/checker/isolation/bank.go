@@ -44,10 +44,10 @@ func isBalancesRead(op harness.Op) bool {
 
 // transferSummary summarises the transfers of a history.
 type transferSummary struct {
-	accounts   map[string]bool // named by any transfer, whatever its outcome
-	succeeded  int
-	firstAcked int  // the position of the first acknowledgement of a transfer that moves money
-	possible   bool // some transfer may have moved money
+	accounts          map[string]bool // named by any transfer, whatever its outcome
+	succeeded         int
+	firstAcked        int  // the position of the first acknowledgement of a transfer that moves money
+	mayHaveMovedMoney bool // some transfer may have moved money
 }
 
 func summarizeTransfers(h []harness.Op, pairs []history.Pair) transferSummary {
@@ -63,7 +63,7 @@ func summarizeTransfers(h []harness.Op, pairs []history.Pair) transferSummary {
 		var args txn.TransferArgs
 		moves := json.Unmarshal(op.Args, &args) == nil && args.Amount != 0 && len(op.Keys) == 2 &&
 			op.Keys[0] != op.Keys[1]
-		all.possible = all.possible || moves && op.Kind != harness.Fail
+		all.mayHaveMovedMoney = all.mayHaveMovedMoney || moves && op.Kind != harness.Fail
 		if op.Kind == harness.OK {
 			if all.succeeded++; moves {
 				all.firstAcked = min(all.firstAcked, p.Completion)
@@ -113,7 +113,7 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		}
 
 		tested = tested || len(balances) > 0 && p.Invoke > moved.firstAcked ||
-			moved.possible && !maps.Equal(held, first)
+			moved.mayHaveMovedMoney && !maps.Equal(held, first)
 		var kind, why string
 		switch i := slices.IndexFunc(done.Keys, unknown); {
 		case slices.Contains(balances, nil):
@@ -152,13 +152,13 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		map[string]float64{"reads": float64(reads), "transfers": float64(moved.succeeded)})
 }
 
-// accountsMax is how many accounts an explanation lists.
-const accountsMax = 16
+// shownAccountsMax is how many accounts an explanation lists.
+const shownAccountsMax = 16
 
 func formatBalances(accounts []string, balances []*int64) string {
 	var words []string
 	for i, b := range balances {
-		if i == accountsMax {
+		if i == shownAccountsMax {
 			words = append(words, "…")
 			break
 		}

@@ -204,7 +204,7 @@ func compare(f harness.Finding, m model, satisfied modelSet, registers bool) err
 		return fmt.Errorf("got %s, but brute force says %t", f.Verdict, satisfied.has(m))
 	}
 
-	want := modelVerdicts{satisfied, ^satisfied}.describe(m)
+	want := modelVerdicts{satisfied, ^satisfied}.describeStrongest(m)
 	if f.Summary != "" && !oneRead && !strings.HasSuffix(f.Summary, "("+want+")") {
 		return fmt.Errorf("want %q", want)
 	}

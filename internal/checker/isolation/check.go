@@ -16,9 +16,9 @@ type Options struct {
 	Registers bool                     // keys are registers that are written, not lists that are appended to
 	// Initial is the value that every register had before the history, without quotes; empty: none.
 	Initial string
-	// AssumeWrites says that the history may omit writes, so a value that no transaction wrote is
-	// not an anomaly.
-	AssumeWrites bool
+	// AllowUnrecordedWrites says that the history may omit writes, so a value that no transaction
+	// wrote is not an anomaly.
+	AllowUnrecordedWrites bool
 }
 
 // Checker returns a checker of the transactions in a history. The checker is named after o.Model.
@@ -83,7 +83,7 @@ func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	case len(a.doubts) > 0:
 		f.Summary += fmt.Sprintf(" (%s)", a.doubts[0])
 	default:
-		f.Summary += fmt.Sprintf(" (%s)", standing.describe(wanted))
+		f.Summary += fmt.Sprintf(" (%s)", standing.describeStrongest(wanted))
 	}
 	return f
 }
@@ -105,4 +105,6 @@ func firstOfEachKindFirst(all []harness.Anomaly) []harness.Anomaly {
 // hasCrossTxnRead reports whether a transaction read what another one wrote to the key. If the
 // history omits the write, the key also needs two readers, because only another read can contradict
 // a read of such a write.
-func (k *keyHistory) hasCrossTxnRead() bool { return k.readRecorded || k.readAssumed && k.readers > 1 }
+func (k *keyHistory) hasCrossTxnRead() bool {
+	return k.sawRecordedWrite || k.sawUnrecordedWrite && k.readers > 1
+}

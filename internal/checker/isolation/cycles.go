@@ -25,7 +25,7 @@ func (g *digraph) pathToCycle(path []edge) (c cycle) {
 	}
 
 	for i, e := range c { // prefer a parallel ww or wr edge, which makes the anomaly a worse one
-		for _, a := range g.out[g.vertex(e.from, true)] {
+		for _, a := range g.out[g.ensureVertex(e.from, true)] {
 			if a.edge >= 0 && g.edges[a.edge].to == e.to && g.edges[a.edge].choice == 0 &&
 				g.edges[a.edge].kind < min(c[i].kind, rw) {
 				c[i] = g.edges[a.edge]
@@ -69,16 +69,16 @@ func (c cycle) anomalyKind() (kind string) {
 // A cycleSearch finds the cycles of a history: in each strongly connected component, the shortest
 // of each kind.
 type cycleSearch struct {
-	txns     int32
-	compared modelSet
-	reported []modelSet // by transaction: the models that forbid a reported cycle through it
-	found    []cycle
+	txns                int32
+	compared            modelSet
+	violatedModelsByTxn []modelSet // by transaction: the models that forbid a reported cycle through it
+	found               []cycle
 }
 
 // findCycles returns some cycles of the graph. If the graph has a cycle that one of the compared
 // models forbids, so does the result.
 func (d *dependencyGraph) findCycles(ctx context.Context, compared modelSet) []cycle {
-	s := cycleSearch{txns: d.txns, compared: compared, reported: make([]modelSet, d.txns)}
+	s := cycleSearch{txns: d.txns, compared: compared, violatedModelsByTxn: make([]modelSet, d.txns)}
 	s.searchUnderOrdering(ctx, realtimeOrder, d.edges)
 	return s.found
 }
@@ -90,7 +90,7 @@ func (s *cycleSearch) searchUnderOrdering(ctx context.Context, o ordering, edges
 	if o == processOrder && !slices.ContainsFunc(edges, isProcess) {
 		o = anyOrder
 	}
-	for _, component := range s.components(edges, false) {
+	for _, component := range s.cyclicComponents(edges, false) {
 		if o > anyOrder {
 			s.searchUnderOrdering(ctx, o-1, edgesUnderOrdering(o-1, component))
 		}
@@ -98,8 +98,8 @@ func (s *cycleSearch) searchUnderOrdering(ctx context.Context, o ordering, edges
 	}
 }
 
-func (s *cycleSearch) components(edges []edge, split bool) [][]edge {
-	return newDigraph(s.txns, edges, split).components()
+func (s *cycleSearch) cyclicComponents(edges []edge, split bool) [][]edge {
+	return newDigraph(s.txns, edges, split).cyclicComponents()
 }
 
 // searchComponent looks for the worst kinds of cycles first. The cycles of each kind lie within the
@@ -108,9 +108,9 @@ func (s *cycleSearch) searchComponent(ctx context.Context, edges []edge, suffix 
 	if ctx.Err() != nil {
 		return
 	}
-	for _, nonadjacent := range s.components(edges, true) {
-		for _, g1 := range s.components(withoutKinds(nonadjacent, rw), false) {
-			for _, g0 := range s.components(withoutKinds(g1, wr), false) {
+	for _, nonadjacent := range s.cyclicComponents(edges, true) {
+		for _, g1 := range s.cyclicComponents(withoutKinds(nonadjacent, rw), false) {
+			for _, g0 := range s.cyclicComponents(withoutKinds(g1, wr), false) {
 				s.keepShortestCycles(g0, false, G0+suffix)
 			}
 			s.keepShortestCycles(g1, false, G1c+suffix)
@@ -120,12 +120,12 @@ func (s *cycleSearch) searchComponent(ctx context.Context, edges []edge, suffix 
 	s.keepShortestCycles(edges, false, G2Item+suffix)
 }
 
-// The search in a component tries no further transaction once it has followed arcsPerComponent
-// arcs, plus arcsPerEdge for each edge. The limit keeps the time linear, and is enough to try every
-// transaction in a component of about a hundred transactions.
+// The search in a component tries no further transaction once it has followed cycleArcBudgetBase
+// arcs, plus cycleArcBudgetPerEdge for each edge. The limit keeps the time linear, and is enough to
+// try every transaction in a component of about a hundred transactions.
 const (
-	arcsPerComponent = 50_000
-	arcsPerEdge      = 8
+	cycleArcBudgetBase    = 50_000
+	cycleArcBudgetPerEdge = 8
 )
 
 // keepShortestCycles finds the shortest cycle through each transaction of a component, and keeps
@@ -135,12 +135,12 @@ func (s *cycleSearch) keepShortestCycles(edges []edge, split bool, kinds ...stri
 	g := newDigraph(s.txns, edges, split)
 	best := make([]cycle, len(kinds))
 	violates := modelsForbidding(kinds[0]) // the same models forbid all the given kinds
-	known := func(e edge) bool { return violates&s.compared&^s.reported[e.from] == 0 }
+	known := func(e edge) bool { return violates&s.compared&^s.violatedModelsByTxn[e.from] == 0 }
 	for v, node := range g.node {
-		if g.arcsFollowed > arcsPerComponent+arcsPerEdge*len(edges) || len(best[0]) == 2 {
+		if g.arcsFollowed > cycleArcBudgetBase+cycleArcBudgetPerEdge*len(edges) || len(best[0]) == 2 {
 			break
 		}
-		if node >= s.txns || g.first[node] != int32(v) {
+		if node >= s.txns || g.firstVertexByNode[node] != int32(v) {
 			continue
 		}
 		path := g.shortestPath(int32(v), int32(v), func(int32) bool { return true })
@@ -156,7 +156,7 @@ func (s *cycleSearch) keepShortestCycles(edges []edge, split bool, kinds ...stri
 
 	for _, c := range best {
 		for _, e := range c {
-			s.reported[e.from] |= violates
+			s.violatedModelsByTxn[e.from] |= violates
 		}
 		if c != nil {
 			s.found = append(s.found, c)

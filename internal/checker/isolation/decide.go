@@ -25,8 +25,8 @@ func modelsToDecide(wanted model) modelSet {
 // Limits on how many arcs the search for an order of writes may follow for one landmark. The search
 // that decides the verdict has no such limit.
 const (
-	searchArcs        = 2_000_000
-	searchArcsPerEdge = 40
+	orderArcBudgetBase    = 2_000_000
+	orderArcBudgetPerEdge = 40
 )
 
 // A modelVerdicts says which models a history is known to satisfy, and which to violate.
@@ -52,7 +52,7 @@ func (a *analysis) decideModels(
 		}
 		switch example, decided := a.searchWriteOrder(ctx, d, m, limit); {
 		case example != nil:
-			v.violated |= modelsForbidding(m.mildestCycle())
+			v.violated |= modelsForbidding(m.mildestForbiddenCycle())
 			failures = append(failures, failure{m, example})
 		case decided:
 			v.satisfied |= modelsWhere(m.implies)
@@ -60,7 +60,7 @@ func (a *analysis) decideModels(
 	}
 	for _, name := range referenceModels {
 		m, _ := modelNamed(name)
-		try(m, searchArcs+searchArcsPerEdge*len(d.edges))
+		try(m, orderArcBudgetBase+orderArcBudgetPerEdge*len(d.edges))
 	}
 	try(wanted, math.MaxInt)
 
@@ -72,7 +72,7 @@ func (a *analysis) decideModels(
 		// The example is a cycle that one particular order of the writes produces. Other orders may
 		// have only milder cycles, so the example's kind must not count against a model that the
 		// search has not ruled out.
-		kind, mildest := f.example.anomalyKind(), f.model.mildestCycle()
+		kind, mildest := f.example.anomalyKind(), f.model.mildestForbiddenCycle()
 		if (modelsForbidding(kind)^modelsForbidding(mildest))&modelsToDecide(wanted) != 0 {
 			kind = mildest
 		}
@@ -82,8 +82,8 @@ func (a *analysis) decideModels(
 	return v
 }
 
-// describe names the strongest of the compared models that the history satisfies.
-func (v modelVerdicts) describe(wanted model) string {
+// describeStrongest names the strongest of the compared models that the history satisfies.
+func (v modelVerdicts) describeStrongest(wanted model) string {
 	var best []model
 	exact := true
 	for _, name := range referenceModels {

@@ -59,16 +59,16 @@ func (a *analysis) buildGraph(wanted model) *dependencyGraph {
 		}
 
 		for i, v := range k.order {
-			if v.position = i; k.broken && i > 0 {
+			if v.position = i; k.hasAnomalousReads && i > 0 {
 				d.addEdge(k.order[i-1].writer.id, v.writer.id, ww, k)
 			}
 		}
-		if k.broken {
+		if k.hasAnomalousReads {
 			continue
 		}
 
 		for _, v := range k.written {
-			if v.writer.committed && !v.replaced && v.position == unordered {
+			if v.writer.committed && !v.isIntermediate && v.position == unordered {
 				k.unorderedWrites = append(k.unorderedWrites, v)
 			}
 			for _, r := range v.readers {

@@ -13,9 +13,9 @@ import (
 
 // The most items that an explanation lists.
 const (
-	elementsMax     = 8  // of a list
-	stepsMax        = 12 // of a transaction
-	transactionsMax = 4  // of a lost update
+	shownElementsMax = 8  // of a list
+	shownStepsMax    = 12 // of a transaction
+	shownTxnsMax     = 4  // of a lost update
 )
 
 // String names a transaction after the index of its invocation. A transaction that the history
@@ -39,13 +39,13 @@ func (a *analysis) formatReadAround(read []*version, position int) string {
 		return story.Value(cmp.Or(a.Initial, "null"))
 	}
 
-	end := min(len(read), max(position+2, elementsMax))
+	end := min(len(read), max(position+2, shownElementsMax))
 	var words []string
-	if end > elementsMax {
+	if end > shownElementsMax {
 		words = append(words, "…")
 	}
 
-	for _, v := range read[max(0, end-elementsMax):end] {
+	for _, v := range read[max(0, end-shownElementsMax):end] {
 		words = append(words, v.String())
 	}
 	if end < len(read) {
@@ -103,8 +103,8 @@ func (a *analysis) addTransactionEvidence(an *harness.Anomaly, txns ...*transact
 		}
 
 		steps := a.formatSteps(t)
-		if len(steps) > stepsMax {
-			steps = append(steps[:stepsMax], "…")
+		if len(steps) > shownStepsMax {
+			steps = append(steps[:shownStepsMax], "…")
 		}
 		an.Story = append(an.Story, fmt.Sprintf("%s (%s): %s.", t, who, strings.Join(steps, ", ")))
 	}
@@ -135,7 +135,7 @@ func (a *analysis) explainLostUpdate(k *keyHistory, v *version) harness.Anomaly 
 	an := harness.Anomaly{Key: k.name, Story: []string{fmt.Sprintf(
 		"%s and %s both read %s from key %s and then wrote it, so neither saw the other's write.",
 		first, second, a.formatRead(read), k)}}
-	a.addTransactionEvidence(&an, v.updaters[:min(len(v.updaters), transactionsMax)]...)
+	a.addTransactionEvidence(&an, v.updaters[:min(len(v.updaters), shownTxnsMax)]...)
 	return an
 }
 
@@ -188,7 +188,7 @@ func (a *analysis) explainEdge(e edge) (fromStep, toStep int, why string) {
 	_, wrote := a.writeVerb()
 	writes := func(after int) func(microOp) bool { // matches writes of k from that position on
 		return func(o microOp) bool {
-			return o.key == k && o.wrote != nil && o.wrote.position >= after && !(a.Registers && o.wrote.replaced)
+			return o.key == k && o.wrote != nil && o.wrote.position >= after && !(a.Registers && o.wrote.isIntermediate)
 		}
 	}
 

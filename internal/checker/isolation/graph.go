@@ -16,12 +16,12 @@ import (
 // a commit to a snapshot. The cycles of a split graph are therefore those without two adjacent rw
 // edges, which are the ones that snapshot isolation forbids.
 type digraph struct {
-	txns  int32 // the number of transactions, which are the first nodes
-	split bool
-	edges []edge
-	out   [][]arc
-	node  []int32         // the node of each vertex
-	first map[int32]int32 // the first vertex of each node
+	txns              int32 // the number of transactions, which are the first nodes
+	split             bool
+	edges             []edge
+	out               [][]arc
+	node              []int32         // the node of each vertex
+	firstVertexByNode map[int32]int32 // the first vertex of each node
 
 	// State of shortestPath.
 	visits       []vertexVisit
@@ -34,7 +34,7 @@ type digraph struct {
 type arc struct{ vertex, edge int32 }
 
 func newDigraph(txns int32, edges []edge, split bool) *digraph {
-	g := &digraph{txns: txns, split: split, edges: edges, first: make(map[int32]int32)}
+	g := &digraph{txns: txns, split: split, edges: edges, firstVertexByNode: make(map[int32]int32)}
 	for i, e := range edges {
 		from, to := g.edgeVertices(e)
 		g.out[from] = append(g.out[from], arc{to, int32(i)})
@@ -42,13 +42,13 @@ func newDigraph(txns int32, edges []edge, split bool) *digraph {
 	return g
 }
 
-// vertex returns the snapshot or the commit of a node, and adds the node if it is new.
-func (g *digraph) vertex(node int32, commit bool) int32 {
+// ensureVertex returns the snapshot or the commit of a node, and adds the node if it is new.
+func (g *digraph) ensureVertex(node int32, commit bool) int32 {
 	isSplit := g.split && node < g.txns
-	v, known := g.first[node]
+	v, known := g.firstVertexByNode[node]
 	if !known {
 		v = int32(len(g.node))
-		g.first[node] = v
+		g.firstVertexByNode[node] = v
 		if isSplit {
 			g.node, g.out = append(g.node, node), append(g.out, []arc{{v + 1, -1}})
 		}
@@ -62,11 +62,11 @@ func (g *digraph) vertex(node int32, commit bool) int32 {
 }
 
 func (g *digraph) edgeVertices(e edge) (from, to int32) {
-	return g.vertex(e.from, e.kind != rw), g.vertex(e.to, e.kind == rw)
+	return g.ensureVertex(e.from, e.kind != rw), g.ensureVertex(e.to, e.kind == rw)
 }
 
-// components returns the edges of each strongly connected component that has a cycle.
-func (g *digraph) components() (all [][]edge) {
+// cyclicComponents returns the edges of each strongly connected component that has a cycle.
+func (g *digraph) cyclicComponents() (all [][]edge) {
 	component := make([]int, len(g.node))
 	for i, vertices := range topo.TarjanSCC(g) {
 		for _, v := range vertices {

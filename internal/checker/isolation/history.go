@@ -20,7 +20,7 @@ import (
 type transaction struct {
 	id int32 // the number of its node in graphs
 	// done equals inv if the transaction never completed. Both are nil for a transaction that the
-	// history omits, see [Options.AssumeWrites].
+	// history omits, see [Options.AllowUnrecordedWrites].
 	inv, done *harness.Op
 	outcome   harness.Kind
 	committed bool      // the transaction succeeded, or a read shows one of its writes
@@ -36,11 +36,11 @@ type microOp struct {
 
 // A version is a value or an element of a key.
 type version struct {
-	value    string       // canonical JSON
-	writer   *transaction // nil: nobody wrote it
-	previous *version     // the writer's previous write of the same key
-	replaced bool         // the writer wrote the key again
-	position int          // the index in keyHistory.order; unordered if no read shows it
+	value            string       // canonical JSON
+	writer           *transaction // nil: nobody wrote it
+	previousOwnWrite *version     // the writer's previous write of the same key
+	isIntermediate   bool         // the writer wrote the key again
+	position         int          // the index in keyHistory.order; unordered if no read shows it
 	// readers are the transactions that read this version before they had written the key
 	// themselves. updaters are the readers that then wrote the key.
 	readers, updaters []*transaction
@@ -61,30 +61,30 @@ type keyHistory struct {
 	unorderedWrites []*version   // last writes of committed transactions whose order no read shows
 
 	readers int // how many committed transactions read the key
-	// Whether a read showed another transaction's write: readRecorded for a write that is in the
-	// history, readAssumed for a write that the history omits.
-	readRecorded, readAssumed bool
+	// Whether a read showed another transaction's write: sawRecordedWrite for a write that is in
+	// the history, sawUnrecordedWrite for a write that the history omits.
+	sawRecordedWrite, sawUnrecordedWrite bool
 
-	ambiguous bool // a value does not identify its writer, so nothing can be inferred
-	broken    bool // reads are anomalous, so only the order within the longest read is known
+	ambiguous         bool // a value does not identify its writer, so nothing can be inferred
+	hasAnomalousReads bool // reads are anomalous, so only the order within the longest read is known
 
 	// State of the transaction that checkReads is examining.
-	currentTxn *transaction
-	wasRead    bool       // currentTxn has read the key
-	ownWrites  []*version // currentTxn's writes of the key so far
-	snapshot   *microOp   // currentTxn's last read of the key
-	base       []*version // snapshot without currentTxn's own writes
+	currentTxn           *transaction
+	wasRead              bool       // currentTxn has read the key
+	ownWrites            []*version // currentTxn's writes of the key so far
+	lastTxnRead          *microOp   // currentTxn's last read of the key
+	readWithoutOwnWrites []*version // snapshot without currentTxn's own writes
 }
 
 // An analysis is the state of one check.
 type analysis struct {
 	Options
-	txns   []*transaction
-	keys   []*keyHistory
-	byName map[string]*keyHistory
-	doubts []string
-	in     jsontext.Decoder
-	text   bytes.Buffer // the input of the decoder
+	txns         []*transaction
+	keys         []*keyHistory
+	byName       map[string]*keyHistory
+	doubts       []string
+	in           jsontext.Decoder
+	decoderInput bytes.Buffer // the input of the decoder
 }
 
 // isTxn reports whether a line belongs to a transaction of a client or of the final reads.
@@ -174,8 +174,8 @@ func (a *analysis) expectToken(kind jsontext.Kind) bool {
 // decodeSteps parses a list of micro-operations. It skips the values of reads unless results is
 // set.
 func (a *analysis) decodeSteps(text []byte, results bool) (steps []microOp, err error) {
-	a.text = *bytes.NewBuffer(text)
-	a.in.Reset(&a.text)
+	a.decoderInput = *bytes.NewBuffer(text)
+	a.in.Reset(&a.decoderInput)
 	if !a.expectToken('[') {
 		return nil, errShape
 	}
@@ -205,7 +205,7 @@ func (a *analysis) decodeStep(results bool) (o microOp, err error) {
 		return o, errShape
 	}
 
-	switch o.key = a.keyByName(name.String()); {
+	switch o.key = a.ensureKey(name.String()); {
 	case function == txn.Read && (!results || a.in.PeekKind() == 'n'):
 		if a.in.SkipValue() != nil {
 			err = errShape
@@ -251,7 +251,7 @@ func (a *analysis) decodeRead(k *keyHistory) (read []*version, err error) {
 	return read, nil
 }
 
-func (a *analysis) keyByName(name string) *keyHistory {
+func (a *analysis) ensureKey(name string) *keyHistory {
 	k := a.byName[name]
 	if k == nil {
 		k = &keyHistory{name: name, versions: make(map[string]*version)}
@@ -303,7 +303,7 @@ func (a *analysis) recordWrite(t *transaction, k *keyHistory, v *version) {
 		a.excludeKey(k, fmt.Sprintf("%s was written, which is also its initial state", v))
 	default:
 		if n := len(k.written); n > 0 && k.written[n-1].writer == t {
-			v.previous, k.written[n-1].replaced = k.written[n-1], true
+			v.previousOwnWrite, k.written[n-1].isIntermediate = k.written[n-1], true
 		}
 		v.writer, k.written = t, append(k.written, v)
 	}

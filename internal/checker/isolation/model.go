@@ -156,8 +156,8 @@ func (m model) forbids(kind string) bool {
 	return m.level >= readCommitted
 }
 
-// mildestCycle returns the mildest kind of cycle that a model forbids.
-func (m model) mildestCycle() string {
+// mildestForbiddenCycle returns the mildest kind of cycle that a model forbids.
+func (m model) mildestForbiddenCycle() string {
 	return [...]string{G0, G1c, GNonadjacent, G2Item}[m.level] + m.ordering.suffix()
 }
 

@@ -18,15 +18,15 @@ func (a *analysis) checkReads(found *finding.Collector) {
 			o := &t.steps[i]
 			k := o.key
 			if k.currentTxn != t {
-				k.currentTxn, k.wasRead, k.ownWrites, k.snapshot = t, false, nil, nil
+				k.currentTxn, k.wasRead, k.ownWrites, k.lastTxnRead = t, false, nil, nil
 			}
 			switch {
 			case k.ambiguous:
 			case o.wrote == nil:
 				a.checkRead(found, t, o)
 			default:
-				if k.snapshot != nil && len(k.ownWrites) == 0 {
-					v := k.lastVersionRead(k.base)
+				if k.lastTxnRead != nil && len(k.ownWrites) == 0 {
+					v := k.lastVersionRead(k.readWithoutOwnWrites)
 					v.updaters = append(v.updaters, t)
 				}
 				k.ownWrites = append(k.ownWrites, o.wrote)
@@ -61,7 +61,7 @@ func (a *analysis) checkRead(found *finding.Collector, t *transaction, o *microO
 		k.readers++
 	}
 
-	sound := a.checkValues(found, t, o)
+	sound := a.validateReadVersions(found, t, o)
 	switch {
 	case len(sound) < len(o.read):
 	case !a.checkOwnWrites(found, t, o):
@@ -70,28 +70,28 @@ func (a *analysis) checkRead(found *finding.Collector, t *transaction, o *microO
 		// A register that the transaction has already written is left out, because reading it shows
 		// nothing of other transactions.
 		base := o.read[:len(o.read)-len(k.ownWrites)]
-		if k.snapshot != nil && !slices.Equal(base, k.base) {
-			a.reportAnomalousRead(found, NonRepeatable, t, o, "it had read "+a.formatRead(k.snapshot.read)+" before")
+		if k.lastTxnRead != nil && !slices.Equal(base, k.readWithoutOwnWrites) {
+			a.reportAnomalousRead(found, NonRepeatable, t, o, "it had read "+a.formatRead(k.lastTxnRead.read)+" before")
 		}
-		k.snapshot, k.base = o, base
-		if v := k.lastVersionRead(base); len(k.ownWrites) == 0 || v.replaced {
+		k.lastTxnRead, k.readWithoutOwnWrites = o, base
+		if v := k.lastVersionRead(base); len(k.ownWrites) == 0 || v.isIntermediate {
 			a.recordReader(found, t, o, v)
 		}
 	}
 
 	if !a.Registers {
-		a.recordOrder(found, t, o, sound)
+		a.checkAndExtendListOrder(found, t, o, sound)
 	}
 }
 
-// checkValues checks that a read shows only writes that may have committed, each once and in the
-// order in which their transaction made them. It returns the values for which that holds.
-func (a *analysis) checkValues(found *finding.Collector, t *transaction, o *microOp) []*version {
+// validateReadVersions checks that a read shows only writes that may have committed, each once and
+// in the order in which their transaction made them. It returns the values for which that holds.
+func (a *analysis) validateReadVersions(found *finding.Collector, t *transaction, o *microOp) []*version {
 	k := o.key
 	var unsound []int     // positions in the read
 	var reported []string // the kinds of anomalies already reported for this read
 	for i, v := range o.read {
-		if v.writer == nil && a.AssumeWrites {
+		if v.writer == nil && a.AllowUnrecordedWrites {
 			v.writer = &transaction{outcome: harness.Info, steps: []microOp{{key: k, wrote: v}}}
 			k.written = append(k.written, v)
 			a.addTransaction(v.writer)
@@ -105,20 +105,20 @@ func (a *analysis) checkValues(found *finding.Collector, t *transaction, o *micr
 			kind, why = DuplicateElements, v.String()+" was appended only once"
 		case v.writer.outcome == harness.Fail:
 			kind, why = G1a, v.writer.String()+", which wrote "+v.String()+", failed"
-		case !a.Registers && v.previous != nil && v.previous.seenIn != o:
+		case !a.Registers && v.previousOwnWrite != nil && v.previousOwnWrite.seenIn != o:
 			kind = IncompatibleOrder
-			why = v.writer.String() + " appended " + v.previous.String() + " before " + v.String()
+			why = v.writer.String() + " appended " + v.previousOwnWrite.String() + " before " + v.String()
 		}
 
 		if v.seenIn = o; kind == "" {
 			v.writer.committed = true
-			k.readAssumed = k.readAssumed || v.writer.inv == nil
-			k.readRecorded = k.readRecorded || v.writer.inv != nil && v.writer != t
+			k.sawUnrecordedWrite = k.sawUnrecordedWrite || v.writer.inv == nil
+			k.sawRecordedWrite = k.sawRecordedWrite || v.writer.inv != nil && v.writer != t
 			continue
 		}
 
 		// An aborted read of a register says nothing about the other reads of its key.
-		k.broken = k.broken || !a.Registers || kind != G1a
+		k.hasAnomalousReads = k.hasAnomalousReads || !a.Registers || kind != G1a
 		if unsound = append(unsound, i); !slices.Contains(reported, kind) {
 			reported = append(reported, kind)
 			a.reportAnomalousRead(found, kind, t, o, why, v.writer)
@@ -162,7 +162,7 @@ func (a *analysis) checkOwnWrites(found *finding.Collector, t *transaction, o *m
 func (a *analysis) recordReader(found *finding.Collector, t *transaction, o *microOp, v *version) {
 	switch {
 	case v.writer == t:
-	case v.replaced:
+	case v.isIntermediate:
 		a.reportAnomalousRead(found, G1b, t, o, v.String()+" is an intermediate state: "+v.writer.String()+
 			" wrote the key again before it committed", v.writer)
 	case len(v.readers) == 0 || v.readers[len(v.readers)-1] != t:
@@ -170,11 +170,12 @@ func (a *analysis) recordReader(found *finding.Collector, t *transaction, o *mic
 	}
 }
 
-// recordOrder keeps the longest read of a list, and checks that all others are prefixes of it.
-func (a *analysis) recordOrder(found *finding.Collector, t *transaction, o *microOp, list []*version) {
+// checkAndExtendListOrder keeps the longest read of a list, and checks that all others are prefixes
+// of it.
+func (a *analysis) checkAndExtendListOrder(found *finding.Collector, t *transaction, o *microOp, list []*version) {
 	k := o.key
-	if i := firstDifference(list, k.order); !k.broken && i < min(len(list), len(k.order)) {
-		k.broken = true
+	if i := firstDifference(list, k.order); !k.hasAnomalousReads && i < min(len(list), len(k.order)) {
+		k.hasAnomalousReads = true
 		a.reportAnomalousRead(found, IncompatibleOrder, t, o, k.longestReader.String()+" read "+
 			a.formatReadAround(k.order, i)+", and neither is a prefix of the other", k.longestReader)
 	}

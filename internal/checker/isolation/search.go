@@ -9,7 +9,7 @@ import (
 	"time"
 )
 
-// An orderSearch looks for an order of the writes that no read has ordered, such that the graph
+// A writeOrderSearch looks for an order of the writes that no read has ordered, such that the graph
 // stays free of cycles.
 //
 // The search keeps a topological order of the graph (Pearce and Kelly, "A Dynamic Topological Sort
@@ -17,7 +17,7 @@ import (
 // writes of a key contradict that execution, the search chooses which write comes first and adds
 // the edges that follow. If these edges close a cycle, the search reverses the latest choice that
 // the cycle depends on.
-type orderSearch struct {
+type writeOrderSearch struct {
 	*digraph
 	in       [][]int32 // the predecessors of each vertex
 	position []int32   // the index of each vertex in the topological order
@@ -26,13 +26,14 @@ type orderSearch struct {
 
 	all     []*transaction
 	commits []int32 // the commit vertex of each transaction
-	keys    map[*keyHistory]*keyWrites
-	pending []*keyWrites // the keys that have changed spans
+	keys    map[*keyHistory]*unorderedKeyWrites
+	pending []*unorderedKeyWrites // the keys that have changed spans
 }
 
-// keyWrites holds the unordered writes of a key. A hot key has thousands, and a choice moves only a
-// few, so the search examines only the spans of the topological order that have changed.
-type keyWrites struct {
+// unorderedKeyWrites holds the unordered writes of a key. A hot key has thousands, and a choice
+// moves only a few, so the search examines only the spans of the topological order that have
+// changed.
+type unorderedKeyWrites struct {
 	key     *keyHistory
 	writes  []*version // sorted by the position of their commits, except within changed spans
 	changed []indexRange
@@ -43,10 +44,10 @@ type indexRange struct{ low, high int32 }
 
 // An orderChoice puts one write of a key before another.
 type orderChoice struct {
-	key           *keyHistory
-	before, after *version
-	edges         int             // the number of edges in the graph before the choice
-	reversed      *choiceConflict // why the opposite is impossible; nil if it has not been tried
+	key              *keyHistory
+	before, after    *version
+	edgeCountBefore  int             // the number of edges in the graph before the choice
+	oppositeConflict *choiceConflict // why the opposite is impossible; nil if it has not been tried
 }
 
 // A choiceConflict says that some choices cannot all hold.
@@ -70,9 +71,9 @@ func (a *analysis) searchWriteOrder(
 	}
 
 	g := newDigraph(d.txns, edgesUnderOrdering(m.ordering, d.edges), m.level == snapshotIsolation)
-	s := a.newOrderSearch(g)
+	s := a.newWriteOrderSearch(g)
 	for _, k := range slices.Backward(keys) {
-		s.keys[k] = &keyWrites{key: k, writes: slices.Clone(k.unorderedWrites)}
+		s.keys[k] = &unorderedKeyWrites{key: k, writes: slices.Clone(k.unorderedWrites)}
 		s.markChanged(k, indexRange{0, int32(len(s.position))})
 	}
 
@@ -101,7 +102,7 @@ func (a *analysis) searchWriteOrder(
 
 // markChanged notes that a span of the order may contradict the writes of a key. The search
 // examines the latest such key first, so choices that depend on each other stay close together.
-func (s *orderSearch) markChanged(key *keyHistory, changed indexRange) {
+func (s *writeOrderSearch) markChanged(key *keyHistory, changed indexRange) {
 	k := s.keys[key]
 	switch {
 	case k == nil:
@@ -116,7 +117,7 @@ func (s *orderSearch) markChanged(key *keyHistory, changed indexRange) {
 
 // changedPairs sorts the writes of a key again, and returns the pairs of successive writes that
 // touch a changed span. Vertices move only within a span, so all other pairs are as before.
-func (s *orderSearch) changedPairs(k *keyWrites) (pairs []orderChoice) {
+func (s *writeOrderSearch) changedPairs(k *unorderedKeyWrites) (pairs []orderChoice) {
 	slices.SortFunc(k.changed, func(a, b indexRange) int { return cmp.Compare(a.low, b.low) })
 	from := func(position int32) int32 { // the index of the first write at or after a position
 		return int32(sort.Search(len(k.writes), func(i int) bool {
@@ -147,17 +148,18 @@ func (s *orderSearch) changedPairs(k *keyWrites) (pairs []orderChoice) {
 	return pairs
 }
 
-// newOrderSearch begins with an order that is close to real time, since that is most likely right.
-func (a *analysis) newOrderSearch(g *digraph) *orderSearch {
+// newWriteOrderSearch begins with an order that is close to real time, since that is most likely
+// right.
+func (a *analysis) newWriteOrderSearch(g *digraph) *writeOrderSearch {
 	commits := make([]int32, len(a.txns))
 	for _, t := range a.txns {
-		commits[t.id] = g.vertex(t.id, true) // this adds the transactions that have no edge yet
+		commits[t.id] = g.ensureVertex(t.id, true) // this adds the transactions that have no edge yet
 	}
 
 	n := len(g.node)
-	s := &orderSearch{
+	s := &writeOrderSearch{
 		digraph: g, in: make([][]int32, n), position: make([]int32, n), marked: make([]bool, n),
-		all: a.txns, commits: commits, keys: make(map[*keyHistory]*keyWrites),
+		all: a.txns, commits: commits, keys: make(map[*keyHistory]*unorderedKeyWrites),
 	}
 	for v, arcs := range g.out {
 		for _, a := range arcs {
@@ -198,7 +200,7 @@ func completionTime(t *transaction) time.Duration {
 	return t.done.Time
 }
 
-func (s *orderSearch) commitPosition(t *transaction) int32 { return s.position[s.commits[t.id]] }
+func (s *writeOrderSearch) commitPosition(t *transaction) int32 { return s.position[s.commits[t.id]] }
 
 func (c orderChoice) reverse() orderChoice {
 	c.before, c.after = c.after, c.before
@@ -219,7 +221,7 @@ func (c orderChoice) impliedEdges(yield func(edge) bool) {
 }
 
 // agreesWith reports whether the topological order agrees with a choice.
-func (s *orderSearch) agreesWith(c orderChoice) bool {
+func (s *writeOrderSearch) agreesWith(c orderChoice) bool {
 	for e := range c.impliedEdges {
 		s.arcsFollowed++
 		if from, to := s.edgeVertices(e); s.position[from] > s.position[to] {
@@ -231,8 +233,8 @@ func (s *orderSearch) agreesWith(c orderChoice) bool {
 
 // chooseWithBacktracking makes a choice, and revises it or earlier ones until the graph has no
 // cycle. It returns a cycle if all alternatives have failed.
-func (s *orderSearch) chooseWithBacktracking(c orderChoice) cycle {
-	c.edges = len(s.edges)
+func (s *writeOrderSearch) chooseWithBacktracking(c orderChoice) cycle {
+	c.edgeCountBefore = len(s.edges)
 	s.choices = append(s.choices, c)
 	for failed := s.applyLatestChoice(); failed != nil; {
 		if len(failed.choices) == 0 {
@@ -241,13 +243,13 @@ func (s *orderSearch) chooseWithBacktracking(c orderChoice) cycle {
 		last := len(failed.choices) - 1
 		s.choices, failed.choices = s.choices[:failed.choices[last]], failed.choices[:last]
 		latest := &s.choices[len(s.choices)-1]
-		s.removeEdges(latest.edges)
-		if latest.reversed != nil {
-			failed = latest.reversed.merge(failed)
+		s.truncateEdges(latest.edgeCountBefore)
+		if latest.oppositeConflict != nil {
+			failed = latest.oppositeConflict.merge(failed)
 			continue
 		}
 		*latest = latest.reverse()
-		latest.reversed = failed
+		latest.oppositeConflict = failed
 		failed = s.applyLatestChoice()
 	}
 	return nil
@@ -265,7 +267,7 @@ func (c *choiceConflict) merge(other *choiceConflict) *choiceConflict {
 }
 
 // applyLatestChoice adds the edges of the latest choice, until one would close a cycle.
-func (s *orderSearch) applyLatestChoice() *choiceConflict {
+func (s *writeOrderSearch) applyLatestChoice() *choiceConflict {
 	for e := range s.choices[len(s.choices)-1].impliedEdges {
 		e.choice = int32(len(s.choices))
 		from, to := s.edgeVertices(e)
@@ -292,8 +294,8 @@ func (s *orderSearch) applyLatestChoice() *choiceConflict {
 	return nil
 }
 
-// removeEdges keeps the first n edges. The order remains a topological one.
-func (s *orderSearch) removeEdges(n int) {
+// truncateEdges keeps the first n edges. The order remains a topological one.
+func (s *writeOrderSearch) truncateEdges(n int) {
 	for _, e := range slices.Backward(s.edges[n:]) {
 		from, to := s.edgeVertices(e)
 		s.out[from], s.in[to] = s.out[from][:len(s.out[from])-1], s.in[to][:len(s.in[to])-1]
@@ -303,7 +305,7 @@ func (s *orderSearch) removeEdges(n int) {
 
 // reorder changes the topological order so that the vertex "from" precedes the vertex "to". It
 // returns false if that is impossible, because a path leads from "to" back to "from".
-func (s *orderSearch) reorder(from, to int32) bool {
+func (s *writeOrderSearch) reorder(from, to int32) bool {
 	low, high := s.position[to], s.position[from]
 	if high < low {
 		return true

@@ -6,6 +6,6 @@
 //
 // The runner examines the nodes after the final reads, and adds a [Report] to the history for each
 // node that has exited, does not answer, takes no writes, or refuses to serve from its damaged
-// files. [WriteOutcomes] decides which nodes must take writes, and [FinalReads] lists the keys that
-// no node could read.
+// files. [WriteOutcomes] decides which nodes must take writes, and [FinalReadSummary] lists the
+// keys that no node could read.
 package nodestate

@@ -11,8 +11,8 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// FinalReads describes which keys the nodes could read at the end of a run.
-type FinalReads struct {
+// FinalReadSummary describes which keys the nodes could read at the end of a run.
+type FinalReadSummary struct {
 	// Failed has the keys with an acknowledged write whose last read has failed on every node. The
 	// key with the latest failure comes first. Reads that the runner has skipped do not count.
 	Failed []FailedKey
@@ -29,8 +29,9 @@ type FailedKey struct {
 	LastFailure *harness.Op
 }
 
-// FinalReadsOf summarizes the final reads of a history. The result is empty if all have succeeded.
-func FinalReadsOf(h *batch.History) (reads FinalReads) {
+// SummarizeFinalReads summarizes the final reads of a history. The result is empty if all have
+// succeeded.
+func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 	if !HasFailedFinalRead(h) {
 		return reads
 	}
@@ -38,7 +39,7 @@ func FinalReadsOf(h *batch.History) (reads FinalReads) {
 	failures := make(map[string]map[harness.NodeID]*harness.Op) // that no success has followed
 	for op := range h.Lines() {
 		switch {
-		case !isFinalResponse(op), strings.HasPrefix(op.Error, NotSent):
+		case !isFinalResponse(op), strings.HasPrefix(op.Error, NotSentPrefix):
 		case op.Kind != harness.OK:
 			if failures[op.Key] == nil {
 				failures[op.Key] = make(map[harness.NodeID]*harness.Op)

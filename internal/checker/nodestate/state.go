@@ -49,12 +49,12 @@ const (
 	Writes = "writes"
 )
 
-// NotSent is the prefix of the error of a final read that the runner has skipped.
-const NotSent = "not sent after"
+// NotSentPrefix is the prefix of the error of a final read that the runner has skipped.
+const NotSentPrefix = "not sent after"
 
-// FrequentTimeouts ends the error of a final read that was not sent, because too many reads of its
-// node have timed out, although no read timed out three times in a row.
-const FrequentTimeouts = "many reads time out"
+// FrequentTimeoutsSuffix ends the error of a final read that was not sent, because too many reads
+// of its node have timed out, although no read timed out three times in a row.
+const FrequentTimeoutsSuffix = "many reads time out"
 
 // HistoryLines returns the history lines of a report, without indices and times.
 func HistoryLines(n harness.NodeID, r Report) []harness.Op {
@@ -102,7 +102,7 @@ func FromHistory(h []harness.Op) States {
 	all := States{}
 	for _, w := range timeline.Windows(h) {
 		for _, n := range w.Fault.Nodes {
-			if w.Fault.LeavesDamage() && !all.MayBeDown(n) {
+			if w.Fault.LeavesDamage() && !all.MayBeDownFromDamage(n) {
 				all[n] = State{DamagedBy: w.Fault.ID}
 			}
 		}
@@ -112,7 +112,7 @@ func FromHistory(h []harness.Op) States {
 	called := map[harness.NodeID]bool{} // a node behind a gateway gets no requests, and no final reads
 	for i := range h {
 		op := &h[i]
-		if all.MayBeDown(op.Node) && op.Key != "" {
+		if all.MayBeDownFromDamage(op.Node) && op.Key != "" {
 			called[op.Node] = true
 		}
 		if op.Process != harness.FinalProcess || op.Kind == harness.Invoke {
@@ -130,22 +130,24 @@ func FromHistory(h []harness.Op) States {
 	}
 
 	for n, s := range all {
-		s.Refuses = all.MayBeDown(n) && (s.Line > 0 || finished && called[n] && !read[n])
+		s.Refuses = all.MayBeDownFromDamage(n) && (s.Line > 0 || finished && called[n] && !read[n])
 		all[n] = s
 	}
 	return all
 }
 
-// MayBeDown reports whether a node may refuse to run or to serve, because a fault has damaged its
-// files. Any answer that such a node does give must still be correct.
-func (all States) MayBeDown(n harness.NodeID) bool { return all[n].DamagedBy != "" }
+// MayBeDownFromDamage reports whether a node may refuse to run or to serve, because a fault has
+// damaged its files. Any answer that such a node does give must still be correct.
+func (all States) MayBeDownFromDamage(n harness.NodeID) bool { return all[n].DamagedBy != "" }
 
 // HasExitedForGood reports whether a node must serve, but has exited for good.
-func (all States) HasExitedForGood(n harness.NodeID) bool { return all[n].Exited && !all.MayBeDown(n) }
+func (all States) HasExitedForGood(n harness.NodeID) bool {
+	return all[n].Exited && !all.MayBeDownFromDamage(n)
+}
 
-// RefusingNodes returns the damaged nodes that do not serve, sorted. The remaining nodes may be
-// unable to finish their work without these nodes.
-func (all States) RefusingNodes() []harness.NodeID {
+// UnavailableDamagedNodes returns the damaged nodes that do not serve, sorted. The remaining nodes
+// may be unable to finish their work without these nodes.
+func (all States) UnavailableDamagedNodes() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(all)), func(n harness.NodeID) bool {
 		return !all[n].Refuses
 	})
@@ -154,7 +156,7 @@ func (all States) RefusingNodes() []harness.NodeID {
 // DescribeDamaged returns a clause that names the damaged nodes that do not serve, or "" if there
 // are none.
 func (all States) DescribeDamaged() string {
-	down := all.RefusingNodes()
+	down := all.UnavailableDamagedNodes()
 	if len(down) == 0 {
 		return ""
 	}

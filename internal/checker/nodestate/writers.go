@@ -81,8 +81,9 @@ func (w WriteOutcomes) LastAcknowledged() (writes []harness.Op) {
 	return writes
 }
 
-// WritingSince returns the nodes whose last write was sent at or after a time, and acknowledged.
-func (w WriteOutcomes) WritingSince(at time.Duration) []harness.NodeID {
+// NodesAckingSince returns the nodes whose last write was sent at or after a time, and
+// acknowledged.
+func (w WriteOutcomes) NodesAckingSince(at time.Duration) []harness.NodeID {
 	return slices.DeleteFunc(w.Nodes(), func(n harness.NodeID) bool {
 		last := w.last[n]
 		return !isAcknowledged(last) || last.Inv.Time < at
@@ -100,17 +101,18 @@ func (w WriteOutcomes) LastHealTime() (at time.Duration) {
 // IsOutsideFaults reports whether no fault was active during a write.
 func (w WriteOutcomes) IsOutsideFaults(r batch.Request) bool { return !w.faultTimes.Overlap(r) }
 
-// firstWrites is how many writes a node must fail from the start to be taken for a follower.
-const firstWrites = 3
+// followerFailedWritesMin is how many writes a node must fail from the start to be taken for a
+// follower.
+const followerFailedWritesMin = 3
 
-// MustWrite reports whether node n must accept writes at the end of the run. writing lists the
-// other nodes that accept writes then. A follower may refuse writes, and so may a former leader
+// MustAcceptWrites reports whether node n must accept writes at the end of the run. writing lists
+// the other nodes that accept writes then. A follower may refuse writes, and so may a former leader
 // whose role has moved to another node.
 //
 // The roles are inferred only from the time before the first fault and before n's final series of
 // failed writes. Later there may be two leaders, which would make a store with a leader look
 // leaderless.
-func (w WriteOutcomes) MustWrite(n harness.NodeID, writing []harness.NodeID) bool {
+func (w WriteOutcomes) MustAcceptWrites(n harness.NodeID, writing []harness.NodeID) bool {
 	if !w.HasAcknowledgedWrite(n) || len(writing) == 0 {
 		return w.HasAcknowledgedWrite(n)
 	}
@@ -126,7 +128,7 @@ func (w WriteOutcomes) MustWrite(n harness.NodeID, writing []harness.NodeID) boo
 	earlyWriters := 0
 	for _, m := range append(slices.Clip(writing), n) {
 		took, failed := w.countOutcomes(m, until)
-		refusedAtFirst := failed >= firstWrites && w.failedFirstWrites(m)
+		refusedAtFirst := failed >= followerFailedWritesMin && w.failedFirstWrites(m)
 		if refusedAtFirst || failed > 0 && failed >= took { // m was a follower
 			return false
 		}
@@ -140,12 +142,12 @@ func (w WriteOutcomes) MustWrite(n harness.NodeID, writing []harness.NodeID) boo
 func (w WriteOutcomes) failedFirstWrites(n harness.NodeID) bool {
 	failed := 0
 	for r := range w.WritesThrough(n).All() {
-		if isAcknowledged(r) || failed == firstWrites {
+		if isAcknowledged(r) || failed == followerFailedWritesMin {
 			break
 		}
 		failed++
 	}
-	return failed == firstWrites
+	return failed == followerFailedWritesMin
 }
 
 // countOutcomes counts the writes of a node that had ended by a time.
@@ -160,11 +162,11 @@ func (w WriteOutcomes) countOutcomes(n harness.NodeID, until time.Duration) (acc
 	return accepted, failed
 }
 
-// TimedOutWrites finds the keys whose last writes through a node have timed out, and returns these
-// writes, grouped by key. Keys whose last timeout no fault explains come first; otherwise keys with
-// more timeouts come first. A key is left out if only other nodes accept its writes, because each
-// key may have its own leader.
-func (w WriteOutcomes) TimedOutWrites(n harness.NodeID) (byKey [][]batch.Request) {
+// TrailingTimeoutsByKey finds the keys whose last writes through a node have timed out, and returns
+// these writes, grouped by key. Keys whose last timeout no fault explains come first; otherwise
+// keys with more timeouts come first. A key is left out if only other nodes accept its writes,
+// because each key may have its own leader.
+func (w WriteOutcomes) TrailingTimeoutsByKey(n harness.NodeID) (byKey [][]batch.Request) {
 	timeouts, sent := make(map[string][]batch.Request), 0
 	for r := range w.WritesThrough(n).All() {
 		sent++
@@ -201,10 +203,10 @@ func (w WriteOutcomes) TimedOutWrites(n harness.NodeID) (byKey [][]batch.Request
 	return byKey
 }
 
-// RefusedWrites returns the last write of each key, if that write failed without a timeout. Custom
-// functions are left out, because a store may rightly refuse to repeat them. Kinds of write that
-// never succeeded for any key are left out too.
-func (w WriteOutcomes) RefusedWrites() batch.Requests {
+// RefusedLastWrites returns the last write of each key, if that write failed without a timeout.
+// Custom functions are left out, because a store may rightly refuse to repeat them. Kinds of write
+// that never succeeded for any key are left out too.
+func (w WriteOutcomes) RefusedLastWrites() batch.Requests {
 	works, hasRefusals := make(map[string]bool), false
 	isRefusal := func(r batch.Request) bool { return !isAcknowledged(r) && !RequestTimedOut(r) && !r.Inv.IsCustom }
 	for r := range w.writes.All() {
@@ -233,11 +235,11 @@ func (w WriteOutcomes) RefusedWrites() batch.Requests {
 	})
 }
 
-// FirstRefused returns the invocations of up to n of the [WriteOutcomes.RefusedWrites] writes.
+// FirstRefused returns the invocations of up to n of the [WriteOutcomes.RefusedLastWrites] writes.
 // Writes that no fault explains come first; otherwise they are sorted by key.
 func (w WriteOutcomes) FirstRefused(n int) (writes []harness.Op) {
 	first := make(map[bool][]batch.Request) // by whether they are undisturbed
-	for r := range w.RefusedWrites().All() {
+	for r := range w.RefusedLastWrites().All() {
 		list := append(first[w.IsOutsideFaults(r)], r)
 		slices.SortFunc(list, func(a, b batch.Request) int { return cmp.Compare(a.Inv.Key, b.Inv.Key) })
 		first[w.IsOutsideFaults(r)] = list[:min(len(list), n)]
@@ -250,10 +252,10 @@ func (w WriteOutcomes) FirstRefused(n int) (writes []harness.Op) {
 	return writes
 }
 
-// WriteForNewKeys returns an acknowledged write of a history that would also be valid for a new
-// key. It prefers a write without a condition. Workloads that have only transactions or custom
+// TemplateWriteForNewKeys returns an acknowledged write of a history that would also be valid for a
+// new key. It prefers a write without a condition. Workloads that have only transactions or custom
 // functions have no such write.
-func WriteForNewKeys(h []harness.Op) (write harness.Op, found bool) {
+func TemplateWriteForNewKeys(h []harness.Op) (write harness.Op, found bool) {
 	for _, op := range h {
 		plain := op.F == harness.Put || op.F == harness.Add || op.F == harness.Append
 		if op.Process < 0 || op.Kind != harness.OK || !plain && op.Action != harness.PutIfAbsent {

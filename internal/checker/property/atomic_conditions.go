@@ -40,7 +40,7 @@ func AtomicConditionsChecker(claimed bool) harness.Checker {
 		}
 		return measured
 	}
-	return newKeyChecker("atomic-conditions", Register, check)
+	return newPerKeyChecker("atomic-conditions", Register, check)
 }
 
 func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
@@ -50,7 +50,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	}
 
 	for k := range keys {
-		for _, writes := range k.contestedConditions() {
+		for _, writes := range k.writesSharingCondition() {
 			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool {
 				return k.evidenceOfEffect(w) == nil
 			})
@@ -67,7 +67,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 			default:
 				count.Violate()
 				found.AddAt(NonAtomicCondition, len(k.ops), k.evidenceOfEffect(winners[1]).done.Index,
-					func() harness.Anomaly { return k.explainWinners(winners) })
+					func() harness.Anomaly { return k.explainNonAtomicCondition(winners) })
 			}
 		}
 	}
@@ -81,9 +81,9 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	return f
 }
 
-// contestedConditions returns each group of two or more writes that expect the same value, or that
-// all expect the key to be absent.
-func (k *keyHistory) contestedConditions() (groups [][]*operation) {
+// writesSharingCondition returns each group of two or more writes that expect the same value, or
+// that all expect the key to be absent.
+func (k *keyHistory) writesSharingCondition() (groups [][]*operation) {
 	position := make(map[string]int)
 	for _, w := range k.ops {
 		if w.inv.F != harness.CAS {
@@ -117,7 +117,7 @@ func (k *keyHistory) mayHoldAgain(value string) bool {
 	return sources > 1
 }
 
-func (k *keyHistory) explainWinners(winners []*operation) harness.Anomaly {
+func (k *keyHistory) explainNonAtomicCondition(winners []*operation) harness.Anomaly {
 	condition := "did not exist"
 	if expected := winners[0].inv.Element; expected != "" {
 		condition = "had the value " + story.Value(expected)

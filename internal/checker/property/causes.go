@@ -12,15 +12,15 @@ import (
 	"cartwheel/internal/checker/cause"
 )
 
-// faultsMax is how many faults an explanation describes.
-const faultsMax = 3
+// shownFaultsMax is how many faults an explanation describes.
+const shownFaultsMax = 3
 
-// addFaults extends the explanation of the missing write w: when a read last showed w, when a read
-// first missed w, and which faults came before that miss. If only some nodes lack w at the end,
-// only the reads through those nodes count.
-func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, faults []timeline.Window) {
+// addLossTimeline extends the explanation of the missing write w: when a read last showed w, when a
+// read first missed w, and which faults came before that miss. If only some nodes lack w at the
+// end, only the reads through those nodes count.
+func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operation, faults []timeline.Window) {
 	if k.typ == Counter {
-		k.explainLowCount(a, faults, f.MayApplyTwice)
+		k.addLowCountTimeline(a, faults, f.MayApplyTwice)
 		return
 	}
 
@@ -41,11 +41,11 @@ func (f FinalState) addFaults(a *harness.Anomaly, k *keyHistory, w *operation, f
 		return
 	}
 
-	loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, Missed: missed.end}
+	loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
 	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
-		loss.Seen, a.Ops = seen.inv.Time, append(a.Ops, lineIndices(seen)...)
+		loss.LastSeenAt, a.Ops = seen.inv.Time, append(a.Ops, lineIndices(seen)...)
 		text = fmt.Sprintf("The %s was last seen by %s, and then missed by %s.",
 			w.inv.F, describeReadTime(seen), describeReadTime(missed))
 	}
@@ -86,8 +86,8 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
 	var plain harness.Anomaly
 	if fr := f.classifyLastRound(k); len(fr.lost) > 0 && named(fr.lost[0]) {
-		plain = k.explainFinal(fr.lost[0], fr, "no node shows it")
-		f.addFaults(&plain, k, fr.lost[0], faults)
+		plain = k.explainFinalReads(fr.lost[0], fr, "no node shows it")
+		f.addLossTimeline(&plain, k, fr.lost[0], faults)
 	}
 
 	for _, r := range k.ops {
@@ -101,7 +101,7 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
 				story.Subject(*w.inv), k.name, story.Time(w.end), describeReadTime(r), k.describeRead(r))}
-			loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, Missed: r.end}
+			loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, MissedAt: r.end}
 			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
 			loss.Explain(&plain, faults)
 		}
@@ -113,8 +113,9 @@ func describeReadTime(r *operation) string {
 	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1) + " at " + story.Time(r.end)
 }
 
-// explainLowCount is addFaults for a counter, whose reads do not show which add is missing.
-func (k *keyHistory) explainLowCount(a *harness.Anomaly, faults []timeline.Window, doubles bool) {
+// addLowCountTimeline is addLossTimeline for a counter, whose reads do not show which add is
+// missing.
+func (k *keyHistory) addLowCountTimeline(a *harness.Anomaly, faults []timeline.Window, doubles bool) {
 	var short *operation
 	for _, r := range slices.Backward(k.ops) {
 		if r.isWrite() {
@@ -147,17 +148,17 @@ func (k *keyHistory) explainLowCount(a *harness.Anomaly, faults []timeline.Windo
 	a.Ops, a.Story = append(a.Ops, lineIndices(short)...), slices.Insert(a.Story, 1, text)
 }
 
-// A clockError is a bound on how far a node's clock was ahead during an operation.
-type clockError struct {
+// A clockOffsetBound is a bound on how far a node's clock was ahead during an operation.
+type clockOffsetBound struct {
 	offset time.Duration // negative: behind
 	node   harness.NodeID
 	fault  string
 	exact  bool // the offset was constant during the operation
 }
 
-// clockErrorBounds returns the least and the greatest error of a node's clock during an operation.
-func clockErrorBounds(o *operation, n harness.NodeID, faults []timeline.Window) (low, high clockError) {
-	var all []clockError
+// clockOffsetBounds returns the least and the greatest error of a node's clock during an operation.
+func clockOffsetBounds(o *operation, n harness.NodeID, faults []timeline.Window) (low, high clockOffsetBound) {
+	var all []clockOffsetBound
 	steady := false // skewed during all of the operation
 	for _, v := range faults {
 		skew := v.Fault.Skew
@@ -167,15 +168,15 @@ func clockErrorBounds(o *operation, n harness.NodeID, faults []timeline.Window) 
 		}
 		steady = steady || skew.Strobe == 0 && v.From <= o.inv.Time && o.end <= v.HeldTill
 		on := harness.Skew{Offset: skew.Offset, Drift: skew.Drift}
-		all = append(all, clockError{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID, false},
-			clockError{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID, false})
+		all = append(all, clockOffsetBound{on.At(max(0, o.inv.Time-v.From)), n, v.Fault.ID, false},
+			clockOffsetBound{on.At(min(o.end, v.To) - v.Begun), n, v.Fault.ID, false})
 	}
 
 	if !steady {
-		all = append(all, clockError{})
+		all = append(all, clockOffsetBound{})
 	}
 
-	slices.SortFunc(all, func(a, b clockError) int { return int(a.offset - b.offset) })
+	slices.SortFunc(all, func(a, b clockOffsetBound) int { return int(a.offset - b.offset) })
 	low, high = all[0], all[len(all)-1]
 	low.exact = low.offset == high.offset
 	high.exact = low.exact
@@ -205,8 +206,8 @@ func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 
 	gap := lost.inv.Time - earlier.end
 	for _, p := range pairs {
-		_, first := clockErrorBounds(earlier, p[0], faults)
-		second, _ := clockErrorBounds(lost, p[1], faults)
+		_, first := clockOffsetBounds(earlier, p[0], faults)
+		second, _ := clockOffsetBounds(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.describe("first"), second.describe("second"))
 			return fmt.Sprintf(cause.ProbablePrefix+"clock skew. %s ended %.3f s before %s began, "+
@@ -217,7 +218,7 @@ func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 	return ""
 }
 
-func (e clockError) describe(which string) []string {
+func (e clockOffsetBound) describe(which string) []string {
 	if e.offset == 0 {
 		return nil
 	}

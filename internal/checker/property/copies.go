@@ -48,24 +48,24 @@ type replicasCheck struct {
 
 	durabilityDoubts []string // why the claim of durable replicas could not be decided
 
-	waited      bool // the wait for the copies to converge is over
-	undecided   undecidedKeys
-	replication replicationCounts
+	convergenceWaitOver bool // the wait for the copies to converge is over
+	undecided           undecidedKeys
+	replication         replicationCounts
 
-	compared, acrossCrashes int // pairs of successive reads of a copy
+	comparedReadPairs, pairsAcrossCrash int // pairs of successive reads of a copy
 
 	// The cases of each claim, see [replicasCheck.claims].
-	replicated, written, converged, named, monotonic, durable claim.CaseCounter
-	spread, writtenInZones, agreed                            claim.CaseCounter
+	replicaCountCases, writeQuorumCases, convergenceCases, knownOwnerCases, noRollbackCases, durabilityCases claim.CaseCounter
+	spread, writtenInZones, agreed                                                                           claim.CaseCounter
 
 	// readAcrossCrash is set if some copy was read both before and after a crash, even if its node
 	// did not own the key.
 	readAcrossCrash bool
 }
 
-// copyAnomalies has the summary text of each kind of anomaly, the worst kind first. If no claim
+// copyAnomalyTexts has the summary text of each kind of anomaly, the worst kind first. If no claim
 // forbids a kind, the kind causes a warning if it has advice, and is otherwise only counted.
-var copyAnomalies = []struct{ kind, one, many, text, advice string }{
+var copyAnomalyTexts = []struct{ kind, one, many, text, advice string }{
 	{UnderReplicated, "write", "writes", "had fewer than W copies when acknowledged", ""},
 	{
 		ForgottenWrite, "local copy", "local copies", "lost an acknowledged write in a crash",
@@ -90,7 +90,7 @@ var copyLeads = map[string]string{
 	replica.Divergent:      harness.LeadStaleCopy,
 }
 
-func (c *replicasCheck) report(kind string, claimed bool, rank int, explain func() harness.Anomaly) {
+func (c *replicasCheck) reportIfClaimed(kind string, claimed bool, rank int, explain func() harness.Anomaly) {
 	if claimed {
 		c.found.Add(kind, rank, explain)
 	} else {
@@ -123,16 +123,16 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) h
 // checkAllBatches returns nil if ctx ends before all copies have been followed.
 func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 	var kinds []string
-	for _, a := range copyAnomalies {
+	for _, a := range copyAnomalyTexts {
 		kinds = append(kinds, a.kind)
 	}
 
 	c := &replicasCheck{
-		copySamples: s,
-		found:       finding.Collect(finding.Terms{}, kinds...),
-		unclaimed:   make(map[string]int),
-		waited:      s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
-		replication: make(replicationCounts),
+		copySamples:         s,
+		found:               finding.Collect(finding.Terms{}, kinds...),
+		unclaimed:           make(map[string]int),
+		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
+		replication:         make(replicationCounts),
 	}
 	c.initClaimCounts()
 	if c.nonEmptyReads == 0 { // the client may not support this data type
@@ -140,12 +140,12 @@ func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
 	}
 
 	for lines, keys := range s.batches() {
-		c.linkContexts(ctx, lines)
+		c.computeCausalOrder(ctx, lines)
 		for _, k := range keys {
 			if ctx.Err() != nil {
 				return nil
 			}
-			c.noteLosses(k)
+			c.markIfLostAtEnd(k)
 			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
 				c.checkSuccessiveReads(k, n)
 			}
@@ -177,8 +177,8 @@ func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
 func (c *replicasCheck) buildFinding() harness.Finding {
 	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
 		story.Count(c.successfulReads, "local copy", "local copies"),
-		story.Count(c.keyCount, "key", "keys"), c.compared, c.acrossCrashes)
-	counted := c.written.Result("").Checked
+		story.Count(c.keyCount, "key", "keys"), c.comparedReadPairs, c.pairsAcrossCrash)
+	counted := c.writeQuorumCases.Result("").Checked
 	if claimed := c.terms.Replication; counted > 0 && claimed.W <= len(c.nodes) {
 		checked += fmt.Sprintf(", and W = %d for %s", claimed.W, story.Count(counted, "write", "writes"))
 	}
@@ -188,7 +188,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 
 	doubts := slices.Concat(c.convergenceDoubts(), c.durabilityDoubts)
 	f := c.found.Finding(checked, doubts, map[string]float64{
-		"copies": float64(c.successfulReads), "compared": float64(c.compared), "writes": float64(counted),
+		"copies": float64(c.successfulReads), "compared": float64(c.comparedReadPairs), "writes": float64(counted),
 	})
 	f.Unchecked = c.nonEmptyReads == 0
 	if c.hasUserClaims() {
@@ -196,7 +196,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 	}
 
 	var violated, allowed []string
-	for _, a := range copyAnomalies {
+	for _, a := range copyAnomalyTexts {
 		if n := c.found.Counts[a.kind]; n > 0 {
 			violated = append(violated, story.Count(n, a.one, a.many)+" "+a.text)
 		}

@@ -11,13 +11,14 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// promptReadMax is how soon after an acknowledgement a read of a copy must begin to count as
+// ackToReadDelayMax is how soon after an acknowledgement a read of a copy must begin to count as
 // evidence for W. A later read may show a copy that background replication has made since the
 // acknowledgement.
-const promptReadMax = time.Second
+const ackToReadDelayMax = time.Second
 
-// A writeQuorum is what the reads of copies say about one write at the time of its acknowledgement.
-type writeQuorum struct {
+// A quorumEvidence is what the reads of copies say about one write at the time of its
+// acknowledgement.
+type quorumEvidence struct {
 	owners           []harness.NodeID // nil if they are not known
 	holders          []harness.NodeID // the nodes that may have had the write
 	maxOwnerHolders  int              // the most holders that can be owners
@@ -26,7 +27,7 @@ type writeQuorum struct {
 	kills            []*faultPeriod   // the kills that kept nodes from receiving the write
 	killDescriptions []string         // a description of each entry of kills
 
-	confirmed         []harness.NodeID // the nodes whose copy showed the write within promptReadMax
+	confirmed         []harness.NodeID // the nodes whose copy showed the write within ackToReadDelayMax
 	possibleNonOwners int              // how many of the confirmed nodes may be non-owners
 	doubt             string           // why a holder is not confirmed
 }
@@ -49,17 +50,17 @@ func (c *replicasCheck) checkWriteQuorums(k *sampledKey) {
 
 	need := min(claimed.W, len(c.nodes))
 	for _, w := range k.acked {
-		q := c.writeQuorumOf(k, w)
+		q := c.quorumEvidenceOf(k, w)
 		violated := c.checkZoneQuorums(k, w, q)
 		switch {
 		case q.maxOwnerHolders < need:
-			c.written.Violate()
+			c.writeQuorumCases.Violate()
 			violated = fmt.Sprint(claimed.W)
 		case !k.sampledSoonAfter(w):
 		case len(q.confirmed)-q.possibleNonOwners >= need:
-			c.written.Pass()
+			c.writeQuorumCases.Pass()
 		default:
-			c.written.Exempt(q.doubt)
+			c.writeQuorumCases.Exempt(q.doubt)
 		}
 		if violated != "" {
 			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
@@ -71,13 +72,13 @@ func (c *replicasCheck) checkWriteQuorums(k *sampledKey) {
 
 func (k *sampledKey) sampledSoonAfter(w *operation) bool {
 	i, _ := slices.BinarySearch(k.readTimes, w.end)
-	return i < len(k.readTimes) && k.readTimes[i] <= w.end+promptReadMax
+	return i < len(k.readTimes) && k.readTimes[i] <= w.end+ackToReadDelayMax
 }
 
-func (s *copySamples) writeQuorumOf(k *sampledKey, w *operation) (q writeQuorum) {
+func (s *copySamples) quorumEvidenceOf(k *sampledKey, w *operation) (q quorumEvidence) {
 	_, q.owners = s.ownersAt(k, w.end)
 	if len(s.rebalancesBetween(w.inv.Time, w.end)) > 0 || q.owners == nil && s.changesMembers() {
-		return writeQuorum{maxOwnerHolders: len(s.nodes), doubt: "whose owners may have changed"}
+		return quorumEvidence{maxOwnerHolders: len(s.nodes), doubt: "whose owners may have changed"}
 	}
 
 	// Owners that are not part of the run cannot be ruled out.
@@ -107,7 +108,7 @@ func (s *copySamples) writeQuorumOf(k *sampledKey, w *operation) (q writeQuorum)
 			continue
 		case !s.copyHoldsWrite(k, read, w):
 			q.doubt = "of which a copy shows a value that proves nothing"
-		case read.inv.Time <= w.end+promptReadMax:
+		case read.inv.Time <= w.end+ackToReadDelayMax:
 			q.confirmed = append(q.confirmed, n)
 		}
 		q.holders = append(q.holders, n)
@@ -124,7 +125,7 @@ func (s *copySamples) writeQuorumOf(k *sampledKey, w *operation) (q writeQuorum)
 	return q
 }
 
-func (q writeQuorum) explain(k *sampledKey, w *operation, claimed string) harness.Anomaly {
+func (q quorumEvidence) explain(k *sampledKey, w *operation, claimed string) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lineIndices(append(q.readsLacking, w)...)}
 	for _, kill := range q.kills {
 		a.Faults = append(a.Faults, kill.ID)

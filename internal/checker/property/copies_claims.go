@@ -20,16 +20,16 @@ func (c *replicasCheck) initClaimCounts() {
 		return claim.CaseCounter{Name: name, Singular: "pair of reads", Plural: "pairs of reads"}
 	}
 	claimed := c.terms.Replication
-	c.replicated = keys(fmt.Sprint("N = ", claimed.N))
-	c.written = claim.CaseCounter{Name: fmt.Sprint("W = ", claimed.W), Singular: "write", Plural: "writes"}
+	c.replicaCountCases = keys(fmt.Sprint("N = ", claimed.N))
+	c.writeQuorumCases = claim.CaseCounter{Name: fmt.Sprint("W = ", claimed.W), Singular: "write", Plural: "writes"}
 	c.spread = keys(zoneSpreadClaimName(claimed.Zones))
-	c.writtenInZones = c.written
+	c.writtenInZones = c.writeQuorumCases
 	c.writtenInZones.Name = fmt.Sprintf("W = %d in each zone", claimed.WPerZone)
-	c.converged = keys("convergence without reads")
-	c.named = keys("known owners")
-	c.agreed = c.named
-	c.monotonic = copies("no replica rollbacks")
-	c.durable = copies("durable replicas")
+	c.convergenceCases = keys("convergence without reads")
+	c.knownOwnerCases = keys("known owners")
+	c.agreed = c.knownOwnerCases
+	c.noRollbackCases = copies("no replica rollbacks")
+	c.durabilityCases = copies("durable replicas")
 }
 
 // claims returns the results of the claims in the terms, and of the optional functions that the
@@ -68,7 +68,7 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 		}
 	}
 	if claimed.N > 0 {
-		add(c.replicated, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
+		add(c.replicaCountCases, intact, cmp.Or(failure, "if the store is slow to replicate, raise --settle"),
 			c.underReplicationDoubts(c.replication)...)
 		needsNodes(claimed.N)
 	}
@@ -76,9 +76,9 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
 		all = append(all,
-			claim.NotExercised(c.written.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
+			claim.NotExercised(c.writeQuorumCases.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
-		add(c.written, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
+		add(c.writeQuorumCases, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
 			c.unsampledWorkloadDoubts()...)
 		needsNodes(claimed.W)
 	}
@@ -96,24 +96,24 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 
 	switch {
 	case claimed.WPerZone > 0 && zones == 0:
-		all = append(all, claim.NotExercised(c.writtenInZones.Name, NoZones))
+		all = append(all, claim.NotExercised(c.writtenInZones.Name, NoZonesReason))
 	case claimed.WPerZone > 0:
 		add(c.writtenInZones, intact, failure, c.unsampledWorkloadDoubts()...)
 	}
 
 	if claimed.Converges {
-		add(c.converged, intact, failure, c.convergenceDoubts()...)
+		add(c.convergenceCases, intact, failure, c.convergenceDoubts()...)
 		needsNodes(2)
 	}
 	if c.claimsReplication() && c.nonEmptyReads > 0 {
-		add(c.monotonic, false, "")
+		add(c.noRollbackCases, false, "")
 	}
 	if c.terms.DurableReplicas {
-		add(c.durable, false, "add a fault that kills nodes, such as --nemesis power", c.durabilityDoubts...)
+		add(c.durabilityCases, false, "add a fault that kills nodes, such as --nemesis power", c.durabilityDoubts...)
 	}
 
 	if c.terms.Has(harness.Owners) && c.nonEmptyReads > 0 {
-		add(c.named, claimed.N > 0 || claimed.W > 0,
+		add(c.knownOwnerCases, claimed.N > 0 || claimed.W > 0,
 			cmp.Or(c.ownersProblem, "the nodes named no owners, or different ones"))
 		// Knowing the owners is not enough: the claim holds only if the answers of several nodes
 		// were compared and agree. So report the result of that comparison instead.

@@ -10,8 +10,8 @@ type addTotals struct {
 	last           *operation // the last add that had been acknowledged
 }
 
-func (k *sampledKey) addsBy(read *operation) addTotals {
-	adds, known := k.adds[read]
+func (k *sampledKey) addTotalsAtRead(read *operation) addTotals {
+	adds, known := k.addTotalsCache[read]
 	if known {
 		return adds
 	}
@@ -27,22 +27,22 @@ func (k *sampledKey) addsBy(read *operation) addTotals {
 		}
 	}
 
-	k.adds[read] = adds
+	k.addTotalsCache[read] = adds
 	return adds
 }
 
 // committedCount returns the part of a count that the store cannot roll back: the count minus the
 // adds that were not acknowledged when the read ended.
 func (k *sampledKey) committedCount(read *operation) int {
-	return max(0, read.number-k.addsBy(read).unacknowledged)
+	return max(0, read.number-k.addTotalsAtRead(read).unacknowledged)
 }
 
-// droppedCount detects a count that fell between the reads held and now by more than a rollback of
-// unacknowledged adds explains. It then returns the last add that was acknowledged by the end of
-// held, and otherwise nil.
-func (k *sampledKey) droppedCount(held, now *operation) *operation {
+// lastAddIfCountFell detects a count that fell between the reads held and now by more than a
+// rollback of unacknowledged adds explains. It then returns the last add that was acknowledged by
+// the end of held, and otherwise nil.
+func (k *sampledKey) lastAddIfCountFell(held, now *operation) *operation {
 	if now.number < k.committedCount(held) {
-		return k.addsBy(held).last
+		return k.addTotalsAtRead(held).last
 	}
 	return nil
 }

@@ -75,16 +75,16 @@ func (s *copySamples) noteFaults(h []harness.Op) {
 		}
 	}
 
-	s.restarts = s.faultsThat(harness.MayRestart | harness.RunsTask)
-	s.kills = s.faultsThat(harness.KillsNodes)
-	s.skews = s.faultsThat(harness.SkewsClocks)
-	s.scripts = s.faultsThat(harness.RunsUserCode)
+	s.restarts = s.faultsWithEffects(harness.MayRestart | harness.RunsTask)
+	s.kills = s.faultsWithEffects(harness.KillsNodes)
+	s.skews = s.faultsWithEffects(harness.SkewsClocks)
+	s.scripts = s.faultsWithEffects(harness.RunsUserCode)
 	s.dataLosses = slices.DeleteFunc(slices.Clone(s.faults), func(p *faultPeriod) bool {
 		return !p.losesDataLater() && !p.Does(harness.RunsUserCode|harness.ChangesMembers)
 	})
 }
 
-func (s *copySamples) faultsThat(effects harness.Effect) []*faultPeriod {
+func (s *copySamples) faultsWithEffects(effects harness.Effect) []*faultPeriod {
 	return slices.DeleteFunc(slices.Clone(s.faults), func(p *faultPeriod) bool { return !p.Does(effects) })
 }
 

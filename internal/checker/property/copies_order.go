@@ -16,9 +16,9 @@ func (s *copySamples) keepsSiblings() bool {
 	return s.terms.Promise.Base() == harness.SiblingsKept || s.terms.Promise == "" && s.terms.Contexts
 }
 
-// linkContexts finds out what each write of a batch supersedes, in a store with siblings.
-func (s *copySamples) linkContexts(ctx context.Context, h []harness.Op) {
-	s.causal = nil
+// computeCausalOrder finds out what each write of a batch supersedes, in a store with siblings.
+func (s *copySamples) computeCausalOrder(ctx context.Context, h []harness.Op) {
+	s.causalWritesByIndex = nil
 	if !s.keepsSiblings() || s.indexFailed {
 		return
 	}
@@ -31,10 +31,10 @@ func (s *copySamples) linkContexts(ctx context.Context, h []harness.Op) {
 		return
 	}
 
-	s.causal = make(map[int]*index.Write)
+	s.causalWritesByIndex = make(map[int]*index.Write)
 	for _, k := range x.Keys {
 		for i := range k.Writes {
-			s.causal[h[k.Writes[i].Inv].Index] = &k.Writes[i]
+			s.causalWritesByIndex[h[k.Writes[i].Inv].Index] = &k.Writes[i]
 		}
 	}
 }
@@ -60,14 +60,14 @@ func (s *copySamples) mayReplace(by, w *operation, at time.Duration) bool {
 		return by.end >= w.inv.Time || s.mayEarlierWriteWin(at) ||
 			s.hadScriptFault(by.inv.Time, by.end) || s.hadScriptFault(w.inv.Time, w.end)
 	}
-	if past := s.causal[by.inv.Index]; past == nil || past.Incomplete {
+	if past := s.causalWritesByIndex[by.inv.Index]; past == nil || past.Incomplete {
 		return by.inv.Time >= w.inv.Time
 	}
 	return s.supersedes(by, w)
 }
 
 func (s *copySamples) supersedes(replacement, w *operation) bool {
-	later, earlier := s.causal[replacement.inv.Index], s.causal[w.inv.Index]
+	later, earlier := s.causalWritesByIndex[replacement.inv.Index], s.causalWritesByIndex[w.inv.Index]
 	return later != nil && earlier != nil && later.Supersedes(earlier)
 }
 
@@ -77,8 +77,8 @@ func (s *copySamples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
 	return at >= w.inv.Time+age || s.hadClockFault(at) || s.hadScriptFault(w.inv.Time, at)
 }
 
-// mayBeCollected reports whether the tombstone of a delete may be gone by a time.
-func (s *copySamples) mayBeCollected(del *operation, at time.Duration) bool {
+// mayTombstoneBeCollected reports whether the tombstone of a delete may be gone by a time.
+func (s *copySamples) mayTombstoneBeCollected(del *operation, at time.Duration) bool {
 	if lifetime := s.terms.Pace.Tombstones; lifetime > 0 {
 		return s.mayBeOlderThan(del, lifetime-time.Second, at) // stores count whole seconds
 	}
@@ -125,7 +125,7 @@ func (s *copySamples) copyLacksWrite(k *sampledKey, read, w *operation) bool {
 	for _, d := range k.deletes {
 		// Unless the store claims otherwise, a replica may apply an old delete late.
 		replaces := d == w || s.mayReplace(d, w, read.end) || !s.claimsReplication() && d.inv.Time <= read.end
-		if replaces && (deleted || s.mayBeCollected(d, read.end)) {
+		if replaces && (deleted || s.mayTombstoneBeCollected(d, read.end)) {
 			return false
 		}
 	}
@@ -150,15 +150,15 @@ func (s *copySamples) copyLacksWrite(k *sampledKey, read, w *operation) bool {
 			return true
 		}
 		overtaken := source.end < w.inv.Time &&
-			(s.winsLater(k, read, w) || s.spareCopies && s.winsOnAnyNode(k, read, w))
+			(s.winsLaterOnSameNode(k, read, w) || s.spareCopies && s.winsOnAnyNode(k, read, w))
 		return s.mayReplace(source, w, read.end) && !overtaken
 	})
 }
 
-// winsLater reports whether the register value that a read showed is later replaced by w on the
-// same node. Whatever the timestamps are, w then wins against that value, so the node cannot have
-// had w at the time of the read.
-func (s *copySamples) winsLater(k *sampledKey, read, w *operation) bool {
+// winsLaterOnSameNode reports whether the register value that a read showed is later replaced by w
+// on the same node. Whatever the timestamps are, w then wins against that value, so the node cannot
+// have had w at the time of the read.
+func (s *copySamples) winsLaterOnSameNode(k *sampledKey, read, w *operation) bool {
 	n := read.inv.Node
 	reads := k.copies[n]
 	first := sort.Search(len(reads), func(i int) bool { return reads[i].inv.Index > read.inv.Index })
@@ -176,7 +176,7 @@ func (s *copySamples) winsLater(k *sampledKey, read, w *operation) bool {
 	// Another delete may have emptied the copy, or made room for w once that delete's tombstone was
 	// gone.
 	interferes := func(d *operation) bool {
-		return d != w && d.inv.Time <= next.end && (w.isDelete() || s.mayBeCollected(d, next.end))
+		return d != w && d.inv.Time <= next.end && (w.isDelete() || s.mayTombstoneBeCollected(d, next.end))
 	}
 	if slices.ContainsFunc(k.deletes, interferes) {
 		return false
@@ -187,13 +187,13 @@ func (s *copySamples) winsLater(k *sampledKey, read, w *operation) bool {
 	return slices.Equal(next.shown, []string{w.value})
 }
 
-// winsOnAnyNode is like winsLater, but looks at every node that showed the same value as the read.
-// A spare copy (one beyond the N that the store must keep) may never change, so only the other
-// nodes can show that its value loses against w.
+// winsOnAnyNode is like winsLaterOnSameNode, but looks at every node that showed the same value as
+// the read. A spare copy (one beyond the N that the store must keep) may never change, so only the
+// other nodes can show that its value loses against w.
 func (s *copySamples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 	return slices.ContainsFunc(s.nodes, func(n harness.NodeID) bool {
 		other := s.firstReadAfter(k, n, w)
-		return other != nil && showSameValue(other, read) && s.winsLater(k, other, w)
+		return other != nil && showSameValue(other, read) && s.winsLaterOnSameNode(k, other, w)
 	})
 }
 

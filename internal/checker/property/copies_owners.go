@@ -19,21 +19,22 @@ import (
 
 // A keyPlacement is where a key is after the load, before the final reads can repair it.
 type keyPlacement struct {
-	owners     []harness.NodeID // nil if they are not known
-	copies     []*operation     // the reads of the owners, or of all nodes if owners is nil
-	failedRead *operation       // a failed read of such a copy
-	kind       string           // the anomaly, if any
-	exempt     string           // why the copies may differ
-	spare      bool             // the differing copy may be a spare one, on a non-owner
+	owners          []harness.NodeID // nil if they are not known
+	copies          []*operation     // the reads of the owners, or of all nodes if owners is nil
+	failedRead      *operation       // a failed read of such a copy
+	anomalyKind     string           // the anomaly, if any
+	exemptionReason string           // why the copies may differ
+	spare           bool             // the differing copy may be a spare one, on a non-owner
 
 	copiesWithValue, want int // copies that have a value, and how many should
 }
 
-// UnsettledOwners returns the keys whose copies the runner should read again, judging by their last
-// reads. These are the keys with a copy that differs, is missing or could not be read. If the store
-// does not claim that copies converge, such keys are returned only until enough keys have confirmed
-// that the store keeps N copies. Keys for which nodes name conflicting owners are always returned.
-func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+// KeysWithUnconvergedCopies returns the keys whose copies the runner should read again, judging by
+// their last reads. These are the keys with a copy that differs, is missing or could not be read.
+// If the store does not claim that copies converge, such keys are returned only until enough keys
+// have confirmed that the store keeps N copies. Keys for which nodes name conflicting owners are
+// always returned.
+func KeysWithUnconvergedCopies(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
 	s := collectSamples(ctx, terms, h)
 	unsettled, conflicting := make(map[string]bool), make(map[string]bool)
 	var replicated claim.CaseCounter
@@ -41,11 +42,11 @@ func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History)
 	for _, keys := range s.batches() {
 		for _, k := range keys {
 			p := s.finalPlacement(k)
-			p.countCopies(&replicated)
+			p.countReplicationCase(&replicated)
 			counts.add(k, p)
-			if s.conflictingViews(k) != nil {
+			if s.conflictingOwnerLists(k) != nil {
 				conflicting[strings.Clone(k.name)] = true
-			} else if p.kind != "" || p.failedRead != nil && s.successfulReads > 0 {
+			} else if p.anomalyKind != "" || p.failedRead != nil && s.successfulReads > 0 {
 				unsettled[strings.Clone(k.name)] = true
 			}
 		}
@@ -63,7 +64,7 @@ func UnsettledOwners(ctx context.Context, terms harness.Terms, h *batch.History)
 // end of the load and until count. It returns nil if there are no such answers, or if the answers
 // agree on fewer than N owners.
 func (s *copySamples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
-	owners, _ := s.ownersIn(k.finalOwnerViews(until))
+	owners, _ := s.ownersIn(k.finalOwnerListsByNode(until))
 	if len(owners) < max(1, min(s.terms.Replication.N, len(k.readsAfterLoad))) {
 		return nil
 	}
@@ -88,8 +89,8 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 		read := k.readsAfterLoad[n]
 		switch {
 		case s.mayHaveExpired(k, last, read.done.Time):
-			return keyPlacement{owners: p.owners, exempt: "that may have expired"}
-		case s.states.MayBeDown(n): // a damaged node may need an operator to repair it
+			return keyPlacement{owners: p.owners, exemptionReason: "that may have expired"}
+		case s.states.MayBeDownFromDamage(n): // a damaged node may need an operator to repair it
 			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
@@ -112,33 +113,33 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
 	switch {
 	case len(p.copies) < min(2, s.terms.Replication.N, len(k.readsAfterLoad)) || len(p.copies) == 0:
-		p.exempt = "whose nodes were damaged or did not answer"
+		p.exemptionReason = "whose nodes were damaged or did not answer"
 	case len(held) == 0 && !mustExist:
 	case len(held) == 0 && !elsewhere: // other checkers report a lost key
-		p.exempt = "of which no node showed a copy"
+		p.exemptionReason = "of which no node showed a copy"
 	case equal >= max(p.want, len(held)):
 	case enough && s.mayHaveLeftoverCopies():
-		p.exempt = "whose odd copy may be on a node that is no owner"
+		p.exemptionReason = "whose odd copy may be on a node that is no owner"
 	case len(held) < p.want && len(k.deletes) == 0:
-		p.kind = replica.MissingReplica
+		p.anomalyKind = replica.MissingReplica
 	default:
-		p.kind = replica.Divergent
+		p.anomalyKind = replica.Divergent
 		p.spare = enough && s.spareCopies
 	}
 	return p
 }
 
-// countCopies counts the key for the claim that the store keeps N copies. A key that rightly has no
-// value is not counted.
-func (p keyPlacement) countCopies(replicated *claim.CaseCounter) {
+// countReplicationCase counts the key for the claim that the store keeps N copies. A key that
+// rightly has no value is not counted.
+func (p keyPlacement) countReplicationCase(replicated *claim.CaseCounter) {
 	switch {
 	case p.failedRead != nil:
 		replicated.Exempt("with a copy that could not be read")
 	case p.copiesWithValue > 0 && p.copiesWithValue >= p.want:
 		replicated.Pass()
-	case p.exempt != "":
-		replicated.Exempt(p.exempt)
-	case p.kind != "":
+	case p.exemptionReason != "":
+		replicated.Exempt(p.exemptionReason)
+	case p.anomalyKind != "":
 		replicated.Exempt("with fewer copies")
 	}
 }
@@ -186,44 +187,44 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 		c.undecided.addUnread(p.failedRead)
 	}
 	if p.owners != nil {
-		c.named.Pass()
+		c.knownOwnerCases.Pass()
 	} else {
-		c.named.Exempt("whose owners are not known")
+		c.knownOwnerCases.Exempt("whose owners are not known")
 	}
 
-	c.checkOwnerAgreement(k, c.waited)
-	c.checkZoneSpread(k, p, c.waited)
+	c.checkOwnerAgreement(k, c.convergenceWaitOver)
+	c.checkZoneSpread(k, p, c.convergenceWaitOver)
 
 	claimed, reported := c.terms.Replication.Converges, false
 	switch {
-	case p.kind == "" && len(k.ops) == 0: // nothing was written that could differ
-	case p.kind == "" && p.exempt == "" && p.failedRead == nil:
-		c.converged.Pass()
-	case p.kind == "":
-		c.converged.Exempt(cmp.Or(p.exempt, "with a copy that could not be read"))
+	case p.anomalyKind == "" && len(k.ops) == 0: // nothing was written that could differ
+	case p.anomalyKind == "" && p.exemptionReason == "" && p.failedRead == nil:
+		c.convergenceCases.Pass()
+	case p.anomalyKind == "":
+		c.convergenceCases.Exempt(cmp.Or(p.exemptionReason, "with a copy that could not be read"))
 	// Repair may need the node that is missing.
-	case claimed && (!c.waited || p.failedRead != nil || len(c.states.RefusingNodes()) > 0):
+	case claimed && (!c.convergenceWaitOver || p.failedRead != nil || len(c.states.UnavailableDamagedNodes()) > 0):
 		c.undecided.late++
-		c.converged.Exempt("that the store had not finished")
+		c.convergenceCases.Exempt("that the store had not finished")
 	case claimed && p.spare:
 		c.undecided.spare++
-		c.converged.Exempt("whose odd copy may be a spare one")
+		c.convergenceCases.Exempt("whose odd copy may be a spare one")
 	default:
-		c.converged.Violate()
+		c.convergenceCases.Violate()
 		reported = claimed
-		c.report(p.kind, claimed, len(k.ops), func() harness.Anomaly {
+		c.reportIfClaimed(p.anomalyKind, claimed, len(k.ops), func() harness.Anomaly {
 			return c.explainPlacement(k, p, endOfLoad(c.outline))
 		})
 	}
 
 	switch {
-	case reported && p.kind == replica.MissingReplica:
-		c.replicated.Violate()
+	case reported && p.anomalyKind == replica.MissingReplica:
+		c.replicaCountCases.Violate()
 	case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
 		p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
-		c.replicated.Exempt("for which fewer than N nodes were left")
+		c.replicaCountCases.Exempt("for which fewer than N nodes were left")
 	default:
-		p.countCopies(&c.replicated)
+		p.countReplicationCase(&c.replicaCountCases)
 	}
 }
 
@@ -251,7 +252,7 @@ func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd ti
 	what := "had different copies"
 	if p.owners != nil {
 		what = "was not the same on its owners " + story.Nodes(p.owners)
-	} else if p.kind == replica.MissingReplica {
+	} else if p.anomalyKind == replica.MissingReplica {
 		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
 	}
 

@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness/checker/story"
 )
 
-// SyncTime is how long a node may take to sync a write that its copy already shows. A read that
-// ends closer to a crash is not compared with the reads after the crash.
-const SyncTime = 50 * time.Millisecond
+// DiskSyncGrace is how long a node may take to sync a write that its copy already shows. A read
+// that ends closer to a crash is not compared with the reads after the crash.
+const DiskSyncGrace = 50 * time.Millisecond
 
 // checkSuccessiveReads compares each read of a node's copy with the one before.
 func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
@@ -24,7 +24,7 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 		if !c.showsLastingState(now) {
 			continue
 		}
-		if held == nil || !c.compareReads(k, held, now, seen) {
+		if held == nil || !c.checkCopyKeptWrites(k, held, now, seen) {
 			clear(seen)
 		}
 		held = now
@@ -39,22 +39,22 @@ func (c *replicasCheck) checkSuccessiveReads(k *sampledKey, n harness.NodeID) {
 // showsLastingState reports whether a read shows what its node has to keep. A read does not show
 // that while data moves, just before a crash, or while the node may still replay its log.
 func (s *copySamples) showsLastingState(read *operation) bool {
-	from, to := read.inv.Time, read.end+SyncTime
+	from, to := read.inv.Time, read.end+DiskSyncGrace
 	return len(s.rebalancesBetween(from, read.end)) == 0 && !slices.ContainsFunc(s.restarts, func(p *faultPeriod) bool {
 		serves := p.ID == read.inv.Element && read.inv.Action == harness.AfterRestart
 		return p.from <= to && from <= p.to && p.affects(read.inv.Node) && !serves
 	})
 }
 
-// compareReads notes what a copy has lost between two reads. It returns true if the copy had to
-// keep its writes, and has kept them.
-func (c *replicasCheck) compareReads(k *sampledKey, held, now *operation, seen map[string]*operation) bool {
+// checkCopyKeptWrites notes what a copy has lost between two reads. It returns true if the copy had
+// to keep its writes, and has kept them.
+func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation, seen map[string]*operation) bool {
 	n := now.inv.Node
 	restart := c.restartingFault(n, held.end, now.end)
 	c.readAcrossCrash = c.readAcrossCrash || restart != nil
-	count := &c.monotonic
+	count := &c.noRollbackCases
 	if restart != nil {
-		count = &c.durable
+		count = &c.durabilityCases
 	}
 
 	switch {
@@ -66,18 +66,18 @@ func (c *replicasCheck) compareReads(k *sampledKey, held, now *operation, seen m
 		return false
 	}
 
-	c.compared++
+	c.comparedReadPairs++
 	if restart != nil {
-		c.acrossCrashes++
+		c.pairsAcrossCrash++
 	}
 
-	earlier := c.findReturnedValue(k, held, now, seen)
+	earlier := c.earlierReadOfRevivedValue(k, held, now, seen)
 	w := c.findDroppedWrite(k, held, now, earlier != nil)
 	switch {
 	case w != nil:
 		c.losses = append(c.losses, copyLoss{k, w, held, now, earlier, restart})
 		if restart == nil {
-			k.rolledBack, c.undoesWrites = min(k.rolledBack, now.end), true
+			k.firstRollbackAt, c.undoesWrites = min(k.firstRollbackAt, now.end), true
 		}
 	case k.showsAckedWrite(held):
 		count.Pass()
@@ -109,11 +109,11 @@ func (c *replicasCheck) reportLosses() {
 	for _, l := range c.losses {
 		switch {
 		case l.restart == nil:
-			c.monotonic.Violate()
-			c.report(replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
-		case !c.isCrashUnverified(l):
-			c.durable.Violate()
-			c.report(ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
+			c.noRollbackCases.Violate()
+			c.reportIfClaimed(replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
+		case !c.mayLossHaveOtherCause(l):
+			c.durabilityCases.Violate()
+			c.reportIfClaimed(ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
 		case c.terms.DurableReplicas:
 			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
 				"crash, but the store also undoes writes of that key without a crash"}
@@ -153,7 +153,7 @@ func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted 
 		return false
 	}
 	claim := s.terms.Replication
-	if len(k.ownerViews) == 0 {
+	if len(k.ownerLists) == 0 {
 		everywhere := claim.N >= len(s.nodes)
 		return len(s.rebalancesBetween(0, now.end)) == 0 &&
 			(everywhere || !claim.Sloppy && (restarted || !isEmptyCopy(now)))
@@ -163,15 +163,15 @@ func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted 
 	return slices.Contains(before, now.inv.Node) && slices.Contains(after, now.inv.Node)
 }
 
-// findReturnedValue detects a value that a copy had replaced by the read held, and shows again in
-// the read now. It returns the earlier read that showed this value, or nil. Whichever write wins, a
-// replaced value must not come back.
-func (s *copySamples) findReturnedValue(k *sampledKey, held, now *operation, seen map[string]*operation) *operation {
+// earlierReadOfRevivedValue detects a value that a copy had replaced by the read held, and shows
+// again in the read now. It returns the earlier read that showed this value, or nil. Whichever
+// write wins, a replaced value must not come back.
+func (s *copySamples) earlierReadOfRevivedValue(k *sampledKey, held, now *operation, seen map[string]*operation) *operation {
 	i := slices.IndexFunc(now.shown, func(value string) bool {
 		source := k.byValue[value]
 		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil && source.end < held.inv.Time
 	})
-	collected := func(d *operation) bool { return s.mayBeCollected(d, now.end) }
+	collected := func(d *operation) bool { return s.mayTombstoneBeCollected(d, now.end) }
 	if i < 0 || s.terms.Doubles || s.mayHaveExpired(k, nil, now.end) || slices.ContainsFunc(k.deletes, collected) {
 		return nil
 	}
@@ -180,13 +180,13 @@ func (s *copySamples) findReturnedValue(k *sampledKey, held, now *operation, see
 
 // findDroppedWrite returns an acknowledged write that a copy held and has lost, or nil. A store may
 // roll back writes that it has not acknowledged. returned says that the copy shows a replaced value
-// again, see [copySamples.findReturnedValue].
+// again, see [copySamples.earlierReadOfRevivedValue].
 func (s *copySamples) findDroppedWrite(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
 		if s.mayLoseAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
 			return nil
 		}
-		return k.droppedCount(held, now)
+		return k.lastAddIfCountFell(held, now)
 	}
 
 	for _, value := range held.shown {

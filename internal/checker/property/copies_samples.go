@@ -22,11 +22,11 @@ import (
 // copySamples are the reads of local copies in a history, with all that is needed to interpret
 // them. It keeps only what concerns all keys, and [copySamples.batches] yields the keys.
 type copySamples struct {
-	terms   harness.Terms
-	history *batch.History
-	outline []harness.Op
-	wanted  func(harness.Op) bool // a key is sampled if it has such an operation
-	cached  []*sampledKey         // all keys, if the history is in memory
+	terms      harness.Terms
+	history    *batch.History
+	outline    []harness.Op
+	selectsKey func(harness.Op) bool // a key is sampled if it has such an operation
+	cached     []*sampledKey         // all keys, if the history is in memory
 
 	nodes  []harness.NodeID // all nodes that were ever sent a request, or added by a fault
 	states nodestate.States
@@ -35,10 +35,10 @@ type copySamples struct {
 	// Subsets of faults, which spare a long run the search of all faults for each operation.
 	restarts, kills, dataLosses, skews, scripts []*faultPeriod
 
-	// causal has the writes of the current batch by the index of the invocation, if contexts order
-	// writes.
-	causal      map[int]*index.Write
-	indexFailed bool // some batch could not be indexed
+	// causalWritesByIndex has the writes of the current batch by the index of the invocation, if
+	// contexts order writes.
+	causalWritesByIndex map[int]*index.Write
+	indexFailed         bool // some batch could not be indexed
 
 	keyCount      int
 	hasFinalReads bool
@@ -48,10 +48,10 @@ type copySamples struct {
 	successfulReads, nonEmptyReads int    // successful reads, and those that showed a value
 	firstReadError                 string // the first error of a read
 
-	ownersProblem string // why an answer to [harness.Owners] could not be used
-	otherNames    bool   // the store has other names for the nodes, so no answer can be used
-	undoesWrites  bool   // some key has lost a write, or a copy went back without a crash
-	spareCopies   bool   // more than N nodes had a copy of some key
+	ownersProblem   string // why an answer to [harness.Owners] could not be used
+	nodeNamesDiffer bool   // the store has other names for the nodes, so no answer can be used
+	undoesWrites    bool   // some key has lost a write, or a copy went back without a crash
+	spareCopies     bool   // more than N nodes had a copy of some key
 }
 
 // A sampledKey has the reads of one key's local copies. The embedded key has only the writes and
@@ -63,13 +63,13 @@ type sampledKey struct {
 	// the key's final reads.
 	readsAfterLoad map[harness.NodeID]*operation
 	readTimes      []time.Duration          // when reads of copies began, also failed ones
-	ownerViews     []*operation             // answers that name all owners
+	ownerLists     []*operation             // answers that name all owners
 	deletes        []*operation             // that may have taken effect
 	expiring       []*operation             // puts with a TTL that may have taken effect
-	adds           map[*operation]addTotals // the cache of [sampledKey.addsBy]
+	addTotalsCache map[*operation]addTotals // the cache of [sampledKey.addTotalsAtRead]
 
-	rolledBack time.Duration // when a copy first went back without a crash, or [timeline.Forever]
-	lost       bool          // the final reads lack an acknowledged write
+	firstRollbackAt time.Duration // when a copy first went back without a crash, or [timeline.Forever]
+	lost            bool          // the final reads lack an acknowledged write
 
 	readInLoad, failedInLoad int // how many reads of copies succeeded and failed during the load
 }
@@ -89,7 +89,7 @@ func collectSamplesWhere(
 	ctx context.Context, terms harness.Terms, h *batch.History, wanted func(harness.Op) bool,
 ) *copySamples {
 	s := &copySamples{
-		terms: terms, history: h, outline: h.Outline(), wanted: wanted,
+		terms: terms, history: h, outline: h.Outline(), selectsKey: wanted,
 		readInLoad: make(map[string]int), failedInLoad: make(map[string]int),
 	}
 	s.nodes = timeline.NodesOf(s.outline)
@@ -98,7 +98,7 @@ func collectSamplesWhere(
 	for lines := range h.Batches() {
 		keys := s.parseKeys(lines)
 		for _, k := range keys {
-			s.countKey(k)
+			s.addKeyToTotals(k)
 		}
 		if h.InMemory() {
 			s.cached = keys
@@ -110,7 +110,7 @@ func collectSamplesWhere(
 	return s
 }
 
-func (s *copySamples) countKey(k *sampledKey) {
+func (s *copySamples) addKeyToTotals(k *sampledKey) {
 	s.keyCount++
 	s.hasFinalReads = s.hasFinalReads || len(k.finalReads) > 0
 	s.readInLoad[k.workload()] += k.readInLoad
@@ -138,9 +138,9 @@ func (s *copySamples) batches() iter.Seq2[[]harness.Op, []*sampledKey] {
 				scratch := *s // s has already counted these reads
 				keys = scratch.parseKeys(lines)
 			}
-			if s.otherNames {
+			if s.nodeNamesDiffer {
 				for _, k := range keys {
-					k.ownerViews = nil
+					k.ownerLists = nil
 				}
 			}
 
@@ -154,7 +154,7 @@ func (s *copySamples) batches() iter.Seq2[[]harness.Op, []*sampledKey] {
 // parseKeys returns the sampled keys of a batch. It counts their reads, and notes their errors.
 func (s *copySamples) parseKeys(lines []harness.Op) (keys []*sampledKey) {
 	for name, own := range calls.ByKey(calls.FromHistory(lines)) {
-		if !slices.ContainsFunc(own, func(c calls.Call) bool { return s.wanted(*c.Inv) }) {
+		if !slices.ContainsFunc(own, func(c calls.Call) bool { return s.selectsKey(*c.Inv) }) {
 			continue
 		}
 		var ops []*operation
@@ -199,11 +199,11 @@ func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
 	}
 
 	k := &sampledKey{
-		keyHistory:     &keyHistory{name: name, typ: t, byValue: make(map[string]*operation)},
-		copies:         make(map[harness.NodeID][]*operation),
-		readsAfterLoad: make(map[harness.NodeID]*operation),
-		adds:           make(map[*operation]addTotals),
-		rolledBack:     timeline.Forever,
+		keyHistory:      &keyHistory{name: name, typ: t, byValue: make(map[string]*operation)},
+		copies:          make(map[harness.NodeID][]*operation),
+		readsAfterLoad:  make(map[harness.NodeID]*operation),
+		addTotalsCache:  make(map[*operation]addTotals),
+		firstRollbackAt: timeline.Forever,
 	}
 
 	for _, o := range ops {
@@ -232,7 +232,7 @@ func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
 
 func (s *copySamples) addSample(k *sampledKey, o *operation) {
 	if o.inv.F == harness.Owners || len(o.done.Owners) > 0 {
-		s.addOwnersView(k, o)
+		s.addOwnerList(k, o)
 	}
 	if o.inv.F != harness.GetLocal {
 		return
@@ -267,9 +267,9 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 	}
 }
 
-// addOwnersView keeps an answer that names the owners of a key. What the store says must not weaken
+// addOwnerList keeps an answer that names the owners of a key. What the store says must not weaken
 // the claim of N, so an answer with fewer than N owners is ignored.
-func (s *copySamples) addOwnersView(k *sampledKey, o *operation) {
+func (s *copySamples) addOwnerList(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
 	switch {
@@ -277,7 +277,7 @@ func (s *copySamples) addOwnersView(k *sampledKey, o *operation) {
 		// The store names its nodes differently than the run does. No answer can be trusted then,
 		// because names that match ours may match by accident. This does not follow after a change
 		// of members, when the unknown node may just be a former member.
-		s.otherNames = true
+		s.nodeNamesDiffer = true
 		s.ownersProblem = o.done.Error
 	case o.outcome != harness.OK:
 		s.ownersProblem = cmp.Or(s.ownersProblem, fmt.Sprintf("%s answered %q", o.inv.Node, o.done.Error))
@@ -285,7 +285,7 @@ func (s *copySamples) addOwnersView(k *sampledKey, o *operation) {
 		s.ownersProblem = cmp.Or(s.ownersProblem,
 			fmt.Sprintf("%s named only %s for key %s", o.inv.Node, story.Count(len(named), "owner", "owners"), k.name))
 	default:
-		k.ownerViews = append(k.ownerViews, o)
+		k.ownerLists = append(k.ownerLists, o)
 	}
 }
 
@@ -319,7 +319,7 @@ func (s *copySamples) claimsReplication() bool { return s.terms.Replication != h
 // which some answer names. It ignores an answer if members changed between that answer and the
 // given time. Without any answers, both results are empty.
 func (s *copySamples) ownersAt(k *sampledKey, at time.Duration) (certain, possible []harness.NodeID) {
-	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.ownerViews), func(v *operation) bool {
+	return s.ownersIn(slices.DeleteFunc(slices.Clone(k.ownerLists), func(v *operation) bool {
 		return len(s.rebalancesBetween(min(at, v.inv.Time), max(at, v.end))) > 0
 	}))
 }

@@ -30,19 +30,19 @@ func LocalCopiesChecker(terms harness.Terms) harness.Checker {
 
 type readableCopiesKey struct{}
 
-// WithReadableCopies tells [UnsettledCopies] that the store supports get-local, which a single
-// batch of keys may not show.
+// WithReadableCopies tells [KeysWithSuspectCopies] that the store supports get-local, which a
+// single batch of keys may not show.
 func WithReadableCopies(ctx context.Context) context.Context {
 	return context.WithValue(ctx, readableCopiesKey{}, true)
 }
 
-// UnsettledCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or a
-// doubt.
-func UnsettledCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (names []string) {
+// KeysWithSuspectCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or
+// a doubt.
+func KeysWithSuspectCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (names []string) {
 	s := collectSamples(ctx, terms, batch.Of(h))
 	supported := ctx.Value(readableCopiesKey{}) != nil
 	var unread []string
-	for k, enough := range s.registers() {
+	for k, enough := range s.keysAsRegisters() {
 		supported = supported || k.anyCopyRead()
 		leftover := enough && s.mayHaveLeftoverCopies()
 		if _, odd := k.staleCopies(); len(odd) > 0 && !leftover {
@@ -58,8 +58,8 @@ func UnsettledCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (
 	return names
 }
 
-// registers yields every key as a register, with the result of [copySamples.keepOwnerReads].
-func (s *copySamples) registers() iter.Seq2[*keyHistory, bool] {
+// keysAsRegisters yields every key as a register, with the result of [copySamples.keepOwnerReads].
+func (s *copySamples) keysAsRegisters() iter.Seq2[*keyHistory, bool] {
 	return func(yield func(*keyHistory, bool) bool) {
 		for lines, sampled := range s.batches() {
 			owners := make(map[string][]harness.NodeID)
@@ -84,7 +84,7 @@ func (s *copySamples) registers() iter.Seq2[*keyHistory, bool] {
 func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (enough bool) {
 	refused := make(map[harness.NodeID]bool)
 	for _, r := range k.localReads {
-		refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDown(r.inv.Node)
+		refused[r.inv.Node] = r.outcome != harness.OK && s.states.MayBeDownFromDamage(r.inv.Node)
 	}
 
 	k.localReads = slices.DeleteFunc(k.localReads, func(r *operation) bool {
@@ -156,7 +156,7 @@ func (s *copySamples) checkCopies(ctx context.Context) harness.Finding {
 	var keys, read, late, exempt int
 	var undecided undecidedKeys
 	supported := false
-	for k, enough := range s.registers() {
+	for k, enough := range s.keysAsRegisters() {
 		if ctx.Err() != nil {
 			return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
 		}
@@ -228,9 +228,9 @@ func (s *copySamples) checkCopies(ctx context.Context) harness.Finding {
 	return f
 }
 
-// explainCopies adds to an anomaly what the nodes held before the final reads could cause read
-// repair.
-func (k *keyHistory) explainCopies(a *harness.Anomaly) {
+// addCopiesBeforeRepair adds to an anomaly what the nodes held before the final reads could cause
+// read repair.
+func (k *keyHistory) addCopiesBeforeRepair(a *harness.Anomaly) {
 	first, _ := k.firstAndLastCopies()
 	var held []string
 	for _, c := range first {

@@ -100,7 +100,7 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 						return client, nil
 					})}
 
-				res, err := batchtest.Run(t, runner.Options{
+				res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
 					Seed: 7, Workload: w, Time: 5 * s, ConvergeLimit: 5 * s, Cluster: fake.New(3),
 					Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 				})

@@ -12,12 +12,12 @@ import (
 // rollback is then reported only as an overwrite or rollback, and not also as a missing copy or a
 // loss in a crash.
 
-// instantReadMax is how soon after an acknowledgement a read of a copy must end to be trusted in a
-// store that undoes writes.
-const instantReadMax = 100 * time.Millisecond
+// trustedReadDelayMax is how soon after an acknowledgement a read of a copy must end to be trusted
+// in a store that undoes writes.
+const trustedReadDelayMax = 100 * time.Millisecond
 
-// noteLosses records whether the final reads of a key lack an acknowledged write.
-func (s *copySamples) noteLosses(k *sampledKey) {
+// markIfLostAtEnd records whether the final reads of a key lack an acknowledged write.
+func (s *copySamples) markIfLostAtEnd(k *sampledKey) {
 	k.lost = slices.ContainsFunc(k.acked, func(w *operation) bool { return s.isLostAtEnd(k, w) })
 	s.undoesWrites = s.undoesWrites || k.lost
 }
@@ -25,8 +25,8 @@ func (s *copySamples) noteLosses(k *sampledKey) {
 // mayHaveUndone reports whether a copy that lacks a write may have had the write when it was
 // acknowledged, and have overwritten it or rolled it back since.
 func (s *copySamples) mayHaveUndone(k *sampledKey, read, w *operation) bool {
-	return k.rolledBack < timeline.Forever || k.lost && k.showsCompetingPut(read, w) ||
-		s.undoesWrites && read.end > w.end+instantReadMax
+	return k.firstRollbackAt < timeline.Forever || k.lost && k.showsCompetingPut(read, w) ||
+		s.undoesWrites && read.end > w.end+trustedReadDelayMax
 }
 
 // showsCompetingPut reports whether a copy shows a put that may have arrived after w, and
@@ -38,16 +38,16 @@ func (k *sampledKey) showsCompetingPut(read, w *operation) bool {
 	})
 }
 
-// isCrashUnverified reports whether something other than the crash may have taken a write from a
-// copy.
-func (s *copySamples) isCrashUnverified(l copyLoss) bool {
+// mayLossHaveOtherCause reports whether something other than the crash may have taken a write from
+// a copy.
+func (s *copySamples) mayLossHaveOtherCause(l copyLoss) bool {
 	k := l.key
 	rival := k.showsCompetingPut(l.now, l.write)
-	if k.rolledBack < timeline.Forever {
+	if k.firstRollbackAt < timeline.Forever {
 		// A store that claims nothing about replication may have a primary. If the primary loses a
 		// write in a crash, the other nodes copy that loss. In such a store, a rollback after the
 		// crash is therefore no sign of another cause.
-		return rival || s.claimsReplication() || k.rolledBack < l.restart.from
+		return rival || s.claimsReplication() || k.firstRollbackAt < l.restart.from
 	}
 
 	disturbed := 0

@@ -14,11 +14,11 @@ import (
 // ConflictingOwners is a key for which two nodes name different owners after the time to settle.
 const ConflictingOwners = "conflicting-owners"
 
-// finalOwnerViews returns each node's last answer that names the owners, among the answers that
-// were given after the load and until a time. The answers are sorted by node.
-func (k *sampledKey) finalOwnerViews(until time.Duration) (views []*operation) {
+// finalOwnerListsByNode returns each node's last answer that names the owners, among the answers
+// that were given after the load and until a time. The answers are sorted by node.
+func (k *sampledKey) finalOwnerListsByNode(until time.Duration) (views []*operation) {
 	last := make(map[harness.NodeID]*operation)
-	for _, v := range k.ownerViews {
+	for _, v := range k.ownerLists {
 		if v.inv.Phase == harness.Final && v.end <= until {
 			last[v.inv.Node] = v
 		}
@@ -29,28 +29,28 @@ func (k *sampledKey) finalOwnerViews(until time.Duration) (views []*operation) {
 	return views
 }
 
-// excuseForDisagreement returns why the nodes of a correct store may name different owners, or "".
-func (s *copySamples) excuseForDisagreement() string {
+// excuseForOwnerConflict returns why the nodes of a correct store may name different owners, or "".
+func (s *copySamples) excuseForOwnerConflict() string {
 	switch {
 	case s.terms.Replication.N == 0:
 		return "without a claim of N"
 	case s.changesMembers():
 		return "after a change of members"
-	case slices.ContainsFunc(s.nodes, s.states.MayBeDown):
+	case slices.ContainsFunc(s.nodes, s.states.MayBeDownFromDamage):
 		return "after damage to a disk"
 	}
 	return ""
 }
 
-// conflictingViews returns the last answers of two nodes that conflict: the first answer names an
-// owner that the second does not list at all, not even as a fallback node. It returns nil if no
+// conflictingOwnerLists returns the last answers of two nodes that conflict: the first answer names
+// an owner that the second does not list at all, not even as a fallback node. It returns nil if no
 // answers conflict, or if the nodes are allowed to disagree.
-func (s *copySamples) conflictingViews(k *sampledKey) []*operation {
-	if s.excuseForDisagreement() != "" {
+func (s *copySamples) conflictingOwnerLists(k *sampledKey) []*operation {
+	if s.excuseForOwnerConflict() != "" {
 		return nil
 	}
 
-	views := k.finalOwnerViews(timeline.Forever)
+	views := k.finalOwnerListsByNode(timeline.Forever)
 	for _, a := range views {
 		owners := a.done.Owners[:min(len(a.done.Owners), s.terms.Replication.N)]
 		for _, b := range views {
@@ -66,8 +66,8 @@ func (s *copySamples) conflictingViews(k *sampledKey) []*operation {
 // checkOwnerAgreement checks that all nodes name the same owners of a key. Nodes that disagree send
 // their requests to different replicas, so that quorums need not overlap.
 func (c *replicasCheck) checkOwnerAgreement(k *sampledKey, settled bool) {
-	views, conflict := k.finalOwnerViews(timeline.Forever), c.conflictingViews(k)
-	switch why := c.excuseForDisagreement(); {
+	views, conflict := k.finalOwnerListsByNode(timeline.Forever), c.conflictingOwnerLists(k)
+	switch why := c.excuseForOwnerConflict(); {
 	case why != "":
 		c.agreed.Exempt(why)
 	case len(views) < 2:
@@ -76,22 +76,22 @@ func (c *replicasCheck) checkOwnerAgreement(k *sampledKey, settled bool) {
 		c.agreed.Exempt("that every node owns")
 	case conflict == nil:
 		c.agreed.Pass()
-	case !settled || slices.ContainsFunc(conflict, k.isOutdated):
+	case !settled || slices.ContainsFunc(conflict, k.isOwnerListOutdated):
 		c.agreed.Exempt("that the store had not finished")
 	default:
 		c.agreed.Violate()
-		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainViews(views) })
+		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainOwnerConflict(views) })
 	}
 }
 
-// isOutdated reports whether a node's last answer about the owners is from an earlier round than
-// the node's last read of its copy. The node may have changed its view since.
-func (k *sampledKey) isOutdated(view *operation) bool {
+// isOwnerListOutdated reports whether a node's last answer about the owners is from an earlier
+// round than the node's last read of its copy. The node may have changed its view since.
+func (k *sampledKey) isOwnerListOutdated(view *operation) bool {
 	read := k.readsAfterLoad[view.inv.Node]
 	return read != nil && read.inv.Index > view.inv.Index
 }
 
-func (k *sampledKey) explainViews(views []*operation) harness.Anomaly {
+func (k *sampledKey) explainOwnerConflict(views []*operation) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(views...), Story: []string{fmt.Sprintf(
 		"At %s the nodes still named different owners of key %s, although the run changed no members.",
 		story.Time(views[0].end), k.name)}}

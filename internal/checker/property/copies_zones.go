@@ -38,7 +38,7 @@ func (c *replicasCheck) checkZoneSpread(k *sampledKey, p keyPlacement, settled b
 	nodes, evidence, what := nodesOf(held), held, "has its copies on"
 	misowned := p.owners != nil && len(zones.Among(p.owners)) < need
 	if misowned {
-		nodes, evidence, what = p.owners, k.ownerViews[len(k.ownerViews)-1:], "is owned by"
+		nodes, evidence, what = p.owners, k.ownerLists[len(k.ownerLists)-1:], "is owned by"
 	}
 
 	complete := !c.mayHaveLeftoverCopies() && !unread && len(held) == claimed.N
@@ -49,9 +49,9 @@ func (c *replicasCheck) checkZoneSpread(k *sampledKey, p keyPlacement, settled b
 		c.spread.Exempt("whose owners are not known")
 	case len(in) >= need:
 		c.spread.Pass()
-	case !misowned && (!complete || p.exempt != ""):
+	case !misowned && (!complete || p.exemptionReason != ""):
 		c.spread.Exempt("that lacked a copy on an owner")
-	case !settled || slices.ContainsFunc(members, c.states.MayBeDown):
+	case !settled || slices.ContainsFunc(members, c.states.MayBeDownFromDamage):
 		c.spread.Exempt("that the store had not finished")
 	default:
 		c.spread.Violate()
@@ -74,7 +74,7 @@ func zoneSpreadClaimName(zones int) string { return fmt.Sprintf("replicas in %d 
 
 // checkZoneQuorums checks that a write had enough copies in each zone when it was acknowledged. If
 // not, it returns the requirement that the write has violated, as in "2 in zone a".
-func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q writeQuorum) (violated string) {
+func (c *replicasCheck) checkZoneQuorums(k *sampledKey, w *operation, q quorumEvidence) (violated string) {
 	zones, claimed := c.terms.Zones, c.terms.Replication.WPerZone
 	if claimed == 0 || len(zones) == 0 {
 		return ""

@@ -2,9 +2,10 @@ package property
 
 import "cartwheel/harness"
 
-// countBounds returns the least and the greatest count that a read may show, if it includes every
-// add that was acknowledged before it began. With doubles, an indeterminate add may count twice.
-func (k *keyHistory) countBounds(read *operation, doubles bool) (low, high int) {
+// counterValueBounds returns the least and the greatest count that a read may show, if it includes
+// every add that was acknowledged before it began. With doubles, an indeterminate add may count
+// twice.
+func (k *keyHistory) counterValueBounds(read *operation, doubles bool) (low, high int) {
 	for _, w := range k.ops {
 		amount := w.number
 		if doubles && w.outcome == harness.Info {
@@ -25,6 +26,6 @@ func (k *keyHistory) countBounds(read *operation, doubles bool) (low, high int) 
 // count that is too high lacks a decrement, if the key has decrements; otherwise [PhantomsChecker]
 // reports that count.
 func (k *keyHistory) lacksAdds(read *operation, doubles bool) bool {
-	low, high := k.countBounds(read, doubles)
+	low, high := k.counterValueBounds(read, doubles)
 	return read.number < low || k.decremented && read.number > high
 }

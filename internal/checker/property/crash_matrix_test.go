@@ -80,7 +80,7 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 				}
 				described := target.Store{Name: "fake", Protocol: store.directProtocol(terms)}
 				nodes := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "a:2", "n3": "a:3"})
-				res, err := batchtest.Run(t, runner.Options{
+				res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
 					Seed: 7, Workload: w, Concurrency: 3, Rate: 5000, Time: time.Hour,
 					OpTimeout: time.Minute, ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 					Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),

@@ -76,7 +76,7 @@ func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h *batch.Histor
 	s := collectSamplesWhere(ctx, terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
 	lost := make(map[string]bool)
 	for lines, keys := range s.batches() {
-		s.linkContexts(ctx, lines)
+		s.computeCausalOrder(ctx, lines)
 		for _, k := range keys {
 			if s.isLostEverywhere(k) {
 				lost[strings.Clone(k.name)] = true

@@ -11,8 +11,8 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// DeleteEvents returns the events that must occur for a run to have tested deletes.
-func DeleteEvents() []harness.Event {
+// RequiredDeleteEvents returns the events that must occur for a run to have tested deletes.
+func RequiredDeleteEvents() []harness.Event {
 	count := func(name string, matches func(k *keyHistory, w *operation) bool) harness.Event {
 		return harness.Event{
 			Name:   name,
@@ -41,8 +41,8 @@ func DeleteEvents() []harness.Event {
 // LinearizableDeletes checks [Linearizability] of registers with deletes. It checks the final
 // state first, because that distinguishes resurrected values from buried writes.
 func LinearizableDeletes(tombstones time.Duration) harness.Checker {
-	stages := FirstViolation(FinalState{Type: Register, TombstoneLifetime: tombstones}.LostWritesChecker(),
-		PhantomsChecker(Register, false), newKeyChecker("", Register, searchLinearizations))
+	stages := FirstViolationPerKey(FinalState{Type: Register, TombstoneLifetime: tombstones}.LostWritesChecker(),
+		PhantomsChecker(Register, false), newPerKeyChecker("", Register, searchLinearizations))
 	return batch.Renamed("register", stages)
 }
 
@@ -90,7 +90,7 @@ func (k *keyHistory) deleteHidingPut(w *operation, f finalRound) *operation {
 func (f FinalState) explainResurrected(
 	k *keyHistory, fr finalRound, put, del *operation, faults []timeline.Window,
 ) harness.Anomaly {
-	a := k.explainFinal(nil, fr, "")
+	a := k.explainFinalReads(nil, fr, "")
 	showing := slices.DeleteFunc(slices.Clone(fr.reads), func(r *operation) bool {
 		return !slices.Contains(r.shown, put.value)
 	})
@@ -110,7 +110,7 @@ func (f FinalState) explainResurrected(
 }
 
 func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRound) harness.Anomaly {
-	a := k.explainFinal(w, r, "the key is deleted on all nodes")
+	a := k.explainFinalReads(w, r, "the key is deleted on all nodes")
 	a.Ops = append(a.Ops, lineIndices(del)...)
 	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("Its last delete is older: %s ended %s before the put began.",
 		story.Op(*del.inv), formatSeconds(w.inv.Time-del.end)))
@@ -119,7 +119,7 @@ func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRound) harness.A
 
 // deleteCounts counts acknowledged deletes, and the puts that followed them.
 type deleteCounts struct {
-	tombstones time.Duration // their lifetime, or 0 if it is not known
+	tombstoneLifetime time.Duration // their lifetime, or 0 if it is not known
 
 	deletes, putsAfterDelete, putsAfterLifetime int
 }
@@ -134,7 +134,7 @@ func (c *deleteCounts) add(k *keyHistory) {
 			c.deletes++
 		} else if d := k.deleteBefore(w); d != nil {
 			c.putsAfterDelete++
-			if w.inv.Time-d.end > c.tombstones {
+			if w.inv.Time-d.end > c.tombstoneLifetime {
 				c.putsAfterLifetime++
 			}
 		}
@@ -149,8 +149,8 @@ func (c *deleteCounts) summary() string {
 
 	text := fmt.Sprintf(", with %s and %s after a delete",
 		story.Count(c.deletes, "delete", "deletes"), story.Count(c.putsAfterDelete, "put", "puts"))
-	if c.tombstones > 0 {
-		text += fmt.Sprintf(", %d of them after the tombstone lifetime of %v", c.putsAfterLifetime, c.tombstones)
+	if c.tombstoneLifetime > 0 {
+		text += fmt.Sprintf(", %d of them after the tombstone lifetime of %v", c.putsAfterLifetime, c.tombstoneLifetime)
 	}
 	return text
 }

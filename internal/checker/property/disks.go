@@ -32,23 +32,25 @@ func (a *ackedWrites) onIntactDisks(losses faultSpans, by time.Duration) *ackedW
 	return intact.indexAckedWrites(a.anyWinner)
 }
 
-// OnIntactDisks wraps a checker of stale reads. Once a disk that may have held a key is lost, the
-// later reads of that key are hidden from the checker, because quorums need no longer overlap. Keys
-// that are first written after the loss are checked in full.
-func OnIntactDisks(c harness.Checker) harness.Checker { return intactDisksChecker{Checker: c} }
+// WithDiskLossExemption wraps a checker of stale reads. Once a disk that may have held a key is
+// lost, the later reads of that key are hidden from the checker, because quorums need no longer
+// overlap. Keys that are first written after the loss are checked in full.
+func WithDiskLossExemption(c harness.Checker) harness.Checker {
+	return diskLossExemptingChecker{Checker: c}
+}
 
-type intactDisksChecker struct {
+type diskLossExemptingChecker struct {
 	harness.Checker
 	// overwrites says that each write replaces the whole value. A key is then checked again once it
 	// has been rewritten.
 	overwrites bool
 }
 
-func (c intactDisksChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c diskLossExemptingChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
 }
 
-func (c intactDisksChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
+func (c diskLossExemptingChecker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	losses := diskLossesOf(h.Shared())
 	if len(losses) == 0 {
 		return batch.Check(ctx, c.Checker, h)
@@ -56,11 +58,13 @@ func (c intactDisksChecker) CheckBatches(ctx context.Context, h *batch.History) 
 
 	reads := claim.CaseCounter{Name: string(NoStaleReads), Singular: "read", Plural: "reads"}
 	for lines := range h.Batches() {
-		c.hideReads(lines, losses, &reads)
+		c.hideReadsAfterDiskLoss(lines, losses, &reads)
 	}
 	skipped := reads.Result("").Exempt[afterDiskLoss]
 
-	h = h.Map(func(lines []harness.Op) []harness.Op { return c.hideReads(lines, losses, new(claim.CaseCounter)) })
+	h = h.Map(func(lines []harness.Op) []harness.Op {
+		return c.hideReadsAfterDiskLoss(lines, losses, new(claim.CaseCounter))
+	})
 	f := batch.Check(ctx, c.Checker, h)
 	if skipped == 0 {
 		return f
@@ -76,9 +80,10 @@ func (c intactDisksChecker) CheckBatches(ctx context.Context, h *batch.History) 
 
 const afterDiskLoss = "after the loss of a disk"
 
-// hideReads returns a copy of a history in which the reads that a lost disk may explain have failed.
-// It counts these reads as exempt, and the other reads that must show a write as checked.
-func (c intactDisksChecker) hideReads(h []harness.Op, losses faultSpans, reads *claim.CaseCounter) []harness.Op {
+// hideReadsAfterDiskLoss returns a copy of a history in which the reads that a lost disk may
+// explain have failed. It counts these reads as exempt, and the other reads that must show a write
+// as checked.
+func (c diskLossExemptingChecker) hideReadsAfterDiskLoss(h []harness.Op, losses faultSpans, reads *claim.CaseCounter) []harness.Op {
 	h = slices.Clone(h)
 	writes := make(map[string][]operation)
 	for _, call := range calls.FromHistory(h) {
@@ -101,11 +106,11 @@ func (c intactDisksChecker) hideReads(h []harness.Op, losses faultSpans, reads *
 
 // mustShowIn reports whether a read is stale unless it shows this write or a later one.
 func (o *operation) mustShowIn(read operation) bool {
-	return o.end < read.inv.Time && o.inv.Action != otherZone
+	return o.end < read.inv.Time && o.inv.Action != otherZoneAction
 }
 
 // oldestRequiredWriteTime returns the start time of the oldest write that a read may have to show.
-func (c intactDisksChecker) oldestRequiredWriteTime(writes []operation, read operation) time.Duration {
+func (c diskLossExemptingChecker) oldestRequiredWriteTime(writes []operation, read operation) time.Duration {
 	for i := len(writes) - 1; i > 0 && c.overwrites; i-- {
 		if writes[i].mustShowIn(read) {
 			return writes[i].inv.Time

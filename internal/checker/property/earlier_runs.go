@@ -38,9 +38,9 @@ func (earlierRunsChecker) Brief(p harness.Plan) harness.Checker {
 	return earlierRunsChecker{model == harness.Linearizable || model == harness.StrictSerializable}
 }
 
-// ShowsEarlierValue reports whether a completed [harness.EarlierRead] has found the key's value, or
-// nothing if the key was deleted.
-func ShowsEarlierValue(read harness.Op) bool {
+// ShowsEarlierRunValue reports whether a completed [harness.EarlierRead] has found the key's value,
+// or nothing if the key was deleted.
+func ShowsEarlierRunValue(read harness.Op) bool {
 	if read.Action == harness.Delete {
 		return read.Kind == harness.OK && len(index.Live(read.Siblings)) == 0
 	}
@@ -102,7 +102,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 // nodesAnsweringFinalReads returns the nodes that have answered the final reads of this run's own
 // keys. It returns none if a fault or the state of a node can explain why other reads fail.
 func nodesAnsweringFinalReads(h []harness.Op) (nodes []harness.NodeID) {
-	if len(nodestate.FromHistory(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsUndone(h) {
+	if len(nodestate.FromHistory(h)) > 0 || len(diskLossesOf(h)) > 0 || !areAllFaultsHealed(h) {
 		return nil
 	}
 
@@ -139,12 +139,12 @@ func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong [
 			return causality.Phantom, []harness.Op{op}
 		}
 		known := func(w harness.Op) bool { return w.Node == op.Node }
-		if !ShowsEarlierValue(op) && !slices.ContainsFunc(wrong, known) {
+		if !ShowsEarlierRunValue(op) && !slices.ContainsFunc(wrong, known) {
 			wrong = append(wrong, op)
 		}
 	}
 
-	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlierValue); {
+	switch everywhere := !slices.ContainsFunc(answers, ShowsEarlierRunValue); {
 	case answers[0].Action == harness.Delete && (everywhere || e.everyRead && len(wrong) > 0):
 		return replica.Resurrected, wrong
 	case everywhere:

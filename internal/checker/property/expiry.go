@@ -20,9 +20,9 @@ import (
 
 // Kinds of anomalies that [Expiry] finds.
 const (
-	ExpiredEarly   = "expired-early"   // a value is gone before its time
-	OutlivedTTL    = "outlived-ttl"    // a value is shown after its time, still or again
-	UncoveredValue = "uncovered-value" // a replaced value is back once its successor has expired
+	ExpiredEarly        = "expired-early"   // a value is gone before its time
+	OutlivedTTL         = "outlived-ttl"    // a value is shown after its time, still or again
+	OldValueAfterExpiry = "uncovered-value" // a replaced value is back once its successor has expired
 )
 
 // vanishedMin is how many values must vanish before their TTL ends to report early expiry in a
@@ -34,12 +34,12 @@ const vanishedMin = 16
 
 // Reasons for which a value or a key of a listing is exempt.
 const (
-	clocksMoved        = "where a fault may have moved a clock"
-	diskLost           = "after the loss of a disk"
-	indeterminateWrite = "with an indeterminate write"
-	mayBeStale         = "where the model allows stale reads"
-	notAgreed          = "whose final reads failed or differ"
-	mayBeExpiring      = "with a value that may have been expiring"
+	clocksMoved           = "where a fault may have moved a clock"
+	diskLost              = "after the loss of a disk"
+	indeterminateWrite    = "with an indeterminate write"
+	mayBeStale            = "where the model allows stale reads"
+	finalReadsUnconverged = "whose final reads failed or differ"
+	mayBeExpiring         = "with a value that may have been expiring"
 )
 
 // Expiry checks registers whose puts have a TTL, see [expiryModel].
@@ -59,12 +59,12 @@ func ExpiryOf(t harness.Terms) Expiry {
 }
 
 // Checker returns the checker.
-func (e Expiry) Checker() harness.Checker { return newKeyChecker("expiry", Register, e.check) }
+func (e Expiry) Checker() harness.Checker { return newPerKeyChecker("expiry", Register, e.check) }
 
 // SessionsChecker is like the function [SessionsChecker], but leaves out the reads that an expiry
 // explains.
 func (e Expiry) SessionsChecker() harness.Checker {
-	return newKeyChecker("steady", Register,
+	return newPerKeyChecker("steady", Register,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 			t := newExpiryModel(e.Granularity, h.Shared())
 			return checkSessions(ctx, func(yield func(*keyHistory) bool) {
@@ -101,14 +101,14 @@ func (t expiryModel) withoutExpiredReads(k *keyHistory) (ops []*operation) {
 	return ops
 }
 
-// UnsettledKeys returns the keys whose final reads failed, differ or miss a write, see
+// UnconvergedKeys returns the keys whose final reads failed, differ or miss a write, see
 // [harness.Workload].
-func (e Expiry) UnsettledKeys(_ context.Context, h []harness.Op) (names []string) {
+func (e Expiry) UnconvergedKeys(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	c := e.newCheck(h)
 	for _, k := range keys {
 		c.confirmWrites(k)
-		f, acked := FinalState{}.classifyLastRound(k), c.writesOf(k)
+		f, acked := FinalState{}.classifyLastRound(k), c.ackedWritesOf(k)
 		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
 		if !f.allAnswered || slices.ContainsFunc(f.reads, misses) || f.differ && !c.mayDifferByExpiry(k, f) {
 			names = append(names, k.name)
@@ -127,15 +127,15 @@ type expiryCheck struct {
 	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
-	early, late         claim.CaseCounter // these count the values with a TTL that were shown
-	kept, fresh, agreed claim.CaseCounter // these count keys
-	shown, due          int               // values with a TTL: shown by a read; read again after expiry
-	unsettled           int               // keys that were still converging at the end
+	earlyExpiryCases, lateExpiryCases                claim.CaseCounter // these count the values with a TTL that were shown
+	lostWriteCases, staleReadCases, convergenceCases claim.CaseCounter // these count keys
+	shown, readAfterExpiry                           int               // values with a TTL: shown by a read; read again after expiry
+	unconvergedKeys                                  int               // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
 	vanished         int                      // values that were never shown again
 	vanishedExamples []func() harness.Anomaly // only the first, because each keeps its batch in memory
-	returned         int                      // misses after which the value was shown again
+	reappeared       int                      // misses after which the value was shown again
 }
 
 func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
@@ -146,18 +146,18 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
-		found: finding.Collect(finding.Terms{}, OutlivedTTL, UncoveredValue, ExpiredEarly,
+		found: finding.Collect(finding.Terms{}, OutlivedTTL, OldValueAfterExpiry, ExpiredEarly,
 			replica.LostWrite, replica.Resurrected, causality.Stale, replica.Divergent),
 	}
 
-	c.early = claim.CaseCounter{Name: "no early expiry", Singular: "value", Plural: "values"}
-	c.late = claim.CaseCounter{Name: "no late expiry", Singular: "value", Plural: "values"}
-	c.kept = claim.CaseCounter{Name: string(NoLostWrites), Singular: "key", Plural: "keys"}
-	c.fresh = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
-	c.agreed = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
+	c.earlyExpiryCases = claim.CaseCounter{Name: "no early expiry", Singular: "value", Plural: "values"}
+	c.lateExpiryCases = claim.CaseCounter{Name: "no late expiry", Singular: "value", Plural: "values"}
+	c.lostWriteCases = claim.CaseCounter{Name: string(NoLostWrites), Singular: "key", Plural: "keys"}
+	c.staleReadCases = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
+	c.convergenceCases = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
 
 	if e.Model.Base() == harness.LastWriteWins {
-		c.kept.Name = string(NoLostKeys)
+		c.lostWriteCases.Name = string(NoLostKeys)
 	}
 	return c
 }
@@ -183,13 +183,13 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 			}
 		}
 		if !c.checkMissedWrites(k, reads) {
-			c.checkFinal(k)
+			c.checkFinalAgreement(k)
 		}
 	}
 
 	checked := fmt.Sprintf("%s with a TTL, %d of them also after their time",
-		story.Count(c.shown, "value", "values"), c.due)
-	if c.returned == 0 && c.vanished >= vanishedMin {
+		story.Count(c.shown, "value", "values"), c.readAfterExpiry)
+	if c.reappeared == 0 && c.vanished >= vanishedMin {
 		for i := range c.vanished {
 			c.addAnomaly(ExpiredEarly, 0, c.vanishedExamples[min(i, finding.ExamplesMax-1)])
 		}
@@ -200,7 +200,7 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 
 	refused := puts.describeRefused()
 	f := c.found.Finding(checked, c.doubts(refused), map[string]float64{
-		"shown": float64(c.shown), "expired": float64(c.due),
+		"shown": float64(c.shown), "expired": float64(c.readAfterExpiry),
 	})
 	f.Claims = c.claims()
 	if f.Verdict != harness.Valid {
@@ -224,45 +224,45 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 func (c *expiryCheck) addAnomaly(kind string, rank int, explain func() harness.Anomaly) {
 	c.found.Add(kind, rank, explain)
 	switch {
-	case kind == OutlivedTTL, kind == UncoveredValue:
-		c.late.Violate()
+	case kind == OutlivedTTL, kind == OldValueAfterExpiry:
+		c.lateExpiryCases.Violate()
 	case kind == ExpiredEarly:
-		c.early.Violate()
+		c.earlyExpiryCases.Violate()
 	case kind == replica.LostWrite, kind == replica.Resurrected:
-		c.kept.Violate()
+		c.lostWriteCases.Violate()
 	case kind == causality.Stale && forbidsStaleReads(c.model):
-		c.fresh.Violate()
+		c.staleReadCases.Violate()
 	default:
-		c.agreed.Violate()
+		c.convergenceCases.Violate()
 	}
 }
 
 func (c *expiryCheck) claims() []harness.ClaimResult {
 	const advice = "leave more time between faults with --gap-time"
-	early := c.early.Result(advice + ", or use --promises quorum if R + W > N")
+	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
-	all := []harness.ClaimResult{early, c.late.Result(advice), c.kept.Result(""), c.agreed.Result("")}
+	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result(""), c.convergenceCases.Result("")}
 	if forbidsStaleReads(c.model) {
-		all = append(all, c.fresh.Result(advice))
+		all = append(all, c.staleReadCases.Result(advice))
 	}
 	return all
 }
 
 func (c *expiryCheck) doubts(refused string) (doubts []string) {
 	switch {
-	case c.due > 0:
+	case c.readAfterExpiry > 0:
 	case refused != "":
 		doubts = append(doubts, refused)
 	case c.shown == 0:
 		doubts = append(doubts, "no read showed a value with a TTL")
 	default:
 		doubts = append(doubts, fmt.Sprintf("no value was read both before and after its expiry: "+
-			"raise --time to %v or more", 2*ShortestTTL(c.granularity)))
+			"raise --time to %v or more", 2*ShortestTestableTTL(c.granularity)))
 	}
 
-	if c.unsettled > 0 {
+	if c.unconvergedKeys > 0 {
 		doubts = append(doubts,
-			story.Count(c.unsettled, "key", "keys")+" had not converged at the end, but the store had not finished")
+			story.Count(c.unconvergedKeys, "key", "keys")+" had not converged at the end, but the store had not finished")
 	}
 	return doubts
 }
@@ -304,7 +304,7 @@ func (all putsByTTL) describeRefused() string {
 	return ""
 }
 
-func (c *expiryCheck) writesOf(k *keyHistory) *ackedWrites {
+func (c *expiryCheck) ackedWritesOf(k *keyHistory) *ackedWrites {
 	return c.indexAckedWrites(k, c.model.Base() == harness.LastWriteWins)
 }
 
@@ -340,16 +340,16 @@ func (c *expiryCheck) countEarlyExpiryCase(k *keyHistory, w *operation, reads []
 	switch {
 	case gone == nil, c.withoutClockFaults().mayHaveExpired(w, gone.end), slices.ContainsFunc(k.ops, replaces):
 		if reads[last].inv.Time >= w.inv.Time+w.inv.TTL/2 {
-			c.early.Pass()
+			c.earlyExpiryCases.Pass()
 		}
 	case c.mayHaveExpired(w, gone.end):
-		c.early.Exempt(clocksMoved)
+		c.earlyExpiryCases.Exempt(clocksMoved)
 	case c.losses.overlaps(w.inv.Time, gone.end):
-		c.early.Exempt(diskLost)
+		c.earlyExpiryCases.Exempt(diskLost)
 	case w.outcome != harness.OK:
-		c.early.Exempt(indeterminateWrite)
+		c.earlyExpiryCases.Exempt(indeterminateWrite)
 	case !forbidsStaleReads(c.model):
-		c.early.Exempt(mayBeStale)
+		c.earlyExpiryCases.Exempt(mayBeStale)
 	}
 }
 
@@ -365,7 +365,7 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 		case !w.isShownBy(r):
 			gone = r
 		case c.hasExpired(w, r.period()):
-			c.due++
+			c.readAfterExpiry++
 			c.addAnomaly(OutlivedTTL, len(k.acked), func() harness.Anomaly {
 				a := c.explain(k, w, r)
 				if gone != nil {
@@ -382,16 +382,16 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 	}
 
 	if due {
-		c.due++
+		c.readAfterExpiry++
 	}
 
 	switch {
 	case w.effectiveBy() == timeline.Forever:
-		c.late.Exempt(indeterminateWrite)
+		c.lateExpiryCases.Exempt(indeterminateWrite)
 	case excused:
-		c.late.Exempt(clocksMoved)
+		c.lateExpiryCases.Exempt(clocksMoved)
 	case due:
-		c.late.Pass()
+		c.lateExpiryCases.Pass()
 	}
 }
 
@@ -399,7 +399,7 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 // the miss. It returns true if there is such a read, or if a final read misses a write while the
 // store is still converging.
 func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool {
-	acked, final := c.writesOf(k), FinalState{}.classifyLastRound(k).reads
+	acked, final := c.ackedWritesOf(k), FinalState{}.classifyLastRound(k).reads
 	var vanished func() harness.Anomaly
 	excused := false
 	for i, r := range reads {
@@ -423,11 +423,11 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 			c.addAnomaly(kind, len(k.acked), explain)
 			return true
 		case isFinal:
-			c.unsettled++
+			c.unconvergedKeys++
 			return true
 		case !slices.ContainsFunc(reads[:i], w.isShownBy):
 		case returns:
-			c.returned++
+			c.reappeared++
 		case kind == ExpiredEarly && vanished == nil:
 			vanished = explain
 		}
@@ -439,9 +439,9 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 		}
 	}
 	if excused {
-		c.fresh.Exempt(diskLost)
+		c.staleReadCases.Exempt(diskLost)
 	} else if len(k.acked) > 0 && len(reads) > 0 {
-		c.fresh.Pass()
+		c.staleReadCases.Pass()
 	}
 	return false
 }
@@ -451,7 +451,7 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) string {
 	switch {
 	case len(r.shown) > 0 && c.mayHaveExpired(w, r.end):
-		return UncoveredValue
+		return OldValueAfterExpiry
 	case returns:
 		return causality.Stale
 	case w.isDelete():
@@ -469,25 +469,26 @@ func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalRound) bool {
 	})
 }
 
-// checkFinal reports a key on whose final value the nodes differ, although none misses a write.
-func (c *expiryCheck) checkFinal(k *keyHistory) {
+// checkFinalAgreement reports a key on whose final value the nodes differ, although none misses a
+// write.
+func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	r := FinalState{}.classifyLastRound(k)
 	if len(k.acked) > 0 && len(r.reads) > 0 {
-		c.kept.Pass()
+		c.lostWriteCases.Pass()
 	}
 
 	switch {
 	case !r.allAnswered:
-		c.agreed.Exempt(notAgreed)
+		c.convergenceCases.Exempt(finalReadsUnconverged)
 	case !r.differ:
-		c.agreed.Pass()
+		c.convergenceCases.Pass()
 	case c.mayDifferByExpiry(k, r):
-		c.agreed.Exempt(mayBeExpiring)
+		c.convergenceCases.Exempt(mayBeExpiring)
 	case c.converging:
-		c.unsettled++
+		c.unconvergedKeys++
 	default:
 		c.addAnomaly(replica.Divergent, len(k.ops), func() harness.Anomaly {
-			return k.explainFinal(nil, r, "")
+			return k.explainFinalReads(nil, r, "")
 		})
 	}
 }

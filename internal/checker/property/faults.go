@@ -35,7 +35,7 @@ func (all faultSpans) overlaps(from, to time.Duration) bool {
 // An injectedFault is the time window of an injected fault, with the outcome of its heal.
 type injectedFault struct {
 	timeline.Window
-	undone bool // it was verifiably healed
+	healVerified bool // it was verifiably healed
 }
 
 // injectedFaults returns the faults that were injected, in the order in which they began.
@@ -43,7 +43,7 @@ func injectedFaults(h []harness.Op) (all []injectedFault) {
 	healed := make(map[string]bool)
 	for _, op := range h {
 		if op.Fault != nil && op.Action == timeline.Heal && op.Evidence != nil {
-			healed[op.Fault.ID] = isUndone(*op.Evidence)
+			healed[op.Fault.ID] = isVerifiablyHealed(*op.Evidence)
 		}
 	}
 	for _, w := range timeline.Windows(h) {
@@ -53,17 +53,19 @@ func injectedFaults(h []harness.Op) (all []injectedFault) {
 	return all
 }
 
-// isUndone reports whether a fault was verifiably healed, or had nothing to affect.
-func isUndone(e harness.Evidence) bool { return e.Proven() || e.Missed && len(e.Problems) == 1 }
-
-// areAllFaultsUndone reports whether all faults are gone, also those whose injection has failed.
-func areAllFaultsUndone(h []harness.Op) bool {
-	return !slices.ContainsFunc(lastEvidence(h), func(op harness.Op) bool { return !isUndone(*op.Evidence) })
+// isVerifiablyHealed reports whether a fault was verifiably healed, or had nothing to affect.
+func isVerifiablyHealed(e harness.Evidence) bool {
+	return e.Proven() || e.Missed && len(e.Problems) == 1
 }
 
-// lastEvidence returns each fault's last history line that has evidence. The faults are in the
-// order in which they first had evidence.
-func lastEvidence(h []harness.Op) (lines []harness.Op) {
+// areAllFaultsHealed reports whether all faults are gone, also those whose injection has failed.
+func areAllFaultsHealed(h []harness.Op) bool {
+	return !slices.ContainsFunc(lastEvidencePerFault(h), func(op harness.Op) bool { return !isVerifiablyHealed(*op.Evidence) })
+}
+
+// lastEvidencePerFault returns each fault's last history line that has evidence. The faults are in
+// the order in which they first had evidence.
+func lastEvidencePerFault(h []harness.Op) (lines []harness.Op) {
 	at := make(map[string]int)
 	for _, op := range h {
 		if op.Fault == nil || op.Evidence == nil {

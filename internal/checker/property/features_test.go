@@ -114,7 +114,7 @@ func runFeature(
 			return featureClient{featureStore: store, node: h.Node}, nil
 		})}
 
-	res, err := batchtest.Run(t, runner.Options{
+	res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	})

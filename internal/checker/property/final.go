@@ -124,8 +124,8 @@ func (f FinalState) classifyLastRound(k *keyHistory) finalRound {
 	return f.classifyRound(k, rounds[len(rounds)-1])
 }
 
-// UnsettledKeys returns the keys that have not converged, see [harness.Workload].
-func (f FinalState) UnsettledKeys(_ context.Context, h []harness.Op) (names []string) {
+// UnconvergedKeys returns the keys that have not converged, see [harness.Workload].
+func (f FinalState) UnconvergedKeys(_ context.Context, h []harness.Op) (names []string) {
 	keys, _ := groupByKey(f.Type, h) // waiting cannot fix a malformed response; the checkers report it
 	for _, k := range keys {
 		if !f.classifyLastRound(k).hasConverged() {
@@ -139,11 +139,11 @@ func (f FinalState) UnsettledKeys(_ context.Context, h []harness.Op) (names []st
 // does not report. A key is stale if some nodes show all its acknowledged writes and others do not,
 // and divergent if nodes differ in another way.
 func (f FinalState) ConvergenceChecker() harness.Checker {
-	return newKeyChecker("convergence", f.Type, f.checkConvergence)
+	return newPerKeyChecker("convergence", f.Type, f.checkConvergence)
 }
 
-// oneNode is why a claim that nodes agree is not checked in a run with a single node.
-const oneNode = "there was no second node to compare with"
+// singleNodeReason is why a claim that nodes agree is not checked in a run with a single node.
+const singleNodeReason = "there was no second node to compare with"
 
 func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
@@ -176,15 +176,15 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			}
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missingWrites(k, r.staleReads[0])[0]
-				a := k.explainFinal(w, r, "it is missing on "+story.Nodes(nodes))
-				f.addFaults(&a, k, w, timeline.Windows(h.Shared()))
+				a := k.explainFinalReads(w, r, "it is missing on "+story.Nodes(nodes))
+				f.addLossTimeline(&a, k, w, timeline.Windows(h.Shared()))
 				return a
 			})
-		case k.changedByLateWrites():
+		case k.lateWritesExplainChanges():
 			changing++
 		default:
 			found.Add(replica.Divergent, len(k.ops), func() harness.Anomaly {
-				return k.explainFinal(nil, r, "")
+				return k.explainFinalReads(nil, r, "")
 			})
 		}
 	}
@@ -211,8 +211,8 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			all, story.Nodes(slices.Sorted(maps.Keys(stale))))},
 		summaryClause{replica.Divergent, "of " + all + " diverged between nodes"})
 	if result.Unchecked {
-		result.Summary = oneNode
-		result.Claims = []harness.ClaimResult{claim.NotExercised(string(Convergence), oneNode)}
+		result.Summary = singleNodeReason
+		result.Claims = []harness.ClaimResult{claim.NotExercised(string(Convergence), singleNodeReason)}
 	}
 	return result
 }
@@ -247,9 +247,9 @@ func nodesOf(reads []*operation) (nodes []harness.NodeID) {
 	return nodes
 }
 
-// explainFinal lists what each node shows for a key. If w is not nil, the explanation starts with
-// that write, and fate says what became of it.
-func (k *keyHistory) explainFinal(w *operation, f finalRound, fate string) harness.Anomaly {
+// explainFinalReads lists what each node shows for a key. If w is not nil, the explanation starts
+// with that write, and fate says what became of it.
+func (k *keyHistory) explainFinalReads(w *operation, f finalRound, fate string) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(f.reads...)}
 	switch {
 	case w == nil:
@@ -277,6 +277,6 @@ func (k *keyHistory) explainFinal(w *operation, f finalRound, fate string) harne
 		a.Ops = append(a.Ops, lineIndices(f.failed...)...)
 		a.Story = append(a.Story, story.Nodes(nodesOf(f.failed))+" did not answer.")
 	}
-	k.explainCopies(&a)
+	k.addCopiesBeforeRepair(&a)
 	return a
 }

@@ -208,7 +208,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 				{ID: "f1", Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1], Start: s, Stop: 5 * s},
 			}
 		}
-		if res, err = batchtest.Run(t, o); err != nil {
+		if res, err = batchtest.RunAndSpotCheckBatches(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

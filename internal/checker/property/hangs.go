@@ -32,7 +32,7 @@ func (g hangingNode) describeRequests() string { return g.TimesOut + story.With(
 func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
 		g := hangingNode{node: n, State: rc.nodes[n], since: endOfLoad(rc.outline)}
-		if g.TimesOut == "" || rc.nodes.MayBeDown(n) {
+		if g.TimesOut == "" || rc.nodes.MayBeDownFromDamage(n) {
 			continue
 		}
 
@@ -62,7 +62,7 @@ func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 // "".
 func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 	worked := rc.requests.Contains(func(r batch.Request) bool { return r.Inv.Node == g.node && r.Served() })
-	othersDown := slices.ContainsFunc(rc.failingNodes(), func(n harness.NodeID) bool {
+	othersDown := slices.ContainsFunc(rc.nodesFailingFinalReads(), func(n harness.NodeID) bool {
 		return rc.nodes[n].TimesOut == "" && (!rc.answeredFinalRead[n] || rc.nodes.HasExitedForGood(n))
 	})
 	switch {
@@ -72,9 +72,9 @@ func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 		return "it has never served a client"
 	case (g.Overloaded || uptime.WasOverloadedSince(rc.outline, g.since)) && rc.mayBeSlowness(g):
 		return "the machine was overloaded"
-	case rc.lacksNodes() || othersDown:
+	case rc.hasTooManyDamagedDown() || othersDown:
 		return "it may be waiting for a node that is down"
-	case !areAllFaultsUndone(rc.outline):
+	case !areAllFaultsHealed(rc.outline):
 		return "a fault may not have been healed"
 	case rc.hadFault(harness.SkewsClocks, g.since):
 		return "it may be waiting for a clock that was skewed"
@@ -86,7 +86,7 @@ func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 // given time, while all nodes serve other keys.
 func (rc *recoveryCheck) doubtAboutKeys(failure string, since time.Duration) string {
 	switch {
-	case !areAllFaultsUndone(rc.outline):
+	case !areAllFaultsHealed(rc.outline):
 		return "a fault may not have been healed"
 	case strings.Contains(failure, storeerror.NoClient):
 		return "the last request was never sent"

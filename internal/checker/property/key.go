@@ -162,7 +162,7 @@ func (k *keyHistory) add(o *operation) {
 		// The store may drop this write, so treat it as indeterminate.
 		o.outcome, o.end = harness.Info, timeline.Forever
 	}
-	if o.outcome == harness.OK && o.inv.Action != otherZone {
+	if o.outcome == harness.OK && o.inv.Action != otherZoneAction {
 		k.acked = append(k.acked, o)
 	}
 
@@ -273,8 +273,8 @@ func (k *keyHistory) readPredatesWrite(read, w *operation) bool {
 	return known && (newest == nil || newest.end < w.inv.Time)
 }
 
-// shownMax is how many elements of a read an explanation lists.
-const shownMax = 8
+// shownElementsMax is how many elements of a read an explanation lists.
+const shownElementsMax = 8
 
 // describeRead says what a read showed.
 func (k *keyHistory) describeRead(read *operation) string {
@@ -283,7 +283,7 @@ func (k *keyHistory) describeRead(read *operation) string {
 		return strconv.Itoa(read.number)
 	case len(read.shown) == 0:
 		return "nothing"
-	case len(read.shown) > shownMax:
+	case len(read.shown) > shownElementsMax:
 		return fmt.Sprintf("%d elements", len(read.shown))
 	}
 
@@ -298,9 +298,9 @@ func (k *keyHistory) describeRead(read *operation) string {
 	return "[" + strings.Join(values, ", ") + "]"
 }
 
-// newKeyChecker returns a checker that looks at one key at a time, and so needs little memory. The
-// keys of a long history are not sorted, and check should keep only those of its examples.
-func newKeyChecker(
+// newPerKeyChecker returns a checker that looks at one key at a time, and so needs little memory.
+// The keys of a long history are not sorted, and check should keep only those of its examples.
+func newPerKeyChecker(
 	name string, t Type, check func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding,
 ) harness.Checker {
 	return batch.NewChecker(name, func(ctx context.Context, h *batch.History) harness.Finding {

@@ -6,11 +6,11 @@ import (
 	"cartwheel/harness"
 )
 
-// changedByLateWrites reports whether indeterminate writes that took effect late explain all
+// lateWritesExplainChanges reports whether indeterminate writes that took effect late explain all
 // differences in the last two rounds of final reads. They do if the reads, taken in order, could
 // all come from a single copy. Nodes that really differ fail this test, because the second round
 // goes back to an answer from the first round.
-func (k *keyHistory) changedByLateWrites() bool {
+func (k *keyHistory) lateWritesExplainChanges() bool {
 	rounds := k.finalReadRounds()
 	reads := slices.DeleteFunc(slices.Concat(rounds[max(0, len(rounds)-2):]...),
 		func(r *operation) bool { return r.outcome != harness.OK })
@@ -28,7 +28,7 @@ func (k *keyHistory) changedByLateWrites() bool {
 		if showSameValue(before, after) {
 			continue
 		}
-		written, possible := k.writtenBetween(before, after)
+		written, possible := k.impliedWritesBetween(before, after)
 		amount -= max(after.number-before.number, before.number-after.number)
 		if !possible || amount < 0 {
 			return false
@@ -43,9 +43,9 @@ func (k *keyHistory) changedByLateWrites() bool {
 	return true
 }
 
-// writtenBetween returns the values that must have been written to turn one read's answer into the
-// next. possible is false if no writes can do that. For a counter, values is always nil.
-func (k *keyHistory) writtenBetween(before, after *operation) (values []string, possible bool) {
+// impliedWritesBetween returns the values that must have been written to turn one read's answer
+// into the next. possible is false if no writes can do that. For a counter, values is always nil.
+func (k *keyHistory) impliedWritesBetween(before, after *operation) (values []string, possible bool) {
 	switch {
 	case k.typ == Counter:
 		return nil, after.number > before.number || k.decremented

@@ -12,9 +12,9 @@ import (
 	"cartwheel/harness/checker/timeline"
 )
 
-// ShortestTTL returns the shortest TTL for which a value can be seen both before and after its
-// expiry, in whole seconds.
-func ShortestTTL(granularity time.Duration) time.Duration {
+// ShortestTestableTTL returns the shortest TTL for which a value can be seen both before and after
+// its expiry, in whole seconds.
+func ShortestTestableTTL(granularity time.Duration) time.Duration {
 	return max(3*granularity, 3*time.Second).Round(time.Second)
 }
 

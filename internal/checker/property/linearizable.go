@@ -27,9 +27,9 @@ func LinearizabilityChecker(t Type, quick harness.Checker) harness.Checker {
 	final := FinalState{Type: t}
 	stages := []harness.Checker{final.LostWritesChecker(), final.ConvergenceChecker(), quick, PhantomsChecker(t, false)}
 	if t != List { // for lists, quick finds every violation
-		stages = append(stages, newKeyChecker("", t, searchLinearizations))
+		stages = append(stages, newPerKeyChecker("", t, searchLinearizations))
 	}
-	return FirstViolation(stages...)
+	return FirstViolationPerKey(stages...)
 }
 
 // searchLinearizations asks Porcupine for a linearization of each key. Workloads keep keys small

@@ -72,7 +72,7 @@ func listingChecker(t harness.Terms, optional bool) (harness.Checker, error) {
 // findingWithoutScans is the finding of a run that needs no scan, and in which none has succeeded.
 func (c *listingCheck) findingWithoutScans() harness.Finding {
 	f := harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: "no scan succeeded"}
-	f.Claims = []harness.ClaimResult{claim.NotExercised(c.shown.Name, f.Summary)}
+	f.Claims = []harness.ClaimResult{claim.NotExercised(c.listedKeyCases.Name, f.Summary)}
 	if last := c.lastFailure.Error; last != "" {
 		f.Warnings = []string{fmt.Sprintf("every scan failed, the last with %q", last)}
 	}
@@ -99,10 +99,10 @@ type listingCheck struct {
 	all   []*listing
 	final map[prefixOnNode]*listing
 
-	counts      listingCounts
-	found       *finding.Collector
-	shown       claim.CaseCounter // counts each key of each listing
-	form, order claim.CaseCounter // these count whole listings
+	counts                      listingCounts
+	found                       *finding.Collector
+	listedKeyCases              claim.CaseCounter // counts each key of each listing
+	wellFormedCases, orderCases claim.CaseCounter // these count whole listings
 }
 
 // listingCounts counts the listings of all batches.
@@ -126,11 +126,11 @@ func newListingCheck(t harness.Terms, h *batch.History) *listingCheck {
 			ListedExpired, ListedPhantom, ListedTwice, UnorderedListing, OverfullPage),
 	}
 
-	c.shown = claim.CaseCounter{Name: "convergent listings", Singular: "listed key", Plural: "listed keys"}
-	c.form = claim.CaseCounter{Name: "well-formed listings", Singular: "listing", Plural: "listings"}
-	c.order = claim.CaseCounter{Name: "ordered listings", Singular: "listing", Plural: "listings"}
+	c.listedKeyCases = claim.CaseCounter{Name: "convergent listings", Singular: "listed key", Plural: "listed keys"}
+	c.wellFormedCases = claim.CaseCounter{Name: "well-formed listings", Singular: "listing", Plural: "listings"}
+	c.orderCases = claim.CaseCounter{Name: "ordered listings", Singular: "listing", Plural: "listings"}
 	if forbidsStaleReads(c.Promise) {
-		c.shown.Name = "no stale listings"
+		c.listedKeyCases.Name = "no stale listings"
 	}
 	return c
 }
@@ -172,7 +172,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 		c.checkWellFormed(l)
 		var wrong []*operation
 		if fresh {
-			wrong = c.mismatches(l, c.missedWrite, &c.shown)
+			wrong = c.mismatches(l, c.missedWrite, &c.listedKeyCases)
 		} else if len(c.mismatches(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
 			c.counts.stale++
 		}
@@ -182,7 +182,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 				c.counts.unsettled++
 				continue
 			}
-			wrong = c.mismatches(l, c.contradictingRead, &c.shown)
+			wrong = c.mismatches(l, c.contradictingRead, &c.listedKeyCases)
 		}
 		c.report(l, wrong)
 	}
@@ -202,15 +202,15 @@ func (c *listingCheck) buildFinding() harness.Finding {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", n.stale)
 	}
 
-	f.Claims = []harness.ClaimResult{c.shown.Result("raise --time or --gap-time"), c.form.Result("")}
+	f.Claims = []harness.ClaimResult{c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result("")}
 	if c.Ordered {
-		f.Claims = append(f.Claims, c.order.Result("only those with several keys count: raise --time"))
+		f.Claims = append(f.Claims, c.orderCases.Result("only those with several keys count: raise --time"))
 	}
 
 	// Name the property only if it held. A wrong listing must not be reported as a violation of the
 	// store's consistency model, which is about gets.
 	if f.Verdict == harness.Valid && f.Claims[0].Outcome == harness.ClaimHeld {
-		f.Properties = []string{c.shown.Name}
+		f.Properties = []string{c.listedKeyCases.Name}
 	}
 	return f
 }
@@ -223,9 +223,9 @@ func (c *listingCheck) isFinal(l *listing) bool {
 	return c.final[prefixOnNode{l.first.Page.Prefix, l.first.Node}] == l
 }
 
-// UnsettledListings returns the first scan of each final listing that is missing or incomplete, or
+// FinalScansToRepeat returns the first scan of each final listing that is missing or incomplete, or
 // that may be wrong only because the store is still converging.
-func UnsettledListings(t harness.Terms, h *batch.History) (scans []harness.Op) {
+func FinalScansToRepeat(t harness.Terms, h *batch.History) (scans []harness.Op) {
 	c := newListingCheck(t, h)
 	unsettled := make(map[prefixOnNode]bool) // has an entry for every final listing
 	for lines := range h.BatchesBy(c.shortestPrefix) {
@@ -326,16 +326,16 @@ func (c *listingCheck) checkWellFormed(l *listing) {
 			return l.explain(name, "showed key "+story.Value(name)+why, puts...)
 		})
 		if kind == UnorderedListing {
-			c.order.Violate()
+			c.orderCases.Violate()
 		} else {
-			c.form.Violate()
+			c.wellFormedCases.Violate()
 		}
 		return
 	}
 
-	c.form.Pass()
+	c.wellFormedCases.Pass()
 	if len(times) > 1 {
-		c.order.Pass()
+		c.orderCases.Pass()
 	}
 }
 
@@ -361,9 +361,9 @@ func (c *listingCheck) maxOccurrences(l *listing, puts []*operation) int {
 	return min(places, len(puts))
 }
 
-// A keyRule returns the operation that contradicts what a listing says about a key, or else the
-// reason for which the key is exempt from a contradiction.
-type keyRule func(l *listing, k *keyHistory) (contrary *operation, exempt string)
+// A listingKeyRule returns the operation that contradicts what a listing says about a key, or else
+// the reason for which the key is exempt from a contradiction.
+type listingKeyRule func(l *listing, k *keyHistory) (contrary *operation, exempt string)
 
 // missedWrite is the rule that a listing reflects all acknowledged writes.
 func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, string) {
@@ -413,7 +413,7 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 	f, shows := FinalState{}.classifyLastRound(k), l.shows(k.name)
 	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
 	if !f.allAnswered || f.differ && slices.ContainsFunc(f.reads, agrees) {
-		return nil, notAgreed
+		return nil, finalReadsUnconverged
 	}
 
 	read := f.reads[0]
@@ -441,7 +441,7 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 
 // mismatches returns the operations that contradict a listing, in the order of their keys. Each key
 // that had been written by the end of the listing is added to count.
-func (c *listingCheck) mismatches(l *listing, rule keyRule, count *claim.CaseCounter) (wrong []*operation) {
+func (c *listingCheck) mismatches(l *listing, rule listingKeyRule, count *claim.CaseCounter) (wrong []*operation) {
 	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
 		if len(k.possiblePutsBy(l.last.Time)) == 0 {
 			continue
@@ -502,7 +502,7 @@ func (c *listingCheck) report(l *listing, wrong []*operation) {
 
 func (l *listing) explain(key, what string, ops ...*operation) harness.Anomaly {
 	var keys []string
-	for _, name := range l.keys[:min(len(l.keys), 4*shownMax)] {
+	for _, name := range l.keys[:min(len(l.keys), 4*shownElementsMax)] {
 		keys = append(keys, story.Value(name))
 	}
 	if len(keys) < len(l.keys) {

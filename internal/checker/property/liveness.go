@@ -86,10 +86,10 @@ func (c requestClass) matches(r batch.Request) bool { return r.Inv.Changes == c.
 var requestClasses = []requestClass{{"read", false, 0.5}, {"write", true, 0.25}}
 
 const (
-	// sampleMin is the fewest requests from which a share is computed.
-	sampleMin = 10
-	// downMin is how long an outage must have lasted for the store to count as down.
-	downMin = time.Second
+	// requestsForShareMin is the fewest requests from which a share is computed.
+	requestsForShareMin = 10
+	// outageDurationMin is how long an outage must have lasted for the store to count as down.
+	outageDurationMin = time.Second
 )
 
 func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Finding {
@@ -119,7 +119,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 			longest = max(longest, d.to-d.from)
 			for _, f := range faults {
 				restart := f.Fault.Name == harness.OwnCrash // the store is expected to be down
-				if !restart && d.from <= f.Begun-downMin && d.to >= min(f.HeldTill, end) {
+				if !restart && d.from <= f.Begun-outageDurationMin && d.to >= min(f.HeldTill, end) {
 					wasted[f.Fault.ID] = d
 				}
 			}
@@ -127,11 +127,11 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 	}
 	doubts = append(doubts, wastedFaultDoubts(faults, wasted)...)
 	rc := l.newRecoveryCheck(h, requests, faults)
-	rc.downBefore = len(faults) > 0 && wasted[faults[0].Fault.ID] != timeSpan{}
+	rc.downBeforeFaults = len(faults) > 0 && wasted[faults[0].Fault.ID] != timeSpan{}
 	summary := rc.check()
 	rc.warnOfFailingFunctions()
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
-		rc.warnOfIdleWriters()
+		rc.warnOfNeverWritableNodes()
 	}
 	f := rc.found.Among(count).Finding(
 		"that the store made progress; its longest outage took "+formatSeconds(longest),
@@ -150,7 +150,7 @@ func (c requestClass) describeRejections(requests batch.Requests, down, free []t
 		freeTimes.Add(s.from, s.to)
 		total += s.to - s.from
 		for _, d := range down {
-			if d.to-d.from >= downMin { // ignore the short gaps that aborted transactions cause
+			if d.to-d.from >= outageDurationMin { // ignore the short gaps that aborted transactions cause
 				lost += s.overlap(d)
 			}
 		}
@@ -172,7 +172,7 @@ func (c requestClass) describeRejections(requests batch.Requests, down, free []t
 	if ok < all {
 		lastError = fmt.Sprintf(" (last error: %q)", lastFailure.Error)
 	}
-	enough := all < sampleMin
+	enough := all < requestsForShareMin
 	for n := range asked {
 		enough = enough || float64(served[n]) >= c.minServedShare*float64(asked[n])
 	}

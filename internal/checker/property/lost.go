@@ -18,7 +18,7 @@ import (
 // A deleted value is resurrected if any node shows it.
 func (f FinalState) LostWritesChecker() harness.Checker {
 	name := map[Type]string{Register: "lasting", Set: "set", List: "list-append", Counter: "tally"}
-	return newKeyChecker(name[f.Type], f.Type, f.checkLost)
+	return newPerKeyChecker(name[f.Type], f.Type, f.checkLost)
 }
 
 // lossCollector collects what the keys of a history have lost.
@@ -41,7 +41,7 @@ func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, e
 		if cause != "" {
 			a.Ops, a.Story = append(a.Ops, lineIndices(earlier)...), append(a.Story, cause)
 		}
-		l.addFaults(&a, k, w, l.faults)
+		l.addLossTimeline(&a, k, w, l.faults)
 		return a
 	})
 }
@@ -70,9 +70,9 @@ func (l *lossCollector) addKey(k *keyHistory, r finalRound) {
 
 		l.add(l.kind, k, w, earlier, func() harness.Anomaly {
 			if !r.allAnswered {
-				return k.explainFinal(w, r, "no node that answered shows it")
+				return k.explainFinalReads(w, r, "no node that answered shows it")
 			}
-			return k.explainFinal(w, r, "no node shows it")
+			return k.explainFinalReads(w, r, "no node shows it")
 		})
 	}
 }
@@ -85,7 +85,7 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
-	deletes := deleteCounts{tombstones: f.TombstoneLifetime}
+	deletes := deleteCounts{tombstoneLifetime: f.TombstoneLifetime}
 	for k := range keys {
 		if len(k.acked) == 0 {
 			continue

@@ -181,7 +181,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 			})
 		}
 
-		if res, err = batchtest.Run(t, o); err != nil {
+		if res, err = batchtest.RunAndSpotCheckBatches(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

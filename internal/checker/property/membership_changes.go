@@ -18,7 +18,7 @@ type membershipChange struct {
 }
 
 func membershipChanges(h []harness.Op) (all []membershipChange) {
-	for _, op := range lastEvidence(h) {
+	for _, op := range lastEvidencePerFault(h) {
 		for _, c := range op.Evidence.Changes {
 			all = append(all, membershipChange{c, op})
 		}

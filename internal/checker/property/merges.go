@@ -13,18 +13,19 @@ import (
 	"cartwheel/internal/workload/field"
 )
 
-// MergesFields names the claim that replicas merge rows field by field.
-const MergesFields = "merging by field"
+// FieldMergeClaim names the claim that replicas merge rows field by field.
+const FieldMergeClaim = "merging by field"
 
 // catchUpTime is how long after a fault a replica is assumed to still lack the writes it missed.
 const catchUpTime = time.Second
 
-// MergeClaim returns the result of [MergesFields], given the findings of the "fields" workload.
+// FieldMergeResult returns the result of [FieldMergeClaim], given the findings of the "fields"
+// workload.
 //
 // A store that keeps the latest whole row loses a write only if a replica changes another field of
 // the row before that write has reached the replica. So a field counts as a case only if a fault
 // may have kept its last write from a replica until another field was written.
-func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Finding) harness.ClaimResult {
+func FieldMergeResult(terms harness.Terms, h *batch.History, findings []harness.Finding) harness.ClaimResult {
 	var faults []timeline.Window
 	if len(timeline.NodesOf(h.Outline())) > 1 {
 		faults = timeline.Windows(h.Shared())
@@ -36,7 +37,7 @@ func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Findin
 	}
 
 	final := FinalState{Type: Register, AnyWinner: terms.Promise.Base() == harness.LastWriteWins}
-	fields := claim.CaseCounter{Name: MergesFields, Singular: "field", Plural: "fields"}
+	fields := claim.CaseCounter{Name: FieldMergeClaim, Singular: "field", Plural: "fields"}
 	builtIn := slices.DeleteFunc(slices.Clone(faults), func(w timeline.Window) bool {
 		return w.Fault.Does(harness.RunsUserCode)
 	})
@@ -44,14 +45,14 @@ func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Findin
 	for row := range writtenRows(h) {
 		for _, k := range row {
 			switch {
-			case !k.hadToMerge(row, faults):
+			case !k.mayHaveNeededMerge(row, faults):
 			case verdict == harness.Invalid && len(final.classifyLastRound(k).staleReads) > 0:
 				fields.Violate()
 			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
 				fields.Exempt("whose earlier write may win under last-write-wins")
 			default:
 				fields.Pass()
-				if !k.hadToMerge(row, builtIn) {
+				if !k.mayHaveNeededMerge(row, builtIn) {
 					assumed++
 				}
 			}
@@ -64,7 +65,7 @@ func MergeClaim(terms harness.Terms, h *batch.History, findings []harness.Findin
 			"--nemesis partition"
 	}
 	if result.Outcome == harness.ClaimHeld && verdict != harness.Valid {
-		return claim.NotExercised(MergesFields, "the workload did not pass for another reason")
+		return claim.NotExercised(FieldMergeClaim, "the workload did not pass for another reason")
 	}
 	if result.Outcome == harness.ClaimHeld && assumed > 0 {
 		result.Detail += fmt.Sprintf("; for %d of the checked fields, this assumes that your own "+
@@ -101,9 +102,9 @@ func writtenRows(h *batch.History) iter.Seq[[]*keyHistory] {
 	}
 }
 
-// hadToMerge reports whether a replica may have changed another field of the row while a fault had
-// kept the last write of this field from that replica.
-func (k *keyHistory) hadToMerge(row []*keyHistory, faults []timeline.Window) bool {
+// mayHaveNeededMerge reports whether a replica may have changed another field of the row while a
+// fault had kept the last write of this field from that replica.
+func (k *keyHistory) mayHaveNeededMerge(row []*keyHistory, faults []timeline.Window) bool {
 	w := k.acked[len(k.acked)-1]
 	for _, f := range faults {
 		if f.Fault.Does(harness.SkewsClocks|harness.RunsTask) || !f.Overlaps(w.inv.Time, w.end) {

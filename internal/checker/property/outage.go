@@ -37,7 +37,7 @@ func findOutages(requests batch.Requests, writes bool) (all []timeSpan) {
 		if !r.Served() {
 			from, failed[r.Inv.Node] = min(from, max(r.Inv.Time, lastServed)), true
 			delete(idle, r.Inv.Node)
-		} else if _, was := idle[r.Inv.Node]; !was && r.Inv.Time-asked[r.Inv.Node] >= downMin {
+		} else if _, was := idle[r.Inv.Node]; !was && r.Inv.Time-asked[r.Inv.Node] >= outageDurationMin {
 			idle[r.Inv.Node] = asked[r.Inv.Node]
 		}
 

@@ -35,7 +35,7 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
 	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
 		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
-		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{undone: true}})
+		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{healVerified: true}})
 		if summary := c.check(); c.found.Total() != want || len(c.doubts) != 1-want {
 			t.Errorf("%s: found %q, with the doubts %q", text, summary, c.doubts)
 		}

@@ -22,13 +22,14 @@ func finalPageLimit(i int) int {
 // Limits of a [Pager].
 const (
 	// Some stores count the keys that they examined towards the limit, so other data in the store
-	// makes most pages empty. After emptyMax empty pages in a row the limit grows, up to limitMax.
-	emptyMax = 3
-	limitMax = 1000
-	pagesMax = 2000
+	// makes most pages empty. After emptyPagesBeforeGrowth empty pages in a row the limit grows, up
+	// to pageLimitMax.
+	emptyPagesBeforeGrowth = 3
+	pageLimitMax           = 1000
+	pagesMax               = 2000
 
-	keysMax = 200 // no prefix has that many keys, even if some are listed twice
-	idleMax = 200 // pages in a row with neither a key nor a new token
+	keysMax         = 200 // no prefix has that many keys, even if some are listed twice
+	stalledPagesMax = 200 // pages in a row with neither a key nor a new token
 )
 
 // A Pager follows the pages of one listing. It gives up on a listing that seems endless. A repeated
@@ -59,8 +60,8 @@ func (p *Pager) Advance(done harness.Op) bool {
 	if len(page.Keys) > 0 || page.Next != p.Page.After {
 		p.idle = 0
 	}
-	if p.empty >= emptyMax {
-		p.Page.Limit = min(10*p.Page.Limit, limitMax)
+	if p.empty >= emptyPagesBeforeGrowth {
+		p.Page.Limit = min(10*p.Page.Limit, pageLimitMax)
 	}
 
 	p.Page.After = page.Next
@@ -68,4 +69,4 @@ func (p *Pager) Advance(done harness.Op) bool {
 }
 
 // IsStuck reports whether the listing has stopped advancing.
-func (p *Pager) IsStuck() bool { return p.keys >= keysMax || p.idle >= idleMax }
+func (p *Pager) IsStuck() bool { return p.keys >= keysMax || p.idle >= stalledPagesMax }

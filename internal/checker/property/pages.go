@@ -64,7 +64,7 @@ func summarizeScans(h *batch.History, states nodestate.States) *scanSummary {
 	s := &scanSummary{
 		prefixes:      make(map[string]bool),
 		readNodes:     make(map[harness.NodeID]bool),
-		anyNodeIsDown: len(states.RefusingNodes()) > 0,
+		anyNodeIsDown: len(states.UnavailableDamagedNodes()) > 0,
 		excusedNodes:  make(map[harness.NodeID]bool),
 	}
 	for op := range h.Lines() {
@@ -80,7 +80,7 @@ func summarizeScans(h *batch.History, states nodestate.States) *scanSummary {
 			s.lastFailure = *op
 		}
 		if op.Error != "" && op.Process == harness.FinalProcess {
-			s.excusedNodes[op.Node] = s.anyNodeIsDown || states.MayBeDown(op.Node)
+			s.excusedNodes[op.Node] = s.anyNodeIsDown || states.MayBeDownFromDamage(op.Node)
 		}
 	}
 	return s

@@ -18,7 +18,7 @@ import (
 // PhantomsChecker checks [NoPhantoms] for every read, including the final ones. If doubles is set,
 // a write of unknown outcome may have been applied twice.
 func PhantomsChecker(t Type, doubles bool) harness.Checker {
-	return newKeyChecker("sanity", t, newPhantomCheck(t, doubles).check)
+	return newPerKeyChecker("sanity", t, newPhantomCheck(t, doubles).check)
 }
 
 // WithPhantomCheck wraps a checker of registers. If that checker finds a violation, the wrapper
@@ -27,7 +27,7 @@ func PhantomsChecker(t Type, doubles bool) harness.Checker {
 func WithPhantomCheck(c harness.Checker) harness.Checker {
 	p := newPhantomCheck(Register, false)
 	p.onlyUnwritten = true
-	phantoms := newKeyChecker("", Register, p.check)
+	phantoms := newPerKeyChecker("", Register, p.check)
 	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
 		f := batch.Check(ctx, c, h)
 		if f.Verdict != harness.Invalid {
@@ -66,7 +66,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 		increments, decrements := p.attemptedSumFunc(k, 1), p.attemptedSumFunc(k, -1)
 		repeats := distinctFinalReads{}
 		for r := range k.successfulReads() {
-			if repeats.isRepeat(r) {
+			if repeats.seenOrRecord(r) {
 				continue
 			}
 
@@ -116,9 +116,9 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 // these reads while a key is wrong, so their number says nothing about the store.
 type distinctFinalReads []*operation
 
-// isRepeat reports whether a read is a final read with an answer that is already known. It records
-// the answer of any other final read.
-func (known *distinctFinalReads) isRepeat(read *operation) bool {
+// seenOrRecord reports whether a read is a final read with an answer that is already known. It
+// records the answer of any other final read.
+func (known *distinctFinalReads) seenOrRecord(read *operation) bool {
 	if read.inv.F != harness.ReplicaRead {
 		return false
 	}

@@ -34,12 +34,12 @@ type Quorum struct {
 
 // StaleReadsChecker returns the checker of stale reads.
 func (q Quorum) StaleReadsChecker() harness.Checker {
-	return intactDisksChecker{newKeyChecker("recency", q.Type, q.check), q.Type == Register}
+	return diskLossExemptingChecker{newPerKeyChecker("recency", q.Type, q.check), q.Type == Register}
 }
 
 // RegularityChecker checks [NoPhantoms] and [NoStaleReads].
 func (q Quorum) RegularityChecker() harness.Checker {
-	return OnIntactDisks(newKeyChecker("quorum", q.Type,
+	return WithDiskLossExemption(newPerKeyChecker("quorum", q.Type,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 			phantoms := newPhantomCheck(q.Type, false).check(ctx, keys, h)
 			if phantoms.Verdict == harness.Valid {
@@ -55,9 +55,9 @@ type ackedWrites struct {
 	anyWinner, mayApplyTwice bool
 	writes                   []*operation // in the order of their acknowledgements
 	// One of writes[:i+1] has replaced every write that ended before replaced[i].
-	replaced []time.Duration
-	sums     []int                     // counter: the sum of writes[:i+1]
-	lastRead map[*operation]*operation // with anyWinner: the last read that showed each write
+	replacedBefore []time.Duration
+	sums           []int                     // counter: the sum of writes[:i+1]
+	lastRead       map[*operation]*operation // with anyWinner: the last read that showed each write
 }
 
 func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
@@ -72,7 +72,7 @@ func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
 		}
 	}
 
-	a.replaced, a.sums = make([]time.Duration, len(a.writes)), make([]int, len(a.writes))
+	a.replacedBefore, a.sums = make([]time.Duration, len(a.writes)), make([]int, len(a.writes))
 	replaced, sum := -timeline.Forever, 0
 	for i, w := range a.writes {
 		if !anyWinner {
@@ -81,7 +81,7 @@ func (k *keyHistory) indexAckedWrites(anyWinner bool) *ackedWrites {
 			replaced = max(replaced, min(w.inv.Time, r.inv.Time))
 		}
 		sum += w.number
-		a.replaced[i], a.sums[i] = replaced, sum
+		a.replacedBefore[i], a.sums[i] = replaced, sum
 	}
 	return a
 }
@@ -97,7 +97,7 @@ func (a *ackedWrites) successor(w *operation, t time.Duration) *operation {
 	if w != nil && w.inv.Action == InitialPutAction {
 		return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return a.writes[i] != w })
 	}
-	return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return w == nil || a.replaced[i] > w.end })
+	return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return w == nil || a.replacedBefore[i] > w.end })
 }
 
 // firstWriteWhere returns the first write whose index satisfies holds, or nil. It uses binary
@@ -252,7 +252,7 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 // addFaultsBetween adds the first faults of a period to an anomaly.
 func addFaultsBetween(a *harness.Anomaly, faults []timeline.Window, from, to time.Duration) {
 	for _, v := range faults {
-		if v.Begun <= to && from <= v.To && len(a.Faults) < faultsMax {
+		if v.Begun <= to && from <= v.To && len(a.Faults) < shownFaultsMax {
 			a.Faults = append(a.Faults, v.Fault.ID)
 			a.Story = append(a.Story, fmt.Sprintf("In that time there was %s.", v))
 		}

@@ -18,8 +18,8 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-// errorMax is how many characters of an error a headline quotes.
-const errorMax = 120
+// quotedErrorLenMax is how many characters of an error a headline quotes.
+const quotedErrorLenMax = 120
 
 // A recoveryCheck is the state of the part of [LivenessChecker] that checks whether the nodes serve
 // after the last fault.
@@ -34,10 +34,10 @@ type recoveryCheck struct {
 	lastHeal time.Duration // when the last fault was healed
 
 	unusualWrites    bool // see [livenessChecker]
-	downBefore       bool // the store was down before the first fault
+	downBeforeFaults bool // the store was down before the first fault
 	toleratesDamaged bool // the store claims to serve without the damaged nodes that are down
 
-	served            map[harness.NodeID]bool       // the node has served since the last heal
+	servedSinceHeal   map[harness.NodeID]bool       // the node has served since the last heal
 	answeredFinalRead map[harness.NodeID]bool       // the node has answered a final read
 	unread            map[harness.NodeID]unreadKeys // has each node that was read at the end
 	lastFailedRead    map[harness.NodeID]harness.Op // each node's last failed final read
@@ -66,7 +66,7 @@ func (l livenessChecker) newRecoveryCheck(
 		nodes:             nodestate.FromHistory(h.Outline()),
 		writers:           nodestate.NewWriteOutcomes(h),
 		recovery:          uptime.RecoveryTime(l.pace),
-		served:            make(map[harness.NodeID]bool),
+		servedSinceHeal:   make(map[harness.NodeID]bool),
 		answeredFinalRead: make(map[harness.NodeID]bool),
 		unread:            make(map[harness.NodeID]unreadKeys),
 		lastFailedRead:    make(map[harness.NodeID]harness.Op),
@@ -74,14 +74,14 @@ func (l livenessChecker) newRecoveryCheck(
 		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
 	c.unusualWrites = l.unusualWrites
-	if down := c.nodes.RefusingNodes(); len(down) > 0 { // a run damages the nodes of only one role
+	if down := c.nodes.UnavailableDamagedNodes(); len(down) > 0 { // a run damages the nodes of only one role
 		c.toleratesDamaged = l.claim.ToleratesDown(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
 	}
 	for _, f := range faults {
 		c.lastHeal = max(c.lastHeal, f.Healed)
 	}
 	for r := range requests.Since(c.lastHeal).Where(batch.Request.Served).All() {
-		c.served[r.Inv.Node] = true
+		c.servedSinceHeal[r.Inv.Node] = true
 	}
 
 	batches := slices.Values([][]harness.Op{c.outline})
@@ -106,12 +106,12 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 			wasSent[op.Node] = make(map[string]bool)
 		}
 		if op.Kind == harness.OK {
-			rc.served[op.Node], rc.answeredFinalRead[op.Node] = true, true
+			rc.servedSinceHeal[op.Node], rc.answeredFinalRead[op.Node] = true, true
 			delete(wasSent[op.Node], op.Key)
 			continue
 		}
 
-		sent := !strings.HasPrefix(op.Error, nodestate.NotSent) || op.Key == rc.nodes[op.Node].Key
+		sent := !strings.HasPrefix(op.Error, nodestate.NotSentPrefix) || op.Key == rc.nodes[op.Node].Key
 		wasSent[op.Node][op.Key] = wasSent[op.Node][op.Key] || sent
 		if op.Index >= rc.lastFailedRead[op.Node].Index {
 			rc.lastFailedRead[op.Node] = *op
@@ -143,7 +143,7 @@ func (rc *recoveryCheck) check() (summary string) {
 	}
 
 	hung := rc.checkHangs()
-	failing := slices.DeleteFunc(rc.failingNodes(), func(n harness.NodeID) bool {
+	failing := slices.DeleteFunc(rc.nodesFailingFinalReads(), func(n harness.NodeID) bool {
 		return slices.ContainsFunc(hung, func(g hangingNode) bool { return g.node == n })
 	})
 	summary = rc.checkRecovery(failing)
@@ -153,28 +153,29 @@ func (rc *recoveryCheck) check() (summary string) {
 	if summary == "" && len(hung) > 0 {
 		summary = hangSummary(hung)
 	}
-	return cmp.Or(summary, rc.checkRefusals(), rc.checkRefusedKeys(), stuck)
+	return cmp.Or(summary, rc.checkNodesRefusingWrites(), rc.checkUnwritableKeys(), stuck)
 }
 
-// failingNodes returns the nodes that must serve, and through which a key could not be read.
-func (rc *recoveryCheck) failingNodes() []harness.NodeID {
+// nodesFailingFinalReads returns the nodes that must serve, and through which a key could not be
+// read.
+func (rc *recoveryCheck) nodesFailingFinalReads() []harness.NodeID {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(rc.unread)), func(n harness.NodeID) bool {
-		return rc.unread[n].sent+rc.unread[n].skipped == 0 || rc.nodes.MayBeDown(n)
+		return rc.unread[n].sent+rc.unread[n].skipped == 0 || rc.nodes.MayBeDownFromDamage(n)
 	})
 }
 
-// lacksNodes reports whether damaged nodes are down, and the store does not claim to serve without
-// them.
-func (rc *recoveryCheck) lacksNodes() bool {
-	return len(rc.nodes.RefusingNodes()) > 0 && !rc.toleratesDamaged
+// hasTooManyDamagedDown reports whether damaged nodes are down, and the store does not claim to
+// serve without them.
+func (rc *recoveryCheck) hasTooManyDamagedDown() bool {
+	return len(rc.nodes.UnavailableDamagedNodes()) > 0 && !rc.toleratesDamaged
 }
 
 // isUnrecovered reports whether a node has served nothing since the faults. That counts as a
 // failure to recover only if the store worked before the faults, and every fault was verifiably
 // healed.
 func (rc *recoveryCheck) isUnrecovered(n harness.NodeID) bool {
-	return len(rc.faults) > 0 && !rc.downBefore && !rc.served[n] &&
-		!slices.ContainsFunc(rc.faults, func(f injectedFault) bool { return !f.undone }) &&
+	return len(rc.faults) > 0 && !rc.downBeforeFaults && !rc.servedSinceHeal[n] &&
+		!slices.ContainsFunc(rc.faults, func(f injectedFault) bool { return !f.healVerified }) &&
 		!strings.Contains(rc.lastFailedRead[n].Error, storeerror.NoClient)
 }
 
@@ -202,8 +203,8 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		switch {
 		case !rc.isUnrecovered(n):
 			doubt("%s", rc.describeUnread(n))
-		case rc.lacksNodes() && !rc.nodes.HasExitedForGood(n):
-			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.RefusingNodes()))
+		case rc.hasTooManyDamagedDown() && !rc.nodes.HasExitedForGood(n):
+			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.UnavailableDamagedNodes()))
 		case kind == Unrecovered && !rc.nodes.HasExitedForGood(n) && uptime.WasOverloadedSince(rc.outline, rc.lastHeal):
 			doubt("did not serve again, but the machine was overloaded")
 		default:
@@ -218,7 +219,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		return ""
 	case kind == PermanentError:
 		return fmt.Sprintf("every node still answers %q, %s after all faults were healed",
-			plaintext.Truncate(common, errorMax), waited)
+			plaintext.Truncate(common, quotedErrorLenMax), waited)
 	case !slices.ContainsFunc(dead, func(n harness.NodeID) bool { return !rc.nodes.HasExitedForGood(n) }):
 		return story.Nodes(dead) + " did not run again, although all faults were healed"
 	}

@@ -18,16 +18,16 @@ import (
 // mustWrite reports whether a node was required to accept writes, given that all its writes have
 // failed since the given time.
 func (rc *recoveryCheck) mustWrite(n harness.NodeID, since time.Duration) bool {
-	writing := slices.DeleteFunc(rc.writers.WritingSince(since), func(m harness.NodeID) bool {
+	writing := slices.DeleteFunc(rc.writers.NodesAckingSince(since), func(m harness.NodeID) bool {
 		return rc.nodes[m].Line > 0
 	})
-	return rc.writers.MustWrite(n, writing)
+	return rc.writers.MustAcceptWrites(n, writing)
 }
 
 // excuseForWrites returns why even a correct store may not take a node's writes, or "".
 func (rc *recoveryCheck) excuseForWrites(g hangingNode) string {
-	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.MayBeDown)
-	_, newKeys := nodestate.WriteForNewKeys(rc.outline)
+	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.MayBeDownFromDamage)
+	_, newKeys := nodestate.TemplateWriteForNewKeys(rc.outline)
 	switch {
 	case damaged && !rc.toleratesDamaged:
 		return "the writes may need a node whose files were damaged"
@@ -41,9 +41,9 @@ func (rc *recoveryCheck) excuseForWrites(g hangingNode) string {
 	return ""
 }
 
-// checkRefusals records the nodes that serve reads, but no longer take writes. It returns the
-// headline for these nodes, or "".
-func (rc *recoveryCheck) checkRefusals() (summary string) {
+// checkNodesRefusingWrites records the nodes that serve reads, but no longer take writes. It
+// returns the headline for these nodes, or "".
+func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 	var refusing []harness.NodeID
 	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
 		g := hangingNode{node: n, State: rc.nodes[n], writes: true, since: endOfLoad(rc.outline)}
@@ -55,7 +55,7 @@ func (rc *recoveryCheck) checkRefusals() (summary string) {
 		}
 
 		what := fmt.Sprintf("%s has taken no write since %s (%q), but ",
-			n, story.Time(g.since), plaintext.Truncate(g.Error, errorMax))
+			n, story.Time(g.since), plaintext.Truncate(g.Error, quotedErrorLenMax))
 		switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
 			rc.warnings = append(rc.warnings, what+excuse)
@@ -77,12 +77,12 @@ func (rc *recoveryCheck) checkRefusals() (summary string) {
 		return ""
 	}
 	return fmt.Sprintf("%s stopped taking writes and never took one again: %q",
-		story.Nodes(refusing), plaintext.Truncate(rc.nodes[refusing[0]].Error, errorMax))
+		story.Nodes(refusing), plaintext.Truncate(rc.nodes[refusing[0]].Error, quotedErrorLenMax))
 }
 
-// checkRefusedKeys records keys for which no node takes writes any more, although the nodes take
+// checkUnwritableKeys records keys for which no node takes writes any more, although the nodes take
 // writes of other keys. It returns the headline for these keys, or "".
-func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
+func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
 	g := hangingNode{writes: true, since: endOfLoad(rc.outline)}
 	for n, state := range rc.nodes {
 		if state.RefusedKey != "" { // the runner reports only one node
@@ -95,13 +95,13 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 	if !g.RefusesSeveralKeys {
 		rc.warnings = append(rc.warnings, fmt.Sprintf("no node took a write of key %s at the end of "+
 			"the run (%q), although other keys took writes: look at the log of %s",
-			g.RefusedKey, plaintext.Truncate(g.Error, errorMax), g.node))
+			g.RefusedKey, plaintext.Truncate(g.Error, quotedErrorLenMax), g.node))
 		return ""
 	}
 
 	// Count the refusals from the first one that resembles the reported one, or else all of them.
 	refused, matched := 0, false
-	for r := range rc.writers.RefusedWrites().ByCompletion() {
+	for r := range rc.writers.RefusedLastWrites().ByCompletion() {
 		if !matched && (r.Done.Error == g.Error || r.Inv.Key == g.RefusedKey) {
 			refused, matched, g.since = 0, true, r.Done.Time
 		}
@@ -113,7 +113,7 @@ func (rc *recoveryCheck) checkRefusedKeys() (summary string) {
 
 	afterFault := len(rc.faults) > 0 && rc.faults[0].Begun <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
-		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, errorMax), story.Count(refused, "key", "keys"))
+		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, quotedErrorLenMax), story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
 	switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
@@ -144,7 +144,7 @@ func (rc *recoveryCheck) isReadOnlyWhileOthersWrite(g hangingNode) bool {
 	timedOut := func(r batch.Request) bool { return rc.writers.IsOutsideFaults(r) && nodestate.RequestTimedOut(r) }
 	writes := func(n harness.NodeID) bool { return rc.nodes[n].Line == 0 }
 	return storeerror.IsReadOnly(g.Error) && !rc.writers.FailedSinceLastAck(g.node).Contains(timedOut) &&
-		slices.ContainsFunc(rc.writers.WritingSince(g.since), writes)
+		slices.ContainsFunc(rc.writers.NodesAckingSince(g.since), writes)
 }
 
 func (rc *recoveryCheck) explainRefusal(g hangingNode, opening string) harness.Anomaly {
@@ -154,13 +154,13 @@ func (rc *recoveryCheck) explainRefusal(g hangingNode, opening string) harness.A
 	return a
 }
 
-// warnOfIdleWriters warns of nodes that never took a write, unless they behave like followers. A
-// follower refuses writes at once, while a single other node takes them.
-func (rc *recoveryCheck) warnOfIdleWriters() {
-	writing := rc.writers.WritingSince(rc.lastHeal)
+// warnOfNeverWritableNodes warns of nodes that never took a write, unless they behave like
+// followers. A follower refuses writes at once, while a single other node takes them.
+func (rc *recoveryCheck) warnOfNeverWritableNodes() {
+	writing := rc.writers.NodesAckingSince(rc.lastHeal)
 	for _, n := range rc.writers.Nodes() {
 		failed := rc.writers.FailedSinceLastAck(n)
-		if rc.writers.HasAcknowledgedWrite(n) || len(writing) == 0 || rc.nodes.MayBeDown(n) ||
+		if rc.writers.HasAcknowledgedWrite(n) || len(writing) == 0 || rc.nodes.MayBeDownFromDamage(n) ||
 			!failed.Contains(rc.writers.IsOutsideFaults) {
 			continue
 		}
@@ -169,7 +169,7 @@ func (rc *recoveryCheck) warnOfIdleWriters() {
 		if hangs || len(writing) > 1 {
 			rc.warnings = append(rc.warnings, fmt.Sprintf("%s took none of its %s (%q), although %s took "+
 				"writes: unless %[1]s is a read-only replica, look at its log", n, story.Count(failed.Count(),
-				"write", "writes"), plaintext.Truncate(last.Done.Error, errorMax), story.Nodes(writing)))
+				"write", "writes"), plaintext.Truncate(last.Done.Error, quotedErrorLenMax), story.Nodes(writing)))
 		}
 	}
 }
@@ -192,22 +192,22 @@ func (rc *recoveryCheck) warnOfFailingFunctions() {
 		if works[function] {
 			continue
 		}
-		n, last := rc.unexpectedFailures(function)
+		n, last := rc.failuresOutsideFaults(function)
 		if n < failedCallsMin {
 			continue
 		}
 
 		why := "because the store found its condition false"
 		if text := last.Error; text != "" {
-			why = fmt.Sprintf("with %q", plaintext.Truncate(text, errorMax))
+			why = fmt.Sprintf("with %q", plaintext.Truncate(text, quotedErrorLenMax))
 		}
 		rc.warnings = append(rc.warnings, fmt.Sprintf("no %s ever succeeded, so its effect was not "+
 			"tested: %d failed while no fault was active, the last %s", function, n, why))
 	}
 }
 
-// unexpectedFailures counts the calls of a function that have failed while no fault was active.
-func (rc *recoveryCheck) unexpectedFailures(function string) (n int, last batch.Completion) {
+// failuresOutsideFaults counts the calls of a function that have failed while no fault was active.
+func (rc *recoveryCheck) failuresOutsideFaults(function string) (n int, last batch.Completion) {
 	type keyValue struct{ key, value string }
 	for lines := range rc.history.Batches() {
 		part, written := batch.Of(lines), make(map[keyValue]bool)

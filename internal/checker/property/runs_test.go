@@ -106,7 +106,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 		})
 	}
 
-	res, err := batchtest.Run(t, o)
+	res, err := batchtest.RunAndSpotCheckBatches(t, o)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -15,7 +15,7 @@ import (
 
 // SessionsChecker checks [ReadYourWrites] and [MonotonicReads] (Terry and others, "Session
 // guarantees for weakly consistent replicated data", 1994). A session is one process on one key.
-func SessionsChecker(t Type) harness.Checker { return newKeyChecker("steady", t, checkSessions) }
+func SessionsChecker(t Type) harness.Checker { return newPerKeyChecker("steady", t, checkSessions) }
 
 // A clientSession is what one client knows of a key.
 type clientSession struct {

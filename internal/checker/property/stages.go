@@ -10,12 +10,12 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// FirstViolation runs checkers in order. For each key, it reports only the violations of the first
-// checker that finds any, because later checkers would describe the same violation less exactly.
-// The later checkers still run on the remaining keys, so that a violation on one key does not hide
-// a violation on another. The combined checker has the first checker's name, and returns that
-// checker's finding if all findings are valid.
-func FirstViolation(stages ...harness.Checker) harness.Checker {
+// FirstViolationPerKey runs checkers in order. For each key, it reports only the violations of the
+// first checker that finds any, because later checkers would describe the same violation less
+// exactly. The later checkers still run on the remaining keys, so that a violation on one key does
+// not hide a violation on another. The combined checker has the first checker's name, and returns
+// that checker's finding if all findings are valid.
+func FirstViolationPerKey(stages ...harness.Checker) harness.Checker {
 	return batch.NewChecker(stages[0].Name(), func(ctx context.Context, h *batch.History) (worst harness.Finding) {
 		for i, stage := range stages {
 			f := batch.Check(ctx, stage, h)
@@ -29,7 +29,7 @@ func FirstViolation(stages ...harness.Checker) harness.Checker {
 			}
 			n := f.Counts
 			if n[replica.LostWrite]+n[replica.Resurrected]+n[replica.BuriedWrite] > 0 {
-				h = h.Map(withoutCoveredLosses)
+				h = h.Map(withoutOverwrittenLosses)
 			}
 		}
 		return worst
@@ -84,11 +84,11 @@ func withoutViolatedKeys(ctx context.Context, c harness.Checker, h []harness.Op)
 	return withoutKeys(h, violated)
 }
 
-// withoutCoveredLosses removes the registers that lost a write which a later write then overwrote,
-// so that the final state does not show the loss. It is called once the final state has shown a
-// loss on another key. Later checkers would report these keys under another name, although the
-// violation is the same.
-func withoutCoveredLosses(h []harness.Op) []harness.Op {
+// withoutOverwrittenLosses removes the registers that lost a write which a later write then
+// overwrote, so that the final state does not show the loss. It is called once the final state has
+// shown a loss on another key. Later checkers would report these keys under another name, although
+// the violation is the same.
+func withoutOverwrittenLosses(h []harness.Op) []harness.Op {
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	lost := map[string]bool{}
 	for _, k := range keys {

@@ -17,10 +17,10 @@ import (
 // checkUnreadableKeys records the keys with acknowledged writes that no node can read any more,
 // although the nodes read other keys. It returns the headline for these keys, or "".
 func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
-	if len(rc.failingNodes()) == 0 {
+	if len(rc.nodesFailingFinalReads()) == 0 {
 		return ""
 	}
-	reads := nodestate.FinalReadsOf(rc.history)
+	reads := nodestate.SummarizeFinalReads(rc.history)
 	if len(reads.Failed) == 0 {
 		return ""
 	}
@@ -32,7 +32,7 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 
 	// The runner skips reads after several failures in a row, so there may be more such keys.
 	summary = fmt.Sprintf("at least %s with acknowledged writes can no longer be read through any node: %q",
-		story.Count(len(reads.Failed), "key", "keys"), plaintext.Truncate(retried.LastFailure.Error, errorMax))
+		story.Count(len(reads.Failed), "key", "keys"), plaintext.Truncate(retried.LastFailure.Error, quotedErrorLenMax))
 	if doubt := rc.doubtAboutUnreadable(reads); doubt != "" {
 		rc.doubts = slices.Insert(rc.doubts, 0, summary+", but "+doubt)
 		return ""
@@ -45,7 +45,7 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 }
 
 // doubtAboutUnreadable returns why a correct store may fail to read the keys, or "".
-func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReads) string {
+func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) string {
 	retried := reads.Failed[0]
 	loadEnd, waitEnd := endOfLoad(rc.outline), retried.LastFailure.Time
 
@@ -75,12 +75,12 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anom
 		case r.Done.Kind == harness.OK && r.Inv.Changes():
 			write, loss, firstFailure = r.Inv, cause.LostWrite{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
 		case r.Done.Kind == harness.OK:
-			loss.Seen, firstFailure = r.Inv.Time, key.LastFailure
+			loss.LastSeenAt, firstFailure = r.Inv.Time, key.LastFailure
 		case !r.Inv.Changes() && r.Done.Error == key.LastFailure.Error && r.Done.Time < firstFailure.Time:
 			firstFailure = r.Done
 		}
 	}
-	loss.Missed = firstFailure.Time
+	loss.MissedAt = firstFailure.Time
 
 	a := harness.Anomaly{Key: key.Key}
 	a.Ops = slices.Compact([]int{write.Index, firstFailure.Index, key.LastFailure.Index})

@@ -13,8 +13,8 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// NoZones is why a claim about zones is not checked in a run without them.
-const NoZones = "the nodes have no zones: pass --zones"
+// NoZonesReason is why a claim about zones is not checked in a run without them.
+const NoZonesReason = "the nodes have no zones: pass --zones"
 
 // InEachZone applies a checker of stale reads to what each zone has acknowledged and read, which is
 // [NoStaleReadsInZone]. The claim holds only if it was checked in every zone.
@@ -56,8 +56,9 @@ func InEachZone(terms harness.Terms, recency harness.Checker) harness.Checker {
 	})
 }
 
-// otherZone is the action with which [historySeenFromZone] marks a write that no read has to show.
-const otherZone = "other-zone"
+// otherZoneAction is the action with which [historySeenFromZone] marks a write that no read has to
+// show.
+const otherZoneAction = "other-zone"
 
 // historySeenFromZone returns a history in which only the reads of one zone have succeeded, and
 // only the writes of that zone must be visible to these reads. The writes of other zones may arrive
@@ -72,7 +73,7 @@ func historySeenFromZone(zone string, terms harness.Terms, h []harness.Op) []har
 		switch {
 		case c.Done.Kind != harness.OK || c.Inv.Fault != nil || terms.Zones.Of(c.Inv.Node) == zone:
 		case c.Inv.IsWrite() && !AllowsAnyWinner(terms, Register):
-			c.Inv.Action = otherZone
+			c.Inv.Action = otherZoneAction
 		case c.Inv.Changes():
 			c.Done.Kind = harness.Info
 		default:

@@ -39,7 +39,7 @@ func (c checker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 }
 
 func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	counted, requests := batch.Check(ctx, c.Checker, h), requestsOf(h)
+	counted, requests := batch.Check(ctx, c.Checker, h), requestsWithoutScans(h)
 	claimed, err := Parse(c.plan.Terms.Availability)
 	switch {
 	case err != nil:
@@ -56,7 +56,7 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 
 	run := newCheck(c.plan, claimed, h, requests)
 	if !claimed.RequiresService() {
-		counted.Warnings = run.warnings()
+		counted.Warnings = run.totalOutageWarnings()
 		return counted
 	}
 
@@ -119,13 +119,13 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 		}
 	}
 	for class, n := range asked {
-		c.reliable[class] = n >= usualSample && failed[class] <= usualMax*n
+		c.reliable[class] = n >= baselineRequestsMin && failed[class] <= baselineFailureShareMax*n
 	}
 	return c
 }
 
-// warnings reports the first total outage under a fault that left a majority connected.
-func (c *availabilityCheck) warnings() []string {
+// totalOutageWarnings reports the first total outage under a fault that left a majority connected.
+func (c *availabilityCheck) totalOutageWarnings() []string {
 	for _, s := range c.periods {
 		if len(s.faults) == 0 || s.lastingFault != nil || c.overloads.overlap(s.from, s.to, true) {
 			continue
@@ -172,7 +172,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 				brief++
 			}
 		} else {
-			leads = append(leads, c.lateFailures(s, own)...)
+			leads = append(leads, c.lateFailureLeads(s, own)...)
 		}
 	}
 
@@ -235,7 +235,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 
 	f.Unchecked = f.Verdict == harness.Valid && result.Outcome == harness.ClaimNotChecked
 	f.Claims = []harness.ClaimResult{result}
-	if c.claim.zone {
+	if c.claim.toleratesZoneLoss {
 		f.Claims = append(f.Claims, c.zoneClaimResult(result, violations))
 	}
 	return f
@@ -253,7 +253,7 @@ func (c *availabilityCheck) claimCoverage(checked map[string]bool) harness.Claim
 		switch {
 		case checked[w.Fault.ID]:
 			faults.Pass()
-		case !hasClearReach(w.Fault):
+		case !isStopOrSymmetricCut(w.Fault):
 			faults.Exempt("of a kind that the claim does not cover")
 		case w.HeldTill <= w.From+c.plan.Terms.Pace.Notice:
 			faults.Exempt("no longer than notice")

@@ -10,12 +10,12 @@ import (
 
 // A Claim says which nodes must serve under faults, and how fast. The zero Claim says nothing.
 type Claim struct {
-	none           bool // the store is known to give no guarantee
-	live           bool // every node that runs must serve
-	majority       bool // every node that reaches a majority must serve
-	limited        bool // a node must serve unless it fails to reach more than "away" nodes
-	unreachableMax int
-	zone           bool // a node must serve if all nodes that it cannot reach are in one other zone
+	none              bool // the store is known to give no guarantee
+	allLiveMustServe  bool // every node that runs must serve
+	majority          bool // every node that reaches a majority must serve
+	hasAwayLimit      bool // a node must serve unless it fails to reach more than "away" nodes
+	unreachableMax    int
+	toleratesZoneLoss bool // a node must serve if all nodes that it cannot reach are in one other zone
 
 	percentile float64 // 0: no latency is claimed
 	latency    time.Duration
@@ -45,13 +45,13 @@ func Parse(text string) (c Claim, err error) {
 		case word == "none" && len(words) == 1:
 			c.none = true
 		case word == "live":
-			c.live = true
+			c.allLiveMustServe = true
 		case word == "majority":
 			c.majority = true
 		case word == "away=zone":
-			c.zone = true
-		case away != nil && !c.limited:
-			c.limited = true
+			c.toleratesZoneLoss = true
+		case away != nil && !c.hasAwayLimit:
+			c.hasAwayLimit = true
 			c.unreachableMax, _ = strconv.Atoi(away[1]) // cannot fail: the pattern matched digits
 		case latency != nil && c.percentile == 0:
 			c.percentile, _ = strconv.ParseFloat(latency[1], 64) // the pattern matched a number
@@ -66,7 +66,7 @@ func Parse(text string) (c Claim, err error) {
 	}
 
 	switch {
-	case c.live && (c.majority || c.limited || c.zone):
+	case c.allLiveMustServe && (c.majority || c.hasAwayLimit || c.toleratesZoneLoss):
 		return bad("live does not go with majority or away")
 	case c.percentile > 0 && !c.RequiresService():
 		return bad("say which nodes must serve, as in majority," + words[0])
@@ -75,22 +75,24 @@ func Parse(text string) (c Claim, err error) {
 }
 
 // RequiresService reports whether any node must serve.
-func (c Claim) RequiresService() bool { return c.live || c.majority || c.limited || c.zone }
+func (c Claim) RequiresService() bool {
+	return c.allLiveMustServe || c.majority || c.hasAwayLimit || c.toleratesZoneLoss
+}
 
 // ToleratesDown reports whether the remaining nodes of a cluster must serve while the given number
 // of its nodes are down.
 func (c Claim) ToleratesDown(nodes, down int) bool {
-	return c.RequiresService() && nodes-down >= c.requiredNodes(nodes)
+	return c.RequiresService() && nodes-down >= c.minReachableNodes(nodes)
 }
 
-// requiredNodes returns how many nodes, itself included, a node must reach before it has to serve,
-// regardless of their zones.
-func (c Claim) requiredNodes(nodes int) int {
+// minReachableNodes returns how many nodes, itself included, a node must reach before it has to
+// serve, regardless of their zones.
+func (c Claim) minReachableNodes(nodes int) int {
 	need := 1
 	if c.majority {
 		need = nodes/2 + 1
 	}
-	if c.limited || c.zone {
+	if c.hasAwayLimit || c.toleratesZoneLoss {
 		need = max(need, nodes-c.unreachableMax)
 	}
 	return need
@@ -105,10 +107,10 @@ func (c Claim) String() string {
 		}
 	}
 	add(c.none, "none")
-	add(c.live, "live")
+	add(c.allLiveMustServe, "live")
 	add(c.majority, "majority")
-	add(c.limited, fmt.Sprint("away=", c.unreachableMax))
-	add(c.zone, "away=zone")
+	add(c.hasAwayLimit, fmt.Sprint("away=", c.unreachableMax))
+	add(c.toleratesZoneLoss, "away=zone")
 	add(c.percentile > 0, "p"+strconv.FormatFloat(c.percentile, 'f', -1, 64)+"="+c.latency.String())
 	return strings.Join(words, ",")
 }

@@ -11,8 +11,8 @@ func TestClaimsSayHowManyNodesAreNeeded(t *testing.T) {
 		"majority": 3, "away=1": 4, "away=3": 2, "Majority, away=3": 3, "live p99.9=300ms": 1, "away=9": 1,
 		"away=zone": 5, "away=zone,away=1": 4,
 	} {
-		if c, err := Parse(text); err != nil || c.requiredNodes(5) != want {
-			t.Errorf("%s: needs %d of 5, want %d; %v", text, c.requiredNodes(5), want, err)
+		if c, err := Parse(text); err != nil || c.minReachableNodes(5) != want {
+			t.Errorf("%s: needs %d of 5, want %d; %v", text, c.minReachableNodes(5), want, err)
 		}
 	}
 	for _, text := range []string{

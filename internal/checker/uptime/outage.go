@@ -15,14 +15,17 @@ import (
 const (
 	// failuresMin is the fewest failed requests that make an outage.
 	failuresMin = 3
-	// A node has a partial outage if at least partFailures of its last partTail requests failed.
-	partTail, partFailures = 20, 2
+	// A node has a partial outage if at least partialOutageFailuresMin of its last
+	// partialOutageWindow requests failed.
+	partialOutageWindow, partialOutageFailuresMin = 20, 2
 	// Partial outages count only for a class of requests that is reliable: before the first fault
-	// there were at least usualSample such requests, and at most the share usualMax of them failed.
-	usualMax, usualSample = 0.02, 20
-	// If requests often fail even without faults, a node counts as down only after refusalsMin
-	// failures in a row, or if it served nothing and one failure took at least hangMin.
-	refusalsMin, hangMin = 20, time.Second
+	// there were at least baselineRequestsMin such requests, and at most the share
+	// baselineFailureShareMax of them failed.
+	baselineFailureShareMax, baselineRequestsMin = 0.02, 20
+	// If requests often fail even without faults, a node counts as down only after
+	// consecutiveFailuresMin failures in a row, or if it served nothing and one failure took at
+	// least hangMin.
+	consecutiveFailuresMin, hangMin = 20, time.Second
 	// sustainedMin is how far into a period failures must last to be a violation by themselves. If
 	// the store's time to notice a fault is longer, that time applies instead, which leaves room
 	// for a second election.
@@ -68,7 +71,7 @@ func (c *availabilityCheck) outageIn(s steadyPeriod, required batch.Requests) (o
 		for _, class := range []string{"write", "read"} {
 			current := requestStream{n, class}
 			own := required.Where(current.has)
-			if failures[current] == 0 || !c.wasUp(current, s) {
+			if failures[current] == 0 || !c.hadServedSinceRestart(current, s) {
 				continue
 			}
 			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.stopsServing(own)) {
@@ -94,12 +97,12 @@ func (c *availabilityCheck) stillFails(own batch.Requests, class string) bool {
 	firstServed, hasServed := own.Where(batch.Request.Served).First()
 	if !c.reliable[class] {
 		hung := !hasServed && own.Contains(func(r batch.Request) bool { return r.Latency() >= hangMin })
-		return hung || failuresAmongLast(refusalsMin, own) == refusalsMin
+		return hung || failuresAmongLast(consecutiveFailuresMin, own) == consecutiveFailuresMin
 	}
 
 	// Failures that only precede the first success are a late recovery, not a partial outage.
 	later := own.Where(func(r batch.Request) bool { return r.Inv.Index >= firstServed.Inv.Index })
-	return !hasServed || failuresAmongLast(partTail, later) >= partFailures
+	return !hasServed || failuresAmongLast(partialOutageWindow, later) >= partialOutageFailuresMin
 }
 
 func failuresAmongLast(n int, requests batch.Requests) (failures int) {
@@ -127,16 +130,16 @@ func (c *availabilityCheck) stopsServing(own batch.Requests) bool {
 		if failures == 1 {
 			firstFailure = r.Inv.Time
 		}
-		if hasServed && failures >= refusalsMin && r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
+		if hasServed && failures >= consecutiveFailuresMin && r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
 			return true
 		}
 	}
 	return false
 }
 
-// wasUp reports whether a stream had served before a period, and since its node's last restart. A
-// node may need more peers to start than to keep running.
-func (c *availabilityCheck) wasUp(own requestStream, s steadyPeriod) bool {
+// hadServedSinceRestart reports whether a stream had served before a period, and since its node's
+// last restart. A node may need more peers to start than to keep running.
+func (c *availabilityCheck) hadServedSinceRestart(own requestStream, s steadyPeriod) bool {
 	var restarted time.Duration
 	for _, w := range c.faults {
 		if w.Fault.Does(harness.MayRestart) && w.Begun <= s.from && slices.Contains(w.Fault.Nodes, own.node) {
@@ -156,9 +159,9 @@ func (o outage) isSustained(notice time.Duration) bool {
 	})
 }
 
-// lateFailures returns a lead if requests failed far into a period without an outage. Clients whose
-// requests hang send so few requests that one late success can pass for a recovery.
-func (c *availabilityCheck) lateFailures(s steadyPeriod, required batch.Requests) []harness.Lead {
+// lateFailureLeads returns a lead if requests failed far into a period without an outage. Clients
+// whose requests hang send so few requests that one late success can pass for a recovery.
+func (c *availabilityCheck) lateFailureLeads(s steadyPeriod, required batch.Requests) []harness.Lead {
 	late := required.Since(s.from + max(sustainedMin, c.plan.Terms.Pace.Notice))
 	o := outage{steadyPeriod: s, class: "request"}
 	for r := range late.All() {
@@ -176,10 +179,10 @@ func (c *availabilityCheck) lateFailures(s steadyPeriod, required batch.Requests
 	return []harness.Lead{{Kind: harness.LeadSlowRecovery, Text: o.summary(), At: s.from}}
 }
 
-// OutageTime returns how long a fault must last for an outage under it to be a violation by itself.
-// A request must begin late enough and then time out, and clients whose requests hang begin their
-// next request only after each timeout.
-func OutageTime(p harness.TimeLimits) time.Duration {
+// MinFaultTimeForOutage returns how long a fault must last for an outage under it to be a violation
+// by itself. A request must begin late enough and then time out, and clients whose requests hang
+// begin their next request only after each timeout.
+func MinFaultTimeForOutage(p harness.TimeLimits) time.Duration {
 	late := p.Notice + max(sustainedMin, p.Notice)
 	if p.Timeout > 0 {
 		late = (late + p.Timeout - 1).Truncate(p.Timeout)

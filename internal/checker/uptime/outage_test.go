@@ -21,7 +21,7 @@ func TestFailuresFarIntoAFaultAreALeadEvenIfTheLastRequestSucceeds(t *testing.T)
 			}
 			puts = append(puts, harness.Op{F: harness.Put, Node: "n1", Time: at, Kind: harness.Invoke}, put)
 		}
-		if got := c.lateFailures(paused, batch.Of(puts).Requests()); len(got) != want {
+		if got := c.lateFailureLeads(paused, batch.Of(puts).Requests()); len(got) != want {
 			t.Errorf("recovered after %v: got %v; want %d failures", recovered, got, want)
 		}
 	}

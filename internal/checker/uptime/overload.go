@@ -48,7 +48,7 @@ func (c *availabilityCheck) overloadExplains(o outage) bool {
 
 	if len(o.faults) == 1 {
 		earlier := c.requests.Between(from, o.faults[0].Begun)
-		if earlier.Count() >= usualSample && !earlier.Contains(hasFailed) {
+		if earlier.Count() >= baselineRequestsMin && !earlier.Contains(hasFailed) {
 			from = max(from, min(o.from, o.faults[0].From+sampling))
 		}
 	}

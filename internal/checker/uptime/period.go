@@ -10,9 +10,9 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// requestsOf returns the requests of a history, in the order of their invocations. It omits scans,
-// which may need every node: the claim is about keys.
-func requestsOf(h *batch.History) batch.Requests {
+// requestsWithoutScans returns the requests of a history, in the order of their invocations. It
+// omits scans, which may need every node: the claim is about keys.
+func requestsWithoutScans(h *batch.History) batch.Requests {
 	return h.Requests().Ended().Where(func(r batch.Request) bool { return !r.Inv.IsScan })
 }
 
@@ -70,14 +70,14 @@ func steadyPeriods(
 			switch {
 			case w.To <= change:
 				s.noteEarlierFault(w.Fault)
-				if w.To+recovery > s.from && !allServed(requests, p.Nodes, w.To, change) {
+				if w.To+recovery > s.from && !hasEveryNodeServed(requests, p.Nodes, w.To, change) {
 					s.from = w.To + recovery
 				}
 			case w.From > change:
 				s.to = min(s.to, w.Begun)
 			default:
 				s.from, s.to = max(s.from, w.From+p.Terms.Pace.Notice), min(s.to, w.HeldTill)
-				s.faults, clear = append(s.faults, w), clear && hasClearReach(w.Fault)
+				s.faults, clear = append(s.faults, w), clear && isStopOrSymmetricCut(w.Fault)
 			}
 		}
 
@@ -95,8 +95,9 @@ func steadyPeriods(
 	return all
 }
 
-// hasClearReach reports whether a fault only stops nodes, or blocks links in both directions.
-func hasClearReach(f harness.Fault) bool {
+// isStopOrSymmetricCut reports whether a fault only stops nodes, or blocks links in both
+// directions.
+func isStopOrSymmetricCut(f harness.Fault) bool {
 	oneWay := func(l harness.Link) bool {
 		return !slices.Contains(f.Links, harness.Link{From: l.To, To: l.From})
 	}
@@ -104,9 +105,9 @@ func hasClearReach(f harness.Fault) bool {
 		!slices.ContainsFunc(f.Links, oneWay)
 }
 
-// allServed reports whether every node served a request in an interval, which shows that the
-// cluster had recovered.
-func allServed(requests batch.Requests, nodes []harness.NodeID, from, to time.Duration) bool {
+// hasEveryNodeServed reports whether every node served a request in an interval, which shows that
+// the cluster had recovered.
+func hasEveryNodeServed(requests batch.Requests, nodes []harness.NodeID, from, to time.Duration) bool {
 	served := make(map[harness.NodeID]bool)
 	for r := range requests.Between(from, to).All() {
 		if len(served) == len(nodes) {
@@ -143,11 +144,11 @@ func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool 
 	if slices.Contains(s.absentNodes, n) {
 		return false
 	}
-	if c.zone && s.lacksOneZone(p, n) {
+	if c.toleratesZoneLoss && s.isLossWithinOtherZone(p, n) {
 		c = Claim{majority: c.majority}
 	}
 	if len(p.Layout.Roles) == 0 {
-		return s.reach.MustServe(n, c.requiredNodes(len(p.Nodes))+len(s.absentNodes), false)
+		return s.reach.MustServe(n, c.minReachableNodes(len(p.Nodes))+len(s.absentNodes), false)
 	}
 
 	for _, role := range p.Layout.Roles {
@@ -155,7 +156,7 @@ func (s steadyPeriod) mustServe(n harness.NodeID, c Claim, p harness.Plan) bool 
 			return !s.reach.Hears(n, other) || slices.Contains(s.absentNodes, other)
 		})
 		needed := !p.Layout.IsGateway(n) || !slices.Contains(role.Nodes, n)
-		if needed && len(reached) < c.requiredNodes(len(role.Nodes)) {
+		if needed && len(reached) < c.minReachableNodes(len(role.Nodes)) {
 			return false
 		}
 	}

@@ -15,17 +15,18 @@ func (s steadyPeriod) unreachableNodes(nodes []harness.NodeID, n harness.NodeID)
 	})
 }
 
-// lacksOneZone reports whether all nodes that n cannot count on are in one other zone.
-func (s steadyPeriod) lacksOneZone(p harness.Plan, n harness.NodeID) bool {
+// isLossWithinOtherZone reports whether all nodes that n cannot count on are in one other zone.
+func (s steadyPeriod) isLossWithinOtherZone(p harness.Plan, n harness.NodeID) bool {
 	zones := p.Terms.Zones.Among(s.unreachableNodes(p.Nodes, n))
 	return len(zones) == 1 && zones[0] != p.Terms.Zones.Of(n)
 }
 
-// lacksWholeZone reports whether one of the requests went to a node that lacked exactly one zone.
-func (s steadyPeriod) lacksWholeZone(p harness.Plan, requests batch.Requests) bool {
+// testedWholeZoneLoss reports whether one of the requests went to a node that lacked exactly one
+// zone.
+func (s steadyPeriod) testedWholeZoneLoss(p harness.Plan, requests batch.Requests) bool {
 	return slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
 		gone := s.unreachableNodes(p.Nodes, n)
-		return s.lacksOneZone(p, n) && len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
+		return s.isLossWithinOtherZone(p, n) && len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
 			requests.Contains(func(r batch.Request) bool { return r.Inv.Node == n })
 	})
 }
@@ -35,14 +36,14 @@ func (s steadyPeriod) lacksWholeZone(p harness.Plan, requests batch.Requests) bo
 func (c *availabilityCheck) zoneClaimResult(whole harness.ClaimResult, outages []outage) harness.ClaimResult {
 	periods := claim.CaseCounter{Name: claimName + " without a zone", Singular: "period", Plural: "periods"}
 	for _, o := range outages {
-		if o.lacksWholeZone(c.plan, o.failed) {
+		if o.testedWholeZoneLoss(c.plan, o.failed) {
 			periods.Violate()
 		}
 	}
 
 	lost := false
 	for _, s := range c.periods {
-		if !s.lacksWholeZone(c.plan, s.requiredRequests(c.requests, c.claim, c.plan)) {
+		if !s.testedWholeZoneLoss(c.plan, s.requiredRequests(c.requests, c.claim, c.plan)) {
 			continue
 		}
 		lost = true

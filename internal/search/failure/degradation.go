@@ -128,8 +128,8 @@ func measureKeyForms(res harness.Result) (all []Measurement) {
 	}
 
 	for _, c := range res.Claims {
-		refused := strings.HasPrefix(c.Detail, claim.FormRefused)
-		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.FormUnused)
+		refused := strings.HasPrefix(c.Detail, claim.KeyFormRefused)
+		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.KeyFormUnused)
 		if refused || accepted {
 			explanation := "The run left out " + c.Name + ", because " + c.Detail + "."
 			all = append(all, newMeasurement(RefusedKeys, c.Name, refused, explanation))

@@ -154,7 +154,7 @@ func (o *historyObserver) readLine(line []byte) {
 	if op.Process >= 0 && keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
 	}
-	if strings.HasSuffix(op.Error, nodestate.FrequentTimeouts) {
+	if strings.HasSuffix(op.Error, nodestate.FrequentTimeoutsSuffix) {
 		o.timedOut.Store(true)
 	}
 	if slices.ContainsFunc(op.Evidence.Probes, failedAfterHeal) {

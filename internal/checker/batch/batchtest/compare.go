@@ -36,9 +36,10 @@ func Spill(t testing.TB, lines []harness.Op, batchLines int) *batch.History {
 	return h
 }
 
-// Run is [runner.Run]. Some runs keep their history in batches, and fail the test if their result
-// differs from that of the whole history, which is the result that Run returns.
-func Run(t testing.TB, o runner.Options) (harness.Result, error) {
+// RunAndSpotCheckBatches is [runner.Run]. Some runs keep their history in batches, and fail the
+// test if their result differs from that of the whole history, which is the result that
+// RunAndSpotCheckBatches returns.
+func RunAndSpotCheckBatches(t testing.TB, o runner.Options) (harness.Result, error) {
 	t.Helper()
 	seed := int(crc32.ChecksumIEEE([]byte(t.Name())) >> 1)
 	if seed%batchedOneIn != 0 && !*allBatched {
@@ -59,12 +60,12 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	lines, _, err := history.Read(&journal)
 	whole := runner.Check(t.Context(), batched.Plan, o.Workload, lines, time.Hour)
 	whole.Started, whole.Dir = batched.Started, batched.Dir
-	if diff := cmp.Diff(whole, batched, withoutExamples); diff != "" {
+	if diff := cmp.Diff(whole, batched, ignoreBatchDependent); diff != "" {
 		t.Errorf("the result differs (-whole +batches):\n%s", diff)
 	}
 
 	// If one checker needs the whole history, the runner has given it to the others too.
-	needsAll := func(c harness.Checker) bool { return batch.NeedsAll(t.Context(), c) }
+	needsAll := func(c harness.Checker) bool { return batch.NeedsWholeHistory(t.Context(), c) }
 	if slices.ContainsFunc(o.Workload.Checkers, needsAll) {
 		spilled := Spill(t, lines, options.BatchLines)
 		for _, c := range o.Workload.Checkers {
@@ -84,7 +85,7 @@ func ExpectSameWhenSpilled(
 ) harness.Verdict {
 	t.Helper()
 	whole, batched := c.Check(t.Context(), lines), batch.Check(t.Context(), c, spilled)
-	if diff := cmp.Diff(whole, batched, withoutExamples); diff != "" || spilled.Err() != nil {
+	if diff := cmp.Diff(whole, batched, ignoreBatchDependent); diff != "" || spilled.Err() != nil {
 		t.Errorf("%s: got the error %v, and these differences (-whole +batches):\n%s", c.Name(), spilled.Err(), diff)
 	}
 	return whole.Verdict
@@ -106,9 +107,9 @@ func ExpectSameEvents(t testing.TB, events []harness.Event, lines []harness.Op, 
 	}
 }
 
-// withoutExamples ignores what may depend on batches: the choice of examples, the texts that quote
-// them, and the measurement of causal consistency.
-var withoutExamples = cmp.Options{
+// ignoreBatchDependent ignores what may depend on batches: the choice of examples, the texts that
+// quote them, and the measurement of causal consistency.
+var ignoreBatchDependent = cmp.Options{
 	cmpopts.IgnoreFields(harness.Result{}, "Plan", "Reasons"),
 	cmpopts.IgnoreFields(harness.ClaimResult{}, "Detail"),
 	cmpopts.IgnoreSliceElements(func(doubt string) bool { return strings.HasPrefix(doubt, "not checked: ") }),
