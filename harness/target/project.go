@@ -73,7 +73,7 @@ func (s Store) WithCompose(c Compose) (Store, error) {
 			if err != nil {
 				return "", err
 			}
-			if project, err = loaded.Project(images); err != nil {
+			if project, err = loaded.PrivateCopy(images); err != nil {
 				return "", engine.Invalidf("%w", err)
 			}
 			return project.Services[0].Config.Image, nil

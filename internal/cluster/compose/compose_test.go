@@ -33,7 +33,7 @@ func loadPrivateCopy(t *testing.T, text string, o Options) (*File, *docker.Proje
 	if err != nil {
 		return nil, nil, err
 	}
-	p, err := f.Project(nil)
+	p, err := f.PrivateCopy(nil)
 	return f, p, err
 }
 

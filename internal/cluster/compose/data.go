@@ -18,7 +18,7 @@ import (
 var (
 	dataName = regexp.MustCompile(`(?i)[/_.-](data(dir|base)?|db|storage|state)\d*(/|$)|^/var/lib/`)
 	// A start may write these, too.
-	otherName = regexp.MustCompile(`(?i)^/etc/|\.d$|[/_.-](logs?|conf|config|certs?|tls|ssl|tmp)$|` +
+	nonDataPathPattern = regexp.MustCompile(`(?i)^/etc/|\.d$|[/_.-](logs?|conf|config|certs?|tls|ssl|tmp)$|` +
 		`/(node_modules|site-packages|\.?venv|\.(cache|cargo|gradle|m2|npm)|go/pkg)(/|$)`)
 	scratchFile = regexp.MustCompile(`^/(dev|etc|run|var/(run|log|cache))/|\.(pid|pyc|sock)$|` +
 		`/hsperfdata_|/docker-init$`)
@@ -34,8 +34,8 @@ type dataMountCandidate struct {
 	configs        []string // those of them that look like configuration, as paths in the container
 }
 
-// filesMax limits how many entries of a bind mount are looked at.
-const filesMax = 500
+// inspectedEntriesMax limits how many entries of a bind mount are looked at.
+const inspectedEntriesMax = 500
 
 // inspectSource looks at the source of a bind mount. It reports false if that is no place for data.
 func (c *dataMountCandidate) inspectSource() (possible bool) {
@@ -47,7 +47,7 @@ func (c *dataMountCandidate) inspectSource() (possible bool) {
 	// The callback returns no errors: what cannot be read is most likely a container's old data.
 	_ = fs.WalkDir(os.DirFS(c.source), ".", func(name string, d fs.DirEntry, err error) error {
 		switch entries++; {
-		case entries > filesMax || programs:
+		case entries > inspectedEntriesMax || programs:
 			return fs.SkipAll
 		case err != nil:
 			files++
@@ -84,7 +84,7 @@ func (f *File) dataMountCandidates(s types.ServiceConfig) (all []dataMountCandid
 		c := dataMountCandidate{source: v.Source, target: path.Clean(v.Target)}
 		nodes, others := f.countMountUsers(v.Source)
 		switch {
-		case v.ReadOnly || otherName.MatchString(c.target) || f.neededMounts[v.Source]:
+		case v.ReadOnly || nonDataPathPattern.MatchString(c.target) || f.neededMounts[v.Source]:
 		case nodes > 1 && others > 0 && !dataName.MatchString(c.target): // for exchanging files
 		case v.Type == "volume", v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.inspectSource():
 			all = append(all, c)
@@ -115,18 +115,18 @@ func mountTargets(all []dataMountCandidate) (dirs []string) {
 	return dirs
 }
 
-// writtenFiles lists the files that a node wrote in the trial, and that may be data.
-func (f *File) writtenFiles(s types.ServiceConfig) []string {
-	seen, _ := f.observation(s)
+// dataFilesFromTrial lists the files that a node wrote in the trial, and that may be data.
+func (f *File) dataFilesFromTrial(s types.ServiceConfig) []string {
+	seen, _ := f.trialObservation(s)
 	return slices.DeleteFunc(slices.Clone(seen.Written), func(name string) bool {
-		return scratchFile.MatchString(name) || otherName.MatchString(path.Dir(name))
+		return scratchFile.MatchString(name) || nonDataPathPattern.MatchString(path.Dir(name))
 	})
 }
 
-// dataDirs returns those candidates that a node wrote in the trial. Many stores write nothing
+// likelyDataDirs returns those candidates that a node wrote in the trial. Many stores write nothing
 // before the first request, so otherwise it returns those for which the file speaks.
-func (f *File) dataDirs(s types.ServiceConfig, all []dataMountCandidate) (dirs []string) {
-	written, best := f.writtenFiles(s), 1
+func (f *File) likelyDataDirs(s types.ServiceConfig, all []dataMountCandidate) (dirs []string) {
+	written, best := f.dataFilesFromTrial(s), 1
 	for _, c := range all {
 		named, evidence := dataName.MatchString(c.target), 0
 		switch {
@@ -166,17 +166,17 @@ func (f *File) dataDirectory(s types.ServiceConfig, image container.Config) (str
 		return given, nil
 	}
 
-	dirs := f.dataDirs(s, own)
+	dirs := f.likelyDataDirs(s, own)
 	if len(dirs) == 0 {
 		own = nil
 		for _, dir := range slices.Sorted(maps.Keys(image.Volumes)) {
 			dir = path.Clean(dir)
 			mounted := func(v types.ServiceVolumeConfig) bool { return v.Target == dir }
-			if !otherName.MatchString(dir) && !slices.ContainsFunc(s.Volumes, mounted) {
+			if !nonDataPathPattern.MatchString(dir) && !slices.ContainsFunc(s.Volumes, mounted) {
 				own = append(own, dataMountCandidate{target: dir})
 			}
 		}
-		dirs = f.dataDirs(s, own)
+		dirs = f.likelyDataDirs(s, own)
 	}
 
 	if len(dirs) == 1 {
@@ -187,7 +187,7 @@ func (f *File) dataDirectory(s types.ServiceConfig, image container.Config) (str
 	if len(dirs) == 0 {
 		why = "has no volume that holds only its data"
 	}
-	if written := f.writtenFiles(s); len(written) > 0 {
+	if written := f.dataFilesFromTrial(s); len(written) > 0 {
 		why += ", and at its start wrote " + strings.Join(written[:min(3, len(written))], ", ")
 	}
 	return "", fmt.Errorf("service %s %s: name its data directory with --data", s.Name, why)
@@ -203,12 +203,12 @@ func (f *File) mountsToEmpty(s types.ServiceConfig, trial bool) []string {
 	case trial:
 		return mountTargets(f.dataMountCandidates(s))
 	}
-	return f.dataDirs(s, f.dataMountCandidates(s))
+	return f.likelyDataDirs(s, f.dataMountCandidates(s))
 }
 
 // dataNote says where a node keeps its data.
 func (f *File) dataNote(s types.ServiceConfig, dir string) string {
-	switch written := f.writtenFiles(s); {
+	switch written := f.dataFilesFromTrial(s); {
 	case dir != "":
 		return "data in " + dir
 	case len(f.roles) == 0:
@@ -219,8 +219,8 @@ func (f *File) dataNote(s types.ServiceConfig, dir string) string {
 	return "no data directory"
 }
 
-// contentsNote says what becomes of files that may be old data.
-func (f *File) contentsNote(s types.ServiceConfig, emptied []string) (note string) {
+// existingDataNote says what becomes of files that may be old data.
+func (f *File) existingDataNote(s types.ServiceConfig, emptied []string) (note string) {
 	for _, c := range f.dataMountCandidates(s) {
 		switch {
 		case !c.hasFiles:

@@ -41,7 +41,7 @@ func (f *File) gateways() []string {
 	port := f.gatewayPort()
 	return slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
 		s := f.project.Services[name]
-		seen, _ := f.observation(s)
+		seen, _ := f.trialObservation(s)
 		return !f.mayBeNode(s) || !slices.Contains(append(declaredPorts(s), seen.Ports...), port)
 	})
 }
@@ -64,7 +64,7 @@ func (f *File) isBehindGateway(s, gateway types.ServiceConfig, image container.C
 	}
 
 	port, err := f.clientPort(s, image)
-	seen, observed := f.observation(s)
+	seen, observed := f.trialObservation(s)
 	switch {
 	case err != nil:
 		return f.looksLikeGatewayOf(gateway, s)
@@ -78,7 +78,7 @@ func (f *File) isBehindGateway(s, gateway types.ServiceConfig, image container.C
 	}
 
 	// A slow node opens its port for peers long before its port for clients.
-	ofGateway, _ := f.observation(gateway)
+	ofGateway, _ := f.trialObservation(gateway)
 	return slices.ContainsFunc(seen.Ports, func(open int) bool { return !slices.Contains(ofGateway.Ports, open) })
 }
 
@@ -149,13 +149,13 @@ func (f *File) otherServicesWithData(beside []string, images map[string]containe
 
 	for _, name := range f.nodes {
 		s := f.project.Services[name]
-		dir, _ := f.nodeData(s, images[name])
+		dir, _ := f.nodeDataDir(s, images[name])
 		// An image that runs all roles declares its volume for the gateway too.
 		inherited := !f.usesDirectory(s, dir) && slices.ContainsFunc(holders, func(holder string) bool {
 			other := f.project.Services[holder]
 			return f.imageKey(other) == f.imageKey(s) && reliesOn(s, other) && !layout.HasSibling(holder, f.nodes)
 		})
-		if dir != "" && !inherited || len(f.dataDirs(s, f.dataMountCandidates(s))) > 1 {
+		if dir != "" && !inherited || len(f.likelyDataDirs(s, f.dataMountCandidates(s))) > 1 {
 			return nil
 		}
 	}

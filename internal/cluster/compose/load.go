@@ -43,7 +43,7 @@ type File struct {
 	Nodes   int      // a trial may correct it, see [File.NeedsTrialStart]
 	Fixed   bool     // it has fixed addresses, so only one copy can run at a time
 	Secrets []string // to mask in all output
-	// Layout names the nodes if they have roles. Only [File.Project] knows all that hold data.
+	// Layout names the nodes if they have roles. Only [File.PrivateCopy] knows all that hold data.
 	Layout harness.Layout
 
 	opts         Options
@@ -64,7 +64,7 @@ func Load(ctx context.Context, o Options) (*File, error) {
 	f, secrets := &File{opts: o}, secret.Set{}
 	err := f.loadProject(ctx, secrets)
 	if err == nil {
-		f.findSecrets(secrets)
+		f.collectSecrets(secrets)
 		err = errors.Join(f.loadCachedTrial(), f.checkSupported(), f.chooseNodes())
 	}
 	if err != nil {
@@ -183,7 +183,7 @@ func expandDirectories(names []string) (files []string, err error) {
 	return files, nil
 }
 
-func (f *File) findSecrets(set secret.Set) {
+func (f *File) collectSecrets(set secret.Set) {
 	for _, s := range f.project.Services {
 		variables := []types.MappingWithEquals{s.Environment}
 		if s.Build != nil {

@@ -66,7 +66,7 @@ func (f *File) mayBeNode(s types.ServiceConfig) bool {
 		return s.GetScale() > 0 && slices.Contains(f.opts.Services, s.Name)
 	}
 
-	seen, observed := f.observation(s)
+	seen, observed := f.trialObservation(s)
 	return s.GetScale() > 0 && (!observed || len(seen.Ports) > 0) && networkOwner(s) == "" &&
 		!f.isDependedOn(s.Name, types.ServiceConditionCompletedSuccessfully)
 }
@@ -162,7 +162,7 @@ func (f *File) chooseNodes() error {
 
 // assignNonNodeRole decides whether the test waits for a service that is not a node, and says so.
 func (f *File) assignNonNodeRole(c *docker.Service, s types.ServiceConfig, image container.Config) string {
-	switch seen, observed := f.observation(s); {
+	switch seen, observed := f.trialObservation(s); {
 	case seen.Exited || f.isDependedOn(s.Name, types.ServiceConditionCompletedSuccessfully):
 		c.Setup = true
 		return "is a set-up container: the test waits until it has exited"

@@ -37,7 +37,7 @@ func tcpPorts[S ~string](exposed []S) (all []int) {
 // that of the first node, and the others use the one at the same position.
 func (f *File) clientPort(s types.ServiceConfig, image container.Config) (int, error) {
 	own, first, given := servicePorts(s), servicePorts(f.project.Services[f.nodes[0]]), f.opts.Port
-	seen, observed := f.observation(s)
+	seen, observed := f.trialObservation(s)
 	if given == 0 && f.hasUsualPort() {
 		given = f.opts.UsualPort
 	}
@@ -83,7 +83,7 @@ func (f *File) nodePorts() (all []int) {
 // hasUsualPort reports whether the nodes keep the port of their kind of store. A file may publish
 // only another one, for example for metrics.
 func (f *File) hasUsualPort() bool {
-	seen, _ := f.observation(f.project.Services[f.nodes[0]])
+	seen, _ := f.trialObservation(f.project.Services[f.nodes[0]])
 	declared := f.nodePorts()
 	return len(declared) == 0 || slices.Contains(append(declared, seen.Ports...), f.opts.UsualPort)
 }
@@ -93,7 +93,7 @@ func (f *File) hasUsualPort() bool {
 func (f *File) hasOnePortPerNode() bool {
 	return !slices.ContainsFunc(f.nodes, func(name string) bool {
 		s := f.project.Services[name]
-		seen, _ := f.observation(s)
+		seen, _ := f.trialObservation(s)
 		return len(seen.Ports) != 1 || len(servicePorts(s)) > 0 && !slices.Equal(servicePorts(s), seen.Ports)
 	})
 }

@@ -17,8 +17,8 @@ import (
 	"cartwheel/internal/cluster/layout"
 )
 
-// Project returns the private copy, with the nodes first.
-func (f *File) Project(images map[string]container.Config) (*docker.Project, error) {
+// PrivateCopy returns the private copy, with the nodes first.
+func (f *File) PrivateCopy(images map[string]container.Config) (*docker.Project, error) {
 	return f.buildPrivateCopy(images, false)
 }
 
@@ -45,11 +45,11 @@ func (f *File) buildPrivateCopy(images map[string]container.Config, trial bool) 
 				}
 				nodes[name] = cmp.Or(nodes[name], c.Node)
 				c.Port, err = f.nodePort(s, image)
-				c.Data, dataErr = f.nodeData(s, image)
+				c.Data, dataErr = f.nodeDataDir(s, image)
 				p.NoData, emptied = cmp.Or(p.NoData, dataErr),
 					append(f.restrictedToRole(s).mountsToEmpty(s, trial), c.Data)
 				note = fmt.Sprintf("%s: port %d, %s%s",
-					describeNode(c), c.Port, f.dataNote(s, c.Data), f.contentsNote(s, emptied))
+					describeNode(c), c.Port, f.dataNote(s, c.Data), f.existingDataNote(s, emptied))
 				if trial {
 					err = f.adaptForTrial(&c, s, err)
 				}

@@ -16,7 +16,7 @@ import (
 // The fields that a copy honours, or that make no difference to it. Any other is refused, so a
 // field that Compose gains later is never ignored by accident. NAME=VALUE allows one value.
 const (
-	serviceFields = ` name profiles deploy develop restart scale attach container_name extends links
+	supportedServiceFields = ` name profiles deploy develop restart scale attach container_name extends links
 		annotations cap_add cap_drop cpus cpuset cpu_shares command configs dns dns_opt dns_search
 		entrypoint environment env_file extra_hosts group_add hostname image init labels label_file
 		logging mem_limit mem_reservation memswap_limit networks pids_limit platform privileged
@@ -27,7 +27,7 @@ const (
 		mem_swappiness oom_kill_disable oom_score_adj storage_opt volume_driver
 		cgroup=private ipc=private ipc=shareable ipc=none runtime=runc network_mode=bridge
 		network_mode=default network_mode=none `
-	buildFields = ` context dockerfile dockerfile_inline args labels cache_from cache_to no_cache
+	supportedBuildFields = ` context dockerfile dockerfile_inline args labels cache_from cache_to no_cache
 		additional_contexts pull network target tags platforms provenance sbom #extensions
 		extra_hosts isolation no_cache_filter shm_size ulimits `
 )
@@ -59,9 +59,9 @@ func (f *File) checkSupported() error {
 			s.NetworkMode = "" // it is checked once the nodes are known
 		}
 
-		refused := unsupportedFields(s, serviceFields)
+		refused := unsupportedFields(s, supportedServiceFields)
 		if s.Build != nil {
-			for _, field := range unsupportedFields(*s.Build, buildFields) {
+			for _, field := range unsupportedFields(*s.Build, supportedBuildFields) {
 				refused = append(refused, "build."+field)
 			}
 		}

@@ -49,7 +49,7 @@ func (f *File) chooseRoleNodes() (err error) {
 func (f *File) layoutWith(images map[string]container.Config) (harness.Layout, error) {
 	return f.roles.Layout(func(name string) (int, bool) {
 		s := f.project.Services[name]
-		dir, _ := f.nodeData(s, images[name])
+		dir, _ := f.nodeDataDir(s, images[name])
 		return s.GetScale(), dir != ""
 	})
 }
@@ -93,15 +93,15 @@ func (f *File) nodePort(s types.ServiceConfig, image container.Config) (int, err
 		return f.restrictedToRole(s).clientPort(s, image)
 	}
 
-	seen, observed := f.observation(s)
+	seen, observed := f.trialObservation(s)
 	declared := slices.DeleteFunc(declaredPorts(s), func(port int) bool {
 		return observed && !slices.Contains(seen.Ports, port)
 	})
 	return cmp.Or(append(declared, seen.Ports...)...), nil
 }
 
-// nodeData returns a node's data directory, or why it has none.
-func (f *File) nodeData(s types.ServiceConfig, image container.Config) (string, error) {
+// nodeDataDir returns a node's data directory, or why it has none.
+func (f *File) nodeDataDir(s types.ServiceConfig, image container.Config) (string, error) {
 	role, view := f.roles.Of(s.Name), f.restrictedToRole(s)
 	if role.Data == layout.NoData {
 		return "", fmt.Errorf("the role of service %s has no data", s.Name)
@@ -109,7 +109,7 @@ func (f *File) nodeData(s types.ServiceConfig, image container.Config) (string, 
 
 	// An image that runs all roles declares its volume also for those that do not write there.
 	dir, err := view.dataDirectory(s, image)
-	if len(f.roles) > 0 && !f.usesDirectory(s, dir) && (role.Clients || len(f.writtenFiles(s)) > 0) {
+	if len(f.roles) > 0 && !f.usesDirectory(s, dir) && (role.Clients || len(f.dataFilesFromTrial(s)) > 0) {
 		return view.dataDirectory(s, container.Config{})
 	}
 	return dir, err
@@ -123,6 +123,6 @@ func (f *File) usesDirectory(s types.ServiceConfig, dir string) bool {
 
 	dir = path.Clean(dir)
 	return configMentions(s, dir) ||
-		slices.ContainsFunc(append(f.writtenFiles(s), mountTargets(f.dataMountCandidates(s))...),
+		slices.ContainsFunc(append(f.dataFilesFromTrial(s), mountTargets(f.dataMountCandidates(s))...),
 			func(name string) bool { return isInDir(name, dir) || isInDir(dir, name) })
 }

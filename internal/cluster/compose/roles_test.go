@@ -44,7 +44,7 @@ func layoutAfterTrial(t *testing.T, o Options, behaviour observations) string {
 		}
 	}
 
-	p, err := f.Project(images)
+	p, err := f.PrivateCopy(images)
 	if err != nil {
 		return err.Error()
 	}

@@ -28,7 +28,7 @@ func (f *File) loadCachedTrial() error {
 	return err
 }
 
-func (f *File) observation(s types.ServiceConfig) (docker.Observation, bool) {
+func (f *File) trialObservation(s types.ServiceConfig) (docker.Observation, bool) {
 	seen, ok := f.observations[containerName(s, 0)]
 	return seen, ok
 }

@@ -29,7 +29,7 @@ func notesAfterTrial(t *testing.T, o Options, observe func(*docker.Project) (obs
 		return err.Error()
 	}
 
-	p, err := f.Project(nil)
+	p, err := f.PrivateCopy(nil)
 	if err != nil {
 		return err.Error()
 	}
