@@ -54,14 +54,14 @@ func inferRoles(selected []userContainer, port int) layout.Roles {
 		return !slices.Contains(c.declaredPorts(), port)
 	})
 	isBackend := func(c userContainer) bool {
-		return !layout.HasSibling(c.serviceName(), serviceNames(gateways)) &&
+		return !layout.HasOtherInstance(c.serviceName(), serviceNames(gateways)) &&
 			(len(c.ports) > 0 || c.hasVolume(true) && !gateways[0].hasVolume(true))
 	}
 
 	if len(gateways) == 0 || !slices.ContainsFunc(selected, isBackend) {
 		return nil
 	}
-	return layout.Infer(serviceNames(selected), serviceNames(gateways))
+	return layout.InferRoles(serviceNames(selected), serviceNames(gateways))
 }
 
 // assignRoles returns those of the selected containers that are nodes, in the order of their layout.
@@ -108,7 +108,7 @@ func otherServicesWithData(nodes, all []userContainer) []string {
 	project := nodes[0].labels[labelProject]
 	holders := slices.DeleteFunc(slices.Clone(all), func(c userContainer) bool {
 		return project == "" || c.labels[labelProject] != project || c.state != "running" || !c.hasVolume(true) ||
-			layout.HasSibling(c.serviceName(), serviceNames(nodes))
+			layout.HasOtherInstance(c.serviceName(), serviceNames(nodes))
 	})
 
 	for _, node := range nodes {

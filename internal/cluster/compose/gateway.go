@@ -51,7 +51,7 @@ func (f *File) gateways() []string {
 func (f *File) hasBackends(images map[string]container.Config) bool {
 	gateways := f.gateways()
 	return len(gateways) > 0 && slices.ContainsFunc(f.nodes, func(name string) bool {
-		return !layout.HasSibling(name, gateways) &&
+		return !layout.HasOtherInstance(name, gateways) &&
 			f.isBehindGateway(f.project.Services[name], f.project.Services[gateways[0]], images[name])
 	})
 }
@@ -116,13 +116,13 @@ func (f *File) inferRoles(services []string) {
 		member := f.project.Services[members[i]]
 		for _, name := range f.project.ServiceNames() {
 			s := f.project.Services[name]
-			related := reliesOn(member, s) || layout.BaseName(name) == layout.BaseName(member.Name)
+			related := reliesOn(member, s) || layout.TrimInstanceSuffix(name) == layout.TrimInstanceSuffix(member.Name)
 			if related && f.mayBeNode(s) && !slices.Contains(members, name) {
 				members = append(members, name)
 			}
 		}
 	}
-	f.roles = layout.Infer(members, gateways)
+	f.roles = layout.InferRoles(members, gateways)
 }
 
 // reliesOn reports whether a service depends on another one, or is given that one's host and port.
@@ -153,7 +153,7 @@ func (f *File) otherServicesWithData(beside []string, images map[string]containe
 		// An image that runs all roles declares its volume for the gateway too.
 		inherited := !f.usesDirectory(s, dir) && slices.ContainsFunc(holders, func(holder string) bool {
 			other := f.project.Services[holder]
-			return f.imageKey(other) == f.imageKey(s) && reliesOn(s, other) && !layout.HasSibling(holder, f.nodes)
+			return f.imageKey(other) == f.imageKey(s) && reliesOn(s, other) && !layout.HasOtherInstance(holder, f.nodes)
 		})
 		if dir != "" && !inherited || len(f.likelyDataDirs(s, f.dataMountCandidates(s))) > 1 {
 			return nil

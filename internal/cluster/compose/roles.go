@@ -25,7 +25,7 @@ func (f *File) chooseRoleNodes() (err error) {
 	} else { // a trial may have shown that some services only set up the others
 		services := slices.DeleteFunc(f.roles.Services(), isNoServer)
 		isBackend := func(name string) bool { return !f.roles.Of(name).Clients }
-		f.roles = layout.Infer(services, slices.DeleteFunc(slices.Clone(services), isBackend))
+		f.roles = layout.InferRoles(services, slices.DeleteFunc(slices.Clone(services), isBackend))
 	}
 	if err := cmp.Or(err, f.roles.Validate()); err != nil {
 		return err

@@ -30,7 +30,7 @@ func layoutAfterTrial(t *testing.T, o Options, behaviour observations) string {
 		seen := observations{}
 		for _, s := range p.Services {
 			if s.Node != "" || s.Guessed {
-				seen[s.Name] = behaviour[layout.BaseName(s.Name)]
+				seen[s.Name] = behaviour[layout.TrimInstanceSuffix(s.Name)]
 			}
 		}
 		return seen, nil

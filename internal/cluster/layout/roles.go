@@ -27,18 +27,18 @@ type Roles map[string]Role
 
 var instanceSuffix = regexp.MustCompile(`([-_.]?\d+|[-_.][a-z])$`)
 
-// BaseName returns the name of a service without the number or letter that tells its instances
-// apart: "storage" for "storage2" and for "storage-b".
-func BaseName(service string) string {
+// TrimInstanceSuffix returns the name of a service without the number or letter that tells its
+// instances apart: "storage" for "storage2" and for "storage-b".
+func TrimInstanceSuffix(service string) string {
 	return cmp.Or(instanceSuffix.ReplaceAllString(service, ""), service)
 }
 
-// Infer gives services with the same [BaseName] one role. A role serves clients if it has one of
-// the gateways.
-func Infer(services, gateways []string) Roles {
+// InferRoles gives services with the same [TrimInstanceSuffix] one role. A role serves clients if
+// it has one of the gateways.
+func InferRoles(services, gateways []string) Roles {
 	byBaseName := map[string][]string{}
 	for _, service := range slices.Compact(slices.Sorted(slices.Values(services))) {
-		byBaseName[BaseName(service)] = append(byBaseName[BaseName(service)], service)
+		byBaseName[TrimInstanceSuffix(service)] = append(byBaseName[TrimInstanceSuffix(service)], service)
 	}
 
 	roles := Roles{}
@@ -46,14 +46,15 @@ func Infer(services, gateways []string) Roles {
 		if len(members) == 1 && byBaseName[members[0]] == nil {
 			name = members[0] // "s3" is not the third "s"
 		}
-		roles[name] = Role{Services: members, Clients: HasSibling(members[0], gateways)}
+		roles[name] = Role{Services: members, Clients: HasOtherInstance(members[0], gateways)}
 	}
 	return roles
 }
 
-// HasSibling reports whether one of the others has the same [BaseName] as a service.
-func HasSibling(service string, others []string) bool {
-	return slices.ContainsFunc(others, func(other string) bool { return BaseName(other) == BaseName(service) })
+// HasOtherInstance reports whether one of the others has the same [TrimInstanceSuffix] as a
+// service.
+func HasOtherInstance(service string, others []string) bool {
+	return slices.ContainsFunc(others, func(other string) bool { return TrimInstanceSuffix(other) == TrimInstanceSuffix(service) })
 }
 
 // Validate returns what is wrong with the roles, whichever services exist.
@@ -86,7 +87,7 @@ func (roles Roles) Resolve(services []string) (Roles, error) {
 		role := roles[name]
 		if len(role.Services) == 0 {
 			role.Services = slices.DeleteFunc(slices.Clone(services), func(service string) bool {
-				return service != name && BaseName(service) != name
+				return service != name && TrimInstanceSuffix(service) != name
 			})
 		}
 		if len(role.Services) == 0 {
