@@ -129,7 +129,7 @@ func (r *runState) saveLogs(ctx context.Context) {
 		}
 		err := saveNodeOutput(ctx, fetcher.Logs, n, path)
 		if err == nil && harness.Simulated(r.recording.Plan.World) {
-			err = monitor.WriteSimulatedTimes(path, *r.epoch.Load())
+			err = monitor.WriteLineTimesForSimLog(path, *r.epoch.Load())
 		}
 		if err != nil {
 			r.opts.Logger.Warn("log was not kept", "node", n, "err", err)

@@ -95,7 +95,7 @@ if [ -e "/proc/$1/root$2" ]; then echo -n + && tail -c "$3" "/proc/$1/root$2"; f
 func (c *baseCluster) readFile(ctx context.Context, id harness.NodeID, path string, w io.Writer) error {
 	return c.withNodeLock(ctx, "read "+path+" of", id, func(n *node) error {
 		out, err := n.shell().Run(ctx, "", "bash", "-c", fileTailScript,
-			"file", n.process.pid, path, strconv.Itoa(monitor.WindowMax))
+			"file", n.process.pid, path, strconv.Itoa(monitor.PolledTailBytesMax))
 		if text, exists := strings.CutPrefix(out, "+"); exists {
 			_, err = io.WriteString(w, text)
 		} else if err == nil {

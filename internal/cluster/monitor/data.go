@@ -16,17 +16,17 @@ import (
 	"cartwheel/harness"
 )
 
-// leftOutFile is the last file of an archive that lacks others. It lists them.
-const leftOutFile = "LEFT-OUT.txt"
+// omittedListFile is the last file of an archive that lacks others. It lists them.
+const omittedListFile = "LEFT-OUT.txt"
 
 var (
 	errTooBig = errors.New("the archive would be larger than --keep-data")
 	errSecret = errors.New("it contains a secret of the run")
 )
 
-// SaveData writes a node's data directory into the folder dir, as NODE.tar.gz of about limit bytes
-// at most. It leaves out whole files: those that do not fit, and those with a known secret.
-func (m *Monitor) SaveData(ctx context.Context, n harness.NodeID, dir string, limit int64) error {
+// ArchiveDataDir writes a node's data directory into the folder dir, as NODE.tar.gz of about limit
+// bytes at most. It leaves out whole files: those that do not fit, and those with a known secret.
+func (m *Monitor) ArchiveDataDir(ctx context.Context, n harness.NodeID, dir string, limit int64) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return err
 	}
@@ -75,14 +75,14 @@ func (a *archiveWriter) copyEntries(from *tar.Reader) error {
 			if err != nil {
 				return err
 			}
-		} else if leftOut.Len() < blockMax {
+		} else if leftOut.Len() < maskBlockBytesMax {
 			fmt.Fprintf(&leftOut, "%s (%d bytes): %v\n", a.mask(h.Name), h.Size, err)
 		}
 	}
 
-	a.limit += 2 * blockMax
+	a.limit += 2 * maskBlockBytesMax
 	if leftOut.Len() > 0 {
-		h := &tar.Header{Name: leftOutFile, Mode: 0o644, Size: int64(leftOut.Len())}
+		h := &tar.Header{Name: omittedListFile, Mode: 0o644, Size: int64(leftOut.Len())}
 		if err := a.addEntry(h, strings.NewReader(leftOut.String())); err != nil {
 			return err
 		}

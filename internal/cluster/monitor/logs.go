@@ -23,8 +23,8 @@ import (
 const TimesExt = ".times"
 
 const (
-	lineMax  = 1 << 20  // bytes; a longer line is split
-	blockMax = 64 << 10 // bytes of lines that are masked together, since a secret may have several
+	lineMax           = 1 << 20  // bytes; a longer line is split
+	maskBlockBytesMax = 64 << 10 // bytes of lines that are masked together, since a secret may have several
 )
 
 var unsafeInName = regexp.MustCompile(`[^\w.-]`)
@@ -102,7 +102,7 @@ func (m *Monitor) scanAndSaveLog(
 			stampsOfBlock = append(stampsOfBlock, last)
 		}
 
-		if len(block) < blockMax && err == nil {
+		if len(block) < maskBlockBytesMax && err == nil {
 			continue
 		}
 
@@ -127,9 +127,9 @@ func (m *Monitor) scanAndSaveLog(
 	return scanned, errors.Join(err, saved.close())
 }
 
-// WriteSimulatedTimes writes the times for the saved log of a simulated node. Its lines begin with
-// the simulation's time, which no fault skews. Others get the time of the next one.
-func WriteSimulatedTimes(path string, epoch time.Time) error {
+// WriteLineTimesForSimLog writes the times for the saved log of a simulated node. Its lines begin
+// with the simulation's time, which no fault skews. Others get the time of the next one.
+func WriteLineTimesForSimLog(path string, epoch time.Time) error {
 	log, err := os.ReadFile(path) // a simulation keeps it short
 	if err != nil {
 		return err
@@ -156,9 +156,9 @@ func WriteSimulatedTimes(path string, epoch time.Time) error {
 	return os.WriteFile(path+TimesExt, times, 0o644)
 }
 
-// createBuffered returns a writer to a new file, and what closes it. Without a folder, or if the
-// file cannot be made, the writer discards everything.
-func createBuffered(dir, name string) (w *bufio.Writer, done func() error) {
+// createFileOrDiscard returns a writer to a new file, and what closes it. Without a folder, or if
+// the file cannot be made, the writer discards everything.
+func createFileOrDiscard(dir, name string) (w *bufio.Writer, done func() error) {
 	if dir == "" {
 		return bufio.NewWriter(io.Discard), func() error { return nil }
 	}

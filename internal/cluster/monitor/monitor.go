@@ -26,9 +26,9 @@ type Options struct {
 const (
 	pollEvery = time.Second
 	// After a poll comes a pause at least so many times as long: the load needs the processors.
-	pollPause = 5
-	pollLimit = 20 * time.Second
-	eventsMax = 5000 // that are kept; a crash loop is obvious long before
+	pollPauseFactor = 5
+	pollLimit       = 20 * time.Second
+	eventsMax       = 5000 // that are kept; a crash loop is obvious long before
 )
 
 // A Monitor observes a cluster from Start until Finish.
@@ -174,7 +174,7 @@ func pollRepeatedly(ctx, calls context.Context, poll func(context.Context), done
 		poll(call)
 		cancel()
 		done()
-		ctxtime.Sleep(ctx, min(max(pollEvery, pollPause*time.Since(began)), pollLimit))
+		ctxtime.Sleep(ctx, min(max(pollEvery, pollPauseFactor*time.Since(began)), pollLimit))
 	}
 }
 
@@ -241,7 +241,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 	read := func(name string, stamps timestampParser, fetch func(io.Writer) error) error {
 		s := m.rules.Scanner(name, exits, m.SeesRestarts)
 		s.Mask = m.mask
-		saved := &savedLog{dir: dir, name: name, limit: keptMax}
+		saved := &savedLog{dir: dir, name: name, limit: headAndTailBytesMax}
 		lines, err := m.scanAndSaveLog(ctx, saved, stamps, epoch, s, fetch)
 		if err != nil && ctx.Err() != nil {
 			s.CutShort()
@@ -250,7 +250,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 		w.Lines, others = w.Lines+lines, append(others, s.Finish()...)
 		if saved.dropped > 0 {
 			w.Warnings = append(w.Warnings, fmt.Sprintf("%s flooded its log with %d MiB, so logs/%s "+
-				"has only the first and the last %d MiB", n, saved.size>>20, name, keptMax>>20))
+				"has only the first and the last %d MiB", n, saved.size>>20, name, headAndTailBytesMax>>20))
 		}
 		w.AddEvents(s)
 		return err

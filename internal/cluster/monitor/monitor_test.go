@@ -105,7 +105,7 @@ func TestSimulatedLogsHaveTheirOwnTimes(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "n1.log")
 	const log = "sim: a\ntime=2000-01-01T00:00:01.000Z b\ntime=2000-01-01T00:00:02.250Z c\nsim: d\n"
 	if err := errors.Join(os.WriteFile(path, []byte(log), 0o644),
-		WriteSimulatedTimes(path, time.Date(2000, 1, 1, 0, 0, 2, 0, time.UTC))); err != nil {
+		WriteLineTimesForSimLog(path, time.Date(2000, 1, 1, 0, 0, 2, 0, time.UTC))); err != nil {
 		t.Fatal(err)
 	}
 	expectFile(t, path+TimesExt, "-1000\n-1000\n250\n250\n")
@@ -140,7 +140,7 @@ func TestArchiveLeavesOutSecretsAndWhatDoesNotFit(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	if err := m.SaveData(t.Context(), "n1", dir, 100_000); err != nil {
+	if err := m.ArchiveDataDir(t.Context(), "n1", dir, 100_000); err != nil {
 		t.Fatal(err)
 	}
 

@@ -15,9 +15,9 @@ import (
 )
 
 const (
-	// WindowMax is how many bytes of the end of a polled log are looked at.
-	WindowMax = 8 << 20
-	markMax   = 2 << 10 // bytes by which the end of the last poll is found again
+	// PolledTailBytesMax is how many bytes of the end of a polled log are looked at.
+	PolledTailBytesMax = 8 << 20
+	seenTailBytesMax   = 2 << 10 // bytes by which the end of the last poll is found again
 )
 
 // A polledLog collects the lines of a log that has no times. Each poll may return all of the log,
@@ -48,7 +48,7 @@ func (l *polledLog) poll(ctx context.Context) {
 	wholeLines := b.kept[:bytes.LastIndexByte(b.kept, '\n')+1]
 	l.err = l.appendToSpool(wholeLines[l.seenLength(wholeLines, b.dropped):])
 	l.partialLine = bytes.Clone(b.kept[len(wholeLines):])
-	l.seenTail, l.seenEnd = bytes.Clone(wholeLines[max(0, len(wholeLines)-markMax):]), b.dropped+int64(len(wholeLines))
+	l.seenTail, l.seenEnd = bytes.Clone(wholeLines[max(0, len(wholeLines)-seenTailBytesMax):]), b.dropped+int64(len(wholeLines))
 	l.fresh, l.wasRead, l.since = true, true, began
 }
 
@@ -64,7 +64,7 @@ func (l *polledLog) seenLength(text []byte, offset int64) int {
 	// The text may begin within the mark, after a heading of its own, as that of journalctl does.
 	for mark := l.seenTail; len(mark) > 0; {
 		_, mark, _ = bytes.Cut(mark, []byte("\n"))
-		head := text[:min(len(text), 2*markMax)]
+		head := text[:min(len(text), 2*seenTailBytesMax)]
 		if i := bytes.Index(head, mark); len(mark) > 1 && i >= 0 {
 			return i + len(mark)
 		}
@@ -111,8 +111,8 @@ type tailBuffer struct {
 }
 
 func (b *tailBuffer) Write(p []byte) (int, error) {
-	if b.kept = append(b.kept, p...); len(b.kept) > 2*WindowMax {
-		over := len(b.kept) - WindowMax
+	if b.kept = append(b.kept, p...); len(b.kept) > 2*PolledTailBytesMax {
+		over := len(b.kept) - PolledTailBytesMax
 		b.kept, b.dropped = append(b.kept[:0], b.kept[over:]...), b.dropped+int64(over)
 	}
 	return len(p), nil

@@ -8,14 +8,15 @@ import (
 	"time"
 )
 
-// keptMax is how many bytes of the beginning of a log are saved, and how many of its end.
-const keptMax = 16 << 20
+// headAndTailBytesMax is how many bytes of the beginning of a log are saved, and how many of its
+// end.
+const headAndTailBytesMax = 16 << 20
 
 // A savedLog writes a log and the times of its lines into a run's folder. It leaves out the middle
 // of a log that is too long.
 type savedLog struct {
 	dir, name   string
-	limit       int // see keptMax
+	limit       int // see headAndTailBytesMax
 	text, times *bufio.Writer
 	closeFiles  func() error
 
@@ -34,8 +35,8 @@ type timedLine struct {
 // open creates the files, unless dir is empty.
 func (l *savedLog) open() {
 	var closeText, closeTimes func() error
-	l.text, closeText = createBuffered(l.dir, l.name)
-	l.times, closeTimes = createBuffered(l.dir, l.name+TimesExt)
+	l.text, closeText = createFileOrDiscard(l.dir, l.name)
+	l.times, closeTimes = createFileOrDiscard(l.dir, l.name+TimesExt)
 	l.closeFiles = func() error { return errors.Join(closeText(), closeTimes()) }
 }
 

@@ -34,9 +34,9 @@ func TestFloodIsNamedAndCappedButSearchedInFull(t *testing.T) {
 	h := m.Finish(t.Context(), dir, began, nil)
 	found, _ := crash.Incidents(h)
 	saved, err := os.ReadFile(filepath.Join(dir, "n1.log"))
-	if err != nil || len(saved) > 2*keptMax || len(found) != 2 {
+	if err != nil || len(saved) > 2*headAndTailBytesMax || len(found) != 2 {
 		t.Fatalf("saved %d bytes, and found %d crashes: %v; want at most %d, and 2",
-			len(saved), len(found), err, 2*keptMax)
+			len(saved), len(found), err, 2*headAndTailBytesMax)
 	}
 
 	lines := strings.Split(string(saved), "\n")

@@ -40,7 +40,7 @@ func (c *Cluster) Monitor() (s monitor.Sources) {
 
 	tail := func(ctx context.Context, n harness.NodeID, script string, args ...string) (string, error) {
 		return shells[n].Run(ctx, "", append([]string{
-			"bash", "-c", script, "log", strconv.Itoa(monitor.WindowMax),
+			"bash", "-c", script, "log", strconv.Itoa(monitor.PolledTailBytesMax),
 		}, args...)...)
 	}
 
