@@ -25,13 +25,13 @@ func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.C
 		return nil, errors.New("--capture and --allow-damage are for containers, not for --ssh")
 	}
 
-	o := ssh.Options{Config: j.SSHConfig, Port: cmp.Or(j.Port, port), Shaper: docker.ShaperProgram, Logger: log}
+	o := ssh.Options{Config: j.SSHConfig, Port: cmp.Or(j.Port, port), ShaperBinary: docker.ShaperProgram, Logger: log}
 	if o.Config != "" && o.Config != "none" && !filepath.IsAbs(o.Config) {
 		o.Config = filepath.Join(j.Dir, o.Config)
 	}
 
 	var err error
-	if o.Hosts, err = ssh.Parse(j.SSH); err != nil {
+	if o.Hosts, err = ssh.ParseDestinations(j.SSH); err != nil {
 		return nil, err
 	}
 

@@ -31,9 +31,9 @@ type Service struct {
 	Logs  []string // prints its log
 }
 
-// Services returns the commands for a node. members has the addresses at which nodes reach each
+// ServiceFunc returns the commands for a node. members has the addresses at which nodes reach each
 // other.
-type Services func(n harness.NodeID, members map[harness.NodeID]string) Service
+type ServiceFunc func(n harness.NodeID, members map[harness.NodeID]string) Service
 
 // Options describe the hosts of a [Cluster].
 type Options struct {
@@ -42,9 +42,9 @@ type Options struct {
 	Port   int           // the store's client port; required without Addresses
 	// Addresses are where clients reach the nodes. Default: the host's name, and Port.
 	Addresses map[harness.NodeID]string
-	// Shaper returns the shaper binary for Linux on the given architecture; required.
-	Shaper func(ctx context.Context, arch string) ([]byte, error)
-	Logger *slog.Logger // default discards
+	// ShaperBinary returns the shaper binary for Linux on the given architecture; required.
+	ShaperBinary func(ctx context.Context, arch string) ([]byte, error)
+	Logger       *slog.Logger // default discards
 }
 
 // A Cluster is a store that is already running, with one node on each host. Stop leaves it
@@ -55,7 +55,7 @@ type Cluster struct {
 	links *inject.Links
 
 	opts        Options
-	services    Services
+	services    ServiceFunc
 	survey      func() HostSurvey // examines the hosts on the first call
 	connections atomic.Pointer[hostConnections]
 }
@@ -107,7 +107,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 
 // SetServices sets the commands of the store, or none if s is nil. Call it before all other methods
 // but Nodes and Address.
-func (c *Cluster) SetServices(s Services) {
+func (c *Cluster) SetServices(s ServiceFunc) {
 	if c.services = s; s == nil {
 		c.services = func(harness.NodeID, map[harness.NodeID]string) Service { return Service{} }
 	}
@@ -236,7 +236,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 		}
 		if err == nil && len(c.services(h.Node, hc.members).Find) > 0 {
 			// From now on the guard leaves the store running. After a survey it does not touch it.
-			_, err = h.store.Script(ctx, `touch "$CARTWHEEL_DIR/run"`)
+			_, err = h.storeShell.Script(ctx, `touch "$CARTWHEEL_DIR/run"`)
 		}
 		return err
 	}); err != nil {

@@ -34,8 +34,8 @@ var (
 	hostPattern = regexp.MustCompile(`^[\w:][\w.:%-]*$`)
 )
 
-// Parse reads "n1=[USER@]HOST[:PORT],n2=...". An IPv6 address is written in brackets.
-func Parse(list string) (all []Destination, err error) {
+// ParseDestinations reads "n1=[USER@]HOST[:PORT],n2=...". An IPv6 address is written in brackets.
+func ParseDestinations(list string) (all []Destination, err error) {
 	for part := range strings.SplitSeq(list, ",") {
 		d, err := parseDestination(strings.TrimSpace(part))
 		if err != nil {

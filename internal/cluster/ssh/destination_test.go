@@ -12,7 +12,7 @@ import (
 )
 
 func TestParse(t *testing.T) {
-	got, err := Parse("n1=db1, b=ann@corp@db-2.example:2222,c=[fe80::1%eth0]:22,d=root@[::1]")
+	got, err := ParseDestinations("n1=db1, b=ann@corp@db-2.example:2222,c=[fe80::1%eth0]:22,d=root@[::1]")
 	want := []Destination{
 		{"n1", "db1", 0},
 		{"b", "ann@corp@db-2.example", 2222},
@@ -40,7 +40,7 @@ func TestParse(t *testing.T) {
 		"n1=a@db,n2=a@db":  "unique name",
 		"n1=db,,n2=second": "write NAME=",
 	} {
-		if _, err := Parse(list); err == nil || !strings.Contains(err.Error(), want) {
+		if _, err := ParseDestinations(list); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", list, err, want)
 		}
 	}
@@ -49,9 +49,9 @@ func TestParse(t *testing.T) {
 // checkParse checks that an accepted destination contains no option or shell syntax, and survives
 // a round trip through String.
 func checkParse(t *testing.T, list string) {
-	all, _ := Parse(list)
+	all, _ := ParseDestinations(list)
 	for _, d := range all {
-		again, err := Parse(fmt.Sprintf("%s=%s", d.Node, d))
+		again, err := ParseDestinations(fmt.Sprintf("%s=%s", d.Node, d))
 		if err != nil || again[0] != d || d.Host[0] == '-' || d.Host[strings.LastIndex(d.Host, "@")+1] == '-' ||
 			strings.ContainsAny(d.Host, " \n;$`'\"\\|&") {
 			t.Errorf("%q: got %+v, and from that %+v, %v; want the same, with a host that is safe in a command",

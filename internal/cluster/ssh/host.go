@@ -35,18 +35,18 @@ type host struct {
 
 	guard *session
 	hostInfo
-	network inject.Node
-	store   inject.Shell // a separate shell, because store commands can be slow
-	clock   *inject.Clock
+	network    inject.Node
+	storeShell inject.Shell // a separate shell, because store commands can be slow
+	clock      *inject.Clock
 }
 
 // hostInfo describe a host, as reported by its guard.
 type hostInfo struct {
-	arch      string       // a GOARCH value
-	peer      netip.Addr   // source address of the SSH connection
-	self      netip.Addr   // destination address of the SSH connection
-	sshPort   int          // destination port of the SSH connection
-	addresses []netip.Addr // IPv4 first, without loopback
+	arch          string       // a GOARCH value
+	sshClientAddr netip.Addr   // source address of the SSH connection
+	sshServerAddr netip.Addr   // destination address of the SSH connection
+	sshPort       int          // destination port of the SSH connection
+	addresses     []netip.Addr // IPv4 first, without loopback
 }
 
 // parseHostInfo reads the guard's first line: the machine, $SSH_CONNECTION, and addresses.
@@ -61,8 +61,8 @@ func parseHostInfo(line string) (h hostInfo, err error) {
 	}
 
 	h.arch = strings.NewReplacer("x86_64", "amd64", "aarch64", "arm64").Replace(words[0])
-	h.peer, _ = netip.ParseAddr(words[1])
-	h.self, _ = netip.ParseAddr(words[3])
+	h.sshClientAddr, _ = netip.ParseAddr(words[1])
+	h.sshServerAddr, _ = netip.ParseAddr(words[3])
 	for _, word := range words[5:] {
 		if a, err := netip.ParseAddr(word); err == nil && !a.IsLoopback() {
 			h.addresses = append(h.addresses, a)
@@ -96,7 +96,7 @@ func (h *host) connect(ctx context.Context) (err error) {
 		}
 	})
 
-	h.network.Shell, h.store = inject.NewShell(h.openCommand, nil), inject.NewShell(h.openCommand, nil)
+	h.network.Shell, h.storeShell = inject.NewShell(h.openCommand, nil), inject.NewShell(h.openCommand, nil)
 	h.clock = inject.NewClock(h.openShaper, h.storePIDs)
 	h.hostInfo, err = parseHostInfo(line)
 	return err
@@ -115,7 +115,7 @@ func (h *host) disconnect() error {
 	line, _ := h.guard.readLine()
 	_ = h.guard.Close() // this closes the connection, which unblocks busy shells
 	h.network.Shell.Close()
-	h.store.Close()
+	h.storeShell.Close()
 	if line != "undone" {
 		return fmt.Errorf("the host was not restored: %w", h.guard.exitError())
 	}
@@ -168,7 +168,7 @@ func (h *host) uploadShaper(ctx context.Context, shaper []byte) error {
 // runScript runs a command of host.sh. [host.installService] must have stored the script on the
 // host.
 func (h *host) runScript(ctx context.Context, args ...string) (string, error) {
-	out, err := h.store.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
+	out, err := h.storeShell.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
 	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
 		return "", errors.New(strings.TrimSpace(exit.Stderr))
 	}
@@ -188,7 +188,7 @@ func (h *host) installService(ctx context.Context, s Service) error {
 	if units := systemdUnits(s.Start); len(units) > 0 {
 		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", plaintext.ShellQuote(units...))
 	}
-	_, err := h.store.Script(ctx, `cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
+	_, err := h.storeShell.Script(ctx, `cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
 	return err
 }
 
@@ -244,7 +244,7 @@ func setHostLocations(hosts []*host, endpoint func(harness.NodeID) string, port 
 			if owners[a] > 1 {
 				continue
 			}
-			if at.Addresses = append(at.Addresses, inject.Address{IP: a}); a == h.self && a.Is4() {
+			if at.Addresses = append(at.Addresses, inject.Address{IP: a}); a == h.sshServerAddr && a.Is4() {
 				last := len(at.Addresses) - 1
 				at.Addresses[0], at.Addresses[last] = at.Addresses[last], at.Addresses[0]
 			}
@@ -256,8 +256,8 @@ func setHostLocations(hosts []*host, endpoint func(harness.NodeID) string, port 
 		}
 
 		// If the connection comes from a node (a jump host), rules cannot identify client traffic.
-		if h.peer.Is4() && !h.peer.IsLoopback() && owners[h.peer] == 0 {
-			at.Clients.Gateways = []netip.Addr{h.peer}
+		if h.sshClientAddr.Is4() && !h.sshClientAddr.IsLoopback() && owners[h.sshClientAddr] == 0 {
+			at.Clients.Gateways = []netip.Addr{h.sshClientAddr}
 		}
 		h.network.Location.Store(at)
 	}

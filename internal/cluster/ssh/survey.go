@@ -20,7 +20,7 @@ const surveyTimeout = 5 * time.Minute
 // the store, and leaves nothing on the hosts.
 type HostSurvey struct {
 	Err      error // why no run can start
-	Hosts    []Host
+	Hosts    []SurveyedHost
 	SSHPorts []int // TCP ports that no fault affects
 
 	kernel                        inject.KernelSupport // what all hosts support
@@ -28,8 +28,8 @@ type HostSurvey struct {
 	rulesErr, shaperErr, clockErr error
 }
 
-// A Host is one machine of a [HostSurvey].
-type Host struct {
+// A SurveyedHost is one machine of a [HostSurvey].
+type SurveyedHost struct {
 	Destination
 	Addresses []netip.Addr // network faults match these source addresses
 	Processes []string     // the store's processes, each as its id and name
@@ -81,7 +81,7 @@ func (c *Cluster) examineHosts() (s HostSurvey) {
 			s.SSHPorts = append(s.SSHPorts, h.sshPort)
 		}
 		if s.shapers[h.arch] == nil && s.shaperErr == nil {
-			s.shapers[h.arch], s.shaperErr = c.opts.Shaper(ctx, h.arch)
+			s.shapers[h.arch], s.shaperErr = c.opts.ShaperBinary(ctx, h.arch)
 		}
 	}
 
@@ -102,8 +102,8 @@ func (c *Cluster) examineHosts() (s HostSurvey) {
 	return s
 }
 
-func (h *host) describe(ctx context.Context, s Service) Host {
-	d := Host{Destination: h.Destination, Service: s}
+func (h *host) describe(ctx context.Context, s Service) SurveyedHost {
+	d := SurveyedHost{Destination: h.Destination, Service: s}
 	for _, a := range h.network.Location.Load().Addresses {
 		d.Addresses = append(d.Addresses, a.IP)
 	}
@@ -113,7 +113,7 @@ func (h *host) describe(ctx context.Context, s Service) Host {
 
 	pids, _ := h.storePIDs(ctx) // connect has already reported any error
 	for _, pid := range pids {
-		if name, err := h.store.Script(ctx, `cat "/proc/$1/comm"`, fmt.Sprint(pid)); err == nil {
+		if name, err := h.storeShell.Script(ctx, `cat "/proc/$1/comm"`, fmt.Sprint(pid)); err == nil {
 			d.Processes = append(d.Processes, fmt.Sprintf("%d %s", pid, name))
 		}
 	}
