@@ -106,7 +106,7 @@ func exitCodes(t *testing.T, dir string) map[string]int {
 // ignores unknown fields, so a renamed one would silently change what replay and shrink run.
 func checkTestFile(t *testing.T, dir string) {
 	t.Helper()
-	test, err := engine.Load(dir)
+	test, err := engine.LoadTest(dir)
 	if err != nil {
 		t.Fatal(err)
 	}

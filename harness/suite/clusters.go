@@ -196,6 +196,6 @@ func (p preparedJob) simulate(ctx context.Context) (harness.Result, error) {
 		h.Packets(rec.Tally)
 	}
 
-	res, cerr := runner.Conclude(p.WithReport(ctx), o, rec.Recording)
+	res, cerr := runner.Conclude(p.WithReportWriter(ctx), o, rec.Recording)
 	return res, errors.Join(err, cerr)
 }

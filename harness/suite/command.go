@@ -71,7 +71,7 @@ func (j job) arguments() []string {
 	for _, o := range option.Table {
 		for _, value := range o.Values(&t) {
 			flag, field := o, o.FieldInTest(&t)
-			if o.Field == "Settings" && usual.SettingFlags {
+			if o.TestField == "Settings" && usual.SettingFlags {
 				// A setting's own flag cannot express the zero value, which means "not set"; --set
 				// can.
 				name, given, _ := strings.Cut(value, "=")

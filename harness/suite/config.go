@@ -101,7 +101,7 @@ func (k Config) toJob() job {
 	j := job{Made: Made{k.Store, k.There}}
 	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
-	j.flagsErr = option.SetTest(&j.Test, &k)
+	j.flagsErr = option.CopyConfigToTest(&j.Test, &k)
 	for _, o := range option.Table {
 		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
 			j.referenceOnlyFlags = append(j.referenceOnlyFlags, "--"+o.Name)
@@ -115,6 +115,6 @@ func (j job) toConfig() Config {
 	k := Config{Store: j.Store, There: j.There}
 	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
 	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program
-	option.SetConfig(&k, j.Test)
+	option.CopyTestToConfig(&k, j.Test)
 	return k
 }

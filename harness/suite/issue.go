@@ -44,7 +44,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	for name, value := range p.Terms.Settings {
 		p.Terms.Settings[name] = secret.RedactSetting(name, value)
 	}
-	t, err := engine.Load(dir)
+	t, err := engine.LoadTest(dir)
 	switch {
 	case p.Repeat == "":
 	case err != nil: // a run of an earlier release, or one that was shrunk in simulation

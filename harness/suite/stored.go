@@ -67,7 +67,7 @@ type Made struct {
 // loadStoredJob returns the job of a stored run, without the options that applied only to that
 // execution.
 func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
-	t, err := engine.Load(dir)
+	t, err := engine.LoadTest(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		t, err = testFromPlan(p)
 	}

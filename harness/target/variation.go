@@ -26,7 +26,7 @@ func (f *targetFile) parseVariation(reportProblem func(field string, err error))
 		if !ok || size == 0 {
 			reportProblem("value-limit", fmt.Errorf("%q: want a size such as 400KB or 1MiB", f.ValueLimit))
 		}
-		v.ValueLimit = int(min(size, engine.ValueMax))
+		v.ValueLimit = int(min(size, engine.ValueBytesMax))
 	}
 
 	settings := f.settings()

@@ -66,8 +66,8 @@ func (l *clientLog) Write(p []byte) (int, error) {
 	return len(p), err
 }
 
-// maskLogs masks the secrets in the logs of a run's folder.
-func maskLogs(dir string, set secret.Set) error {
+// maskSecretsInLogs masks the secrets in the logs of a run's folder.
+func maskSecretsInLogs(dir string, set secret.Set) error {
 	if len(set) == 0 {
 		return nil
 	}
@@ -77,12 +77,12 @@ func maskLogs(dir string, set secret.Set) error {
 		return nil
 	}
 	for _, f := range files {
-		err = errors.Join(err, maskFile(filepath.Join(logs, f.Name()), set))
+		err = errors.Join(err, maskSecretsInFile(filepath.Join(logs, f.Name()), set))
 	}
 	return err
 }
 
-func maskFile(path string, set secret.Set) error {
+func maskSecretsInFile(path string, set secret.Set) error {
 	from, err := os.Open(path)
 	if err != nil {
 		return err
@@ -127,7 +127,7 @@ func nodeLogTail(dir string, n harness.NodeID) string {
 
 	var text []byte
 	if end, err := f.Seek(0, io.SeekEnd); err == nil {
-		text = make([]byte, min(end, lastBytes))
+		text = make([]byte, min(end, logTailBytesMax))
 		read, _ := f.ReadAt(text, end-int64(len(text))) // what is there is better than nothing
 		text = text[:read]
 	}
@@ -138,11 +138,11 @@ func nodeLogTail(dir string, n harness.NodeID) string {
 	}
 
 	lines := strings.Split(string(text), "\n")
-	lines = lines[max(0, len(lines)-lastLines):]
+	lines = lines[max(0, len(lines)-logTailLines):]
 	return fmt.Sprintf("%s had printed, see %s:\n  %s", n, path, strings.Join(lines, "\n  "))
 }
 
 const (
-	lastLines = 20      // of a node's log that an error repeats
-	lastBytes = 4 << 10 // at most
+	logTailLines    = 20      // of a node's log that an error repeats
+	logTailBytesMax = 4 << 10 // at most
 )

@@ -30,7 +30,7 @@ func FaultKinds() (names []string) {
 // ComposeNemeses composes the nemeses of a comma-separated list. A kind may be followed by names of
 // its faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
 func ComposeNemeses(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
-	return timedNemesis(list, dir, func(string) schedule.Timing { return timing })
+	return composeWithKindTiming(list, dir, func(string) schedule.Timing { return timing })
 }
 
 // buildNemesis returns the nemesis of a test. events are those of the target file.
@@ -38,15 +38,15 @@ func (t Test) buildNemesis(terms harness.Terms, events map[string]string) (harne
 	if !t.HasSequentialFaults() {
 		return ComposeNemeses(t.Nemesis, t.Dir, t.faultTiming(terms))
 	}
-	turns := t.turnPlanner(terms, events)
-	n, err := timedNemesis(t.Nemesis, t.Dir, turns.Timing)
+	turns := t.faultTurnPlanner(terms, events)
+	n, err := composeWithKindTiming(t.Nemesis, t.Dir, turns.Timing)
 	if err != nil {
 		return nil, err
 	}
 	return turns.Of(n), nil
 }
 
-func timedNemesis(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis, error) {
+func composeWithKindTiming(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis, error) {
 	kinds := nemesis.Kinds()
 	var parts []harness.Nemesis
 	if list == AllNemeses {
@@ -127,12 +127,12 @@ func (t Test) faultTiming(terms harness.Terms) schedule.Timing {
 		timing.FaultMin, timing.FaultMax = notice+3*time.Second, notice+6*time.Second
 	}
 	if t.FaultTime > 0 {
-		mean := max(t.FaultTime, meanMin)
+		mean := max(t.FaultTime, faultAndGapTimeMin)
 		timing.FaultMin, timing.FaultMax = mean*2/3, mean*4/3
 	}
 
 	if t.GapTime > 0 {
-		mean := max(t.GapTime, meanMin)
+		mean := max(t.GapTime, faultAndGapTimeMin)
 		timing.GapMin, timing.GapMax = mean*2/3, mean*4/3
 		timing.Head = min(max(mean, time.Second), 2*time.Second)
 		timing.Tail = timing.Head
@@ -144,17 +144,19 @@ const (
 	// shortestFault is the default minimum length of a fault. A store with faster failure
 	// detection needs no longer faults.
 	shortestFault = 3 * time.Second
-	// faultMore is how much longer a run must be than the store's failure detection time.
-	faultMore = 15 * time.Second
-	// meanMin is the shortest --fault-time and --gap-time. It limits the length of a schedule.
-	meanMin = 10 * time.Millisecond
+	// loadTimeBeyondDetection is how much longer a run must be than the store's failure detection
+	// time.
+	loadTimeBeyondDetection = 15 * time.Second
+	// faultAndGapTimeMin is the shortest --fault-time and --gap-time. It limits the length of a
+	// schedule.
+	faultAndGapTimeMin = 10 * time.Millisecond
 )
 
 // extendedLoadTime extends the load if it is too short for a fault that the store detects. A
 // default time is extended to fit two such faults, and a time that the user chose to fit one. It
 // returns an error only if the user set both --time and a --notice that does not fit.
 func extendedLoadTime(t Test, chosen bool, store string, notice time.Duration) (time.Duration, error) {
-	least := notice + faultMore
+	least := notice + loadTimeBeyondDetection
 	switch {
 	case notice < shortestFault || t.Time >= least || t.Nemesis == NoNemesis || t.FaultTime > 0:
 		return t.Time, nil

@@ -23,8 +23,9 @@ func (t Test) HasSequentialFaults() bool {
 	return t.Overlap == OverlapNone || t.Overlap == OverlapWindows
 }
 
-// turnPlanner returns the planner of a test that takes turns. events are those of the target file.
-func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis.Turns {
+// faultTurnPlanner returns the planner of a test that takes turns. events are those of the target
+// file.
+func (t Test) faultTurnPlanner(terms harness.Terms, events map[string]string) nemesis.Turns {
 	turns := nemesis.Turns{
 		Pace:    terms.Pace,
 		Given:   t.faultTiming(harness.Terms{}),
@@ -42,20 +43,21 @@ func (t Test) turnPlanner(terms harness.Terms, events map[string]string) nemesis
 	return turns
 }
 
-// TimeForTurns returns the length of a load in which each of the test's kinds has a full turn.
-func (t Test) TimeForTurns(pace harness.TimeLimits, events map[string]string) time.Duration {
-	full, _ := t.timesForTurns(harness.Terms{Pace: pace, Availability: t.Availability}, events)
+// LoadTimeForFaultTurns returns the length of a load in which each of the test's kinds has a full
+// turn.
+func (t Test) LoadTimeForFaultTurns(pace harness.TimeLimits, events map[string]string) time.Duration {
+	full, _ := t.fullAndMinLoadTimes(harness.Terms{Pace: pace, Availability: t.Availability}, events)
 	return full
 }
 
-// shortTurn is the least time for each kind beside faults that must not be shortened.
-const shortTurn = 2 * time.Second
+// faultTurnMin is the least time for each kind beside faults that must not be shortened.
+const faultTurnMin = 2 * time.Second
 
-// timesForTurns returns the length of a load with full turns, and the least in which the faults
-// that test availability last long enough. That is 0 if there are none.
-func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full, least time.Duration) {
+// fullAndMinLoadTimes returns the length of a load with full turns, and the least in which the
+// faults that test availability last long enough. That is 0 if there are none.
+func (t Test) fullAndMinLoadTimes(terms harness.Terms, events map[string]string) (full, least time.Duration) {
 	const ends = 3 * time.Second // before the first turn and after the last
-	kinds, turns := strings.Split(t.nemesesWithUpgrade(), ","), t.turnPlanner(terms, events)
+	kinds, turns := strings.Split(t.nemesesWithUpgrade(), ","), t.faultTurnPlanner(terms, events)
 	if t.Nemesis == AllNemeses {
 		kinds = FaultKinds()
 	}
@@ -64,7 +66,7 @@ func (t Test) timesForTurns(terms harness.Terms, events map[string]string) (full
 		least += turns.Reserved(kind)
 	}
 	if least > 0 {
-		least += ends + time.Duration(len(kinds))*shortTurn
+		least += ends + time.Duration(len(kinds))*faultTurnMin
 	}
 	return (ends + full).Round(time.Second), least.Round(time.Second)
 }

@@ -26,7 +26,7 @@ func TestPausesAndPartitionsLastLongEnoughToShowAnOutage(t *testing.T) {
 	} {
 		test := Test{Nemesis: c.nemesis, Overlap: OverlapNone, Nodes: 5, FaultTime: c.faultTime}
 		terms := harness.Terms{Pace: pace, Availability: c.claim}
-		_, least := test.timesForTurns(terms, nil)
+		_, least := test.fullAndMinLoadTimes(terms, nil)
 		n, err := test.buildNemesis(terms, nil)
 		if err != nil || (least > 0) != (c.want != nil) {
 			t.Fatalf("%+v: %v, and a load of at least %v", c, err, least)

@@ -37,11 +37,11 @@ type readinessWaiter struct {
 	runSetup      func() error // runs setupCommands; nil if the user must, or once it has succeeded
 	setupErr      error        // of runSetup
 
-	schemaMissingSince time.Time // since when nodes have reported a missing schema
-	nextNoteAt         time.Time // when to print the next message
-	brokenSince        time.Time // since when clients have only violated the protocol
-	refusedSince       time.Time // since when nodes have refused the login
-	gaveUp             bool
+	schemaMissingSince  time.Time // since when nodes have reported a missing schema
+	nextNoteAt          time.Time // when to print the next message
+	protocolErrorsSince time.Time // since when clients have only violated the protocol
+	loginRefusedSince   time.Time // since when nodes have refused the login
+	gaveUp              bool
 }
 
 func (w *readinessWaiter) onNotReady(e *NotReady) {
@@ -53,9 +53,9 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 	var b *bridge.Broken
 	switch {
 	case !errors.As(e, &b) || errors.Is(e, context.DeadlineExceeded):
-		w.brokenSince = time.Time{}
-	case w.brokenSince.IsZero():
-		w.brokenSince = now
+		w.protocolErrorsSince = time.Time{}
+	case w.protocolErrorsSince.IsZero():
+		w.protocolErrorsSince = now
 	}
 
 	switch {
@@ -74,14 +74,14 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 
 	switch {
 	case !errors.Is(e, harness.ErrLogin):
-		w.refusedSince = time.Time{}
-	case w.refusedSince.IsZero():
-		w.refusedSince = now
+		w.loginRefusedSince = time.Time{}
+	case w.loginRefusedSince.IsZero():
+		w.loginRefusedSince = now
 	}
 
 	if errors.Is(e, harness.ErrEnded) || errors.Is(e, harness.ErrSetup) ||
-		!w.refusedSince.IsZero() && (!w.startedNodes || now.Sub(w.refusedSince) > newUserGrace) ||
-		!w.brokenSince.IsZero() && now.Sub(w.brokenSince) > brokenClientGrace ||
+		!w.loginRefusedSince.IsZero() && (!w.startedNodes || now.Sub(w.loginRefusedSince) > newUserGrace) ||
+		!w.protocolErrorsSince.IsZero() && now.Sub(w.protocolErrorsSince) > brokenClientGrace ||
 		!w.schemaMissingSince.IsZero() && now.Sub(w.schemaMissingSince) > missingSchemaGrace {
 		w.gaveUp = true
 		w.giveUp()
@@ -96,7 +96,7 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 	if !w.gaveUp {
 		text = fmt.Sprintf("\nIf the store needs more than %v to start, raise --startup.", startup)
 	}
-	if !w.refusedSince.IsZero() {
+	if !w.loginRefusedSince.IsZero() {
 		text += "\nCheck the settings " + cmp.Or(strings.Join(w.loginSettings, ", "), "for the login") +
 			" and those of TLS: see \"Secured clusters\" in docs/reference/STORES.md."
 	}

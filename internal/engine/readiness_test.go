@@ -64,7 +64,7 @@ func TestNodeLogTailIsTheEndOfTheLog(t *testing.T) {
 	long := strings.Repeat("line\n", 2000)
 	for _, c := range []struct{ name, log, want string }{
 		{"some lines", "one\ntwo\n", ":\n  one\n  two"},
-		{"many lines", long + "no licence\n", strings.Repeat("\n  line", lastLines-1) + "\n  no licence"},
+		{"many lines", long + "no licence\n", strings.Repeat("\n  line", logTailLines-1) + "\n  no licence"},
 		{"nothing", "\n", "n1 has printed nothing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {
@@ -75,7 +75,7 @@ func TestNodeLogTailIsTheEndOfTheLog(t *testing.T) {
 				t.Fatal(err)
 			}
 			got := nodeLogTail(dir, "n1")
-			if !strings.HasSuffix(got, c.want) || strings.Count(got, "\n") > lastLines {
+			if !strings.HasSuffix(got, c.want) || strings.Count(got, "\n") > logTailLines {
 				t.Errorf("got %q, want %q in the end", got, c.want)
 			}
 		})
@@ -93,7 +93,7 @@ func TestSecretsAreMaskedInTheLogsOfNodes(t *testing.T) {
 		os.WriteFile(log, []byte("a s3cret\n"+filler+"s3cret"), 0o600) != nil {
 		t.Fatal("the log was not written")
 	}
-	err := maskLogs(dir, map[string]string{"A": "s3cret"})
+	err := maskSecretsInLogs(dir, map[string]string{"A": "s3cret"})
 	if got, _ := os.ReadFile(log); err != nil || string(got) != "a ***\n"+filler+"***" {
 		t.Errorf("got %d bytes, %v; want the whole log with both secrets masked", len(got), err)
 	}

@@ -93,7 +93,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 
 	var full, least time.Duration
 	if t.HasSequentialFaults() {
-		full, least = t.timesForTurns(w.Terms, events)
+		full, least = t.fullAndMinLoadTimes(w.Terms, events)
 	}
 	if chosenTime == 0 {
 		t.Time = max(t.Time, full)
@@ -165,7 +165,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Dir:           env.ResultsDir,
 		Keep:          env.KeepCluster,
 		Mask:          env.Secrets.Mask,
-		Planned:       log.captureRunDir(r.onPlanned),
+		Planned:       log.captureRunDir(r.saveTestOnPlanned),
 		Progress:      env.Progress,
 		Journal:       env.Journal,
 		Logger:        env.Logger,
@@ -195,8 +195,9 @@ func (r *Run) Notef(format string, args ...any) {
 	}
 }
 
-// onPlanned saves the test before anything starts, so that even a killed run can be replayed.
-func (r *Run) onPlanned(p harness.Plan, dir string) {
+// saveTestOnPlanned saves the test before anything starts, so that even a killed run can be
+// replayed.
+func (r *Run) saveTestOnPlanned(p harness.Plan, dir string) {
 	if dir != "" {
 		if err := r.Test.save(dir); err != nil {
 			r.Notef("the test was not saved: %v", err)
@@ -207,8 +208,8 @@ func (r *Run) onPlanned(p harness.Plan, dir string) {
 	}
 }
 
-// WithReport returns a context with which the runner writes the run's report.
-func (r *Run) WithReport(ctx context.Context) context.Context {
+// WithReportWriter returns a context with which the runner writes the run's report.
+func (r *Run) WithReportWriter(ctx context.Context) context.Context {
 	return batch.WithRunOptions(ctx, batch.RunOptions{Report: r.writeReports})
 }
 
@@ -220,7 +221,7 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 	if r.Env.WriteExtraFiles != nil {
 		err = r.Env.WriteExtraFiles(dir, res)
 	}
-	return errors.Join(err, maskLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
+	return errors.Join(err, maskSecretsInLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
 }
 
 // WriteReport writes a run's page, and the list of all runs beside its folder.
@@ -235,7 +236,7 @@ func writeReport(dir string, res harness.Result, h *batch.History) error {
 // Limits of runs in real time, see [runner.Options].
 const (
 	stallAfter      = 30 * time.Second
-	overtime        = 30 * time.Second
+	loadOvertimeMax = 30 * time.Second
 	previewInterval = 5 * time.Second
 )
 
@@ -243,7 +244,7 @@ const (
 // error names the commands in prepare.
 func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	o, session := r.Options, r.Session
-	if err := errors.Join(checkScheduleSupported(c, o.Schedule), checkLocalReads(c, session.Terms)); err != nil {
+	if err := errors.Join(checkScheduleSupported(c, o.Schedule), rejectGatewayLocalReads(c, session.Terms)); err != nil {
 		return NotStartedResult(err)
 	}
 	running, giveUp := context.WithCancel(ctx)
@@ -269,9 +270,9 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 		return r.Env.Store.Connect(s)
 	}
 
-	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, overtime, previewInterval
+	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, loadOvertimeMax, previewInterval
 	o.Monitor = r.monitor
-	res, err := runner.Run(r.WithReport(running), o)
+	res, err := runner.Run(r.WithReportWriter(running), o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
 			err = fmt.Errorf("%w; %s", err, nodeLogTail(res.Dir, e.Node))

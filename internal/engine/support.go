@@ -85,9 +85,9 @@ func checkScheduleSupported(c harness.Cluster, schedule []harness.Fault) error {
 	return nil
 }
 
-// checkLocalReads returns an error if the client would ask a gateway for its own copy of a key. The
-// checks of replicas would blame the store for copies that no client can see.
-func checkLocalReads(c harness.Cluster, terms harness.Terms) error {
+// rejectGatewayLocalReads returns an error if the client would ask a gateway for its own copy of a
+// key. The checks of replicas would blame the store for copies that no client can see.
+func rejectGatewayLocalReads(c harness.Cluster, terms harness.Terms) error {
 	i := slices.IndexFunc(c.Nodes(), harness.LayoutOf(c).IsGateway)
 	if i < 0 || !terms.Has(harness.GetLocal) {
 		return nil

@@ -130,7 +130,7 @@ func (t Test) validate(s StoreInfo, running int) error {
 	p.Require(t.OpsUntil >= 0, "--ops-until %d: must be positive", t.OpsUntil)
 	p.Require(t.Nodes >= max(1, s.NodesMin), "--nodes %d: the store needs at least %d", t.Nodes, max(1, s.NodesMin))
 	p.Require(running == 0 || t.Nodes == running, "--nodes %d: but %d nodes are already running", t.Nodes, running)
-	for _, f := range TimeFlags(&t.Pace) {
+	for _, f := range TimeLimitFlags(&t.Pace) {
 		p.Require(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
 
@@ -144,15 +144,15 @@ func (t Test) validate(s StoreInfo, running int) error {
 	return p.Err()
 }
 
-// A TimeFlag is a field of a [harness.TimeLimits], with the flag that sets it.
-type TimeFlag struct {
+// A TimeLimitFlag is a field of a [harness.TimeLimits], with the flag that sets it.
+type TimeLimitFlag struct {
 	Name  string
 	Value *time.Duration
 }
 
-// TimeFlags lists the fields of p with their flags.
-func TimeFlags(p *harness.TimeLimits) []TimeFlag {
-	return []TimeFlag{
+// TimeLimitFlags lists the fields of p with their flags.
+func TimeLimitFlags(p *harness.TimeLimits) []TimeLimitFlag {
+	return []TimeLimitFlag{
 		{"--startup", &p.Startup},
 		{"--timeout", &p.Timeout},
 		{"--notice", &p.Notice},
@@ -172,8 +172,8 @@ func (t Test) save(dir string) error {
 	return os.WriteFile(filepath.Join(dir, testFile), append(data, '\n'), 0o644)
 }
 
-// Load reads the test of a run's folder. The error is [io/fs.ErrNotExist] if it has none.
-func Load(dir string) (t Test, err error) {
+// LoadTest reads the test of a run's folder. The error is [io/fs.ErrNotExist] if it has none.
+func LoadTest(dir string) (t Test, err error) {
 	path := filepath.Join(dir, testFile)
 	data, err := os.ReadFile(path)
 	if err == nil {

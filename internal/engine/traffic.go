@@ -12,15 +12,15 @@ import (
 
 // Limits of [harness.Traffic].
 const (
-	keysMax  = 10_000_000
-	ValueMax = 16 << 20 // bytes
+	keysMax       = 10_000_000
+	ValueBytesMax = 16 << 20 // bytes
 )
 
 // Traffic returns how the test adjusts its workload.
 func (t Test) Traffic() (harness.Traffic, error) {
 	var p Problems
 	size, ok := ParseSize(cmp.Or(t.ValueSize, "0"))
-	p.Require(ok && size <= ValueMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
+	p.Require(ok && size <= ValueBytesMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
 	p.Require(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
 	p.Require(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
 	return harness.Traffic{

@@ -108,7 +108,7 @@ func (r RegressionRunner) storedCase(dir, anomaly string) (c repro.Case, res har
 			"other runs are repeated by their seed")
 	}
 
-	t, err := engine.Load(dir)
+	t, err := engine.LoadTest(dir)
 	if err != nil {
 		return c, res, err
 	}

@@ -27,7 +27,7 @@ var commandGroups = []helpGroup{
 var flagGroups = []helpGroup{
 	{"Seeds", "budget baseline known state fail-fast seeds first workers limit keep-going allow-unknown"},
 	{option.StoreGroup, ""},
-	{option.Load, "count"},
+	{option.LoadGroup, "count"},
 	{option.ResultsGroup, "junit summary verbose"},
 	{option.TimeoutsGroup, ""},
 	{option.CrashesGroup, ""},

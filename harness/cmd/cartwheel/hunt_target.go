@@ -94,7 +94,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		}
 	}
 	h.Config.Program, h.Progressf = programName(os.Args[0]), a.progressf
-	runflags.SetDefaultNemesis(f, &h.Config)
+	runflags.DefaultNoFaultsIfExternal(f, &h.Config)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
 	}

@@ -79,7 +79,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 		if err := f.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)
 		}
-		if runflags.SetDefaultNemesis(f, &k); k.Nemesis != want {
+		if runflags.DefaultNoFaultsIfExternal(f, &k); k.Nemesis != want {
 			t.Errorf("%s: the nemesis is %q, want %q", args, k.Nemesis, want)
 		}
 	}

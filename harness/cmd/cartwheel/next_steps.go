@@ -17,7 +17,7 @@ import (
 
 // printNextStepsAfterTest prints the commands that follow a test of a user's store.
 func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) {
-	t, err := engine.Load(res.Dir) // unlike the flags, it has no secrets
+	t, err := engine.LoadTest(res.Dir) // unlike the flags, it has no secrets
 	if err != nil || !res.Plan.ThirdParty() || res.Found() || a.ci.arguments() != nil {
 		return
 	}

@@ -69,7 +69,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			if err := refuseZero(c.Flags(), "count"); err != nil {
 				return err
 			}
-			if err := runflags.SetDefaults(c.Flags(), &k); err != nil {
+			if err := runflags.SetDependentDefaults(c.Flags(), &k); err != nil {
 				return err
 			}
 

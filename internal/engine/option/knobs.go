@@ -11,11 +11,11 @@ import (
 	"cartwheel/internal/engine"
 )
 
-// queryField is the field of suite.Config for the flags that have no field of their own there.
-const queryField = "Flags"
+// extraFlagsField is the field of suite.Config for the flags that have no field of their own there.
+const extraFlagsField = "Flags"
 
-// SetTest adds the flags of a *suite.Config to a test.
-func SetTest(t *engine.Test, config any) error {
+// CopyConfigToTest adds the flags of a *suite.Config to a test.
+func CopyConfigToTest(t *engine.Test, config any) error {
 	for _, o := range Table {
 		switch knob, field := o.FieldInConfig(config), o.FieldInTest(t); {
 		case !knob.IsValid() || knob.IsZero():
@@ -28,7 +28,7 @@ func SetTest(t *engine.Test, config any) error {
 		}
 	}
 
-	flags, err := url.ParseQuery(fieldByPath(config, queryField).String())
+	flags, err := url.ParseQuery(fieldByPath(config, extraFlagsField).String())
 	if err != nil {
 		return engine.Invalidf("%w", err)
 	}
@@ -38,7 +38,7 @@ func SetTest(t *engine.Test, config any) error {
 		if !ok || o.FieldInConfig(config).IsValid() {
 			return engine.Invalidf("there is no flag --%s, or it has a field of its own", name)
 		}
-		flag := o.Flag(o.FieldInTest(t))
+		flag := o.BindFlag(o.FieldInTest(t))
 		for _, value := range flags[name] {
 			if err := flag.Value.Set(value); err != nil {
 				return engine.Invalidf("--%s: %w", name, err)
@@ -48,8 +48,8 @@ func SetTest(t *engine.Test, config any) error {
 	return nil
 }
 
-// SetConfig is the inverse of [SetTest], for a *suite.Config that has no flags yet.
-func SetConfig(config any, t engine.Test) {
+// CopyTestToConfig is the inverse of [CopyConfigToTest], for a *suite.Config that has no flags yet.
+func CopyTestToConfig(config any, t engine.Test) {
 	flags := url.Values{}
 	for _, o := range Table {
 		switch knob, field := o.FieldInConfig(config), o.FieldInTest(&t); {
@@ -62,5 +62,5 @@ func SetConfig(config any, t engine.Test) {
 			knob.Set(field.Convert(knob.Type()))
 		}
 	}
-	fieldByPath(config, queryField).SetString(flags.Encode())
+	fieldByPath(config, extraFlagsField).SetString(flags.Encode())
 }

@@ -36,11 +36,11 @@ type Option struct {
 	Default      string // as it would be typed; empty: the zero value
 	NoOptDefault string // the value if none is given; empty: one is required
 
-	// Field is the field of [engine.Test] that stores the value, such as "Pace.Settle". Its type is
-	// that of the flag. A []string gets one element each time the flag is given.
-	Field string
-	// ConfigField is the field of suite.Config, if its name is not Field. A new flag needs none:
-	// without such a field the value travels in Knobs.Flags.
+	// TestField is the field of [engine.Test] that stores the value, such as "Pace.Settle". Its
+	// type is that of the flag. A []string gets one element each time the flag is given.
+	TestField string
+	// ConfigField is the field of suite.Config, if its name is not TestField. A new flag needs
+	// none: without such a field the value travels in Knobs.Flags.
 	ConfigField string
 
 	Setting       bool // the value goes into the test's Settings, as NAME=VALUE
@@ -63,11 +63,11 @@ func Lookup(name string) (o Option, ok bool) {
 
 // FieldInTest returns the flag's field of a test. It is not valid if the test does not store the
 // flag.
-func (o Option) FieldInTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.Field) }
+func (o Option) FieldInTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.TestField) }
 
 // FieldInConfig returns the flag's field of a *suite.Config. It is not valid if there is none.
 func (o Option) FieldInConfig(config any) reflect.Value {
-	return fieldByPath(config, cmp.Or(o.ConfigField, o.Field))
+	return fieldByPath(config, cmp.Or(o.ConfigField, o.TestField))
 }
 
 func fieldByPath(structPtr any, path string) reflect.Value {
@@ -80,8 +80,8 @@ func fieldByPath(structPtr any, path string) reflect.Value {
 	return v
 }
 
-// Flag returns the flag, bound to a field that it sets to the default.
-func (o Option) Flag(field reflect.Value) *pflag.Flag {
+// BindFlag returns the flag, bound to a field that it sets to the default.
+func (o Option) BindFlag(field reflect.Value) *pflag.Flag {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
 	if field.Kind() == reflect.String { // also of a type such as harness.ConsistencyModel
 		field = field.Addr().Convert(reflect.TypeFor[*string]()).Elem()
@@ -90,7 +90,7 @@ func (o Option) Flag(field reflect.Value) *pflag.Flag {
 	switch p := field.Addr().Interface().(type) {
 	case *string:
 		if o.List {
-			f.Var((*repeatedFlag)(p), o.Name, "")
+			f.Var((*commaJoinedFlag)(p), o.Name, "")
 		} else {
 			f.StringVar(p, o.Name, "", "")
 		}
@@ -152,15 +152,15 @@ func (o Option) Arguments(value string, isBool bool) []string {
 	return []string{"--" + o.Name, value}
 }
 
-// A repeatedFlag is a flag that may be repeated. It joins its values with commas.
-type repeatedFlag string
+// A commaJoinedFlag is a flag that may be repeated. It joins its values with commas.
+type commaJoinedFlag string
 
-func (f *repeatedFlag) String() string { return string(*f) }
-func (f *repeatedFlag) Type() string   { return "strings" }
-func (f *repeatedFlag) Set(value string) error {
+func (f *commaJoinedFlag) String() string { return string(*f) }
+func (f *commaJoinedFlag) Type() string   { return "strings" }
+func (f *commaJoinedFlag) Set(value string) error {
 	if *f != "" {
 		value = string(*f) + "," + value
 	}
-	*f = repeatedFlag(value)
+	*f = commaJoinedFlag(value)
 	return nil
 }

@@ -42,21 +42,21 @@ func Add(f *pflag.FlagSet, k *suite.Config, commands option.CommandSet) {
 
 func bindFlag(o option.Option, k *suite.Config) *pflag.Flag {
 	if field := o.FieldInConfig(k); field.IsValid() {
-		return o.Flag(field)
+		return o.BindFlag(field)
 	}
-	flag := o.Flag(o.FieldInTest(&engine.Test{}))
-	flag.Value = queryFlagValue{flag.Value, o.Name, &k.Flags}
+	flag := o.BindFlag(o.FieldInTest(&engine.Test{}))
+	flag.Value = extraFlagValue{flag.Value, o.Name, &k.Flags}
 	return flag
 }
 
-// A queryFlagValue is the value of a flag that is stored in [suite.Config.Flags].
-type queryFlagValue struct {
+// An extraFlagValue is the value of a flag that is stored in [suite.Config.Flags].
+type extraFlagValue struct {
 	pflag.Value // validates the value
 	name        string
 	query       *string
 }
 
-func (v queryFlagValue) Set(value string) error {
+func (v extraFlagValue) Set(value string) error {
 	if err := v.Value.Set(value); err != nil {
 		return err
 	}
@@ -68,7 +68,7 @@ func (v queryFlagValue) Set(value string) error {
 
 // Values returns the values that have been given to a flag, or else its default.
 func Values(f *pflag.Flag) []string {
-	if v, ok := f.Value.(queryFlagValue); ok {
+	if v, ok := f.Value.(extraFlagValue); ok {
 		all, _ := url.ParseQuery(*v.query) // Set has encoded it
 		return all[v.name]
 	}

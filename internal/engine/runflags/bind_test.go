@@ -18,7 +18,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		"uint64": "7", "float64": "7.5", "duration": "7s",
 	}
 	for _, o := range option.Table {
-		if o.Field == "" && !o.Setting {
+		if o.TestField == "" && !o.Setting {
 			continue // not stored in the test
 		}
 		args := []string{
@@ -40,7 +40,7 @@ func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 	without := []string{"Name", "Dir", "Mutant", "Control"} // set by programs
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[engine.Test]()) {
 		has := slices.ContainsFunc(option.Table, func(o option.Option) bool {
-			return o.Field == f.Name || strings.HasPrefix(o.Field, f.Name+".")
+			return o.TestField == f.Name || strings.HasPrefix(o.TestField, f.Name+".")
 		})
 		if !has && !f.Anonymous && !slices.Contains(without, f.Name) {
 			t.Errorf("Test.%s has no row in option.Table", f.Name)
@@ -50,7 +50,7 @@ func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 
 func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	defer func(all []option.Option) { option.Table = all }(option.Table)
-	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: "Name"})
+	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", TestField: "Name"})
 	k, err := Parse([]string{"--name", "a&b=c"})
 	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
 		t.Errorf("the command is %q, %v; want it to end with --name a&b=c", got, err)

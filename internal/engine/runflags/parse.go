@@ -27,13 +27,13 @@ func Parse(args []string, others ...*pflag.FlagSet) (k suite.Config, err error) 
 	if f.NArg() > 0 {
 		return k, fmt.Errorf("unexpected argument %s", f.Arg(0))
 	}
-	err = SetDefaults(f, &k)
+	err = SetDependentDefaults(f, &k)
 	return k, err
 }
 
-// SetDefaults sets defaults that depend on other flags.
-func SetDefaults(f *pflag.FlagSet, k *suite.Config) (err error) {
-	SetDefaultNemesis(f, k)
+// SetDependentDefaults sets defaults that depend on other flags.
+func SetDependentDefaults(f *pflag.FlagSet, k *suite.Config) (err error) {
+	DefaultNoFaultsIfExternal(f, k)
 	if !f.Changed("time") {
 		k.Time = 0 // a store that notices faults late gets a longer run
 	}
@@ -43,9 +43,9 @@ func SetDefaults(f *pflag.FlagSet, k *suite.Config) (err error) {
 	return err
 }
 
-// SetDefaultNemesis turns the default faults off for nodes that are known by address only: the
-// harness cannot inject any there.
-func SetDefaultNemesis(f *pflag.FlagSet, k *suite.Config) {
+// DefaultNoFaultsIfExternal turns the default faults off for nodes that are known by address only:
+// the harness cannot inject any there.
+func DefaultNoFaultsIfExternal(f *pflag.FlagSet, k *suite.Config) {
 	if k.NodesAt != "" && k.SSH == "" && !f.Changed("nemesis") {
 		k.Nemesis = "none"
 	}

@@ -198,7 +198,7 @@ func TestRegressionIsProvenOnceAndShownByItsReplay(t *testing.T) {
 				t.Errorf("%s was proven in several workloads, want one proof\n%s", g.What, out)
 			}
 
-			test, err := engine.Load(filepath.Join(h.Folder, g.First.Run))
+			test, err := engine.LoadTest(filepath.Join(h.Folder, g.First.Run))
 			if want := failure.Parse(g.Name).Workload; err != nil || test.Workload != want {
 				t.Errorf("the example of %s runs %q (%v), want only %s", g.Name, test.Workload, err, want)
 			}

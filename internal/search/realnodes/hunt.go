@@ -115,7 +115,7 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	if err := h.readKnownFailures(); err != nil {
 		return err
 	}
-	if err := option.SetTest(&h.userTest, &h.Config); err != nil {
+	if err := option.CopyConfigToTest(&h.userTest, &h.Config); err != nil {
 		return err
 	}
 

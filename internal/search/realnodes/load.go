@@ -103,7 +103,7 @@ func (p *planner) overlapMode(pt *faultPattern) string {
 func (p *planner) timeForTurns(t engine.Test) time.Duration {
 	setDefault(&t.Availability, p.offer.Availability)
 	setDefault(&t.Nodes, p.offer.Nodes)
-	return t.TimeForTurns(p.offer.Pace, p.offer.Events)
+	return t.LoadTimeForFaultTurns(p.offer.Pace, p.offer.Events)
 }
 
 // expiryTime returns the load that a round's workloads need for values or tombstones to expire.

@@ -24,7 +24,7 @@ const (
 
 // loop begins rounds while the sources have some, and returns when no round is running any more.
 func (h *Hunt) loop(ctx context.Context) error {
-	ctx = engine.WithMemo(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
+	ctx = engine.WithStoreProbeCache(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
 	ctx, h.abort = context.WithCancelCause(ctx)
 	defer h.abort(nil)
 

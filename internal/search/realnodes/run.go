@@ -107,7 +107,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 		AlwaysReport: failure.IsDegradation(r.About) && !r.OnBaseline,
 	}
 	if r.Purpose == forComparison && len(r.Faults) == 0 { // it may be about the probe, so repeat that
-		ctx = engine.WithMemo(ctx, new(sync.Map))
+		ctx = engine.WithStoreProbeCache(ctx, new(sync.Map))
 	}
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
 		Journal:  a.observer,
@@ -148,7 +148,7 @@ func (h *Hunt) runConfig(r round) (suite.Config, error) {
 		Store: h.Config.Store, There: h.Config.There, Dir: h.Config.Dir, Program: h.Config.Program,
 		Results: filepath.Join(h.Folder, runsFolder),
 	}
-	option.SetConfig(&k, t)
+	option.CopyTestToConfig(&k, t)
 	if r.OnBaseline {
 		return h.baseline.ApplyToConfig(k), nil
 	}

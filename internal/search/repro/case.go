@@ -49,7 +49,7 @@ type Case struct {
 
 // RunOf returns the run that gave a result. Its folder must still exist.
 func RunOf(res harness.Result) (Run, error) {
-	t, err := engine.Load(res.Dir)
+	t, err := engine.LoadTest(res.Dir)
 	return Run{t, res.Plan.Schedule}, err
 }
 
