@@ -25,7 +25,7 @@ const (
 // extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
 func extraTimeToReachPoint(p harness.Point) time.Duration {
 	if tracer.IsCleanup(p) && !p.Starting {
-		return tracer.CleanupPatience
+		return tracer.CleanupSkipPeriod
 	}
 	return 0
 }

@@ -168,7 +168,7 @@ func (a *Attached) Inside(n harness.NodeID) string {
 
 	addresses := a.cluster.containers[i].location(a.cluster.sharedNetworks, 0).Addresses
 	port := cmp.Or(a.cluster.containers[i].role.Port, a.cluster.opts.Port)
-	if _, p, err := a.cluster.pod(n); err == nil && p.Location.Load().Since != "" {
+	if _, p, err := a.cluster.pod(n); err == nil && p.Location.Load().NamespaceCreatedAt != "" {
 		addresses, port = p.Location.Load().Addresses, p.port()
 	}
 

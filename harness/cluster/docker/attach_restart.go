@@ -97,7 +97,7 @@ func (c *attachedCluster) locateAndEnsureRules(
 		if err != nil {
 			return err
 		}
-		if at := p.Location.Load(); now.startedAt == at.Since && now.startedAt != "" {
+		if at := p.Location.Load(); now.startedAt == at.NamespaceCreatedAt && now.startedAt != "" {
 			locations[slices.Index(nodes, n)] = at
 			return nil
 		}
@@ -129,7 +129,7 @@ func (c *attachedCluster) syncSidecarNamespace(
 	}
 
 	at := p.Location.Load()
-	if now.startedAt != "" && now.startedAt == at.Since {
+	if now.startedAt != "" && now.startedAt == at.NamespaceCreatedAt {
 		return at, nil
 	}
 	if now.startedAt == "" {

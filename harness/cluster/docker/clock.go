@@ -120,7 +120,7 @@ func probeClockSkewSupport(
 		idle.storeID.Store(id)
 		clock := inject.NewClock(p.clockSidecarOpener("n1", idle, image, false), nil)
 		defer clock.Close()
-		return clock.ProbeSkew(ctx)
+		return clock.CheckSkewSupport(ctx)
 	})
 }
 

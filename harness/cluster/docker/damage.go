@@ -67,7 +67,7 @@ func (r *runningCluster) undoFileDamage(ctx context.Context, p *pod) error {
 	if err := r.checkStopped(ctx, p); err != nil {
 		return err
 	}
-	if err := r.runOnDataVolume(ctx, p, inject.RepairCommand); err != nil {
+	if err := r.runOnDataVolume(ctx, p, inject.UndoDamageCommand); err != nil {
 		return err
 	}
 	p.files.undoable = false

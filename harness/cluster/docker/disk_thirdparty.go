@@ -124,9 +124,9 @@ func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damag
 // RefusesDisk says why the named fault cannot be injected, or returns nil.
 func (d thirdPartyDisks) RefusesDisk(name string) error {
 	replacesDisk := name == harness.DiskOld || name == harness.DiskEmpty
-	files := replacesDisk || slices.Contains(inject.DiskFaults(false), name)
+	files := replacesDisk || slices.Contains(inject.SupportedDiskFaults(false), name)
 	switch nodes := d.cluster.largestDataRoleSize(); {
-	case !replacesDisk && !slices.Contains(inject.DiskFaults(true), name):
+	case !replacesDisk && !slices.Contains(inject.SupportedDiskFaults(true), name):
 		return errors.New("only a simulation supports it")
 	case name != harness.DiskSlow && d.delaysOnlyReason != nil:
 		return d.delaysOnlyReason
@@ -148,7 +148,7 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 
 // DiskFaults lists the faults that are not refused.
 func (d thirdPartyDisks) DiskFaults() []string {
-	return slices.DeleteFunc(append(inject.DiskFaults(true), harness.DiskOld, harness.DiskEmpty),
+	return slices.DeleteFunc(append(inject.SupportedDiskFaults(true), harness.DiskOld, harness.DiskEmpty),
 		func(name string) bool { return d.RefusesDisk(name) != nil })
 }
 

@@ -198,12 +198,12 @@ func (r *Report) addFaultSupport(k kernelSupport) {
 	r.addCheck("packet filter", Fine, "iptables works, backend "+k.Backend, "")
 	shapes := strings.Join(k.Shapes(), ", ")
 	if k.canTrace {
-		r.addCheck("disk faults", Fine, strings.Join(inject.DiskFaults(k.canTrace), ", "), "")
+		r.addCheck("disk faults", Fine, strings.Join(inject.SupportedDiskFaults(k.canTrace), ", "), "")
 		r.addCheck("crash points", Fine, "processes can be traced; a run that does so starts a sidecar "+
 			"with the power of root on the engine's machine", "")
 	} else {
 		r.addCheck("disk faults", Lacking, fmt.Sprintf("only %s, since ptrace is not allowed: %v",
-			strings.Join(inject.DiskFaults(k.canTrace), ", "), k.traceErr), traceRemedy)
+			strings.Join(inject.SupportedDiskFaults(k.canTrace), ", "), k.traceErr), traceRemedy)
 		r.addCheck("crash points", Lacking, "ptrace is not allowed, so there is no crash and no stall", traceRemedy)
 	}
 

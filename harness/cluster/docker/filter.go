@@ -24,7 +24,7 @@ func (c *attachedCluster) captureFilterAndDevice(pods map[harness.NodeID]*pod) (
 				names[string(n)] = append(names[string(n)], w.IP.String())
 			}
 			names[gatewayFilterName] = nil
-			for _, a := range p.Location.Load().Clients.Gateways {
+			for _, a := range p.Location.Load().Clients.SourceAddrs {
 				names[gatewayFilterName] = append(names[gatewayFilterName], a.String())
 			}
 		}

@@ -100,7 +100,7 @@ func probeKernel(
 			return p.probeNetfilterQueue(ctx, k.shaperImage, id)
 		})
 
-		k.Reset = inject.CanReset(ctx, containerRunFunc(cli, id))
+		k.Reset = inject.CanResetConnections(ctx, containerRunFunc(cli, id))
 		if k.traceErr = buildErr; err == nil && buildErr == nil {
 			k.traceErr = probeTracer(ctx, p, k.shaperImage, id)
 			k.canTrace = k.traceErr == nil

@@ -95,7 +95,7 @@ func (p *podFactory) location(address netip.Addr) *inject.Location {
 	return &inject.Location{
 		Addresses: []inject.Address{{Network: p.network, IP: address}},
 		Clients: inject.ClientPath{
-			Gateways: []netip.Addr{p.gateway()}, Port: p.opts.Port, AdminPort: p.opts.AdminPort,
+			SourceAddrs: []netip.Addr{p.gateway()}, Port: p.opts.Port, AdminPort: p.opts.AdminPort,
 		},
 	}
 }

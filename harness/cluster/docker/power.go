@@ -216,10 +216,10 @@ func (p *podFactory) diskKeeperSpec(n harness.NodeID) containerSpec {
 	return s
 }
 
-// runPowerCommand runs a command of [inject.PowerCommand] for a node's disk.
+// runPowerCommand runs a command of [inject.PowerLossCommand] for a node's disk.
 func (p *podFactory) runPowerCommand(ctx context.Context, n harness.NodeID, args ...string) (string, error) {
 	out, err := execInContainer(ctx, p.cli, p.containerName(peer{node: n}, diskKeeperRole),
-		"", inject.PowerCommand(args...)...)
+		"", inject.PowerLossCommand(args...)...)
 	return strings.TrimSpace(out), wrapError(err, "loop device: %s", args[0])
 }
 

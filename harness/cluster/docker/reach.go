@@ -143,7 +143,7 @@ func (l localNetwork) describeRoute(c userContainer, port int) string {
 
 // location returns c's addresses on sharedNetworks, which it shares with other nodes.
 func (c userContainer) location(sharedNetworks map[string]bool, port int) *inject.Location {
-	at := &inject.Location{Clients: inject.ClientPath{Port: port}, Since: c.startedAt}
+	at := &inject.Location{Clients: inject.ClientPath{Port: port}, NamespaceCreatedAt: c.startedAt}
 	for _, e := range c.endpoints {
 		if sharedNetworks[e.network] {
 			at.Addresses = append(at.Addresses, inject.Address{Network: e.network, IP: e.address})
@@ -161,7 +161,7 @@ func (l localNetwork) location(c userContainer, sharedNetworks map[string]bool, 
 			from = bridge.Addr()
 		}
 		if from.IsValid() {
-			at.Clients.Gateways = append(at.Clients.Gateways, from)
+			at.Clients.SourceAddrs = append(at.Clients.SourceAddrs, from)
 		}
 	}
 

@@ -95,7 +95,7 @@ func (r *runningCluster) updateRelay(ctx context.Context, relay *relay, networkI
 	for i, n := range relay.nodes {
 		at := r.pod(n).Location.Load()
 		for _, w := range at.Addresses {
-			if w.Network == networkID && at.Since != "" {
+			if w.Network == networkID && at.NamespaceCreatedAt != "" {
 				fmt.Fprintf(&rules, "-A CARTWHEEL-RELAY -p tcp -m tcp --dport %d "+
 					"-j DNAT --to-destination %s:%d\n", firstRelayPort+i, w.IP, at.Clients.Port)
 			}
@@ -109,6 +109,6 @@ func (r *runningCluster) updateRelay(ctx context.Context, relay *relay, networkI
 func (r *relay) relayedLocation(n harness.NodeID, at *inject.Location) *inject.Location {
 	moved := *at
 	moved.Endpoint = r.publishedAddresses[n]
-	moved.Clients.Gateways = append([]netip.Addr{r.address}, at.Clients.Gateways...)
+	moved.Clients.SourceAddrs = append([]netip.Addr{r.address}, at.Clients.SourceAddrs...)
 	return &moved
 }

@@ -309,7 +309,7 @@ func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) e
 	for _, n := range inject.NodesOf(
 		slices.DeleteFunc(slices.Clone(links), func(l harness.Link) bool { return !l.OfClients() })) {
 		if err := c.withHost("cut clients off", n, func(h *host) error {
-			if len(h.network.Location.Load().Clients.Gateways) == 0 {
+			if len(h.network.Location.Load().Clients.SourceAddrs) == 0 {
 				return errors.New("the SSH connection comes from a node, or not over IPv4")
 			}
 			return nil

@@ -100,7 +100,7 @@ func TestLocate(t *testing.T) {
 		"arm64 2222 [{ 192.0.2.2} { 2001:db8::2}] []",
 	} {
 		at := hosts[i].network.Location.Load()
-		got := fmt.Sprintf("%s %d %v %v", hosts[i].arch, hosts[i].sshPort, at.Addresses, at.Clients.Gateways)
+		got := fmt.Sprintf("%s %d %v %v", hosts[i].arch, hosts[i].sshPort, at.Addresses, at.Clients.SourceAddrs)
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}

@@ -225,7 +225,7 @@ func (h *host) probeClockSkew(ctx context.Context) error {
 		return h.openCommand(ctx, "bash", "-c", `exec "$CARTWHEEL_SHAPER" "$0" 2>&1`, args[0])
 	}, nil)
 	defer clock.Close()
-	return clock.ProbeSkew(ctx)
+	return clock.CheckSkewSupport(ctx)
 }
 
 // setHostLocations sets each host's location. It omits addresses that several hosts have, such as
@@ -257,7 +257,7 @@ func setHostLocations(hosts []*host, endpoint func(harness.NodeID) string, port 
 
 		// If the connection comes from a node (a jump host), rules cannot identify client traffic.
 		if h.sshClientAddr.Is4() && !h.sshClientAddr.IsLoopback() && owners[h.sshClientAddr] == 0 {
-			at.Clients.Gateways = []netip.Addr{h.sshClientAddr}
+			at.Clients.SourceAddrs = []netip.Addr{h.sshClientAddr}
 		}
 		h.network.Location.Store(at)
 	}

@@ -11,16 +11,16 @@ import (
 	"cartwheel/harness"
 )
 
-// clientsOut is the name that rule marks use for packets to clients. It cannot collide with a
-// node, because node names have no slash.
-const clientsOut = harness.Clients + "/out"
+// toClientsMarkName is the name that rule marks use for packets to clients. It cannot collide with
+// a node, because node names have no slash.
+const toClientsMarkName = harness.Clients + "/out"
 
 // A ClientPath is how clients reach a node. Both directions are blocked in the node's own rules, by
 // address and port, so the clients' machine is not touched.
 type ClientPath struct {
-	Gateways  []netip.Addr // the clients' source addresses, as the node sees them
-	Port      int
-	AdminPort int // for the harness's own requests, which are never blocked; 0: none
+	SourceAddrs []netip.Addr // the clients' source addresses, as the node sees them
+	Port        int
+	AdminPort   int // for the harness's own requests, which are never blocked; 0: none
 }
 
 // renderClientRules writes the rules for packets from and to clients; in and out are the faults
@@ -30,8 +30,8 @@ type ClientPath struct {
 // blocking rule and then dropped. Replies from the admin port leave before the blocking rule.
 func renderClientRules(c ClientPath, in, out []string) string {
 	var b strings.Builder
-	for i, g := range c.Gateways {
-		c.render(&b, g.String()+"/32", indexedName(harness.Clients, i), indexedName(clientsOut, i), in, out)
+	for i, g := range c.SourceAddrs {
+		c.render(&b, g.String()+"/32", indexedName(harness.Clients, i), indexedName(toClientsMarkName, i), in, out)
 	}
 	return b.String()
 }
@@ -44,9 +44,9 @@ func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harne
 	}
 	from := fmt.Sprintf("-s %s -p tcp -m tcp --dport %d", gateway, c.Port)
 	attempt, others := from+" --tcp-flags FIN,SYN,RST,ACK SYN", from+" ! --tcp-flags FIN,SYN,RST,ACK SYN"
-	rule(chainIn, seenMark(who), attempt, "")
+	rule(chainIn, probeSeenMark(who), attempt, "")
 	for _, f := range in {
-		rule(chainIn, cutMark(who, f, cutParts[0]), others, "")
+		rule(chainIn, cutMark(who, f, cutRuleSuffixes[0]), others, "")
 	}
 	if len(in) > 0 {
 		rule(chainIn, dropMark(who), from, " -j DROP")
@@ -54,9 +54,9 @@ func (c ClientPath) render(b *strings.Builder, gateway string, who, whoOut harne
 	rule(chainIn, arrivedMark(who), attempt, "")
 
 	probe := fmt.Sprintf("-d %s -p udp -m udp --dport %d", gateway, probePort)
-	rule(chainOut, seenMark(whoOut), probe, "")
+	rule(chainOut, probeSeenMark(whoOut), probe, "")
 	for _, f := range out {
-		rule(chainOut, cutMark(whoOut, f, cutParts[0]),
+		rule(chainOut, cutMark(whoOut, f, cutRuleSuffixes[0]),
 			fmt.Sprintf("-d %s -p tcp -m tcp --sport %d", gateway, c.Port), "")
 	}
 	if len(out) > 0 && c.AdminPort != 0 {
@@ -88,7 +88,7 @@ func filteringNodes(links iter.Seq[harness.Link]) []harness.NodeID {
 // remoteEnd returns the name that the rules of [filteringNode] use for the link's other end.
 func remoteEnd(l harness.Link) harness.NodeID {
 	if l.To == harness.Clients {
-		return clientsOut
+		return toClientsMarkName
 	}
 	return l.From
 }

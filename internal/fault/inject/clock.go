@@ -102,8 +102,8 @@ func (k *Clock) Offset(ctx context.Context) (time.Duration, error) {
 	}
 }
 
-// ProbeSkew sets the clock back by an hour, verifies that, and corrects it.
-func (k *Clock) ProbeSkew(ctx context.Context) error {
+// CheckSkewSupport sets the clock back by an hour, verifies that, and corrects it.
+func (k *Clock) CheckSkewSupport(ctx context.Context) error {
 	if err := k.Skew(ctx, harness.Skew{Offset: -time.Hour}); err != nil {
 		return err
 	}

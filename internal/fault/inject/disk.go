@@ -14,8 +14,8 @@ import (
 //go:embed damage.sh
 var damageScript string
 
-// DiskFaults lists the supported disk faults. Only damage to files works without ptrace.
-func DiskFaults(canTrace bool) []string {
+// SupportedDiskFaults lists the supported disk faults. Only damage to files works without ptrace.
+func SupportedDiskFaults(canTrace bool) []string {
 	files := []string{harness.DiskRotten, harness.DiskRotting, harness.DiskTruncated}
 	if !canTrace {
 		return files
@@ -35,8 +35,10 @@ func DamageCommand(dir string, f harness.DiskFault, patterns ...string) []string
 		millionths(f.File), millionths(max(f.Rotten, f.Rotting, f.Truncated))), patterns...)
 }
 
-// RepairCommand returns the command that undoes the last damage, unless the file has changed.
-func RepairCommand(dir string) []string { return bashCommand(damageScript, "damage.sh", "mend", dir) }
+// UndoDamageCommand returns the command that undoes the last damage, unless the file has changed.
+func UndoDamageCommand(dir string) []string {
+	return bashCommand(damageScript, "damage.sh", "mend", dir)
+}
 
 // DiskFaults lists what [Shell.Damage] and [Shell.Trace] can do.
 func (sh Shell) DiskFaults(ctx context.Context) []string {
@@ -44,7 +46,7 @@ func (sh Shell) DiskFaults(ctx context.Context) []string {
 	if err == nil {
 		err = errors.Join(sh.Trace(ctx, "", pid, harness.DiskFault{Full: true}), sh.Untrace(ctx))
 	}
-	return DiskFaults(err == nil)
+	return SupportedDiskFaults(err == nil)
 }
 
 // Damage damages a file below dir.
@@ -55,7 +57,7 @@ func (sh Shell) Damage(ctx context.Context, dir string, f harness.DiskFault) err
 
 // Mend repairs the last damaged file, unless it has changed since.
 func (sh Shell) Mend(ctx context.Context, dir string) error {
-	_, err := sh.Run(ctx, "", RepairCommand(dir)...)
+	_, err := sh.Run(ctx, "", UndoDamageCommand(dir)...)
 	return err
 }
 

@@ -88,7 +88,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 			t.Errorf("%+v: %q, %v; the file is %.20q; want %s named, with the content %.20q",
 				tt.fault, output, err, d.read(tt.name), tt.name, tt.want)
 		}
-		if output, err := d.run(RepairCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
+		if output, err := d.run(UndoDamageCommand(d.path)); err != nil || d.read(tt.name) != files[tt.name] {
 			t.Errorf("%+v: repaired: %.20q, %q, %v; want the original contents", tt.fault, d.read(tt.name), output, err)
 		}
 	}
@@ -102,7 +102,7 @@ func TestScriptDamagesAndRestoresAFile(t *testing.T) {
 	}
 
 	d.write("data/1.log", "new")
-	if output, err := d.run(RepairCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
+	if output, err := d.run(UndoDamageCommand(d.path)); err != nil || d.read("data/1.log") != "new" {
 		t.Errorf("the rewritten file is %q, %q, %v; want \"new\"", d.read("data/1.log"), output, err)
 	}
 }
@@ -122,10 +122,10 @@ func TestScriptRollsBackOrEmptiesADisk(t *testing.T) {
 	step(DamageCommand(d.path, harness.DiskFault{Old: true}), false, "old (none)")
 
 	// fails: the data has not changed since the copy
-	step(RepairCommand(d.path), true, "old (none)")
+	step(UndoDamageCommand(d.path), true, "old (none)")
 	d.write("a/log", "new")
 	d.write(".new", "new")
-	step(RepairCommand(d.path), false, "old (none)")
+	step(UndoDamageCommand(d.path), false, "old (none)")
 	step(empty, false, "(none) (none)")
 	step(empty, true, "(none) (none)")
 }

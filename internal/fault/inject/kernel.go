@@ -14,7 +14,7 @@ type KernelSupport struct {
 	Backend  string // of iptables: "nft" or "legacy"
 	Loss     bool   // rules can drop a share of the packets
 	Queue    bool   // rules can pass packets to a shaper
-	Reset    bool   // see [CanReset]; set only by backends that offer it
+	Reset    bool   // see [CanResetConnections]; set only by backends that offer it
 	QueueErr error  // why a shaper could not bind the queue
 }
 

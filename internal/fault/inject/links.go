@@ -93,7 +93,7 @@ func NewLinks(o Options) *Links {
 	return &Links{
 		opts:     o,
 		lock:     semaphore.NewWeighted(1),
-		probing:  semaphore.NewWeighted(probesMax),
+		probing:  semaphore.NewWeighted(concurrentProbesMax),
 		cuts:     map[string]linkCounts{},
 		shapings: map[string]packetFault{},
 		dirty:    map[harness.NodeID]bool{},
@@ -106,17 +106,17 @@ func NewLinks(o Options) *Links {
 func (l *Links) Install(
 	ctx context.Context, id harness.NodeID, n *Node, locate func(harness.NodeID) *Location,
 ) (backend string, err error) {
-	rules := l.sparedPortRules() + renderNodeRules(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
+	rules := l.exemptPortRules() + renderNodeRules(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
 	return installRules(ctx, n.Shell.Run, rules)
 }
 
-// sparedPortRules renders the rules that exempt [Options.ExemptPorts] from faults. They come before
+// exemptPortRules renders the rules that exempt [Options.ExemptPorts] from faults. They come before
 // all others.
-func (l *Links) sparedPortRules() string {
+func (l *Links) exemptPortRules() string {
 	if l.opts.ExemptPorts == nil {
 		return ""
 	}
-	return renderSparedPorts(l.opts.ExemptPorts())
+	return renderExemptPorts(l.opts.ExemptPorts())
 }
 
 // peersOf lists the addresses of all nodes but one.
@@ -214,7 +214,7 @@ func (l *Links) installNodeRules(ctx context.Context, s *nodeSet, id harness.Nod
 // Disconnect notes that a node has lost its network namespace.
 func (l *Links) Disconnect(ctx context.Context, id harness.NodeID) error {
 	return l.withLock(ctx, func(s *nodeSet) error {
-		s.node(id).disconnect()
+		s.node(id).markNamespaceLost()
 		return nil
 	})
 }
@@ -231,7 +231,7 @@ func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr, ente
 
 		for _, other := range l.opts.Members {
 			if n := s.node(other); other != id && n.IP() == to {
-				n.disconnect() // it has exited, and its address was reused
+				n.markNamespaceLost() // it has exited, and its address was reused
 			}
 		}
 

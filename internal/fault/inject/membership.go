@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 )
 
-// probesMax is how many calls of Probe run at once. Others wait.
-const probesMax = 64
+// concurrentProbesMax is how many calls of Probe run at once. Others wait.
+const concurrentProbesMax = 64
 
 // Expect lets faults name a node while it is absent: before Add, and after Remove. Its links then
 // have no rules, and Probe leaves them out.
@@ -34,7 +34,7 @@ func (l *Links) Add(ctx context.Context, id harness.NodeID, n *Node) error {
 func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
 	return l.withProbesPaused(ctx, func(s *nodeSet) error {
 		if n := s.node(id); n != nil {
-			if err := l.saveCounts(ctx, s, id); err != nil {
+			if err := l.saveFaultPacketCounts(ctx, s, id); err != nil {
 				l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 			}
 			n.close()
@@ -48,15 +48,15 @@ func (l *Links) Remove(ctx context.Context, id harness.NodeID) error {
 
 // withProbesPaused is like withLock, and also keeps probes from running.
 func (l *Links) withProbesPaused(ctx context.Context, do func(*nodeSet) error) error {
-	if err := l.probing.Acquire(ctx, probesMax); err != nil {
+	if err := l.probing.Acquire(ctx, concurrentProbesMax); err != nil {
 		return err
 	}
-	defer l.probing.Release(probesMax)
+	defer l.probing.Release(concurrentProbesMax)
 	return l.withLock(ctx, do)
 }
 
-// saveCounts saves what the active faults have counted on a node's links.
-func (l *Links) saveCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (errs error) {
+// saveFaultPacketCounts saves what the active faults have counted on a node's links.
+func (l *Links) saveFaultPacketCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (errs error) {
 	keep := func(kept, counts linkCounts, err error) {
 		errs = errors.Join(errs, err)
 		for link, n := range counts {
@@ -67,12 +67,12 @@ func (l *Links) saveCounts(ctx context.Context, s *nodeSet, id harness.NodeID) (
 	}
 
 	for fault, links := range l.cuts {
-		counts, err := l.droppedLocked(ctx, s, fault)
+		counts, err := l.droppedCountsLocked(ctx, s, fault)
 		keep(links, counts, err)
 	}
 
 	for fault, sh := range l.shapings {
-		counts, err := l.shapedLocked(ctx, s, fault)
+		counts, err := l.shapedCountsLocked(ctx, s, fault)
 		keep(sh.links, counts, err)
 	}
 	return errs

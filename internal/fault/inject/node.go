@@ -26,9 +26,9 @@ type Location struct {
 	Endpoint  string // host:port that clients connect to
 	Admin     string // host:port for the harness's own requests; empty: Endpoint
 
-	// Since is when the namespace was created, for backends whose nodes can lose theirs. It is
-	// empty while the node has none.
-	Since string
+	// NamespaceCreatedAt is when the namespace was created, for backends whose nodes can lose
+	// theirs. It is empty while the node has none.
+	NamespaceCreatedAt string
 }
 
 // An Address is an IP address on a network. Only real hosts have IPv6 addresses here.
@@ -40,11 +40,11 @@ type Address struct {
 // IP is the node's first address.
 func (n *Node) IP() netip.Addr { return n.Location.Load().Addresses[0].IP }
 
-// disconnect records that the node has lost its namespace. It sets the node's addresses to
+// markNamespaceLost records that the node has lost its namespace. It sets the node's addresses to
 // 0.0.0.0, which matches no packet, so that its peers keep their rules and counters for it.
-func (n *Node) disconnect() {
+func (n *Node) markNamespaceLost() {
 	at := *n.Location.Load()
-	at.Addresses, at.Since = slices.Clone(at.Addresses), ""
+	at.Addresses, at.NamespaceCreatedAt = slices.Clone(at.Addresses), ""
 	for i := range at.Addresses {
 		at.Addresses[i].IP = netip.IPv4Unspecified()
 	}

@@ -85,7 +85,7 @@ func (l *Links) renderRules(s *nodeSet, id harness.NodeID) string {
 			}
 		}
 	}
-	return l.sparedPortRules() + renderNodeRules(peersOf(id, s.ids(), s.locate), s.locate(id).Clients, faults)
+	return l.exemptPortRules() + renderNodeRules(peersOf(id, s.ids(), s.locate), s.locate(id).Clients, faults)
 }
 
 // Dropped counts the packets that the fault has dropped so far, by link. Where faults overlap, each
@@ -94,14 +94,14 @@ func (l *Links) Dropped(ctx context.Context, fault string) (dropped map[harness.
 	defer annotateError(&err, "packets dropped by %s", fault)
 	// The lock prevents Move from transferring the counters while they are read.
 	err = l.withLock(ctx, func(s *nodeSet) error {
-		dropped, err = l.droppedLocked(ctx, s, fault)
+		dropped, err = l.droppedCountsLocked(ctx, s, fault)
 		return err
 	})
 	return dropped, err
 }
 
-// droppedLocked is Dropped for a caller that holds the lock.
-func (l *Links) droppedLocked(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
+// droppedCountsLocked is Dropped for a caller that holds the lock.
+func (l *Links) droppedCountsLocked(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
 	links, active := l.cuts[fault]
 	if !active {
 		return nil, errNotActive
@@ -114,7 +114,7 @@ func (l *Links) droppedLocked(ctx context.Context, s *nodeSet, fault string) (li
 
 	dropped := maps.Clone(links)
 	for link := range links {
-		for _, part := range cutParts {
+		for _, part := range cutRuleSuffixes {
 			dropped[link] += counts[filteringNode(link)][cutMark(remoteEnd(link), fault, part)]
 		}
 	}

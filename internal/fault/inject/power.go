@@ -16,12 +16,12 @@ var tearScript string
 //go:embed writes.sh
 var writesScript string
 
-// PowerCommand returns a command of power.sh, which manages a disk on a loop device and simulates
-// power loss. The script's header lists the commands.
-func PowerCommand(args ...string) []string { return bashCommand(powerScript, "power.sh", args...) }
+// PowerLossCommand returns a command of power.sh, which manages a disk on a loop device and
+// simulates power loss. The script's header lists the commands.
+func PowerLossCommand(args ...string) []string { return bashCommand(powerScript, "power.sh", args...) }
 
-// PowerCutArgs returns the arguments of [PowerCommand] for a power loss. Unless tear is 0, it is
-// the seed that chooses the unsynced data that is kept. Writes count from since, on the node's
+// PowerCutArgs returns the arguments of [PowerLossCommand] for a power loss. Unless tear is 0, it
+// is the seed that chooses the unsynced data that is kept. Writes count from since, on the node's
 // clock.
 func PowerCutArgs(since time.Time, tear uint32) []string {
 	if tear == 0 {

@@ -24,9 +24,9 @@ const (
 	dialTimeout = 500 * time.Millisecond
 )
 
-// sendScript sends a datagram to each address. It ignores a closed port or a missing route: the
-// receiver's counters show what arrived.
-const sendScript = `for a in "${@:2}"; do echo probe >"/dev/udp/$a/$1" || true; done`
+// sendProbesScript sends a datagram to each address. It ignores a closed port or a missing route:
+// the receiver's counters show what arrived.
+const sendProbesScript = `for a in "${@:2}"; do echo probe >"/dev/udp/$a/$1" || true; done`
 
 // Probe sends a datagram over each link, and reads from the receiver's counters whether it passed.
 // It does not involve the store, and tests each direction separately. If the receiver never sees a
@@ -74,7 +74,7 @@ func (l *Links) Probe(ctx context.Context, links []harness.Link) (_ map[harness.
 			at, from := filteringNode(link), remoteEnd(link)
 			increased := func(mark string) bool { return after[at][mark] > before[at][mark] }
 			arrived[link] = increased(arrivedMark(from))
-			return arrived[link] || increased(seenMark(from))
+			return arrived[link] || increased(probeSeenMark(from))
 		})
 		if len(unseen) == 0 {
 			return arrived, nil
@@ -103,10 +103,10 @@ func (s *nodeSet) checkProbesSent(ctx context.Context, links []harness.Link, bef
 		switch {
 		case l.From == harness.Clients:
 			errs = append(errs, fmt.Errorf("no attempt to connect to %s has reached it: do clients connect from %v?",
-				l.To, s.locate(l.To).Clients.Gateways))
+				l.To, s.locate(l.To).Clients.SourceAddrs))
 		case l.To == harness.Clients:
 			errs = append(errs, fmt.Errorf("%s did not send its datagram to clients", l.From))
-		case now[l.From][sentMark(l.To)] <= before[l.From][sentMark(l.To)]:
+		case now[l.From][probeSentMark(l.To)] <= before[l.From][probeSentMark(l.To)]:
 			errs = append(errs, fmt.Errorf("%s did not send its datagram to %s", l.From, l.To))
 		}
 	}
@@ -135,7 +135,7 @@ func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link
 		case from:
 			dials.Go(func() { l.opts.Dial(ctx, s.locate(to).Endpoint) })
 		case to:
-			for _, g := range s.locate(from).Clients.Gateways {
+			for _, g := range s.locate(from).Clients.SourceAddrs {
 				targets[from] = append(targets[from], g.String())
 			}
 		default:
@@ -146,7 +146,7 @@ func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link
 	return forEachNode(slices.Sorted(maps.Keys(targets)), func(_ int, from harness.NodeID) (err error) {
 		defer annotateError(&err, "send from %s", from)
 		args := append([]string{strconv.Itoa(probePort)}, targets[from]...)
-		_, err = s.node(from).Shell.Run(ctx, "", bashCommand(sendScript, "send", args...)...)
+		_, err = s.node(from).Shell.Run(ctx, "", bashCommand(sendProbesScript, "send", args...)...)
 		return err
 	})
 }

@@ -14,10 +14,10 @@ import (
 // Connections are reset by "ss --kill", which prints only the sockets that it has closed (ss(8)).
 // The socket's owner gets ECONNABORTED, and its peer an RST (tcp_abort in net/ipv4/tcp.c).
 
-// CanReset reports whether the kernel can close a process's socket, which needs
+// CanResetConnections reports whether the kernel can close a process's socket, which needs
 // CONFIG_INET_DIAG_DESTROY. It tries a UDP socket of its own, because bash cannot listen.
 // The socket must then be gone: without sock_diag, ss lists /proc/net and closes nothing.
-func CanReset(ctx context.Context, run RunFunc) bool {
+func CanResetConnections(ctx context.Context, run RunFunc) bool {
 	const script = `exec 3<>/dev/udp/127.0.0.1/9 && ss -KHnu dst 127.0.0.1:9 &&
 		[ -z "$(ss -Hnu dst 127.0.0.1:9)" ]`
 	out, err := run(ctx, "", bashCommand(script, "reset")...)
@@ -57,7 +57,7 @@ func (s *nodeSet) resetConnections(ctx context.Context, sh packetFault) error {
 				continue
 			}
 			for _, a := range s.locate(link.From).Addresses {
-				if !a.IP.IsUnspecified() { // see [Node.disconnect]
+				if !a.IP.IsUnspecified() { // see [Node.markNamespaceLost]
 					links[a.IP], filter = link, append(filter, "dst "+a.IP.String())
 				}
 			}

@@ -22,7 +22,7 @@ func TestCanResetRequiresClosedSocket(t *testing.T) {
 			out, err := exec.CommandContext(ctx, "bash", "-c", "ss() { "+ss+"; }\n"+command[2]).Output()
 			return string(out), err
 		}
-		if got := CanReset(t.Context(), run); got != want {
+		if got := CanResetConnections(t.Context(), run); got != want {
 			t.Errorf("%s: got %t, want %t", ss, got, want)
 		}
 	}

@@ -71,12 +71,12 @@ func withoutIndex(mark string) string {
 
 // A rule is identified by its mark: a comment that names what it counts. Names of nodes and faults
 // contain neither "/" nor "@" (see CheckName), so marks are unique.
-func sentMark(to harness.NodeID) string      { return "cartwheel/sent/" + string(to) }
-func seenMark(from harness.NodeID) string    { return "cartwheel/seen/" + string(from) }
-func arrivedMark(from harness.NodeID) string { return "cartwheel/arrived/" + string(from) }
-func dropMark(from harness.NodeID) string    { return "cartwheel/drop/" + string(from) }
-func loopMark(from harness.NodeID) string    { return "cartwheel/loop/" + string(from) }
-func queueMark(from harness.NodeID) string   { return "cartwheel/queue/" + string(from) }
+func probeSentMark(to harness.NodeID) string   { return "cartwheel/sent/" + string(to) }
+func probeSeenMark(from harness.NodeID) string { return "cartwheel/seen/" + string(from) }
+func arrivedMark(from harness.NodeID) string   { return "cartwheel/arrived/" + string(from) }
+func dropMark(from harness.NodeID) string      { return "cartwheel/drop/" + string(from) }
+func loopMark(from harness.NodeID) string      { return "cartwheel/loop/" + string(from) }
+func queueMark(from harness.NodeID) string     { return "cartwheel/queue/" + string(from) }
 func lossMark(from harness.NodeID, fault string) string {
 	return "cartwheel/loss/" + string(from) + "/" + fault
 }
@@ -85,10 +85,10 @@ func cutMark(from harness.NodeID, fault, part string) string {
 	return "cartwheel/cut/" + string(from) + "/" + fault + "/" + part
 }
 
-// cutParts name the two rules that count a partition's packets on a link. One rule cannot match
-// "everything except UDP to the probe port", because iptables negates the protocol and the port
-// separately.
-var cutParts = []string{"rest", "udp"}
+// cutRuleSuffixes name the two rules that count a partition's packets on a link. One rule cannot
+// match "everything except UDP to the probe port", because iptables negates the protocol and the
+// port separately.
+var cutRuleSuffixes = []string{"rest", "udp"}
 
 // A lossRule is a fault that drops some packets of a link.
 type lossRule struct {
@@ -105,8 +105,8 @@ type linkFaults struct {
 
 // renderNodeRules writes all rules of a node. Faults are keyed by [remoteEnd].
 func renderNodeRules(peers []peer, clients ClientPath, faults map[harness.NodeID]linkFaults) string {
-	return renderInputRules(peers, faults) + renderOutputRules(peers) +
-		renderClientRules(clients, faults[harness.Clients].cuts, faults[clientsOut].cuts)
+	return renderInputRules(peers, faults) + renderSentProbeRules(peers) +
+		renderClientRules(clients, faults[harness.Clients].cuts, faults[toClientsMarkName].cuts)
 }
 
 // renderInputRules writes the rules for incoming packets. For every peer, in this order:
@@ -130,11 +130,11 @@ func renderInputRules(peers []peer, links map[harness.NodeID]linkFaults) string 
 		rule := func(format string, args ...any) {
 			fmt.Fprintf(&b, "-A %s -s %s %s\n", chainIn, from, fmt.Sprintf(format, args...))
 		}
-		rule("-p udp -m udp --dport %d -m comment --comment %s", probePort, seenMark(p.mark()))
+		rule("-p udp -m udp --dport %d -m comment --comment %s", probePort, probeSeenMark(p.mark()))
 		faults := slices.Sorted(slices.Values(links[p.node].cuts))
 		for _, f := range faults {
-			rule("! -p udp -m comment --comment %s", cutMark(p.mark(), f, cutParts[0]))
-			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort, cutMark(p.mark(), f, cutParts[1]))
+			rule("! -p udp -m comment --comment %s", cutMark(p.mark(), f, cutRuleSuffixes[0]))
+			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort, cutMark(p.mark(), f, cutRuleSuffixes[1]))
 		}
 
 		if len(faults) > 0 {
@@ -157,9 +157,9 @@ func renderInputRules(peers []peer, links map[harness.NodeID]linkFaults) string 
 	return b.String()
 }
 
-// renderSparedPorts writes rules that exempt TCP packets from and to the given ports from all
+// renderExemptPorts writes rules that exempt TCP packets from and to the given ports from all
 // faults.
-func renderSparedPorts(ports []int) string {
+func renderExemptPorts(ports []int) string {
 	var b strings.Builder
 	for _, port := range ports {
 		for _, c := range []string{chainIn, chainOut, chainQueue} {
@@ -172,13 +172,13 @@ func renderSparedPorts(ports []int) string {
 	return b.String()
 }
 
-// renderOutputRules writes the rules that count the probes which a node sends: a missing probe is
-// evidence only if it was sent.
-func renderOutputRules(peers []peer) string {
+// renderSentProbeRules writes the rules that count the probes which a node sends: a missing probe
+// is evidence only if it was sent.
+func renderSentProbeRules(peers []peer) string {
 	var b strings.Builder
 	for _, p := range peers {
 		fmt.Fprintf(&b, "-A %s -d %s -p udp -m udp --dport %d -m comment --comment %s\n",
-			chainOut, p.prefix(), probePort, sentMark(p.mark()))
+			chainOut, p.prefix(), probePort, probeSentMark(p.mark()))
 	}
 	return b.String()
 }

@@ -204,7 +204,7 @@ func TestRulesImplementTheFaults(t *testing.T) {
 				want[lossMark(p.node, l.losses[0].fault)]++
 			}
 			if probe {
-				want[seenMark(p.node)]++
+				want[probeSeenMark(p.node)]++
 			}
 
 			if probe && !cut {
@@ -336,7 +336,7 @@ func TestCountersOfSeveralAddressesAreSummed(t *testing.T) {
 	}
 
 	counts, err := parseCounters(saved)
-	all := []string{seenMark("n1"), cutMark("n1", "f1", "rest"), arrivedMark("n1"), dropMark("n1")}
+	all := []string{probeSeenMark("n1"), cutMark("n1", "f1", "rest"), arrivedMark("n1"), dropMark("n1")}
 	for _, mark := range all {
 		if err != nil || counts[mark] != 10 {
 			t.Errorf("%s: got %d, %v, want 10", mark, counts[mark], err)

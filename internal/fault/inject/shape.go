@@ -220,14 +220,14 @@ func (n *Node) stopShaper(ctx context.Context) {
 func (l *Links) Shaped(ctx context.Context, fault string) (shaped map[harness.Link]uint64, err error) {
 	defer annotateError(&err, "packets shaped by %s", fault)
 	err = l.withLock(ctx, func(s *nodeSet) error {
-		shaped, err = l.shapedLocked(ctx, s, fault)
+		shaped, err = l.shapedCountsLocked(ctx, s, fault)
 		return err
 	})
 	return shaped, err
 }
 
-// shapedLocked is Shaped for a caller that holds the lock.
-func (l *Links) shapedLocked(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
+// shapedCountsLocked is Shaped for a caller that holds the lock.
+func (l *Links) shapedCountsLocked(ctx context.Context, s *nodeSet, fault string) (linkCounts, error) {
 	sh, active := l.shapings[fault]
 	if !active {
 		return nil, errNotActive

@@ -22,8 +22,8 @@ func IsProcessGone(err error) bool {
 	return errors.Is(err, fs.ErrNotExist) || errors.Is(err, unix.ESRCH) || errors.Is(err, io.EOF)
 }
 
-// File returns the path of a file about a process or a thread.
-func File(pid int, name string) string { return "/proc/" + strconv.Itoa(pid) + "/" + name }
+// Path returns the path of a file about a process or a thread.
+func Path(pid int, name string) string { return "/proc/" + strconv.Itoa(pid) + "/" + name }
 
 // ListIDs lists the processes or threads in a directory of /proc, in ascending order.
 func ListIDs(dir string) (ids []int) {
@@ -37,9 +37,9 @@ func ListIDs(dir string) (ids []int) {
 	return ids
 }
 
-// Status returns a field of /proc/PID/status, or "" if the process is gone.
-func Status(pid int, field string) string {
-	text, _ := os.ReadFile(File(pid, "status"))
+// StatusField returns a field of /proc/PID/status, or "" if the process is gone.
+func StatusField(pid int, field string) string {
+	text, _ := os.ReadFile(Path(pid, "status"))
 	_, rest, _ := strings.Cut("\n"+string(text), "\n"+field+":\t")
 	value, _, _ := strings.Cut(rest, "\n")
 	return value
@@ -49,16 +49,16 @@ func Status(pid int, field string) string {
 // enough, because sidecars such as ours share it.
 func FilterByContainer(pids []int, id string) []int {
 	return slices.DeleteFunc(pids, func(pid int) bool {
-		cgroups, _ := os.ReadFile(File(pid, "cgroup"))
+		cgroups, _ := os.ReadFile(Path(pid, "cgroup"))
 		return !bytes.Contains(cgroups, []byte(id))
 	})
 }
 
-// Descendants lists the roots and all their descendants, except the calling process.
-func Descendants(roots []int) (all []int) {
+// RootsAndDescendants lists the roots and all their descendants, except the calling process.
+func RootsAndDescendants(roots []int) (all []int) {
 	children := map[int][]int{}
 	for _, pid := range ListIDs("/proc") {
-		if parent, err := strconv.Atoi(Status(pid, "PPid")); err == nil {
+		if parent, err := strconv.Atoi(StatusField(pid, "PPid")); err == nil {
 			children[parent] = append(children[parent], pid)
 		}
 	}
@@ -93,7 +93,7 @@ func RunOnOwnThread(do func() error) (err error) {
 
 // AuxvEntry returns an entry of a 64-bit process's auxiliary vector (getauxval(3)), or 0.
 func AuxvEntry(pid int, key uint64) (uint64, error) {
-	auxv, err := os.ReadFile(File(pid, "auxv"))
+	auxv, err := os.ReadFile(Path(pid, "auxv"))
 	if err != nil {
 		return 0, err
 	}
@@ -110,7 +110,7 @@ func AuxvEntry(pid int, key uint64) (uint64, error) {
 
 // StatField returns a numeric field of /proc/PID/stat, by its number in proc_pid_stat(5), or 0.
 func StatField(pid, field int) (n uint64) {
-	text, _ := os.ReadFile(File(pid, "stat"))
+	text, _ := os.ReadFile(Path(pid, "stat"))
 	fields := strings.Fields(string(text[bytes.LastIndexByte(text, ')')+1:])) // from the third on
 	if field-3 < len(fields) {
 		n, _ = strconv.ParseUint(fields[field-3], 10, 64)

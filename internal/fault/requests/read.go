@@ -7,9 +7,9 @@ import (
 	"sync"
 )
 
-// Read sends the JSON values of in to a channel until ctx ends. It calls ended when it stops, which
-// it also does at the end of in, and at a value that it cannot decode.
-func Read[Request any](ctx context.Context, in io.Reader, ended func()) <-chan Request {
+// DecodeJSONStream sends the JSON values of in to a channel until ctx ends. It calls ended when it
+// stops, which it also does at the end of in, and at a value that it cannot decode.
+func DecodeJSONStream[Request any](ctx context.Context, in io.Reader, ended func()) <-chan Request {
 	all := make(chan Request)
 	var reader sync.WaitGroup // never waited for: a read of in cannot be interrupted
 	reader.Go(func() {

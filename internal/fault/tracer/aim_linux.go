@@ -18,12 +18,14 @@ const (
 	// A node that is to start is looked for this often. Its runtime takes longer than that from
 	// creating the first process to running the store's program in it.
 	startPollInterval = 4 * time.Millisecond
-	// Breakpoints are put on drawnMax random functions, and moved every redrawInterval. More of
-	// them would nearly always be reached in one of the few busiest functions.
-	redrawInterval, drawnMax = 40 * time.Millisecond, 40
-	// Without symbols, the thread is held that makes one of the next callsMax system calls.
-	callsMax  = 300
-	passedMax = 200 // points that are reported
+	// Breakpoints are put on randomBreakpointsMax random functions, and moved every
+	// breakpointMoveInterval. More of them would nearly always be reached in one of the few busiest
+	// functions.
+	breakpointMoveInterval, randomBreakpointsMax = 40 * time.Millisecond, 40
+	// Without symbols, the thread is held that makes one of the next syscallCountdownMax system
+	// calls.
+	syscallCountdownMax = 300
+	reportedPointsMax   = 200 // points that are reported
 )
 
 // A pointWatch is the wait for a thread to reach a point.
@@ -55,7 +57,7 @@ func (s *server) breakpoints() *breakpoints {
 }
 
 func (s *server) startWatch(q Request) error {
-	w := &pointWatch{Request: q, deadline: time.Now().Add(AimLimit)}
+	w := &pointWatch{Request: q, deadline: time.Now().Add(BreakpointTimeout)}
 	s.watch, s.dir, s.rand = w, q.Dir, rand.New(rand.NewPCG(uint64(q.Point.Seed), 0))
 	if q.Point.Starting {
 		if q.Container == "" {
@@ -70,7 +72,7 @@ func (s *server) startWatch(q Request) error {
 		return s.attach(root)
 	}
 
-	pids := procfs.Descendants([]int{root})
+	pids := procfs.RootsAndDescendants([]int{root})
 	s.symbols = busiestProgramSymbols(pids, s.symbols) // before the threads have to wait for this process
 	if q.Point.Function != harness.AnyPoint {
 		if w.functions = s.symbols.find(q.Point.Function); len(w.functions) == 0 {
@@ -83,7 +85,7 @@ func (s *server) startWatch(q Request) error {
 
 	w.breakpoints = openBreakpoints(s.symbols, pids)
 	if w.breakpoints == nil && q.Point.Function == harness.AnyPoint {
-		w.countdown = 1 + s.rand.IntN(callsMax)
+		w.countdown = 1 + s.rand.IntN(syscallCountdownMax)
 	}
 	s.advanceWatch(time.Now())
 	return nil
@@ -94,12 +96,12 @@ func (s *server) advanceWatch(now time.Time) time.Duration {
 	switch w := s.watch; {
 	case w == nil || w.Reached != nil:
 	case w.earlierPIDs != nil:
-		s.awaitStart()
+		s.attachIfStarted()
 		return startPollInterval
 	case w.breakpoints == nil:
 	case now.After(w.deadline):
 		w.breakpoints.set(nil)
-	case now.Sub(w.drawnAt) >= redrawInterval:
+	case now.Sub(w.drawnAt) >= breakpointMoveInterval:
 		w.drawnAt = now
 		if w.Point.Function == harness.AnyPoint {
 			w.functions = s.symbols.randomFunctions(s.rand)
@@ -107,14 +109,14 @@ func (s *server) advanceWatch(now time.Time) time.Duration {
 		w.breakpoints.set(w.functions)
 		fallthrough
 	default:
-		return redrawInterval - now.Sub(w.drawnAt)
+		return breakpointMoveInterval - now.Sub(w.drawnAt)
 	}
 	return time.Hour
 }
 
-// awaitStart attaches to the node once it has a process. A security module may forbid that until
-// the process runs the store's program, so an error means to try again.
-func (s *server) awaitStart() {
+// attachIfStarted attaches to the node once it has a process. A security module may forbid that
+// until the process runs the store's program, so an error means to try again.
+func (s *server) attachIfStarted() {
 	const flagsField, forkedNotExecuted = 9, 0x40 // PF_FORKNOEXEC in the kernel's sched.h
 	w := s.watch
 	fresh := slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
@@ -164,7 +166,7 @@ func (s *server) onCallSuccess(t *thread, p harness.Point) bool {
 // holdIfAtPoint holds a thread if it has come to the point.
 func (w *pointWatch) holdIfAtPoint(t *thread, p harness.Point) bool {
 	name := p.String()
-	if len(w.Passed) < passedMax && !slices.Contains(w.Passed, name) {
+	if len(w.Passed) < reportedPointsMax && !slices.Contains(w.Passed, name) {
 		w.Passed = append(w.Passed, name)
 	}
 	if w.firstCall.IsZero() {
@@ -172,7 +174,7 @@ func (w *pointWatch) holdIfAtPoint(t *thread, p harness.Point) bool {
 	}
 	preferred, patience := !slices.Contains(w.Skip, name), SkipPeriod
 	if w.Point.After {
-		preferred, patience = preferred && p.After && IsCleanup(p), CleanupPatience
+		preferred, patience = preferred && p.After && IsCleanup(p), CleanupSkipPeriod
 	}
 	wanted := w.Point.Call == harness.AnyPoint && (preferred || time.Since(w.firstCall) > patience)
 	return (wanted || name == w.Point.String()) && w.holdThread(t, p)
@@ -222,7 +224,7 @@ func (s *server) endWatch() {
 		for _, t := range s.threads {
 			t.mayBeAtBreakpoint = t.delayedUntil.IsZero() && unix.PtraceInterrupt(t.id) == nil
 		}
-		s.reapWhile(func(t *thread) bool { return t.mayBeAtBreakpoint })
+		s.handleStopsWhile(func(t *thread) bool { return t.mayBeAtBreakpoint })
 		w.breakpoints.close()
 	}
 	s.watch = nil

@@ -37,7 +37,7 @@ func failCall(tid int, errno unix.Errno) error {
 	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Rax = -uint64(errno) })
 }
 
-// setCount sets the third argument of a thread's call.
-func setCount(tid int, count uint64) error {
+// setSyscallCountArg sets the third argument of a thread's call.
+func setSyscallCountArg(tid int, count uint64) error {
 	return changeRegisters(tid, func(r *unix.PtraceRegs) { r.Rdx = count })
 }

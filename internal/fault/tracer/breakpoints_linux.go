@@ -34,7 +34,7 @@ type processMemory struct {
 // openMemory opens the memory of a process, if that runs the program and can be written to.
 func openMemory(table *symbols, pid int) (m processMemory, ok bool) {
 	const atEntry = 9 // see getauxval(3)
-	program, err := os.Stat(procfs.File(pid, "exe"))
+	program, err := os.Stat(procfs.Path(pid, "exe"))
 	if err != nil || !os.SameFile(program, table.file) {
 		return m, false
 	}
@@ -43,7 +43,7 @@ func openMemory(table *symbols, pid int) (m processMemory, ok bool) {
 	if err != nil || entry == 0 {
 		return m, false
 	}
-	if m.File, err = os.OpenFile(procfs.File(pid, "mem"), os.O_RDWR, 0); err != nil {
+	if m.File, err = os.OpenFile(procfs.Path(pid, "mem"), os.O_RDWR, 0); err != nil {
 		return m, false
 	}
 
@@ -151,6 +151,6 @@ func (b *breakpoints) rewindThread(tid int) (name string, ok bool) {
 }
 
 func processOf(tid int) int {
-	pid, _ := strconv.Atoi(procfs.Status(tid, "Tgid"))
+	pid, _ := strconv.Atoi(procfs.StatusField(tid, "Tgid"))
 	return pid
 }

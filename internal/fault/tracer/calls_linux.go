@@ -27,9 +27,9 @@ const (
 type callKind struct {
 	class        string
 	fileArgument fileArgumentKind
-	// plain is set for the calls that programs also use for their logs and libraries. Disk faults
-	// affect those only in the data directory.
-	plain bool
+	// dataDirOnly is set for the calls that programs also use for their logs and libraries. Disk
+	// faults affect those only in the data directory.
+	dataDirOnly bool
 }
 
 type fileArgumentKind int
@@ -115,7 +115,7 @@ func decodeFileCall(tid int, info syscallInfo, dir string) (c fileCall, ok bool)
 	}
 
 	if c.class == callOpen {
-		if _, err := os.Lstat(procfs.File(tid, "root"+file)); err != nil {
+		if _, err := os.Lstat(procfs.Path(tid, "root"+file)); err != nil {
 			c.class = harness.CallCreate
 		} else if c.class = harness.CallTruncate; flags&unix.O_TRUNC == 0 {
 			return c, false
@@ -161,7 +161,7 @@ func resolvePath(tid int, fd int32, name string) string {
 	if fd != unix.AT_FDCWD {
 		link = "fd/" + strconv.Itoa(int(fd))
 	}
-	base, _ := os.Readlink(procfs.File(tid, link)) // the call itself fails with a bad descriptor
+	base, _ := os.Readlink(procfs.Path(tid, link)) // the call itself fails with a bad descriptor
 	if name == "" || !path.IsAbs(base) {
 		return base
 	}
@@ -172,7 +172,7 @@ func resolvePath(tid int, fd int32, name string) string {
 // It returns the path unchanged if it does not exist, and before Linux 5.6.
 func resolveSymlinks(tid int, dir string) string {
 	const flags = unix.O_PATH | unix.O_CLOEXEC
-	root, err := unix.Open(procfs.File(tid, "root"), flags, 0)
+	root, err := unix.Open(procfs.Path(tid, "root"), flags, 0)
 	if err != nil {
 		return dir
 	}
@@ -223,9 +223,9 @@ func (s *server) handleSyscallStop(t *thread) {
 			_ = failCall(t.id, t.injectedErrno) // fails only if the thread has been killed
 			t.injectedErrno = 0
 		} else if t.originalCount != 0 {
-			_ = setCount(t.id, t.originalCount) // the same
+			_ = setSyscallCountArg(t.id, t.originalCount) // the same
 			t.originalCount = 0
-		} else if -info.number == uint64(unix.EINTR) && procfs.RestartCall(t.id) {
+		} else if -info.number == uint64(unix.EINTR) && procfs.RestartInterruptedSyscall(t.id) {
 			_ = unix.PtraceInterrupt(t.id) // the same
 		} else if pendingCall != nil && int64(info.number) >= 0 && s.onCallSuccess(t, *pendingCall) {
 			return

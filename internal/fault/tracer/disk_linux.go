@@ -15,9 +15,9 @@ import (
 )
 
 // A full disk lets a store overwrite its files and use the space that it has reserved, as ext4
-// does. If the store needs nothing else for reservedLimit, all writes and syncs fail, as they can
-// on a copy-on-write file system or a thinly provisioned volume.
-const reservedLimit = 2 * time.Second
+// does. If the store needs nothing else for reservedSpaceGrace, all writes and syncs fail, as they
+// can on a copy-on-write file system or a thinly provisioned volume.
+const reservedSpaceGrace = 2 * time.Second
 
 // A fullDisk is the state of a disk that has no free space.
 type fullDisk struct {
@@ -29,7 +29,7 @@ type fullDisk struct {
 // over. A failed sync leaves the data in the page cache, as with a real disk. Reads fail even if
 // the page cache has the data.
 func (s *server) applyDiskFault(t *thread, c fileCall) bool {
-	if c.plain && !c.isDataFile {
+	if c.dataDirOnly && !c.isDataFile {
 		return false
 	}
 
@@ -49,7 +49,7 @@ func (s *server) applyDiskFault(t *thread, c fileCall) bool {
 	switch {
 	case errno != 0 && skipCall(t.id) == nil:
 		t.injectedErrno = errno
-	case shortened > 0 && setCount(t.id, shortened) == nil:
+	case shortened > 0 && setSyscallCountArg(t.id, shortened) == nil:
 		t.originalCount = c.args[2]
 	case !slow:
 		return false
@@ -70,7 +70,7 @@ func (s *server) applyDiskFault(t *thread, c fileCall) bool {
 func (d *fullDisk) callOutcome(tid int, c fileCall) (count uint64, errno unix.Errno) {
 	if d.since.IsZero() {
 		d.since, d.refused = time.Now(), map[uint64]bool{}
-	} else if len(d.refused) == 0 && time.Since(d.since) > reservedLimit {
+	} else if len(d.refused) == 0 && time.Since(d.since) > reservedSpaceGrace {
 		return 0, unix.ENOSPC
 	}
 	if c.class == harness.CallSync {
@@ -133,10 +133,10 @@ type openFile struct {
 // closed one.
 func inspectDescriptor(tid int, fd int32) (f openFile) {
 	name := strconv.Itoa(int(fd))
-	info, _ := os.ReadFile(procfs.File(tid, "fdinfo/"+name))
+	info, _ := os.ReadFile(procfs.Path(tid, "fdinfo/"+name))
 	_, _ = fmt.Sscanf(string(info), "pos: %d\nflags: %o", &f.position, &f.flags)
 	var stat unix.Stat_t
-	_ = unix.Stat(procfs.File(tid, "fd/"+name), &stat)
+	_ = unix.Stat(procfs.Path(tid, "fd/"+name), &stat)
 	f.inode = stat.Ino
 	if f.flags&unix.O_APPEND != 0 {
 		f.position = uint64(stat.Size)

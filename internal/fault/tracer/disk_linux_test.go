@@ -83,7 +83,7 @@ func TestFullDiskGrantsReservedSpaceOnlyAtFirst(t *testing.T) {
 	s.request(Request{Op: InjectDiskFault, Disk: harness.DiskFault{Full: true}})
 	s.expect(s.store.call("append"), "6 <nil>")
 
-	late := fullDisk{since: time.Now().Add(-2 * reservedLimit)}
+	late := fullDisk{since: time.Now().Add(-2 * reservedSpaceGrace)}
 	if _, errno := late.callOutcome(0, fileCall{callKind: fileSyscalls[unix.SYS_FSYNC]}); errno != unix.ENOSPC {
 		t.Errorf("a store that needs no new space is never hit: %v", errno)
 	}

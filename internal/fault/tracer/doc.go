@@ -7,7 +7,7 @@
 //
 // All tracing is done by one thread of the server. When that exits, the kernel detaches and resumes
 // every traced thread, even if the server was killed. Breakpoints are removed when the server's
-// input ends, and after [AimLimit] in any case.
+// input ends, and after [BreakpointTimeout] in any case.
 //
 // Serve needs Linux 5.3, CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users.
 package tracer

@@ -31,7 +31,7 @@ var (
 	wildcardRunPattern = regexp.MustCompile(`\*([-_.]\*)+`)
 )
 
-const classMax = 120 // characters
+const fileClassLenMax = 120 // characters
 
 // fileClass returns what the files of one purpose have in common, see [harness.Point.File].
 func fileClass(relative string) string {
@@ -47,5 +47,5 @@ func fileClass(relative string) string {
 			runes[i] = '?'
 		}
 	}
-	return string(runes[max(0, len(runes)-classMax):])
+	return string(runes[max(0, len(runes)-fileClassLenMax):])
 }

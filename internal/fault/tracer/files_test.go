@@ -28,8 +28,8 @@ func TestFilesOfOnePurposeHaveOneClass(t *testing.T) {
 func checkClass(t interface{ Fatalf(string, ...any) }, file string) {
 	class := fileClass(file)
 	unfit := func(r rune) bool { return !unicode.IsPrint(r) || '0' <= r && r <= '9' }
-	if len([]rune(class)) > classMax || strings.ContainsFunc(class, unfit) {
-		t.Fatalf("%q has the class %q, want at most %d permitted characters", file, class, classMax)
+	if len([]rune(class)) > fileClassLenMax || strings.ContainsFunc(class, unfit) {
+		t.Fatalf("%q has the class %q, want at most %d permitted characters", file, class, fileClassLenMax)
 	}
 }
 

@@ -45,11 +45,11 @@ type Reply struct {
 const (
 	// SkipPeriod is how long after a node's first call on a data file Request.Skip applies.
 	SkipPeriod = 700 * time.Millisecond
-	// CleanupPatience replaces it for [harness.AnyPoint] with After set, which also passes over all
-	// points but those after a cleanup.
-	CleanupPatience = 8 * time.Second
-	// AimLimit is how long breakpoints stay if no thread reaches one.
-	AimLimit = 10 * time.Second
+	// CleanupSkipPeriod replaces it for [harness.AnyPoint] with After set, which also passes over
+	// all points but those after a cleanup.
+	CleanupSkipPeriod = 8 * time.Second
+	// BreakpointTimeout is how long breakpoints stay if no thread reaches one.
+	BreakpointTimeout = 10 * time.Second
 )
 
 // IsCleanup reports whether a point is at a call that discards or replaces a file's contents. A

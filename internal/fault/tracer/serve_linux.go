@@ -26,7 +26,7 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 	defer cancel()
 
 	s := &server{
-		requests: requests.Read[Request](ctx, in, cancel), stops: make(chan os.Signal, 1),
+		requests: requests.DecodeJSONStream[Request](ctx, in, cancel), stops: make(chan os.Signal, 1),
 		replies: json.NewEncoder(out), rand: rand.New(rand.NewPCG(1, 2)),
 	}
 	signal.Notify(s.stops, unix.SIGCHLD)
@@ -98,7 +98,7 @@ func (s *server) awaitRequest(ctx context.Context) (Request, bool) {
 	defer timer.Stop()
 
 	for {
-		busy := s.reapThreads()
+		busy := s.handleThreadEvents()
 		if pause := s.tick(time.Now()); busy {
 			timer.Reset(0)
 		} else {

@@ -179,8 +179,8 @@ func (s tracedStore) expect(got, want string) {
 
 func (s tracedStore) expectDetached() {
 	s.Helper()
-	for _, tid := range procfs.ListIDs(procfs.File(s.store.Process.Pid, "task")) {
-		if by := procfs.Status(tid, "TracerPid"); by != "0" && by != "" {
+	for _, tid := range procfs.ListIDs(procfs.Path(s.store.Process.Pid, "task")) {
+		if by := procfs.StatusField(tid, "TracerPid"); by != "0" && by != "" {
 			s.Fatalf("thread %d is traced by %s", tid, by)
 		}
 	}
@@ -310,7 +310,7 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 		for _, name := range names {
 			all = append(all, function{name: name})
 		}
-		if got := ownFunctions(all, module); len(got) != want {
+		if got := projectFunctions(all, module); len(got) != want {
 			t.Errorf("module %q: got %v; want %d functions", module, got, want)
 		}
 	}
@@ -319,8 +319,8 @@ func TestOnlyTheProjectsOwnFunctionsAreChosen(t *testing.T) {
 // awaitCall polls until a thread of the store is in a system call.
 func (s tracedStore) awaitCall(number int) {
 	s.Helper()
-	for !slices.ContainsFunc(procfs.ListIDs(procfs.File(s.store.Process.Pid, "task")), func(tid int) bool {
-		call, _ := os.ReadFile(procfs.File(tid, "syscall"))
+	for !slices.ContainsFunc(procfs.ListIDs(procfs.Path(s.store.Process.Pid, "task")), func(tid int) bool {
+		call, _ := os.ReadFile(procfs.Path(tid, "syscall"))
 		return strings.HasPrefix(string(call), fmt.Sprint(number, " "))
 	}) {
 		s.request(Request{Op: Poll}) // fails after the children's time limit

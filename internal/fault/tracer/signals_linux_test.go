@@ -68,7 +68,7 @@ func TestOnlyASignalWithAHandlerInterruptsACall(t *testing.T) {
 		s.expect(s.store.call("ping"), "alive")
 	}
 
-	for s.request(slow); !strings.HasPrefix(procfs.Status(tid, "State"), "S"); {
+	for s.request(slow); !strings.HasPrefix(procfs.StatusField(tid, "State"), "S"); {
 		s.request(Request{Op: Poll})
 	}
 	_ = unix.Tgkill(s.store.Process.Pid, tid, unix.SIGWINCH)

@@ -43,7 +43,7 @@ func busiestProgramSymbols(pids []int, last *symbols) *symbols {
 	busiest := slices.MaxFunc(pids, func(a, b int) int {
 		return cmp.Or(cmp.Compare(cpuTime(a), cpuTime(b)), cmp.Compare(a, b))
 	})
-	file, err := os.Open(procfs.File(busiest, "exe"))
+	file, err := os.Open(procfs.Path(busiest, "exe"))
 	if err != nil {
 		return nil
 	}
@@ -86,7 +86,7 @@ func functionsIn(file *os.File, program *elf.File) (all []function) {
 		return nil
 	}
 	if info, err := buildinfo.Read(file); err == nil {
-		return ownFunctions(all, info.Main.Path)
+		return projectFunctions(all, info.Main.Path)
 	}
 	return all
 }
@@ -124,10 +124,10 @@ func goFunctions(program *elf.File, lines *elf.Section) (all []function) {
 	return all
 }
 
-// ownFunctions returns the functions of a Go program that its own project has written: those of
+// projectFunctions returns the functions of a Go program that its own project has written: those of
 // the module's owner, as in github.com/OWNER. If the module is not known, these are all but Go's
 // own libraries.
-func ownFunctions(all []function, module string) []function {
+func projectFunctions(all []function, module string) []function {
 	parts := strings.SplitN(module, "/", 3)
 	owner := parts[0]
 	if len(parts) == 3 && strings.HasPrefix(owner, "git") {
@@ -183,7 +183,7 @@ func withoutHashes(symbol string) string {
 
 // randomFunctions returns random functions.
 func (s *symbols) randomFunctions(r *rand.Rand) (chosen []function) {
-	for range min(drawnMax, 1+len(s.functions)/10) {
+	for range min(randomBreakpointsMax, 1+len(s.functions)/10) {
 		chosen = append(chosen, s.functions[r.IntN(len(s.functions))])
 	}
 	return chosen

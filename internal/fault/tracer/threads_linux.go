@@ -44,7 +44,7 @@ func (q Request) rootPID() int {
 // 0. The commands of "docker exec" are in the cgroup too, but are not its descendants.
 func findContainerInit(pids []int, container string) int {
 	for _, pid := range procfs.FilterByContainer(pids, container) {
-		if strings.HasSuffix(procfs.Status(pid, "NSpid"), "\t1") {
+		if strings.HasSuffix(procfs.StatusField(pid, "NSpid"), "\t1") {
 			return pid
 		}
 	}
@@ -67,8 +67,8 @@ func (s *server) attach(root int) error {
 
 	for deadline, found := time.Now().Add(seizeTimeout), true; found; {
 		found = false
-		for _, pid := range procfs.Descendants([]int{root}) {
-			for _, tid := range procfs.ListIDs(procfs.File(pid, "task")) {
+		for _, pid := range procfs.RootsAndDescendants([]int{root}) {
+			for _, tid := range procfs.ListIDs(procfs.Path(pid, "task")) {
 				if s.threads[tid] != nil {
 					continue
 				}
@@ -79,7 +79,7 @@ func (s *server) attach(root int) error {
 					time.Sleep(time.Millisecond)
 					found = true
 				case !procfs.IsProcessGone(err):
-					return fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err)
+					return fmt.Errorf("process %d (%s): %w", pid, procfs.StatusField(pid, "Name"), err)
 				}
 			}
 		}
@@ -97,7 +97,7 @@ func ptraceSeize(tid int) error {
 		return unix.PtraceInterrupt(tid)
 	}
 
-	switch state, tracerPID := procfs.Status(tid, "State"), procfs.Status(tid, "TracerPid"); {
+	switch state, tracerPID := procfs.StatusField(tid, "State"), procfs.StatusField(tid, "TracerPid"); {
 	case state == "" || tracerPID == "" || state[0] == 'Z' || state[0] == 'X':
 		return unix.ESRCH
 	case tracerPID == strconv.Itoa(unix.Gettid()): // a traced thread has just started it
@@ -111,9 +111,9 @@ func ptraceSeize(tid int) error {
 // reapBatchSize is how many stops are handled before timers and requests get their turn.
 const reapBatchSize = 200
 
-// reapThreads handles the threads that have stopped or exited, and reports whether more may be
-// waiting.
-func (s *server) reapThreads() bool {
+// handleThreadEvents handles the threads that have stopped or exited, and reports whether more may
+// be waiting.
+func (s *server) handleThreadEvents() bool {
 	for range reapBatchSize {
 		var status unix.WaitStatus
 		tid, err := unix.Wait4(-1, &status, unix.WALL|unix.WNOHANG|unix.WNOTHREAD, nil)
@@ -123,14 +123,14 @@ func (s *server) reapThreads() bool {
 		case status.Exited() || status.Signaled():
 			s.forgetThread(tid)
 		default:
-			s.handleStop(s.thread(tid), unix.Signal(status>>8&0xff), int(status>>16))
+			s.handleStop(s.ensureThread(tid), unix.Signal(status>>8&0xff), int(status>>16))
 		}
 	}
 	return true
 }
 
-// thread returns the thread with an id. The kernel may report a new one before its creation.
-func (s *server) thread(tid int) *thread {
+// ensureThread returns the thread with an id. The kernel may report a new one before its creation.
+func (s *server) ensureThread(tid int) *thread {
 	if s.threads[tid] == nil {
 		s.threads[tid] = &thread{id: tid, mayBeAtBreakpoint: true}
 	}
@@ -152,7 +152,7 @@ func (s *server) handleStop(t *thread, sig unix.Signal, event int) {
 		if !t.hasStopped {
 			b.clearChild(t.id)
 		}
-		t.mayBeAtBreakpoint = t.mayBeAtBreakpoint && hasSignal(t.id, "SigPnd", unix.SIGTRAP)
+		t.mayBeAtBreakpoint = t.mayBeAtBreakpoint && isSignalInSet(t.id, "SigPnd", unix.SIGTRAP)
 	}
 
 	t.hasStopped = true
@@ -166,10 +166,10 @@ func (s *server) handleStop(t *thread, sig unix.Signal, event int) {
 	case event == unix.PTRACE_EVENT_STOP && sig != unix.SIGTRAP: // it stays stopped, as by SIGSTOP
 		_, _, _ = unix.Syscall(unix.SYS_PTRACE, unix.PTRACE_LISTEN, uintptr(t.id), 0)
 	case leaves:
-		procfs.RestartCall(t.id)
+		procfs.RestartInterruptedSyscall(t.id)
 		s.detach(t, 0)
 	case event == unix.PTRACE_EVENT_STOP:
-		procfs.RestartCall(t.id)
+		procfs.RestartInterruptedSyscall(t.id)
 		s.resume(t, 0)
 	case event != 0:
 		s.handleCloneOrExec(t, event)
@@ -180,7 +180,7 @@ func (s *server) handleStop(t *thread, sig unix.Signal, event int) {
 		// in kernel/signal.c). Without a tracer, it repeats the instruction and dies.
 		s.detach(t, sig)
 	default:
-		procfs.RestartCall(t.id) // a traced thread is woken even by a signal that it ignores
+		procfs.RestartInterruptedSyscall(t.id) // a traced thread is woken even by a signal that it ignores
 		s.resume(t, sig)
 	}
 }
@@ -199,14 +199,14 @@ func isFatalSignal(tid int, sig unix.Signal) bool {
 		var info unix.Siginfo
 		_, _, errno := unix.Syscall6(unix.SYS_PTRACE, unix.PTRACE_GETSIGINFO, uintptr(tid), 0,
 			uintptr(unsafe.Pointer(&info)), 0, 0)
-		return errno == 0 && info.Code > 0 && !hasSignal(tid, "SigCgt", sig)
+		return errno == 0 && info.Code > 0 && !isSignalInSet(tid, "SigCgt", sig)
 	}
 	return false
 }
 
-// hasSignal reports whether a signal is in one of the sets in a thread's status.
-func hasSignal(tid int, set string, sig unix.Signal) bool {
-	bits, _ := strconv.ParseUint(procfs.Status(tid, set), 16, 64)
+// isSignalInSet reports whether a signal is in one of the sets in a thread's status.
+func isSignalInSet(tid int, set string, sig unix.Signal) bool {
+	bits, _ := strconv.ParseUint(procfs.StatusField(tid, set), 16, 64)
 	return bits&(1<<(sig-1)) != 0
 }
 
@@ -221,11 +221,11 @@ func (s *server) detachAll() {
 			s.resume(t, 0)
 		}
 	}
-	s.reapWhile(func(t *thread) bool {
+	s.handleStopsWhile(func(t *thread) bool {
 		if !t.detaching || t.originalCount != 0 {
 			return t.originalCount != 0
 		}
-		state := procfs.Status(t.id, "State")
+		state := procfs.StatusField(t.id, "State")
 		return strings.HasPrefix(state, "R") || strings.HasPrefix(state, "t")
 	})
 }
@@ -233,11 +233,11 @@ func (s *server) detachAll() {
 // stopTimeout is how long threads may take to stop after an interrupt.
 const stopTimeout = 3 * time.Second
 
-// reapWhile handles stops for as long as any thread is awaited, up to stopTimeout.
-func (s *server) reapWhile(awaited func(*thread) bool) {
+// handleStopsWhile handles stops for as long as any thread is awaited, up to stopTimeout.
+func (s *server) handleStopsWhile(awaited func(*thread) bool) {
 	for end := time.Now().Add(stopTimeout); time.Now().Before(end) &&
 		slices.ContainsFunc(slices.Collect(maps.Values(s.threads)), awaited); {
-		if !s.reapThreads() {
+		if !s.handleThreadEvents() {
 			time.Sleep(200 * time.Microsecond)
 		}
 	}
@@ -249,8 +249,8 @@ func (s *server) handleCloneOrExec(t *thread, event int) {
 	switch {
 	case err != nil:
 	case event != unix.PTRACE_EVENT_EXEC:
-		if procfs.Status(int(other), "State") != "" { // its exit may have been handled already
-			s.thread(int(other))
+		if procfs.StatusField(int(other), "State") != "" { // its exit may have been handled already
+			s.ensureThread(int(other))
 		}
 	case int(other) != t.id: // it has taken over the id of the first thread
 		s.forgetThread(int(other))

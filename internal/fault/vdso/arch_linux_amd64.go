@@ -37,6 +37,6 @@ func (w timedWait) forceReturn(tid int) error {
 	if !restarts || regs.Rip != w.pc || regs.R10 != w.timespec && regs.Rdx != w.timespec {
 		return nil // the call has already returned
 	}
-	regs.Rax = -uint64(w.timeout)
+	regs.Rax = -uint64(w.timeoutErrno)
 	return unix.PtraceSetRegs(tid, &regs)
 }

@@ -44,6 +44,6 @@ func (w timedWait) forceReturn(tid int) error {
 	if regs.Pc+4 != w.pc || regs.Regs[3] != w.timespec && regs.Regs[2] != w.timespec {
 		return nil // the call has already returned
 	}
-	regs.Pc, regs.Regs[0] = w.pc, -uint64(w.timeout)
+	regs.Pc, regs.Regs[0] = w.pc, -uint64(w.timeoutErrno)
 	return unix.PtraceSetRegs(tid, &regs)
 }

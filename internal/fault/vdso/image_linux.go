@@ -135,15 +135,15 @@ func (im vdsoImage) matches(vdso []byte) bool {
 	return bytes.Equal(head, im.original[:im.stubsOffset])
 }
 
-// errBusy means that a thread is executing the bytes that have to change. Try again.
-var errBusy = errors.New("a thread is inside the code to be replaced")
+// errCodeInUse means that a thread is executing the bytes that have to change. Try again.
+var errCodeInUse = errors.New("a thread is inside the code to be replaced")
 
 // writePatch copies the entry points of want, and its stubs if it has any, into a stopped process.
 func (im vdsoImage) writePatch(p *processMemory, threads []threadState, want []byte) error {
 	skews := !bytes.Equal(want, im.original)
 	for _, f := range im.functions {
 		if (skews || !jumpIsAtomic) && p.isExecutingRange(threads, f.entry+1, f.entry+len(f.jump)) {
-			return errBusy
+			return errCodeInUse
 		}
 	}
 
@@ -164,7 +164,7 @@ func (im vdsoImage) writePatch(p *processMemory, threads []threadState, want []b
 // eraseStubs removes the stubs from a stopped process whose jumps have already been removed.
 func (im vdsoImage) eraseStubs(p *processMemory, threads []threadState) error {
 	if p.isExecutingRange(threads, im.stubsOffset, len(im.original)) {
-		return errBusy
+		return errCodeInUse
 	}
 	return p.writeVDSO(im.stubsOffset, im.original[im.stubsOffset:])
 }

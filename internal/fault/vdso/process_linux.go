@@ -29,7 +29,7 @@ var errNoVDSO = errors.New("it has no 64-bit vDSO")
 func openProcess(pid, size int) (*processMemory, error) {
 	p, err := openThread(pid, size)
 	if procfs.IsProcessGone(err) { // the first thread may exit before the others
-		if threads := procfs.ListIDs(procfs.File(pid, "task")); len(threads) > 1 {
+		if threads := procfs.ListIDs(procfs.Path(pid, "task")); len(threads) > 1 {
 			return openThread(threads[len(threads)-1], size)
 		}
 	}
@@ -37,7 +37,7 @@ func openProcess(pid, size int) (*processMemory, error) {
 }
 
 func openThread(tid, size int) (*processMemory, error) {
-	mem, err := os.OpenFile(procfs.File(tid, "mem"), os.O_RDWR, 0)
+	mem, err := os.OpenFile(procfs.Path(tid, "mem"), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err
 	}
@@ -82,15 +82,15 @@ func (p *processMemory) writeVDSO(offset int, data []byte) error {
 	return nil
 }
 
-// stackScan is how many bytes above the stack pointer are searched for the return address of a
+// stackScanBytes is how many bytes above the stack pointer are searched for the return address of a
 // signal handler.
-const stackScan = 4096
+const stackScanBytes = 4096
 
 // isExecutingRange reports whether a stopped thread is in a part of the vDSO, or may return there
 // from a signal handler.
 func (p *processMemory) isExecutingRange(threads []threadState, from, to int) bool {
 	inside := func(pc uint64) bool { return p.base+uint64(from) <= pc && pc < p.base+uint64(to) }
-	stack := make([]byte, stackScan)
+	stack := make([]byte, stackScanBytes)
 	return slices.ContainsFunc(threads, func(t threadState) bool {
 		n, _ := p.mem.ReadAt(stack, int64(t.sp&^7)) // the stack may end sooner
 		for i := 0; i+8 <= n; i += 8 {

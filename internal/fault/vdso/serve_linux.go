@@ -28,9 +28,9 @@ const (
 	// lateWaitWindow is how long after a skew ends a thread may still begin a wait whose deadline
 	// it computed during the skew.
 	lateWaitWindow = time.Second
-	// exitLimit is how long the server waits for frozen threads before it exits. It also ends the
-	// waits that are due within this time.
-	exitLimit = time.Minute
+	// shutdownWaitMax is how long the server waits for frozen threads before it exits. It also ends
+	// the waits that are due within this time.
+	shutdownWaitMax = time.Minute
 )
 
 // Serve answers each [Request] on in with a [Reply] on out, both as lines of JSON. It skews the
@@ -55,7 +55,7 @@ func Serve(ctx context.Context, container string, witness []string, in io.Reader
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	asked := requests.Read[Request](ctx, in, cancel)
+	asked := requests.DecodeJSONStream[Request](ctx, in, cancel)
 	for lastRequest := time.Now(); !s.isSkewed() || time.Since(lastRequest) < IdleTimeout; {
 		var ticks <-chan time.Time
 		if s.isSkewed() || len(s.waits) > 0 || time.Since(s.skewEndedAt) < lateWaitWindow {
@@ -81,22 +81,22 @@ type skewServer struct {
 	container  string
 	clockProbe *clockProbeProcess
 
-	request Request   // the latest request
-	since   time.Time // when its skew began
-	want    []byte    // the vDSO with that skew
+	request    Request   // the latest request
+	since      time.Time // when its skew began
+	wantedVDSO []byte    // the vDSO with that skew
 
-	unrelated     []int       // unrelated processes that existed when the last skew began
-	stubs         []byte      // the stub bytes of the last skew
-	eraseAttempts map[int]int // attempts to erase them, by process
+	preexistingPIDs []int       // unrelated processes that existed when the last skew began
+	stubs           []byte      // the stub bytes of the last skew
+	eraseAttempts   map[int]int // attempts to erase them, by process
 
-	waits       lateWaits
-	skewEndedAt time.Time     // when the last skew ended
-	wasAhead    time.Duration // the offset of that skew when it ended
+	waits          lateWaits
+	skewEndedAt    time.Time     // when the last skew ended
+	lastSkewOffset time.Duration // the offset of that skew when it ended
 }
 
 func newSkewServer(im vdsoImage, container string, w *clockProbeProcess) *skewServer {
 	return &skewServer{
-		image: im, container: container, clockProbe: w, want: im.original,
+		image: im, container: container, clockProbe: w, wantedVDSO: im.original,
 		eraseAttempts: map[int]int{}, waits: lateWaits{},
 	}
 }
@@ -108,14 +108,14 @@ func (s *skewServer) setRequest(q Request) {
 	if q.ID != s.request.ID || q.Skew != s.request.Skew {
 		if last := s.request.Skew; s.isSkewed() {
 			last.Strobe = 0 // a wait may have begun in either phase
-			s.skewEndedAt, s.wasAhead = time.Now(), last.At(time.Since(s.since))
+			s.skewEndedAt, s.lastSkewOffset = time.Now(), last.At(time.Since(s.since))
 		}
 		s.since = time.Now().Add(-q.Age)
-		s.want = s.image.patchedBytes(q.Skew, s.since)
+		s.wantedVDSO = s.image.patchedBytes(q.Skew, s.since)
 		if clear(s.eraseAttempts); q.Skew != (harness.Skew{}) {
-			own := procfs.Descendants(q.Roots)
-			s.stubs = s.want[s.image.stubsOffset:]
-			s.unrelated = slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
+			own := procfs.RootsAndDescendants(q.Roots)
+			s.stubs = s.wantedVDSO[s.image.stubsOffset:]
+			s.preexistingPIDs = slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
 				return slices.Contains(own, pid)
 			})
 		}
@@ -145,22 +145,22 @@ func (s *skewServer) nodePIDs() []int {
 		return procfs.FilterByContainer(procfs.ListIDs("/proc"), s.container)
 	}
 	if s.isSkewed() || s.stubs == nil {
-		return procfs.Descendants(s.request.Roots)
+		return procfs.RootsAndDescendants(s.request.Roots)
 	}
 
 	// A daemonized child is no longer a descendant of the roots, but may have inherited the patch.
 	daemons := slices.DeleteFunc(procfs.ListIDs("/proc"), func(pid int) bool {
-		if slices.Contains(s.unrelated, pid) {
+		if slices.Contains(s.preexistingPIDs, pid) {
 			return true
 		}
-		p, err := openProcess(pid, len(s.want))
+		p, err := openProcess(pid, len(s.wantedVDSO))
 		if err != nil {
 			return true
 		}
 		defer p.close()
 		return !bytes.HasSuffix(p.vdso, s.stubs)
 	})
-	return procfs.Descendants(slices.Concat(s.request.Roots, daemons))
+	return procfs.RootsAndDescendants(slices.Concat(s.request.Roots, daemons))
 }
 
 // patchNewAndExpireWaits patches new processes, and ends the waits that are due by the given time.
@@ -173,8 +173,8 @@ func (s *skewServer) patchNewAndExpireWaits(dueBy time.Time) bool {
 			s.waits.recordWaits(pids, ahead, time.Time{})
 		}
 	}
-	if s.wasAhead > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
-		s.waits.recordWaits(pids, s.wasAhead, s.skewEndedAt.Add(-lateWaitWindow))
+	if s.lastSkewOffset > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
+		s.waits.recordWaits(pids, s.lastSkewOffset, s.skewEndedAt.Add(-lateWaitWindow))
 	}
 	return s.waits.endDueWaits(dueBy)
 }
@@ -182,8 +182,8 @@ func (s *skewServer) patchNewAndExpireWaits(dueBy time.Time) bool {
 // patchUntilStable sweeps until it finds nothing to change, because a process may fork during a
 // sweep.
 func (s *skewServer) patchUntilStable() (err error) {
-	if !s.isSkewed() && s.wasAhead > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
-		defer func() { s.waits.recordWaits(s.nodePIDs(), s.wasAhead, s.skewEndedAt.Add(-lateWaitWindow)) }()
+	if !s.isSkewed() && s.lastSkewOffset > 0 && time.Since(s.skewEndedAt) < lateWaitWindow {
+		defer func() { s.waits.recordWaits(s.nodePIDs(), s.lastSkewOffset, s.skewEndedAt.Add(-lateWaitWindow)) }()
 	}
 	for range scanAttemptsMax {
 		var changed bool
@@ -201,7 +201,7 @@ func (s *skewServer) patchProcesses(pids []int) (changed bool, err error) {
 	for _, pid := range slices.Concat(pids, []int{s.clockProbe.cmd.Process.Pid}) {
 		did, err := s.patchProcess(pid)
 		if changed = changed || did; err != nil && !procfs.IsProcessGone(err) {
-			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, procfs.Status(pid, "Name"), err))
+			errs = append(errs, fmt.Errorf("process %d (%s): %w", pid, procfs.StatusField(pid, "Name"), err))
 		}
 	}
 	return changed, errors.Join(errs...)
@@ -210,7 +210,7 @@ func (s *skewServer) patchProcesses(pids []int) (changed bool, err error) {
 // patchProcess writes the wanted vDSO to one process. Removing a patch takes two calls: the first
 // removes the jumps, and the second erases the stubs once no thread is executing them.
 func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
-	p, err := openProcess(pid, len(s.want))
+	p, err := openProcess(pid, len(s.wantedVDSO))
 	if errors.Is(err, errNoVDSO) && !s.isSkewed() {
 		return false, nil
 	} else if err != nil {
@@ -218,16 +218,16 @@ func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
 	}
 	defer p.close()
 
-	threads, tail := func() []int { return procfs.ListIDs(procfs.File(pid, "task")) }, s.image.stubsOffset
+	threads, tail := func() []int { return procfs.ListIDs(procfs.Path(pid, "task")) }, s.image.stubsOffset
 	switch {
-	case bytes.Equal(p.vdso, s.want):
+	case bytes.Equal(p.vdso, s.wantedVDSO):
 		return false, nil
 	case !s.image.matches(p.vdso):
 		if !s.isSkewed() {
 			return false, nil
 		}
 		return false, errors.New("another tool has changed its vDSO")
-	case !s.isSkewed() && bytes.Equal(p.vdso[:tail], s.want[:tail]):
+	case !s.isSkewed() && bytes.Equal(p.vdso[:tail], s.wantedVDSO[:tail]):
 		if s.eraseAttempts[pid]++; s.eraseAttempts[pid] > eraseAttemptsMax {
 			return false, nil
 		}
@@ -236,7 +236,7 @@ func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
 	}
 
 	return true, whileStopped(threads, func(t []threadState) error {
-		return s.image.writePatch(p, t, s.want)
+		return s.image.writePatch(p, t, s.wantedVDSO)
 	})
 }
 
@@ -245,8 +245,8 @@ func (s *skewServer) patchProcess(pid int) (changed bool, err error) {
 func (s *skewServer) restoreClocks() error {
 	s.setRequest(Request{Roots: s.request.Roots})
 	err := s.patchUntilStable()
-	for limit := time.Now().Add(exitLimit); time.Now().Before(limit); time.Sleep(scanInterval) {
-		if !s.patchNewAndExpireWaits(limit) && (s.wasAhead <= 0 || time.Since(s.skewEndedAt) >= lateWaitWindow) {
+	for limit := time.Now().Add(shutdownWaitMax); time.Now().Before(limit); time.Sleep(scanInterval) {
+		if !s.patchNewAndExpireWaits(limit) && (s.lastSkewOffset <= 0 || time.Since(s.skewEndedAt) >= lateWaitWindow) {
 			break
 		}
 	}

@@ -25,7 +25,7 @@ type threadState struct {
 var errRunning = errors.New("a thread does not stop")
 
 func readThreadState(tid int) (t threadState, err error) {
-	text, err := os.ReadFile(procfs.File(tid, "syscall"))
+	text, err := os.ReadFile(procfs.Path(tid, "syscall"))
 	if err != nil {
 		return t, err
 	}
@@ -46,8 +46,8 @@ func readThreadState(tid int) (t threadState, err error) {
 	return t, err
 }
 
-// stopLimit is how long threads may take to stop. A thread stops only once it is scheduled.
-const stopLimit = 3 * time.Second
+// threadStopTimeout is how long threads may take to stop. A thread stops only once it is scheduled.
+const threadStopTimeout = 3 * time.Second
 
 // whileStopped calls do while none of the listed threads can execute an instruction. It calls list
 // repeatedly until no new threads appear.
@@ -59,7 +59,7 @@ const stopLimit = 3 * time.Second
 func whileStopped(list func() []int, do func([]threadState) error) error {
 	return procfs.RunOnOwnThread(func() error {
 		var threads []threadState
-		seen, deadline := map[int]bool{}, time.Now().Add(stopLimit)
+		seen, deadline := map[int]bool{}, time.Now().Add(threadStopTimeout)
 		for {
 			var seized []int
 			for _, tid := range list() {
@@ -85,7 +85,7 @@ func whileStopped(list func() []int, do func([]threadState) error) error {
 					t, err = readThreadState(tid)
 				}
 				if err == nil {
-					procfs.RestartCall(tid)
+					procfs.RestartInterruptedSyscall(tid)
 					threads = append(threads, t)
 				} else if !procfs.IsProcessGone(err) {
 					return err
@@ -100,10 +100,10 @@ func seizeThread(tid int) error {
 	if err == nil {
 		return unix.PtraceInterrupt(tid)
 	}
-	if state := procfs.Status(tid, "State"); state == "" || state[0] == 'Z' || state[0] == 'X' {
+	if state := procfs.StatusField(tid, "State"); state == "" || state[0] == 'Z' || state[0] == 'X' {
 		return unix.ESRCH
 	}
-	if tracer := procfs.Status(tid, "TracerPid"); tracer != "0" && tracer != "" {
+	if tracer := procfs.StatusField(tid, "TracerPid"); tracer != "0" && tracer != "" {
 		return fmt.Errorf("it is already traced by process %s", tracer)
 	}
 	return fmt.Errorf("ptrace: %w", err)

@@ -102,7 +102,7 @@ func newFixture(t *testing.T) fixture {
 func (f fixture) set(pid int, s harness.Skew, age time.Duration) time.Duration {
 	f.Helper()
 	f.setRequest(Request{Skew: s, ID: f.request.ID + 1, Age: age, Roots: []int{pid}})
-	f.unrelated = procfs.ListIDs("/proc")
+	f.preexistingPIDs = procfs.ListIDs("/proc")
 	reply := f.handleRequest(f.request)
 	if reply.Error != "" {
 		f.Fatalf("the server replied with the error %q, want none", reply.Error)
@@ -111,7 +111,7 @@ func (f fixture) set(pid int, s harness.Skew, age time.Duration) time.Duration {
 }
 
 func (f fixture) pristine(pid int) bool {
-	p, err := openProcess(pid, len(f.want))
+	p, err := openProcess(pid, len(f.wantedVDSO))
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -192,9 +192,9 @@ func TestStoppedProcessIsPatchedAndStaysStopped(t *testing.T) {
 	pid := node.cmd.Process.Pid
 	_ = node.cmd.Process.Signal(unix.SIGSTOP)
 	stopped := func() {
-		for limit := time.Now().Add(time.Minute); !strings.HasPrefix(procfs.Status(pid, "State"), "T"); {
+		for limit := time.Now().Add(time.Minute); !strings.HasPrefix(procfs.StatusField(pid, "State"), "T"); {
 			if time.Sleep(time.Millisecond); time.Now().After(limit) {
-				t.Fatalf("its state is %s", procfs.Status(pid, "State"))
+				t.Fatalf("its state is %s", procfs.StatusField(pid, "State"))
 			}
 		}
 	}

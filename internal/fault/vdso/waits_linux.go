@@ -18,10 +18,10 @@ import (
 // the whole offset, even after the fault. No real clock does that, and the store would be blamed
 // for it.
 type timedWait struct {
-	deadline time.Time
-	timespec uint64     // address of the deadline
-	timeout  unix.Errno // the call's result on a timeout
-	pc       uint64     // the call's return address
+	deadline     time.Time
+	timespec     uint64     // address of the deadline
+	timeoutErrno unix.Errno // the call's result on a timeout
+	pc           uint64     // the call's return address
 }
 
 // currentWait returns the wait that a thread is in, or the zero value.
@@ -39,7 +39,7 @@ func currentWait(tid int) timedWait {
 	// An interrupted futex call continues as restart_syscall, with the same registers.
 	case (t.call == unix.SYS_FUTEX || t.call == unix.SYS_RESTART_SYSCALL) &&
 		uint32(t.args[1])&^futexPrivate == futexWaitRealtime && uint32(t.args[5]) == futexMatchAny:
-		w.timespec, w.timeout = t.args[3], unix.ETIMEDOUT
+		w.timespec, w.timeoutErrno = t.args[3], unix.ETIMEDOUT
 	case t.call == unix.SYS_CLOCK_NANOSLEEP && uint32(t.args[0]) == unix.CLOCK_REALTIME &&
 		uint32(t.args[1]) == unix.TIMER_ABSTIME:
 		w.timespec = t.args[2]
@@ -57,7 +57,7 @@ func currentWait(tid int) timedWait {
 // readTimespec reads a struct timespec from a thread's memory. It returns the zero value if it
 // cannot.
 func readTimespec(tid int, address uint64) time.Time {
-	mem, err := os.Open(procfs.File(tid, "mem"))
+	mem, err := os.Open(procfs.Path(tid, "mem"))
 	if err != nil {
 		return time.Time{}
 	}
@@ -83,7 +83,7 @@ type dueWait struct {
 // earliest.
 func (l lateWaits) recordWaits(pids []int, ahead time.Duration, earliest time.Time) {
 	for _, pid := range pids {
-		for _, tid := range procfs.ListIDs(procfs.File(pid, "task")) {
+		for _, tid := range procfs.ListIDs(procfs.Path(pid, "task")) {
 			w := currentWait(tid)
 			due := w.deadline.Add(-ahead)
 			sooner := l[tid].timedWait != w || due.Before(l[tid].due)
