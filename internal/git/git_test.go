@@ -19,7 +19,7 @@ func open(t *testing.T) Repository {
 }
 
 func TestShallowCloneFetchesARevision(t *testing.T) {
-	origin := gittest.Init(t)
+	origin := gittest.InitAndChdir(t)
 	old := gittest.Commit(t, nil)
 	gittest.Run(t, "tag", "--message=release", "v1")
 	gittest.Run(t, "branch", "stable")
@@ -33,7 +33,7 @@ func TestShallowCloneFetchesARevision(t *testing.T) {
 }
 
 func TestOnlyARemoteThatAnswersShowsThatARevisionIsGone(t *testing.T) {
-	origin, gone := gittest.Init(t), strings.Repeat("1", 40)
+	origin, gone := gittest.InitAndChdir(t), strings.Repeat("1", 40)
 	gittest.Commit(t, nil)
 	gittest.ShallowClone(t, origin)
 	for _, revision := range []string{gone, "v9", "--all", "main:other", "^main"} {
@@ -48,10 +48,10 @@ func TestOnlyARemoteThatAnswersShowsThatARevisionIsGone(t *testing.T) {
 }
 
 func TestUnpackKeepsLinksSubmodulesAndUnexportedFiles(t *testing.T) {
-	library := gittest.Init(t)
+	library := gittest.InitAndChdir(t)
 	gittest.Commit(t, gittest.Files{"code": "old library"})
 	gittest.Commit(t, gittest.Files{"code": "new library"})
-	origin := gittest.Init(t)
+	origin := gittest.InitAndChdir(t)
 	gittest.Run(t, "submodule", "add", "file://"+library, "lib")
 	gittest.Run(t, "-C", "lib", "checkout", "HEAD~1")
 	if err := os.Symlink("file", "link"); err != nil {
@@ -81,7 +81,7 @@ func unpack(t *testing.T, commit string) (dir string, emptySubmodules []string) 
 }
 
 func TestUnpackMakesASeparateRepository(t *testing.T) {
-	origin := gittest.Init(t)
+	origin := gittest.InitAndChdir(t)
 	gittest.Run(t, "config", "uploadpack.allowFilter", "true")
 	old := gittest.Commit(t, gittest.Files{"src/file": "old"})
 	gittest.Run(t, "tag", "--message=release", "v1")
@@ -123,9 +123,9 @@ func TestUnpackFindsSubmodulesThatHaveChangedSince(t *testing.T) {
 		{"rm lib", true, "", "lib"},
 		{"submodule deinit lib", false, "", "lib"},
 	} {
-		library := gittest.Init(t)
+		library := gittest.InitAndChdir(t)
 		gittest.Commit(t, gittest.Files{"code": "library"})
-		gittest.Init(t)
+		gittest.InitAndChdir(t)
 		gittest.Run(t, "submodule", "add", "file://"+library, "lib")
 		old := gittest.Commit(t, nil)
 		gittest.Run(t, strings.Fields(c.change)...)

@@ -35,8 +35,8 @@ func (r Repository) run(ctx context.Context, args ...string) (string, error) {
 	return strings.TrimSuffix(string(out), "\n"), nil
 }
 
-// runForEntries runs a git command that has the flag -z, and returns the entries of its output.
-func (r Repository) runForEntries(ctx context.Context, args ...string) ([]string, error) {
+// runNULSeparated runs a git command that has the flag -z, and returns the entries of its output.
+func (r Repository) runNULSeparated(ctx context.Context, args ...string) ([]string, error) {
 	out, err := r.run(ctx, args...)
 	return strings.FieldsFunc(out, func(c rune) bool { return c == 0 }), err
 }
@@ -65,5 +65,5 @@ func (r Repository) UntrackedFiles(ctx context.Context, withIgnored bool) ([]str
 	if !withIgnored {
 		args = append(args, "--exclude-standard")
 	}
-	return r.runForEntries(ctx, args...)
+	return r.runNULSeparated(ctx, args...)
 }

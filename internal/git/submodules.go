@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// submoduleEntry begins the line of a submodule in the output of git-ls-tree(1).
-const submoduleEntry = "160000 commit "
+// submoduleLinePrefix begins the line of a submodule in the output of git-ls-tree(1).
+const submoduleLinePrefix = "160000 commit "
 
 // unpackSubmodules fills the submodules of a checkout from those of r, wherever r has them now. A
 // submodule that r no longer has is cloned. unpackSubmodules returns the paths that stay empty,
 // because r has not checked them out either, or because they cannot be cloned.
 func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (empty []string, err error) {
-	entries, err := checkout.runForEntries(ctx, "ls-tree", "-z", "-r", "HEAD")
+	entries, err := checkout.runNULSeparated(ctx, "ls-tree", "-z", "-r", "HEAD")
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (
 	}
 
 	for _, entry := range entries {
-		entry, isSubmodule := strings.CutPrefix(entry, submoduleEntry)
+		entry, isSubmodule := strings.CutPrefix(entry, submoduleLinePrefix)
 		if !isSubmodule {
 			continue
 		}
@@ -61,7 +61,7 @@ func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (
 // submodulePaths returns the paths in .gitmodules by their keys, which a move does not change.
 func (r Repository) submodulePaths(ctx context.Context) map[string]string {
 	// The command fails if there is no such file or key.
-	entries, _ := r.runForEntries(ctx, "config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
+	entries, _ := r.runNULSeparated(ctx, "config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
 
 	paths := make(map[string]string)
 	for _, entry := range entries {

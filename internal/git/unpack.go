@@ -15,7 +15,7 @@ import (
 // empty.
 func (r Repository) CheckOutInto(ctx context.Context, commit, dir string) (emptySubmodules []string, err error) {
 	// The files come first, because a partial clone fetches its missing objects to write them.
-	if err := r.writeFiles(ctx, commit, dir); err != nil {
+	if err := r.checkOutFiles(ctx, commit, dir); err != nil {
 		return nil, err
 	}
 
@@ -26,9 +26,9 @@ func (r Repository) CheckOutInto(ctx context.Context, commit, dir string) (empty
 	return r.unpackSubmodules(ctx, checkout)
 }
 
-// writeFiles checks a commit out with a temporary index. "git archive" would leave out the files
+// checkOutFiles checks a commit out with a temporary index. "git archive" would leave out the files
 // that have the attribute export-ignore, which projects often give to their tests and Dockerfiles.
-func (r Repository) writeFiles(ctx context.Context, commit, dir string) (err error) {
+func (r Repository) checkOutFiles(ctx context.Context, commit, dir string) (err error) {
 	scratch, err := os.MkdirTemp("", "cartwheel-index-")
 	if err != nil {
 		return err

@@ -8,9 +8,9 @@ import (
 	"testing"
 )
 
-// Init creates a repository, makes it the working directory, and returns its path. The user's
-// configuration of Git does not apply.
-func Init(t *testing.T) string {
+// InitAndChdir creates a repository, makes it the working directory, and returns its path. The
+// user's configuration of Git does not apply.
+func InitAndChdir(t *testing.T) string {
 	t.Helper()
 	if _, err := exec.LookPath("git"); err != nil {
 		t.Skip("SKIPPED: needs git")
@@ -45,8 +45,8 @@ func Run(t *testing.T, args ...string) string {
 // Files has the texts of files by their names.
 type Files map[string]string
 
-// Write creates executable files and their directories.
-func Write(t *testing.T, files Files) {
+// WriteExecutables creates executable files and their directories.
+func WriteExecutables(t *testing.T, files Files) {
 	t.Helper()
 	for name, text := range files {
 		if err := os.MkdirAll(filepath.Dir(name), 0o755); err != nil {
@@ -61,7 +61,7 @@ func Write(t *testing.T, files Files) {
 // Commit writes files, commits the whole working tree, and returns the commit's hash.
 func Commit(t *testing.T, files Files) string {
 	t.Helper()
-	Write(t, files)
+	WriteExecutables(t, files)
 	Run(t, "add", "--all")
 	Run(t, "commit", "--allow-empty", "--message=change")
 	return Run(t, "rev-parse", "HEAD")

@@ -58,7 +58,7 @@ func mustPrepare(t *testing.T, old string, k suite.Config) *Build {
 }
 
 func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
-	root := gittest.Init(t)
+	root := gittest.InitAndChdir(t)
 	own := files{"db/cartwheel.yaml": shop + "build: ..\nsettings: {w: [1, 2]}", "db/client": "old"}
 	old := gittest.Commit(t, own)
 	gittest.Commit(t, files{
@@ -82,11 +82,11 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 }
 
 func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
-	gittest.Init(t)
+	gittest.InitAndChdir(t)
 	old := gittest.Commit(t, files{"source": "old"})
 	text := shop + "binary: ./shop\nrebuild: cp source shop"
 	gittest.Commit(t, files{"source": "new", "added": "new", "cartwheel.yaml": text})
-	gittest.Write(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
+	gittest.WriteExecutables(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
 	b := mustPrepare(t, old, shopKnobs)
 	gittest.ExpectFiles(t, filepath.Dir(b.ApplyToConfig(shopKnobs).Target), files{
 		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
@@ -100,9 +100,9 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 }
 
 func TestRevisionNeverRunsTheNewCode(t *testing.T) {
-	root := gittest.Init(t)
-	gittest.Write(t, files{".gitignore": "shop\nclient", "shop": "new", "client": "new"})
-	gittest.Write(t, files{"test/Dockerfile": "from --platform=linux shop:ci AS test\nENV LOG=debug"})
+	root := gittest.InitAndChdir(t)
+	gittest.WriteExecutables(t, files{".gitignore": "shop\nclient", "shop": "new", "client": "new"})
+	gittest.WriteExecutables(t, files{"test/Dockerfile": "from --platform=linux shop:ci AS test\nENV LOG=debug"})
 	if err := os.Symlink(root+"/shop", "link"); err != nil {
 		t.Fatal(err)
 	}
@@ -123,7 +123,7 @@ func TestRevisionNeverRunsTheNewCode(t *testing.T) {
 }
 
 func TestBrokenRevisionIsNotABadArgument(t *testing.T) {
-	gittest.Init(t)
+	gittest.InitAndChdir(t)
 	for fields, want := range map[string]string{
 		"build: .\nunknown: 1":                       `unknown field "unknown"`,
 		"build: .\nrebuild: echo no compiler; false": "no compiler",
@@ -140,9 +140,9 @@ func TestBrokenRevisionIsNotABadArgument(t *testing.T) {
 
 func TestCommitKeepsItsIDInANewClone(t *testing.T) {
 	for _, field := range []string{"build: .", "binary: ./main.go"} {
-		origin := gittest.Init(t)
+		origin := gittest.InitAndChdir(t)
 		old := gittest.Commit(t, files{"cartwheel.yaml": shop + field, "main.go": "package main"})
-		gittest.Write(t, files{"results/index.html": "an earlier hunt"})
+		gittest.WriteExecutables(t, files{"results/index.html": "an earlier hunt"})
 		lastNight := mustPrepare(t, "", shopKnobs)
 		gittest.Commit(t, files{"main.go": "package main // changed"})
 		gittest.ShallowClone(t, origin)
@@ -167,13 +167,13 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		{"build: .", "main.go", false},
 		{"build: .", "ignored.go", false},
 	} {
-		gittest.Init(t)
+		gittest.InitAndChdir(t)
 		head := gittest.Commit(t, files{
 			"cartwheel.yaml": shop + c.field, "main.go": "package main",
 			"client": "old", ".gitignore": "ignored.go",
 		})
 		modified := exists(c.written)
-		gittest.Write(t, files{c.written: "package main // changed"})
+		gittest.WriteExecutables(t, files{c.written: "package main // changed"})
 		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
 			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
@@ -185,7 +185,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 
 func TestSameProgramsNeedsChangedCodeAndAnUnchangedStore(t *testing.T) {
 	for changed, want := range map[string]bool{"source": true, "shop": false, "ignored": false} {
-		gittest.Init(t)
+		gittest.InitAndChdir(t)
 		old := gittest.Commit(t, files{
 			"cartwheel.yaml": shop + "binary: ./shop", "shop": "old", ".gitignore": "ignored",
 		})

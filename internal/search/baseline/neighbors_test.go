@@ -25,7 +25,7 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 		"a workspace above":         {module, "../go.work", "use ./$NAME\nuse ./libs/wal", "outside"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			root := gittest.Init(t)
+			root := gittest.InitAndChdir(t)
 			old := gittest.Commit(t, files{
 				"cartwheel.yaml": target, ".gitignore": "go.work\nshop", "go.mod": c.goMod,
 				"wal/go.mod": "module example.com/wal", "wal/version": "old",
@@ -45,9 +45,9 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 }
 
 func TestRevisionLeavesTheDirectoriesAroundTheRepositoryIntact(t *testing.T) {
-	gittest.Init(t)
+	gittest.InitAndChdir(t)
 	outside := files{"../build/shop": "new", "../lib/CMakeLists.txt": "library"}
-	gittest.Write(t, outside)
+	gittest.WriteExecutables(t, outside)
 	old := gittest.Commit(t, files{
 		"cartwheel.yaml": shop + "build: .\nrebuild: mkdir ../build; cp ../lib/CMakeLists.txt ../build/shop",
 	})
