@@ -183,7 +183,7 @@ func Test(t TB, r Run) Result {
 		return res
 	}
 	var story strings.Builder
-	if err := report.Text(&story, res); err != nil {
+	if err := report.WriteText(&story, res); err != nil {
 		t.Errorf("print the explanation: %v", err)
 	}
 	t.Errorf("%s", story.String())

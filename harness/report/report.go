@@ -30,7 +30,7 @@ func Summary(w io.Writer, results []harness.Result) error {
 
 // HuntSummary is [Summary] for many seeds.
 func HuntSummary(w io.Writer, r hunt.Result) error {
-	return report.WriteHuntSummary(w, r)
+	return report.WriteHuntMarkdown(w, r)
 }
 
 // A Figure is one setting or result of a run, formatted for comparison with other runs.
@@ -72,11 +72,11 @@ func WriteCoverage(w io.Writer, rows []CoverageRow) error {
 
 // HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt in the
 // top-level results folder does not overwrite the list of runs.
-const HuntFile = report.HuntFile
+const HuntFile = report.HuntPageFile
 
 // WriteHunt makes the page of a hunt in its folder.
 func WriteHunt(dir string, r hunt.Result) error {
-	return report.WriteHunt(dir, r)
+	return report.WriteHuntPage(dir, r)
 }
 
 // HuntText returns the result of a hunt as plain text.
@@ -110,7 +110,7 @@ func Stored(results string) ([]harness.Result, error) {
 // Concurrent writers are serialized, so the last one lists every run. An existing file of that
 // name is left unchanged if it is not a list of runs.
 func WriteIndex(results string) error {
-	return report.WriteIndex(results)
+	return report.WriteRunList(results)
 }
 
 // Handler serves a results folder: an index of its runs at the root, and their files below. It
@@ -123,17 +123,17 @@ func Handler(results string) (http.Handler, error) {
 // Text prints the result of a run in plain lines, the verdict first and the page's path
 // last. The verdict is coloured if w is a terminal.
 func Text(w io.Writer, res harness.Result) error {
-	return report.Text(w, res)
+	return report.WriteText(w, res)
 }
 
 // Plan prints what a run is about to do.
 func Plan(w io.Writer, p harness.Plan) error {
-	return report.Plan(w, p)
+	return report.WritePlan(w, p)
 }
 
 // Fault describes a fault and its nodes: "partition halves, n1 n2 ⇹ n3 n4 n5".
 func Fault(f harness.Fault) string {
-	return report.Fault(f)
+	return report.DescribeFault(f)
 }
 
 // WriteStore writes a page into a run's folder that lists the store's guarantees for each setting,

@@ -41,13 +41,13 @@ func JUnit(w io.Writer, res harness.Result) error {
 		if outcome := label.FindingOutcome(f); outcome != string(f.Verdict) {
 			s.Add(f.Checker, outcome, f.Summary, strings.Join(lines, "\n"))
 		} else if f.Verdict == harness.Invalid {
-			add(f.Checker, f.Verdict, label.Message(f), lines)
+			add(f.Checker, f.Verdict, label.SummaryWithExplanation(f), lines)
 		} else {
 			add(f.Checker, f.Verdict, f.Summary, lines)
 		}
 	}
 
-	s.AddClaims(label.StatedClaims(res))
+	s.AddUncheckedClaims(label.ClaimsBeyondSummaries(res))
 	headline := ""
 	if len(res.Reasons) > 0 {
 		headline = res.Reasons[0]

@@ -49,7 +49,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 	case p.Repeat == "":
 	case err != nil: // a run of an earlier release, or one that was shrunk in simulation
 		issue.Command = secret.RedactScript(p.Repeat)
-		issue.Needs = []string{"the folders and files that the command names"}
+		issue.RequiredFiles = []string{"the folders and files that the command names"}
 	default:
 		// The seed alone does not reproduce the faults of a run that was shrunk or used a schedule
 		// file.
@@ -61,7 +61,7 @@ func WriteIssue(w io.Writer, dir, program string) error {
 		}
 		t.Dir = ""
 		j := job{Test: t, program: "cartwheel"}
-		issue.Command, issue.Needs = j.commandLine(), j.reproductionRequirements()
+		issue.Command, issue.RequiredFiles = j.commandLine(), j.reproductionRequirements()
 	}
 	return issue.Write(w)
 }

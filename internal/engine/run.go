@@ -230,7 +230,7 @@ func WriteReport(dir string, res harness.Result, h []harness.Op) error {
 }
 
 func writeReport(dir string, res harness.Result, h *batch.History) error {
-	return errors.Join(report.WriteBatches(dir, res, h), report.WriteIndex(filepath.Dir(dir)))
+	return errors.Join(report.WriteBatches(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
 }
 
 // Limits of runs in real time, see [runner.Options].

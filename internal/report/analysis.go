@@ -44,23 +44,23 @@ type analysis struct {
 	faultTimes     batch.Intervals
 
 	// In a long history, the lines and calls are only those of the keys with anomalies.
-	ops        []harness.Op
-	calls      []call // client operations, in invocation order
-	finalReads []call // replica reads of the final phase
-	samples    []call // reads of local copies and owners; shown only as part of anomalies
-	callByLine map[int]*call
-	windows    []faultWindow
-	load       [2]time.Duration // start and end of the load
-	lastLine   time.Duration    // time of the history's last line
-	end        time.Duration    // of the history and all phases
+	ops            []harness.Op
+	calls          []call // client operations, in invocation order
+	finalReads     []call // replica reads of the final phase
+	localCopyReads []call // reads of local copies and owners; shown only as part of anomalies
+	callByLine     map[int]*call
+	windows        []faultWindow
+	loadBounds     [2]time.Duration // start and end of the load
+	lastLineTime   time.Duration    // time of the history's last line
+	end            time.Duration    // of the history and all phases
 	// The store has siblings or contexts. Otherwise a report mentions neither.
-	versioned bool
+	hasSiblingsOrContexts bool
 }
 
 // callsOf joins invocations with their completions.
 func (a *analysis) callsOf(ops []harness.Op) (all []call) {
 	for _, p := range history.Pairs(ops) {
-		c := call{inv: &ops[p.Invoke], done: neverCompleted, end: a.lastLine}
+		c := call{inv: &ops[p.Invoke], done: neverCompleted, end: a.lastLineTime}
 		if p.Completion >= 0 {
 			c.done, c.end = &ops[p.Completion], ops[p.Completion].Time
 		}
@@ -75,7 +75,7 @@ var neverCompleted = &harness.Op{Kind: harness.Info}
 // history.
 func (a *analysis) endTimeOf(r batch.Request) time.Duration {
 	if !r.Completed() {
-		return a.lastLine
+		return a.lastLineTime
 	}
 	return r.Done.Time
 }
@@ -87,25 +87,25 @@ func newAnalysis(res harness.Result, h *batch.History) *analysis {
 	}
 	outline := h.Outline()
 	if len(outline) > 0 {
-		a.lastLine = outline[len(outline)-1].Time
+		a.lastLineTime = outline[len(outline)-1].Time
 	}
-	a.end = a.lastLine
+	a.end = a.lastLineTime
 
 	for _, c := range a.callsOf(a.ops) {
 		switch {
 		case c.inv.Process == harness.FinalProcess && c.inv.F == harness.ReplicaRead:
 			a.finalReads = append(a.finalReads, c)
 		case c.inv.IsSample():
-			a.samples = append(a.samples, c)
+			a.localCopyReads = append(a.localCopyReads, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
 		}
 	}
 	a.indexCalls(a.calls)
 	a.indexCalls(a.finalReads)
-	a.indexCalls(a.samples)
+	a.indexCalls(a.localCopyReads)
 	a.findLoadBounds()
-	a.versioned = res.Plan.Terms.Contexts || slices.ContainsFunc(outline, func(op harness.Op) bool {
+	a.hasSiblingsOrContexts = res.Plan.Terms.Contexts || slices.ContainsFunc(outline, func(op harness.Op) bool {
 		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()
 	}) || a.requests.Contains(func(r batch.Request) bool { return r.Done.Siblings > 1 })
 
@@ -133,26 +133,26 @@ func (a *analysis) indexCalls(calls []call) {
 func (a *analysis) findLoadBounds() {
 	for _, p := range a.res.Phases {
 		if p.Phase == harness.Load {
-			a.load = [2]time.Duration{p.Start, p.End}
+			a.loadBounds = [2]time.Duration{p.Start, p.End}
 		}
 		a.end = max(a.end, p.End)
 	}
 
 	first, found := a.requests.First()
-	if a.load[1] > a.load[0] || !found {
+	if a.loadBounds[1] > a.loadBounds[0] || !found {
 		return
 	}
 
-	a.load[0] = first.Inv.Time
+	a.loadBounds[0] = first.Inv.Time
 	for r := range a.requests.All() {
-		a.load[1] = max(a.load[1], a.endTimeOf(r))
+		a.loadBounds[1] = max(a.loadBounds[1], a.endTimeOf(r))
 	}
 }
 
 // axisOrigin returns the origin of time axes, which is normally 0. An imported history may use Unix
 // time, which would leave such an axis almost empty. Its origin is then the first operation.
 func (a *analysis) axisOrigin() time.Duration {
-	first := a.load[0]
+	first := a.loadBounds[0]
 	for _, w := range a.windows {
 		if w.Injected {
 			first = min(first, w.Start)
@@ -167,7 +167,7 @@ func (a *analysis) axisOrigin() time.Duration {
 // activityEnd returns when the load and the faults ended. Plots omit the settling and final reads
 // after that.
 func (a *analysis) activityEnd() time.Duration {
-	t := a.load[1]
+	t := a.loadBounds[1]
 	for _, w := range a.windows {
 		if w.Injected {
 			t = max(t, w.Stop)
@@ -187,13 +187,13 @@ func (a *analysis) windowOf(f harness.FaultRecord) faultWindow {
 		Injected: f.Evidence.Injected > 0,
 	}
 	if !w.Injected {
-		w.Start = a.load[0] + f.Fault.Start
+		w.Start = a.loadBounds[0] + f.Fault.Start
 	}
 	if w.Stop <= w.Start {
-		w.Stop = a.load[0] + f.Fault.Stop
+		w.Stop = a.loadBounds[0] + f.Fault.Stop
 	}
 	if w.Stop <= w.Start {
-		w.Stop = a.load[1]
+		w.Stop = a.loadBounds[1]
 	}
 	return w
 }

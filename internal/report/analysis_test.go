@@ -154,7 +154,7 @@ func TestFaultsThatNeverInjectedAreShown(t *testing.T) {
 	}
 
 	var told strings.Builder
-	if err := Text(&told, res); err != nil || !strings.Contains(told.String(), "never injected") {
+	if err := WriteText(&told, res); err != nil || !strings.Contains(told.String(), "never injected") {
 		t.Errorf("got error %v, want a text that says never injected:\n%s", err, &told)
 	}
 }
@@ -253,7 +253,7 @@ func TestGraphEdgesAvoidOtherWrites(t *testing.T) {
 // A load of 10.5 s has ten buckets. An eleventh for the last half second would look like a drop in
 // throughput.
 func TestPartialLastSecondJoinsLastBucket(t *testing.T) {
-	a := &analysis{load: [2]time.Duration{0, seconds(10.5)}}
+	a := &analysis{loadBounds: [2]time.Duration{0, seconds(10.5)}}
 	var h []harness.Op
 	for i := range 105 {
 		h = append(h, harness.Op{Kind: harness.Invoke},

@@ -65,21 +65,21 @@ func activeFaults(res harness.Result, an *harness.Anomaly) string {
 	var names []string
 	for _, f := range res.Faults {
 		if slices.Contains(an.Faults, f.Fault.ID) {
-			names = append(names, f.Fault.ID+" ("+Fault(f.Fault)+")")
+			names = append(names, f.Fault.ID+" ("+DescribeFault(f.Fault)+")")
 		}
 	}
 	if an.Faults != nil && len(names) == 0 {
 		return "none"
 	}
-	if len(names) > faultsNamed {
-		names = append(names[:faultsNamed], "and "+groupDigits(len(names)-faultsNamed)+" more")
+	if len(names) > faultsListedMax {
+		names = append(names[:faultsListedMax], "and "+groupDigits(len(names)-faultsListedMax)+" more")
 	}
 	return strings.Join(names, ", ")
 }
 
-// leadSentences says what happened in the first violation of a run, and in its first crash, which
-// may be the reason for it. It does not repeat the headline.
-func leadSentences(res harness.Result) (sentences []string) {
+// firstViolationSentences says what happened in the first violation of a run, and in its first
+// crash, which may be the reason for it. It does not repeat the headline.
+func firstViolationSentences(res harness.Result) (sentences []string) {
 	first := true
 	for _, f := range res.Findings {
 		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 || !first && f.Checker != crash.Name {

@@ -26,12 +26,12 @@ func WriteJUnit(w io.Writer, results []harness.Result) error {
 		s := junit.ForRun(runTitle(res), res)
 		verdict := verdictClass(res, res.Verdict)
 		for _, f := range res.Findings {
-			s.Add(f.Checker, findingClass(res, f), label.Message(f), findingText(res, f))
+			s.Add(f.Checker, findingClass(res, f), label.SummaryWithExplanation(f), findingText(res, f))
 			if f.Verdict != harness.Valid {
 				verdict = string(harness.Valid) // the checker's test has failed already
 			}
 		}
-		s.AddClaims(label.StatedClaims(res))
+		s.AddUncheckedClaims(label.ClaimsBeyondSummaries(res))
 		s.Add("run", verdict, strings.Join(res.Reasons, "; "), "")
 		suites = append(suites, s)
 	}
@@ -66,7 +66,7 @@ func WriteHuntJUnit(w io.Writer, r hunt.Result) error {
 		claims[i].Unexercised = claims[i].Unexercised || r.Verdict == harness.Valid
 	}
 
-	s.AddClaims(claims)
+	s.AddUncheckedClaims(claims)
 	s.Add("all seeds", p.Class(), p.Label()+": "+p.Headline(), HuntText(r))
 	if out := s.Testcases[len(s.Testcases)-1].SystemOut; out != nil { // a pass can have warnings
 		out.Data = plaintext.Lines(HuntText(r))
@@ -85,17 +85,17 @@ func findingText(res harness.Result, f harness.Finding) string {
 }
 
 // WriteMarkdownSummary writes results as Markdown, for the page of a CI job: the verdicts with
-// their reasons, and the output of [Text], folded.
+// their reasons, and the output of [WriteText], folded.
 func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 	for _, res := range results {
 		var text strings.Builder
-		if err := Text(&text, res); err != nil {
+		if err := WriteText(&text, res); err != nil {
 			return err
 		}
 
 		first, more := headline(res)
 		reasons := append([]string{withoutExample(first, res.Findings)}, more...)
-		if what := leadSentences(res); len(what) > 0 {
+		if what := firstViolationSentences(res); len(what) > 0 {
 			reasons = slices.Insert(reasons, 1, strings.Join(what, " "))
 		}
 
@@ -117,8 +117,8 @@ func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 	return nil
 }
 
-// WriteHuntSummary is [WriteMarkdownSummary] for many seeds.
-func WriteHuntSummary(w io.Writer, r hunt.Result) error {
+// WriteHuntMarkdown is [WriteMarkdownSummary] for many seeds.
+func WriteHuntMarkdown(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
 	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
 	body := markdownList(answer)

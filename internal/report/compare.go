@@ -30,7 +30,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
 		if value != "" && value != "0" && value != "0s" {
-			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Truncate(value, figureMax))})
+			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Truncate(value, figureTextLenMax))})
 		}
 	}
 	p := res.Plan
@@ -69,16 +69,16 @@ func ComparableFigures(res harness.Result) []Figure {
 	add("result", "verdict", res.Word())
 	reason, _ := headline(res)
 	add("result", "why", withoutExample(reason, res.Findings))
-	if verified, planned := verifiedFaults(res); planned > 0 {
+	if verified, planned := countVerifiedFaults(res); planned > 0 {
 		add("result", "faults verified", fmt.Sprintf("%d of %d", verified, planned))
 	}
 	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
 		add("anomalies", label.PluralKind(kind), groupDigits(anomalies[kind]))
 	}
-	add("operations", "acknowledged", outcomeCounts(res.Stats).formatShare())
-	for _, where := range sidesOfFaults {
-		add("operations", where+" faults", countOutcomes(where, res).formatShare())
+	add("operations", "acknowledged", outcomeCounts(res.Stats).formatAckedShare())
+	for _, where := range outsideAndInsideFaults {
+		add("operations", where+" faults", countOutcomes(where, res).formatAckedShare())
 	}
 	if l := res.Latency; l != (harness.Latency{}) {
 		add("latency", "p50", formatDuration(l.P50))
@@ -103,8 +103,9 @@ func countAnomaliesByKind(res harness.Result) map[string]int {
 	return all
 }
 
-// sidesOfFaults are the parts of a run for which the checker "availability" counts outcomes.
-var sidesOfFaults = []string{"outside", "inside"}
+// outsideAndInsideFaults are the parts of a run for which the checker "availability" counts
+// outcomes.
+var outsideAndInsideFaults = []string{"outside", "inside"}
 
 // countOutcomes counts how the operations of runs ended, outside or inside faults.
 func countOutcomes(where string, runs ...harness.Result) (c outcomeCounts) {
@@ -118,11 +119,11 @@ func countOutcomes(where string, runs ...harness.Result) (c outcomeCounts) {
 	return c
 }
 
-// figureMax is the longest value that is shown, in characters.
-const figureMax = 160
+// figureTextLenMax is the longest value that is shown, in characters.
+const figureTextLenMax = 160
 
-// formatShare formats how many operations were acknowledged, or returns "" if there were none.
-func (c outcomeCounts) formatShare() string {
+// formatAckedShare formats how many operations were acknowledged, or returns "" if there were none.
+func (c outcomeCounts) formatAckedShare() string {
 	if c.Total() == 0 {
 		return ""
 	}

@@ -47,9 +47,9 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 		row(label.PluralKind(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
 	}
 
-	for _, where := range sidesOfFaults {
+	for _, where := range outsideAndInsideFaults {
 		row("acknowledged "+where+" faults", func(s Side) string {
-			return countOutcomes(where, s.Runs...).formatShare()
+			return countOutcomes(where, s.Runs...).formatAckedShare()
 		})
 	}
 
@@ -100,7 +100,7 @@ func (s Side) formatAnomalyRate(kind string) string {
 		}
 	}
 	text := fmt.Sprintf("in %d of %s", n, formatCount(len(s.Runs), "run", "runs"))
-	if len(s.Runs) < label.IntervalMin {
+	if len(s.Runs) < label.ConfidenceRunsMin {
 		return text
 	}
 	lo, hi := seeds.Interval(n, len(s.Runs))

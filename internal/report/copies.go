@@ -16,16 +16,16 @@ import (
 
 // Limits and dimensions of the picture of a key's copies.
 const (
-	copyColumnsMax = 8
-	copyGutter     = 104.0
-	copyColumn     = 108.0
-	copyRow        = 34.0
-	copyRunes      = 13                     // characters that fit into a cell
-	copySpread     = 250 * time.Millisecond // between the reads of one column, during the load
+	copyColumnsMax     = 8
+	copyGutter         = 104.0
+	copyColumnWidth    = 108.0
+	copyRowHeight      = 34.0
+	copyRunes          = 13                     // characters that fit into a cell
+	copyColumnTimeSpan = 250 * time.Millisecond // between the reads of one column, during the load
 )
 
-// A copyReads is one column of the picture: reads of different nodes at about the same time.
-type copyReads struct {
+// A copyReadColumn is one column of the picture: reads of different nodes at about the same time.
+type copyReadColumn struct {
 	at       time.Duration // when the first began
 	final    bool
 	reads    map[harness.NodeID]call
@@ -36,7 +36,7 @@ type copyReads struct {
 type copiesPicture struct {
 	anomaly harness.Anomaly
 	writes  []call
-	columns []copyReads
+	columns []copyReadColumn
 	nodes   []harness.NodeID
 	owners  []harness.NodeID // the nodes that any answer named
 	top     float64          // of the row of writes
@@ -52,7 +52,7 @@ func (a *analysis) drawCopies(an harness.Anomaly) template.HTML {
 		}
 	}
 
-	reads := a.samples
+	reads := a.localCopyReads
 	if !a.res.Plan.ThirdParty() && len(reads) > 0 { // the final reads are local, too
 		reads = slices.Concat(reads, a.finalReads)
 	}
@@ -95,15 +95,15 @@ func (p *copiesPicture) addRead(c call) {
 		return
 	}
 
-	n, final, last := c.inv.Node, c.inv.Phase == harness.Final, copyReads{at: -1}
+	n, final, last := c.inv.Node, c.inv.Phase == harness.Final, copyReadColumn{at: -1}
 	if len(p.columns) > 0 {
 		last = p.columns[len(p.columns)-1]
 	}
 
 	written := slices.ContainsFunc(p.writesBetween(last.at, c.inv.Time), p.isEvidence)
 	if _, again := last.reads[n]; again || last.reads == nil || written || final != last.final ||
-		!final && c.inv.Time > last.at+copySpread {
-		p.columns = append(p.columns, copyReads{c.inv.Time, final, map[harness.NodeID]call{}, written})
+		!final && c.inv.Time > last.at+copyColumnTimeSpan {
+		p.columns = append(p.columns, copyReadColumn{c.inv.Time, final, map[harness.NodeID]call{}, written})
 	}
 
 	column := &p.columns[len(p.columns)-1]
@@ -126,7 +126,7 @@ func (p *copiesPicture) writesBetween(from, to time.Duration) (writes []call) {
 // selectColumns keeps the columns with evidence, the last one, and the changes that are nearest to
 // them.
 func (p *copiesPicture) selectColumns() {
-	var changes []copyReads
+	var changes []copyReadColumn
 	var evidence []int
 	held := make(map[harness.NodeID]string)
 	for i, column := range p.columns {
@@ -188,14 +188,14 @@ func copyLabel(c call) string {
 	return plaintext.Truncate(text, copyRunes)
 }
 
-func (p *copiesPicture) columnX(i int) float64 { return copyGutter + copyColumn*float64(i) }
+func (p *copiesPicture) columnX(i int) float64 { return copyGutter + copyColumnWidth*float64(i) }
 
 // rowY returns the middle of a node's row. Row -1 has the writes.
-func (p *copiesPicture) rowY(i int) float64 { return p.top + copyRow*float64(i+1) + 20 }
+func (p *copiesPicture) rowY(i int) float64 { return p.top + copyRowHeight*float64(i+1) + 20 }
 
 // timeX returns the boundary between the columns before a time and those after it.
 func (p *copiesPicture) timeX(t time.Duration) float64 {
-	i, _ := slices.BinarySearchFunc(p.columns, t, func(c copyReads, t time.Duration) int {
+	i, _ := slices.BinarySearchFunc(p.columns, t, func(c copyReadColumn, t time.Duration) int {
 		return cmp.Compare(c.at, t)
 	})
 	return p.columnX(i)
@@ -217,11 +217,11 @@ func (p *copiesPicture) drawFaults(windows []faultWindow) {
 	for i, w := range drawn {
 		left, right, y := p.timeX(w.Start)-3, p.timeX(w.Stop)+3, 14+19*float64(i)
 		name := w.Fault.ID + " " + faultTitle(w.Fault) + " " + nodeList(w.Fault.Nodes)
-		p.d.openGroup("band "+bandRole(w.Fault).name, name+", "+formatSpan(w.Start, w.Stop), "#fault-"+w.Fault.ID)
+		p.d.openGroup("band "+faultColorRole(w.Fault).name, name+", "+formatSpan(w.Start, w.Stop), "#fault-"+w.Fault.ID)
 		p.d.rect(left, y+3, right-left, 3, 1.5, `class="cap"`)
 		for j, n := range p.nodes {
 			if len(w.Fault.Nodes) == 0 || slices.Contains(w.Fault.Nodes, n) {
-				p.d.rect(left, p.rowY(j)-copyRow/2, right-left, copyRow, 0, `class="fill"`)
+				p.d.rect(left, p.rowY(j)-copyRowHeight/2, right-left, copyRowHeight, 0, `class="fill"`)
 			}
 		}
 		room := max(p.columnX(len(p.columns)), 470) - glyphWidth*float64(len(name))
@@ -249,7 +249,7 @@ func (p *copiesPicture) drawColumns() {
 	var states []string
 	since := time.Duration(-1)
 	for i, column := range p.columns {
-		x := p.columnX(i) + copyColumn/2
+		x := p.columnX(i) + copyColumnWidth/2
 		p.drawWrites(x, p.writesBetween(since, column.at))
 		since = column.at
 		for j, n := range p.nodes {
@@ -271,7 +271,7 @@ func (p *copiesPicture) drawColumns() {
 
 			p.d.openGroup(class, fmt.Sprintf("#%d: %s held %s at %s",
 				c.inv.Index, n, formatSiblings(c.done.Siblings), formatInstant(c.end)), "")
-			p.d.rect(x-copyColumn/2+7, p.rowY(j)-12, copyColumn-14, 24, 4, "")
+			p.d.rect(x-copyColumnWidth/2+7, p.rowY(j)-12, copyColumnWidth-14, 24, 4, "")
 			p.d.text(x, p.rowY(j)+4, `class="small mid"`, copyLabel(c))
 			p.d.closeGroup(false)
 		}

@@ -41,7 +41,7 @@ func CountFaultCoverage(runs []harness.Result) []CoverageRow {
 	}
 
 	for _, res := range runs {
-		for _, f := range allFaults(res) {
+		for _, f := range injectedAndPlannedFaults(res) {
 			if r := row(res.Plan, f.Fault.Kind, f.Fault.Name); f.Evidence.Proven() {
 				r.Installed++
 			} else {

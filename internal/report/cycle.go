@@ -11,11 +11,11 @@ import (
 
 // Layout of a cycle, in pixels.
 const (
-	cycleRow    = 22.0
-	cycleGap    = 96.0 // between two transactions
-	cycleMargin = 34.0
+	cycleRowHeight = 22.0
+	cycleGap       = 96.0 // between two transactions
+	cycleMargin    = 34.0
 
-	cycleMax      = 40 // transactions; a longer cycle is only explained in words
+	cycleTxnsMax  = 40 // transactions; a longer cycle is only explained in words
 	cycleStepsMax = 8  // a longer transaction shows only the steps that its two edges touch
 	cycleTextMax  = 48 // characters per step
 )
@@ -50,12 +50,12 @@ func newTxnBox(d harness.Dependency, in int, x float64) txnBox {
 	return b
 }
 
-func cycleRowY(row int) float64 { return 14 + cycleRow*(float64(row)+0.5) }
+func cycleRowY(row int) float64 { return 14 + cycleRowHeight*(float64(row)+0.5) }
 
 // drawCycle draws transactions side by side. An arrow leads from a step of each to the dependent
 // step of the next. The last arrow runs back underneath them.
 func drawCycle(cycle []harness.Dependency) template.HTML {
-	if len(cycle) < 2 || len(cycle) > cycleMax {
+	if len(cycle) < 2 || len(cycle) > cycleTxnsMax {
 		return ""
 	}
 
@@ -67,7 +67,7 @@ func drawCycle(cycle []harness.Dependency) template.HTML {
 		boxes[i], x = b, x+b.w+cycleGap
 		bottom = max(bottom, cycleRowY(len(b.rows))+14)
 		d.openGroup("node proof", dep.Name, "")
-		d.rect(b.x, 10, b.w, cycleRow*float64(len(b.rows))+8, 6, `class="box"`)
+		d.rect(b.x, 10, b.w, cycleRowHeight*float64(len(b.rows))+8, 6, `class="box"`)
 		for row, text := range b.rows {
 			class := "step soft"
 			if row == 0 {

@@ -113,8 +113,8 @@ func groupDigits(n int) string {
 	return out
 }
 
-// Fault describes a fault and its targets: "partition halves, n1 n2 ⇹ n3 n4 n5".
-func Fault(f harness.Fault) string {
+// DescribeFault describes a fault and its targets: "partition halves, n1 n2 ⇹ n3 n4 n5".
+func DescribeFault(f harness.Fault) string {
 	if whom := faultTarget(f); whom != "" {
 		return faultTitle(f) + ", " + whom
 	}
@@ -125,8 +125,9 @@ func faultTitle(f harness.Fault) string {
 	return strings.TrimSpace(f.Kind + " " + f.Name)
 }
 
-// allFaults lists the faults that were injected and, after them, those that were planned only.
-func allFaults(res harness.Result) []harness.FaultRecord {
+// injectedAndPlannedFaults lists the faults that were injected and, after them, those that were
+// planned only.
+func injectedAndPlannedFaults(res harness.Result) []harness.FaultRecord {
 	all := slices.Clone(res.Faults)
 	for _, f := range res.Plan.Schedule {
 		if !slices.ContainsFunc(res.Faults, func(r harness.FaultRecord) bool { return r.Fault.ID == f.ID }) {
@@ -136,25 +137,26 @@ func allFaults(res harness.Result) []harness.FaultRecord {
 	return all
 }
 
-// verifiedFaults counts the faults that were verified, and all that [allFaults] lists.
-func verifiedFaults(res harness.Result) (verified, planned int) {
+// countVerifiedFaults counts the faults that were verified, and all that [injectedAndPlannedFaults]
+// lists.
+func countVerifiedFaults(res harness.Result) (verified, planned int) {
 	for _, f := range res.Faults {
 		if f.Evidence.Proven() {
 			verified++
 		}
 	}
-	return verified, len(allFaults(res))
+	return verified, len(injectedAndPlannedFaults(res))
 }
 
-// targetMax limits the description of a fault's targets, in characters; a cluster of a
+// faultTargetLenMax limits the description of a fault's targets, in characters; a cluster of a
 // hundred nodes has ten thousand links.
-const targetMax = 160
+const faultTargetLenMax = 160
 
 // faultTarget describes the targets of a fault, as they were resolved.
 func faultTarget(f harness.Fault) string {
 	whom := faultNodes(f)
 	if f.Point != nil {
-		whom += " " + plaintext.Truncate(f.Point.String(), targetMax)
+		whom += " " + plaintext.Truncate(f.Point.String(), faultTargetLenMax)
 	}
 	if f.Role == nil {
 		return whom
@@ -163,13 +165,13 @@ func faultTarget(f harness.Fault) string {
 	if f.Role.Key != "" {
 		role += " of " + f.Role.Key
 	}
-	return plaintext.Truncate(strings.TrimSuffix(role+": "+whom, ": "), targetMax)
+	return plaintext.Truncate(strings.TrimSuffix(role+": "+whom, ": "), faultTargetLenMax)
 }
 
 func faultNodes(f harness.Fault) string {
 	if len(f.Links) > 0 {
 		if split := formatPartitionSides(f.Links); split != "" {
-			return plaintext.Truncate(split, targetMax)
+			return plaintext.Truncate(split, faultTargetLenMax)
 		}
 	}
 
@@ -185,7 +187,7 @@ func faultNodes(f harness.Fault) string {
 	if f.Spare != "" {
 		whom = strings.TrimSpace(whom + " +" + string(f.Spare))
 	}
-	return plaintext.Truncate(whom, targetMax)
+	return plaintext.Truncate(whom, faultTargetLenMax)
 }
 
 // formatPartitionSides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4

@@ -32,8 +32,8 @@ type writeNode struct {
 	isEvidence   bool
 }
 
-// A copyState is a final state of the key, with the nodes that have it.
-type copyState struct {
+// A finalStateGroup is a final state of the key, with the nodes that have it.
+type finalStateGroup struct {
 	nodes []harness.NodeID
 	sibs  []harness.Sibling
 }
@@ -46,7 +46,7 @@ type causalGraph struct {
 	lost   *writeNode
 	nodes  []*writeNode // the writes that are drawn, in invocation order
 	total  int
-	copies []copyState
+	copies []finalStateGroup
 	d      svgBuilder
 }
 
@@ -128,13 +128,13 @@ func (g *causalGraph) collectFinalStates(byValue map[string]*writeNode) {
 		}
 	}
 
-	groups := make(map[string]*copyState)
+	groups := make(map[string]*finalStateGroup)
 	var order []string
 	for _, n := range slices.Sorted(maps.Keys(last)) {
 		c := last[n]
 		id := cmp.Or(c.done.State, formatResponse(*c.done))
 		if groups[id] == nil {
-			groups[id] = &copyState{sibs: c.done.Siblings}
+			groups[id] = &finalStateGroup{sibs: c.done.Siblings}
 			order = append(order, id)
 		}
 		groups[id].nodes = append(groups[id].nodes, n)
@@ -260,7 +260,7 @@ func (g *causalGraph) draw() (width, height float64) {
 		}
 	}
 
-	bottom := g.drawCopies(right)
+	bottom := g.drawFinalStates(right)
 	for _, n := range g.nodes {
 		g.drawNode(n)
 	}
@@ -297,8 +297,8 @@ func curvePath(x1, y1, x2, y2 float64) string {
 	return fmt.Sprintf("C%.1f,%.1f %.1f,%.1f %.1f,%.1f", mid, y1, mid, y2, x2, y2)
 }
 
-// drawCopies draws the last column: the final states of the replicas, and the lost write.
-func (g *causalGraph) drawCopies(x float64) (bottom float64) {
+// drawFinalStates draws the last column: the final states of the replicas, and the lost write.
+func (g *causalGraph) drawFinalStates(x float64) (bottom float64) {
 	y := 26.0
 	heading := "writes, in causal order"
 	if x < 280 { // with one column, the long heading would overlap the next
@@ -353,8 +353,8 @@ func versionText(tombstone bool, value string) string {
 	return valueText(value)
 }
 
-// nodeTitle labels a write with its action and its value. The final states list only values.
-func nodeTitle(op harness.Op) string {
+// writeNodeTitle labels a write with its action and its value. The final states list only values.
+func writeNodeTitle(op harness.Op) string {
 	if op.Action == "" || op.Value == "" {
 		return opLabel(op)
 	}
@@ -376,7 +376,7 @@ func (g *causalGraph) drawNode(n *writeNode) {
 
 	g.d.openGroup(strings.Join(class, " "), callTooltip(*n.c), fmt.Sprintf("#op-%d", n.c.inv.Index))
 	g.d.rect(x, y, nodeWidth, nodeHeight, 5, `class="box"`)
-	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Truncate(nodeTitle(*n.c.inv), 19))
+	g.d.text(x+9, y+16, `class="small bold"`, plaintext.Truncate(writeNodeTitle(*n.c.inv), 19))
 	by := fmt.Sprintf("#%d client %d, %s", n.c.inv.Index, n.c.inv.Process, n.c.inv.Node)
 	g.d.text(x+9, y+31, `class="small soft"`, plaintext.Truncate(by, 20))
 	g.d.closeGroup(true)

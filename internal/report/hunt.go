@@ -13,13 +13,13 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt into
-// the results folder does not overwrite the list of runs.
-const HuntFile = "hunt.html"
+// HuntPageFile is the page that WriteHuntPage writes. It is not index.html, so that merging a hunt
+// into the results folder does not overwrite the list of runs.
+const HuntPageFile = "hunt.html"
 
-// WriteHunt makes the page of a hunt in its folder.
-func WriteHunt(dir string, r hunt.Result) error {
-	return writePage(filepath.Join(dir, HuntFile), HuntFile, huntPage{r})
+// WriteHuntPage makes the page of a hunt in its folder.
+func WriteHuntPage(dir string, r hunt.Result) error {
+	return writePage(filepath.Join(dir, HuntPageFile), HuntPageFile, huntPage{r})
 }
 
 type huntPage struct{ hunt.Result }
@@ -58,7 +58,7 @@ func (p huntPage) DescribeFirstSeed(g hunt.Group) string {
 // Confidence estimates the share of simulated seeds that fail. Runs on real nodes are few, and are
 // not a random sample.
 func (p huntPage) Confidence() string {
-	if p.Plan.Target != "" || p.Tally.Seeds-p.Tally.Unknown < label.IntervalMin {
+	if p.Plan.Target != "" || p.Tally.Seeds-p.Tally.Unknown < label.ConfidenceRunsMin {
 		return ""
 	}
 	lo, hi := seeds.Interval(p.Tally.Failures, p.Tally.Seeds-p.Tally.Unknown)

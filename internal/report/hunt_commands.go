@@ -83,9 +83,9 @@ func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 		cmp.Or(p.Plan.KnownFile, failure.KnownFile) + ":\n"
 	example := ""
 	for _, f := range failures {
-		names := acceptingNames(f.group)
+		names := knownFailureNamesFor(f.group)
 		for _, related := range f.Related {
-			names = append(names, acceptingNames(related.group)...)
+			names = append(names, knownFailureNamesFor(related.group)...)
 		}
 		lines += failure.FormatKnownEntry(names[0], names[1:]...)
 		if s := failure.Parse(names[0]); example == "" && s.Workload != "" && len(s.Kinds) > 0 {
@@ -100,8 +100,9 @@ func (p huntPage) knownFailureEntries(failures ...namedFailure) string {
 	return lines
 }
 
-// acceptingNames returns the narrowest names that accept a group: one for each of its workloads.
-func acceptingNames(g hunt.Group) (names []string) {
+// knownFailureNamesFor returns the narrowest names that accept a group: one for each of its
+// workloads.
+func knownFailureNamesFor(g hunt.Group) (names []string) {
 	if len(g.Workloads) == 0 { // earlier releases did not record them
 		return []string{g.Name}
 	}

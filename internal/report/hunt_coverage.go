@@ -26,8 +26,8 @@ func (p huntPage) CoverageSummary() string {
 		story.With(": ", strings.Join(tried, ", ")) + story.With("; ", p.Tally.Points.String()) + p.coverageClause()
 }
 
-// omittedLines returns lines with the workloads and faults that have not run.
-func (p huntPage) omittedLines() (lines []string) {
+// untestedLines returns lines with the workloads and faults that have not run.
+func (p huntPage) untestedLines() (lines []string) {
 	var untried []string
 	for _, row := range p.Rows() {
 		if row.Runs == 0 {
@@ -46,7 +46,7 @@ func (p huntPage) omittedLines() (lines []string) {
 // Remarks returns what the hunt has left out, the store's limits that it has met, and its leads.
 func (p huntPage) Remarks() (remarks []string) {
 	if p.Verdict != harness.Valid { // otherwise Scope has these lines
-		remarks = p.omittedLines()
+		remarks = p.untestedLines()
 	}
 	remarks = append(remarks, p.uncheckedClaims(false)...)
 	for _, warning := range p.Tally.Warnings {
@@ -106,15 +106,15 @@ func (p huntPage) leadLines() (lines []string) {
 	return append(lines, followed...)
 }
 
-// An activityRow is a row of the table of a hunt's time.
-type activityRow struct {
+// A huntTimeRow is a row of the table of a hunt's time.
+type huntTimeRow struct {
 	Name  string
 	Time  time.Duration
 	Share string
 }
 
 // Activities says where the time of the runs went, the largest part first.
-func (p huntPage) Activities() (all []activityRow) {
+func (p huntPage) Activities() (all []huntTimeRow) {
 	var total time.Duration
 	for _, d := range p.Tally.Spent {
 		total += d
@@ -122,9 +122,9 @@ func (p huntPage) Activities() (all []activityRow) {
 	for _, name := range slices.Sorted(maps.Keys(p.Tally.Spent)) {
 		d := p.Tally.Spent[name]
 		share := formatPercent(float64(d) / float64(total))
-		all = append(all, activityRow{name, d.Round(time.Second), share})
+		all = append(all, huntTimeRow{name, d.Round(time.Second), share})
 	}
-	slices.SortStableFunc(all, func(a, b activityRow) int { return cmp.Compare(b.Time, a.Time) })
+	slices.SortStableFunc(all, func(a, b huntTimeRow) int { return cmp.Compare(b.Time, a.Time) })
 	return all
 }
 

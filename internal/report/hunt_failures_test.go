@@ -76,8 +76,8 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 func huntReports(t *testing.T, r hunt.Result) []string {
 	t.Helper()
 	var summary, xml strings.Builder
-	page, err := renderTemplate(HuntFile, huntPage{r})
-	if err := errors.Join(err, WriteHuntSummary(&summary, r), WriteHuntJUnit(&xml, r)); err != nil {
+	page, err := renderTemplate(HuntPageFile, huntPage{r})
+	if err := errors.Join(err, WriteHuntMarkdown(&summary, r), WriteHuntJUnit(&xml, r)); err != nil {
 		t.Fatal(err)
 	}
 	return []string{string(page), HuntText(r), summary.String(), xml.String()}

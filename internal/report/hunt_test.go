@@ -26,11 +26,11 @@ func TestHuntPageShowsRareFailuresAndEscapesText(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	if err := WriteHunt(dir, r); err != nil {
+	if err := WriteHuntPage(dir, r); err != nil {
 		t.Fatal(err)
 	}
 
-	page, err := os.ReadFile(filepath.Join(dir, HuntFile))
+	page, err := os.ReadFile(filepath.Join(dir, HuntPageFile))
 	if err != nil || strings.Contains(string(page), text) {
 		t.Fatalf("got %v and\n%s\nwant a page without %q", err, page, text)
 	}
@@ -61,11 +61,11 @@ func TestEveryReportOfAHuntSaysWhatIsNew(t *testing.T) {
 
 	var xml, summary strings.Builder
 	dir := t.TempDir()
-	if err := errors.Join(WriteHunt(dir, r), WriteHuntJUnit(&xml, r), WriteHuntSummary(&summary, r)); err != nil {
+	if err := errors.Join(WriteHuntPage(dir, r), WriteHuntJUnit(&xml, r), WriteHuntMarkdown(&summary, r)); err != nil {
 		t.Fatal(err)
 	}
 
-	page, _ := os.ReadFile(filepath.Join(dir, HuntFile))
+	page, _ := os.ReadFile(filepath.Join(dir, HuntPageFile))
 	if strings.Contains(string(page), "<script>") || strings.Count(xml.String(), "<failure") != 2 {
 		t.Errorf("want an escaped page and 2 JUnit failures, got %s\n%s", page, &xml)
 	}

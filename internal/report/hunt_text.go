@@ -19,7 +19,7 @@ func HuntText(r hunt.Result) string {
 	verdict := p.Label() + ": " + p.Headline() + "\n"
 	next, logged := story.With("next: ", p.Next()), loggedEventsText(r.Tally.Logged)
 	if r.Plan.Target == "" {
-		text := p.unnamedText() + verdict + prefixLines("  ",
+		text := p.unnamedFailuresText() + verdict + prefixLines("  ",
 			slices.Concat(p.Warnings(), p.Remarks(), []string{next})...)
 		return strings.TrimSuffix(text+prefixLines("", logged, p.Confidence()), "\n")
 	}
@@ -42,7 +42,7 @@ func HuntText(r hunt.Result) string {
 		unseen += f.Message() + "\n"
 	}
 
-	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedText(), unseen,
+	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedFailuresText(), unseen,
 		prefixLines("", p.CoverageSummary())+prefixLines("  ", p.Remarks()...)+prefixLines("", logged),
 		verdict+prefixLines("", next))
 	return strings.TrimRight(prefixLines("", blocks...), "\n")
@@ -88,7 +88,7 @@ func (p huntPage) failureText(f namedFailure) string {
 	return prefixLines("  ", lines...) + f.Accept // not indented, so that it can be pasted
 }
 
-func (p huntPage) unnamedText() string {
+func (p huntPage) unnamedFailuresText() string {
 	var b strings.Builder
 	for _, g := range p.UnnamedGroups() {
 		fmt.Fprintf(&b, "%s\n  %s\n", g.Kind, p.DescribeFirstSeed(g))

@@ -176,15 +176,15 @@ func (p huntPage) Scope() (lines []string) {
 		lines = append(lines, "The baseline is "+b.Name+". Only a regression fails the hunt.")
 	}
 
-	lines = append(lines, p.lastGoodLines()...)
+	lines = append(lines, p.lastGoodCommitLines()...)
 	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
-		lines = append(lines, p.omittedLines()...)
+		lines = append(lines, p.untestedLines()...)
 	}
 	return lines
 }
 
-// lastGoodLines says which commit is the last good one after the hunt, and why.
-func (p huntPage) lastGoodLines() (lines []string) {
+// lastGoodCommitLines says which commit is the last good one after the hunt, and why.
+func (p huntPage) lastGoodCommitLines() (lines []string) {
 	status, baseline := p.Plan.LastGood, p.Plan.Baseline
 	if status == nil || baseline.Commit == "" && !baseline.First {
 		return nil

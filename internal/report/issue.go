@@ -19,20 +19,20 @@ import (
 
 // Limits that keep an issue short.
 const (
-	issueAnomalies = 3   // kinds that are shown
-	issueOps       = 20  // operations per anomaly, counted separately for evidence and others
-	issueFaults    = 40  // faults that are listed
-	issueCell      = 300 // characters of an operation, and of its result
+	issueAnomalyKindsMax = 3   // kinds that are shown
+	issueOpsMax          = 20  // operations per anomaly, counted separately for evidence and others
+	issueFaultsMax       = 40  // faults that are listed
+	issueCellLenMax      = 300 // characters of an operation, and of its result
 )
 
 // An Issue is a bug report for the maintainers of a store, about one invalid run.
 type Issue struct {
-	Result   harness.Result
-	History  []harness.Op
-	Command  string   // repeats the run; empty: there is none
-	Needs    []string // the user's files and programs in Command
-	Schedule string   // the contents of schedule.json, if Command reads it
-	Program  string   // name and version of this program
+	Result        harness.Result
+	History       []harness.Op
+	Command       string   // repeats the run; empty: there is none
+	RequiredFiles []string // the user's files and programs in Command
+	Schedule      string   // the contents of schedule.json, if Command reads it
+	Program       string   // name and version of this program
 	// Mask removes secrets from a text. Errors also go through MaskError.
 	Mask, MaskError func(string) string
 }
@@ -51,7 +51,7 @@ func (i Issue) Write(w io.Writer) error {
 	shown := 0
 	for _, f := range i.Result.Findings {
 		for _, g := range groupAnomalies(f) {
-			if f.Verdict == harness.Invalid && len(g.examples) > 0 && shown < issueAnomalies {
+			if f.Verdict == harness.Invalid && len(g.examples) > 0 && shown < issueAnomalyKindsMax {
 				i.writeAnomaly(&b, g)
 				shown++
 			}
@@ -59,7 +59,7 @@ func (i Issue) Write(w io.Writer) error {
 	}
 
 	i.writeFaults(&b)
-	i.writeCommand(&b)
+	i.writeReproduction(&b)
 	if _, err := io.WriteString(w, b.String()); err != nil {
 		return fmt.Errorf("write issue: %w", err)
 	}
@@ -153,7 +153,7 @@ func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
 		}
 		switch named := among(an.Ops); {
 		case !among(chosen) && !(named && c.Done.Kind == harness.Info): // it may be the trigger
-		case shown[named] == issueOps:
+		case shown[named] == issueOpsMax:
 			omitted++
 		default:
 			shown[named]++
@@ -208,7 +208,7 @@ func (i Issue) formatOpRow(inv, done harness.Op) string {
 		words(string(done.Kind), answer, i.MaskError(done.Error)),
 	}
 	for n, cell := range cells {
-		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCell))
+		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCellLenMax))
 	}
 	return strings.Join(cells, "\t")
 }
@@ -222,20 +222,20 @@ func (i Issue) writeFaults(b *strings.Builder) {
 			note = " (not verified)"
 		}
 		lines = append(lines, plaintext.Line(fmt.Sprintf("%s  %.3f to %.3f s  %s%s",
-			f.Fault.ID, e.Injected.Seconds(), e.Healed.Seconds(), i.Mask(Fault(f.Fault)), note)))
+			f.Fault.ID, e.Injected.Seconds(), e.Healed.Seconds(), i.Mask(DescribeFault(f.Fault)), note)))
 	}
 
 	if len(lines) == 0 {
 		b.WriteString("None were injected.\n")
 		return
 	}
-	if more := len(lines) - issueFaults; more > 0 {
-		lines = append(lines[:issueFaults], fmt.Sprintf("and %d more", more))
+	if more := len(lines) - issueFaultsMax; more > 0 {
+		lines = append(lines[:issueFaultsMax], fmt.Sprintf("and %d more", more))
 	}
 	i.writeCodeBlock(b, "text", strings.Join(lines, "\n"))
 }
 
-func (i Issue) writeCommand(b *strings.Builder) {
+func (i Issue) writeReproduction(b *strings.Builder) {
 	b.WriteString("\n## To reproduce\n\n")
 	if i.Command == "" {
 		fmt.Fprintf(b, "The run was started by a Go program, with the seed %d.\n", i.Result.Plan.Seed)
@@ -248,7 +248,7 @@ func (i Issue) writeCommand(b *strings.Builder) {
 			"Add `--count 10` to see how often it fails.\n")
 	}
 
-	for n, need := range i.Needs {
+	for n, need := range i.RequiredFiles {
 		if n == 0 {
 			b.WriteString("\nIt needs these, which are not part of this report:\n\n")
 		}

@@ -15,10 +15,10 @@ import (
 
 // Limits of a Lamport diagram.
 const (
-	messagesMax = 240 // messages of the evidence, and those that carry the key's versions
-	othersMax   = 60  // additional messages of other operations
-	noiseMax    = 160 // pings and digests, hidden until a checkbox is ticked
-	lamportTail = 30 * time.Millisecond
+	messagesMax           = 240 // messages of the evidence, and those that carry the key's versions
+	otherMessagesMax      = 60  // additional messages of other operations
+	backgroundMessagesMax = 160 // pings and digests, hidden until a checkbox is ticked
+	lamportTimeAfterFocus = 30 * time.Millisecond
 )
 
 // A lamportDiagram is a Lamport diagram of the messages around the first anomaly. Time runs down,
@@ -57,13 +57,13 @@ type messageArrow struct {
 type lamportView struct {
 	Title, Why string
 	Head, Body template.HTML
-	Legend     []kindEntry
+	Legend     []messageKindToggle
 	Omitted    string // a note on what was omitted
 	Anomaly    bool
 }
 
-// A kindEntry is a kind of message with its checkbox.
-type kindEntry struct {
+// A messageKindToggle is a kind of message with its checkbox.
+type messageKindToggle struct {
 	Class, Label string
 	Count        int
 	Shown        bool
@@ -107,7 +107,7 @@ func (a *analysis) drawLamportDiagram(lines []trace.Line, linked map[int]bool) *
 		v.Title = "Messages between nodes"
 	}
 
-	v.Head, v.Body = l.drawHead(), l.draw()
+	v.Head, v.Body = l.drawLaneHeaders(), l.draw()
 	return v
 }
 
@@ -143,7 +143,7 @@ func (l *lamportDiagram) collectContents(lines []trace.Line) {
 		}
 	}
 
-	from, to := l.focus.Start, l.focus.Stop+lamportTail
+	from, to := l.focus.Start, l.focus.Stop+lamportTimeAfterFocus
 	for _, c := range l.a.calls {
 		if c.inv.Key == l.focus.Key && c.overlaps(from, l.focus.Stop) {
 			l.ops = append(l.ops, c)
@@ -166,7 +166,7 @@ func (l *lamportDiagram) collectContents(lines []trace.Line) {
 			after[m.Call] = true
 		case m.Key == l.focus.Key && m.What != trace.Look:
 			near = append(near, l.newArrow(m))
-		case m.Key == "" && len(noise) < noiseMax && m.Time >= from && m.Ended <= to:
+		case m.Key == "" && len(noise) < backgroundMessagesMax && m.Time >= from && m.Ended <= to:
 			noise = append(noise, messageArrow{Line: m, noise: true})
 		}
 	}
@@ -225,7 +225,7 @@ func (l *lamportDiagram) selectArrows(near []messageArrow) {
 	}
 
 	slices.SortStableFunc(near, func(x, y messageArrow) int { return ranks[name(x)] - ranks[name(y)] })
-	room := [4]int{messagesMax, messagesMax, othersMax, othersMax}
+	room := [4]int{messagesMax, messagesMax, otherMessagesMax, otherMessagesMax}
 	n := map[int]int{}
 	for _, r := range near {
 		n[ranks[name(r)]]++
@@ -233,7 +233,7 @@ func (l *lamportDiagram) selectArrows(near []messageArrow) {
 
 	// Draw all of the other writes or reads, or none. A subset would be misleading.
 	for i, fits := 0, 0; i < len(room); i++ {
-		if fits += n[i]; i >= 2 && fits > max(room[i], n[0]+n[1]+othersMax) {
+		if fits += n[i]; i >= 2 && fits > max(room[i], n[0]+n[1]+otherMessagesMax) {
 			room[i] = 0
 		}
 	}
@@ -359,8 +359,8 @@ func (l *lamportDiagram) omissionNote(lines []trace.Line) string {
 	return strings.TrimSpace(b.String())
 }
 
-func (l *lamportDiagram) legend() []kindEntry {
-	var out []kindEntry
+func (l *lamportDiagram) legend() []messageKindToggle {
+	var out []messageKindToggle
 	add := func(class, label string, n int) {
 		for i := range out {
 			if out[i].Class == class {
@@ -368,7 +368,7 @@ func (l *lamportDiagram) legend() []kindEntry {
 				return
 			}
 		}
-		out = append(out, kindEntry{Class: class, Label: label, Count: n, Shown: class != "noise"})
+		out = append(out, messageKindToggle{Class: class, Label: label, Count: n, Shown: class != "noise"})
 	}
 
 	for _, f := range messageKinds {
@@ -386,7 +386,7 @@ func (l *lamportDiagram) legend() []kindEntry {
 			add("noise", "", 1)
 		}
 	}
-	return slices.DeleteFunc(out, func(e kindEntry) bool { return e.Count == 0 })
+	return slices.DeleteFunc(out, func(e messageKindToggle) bool { return e.Count == 0 })
 }
 
 func (r messageArrow) class() string {

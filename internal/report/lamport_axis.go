@@ -15,15 +15,15 @@ import (
 
 // Dimensions of a Lamport diagram.
 const (
-	lamportGutter  = 92.0
-	lamportClient  = 120.0 // distance between client lanes, with room for labels
-	lamportNode    = 126.0
-	lamportWide    = 1030.0                // width that fits the page
-	lamportLabel   = 13.0                  // height of a label
-	lamportPause   = 40 * time.Millisecond // shortest gap in time that gets a label
-	lamportHeadTop = 34.0
-	faultRunes     = 70 // characters for a fault's targets
-	opTextRunes    = 15 // characters that fit beside an operation
+	lamportGutter        = 92.0
+	lamportClientSpacing = 120.0 // distance between client lanes, with room for labels
+	lamportNodeSpacing   = 126.0
+	lamportPageWidth     = 1030.0                // width that fits the page
+	lamportLabelHeight   = 13.0                  // height of a label
+	lamportLabeledGapMin = 40 * time.Millisecond // shortest gap in time that gets a label
+	lamportHeadTop       = 34.0
+	faultRunes           = 70 // characters for a fault's targets
+	opTextRunes          = 15 // characters that fit beside an operation
 )
 
 // An axisPoint is an instant with its position on the time axis.
@@ -67,9 +67,9 @@ func (l *lamportDiagram) assignLanes() {
 	l.arrows = slices.DeleteFunc(l.arrows, func(r messageArrow) bool {
 		return l.laneX(r, r.From) == 0 || l.laneX(r, r.To) == 0
 	})
-	rest := lamportWide - lamportGutter - 20
-	wide := lamportClient*float64(len(l.clients)) + lamportNode*float64(len(l.nodes))
-	l.width = lamportWide
+	rest := lamportPageWidth - lamportGutter - 20
+	wide := lamportClientSpacing*float64(len(l.clients)) + lamportNodeSpacing*float64(len(l.nodes))
+	l.width = lamportPageWidth
 	if wide > rest {
 		l.width += wide - rest
 	}
@@ -86,7 +86,7 @@ func (l *lamportDiagram) thread(process int) int {
 
 // clientX returns the x position of a client's lane.
 func (l *lamportDiagram) clientX(thread int) float64 {
-	return lamportGutter + lamportClient*(float64(slices.Index(l.clients, thread))+0.85)
+	return lamportGutter + lamportClientSpacing*(float64(slices.Index(l.clients, thread))+0.85)
 }
 
 // nodeX returns the x position of a node's lane. Nodes share the width that the clients leave.
@@ -98,7 +98,7 @@ func (l *lamportDiagram) nodeX(i int) float64 {
 
 // nodesX returns the x position where the nodes' area begins.
 func (l *lamportDiagram) nodesX() float64 {
-	return lamportGutter + lamportClient*(float64(len(l.clients))+0.15)
+	return lamportGutter + lamportClientSpacing*(float64(len(l.clients))+0.15)
 }
 
 // laneX returns the x position of a message's sender or receiver, or 0 if it has no lane.
@@ -168,7 +168,7 @@ func (l *lamportDiagram) layOutTimeAxis() {
 	}
 
 	times := slices.Sorted(maps.Keys(need))
-	y, lowest := 18+lamportLabel*float64(max(l.countInitialFaults()-1, 0)), map[string]float64{}
+	y, lowest := 18+lamportLabelHeight*float64(max(l.countInitialFaults()-1, 0)), map[string]float64{}
 	for i, t := range times {
 		if i > 0 {
 			y += gapHeight(t - times[i-1])
@@ -192,9 +192,9 @@ func (l *lamportDiagram) layOutTimeAxis() {
 // because an operation's name is below its start and its result above its end.
 func labelHeight(lane string) float64 {
 	if strings.HasPrefix(lane, "client") {
-		return 1.6 * lamportLabel
+		return 1.6 * lamportLabelHeight
 	}
-	return lamportLabel
+	return lamportLabelHeight
 }
 
 // countInitialFaults counts the faults that were active before the picture begins.
@@ -211,7 +211,7 @@ func (l *lamportDiagram) countInitialFaults() int {
 // gapHeight returns the height of a time interval, on a logarithmic scale.
 func gapHeight(d time.Duration) float64 {
 	h := 3 + 4.5*math.Log10(1+float64(d)/float64(100*time.Microsecond))
-	if d >= lamportPause {
+	if d >= lamportLabeledGapMin {
 		h += 18 // room for the gap's label
 	}
 	return h

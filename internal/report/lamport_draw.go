@@ -11,8 +11,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// drawHead draws the names of the lanes, which stay visible while the diagram scrolls.
-func (l *lamportDiagram) drawHead() template.HTML {
+// drawLaneHeaders draws the names of the lanes, which stay visible while the diagram scrolls.
+func (l *lamportDiagram) drawLaneHeaders() template.HTML {
 	var d svgBuilder
 	for _, t := range l.clients {
 		d.text(l.clientX(t), 22, `class="mid bold"`, fmt.Sprintf("client %d", t))
@@ -27,7 +27,7 @@ func (l *lamportDiagram) drawHead() template.HTML {
 func (l *lamportDiagram) draw() template.HTML {
 	l.drawRails()
 	l.drawFaults()
-	l.drawTime()
+	l.drawTimeLabels()
 	for _, c := range l.ops {
 		l.drawOp(c)
 	}
@@ -76,23 +76,23 @@ func (l *lamportDiagram) drawRails() {
 	}
 }
 
-// drawTime writes instants into the gutter, where there is room, and labels long gaps.
-func (l *lamportDiagram) drawTime() {
+// drawTimeLabels writes instants into the gutter, where there is room, and labels long gaps.
+func (l *lamportDiagram) drawTimeLabels() {
 	free := 0.0
 	for i, p := range l.stops {
-		if i > 0 && p.at-l.stops[i-1].at >= lamportPause {
+		if i > 0 && p.at-l.stops[i-1].at >= lamportLabeledGapMin {
 			mid := (p.y + l.stops[i-1].y) / 2
 			l.d.line(lamportGutter-8, mid, l.width-8, mid, `class="divide"`)
 			l.d.text(8, mid+4, `class="small soft"`, formatDuration(p.at-l.stops[i-1].at)+" later")
-			free = mid + lamportLabel
+			free = mid + lamportLabelHeight
 		}
 		if p.y >= free && p.y+4 < l.bottom {
-			if i+1 < len(l.stops) && l.stops[i+1].at-p.at >= lamportPause &&
-				l.stops[i+1].y-p.y < 2*lamportLabel+8 {
+			if i+1 < len(l.stops) && l.stops[i+1].at-p.at >= lamportLabeledGapMin &&
+				l.stops[i+1].y-p.y < 2*lamportLabelHeight+8 {
 				continue
 			}
 			l.d.text(lamportGutter-14, p.y+4, `class="small soft end"`, formatInstant(p.at))
-			free = p.y + 2.4*lamportLabel
+			free = p.y + 2.4*lamportLabelHeight
 		}
 	}
 }
@@ -112,7 +112,7 @@ func (l *lamportDiagram) drawFaults() {
 
 		name := w.Fault.ID + " " + faultTitle(w.Fault)
 		tip := fmt.Sprintf("%s, %s, %s", name, faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
-		l.d.openGroup("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
+		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		if coversAllNodes(w.Fault) {
 			l.d.rect(left, top, l.width-left-4, bottom-top, 4, `class="fill"`)
 		}
@@ -136,7 +136,7 @@ func (l *lamportDiagram) drawFaults() {
 		if top > 0 {
 			mark(top, name+" begins: "+whom)
 		} else {
-			l.d.text(l.width-10, 12+lamportLabel*float64(opening), `class="small end halo"`, name+": "+whom)
+			l.d.text(l.width-10, 12+lamportLabelHeight*float64(opening), `class="small end halo"`, name+": "+whom)
 			opening++
 		}
 
@@ -204,7 +204,7 @@ func (l *lamportDiagram) drawArrow(r messageArrow) {
 		classes = append(classes, "lost")
 	}
 
-	l.d.openGroup(strings.Join(classes, " "), l.arrowTip(r), "")
+	l.d.openGroup(strings.Join(classes, " "), l.arrowTooltip(r), "")
 	defer l.d.closeGroup(false)
 
 	// Leave a gap between an arrow and the lane or the operation's bar.
@@ -255,8 +255,8 @@ func anchorClass(side float64) string {
 	return ""
 }
 
-// arrowTip returns a message's tooltip.
-func (l *lamportDiagram) arrowTip(r messageArrow) string {
+// arrowTooltip returns a message's tooltip.
+func (l *lamportDiagram) arrowTooltip(r messageArrow) string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%s → %s: %s %s", r.From, r.To, r.Method, r.Kind)
 	if r.What != "" && r.What != trace.Client {

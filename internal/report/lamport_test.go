@@ -208,7 +208,7 @@ func TestLamportTimeAxisRunsDown(t *testing.T) {
 		if r.Arrived() && !r.noise && r.label != "" {
 			lane := l.facingSide(r.To, r.From, r)
 			for _, y := range names[lane] {
-				if d := l.timeY(r.Ended) - y; d > -lamportLabel && d < lamportLabel {
+				if d := l.timeY(r.Ended) - y; d > -lamportLabelHeight && d < lamportLabelHeight {
 					t.Errorf("two labels at %s are %.1f apart", lane, d)
 				}
 			}

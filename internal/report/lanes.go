@@ -16,13 +16,13 @@ import (
 
 // Limits and dimensions of a lane diagram.
 const (
-	laneCallsMax = 14 // of larger evidence, only the first operations are drawn
-	laneGutter   = 92.0
-	laneHeight   = 40.0
-	laneGapMin   = 50.0
-	laneGapMax   = 150.0
-	laneWidth    = 980.0 // width that fits the page
-	laneFinal    = 190.0 // width of the column for the final reads
+	laneCallsMax        = 14 // of larger evidence, only the first operations are drawn
+	laneGutter          = 92.0
+	laneHeight          = 40.0
+	laneGapMin          = 50.0
+	laneGapMax          = 150.0
+	lanePageWidth       = 980.0 // width that fits the page
+	laneFinalReadsWidth = 190.0 // width of the column for the final reads
 
 	laneFinalRunes = 24 // characters that fit there
 )
@@ -31,22 +31,22 @@ const (
 // are bands, acknowledgements are dots on the nodes, and a colored line follows each context. Time
 // is compressed, but its order is kept.
 type laneDiagram struct {
-	a       *analysis
-	anomaly harness.Anomaly
-	lost    *call // the lost write, if the anomaly is about one
-	calls   []call
-	omitted int // further calls, which are not drawn
-	finals  []call
-	clients []int
-	nodes   []harness.NodeID
-	bands   []faultWindow
-	rows    []int
-	depth   int
-	stops   []time.Duration // the instants that have a position on the axis, ascending
-	x       map[time.Duration]float64
-	width   float64
-	top     float64
-	d       svgBuilder
+	a         *analysis
+	anomaly   harness.Anomaly
+	lost      *call // the lost write, if the anomaly is about one
+	calls     []call
+	omitted   int // further calls, which are not drawn
+	finals    []call
+	clients   []int
+	nodes     []harness.NodeID
+	bands     []faultWindow
+	rows      []int
+	depth     int
+	axisTimes []time.Duration // the instants that have a position on the axis, ascending
+	x         map[time.Duration]float64
+	width     float64
+	top       float64
+	d         svgBuilder
 }
 
 // drawLaneDiagram draws an anomaly, or nothing if its operations are not in the history.
@@ -62,14 +62,14 @@ func (a *analysis) drawLaneDiagram(an harness.Anomaly) template.HTML {
 
 	l.layOutTimeAxis()
 	l.top = 20 + 19*float64(max(l.depth, 1))
-	l.drawBands()
+	l.drawFaultBands()
 	l.drawLanes()
-	l.drawTokens()
+	l.drawContextLines()
 	for _, c := range l.calls {
 		l.drawCall(c)
 	}
 
-	l.drawFinals()
+	l.drawFinalReads()
 	l.drawTicks()
 	height := l.nodeY(len(l.nodes)) + 34
 	if l.omitted > 0 {
@@ -129,7 +129,7 @@ func (l *laneDiagram) collectContents() {
 		if !slices.Contains(l.clients, c.inv.Process) {
 			l.clients = append(l.clients, c.inv.Process)
 		}
-		for _, r := range storedReplies(c) {
+		for _, r := range writeAckReplies(c) {
 			nodes[r.Node] = true
 		}
 	}
@@ -157,8 +157,8 @@ func replies(c call) []harness.Reply {
 	return c.done.Meta.Replies
 }
 
-// storedReplies returns the replies of the replicas that stored a write.
-func storedReplies(c call) []harness.Reply {
+// writeAckReplies returns the replies of the replicas that stored a write.
+func writeAckReplies(c call) []harness.Reply {
 	if !c.inv.IsWrite() {
 		return nil
 	}
@@ -171,7 +171,7 @@ func storedReplies(c call) []harness.Reply {
 func (l *laneDiagram) layOutTimeAxis() {
 	first, last := l.calls[0].inv.Time, time.Duration(0)
 	for _, c := range l.calls {
-		l.stops = append(l.stops, c.inv.Time, c.end)
+		l.axisTimes = append(l.axisTimes, c.inv.Time, c.end)
 		last = max(last, c.end)
 	}
 
@@ -182,29 +182,29 @@ func (l *laneDiagram) layOutTimeAxis() {
 	for _, w := range l.bands {
 		for _, t := range []time.Duration{w.Start, w.Stop} {
 			if t > first && t <= last {
-				l.stops = append(l.stops, t)
+				l.axisTimes = append(l.axisTimes, t)
 			}
 		}
 	}
 
-	slices.Sort(l.stops)
-	l.stops = slices.Compact(l.stops)
-	gaps, sum := make([]float64, len(l.stops)), 0.0
-	for i := 1; i < len(l.stops); i++ {
-		gap := l.stops[i] - l.stops[i-1]
+	slices.Sort(l.axisTimes)
+	l.axisTimes = slices.Compact(l.axisTimes)
+	gaps, sum := make([]float64, len(l.axisTimes)), 0.0
+	for i := 1; i < len(l.axisTimes); i++ {
+		gap := l.axisTimes[i] - l.axisTimes[i-1]
 		gaps[i] = min(laneGapMin*(1+0.3*math.Log10(1+float64(gap)/float64(time.Millisecond))), laneGapMax)
 		sum += gaps[i]
 	}
 
 	rest := laneGutter + 26 + 70
 	if len(l.finals) > 0 {
-		rest += laneFinal
+		rest += laneFinalReadsWidth
 	}
 
 	// Shrink the gaps to avoid scrolling, as long as the labels stay legible.
-	scale := max(min(1, (laneWidth-rest)/max(sum, 1)), 0.6)
+	scale := max(min(1, (lanePageWidth-rest)/max(sum, 1)), 0.6)
 	x := laneGutter + 26
-	for i, t := range l.stops {
+	for i, t := range l.axisTimes {
 		x += gaps[i] * scale
 		l.x[t] = x
 	}
@@ -216,10 +216,10 @@ func (l *laneDiagram) timeX(t time.Duration) float64 {
 	if x, ok := l.x[t]; ok {
 		return x
 	}
-	if t < l.stops[0] {
+	if t < l.axisTimes[0] {
 		return laneGutter
 	}
-	return l.x[l.stops[len(l.stops)-1]] + 40
+	return l.x[l.axisTimes[len(l.axisTimes)-1]] + 40
 }
 
 func (l *laneDiagram) clientY(process int) float64 {
@@ -230,14 +230,14 @@ func (l *laneDiagram) nodeY(i int) float64 {
 	return l.top + laneHeight*float64(len(l.clients)) + 34 + 32*float64(i)
 }
 
-func (l *laneDiagram) drawBands() {
+func (l *laneDiagram) drawFaultBands() {
 	bottom := l.nodeY(len(l.nodes)-1) + 16
 	for i, w := range l.bands {
 		left, right := l.timeX(w.Start), l.timeX(w.Stop)
 		y := 14 + 19*float64(l.rows[i])
 		tip := fmt.Sprintf("%s %s, %s, %s",
 			w.Fault.ID, faultTitle(w.Fault), faultTarget(w.Fault), formatSpan(w.Start, w.Stop))
-		l.d.openGroup("band "+bandRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
+		l.d.openGroup("band "+faultColorRole(w.Fault).name, tip, "#fault-"+w.Fault.ID)
 		l.d.rect(left, y+4, right-left, 3, 1.5, `class="cap"`)
 		if coversAllNodes(w.Fault) {
 			l.d.rect(left, y+7, right-left, bottom-y-7, 0, `class="fill"`)
@@ -273,9 +273,9 @@ func (l *laneDiagram) drawLanes() {
 	l.d.line(8, y, l.width-10, y, `class="divide"`)
 }
 
-// drawTokens draws a line for each context, from the read that returned it to the write that sent
-// it.
-func (l *laneDiagram) drawTokens() {
+// drawContextLines draws a line for each context, from the read that returned it to the write that
+// sent it.
+func (l *laneDiagram) drawContextLines() {
 	for _, to := range l.calls {
 		if len(to.inv.Context) == 0 {
 			continue
@@ -334,7 +334,7 @@ func (l *laneDiagram) drawCall(c call) {
 // node.
 func (l *laneDiagram) drawReplies(c call, x, y float64, lost bool) {
 	stoodInFor := map[int][]string{}
-	for _, r := range storedReplies(c) {
+	for _, r := range writeAckReplies(c) {
 		i := slices.Index(l.nodes, r.Node)
 		class := "ack"
 		if lost {
@@ -371,7 +371,7 @@ func (l *laneDiagram) drawReplies(c call, x, y float64, lost bool) {
 func (l *laneDiagram) labelRoom(c call) int {
 	end := l.width - 10
 	if len(l.finals) > 0 {
-		end -= laneFinal
+		end -= laneFinalReadsWidth
 	}
 	for _, o := range l.calls {
 		if o.inv.Process == c.inv.Process && o.inv.Time > c.inv.Time {
@@ -381,12 +381,12 @@ func (l *laneDiagram) labelRoom(c call) int {
 	return int((end - l.x[c.inv.Time] - 4) / glyphWidth)
 }
 
-func (l *laneDiagram) drawFinals() {
+func (l *laneDiagram) drawFinalReads() {
 	if len(l.finals) == 0 {
 		return
 	}
 
-	x := l.width - laneFinal
+	x := l.width - laneFinalReadsWidth
 	l.d.line(x-14, l.top, x-14, l.nodeY(len(l.nodes)-1)+16, `class="divide"`)
 	l.d.text(x, l.nodeY(0)-26, `class="small"`, "final reads")
 	drawn := make(map[harness.NodeID]bool)
@@ -397,7 +397,7 @@ func (l *laneDiagram) drawFinals() {
 		}
 		drawn[c.inv.Node] = true
 		l.d.openGroup("call final "+string(c.outcome()), callTooltip(c), fmt.Sprintf("#op-%d", c.inv.Index))
-		l.d.rect(x, l.nodeY(i)-11, laneFinal-16, 22, 4, `class="bar"`)
+		l.d.rect(x, l.nodeY(i)-11, laneFinalReadsWidth-16, 22, 4, `class="bar"`)
 		l.d.text(x+8, l.nodeY(i)+4, `class="small"`,
 			plaintext.Truncate(fmt.Sprintf("#%d %s", c.inv.Index, formatResponse(*c.done)), laneFinalRunes))
 		l.d.closeGroup(true)
@@ -407,7 +407,7 @@ func (l *laneDiagram) drawFinals() {
 func (l *laneDiagram) drawTicks() {
 	y := l.nodeY(len(l.nodes)-1) + 30
 	last := -1e9
-	for _, t := range l.stops {
+	for _, t := range l.axisTimes {
 		x := l.x[t]
 		l.d.line(x, y-14, x, y-9, `class="rail"`)
 		if x-last < 62 {

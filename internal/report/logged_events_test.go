@@ -25,7 +25,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	}
 
 	dir := t.TempDir()
-	if err := WriteHunt(dir, r); err != nil {
+	if err := WriteHuntPage(dir, r); err != nil {
 		t.Fatal(err)
 	}
 	if err := Write(dir, res, nil); err != nil {
@@ -33,8 +33,8 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	}
 
 	for file, wants := range map[string][]string{
-		IndexFile: {"partition 2, kill 1", "logs.html#line=7&amp;log=n1.log"},
-		HuntFile:  {"partition 4, kill 2"},
+		IndexFile:    {"partition 2, kill 1", "logs.html#line=7&amp;log=n1.log"},
+		HuntPageFile: {"partition 4, kill 2"},
 	} {
 		page, err := os.ReadFile(filepath.Join(dir, file))
 		for _, want := range append(wants, "&lt;b&gt;handoff", "never occurred") {

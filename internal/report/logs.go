@@ -17,24 +17,24 @@ import (
 	"cartwheel/internal/report/logs"
 )
 
-// writeLogs makes the page of the nodes' logs, and reports whether there is one.
-func writeLogs(dir string, res harness.Result, h []harness.Op) (bool, error) {
+// writeLogsPage makes the page of the nodes' logs, and reports whether there is one.
+func writeLogsPage(dir string, res harness.Result, h []harness.Op) (bool, error) {
 	style, err := templateFiles.ReadFile("style.css")
 	if err != nil {
 		return false, err
 	}
-	return logs.Write(dir, logs.Page{
+	return logs.WritePage(dir, logs.Page{
 		Title: fmt.Sprintf("%s, seed %d", res.Plan.Suite, res.Plan.Seed), Style: string(style),
 		Marks: logMarks(res, h),
 	})
 }
 
-// excerptMargin is how much of the logs is shown before and after the operations of an anomaly.
-const excerptMargin = time.Second
+// logExcerptMargin is how much of the logs is shown before and after the operations of an anomaly.
+const logExcerptMargin = time.Second
 
-// addExcerpts shows beside the first example of each kind of anomaly what the nodes have logged
+// addLogExcerpts shows beside the first example of each kind of anomaly what the nodes have logged
 // about its key, and their errors and restarts, from its first operation to its last.
-func (p *runPage) addExcerpts(dir string, res harness.Result, h []harness.Op) error {
+func (p *runPage) addLogExcerpts(dir string, res harness.Result, h []harness.Op) error {
 	var views []*anomalyView
 	var excerpts []*logs.Excerpt
 	for _, f := range p.Findings {
@@ -47,7 +47,7 @@ func (p *runPage) addExcerpts(dir string, res harness.Result, h []harness.Op) er
 				views = append(views, view)
 				excerpts = append(excerpts, &logs.Excerpt{
 					Key:  res.Plan.Terms.Prefix + view.Key,
-					From: ops[0].Time - excerptMargin, To: ops[len(ops)-1].Time + excerptMargin,
+					From: ops[0].Time - logExcerptMargin, To: ops[len(ops)-1].Time + logExcerptMargin,
 				})
 			}
 		}
@@ -88,7 +88,7 @@ func logMarks(res harness.Result, h []harness.Op) []logs.EventMarker {
 		if op.Error != "" {
 			step = "was not verified: " + op.Error
 		}
-		add(op.Time, "fault", fmt.Sprintf("%s (%s) %s", op.Fault.ID, Fault(*op.Fault), step))
+		add(op.Time, "fault", fmt.Sprintf("%s (%s) %s", op.Fault.ID, DescribeFault(*op.Fault), step))
 	}
 
 	incidents, _ := crash.Incidents(h) // the checker reports the error
@@ -156,11 +156,11 @@ func (a *analysis) logLink(an harness.Anomaly) string {
 	default:
 		return lineLink(in[0].Log, fmt.Sprint(in[0].Line))
 	}
-	return fmt.Sprintf("%s#at=%d", logs.File, op.Time.Milliseconds())
+	return fmt.Sprintf("%s#at=%d", logs.PageFile, op.Time.Milliseconds())
 }
 
 func lineLink(log, line string) string {
-	return logs.File + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
+	return logs.PageFile + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
 }
 
 // splitQuotedLogs separates the sentences of a crash's explanation from the quoted log lines.

@@ -58,7 +58,7 @@ func TestEveryReportLeadsWithWhatHappened(t *testing.T) {
 
 	var text, summary, xml strings.Builder
 	dir := t.TempDir()
-	written := errors.Join(Text(&text, all[0]), WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all),
+	written := errors.Join(WriteText(&text, all[0]), WriteMarkdownSummary(&summary, all), WriteJUnit(&xml, all),
 		Write(dir, all[0], nil))
 	page, err := os.ReadFile(filepath.Join(dir, IndexFile))
 	if err := errors.Join(written, err); err != nil {

@@ -17,13 +17,13 @@ import (
 
 // Limits of a page, so that a long run still opens on a phone.
 const (
-	anomaliesMax  = 12      // examples for each checker; the others are counted
-	opRowsMax     = 400     // raw operations shown
-	keyMatrixMax  = 24      // keys in the matrix of final states
-	embeddedMax   = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
-	problemsShown = 6       // failing probes shown for each fault
-	faultsNamed   = 4       // faults listed for an anomaly
-	probesNamed   = 4       // probes listed per phase of a fault; more are only counted
+	anomaliesMax            = 12      // examples for each checker; the others are counted
+	opRowsMax               = 400     // raw operations shown
+	keyMatrixMax            = 24      // keys in the matrix of final states
+	embeddedPictureBytesMax = 4 << 20 // bytes of a checker's picture to embed; a bigger one is linked
+	failedProbesShownMax    = 6       // failing probes shown for each fault
+	faultsListedMax         = 4       // faults listed for an anomaly
+	probesListedMax         = 4       // probes listed per phase of a fault; more are only counted
 )
 
 // A runPage is the data of the template page.html.
@@ -43,11 +43,11 @@ type runPage struct {
 	Pictures   []checkerPicture
 	Timeline   *renderedPlot // the first plot, which comes before the findings
 	Figures    []renderedPlot
-	Versioned  bool // see analysis.versioned
+	Versioned  bool // see analysis.hasSiblingsOrContexts
 	Latency    []latencyRow
 	Faults     []faultRow
 	Avail      []availabilityRow
-	Siblings   []siblingRow
+	Siblings   []siblingHistogramBar
 	Matrix     *finalStateMatrix
 	Ops        []opRow
 	OpsCut     bool
@@ -71,11 +71,12 @@ type findingView struct {
 	Label   string // display name of the verdict
 	ID      string
 	Figures []namedValue
-	Groups  []groupView
+	Groups  []anomalyGroupView
 }
 
-// A groupView shows the anomalies of one kind: the first example in full, the others folded.
-type groupView struct {
+// An anomalyGroupView shows the anomalies of one kind: the first example in full, the others
+// folded.
+type anomalyGroupView struct {
 	Kind, Title string
 	Examples    []anomalyView
 	More        int // anomalies that are only counted
@@ -100,7 +101,7 @@ type anomalyView struct {
 	Core    *counterexampleView
 	Log     []string // the lines of its story that quote a log
 	LogLink string   // the link to it in the logs
-	Logged  []string // see addExcerpts
+	Logged  []string // see addLogExcerpts
 }
 
 // A checkerPicture is an HTML page that a checker drew.
@@ -125,7 +126,7 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 		Started: "an unknown time",
 		Stats:   outcomeCounts(res.Stats),
 		Store:   storeOptions(res.Plan),
-		Lead:    leadSentences(res),
+		Lead:    firstViolationSentences(res),
 	}
 
 	p.Headline, p.Reasons = headline(res)
@@ -152,8 +153,8 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 
 	p.Schedule = string(schedule)
 	p.Latency, p.Avail = a.latencyRows(), a.availabilityRows()
-	if p.Versioned = a.versioned; p.Versioned {
-		p.Siblings = a.siblingRows()
+	if p.Versioned = a.hasSiblingsOrContexts; p.Versioned {
+		p.Siblings = a.siblingHistogram()
 	}
 
 	p.Matrix = a.newFinalStateMatrix()
@@ -208,7 +209,7 @@ func withoutExample(reason string, findings []harness.Finding) string {
 }
 
 func (a *analysis) summaryTiles(p *runPage) []summaryTile {
-	verified, planned := verifiedFaults(a.res)
+	verified, planned := countVerifiedFaults(a.res)
 	anomalies := 0
 	for _, f := range a.res.Findings {
 		anomalies += anomalyCount(f)
@@ -264,7 +265,7 @@ func (a *analysis) findingViews() []findingView {
 		}
 
 		for _, g := range groupAnomalies(f) {
-			gv := groupView{Kind: g.kind, Title: g.title(), More: g.count - len(g.examples)}
+			gv := anomalyGroupView{Kind: g.kind, Title: g.title(), More: g.count - len(g.examples)}
 			for i, an := range g.examples {
 				av := anomalyView{
 					Anomaly: *an,
@@ -278,7 +279,7 @@ func (a *analysis) findingViews() []findingView {
 
 				av.Story, av.Log = splitQuotedLogs(*an)
 				av.LogLink = a.logLink(*an)
-				if a.versioned && an.Site == "" {
+				if a.hasSiblingsOrContexts && an.Site == "" {
 					av.Graph, av.Caption = a.drawCausalGraph(*an)
 				}
 				if number := numbers[an]; number > 0 {
@@ -330,7 +331,7 @@ func checkerPictures(res harness.Result) []checkerPicture {
 		if len(out) > 0 {
 			pic.File = fmt.Sprintf("picture-%d.html", len(out)+1)
 		}
-		if len(f.Picture) <= embeddedMax {
+		if len(f.Picture) <= embeddedPictureBytesMax {
 			pic.Frame = template.HTMLAttr(`srcdoc="` + html.EscapeString(string(f.Picture)) + `"`)
 		}
 		out = append(out, pic)

@@ -9,9 +9,9 @@ import (
 )
 
 const (
-	playedMax       = 20_000 // maximum requests in a playback; longer histories are sampled
-	anomalyMarksMax = 5      // anomalies of each checker that are marked
-	ringNodesMax    = 40     // more nodes do not fit on the ring
+	playbackRequestsMax = 20_000 // maximum requests in a playback; longer histories are sampled
+	anomalyMarksMax     = 5      // anomalies of each checker that are marked
+	ringNodesMax        = 40     // more nodes do not fit on the ring
 )
 
 // A playbackData is the JSON data for animating a run: the state of the cluster and the clients'
@@ -42,8 +42,8 @@ type playbackMark struct {
 	Text string `json:"text"`
 }
 
-// outcomesPlayed lists the outcomes by their index in a playback.
-var outcomesPlayed = []harness.Kind{harness.OK, harness.Fail, harness.Info}
+// playbackOutcomes lists the outcomes by their index in a playback.
+var playbackOutcomes = []harness.Kind{harness.OK, harness.Fail, harness.Info}
 
 // newPlayback returns nil for a history that has nothing to animate.
 func (a *analysis) newPlayback() *playbackData {
@@ -51,7 +51,7 @@ func (a *analysis) newPlayback() *playbackData {
 		Live:      len(a.res.Phases) == 0 && a.res.Plan.World != "",
 		SoFar:     a.res.SoFar,
 		Nodes:     slices.Clone(a.res.Plan.Nodes),
-		Every:     1 + a.requestCount/playedMax,
+		Every:     1 + a.requestCount/playbackRequestsMax,
 		Faults:    []playbackFault{},
 		Calls:     [][4]int64{},
 		Anomalies: []playbackMark{},
@@ -73,7 +73,7 @@ func (a *analysis) newPlayback() *playbackData {
 		if n := number(r.Inv.Node); n >= 0 && i%p.Every == 0 {
 			p.Calls = append(p.Calls, [4]int64{
 				at(r.Inv.Time), at(a.endTimeOf(r)), int64(n),
-				int64(slices.Index(outcomesPlayed, r.Done.Kind)),
+				int64(slices.Index(playbackOutcomes, r.Done.Kind)),
 			})
 		}
 	}
@@ -82,15 +82,15 @@ func (a *analysis) newPlayback() *playbackData {
 		return nil
 	}
 
-	for _, f := range allFaults(a.res) {
+	for _, f := range injectedAndPlannedFaults(a.res) {
 		w := a.windowOf(f)
 		if !w.Injected && !p.Live {
 			continue
 		}
 
 		injected := playbackFault{
-			From: at(w.Start), To: at(w.Stop), Text: Fault(f.Fault), Kind: f.Fault.Kind,
-			Band: bandRole(f.Fault).name, Nodes: []int{}, Cut: [][2]int{},
+			From: at(w.Start), To: at(w.Stop), Text: DescribeFault(f.Fault), Kind: f.Fault.Kind,
+			Band: faultColorRole(f.Fault).name, Nodes: []int{}, Cut: [][2]int{},
 		}
 		for _, n := range f.Fault.Nodes {
 			if i := number(n); i >= 0 {

@@ -47,8 +47,8 @@ func (a *analysis) drawPlots() ([]renderedPlot, error) {
 		return nil, nil
 	}
 
-	sketches := []unrenderedPlot{a.latencyPlot(), a.ratePlot()}
-	if a.versioned {
+	sketches := []unrenderedPlot{a.latencyPlot(), a.throughputPlot()}
+	if a.hasSiblingsOrContexts {
 		sketches = append(sketches, a.siblingPlot())
 	}
 	if p, ok := a.visibilityPlot(); ok {
@@ -89,19 +89,19 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	clouds := map[harness.Kind]*pointCloud{}
 	low, high := math.Inf(1), math.Inf(-1)
 	for _, kind := range outcomeKinds() {
-		clouds[kind] = &pointCloud{kind: kind, color: outcomeRole(kind), occupied: make(map[[2]int32]bool)}
+		clouds[kind] = &pointCloud{kind: kind, color: outcomeColorRole(kind), occupied: make(map[[2]int32]bool)}
 	}
 
 	// Of a long history, keep one point in each cell of about a pixel.
 	const exactPointsMax, cellsPerDecade = 50_000, 60
-	cellTime := max(1, (a.load[1]-a.load[0])/time.Duration(plotWidth))
+	cellTime := max(1, (a.loadBounds[1]-a.loadBounds[0])/time.Duration(plotWidth))
 	for r := range a.requests.All() {
 		s := max(a.endTimeOf(r)-r.Inv.Time, time.Microsecond).Seconds()
 		low, high = min(low, s), max(high, s)
 		cl := clouds[r.Done.Kind]
 		cl.count++
 		if a.requestCount > exactPointsMax {
-			cell := [2]int32{int32((r.Inv.Time - a.load[0]) / cellTime), int32(cellsPerDecade * math.Log10(s))}
+			cell := [2]int32{int32((r.Inv.Time - a.loadBounds[0]) / cellTime), int32(cellsPerDecade * math.Log10(s))}
 			if cl.occupied[cell] {
 				continue
 			}
@@ -123,12 +123,12 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 	for _, kind := range outcomeKinds() {
 		p.Add(clouds[kind])
 		label := fmt.Sprintf("%s %s", kind, groupDigits(clouds[kind].count))
-		s.legend = append(s.legend, legendEntry{marks[kind], outcomeRole(kind).name, label})
+		s.legend = append(s.legend, legendEntry{marks[kind], outcomeColorRole(kind).name, label})
 	}
 	return s
 }
 
-func (a *analysis) ratePlot() unrenderedPlot {
+func (a *analysis) throughputPlot() unrenderedPlot {
 	p := a.newPlot("operations per second")
 	b := a.newTimeBuckets()
 	rates, most := a.completionRates(b)
@@ -142,10 +142,10 @@ func (a *analysis) ratePlot() unrenderedPlot {
 
 	for _, kind := range outcomeKinds() {
 		p.Add(stepLine{
-			timeBuckets: b, values: rates[kind], end: a.load[1].Seconds(), color: outcomeRole(kind),
+			timeBuckets: b, values: rates[kind], end: a.loadBounds[1].Seconds(), color: outcomeColorRole(kind),
 			width: 1.8,
 		})
-		u.legend = append(u.legend, legendEntry{"━", outcomeRole(kind).name, string(kind)})
+		u.legend = append(u.legend, legendEntry{"━", outcomeColorRole(kind).name, string(kind)})
 	}
 	return u
 }
@@ -162,7 +162,7 @@ func (a *analysis) completionRates(b timeBuckets) (rates map[harness.Kind][]floa
 		rates[r.Done.Kind][b.indexOf(a.endTimeOf(r))]++
 	}
 
-	last := a.load[1].Seconds() - b.start(b.count-1)
+	last := a.loadBounds[1].Seconds() - b.start(b.count-1)
 	for _, r := range rates {
 		for i := range r[:b.count-1] {
 			r[i] /= b.width
@@ -187,7 +187,7 @@ type timeBuckets struct {
 
 func (a *analysis) newTimeBuckets() timeBuckets {
 	from := a.axisOrigin().Seconds()
-	span := max(a.load[1].Seconds()-from, 1)
+	span := max(a.loadBounds[1].Seconds()-from, 1)
 	width := math.Ceil(span / bucketsMax)
 	return timeBuckets{from, width, max(1, int(span/width))}
 }
@@ -230,7 +230,7 @@ func (a *analysis) siblingPlot() unrenderedPlot {
 
 	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(top)*(1+a.faultLabelHeadroom())
 	p.Y.Tick.Marker = countTicks{top: roundUpAxisEnd(top)}
-	end := a.load[1].Seconds()
+	end := a.loadBounds[1].Seconds()
 	p.Add(gridLines{}, a.newFaultBands(), stepLine{timeBuckets: b, values: most, end: end, color: roleInfo, width: 1.8},
 		stepLine{timeBuckets: b, values: mean, end: end, color: roleMean, width: 1.8})
 	return unrenderedPlot{

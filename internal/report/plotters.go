@@ -15,11 +15,12 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// bandLabel is the height that one row of fault names takes at the top of a plot.
-const bandLabel = vg.Length(13)
+// bandLabelHeight is the height that one row of fault names takes at the top of a plot.
+const bandLabelHeight = vg.Length(13)
 
-// bandEdgesMin is the least width of an unnamed band with edges. They would hide a narrower one.
-const bandEdgesMin = vg.Length(2)
+// edgedBandWidthMin is the least width of an unnamed band with edges. They would hide a narrower
+// one.
+const edgedBandWidthMin = vg.Length(2)
 
 // faultBands shades the time of each fault and writes its name at the top. Overlapping
 // faults write theirs in different rows. A name is left out if the one before it is in the way.
@@ -45,7 +46,7 @@ const headroomMax = 2
 
 // faultLabelHeadroom is the share of a plot's height to leave free for the names of faults.
 func (a *analysis) faultLabelHeadroom() float64 {
-	return min(max(0.06, float64(bandLabel)*(float64(a.newFaultBands().depth)+0.5)/260), headroomMax)
+	return min(max(0.06, float64(bandLabelHeight)*(float64(a.newFaultBands().depth)+0.5)/260), headroomMax)
 }
 
 // assignRows assigns each window the first free row, so that overlapping windows get different
@@ -71,13 +72,13 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 	labelEnds := make([]vg.Length, b.depth) // by row
 	for i, w := range b.windows {
 		left, right := x(w.Start.Seconds()), x(w.Stop.Seconds())
-		c.FillPolygon(bandRole(w.Fault).color, []vg.Point{
+		c.FillPolygon(faultColorRole(w.Fault).color, []vg.Point{
 			{X: left, Y: c.Min.Y},
 			{X: right, Y: c.Min.Y},
 			{X: right, Y: c.Max.Y},
 			{X: left, Y: c.Max.Y},
 		})
-		if right-left >= bandEdgesMin || left >= labelEnds[b.rows[i]] {
+		if right-left >= edgedBandWidthMin || left >= labelEnds[b.rows[i]] {
 			edge := draw.LineStyle{Color: roleBorder.color, Width: 0.5}
 			c.StrokeLine2(edge, left, c.Min.Y, left, c.Max.Y)
 			c.StrokeLine2(edge, right, c.Min.Y, right, c.Max.Y)
@@ -90,7 +91,7 @@ func (b faultBands) Plot(c draw.Canvas, p *plot.Plot) {
 		room := int((right - left) / 5.2)
 		name := plaintext.Truncate(w.Fault.ID+" "+faultTitle(w.Fault), max(room, len(w.Fault.ID)))
 		if row := b.rows[i]; left >= labelEnds[row] {
-			c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabel*vg.Length(row)}, name)
+			c.FillText(style, vg.Point{X: left + 3, Y: c.Max.Y - 3 - bandLabelHeight*vg.Length(row)}, name)
 			labelEnds[row] = right
 			if room < len(w.Fault.ID) { // the name is wider than its band
 				labelEnds[row] = left + style.Width(name+"  ")

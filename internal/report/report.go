@@ -56,15 +56,15 @@ func WriteBatches(dir string, res harness.Result, h *batch.History) error {
 	}
 
 	for _, e := range entries {
-		p.About = p.About || e.Name() == storeFile
+		p.About = p.About || e.Name() == storePageFile
 		if filepath.Ext(e.Name()) == harness.CaptureExt {
 			p.OtherFiles = append(p.OtherFiles, e.Name())
 		}
 	}
 
 	var logsErr error
-	p.Logs, logsErr = writeLogs(dir, res, a.ops)
-	logsErr = errors.Join(logsErr, p.addExcerpts(dir, res, a.ops))
+	p.Logs, logsErr = writeLogsPage(dir, res, a.ops)
+	logsErr = errors.Join(logsErr, p.addLogExcerpts(dir, res, a.ops))
 	p.Data = dataArchives(dir)
 	page, err := renderTemplate("page.html", p)
 	if err != nil {

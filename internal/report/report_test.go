@@ -245,7 +245,7 @@ func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
 	}}
 
 	var text strings.Builder
-	if err := Text(&text, res); err != nil {
+	if err := WriteText(&text, res); err != nil {
 		t.Fatal(err)
 	}
 
@@ -313,7 +313,7 @@ func TestTextContainsAllSections(t *testing.T) {
 	res := f.result()
 	res.Dir = "results/x"
 	var buf bytes.Buffer
-	if err := Text(&buf, res); err != nil {
+	if err := WriteText(&buf, res); err != nil {
 		t.Fatal(err)
 	}
 
@@ -346,7 +346,7 @@ func TestSeededBugIsNamed(t *testing.T) {
 	res := harness.Result{Verdict: harness.Invalid, Plan: harness.Plan{Suite: "cart", World: "sim", Mutant: "M48"}}
 	dir := t.TempDir()
 	var told strings.Builder
-	if err := errors.Join(Write(dir, res, nil), Text(&told, res)); err != nil {
+	if err := errors.Join(Write(dir, res, nil), WriteText(&told, res)); err != nil {
 		t.Fatal(err)
 	}
 	page, err := os.ReadFile(filepath.Join(dir, "index.html"))
@@ -364,7 +364,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 	res.Plan.Control = true
 	dir := t.TempDir()
 	var told strings.Builder
-	if err := errors.Join(Write(dir, res, nil), Text(&told, res)); err != nil {
+	if err := errors.Join(Write(dir, res, nil), WriteText(&told, res)); err != nil {
 		t.Fatal(err)
 	}
 	if !strings.HasPrefix(told.String(), "EXPECTED FAILURE: An acknowledged write was lost") ||
@@ -393,7 +393,7 @@ func TestExpectedFailureIsNotCalledInvalid(t *testing.T) {
 
 func TestPlanListsSettingsAndFaults(t *testing.T) {
 	var buf bytes.Buffer
-	if err := Plan(&buf, newFixture().result().Plan); err != nil {
+	if err := WritePlan(&buf, newFixture().result().Plan); err != nil {
 		t.Fatal(err)
 	}
 	for _, want := range []string{
@@ -411,14 +411,14 @@ func TestTextReportsAWriterThatFails(t *testing.T) {
 	if err := r.Close(); err != nil {
 		t.Fatal(err)
 	}
-	if err := Text(w, newFixture().result()); err == nil {
+	if err := WriteText(w, newFixture().result()); err == nil {
 		t.Error("got no error from a closed pipe")
 	}
 }
 
 func TestPlanNamesTheKindsThatItsScheduleLacks(t *testing.T) {
 	var buf bytes.Buffer
-	if err := Plan(&buf, harness.Plan{
+	if err := WritePlan(&buf, harness.Plan{
 		Nemesis:  "power=all,clock=bump,./fault.sh",
 		Schedule: []harness.Fault{{Kind: "power", Name: "all"}, {Kind: "script", Name: "./fault.sh"}},
 	}); err != nil {

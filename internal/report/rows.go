@@ -24,7 +24,7 @@ type faultRow struct {
 }
 
 // BandClass returns the CSS class of the fault's colour in plots.
-func (r faultRow) BandClass() string { return bandRole(r.Fault).name }
+func (r faultRow) BandClass() string { return faultColorRole(r.Fault).name }
 
 // A probeSummary summarizes the probes before, during or after a fault.
 type probeSummary struct {
@@ -37,7 +37,7 @@ func (s probeSummary) Lines() []string {
 	switch {
 	case s.All == 0:
 		return []string{"–"}
-	case len(s.What) <= probesNamed:
+	case len(s.What) <= probesListedMax:
 		return s.What
 	}
 	return []string{fmt.Sprintf("%d of %d", s.Good, s.All)}
@@ -48,7 +48,7 @@ func (s probeSummary) HasFailure() bool { return s.Good < s.All }
 
 func (a *analysis) faultRows() []faultRow {
 	windows := slices.Clone(a.windows)
-	for _, f := range allFaults(a.res)[len(a.res.Faults):] {
+	for _, f := range injectedAndPlannedFaults(a.res)[len(a.res.Faults):] {
 		windows = append(windows, a.windowOf(f))
 	}
 
@@ -82,7 +82,7 @@ func (a *analysis) faultRows() []faultRow {
 				s.Good++
 				continue
 			}
-			if len(row.Failing) == problemsShown {
+			if len(row.Failing) == failedProbesShownMax {
 				row.MoreFailing++
 				continue
 			}

@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	runsMax  = 1000 // only the newest runs are listed
-	depthMax = 3    // maximum folder depth of a run; a hunt nests a folder per trial
+	runsMax           = 1000 // only the newest runs are listed
+	runFolderDepthMax = 3    // maximum folder depth of a run; a hunt nests a folder per trial
 )
 
 // A runListPage is the page of all runs.
@@ -91,7 +91,7 @@ func forEachRun(results fs.FS, yield func(dir string, res harness.Result)) error
 			return err
 		case err != nil: // it was removed during the walk
 			return nil
-		case d.IsDir() && strings.Count(name, "/") >= depthMax:
+		case d.IsDir() && strings.Count(name, "/") >= runFolderDepthMax:
 			return fs.SkipDir
 		case d.IsDir() || d.Name() != "verdict.json":
 			return nil
@@ -126,7 +126,7 @@ func listRuns(results fs.FS) ([]runRow, error) {
 		}
 		run.Plan.Schedule = nil
 		if len(res.Reasons) > 0 {
-			run.Headline = plaintext.Truncate(withoutExample(res.Reasons[0], res.Findings), figureMax)
+			run.Headline = plaintext.Truncate(withoutExample(res.Reasons[0], res.Findings), figureTextLenMax)
 		}
 		_, err := fs.Stat(results, path.Join(dir, IndexFile))
 		run.page = err == nil
@@ -228,7 +228,7 @@ func (r runRow) Settings() string {
 	if r.Plan.Target == "" {
 		return ""
 	}
-	return plaintext.Truncate(storeOptions(r.Plan), figureMax)
+	return plaintext.Truncate(storeOptions(r.Plan), figureTextLenMax)
 }
 
 // StartTimeText returns when a run began, in UTC as its folder's name does.
@@ -242,10 +242,10 @@ func (r runRow) StartTimeText() string {
 // indexTitle marks an index of runs. A page without it is not ours, and is never replaced.
 const indexTitle = "<title>cartwheel: runs</title>"
 
-// WriteIndex writes the list of all runs into the results folder, as [IndexFile]. The page needs
+// WriteRunList writes the list of all runs into the results folder, as [IndexFile]. The page needs
 // no server. Concurrent writers take a lock, so that the last one lists all runs. An existing file
 // that is not a list of runs is left alone.
-func WriteIndex(results string) (err error) {
+func WriteRunList(results string) (err error) {
 	dir, err := os.Open(results)
 	if err != nil {
 		return fmt.Errorf("list runs: %w", err)

@@ -73,7 +73,7 @@ func TestListOfRunsNeedsNoServer(t *testing.T) {
 		Promise: "eventual", Version: "0.7", Settings: map[string]string{"quorum": "2"},
 	}
 	writeRunFolder(t, filepath.Join(dir, "c"), other)
-	if err := WriteIndex(dir); err != nil {
+	if err := WriteRunList(dir); err != nil {
 		t.Fatal(err)
 	}
 
@@ -103,7 +103,7 @@ func TestForeignIndexFileIsNotOverwritten(t *testing.T) {
 	if err := os.WriteFile(file, []byte("my page"), 0o644); err != nil {
 		t.Fatal(err)
 	}
-	if err := WriteIndex(dir); err != nil {
+	if err := WriteRunList(dir); err != nil {
 		t.Error(err)
 	}
 	if page, err := os.ReadFile(file); err != nil || string(page) != "my page" {

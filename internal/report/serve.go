@@ -16,8 +16,9 @@ import (
 	"cartwheel/internal/checker/batch"
 )
 
-// staleTime is the Cache-Control value that makes a browser revalidate on every request.
-const staleTime = "no-cache"
+// revalidateCacheControl is the Cache-Control value that makes a browser revalidate on every
+// request.
+const revalidateCacheControl = "no-cache"
 
 // Handler serves a results folder: an index of its runs at the root, and their files below. It
 // rereads the folder on each request, follows no symbolic link out of it, and is safe for
@@ -41,13 +42,13 @@ func Handler(results string) (http.Handler, error) {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		w.Header().Set("Cache-Control", staleTime)
+		w.Header().Set("Cache-Control", revalidateCacheControl)
 		w.Header().Set("Content-Type", "text/html; charset=utf-8")
 		_, _ = w.Write(page) // the browser may be gone
 	})
 
 	mux.HandleFunc("GET /", func(w http.ResponseWriter, r *http.Request) {
-		w.Header().Set("Cache-Control", staleTime)
+		w.Header().Set("Cache-Control", revalidateCacheControl)
 		if dir, isDir := strings.CutSuffix(r.URL.Path, "/"); isDir {
 			if res, ops, ok := readRunInProgress(r.Context(), root.FS(), strings.TrimPrefix(dir, "/")); ok {
 				defer ops.Close()

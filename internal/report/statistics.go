@@ -157,15 +157,15 @@ func (a *analysis) formatRecoveryTime(w faultWindow) string {
 	return formatDuration(best)
 }
 
-// A siblingRow is a bar of the histogram of siblings per read.
-type siblingRow struct {
+// A siblingHistogramBar is a bar of the histogram of siblings per read.
+type siblingHistogramBar struct {
 	Siblings, Reads int
 	Percent         string
 	Share           int // length relative to the longest bar, in percent
 }
 
-// siblingRows counts acknowledged reads by how many live siblings they showed.
-func (a *analysis) siblingRows() []siblingRow {
+// siblingHistogram counts acknowledged reads by how many live siblings they showed.
+func (a *analysis) siblingHistogram() []siblingHistogramBar {
 	counts := make(map[int]int)
 	total, most := 0, 0
 	for r := range a.requests.All() {
@@ -177,14 +177,14 @@ func (a *analysis) siblingRows() []siblingRow {
 		}
 	}
 
-	out := make([]siblingRow, 0, len(counts))
+	out := make([]siblingHistogramBar, 0, len(counts))
 	for n, reads := range counts {
-		out = append(out, siblingRow{
+		out = append(out, siblingHistogramBar{
 			n, reads, formatPercent(float64(reads) / float64(total)),
 			max(1, 100*reads/most),
 		})
 	}
 
-	slices.SortFunc(out, func(x, y siblingRow) int { return x.Siblings - y.Siblings })
+	slices.SortFunc(out, func(x, y siblingHistogramBar) int { return x.Siblings - y.Siblings })
 	return out
 }

@@ -6,8 +6,8 @@ import (
 	"cartwheel/harness"
 )
 
-// storeFile is the page about the store, in a run's folder.
-const storeFile = "store.html"
+// storePageFile is the page about the store, in a run's folder.
+const storePageFile = "store.html"
 
 // WriteStorePage writes the page about a store into a run's folder. s is a target.Store; it is
 // passed as any, because importing that package would link every driver.
@@ -16,7 +16,7 @@ func WriteStorePage(dir string, s any, name string, terms harness.Terms) error {
 	for _, c := range harness.Claims() {
 		meanings[c.Promise] = c.Doc
 	}
-	return writePage(filepath.Join(dir, storeFile), storeFile, struct {
+	return writePage(filepath.Join(dir, storePageFile), storePageFile, struct {
 		Store    any
 		Called   string
 		Terms    harness.Terms

@@ -18,17 +18,17 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// Text prints the result of a run in plain lines: the verdict, the faults, the findings, and the
-// path of the page. The verdict is coloured if w is a terminal.
-func Text(w io.Writer, res harness.Result) error {
+// WriteText prints the result of a run in plain lines: the verdict, the faults, the findings, and
+// the path of the page. The verdict is coloured if w is a terminal.
+func WriteText(w io.Writer, res harness.Result) error {
 	t := &textWriter{w: bufio.NewWriter(w), colour: isTerminal(w)}
 	t.writeVerdict(res)
-	t.writeFaults(allFaults(res))
+	t.writeFaults(injectedAndPlannedFaults(res))
 	for _, f := range res.Findings {
 		t.writeFinding(res, f)
 	}
 
-	for _, c := range label.StatedClaims(res) {
+	for _, c := range label.ClaimsBeyondSummaries(res) {
 		t.line("%-8s claim %s: %s", strings.ToUpper(string(c.Outcome)), label.Claim(c), c.Detail)
 	}
 
@@ -54,8 +54,8 @@ func isTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
-// Plan prints what a run is about to do.
-func Plan(w io.Writer, p harness.Plan) error {
+// WritePlan prints what a run is about to do.
+func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s",
 		p.Suite, p.Workload, p.Nemesis, p.Seed, storeName(p), p.World, formatCount(len(p.Nodes), "node", "nodes"),
@@ -147,7 +147,7 @@ func (t *textWriter) formatVerdict(res harness.Result) string {
 func (t *textWriter) writeVerdict(res harness.Result) {
 	first, more := escapedReasons(res)
 	_, _ = fmt.Fprintf(t.w, "%s: %s\n", t.formatVerdict(res), first)
-	for _, s := range leadSentences(res) {
+	for _, s := range firstViolationSentences(res) {
 		t.line("  %s", s)
 	}
 
@@ -159,7 +159,7 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 		t.line("  warning: %s", w)
 	}
 	if res.Verdict == harness.Unknown {
-		t.line("  next step: %s", label.NextStep(first))
+		t.line("  next step: %s", label.AdviceForUnknown(first))
 	}
 
 	p, s := res.Plan, res.Stats

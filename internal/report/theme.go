@@ -44,7 +44,7 @@ func allColorRoles() []colorRole {
 	}
 }
 
-func outcomeRole(kind harness.Kind) colorRole {
+func outcomeColorRole(kind harness.Kind) colorRole {
 	switch kind {
 	case harness.OK:
 		return roleOK
@@ -54,8 +54,8 @@ func outcomeRole(kind harness.Kind) colorRole {
 	return roleInfo
 }
 
-// bandRole returns the colour of a fault, by its effect.
-func bandRole(f harness.Fault) colorRole {
+// faultColorRole returns the colour of a fault, by its effect.
+func faultColorRole(f harness.Fault) colorRole {
 	switch {
 	case f.Does(harness.BlocksLinks):
 		return roleCut

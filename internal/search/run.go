@@ -81,7 +81,7 @@ func (s Search) printSummary(r *hunt.Result, ranTwice int, cpu time.Duration) {
 	for _, problem := range r.Problems {
 		s.Print("  %s", problem)
 	}
-	if decided := t.Seeds - t.Unknown; decided >= label.IntervalMin {
+	if decided := t.Seeds - t.Unknown; decided >= label.ConfidenceRunsMin {
 		lo, hi := seeds.Interval(t.Failures, decided)
 		s.Print("with 95 %% confidence, between %.2f %% and %.2f %% of all seeds fail", 100*lo, 100*hi)
 	}

@@ -72,7 +72,7 @@ func (a *app) printFailureRate(verdicts []harness.Verdict, planned int) {
 
 	a.print("%s: %d of %d runs: %d valid, %d unknown, %d %s", strings.ToUpper(plan.Word(a.verdict)),
 		len(verdicts), planned, counts[harness.Valid], counts[harness.Unknown], failed, failureWord)
-	if known >= label.IntervalMin {
+	if known >= label.ConfidenceRunsMin {
 		lo, hi := seeds.Interval(failed, known)
 		a.print("with 95 %% confidence, between %.1f %% and %.1f %% of such runs fail (Wilson), "+
 			"unknown ones left out", 100*lo, 100*hi)

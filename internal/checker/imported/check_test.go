@@ -57,7 +57,7 @@ func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
 	}
 
 	var out strings.Builder
-	if err := report.Text(&out, res); err != nil {
+	if err := report.WriteText(&out, res); err != nil {
 		t.Fatal(err)
 	}
 	return res.Verdict, out.String()

@@ -60,9 +60,10 @@ func (s *Suite) Add(name, verdict, message, details string) {
 	s.AddTestcase(c)
 }
 
-// AddClaims adds a test case for each claim that was not checked. It is an error if the run should
-// have checked it. The tests of the checkers already show the claims that held or were violated.
-func (s *Suite) AddClaims(claims []harness.ClaimResult) {
+// AddUncheckedClaims adds a test case for each claim that was not checked. It is an error if the
+// run should have checked it. The tests of the checkers already show the claims that held or were
+// violated.
+func (s *Suite) AddUncheckedClaims(claims []harness.ClaimResult) {
 	for _, c := range claims {
 		switch name := "claim: " + label.Claim(c); {
 		case c.Missed():

@@ -14,10 +14,10 @@ func Claim(c harness.ClaimResult) string {
 	return c.Name + " in " + c.Workload
 }
 
-// StatedClaims returns the claims of a run that add to the summaries of its findings: those that
-// a checker has listed itself, and those of the target. What the target has not exercised matters
-// only if all checkers have passed.
-func StatedClaims(res harness.Result) []harness.ClaimResult {
+// ClaimsBeyondSummaries returns the claims of a run that add to the summaries of its findings:
+// those that a checker has listed itself, and those of the target. What the target has not
+// exercised matters only if all checkers have passed.
+func ClaimsBeyondSummaries(res harness.Result) []harness.ClaimResult {
 	return slices.DeleteFunc(slices.Clone(res.Claims), func(c harness.ClaimResult) bool {
 		return slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			if c.Checker == "" {

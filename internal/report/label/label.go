@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 )
 
-// IntervalMin is the least number of runs for which a confidence interval is worth showing.
-const IntervalMin = 10
+// ConfidenceRunsMin is the least number of runs for which a confidence interval is worth showing.
+const ConfidenceRunsMin = 10
 
 // Checker returns the display name of a checker. The id may begin with a workload, as in
 // "cart lost-writes", if a run has several.
@@ -50,16 +50,16 @@ func inflectKind(id, form string) string {
 	return cmp.Or(pluralEnding.ReplaceAllString(kindNames[id], form), id)
 }
 
-// countedKind matches a count as checkers write it in a summary: "2 lost-write".
-var countedKind = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
+// kindCountPattern matches a count as checkers write it in a summary: "2 lost-write".
+var kindCountPattern = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
 
 // FindingSummary returns the summary of a finding with display names. It leaves out the first
 // example, which reports show in full.
 func FindingSummary(f harness.Finding) string {
 	text := WithoutExample(f.Summary, f)
 	ofUser := strings.HasSuffix(text, " in the history") // a user's checker names its own kinds
-	return countedKind.ReplaceAllStringFunc(text, func(count string) string {
-		m := countedKind.FindStringSubmatch(count)
+	return kindCountPattern.ReplaceAllStringFunc(text, func(count string) string {
+		m := kindCountPattern.FindStringSubmatch(count)
 		if n := f.Counts[m[2]]; ofUser && n > 1 && kindNames[m[2]] == "" {
 			return m[1] + " cases of " + m[2] + m[3]
 		}

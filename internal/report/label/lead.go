@@ -11,12 +11,12 @@ import (
 // happened.
 const NotePrefix = "Note: "
 
-// leadMax is the number of a story's sentences that reports begin with.
-const leadMax = 3
+// leadSentencesMax is the number of a story's sentences that reports begin with.
+const leadSentencesMax = 3
 
 // ExplanationStart returns the beginning of an anomaly's story, without advice and quoted logs.
 func ExplanationStart(a harness.Anomaly) []string {
-	lead := a.Story[:min(len(a.Story), leadMax)]
+	lead := a.Story[:min(len(a.Story), leadSentencesMax)]
 	end := slices.IndexFunc(lead, func(s string) bool {
 		return strings.HasPrefix(s, NotePrefix) || a.Site != "" && strings.HasSuffix(s, ":")
 	})
@@ -26,9 +26,9 @@ func ExplanationStart(a harness.Anomaly) []string {
 	return slices.Clone(lead)
 }
 
-// Message returns the [FindingSummary] of a finding, followed by the [ExplanationStart] of its
-// first violation.
-func Message(f harness.Finding) string {
+// SummaryWithExplanation returns the [FindingSummary] of a finding, followed by the
+// [ExplanationStart] of its first violation.
+func SummaryWithExplanation(f harness.Finding) string {
 	summary := FindingSummary(f)
 	if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
 		return summary

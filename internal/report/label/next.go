@@ -2,8 +2,9 @@ package label
 
 import "regexp"
 
-// nextSteps has advice for the reasons of an unknown verdict. The first pattern that matches wins.
-var nextSteps = []struct{ reason, step string }{
+// unknownVerdictAdvice has advice for the reasons of an unknown verdict. The first pattern that
+// matches wins.
+var unknownVerdictAdvice = []struct{ reason, step string }{
 	{`not cleaned up|was not stopped`, "run 'cartwheel clean', and check that no fault is left"},
 	{`interrupted|run has not finished`, "repeat the run, and let it finish"},
 	{`overloaded`, "repeat the run on an idle machine, or lower --rate"},
@@ -29,9 +30,9 @@ var nextSteps = []struct{ reason, step string }{
 		"nodes' logs to see why the store stopped serving"},
 }
 
-// NextStep returns what a user should do about the reason for an unknown verdict.
-func NextStep(reason string) string {
-	for _, next := range nextSteps {
+// AdviceForUnknown returns what a user should do about the reason for an unknown verdict.
+func AdviceForUnknown(reason string) string {
+	for _, next := range unknownVerdictAdvice {
 		if regexp.MustCompile(next.reason).MatchString(reason) {
 			return next.step
 		}

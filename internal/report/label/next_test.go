@@ -13,7 +13,7 @@ func TestEveryUnknownReasonHasANextStep(t *testing.T) {
 		"fault f1 (kill one) was not verified: n1 still runs":              "--nemesis",
 		"the doubt of a user's checker":                                    "repeat the run",
 	} {
-		if got := NextStep(reason); !strings.Contains(got, want) {
+		if got := AdviceForUnknown(reason); !strings.Contains(got, want) {
 			t.Errorf("%s: got %q, want %q", reason, got, want)
 		}
 	}

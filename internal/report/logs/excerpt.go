@@ -27,7 +27,7 @@ type Excerpt struct {
 
 	lines            []EventMarker
 	keyLines, errors int
-	seen             map[string]bool // errors, without their numbers
+	seenErrors       map[string]bool // errors, without their numbers
 }
 
 // FillExcerpts fills excerpts from the logs in a run's folder, which it reads once.
@@ -53,8 +53,8 @@ func (e *Excerpt) addIfRelevant(s *logSource) {
 	if at < e.From || at > e.To {
 		return
 	}
-	if e.seen == nil {
-		e.seen = map[string]bool{}
+	if e.seenErrors == nil {
+		e.seenErrors = map[string]bool{}
 	}
 
 	line := EventMarker{At: at, Text: s.name + ": " + plaintext.Truncate(s.text, excerptWidth)}
@@ -63,8 +63,8 @@ func (e *Excerpt) addIfRelevant(s *logSource) {
 		e.lines = append(e.lines, line)
 	} else if e.errors < errorsMax && errorWord.MatchString(s.text) {
 		gist := numbers.ReplaceAllString(s.text, "")
-		if !e.seen[gist] {
-			e.seen[gist] = true
+		if !e.seenErrors[gist] {
+			e.seenErrors[gist] = true
 			e.errors++
 			e.lines = append(e.lines, line)
 		}

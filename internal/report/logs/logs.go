@@ -16,8 +16,8 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// File is the page in a run's folder.
-const File = "logs.html"
+// PageFile is the page in a run's folder.
+const PageFile = "logs.html"
 
 const (
 	logsDir  = "logs"
@@ -57,9 +57,9 @@ type partInfo struct {
 	Lines []int `json:"lines"` // each log's line count up to the end of this part
 }
 
-// Write builds the page from the timestamped logs in a run's folder. It reports whether there are
-// any.
-func Write(dir string, p Page) (written bool, err error) {
+// WritePage builds the page from the timestamped logs in a run's folder. It reports whether there
+// are any.
+func WritePage(dir string, p Page) (written bool, err error) {
 	sources, err := openSources(filepath.Join(dir, logsDir))
 	defer func() {
 		for _, s := range sources {
@@ -69,8 +69,8 @@ func Write(dir string, p Page) (written bool, err error) {
 
 	if err == nil && len(sources) > 0 {
 		var x partIndex
-		if x, err = mergeIntoParts(filepath.Join(dir, partsDir), sources, p.Marks); err == nil {
-			err = p.write(filepath.Join(dir, File), x)
+		if x, err = writeMergedParts(filepath.Join(dir, partsDir), sources, p.Marks); err == nil {
+			err = p.write(filepath.Join(dir, PageFile), x)
 		}
 	}
 	if err != nil {
@@ -80,7 +80,7 @@ func Write(dir string, p Page) (written bool, err error) {
 }
 
 func (p Page) write(path string, x partIndex) error {
-	t, err := template.New(File).Parse(pageTemplate)
+	t, err := template.New(PageFile).Parse(pageTemplate)
 	if err != nil {
 		return err
 	}
@@ -94,9 +94,9 @@ func (p Page) write(path string, x partIndex) error {
 	return os.WriteFile(path, page.Bytes(), 0o644)
 }
 
-// mergeIntoParts writes the parts. A row is [milliseconds, log, line, text]; a mark has its class
+// writeMergedParts writes the parts. A row is [milliseconds, log, line, text]; a mark has its class
 // in place of the log's number.
-func mergeIntoParts(dir string, sources []*logSource, marks []EventMarker) (x partIndex, err error) {
+func writeMergedParts(dir string, sources []*logSource, marks []EventMarker) (x partIndex, err error) {
 	if err := errors.Join(os.RemoveAll(dir), os.MkdirAll(dir, 0o755)); err != nil {
 		return x, err
 	}

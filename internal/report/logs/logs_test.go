@@ -20,7 +20,7 @@ func writePage(t *testing.T, files map[string]string, marks ...EventMarker) (dir
 		}
 	}
 
-	written, err := Write(dir, Page{Title: "<b>", Marks: marks})
+	written, err := WritePage(dir, Page{Title: "<b>", Marks: marks})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -38,17 +38,17 @@ func TestLogsAndMarksAreMergedAndEscaped(t *testing.T) {
 	if strings.ReplaceAll(string(got), "\n", "") != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
-	if page, _ := os.ReadFile(filepath.Join(dir, File)); !strings.Contains(string(page), "Logs: &lt;b&gt;") {
+	if page, _ := os.ReadFile(filepath.Join(dir, PageFile)); !strings.Contains(string(page), "Logs: &lt;b&gt;") {
 		t.Error("the title is not escaped")
 	}
 }
 
 func TestLongLogIsSplitAndStaysOutOfThePage(t *testing.T) {
 	dir, _ := writePage(t, map[string]string{
-		"n1.log":       strings.Repeat(strings.Repeat("x", 2*lineMax)+"\n", 100),
+		"n1.log":       strings.Repeat(strings.Repeat("x", 2*lineBytesMax)+"\n", 100),
 		"n1.log.times": strings.Repeat("1\n", 100),
 	})
-	page, _ := os.ReadFile(filepath.Join(dir, File))
+	page, _ := os.ReadFile(filepath.Join(dir, PageFile))
 	const want = `"parts":[{"end":1,"lines":[64]},{"end":1,"lines":[100]}]`
 	if len(page) > 20_000 || !strings.Contains(string(page), want) {
 		t.Errorf("the page has %d bytes, or lacks %s", len(page), want)

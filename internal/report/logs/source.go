@@ -15,8 +15,8 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
-// lineMax is how many bytes of a line are shown.
-const lineMax = 16 << 10
+// lineBytesMax is how many bytes of a line are shown.
+const lineBytesMax = 16 << 10
 
 // A logSource reads a log together with its times.
 type logSource struct {
@@ -55,7 +55,7 @@ func openSources(dir string) (all []*logSource, err error) {
 			s.files = append(s.files, f)
 		}
 
-		s.log, s.times = bufio.NewReaderSize(s.files[0], lineMax), bufio.NewScanner(s.files[1])
+		s.log, s.times = bufio.NewReaderSize(s.files[0], lineBytesMax), bufio.NewScanner(s.files[1])
 		if err := s.advance(); err != nil {
 			return all, err
 		}

@@ -54,7 +54,7 @@ func Serve(
 	var err error
 	if res.Dir = s.dir; s.dir != "" {
 		runner.PointLatest(s.dir)
-		err = report.WriteIndex(k.Results)
+		err = report.WriteRunList(k.Results)
 	}
 	if s.resultEvent.Failure != nil {
 		err = errors.Join(s.resultEvent.Failure, err)
