@@ -22,7 +22,7 @@ func MemoryLimit() int64 {
 	var data syscall.Rlimit
 	if syscall.Getrlimit(syscall.RLIMIT_DATA, &data) == nil {
 		// This limit also covers static data and the runtime's own mappings.
-		kibibytes, _ := readNumber(os.DirFS("/"), "proc/self/status", "VmData:")
+		kibibytes, _ := readLabeledNumber(os.DirFS("/"), "proc/self/status", "VmData:")
 		overhead := max(0, kibibytes<<10-int64(samples[0].Value.Uint64()))
 		limit = int64(min(uint64(limit), data.Cur-min(uint64(overhead), data.Cur/2)))
 	}
@@ -32,7 +32,7 @@ func MemoryLimit() int64 {
 // memoryLimitIn reads the files that proc_meminfo(5) and cgroups(7) describe.
 func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
 	limit := Unlimited
-	if kibibytes, ok := readNumber(root, "proc/meminfo", "MemAvailable:"); ok {
+	if kibibytes, ok := readLabeledNumber(root, "proc/meminfo", "MemAvailable:"); ok {
 		limit = kibibytes<<10 + heldBytes
 	}
 
@@ -50,7 +50,7 @@ func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
 
 		// The limits of all ancestors apply. A container has its own group at the mount point.
 		for dir := path.Join(mount, group); strings.HasPrefix(dir, mount); dir = path.Dir(dir) {
-			if bytes, ok := readNumber(root, path.Join(dir, file), ""); ok {
+			if bytes, ok := readLabeledNumber(root, path.Join(dir, file), ""); ok {
 				limit = min(limit, bytes)
 			}
 		}
@@ -58,8 +58,8 @@ func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
 	return limit
 }
 
-// readNumber returns the number that follows a label in a file.
-func readNumber(root fs.FS, name, label string) (n int64, ok bool) {
+// readLabeledNumber returns the number that follows a label in a file.
+func readLabeledNumber(root fs.FS, name, label string) (n int64, ok bool) {
 	text, _ := fs.ReadFile(root, name)
 	_, rest, _ := strings.Cut(string(text), label)
 	_, err := fmt.Sscan(rest, &n)
