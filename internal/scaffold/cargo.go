@@ -18,19 +18,20 @@ var (
 	inSrcBin = regexp.MustCompile(`^src/bin/([^/]+)(?:/main)?\.rs$`)
 )
 
-// cargoOutput is the directory, in a workspace, into which Cargo builds programs.
-const cargoOutput = "target/release/"
+// cargoOutputDir is the directory, in a workspace, into which Cargo builds programs.
+const cargoOutputDir = "target/release/"
 
 const (
 	cargoDockerfileName = "cartwheel.Dockerfile"
-	// cargoBuild is the value of the field build for a crate that has no Dockerfile. A program that
-	// Cargo has built on this machine would need this machine's system and libraries.
-	cargoBuild = "{dockerfile: " + cargoDockerfileName + "}"
+	// cargoBuildFieldValue is the value of the field build for a crate that has no Dockerfile. A
+	// program that Cargo has built on this machine would need this machine's system and libraries.
+	cargoBuildFieldValue = "{dockerfile: " + cargoDockerfileName + "}"
 )
 
-// writeCargoDockerfile writes the Dockerfile of [cargoBuild], and keeps Cargo's output out of its context.
+// writeCargoDockerfile writes the Dockerfile of [cargoBuildFieldValue], and keeps Cargo's output
+// out of its context.
 func (p *project) writeCargoDockerfile(dir string, done func(path string, kept bool)) error {
-	workspace, program, _ := strings.Cut(p.cargoPrograms()[0], cargoOutput)
+	workspace, program, _ := strings.Cut(p.cargoPrograms()[0], cargoOutputDir)
 	text, err := renderTemplate(cargoDockerfile, map[string]string{
 		"Manifest": plaintext.ShellWord(path.Join(workspace, "Cargo.toml")),
 		"Program":  plaintext.ShellWord(program),
@@ -59,7 +60,7 @@ func (p *project) cargoPrograms() (programs []string) {
 			}
 		}
 		for _, name := range p.programsOfCrate(manifest) {
-			programs = append(programs, "./"+path.Join(workspace, cargoOutput, name))
+			programs = append(programs, "./"+path.Join(workspace, cargoOutputDir, name))
 		}
 	}
 

@@ -13,14 +13,14 @@ import (
 
 // A dockerfileStage is what a Dockerfile states about its last stage.
 type dockerfileStage struct {
-	ports      []int // TCP
-	volumes    []string
-	entrypoint []string
-	command    []string
-	variables  map[string]string
-	sources    []string // that any stage copies from the build context
-	shell      []string // that runs commands in the shell form; nil: the default
-	ownCommand bool     // the command is not inherited from an earlier stage
+	ports       []int // TCP
+	volumes     []string
+	entrypoint  []string
+	command     []string
+	variables   map[string]string
+	copiedPaths []string // that any stage copies from the build context
+	shell       []string // that runs commands in the shell form; nil: the default
+	ownCommand  bool     // the command is not inherited from an earlier stage
 }
 
 var (
@@ -90,7 +90,7 @@ func parseDockerfile(text string) dockerfileStage {
 		}
 	}
 
-	im.sources = sources
+	im.copiedPaths = sources
 	return im
 }
 
@@ -173,7 +173,7 @@ func portNumber(text string) int {
 // has most of the files which it copies. If they are equal, as for "COPY . .", it is the project's.
 func (p *project) buildContext(dockerfile string, im dockerfileStage) string {
 	countSources := func(dir string) (n int) {
-		for _, source := range im.sources {
+		for _, source := range im.copiedPaths {
 			if matches, _ := filepath.Glob(filepath.Join(dir, source)); len(matches) > 0 {
 				n++
 			}

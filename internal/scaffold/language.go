@@ -9,9 +9,9 @@ import (
 
 // A clientLanguage is one in which the client can be written.
 type clientLanguage struct {
-	file, text string
-	mode       fs.FileMode
-	runner     string // what precedes the file in the client's command
+	file, text    string
+	mode          fs.FileMode
+	commandPrefix string // what precedes the file in the client's command
 }
 
 var (
@@ -21,7 +21,7 @@ var (
 	goClient string
 
 	python = clientLanguage{file: "client.py", text: pythonClient, mode: 0o777}
-	golang = clientLanguage{file: "client.go", text: goClient, mode: 0o666, runner: "go run "}
+	golang = clientLanguage{file: "client.go", text: goClient, mode: 0o666, commandPrefix: "go run "}
 )
 
 // chooseLanguage returns Go for a Go module, whose own packages the client can then import, unless
@@ -46,10 +46,10 @@ func (l clientLanguage) clientPath(dir string) string {
 	})
 }
 
-// fields returns the fields of a target file for a client with this file name.
-func (l clientLanguage) fields(name string) []targetField {
-	fields := []targetField{statedField("client", l.runner+"./"+name, "change its do() so that it calls the store")}
-	if l.runner != "" {
+// targetFields returns the fields of a target file for a client with this file name.
+func (l clientLanguage) targetFields(name string) []targetField {
+	fields := []targetField{statedField("client", l.commandPrefix+"./"+name, "change its do() so that it calls the store")}
+	if l.commandPrefix != "" {
 		fields = append(fields, statedField("startup", "5m", "the client may first have to be compiled"))
 	}
 	return fields

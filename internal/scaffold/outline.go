@@ -6,4 +6,4 @@ import "cartwheel/internal/cluster/compose"
 
 type composeOutline = compose.NodeSummary
 
-var readOutline = compose.ReadNodeSummary
+var readComposeOutline = compose.ReadNodeSummary

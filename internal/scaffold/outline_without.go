@@ -16,7 +16,7 @@ type composeOutline struct {
 	Environment  map[string]string
 }
 
-// readOutline fails: this build has no reader of compose files.
-func readOutline(context.Context, string) (composeOutline, error) {
+// readComposeOutline fails: this build has no reader of compose files.
+func readComposeOutline(context.Context, string) (composeOutline, error) {
 	return composeOutline{}, errors.ErrUnsupported
 }

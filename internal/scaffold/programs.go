@@ -45,8 +45,8 @@ var (
 
 type programFlags []programFlag
 
-// flagsOf returns the flags that the files of a Go package define.
-func (p *project) flagsOf(dir string) (all programFlags) {
+// flagsDefinedIn returns the flags that the files of a Go package define.
+func (p *project) flagsDefinedIn(dir string) (all programFlags) {
 	for _, name := range p.filesMatching(goFile) {
 		if path.Dir(name) != dir || strings.HasSuffix(name, "_test.go") {
 			continue

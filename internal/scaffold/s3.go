@@ -13,28 +13,29 @@ import (
 
 var (
 	s3Image = regexp.MustCompile(`(^|/)(minio|garage|seaweedfs|rustfs|cloudserver|versitygw)([:@]|$)`)
-	// s3Claim matches a sentence such as "Pail is a small, S3-compatible object store".
-	s3Claim = regexp.MustCompile(`(?im)(\bis\s+an?|^(> )?[*_]*an?)\s+([\w,-]+\s+){0,5}?` +
+	// servesS3Pattern matches a sentence such as "Pail is a small, S3-compatible object store".
+	servesS3Pattern = regexp.MustCompile(`(?im)(\bis\s+an?|^(> )?[*_]*an?)\s+([\w,-]+\s+){0,5}?` +
 		`\**S3[- ]compatible\**,?\s+([\w,-]+\s+){0,3}?(store|storage|server|gateway)\b( \w+){0,2}`)
-	// s3Use matches such a sentence if the project only uses S3, as in "a backup tool for ...".
-	s3Use = regexp.MustCompile(`(?is)\s(for|to|on|in|over|by|with|from|of|using|uses|that)\s.*S3|` +
+	// usesS3Pattern matches such a sentence if the project only uses S3, as in "a backup tool for
+	// ...".
+	usesS3Pattern = regexp.MustCompile(`(?is)\s(for|to|on|in|over|by|with|from|of|using|uses|that)\s.*S3|` +
 		`\b(client|library|sdk|browser|required|needed|must)\b`)
 )
 
-const introductionMax = 3000 // characters at the top of a README that say what the project is
+const readmeIntroMax = 3000 // characters at the top of a README that say what the project is
 
 // s3ClientFields returns the fields for the built-in S3 client, or nil unless the project plainly
 // serves S3. Many other stores mention S3, or start one MinIO container for their backups.
 func (p *project) s3ClientFields(ctx context.Context) []targetField {
 	var evidence, compose string
 	var environment map[string]string
-	claims := s3Claim.FindAllString(fmt.Sprintf("%.*s", introductionMax, p.readFile("README.md")), -1)
-	if len(slices.DeleteFunc(claims, s3Use.MatchString)) > 0 {
+	claims := servesS3Pattern.FindAllString(fmt.Sprintf("%.*s", readmeIntroMax, p.readFile("README.md")), -1)
+	if len(slices.DeleteFunc(claims, usesS3Pattern.MatchString)) > 0 {
 		evidence = "README.md says that the store is S3-compatible"
 	}
 
 	for _, name := range p.filesMatching(composeName) {
-		o, err := readOutline(ctx, filepath.Join(p.dir, name))
+		o, err := readComposeOutline(ctx, filepath.Join(p.dir, name))
 		if err != nil || o.Nodes < 2 || toolWord.MatchString(name) {
 			continue
 		}

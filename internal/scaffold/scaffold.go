@@ -53,7 +53,7 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 			r.Client = ""
 		}
 	} else {
-		fields := client.fields(name)
+		fields := client.targetFields(name)
 		if builtIn := p.s3ClientFields(ctx); builtIn != nil && !exists(r.Client) {
 			fields, r.Client, p.servesS3 = builtIn, "", true
 		}
@@ -65,7 +65,7 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 	if err := createIfAbsent(r.Target, text, 0o666, done); err != nil {
 		return r, err
 	}
-	if strings.Contains(text, "\nbuild: "+cargoBuild) {
+	if strings.Contains(text, "\nbuild: "+cargoBuildFieldValue) {
 		if err := p.writeCargoDockerfile(dir, done); err != nil {
 			return r, err
 		}

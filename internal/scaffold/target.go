@@ -58,7 +58,7 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 		if usual {
 			name = path.Dir(name) // which includes the override file
 		}
-		switch o, err := readOutline(ctx, filepath.Join(p.dir, name)); {
+		switch o, err := readComposeOutline(ctx, filepath.Join(p.dir, name)); {
 		case err != nil && usual && !tool: // it may only lack a file such as .env
 			unreadable = append(unreadable, name)
 		case o.Nodes > 1 && (!tool || o.Image == "" || p.matchesImageName(o.Image)): // not a rival's benchmark
@@ -73,7 +73,7 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 		return nil, false
 	}
 
-	o, err := readOutline(ctx, filepath.Join(p.dir, all[0]))
+	o, err := readComposeOutline(ctx, filepath.Join(p.dir, all[0]))
 	file := guessedField("compose", yamlScalar(all[0]), "check that it has several nodes of the store")
 	if err != nil {
 		file.comment = `this compose file cannot be loaded; "cartwheel test" says why`
@@ -103,7 +103,7 @@ func (p *project) fieldsFromSource() (fields []targetField, found bool) {
 	mains := p.mainPackages()
 	var known programFlags
 	if len(mains) > 0 {
-		known = p.flagsOf(mains[0])
+		known = p.flagsDefinedIn(mains[0])
 	}
 
 	program, found := p.programField(mains)
@@ -131,7 +131,7 @@ func (p *project) fieldsFromSource() (fields []targetField, found bool) {
 	}
 
 	command := guessedField("command", yamlCommand([]string{p.name}, arguments...), usualFlags)
-	if program.value == cargoBuild {
+	if program.value == cargoBuildFieldValue {
 		command = guessedField("command", yamlCommand([]string{path.Base(p.cargoPrograms()[0])}),
 			"add the arguments that a node needs")
 	} else if program.name == "build" {
@@ -166,7 +166,7 @@ func (p *project) programField(mains []string) (f targetField, found bool) {
 		for i := range crates {
 			crates[i] = path.Base(crates[i])
 		}
-		return fieldFromCandidates("build", cargoBuild, "builds the program "+crates[0], crates), true
+		return fieldFromCandidates("build", cargoBuildFieldValue, "builds the program "+crates[0], crates), true
 	case exists(filepath.Join(p.dir, "go.mod")):
 		return guessedField("module", ".", "no main package was found: name or write one"), false
 	}

@@ -35,7 +35,7 @@ func writeWorkflow(ctx context.Context, p *project, dir string, done func(path s
 	text, err := renderTemplate(workflowTemplate, map[string]any{
 		"Arguments":  arguments,
 		"Build":      buildCommand(p.readFile("cartwheel.yaml"), below),
-		"Compares":   p.buildsOldCommits(ctx),
+		"Compares":   p.canBuildOldCommits(ctx),
 		"Submodules": exists(filepath.Join(p.root, ".gitmodules")),
 		"Name":       strings.TrimSuffix(filepath.Base(path), ".yml"),
 	})
@@ -57,15 +57,15 @@ func buildCommand(target, dir string) string {
 	inRepository := func(parts ...string) string {
 		return plaintext.ShellWord(filepath.ToSlash(filepath.Join(dir, filepath.Join(parts...))))
 	}
-	if workspace, _, ok := strings.Cut(binary[1], cargoOutput); ok {
+	if workspace, _, ok := strings.Cut(binary[1], cargoOutputDir); ok {
 		return yamlScalar("cargo build --release --workspace --manifest-path " + inRepository(workspace, "Cargo.toml"))
 	}
 	return yamlScalar("make -C "+inRepository()) + " # change this to the command that builds the binary"
 }
 
-// buildsOldCommits reports whether the project's target file says how to build the store from the
+// canBuildOldCommits reports whether the project's target file says how to build the store from the
 // repository. Only then can a hunt have a commit as its baseline.
-func (p *project) buildsOldCommits(ctx context.Context) bool {
+func (p *project) canBuildOldCommits(ctx context.Context) bool {
 	root, err := yamlfile.Parse([]byte(p.readFile("cartwheel.yaml")))
 	if err != nil {
 		return false
@@ -75,7 +75,7 @@ func (p *project) buildsOldCommits(ctx context.Context) bool {
 		if files := compose.Values["files"]; files != nil && len(files.Items) > 0 {
 			compose = files.Items[0]
 		}
-		outline, err := readOutline(ctx, filepath.Join(p.dir, compose.Text))
+		outline, err := readComposeOutline(ctx, filepath.Join(p.dir, compose.Text))
 		return err != nil || outline.Image == "" // the file may only lack its .env
 	}
 
