@@ -64,13 +64,13 @@ func (s Search) RunCoverageGuided(ctx context.Context, o CoverageOptions) (r *hu
 		if err = errors.Join(err, readErr); err != nil || !o.UnitTests {
 			return err
 		}
-		return s.compareUnitTests(ctx, c, &reached, filepath.Join(o.Dir, "rest.txt"))
+		return s.writeUnitOnlyCoverage(ctx, c, &reached, filepath.Join(o.Dir, "rest.txt"))
 	})
 	return r, err
 }
 
-// compareUnitTests lists in a file the statements that only unit tests reach.
-func (s Search) compareUnitTests(ctx context.Context, c *program.Checkout, reached *reach.Map, file string) error {
+// writeUnitOnlyCoverage lists in a file the statements that only unit tests reach.
+func (s Search) writeUnitOnlyCoverage(ctx context.Context, c *program.Checkout, reached *reach.Map, file string) error {
 	s.Progressf("running the store's unit tests with counters")
 	profiles, err := reach.UnitTests(ctx, c.Root, c.Dir)
 	if err != nil {

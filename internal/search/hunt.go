@@ -30,7 +30,7 @@ type Hunt struct {
 // Plan returns what all parts must agree on.
 func (h Hunt) Plan() hunt.Plan {
 	return hunt.Plan{
-		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.Flags,
+		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.WorkerFlags,
 		Least: h.verdictRules().Least,
 	}
 }
@@ -50,7 +50,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	err = h.Resume(&p, func(claim *hunt.Claim) error {
 		h.PrintPlan(p.Plan.Share(p.Number))
 		shrinking := h.Search
-		shrinking.ShrinkIn, shrinking.Limit = claim.Scratch, shrinkLimit*h.Limit
+		shrinking.ShrinkDir, shrinking.SeedTimeLimit = claim.Scratch, shrinkTimeoutFactor*h.SeedTimeLimit
 		return hunt.RunPart(ctx, &p, hunt.Options{
 			Play: h.runInWorkers, Shrink: shrinking.runInWorkers, Repeat: h.repeatCommand, Save: claim.Save,
 			Say: h.Progressf,

@@ -13,13 +13,13 @@ import (
 	"cartwheel/harness/cluster/sim/seeds"
 )
 
-// secondProcs is GOMAXPROCS for the second run of a seed. The value differs from that of the first
-// run on purpose, to check that a seed's result does not depend on GOMAXPROCS.
-const secondProcs = 4
+// rerunGOMAXPROCS is GOMAXPROCS for the second run of a seed. The value differs from that of the
+// first run on purpose, to check that a seed's result does not depend on GOMAXPROCS.
+const rerunGOMAXPROCS = 4
 
-// WithBuild calls do. If a bug was requested, it first builds a binary with that bug for the
+// WithBugBinary calls do. If a bug was requested, it first builds a binary with that bug for the
 // workers, and removes it afterwards.
-func (s *Search) WithBuild(ctx context.Context, do func() error) error {
+func (s *Search) WithBugBinary(ctx context.Context, do func() error) error {
 	if !s.Bug.IsSet() {
 		return do()
 	}
@@ -36,8 +36,8 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 		return fmt.Errorf("find this program: %w", err)
 	}
 
-	o := seeds.Options{Seeds: order, Workers: s.Workers, Limit: s.Limit, Procs: secondProcs}
-	if s.Ties || s.ShrinkIn != "" {
+	o := seeds.Options{Seeds: order, Workers: s.Workers, Limit: s.SeedTimeLimit, Procs: rerunGOMAXPROCS}
+	if s.Ties || s.ShrinkDir != "" {
 		// Run no seed twice, because the two runs could not be compared: a run with --ties is not
 		// deterministic, and a worker that shrinks reports no hash.
 		o.Recheck = -1
@@ -45,8 +45,8 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 
 	o.Command = func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.Program, self),
-			slices.Concat([]string{"sim", "--worker", "--counters=" + s.CoverageDir, "--shrink-in=" + s.ShrinkIn},
-				s.Flags, s.Bug.BuiltFlags())...)
+			slices.Concat([]string{"sim", "--worker", "--counters=" + s.CoverageDir, "--shrink-in=" + s.ShrinkDir},
+				s.WorkerFlags, s.Bug.BuiltFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
 		// Without GOCOVERDIR, a binary with coverage counters prints a warning, which would come
@@ -58,7 +58,7 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 	}
 
 	o.Done = func(o seeds.Outcome) bool {
-		if s.Verbose && s.ShrinkIn == "" {
+		if s.Verbose && s.ShrinkDir == "" {
 			s.Progressf("  seed %d %v in %v: %s", o.Seed, o.End, o.Took.Round(time.Millisecond),
 				s.repeatCommand(o.Seed))
 		}

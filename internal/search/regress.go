@@ -26,11 +26,11 @@ import (
 const RegressionsFolder = "cartwheel-regressions"
 
 // To measure how often a failure recurs, Save replays the test until the failure has occurred
-// saveShown times. By default, Save stops after saveTries replays.
-const saveShown, saveTries = 3, 20
+// saveRecurrencesWanted times. By default, Save stops after saveReplaysMax replays.
+const saveRecurrencesWanted, saveReplaysMax = 3, 20
 
-// saveBudget is the time for making a test smaller, before its failure rate is measured.
-const saveBudget = 4 * time.Minute
+// saveShrinkBudget is the time for making a test smaller, before its failure rate is measured.
+const saveShrinkBudget = 4 * time.Minute
 
 // RegressionRunner saves and runs regression tests.
 type RegressionRunner struct {
@@ -58,20 +58,20 @@ func (r RegressionRunner) replayCase(ctx context.Context, c repro.Case) (harness
 // Save writes the regression test for an anomaly of a stored run into a folder. The verdict is
 // unknown if the working tree does not show the failure.
 func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string) (harness.Verdict, error) {
-	c, stored, err := r.storedCase(run, anomaly)
+	c, stored, err := r.caseFromStoredRun(run, anomaly)
 	if err != nil {
 		return "", engine.Invalidf("%w", err)
 	}
 	if err := os.MkdirAll(folder, 0o755); err != nil {
 		return "", engine.Invalidf("%w", err)
 	}
-	defer indexRestorer(r.Results)()
+	defer resultsIndexRestorer(r.Results)()
 
 	c.AtLeast = r.AtLeast
 	needsThisTest := c.AtLeast > 1 || failure.IsDegradation(c.Failure) // sizes depend on the test
 	if !c.IsIrreducible() && r.Count == 0 && !needsThisTest {
 		r.Progressf("removing the workloads and faults that %s does not need", c.Failure)
-		m := repro.Minimizer{Run: r.replayCase, Budget: saveBudget, Coarse: true, Note: r.Progressf}
+		m := repro.Minimizer{Run: r.replayCase, Budget: saveShrinkBudget, Coarse: true, Note: r.Progressf}
 		// After an error the case stays as it is, and the replays below report the problem.
 		if best, err := m.Minimize(ctx, c, stored); err == nil {
 			repro.RemoveRunFolder(best.Result)
@@ -79,7 +79,7 @@ func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string)
 		}
 	}
 	r.Progressf("replaying %s in the working tree, to measure how often it fails", c.Failure)
-	found, err := repro.Runner(r.replayCase).Reproduce(ctx, c, saveShown, cmp.Or(r.Count, saveTries))
+	found, err := repro.Runner(r.replayCase).Reproduce(ctx, c, saveRecurrencesWanted, cmp.Or(r.Count, saveReplaysMax))
 	if err != nil && found.Case.Shown == 0 {
 		return harness.Unknown, err
 	}
@@ -98,7 +98,7 @@ func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string)
 	return harness.Valid, err
 }
 
-func (r RegressionRunner) storedCase(dir, anomaly string) (c repro.Case, res harness.Result, err error) {
+func (r RegressionRunner) caseFromStoredRun(dir, anomaly string) (c repro.Case, res harness.Result, err error) {
 	res, err = runner.Stored(dir)
 	if err != nil {
 		return c, res, err
@@ -208,7 +208,7 @@ func regressionFiles(path string) (files []string, err error) {
 
 // Run runs the tests against the working tree. A test that cannot run does not stop the others.
 func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (worst harness.Verdict, errs error) {
-	defer indexRestorer(r.Results)()
+	defer resultsIndexRestorer(r.Results)()
 
 	words := map[harness.Verdict]string{harness.Valid: "FIXED", harness.Invalid: "BACK"}
 	worst = harness.Valid
@@ -246,10 +246,10 @@ func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (wors
 	return worst, errs
 }
 
-// indexRestorer returns a function to call after runs have been added to the results folder and
-// removed from it. That function rewrites the folder's list of runs. If the link "latest" leads to
-// a removed run, the function restores the link's earlier target, or else removes the link.
-func indexRestorer(results string) func() {
+// resultsIndexRestorer returns a function to call after runs have been added to the results folder
+// and removed from it. That function rewrites the folder's list of runs. If the link "latest" leads
+// to a removed run, the function restores the link's earlier target, or else removes the link.
+func resultsIndexRestorer(results string) func() {
 	latest := filepath.Join(results, "latest")
 	before, _ := filepath.EvalSymlinks(latest)
 	return func() {

@@ -25,19 +25,19 @@ type Settings struct {
 // A Search runs many seeds on the simulated cluster.
 type Search struct {
 	Settings
-	Flags     []string // the settings as arguments, for workers
-	First     uint64
-	Seeds     int
-	Workers   int
-	Limit     time.Duration // real time for one seed
-	Bug       program.Bug
-	Program   string // the binary that workers run; default: the running binary
-	Verbose   bool
-	KeepGoing bool
-	UnknownOK bool // unknown seeds do not make the verdict unknown
+	WorkerFlags   []string // the settings as arguments, for workers
+	First         uint64
+	Seeds         int
+	Workers       int
+	SeedTimeLimit time.Duration // real time for one seed
+	Bug           program.Bug
+	Program       string // the binary that workers run; default: the running binary
+	Verbose       bool
+	KeepGoing     bool
+	UnknownOK     bool // unknown seeds do not make the verdict unknown
 
 	CoverageDir string // workers save their coverage in this folder
-	ShrinkIn    string // workers shrink their seeds, and keep their files in this folder
+	ShrinkDir   string // workers shrink their seeds, and keep their files in this folder
 
 	Progressf, Print func(format string, args ...any) // a line of progress, and a line of results
 	ReportMetric     func(format string, args ...any) // a measurement for benchmarks: name, value, unit
@@ -81,14 +81,14 @@ func (s Settings) TestForSeed(seed uint64) suite.Config {
 	return k
 }
 
-// The default time limit is ample for a run of up to limitOps operations and limitNodeSeconds of
-// run time summed over all nodes.
-const limitOps, limitNodeSeconds = 1000, 300
+// The default time limit is ample for a run of up to ordinaryRunOps operations and
+// ordinaryRunNodeSeconds of run time summed over all nodes.
+const ordinaryRunOps, ordinaryRunNodeSeconds = 1000, 300
 
 // ScaleTimeLimit scales usual, the real-time limit for a run of ordinary size, up to the size of
 // test k.
 func ScaleTimeLimit(k suite.Config, usual time.Duration) time.Duration {
-	size := k.Time.Seconds() * max(k.Rate/limitOps, float64(k.Nodes)/limitNodeSeconds)
+	size := k.Time.Seconds() * max(k.Rate/ordinaryRunOps, float64(k.Nodes)/ordinaryRunNodeSeconds)
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
 }
 

@@ -23,7 +23,7 @@ import (
 // ServeAsWorker makes this process a worker: it runs or shrinks the seeds that it reads.
 func (s Search) ServeAsWorker(ctx context.Context, in io.Reader, out io.Writer) error {
 	do := s.runSeed
-	if s.ShrinkIn != "" {
+	if s.ShrinkDir != "" {
 		do = s.shrinkSeed
 	}
 	return seeds.Work(in, out, func(j seeds.Job) seeds.Report { return do(ctx, j) })
@@ -31,7 +31,7 @@ func (s Search) ServeAsWorker(ctx context.Context, in io.Reader, out io.Writer) 
 
 // runSeed reports the verdict of a seed, and a hash of its history and packets.
 func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
-	sum, lines := fnv.New64a(), lineCounter{hash: fnv.New64a()}
+	sum, lines := fnv.New64a(), hashingLineCounter{hash: fnv.New64a()}
 	res, err := suite.Run(ctx, s.TestForSeed(j.Seed), suite.Hooks{
 		Journal: &lines,
 		Packets: func(t wire.Tally) {
@@ -56,13 +56,13 @@ func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 	return r
 }
 
-// A lineCounter counts and hashes the lines of a history.
-type lineCounter struct {
+// A hashingLineCounter counts and hashes the lines of a history.
+type hashingLineCounter struct {
 	n    int
 	hash hash.Hash
 }
 
-func (l *lineCounter) Write(p []byte) (int, error) {
+func (l *hashingLineCounter) Write(p []byte) (int, error) {
 	l.n += bytes.Count(p, []byte("\n"))
 	return l.hash.Write(p)
 }
@@ -71,8 +71,8 @@ const (
 	// shrinkTries limits the number of shrinking attempts. A time limit would make the result
 	// depend on the speed of the machine.
 	shrinkTries = 150
-	// Shrinking counts as hung after shrinkLimit times --limit.
-	shrinkLimit = 20
+	// Shrinking counts as hung after shrinkTimeoutFactor times --limit.
+	shrinkTimeoutFactor = 20
 )
 
 // shrinkSeed finds the smallest run of a failing seed.
@@ -89,7 +89,7 @@ func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 
 func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
 	k := s.TestForSeed(seed)
-	if k.Results, err = os.MkdirTemp(s.ShrinkIn, "seed-"); err != nil {
+	if k.Results, err = os.MkdirTemp(s.ShrinkDir, "seed-"); err != nil {
 		return small, err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(k.Results)) }()
@@ -104,7 +104,7 @@ func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.S
 	return suite.Shrink(ctx, suite.Shrinking{
 		Path:    res.Dir,
 		Results: k.Results,
-		Budget:  shrinkLimit * s.Limit,
+		Budget:  shrinkTimeoutFactor * s.SeedTimeLimit,
 		Progress: func(p shrink.Progress) {
 			if p.Tries >= shrinkTries {
 				enough()

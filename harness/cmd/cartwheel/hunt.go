@@ -104,7 +104,7 @@ leaves these files in a new folder of the results:
 			case h.platform != "":
 				return a.huntOnKubernetes(c.Context(), h)
 			}
-			return s.WithBuild(c.Context(), func() error { return a.huntLocally(c.Context(), h) })
+			return s.WithBugBinary(c.Context(), func() error { return a.huntLocally(c.Context(), h) })
 		},
 	}
 

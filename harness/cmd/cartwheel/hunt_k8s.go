@@ -57,7 +57,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			Say:    a.progressf,
 			Args: append([]string{
 				"hunt", "--pod-of=" + hunt.FormatRanges(numbers), "--folder=" + job.Scratch,
-				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.Limit),
+				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.SeedTimeLimit),
 				"--called-as=" + h.Config.Program,
 			}, plan.Args()...),
 		})

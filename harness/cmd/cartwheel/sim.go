@@ -56,7 +56,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 				signal.Reset(os.Interrupt, syscall.SIGTERM)
 				return s.ServeAsWorker(context.WithoutCancel(c.Context()), c.InOrStdin(), a.out)
 			}
-			return s.WithBuild(c.Context(), func() error {
+			return s.WithBugBinary(c.Context(), func() error {
 				r, err := s.Run(c.Context())
 				publishErr := a.setVerdictAndWriteCIFiles(r)
 				if err == nil && results != "" {
@@ -75,7 +75,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	addBuiltBugFlags(f, &s.Config)
 	f.BoolVar(&isWorker, "worker", false, "do jobs from standard input")
 	f.StringVar(&s.CoverageDir, "counters", "", "folder in which a worker saves its coverage")
-	f.StringVar(&s.ShrinkIn, "shrink-in", "", "folder in which a worker shrinks its seeds")
+	f.StringVar(&s.ShrinkDir, "shrink-in", "", "folder in which a worker shrinks its seeds")
 	_ = f.MarkHidden("shrink-in")
 	_ = f.MarkHidden("counters")
 	_ = f.MarkHidden("worker") // cannot fail: the flag exists

@@ -26,7 +26,7 @@ func addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandS
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
 	addSimSettingsFlags(f, &s.Settings, commands)
 	f.IntVar(&s.Workers, "workers", 0, "number of worker processes (default: one for each core)")
-	f.DurationVar(&s.Limit, "limit", time.Minute,
+	f.DurationVar(&s.SeedTimeLimit, "limit", time.Minute,
 		"real time that one seed may take; after it, it counts as hung; the default grows with the run")
 	f.BoolVar(&s.KeepGoing, "keep-going", false, "continue after a failure")
 	f.BoolVar(&s.UnknownOK, "allow-unknown", false, "ignore unknown seeds in the verdict")
@@ -56,12 +56,12 @@ func flagNeedsRealNodesError(flag string) error {
 // prepareSearch validates the flags of a search, and sets what depends on them.
 func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	if !f.Changed("limit") {
-		s.Limit = search.ScaleTimeLimit(s.Config, s.Limit)
+		s.SeedTimeLimit = search.ScaleTimeLimit(s.Config, s.SeedTimeLimit)
 	}
-	if s.Seeds < 1 || s.Workers < 0 || s.Limit <= 0 {
+	if s.Seeds < 1 || s.Workers < 0 || s.SeedTimeLimit <= 0 {
 		return fmt.Errorf(
 			"%w: --seeds %d, --workers %d, --limit %v: want seeds and a limit above 0, and no negative workers",
-			errUsage, s.Seeds, s.Workers, s.Limit)
+			errUsage, s.Seeds, s.Workers, s.SeedTimeLimit)
 	}
 
 	cluster := f.Lookup("cluster").Value.String()
@@ -70,7 +70,7 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.Flags, s.Progressf, s.Print, s.ReportMetric = simSettingsArgs(s.Settings), a.progressf, a.print, a.printMeasurement
+	s.WorkerFlags, s.Progressf, s.Print, s.ReportMetric = simSettingsArgs(s.Settings), a.progressf, a.print, a.printMeasurement
 	s.Config.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }
