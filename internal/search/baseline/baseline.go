@@ -24,7 +24,7 @@ type Build struct {
 	Name   string // such as "commit 1a2b3c4"; it has no secrets
 	Commit string // the full hash, if the baseline is a Git revision
 	// The shell command that builds the binary of the working tree, if the target file has one.
-	Rebuild string
+	RebuildCommand string
 
 	// ID identifies the code, the start configuration and the settings of the baseline, and
 	// CurrentID those of the build under test. A commit has the same ID on every machine. Both
@@ -35,14 +35,14 @@ type Build struct {
 	// not made from its own code.
 	SamePrograms bool
 
-	changes []func(*suite.Config) // turn a run of the build under test into a run of the baseline
-	tempDir string                // the temporary directory of a revision
+	configChanges []func(*suite.Config) // turn a run of the build under test into a run of the baseline
+	tempDir       string                // the temporary directory of a revision
 }
 
 // ApplyToConfig takes the settings of a run of the build under test, and returns the settings of
 // the same run on the baseline.
 func (b *Build) ApplyToConfig(k suite.Config) suite.Config {
-	for _, change := range b.changes {
+	for _, change := range b.configChanges {
 		change(&k)
 	}
 	return k
@@ -102,7 +102,9 @@ type preparation struct {
 	builder  func(context.Context, suite.Config, func(string)) (builtStore, error)
 }
 
-func (p *preparation) addConfigChange(f func(*suite.Config)) { p.changes = append(p.changes, f) }
+func (p *preparation) addConfigChange(f func(*suite.Config)) {
+	p.configChanges = append(p.configChanges, f)
+}
 
 func (p *preparation) prepare(ctx context.Context, old string) error {
 	if err := p.resolveBaseline(ctx, old); err != nil || !startsNodes(p.current) {
@@ -190,7 +192,7 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	}
 
 	if s.rebuild != "" {
-		p.Rebuild = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)), suite.Quoted(s.rebuild))
+		p.RebuildCommand = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)), suite.Quoted(s.rebuild))
 	}
 	return p.useRevision(ctx, old, s)
 }

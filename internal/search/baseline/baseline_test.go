@@ -30,10 +30,10 @@ func describeOnly(ctx context.Context, k suite.Config, _ func(string)) (s builtS
 	if s.sources, err = readSources(k); err != nil {
 		return s, err
 	}
-	s.addConfiguration(k, store)
-	s.programs = []string{hashFiles(s.sources.binary)}
-	if s.prebuilt = s.sources.image; len(s.sources.codePaths()) > 0 {
-		err = s.addCode(ctx, store, s.sources.context)
+	s.fingerprintConfig(k, store)
+	s.programIDs = []string{hashFiles(s.sources.binary)}
+	if s.prebuiltImage = s.sources.image; len(s.sources.codePaths()) > 0 {
+		err = s.fingerprintCode(ctx, store, s.sources.context)
 	}
 	return s, err
 }

@@ -98,9 +98,9 @@ func copyFile(from, to string) error {
 	return os.WriteFile(to, data, 0o666)
 }
 
-// borrowDescription copies the files that say how to build and start the store, if the revision is
-// older than those files or Git does not track them.
-func (c *checkout) borrowDescription(current storeSources, untracked []string) error {
+// copyMissingSetupFiles copies the files that say how to build and start the store, if the revision
+// is older than those files or Git does not track them.
+func (c *checkout) copyMissingSetupFiles(current storeSources, untracked []string) error {
 	files := []string{current.targetFile, current.dockerfile}
 	var own storeSources
 	for _, path := range current.compose {
@@ -123,13 +123,13 @@ func (c *checkout) borrowDescription(current storeSources, untracked []string) e
 	return c.copyMissingFiles(copyFile, files...)
 }
 
-// linkDependencies links the untracked files of the working tree into the checkout, because the
+// linkUntrackedFiles links the untracked files of the working tree into the checkout, because the
 // client may need some of those files, such as node_modules.
 //
 // An untracked file may have been built from the current code, which the baseline must not run. So
-// the caller must build the baseline's images first, and linkDependencies skips every path that a
+// the caller must build the baseline's images first, and linkUntrackedFiles skips every path that a
 // container mounts.
-func (c *checkout) linkDependencies(untracked, mounts []string) error {
+func (c *checkout) linkUntrackedFiles(untracked, mounts []string) error {
 	unmounted := slices.DeleteFunc(slices.Clone(untracked), func(path string) bool {
 		return slices.ContainsFunc(mounts, func(mount string) bool {
 			return isWithin(c.mapPath(mount), c.mapPath(path)) || isWithin(c.mapPath(path), c.mapPath(mount))

@@ -15,9 +15,9 @@ import (
 
 // A workingTree is the state of the user's repository. It is empty outside of Git.
 type workingTree struct {
-	filesID   string   // identifies the tracked files, including their uncommitted changes
-	complete  bool     // every file is either tracked or ignored
-	untracked []string // absolute paths, also of ignored files
+	filesID             string   // identifies the tracked files, including their uncommitted changes
+	allTrackedOrIgnored bool     // every file is either tracked or ignored
+	untracked           []string // absolute paths, also of ignored files
 }
 
 // readWorkingTree returns the state of the repository that contains k.Dir. The results folder does
@@ -47,7 +47,7 @@ func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 	changes, changesErr := repository.UncommittedPatch(ctx)
 	unknown, unknownErr := list(false)
 	untracked, err := list(true)
-	return workingTree{filesID: tree + changes, complete: len(unknown) == 0, untracked: untracked},
+	return workingTree{filesID: tree + changes, allTrackedOrIgnored: len(unknown) == 0, untracked: untracked},
 		errors.Join(changesErr, unknownErr, err)
 }
 
@@ -60,11 +60,11 @@ func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 func (s builtStore) id(tree workingTree) string {
 	switch {
 	case s.sources.targetFile == "" && len(s.sources.compose) == 0: // a built-in store
-		return digest(s.inputs, s.artifacts)
-	case tree.complete || len(s.artifacts) == 0:
-		return digest(s.inputs, tree.filesID)
+		return digest(s.inputDigests, s.artifactIDs)
+	case tree.allTrackedOrIgnored || len(s.artifactIDs) == 0:
+		return digest(s.inputDigests, tree.filesID)
 	}
-	return digest(s.inputs, tree.filesID, s.artifacts)
+	return digest(s.inputDigests, tree.filesID, s.artifactIDs)
 }
 
 // revisionIDs returns the identifiers of a baseline revision and of the build under test. files
@@ -73,9 +73,9 @@ func (s builtStore) id(tree workingTree) string {
 // identifiers if their artifacts differ.
 func revisionIDs(baseline builtStore, files string, current builtStore, tree workingTree) (id, currentID string) {
 	if files == tree.filesID && len(tree.untracked) > 0 {
-		tree.complete = slices.Equal(baseline.artifacts, current.artifacts)
+		tree.allTrackedOrIgnored = slices.Equal(baseline.artifactIDs, current.artifactIDs)
 	}
-	return baseline.id(workingTree{filesID: files, complete: true}), current.id(tree)
+	return baseline.id(workingTree{filesID: files, allTrackedOrIgnored: true}), current.id(tree)
 }
 
 // digest returns a short hash of strings, and of lists and maps of strings.

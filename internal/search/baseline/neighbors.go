@@ -14,11 +14,11 @@ import (
 // A build may need files around its repository, such as a library in ../wal. The checkout therefore
 // has the repository's whole path below the temporary directory, and this file fills in such files.
 
-// parentPath matches a relative path that begins in a parent directory.
-var parentPath = regexp.MustCompile(`\.\./[\pL\w./@+-]+`)
+// parentPathPattern matches a relative path that begins in a parent directory.
+var parentPathPattern = regexp.MustCompile(`\.\./[\pL\w./@+-]+`)
 
-// buildFileMax is the size in bytes of the largest file that is searched for paths.
-const buildFileMax = 256 << 10
+// scannedFileBytesMax is the size in bytes of the largest file that is searched for paths.
+const scannedFileBytesMax = 256 << 10
 
 // projectMarkers are files by which a directory with source code is recognized.
 var projectMarkers = []string{
@@ -26,10 +26,10 @@ var projectMarkers = []string{
 	"build.gradle.kts", "mix.exs", "rebar.config", "CMakeLists.txt", "meson.build",
 }
 
-// linkNeighbors links the projects outside of the repository to which the checkout's files refer by
-// relative paths. Other directories are not linked: one such as ../build may hold the current
-// program, which the baseline must neither run nor overwrite.
-func (c *checkout) linkNeighbors() error {
+// linkExternalProjects links the projects outside of the repository to which the checkout's files
+// refer by relative paths. Other directories are not linked: one such as ../build may hold the
+// current program, which the baseline must neither run nor overwrite.
+func (c *checkout) linkExternalProjects() error {
 	return filepath.WalkDir(c.root, func(path string, entry fs.DirEntry, err error) error {
 		switch {
 		case err != nil:
@@ -40,7 +40,7 @@ func (c *checkout) linkNeighbors() error {
 
 		dir := filepath.Dir(filepath.Join(c.repository.Root, c.displayPath(path)))
 		for _, reference := range parentPathsIn(path) {
-			project := c.neighborContaining(filepath.Join(dir, reference))
+			project := c.externalProjectOf(filepath.Join(dir, reference))
 			link := filepath.Join(c.scratch, project)
 			if project == "" || exists(link) {
 				continue
@@ -54,23 +54,24 @@ func (c *checkout) linkNeighbors() error {
 	})
 }
 
-// parentPathsIn returns the matches of [parentPath] in a file, or in the target of a symbolic link.
+// parentPathsIn returns the matches of [parentPathPattern] in a file, or in the target of a
+// symbolic link.
 func parentPathsIn(path string) []string {
 	if target, err := os.Readlink(path); err == nil {
-		return parentPath.FindAllString(target, -1)
+		return parentPathPattern.FindAllString(target, -1)
 	}
 	info, err := os.Stat(path)
-	if err != nil || !info.Mode().IsRegular() || info.Size() > buildFileMax || filepath.Ext(path) == ".md" {
+	if err != nil || !info.Mode().IsRegular() || info.Size() > scannedFileBytesMax || filepath.Ext(path) == ".md" {
 		return nil
 	}
 
 	text, _ := os.ReadFile(path) // the build reports a file that it cannot read
-	return parentPath.FindAllString(string(text), -1)
+	return parentPathPattern.FindAllString(string(text), -1)
 }
 
-// neighborContaining returns the outermost project that contains a path, but is separate from the
+// externalProjectOf returns the outermost project that contains a path, but is separate from the
 // repository. It returns "" if there is none.
-func (c *checkout) neighborContaining(path string) (project string) {
+func (c *checkout) externalProjectOf(path string) (project string) {
 	root := c.repository.Root
 	if isWithin(root, path) || isWithin(root, resolveSymlinks(path)) {
 		return ""
@@ -84,8 +85,9 @@ func (c *checkout) neighborContaining(path string) (project string) {
 	return project
 }
 
-// borrowGoWorkspaces copies the go.work files that Git does not track, in the repository or above it.
-func (c *checkout) borrowGoWorkspaces(untracked []string) error {
+// copyUntrackedGoWorkFiles copies the go.work files that Git does not track, in the repository or
+// above it.
+func (c *checkout) copyUntrackedGoWorkFiles(untracked []string) error {
 	candidates := slices.Clone(untracked)
 	for dir := c.repository.Root; dir != filepath.Dir(dir); dir = filepath.Dir(dir) {
 		candidates = append(candidates, filepath.Join(filepath.Dir(dir), "go.work"))

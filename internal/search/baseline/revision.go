@@ -79,7 +79,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	if err != nil {
 		return p.buildError(err)
 	}
-	if err := p.checkSources(own); err != nil {
+	if err := p.rejectCurrentCodeInImage(own); err != nil {
 		return err
 	}
 
@@ -87,14 +87,14 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	if err != nil {
 		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s", p.buildError(err), rebuildAdvice)
 	}
-	if err := p.checkNodes(baseline, current); err != nil {
+	if err := p.rejectCurrentCodeOnNodes(baseline, current); err != nil {
 		return err
 	}
 
 	// Runs may vary a setting that was added to the store after the baseline's commit. The baseline
 	// would refuse the unknown setting, so remove such settings from the baseline's runs.
-	added := slices.DeleteFunc(slices.Clone(current.settings), func(name string) bool {
-		return slices.Contains(baseline.settings, name)
+	added := slices.DeleteFunc(slices.Clone(current.settingNames), func(name string) bool {
+		return slices.Contains(baseline.settingNames, name)
 	})
 	p.addConfigChange(func(k *suite.Config) { dropSettings(k, added) })
 	if len(c.borrowed) > 0 {
@@ -111,8 +111,8 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	}
 
 	p.ID, p.CurrentID = revisionIDs(baseline, files, current, tree)
-	p.SamePrograms = files != tree.filesID && slices.Equal(baseline.programs, current.programs)
-	return c.linkDependencies(tree.untracked, slices.Concat(current.mounts, baseline.mounts))
+	p.SamePrograms = files != tree.filesID && slices.Equal(baseline.programIDs, current.programIDs)
+	return c.linkUntrackedFiles(tree.untracked, slices.Concat(current.mounts, baseline.mounts))
 }
 
 // supplyMissingFiles gives the revision the files that it needs in order to be tested, and returns
@@ -121,10 +121,10 @@ func (p *preparation) supplyMissingFiles(
 	ctx context.Context, current builtStore, tree workingTree,
 ) (own storeSources, err error) {
 	c := p.checkout
-	if err := c.borrowDescription(current.sources, tree.untracked); err != nil {
+	if err := c.copyMissingSetupFiles(current.sources, tree.untracked); err != nil {
 		return own, err
 	}
-	if err := errors.Join(c.linkNeighbors(), c.borrowGoWorkspaces(tree.untracked)); err != nil {
+	if err := errors.Join(c.linkExternalProjects(), c.copyUntrackedGoWorkFiles(tree.untracked)); err != nil {
 		return own, err
 	}
 	if own, err = readSources(p.ApplyToConfig(p.current)); err != nil {
@@ -142,11 +142,11 @@ func (p *preparation) supplyMissingFiles(
 	return own, c.copyMissingFiles(os.Symlink, current.sources.client...)
 }
 
-// absoluteContext matches a build context with an absolute path in a compose file.
-var absoluteContext = regexp.MustCompile(`\b(?:build|context): *["']?(/[^"',}\n]*)`)
+// absoluteContextPattern matches a build context with an absolute path in a compose file.
+var absoluteContextPattern = regexp.MustCompile(`\b(?:build|context): *["']?(/[^"',}\n]*)`)
 
-// checkSources refuses a revision whose image would be built from the current code.
-func (p *preparation) checkSources(own storeSources) error {
+// rejectCurrentCodeInImage refuses a revision whose image would be built from the current code.
+func (p *preparation) rejectCurrentCodeInImage(own storeSources) error {
 	c := p.checkout
 	if isWithin(c.root, own.binary) && !exists(own.binary) {
 		if own.rebuild != "" {
@@ -159,7 +159,7 @@ func (p *preparation) checkSources(own storeSources) error {
 	paths := append(own.codePaths(), own.compose...)
 	for _, file := range own.composeFiles() {
 		text, _ := os.ReadFile(file) // the build reports a missing file
-		for _, match := range absoluteContext.FindAllSubmatch(text, -1) {
+		for _, match := range absoluteContextPattern.FindAllSubmatch(text, -1) {
 			paths = append(paths, string(match[1]))
 		}
 	}
@@ -172,8 +172,8 @@ func (p *preparation) checkSources(own storeSources) error {
 	return nil
 }
 
-// checkNodes refuses a revision whose nodes would run the current code.
-func (p *preparation) checkNodes(baseline, current builtStore) error {
+// rejectCurrentCodeOnNodes refuses a revision whose nodes would run the current code.
+func (p *preparation) rejectCurrentCodeOnNodes(baseline, current builtStore) error {
 	c := p.checkout
 	for _, path := range baseline.mounts {
 		if at := resolveSymlinks(path); isWithin(c.repository.Root, at) && !isWithin(c.root, at) {
@@ -181,14 +181,14 @@ func (p *preparation) checkNodes(baseline, current builtStore) error {
 		}
 	}
 
-	if image := baseline.prebuilt; image != "" && image == current.prebuilt && !strings.Contains(image, "@") {
+	if image := baseline.prebuiltImage; image != "" && image == current.prebuiltImage && !strings.Contains(image, "@") {
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, "+
 			"%s. Build the store from source with the field build, or name an older image as the "+
 			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST", p.Name, image)
 	}
 
 	if image := baseline.sources.unchangedBaseImage(); image != "" && image == current.sources.unchangedBaseImage() &&
-		slices.Equal(baseline.programs, current.programs) { // ONBUILD instructions of the base may add files
+		slices.Equal(baseline.programIDs, current.programIDs) { // ONBUILD instructions of the base may add files
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, %s, "+
 			"because %s adds no files to that image. Build the store from source in that Dockerfile, or name "+
 			"an older image as the baseline. If your commits do not change the image, pin it as "+

@@ -19,19 +19,19 @@ import (
 
 // A builtStore describes a store whose images are ready.
 type builtStore struct {
-	sources  storeSources
-	secrets  secret.Set
-	settings []string // the names that the target file declares
-	mounts   []string // the files of this machine that containers get
-	prebuilt string   // the nodes' image, if the user's files name it without building it
+	sources       storeSources
+	secrets       secret.Set
+	settingNames  []string // the names that the target file declares
+	mounts        []string // the files of this machine that containers get
+	prebuiltImage string   // the nodes' image, if the user's files name it without building it
 
-	// inputs identify the code, the start configuration and the settings on any machine.
-	inputs []string
-	// artifacts identify the images of Dockerfiles, and mounted files. Two builds of one commit may
-	// have different artifacts, for example because an image records the times of its files.
-	artifacts []string
-	// programs identify the contents of the nodes' images, and of mounted files.
-	programs []string
+	// inputDigests identify the code, the start configuration and the settings on any machine.
+	inputDigests []string
+	// artifactIDs identify the images of Dockerfiles, and mounted files. Two builds of one commit
+	// may have different artifacts, for example because an image records the times of its files.
+	artifactIDs []string
+	// programIDs identify the contents of the nodes' images, and of mounted files.
+	programIDs []string
 }
 
 // buildStore builds the images of the store that k describes.
@@ -47,21 +47,23 @@ func buildStore(ctx context.Context, k suite.Config, note func(string)) (s built
 	secrets, _ := store.Secrets() // BuildStore has checked them
 	s.secrets = secret.Set{}
 	s.secrets.AddForMasking(secrets...)
-	if project := s.addConfiguration(k, store).Project; project != nil {
-		err = s.addProject(ctx, project)
+	if project := s.fingerprintConfig(k, store).Project; project != nil {
+		err = s.fingerprintCompose(ctx, project)
 	} else {
-		err = errors.Join(s.addCode(ctx, store, image), s.addPrograms(ctx, image))
+		err = errors.Join(s.fingerprintCode(ctx, store, image), s.fingerprintImageContents(ctx, image))
 	}
 	return s, err
 }
 
-func (s *builtStore) addInput(parts ...any) { s.inputs = append(s.inputs, digest(parts...)) }
+func (s *builtStore) addInput(parts ...any) {
+	s.inputDigests = append(s.inputDigests, digest(parts...))
+}
 
-// addConfiguration records the settings and how nodes start. It returns the nodes' options.
-func (s *builtStore) addConfiguration(k suite.Config, store target.Store) docker.Options {
+// fingerprintConfig records the settings and how nodes start. It returns the nodes' options.
+func (s *builtStore) fingerprintConfig(k suite.Config, store target.Store) docker.Options {
 	settings := map[string]string{}
 	maps.Copy(settings, target.Defaults(store.Settings))
-	s.settings = slices.Collect(maps.Keys(settings))
+	s.settingNames = slices.Collect(maps.Keys(settings))
 	for setting := range strings.SplitSeq(k.Settings, ",") {
 		if name, value, ok := strings.Cut(setting, "="); ok {
 			settings[name] = value
@@ -82,24 +84,24 @@ func (s *builtStore) addConfiguration(k suite.Config, store target.Store) docker
 	return o
 }
 
-// addCode records what the image of a target file or of a built-in store contains.
-func (s *builtStore) addCode(ctx context.Context, store target.Store, image string) error {
+// fingerprintCode records what the image of a target file or of a built-in store contains.
+func (s *builtStore) fingerprintCode(ctx context.Context, store target.Store, image string) error {
 	from := s.sources
 	if from.binary != "" {
 		s.addInput(hashFiles(from.binary))
 	}
 	if from.module != "" {
-		if err := s.addModule(ctx); err != nil {
+		if err := s.fingerprintGoProgram(ctx); err != nil {
 			return err
 		}
 	}
 
 	switch {
 	case from.context != "" || from.image != "" && len(from.codePaths()) > 0:
-		s.artifacts = append(s.artifacts, image)
+		s.artifactIDs = append(s.artifactIDs, image)
 	case len(from.codePaths()) > 0:
-		// Nothing to add: the target file names any packages of the image, and addConfiguration has
-		// recorded that file's text.
+		// Nothing to add: the target file names any packages of the image, and fingerprintConfig
+		// has recorded that file's text.
 	case store.Pods.Version == nil && strings.HasPrefix(image, "cartwheel-store:"):
 		s.addInput(image) // the reference store's tag is a hash of its binary
 	case from.image == "" && strings.HasPrefix(image, "cartwheel-"): // from packages or a module
@@ -107,16 +109,16 @@ func (s *builtStore) addCode(ctx context.Context, store target.Store, image stri
 		s.addInput(store.Name, version)
 		return err
 	default:
-		s.prebuilt = image
-		return s.addImage(ctx, image)
+		s.prebuiltImage = image
+		return s.fingerprintPrebuiltImage(ctx, image)
 	}
 	return nil
 }
 
-// addModule records the code of a Go program, by the contents of an image that has only that
-// program. The nodes' own image is not used, because it may have Debian packages, which differ from
-// machine to machine.
-func (s *builtStore) addModule(ctx context.Context) error {
+// fingerprintGoProgram records the code of a Go program, by the contents of an image that has only
+// that program. The nodes' own image is not used, because it may have Debian packages, which differ
+// from machine to machine.
+func (s *builtStore) fingerprintGoProgram(ctx context.Context) error {
 	from := s.sources
 	image, err := docker.LocalImage(ctx, docker.Local{Path: from.module, Program: from.program, Tags: from.tags})
 	if err != nil {
@@ -127,34 +129,35 @@ func (s *builtStore) addModule(ctx context.Context) error {
 	return err
 }
 
-// addImage records an image that was not built here. Its tag is not enough, because tags move.
-func (s *builtStore) addImage(ctx context.Context, image string) error {
+// fingerprintPrebuiltImage records an image that was not built here. Its tag is not enough, because
+// tags move.
+func (s *builtStore) fingerprintPrebuiltImage(ctx context.Context, image string) error {
 	contents, err := docker.ImageContents(ctx, image)
 	s.addInput(image, contents)
 	return err
 }
 
-// addPrograms records the contents of an image that nodes run.
-func (s *builtStore) addPrograms(ctx context.Context, image string) error {
+// fingerprintImageContents records the contents of an image that nodes run.
+func (s *builtStore) fingerprintImageContents(ctx context.Context, image string) error {
 	contents, err := docker.ImageContents(ctx, image)
-	s.programs = append(s.programs, contents)
+	s.programIDs = append(s.programIDs, contents)
 	return err
 }
 
-// addProject records the services of a compose file, without the paths of this machine.
-func (s *builtStore) addProject(ctx context.Context, project *docker.Project) error {
+// fingerprintCompose records the services of a compose file, without the paths of this machine.
+func (s *builtStore) fingerprintCompose(ctx context.Context, project *docker.Project) error {
 	for _, service := range project.Services {
 		image := service.Config.Image
 		if strings.HasPrefix(image, "cartwheel-build:") { // see [docker.DockerfileImage]
-			s.artifacts = append(s.artifacts, image)
-		} else if err := s.addImage(ctx, image); err != nil {
+			s.artifactIDs = append(s.artifactIDs, image)
+		} else if err := s.fingerprintPrebuiltImage(ctx, image); err != nil {
 			return err
 		} else if service.Node != "" {
-			s.prebuilt = image
+			s.prebuiltImage = image
 		}
 
 		if service.Node != "" {
-			if err := s.addPrograms(ctx, image); err != nil {
+			if err := s.fingerprintImageContents(ctx, image); err != nil {
 				return err
 			}
 		}
@@ -166,7 +169,7 @@ func (s *builtStore) addProject(ctx context.Context, project *docker.Project) er
 			if file.Hollow != file.Target && (file.Source != "" || file.Content != "") {
 				s.addInput(file.Target, file.Content)
 				hash := hashFiles(file.Source)
-				s.artifacts, s.programs = append(s.artifacts, hash), append(s.programs, hash)
+				s.artifactIDs, s.programIDs = append(s.artifactIDs, hash), append(s.programIDs, hash)
 			}
 		}
 

@@ -43,7 +43,7 @@ func (p *preparation) useVersion(name, version string) error {
 	}
 	p.Name = "version " + version
 	p.addConfigChange(func(k *suite.Config) { k.Target, k.Image = versioned, "" })
-	return p.checkRun()
+	return p.validateBaselineConfig()
 }
 
 func (p *preparation) useSettings(list string) error {
@@ -62,11 +62,12 @@ func (p *preparation) useSettings(list string) error {
 		dropSettings(k, names)
 		k.Settings = strings.TrimPrefix(k.Settings+","+list, ",")
 	})
-	return p.checkRun()
+	return p.validateBaselineConfig()
 }
 
-// checkRun returns an error if a run is valid for the build under test, but not for the baseline.
-func (p *preparation) checkRun() error {
+// validateBaselineConfig returns an error if a run is valid for the build under test, but not for
+// the baseline.
+func (p *preparation) validateBaselineConfig() error {
 	if err := suite.Check(p.ApplyToConfig(p.current)); err != nil && suite.Check(p.current) == nil {
 		return err
 	}

@@ -74,7 +74,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	}
 	b := h.baseline
 	p.Plan.Baseline = hunt.Baseline{
-		Name: b.Name, Commit: b.Commit, Rebuild: secret.RedactScript(b.Rebuild), First: old == "",
+		Name: b.Name, Commit: b.Commit, Rebuild: secret.RedactScript(b.RebuildCommand), First: old == "",
 		Identical: old == "" || b.ID != "" && b.ID == b.CurrentID, SamePrograms: b.SamePrograms,
 	}
 	return nil
