@@ -60,8 +60,8 @@ func Decode(data []byte, tally any) error {
 
 // A Checkpoint is the file in which a campaign saves its tally, locked by this process.
 type Checkpoint struct {
-	File    string
-	Scratch string // a folder for temporary files, which Close removes
+	File       string
+	ScratchDir string // a folder for temporary files, which Close removes
 
 	lock *os.File
 }
@@ -69,10 +69,10 @@ type Checkpoint struct {
 // Lock locks a checkpoint, whose file and folder need not exist. If another process holds the lock,
 // Lock returns [ErrLocked] without waiting.
 func Lock(file string) (*Checkpoint, error) {
-	c := &Checkpoint{File: file, Scratch: file + ScratchSuffix}
-	err := os.MkdirAll(c.Scratch, 0o755)
+	c := &Checkpoint{File: file, ScratchDir: file + ScratchSuffix}
+	err := os.MkdirAll(c.ScratchDir, 0o755)
 	if err == nil {
-		c.lock, err = os.Open(c.Scratch)
+		c.lock, err = os.Open(c.ScratchDir)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("lock %s: %w", file, err)
@@ -98,7 +98,7 @@ func (c *Checkpoint) Save(tally any) error {
 
 // WriteFile atomically replaces a file in the checkpoint's folder.
 func (c *Checkpoint) WriteFile(file string, data []byte) error {
-	err := renameio.WriteFile(file, data, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(c.Scratch))
+	err := renameio.WriteFile(file, data, 0o644, renameio.IgnoreUmask(), renameio.WithTempDir(c.ScratchDir))
 	if err != nil {
 		return fmt.Errorf("save %s: %w", file, err)
 	}
@@ -106,4 +106,4 @@ func (c *Checkpoint) WriteFile(file string, data []byte) error {
 }
 
 // Close releases the lock.
-func (c *Checkpoint) Close() error { return errors.Join(os.RemoveAll(c.Scratch), c.lock.Close()) }
+func (c *Checkpoint) Close() error { return errors.Join(os.RemoveAll(c.ScratchDir), c.lock.Close()) }

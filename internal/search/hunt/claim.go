@@ -52,7 +52,7 @@ func ClaimPart(dir string, number int) (*Claim, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Claim{c.Scratch, c}, nil
+	return &Claim{c.ScratchDir, c}, nil
 }
 
 // Resume returns the saved state of the part, or fresh if none was saved.
