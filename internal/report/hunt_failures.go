@@ -227,7 +227,7 @@ func (p huntPage) untriedFaultsNote(name string) string {
 		var f harness.Fault
 		f.Kind, f.Name, _ = strings.Cut(strings.TrimPrefix(row, hunt.FaultRow("")), "=")
 		kinds = slices.DeleteFunc(kinds, func(k string) bool {
-			return k == failure.Kind(f) || k == "upgrade" && f.Name == k
+			return k == failure.FaultKind(f) || k == "upgrade" && f.Name == k
 		})
 	}
 	return asSentence(story.With("no run had a verified fault of the kind ", strings.Join(kinds, " or ")))

@@ -57,7 +57,7 @@ func huntOf(baseline string, runs ...harness.Result) hunt.Result {
 		r.Verdict, r.Plan.Baseline = harness.Valid, hunt.Baseline{Name: "commit " + baseline, Commit: baseline}
 	}
 
-	triage := failure.Triage{ByWorkload: baseline != ""}
+	triage := failure.Triage{AlwaysNameWorkload: baseline != ""}
 	for i, res := range runs {
 		failures := triage.Classify(failure.InstancesInRun(res, nil))
 		r.Tally.AddGrid(res, failures)
@@ -146,7 +146,7 @@ func TestPrintedListAcceptsOnlyWhatWasSeen(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	triage := failure.Triage{Known: known, ByWorkload: true}
+	triage := failure.Triage{Known: known, AlwaysNameWorkload: true}
 	for _, res := range append(runs, runUnder("power", "register lost-write k"),
 		runUnder("kill", "unique lost-write k"), runUnder("disk", "set lost-write k")) {
 		triage.Classify(failure.InstancesInRun(res, nil))

@@ -18,13 +18,15 @@ import (
 )
 
 const (
-	// ErrorsMin is the smallest size of [FrequentErrors] that counts: about a tenth of the calls.
-	ErrorsMin = 10
-	// ErrorsFactor is how many times larger a size of [FrequentErrors] must be than another to be
-	// far larger. Sizes are odds, so 31 % of the calls are far more than 10 %, and 80 % than 50 %.
-	ErrorsFactor = 4
-	// errorsMax limits the size, because 95 % of the calls are as bad as all of them.
-	errorsMax = 2000
+	// ErrorOddsMin is the smallest size of [FrequentErrors] that counts: about a tenth of the
+	// calls.
+	ErrorOddsMin = 10
+	// FarMoreErrorsFactor is how many times larger a size of [FrequentErrors] must be than another
+	// to be far larger. Sizes are odds, so 31 % of the calls are far more than 10 %, and 80 % than
+	// 50 %.
+	FarMoreErrorsFactor = 4
+	// errorOddsMax limits the size, because 95 % of the calls are as bad as all of them.
+	errorOddsMax = 2000
 
 	callsMin     = 8               // for a measurement, and as many errors for a severe one
 	recoveryTime = 3 * time.Second // after a fault, in which no call is counted
@@ -38,12 +40,12 @@ const (
 
 // A loadPeriod is a part of the load whose calls are counted together.
 type loadPeriod struct {
-	suffix     string // of the site
+	siteSuffix string // of the site
 	severeSize int    // larger where correct stores have errors too
 }
 
 var (
-	beforeFaults = loadPeriod{"", ErrorsMin}
+	beforeFaults = loadPeriod{"", ErrorOddsMin}
 	duringFault  = loadPeriod{" during a fault", 60}
 	afterFault   = loadPeriod{" after a fault", 20}
 )
@@ -89,8 +91,8 @@ func (c *callCount) add(completed call) {
 
 func (c callCount) calls() int { return c.succeeded + c.failed + c.mismatched }
 
-// isEnough reports whether so many calls, which include the slow ones, are enough to go by.
-func (c callCount) isEnough(calls int) bool { return calls+(slowCallWeight-1)*c.slow >= callsMin }
+// hasEnoughCalls reports whether so many calls, which include the slow ones, are enough to go by.
+func (c callCount) hasEnoughCalls(calls int) bool { return calls+(slowCallWeight-1)*c.slow >= callsMin }
 
 // errors counts the failed calls. A mismatch is a proper answer, unless no condition ever matches.
 func (c callCount) errors() int {
@@ -100,10 +102,10 @@ func (c callCount) errors() int {
 	return c.failed
 }
 
-// errorsPerHundred returns the errors for every 100 other calls. It assumes one more success, so
+// errorOddsPerHundred returns the errors for every 100 other calls. It assumes one more success, so
 // that a few calls cannot give a large size.
-func (c callCount) errorsPerHundred() int {
-	return min(errorsMax, 100*c.errors()/(c.calls()-c.errors()+1))
+func (c callCount) errorOddsPerHundred() int {
+	return min(errorOddsMax, 100*c.errors()/(c.calls()-c.errors()+1))
 }
 
 // ErrorPercent converts a size of [FrequentErrors] to a percentage of all calls.
@@ -112,28 +114,28 @@ func ErrorPercent(size int) int { return 100 * size / (100 + size) }
 // allNodes takes the place of a node for the sum over all nodes.
 const allNodes harness.NodeID = ""
 
-// A nodeService is the reads or the writes of one node.
-type nodeService struct {
+// A nodeOpClass is the reads or the writes of one node.
+type nodeOpClass struct {
 	node   harness.NodeID
 	writes bool
 }
 
 // A callCounter counts the outcomes of the calls of a history that should have succeeded.
 type callCounter struct {
-	res          harness.Result
-	counts       map[callGroup]map[harness.NodeID]callCount
-	groups       []callGroup  // in the order of their first calls
-	pending      map[int]call // by process
-	active       map[string]harness.Fault
-	removed      []harness.NodeID // nodes that need not serve again
-	lastFault    *harness.Fault
-	lastChange   time.Duration // when a fault last began or ended
-	inTransition bool          // a fault is being injected or healed
+	res             harness.Result
+	counts          map[callGroup]map[harness.NodeID]callCount
+	groups          []callGroup  // in the order of their first calls
+	pending         map[int]call // by process
+	active          map[string]harness.Fault
+	removed         []harness.NodeID // nodes that need not serve again
+	lastFault       *harness.Fault
+	lastFaultChange time.Duration // when a fault last began or ended
+	inTransition    bool          // a fault is being injected or healed
 
 	// A hang is a failure of its own. If the run may have one, slow failures are held back until
 	// their node serves again.
 	mayHang  bool
-	heldBack map[nodeService][]call
+	heldBack map[nodeOpClass][]call
 
 	// So is a crash. Calls are counted only once no crash can turn out to have come before them.
 	recent     []call
@@ -168,7 +170,7 @@ func newCallCounter(res harness.Result) *callCounter {
 	return &callCounter{
 		res:        res,
 		lastServed: map[harness.NodeID]time.Duration{},
-		heldBack:   map[nodeService][]call{},
+		heldBack:   map[nodeOpClass][]call{},
 		mayHang: slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 			return f.Checker == "liveness" && f.Verdict != harness.Valid
 		}),
@@ -183,7 +185,7 @@ func (c *callCounter) add(op harness.Op) {
 
 	switch {
 	case op.Fault != nil:
-		c.addFaultLine(op)
+		c.addFaultEvent(op)
 	case op.Process < 0, op.GivenUp:
 	case op.Kind == harness.Invoke:
 		c.addInvocation(op)
@@ -193,8 +195,8 @@ func (c *callCounter) add(op harness.Op) {
 	}
 }
 
-func (c *callCounter) addFaultLine(op harness.Op) {
-	c.lastChange, c.lastFault, c.inTransition = op.Time, op.Fault, op.Kind == harness.Invoke
+func (c *callCounter) addFaultEvent(op harness.Op) {
+	c.lastFaultChange, c.lastFault, c.inTransition = op.Time, op.Fault, op.Kind == harness.Invoke
 
 	before := len(c.active)
 	c.active[op.Fault.ID] = *op.Fault
@@ -233,17 +235,17 @@ func (c *callCounter) addInvocation(op harness.Op) {
 		return
 	case len(c.active) > 0:
 		group.period, group.faultKind = duringFault, FaultKinds(slices.Collect(maps.Values(c.active)))[0]
-	case op.Time < c.lastChange+recoveryTime:
+	case op.Time < c.lastFaultChange+recoveryTime:
 		return
 	default:
-		group.period, group.faultKind = afterFault, Kind(*c.lastFault)
+		group.period, group.faultKind = afterFault, FaultKind(*c.lastFault)
 	}
 
 	c.pending[op.Process] = call{invoked: op.Time, inTransition: c.inTransition, group: group, node: op.Node}
 }
 
 func (c *callCounter) addCompletion(op harness.Op) {
-	service := nodeService{op.Node, op.Changes()}
+	service := nodeOpClass{op.Node, op.Changes()}
 	if op.Kind == harness.OK {
 		c.lastServed[op.Node] = op.Time
 		c.recent = append(c.recent, c.heldBack[service]...)
@@ -327,7 +329,7 @@ func (c *callCounter) measurements() (all []Measurement) {
 
 	for _, group := range c.groups {
 		byNode := c.counts[group]
-		if total := byNode[allNodes]; !total.isEnough(total.calls()) {
+		if total := byNode[allNodes]; !total.hasEnoughCalls(total.calls()) {
 			continue
 		}
 
@@ -335,14 +337,14 @@ func (c *callCounter) measurements() (all []Measurement) {
 		if group.period != beforeFaults { // errors that were there before need no second comparison
 			before := c.counts[callGroup{group.workload, group.function, beforeFaults, ""}][allNodes]
 			total.Severe = total.Severe &&
-				(before.errors() < callsMin || total.Size >= ErrorsFactor*before.errorsPerHundred())
+				(before.errors() < callsMin || total.Size >= FarMoreErrorsFactor*before.errorOddsPerHundred())
 		}
 		all = append(all, total)
 
 		if node := worstNode(byNode); node != allNodes && group.period != duringFault {
 			worst := group.measure(node, byNode[node])
 			worst.Severe = worst.Severe && byNode[node].failed >= callsMin &&
-				worst.Size >= ErrorsFactor*max(total.Size, group.period.severeSize)
+				worst.Size >= FarMoreErrorsFactor*max(total.Size, group.period.severeSize)
 			all = append(all, worst)
 		}
 	}
@@ -354,7 +356,7 @@ func worstNode(byNode map[harness.NodeID]callCount) (worst harness.NodeID) {
 	for _, node := range slices.Sorted(maps.Keys(byNode)) {
 		count := byNode[node]
 		if count.calls() >= callsMin &&
-			(worst == allNodes || count.errorsPerHundred() > byNode[worst].errorsPerHundred()) {
+			(worst == allNodes || count.errorOddsPerHundred() > byNode[worst].errorOddsPerHundred()) {
 			worst = node
 		}
 	}
@@ -367,16 +369,16 @@ func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
 		site, calls = site+" on one node", calls+" on "+string(node)
 	}
 
-	explanation := fmt.Sprintf("%d of %d calls of %s failed%s", count.errors(), count.calls(), calls, g.period.suffix)
+	explanation := fmt.Sprintf("%d of %d calls of %s failed%s", count.errors(), count.calls(), calls, g.period.siteSuffix)
 	if g.period == duringFault {
 		explanation += " on other nodes"
 	}
 	explanation += ": " +
 		plaintext.Truncate(plaintext.Line(cmp.Or(count.firstError, "no condition matched")), messageMax)
 
-	severe := count.isEnough(count.errors()) && count.errorsPerHundred() >= g.period.severeSize
-	m := newMeasurement(FrequentErrors, site+g.period.suffix, severe, explanation)
-	m.Workload, m.Size = g.workload, count.errorsPerHundred()
+	severe := count.hasEnoughCalls(count.errors()) && count.errorOddsPerHundred() >= g.period.severeSize
+	m := newBooleanMeasurement(FrequentErrors, site+g.period.siteSuffix, severe, explanation)
+	m.Workload, m.Size = g.workload, count.errorOddsPerHundred()
 	if g.faultKind != "" {
 		m.Possible = []string{g.faultKind}
 	}

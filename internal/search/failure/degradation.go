@@ -53,11 +53,12 @@ func (m Measurement) Name() string {
 // reads the history in the run's folder. After an error, the result lacks only the errors of calls.
 func MeasureDegradations(res harness.Result) ([]Measurement, error) {
 	callErrors, err := measureErrors(res)
-	return slices.Concat(callErrors, measureChecks(res), measureKeyForms(res)), err
+	return slices.Concat(callErrors, measureUndecidedChecks(res), measureRefusedKeyForms(res)), err
 }
 
-// newMeasurement returns the measurement of a degradation that a run either has or does not have.
-func newMeasurement(kind, site string, occurred bool, explanation string) Measurement {
+// newBooleanMeasurement returns the measurement of a degradation that a run either has or does not
+// have.
+func newBooleanMeasurement(kind, site string, occurred bool, explanation string) Measurement {
 	m := Measurement{Severe: occurred}
 	m.Anomaly = harness.Anomaly{Kind: kind, Site: site, Story: []string{explanation}}
 	if occurred {
@@ -70,17 +71,17 @@ func newMeasurement(kind, site string, occurred bool, explanation string) Measur
 // there is no reason.
 func MeasureUndecidedCheck(res harness.Result, check string, reasons ...string) Measurement {
 	explanation := "There was no verdict: " + strings.Join(reasons, "; ") + "."
-	m := newMeasurement(UndecidedCheck, check, len(reasons) > 0, explanation)
+	m := newBooleanMeasurement(UndecidedCheck, check, len(reasons) > 0, explanation)
 	m.Possible = BegunFaultKinds(res)
 	return m
 }
 
-// WholeRun is the check that stands for all conditions on a run, such as that it has finished.
-const WholeRun = "the whole run"
+// WholeRunCheck is the check that stands for all conditions on a run, such as that it has finished.
+const WholeRunCheck = "the whole run"
 
-// measureChecks returns a measurement for each checker, for the verification of each kind of fault,
-// and for [WholeRun].
-func measureChecks(res harness.Result) (all []Measurement) {
+// measureUndecidedChecks returns a measurement for each checker, for the verification of each kind
+// of fault, and for [WholeRunCheck].
+func measureUndecidedChecks(res harness.Result) (all []Measurement) {
 	for _, f := range res.Findings {
 		var reasons []string
 		if f.Verdict == harness.Unknown {
@@ -97,7 +98,7 @@ func measureChecks(res harness.Result) (all []Measurement) {
 	for _, kind := range BegunFaultKinds(res) {
 		var problems []string
 		for _, record := range res.Faults {
-			if Kind(record.Fault) == kind && IsInjected(record.Fault) && !record.Evidence.Missed {
+			if FaultKind(record.Fault) == kind && IsInjected(record.Fault) && !record.Evidence.Missed {
 				problems = append(problems, record.Evidence.Problems...)
 			}
 		}
@@ -118,11 +119,11 @@ func measureChecks(res harness.Result) (all []Measurement) {
 	case !hasUnverifiedFault:
 		doubts = res.Doubts
 	}
-	return append(all, MeasureUndecidedCheck(res, WholeRun, doubts...))
+	return append(all, MeasureUndecidedCheck(res, WholeRunCheck, doubts...))
 }
 
-// measureKeyForms returns a measurement for each form of unusual keys that a run has tried.
-func measureKeyForms(res harness.Result) (all []Measurement) {
+// measureRefusedKeyForms returns a measurement for each form of unusual keys that a run has tried.
+func measureRefusedKeyForms(res harness.Result) (all []Measurement) {
 	if !res.Plan.Terms.Traffic.UnusualKeys {
 		return nil
 	}
@@ -132,7 +133,7 @@ func measureKeyForms(res harness.Result) (all []Measurement) {
 		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.KeyFormUnused)
 		if refused || accepted {
 			explanation := "The run left out " + c.Name + ", because " + c.Detail + "."
-			all = append(all, newMeasurement(RefusedKeys, c.Name, refused, explanation))
+			all = append(all, newBooleanMeasurement(RefusedKeys, c.Name, refused, explanation))
 		}
 	}
 	return all

@@ -85,7 +85,7 @@ func TestViolationDoesNotHideUndecidedCheck(t *testing.T) {
 	}
 
 	want := []string{"undecided-check in second without faults in unique"}
-	if diff := cmp.Diff(want, severeNames(measureChecks(res))); diff != "" {
+	if diff := cmp.Diff(want, severeNames(measureUndecidedChecks(res))); diff != "" {
 		t.Errorf("degradations (-want +got):\n%s", diff)
 	}
 }

@@ -31,10 +31,10 @@ func (f Failure) Instances() []Instance { return append([]Instance{f.Instance}, 
 func (f Failure) Caveat() string {
 	for _, kind := range Parse(f.Name).Kinds {
 		injected := func(fault harness.Fault) bool {
-			return Kind(fault) == kind && fault.Name != harness.OwnCrash
+			return FaultKind(fault) == kind && fault.Name != harness.OwnCrash
 		}
 		endsWithRestart := func(fault harness.Fault) bool {
-			return Kind(fault) == kind && fault.Disk != nil && fault.Disk.Fails() && !fault.Disk.Stays
+			return FaultKind(fault) == kind && fault.Disk != nil && fault.Disk.Fails() && !fault.Disk.Stays
 		}
 
 		switch {
@@ -63,7 +63,7 @@ func (f Failure) ClosestFault() string {
 
 	for _, candidates := range [][]string{f.Faults, f.Near} {
 		for _, fault := range faults {
-			if slices.Contains(candidates, fault.ID) && slices.Contains(Parse(f.Name).Kinds, Kind(fault)) {
+			if slices.Contains(candidates, fault.ID) && slices.Contains(Parse(f.Name).Kinds, FaultKind(fault)) {
 				return fault.ID
 			}
 		}
@@ -86,7 +86,7 @@ func (f Failure) exampleScore() int {
 	switch {
 	case !f.isExampleOf(f.Name):
 		return 0
-	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspectedKinds()) > 0:
+	case f.Caveat() != "", len(Parse(f.Name).Kinds) == 0 && len(f.suspectedFaultKinds()) > 0:
 		return 1
 	}
 	return 2
@@ -105,6 +105,6 @@ func (f Failure) sharesCauseWith(other Failure) bool {
 }
 
 func (in Instance) sharesKey(other Instance) bool {
-	aboutData := !IsClusterChecker(in.Checker) || in.Checker == earlierChecker
+	aboutData := !IsClusterChecker(in.Checker) || in.Checker == earlierKeysChecker
 	return aboutData && in.Key != "" && in.Key == other.Key && in.Workload == other.Workload
 }

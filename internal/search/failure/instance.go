@@ -11,15 +11,15 @@ import (
 // IsClusterChecker reports whether a checker is about the whole cluster, and not about one
 // workload.
 func IsClusterChecker(checker string) bool {
-	return slices.Contains([]string{"crashes", "liveness", "availability", earlierChecker}, checker)
+	return slices.Contains([]string{"crashes", "liveness", "availability", earlierKeysChecker}, checker)
 }
 
-// earlierChecker checks the keys of earlier runs on the same nodes.
-const earlierChecker = "earlier"
+// earlierKeysChecker checks the keys of earlier runs on the same nodes.
+const earlierKeysChecker = "earlier"
 
-// EarlierKeys takes the place of the workload in a failure's name, if the anomaly is in a key that
-// an earlier run wrote on the same nodes.
-const EarlierKeys = "earlier-keys"
+// EarlierKeysWorkload takes the place of the workload in a failure's name, if the anomaly is in a
+// key that an earlier run wrote on the same nodes.
+const EarlierKeysWorkload = "earlier-keys"
 
 // An Instance is one anomaly of a run, with the evidence for its cause.
 type Instance struct {
@@ -47,7 +47,7 @@ func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
 			}
 		}
 		in.Possible = FaultKinds(in.faults)
-		if len(in.Possible) == 0 || s.Checker == earlierChecker {
+		if len(in.Possible) == 0 || s.Checker == earlierKeysChecker {
 			in.Possible = Union(in.Possible, earlier)
 		}
 		in.Size = in.sizeIn(res)
@@ -100,8 +100,8 @@ func workloadOf(p harness.Plan, s Symptom) string {
 // Scope returns the word after "in" in the narrowest name that matches the instance. That is
 // usually its workload. The scope is empty for an anomaly of the whole cluster.
 func (in Instance) Scope() string {
-	if in.Checker == earlierChecker {
-		return EarlierKeys
+	if in.Checker == earlierKeysChecker {
+		return EarlierKeysWorkload
 	}
 	return in.Workload
 }
@@ -134,13 +134,14 @@ func (in Instance) Among(names []string) (best string) {
 	return best
 }
 
-// suspectedKinds returns the kinds of fault that may appear in the name of a new failure. Usually
-// these are all the kinds in Possible. For a lost write, suspects omits the faults that began after
-// a read had already missed the write. Such a fault remains a possible cause, because that read may
-// only have been stale. But the report's explanation of the loss does not mention the fault.
-func (in Instance) suspectedKinds() []string {
+// suspectedFaultKinds returns the kinds of fault that may appear in the name of a new failure.
+// Usually these are all the kinds in Possible. For a lost write, suspects omits the faults that
+// began after a read had already missed the write. Such a fault remains a possible cause, because
+// that read may only have been stale. But the report's explanation of the loss does not mention the
+// fault.
+func (in Instance) suspectedFaultKinds() []string {
 	explained := in.Kind == "lost-write" && in.Faults != nil
-	if !explained || len(in.faults) == 0 || in.Checker == earlierChecker {
+	if !explained || len(in.faults) == 0 || in.Checker == earlierKeysChecker {
 		return in.Possible
 	}
 	faults := in.faults
@@ -153,7 +154,7 @@ func (in Instance) suspectedKinds() []string {
 // isExampleOf reports whether a report can show the instance as an example of a name.
 func (in Instance) isExampleOf(name string) bool {
 	return in.Is(name) && !slices.ContainsFunc(Parse(name).Kinds, func(kind string) bool {
-		return !slices.Contains(in.suspectedKinds(), kind)
+		return !slices.Contains(in.suspectedFaultKinds(), kind)
 	})
 }
 
@@ -169,7 +170,7 @@ func (in Instance) hasOtherCauses(name string) bool {
 func (in Instance) Cause(name string) string {
 	kinds := Parse(name).Kinds
 	if len(kinds) == 0 || !in.Is(name) {
-		kinds = in.suspectedKinds()
+		kinds = in.suspectedFaultKinds()
 	}
 	if len(kinds) == 0 {
 		return ""

@@ -47,8 +47,8 @@ type Item struct {
 	Reason  string `yaml:"reason"`
 }
 
-// A userListEntry is an entry of the user's own list, whose failure may have further names.
-type userListEntry struct {
+// A userKnownEntry is an entry of the user's own list, whose failure may have further names.
+type userKnownEntry struct {
 	Failure string   `yaml:"failure"`
 	Fault   string   `yaml:"fault"`
 	Reason  string   `yaml:"reason"`
@@ -56,7 +56,7 @@ type userListEntry struct {
 }
 
 func parseKnown(data []byte) (k Known, err error) {
-	var entries []userListEntry
+	var entries []userKnownEntry
 	doc, err := yamlfile.Parse(data)
 	if err == nil {
 		err = doc.Decode(&entries)
@@ -75,10 +75,10 @@ func parseKnown(data []byte) (k Known, err error) {
 
 // Add checks an entry, and adds it.
 func (k *Known) Add(e Item) error {
-	return k.add(userListEntry{Failure: e.Failure, Fault: e.Fault, Reason: e.Reason})
+	return k.add(userKnownEntry{Failure: e.Failure, Fault: e.Fault, Reason: e.Reason})
 }
 
-func (k *Known) add(e userListEntry) error {
+func (k *Known) add(e userKnownEntry) error {
 	reason := strings.Join(strings.Fields(e.Reason), " ")
 	switch {
 	case (e.Failure == "") == (e.Fault == ""):

@@ -125,9 +125,9 @@ func StopsNodes(name string) bool {
 	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, AnomalyKind(name))
 }
 
-// Kind returns the kind of a fault as it appears in names. Each script is a kind of its own. A
+// FaultKind returns the kind of a fault as it appears in names. Each script is a kind of its own. A
 // power loss at a crash point counts as "power", and the restart for an upgrade as "upgrade".
-func Kind(f harness.Fault) string {
+func FaultKind(f harness.Fault) string {
 	switch {
 	case f.Does(harness.RunsUserCode):
 		return f.Name
@@ -148,7 +148,7 @@ func IsInjected(f harness.Fault) bool {
 // FaultKinds returns the sorted kinds of some faults.
 func FaultKinds(faults []harness.Fault) (kinds []string) {
 	for _, f := range faults {
-		kinds = append(kinds, Kind(f))
+		kinds = append(kinds, FaultKind(f))
 	}
 	return Union(kinds)
 }

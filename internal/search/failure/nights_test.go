@@ -39,7 +39,7 @@ func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
 		}
 
 		expect := func(night int, known Known, want []string) {
-			triage := Triage{Known: known, Workloads: true}
+			triage := Triage{Known: known, WorkloadIfFaultFree: true}
 			for _, res := range r.Nights[night].Runs {
 				triage.Classify(InstancesInRun(res, nil))
 			}

@@ -11,18 +11,18 @@ import (
 // counts the instances for which the field's comment is true. Suspicions are compared field by
 // field, so a later field matters only if all earlier fields are equal.
 type causeScore struct {
-	near      int // such a fault was active, or the store was recovering from one
-	destroyed int // data is missing, and a nearby fault of this kind can destroy data
+	near        int // such a fault was active, or the store was recovering from one
+	destructive int // data is missing, and a nearby fault of this kind can destroy data
 	// The nearby fault was a membership change. The change is blamed before the other faults that
 	// were timed to hit it, because a hunt also tries those faults without a membership change.
-	moved   int
-	active  int // such a fault was active
-	closest int // such a fault was the last before a wrong read, or the first after a lost write
+	membershipChange int
+	active           int // such a fault was active
+	closest          int // such a fault was the last before a wrong read, or the first after a lost write
 }
 
 func (s causeScore) compare(o causeScore) int {
-	return slices.Compare([]int{s.near, s.destroyed, s.moved, s.active, s.closest},
-		[]int{o.near, o.destroyed, o.moved, o.active, o.closest})
+	return slices.Compare([]int{s.near, s.destructive, s.membershipChange, s.active, s.closest},
+		[]int{o.near, o.destructive, o.membershipChange, o.active, o.closest})
 }
 
 func scoreCause(kind string, instances []Instance) (s causeScore) {
@@ -30,7 +30,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		near := slices.DeleteFunc(slices.Clone(in.faults), func(f harness.Fault) bool {
 			return !slices.Contains(in.Near, f.ID)
 		})
-		otherKind := func(f harness.Fault) bool { return Kind(f) != kind }
+		otherKind := func(f harness.Fault) bool { return FaultKind(f) != kind }
 		own := slices.DeleteFunc(slices.Clone(near), otherKind)
 		if len(own) == 0 {
 			continue
@@ -38,10 +38,10 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 
 		s.near++
 		if !cause.IsCertainKind(in.Kind) && slices.ContainsFunc(own, cause.DestroysData) {
-			s.destroyed++
+			s.destructive++
 		}
 		if own[0].Does(harness.ChangesMembers) {
-			s.moved++
+			s.membershipChange++
 		}
 
 		active := func(f harness.Fault) bool { return slices.Contains(in.Faults, f.ID) }
@@ -51,7 +51,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		if cause.IsCertainKind(in.Kind) {
 			slices.Reverse(near)
 		}
-		if Kind(near[max(0, slices.IndexFunc(near, active))]) == kind {
+		if FaultKind(near[max(0, slices.IndexFunc(near, active))]) == kind {
 			s.closest++
 		}
 	}

@@ -12,12 +12,12 @@ type Triage struct {
 	// New has the names of the new failures so far. A later instance gets one of these names if it
 	// matches, so that a failure keeps its name from run to run.
 	New []string
-	// Workloads adds the workload to the name of a failure that needs no fault, if only one
-	// workload has shown the failure. Otherwise the name would match that symptom in every run.
-	Workloads bool
-	// ByWorkload adds the workload to the name of every new failure that has a workload. A name in
-	// New that lacks a workload then matches only instances that lack one.
-	ByWorkload bool
+	// WorkloadIfFaultFree adds the workload to the name of a failure that needs no fault, if only
+	// one workload has shown the failure. Otherwise the name would match that symptom in every run.
+	WorkloadIfFaultFree bool
+	// AlwaysNameWorkload adds the workload to the name of every new failure that has a workload. A
+	// name in New that lacks a workload then matches only instances that lack one.
+	AlwaysNameWorkload bool
 }
 
 // Classify returns the failures of a run, in the order of its report.
@@ -81,7 +81,7 @@ func hasExample(instances []Instance, name string) bool {
 func (t *Triage) bestNewName(in Instance, names []string) string {
 	return in.Among(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		s := Parse(name)
-		return s.Symptom != in.String() || t.ByWorkload && s.Workload != in.Workload
+		return s.Symptom != in.String() || t.AlwaysNameWorkload && s.Workload != in.Workload
 	}))
 }
 
@@ -96,12 +96,12 @@ func (t *Triage) Mentions(symptom string) bool {
 // in the next hunt.
 func (t *Triage) proposeName(unnamed []Instance) Signature {
 	s := Signature{Symptom: unnamed[0].String()}
-	if t.ByWorkload {
+	if t.AlwaysNameWorkload {
 		s.Workload = unnamed[0].Workload
 	}
 
 	alike := slices.DeleteFunc(slices.Clone(unnamed), func(in Instance) bool {
-		return in.String() != s.Symptom || t.ByWorkload && in.Workload != s.Workload
+		return in.String() != s.Symptom || t.AlwaysNameWorkload && in.Workload != s.Workload
 	})
 	first := slices.MinFunc(alike, func(a, b Instance) int { return len(a.Possible) - len(b.Possible) })
 	kinds := slices.DeleteFunc(slices.Clone(first.Possible), func(kind string) bool {
@@ -112,7 +112,7 @@ func (t *Triage) proposeName(unnamed []Instance) Signature {
 	case symptomWithSite.MatchString(s.Symptom):
 	case len(kinds) > 0:
 		s.Kinds = []string{likeliestCause(kinds, alike)}
-	case t.Workloads && !slices.ContainsFunc(alike, elsewhere):
+	case t.WorkloadIfFaultFree && !slices.ContainsFunc(alike, elsewhere):
 		s.Workload = first.Workload
 	}
 	return s

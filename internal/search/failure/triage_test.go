@@ -99,7 +99,7 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		},
 		{"crash in f", "", failedRun("kill", findingWithAnomaly("crashes", "crash in f", "", ""), stuck), "known crash in f; unrecovered under kill"},
 	} {
-		triage := Triage{Workloads: true}
+		triage := Triage{WorkloadIfFaultFree: true}
 		if c.listed != "" {
 			if err := triage.Known.Add(Item{Failure: c.listed, Reason: "r"}); err != nil {
 				t.Fatal(err)
@@ -182,7 +182,7 @@ func TestNameAgreesWithItsExample(t *testing.T) {
 	} {
 		released := []string{"lost-write under partition", "lost-write under kill"}
 		for _, before := range [][]string{nil, released} {
-			triage := Triage{Workloads: true, New: before}
+			triage := Triage{WorkloadIfFaultFree: true, New: before}
 			got := triage.Classify(InstancesInRun(res, nil))
 			if len(got) != 1 || got[0].Name+": "+got[0].Key != want {
 				t.Errorf("after %q: got %+v, want %s", before, got, want)
@@ -207,7 +207,7 @@ func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 		false: "lost-write under kill: 941; crash in f: 1; ",
 		true:  "lost-write under kill in register: 2; lost-write under kill in unique: 941; crash in f: 1; ",
 	} {
-		triage, got := Triage{ByWorkload: byWorkload, New: []string{"lost-write under kill"}}, ""
+		triage, got := Triage{AlwaysNameWorkload: byWorkload, New: []string{"lost-write under kill"}}, ""
 		for _, f := range triage.Classify(InstancesInRun(res, nil)) {
 			got += fmt.Sprintf("%s: %d; ", f.Name, f.Size)
 		}

@@ -150,7 +150,7 @@ func gridColumnsFor(res harness.Result) []string {
 		if !r.Evidence.Proven() {
 			continue
 		}
-		verified = append(verified, failure.Kind(r.Fault))
+		verified = append(verified, failure.FaultKind(r.Fault))
 		if r.Fault.Does(harness.DropsUnsynced) { // a power loss at a crash point is of both kinds
 			verified = append(verified, r.Fault.Kind)
 		}

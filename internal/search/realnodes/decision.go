@@ -38,7 +38,7 @@ type sizeScale struct {
 var (
 	violationScale = sizeScale{smallest: 1, factor: farMore, largeFactor: 3, margin: 20}
 	errorScale     = sizeScale{
-		smallest: failure.ErrorsMin, factor: failure.ErrorsFactor, largeFactor: failure.ErrorsFactor,
+		smallest: failure.ErrorOddsMin, factor: failure.FarMoreErrorsFactor, largeFactor: failure.FarMoreErrorsFactor,
 	}
 )
 

@@ -30,7 +30,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
 	case a.observer.stuck.Load():
-		all = append(all, failure.MeasureUndecidedCheck(a.Result, failure.WholeRun, "a membership change did not end"))
+		all = append(all, failure.MeasureUndecidedCheck(a.Result, failure.WholeRunCheck, "a membership change did not end"))
 	}
 	return all, err
 }
@@ -42,7 +42,7 @@ func (p *planner) suspectDegradations(e *logEntry, measurements []failure.Measur
 
 	if e.isUnknown() {
 		if !slices.ContainsFunc(severe, func(m failure.Measurement) bool { return m.Kind == failure.UndecidedCheck }) {
-			m := failure.MeasureUndecidedCheck(harness.Result{}, failure.WholeRun, e.Finding.Reasons...)
+			m := failure.MeasureUndecidedCheck(harness.Result{}, failure.WholeRunCheck, e.Finding.Reasons...)
 			m.Possible = failure.FaultKinds(e.Round.Faults)
 			severe = append(severe, m)
 		}

@@ -138,7 +138,7 @@ func splitFaultChoices(choices []suite.FaultChoice, faults ...string) (given, ot
 		out := in
 		for _, name := range c.Names {
 			if slices.Contains(faults, c.Kind+"="+name) ||
-				slices.Contains(faults, failure.Kind(harness.Fault{Kind: c.Kind, Name: name})) {
+				slices.Contains(faults, failure.FaultKind(harness.Fault{Kind: c.Kind, Name: name})) {
 				in.Names = append(in.Names, name)
 			} else {
 				out.Names = append(out.Names, name)

@@ -30,7 +30,7 @@ func newObservedAnomaly(in failure.Instance) observedAnomaly {
 	switch {
 	case a.isDegradation():
 		a.Check = qualifiedCheckerName(in.Workload, a.Symptom)
-	case in.Scope() != failure.EarlierKeys:
+	case in.Scope() != failure.EarlierKeysWorkload:
 		a.Check = qualifiedCheckerName(in.Workload, in.Checker)
 	}
 
@@ -63,7 +63,7 @@ func (a observedAnomaly) comparableSize() int { return a.scale().comparableTo(a.
 // earlier runs, so any of their workloads stands in for those. Errors are counted for each kind of
 // fault.
 func (a observedAnomaly) resembles(other observedAnomaly) bool {
-	return a.Symptom == other.Symptom && (a.Workload == other.Workload || other.Workload == failure.EarlierKeys) &&
+	return a.Symptom == other.Symptom && (a.Workload == other.Workload || other.Workload == failure.EarlierKeysWorkload) &&
 		(a.scale() != errorScale || slices.Equal(a.Possible, other.Possible))
 }
 
@@ -134,7 +134,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 
 	for _, f := range a.Faults {
 		if f.Evidence.Proven() {
-			o.Kinds = failure.Union(o.Kinds, []string{failure.Kind(f.Fault)})
+			o.Kinds = failure.Union(o.Kinds, []string{failure.FaultKind(f.Fault)})
 		}
 	}
 	return o

@@ -93,7 +93,7 @@ func (c Case) matchingInstances(res harness.Result) []failure.Instance {
 		all = c.measurements(res)
 	}
 	if failure.AnomalyKind(c.Failure) == failure.FrequentErrors {
-		least = max(least, failure.ErrorsMin)
+		least = max(least, failure.ErrorOddsMin)
 	}
 
 	workload := c.workload()
@@ -176,7 +176,7 @@ func CaseOf(res harness.Result, t engine.Test, symptom string, names ...string) 
 
 	var triage failure.Triage
 	if len(selected) > 0 {
-		instances, triage.ByWorkload = selected, true
+		instances, triage.AlwaysNameWorkload = selected, true
 	}
 	if failures := triage.Classify(instances); len(failures) > 0 {
 		c.Failure = failures[0].Name

@@ -35,7 +35,7 @@ func (r Run) IsIrreducible() bool { return len(r.Faults) == 0 && len(r.workloads
 // WithOnlyKinds returns a copy of the run that keeps only the faults of the given kinds.
 func (r Run) WithOnlyKinds(kinds []string) Run {
 	r.Faults = slices.DeleteFunc(slices.Clone(r.Faults), func(f harness.Fault) bool {
-		return !slices.Contains(kinds, failure.Kind(f))
+		return !slices.Contains(kinds, failure.FaultKind(f))
 	})
 	return r
 }
