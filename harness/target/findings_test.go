@@ -22,7 +22,7 @@ func TestGoldenFindings(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	rows, err := findings.Load("builtin/reproduced.json")
+	rows, err := findings.LoadRows("builtin/reproduced.json")
 	if err != nil || len(rows) != len(all) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}

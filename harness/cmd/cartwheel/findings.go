@@ -37,7 +37,7 @@ were inconclusive.`,
 				return fmt.Errorf("%w: --count and --workers must be positive", errUsage)
 			}
 			if r.Findings, err = findings.Select(args); err == nil && record != "" {
-				_, err = findings.Load(record)
+				_, err = findings.LoadRows(record)
 			}
 			if err != nil {
 				return fmt.Errorf("%w: %w", errUsage, err)

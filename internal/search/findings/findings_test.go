@@ -168,7 +168,7 @@ func TestRecordKeepsOtherRows(t *testing.T) {
 		}
 	}
 
-	rows, err := Load(file)
+	rows, err := LoadRows(file)
 	if err != nil || len(rows) != 2 || rows["a/1"].Test.Runs != 2 || rows["b/1"].Test.MedianRunTime() != 5*time.Second {
 		t.Errorf("got %+v, %v; want a/1 with 2 runs, and b/1 with a median of 5s", rows, err)
 	}

@@ -60,7 +60,7 @@ func (r Replayer) Run(ctx context.Context) error {
 	err := campaign.Campaign[Finding, replayResult]{
 		Tests: slices.Values(r.Findings),
 		Pool: campaign.FixedPool(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
-			row, err := r.runWithControl(ctx, f, tests[f])
+			row, err := r.alternateWithControl(ctx, f, tests[f])
 			return replayResult{f, row, err}, context.Cause(ctx)
 		}),
 		Tally: func(rr replayResult) bool {
@@ -78,8 +78,8 @@ func (r Replayer) Run(ctx context.Context) error {
 	return errors.Join(append(errs, err)...)
 }
 
-// runWithControl alternates between a finding and its control, with the same seeds.
-func (r Replayer) runWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
+// alternateWithControl alternates between a finding and its control, with the same seeds.
+func (r Replayer) alternateWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
 	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
 		for i, k := range tests {

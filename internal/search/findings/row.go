@@ -61,8 +61,8 @@ func (r Row) Verdict() harness.Verdict {
 	return harness.Valid
 }
 
-// Load reads rows by the names of their findings. A file that does not exist has none.
-func Load(file string) (map[string]Row, error) {
+// LoadRows reads rows by the names of their findings. A file that does not exist has none.
+func LoadRows(file string) (map[string]Row, error) {
 	rows := map[string]Row{}
 	data, err := os.ReadFile(file)
 	if errors.Is(err, fs.ErrNotExist) {
@@ -82,7 +82,7 @@ func Load(file string) (map[string]Row, error) {
 
 // SaveRow replaces one row in a file, and keeps the others.
 func SaveRow(file, name string, row Row) error {
-	rows, err := Load(file)
+	rows, err := LoadRows(file)
 	if err != nil {
 		return err
 	}
