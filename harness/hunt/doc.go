@@ -15,7 +15,7 @@ import (
 )
 
 const (
-	Load     = hunt.Load
+	Load     = hunt.LoadActivity
 	PartsMax = hunt.PartsMax
 )
 
@@ -90,8 +90,8 @@ func Ranges(numbers []int) string { return hunt.FormatRanges(numbers) }
 // Remark is [hunt.DescribeProblem].
 func Remark(o seeds.Outcome) string { return hunt.DescribeProblem(o) }
 
-// RunFinding is [hunt.RunFinding].
-func RunFinding(res harness.Result) Finding { return hunt.RunFinding(res) }
+// RunFinding is [hunt.FindingOfRealRun].
+func RunFinding(res harness.Result) Finding { return hunt.FindingOfRealRun(res) }
 
 // SmallestOf is [hunt.SummarizeShrunkRun].
 func SmallestOf(o shrink.Outcome) Smallest { return hunt.SummarizeShrunkRun(o) }

@@ -130,5 +130,5 @@ func (p huntPage) Activities() (all []huntTimeRow) {
 
 // WriteRate returns the acknowledged writes for each second of load.
 func (p huntPage) WriteRate() int {
-	return int(float64(p.Tally.Writes) / max(p.Tally.Spent[hunt.Load].Seconds(), 1))
+	return int(float64(p.Tally.Writes) / max(p.Tally.Spent[hunt.LoadActivity].Seconds(), 1))
 }

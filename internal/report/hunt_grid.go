@@ -54,9 +54,9 @@ func (p huntPage) Grid() *huntGrid {
 	sortedWithout := func(names []string, special string) []string {
 		return slices.DeleteFunc(failure.Union(names), func(name string) bool { return name == special })
 	}
-	g := &huntGrid{Kinds: append([]string{hunt.NoFaults}, sortedWithout(kinds, hunt.NoFaults)...)}
+	g := &huntGrid{Kinds: append([]string{hunt.NoFaultsColumn}, sortedWithout(kinds, hunt.NoFaultsColumn)...)}
 	failures := p.Failures()
-	workloads = append(sortedWithout(workloads, hunt.WholeCluster), hunt.WholeCluster)
+	workloads = append(sortedWithout(workloads, hunt.WholeClusterRow), hunt.WholeClusterRow)
 	for _, workload := range workloads {
 		row := gridRow{Workload: workload}
 		for _, kind := range g.Kinds {

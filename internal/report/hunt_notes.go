@@ -97,7 +97,7 @@ func (p huntPage) unprovenFaultNote(g hunt.Group) string {
 	sameSymptom := func(name string) bool { return failure.Parse(name).Symptom == s.Symptom }
 	passes := 0
 	for _, workload := range g.Workloads {
-		control := p.Tally.Grid[cmp.Or(workload, hunt.WholeCluster)][hunt.NoFaults]
+		control := p.Tally.Grid[cmp.Or(workload, hunt.WholeClusterRow)][hunt.NoFaultsColumn]
 		if slices.ContainsFunc(control.Failures, sameSymptom) {
 			return "The same anomaly also occurred without faults, so the fault may not be needed."
 		}

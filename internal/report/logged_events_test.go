@@ -19,7 +19,7 @@ func TestPagesShowWhichEventsOccurredUnderWhichFaults(t *testing.T) {
 	}}
 
 	r := hunt.Result{Plan: hunt.Plan{Target: "etcd"}}
-	data, _ := json.Marshal(hunt.RunFinding(res))
+	data, _ := json.Marshal(hunt.FindingOfRealRun(res))
 	for range 2 {
 		r.Tally.Add(seeds.Outcome{End: seeds.Passed, Report: seeds.Report{Data: data}})
 	}

@@ -82,13 +82,13 @@ func IsMoreUrgent(a, b Answer) bool {
 func (p *Part) applyComparisons(compared []Group) {
 	p.Groups = slices.DeleteFunc(p.Groups, func(g Group) bool { return g.Count == 0 })
 	for _, c := range compared {
-		mergeIntoGroups(&p.Groups, c).takeComparison(c)
+		mergeIntoGroups(&p.Groups, c).copyComparison(c)
 	}
 }
 
-// takeComparison copies the comparison of another group. If the run that was compared has been
+// copyComparison copies the comparison of another group. If the run that was compared has been
 // kept, that run becomes the example.
-func (g *Group) takeComparison(from Group) {
+func (g *Group) copyComparison(from Group) {
 	g.Comparison = from.Comparison
 	if from.First.Run != "" {
 		g.First, g.Says, g.Caveat = from.First, from.Says, from.Caveat

@@ -13,8 +13,8 @@ import (
 // ErrClaimed means that another process is already running the part.
 var ErrClaimed = campaign.ErrLocked
 
-// filePattern matches the files of parts.
-const filePattern = "part-*.json"
+// partFilePattern matches the files of parts.
+const partFilePattern = "part-*.json"
 
 func partFilePath(dir string, number int) string {
 	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))

@@ -101,7 +101,7 @@ func (p *Part) applyRun(e Entry, f Finding) {
 
 	var names []string
 	for _, g := range f.Failures {
-		g.Count, g.After, g.Says = 1, f.After, truncateUTF8(g.Says, remarkMax)
+		g.Count, g.After, g.Says = 1, f.After, truncateUTF8(g.Says, descriptionBytesMax)
 		mergeIntoGroups(&p.Groups, g)
 		names = append(names, g.Kind.String())
 	}
@@ -112,7 +112,7 @@ func (p *Part) applyRun(e Entry, f Finding) {
 			Count: 1,
 			First: Example{e.Seed, f.Repeat, f.Run},
 			After: f.After,
-			Says:  truncateUTF8("UNKNOWN: "+strings.Join(f.Reasons, "; "), remarkMax),
+			Says:  truncateUTF8("UNKNOWN: "+strings.Join(f.Reasons, "; "), descriptionBytesMax),
 		})
 	}
 

@@ -29,7 +29,7 @@ type Finding struct {
 	Anomaly string `json:"anomaly,omitempty"` // the kind of that checker's first anomaly
 	Site    string `json:"site,omitempty"`    // of that anomaly, see [harness.Anomaly]
 
-	// The other fields are for a run on real nodes, see [RunFinding].
+	// The other fields are for a run on real nodes, see [FindingOfRealRun].
 	Repeat     string   `json:"repeat,omitempty"`
 	Run        string   `json:"run,omitempty"`   // see Example
 	Tried      []string `json:"tried,omitempty"` // names of the coverage rows, see Row

@@ -10,9 +10,9 @@ import (
 	"cartwheel/internal/search/campaign"
 )
 
-// roundsMax limits how often missing parts are dispatched. Schedulers replace workers that die,
-// but do not notice results that are lost afterwards.
-const roundsMax = 3
+// dispatchRoundsMax limits how often missing parts are dispatched. Schedulers replace workers that
+// die, but do not notice results that are lost afterwards.
+const dispatchRoundsMax = 3
 
 // Elsewhere runs parts on other machines, and passes each encoded result to keep, one at a time.
 // Results may get lost. It stops at the first error from keep.
@@ -29,9 +29,9 @@ func ChoosePartCount(seeds int) int {
 // RunMissingParts runs the parts that are not yet complete in dir, and saves them there. A part
 // whose result never arrives is not an error: [Merge] reports it as missing.
 func RunMissingParts(ctx context.Context, dir string, plan Plan, play Elsewhere, say func(string, ...any)) error {
-	c := partCollector{dir: dir, hunt: Part{Plan: plan}, done: map[int]bool{}, progressf: say}
+	c := partCollector{dir: dir, referencePart: Part{Plan: plan}, done: map[int]bool{}, progressf: say}
 	c.lines = campaign.NewProgressBackoff()
-	for range roundsMax {
+	for range dispatchRoundsMax {
 		open, err := c.incompleteParts()
 		if err != nil || len(open) == 0 {
 			return err
@@ -45,16 +45,16 @@ func RunMissingParts(ctx context.Context, dir string, plan Plan, play Elsewhere,
 }
 
 type partCollector struct {
-	dir       string
-	hunt      Part // the plan, and the build of the first part that was seen
-	done      map[int]bool
-	progressf func(string, ...any)
-	lines     *campaign.ProgressBackoff
+	dir           string
+	referencePart Part // the plan, and the build of the first part that was seen
+	done          map[int]bool
+	progressf     func(string, ...any)
+	lines         *campaign.ProgressBackoff
 }
 
 // incompleteParts lists the numbers of the parts that are incomplete.
 func (c *partCollector) incompleteParts() (numbers []int, err error) {
-	for n := range c.hunt.Plan.Parts {
+	for n := range c.referencePart.Plan.Parts {
 		file := partFilePath(c.dir, n)
 		p, err := loadPart(file)
 		if err == nil {
@@ -75,8 +75,8 @@ func (c *partCollector) incompleteParts() (numbers []int, err error) {
 }
 
 func (c *partCollector) checkSameHunt(p Part) error {
-	c.hunt.Build = cmp.Or(c.hunt.Build, p.Build)
-	return p.checkSameHunt(c.hunt)
+	c.referencePart.Build = cmp.Or(c.referencePart.Build, p.Build)
+	return p.checkSameHunt(c.referencePart)
 }
 
 func (c *partCollector) savePart(data []byte) error {

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	// NoFaults is the column of a [Grid] for runs without faults, and for failures that came before
-	// the first fault of their run.
-	NoFaults = "no faults"
-	// WholeCluster is the row of a [Grid] for the checks that belong to no workload, such as
+	// NoFaultsColumn is the column of a [Grid] for runs without faults, and for failures that came
+	// before the first fault of their run.
+	NoFaultsColumn = "no faults"
+	// WholeClusterRow is the row of a [Grid] for the checks that belong to no workload, such as
 	// crashes.
-	WholeCluster = "whole cluster"
+	WholeClusterRow = "whole cluster"
 )
 
 // A Grid has the results of runs by workload, and then by kind of fault.
@@ -71,17 +71,17 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 	for _, f := range failures {
 		for _, in := range f.Instances() {
 			row := cmp.Or(in.Workload, gridRowFor(res.Plan, in.Checker))
-			kind := cmp.Or(in.Cause(f.Name), NoFaults)
+			kind := cmp.Or(in.Cause(f.Name), NoFaultsColumn)
 			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name)
 			if needsNoFault && !slices.Contains(gridColumnsFor(res), kind) {
-				kind = NoFaults // the fault had no effect
+				kind = NoFaultsColumn // the fault had no effect
 			}
 			names := append(run[row][kind].Failures, f.Name)
 			run.set(row, kind, Cell{Runs: 1, Failed: 1, Failures: names})
 		}
 	}
 
-	for _, row := range append(workloadsOf(res.Plan), WholeCluster) {
+	for _, row := range append(workloadsOf(res.Plan), WholeClusterRow) {
 		c := Cell{Runs: 1}
 		if len(run[row]) == 0 && rowPassed(res, row) {
 			c.Passed = 1
@@ -102,7 +102,7 @@ func (g *Grid) addDegradation(name string) {
 		return
 	}
 
-	row, kind := cmp.Or(signature.Workload, WholeCluster), append(signature.Kinds, NoFaults)[0]
+	row, kind := cmp.Or(signature.Workload, WholeClusterRow), append(signature.Kinds, NoFaultsColumn)[0]
 	cell := (*g)[row][kind]
 	if cell.Failed == 0 {
 		cell = Cell{Runs: max(cell.Runs, 1), Passed: max(cell.Passed-1, 0), Failed: 1}
@@ -130,10 +130,10 @@ func gridRowFor(p harness.Plan, checker string) string {
 	case slices.Contains(workloads, prefix):
 		return prefix
 	}
-	return WholeCluster
+	return WholeClusterRow
 }
 
-// gridColumnsFor returns the kinds of a run's verified faults, or [NoFaults] if the run has
+// gridColumnsFor returns the kinds of a run's verified faults, or [NoFaultsColumn] if the run has
 // injected none. A run that never reached its checkers has no column.
 func gridColumnsFor(res harness.Result) []string {
 	if len(res.Findings) == 0 {
@@ -157,7 +157,7 @@ func gridColumnsFor(res harness.Result) []string {
 	}
 
 	if !injected {
-		return []string{NoFaults}
+		return []string{NoFaultsColumn}
 	}
 	return failure.Union(verified)
 }
@@ -165,7 +165,7 @@ func gridColumnsFor(res harness.Result) []string {
 func (g Grid) hasPassedWorkload() bool {
 	for workload, row := range g {
 		for _, cell := range row {
-			if workload != WholeCluster && cell.Passed > 0 {
+			if workload != WholeClusterRow && cell.Passed > 0 {
 				return true
 			}
 		}

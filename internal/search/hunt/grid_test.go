@@ -41,10 +41,10 @@ func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 	all.Grid.renameFailures(map[string]string{"lost-write under kill": "renamed"})
 	pass, open := Cell{Runs: 1, Passed: 1}, Cell{Runs: 1}
 	want := Grid{
-		"set":        {"kill": pass, "pause": pass, NoFaults: {Runs: 2, Passed: 1}},
-		"ttl":        {"kill": open, "pause": open},
-		"unique":     {"kill": {Runs: 1, Failed: 1, Failures: []string{"renamed"}}, "pause": open},
-		WholeCluster: {"kill": pass, "pause": pass, NoFaults: {Runs: 2}},
+		"set":           {"kill": pass, "pause": pass, NoFaultsColumn: {Runs: 2, Passed: 1}},
+		"ttl":           {"kill": open, "pause": open},
+		"unique":        {"kill": {Runs: 1, Failed: 1, Failures: []string{"renamed"}}, "pause": open},
+		WholeClusterRow: {"kill": pass, "pause": pass, NoFaultsColumn: {Runs: 2}},
 	}
 	if diff := cmp.Diff(want, all.Grid); diff != "" {
 		t.Errorf("grid (-want +got):\n%s", diff)

@@ -15,9 +15,9 @@ import (
 
 // Limits that keep a part small, however many seeds fail.
 const (
-	groupsMax = 50   // groups per Kind.End; one extra group collects all further kinds
-	remarkMax = 4000 // bytes kept of the description of a group's first failure
-	gistMax   = 160  // bytes of a message that are used to distinguish groups
+	groupsMax           = 50   // groups per Kind.End; one extra group collects all further kinds
+	descriptionBytesMax = 4000 // bytes kept of the description of a group's first failure
+	groupKeyBytesMax    = 160  // bytes of a message that are used to distinguish groups
 )
 
 // A Kind is what the seeds of a group have in common.
@@ -90,9 +90,9 @@ func classifyOutcome(o seeds.Outcome) Kind {
 	case o.End == seeds.Diverged:
 		return Kind{End: o.End.String()}
 	case o.End == seeds.Hung:
-		return Kind{End: o.End.String(), What: topFunction(blockingGoroutines(o.Stderr))}
+		return Kind{End: o.End.String(), What: firstCartwheelFunction(timeStallingGoroutines(o.Stderr))}
 	case o.End == seeds.Crashed:
-		what := strings.TrimSpace(normalizeMessage(o.Stderr) + " " + topFunction(o.Stderr))
+		what := strings.TrimSpace(normalizeMessage(o.Stderr) + " " + firstCartwheelFunction(o.Stderr))
 		return Kind{End: o.End.String(), What: what}
 	case o.Report.Error != "":
 		return Kind{End: "not run", What: normalizeMessage(o.Report.Error)}
@@ -117,13 +117,13 @@ var (
 // to seed.
 func normalizeMessage(message string) string {
 	line, _, _ := strings.Cut(strings.TrimSpace(message), "\n")
-	return truncateUTF8(numberPattern.ReplaceAllString(line, "#"), gistMax)
+	return truncateUTF8(numberPattern.ReplaceAllString(line, "#"), groupKeyBytesMax)
 }
 
-// topFunction names the first cartwheel function in a stack dump.
-func topFunction(stacks string) string {
+// firstCartwheelFunction names the first cartwheel function in a stack dump.
+func firstCartwheelFunction(stacks string) string {
 	if m := ourFrame.FindStringSubmatch(stacks); m != nil {
-		return "in " + truncateUTF8(m[1], gistMax)
+		return "in " + truncateUTF8(m[1], groupKeyBytesMax)
 	}
 	return ""
 }
@@ -173,7 +173,7 @@ func (g *Group) merge(more Group) {
 	g.Workloads = failure.Union(g.Workloads, more.Workloads)
 	g.Samples = append(g.Samples, more.Samples...)
 	if IsMoreUrgent(more.Comparison.Answer, g.Comparison.Answer) {
-		g.takeComparison(more)
+		g.copyComparison(more)
 	}
 }
 
@@ -190,12 +190,12 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	f := decodeFinding(o)
 	after := cmp.Or(f.After, p.Took)
 	if len(f.Failures) > 0 {
-		return p.addFailures(f.Failures, after)
+		return p.countRunInGroups(f.Failures, after)
 	}
 
 	seed := Example{o.Seed, cmp.Or(f.Repeat, repeat(o.Seed)), f.Run}
 	g := mergeIntoGroups(&p.Groups, Group{
-		Kind: classifyOutcome(o), Count: 1, First: seed, Says: truncateUTF8(remark, remarkMax),
+		Kind: classifyOutcome(o), Count: 1, First: seed, Says: truncateUTF8(remark, descriptionBytesMax),
 	})
 	if g.Count == 1 && p.Plan.Target != "" {
 		g.After = after
@@ -206,11 +206,11 @@ func (p *Part) Add(o seeds.Outcome, repeat func(uint64) string) *Group {
 	return g
 }
 
-// addFailures counts a run in the group of each of its failures, and returns the group of the first
-// failure. The failures of one run often have the same cause, so at most one failure is selected
-// for shrinking. A known failure is selected only if an earlier hunt has not finished shrinking it,
-// and the run shows no new failure for the first time.
-func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
+// countRunInGroups counts a run in the group of each of its failures, and returns the group of the
+// first failure. The failures of one run often have the same cause, so at most one failure is
+// selected for shrinking. A known failure is selected only if an earlier hunt has not finished
+// shrinking it, and the run shows no new failure for the first time.
+func (p *Part) countRunInGroups(failures []Group, after time.Duration) *Group {
 	sampled := false
 	unseen := slices.ContainsFunc(failures, func(f Group) bool {
 		counted := slices.ContainsFunc(p.Groups, func(g Group) bool { return g.Name == f.Name })
@@ -218,7 +218,7 @@ func (p *Part) addFailures(failures []Group, after time.Duration) *Group {
 	})
 
 	for _, f := range failures {
-		f.Count, f.After, f.Says = 1, after, truncateUTF8(f.Says, remarkMax)
+		f.Count, f.After, f.Says = 1, after, truncateUTF8(f.Says, descriptionBytesMax)
 		g := mergeIntoGroups(&p.Groups, f)
 		before, _ := p.Plan.SeenBefore(*g)
 		wanted := p.Plan.Known[g.Name] == "" || before.Shrinks > 0 && !unseen

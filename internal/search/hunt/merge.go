@@ -102,7 +102,7 @@ func (r *Result) listParts(dir string) (files []partFile, hunt Part, err error) 
 		if d.IsDir() && strings.HasSuffix(name, campaign.ScratchSuffix) {
 			return fs.SkipDir // temporary files may vanish during the walk
 		}
-		if ok, _ := filepath.Match(filePattern, d.Name()); !ok || d.IsDir() {
+		if ok, _ := filepath.Match(partFilePattern, d.Name()); !ok || d.IsDir() {
 			return nil
 		}
 

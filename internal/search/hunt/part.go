@@ -70,7 +70,7 @@ func UncountedSeeds(p Part) iter.Seq[uint64] {
 // Left returns how many seeds are still to be run.
 func (p Part) Left() int {
 	_, count := p.Plan.Share(p.Number)
-	if p.isBudgetSpent() {
+	if p.isSearchBudgetSpent() {
 		return min(0, count-p.Tally.Seeds)
 	}
 	return count - p.Tally.Seeds

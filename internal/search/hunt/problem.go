@@ -45,13 +45,13 @@ func describeFailure(o seeds.Outcome) string {
 	case seeds.Diverged:
 		return ""
 	}
-	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(blockingGoroutines(o.Stderr), 60))
+	return fmt.Sprintf("%s:\n%s", strings.ToUpper(o.End.String()), firstLines(timeStallingGoroutines(o.Stderr), 60))
 }
 
-// blockingGoroutines extracts from a goroutine dump the goroutines that keep virtual time from
+// timeStallingGoroutines extracts from a goroutine dump the goroutines that keep virtual time from
 // advancing: those in the synctest bubble that are not durably blocked. If there are none, it
 // returns the whole dump.
-func blockingGoroutines(stacks string) string {
+func timeStallingGoroutines(stacks string) string {
 	if strings.HasPrefix(stacks, "panic:") { // keep the panic message in the first line
 		return stacks
 	}

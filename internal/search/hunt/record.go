@@ -26,8 +26,8 @@ type Record struct {
 
 const warningsMax = 10
 
-// Load is the activity in [Record.Spent] during which clients and faults run.
-const Load = "load"
+// LoadActivity is the activity in [Record.Spent] during which clients and faults run.
+const LoadActivity = "load"
 
 // A Lead is the first [harness.Lead] of its kind in a hunt.
 type Lead struct {

@@ -42,7 +42,7 @@ func RunPart(ctx context.Context, p *Part, o Options) error {
 		Tests: slices.Values(slices.Sorted(maps.Keys(open))),
 		Pool:  campaign.Pool[uint64, seeds.Outcome](o.Shrink),
 		Tally: func(out seeds.Outcome) bool {
-			open[out.Seed].Smallest = decodeSmallest(out)
+			open[out.Seed].Smallest = decodeShrinkReport(out)
 			p.Took += out.Took
 			o.Say("  seed %d: %s", out.Seed, open[out.Seed].Shape)
 			return true
@@ -88,7 +88,7 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 				delete(early, next)
 				add(out)
 			}
-			return !p.isBudgetSpent()
+			return !p.isSearchBudgetSpent()
 		},
 		Save: func() error { return o.Save(*p) },
 		Progress: func() {

@@ -209,7 +209,7 @@ func TestOfOneRunTheNewFailureIsShrunk(t *testing.T) {
 		Shrink: 1, Known: map[string]string{"old": "a reason"},
 		Earlier: map[string]Seen{"old": {Shrinks: 2}},
 	}}
-	p.addFailures([]Group{{Kind: Kind{Name: "old"}}, {Kind: Kind{Name: "new"}}}, 0)
+	p.countRunInGroups([]Group{{Kind: Kind{Name: "old"}}, {Kind: Kind{Name: "new"}}}, 0)
 	if len(p.Groups[0].Samples) != 0 || len(p.Groups[1].Samples) != 1 {
 		t.Errorf("got %+v, want a sample only in the second group", p.Groups)
 	}

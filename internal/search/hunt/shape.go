@@ -60,12 +60,12 @@ func SummarizeShrunkRun(o shrink.Outcome) Smallest {
 	return s
 }
 
-// decodeSmallest decodes the report of a shrinking worker.
-func decodeSmallest(o seeds.Outcome) Smallest {
+// decodeShrinkReport decodes the report of a shrinking worker.
+func decodeShrinkReport(o seeds.Outcome) Smallest {
 	var s Smallest
 	if json.Unmarshal(o.Report.Data, &s) != nil || s.Shape == "" {
 		why := cmp.Or(o.Report.Error, "the search "+o.End.String())
-		return Smallest{Shape: "could not be shrunk", Size: truncateUTF8(why, gistMax)}
+		return Smallest{Shape: "could not be shrunk", Size: truncateUTF8(why, groupKeyBytesMax)}
 	}
 	return s
 }

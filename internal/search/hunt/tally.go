@@ -62,7 +62,7 @@ func (t *Tally) Add(o seeds.Outcome) { t.add(o, decodeFinding(o)) }
 
 func (t *Tally) add(o seeds.Outcome, f Finding) {
 	t.Seeds++
-	t.addTried(f)
+	t.addRunToRows(f)
 	if o.End == seeds.Passed || o.End == seeds.Failed {
 		t.Virtual += f.Virtual
 	}
@@ -79,7 +79,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 		t.Known++
 		t.addEvents(f.Seen, f.Missing)
 	case o.End == seeds.Passed:
-		t.addPassed(f)
+		t.addNonFailingSeed(f)
 	case o.End == seeds.Diverged:
 		t.Failures++
 	default:
@@ -98,7 +98,7 @@ func (t *Tally) add(o seeds.Outcome, f Finding) {
 
 func (t *Tally) addExtraRun(f Finding) {
 	t.Extra++
-	t.addTried(f)
+	t.addRunToRows(f)
 	if len(f.Failures) > 0 && !f.Known {
 		t.Failures++
 		t.Found++
@@ -114,9 +114,9 @@ func (t *Tally) addEvents(seen, missing []string) {
 	}
 }
 
-// addPassed counts a seed that did not fail. A short run may lack some required events; each of
-// them must then happen in at least one other seed.
-func (t *Tally) addPassed(f Finding) {
+// addNonFailingSeed counts a seed that did not fail. A short run may lack some required events;
+// each of them must then happen in at least one other seed.
+func (t *Tally) addNonFailingSeed(f Finding) {
 	t.addEvents(f.Seen, nil)
 	if f.Thin {
 		t.addEvents(nil, f.Missing)
@@ -133,7 +133,7 @@ func (t *Tally) addPassed(f Finding) {
 }
 
 func (t *Tally) merge(u Tally) {
-	t.mergeTried(u)
+	t.mergeCoverage(u)
 	t.Seeds += u.Seeds
 	t.Valid += u.Valid
 	t.Unknown += u.Unknown

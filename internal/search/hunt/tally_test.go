@@ -122,7 +122,7 @@ func TestHangReportShowsGoroutinesBlockedOnAMutex(t *testing.T) {
 		"SIGQUIT: quit\n\n" + idle:                                  "SIGQUIT: quit\n\n" + idle,
 		"panic: in a Mutex.":                                        "panic: in a Mutex.",
 	} {
-		if got := blockingGoroutines(in); got != want {
+		if got := timeStallingGoroutines(in); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

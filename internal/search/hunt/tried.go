@@ -43,8 +43,8 @@ func faultRows(f harness.Fault) []string {
 	return []string{FaultRow(f.Kind), FaultRow(f.Kind + "=" + f.Name)}
 }
 
-// RunFinding summarizes a run on real nodes, including its workload and its verified faults.
-func RunFinding(res harness.Result) Finding {
+// FindingOfRealRun summarizes a run on real nodes, including its workload and its verified faults.
+func FindingOfRealRun(res harness.Result) Finding {
 	f := FindingOf(res, 0)
 	f.Repeat, f.Operations = res.Plan.Repeat, res.Stats.OK
 	f.Logged = res.Logged
@@ -65,8 +65,8 @@ func RunFinding(res harness.Result) Finding {
 	return f
 }
 
-// addTried adds a run to the rows of its workload and faults.
-func (t *Tally) addTried(f Finding) {
+// addRunToRows adds a run to the rows of its workload and faults.
+func (t *Tally) addRunToRows(f Finding) {
 	row := Row{Runs: 1}
 	run := Tally{
 		Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
@@ -87,10 +87,10 @@ func (t *Tally) addTried(f Finding) {
 	for _, c := range f.Claims {
 		run.addClaim(claimRowOf(c))
 	}
-	t.mergeTried(run)
+	t.mergeCoverage(run)
 }
 
-func (t *Tally) mergeTried(u Tally) {
+func (t *Tally) mergeCoverage(u Tally) {
 	t.Operations += u.Operations
 	t.Faults += u.Faults
 	t.Logged = mergeLoggedEvents(t.Logged, u.Logged)
@@ -130,9 +130,9 @@ func (r Result) Rows() (rows []Row) {
 	return rows
 }
 
-// isBudgetSpent reports whether the part may run no further seeds. If there are failures to shrink,
-// a third of the budget is reserved for shrinking.
-func (p Part) isBudgetSpent() bool {
+// isSearchBudgetSpent reports whether the part may run no further seeds. If there are failures to
+// shrink, a third of the budget is reserved for shrinking.
+func (p Part) isSearchBudgetSpent() bool {
 	if p.Stopped || p.Plan.FailFast && p.Tally.Failures > 0 {
 		return true
 	}

@@ -17,7 +17,7 @@ func TestBudgetKeepsAThirdForShrinking(t *testing.T) {
 		runs    int
 	}{{harness.Valid, seeds.Passed, 9}, {harness.Invalid, seeds.Failed, 6}} {
 		p := Part{Plan: Plan{Seeds: 100, Parts: 1, Shrink: 1, Budget: 9 * time.Minute}}
-		data, _ := json.Marshal(RunFinding(harness.Result{
+		data, _ := json.Marshal(FindingOfRealRun(harness.Result{
 			Verdict: c.verdict, Plan: harness.Plan{Workload: "set"},
 			Findings: []harness.Finding{
 				{Checker: "c", Verdict: c.verdict, Anomalies: []harness.Anomaly{{Kind: "lost"}}},
@@ -39,7 +39,7 @@ func TestBudgetKeepsAThirdForShrinking(t *testing.T) {
 func TestRealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 	run := func(v harness.Verdict) seeds.Outcome {
 		res := harness.Result{Verdict: v, Thin: v == harness.Unknown, Plan: harness.Plan{Workload: "set"}}
-		return outcomeWithReport(0, seeds.Passed, RunFinding(res))
+		return outcomeWithReport(0, seeds.Passed, FindingOfRealRun(res))
 	}
 	var all Tally
 	if all.Add(run(harness.Unknown)); all.Verdict(Rules{UnknownOK: true}, true) != harness.Unknown {
@@ -75,7 +75,7 @@ func TestHuntJudgesAClaimOverAllRuns(t *testing.T) {
 				res.Verdict, res.Thin = harness.Unknown, true
 			}
 			var part Tally
-			part.Add(outcomeWithReport(0, seeds.Passed, RunFinding(res)))
+			part.Add(outcomeWithReport(0, seeds.Passed, FindingOfRealRun(res)))
 			all.merge(part)
 		}
 		got := all.ClaimResults()
@@ -88,7 +88,7 @@ func TestHuntJudgesAClaimOverAllRuns(t *testing.T) {
 
 func TestOnlyVerifiedFaultsCountAsTried(t *testing.T) {
 	verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
-	f := RunFinding(harness.Result{Verdict: harness.Invalid, Faults: []harness.FaultRecord{
+	f := FindingOfRealRun(harness.Result{Verdict: harness.Invalid, Faults: []harness.FaultRecord{
 		{Fault: harness.Fault{Kind: "script", Name: "./a.sh"}, Evidence: verified},
 		{Fault: harness.Fault{Kind: "kill", Name: "evicted"}, Evidence: verified},
 		{Fault: harness.Fault{Kind: "pause", Name: "one"}, Evidence: verified},

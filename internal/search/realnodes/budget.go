@@ -144,7 +144,7 @@ func (p *planner) medianRunTimes() (length, overhead time.Duration) {
 	for _, e := range p.log {
 		if e.Finding != nil && !e.Extra && !e.Finding.Cut {
 			lengths = append(lengths, e.Took)
-			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.Load])
+			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.LoadActivity])
 		}
 	}
 	return median(lengths), median(overheads)

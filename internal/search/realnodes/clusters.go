@@ -244,7 +244,7 @@ func (all *clusterPool) release(c *pooledCluster, res harness.Result, keep bool)
 	if c.observer.overloaded.Load() && all.workers == 0 { // that can keep an outage from counting
 		all.maxRounds = max(1, len(all.busy)-1)
 	}
-	addCounts(all.points, hunt.RunFinding(res).Points.Calls)
+	addCounts(all.points, hunt.FindingOfRealRun(res).Points.Calls)
 	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
 	if keep {
 		all.idle = append(all.idle, c)

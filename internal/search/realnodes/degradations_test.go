@@ -96,7 +96,7 @@ func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 		r, out := s.hunt(t, h, "none", 1)
 
 		for workload, want := range map[string]int{"delete": 0, "unique": 1} {
-			if got := r.Tally.Grid[workload][hunt.NoFaults].Passed; got != want {
+			if got := r.Tally.Grid[workload][hunt.NoFaultsColumn].Passed; got != want {
 				t.Errorf("%s has passed %d runs, want %d", workload, got, want)
 			}
 		}

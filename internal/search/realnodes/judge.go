@@ -80,7 +80,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 
 // summarizeRun summarizes a run for the result of the hunt.
 func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) hunt.Finding {
-	r, f := a.round, hunt.RunFinding(a.Result)
+	r, f := a.round, hunt.FindingOfRealRun(a.Result)
 	if a.cutOff && !h.planner.isOverdue(r, a.took) {
 		return hunt.Finding{Cut: true, Record: a.observer.summary()}
 	}

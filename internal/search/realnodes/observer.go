@@ -50,7 +50,7 @@ type activityStart struct {
 
 // activities names the phases of a run.
 var activities = map[harness.Phase]string{
-	harness.Load: hunt.Load, harness.Settle: "settling", harness.Final: "final reads",
+	harness.Load: hunt.LoadActivity, harness.Settle: "settling", harness.Final: "final reads",
 }
 
 func newHistoryObserver(r round) *historyObserver {
@@ -65,7 +65,7 @@ func (o *historyObserver) beginActivity(activity string) {
 	begun := func(s activityStart) bool { return s.activity == activity }
 	if activity != "" && !slices.ContainsFunc(o.marks, begun) {
 		o.marks = append(o.marks, activityStart{activity, time.Now()})
-		o.loadEnded.Store(activity != hunt.Load)
+		o.loadEnded.Store(activity != hunt.LoadActivity)
 	}
 }
 

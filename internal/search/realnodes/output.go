@@ -107,7 +107,7 @@ func (a *attempt) faultCountSuffix() string {
 	if a.cutOff || !a.round.usesSeed() {
 		return ""
 	}
-	text := ", " + story.Count(hunt.RunFinding(a.Result).Faults, "fault", "faults")
+	text := ", " + story.Count(hunt.FindingOfRealRun(a.Result).Faults, "fault", "faults")
 	aimed := len(filter(a.Faults, func(f harness.FaultRecord) bool {
 		return f.Evidence.TriggeredBy != "" && f.Evidence.Proven()
 	}))

@@ -54,7 +54,7 @@ func newTestPlanner(o suite.Offer, user engine.Test, first uint64, earlier persi
 // recordValidRound notes that a round was valid, and took its load and some overhead.
 func (p *planner) recordValidRound(r round, overhead time.Duration) {
 	e := logEntry{Round: r, Took: r.Time + overhead}
-	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.Load: r.Time}}}
+	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: r.Time}}}
 	e.Extra = !r.usesSeed()
 	p.applyEntry(e)
 	p.elapsed += e.Took

@@ -154,7 +154,7 @@ func TestStuckJoinIsAFailureIfItEndsWithoutData(t *testing.T) {
 			!strings.Contains(got.Groups[0].Says, c.says) || (got.Verdict == harness.Invalid) != (c.name != "") {
 			t.Errorf("want %q, got %s: %+v, %v", c.says, got.Verdict, got.Groups, err)
 		}
-		if cell := got.Tally.Grid[hunt.WholeCluster]["membership"]; strings.Join(cell.Failures, "") != c.name {
+		if cell := got.Tally.Grid[hunt.WholeClusterRow]["membership"]; strings.Join(cell.Failures, "") != c.name {
 			t.Errorf("the grid has %+v, want the failures %q", cell, c.name)
 		}
 		if again, _ := splitFaultChoices(h.planner.offer.Faults, "membership"); len(again) > 0 {

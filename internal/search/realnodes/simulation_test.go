@@ -45,7 +45,7 @@ func (h *simulatedHunt) runRound(r round) {
 	o := &runObservation{Checks: []string{anyCheck}}
 	e := logEntry{Round: r, Observed: o, Took: h.runTime}
 	if r.usesSeed() {
-		e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.Load: r.Time}}}
+		e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: r.Time}}}
 		h.part.Tally.Seeds++
 		h.part.Tally.Faults++
 	} else {
