@@ -70,8 +70,8 @@ invalid, 2 the control has no verdict.`,
 
 			b := budget.orDefault(s.Cluster)
 			s.Runs, s.Time, s.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
-			s.Results, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
-			s.Default = len(ids) == 0 && !gate
+			s.ResultsDir, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
+			s.DefaultSelection = len(ids) == 0 && !gate
 			return a.testMutants(ctx, s, document)
 		},
 	}
@@ -151,7 +151,7 @@ func (a *app) testMutants(ctx context.Context, s mutants.SeededCampaign, documen
 		if err != nil || document == "" {
 			return err
 		}
-		part := !s.Default || len(x.Mutants) < len(s.Mutants)
+		part := !s.DefaultSelection || len(x.Mutants) < len(s.Mutants)
 		return mutants.PublishMatrix(x, checkout.Root, document, part)
 	})
 }

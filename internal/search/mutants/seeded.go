@@ -38,13 +38,13 @@ type SeededCampaign struct {
 	Time        time.Duration // of each load
 	ControlRuns int           // minimum runs of the unmodified store
 	Workers     int           // simulated runs at the same time; default one for each core
-	Results     string        // gets the matrix, and a folder for each run that is not valid
+	ResultsDir  string        // gets the matrix, and a folder for each run that is not valid
 	Resume      bool          // Results is the folder of an interrupted campaign
-	// Default means that the user named no mutants. A resumed campaign then keeps its earlier
-	// selection.
-	Default   bool
-	Logger    *slog.Logger
-	Progressf func(format string, args ...any)
+	// DefaultSelection means that the user named no mutants. A resumed campaign then keeps its
+	// earlier selection.
+	DefaultSelection bool
+	Logger           *slog.Logger
+	Progressf        func(format string, args ...any)
 }
 
 // SelectByID returns the mutants with these ids. Without ids it returns the whole catalogue,
@@ -101,7 +101,7 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 		o.Mutants = s.mutantsToResume(o.Before)
 	}
 
-	checkpoint, err := campaign.Lock(filepath.Join(s.Results, checkpointFile))
+	checkpoint, err := campaign.Lock(filepath.Join(s.ResultsDir, checkpointFile))
 	if err != nil {
 		return x, err
 	}
@@ -109,7 +109,7 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 
 	s.Progressf("SEED %d", s.Seed)
 	s.Progressf("%s, at most %s of %v each; results in %s",
-		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"), s.Time, s.Results)
+		story.Count(len(o.Mutants), "mutant", "mutants"), story.Count(s.Runs, "run", "runs"), s.Time, s.ResultsDir)
 	var saveErr error
 	x, err = mutation.Run(ctx, o, func(x mutation.Matrix, t mutation.Trial, a mutation.Attempt) {
 		s.printAttempt(t, a)
@@ -122,13 +122,13 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 	x = stamp(x)
 	var text bytes.Buffer
 	return x, errors.Join(err, saveErr, x.WriteJSON(&text),
-		checkpoint.WriteFile(filepath.Join(s.Results, matrixFile), text.Bytes()))
+		checkpoint.WriteFile(filepath.Join(s.ResultsDir, matrixFile), text.Bytes()))
 }
 
 // mutantsToResume returns the mutants with which an interrupted campaign continues.
 func (s SeededCampaign) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
 	return slices.DeleteFunc(slices.Clone(s.Mutants), func(m mutation.Mutant) bool {
-		return s.Default && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
+		return s.DefaultSelection && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
 			return r.Mutant.ID == m.ID
 		})
 	})
@@ -137,9 +137,9 @@ func (s SeededCampaign) mutantsToResume(before mutation.Matrix) []mutation.Mutan
 // loadCheckpoint reads the results of an interrupted campaign, which must have had the same code
 // and settings.
 func (s SeededCampaign) loadCheckpoint(source string) (x mutation.Matrix, err error) {
-	file, decode := filepath.Join(s.Results, checkpointFile), campaign.Decode
+	file, decode := filepath.Join(s.ResultsDir, checkpointFile), campaign.Decode
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
-		file, decode = filepath.Join(s.Results, matrixFile), json.Unmarshal
+		file, decode = filepath.Join(s.ResultsDir, matrixFile), json.Unmarshal
 	}
 
 	data, err := os.ReadFile(file)
@@ -169,7 +169,7 @@ func (s SeededCampaign) runTrial(
 		Seed:     t.Seed,
 		Time:     s.Time,
 		Overlay:  t.Overlay,
-		Results:  filepath.Join(s.Results, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
+		Results:  filepath.Join(s.ResultsDir, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
 	}
 
 	// An interrupted campaign may have left files there.
