@@ -69,7 +69,7 @@ func (c storeComparison) run(ctx context.Context) error {
 			child := exec.CommandContext(ctx, self,
 				append(args[r.config], "--seed", fmt.Sprint(c.firstSeed+uint64(r.round)))...)
 			child.Cancel = func() error { return child.Process.Signal(os.Interrupt) }
-			child.WaitDelay = program.StopTime
+			child.WaitDelay = program.InterruptGracePeriod
 			if r.Result, err = program.RunChildTest(ctx, child, c.dir); err != nil {
 				err = fmt.Errorf("%s: %w", c.maskedConfig(r.config), err)
 			}

@@ -97,7 +97,7 @@ func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *h
 		k := s.TestForSeed(g.First.Seed)
 		k.Overlay = s.Bug.Overlay
 		a.print("\n%s, in seed %d:", g.Kind, k.Seed)
-		args := slices.Concat(k.Arguments(), s.Bug.BuiltFlags(), []string{"--results", results})
+		args := slices.Concat(k.Arguments(), s.Bug.IdentifyingFlags(), []string{"--results", results})
 		_, err := program.RunInOtherBuild(ctx, a.out, a.err, cmp.Or(s.Program, self), args...)
 		if err != nil {
 			return err

@@ -164,7 +164,7 @@ func (a *app) testMutant(c *cobra.Command, k suite.Config, mutant string, verbos
 
 // testMutantInSimulation runs a simulation in a build of this program that has the bug.
 func (a *app) testMutantInSimulation(ctx context.Context, k suite.Config, p program.Bug, verbose bool) error {
-	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(k.Arguments(), p.BuiltFlags(), a.ci.arguments(),
+	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(k.Arguments(), p.IdentifyingFlags(), a.ci.arguments(),
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 

@@ -39,7 +39,7 @@ func (r RandomCampaign) Run(ctx context.Context, c *program.Checkout) error {
 
 	r.Progressf("SEED %d", r.Seed)
 	r.Progressf("building this command with %d bugs, of which one is switched on at a time", len(sites))
-	binary, err := c.BuildOverlay(ctx, overlay)
+	binary, err := c.BuildWithOverlay(ctx, overlay)
 	if err != nil {
 		return err
 	}

@@ -27,8 +27,8 @@ func (b Bug) String() string {
 	return "--overlay " + b.Overlay
 }
 
-// BuiltFlags returns the hidden flags that tell a binary which bug it was built with.
-func (b Bug) BuiltFlags() []string {
+// IdentifyingFlags returns the hidden flags that tell a binary which bug it was built with.
+func (b Bug) IdentifyingFlags() []string {
 	return []string{"--planted=" + b.Mutant, fmt.Sprint("--built=", b.Overlay != "")}
 }
 
@@ -43,7 +43,7 @@ func (b Bug) Build(ctx context.Context, say func(string, ...any), use func(binar
 			return err
 		}
 		say("  building this command with %s", b)
-		binary, err := c.BuildOverlay(ctx, overlay)
+		binary, err := c.BuildWithOverlay(ctx, overlay)
 		if err != nil {
 			return fmt.Errorf("%s: %w", b, err)
 		}

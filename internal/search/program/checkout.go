@@ -74,9 +74,9 @@ func (c *Checkout) Build(ctx context.Context, flags ...string) (binary string, e
 	return binary, nil
 }
 
-// BuildOverlay builds the command once for each overlay, which may be empty. An error is
+// BuildWithOverlay builds the command once for each overlay, which may be empty. An error is
 // [mutation.ErrBuild].
-func (c *Checkout) BuildOverlay(ctx context.Context, overlay string) (string, error) {
+func (c *Checkout) BuildWithOverlay(ctx context.Context, overlay string) (string, error) {
 	c.mu.Lock()
 	build := c.builds[overlay]
 	if build == nil {
@@ -93,10 +93,10 @@ func (c *Checkout) BuildOverlay(ctx context.Context, overlay string) (string, er
 
 // Simulate runs a simulated test in a build with the test's overlay.
 func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result, error) {
-	binary, err := c.BuildOverlay(ctx, k.Overlay)
+	binary, err := c.BuildWithOverlay(ctx, k.Overlay)
 	if err != nil {
 		return harness.Result{}, err
 	}
 	k.Overlay = "" // the build contains the bug
-	return RunChildTest(ctx, Command(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...), k.Results)
+	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...), k.Results)
 }

@@ -30,12 +30,12 @@ const (
 // ErrUsage marks wrong arguments.
 var ErrUsage = errors.New("wrong usage")
 
-// StopTime is how long an interrupted child may take to clean up and write its results.
-const StopTime = 2 * time.Minute
+// InterruptGracePeriod is how long an interrupted child may take to clean up and write its results.
+const InterruptGracePeriod = 2 * time.Minute
 
-// Command returns a child process that is configured only by its arguments: CARTWHEEL_ variables
-// are removed from its environment.
-func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
+// CommandWithoutEnvConfig returns a child process that is configured only by its arguments:
+// CARTWHEEL_ variables are removed from its environment.
+func CommandWithoutEnvConfig(ctx context.Context, binary string, args ...string) *exec.Cmd {
 	child := exec.CommandContext(ctx, binary, args...)
 	child.Env = slices.DeleteFunc(os.Environ(), func(variable string) bool {
 		return strings.HasPrefix(variable, "CARTWHEEL_")
@@ -48,13 +48,13 @@ func Command(ctx context.Context, binary string, args ...string) *exec.Cmd {
 func RunInOtherBuild(
 	ctx context.Context, out, stderr io.Writer, binary string, args ...string,
 ) (harness.Verdict, error) {
-	child := Command(ctx, binary, args...)
+	child := CommandWithoutEnvConfig(ctx, binary, args...)
 	// The command lines that the child prints must name this program, not the temporary build.
 	child.Args[0] = os.Args[0]
 	child.Stdout, child.Stderr = out, stderr
 	// An interrupt from a terminal reaches the child directly. Do not send another, because a
 	// second interrupt would end the child without cleanup.
-	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, StopTime
+	child.Cancel, child.WaitDelay = func() error { return os.ErrProcessDone }, InterruptGracePeriod
 	verdict, err := verdictFromExit(child.Run())
 	if err != nil {
 		return "", fmt.Errorf("cartwheel %s: %w", args[0], err)
