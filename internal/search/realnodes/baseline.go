@@ -20,8 +20,8 @@ import (
 )
 
 const (
-	recordedMax = 300 // runs of one build that the state keeps
-	huntsMax    = 5   // hunts that go on with one undecided failure
+	recordedRunsMax   = 300 // runs of one build that the state keeps
+	undecidedHuntsMax = 5   // hunts that go on with one undecided failure
 )
 
 // baselineState is the part of the state that hunts with a baseline pass on.
@@ -32,7 +32,7 @@ type baselineState struct {
 	Fallbacks []string `json:"fallbacks,omitempty"`
 	// The runs of some builds, by their IDs. Tonight's build may be tomorrow's baseline.
 	Runs map[string][]runObservation `json:"runs,omitempty"`
-	// The regressions and the undecided failures, by baselineComparison.key.
+	// The regressions and the undecided failures, by baselineComparison.stateKey.
 	Open map[string][]suspect `json:"open,omitempty"`
 }
 
@@ -54,7 +54,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	var lastGood *hunt.LastGood
 	if old == LastGood {
 		lastGood = &hunt.LastGood{Head: baseline.HeadCommit(ctx)}
-		h.ancestors = baseline.AncestorCommits(ctx, fallbacksMax/2)
+		h.ancestors = baseline.AncestorCommits(ctx, fallbackCommitsMax/2)
 		old, err = prepareLastGood(earlier, lastGood, prepare)
 	} else {
 		err = prepare(old)
@@ -86,31 +86,32 @@ func (h *Hunt) newComparison() *baselineComparison {
 		return nil
 	}
 	c := &baselineComparison{identical: h.log.Part.Plan.Baseline.Identical, buildID: h.baseline.ID}
-	if c.key = cmp.Or(h.baseline.ID, h.baseline.Name); h.Baseline == LastGood {
-		c.key = LastGood
+	if c.stateKey = cmp.Or(h.baseline.ID, h.baseline.Name); h.Baseline == LastGood {
+		c.stateKey = LastGood
 	}
 	return c
 }
 
-// trialStartSource is the source of a short run that shows whether the baseline serves at all. If
-// nodes of the current build crash or hang, which hides other errors, that build gets the same run.
-type trialStartSource struct{}
+// baselineSmokeTestSource is the source of a short run that shows whether the baseline serves at
+// all. If nodes of the current build crash or hang, which hides other errors, that build gets the
+// same run.
+type baselineSmokeTestSource struct{}
 
-func (trialStartSource) next(p *planner) (round, bool) {
+func (baselineSmokeTestSource) next(p *planner) (round, bool) {
 	if p.comparison == nil || p.comparison.identical || p.failedFast() {
 		return round{}, false
 	}
 
-	r, done := p.faultFreeRound(forTrialStart, largeTime), len(p.roundsFor(forTrialStart))
+	r, done := p.faultFreeRound(forTrialStart, largeValueLoadTime), len(p.roundsFor(forTrialStart))
 	r.OnBaseline = done == 0
 	if slices.Contains(p.offer.Workloads, kv.Unique) { // the simplest, so it meets fewest bugs
 		r.Workload = kv.Unique
 	}
-	return r, done == 0 || done == 1 && p.nodesStillFail()
+	return r, done == 0 || done == 1 && p.hasSeenCrashOrHang()
 }
 
-// judgeForBaseline adds to an entry what its run means for the comparison.
-func (p *planner) judgeForBaseline(e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
+// addComparisonToEntry adds to an entry what its run means for the comparison.
+func (p *planner) addComparisonToEntry(e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
 	r := e.Round
 	e.Observed = newRunObservation(a, instances)
 
@@ -136,7 +137,7 @@ func (p *planner) judgeForBaseline(e *logEntry, a *attempt, instances []failure.
 	}
 	if !isRefusal(a.err) {
 		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
-		p.suspectDegradations(e, a.measurements, example)
+		p.addSevereDegradations(e, a.measurements, example)
 	}
 }
 
@@ -152,19 +153,19 @@ func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
 		if e.Round.OnBaseline {
 			id = b.ID
 		}
-		runs[id] = append(runs[id][max(0, len(runs[id])+1-recordedMax):], *e.Observed)
+		runs[id] = append(runs[id][max(0, len(runs[id])+1-recordedRunsMax):], *e.Observed)
 	}
 	maps.DeleteFunc(runs, func(id string, all []runObservation) bool { return id == "" || all == nil })
 	s.Runs = runs
 
 	var open []suspect
 	for _, f := range c.suspects {
-		if listed := c.groupFor(f).Comparison; f.staysOpen() && listed.Answer != "" && listed.SameAs == "" {
+		if listed := c.groupFor(f).Comparison; f.carriesOverToNextHunt() && listed.Answer != "" && listed.SameAs == "" {
 			open = append(open, *f)
 		}
 	}
 	s.Open = map[string][]suspect{LastGood: s.Open[LastGood]}
-	s.Open[c.key] = open
+	s.Open[c.stateKey] = open
 
 	if e.End {
 		h.moveLastGood(s)

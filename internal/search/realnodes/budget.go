@@ -15,13 +15,13 @@ import (
 const (
 	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
 	cleanUpTime = 15 * time.Second
-	// lastFault is about how much longer than the store's notice a fault takes.
-	lastFault           = 10 * time.Second
-	servingPollInterval = 20 * time.Millisecond
+	// faultTimeBeyondNotice is about how much longer than the store's notice a fault takes.
+	faultTimeBeyondNotice = 10 * time.Second
+	servingPollInterval   = 20 * time.Millisecond
 	// seedsMin is the number of seeds that a hunt runs however long its replays take.
 	seedsMin = 2
-	// usualSettle is the runner's limit for a store that states none.
-	usualSettle = 30 * time.Second
+	// defaultSettleTimeout is the runner's limit for a store that states none.
+	defaultSettleTimeout = 30 * time.Second
 )
 
 // forever is the time that is left in a hunt without a budget.
@@ -43,12 +43,12 @@ func (p *planner) timeLeft() time.Duration {
 	return max(budget/2, min(budget, budget+budget/10-cleanUpTime)) - p.elapsed
 }
 
-// reservedTime returns the time that the search leaves for replays and shrinking.
-func (p *planner) reservedTime() time.Duration {
+// replayAndShrinkReserve returns the time that the search leaves for replays and shrinking.
+func (p *planner) replayAndShrinkReserve() time.Duration {
 	if _, due := (replaySource{}).next(p); due {
 		return p.part.Plan.Budget / 3
 	}
-	return p.shrinkingTime()
+	return p.shrinkTimeLeft()
 }
 
 // loadTimeLeft returns the time for the load of a round that begins now.
@@ -57,15 +57,15 @@ func (p *planner) loadTimeLeft(reserve time.Duration) time.Duration {
 	return p.timeLeft() - reserve - overhead
 }
 
-// maySearch reports whether a further seed may begin, and has time for a useful load.
-func (p *planner) maySearch(reserve time.Duration) bool {
+// mayStartSeed reports whether a further seed may begin, and has time for a useful load.
+func (p *planner) mayStartSeed(reserve time.Duration) bool {
 	return p.hasSeed && !p.failedFast() &&
-		(p.lacksResult() || p.loadTimeLeft(reserve) > shortestLoad+p.offer.Notice+lastFault)
+		(p.needsSeedForVerdict() || p.loadTimeLeft(reserve) > shortestLoad+p.offer.Notice+faultTimeBeyondNotice)
 }
 
-// lacksResult reports whether no seed is running, and the seeds so far are too few for a verdict.
-// The next one then runs to its end, whatever the budget.
-func (p *planner) lacksResult() bool {
+// needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
+// verdict. The next one then runs to its end, whatever the budget.
+func (p *planner) needsSeedForVerdict() bool {
 	return len(p.running) == 0 && (p.part.Tally.Seeds == p.part.Tally.Cut || p.replaysDisplacedSearch())
 }
 
@@ -95,7 +95,7 @@ func (p *planner) replaysDisplacedSearch() bool {
 // remaining kinds of fault, is still to come.
 func (p *planner) awaitsRoundWithEveryKind() bool {
 	return p.hasSeed && p.drawnRoundCount() <= len(p.firstPatterns()) &&
-		len(p.untriedFaults(expandFaultChoices(p.offer.Faults), 0)) > 0
+		len(p.faultsOfUnverifiedKinds(expandFaultChoices(p.offer.Faults), 0)) > 0
 }
 
 // searchHasPriority reports whether replays must wait until each kind of fault has been tried. A
@@ -110,8 +110,8 @@ func (p *planner) mayCutOff(r round) bool {
 	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
-	if r.usesSeed() {
-		return !p.lacksResult() && !p.searchHasPriority()
+	if r.countsAsSeedRun() {
+		return !p.needsSeedForVerdict() && !p.searchHasPriority()
 	}
 	return r.Purpose == forControl || r.Purpose == forComparison
 }
@@ -120,7 +120,7 @@ func (p *planner) mayCutOff(r round) bool {
 // membership change would be overdue by then, cutting it off would make the hunt unknown. That
 // round runs on instead, until the change ends or misses its own limit, see [stuckChange].
 func (p *planner) timeLimit(r round) time.Duration {
-	mayBeStuck := r.usesSeed() && r.MayHaveEffect(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
+	mayBeStuck := r.countsAsSeedRun() && r.MayHaveEffect(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
 	if mayBeStuck || !p.mayCutOff(r) {
 		return forever
 	}
@@ -169,19 +169,19 @@ func (p *planner) faultDeadline(r round) time.Duration {
 	if length == 0 {
 		left -= left / 3
 	}
-	left -= overhead + p.offer.Notice + lastFault
-	least := min(left, shortestLoad) // for which [planner.maySearch] has let the round begin
+	left -= overhead + p.offer.Notice + faultTimeBeyondNotice
+	least := min(left, shortestLoad) // for which [planner.mayStartSeed] has let the round begin
 	left = max(left-overhead/2, least, time.Second).Round(time.Second)
-	if r.usesSeed() && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
+	if r.countsAsSeedRun() && left < cmp.Or(r.FaultsUntil, 3*r.Time) {
 		return left
 	}
 	return r.FaultsUntil
 }
 
-// cancelOnceServing returns a context that ends with ctx, or after the budget as soon as all nodes
-// serve. A store that does not serve may hang, and only the run's own limits can tell. A run
+// endAfterBudgetIfServing returns a context that ends with ctx, or after the budget as soon as all
+// nodes serve. A store that does not serve may hang, and only the run's own limits can tell. A run
 // that has missed such a limit is finished, even if a later restart makes its nodes serve.
-func cancelOnceServing(ctx, budget context.Context, seen *historyObserver) (context.Context, func()) {
+func endAfterBudgetIfServing(ctx, budget context.Context, seen *historyObserver) (context.Context, func()) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	stop := context.AfterFunc(budget, func() {
 		for (!seen.allNodesServe() || seen.unrecovered.Load()) && ctx.Err() == nil {
@@ -195,23 +195,23 @@ func cancelOnceServing(ctx, budget context.Context, seen *historyObserver) (cont
 	return ctx, func() { stop(); cancel(errEnough) }
 }
 
-// loadTime returns about how long the load of a round may take.
-func (p *planner) loadTime(r round) time.Duration {
-	return cmp.Or(r.Time, 2*max(p.offer.Notice+noticeMore, p.offer.Traits[r.Workload].Rest))
+// estimatedLoadTime returns about how long the load of a round may take.
+func (p *planner) estimatedLoadTime(r round) time.Duration {
+	return cmp.Or(r.Time, 2*max(p.offer.Notice+loadTimeBeyondNotice, p.offer.Traits[r.Workload].Rest))
 }
 
 // isOverdue reports whether a round that was cut off had been running for so long that the store
 // may hang. It then counts as unknown.
 func (p *planner) isOverdue(r round, took time.Duration) bool {
 	length, _ := p.medianRunTimes()
-	return took > 3*max(length, p.loadTime(r))
+	return took > 3*max(length, p.estimatedLoadTime(r))
 }
 
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first
 // is never cut off, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
-	load, settle := h.planner.loadTime(first), cmp.Or(h.offer.Pace.Settle, usualSettle)
+	load, settle := h.planner.estimatedLoadTime(first), cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)
 	switch {
 	case h.Budget == 0:
 	case startup+load+settle > h.Budget:

@@ -24,7 +24,7 @@ func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 		if _, ok := p.next(time.Hour, []round{r}); ok {
 			t.Error("a round begins beside one that has outlasted the budget")
 		}
-		for r, _ = p.next(0, nil); r.usesSeed(); r, _ = p.next(p.elapsed, nil) {
+		for r, _ = p.next(0, nil); r.countsAsSeedRun(); r, _ = p.next(p.elapsed, nil) {
 			p.recordValidRound(r, 10*time.Minute)
 		}
 		if p.part.Tally.Seeds != want || fails && r.Time != 12*time.Minute {
@@ -66,7 +66,7 @@ func TestRunIsCutOffOnlyWhileAllNodesServe(t *testing.T) {
 		budget, cancel := context.WithTimeout(t.Context(), time.Second)
 		defer cancel()
 		var seen historyObserver
-		running, stop := cancelOnceServing(t.Context(), budget, &seen)
+		running, stop := endAfterBudgetIfServing(t.Context(), budget, &seen)
 		defer stop()
 		for i, line := range []string{
 			`"kind":"fail","node":"n2","error":"timeout"`, `"kind":"invoke","node":"n2"`,
@@ -87,7 +87,7 @@ func TestRunInWhichANodeHasMissedItsStartupLimitIsFinished(t *testing.T) {
 			budget, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 			var seen historyObserver
-			running, stop := cancelOnceServing(t.Context(), budget, &seen)
+			running, stop := endAfterBudgetIfServing(t.Context(), budget, &seen)
 			defer stop()
 			_, _ = fmt.Fprintf(&seen, `{"process":-1,"kind":"ok","action":"heal","evidence":{"probes":`+
 				`[{"when":"after","what":"n1 serves","want":true,"got":%t}]}}`+"\n", inTime)

@@ -13,23 +13,23 @@ const (
 	// Another cluster starts if the idle processor time is this share of what a cluster uses, and
 	// this much memory is available. One is given up if the processors were seldom idle: clients
 	// keep their rate on a busy machine, so faults and recoveries get ever less of it.
-	idleRoom, idleShort = 0.75, 0.08
-	memoryRoom          = 3 << 30
+	idleShareToGrow, idleShareToShrink = 0.75, 0.08
+	memoryRoom                         = 3 << 30
 	// With less idle time no round begins beside the final reads of another. They would take the
 	// processors from each other, and gain nothing.
-	idleHalf = 0.5
+	idleShareToOverlap = 0.5
 	// After a measurement without room, so many with room are ignored. A fault that blocks the
 	// clients leaves the machine idle only for a while.
-	roomWait = 3
+	growthCooldownSamples = 3
 )
 
 // A machineCapacity decides how many clusters run at a time. It begins with one.
 type machineCapacity struct {
-	extraClusters int // than one
-	last          monitor.MachineUsage
-	measuredAt    time.Time
-	wait          int  // see roomWait
-	busy          bool // at the last measurement, see idleHalf
+	extraClusters  int // than one
+	last           monitor.MachineUsage
+	measuredAt     time.Time
+	growthCooldown int  // see growthCooldownSamples
+	busy           bool // at the last measurement, see idleShareToOverlap
 	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
 	starting bool
 }
@@ -43,8 +43,9 @@ func (c *machineCapacity) clusterLimit() int {
 	return 1 + c.extraClusters
 }
 
-// hasMemory reports whether another cluster fitted at the last measurement, if there was one.
-func (c *machineCapacity) hasMemory() bool {
+// hasMemoryForCluster reports whether another cluster fitted at the last measurement, if there was
+// one.
+func (c *machineCapacity) hasMemoryForCluster() bool {
 	return c.last.Total == 0 || c.last.AvailableBytes >= memoryRoom
 }
 
@@ -57,18 +58,18 @@ func (c *machineCapacity) adjust(now monitor.MachineUsage, most int) {
 		return
 	}
 
-	short := idle < idleShort || now.AvailableBytes < memoryRoom/2
+	short := idle < idleShareToShrink || now.AvailableBytes < memoryRoom/2
 	if short {
 		c.extraClusters = max(0, c.extraClusters-1)
 	}
 
-	c.busy = short || idle < idleHalf
+	c.busy = short || idle < idleShareToOverlap
 	switch {
-	case idle < idleRoom*(1-idle)/float64(1+c.extraClusters) || now.AvailableBytes < memoryRoom:
-		c.wait = roomWait
+	case idle < idleShareToGrow*(1-idle)/float64(1+c.extraClusters) || now.AvailableBytes < memoryRoom:
+		c.growthCooldown = growthCooldownSamples
 	case starting:
-	case c.wait > 0:
-		c.wait--
+	case c.growthCooldown > 0:
+		c.growthCooldown--
 	default:
 		c.extraClusters = min(most-1, c.extraClusters+1)
 	}

@@ -20,27 +20,27 @@ import (
 const (
 	// A cluster is replaced after so many rounds or bytes of values, before its logs get long or
 	// its disks fill.
-	clusterRounds = 50
-	clusterBytes  = 400 << 20
+	roundsPerClusterMax = 50
+	clusterBytes        = 400 << 20
 	// stuckAfter is how much longer than its load a round may take until it no longer counts as
 	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
 	// unless the machine is busy.
 	stuckAfter = 90 * time.Second
-	// worthOverlapping is the shortest wait of a round for which another begins on a busy machine.
-	worthOverlapping = 8 * time.Second
+	// overlapWaitMin is the shortest wait of a round for which another begins on a busy machine.
+	overlapWaitMin = 8 * time.Second
 )
 
 // A pooledCluster is the nodes of consecutive rounds.
 type pooledCluster struct {
 	suite.Rounds
-	name     string // that of its first run; empty for nodes that the hunt cannot replace
-	shape    clusterShape
-	seeds    []uint64    // of its rounds so far
-	runs     []repro.Run // the same, for replays
-	kinds    []string    // of the faults that its nodes have had
-	bytes    int
-	stuckAt  time.Time        // when the running round counts as stuck
-	observer *historyObserver // of the running round
+	name           string // that of its first run; empty for nodes that the hunt cannot replace
+	shape          clusterShape
+	seeds          []uint64    // of its rounds so far
+	runs           []repro.Run // the same, for replays
+	pastFaultKinds []string    // of the faults that its nodes have had
+	bytes          int
+	stuckAt        time.Time        // when the running round counts as stuck
+	observer       *historyObserver // of the running round
 }
 
 // A clusterShape is what all rounds on one cluster have in common.
@@ -68,25 +68,25 @@ func (c *pooledCluster) canRun(r round) bool {
 	if c.shape != r.clusterShape() || r.NeedsNewCluster || r.Purpose == forStuckChange {
 		return false
 	}
-	return r.usesSeed() || containsAll(failure.FaultKinds(r.Faults), c.kinds)
+	return r.countsAsSeedRun() || containsAll(failure.FaultKinds(r.Faults), c.pastFaultKinds)
 }
 
 // clusterPool keeps track of the clusters of a hunt, and decides how many may run.
 type clusterPool struct {
-	offer   suite.Offer
-	workers int // fixed number of clusters; 0: as many as the machine has room for
+	offer             suite.Offer
+	fixedClusterCount int // fixed number of clusters; 0: as many as the machine has room for
 
-	capacity   machineCapacity
-	maxRounds  int // rounds at a time, since one has found the machine overloaded; 0: no limit
-	idle, busy []*pooledCluster
-	points     map[string]int // faults by crash point, in this hunt and earlier ones
-	kinds      []string       // of the faults of nodes that the hunt cannot replace
+	capacity            machineCapacity
+	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
+	idle, busy          []*pooledCluster
+	faultsByCrashPoint  map[string]int // faults by crash point, in this hunt and earlier ones
+	externalFaultKinds  []string       // of the faults of nodes that the hunt cannot replace
 }
 
 // limit returns how many clusters may be in use.
 func (all *clusterPool) limit() int {
-	if all.workers > 0 {
-		return all.workers
+	if all.fixedClusterCount > 0 {
+		return all.fixedClusterCount
 	}
 	return all.capacity.clusterLimit()
 }
@@ -99,22 +99,22 @@ func (all *clusterPool) hasRoom(running int) bool {
 	}
 
 	onlyWaits := running == 1 && len(all.busy) == 1 && all.busy[0].observer.waiting.Load()
-	if onlyWaits && all.workers == 0 && all.capacity.hasMemory() {
+	if onlyWaits && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
 		return true
 	}
-	if all.maxRounds > 0 && running >= all.maxRounds {
+	if all.concurrentRoundsMax > 0 && running >= all.concurrentRoundsMax {
 		return false
 	}
 
 	waits := func(c *pooledCluster) bool {
 		return c.observer.loadEnded.Load() || time.Now().After(c.stuckAt)
 	}
-	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.begun.Load() }) {
+	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.nodesStarted.Load() }) {
 		all.capacity.starting = true
 	}
 
 	limit := all.limit()
-	if slices.ContainsFunc(all.busy, waits) && all.workers == 0 && !all.capacity.busy {
+	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 && !all.capacity.busy {
 		running--
 	}
 	return running < limit
@@ -131,7 +131,7 @@ func (all *clusterPool) replaysAtOnce() int {
 	if !all.offer.Own {
 		return 1
 	}
-	if limit := all.limit(); all.workers > 0 || limit > 1 || !all.capacity.hasMemory() {
+	if limit := all.limit(); all.fixedClusterCount > 0 || limit > 1 || !all.capacity.hasMemoryForCluster() {
 		return limit
 	}
 	return 2
@@ -152,8 +152,8 @@ func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluste
 		}
 	}
 
-	c.Points = maps.Clone(all.points)
-	c.kinds = slices.Clone(all.kinds)
+	c.Points = maps.Clone(all.faultsByCrashPoint)
+	c.pastFaultKinds = slices.Clone(all.externalFaultKinds)
 	slices.SortStableFunc(all.idle, func(a, b *pooledCluster) int { return len(b.seeds) - len(a.seeds) })
 	suits := func(idle *pooledCluster) bool { return idle.canRun(r) }
 	if i := slices.IndexFunc(all.idle, suits); i >= 0 {
@@ -170,7 +170,7 @@ func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluste
 // returns them. A replay keeps only a cluster for the other build's replays.
 func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 	room := max(0, all.limit()-len(all.busy))
-	if r.Purpose == forComparison && all.workers == 0 && all.capacity.hasMemory() {
+	if r.Purpose == forComparison && all.fixedClusterCount == 0 && all.capacity.hasMemoryForCluster() {
 		room = 1
 	} else if all.offer.Smallest > 0 && r.isPartOfSearch() { // the two sizes take turns
 		room++
@@ -197,7 +197,7 @@ func (all *clusterPool) removeSurplus(r round) (surplus []*pooledCluster) {
 // failed on nodes that a replay can start again, recordRun saves that past in its folder.
 func (c *pooledCluster) recordRun(r round, res harness.Result, own bool) error {
 	c.seeds, c.bytes = append(c.seeds, r.Seed), c.bytes+res.Stats.OK*r.valueBytes()
-	c.kinds = failure.Union(c.kinds, failure.BegunFaultKinds(res))
+	c.pastFaultKinds = failure.Union(c.pastFaultKinds, failure.BegunFaultKinds(res))
 	if own {
 		setDefault(&c.name, relativeRunPath(res.Dir))
 	}
@@ -233,25 +233,25 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 		return f.Fault.Does(lastingEffects)
 	})
 	return passed && !hadLastingFault && c.Reusable() && r.UpgradeFrom == "" &&
-		len(c.seeds) < clusterRounds && c.bytes < clusterBytes
+		len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
 }
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
 func (all *clusterPool) release(c *pooledCluster, res harness.Result, keep bool) {
 	if !all.offer.Own {
-		all.kinds = c.kinds
+		all.externalFaultKinds = c.pastFaultKinds
 	}
-	if c.observer.overloaded.Load() && all.workers == 0 { // that can keep an outage from counting
-		all.maxRounds = max(1, len(all.busy)-1)
+	if c.observer.overloaded.Load() && all.fixedClusterCount == 0 { // that can keep an outage from counting
+		all.concurrentRoundsMax = max(1, len(all.busy)-1)
 	}
-	addCounts(all.points, hunt.FindingOfRealRun(res).Points.Calls)
+	addCounts(all.faultsByCrashPoint, hunt.FindingOfRealRun(res).Points.Calls)
 	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
 	if keep {
 		all.idle = append(all.idle, c)
 	}
 }
 
-func stopAll(ctx context.Context, all []*pooledCluster) (err error) {
+func stopClusters(ctx context.Context, all []*pooledCluster) (err error) {
 	for _, c := range all {
 		err = errors.Join(err, c.Stop(ctx))
 	}

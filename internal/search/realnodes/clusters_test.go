@@ -83,7 +83,7 @@ func TestRoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
 }
 
 func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
-	all := clusterPool{offer: testOffer(true), points: map[string]int{}}
+	all := clusterPool{offer: testOffer(true), faultsByCrashPoint: map[string]int{}}
 	all.capacity = machineCapacity{extraClusters: 4, measuredAt: time.Now().Add(time.Hour)}
 	for range 3 {
 		all.busy = append(all.busy, &pooledCluster{observer: new(historyObserver)})
@@ -91,13 +91,13 @@ func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
 	all.busy[0].observer.overloaded.Store(true)
 	all.release(all.busy[0], harness.Result{}, false)
 	if all.hasRoom(2) || !all.hasRoom(1) {
-		t.Errorf("after an overload of three rounds, %d may run", all.maxRounds)
+		t.Errorf("after an overload of three rounds, %d may run", all.concurrentRoundsMax)
 	}
 }
 
 func TestRoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 	seen := newHistoryObserver(round{})
-	all := clusterPool{offer: testOffer(true), maxRounds: 1, busy: []*pooledCluster{{observer: seen}}}
+	all := clusterPool{offer: testOffer(true), concurrentRoundsMax: 1, busy: []*pooledCluster{{observer: seen}}}
 	all.capacity = machineCapacity{busy: true, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
 	before := all.hasRoom(1)
 	seen.waiting.Store(true)
@@ -119,16 +119,16 @@ func TestUndecidedControlRunKeepsItsCluster(t *testing.T) {
 
 func TestControlRunsAndReplaysGetNodesThatHadNoFault(t *testing.T) {
 	for why, reuses := range map[roundPurpose]bool{forSearch: true, forControl: false, forComparison: false} {
-		used := &pooledCluster{shape: round{Purpose: why}.clusterShape(), kinds: []string{"kill"}}
-		all := clusterPool{offer: testOffer(true), workers: 1, idle: []*pooledCluster{used}}
+		used := &pooledCluster{shape: round{Purpose: why}.clusterShape(), pastFaultKinds: []string{"kill"}}
+		all := clusterPool{offer: testOffer(true), fixedClusterCount: 1, idle: []*pooledCluster{used}}
 		if c, _ := all.acquire(round{Purpose: why}, new(historyObserver)); (c == used) != reuses {
-			t.Errorf("%s: its nodes had %v; want the used cluster: %t", why, c.kinds, reuses)
+			t.Errorf("%s: its nodes had %v; want the used cluster: %t", why, c.pastFaultKinds, reuses)
 		}
 	}
 }
 
 func TestNarrowReplayGetsClusterForItsOwnFaults(t *testing.T) {
-	all := clusterPool{offer: testOffer(true), workers: 1}
+	all := clusterPool{offer: testOffer(true), fixedClusterCount: 1}
 	r := round{Purpose: forComparison, IsNarrow: true}
 	r.Nemesis = "kill"
 

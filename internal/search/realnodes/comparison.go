@@ -18,13 +18,13 @@ import (
 type baselineComparison struct {
 	identical bool   // the two builds are the same
 	buildID   string // of the baseline, for its recorded runs; may be empty
-	key       string // under which the state keeps the open suspects
+	stateKey  string // under which the state keeps the open suspects
 
-	suspects []*suspect
-	baseline []runObservation // of earlier hunts, and then of this one
-	hits     int              // see [replayEvidence.decide]
-	ended    bool             // the hunt has no further replay
-	reported []hunt.Group     // see [baselineComparison.changedGroups]
+	suspects    []*suspect
+	baseline    []runObservation // of earlier hunts, and then of this one
+	recurrences int              // see [replayEvidence.decide]
+	ended       bool             // the hunt has no further replay
+	reported    []hunt.Group     // see [baselineComparison.changedGroups]
 }
 
 // applyEntry takes the next entry of the log.
@@ -45,13 +45,13 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 	}
 	for _, s := range e.Suspects {
 		covers := func(old *suspect) bool { return old.covers(s, replayID) }
-		if e.Round.canDiscover(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
+		if e.Round.canStartComparison(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
 			s.foundByReplay = replayID != ""
 			c.addSuspect(p, s)
 		}
 	}
 
-	allHits := c.hits
+	allHits := c.recurrences
 	if p.part.Plan.Budget >= longBudget {
 		allHits *= 2
 	}
@@ -67,7 +67,7 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 func (c *baselineComparison) loadEarlierHunts(p *planner, earlier baselineState) {
 	c.baseline = slices.Clone(earlier.Runs[c.buildID])
 
-	for _, s := range earlier.Open[c.key] {
+	for _, s := range earlier.Open[c.stateKey] {
 		s.Hunts++
 		s.hasEarlierReplays = len(s.Replays) > 0
 		s.Group.First.Run = "" // this hunt does not have that folder
@@ -101,25 +101,25 @@ func (c *baselineComparison) addEvidence(e logEntry) {
 	recurred := map[string]bool{} // by kind of anomaly; those of one write or key count as one
 	for _, s := range c.suspects {
 		switch test := s.testWithID(o.Test); {
-		case e.Round.usesSeed() && o.violationCount(s.Sighting) >= s.Sighting.comparableSize():
+		case e.Round.countsAsSeedRun() && o.violationCount(s.Sighting) >= s.Sighting.minComparableSize():
 			s.foundAgain++
 		case s.settled || test == nil:
 		case s.isTestedBy(o) && onBaseline:
-			s.rechecked = true
+			s.baselineRechecked = true
 		case s.isTestedBy(o):
 			if c.addReplay(s, test, e) {
 				recurred[failure.AnomalyKind(cmp.Or(s.Group.Beside, s.Group.Name))] = true
 			}
 		case o.Cut:
 		case onBaseline:
-			s.unchecked++
+			s.inconclusiveReplays++
 			s.baselineObstacle = story.With("on the baseline, ", o.MissedPoint)
 		default:
-			s.unchecked++
-			test.unchecked++
+			s.inconclusiveReplays++
+			test.inconclusiveReplays++
 		}
 	}
-	c.hits += len(recurred)
+	c.recurrences += len(recurred)
 }
 
 // addReplay counts a replay of the current build, and reports whether it has shown the failure.
@@ -127,11 +127,11 @@ func (c *baselineComparison) addReplay(s *suspect, test *replayTest, e logEntry)
 	o := e.Observed
 	size := o.violationCount(s.Sighting)
 	s.Replays[test.id] = append(slices.Clip(s.Replays[test.id]), size)
-	if size < c.evidenceFor(s, test.id).occurrenceSize() {
+	if size < c.evidenceFor(s, test.id).minOccurrenceSize() {
 		return false
 	}
 
-	s.recurred, s.unchecked = true, 0
+	s.recurred, s.inconclusiveReplays = true, 0
 	s.Operations[test.id] = min(o.Operations, cmp.Or(s.Operations[test.id], o.Operations))
 	test.failingClusters = append(test.failingClusters, o.Cluster)
 	for _, shown := range e.Suspects {
@@ -145,15 +145,15 @@ func (c *baselineComparison) addReplay(s *suspect, test *replayTest, e logEntry)
 // decide updates the answer for a suspect.
 func (c *baselineComparison) decide(s *suspect, allHits int) {
 	test := c.bestTest(s)
-	e, similarSize := c.evidenceFor(s, test.id), s.Sighting.comparableSize()
+	e, similarSize := c.evidenceFor(s, test.id), s.Sighting.minComparableSize()
 	now := e.decide(allHits)
-	recorded := replayEvidence{current: e.current, baseline: c.recordedSizes(s)}
+	recorded := replayEvidence{current: e.current, baseline: c.sizesInBaselineRuns(s)}
 	lacksClusters := c.needsNewCluster(s, test, false) || c.needsNewCluster(s, test, true)
 
 	switch {
 	case c.identical:
 		now = hunt.Comparison{Answer: hunt.InBaseline, Evidence: "this build is the baseline"}
-	case s.answer() == hunt.Regression && s.rechecked && countAtLeast(e.baseline, similarSize) > 0:
+	case s.answer() == hunt.Regression && s.baselineRechecked && countAtLeast(e.baseline, similarSize) > 0:
 		// An earlier hunt may have been misled by chance, so the evidence decides again.
 	case s.answer() == hunt.Regression:
 		s.recheckRegression(e)
@@ -180,14 +180,14 @@ func (c *baselineComparison) decide(s *suspect, allHits int) {
 // recheckRegression decides on the regression of an earlier hunt. It stays one until enough replays
 // in a row have passed. It then has no answer any more, and is not listed.
 func (s *suspect) recheckRegression(e replayEvidence) {
-	least, before := e.occurrenceSize(), e.current
+	least, before := e.minOccurrenceSize(), e.current
 	for len(before) > 0 && before[len(before)-1] < least {
 		before = before[:len(before)-1]
 	}
 
 	passed := len(e.current) - len(before)
-	needed := min(repro.Case{Shown: countAtLeast(before, least), Tries: len(before)}.RequiredPasses(), missesMax)
-	s.settled = s.recurred && s.rechecked || passed >= needed
+	needed := min(repro.Case{Shown: countAtLeast(before, least), Tries: len(before)}.RequiredPasses(), replayMissesMax)
+	s.settled = s.recurred && s.baselineRechecked || passed >= needed
 
 	switch {
 	case s.recurred:
@@ -210,12 +210,12 @@ func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 	case s.answer() != hunt.Undecided:
 	case c.explainingRegression(s) != nil:
 		g.Comparison.SameAs = c.explainingRegression(s).Group.Name
-	case c.isSuspected(s):
+	case c.blocksPassWhileUndecided(s):
 		g.Comparison.Answer = hunt.Suspected
 	case s.Sighting.isDegradation(): // correct stores have those now and then
 		g.Comparison = hunt.Comparison{}
 	default:
-		g.Comparison.KeepsLastGood = !c.baselineHasShown(s) && s.staysOpen()
+		g.Comparison.KeepsLastGood = !c.baselineHasShown(s) && s.carriesOverToNextHunt()
 	}
 
 	if s.answer() == hunt.InBaseline && s.Sighting.isUsualInCorrectStores() {

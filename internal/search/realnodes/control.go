@@ -17,7 +17,7 @@ const (
 	// faultFreeTime is the longest load of a control run without faults.
 	faultFreeTime = 10 * time.Second
 	// The control run with large values needs only a few writes.
-	largeTime, largeRate = 2 * time.Second, 50
+	largeValueLoadTime, largeValueRate = 2 * time.Second, 50
 )
 
 // controlRunSource is the source of the runs without faults that precede the rounds of other
@@ -76,22 +76,22 @@ func (p *planner) faultFreeRound(why roundPurpose, load time.Duration) round {
 func (p *planner) withLargestValues(r round) (_ round, possible bool) {
 	quick := func(name string) bool { return p.offer.Traits[name].Rest == 0 && name != "scan" }
 	r.Workload = joinWorkloads(filter(p.workloadsAccepting(harness.AdjustValueSize, p.mixableWorkloads()), quick))
-	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeTime)
-	setDefault(&r.Rate, float64(min(largeRate, max(5, byteRate/p.offer.ValueLimit))))
+	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeValueLoadTime)
+	setDefault(&r.Rate, float64(min(largeValueRate, max(5, valueByteRateMax/p.offer.ValueLimit))))
 	r.OpsUntil = r.opsMax()
-	r.allowLoadShedding()
+	r.skipAvailabilityIfHeavy()
 	return r, p.userChoices.ValueSize == "" && p.offer.Own && r.Workload != ""
 }
 
-// unavoidedFaults returns the faults for the next draw. Every second draw leaves out the faults of
-// one symptom's failures, because another bug with that symptom shows as new only without them.
+// faultsForNextDraw returns the faults for the next draw. Every second draw leaves out the faults
+// of one symptom's failures, because another bug with that symptom shows as new only without them.
 // Symptoms take turns, or the faults of one would never be searched for another.
-func (p *planner) unavoidedFaults() []namedFault {
+func (p *planner) faultsForNextDraw() []namedFault {
 	symptoms, drawn := p.neededKindsBySymptom(), uint64(p.drawnRoundCount())
-	if p.firstDraw || drawn%avoidEvery == 0 || len(symptoms) == 0 {
+	if p.firstDraw || drawn%avoidFailureFaultsEvery == 0 || len(symptoms) == 0 {
 		return expandFaultChoices(p.offer.Faults)
 	}
-	turn := p.part.Plan.First + p.earlier.Rounds + drawn/avoidEvery
+	turn := p.part.Plan.First + p.earlier.Rounds + drawn/avoidFailureFaultsEvery
 	var kinds []string
 	for _, needs := range symptoms[turn%uint64(len(symptoms))] {
 		kinds = append(kinds, needs[p.rand.IntN(len(needs))])
@@ -133,22 +133,22 @@ func (p *planner) neededKindsBySymptom() (all [][][]string) {
 }
 
 // Prefixes of the counts that [planner.withoutCrashingWorkloads] compares.
-const runsOf, nodeFailuresIn = "runs of ", "node failures in "
+const runCountPrefix, nodeFailureCountPrefix = "runs of ", "node failures in "
 
 // countNodeFailures counts a run for each of its workloads. If nodes crashed or hung, that counts
 // against the workload whose requests failed first, or against all.
 func countNodeFailures(counts map[string]int, a *attempt) {
 	suspect := a.observer.crashingWorkload()
 	for _, name := range a.round.workloads() {
-		counts[runsOf+hunt.WorkloadRow(name)]++
+		counts[runCountPrefix+hunt.WorkloadRow(name)]++
 		if nodesFailed(a.Result) && (suspect == "" || name == suspect) {
-			counts[nodeFailuresIn+hunt.WorkloadRow(name)]++
+			counts[nodeFailureCountPrefix+hunt.WorkloadRow(name)]++
 		}
 	}
 }
 
-// nodesStillFail reports whether a crash or a hang is known, new, or in the baseline.
-func (p *planner) nodesStillFail() bool {
+// hasSeenCrashOrHang reports whether a crash or a hang is known, new, or in the baseline.
+func (p *planner) hasSeenCrashOrHang() bool {
 	return slices.ContainsFunc(p.failureNames(), failure.StopsNodes) ||
 		p.comparison != nil && p.comparison.baselineHasSymptom(failure.StopsNodes)
 }
@@ -163,7 +163,7 @@ func (p *planner) withoutCrashingWorkloads(workloads []string) []string {
 			row := prefix + hunt.WorkloadRow(name)
 			return float64(p.earlier.Planned[row] + p.tried[row])
 		}
-		return count(nodeFailuresIn) / max(count(runsOf), 1)
+		return count(nodeFailureCountPrefix) / max(count(runCountPrefix), 1)
 	}
 
 	worst := 0.0
@@ -172,11 +172,11 @@ func (p *planner) withoutCrashingWorkloads(workloads []string) []string {
 	}
 
 	// The turns go on from hunt to hunt, because a short hunt has only a few draws.
-	theirTurn := (p.earlier.Planned[allDraws]+p.drawnRoundCount()+1)%suspectEvery == 0
+	theirTurn := (p.earlier.Planned[drawCountKey]+p.drawnRoundCount()+1)%keepCrashingWorkloadsEvery == 0
 	if p.comparison != nil && p.firstDraw { // an old crash must not delay a regression
 		theirTurn = false
 	}
-	if worst == 0 || len(workloads) == 1 || theirTurn || !p.nodesStillFail() {
+	if worst == 0 || len(workloads) == 1 || theirTurn || !p.hasSeenCrashOrHang() {
 		return workloads
 	}
 

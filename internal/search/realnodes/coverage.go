@@ -76,14 +76,14 @@ func coveredCombinations(possible []string, a *attempt) (all []string) {
 
 // keyEventTracker follows what happens to the keys of a run while its faults are active.
 type keyEventTracker struct {
-	active    []harness.Fault
-	latest    string                     // the id of the last fault that has begun
-	workloads map[string][]string        // by fault id; the only workload of a run has no name
-	keys      map[string]map[string]bool // by event
+	active        []harness.Fault
+	latestFaultID string                     // the id of the last fault that has begun
+	workloads     map[string][]string        // by fault id; the only workload of a run has no name
+	keys          map[string]map[string]bool // by event
 }
 
-// situations has the effects of faults that published bugs need a write to meet.
-var situations = []struct {
+// bugProneFaultEffects has the effects of faults that published bugs need a write to meet.
+var bugProneFaultEffects = []struct {
 	effects harness.Effect
 	while   string
 }{
@@ -98,7 +98,7 @@ func (k *keyEventTracker) noteFault(f harness.Fault, injected bool) {
 	k.active = slices.DeleteFunc(k.active, func(o harness.Fault) bool { return o.ID == f.ID })
 	if injected {
 		k.active = append(k.active, f)
-		k.latest = f.ID
+		k.latestFaultID = f.ID
 	}
 }
 
@@ -115,11 +115,11 @@ func (k *keyEventTracker) noteSuccess(key, change string, mixed bool) {
 		workload = together.Owner(key)
 	}
 
-	for _, f := range append(k.active, harness.Fault{ID: k.latest}) {
+	for _, f := range append(k.active, harness.Fault{ID: k.latestFaultID}) {
 		if !slices.Contains(k.workloads[f.ID], workload) {
 			k.workloads[f.ID] = append(k.workloads[f.ID], workload)
 		}
-		for _, s := range situations {
+		for _, s := range bugProneFaultEffects {
 			if change == "" || !f.Does(s.effects) {
 				continue
 			}

@@ -12,16 +12,17 @@ import (
 )
 
 const (
-	// A run with farMore times as many violations as another run shows another failure.
-	farMore = 10
-	// A difference between the builds counts if its chance is at most chancePerHit, divided by the
-	// number of times that any failure has recurred in the hunt's replays. So a store with many old
-	// bugs gets hardly more false regressions than a store with few.
-	chancePerHit = 0.06
-	hitsMin      = 3 // replays of the current build that must fail
-	clustersMin  = 2 // on which they must have run
+	// A run with farMoreViolationsFactor times as many violations as another run shows another
+	// failure.
+	farMoreViolationsFactor = 10
+	// A difference between the builds counts if its chance is at most significanceLevel, divided by
+	// the number of times that any failure has recurred in the hunt's replays. So a store with many
+	// old bugs gets hardly more false regressions than a store with few.
+	significanceLevel  = 0.06
+	failingReplaysMin  = 3 // replays of the current build that must fail
+	failingClustersMin = 2 // on which they must have run
 	// If the baseline has ever shown the failure, the chance must be so many times smaller.
-	seenBefore = 20
+	seenInBaselinePenalty = 20
 	// From this budget on, each recurrence counts twice. A long hunt examines more failures, and has
 	// the time for longer proofs.
 	longBudget = 30 * time.Minute
@@ -36,19 +37,19 @@ type sizeScale struct {
 }
 
 var (
-	violationScale = sizeScale{smallest: 1, factor: farMore, largeFactor: 3, margin: 20}
+	violationScale = sizeScale{smallest: 1, factor: farMoreViolationsFactor, largeFactor: 3, margin: 20}
 	errorScale     = sizeScale{
 		smallest: failure.ErrorOddsMin, factor: failure.FarMoreErrorsFactor, largeFactor: failure.FarMoreErrorsFactor,
 	}
 )
 
-// comparableTo returns the smallest size that is not far smaller than another.
-func (s sizeScale) comparableTo(size int) int {
+// minComparableSize returns the smallest size that is not far smaller than another.
+func (s sizeScale) minComparableSize(size int) int {
 	return max(size/s.factor, (size-s.margin)/s.largeFactor) + 1
 }
 
-// farLargerThan returns the smallest size that is far larger than another.
-func (s sizeScale) farLargerThan(size int) int {
+// minFarLargerSize returns the smallest size that is far larger than another.
+func (s sizeScale) minFarLargerSize(size int) int {
 	return min(s.factor*size, s.largeFactor*size+s.margin)
 }
 
@@ -56,8 +57,8 @@ func (s sizeScale) farLargerThan(size int) int {
 // the size of the failure. The unit of evidence is a run, because violations come in bursts.
 type replayEvidence struct {
 	current, baseline []int
-	discovered        int // the size in the run that discovered the failure
-	largestOld        int // the largest size in any run of the baseline, also of other tests
+	sizeAtDiscovery   int // the size in the run that discovered the failure
+	largestInBaseline int // the largest size in any run of the baseline, also of other tests
 	scale             sizeScale
 }
 
@@ -71,18 +72,19 @@ func countAtLeast(runs []int, least int) (n int) {
 	return n
 }
 
-// threshold returns the size from which a replay is far worse than all replays of the baseline.
-func (e replayEvidence) threshold() int {
+// farWorseThreshold returns the size from which a replay is far worse than all replays of the
+// baseline.
+func (e replayEvidence) farWorseThreshold() int {
 	if len(e.baseline) == 0 {
 		return e.scale.smallest
 	}
-	return max(e.scale.smallest, e.scale.farLargerThan(slices.Max(e.baseline)))
+	return max(e.scale.smallest, e.scale.minFarLargerSize(slices.Max(e.baseline)))
 }
 
-// occurrenceSize returns the size from which a replay counts as showing the failure. If the
+// minOccurrenceSize returns the size from which a replay counts as showing the failure. If the
 // baseline has a few violations too, a replay needs far more, or about as many as were discovered.
-func (e replayEvidence) occurrenceSize() int {
-	return max(e.scale.smallest, min(e.threshold(), e.scale.comparableTo(e.discovered)))
+func (e replayEvidence) minOccurrenceSize() int {
+	return max(e.scale.smallest, min(e.farWorseThreshold(), e.scale.minComparableSize(e.sizeAtDiscovery)))
 }
 
 // decide compares the builds. allHits is the number of times that any failure has recurred in
@@ -90,38 +92,38 @@ func (e replayEvidence) occurrenceSize() int {
 func (e replayEvidence) decide(allHits int) hunt.Comparison {
 	// The current build may have violations in more runs than the baseline, or far more of them.
 	// Most runs have some errors, so those are compared only by their number.
-	sizes := []int{1, e.threshold()}
+	sizes := []int{1, e.farWorseThreshold()}
 	if e.scale == errorScale {
 		sizes = sizes[1:]
 	}
 	for _, least := range sizes {
-		if e.isWorse(least, allHits) {
+		if e.isSignificantlyWorse(least, allHits) {
 			return hunt.Comparison{
 				Answer: hunt.Regression, Evidence: e.describe(least), AtLeast: e.separatingSize(least),
 			}
 		}
 	}
 
-	wasBurst := len(e.current) > 0 && countAtLeast(e.current, e.occurrenceSize()) == 0
-	if e.baselineFailsAsOften(e.scale.comparableTo(e.discovered)) ||
+	wasBurst := len(e.current) > 0 && countAtLeast(e.current, e.minOccurrenceSize()) == 0
+	if e.baselineFailsAsOften(e.scale.minComparableSize(e.sizeAtDiscovery)) ||
 		wasBurst && e.baselineFailsAsOften(e.scale.smallest) {
 		return hunt.Comparison{Answer: hunt.InBaseline, Evidence: e.describe(1)}
 	}
-	return hunt.Comparison{Answer: hunt.Undecided, Evidence: e.describe(e.occurrenceSize())}
+	return hunt.Comparison{Answer: hunt.Undecided, Evidence: e.describe(e.minOccurrenceSize())}
 }
 
-// isWorse reports whether the current build reaches a size significantly more often.
-func (e replayEvidence) isWorse(least, allHits int) bool {
+// isSignificantlyWorse reports whether the current build reaches a size significantly more often.
+func (e replayEvidence) isSignificantlyWorse(least, allHits int) bool {
 	failed := countAtLeast(e.current, least)
-	if failed < hitsMin || e.baselineFailsAsOften(least) {
+	if failed < failingReplaysMin || e.baselineFailsAsOften(least) {
 		return false
 	}
 
 	chance := repro.FisherPValue(failed, len(e.current), countAtLeast(e.baseline, least), len(e.baseline))
-	if e.largestOld >= least {
-		chance *= seenBefore
+	if e.largestInBaseline >= least {
+		chance *= seenInBaselinePenalty
 	}
-	return chance <= chancePerHit/float64(max(allHits, failed))
+	return chance <= significanceLevel/float64(max(allHits, failed))
 }
 
 // separatingSize returns a size by which a single run tells the builds apart, or 0 if any
@@ -130,8 +132,8 @@ func (e replayEvidence) separatingSize(least int) int {
 	if countAtLeast(e.baseline, 1) == 0 && e.scale == violationScale {
 		return 0
 	}
-	if 2*countAtLeast(e.current, e.threshold()) > len(e.current) {
-		least = e.threshold()
+	if 2*countAtLeast(e.current, e.farWorseThreshold()) > len(e.current) {
+		least = e.farWorseThreshold()
 	}
 	return max(e.scale.smallest, least/2)
 }

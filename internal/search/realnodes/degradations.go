@@ -29,15 +29,15 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 		m.Checker = "liveness"
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
-	case a.observer.stuck.Load():
+	case a.observer.memberChangeStuck.Load():
 		all = append(all, failure.MeasureUndecidedCheck(a.Result, failure.WholeRunCheck, "a membership change did not end"))
 	}
 	return all, err
 }
 
-// suspectDegradations adds the severe degradations of a run of the current build to its entry. From
-// then on the comparison decides whether an unknown run keeps the hunt from passing.
-func (p *planner) suspectDegradations(e *logEntry, measurements []failure.Measurement, example hunt.Example) {
+// addSevereDegradations adds the severe degradations of a run of the current build to its entry.
+// From then on the comparison decides whether an unknown run keeps the hunt from passing.
+func (p *planner) addSevereDegradations(e *logEntry, measurements []failure.Measurement, example hunt.Example) {
 	severe := filter(measurements, func(m failure.Measurement) bool { return m.Severe })
 
 	if e.isUnknown() {
@@ -78,10 +78,11 @@ func (e *logEntry) isUnknown() bool {
 	return e.Round.Purpose != forControl && !e.Extra && e.Finding.Verdict == harness.Unknown && !e.Finding.Thin
 }
 
-// canDiscover reports whether a sighting in the round's run begins a comparison. Control runs and
-// replays are too short for some checks, and a replay repeats faults whose errors are known.
-func (r round) canDiscover(a observedAnomaly) bool {
-	if r.usesSeed() || r.Purpose == forStuckChange || !a.isDegradation() {
+// canStartComparison reports whether a sighting in the round's run begins a comparison. Control
+// runs and replays are too short for some checks, and a replay repeats faults whose errors are
+// known.
+func (r round) canStartComparison(a observedAnomaly) bool {
+	if r.countsAsSeedRun() || r.Purpose == forStuckChange || !a.isDegradation() {
 		return true
 	}
 	return a.anomalyKind() != failure.UndecidedCheck && len(a.Possible) == 0

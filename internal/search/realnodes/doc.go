@@ -18,7 +18,7 @@
 // The sources are, from the most urgent:
 //
 //	repeatSource       a run that the hunt itself may have spoiled, more gently  repeats.go
-//	trialStartSource   a short run that shows whether the baseline serves        baseline.go
+//	baselineSmokeTestSource   a short run that shows whether the baseline serves        baseline.go
 //	replaySource       a likely regression, on this build and on the baseline    replays.go
 //	controlRunSource   workloads that have not run without faults yet            control.go
 //	oldFailureSource   the smallest runs of earlier hunts' failures              old_failures.go

@@ -13,32 +13,33 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// A round whose faults take turns is filled to turnsTime, or for a slow store to about turnsMin
-// faults. Shorter rounds would spend most of their time on the final reads.
-const turnsTime, turnsMin = 40 * time.Second, 5
+// A round whose faults take turns is filled to faultTurnsTargetTime, or for a slow store to about
+// faultTurnsMin faults. Shorter rounds would spend most of their time on the final reads.
+const faultTurnsTargetTime, faultTurnsMin = 40 * time.Second, 5
 
-// kindTries is the number of rounds after which a kind that was never verified loses its priority.
-const kindTries = 2
+// unverifiedKindTriesMax is the number of rounds after which a kind that was never verified loses
+// its priority.
+const unverifiedKindTriesMax = 2
 
 // Names under which the planner counts its draws, and the calls of [planner.markVariantTried].
-const allDraws, retiredVariants = "draws", "variants of the cluster"
+const drawCountKey, retiredVariantCountKey = "draws", "variants of the cluster"
 
 // untriedKindSource is the source that tries every kind of fault once in each hunt. It may use the
 // time that other sources leave for shrinking.
 type untriedKindSource struct{}
 
 func (untriedKindSource) next(p *planner) (round, bool) {
-	if !p.maySearch(0) {
+	if !p.mayStartSeed(0) {
 		return round{}, false
 	}
 	if p.firstDraw {
 		return p.drawNextRound(p.loadTimeLeft(0))
 	}
 
-	for tries := range kindTries {
-		for _, offered := range [][]namedFault{p.unavoidedFaults(), expandFaultChoices(p.offer.Faults)} {
-			untried := p.untriedFaults(offered, tries)
-			order := []*faultPattern{everyKind, movingData, staleReplicas, damagedFiles}
+	for tries := range unverifiedKindTriesMax {
+		for _, offered := range [][]namedFault{p.faultsForNextDraw(), expandFaultChoices(p.offer.Faults)} {
+			untried := p.faultsOfUnverifiedKinds(offered, tries)
+			order := []*faultPattern{everyKindPattern, movingDataPattern, staleReplicasPattern, damagedFilesPattern}
 			if possible := p.supportedPatterns(order, untried); len(possible) > 0 {
 				return p.drawRound(p.selectFaults(possible[0], untried, p.loadTimeLeft(0)), offered), true
 			}
@@ -47,8 +48,9 @@ func (untriedKindSource) next(p *planner) (round, bool) {
 	return round{}, false
 }
 
-// untriedFaults returns the faults whose kind has not been verified, after at most so many tries.
-func (p *planner) untriedFaults(faults []namedFault, tries int) []namedFault {
+// faultsOfUnverifiedKinds returns the faults whose kind has not been verified, after at most so
+// many tries.
+func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []namedFault {
 	drawn := p.roundsFor(forSearch)
 	return filter(faults, func(f namedFault) bool {
 		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
@@ -62,15 +64,15 @@ func (p *planner) untriedFaults(faults []namedFault, tries int) []namedFault {
 type newRoundSource struct{}
 
 func (newRoundSource) next(p *planner) (round, bool) {
-	if !p.maySearch(p.reservedTime()) {
+	if !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
-	return p.drawNextRound(p.loadTimeLeft(p.reservedTime()))
+	return p.drawNextRound(p.loadTimeLeft(p.replayAndShrinkReserve()))
 }
 
 // drawNextRound draws a round whose load should fit into the time that is left.
 func (p *planner) drawNextRound(left time.Duration) (round, bool) {
-	s, offered := p.strategy(), p.unavoidedFaults()
+	s, offered := p.strategy(), p.faultsForNextDraw()
 	order := filter(p.firstPatterns(), func(pt *faultPattern) bool { return p.timesChosen(pt.name) == 0 })
 	due := map[*faultPattern]int{}
 	for _, pt := range s.opening {
@@ -85,7 +87,7 @@ func (p *planner) drawNextRound(left time.Duration) (round, bool) {
 	if order = p.supportedPatterns(order, offered); len(order) == 0 {
 		return round{}, false
 	}
-	i := slices.IndexFunc(order, func(pt *faultPattern) bool { return pt.needsTime <= left })
+	i := slices.IndexFunc(order, func(pt *faultPattern) bool { return pt.budgetNeeded <= left })
 	return p.drawRound(p.selectFaults(order[max(i, 0)], offered, left), offered), true
 }
 
@@ -98,12 +100,12 @@ func (p *planner) supportedPatterns(all []*faultPattern, faults []namedFault) []
 }
 
 func (p *planner) patternAccepts(pt *faultPattern, f namedFault) bool {
-	return pt.accepts(f) && !(p.offer.Own && slices.Contains(pt.leavesToRapid, f.kind))
+	return pt.accepts(f) && !(p.offer.Own && slices.Contains(pt.kindsLeftToRapidRestarts, f.kind))
 }
 
 // selectFaults fills a pattern with the faults that it has had least.
 func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.Duration) faultSelection {
-	length := max(turnsTime, turnsMin*(p.offer.Notice+4*time.Second))
+	length := max(faultTurnsTargetTime, faultTurnsMin*(p.offer.Notice+4*time.Second))
 	length = min(length, cmp.Or(p.userChoices.Time, max(left, shortestLoad)))
 	fits := func(s faultSelection) bool {
 		if len(s.faults) == 1 || s.overlap == "" {
@@ -128,7 +130,7 @@ func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.
 // drawRound completes an outline to a round, and counts its choices.
 func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 	s = p.addCompanionFaults(s, offered)
-	p.chosen[allDraws]++
+	p.chosen[drawCountKey]++
 	p.chosen[s.name]++
 	for _, f := range s.faults {
 		p.chosen[combinationName(f, s.name)]++
@@ -178,7 +180,7 @@ func (p *planner) choosesSmallestCluster(s faultSelection) bool {
 	return s.prefersSmallCluster && p.offer.Smallest > 0 &&
 		chooseLeastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
 			if small {
-				return smallestWeight, []string{s.name + " on the smallest cluster"}
+				return smallestClusterWeight, []string{s.name + " on the smallest cluster"}
 			}
 			return 1, []string{s.name + " on the usual cluster"}
 		})
@@ -228,7 +230,7 @@ func (p *planner) newRound(why roundPurpose) round {
 	steady := *p
 	first, _ := p.part.Plan.Share(p.part.Number)
 	steady.firstDraw = false
-	steady.rand = rand.New(rand.NewPCG(first, uint64(steady.timesChosen(retiredVariants))))
+	steady.rand = rand.New(rand.NewPCG(first, uint64(steady.timesChosen(retiredVariantCountKey))))
 	if sizes := p.offer.Sizes; len(sizes) > 0 && r.Nodes == 0 {
 		r.Nodes = rankByLeastTried(&steady, sizes, func(n int) (float64, []string) {
 			return 1, []string{fmt.Sprint(n, " nodes")}
@@ -246,7 +248,7 @@ func (p *planner) newRound(why roundPurpose) round {
 
 // markVariantTried counts the size and the settings of a round, so that later rounds get others.
 func (p *planner) markVariantTried(r round) {
-	p.chosen[retiredVariants]++
+	p.chosen[retiredVariantCountKey]++
 	p.chosen[fmt.Sprint(r.Nodes, " nodes")]++
 	for _, setting := range r.Settings {
 		p.chosen[setting]++

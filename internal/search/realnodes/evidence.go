@@ -9,10 +9,10 @@ import (
 
 // This file says what the runs so far show about a suspect that has not been decided.
 
-// baselineRuns returns the runs of the baseline that say something about a failure. The same anomaly
-// on a cluster of another size may have another cause, such as the fallback nodes that only a large
-// cluster has. A crash is identified by its place instead.
-func (c *baselineComparison) baselineRuns(s *suspect) []runObservation {
+// relevantBaselineRuns returns the runs of the baseline that say something about a failure. The
+// same anomaly on a cluster of another size may have another cause, such as the fallback nodes that
+// only a large cluster has. A crash is identified by its place instead.
+func (c *baselineComparison) relevantBaselineRuns(s *suspect) []runObservation {
 	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRun().Nodes }
 	if failure.StopsNodes(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
 		return c.baseline
@@ -22,9 +22,9 @@ func (c *baselineComparison) baselineRuns(s *suspect) []runObservation {
 
 // evidenceFor returns the evidence of one test.
 func (c *baselineComparison) evidenceFor(s *suspect, testID string) replayEvidence {
-	e := replayEvidence{current: s.Replays[testID], discovered: s.Sighting.Size, scale: s.Sighting.scale()}
-	for _, o := range c.baselineRuns(s) {
-		e.largestOld = max(e.largestOld, o.violationCount(s.Sighting))
+	e := replayEvidence{current: s.Replays[testID], sizeAtDiscovery: s.Sighting.Size, scale: s.Sighting.scale()}
+	for _, o := range c.relevantBaselineRuns(s) {
+		e.largestInBaseline = max(e.largestInBaseline, o.violationCount(s.Sighting))
 		if o.Test == testID && s.isTestedBy(o) {
 			e.baseline = append(e.baseline, o.violationCount(s.Sighting))
 		}
@@ -32,21 +32,21 @@ func (c *baselineComparison) evidenceFor(s *suspect, testID string) replayEviden
 	return e
 }
 
-// recordedSizes returns the size of a failure in each run of the baseline that had the same faults,
-// or that has shown the failure. If a failure names no workload, as a crash does, any workload of
-// its run may be the cause. A run that passed then counts only if it had them all.
-func (c *baselineComparison) recordedSizes(s *suspect) (sizes []int) {
+// sizesInBaselineRuns returns the size of a failure in each run of the baseline that had the same
+// faults, or that has shown the failure. If a failure names no workload, as a crash does, any
+// workload of its run may be the cause. A run that passed then counts only if it had them all.
+func (c *baselineComparison) sizesInBaselineRuns(s *suspect) (sizes []int) {
 	had, needed := failure.Union(failure.FaultKinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
 	mayHaveSameCause := func(old observedAnomaly) bool {
 		if len(intersection(old.Causes, needed)) > 0 {
 			return true
 		}
 		// The blame for a few violations often goes to the wrong fault.
-		blamesOtherFault := len(old.Causes) > 0 && len(needed) > 0 && s.Sighting.Size >= farMore && !s.followsCrash()
+		blamesOtherFault := len(old.Causes) > 0 && len(needed) > 0 && s.Sighting.Size >= farMoreViolationsFactor && !s.needsSpontaneousCrash()
 		return containsAll(had, old.Possible) && !blamesOtherFault
 	}
 
-	for _, o := range c.baselineRuns(s) {
+	for _, o := range c.relevantBaselineRuns(s) {
 		if s.Sighting.scale() == errorScale && len(o.Workloads) > 1 && o.hasSymptom(failure.StopsNodes) {
 			continue // another workload's crash or hang may have caused the errors
 		}
@@ -65,7 +65,7 @@ func (c *baselineComparison) recordedSizes(s *suspect) (sizes []int) {
 
 // baselineHasShown reports whether any run of the baseline had the failure, in a comparable size.
 func (c *baselineComparison) baselineHasShown(s *suspect) bool {
-	return countAtLeast(c.recordedSizes(s), s.Sighting.comparableSize()) > 0
+	return countAtLeast(c.sizesInBaselineRuns(s), s.Sighting.minComparableSize()) > 0
 }
 
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
@@ -78,9 +78,9 @@ func (c *baselineComparison) baselineHasSymptom(matches func(symptom string) boo
 func (c *baselineComparison) countRecurrences(s *suspect, test *replayTest) (shown, missed int) {
 	runs := s.Replays[test.id]
 	if len(runs) > 0 {
-		shown = countAtLeast(runs, c.evidenceFor(s, test.id).occurrenceSize())
+		shown = countAtLeast(runs, c.evidenceFor(s, test.id).minOccurrenceSize())
 	}
-	return shown, len(runs) - shown + test.unchecked
+	return shown, len(runs) - shown + test.inconclusiveReplays
 }
 
 // bestTest returns the test that is most likely to show the failure, or the narrowest of several.
@@ -122,21 +122,22 @@ func (c *baselineComparison) isMostlyMissed(s *suspect) bool {
 func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
 	return slices.ContainsFunc(s.tests, func(test *replayTest) bool {
 		e := c.evidenceFor(s, test.id)
-		shown := countAtLeast(e.current, e.threshold())
+		shown := countAtLeast(e.current, e.farWorseThreshold())
 		return shown >= times && 2*shown > len(e.current)
 	})
 }
 
-// needsDecision reports whether a failure is replayed even after the end of the budget.
-func (c *baselineComparison) needsDecision(s *suspect) bool {
+// deservesOvertime reports whether a failure is replayed even after the end of the budget.
+func (c *baselineComparison) deservesOvertime(s *suspect) bool {
 	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.isMostlyMissed(s)
 }
 
-// isSuspected reports whether an undecided failure keeps the hunt from passing. That is so if it
-// keeps recurring, or if the search has found it and the time has ended before a replay missed it.
-func (c *baselineComparison) isSuspected(s *suspect) bool {
+// blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That
+// is so if it keeps recurring, or if the search has found it and the time has ended before a replay
+// missed it.
+func (c *baselineComparison) blocksPassWhileUndecided(s *suspect) bool {
 	if c.baselineHasShown(s) {
-		return c.keepsRecurring(s, hitsMin+1)
+		return c.keepsRecurring(s, failingReplaysMin+1)
 	}
 
 	wasMissed := slices.ContainsFunc(s.tests, func(test *replayTest) bool {
@@ -164,8 +165,8 @@ func (c *baselineComparison) suspicionScore(s *suspect) (n int) {
 	switch {
 	case c.baselineHasShown(s):
 		return n - 2
-	case s.followsCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
-		slices.ContainsFunc(c.baselineRuns(s), s.hasSymptomIn):
+	case s.needsSpontaneousCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
+		slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn):
 		n--
 	}
 	return n + s.foundAgain
@@ -175,7 +176,7 @@ func (c *baselineComparison) suspicionScore(s *suspect) (n int) {
 // comparable size and possibly for the same reason. Errors differ too much between workloads.
 func (s *suspect) hasSymptomIn(o runObservation) bool {
 	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old observedAnomaly) bool {
-		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.comparableSize() &&
+		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.minComparableSize() &&
 			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
 	})
 }
@@ -185,7 +186,7 @@ func (s *suspect) hasSymptomIn(o runObservation) bool {
 // needs.
 func (c *baselineComparison) isLikelyRegression(s *suspect) bool {
 	suspicion := c.suspicionScore(s)
-	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMore && !s.Sighting.isDegradation()
+	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMoreViolationsFactor && !s.Sighting.isDegradation()
 }
 
 // needsNewCluster reports whether the replays of one build have shared too few clusters to prove a
@@ -194,7 +195,7 @@ func (c *baselineComparison) isLikelyRegression(s *suspect) bool {
 func (c *baselineComparison) needsNewCluster(s *suspect, test *replayTest, onBaseline bool) bool {
 	failing := countClusters(test.failingClusters)
 	if !onBaseline {
-		return len(test.failingClusters) >= clustersMin && failing < clustersMin
+		return len(test.failingClusters) >= failingClustersMin && failing < failingClustersMin
 	}
 
 	var clusters []string
@@ -203,7 +204,7 @@ func (c *baselineComparison) needsNewCluster(s *suspect, test *replayTest, onBas
 			clusters = append(clusters, o.Cluster)
 		}
 	}
-	return countClusters(clusters) < min(len(clusters), max(failing, clustersMin))
+	return countClusters(clusters) < min(len(clusters), max(failing, failingClustersMin))
 }
 
 // countClusters returns the number of different clusters. A run without the name of its cluster

@@ -40,26 +40,26 @@ type Hunt struct {
 	// Overtime is how long after the budget the replays of a possible regression may go on.
 	Overtime time.Duration
 
-	offer        suite.Offer
-	userTest     engine.Test       // what the flags say
-	commands     map[string]string // the workloads that have secrets, by their names in the offer
-	known        failure.Known
-	baseline     *baseline.Build
-	ancestors    []string // of the commit that may become [LastGood]
-	combinations []string // see [planner.combinations]
-	noted        sync.Map // see [Hunt.printNoteOnce]
+	offer                  suite.Offer
+	userTest               engine.Test       // what the flags say
+	secretWorkloadCommands map[string]string // the workloads that have secrets, by their names in the offer
+	known                  failure.Known
+	baseline               *baseline.Build
+	ancestors              []string // of the commit that may become [LastGood]
+	combinations           []string // see [planner.combinations]
+	printedNotes           sync.Map // see [Hunt.printNoteOnce]
 
 	// Only the goroutine of [Hunt.loop] uses the fields below.
-	log        *hunt.Log[logEntry]
-	planner    *planner
-	clusters   clusterPool
-	running    []*attempt
-	workers    sync.WaitGroup // of those runs
-	calls      chan func()    // see [Hunt.callInLoop]
-	began      time.Time      // as if the hunt had never been interrupted
-	aborts     int            // consecutive runs that were aborted
-	abort      context.CancelCauseFunc
-	cleanUpErr error // see [Hunt.handleCleanUpError]
+	log               *hunt.Log[logEntry]
+	planner           *planner
+	clusters          clusterPool
+	running           []*attempt
+	workers           sync.WaitGroup // of those runs
+	loopCalls         chan func()    // see [Hunt.callInLoop]
+	began             time.Time      // as if the hunt had never been interrupted
+	consecutiveAborts int            // consecutive runs that were aborted
+	abort             context.CancelCauseFunc
+	cleanUpErr        error // see [Hunt.handleCleanUpError]
 }
 
 // RunPart runs or resumes the part, and sets the default of Folder.
@@ -80,7 +80,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, err
 	}
 
-	h.describeOffer(&p.Plan)
+	h.recordAndPrintOffer(&p.Plan)
 	earlier := h.loadState(&p.Plan)
 	for _, l := range earlier.Leads {
 		l.Text += " (from the hunt of " + l.Day + ")"
@@ -97,7 +97,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 
-	h.Folder = cmp.Or(h.Folder, h.unfinishedFolder(p))
+	h.Folder = cmp.Or(h.Folder, h.resumableOrNewFolder(p))
 	err = h.Resume(&p, func(claim *hunt.Claim) error {
 		if err := h.openLog(claim, p, earlier); err != nil {
 			return err
@@ -143,34 +143,35 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 		delete(h.offer.Values, name)
 	}
 
-	h.hideSecrets()
-	h.dropSlowExpiry()
+	h.renameSecretWorkloads()
+	h.dropTTLWorkloadIfSlow()
 	if err := h.addKnownOfTarget(); err != nil {
 		return err
 	}
 	return h.excludeFaults()
 }
 
-// hideSecrets renames the workloads whose commands have secrets, because the log has their names.
-func (h *Hunt) hideSecrets() {
-	h.commands = map[string]string{}
+// renameSecretWorkloads renames the workloads whose commands have secrets, because the log has
+// their names.
+func (h *Hunt) renameSecretWorkloads() {
+	h.secretWorkloadCommands = map[string]string{}
 	for i, command := range h.offer.Workloads {
 		if name := secret.RedactScript(command); name != command {
 			h.offer.Workloads[i], h.offer.Traits[name] = name, h.offer.Traits[command]
-			h.commands[name] = command
+			h.secretWorkloadCommands[name] = command
 		}
 	}
 }
 
 // printNoteOnce prints a note, unless it has been printed before.
 func (h *Hunt) printNoteOnce(text string) {
-	if _, printed := h.noted.LoadOrStore(text, true); !printed {
+	if _, printed := h.printedNotes.LoadOrStore(text, true); !printed {
 		h.Progressf("  %s", text)
 	}
 }
 
-// describeOffer adds the available workloads and faults to the plan, and prints them.
-func (h *Hunt) describeOffer(p *hunt.Plan) {
+// recordAndPrintOffer adds the available workloads and faults to the plan, and prints them.
+func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	o := h.offer
 	h.combinations = newPlanner(o, h.userTest, nil).combinations()
 	p.Combinations = len(h.combinations)
@@ -216,10 +217,10 @@ func (h *Hunt) describeOffer(p *hunt.Plan) {
 	}
 }
 
-// unfinishedFolder returns the folder of the last hunt with this plan and this image of the store,
-// or a new folder if that hunt has finished. A finished hunt is not reused, because a store can
-// also change outside its image.
-func (h *Hunt) unfinishedFolder(p hunt.Part) string {
+// resumableOrNewFolder returns the folder of the last hunt with this plan and this image of the
+// store, or a new folder if that hunt has finished. A finished hunt is not reused, because a store
+// can also change outside its image.
+func (h *Hunt) resumableOrNewFolder(p hunt.Part) string {
 	base := filepath.Join(h.Results, p.Plan.Name(p.Build+p.Plan.Image))
 	for n, dir := 2, base; ; n++ {
 		if r, err := hunt.Merge(dir, true); err != nil || r.Done < r.Plan.Parts {

@@ -129,8 +129,8 @@ func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
 		s.restarting = 4 * time.Minute
 		var puts atomic.Int32
 		s.drops = func(string) bool { return puts.Add(1)%2 == 0 }
-		if r, out := s.hunt(t, h, "kill=one", abortsMax+1); r.Tally.Seeds != abortsMax+1 {
-			t.Errorf("got %+v, want %d seeds\n%s", r.Tally, abortsMax+1, out)
+		if r, out := s.hunt(t, h, "kill=one", consecutiveAbortsMax+1); r.Tally.Seeds != consecutiveAbortsMax+1 {
+			t.Errorf("got %+v, want %d seeds\n%s", r.Tally, consecutiveAbortsMax+1, out)
 		}
 	})
 }

@@ -19,8 +19,8 @@ import (
 func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	p, r := h.planner, a.round
 	e = logEntry{Round: r, Took: a.took}
-	e.Seed, e.Replaces = r.Seed, a.announced
-	e.Extra = !r.usesSeed() && !(r.Purpose == forControl && a.wasAborted())
+	e.Seed, e.Replaces = r.Seed, a.provisionalEntries
+	e.Extra = !r.countsAsSeedRun() && !(r.Purpose == forControl && a.wasAborted())
 	if r.isPartOfSearch() {
 		h.recordFunctionSupport(&e, a)
 	}
@@ -45,7 +45,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		e.Round.Choices = choicesMade(r, a.Result)
 		countNodeFailures(e.Round.Choices, a)
 	}
-	if r.usesSeed() {
+	if r.countsAsSeedRun() {
 		p.recordLeads(&e, a.Result)
 	}
 
@@ -57,7 +57,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		message = p.planRepeat(&e, a)
 	}
 
-	if r.usesSeed() && r.Answers > 0 {
+	if r.countsAsSeedRun() && r.Answers > 0 {
 		e.Extra = a.cutOff // then nothing has shown that the store is not to blame for the first run
 		if !a.cutOff {
 			e.Replaces = append(e.Replaces, r.Answers)
@@ -73,7 +73,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	if r.Purpose == forStuckChange {
 		p.judgeStuckChange(&e, a)
 	} else if p.comparison != nil {
-		p.judgeForBaseline(&e, a, instances, failures)
+		p.addComparisonToEntry(&e, a, instances, failures)
 	}
 	return e, message
 }
@@ -122,7 +122,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	}
 
 	if nodesFailed(a.Result) || h.baseline != nil && a.observer.timedOut.Load() {
-		f.Claims = preventedByFailure(f.Claims)
+		f.Claims = markClaimsUncheckable(f.Claims)
 	}
 	return f
 }
@@ -169,9 +169,9 @@ func (a *attempt) unknownReasons() []string {
 	return doubts
 }
 
-// preventedByFailure marks the claims that a run has not checked as ones that it could not check.
-// The result still lists them, but a store whose accepted failure ends every run can pass.
-func preventedByFailure(claims []harness.ClaimResult) []harness.ClaimResult {
+// markClaimsUncheckable marks the claims that a run has not checked as ones that it could not
+// check. The result still lists them, but a store whose accepted failure ends every run can pass.
+func markClaimsUncheckable(claims []harness.ClaimResult) []harness.ClaimResult {
 	claims = slices.Clone(claims)
 	for i, c := range claims {
 		if c.Missed() && c.Checker != "" {

@@ -127,7 +127,7 @@ func TestNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 }
 
 func TestOnlyTheChecksThatAFailedNodePreventedAreExcused(t *testing.T) {
-	got := preventedByFailure([]harness.ClaimResult{
+	got := markClaimsUncheckable([]harness.ClaimResult{
 		{Name: "convergence", Checker: "convergence", Outcome: harness.ClaimNotChecked},
 		{Name: "workload scan", Outcome: harness.ClaimNotChecked},
 		{Name: "recency", Checker: "recency", Outcome: harness.ClaimHeld},

@@ -13,8 +13,8 @@ import (
 // [hunt.Result.WhyLastGoodStays].
 const LastGood = "last-good"
 
-// fallbacksMax limits the commits that the state keeps in case the last good one is lost.
-const fallbacksMax = 20
+// fallbackCommitsMax limits the commits that the state keeps in case the last good one is lost.
+const fallbackCommitsMax = 20
 
 // prepareLastGood calls prepare with the last good commit, which is empty in the first hunt. If a
 // force push has removed that commit, an older one takes its place.
@@ -44,7 +44,7 @@ func (h *Hunt) moveLastGood(s *baselineState) {
 	}
 
 	older := without(append([]string{s.Good}, s.Fallbacks...), []string{"", status.Head, status.Lost})
-	older = older[:min(len(older), fallbacksMax-len(h.ancestors))]
+	older = older[:min(len(older), fallbackCommitsMax-len(h.ancestors))]
 	s.Fallbacks = slices.Concat(older, without(h.ancestors, older))
 	s.Good, s.GoodID = status.Head, h.baseline.CurrentID
 }

@@ -26,8 +26,8 @@ type lead struct {
 	Day       string `json:"day,omitempty"` // on which the state has taken it
 }
 
-// choiceName is the name under which the planner counts the lead's follow-ups.
-func (l lead) choiceName() string { return "lead " + l.Name }
+// followUpCountKey is the name under which the planner counts the lead's follow-ups.
+func (l lead) followUpCountKey() string { return "lead " + l.Name }
 
 // followUpSource is the source of follow-ups. It takes the oldest lead for which the hunt has the
 // faults.
@@ -35,8 +35,8 @@ type followUpSource struct{}
 
 func (followUpSource) next(p *planner) (round, bool) {
 	rounds := p.roundsFor(forSearch, forLead)
-	recent := rounds[max(0, len(rounds)-followEvery+1):]
-	if !p.maySearch(p.reservedTime()) ||
+	recent := rounds[max(0, len(rounds)-followUpLeadEvery+1):]
+	if !p.mayStartSeed(p.replayAndShrinkReserve()) ||
 		slices.ContainsFunc(recent, func(r *round) bool { return r.Purpose == forLead }) {
 		return round{}, false
 	}
@@ -77,7 +77,7 @@ func (p *planner) recordLeads(e *logEntry, res harness.Result) {
 		l := newLead(found, e.Round, res)
 		same := filter(append(p.leads(), e.Leads...), func(o lead) bool { return o.Name == l.Name })
 		switch {
-		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.choiceName()] > 0:
+		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.followUpCountKey()] > 0:
 		case len(same) == 0:
 			e.Leads = append(e.Leads, l)
 			e.Finding.Record.Leads = append(e.Finding.Record.Leads, l.Lead)
@@ -119,10 +119,10 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 			offered = []namedFault{powerAll}
 		}
 		if p.offer.Own {
-			s.faultPattern = rapidRestarts
+			s.faultPattern = rapidRestartsPattern
 		}
 	case harness.LeadStaleCopy: // that replica is needed for a quorum
-		s.faultPattern, wanted = staleReplicas, namedFault.isSequence
+		s.faultPattern, wanted = staleReplicasPattern, namedFault.isSequence
 	}
 
 	for _, f := range shuffledCopy(p.rand, offered) {
@@ -136,7 +136,7 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 func (p *planner) followUpRound(l lead, s faultSelection) round {
 	r := p.newRound(forLead)
 	r.About, r.Form, r.Workload = l.Name, plainData, l.Workload
-	r.Choices[l.choiceName()]++
+	r.Choices[l.followUpCountKey()]++
 	if l.Kind == harness.LeadLostCopy && slices.Contains(p.offer.Workloads, kv.Unique) {
 		r.Workload = kv.Unique
 	} else if !p.offersWorkloads(r) {
@@ -145,7 +145,7 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 	if l.needsLongerFault() {
 		long := 2 * uptime.RecoveryTime(p.offer.Pace)
 		setDefault(&r.FaultTime, long)
-		r.Time = max(r.Time, min(3*long, long+turnsTime))
+		r.Time = max(r.Time, min(3*long, long+faultTurnsTargetTime))
 	}
 
 	p.fillRound(&r, s, r.workloads())

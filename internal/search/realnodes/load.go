@@ -13,27 +13,28 @@ import (
 
 // Limits of a round, which bound the harness's memory and the store's disk.
 const (
-	roundOps   = 50_000
-	roundBytes = 300 << 20 // if all lines of the history were writes
-	byteRate   = 8 << 20   // of values, each second
-	// valueLimit is the largest value for a store that states no limit.
-	valueLimit = 64 << 10
-	mediumMax  = 4 << 10
+	roundOpsMax      = 50_000
+	roundBytesMax    = 300 << 20 // if all lines of the history were writes
+	valueByteRateMax = 8 << 20   // of values, each second
+	// defaultValueLimit is the largest value for a store that states no limit.
+	defaultValueLimit   = 64 << 10
+	mediumValueBytesMax = 4 << 10
 )
 
 const (
-	usualRate      = 200 // about the default of a workload
-	heavyRate      = 500
-	saturatingRate = 20_000 // more than the clients of one round can reach
-	roundTime      = 20 * time.Second
-	shortestLoad   = 10 * time.Second
-	noticeMore     = 15 * time.Second // a load is this much longer than the store's --notice
-	// restMax is the longest load that one workload of a mixed round can ask for.
-	restMax = time.Minute
-	// If the turns of a brief pattern would take longer than briefTurnsMax, faults last briefFault.
-	briefTurnsMax, briefFault = time.Minute, 2 * time.Second
-	usualGap                  = 2 * time.Second
-	restartsTime              = 15 * time.Second // by which restarts may stretch even a short load
+	usualRate            = 200 // about the default of a workload
+	heavyRate            = 500
+	saturatingRate       = 20_000 // more than the clients of one round can reach
+	roundTime            = 20 * time.Second
+	shortestLoad         = 10 * time.Second
+	loadTimeBeyondNotice = 15 * time.Second // a load is this much longer than the store's --notice
+	// mixedExpiryLoadMax is the longest load that one workload of a mixed round can ask for.
+	mixedExpiryLoadMax = time.Minute
+	// If the turns of a brief pattern would take longer than briefTurnsMax, faults last
+	// briefFaultTime.
+	briefTurnsMax, briefFaultTime = time.Minute, 2 * time.Second
+	usualGap                      = 2 * time.Second
+	restartTimeAllowance          = 15 * time.Second // by which restarts may stretch even a short load
 )
 
 // dataForms returns the forms that the data of a round can have.
@@ -44,7 +45,7 @@ func (p *planner) dataForms(s faultSelection, workloads []string) []string {
 		largeValues: sized && s.faults[0].kind != nemesis.CrashKind, // too few would reach a point
 	}
 	return append(filter([]string{unusualKeys, mediumValues, largeValues}, func(form string) bool {
-		return p.offer.Own && possible[form] && (s.forms == nil || slices.Contains(s.forms, form))
+		return p.offer.Own && possible[form] && (s.dataForms == nil || slices.Contains(s.dataForms, form))
 	}), plainData)
 }
 
@@ -56,7 +57,7 @@ func (p *planner) fillRound(r *round, s faultSelection, workloads []string) {
 	case unusualKeys:
 		r.UnusualKeys = true
 	case mediumValues:
-		r.ValueSize = formatByteSize(min(p.offer.ValueLimit, p.drawLogUniform(intRange{64, mediumMax})))
+		r.ValueSize = formatByteSize(min(p.offer.ValueLimit, p.drawLogUniform(intRange{64, mediumValueBytesMax})))
 	case largeValues:
 		r.ValueSize = formatByteSize(p.offer.ValueLimit)
 	}
@@ -72,16 +73,16 @@ func (p *planner) fillRound(r *round, s faultSelection, workloads []string) {
 	}
 
 	r.OpsUntil = r.opsMax()
-	if s.traffic != nil {
-		s.traffic(p, r)
+	if s.drawTraffic != nil {
+		s.drawTraffic(p, r)
 	} else {
 		p.drawUsualTraffic(r)
 	}
-	r.allowLoadShedding()
+	r.skipAvailabilityIfHeavy()
 }
 
 // opsMax returns the number of operations at which a round reaches one of its limits.
-func (r round) opsMax() int { return min(roundOps, max(roundBytes/max(r.valueBytes(), 1), 100)) }
+func (r round) opsMax() int { return min(roundOpsMax, max(roundBytesMax/max(r.valueBytes(), 1), 100)) }
 
 func (p *planner) oneIn(n int) bool { return p.rand.IntN(n) == 0 }
 
@@ -106,8 +107,9 @@ func (p *planner) timeForTurns(t engine.Test) time.Duration {
 	return t.LoadTimeForFaultTurns(p.offer.Pace, p.offer.Events)
 }
 
-// expiryTime returns the load that a round's workloads need for values or tombstones to expire.
-func (p *planner) expiryTime(r round) (rest time.Duration) {
+// loadTimeForExpiry returns the load that a round's workloads need for values or tombstones to
+// expire.
+func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 	for _, name := range r.workloads() {
 		rest = max(rest, p.offer.Traits[name].Rest*3/2)
 	}
@@ -117,7 +119,7 @@ func (p *planner) expiryTime(r round) (rest time.Duration) {
 // drawTimes chooses how long the load and its faults last. Unless the pattern says otherwise,
 // faults outlast the store's failure detection.
 func (p *planner) drawTimes(r *round, pt *faultPattern) {
-	length := max(roundTime, p.offer.Notice+noticeMore)
+	length := max(roundTime, p.offer.Notice+loadTimeBeyondNotice)
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
 		setDefault(&r.GapTime, time.Duration(p.drawLogUniform(pt.gapMillis))*time.Millisecond)
@@ -127,7 +129,7 @@ func (p *planner) drawTimes(r *round, pt *faultPattern) {
 	if pt.overlap != "" && p.offer.Turns {
 		setDefault(&r.Overlap, p.overlapMode(pt))
 		if pt.brief && p.timeForTurns(r.Test) > briefTurnsMax {
-			setDefault(&r.FaultTime, briefFault)
+			setDefault(&r.FaultTime, briefFaultTime)
 		}
 		length = max(length, p.timeForTurns(r.Test))
 	} else if p.offer.Own {
@@ -135,11 +137,11 @@ func (p *planner) drawTimes(r *round, pt *faultPattern) {
 	}
 
 	// By default, a workload that runs alone gets the time for its tombstones to expire.
-	if rest := p.expiryTime(*r); rest == 0 || len(r.workloads()) > 1 {
-		setDefault(&r.Time, max(length, min(rest, restMax)))
+	if rest := p.loadTimeForExpiry(*r); rest == 0 || len(r.workloads()) > 1 {
+		setDefault(&r.Time, max(length, min(rest, mixedExpiryLoadMax)))
 	}
 	if p.offer.Own && r.UpgradeFrom == "" && r.Time > 0 {
-		r.FaultsUntil = max(2*r.Time, r.Time+restartsTime)
+		r.FaultsUntil = max(2*r.Time, r.Time+restartTimeAllowance)
 	}
 }
 
@@ -193,8 +195,8 @@ func (p *planner) drawRate(r *round, saturate bool) {
 		setDefault(&r.Keys, p.drawLogUniform(intRange{10, 100_000}))
 	}
 
-	most := min(int(p.rateMax), byteRate/max(r.valueBytes(), 1))
-	if r.valueBytes() > mediumMax { // the operations must last for all faults, beside the samples
+	most := min(int(p.rateMax), valueByteRateMax/max(r.valueBytes(), 1))
+	if r.valueBytes() > mediumValueBytesMax { // the operations must last for all faults, beside the samples
 		most = min(most, r.OpsUntil/3/int(max(r.Time, roundTime).Seconds()))
 	}
 	if most < cmp.Or(rate, usualRate) {

@@ -62,9 +62,9 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	}
 
 	h.planner, h.began = p, time.Now().Add(-h.log.Part.Took)
-	h.clusters = clusterPool{offer: h.offer, workers: h.Workers, points: map[string]int{}}
-	addCounts(h.clusters.points, p.earlier.Points)
-	addCounts(h.clusters.points, h.log.Part.Tally.Points.Calls)
+	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers, faultsByCrashPoint: map[string]int{}}
+	addCounts(h.clusters.faultsByCrashPoint, p.earlier.Points)
+	addCounts(h.clusters.faultsByCrashPoint, h.log.Part.Tally.Points.Calls)
 	return nil
 }
 

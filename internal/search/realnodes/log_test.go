@@ -60,7 +60,7 @@ func TestResumedHuntKeepsItsCountsAndItsLeads(t *testing.T) {
 		r, out := newFakeStore().hunt(t, h, "kill=all", 3)
 		state, _ := readState(h.StateFile, "fake")
 		if len(r.Tally.Leads) != 1 || len(r.Tally.Followed) != 1 || strings.Contains(out, "control run") ||
-			state.Rounds != 3 || state.Planned[allDraws] != 2 {
+			state.Rounds != 3 || state.Planned[drawCountKey] != 2 {
 			t.Errorf("want one followed lead in 3 rounds, and no control run; got %+v\n%+v\n%s",
 				r.Tally.Record, state, out)
 		}
@@ -71,7 +71,7 @@ func TestHuntOfAnotherImageDoesNotResumeTheOldHunt(t *testing.T) {
 	h := &Hunt{}
 	h.Results = t.TempDir()
 	folderOf := func(image string) string {
-		return h.unfinishedFolder(hunt.Part{Plan: hunt.Plan{Seeds: 1, Parts: 1, Image: image}})
+		return h.resumableOrNewFolder(hunt.Part{Plan: hunt.Plan{Seeds: 1, Parts: 1, Image: image}})
 	}
 	first, again, fixed := folderOf("buggy"), folderOf("buggy"), folderOf("fixed")
 	if again != first || fixed == first {

@@ -15,11 +15,11 @@ import (
 )
 
 const (
-	// heavyMax is the most rounds with a heavy load at a time; their histories take memory.
-	heavyMax   = 2
-	heavyCores = 4 // that each of them needs
-	// abortsMax is the number of consecutive aborted runs after which the hunt stops.
-	abortsMax = 3
+	// heavyRoundsMax is the most rounds with a heavy load at a time; their histories take memory.
+	heavyRoundsMax     = 2
+	coresPerHeavyRound = 4 // that each of them needs
+	// consecutiveAbortsMax is the number of consecutive aborted runs after which the hunt stops.
+	consecutiveAbortsMax = 3
 )
 
 // loop begins rounds while the sources have some, and returns when no round is running any more.
@@ -28,20 +28,20 @@ func (h *Hunt) loop(ctx context.Context) error {
 	ctx, h.abort = context.WithCancelCause(ctx)
 	defer h.abort(nil)
 
-	h.calls = make(chan func())
+	h.loopCalls = make(chan func())
 	again := time.NewTicker(time.Second) // the machine may have room for another round by then
 	defer again.Stop()
 
 	for h.beginRounds(ctx); len(h.running) > 0; h.beginRounds(ctx) {
 		select {
-		case call := <-h.calls:
+		case call := <-h.loopCalls:
 			call()
 		case <-again.C:
 		}
 	}
 
 	h.workers.Wait()
-	err := stopAll(ctx, h.clusters.idle)
+	err := stopClusters(ctx, h.clusters.idle)
 	h.appendEntry(logEntry{Entry: hunt.Entry{End: ctx.Err() == nil}})
 	return errors.Join(context.Cause(ctx), err, h.cleanUpErr)
 }
@@ -49,7 +49,7 @@ func (h *Hunt) loop(ctx context.Context) error {
 // callInLoop lets the goroutine of the loop call a function for a run, and waits for it.
 func (h *Hunt) callInLoop(call func()) {
 	done := make(chan struct{})
-	h.calls <- func() {
+	h.loopCalls <- func() {
 		defer close(done)
 		call()
 	}
@@ -63,7 +63,7 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 			running = append(running, a.round)
 		}
 		switch r, ok := h.planner.next(h.elapsed(), running); {
-		case !ok, h.isReplaying() && !h.clusters.isLightReplay(r):
+		case !ok, h.runsOnlyLightReplays() && !h.clusters.isLightReplay(r):
 			return
 		case r.Purpose == forShrinking:
 			h.shrinkFailure(ctx, r)
@@ -76,23 +76,23 @@ func (h *Hunt) beginRounds(ctx context.Context) {
 // hasRoom reports whether a round may begin beside those that are running. None does while a run
 // that has been judged stops or returns its cluster.
 func (h *Hunt) hasRoom() bool {
-	if h.isReplaying() {
+	if h.runsOnlyLightReplays() {
 		return len(h.running) < h.clusters.replaysAtOnce()
 	}
-	blocks := func(a *attempt) bool { return a.judged || !a.round.usesSeed() }
+	blocks := func(a *attempt) bool { return a.judged || !a.round.countsAsSeedRun() }
 	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.isHeavy() }))
 	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
-		h.clusters.hasRoom(len(h.running)) && heavy < min(heavyMax, max(1, runtime.GOMAXPROCS(0)/heavyCores))
+		h.clusters.hasRoom(len(h.running)) && heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
-// isReplaying reports whether light replays are running, and no other round.
-func (h *Hunt) isReplaying() bool {
+// runsOnlyLightReplays reports whether light replays are running, and no other round.
+func (h *Hunt) runsOnlyLightReplays() bool {
 	isOther := func(a *attempt) bool { return !h.clusters.isLightReplay(a.round) }
 	return len(h.running) > 0 && !slices.ContainsFunc(h.running, isOther)
 }
 
 func (h *Hunt) stopIdleClusters(ctx context.Context) {
-	h.handleCleanUpError(stopAll(ctx, h.clusters.idle))
+	h.handleCleanUpError(stopClusters(ctx, h.clusters.idle))
 	h.clusters.idle = nil
 }
 
@@ -104,13 +104,13 @@ func (h *Hunt) handleCleanUpError(err error) {
 	}
 }
 
-// countAbort ends the hunt if too many runs in a row had an error.
-func (h *Hunt) countAbort(err error) {
-	h.aborts++
+// stopAfterRepeatedAborts ends the hunt if too many runs in a row had an error.
+func (h *Hunt) stopAfterRepeatedAborts(err error) {
+	h.consecutiveAborts++
 	if err == nil {
-		h.aborts = 0
-	} else if h.aborts >= abortsMax {
+		h.consecutiveAborts = 0
+	} else if h.consecutiveAborts >= consecutiveAbortsMax {
 		h.abort(fmt.Errorf("%d runs in a row were aborted; the same command resumes the hunt. "+
-			"The last error: %w", abortsMax, err))
+			"The last error: %w", consecutiveAbortsMax, err))
 	}
 }

@@ -24,8 +24,8 @@ func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 	rounds := []round{wholeRun}
 	switch {
 	case s.Sighting.anomalyKind() == failure.RefusedKeys: // keys are probed before the load
-		rounds = []round{wholeRun.withFaults([]harness.Fault{}, narrowLoadMargin)}
-	case !s.followsCrash(): // or else another workload may have caused the crash
+		rounds = []round{wholeRun.trimmedToFaults([]harness.Fault{}, narrowLoadMargin)}
+	case !s.needsSpontaneousCrash(): // or else another workload may have caused the crash
 		rounds = append(p.narrowRounds(s, wholeRun), wholeRun)
 	}
 
@@ -61,10 +61,10 @@ func (p *planner) narrowRounds(s suspect, r round) []round {
 
 	var rounds []round
 	if around := faultsAround(s.ClosestFault, faults); len(around) > 0 {
-		rounds = append(rounds, r.withFaults(around, p.expiryTime(r)))
+		rounds = append(rounds, r.trimmedToFaults(around, p.loadTimeForExpiry(r)))
 	}
 	if len(faults) < len(r.Faults) {
-		r = r.withFaults(faults, max(shortestLoad, p.expiryTime(r)))
+		r = r.trimmedToFaults(faults, max(shortestLoad, p.loadTimeForExpiry(r)))
 	}
 	if len(rounds) > 0 && 3*rounds[0].Time > 2*r.Time { // it would save too little
 		rounds = nil
@@ -86,9 +86,9 @@ func faultsAround(id string, faults []harness.Fault) []harness.Fault {
 	})
 }
 
-// withFaults returns the round with only some of its faults, and without the time that the other
-// faults took. It does not shorten the load below loadMin.
-func (r round) withFaults(faults []harness.Fault, loadMin time.Duration) round {
+// trimmedToFaults returns the round with only some of its faults, and without the time that the
+// other faults took. It does not shorten the load below loadMin.
+func (r round) trimmedToFaults(faults []harness.Fault, loadMin time.Duration) round {
 	r.Faults, r.Nemesis = append([]harness.Fault{}, faults...), nemesisFlagFor(faults)
 
 	var end, skipped time.Duration

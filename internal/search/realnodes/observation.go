@@ -57,7 +57,7 @@ func (a observedAnomaly) scale() sizeScale {
 	return violationScale
 }
 
-func (a observedAnomaly) comparableSize() int { return a.scale().comparableTo(a.Size) }
+func (a observedAnomaly) minComparableSize() int { return a.scale().minComparableSize(a.Size) }
 
 // resembles reports whether a sighting shows the failure of another. Replays lack the keys of
 // earlier runs, so any of their workloads stands in for those. Errors are counted for each kind of
@@ -115,7 +115,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 	if a.round.Purpose == forComparison {
 		o.Test, o.Cluster = a.round.testID(), a.clusterName
 		o.MissedPoint = repro.MissedPoints(a.Result)
-		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.observer.stuck.Load()
+		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.observer.memberChangeStuck.Load()
 	}
 
 	for _, in := range instances {

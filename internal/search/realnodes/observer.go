@@ -21,25 +21,25 @@ import (
 // A historyObserver reads the history of a round as it is written.
 type historyObserver struct {
 	mu           sync.Mutex
-	partial      []byte                  // the beginning of a line
+	partialLine  []byte                  // the beginning of a line
 	failing      map[harness.NodeID]bool // the nodes whose last request has failed
-	scans, calls map[string]bool         // see [historyObserver.optionalCalls]
+	scans, calls map[string]bool         // see [historyObserver.optionalCallSuccess]
 	mixed        bool                    // the keys name their workloads
 	// by node: the key of the first request that has failed since it last served one
-	failedFirst map[harness.NodeID]string
-	crashedIn   map[string]int // by workload: the crashes before which such a request was its own
-	events      keyEventTracker
-	writes      int
-	marks       []activityStart
-	loadEnded   atomic.Bool // the load has ended
-	waiting     atomic.Bool // little but a long wait is left
-	begun       atomic.Bool // the nodes have started
-	timedOut    atomic.Bool // a node's requests still timed out at the end
-	unrecovered atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
-	triedWrite  atomic.Bool // a client has sent a write
-	changedBack atomic.Bool // a membership change has been reverted
-	stuck       atomic.Bool // see [neverEnded]
-	overloaded  atomic.Bool // the machine was short of CPU for a quarter of the load
+	firstFailedKeyByNode map[harness.NodeID]string
+	crashesByWorkload    map[string]int // by workload: the crashes before which such a request was its own
+	events               keyEventTracker
+	writes               int
+	marks                []activityStart
+	loadEnded            atomic.Bool // the load has ended
+	waiting              atomic.Bool // little but a long wait is left
+	nodesStarted         atomic.Bool // the nodes have started
+	timedOut             atomic.Bool // a node's requests still timed out at the end
+	unrecovered          atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
+	triedWrite           atomic.Bool // a client has sent a write
+	membershipReverted   atomic.Bool // a membership change has been reverted
+	memberChangeStuck    atomic.Bool // see [neverEnded]
+	overloaded           atomic.Bool // the machine was short of CPU for a quarter of the load
 }
 
 // An activityStart is the beginning of an activity, see [hunt.Record].
@@ -56,7 +56,7 @@ var activities = map[harness.Phase]string{
 func newHistoryObserver(r round) *historyObserver {
 	return &historyObserver{
 		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
-		failedFirst: map[harness.NodeID]string{}, crashedIn: map[string]int{},
+		firstFailedKeyByNode: map[harness.NodeID]string{}, crashesByWorkload: map[string]int{},
 	}
 }
 
@@ -91,10 +91,10 @@ func (o *historyObserver) crashingWorkload() string {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	all := 0
-	for _, n := range o.crashedIn {
+	for _, n := range o.crashesByWorkload {
 		all += n
 	}
-	for workload, n := range o.crashedIn {
+	for workload, n := range o.crashesByWorkload {
 		if n > 1 && 2*n > all {
 			return workload
 		}
@@ -111,14 +111,14 @@ func (o *historyObserver) workloadsDuringFault(fault string) []string {
 }
 
 func (o *historyObserver) Write(p []byte) (int, error) {
-	o.begun.Store(true)
+	o.nodesStarted.Store(true)
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	lines := bytes.Split(append(o.partial, p...), []byte("\n"))
+	lines := bytes.Split(append(o.partialLine, p...), []byte("\n"))
 	for _, line := range lines[:len(lines)-1] {
 		o.readLine(line)
 	}
-	o.partial = lines[len(lines)-1]
+	o.partialLine = lines[len(lines)-1]
 	return len(p), nil
 }
 
@@ -161,9 +161,9 @@ func (o *historyObserver) readLine(line []byte) {
 		o.unrecovered.Store(true)
 	}
 	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {
-		o.stuck.Store(true)
+		o.memberChangeStuck.Store(true)
 	} else if len(op.Evidence.Changes) > 0 && op.Action == runner.Heal && op.Kind == harness.OK {
-		o.changedBack.Store(true)
+		o.membershipReverted.Store(true)
 	}
 
 	switch {
@@ -172,9 +172,9 @@ func (o *historyObserver) readLine(line []byte) {
 	case op.F == runner.EndOp:
 		o.beginActivity("checking and stopping")
 	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
-		o.crashedIn[together.Owner(o.failedFirst[op.Fault.Nodes[0]])]++
+		o.crashesByWorkload[together.Owner(o.firstFailedKeyByNode[op.Fault.Nodes[0]])]++
 	case op.Process >= 0 && op.Error != "" && !o.failing[op.Node] && o.mixed:
-		o.failedFirst[op.Node] = op.Key
+		o.firstFailedKeyByNode[op.Node] = op.Key
 	case op.Fault != nil:
 		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
 	case op.Process >= 0 && op.Kind == harness.OK && op.Page != nil:
@@ -256,9 +256,9 @@ func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) 
 	return calls
 }
 
-// optionalCalls reports whether a scan, a put with a TTL or a call for fields has succeeded, for
-// each workload that has tried one. The workload of a run with only one has the name "".
-func (o *historyObserver) optionalCalls() map[string]bool {
+// optionalCallSuccess reports whether a scan, a put with a TTL or a call for fields has succeeded,
+// for each workload that has tried one. The workload of a run with only one has the name "".
+func (o *historyObserver) optionalCallSuccess() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	calls := map[string]bool{}

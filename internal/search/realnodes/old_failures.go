@@ -33,7 +33,7 @@ func (s oldFailureSource) next(p *planner) (round, bool) {
 
 	usedUp := plan.Budget > 0 && spent > min(plan.Budget/6, cmp.Or(s.limit, forever)) ||
 		2*len(taken) >= plan.Seeds/plan.Parts
-	if usedUp || p.comparison != nil || p.part.Number > 0 || !p.maySearch(p.reservedTime()) {
+	if usedUp || p.comparison != nil || p.part.Number > 0 || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
 
@@ -117,5 +117,5 @@ func (r *round) copyLoadFrom(t engine.Test, offer suite.Offer) {
 		name, value, _ := strings.Cut(setting, "=")
 		return slices.Contains(offer.Values[name], value)
 	})
-	r.allowLoadShedding()
+	r.skipAvailabilityIfHeavy()
 }

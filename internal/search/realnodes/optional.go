@@ -12,13 +12,13 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// dropSlowExpiry leaves out the ttl workload if no value would expire within a round, unless the
-// user has named it.
-func (h *Hunt) dropSlowExpiry() {
+// dropTTLWorkloadIfSlow leaves out the ttl workload if no value would expire within a round, unless
+// the user has named it.
+func (h *Hunt) dropTTLWorkloadIfSlow() {
 	const ttl = "ttl"
 	o := &h.offer
 	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].Rest
-	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Config.Time, restMax) {
+	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Config.Time, mixedExpiryLoadMax) {
 		return
 	}
 	o.Workloads = slices.Delete(o.Workloads, at, at+1)
@@ -51,7 +51,7 @@ const whyUnsupported = "every call of the client's function for it has failed; "
 // recordFunctionSupport notes in an entry which optional functions have worked. A workload whose
 // function has never worked is left out, unless the user has named it.
 func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
-	for owner, succeeded := range a.observer.optionalCalls() {
+	for owner, succeeded := range a.observer.optionalCallSuccess() {
 		name := cmp.Or(owner, a.round.Workload)
 		worked := func(e *logEntry) bool { return slices.Contains(e.Supported, name) }
 		switch {

@@ -28,7 +28,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 		}}
 		h.Workloads = []string{c.named}
 		h.Config.Time = c.load
-		h.dropSlowExpiry()
+		h.dropTTLWorkloadIfSlow()
 		said := strings.Contains(strings.Join(h.offer.Skipped, ""), "--workload ttl --time 12m")
 		if slices.Contains(h.offer.Workloads, "ttl") != c.kept || said == c.kept {
 			t.Errorf("%+v: got %q, and left out %q; want ttl kept: %t, and otherwise advice on how to run it",

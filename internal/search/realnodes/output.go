@@ -33,7 +33,7 @@ func (h *Hunt) announceViolation(a *attempt, p runner.Progress) {
 	e := logEntry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}
 	e.Seed, e.Extra, e.Provisional, e.Round.Time = a.round.Seed, true, true, a.Plan.Time
 	e.Finding = &hunt.Finding{Failures: []hunt.Group{g}, After: h.elapsed()}
-	a.announced = append(a.announced, h.appendEntry(e))
+	a.provisionalEntries = append(a.provisionalEntries, h.appendEntry(e))
 	h.Progressf("  seed %d: %s", e.Seed, p.Note)
 }
 
@@ -84,15 +84,15 @@ func (h *Hunt) printRun(a *attempt, e logEntry, before []hunt.Group) {
 // outcomeLabel says how a run has ended.
 func (a *attempt) outcomeLabel() string {
 	switch {
-	case a.observer.stuck.Load() && a.Verdict == harness.Unknown:
+	case a.observer.memberChangeStuck.Load() && a.Verdict == harness.Unknown:
 		return "the membership change did not end"
-	case a.round.Purpose == forStuckChange && a.observer.changedBack.Load():
+	case a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load():
 		return "it ended"
 	case a.cutOff && a.endedAtHang.Load():
 		return "no anomaly until a node stopped answering"
 	case a.cutOff:
 		return "cut off"
-	case a.Thin && !a.round.usesSeed(): // other runs have the events that it was too short for
+	case a.Thin && !a.round.countsAsSeedRun(): // other runs have the events that it was too short for
 		return "no anomaly"
 	case a.Thin:
 		return a.Word() + " (no anomaly, but " + a.Reasons[0] + ")"
@@ -104,7 +104,7 @@ func (a *attempt) outcomeLabel() string {
 
 // faultCountSuffix continues the line of a run with the number of its verified faults.
 func (a *attempt) faultCountSuffix() string {
-	if a.cutOff || !a.round.usesSeed() {
+	if a.cutOff || !a.round.countsAsSeedRun() {
 		return ""
 	}
 	text := ", " + story.Count(hunt.FindingOfRealRun(a.Result).Faults, "fault", "faults")

@@ -26,11 +26,11 @@ type faultPattern struct {
 	accepts  func(namedFault) bool
 	kindsMax int // in one round
 	namesMax int // of one kind
-	// leavesToRapid has the kinds for which only the instant counts. Where restarts can be rapid, a
-	// longer turn for them would be wasted.
-	leavesToRapid []string
-	companions    []namedFault // are added to every round, if the hunt has them
-	overlap       string       // see [engine.OverlapRandom]
+	// kindsLeftToRapidRestarts has the kinds for which only the instant counts. Where restarts can
+	// be rapid, a longer turn for them would be wasted.
+	kindsLeftToRapidRestarts []string
+	companions               []namedFault // are added to every round, if the hunt has them
+	overlap                  string       // see [engine.OverlapRandom]
 	// brief says that the faults are shortened to fit into one round. They do not count as tried in
 	// general, because that would put off their full turn.
 	brief bool
@@ -40,12 +40,12 @@ type faultPattern struct {
 
 	faultMillis, gapMillis intRange      // zero: as the store needs
 	load                   time.Duration // zero: long enough for the store to notice a fault
-	needsTime              time.Duration // of the budget; other patterns are cut short instead
+	budgetNeeded           time.Duration // of the budget; other patterns are cut short instead
 
 	workloads []string // a round has one of these; nil: any, mostly mixed
-	forms     []string // of its data; nil: all
-	// traffic chooses the rate and the clients; nil: [planner.drawUsualTraffic].
-	traffic func(*planner, *round)
+	dataForms []string // of its data; nil: all
+	// drawTraffic chooses the rate and the clients; nil: [planner.drawUsualTraffic].
+	drawTraffic func(*planner, *round)
 }
 
 // An intRange is a range from which a number is drawn.
@@ -60,24 +60,24 @@ var (
 		accepts: func(f namedFault) bool {
 			return !f.hasEffect(lastingEffects|dataMovingEffects) && !f.isSequence()
 		},
-		kindsMax:      3,
-		namesMax:      3,
-		overlap:       engine.OverlapNone,
-		leavesToRapid: []string{nemesis.CrashKind, nemesis.PowerKind},
+		kindsMax:                 3,
+		namesMax:                 3,
+		overlap:                  engine.OverlapNone,
+		kindsLeftToRapidRestarts: []string{nemesis.CrashKind, nemesis.PowerKind},
 	}
 	// The companions are aimed at the moving data. Large values would leave too few operations.
-	movingData = &faultPattern{
-		name:       "moving data",
-		accepts:    func(f namedFault) bool { return f.hasEffect(harness.ChangesMembers) },
-		kindsMax:   1,
-		namesMax:   1,
-		overlap:    engine.OverlapWindows,
-		needsTime:  time.Minute,
-		companions: []namedFault{killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"}},
-		forms:      []string{plainData, unusualKeys, mediumValues},
+	movingDataPattern = &faultPattern{
+		name:         "moving data",
+		accepts:      func(f namedFault) bool { return f.hasEffect(harness.ChangesMembers) },
+		kindsMax:     1,
+		namesMax:     1,
+		overlap:      engine.OverlapWindows,
+		budgetNeeded: time.Minute,
+		companions:   []namedFault{killOne, isolate, {nemesis.PacketKind, "slow"}, {nemesis.PacketKind, "reset"}},
+		dataForms:    []string{plainData, unusualKeys, mediumValues},
 	}
 	// Replicas miss writes, and are needed for quorums before they have been repaired.
-	staleReplicas = &faultPattern{
+	staleReplicasPattern = &faultPattern{
 		name:                "stale replicas",
 		accepts:             namedFault.isSequence,
 		kindsMax:            2,
@@ -86,7 +86,7 @@ var (
 		prefersSmallCluster: true,
 	}
 	// Nodes restart at once, and writes are in flight.
-	rapidRestarts = &faultPattern{
+	rapidRestartsPattern = &faultPattern{
 		name:                "rapid restarts",
 		accepts:             func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && !f.isSequence() },
 		kindsMax:            1,
@@ -96,7 +96,7 @@ var (
 		faultMillis:         intRange{30, 300},
 		gapMillis:           intRange{150, 600},
 		load:                shortestLoad,
-		traffic:             (*planner).drawWriteHeavyTraffic,
+		drawTraffic:         (*planner).drawWriteHeavyTraffic,
 	}
 	lastingFaults = &faultPattern{
 		name:                "lasting faults",
@@ -107,7 +107,7 @@ var (
 		prefersSmallCluster: true,
 	}
 	// Faults end before the store notices them, so it makes no hints, and late messages arrive.
-	shortFaults = &faultPattern{
+	shortFaultsPattern = &faultPattern{
 		name: "short faults",
 		accepts: func(f namedFault) bool {
 			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
@@ -122,7 +122,7 @@ var (
 		gapMillis:     intRange{100, 100},
 	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
-	maintenance = &faultPattern{
+	maintenancePattern = &faultPattern{
 		name:       "maintenance",
 		accepts:    func(f namedFault) bool { return f.hasEffect(harness.RunsTask) },
 		kindsMax:   1,
@@ -140,7 +140,7 @@ var (
 	}
 	// The damaged node must then lead, because a follower would be repaired. It may also stay down,
 	// so no other fault follows.
-	damagedFiles = &faultPattern{
+	damagedFilesPattern = &faultPattern{
 		name:       "damaged files",
 		accepts:    namedFault.damagesFiles,
 		kindsMax:   1,
@@ -149,24 +149,24 @@ var (
 	}
 	// A few clients write one register as fast as they can, so that its writes reach the replicas
 	// in different orders. At other rates a write has mostly ended before the next one of its key.
-	contention = &faultPattern{
+	contentionPattern = &faultPattern{
 		name:          "contention",
 		accepts:       func(f namedFault) bool { return f == namedFault{nemesis.PauseKind, "stutter"} },
 		kindsMax:      1,
 		namesMax:      1,
 		needsOwnNodes: true,
 		workloads:     []string{"register", "cas-register"},
-		forms:         []string{plainData},
-		traffic:       (*planner).drawHotKeyTraffic,
+		dataForms:     []string{plainData},
+		drawTraffic:   (*planner).drawHotKeyTraffic,
 	}
 
 	patterns = []*faultPattern{
-		inTurn, movingData, staleReplicas, rapidRestarts, lastingFaults, shortFaults, maintenance,
-		overlapping, damagedFiles, contention,
+		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern, maintenancePattern,
+		overlapping, damagedFilesPattern, contentionPattern,
 	}
 
-	// everyKind is only for [untriedKindSource]: one fault of each kind, in turn.
-	everyKind = &faultPattern{
+	// everyKindPattern is only for [untriedKindSource]: one fault of each kind, in turn.
+	everyKindPattern = &faultPattern{
 		name: "every kind of fault",
 		accepts: func(f namedFault) bool {
 			return !f.hasEffect(harness.ChangesMembers) && !f.isSequence() && !f.damagesFiles()
@@ -176,7 +176,7 @@ var (
 		overlap:             engine.OverlapNone,
 		brief:               true,
 		prefersSmallCluster: true,
-		forms:               []string{plainData, unusualKeys},
+		dataForms:           []string{plainData, unusualKeys},
 	}
 )
 

@@ -42,7 +42,7 @@ type planner struct {
 }
 
 func newPlanner(o suite.Offer, user engine.Test, part *hunt.Part) *planner {
-	o.ValueLimit = cmp.Or(o.ValueLimit, valueLimit)
+	o.ValueLimit = cmp.Or(o.ValueLimit, defaultValueLimit)
 	return &planner{
 		offer: o, userChoices: withChoices(engine.Test{}, user), part: part,
 		tried: map[string]int{}, rateMax: saturatingRate,
@@ -89,8 +89,8 @@ func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 	return allSources.next(p)
 }
 
-// beginChoice makes a source's proposal independent of the sources that were asked before it.
-func (p *planner) beginChoice() {
+// resetChoiceState makes a source's proposal independent of the sources that were asked before it.
+func (p *planner) resetChoiceState() {
 	p.rand, p.chosen = rand.New(rand.NewPCG(p.seed, p.earlier.Rounds)), map[string]int{}
 }
 

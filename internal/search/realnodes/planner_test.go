@@ -47,7 +47,7 @@ func newTestPlanner(o suite.Offer, user engine.Test, first uint64, earlier persi
 	part.Tally.Tried = map[string]hunt.Row{}
 	p := newPlanner(o, user, part)
 	p.applyEntry(logEntry{Earlier: &earlier})
-	p.beginChoice()
+	p.resetChoiceState()
 	return p
 }
 
@@ -55,10 +55,10 @@ func newTestPlanner(o suite.Offer, user engine.Test, first uint64, earlier persi
 func (p *planner) recordValidRound(r round, overhead time.Duration) {
 	e := logEntry{Round: r, Took: r.Time + overhead}
 	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: r.Time}}}
-	e.Extra = !r.usesSeed()
+	e.Extra = !r.countsAsSeedRun()
 	p.applyEntry(e)
 	p.elapsed += e.Took
-	if r.usesSeed() {
+	if r.countsAsSeedRun() {
 		p.part.Tally.Seeds++
 	}
 	for kind := range engine.ParseNemesisList(r.Nemesis) {
@@ -70,7 +70,7 @@ func (p *planner) recordValidRound(r round, overhead time.Duration) {
 func (p *planner) passSeed() round {
 	for {
 		r, ok := p.next(p.elapsed, nil)
-		if p.recordValidRound(r, 0); r.usesSeed() || !ok {
+		if p.recordValidRound(r, 0); r.countsAsSeedRun() || !ok {
 			return r
 		}
 	}
@@ -130,8 +130,8 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 
 		starts[all] = true
 		for _, want := range []string{
-			largeValues, unusualKeys, inTurn.name, rapidRestarts.name, movingData.name, lastingFaults.name,
-			overlapping.name, contention.name, "kill=all", "kill=behind", "partition=rotating",
+			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name, lastingFaults.name,
+			overlapping.name, contentionPattern.name, "kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {
 			if !seen[want] {
@@ -213,10 +213,10 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 		seen["largest"] = seen["largest"] || r.valueBytes() == o.ValueLimit
 
 		switch {
-		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytes,
-			r.Rate*float64(r.valueBytes()) > byteRate:
+		case r.valueBytes() > o.ValueLimit, r.OpsUntil*r.valueBytes() > roundBytesMax,
+			r.Rate*float64(r.valueBytes()) > valueByteRateMax:
 			t.Errorf("seed %d writes too much: %+v; want at most %d bytes a value, %d in all, %d a second",
-				r.Seed, r, o.ValueLimit, roundBytes, byteRate)
+				r.Seed, r, o.ValueLimit, roundBytesMax, valueByteRateMax)
 		case r.isHeavy() && r.Availability != "none":
 			t.Errorf("seed %d may blame the store for shedding load", r.Seed)
 		case r.Workload == "delete" && r.Time != 0:
@@ -259,7 +259,7 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 
 func TestContentionIsForOneKey(t *testing.T) {
 	all := drawRounds(testOffer(true), engine.Test{})
-	r := all[slices.IndexFunc(all, func(r round) bool { return r.Pattern == contention.name })]
+	r := all[slices.IndexFunc(all, func(r round) bool { return r.Pattern == contentionPattern.name })]
 	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
 		r.Concurrency < 3 || r.Concurrency > 5 || r.Keys != 0 {
 		t.Errorf("got %+v, want 3 to 5 clients that saturate one register under pause=stutter", r.Test)

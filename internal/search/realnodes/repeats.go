@@ -15,8 +15,8 @@ import (
 )
 
 // The repeat of a spoiled round has at most gentleRate operations a second. On an overloaded
-// machine the store gets gentleSettle times as long to settle.
-const gentleRate, gentleSettle = 100, 3
+// machine the store gets gentleSettleFactor times as long to settle.
+const gentleRate, gentleSettleFactor = 100, 3
 
 // repeatSource is the source of the rounds that an entry has called for, see [planner.planRepeat].
 type repeatSource struct{}
@@ -81,7 +81,7 @@ func (p *planner) dropRefusedChoice(r *round) bool {
 // planGentleRepeat plans one repeat of a run without a verdict, if the hunt or the machine may be
 // the cause. Later rounds stay below a load that has spoiled a run.
 func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message string) {
-	if len(a.unknownReasons()) == 0 || a.err != nil || !r.usesSeed() || r.Limit != "" {
+	if len(a.unknownReasons()) == 0 || a.err != nil || !r.countsAsSeedRun() || r.Limit != "" {
 		return ""
 	}
 
@@ -89,13 +89,13 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 	switch {
 	case several && slices.ContainsFunc(a.Faults, isUnfinished):
 		cause = "a membership change or hook that the store did not finish among other faults"
-	case r.valueBytes() > mediumMax && p.userChoices.ValueSize == "":
+	case r.valueBytes() > mediumValueBytesMax && p.userChoices.ValueSize == "":
 		cause, e.ValueMax = "its load ("+r.describeLoad()+")", r.valueBytes()/4
 	case r.Rate > max(usualRate, p.userChoices.Rate):
 		cause, e.RateMax = "its load ("+r.describeLoad()+")", max(usualRate, r.Rate/4)
 	case !a.observer.allNodesServe(): // the store may hang
 		return ""
-	case a.observer.overloaded.Load() && a.crowded:
+	case a.observer.overloaded.Load() && a.ranBesideOtherCluster:
 		cause = "too many of the hunt's own clusters at once"
 	case a.observer.overloaded.Load():
 		cause = "an overloaded machine"
@@ -111,7 +111,7 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 	r.Rate = cmp.Or(p.userChoices.Rate, min(gentleRate, cmp.Or(r.Rate, gentleRate)))
 	r.Concurrency, r.ValueSize = p.userChoices.Concurrency, p.userChoices.ValueSize
 	if a.observer.overloaded.Load() {
-		setDefault(&r.Pace.Settle, gentleSettle*p.offer.Pace.Settle)
+		setDefault(&r.Pace.Settle, gentleSettleFactor*p.offer.Pace.Settle)
 	}
 	if r.Form != unusualKeys {
 		r.Form = plainData

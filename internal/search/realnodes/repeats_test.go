@@ -64,7 +64,7 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 		{"", func(*attempt) {}, ""},
 		{"", func(a *attempt) { overloaded(a); a.observer.failing = map[harness.NodeID]bool{"n1": true} }, ""},
 		{"", overloaded, "overloaded"},
-		{"", func(a *attempt) { overloaded(a); a.crowded = true }, "own clusters"},
+		{"", func(a *attempt) { overloaded(a); a.ranBesideOtherCluster = true }, "own clusters"},
 		{"", func(a *attempt) { a.Faults = append(a.Faults, refusedJoin) }, "membership change"},
 	} {
 		h, a := newHuntWithLog(t, engine.Test{ValueSize: c.userSize}),

@@ -11,12 +11,12 @@ import (
 const (
 	// A failure is too rare to decide once so many replays of the current build have missed it, or
 	// once the current build has been replayed replaysMax times.
-	missesMax, replaysMax = 8, 24
-	// uncheckedMax is the most replays for one failure that could not have shown it.
-	uncheckedMax = 5
+	replayMissesMax, replaysMax = 8, 24
+	// inconclusiveReplaysMax is the most replays for one failure that could not have shown it.
+	inconclusiveReplaysMax = 5
 	// The baseline's replays of a recurring failure are so many ahead of the current build's. Most
 	// failures are old, and one replay of the baseline can show that.
-	baselineLead = 3
+	baselineReplaysAhead = 3
 )
 
 // replaySource is the source of the rounds that compare a failure with the baseline.
@@ -35,12 +35,12 @@ func (source replaySource) next(p *planner) (round, bool) {
 		if source.onlyLikely && !c.isLikelyRegression(s) || searchFirst && !c.keepsRecurring(s, 2) {
 			continue
 		}
-		if s.unchecked > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
+		if s.inconclusiveReplays > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
 			break
 		}
 
 		r := c.nextReplay(s, open, p.running)
-		r.About, r.UsesOvertime = s.Group.Name, c.needsDecision(s)
+		r.About, r.UsesOvertime = s.Group.Name, c.deservesOvertime(s)
 		r.EndsAtHang = s.Sighting.Check != "liveness" && c.baselineHasSymptom(isHang)
 		if r.Time < p.timeLimit(r) {
 			return r, true
@@ -54,13 +54,13 @@ func isHang(symptom string) bool { return symptom == property.Hang }
 // openSuspects returns the suspects that further replays may decide, the most urgent first.
 func (c *baselineComparison) openSuspects() []*suspect {
 	open := filter(c.suspects, func(s *suspect) bool {
-		return !s.settled && !s.isTooRare() && s.unchecked < uncheckedMax && c.explainingRegression(s) == nil
+		return !s.settled && !s.isTooRare() && s.inconclusiveReplays < inconclusiveReplaysMax && c.explainingRegression(s) == nil
 	})
 
 	urgency := map[*suspect]int{}
 	for _, s := range open {
 		urgency[s] = c.suspicionScore(s)
-		if c.needsDecision(s) {
+		if c.deservesOvertime(s) {
 			urgency[s] += replaysMax
 		}
 	}
@@ -104,9 +104,9 @@ func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []r
 		r = wholeRun.round
 		r.OnBaseline = true
 	case len(e.current) == 0:
-		r.OnBaseline = baseline == 0 && s.unchecked == 0 && (current > 0 || !screened && test == s.tests[0])
+		r.OnBaseline = baseline == 0 && s.inconclusiveReplays == 0 && (current > 0 || !screened && test == s.tests[0])
 	default:
-		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineLead && s.recurred
+		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineReplaysAhead && s.recurred
 	}
 
 	r.NeedsNewCluster = c.needsNewCluster(s, test, r.OnBaseline)

@@ -66,7 +66,7 @@ func TestRecordedRunsWithOtherWorkloadsSayNothingAboutACrash(t *testing.T) {
 	}
 	p, s := plannerWithSuspect("crash", crash,
 		"kill", runObservation{Sightings: []observedAnomaly{crash}}, passed("set"), passed("set", "ttl"))
-	if got := p.comparison.recordedSizes(s); !slices.Equal(got, []int{1, 0}) {
+	if got := p.comparison.sizesInBaselineRuns(s); !slices.Equal(got, []int{1, 0}) {
 		t.Errorf("got %v, want [1 0]", got)
 	}
 }

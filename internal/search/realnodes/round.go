@@ -39,7 +39,8 @@ type round struct {
 	// EndsAtHang ends the run if a node does not answer its final reads. The store is known to
 	// hang, and proving that again would take most of the run's time.
 	EndsAtHang bool `json:"ends_at_hang,omitempty"`
-	// Of a replay: see [baselineComparison.needsDecision] and [baselineComparison.needsNewCluster].
+	// Of a replay: see [baselineComparison.deservesOvertime] and
+	// [baselineComparison.needsNewCluster].
 	UsesOvertime    bool `json:"uses_overtime,omitempty"`
 	NeedsNewCluster bool `json:"needs_new_cluster,omitempty"`
 	// IsNarrow is set for a replay of less than a whole run. Its cluster is prepared only for its own
@@ -78,15 +79,15 @@ func setDefault[T comparable](field *T, value T) {
 	}
 }
 
-// usesSeed reports whether the round counts as the run of its seed. Of any other round only the
-// failures count, and no seed begins while it runs, because its result decides what comes next.
-func (r round) usesSeed() bool {
+// countsAsSeedRun reports whether the round counts as the run of its seed. Of any other round only
+// the failures count, and no seed begins while it runs, because its result decides what comes next.
+func (r round) countsAsSeedRun() bool {
 	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead
 }
 
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
 // clusters.
-func (r round) isPartOfSearch() bool { return r.usesSeed() || r.Purpose == forControl }
+func (r round) isPartOfSearch() bool { return r.countsAsSeedRun() || r.Purpose == forControl }
 
 // workloads returns the workloads that run at once.
 func (r round) workloads() []string {
@@ -116,8 +117,8 @@ func (r *round) useSmallestCluster(o suite.Offer) {
 // isHeavy reports whether the load may saturate the store and the machine.
 func (r round) isHeavy() bool { return r.Rate > heavyRate || r.Rate*float64(r.valueBytes()) > 1<<20 }
 
-// allowLoadShedding checks no availability under a heavy load.
-func (r *round) allowLoadShedding() {
+// skipAvailabilityIfHeavy checks no availability under a heavy load.
+func (r *round) skipAvailabilityIfHeavy() {
 	if r.isHeavy() {
 		setDefault(&r.Availability, "none")
 	}

@@ -28,12 +28,12 @@ type attempt struct {
 	observer *historyObserver
 	stop     func() // cuts the run off
 
-	earlierSeeds []uint64      // that its cluster had run
-	earlierKinds []string      // of the faults that its cluster had
-	clusterName  string        // see [pooledCluster.name]
-	crowded      bool          // another cluster of the hunt was running beside it
-	announced    []int         // the indices of its provisional entries
-	failedAfter  time.Duration // the hunt's time at its first violation, if it announced one
+	earlierSeeds          []uint64      // that its cluster had run
+	earlierKinds          []string      // of the faults that its cluster had
+	clusterName           string        // see [pooledCluster.name]
+	ranBesideOtherCluster bool          // another cluster of the hunt was running beside it
+	provisionalEntries    []int         // the indices of its provisional entries
+	failedAfter           time.Duration // the hunt's time at its first violation, if it announced one
 
 	harness.Result
 	measurements  []failure.Measurement // only in a hunt with a baseline
@@ -52,7 +52,7 @@ func (a *attempt) wasAborted() bool { return a.err != nil && !a.interrupted && !
 // startRound starts the goroutine of a round.
 func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
-	if !p.mayCutOff(r) && r.usesSeed() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
+	if !p.mayCutOff(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
@@ -65,14 +65,14 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 
 	a := &attempt{round: r, observer: newHistoryObserver(r)}
 	c, surplus := h.clusters.acquire(r, a.observer)
-	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.kinds
+	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
 	for _, other := range h.running {
-		a.crowded, other.crowded = true, true
+		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
 	}
 
 	h.running = append(h.running, a)
 	budget, cancel := context.WithTimeoutCause(ctx, p.timeLimit(r), errBudget)
-	running, stop := cancelOnceServing(ctx, budget, a.observer)
+	running, stop := endAfterBudgetIfServing(ctx, budget, a.observer)
 	a.stop = stop
 	h.workers.Go(func() {
 		defer cancel()
@@ -97,8 +97,8 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	began, r := time.Now(), a.round
 	var k suite.Config
 	var err error
-	h.callInLoop(func() { k, err = h.runConfig(r) })
-	if err = errors.Join(err, stopAll(ctx, surplus)); err != nil {
+	h.callInLoop(func() { k, err = h.prepareRunConfig(r) })
+	if err = errors.Join(err, stopClusters(ctx, surplus)); err != nil {
 		a.Result, a.err = engine.NotStartedResult(err)
 		return
 	}
@@ -116,7 +116,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	})
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
-	a.cutOff = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.observer.stuck.Load() &&
+	a.cutOff = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.observer.memberChangeStuck.Load() &&
 		!errors.Is(a.err, runner.ErrNotCleanedUp)
 
 	if h.baseline != nil {
@@ -126,12 +126,12 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	}
 }
 
-// runConfig returns the flags of a round's run. If the round has a schedule, it writes that to a
-// file.
-func (h *Hunt) runConfig(r round) (suite.Config, error) {
+// prepareRunConfig returns the flags of a round's run. If the round has a schedule, it writes that
+// to a file.
+func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 	t := withChoices(h.userTest, r.Test)
 	t.Settings = slices.Concat(r.Settings, h.userTest.Settings)
-	t.Workload = cmp.Or(h.commands[t.Workload], t.Workload)
+	t.Workload = cmp.Or(h.secretWorkloadCommands[t.Workload], t.Workload)
 	if len(r.Faults) > 0 {
 		t.Schedule = filepath.Join(h.Folder, fmt.Sprintf("faults-%s.json", r.testID()))
 		data, err := schedule.Encode(r.Faults)
@@ -157,10 +157,10 @@ func (h *Hunt) runConfig(r round) (suite.Config, error) {
 
 // onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
 func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
-	if p.Waits >= worthOverlapping {
+	if p.Waits >= overlapWaitMin {
 		a.observer.waiting.Store(true)
 	}
-	if a.observer.stuck.Load() || a.round.Purpose == forStuckChange && a.observer.changedBack.Load() {
+	if a.observer.memberChangeStuck.Load() || a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
 		a.stop()
 	}
 	if a.round.EndsAtHang && a.observer.seemsToHang() {
@@ -175,7 +175,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 	// The bug often keeps a membership change from ending, too. But with a list of known failures,
 	// the rest of the run could show that the violation is one of them.
 	if len(h.known.Failures) == 0 {
-		time.AfterFunc(p.Remaining+cmp.Or(h.offer.Pace.Settle, usualSettle)+stuckAfter, a.stop)
+		time.AfterFunc(p.Remaining+cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
 	}
 }
 
@@ -190,7 +190,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	p, before := h.planner, slices.Clone(h.log.Part.Groups)
 	e, message := h.evaluateAttempt(a)
 	if ctx.Err() != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
-		if len(a.announced) == 0 {
+		if len(a.provisionalEntries) == 0 {
 			_ = removeRunFolder(a.Dir) // a folder that stays does no harm
 		}
 		return
@@ -211,9 +211,9 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 		}
 	}
 	if e.Finding.Known || a.interrupted {
-		h.countAbort(nil)
+		h.stopAfterRepeatedAborts(nil)
 	} else if !e.Extra && e.Repeat == nil {
-		h.countAbort(a.err)
+		h.stopAfterRepeatedAborts(a.err)
 	}
 }
 

@@ -18,10 +18,11 @@ import (
 )
 
 const (
-	// shrinkTime is the time for repeating and shrinking one failure in a hunt without a budget.
-	shrinkTime = 15 * time.Minute
-	// shrinkRuns is the least number of runs worth giving to a failure.
-	shrinkRuns = 5
+	// defaultShrinkTime is the time for repeating and shrinking one failure in a hunt without a
+	// budget.
+	defaultShrinkTime = 15 * time.Minute
+	// shrinkRunsMin is the least number of runs worth giving to a failure.
+	shrinkRunsMin = 5
 )
 
 // shrinkSource is the source of the rounds that make a failure smaller. Such a round is a search of
@@ -35,11 +36,11 @@ func (shrinkSource) next(p *planner) (round, bool) {
 	}
 
 	r := open[0]
-	r.Time = shrinkTime
+	r.Time = defaultShrinkTime
 	if p.part.Plan.Budget > 0 {
-		left := min(p.timeLeft(), p.shrinkingTime())
+		left := min(p.timeLeft(), p.shrinkTimeLeft())
 		length, overhead := p.medianRunTimes()
-		r.Time = min(left, max(left/time.Duration(len(open)), shrinkRuns*length))
+		r.Time = min(left, max(left/time.Duration(len(open)), shrinkRunsMin*length))
 		if r.Time <= overhead+shortestLoad {
 			r.Time = 0
 		}
@@ -91,9 +92,9 @@ func (p *planner) isExample(g hunt.Group) bool {
 	})
 }
 
-// shrinkingTime returns what is left of the time for shrinking: a third of the budget, or a sixth
+// shrinkTimeLeft returns what is left of the time for shrinking: a third of the budget, or a sixth
 // if only known failures are waiting.
-func (p *planner) shrinkingTime() time.Duration {
+func (p *planner) shrinkTimeLeft() time.Duration {
 	open := p.roundsToShrink()
 	if len(open) == 0 {
 		return 0
@@ -126,7 +127,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 		Program: h.Config.Program,
 		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
 		Note: func(text string) {
-			if _, printed := h.noted.Load(text); !printed {
+			if _, printed := h.printedNotes.Load(text); !printed {
 				h.Progressf("    %s", text)
 			}
 		},

@@ -34,7 +34,7 @@ func (h *simulatedHunt) nextRound() (round, bool) {
 	if r, ok := (replaySource{onlyLikely: true}).next(h.planner); ok {
 		return r, true
 	}
-	if h.maySearch(h.reservedTime()) {
+	if h.mayStartSeed(h.replayAndShrinkReserve()) {
 		test := engine.Test{Seed: uint64(len(h.log)), Workload: "w0+w1+w2+w3+w4", Time: h.runTime / 2}
 		return round{Purpose: forSearch, Test: test}, true
 	}
@@ -44,7 +44,7 @@ func (h *simulatedHunt) nextRound() (round, bool) {
 func (h *simulatedHunt) runRound(r round) {
 	o := &runObservation{Checks: []string{anyCheck}}
 	e := logEntry{Round: r, Observed: o, Took: h.runTime}
-	if r.usesSeed() {
+	if r.countsAsSeedRun() {
 		e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: r.Time}}}
 		h.part.Tally.Seeds++
 		h.part.Tally.Faults++

@@ -11,7 +11,7 @@ type roundSource interface {
 // allSources is the order of a hunt: a source gets its turn only if all before it have no round.
 var allSources = orderedSources{
 	repeatSource{},
-	trialStartSource{},
+	baselineSmokeTestSource{},
 	replaySource{onlyLikely: true},
 	controlRunSource{before: searchSources},
 	searchSources,
@@ -33,7 +33,7 @@ type orderedSources []roundSource
 
 func (all orderedSources) next(p *planner) (round, bool) {
 	for _, s := range all {
-		p.beginChoice()
+		p.resetChoiceState()
 		if r, ok := s.next(p); ok {
 			return r, true
 		}

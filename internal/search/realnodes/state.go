@@ -20,11 +20,12 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// forgetDays is how long a failure that is not listed stays in the state after it last occurred.
-const forgetDays = 30
+// failureRetentionDays is how long a failure that is not listed stays in the state after it last
+// occurred.
+const failureRetentionDays = 30
 
-// shrinksMax is the number of hunts that shrink one failure.
-const shrinksMax = 4
+// shrinkingHuntsMax is the number of hunts that shrink one failure.
+const shrinkingHuntsMax = 4
 
 // A persistentState is what the hunts of one store pass on to the next.
 type persistentState struct {
@@ -139,7 +140,7 @@ func (s *persistentState) applyEntry(e logEntry, plan hunt.Plan, now time.Time) 
 		s.addShrunk(e)
 	}
 
-	oldest := now.AddDate(0, 0, -forgetDays).Format(time.DateOnly)
+	oldest := now.AddDate(0, 0, -failureRetentionDays).Format(time.DateOnly)
 	s.Leads = filter(s.Leads, func(l lead) bool { return l.Day >= oldest })
 	maps.DeleteFunc(s.Failures, func(name string, f oldFailure) bool {
 		return f.Last < oldest && plan.Known[name] == ""
@@ -183,7 +184,7 @@ func (s *persistentState) addRun(e logEntry, today string) {
 			continue
 		}
 		if f.Test.Workload == "" { // any run that the state has is at least as small as this one
-			f.Run, f.Shrinks = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}, shrinksMax
+			f.Run, f.Shrinks = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}, shrinkingHuntsMax
 		}
 		f.First, f.Last, f.Size = cmp.Or(f.First, today), today, max(f.Size, g.Size)
 		if e.Provisional {

@@ -96,7 +96,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 	example := hunt.Example{Seed: e.Seed, Repeat: f.Repeat, Run: f.Run}
 	if doubt != "" {
 		if p.comparison != nil {
-			p.suspectDegradations(e, nil, example)
+			p.addSevereDegradations(e, nil, example)
 		}
 		return
 	}

@@ -30,9 +30,9 @@ type suspect struct {
 	hasEarlierReplays bool          // from earlier hunts
 	acceptedAs        string        // for a degradation, see [suspect.knownName]
 	// A replay of this hunt has shown the failure. Earlier hunts may have had another build.
-	recurred  bool
-	rechecked bool // a replay of this hunt has tested the baseline
-	unchecked int  // replays that could not have shown the failure, since it last recurred
+	recurred            bool
+	baselineRechecked   bool // a replay of this hunt has tested the baseline
+	inconclusiveReplays int  // replays that could not have shown the failure, since it last recurred
 	// Why the last such replay of the baseline could not, if that is known.
 	baselineObstacle string
 	settled          bool
@@ -44,9 +44,9 @@ type replayTest struct {
 	round
 	id string // see [round.testID]
 
-	unchecked       int         // replays that could not have shown the failure
-	failingClusters []string    // of each replay that has shown it
-	example         *hunt.Group // from the worst of those replays
+	inconclusiveReplays int         // replays that could not have shown the failure
+	failingClusters     []string    // of each replay that has shown it
+	example             *hunt.Group // from the worst of those replays
 }
 
 func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
@@ -66,9 +66,9 @@ func (s *suspect) testWithID(id string) *replayTest {
 // neededFaultKinds returns the kinds of fault that the failure probably needs.
 func (s *suspect) neededFaultKinds() []string { return failure.Parse(s.Group.Name).Kinds }
 
-// followsCrash reports whether the failure needs a fault that was not injected, because a node has
-// crashed by itself.
-func (s *suspect) followsCrash() bool {
+// needsSpontaneousCrash reports whether the failure needs a fault that was not injected, because a
+// node has crashed by itself.
+func (s *suspect) needsSpontaneousCrash() bool {
 	return !containsAll(failure.FaultKinds(s.Run.Faults), s.neededFaultKinds())
 }
 
@@ -89,10 +89,10 @@ func (s *suspect) covers(later suspect, replayID string) bool {
 		return s.testWithID(replayID) != nil
 	case s.answer() == hunt.Regression:
 		return true
-	case s.followsCrash() && !later.followsCrash():
+	case s.needsSpontaneousCrash() && !later.needsSpontaneousCrash():
 		return false
 	}
-	return replayID != "" || s.Hunts == 0 && s.Sighting.Size >= later.Sighting.comparableSize()
+	return replayID != "" || s.Hunts == 0 && s.Sighting.Size >= later.Sighting.minComparableSize()
 }
 
 // isProbablySameBug reports whether a suspect is another symptom of a regression, or the same
@@ -151,10 +151,10 @@ func (s *suspect) isTooRare() bool {
 		all += len(runs)
 		missed += len(runs) - countAtLeast(runs, s.Sighting.scale().smallest)
 	}
-	return s.answer() != hunt.Regression && (missed >= missesMax || all >= replaysMax)
+	return s.answer() != hunt.Regression && (missed >= replayMissesMax || all >= replaysMax)
 }
 
-// staysOpen reports whether the state passes the suspect on to the next hunt.
-func (s *suspect) staysOpen() bool {
-	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < huntsMax
+// carriesOverToNextHunt reports whether the state passes the suspect on to the next hunt.
+func (s *suspect) carriesOverToNextHunt() bool {
+	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < undecidedHuntsMax
 }

@@ -14,43 +14,45 @@ type patternStrategy struct {
 	// opening lists the first patterns, in order. [untriedKindSource] inserts rounds after the
 	// first.
 	opening []*faultPattern
-	// againstBaseline lists the patterns with which every hunt with a baseline begins. The replays
-	// that confirm a regression take minutes, so the patterns that find most bugs must come early.
-	againstBaseline []*faultPattern
-	weights         map[*faultPattern]float64 // for the draws after the opening; default 2
+	// openingWithBaseline lists the patterns with which every hunt with a baseline begins. The
+	// replays that confirm a regression take minutes, so the patterns that find most bugs must come
+	// early.
+	openingWithBaseline []*faultPattern
+	weights             map[*faultPattern]float64 // for the draws after the opening; default 2
 }
 
 var (
-	// withRepair is for stores whose replicas may differ until they are repaired. Most of their
-	// published bugs need a replica that is behind, or moving data.
-	withRepair = patternStrategy{
-		opening:         []*faultPattern{inTurn, movingData, staleReplicas, rapidRestarts, lastingFaults, shortFaults},
-		againstBaseline: []*faultPattern{staleReplicas, inTurn},
+	// repairingStoreStrategy is for stores whose replicas may differ until they are repaired. Most
+	// of their published bugs need a replica that is behind, or moving data.
+	repairingStoreStrategy = patternStrategy{
+		opening:             []*faultPattern{inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern},
+		openingWithBaseline: []*faultPattern{staleReplicasPattern, inTurn},
 		weights: map[*faultPattern]float64{
-			inTurn: 4, movingData: 4, staleReplicas: 4, rapidRestarts: 4, lastingFaults: 4, damagedFiles: 1,
+			inTurn: 4, movingDataPattern: 4, staleReplicasPattern: 4, rapidRestartsPattern: 4, lastingFaults: 4, damagedFilesPattern: 1,
 		},
 	}
-	// withoutRepair is for all other stores, whose bugs are mostly in the recovery from a crash.
-	withoutRepair = patternStrategy{
+	// nonRepairingStoreStrategy is for all other stores, whose bugs are mostly in the recovery from
+	// a crash.
+	nonRepairingStoreStrategy = patternStrategy{
 		opening: []*faultPattern{
-			rapidRestarts, movingData, rapidRestarts, inTurn, rapidRestarts, lastingFaults,
+			rapidRestartsPattern, movingDataPattern, rapidRestartsPattern, inTurn, rapidRestartsPattern, lastingFaults,
 		},
-		againstBaseline: []*faultPattern{rapidRestarts},
-		weights:         map[*faultPattern]float64{rapidRestarts: 8, inTurn: 3, damagedFiles: 1, contention: 1},
+		openingWithBaseline: []*faultPattern{rapidRestartsPattern},
+		weights:             map[*faultPattern]float64{rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1},
 	}
 )
 
 func (p *planner) strategy() patternStrategy {
 	if p.offer.Repairs {
-		return withRepair
+		return repairingStoreStrategy
 	}
-	return withoutRepair
+	return nonRepairingStoreStrategy
 }
 
 // firstPatterns returns the patterns with which every hunt begins, whatever earlier hunts have run.
 func (p *planner) firstPatterns() []*faultPattern {
 	if p.comparison != nil {
-		return p.strategy().againstBaseline
+		return p.strategy().openingWithBaseline
 	}
 	return p.strategy().opening[:1]
 }
@@ -82,20 +84,20 @@ var formWeights = map[string]float64{plainData: 4, unusualKeys: 2.5, largeValues
 
 // patternWeightOverrides overrides the weight of a workload or a form of data within one pattern.
 var patternWeightOverrides = map[*faultPattern]map[string]float64{
-	rapidRestarts: {kv.Unique: 16},  // this workload shows every write that a crash loses
-	movingData:    {unusualKeys: 8}, // transfers encode keys in their own way
+	rapidRestartsPattern: {kv.Unique: 16},  // this workload shows every write that a crash loses
+	movingDataPattern:    {unusualKeys: 8}, // transfers encode keys in their own way
 }
 
 // Further weights. The alternative to each has the weight 1.
 const (
-	mixedWeight     = 8   // all workloads at once
-	unmixableWeight = 3   // a workload that can only run alone
-	smallestWeight  = 1.5 // the smallest cluster, for the patterns that may use it
+	mixedWeight           = 8   // all workloads at once
+	unmixableWeight       = 3   // a workload that can only run alone
+	smallestClusterWeight = 1.5 // the smallest cluster, for the patterns that may use it
 )
 
 // One in so many rounds is of a special kind.
 const (
-	avoidEvery   = 2 // it leaves out the faults of a failure
-	followEvery  = 3 // it may follow up a lead
-	suspectEvery = 4 // it keeps the workloads under which nodes crash or hang
+	avoidFailureFaultsEvery    = 2 // it leaves out the faults of a failure
+	followUpLeadEvery          = 3 // it may follow up a lead
+	keepCrashingWorkloadsEvery = 4 // it keeps the workloads under which nodes crash or hang
 )
