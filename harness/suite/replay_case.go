@@ -57,7 +57,7 @@ func (j job) runCaseUntilFailure(
 	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
 ) (harness.Result, error) {
 	shown := h.Progress
-	return repro.RunUntilFailure(ctx, c.Is, func(
+	return repro.RunUntilFailure(ctx, c.MatchesAnomaly, func(
 		ctx context.Context, watch func(runner.Progress),
 	) (harness.Result, error) {
 		h.Progress = func(p runner.Progress) {

@@ -179,7 +179,7 @@ func ReadRegressions(paths []string) (tests []RegressionTest, err error) {
 			}
 			c, err := repro.Decode(data)
 			if err == nil {
-				err = c.CanFail()
+				err = c.CheckCanFail()
 			}
 			if err != nil {
 				return nil, fmt.Errorf("%s: %w", file, err)
@@ -215,7 +215,7 @@ func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (wors
 	for _, t := range tests {
 		runs := cmp.Or(r.Count, t.RequiredPasses())
 		r.Progressf("%s: up to %s", t.File, story.Count(runs, "run", "runs"))
-		if t.NeedsOwnCrash() {
+		if t.NeedsSpontaneousCrash() {
 			r.Progressf("  its faults have no kill, so the test relies on a node that crashes by itself")
 		}
 

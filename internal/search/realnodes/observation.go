@@ -85,7 +85,7 @@ type runObservation struct {
 
 	// Only replays have the fields below.
 	Cluster     string `json:"cluster,omitempty"`      // empty for nodes that the hunt cannot replace
-	MissedPoint string `json:"missed_point,omitempty"` // see [repro.MissedPoints]
+	MissedPoint string `json:"missed_point,omitempty"` // see [repro.WhyCrashPointsMissed]
 	Cut         bool   `json:"cut,omitempty"`          // the hunt had no time to finish the run
 }
 
@@ -114,7 +114,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 	}
 	if a.round.Purpose == forComparison {
 		o.Test, o.Cluster = a.round.testID(), a.clusterName
-		o.MissedPoint = repro.MissedPoints(a.Result)
+		o.MissedPoint = repro.WhyCrashPointsMissed(a.Result)
 		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.observer.memberChangeStuck.Load()
 	}
 

@@ -24,8 +24,8 @@ import (
 // caseFormatVersion is the version of a case's file.
 const caseFormatVersion = 1
 
-// earlierFile is a file in a run's folder. It lists the earlier runs on the same nodes.
-const earlierFile = "earlier.json"
+// earlierRunsFile is a file in a run's folder. It lists the earlier runs on the same nodes.
+const earlierRunsFile = "earlier.json"
 
 // A Case describes how to reproduce a failure: the run that fails, and any earlier runs on the same
 // nodes.
@@ -62,12 +62,12 @@ func SaveEarlierRuns(dir string, runs []Run) error {
 	if err != nil {
 		return err
 	}
-	return os.WriteFile(filepath.Join(dir, earlierFile), data, 0o644)
+	return os.WriteFile(filepath.Join(dir, earlierRunsFile), data, 0o644)
 }
 
 // readEarlierRuns is the reverse of [SaveEarlierRuns].
 func readEarlierRuns(dir string) (runs []Run, err error) {
-	file := filepath.Join(dir, earlierFile)
+	file := filepath.Join(dir, earlierRunsFile)
 	data, err := os.ReadFile(file)
 	if err == nil {
 		err = json.Unmarshal(data, &runs)
@@ -88,9 +88,9 @@ func InstancesWithSymptom(res harness.Result, symptom string) ([]failure.Instanc
 // matchingInstances returns the anomalies of a run that have the case's symptom, in the case's
 // workload.
 func (c Case) matchingInstances(res harness.Result) []failure.Instance {
-	all, least := failure.InstancesInRun(res, c.earlierKinds()), max(c.AtLeast, 1)
+	all, least := failure.InstancesInRun(res, c.earlierFaultKinds()), max(c.AtLeast, 1)
 	if failure.IsDegradation(c.Failure) {
-		all = c.measurements(res)
+		all = c.measuredDegradations(res)
 	}
 	if failure.AnomalyKind(c.Failure) == failure.FrequentErrors {
 		least = max(least, failure.ErrorOddsMin)
@@ -102,8 +102,8 @@ func (c Case) matchingInstances(res harness.Result) []failure.Instance {
 	})
 }
 
-// measurements returns what a run has measured of the case's degradation, in any size.
-func (c Case) measurements(res harness.Result) (found []failure.Instance) {
+// measuredDegradations returns what a run has measured of the case's degradation, in any size.
+func (c Case) measuredDegradations(res harness.Result) (found []failure.Instance) {
 	all, _ := failure.MeasureDegradations(res) // without its measurement, the run counts as inconclusive
 	for _, m := range all {
 		if m.Is(c.Failure) {
@@ -141,8 +141,8 @@ func (c Case) workload() string {
 	return name
 }
 
-// earlierKinds returns the kinds of fault of the earlier runs.
-func (c Case) earlierKinds() []string {
+// earlierFaultKinds returns the kinds of fault of the earlier runs.
+func (c Case) earlierFaultKinds() []string {
 	var faults []harness.Fault
 	for _, r := range c.Earlier {
 		faults = append(faults, r.Faults...)
@@ -272,8 +272,8 @@ func Decode(data []byte) (c Case, err error) {
 	return c, nil
 }
 
-// CanFail returns an error if an edit has left a regression test that would always pass.
-func (c Case) CanFail() error {
+// CheckCanFail returns an error if an edit has left a regression test that would always pass.
+func (c Case) CheckCanFail() error {
 	if c.Test.Time <= 0 {
 		return engine.Invalidf(`it has no "test" with a "time"`)
 	}
@@ -289,8 +289,9 @@ func (c Case) CanFail() error {
 // itself, the run restarts the node and records a kill.
 const killKind = "kill"
 
-// NeedsOwnCrash reports whether the failure's name has a kill that the case does not inject.
-func (c Case) NeedsOwnCrash() bool {
+// NeedsSpontaneousCrash reports whether the failure's name has a kill that the case does not
+// inject.
+func (c Case) NeedsSpontaneousCrash() bool {
 	return slices.Contains(c.faultKinds(), killKind) && !slices.Contains(failure.FaultKinds(c.Faults), killKind)
 }
 

@@ -14,9 +14,9 @@ import (
 
 const (
 	// A smaller case that can still fail may pass by chance. So each smaller case gets enough runs
-	// that the probability of rejecting it wrongly is at most rejectMax, but no more than triesMax
-	// runs.
-	triesMax, rejectMax = 5, 0.25
+	// that the probability of rejecting it wrongly is at most falseRejectChanceMax, but no more
+	// than runsPerCandidateMax runs.
+	runsPerCandidateMax, falseRejectChanceMax = 5, 0.25
 	// reproduceMax limits the replays of the original case. The budget may end the replays sooner.
 	reproduceMax = 30
 	// gapUsual is the minimum length of a fault, or of a pause between faults, because real nodes
@@ -50,8 +50,8 @@ type MinimizedCase struct {
 // A minimization is the state of one search.
 type minimization struct {
 	Minimizer
-	best      MinimizedCase
-	faultFree int // runs without faults that have passed
+	best            MinimizedCase
+	faultFreePasses int // runs without faults that have passed
 }
 
 // Minimize reproduces a case, and then makes it smaller until the budget or ctx ends. origin is the
@@ -85,7 +85,7 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Result) error {
 	s.best.Case = c.withRun(c.Run)
 	s.best.RunsPerCandidate = 1
-	tries := triesMax
+	tries := runsPerCandidateMax
 	if s.Budget > 0 {
 		tries = reproduceMax
 		guesses := slices.CompactFunc([]Run{c.WithOnlyKinds(nil), c.WithOnlyKinds(c.faultKinds())}, Run.Equal)
@@ -112,7 +112,7 @@ func (s *minimization) reproduce(ctx context.Context, c Case, origin harness.Res
 
 	// The failure has not recurred, so a passed run without faults proves little. Assume anyway
 	// that a fault is needed, so that a resumed search does not spend its time on the same guess.
-	s.best.NeedsFault = s.best.NeedsFault || s.faultFree > 0
+	s.best.NeedsFault = s.best.NeedsFault || s.faultFreePasses > 0
 	if err != nil && (s.best.Tries == 0 || !errors.Is(err, context.DeadlineExceeded)) {
 		return fmt.Errorf("repeat the run: %w", err)
 	}
@@ -127,7 +127,7 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 	// Estimate the failure rate from the replays of all variants, including the variants that never
 	// showed the failure.
 	rate := Case{Shown: 1, Tries: max(c.Tries, s.best.Tries)}
-	s.best.RunsPerCandidate = rate.runsForMissChance(rejectMax, triesMax)
+	s.best.RunsPerCandidate = rate.runsForMissChance(falseRejectChanceMax, runsPerCandidateMax)
 	shows := func(r Run) (ok bool) {
 		if err == nil {
 			ok, err = s.trySmallerRun(ctx, r)
@@ -135,7 +135,7 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 		return ok
 	}
 
-	shows(c.truncatedTo(s.best.Result))
+	shows(c.withLoadShortenedFor(s.best.Result))
 	shows(c.withWorkloads(c.failingWorkloads(s.best.Result)))
 	if slices.Contains(c.workloads(), kv.Unique) {
 		// Also try the simplest workload alone, because a crash does not tell which workload caused
@@ -151,7 +151,7 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 	}
 
 	// Shorten the load again: the remaining workloads now get all operations, so they fail sooner.
-	shows(c.truncatedTo(s.best.Result))
+	shows(c.withLoadShortenedFor(s.best.Result))
 	plain := c.Run
 	plain.Test.UnusualKeys = false
 	if !s.Coarse {
@@ -220,8 +220,8 @@ func (s *minimization) trySmallerRun(ctx context.Context, r Run) (bool, error) {
 			return false, err
 		}
 		if faultFree {
-			s.faultFree++
-			s.best.NeedsFault = s.best.Result.Verdict != "" && s.faultFree >= s.best.RunsPerCandidate
+			s.faultFreePasses++
+			s.best.NeedsFault = s.best.Result.Verdict != "" && s.faultFreePasses >= s.best.RunsPerCandidate
 		}
 	}
 	return false, nil

@@ -77,14 +77,14 @@ func TestRareFailureGetsMoreRunsBeforeItIsBlamedOnAFault(t *testing.T) {
 
 func TestCoarseSearchKeepsTheFaultsOfTheName(t *testing.T) {
 	best, tried := minimizeSample(t, Minimizer{Coarse: true}, func([]string, int) bool { return true })
-	if !slices.Equal(tried, []string{"unique[kill]"}) || best.Case.CanFail() != nil {
+	if !slices.Equal(tried, []string{"unique[kill]"}) || best.Case.CheckCanFail() != nil {
 		t.Errorf("got %+v after %q, want only unique[kill] tried", best.Case, tried)
 	}
 }
 
 func TestReplayEndsOnlyAtItsOwnFailure(t *testing.T) {
 	for kind, ends := range map[string]bool{"lost": true, "other": false} {
-		_, err := RunUntilFailure(t.Context(), caseUnder("kill").Is,
+		_, err := RunUntilFailure(t.Context(), caseUnder("kill").MatchesAnomaly,
 			func(ctx context.Context, watch func(runner.Progress)) (harness.Result, error) {
 				watch(runner.Progress{Violation: &harness.Anomaly{Kind: kind}})
 				if (ctx.Err() != nil) != ends {

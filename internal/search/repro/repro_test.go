@@ -71,7 +71,7 @@ func TestReproducingTriesLongerAndEarlierRuns(t *testing.T) {
 }
 
 func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
-	for _, row := range [][3]int{{3, 3, 3}, {1, 4, 16}, {1, 20, verifyMax}} {
+	for _, row := range [][3]int{{3, 3, 3}, {1, 4, 16}, {1, 20, verifyRunsMax}} {
 		if got := (Case{Shown: row[0], Tries: row[1]}).RequiredPasses(); got != row[2] {
 			t.Errorf("%v: got %d, want %d", row, got, row[2])
 		}
@@ -192,12 +192,12 @@ func TestFileHasNoPathOfItsMachineAndIsValidated(t *testing.T) {
 	c.Earlier = []Run{c.Run}
 	text := string(c.WithoutLocalPaths().Encode())
 	if got, err := Decode([]byte("\ufeff" + text)); err != nil || got.Test.Client != "sh ./c.sh" ||
-		got.CanFail() != nil || strings.Contains(text, "/ci") {
+		got.CheckCanFail() != nil || strings.Contains(text, "/ci") {
 		t.Errorf("got %v for %s, want a case that can fail, with relative paths", err, text)
 	}
 
 	for _, edited := range []Run{{Test: c.Test}, {Faults: c.Faults}} {
-		if (Case{Failure: c.Failure, Run: edited}).CanFail() == nil {
+		if (Case{Failure: c.Failure, Run: edited}).CheckCanFail() == nil {
 			t.Errorf("%+v would always pass", edited)
 		}
 	}
@@ -246,10 +246,10 @@ func TestCaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
 	saved, err := CaseOf(res, engine.Test{Time: time.Second}, "lost")
 	saved.Shown, saved.Tries = 3, 3
 	c, unread := Decode(saved.Encode())
-	if err := errors.Join(err, unread, c.CanFail()); err != nil {
+	if err := errors.Join(err, unread, c.CheckCanFail()); err != nil {
 		t.Fatal(err)
 	}
-	if c.Failure != "lost under kill" || !c.NeedsOwnCrash() {
+	if c.Failure != "lost under kill" || !c.NeedsSpontaneousCrash() {
 		t.Errorf("got %+v, want \"lost under kill\" with the node's own crash", c)
 	}
 

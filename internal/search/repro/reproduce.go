@@ -18,8 +18,8 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// unknownMax is the number of inconclusive runs in a row after which a try is given up.
-const unknownMax = 3
+// inconclusiveStreakMax is the number of inconclusive runs in a row after which a try is given up.
+const inconclusiveStreakMax = 3
 
 // ErrInconclusive means that runs neither showed a failure nor tested for it.
 var ErrInconclusive = errors.New("inconclusive")
@@ -34,7 +34,7 @@ func (c Case) whyUntested(res harness.Result) string {
 	switch {
 	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
 		return cmp.Or(res.Trouble, strings.Join(res.Reasons, "; "), "a run had no verdict")
-	case c.lacksOperations(res):
+	case c.hasTooFewOperations(res):
 		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK, c.Operations)
 	}
 
@@ -46,13 +46,14 @@ func (c Case) whyUntested(res harness.Result) string {
 			return "no fault of the kind " + kind + " was verified"
 		}
 	}
-	return cmp.Or(MissedPoints(res), c.whyUnchecked(res))
+	return cmp.Or(WhyCrashPointsMissed(res), c.whyUnchecked(res))
 }
 
-// MissedPoints returns why a replay has not tested its crash points, or "". A node that misses its
-// point is killed at another instant, where the bug may not show. Some points are rare, so a replay
-// with many points need only reach most of them, as long as all their functions still exist.
-func MissedPoints(res harness.Result) string {
+// WhyCrashPointsMissed returns why a replay has not tested its crash points, or "". A node that
+// misses its point is killed at another instant, where the bug may not show. Some points are rare,
+// so a replay with many points need only reach most of them, as long as all their functions still
+// exist.
+func WhyCrashPointsMissed(res harness.Result) string {
 	reached := make(map[string]bool) // by the name of the point
 	for _, r := range res.Faults {
 		if name := r.Evidence.MissingFunction; name != "" {
@@ -70,11 +71,11 @@ func MissedPoints(res harness.Result) string {
 	return "no node came to the crash point " + strings.Join(missed, ", or ")
 }
 
-// lacksOperations reports whether a run completed too few operations, compared with the run that
-// showed the failure. The threshold is higher for a crash, which often needs a certain amount of
-// data. The original run ended soon after the crash, so that run wrote little more than the
+// hasTooFewOperations reports whether a run completed too few operations, compared with the run
+// that showed the failure. The threshold is higher for a crash, which often needs a certain amount
+// of data. The original run ended soon after the crash, so that run wrote little more than the
 // necessary amount.
-func (c Case) lacksOperations(res harness.Result) bool {
+func (c Case) hasTooFewOperations(res harness.Result) bool {
 	switch {
 	case c.Checker != crash.Name:
 		return res.Stats.OK < c.Operations/2
@@ -86,7 +87,7 @@ func (c Case) lacksOperations(res harness.Result) bool {
 
 // whyUnchecked says why a run lacks the check that found the case's failure, or returns "".
 func (c Case) whyUnchecked(res harness.Result) string {
-	if failure.IsDegradation(c.Failure) && len(c.measurements(res)) == 0 {
+	if failure.IsDegradation(c.Failure) && len(c.measuredDegradations(res)) == 0 {
 		return "the run could not have shown " + c.Failure
 	}
 
@@ -123,8 +124,8 @@ func (c Case) isShownBy(res harness.Result) bool {
 	})
 }
 
-// errShown interrupts a run that has served its purpose.
-var errShown = errors.New("the failure has shown")
+// errFailureReproduced interrupts a run that has served its purpose.
+var errFailureReproduced = errors.New("the failure has shown")
 
 // RunUntilFailure calls run, and cancels run's context as soon as run reports an anomaly for which
 // wanted returns true. run must report its progress to the function that it receives.
@@ -137,18 +138,18 @@ func RunUntilFailure(
 	defer interrupt(nil)
 	res, err := run(ctx, func(p runner.Progress) {
 		if p.Violation != nil && wanted(*p.Violation) {
-			interrupt(errShown)
+			interrupt(errFailureReproduced)
 		}
 	})
-	if errors.Is(context.Cause(ctx), errShown) && !errors.Is(err, runner.ErrNotCleanedUp) {
+	if errors.Is(context.Cause(ctx), errFailureReproduced) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		err = nil
 	}
 	return res, err
 }
 
-// Is reports whether an anomaly has the case's symptom, in the case's workload. One anomaly is not
-// enough for a case with AtLeast.
-func (c Case) Is(a harness.Anomaly) bool {
+// MatchesAnomaly reports whether an anomaly has the case's symptom, in the case's workload. One
+// anomaly is not enough for a case with AtLeast.
+func (c Case) MatchesAnomaly(a harness.Anomaly) bool {
 	if w := c.workload(); w != "" && len(c.workloads()) > 1 && together.Owner(a.Key) != w {
 		return false
 	}
@@ -173,10 +174,10 @@ func (run Runner) RunUntilConclusive(ctx context.Context, c Case) (res harness.R
 			return res, shows, nil
 		case err != nil && res.Dir == "": // as when the store does not build
 			return res, false, err
-		case n == unknownMax:
+		case n == inconclusiveStreakMax:
 			return res, false, fmt.Errorf("%d runs in a row were %w: %s",
 				n, ErrInconclusive, cmp.Or(c.whyUntested(res), strings.Join(res.Reasons, "; ")))
-		case res.Verdict == harness.Valid && c.lacksOperations(res): // the store has become slower
+		case res.Verdict == harness.Valid && c.hasTooFewOperations(res): // the store has become slower
 			c.Run = c.withDoubleLength()
 		}
 		RemoveRunFolder(res)

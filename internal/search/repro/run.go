@@ -14,7 +14,7 @@ import (
 	"cartwheel/workloads/together"
 )
 
-// loadMin is the minimum duration to which [Run.truncatedTo] shortens a load.
+// loadMin is the minimum duration to which [Run.withLoadShortenedFor] shortens a load.
 const loadMin = 10 * time.Second
 
 // A Run is a test with its faults.
@@ -81,10 +81,11 @@ func (r Run) withWorkloads(workloads []string) Run {
 	return r
 }
 
-// truncatedTo shortens the run's load. ended is the result of a replay that stopped at the failure.
-// The new load lasts twice as long as the load of that replay, at least loadMin, and long enough
-// for the faults that have begun to end. Later faults are removed. The run never gets longer.
-func (r Run) truncatedTo(ended harness.Result) Run {
+// withLoadShortenedFor shortens the run's load. ended is the result of a replay that stopped at the
+// failure. The new load lasts twice as long as the load of that replay, at least loadMin, and long
+// enough for the faults that have begun to end. Later faults are removed. The run never gets
+// longer.
+func (r Run) withLoadShortenedFor(ended harness.Result) Run {
 	i := slices.IndexFunc(ended.Phases, func(p harness.PhaseRecord) bool { return p.Phase == harness.Load })
 	if i < 0 {
 		return r

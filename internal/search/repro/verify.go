@@ -14,10 +14,10 @@ import (
 )
 
 const (
-	// missMax is the accepted chance that a bug passes its regression test.
-	missMax = 0.05
-	// verifyMax limits the runs of a very rare failure.
-	verifyMax = 50
+	// missChanceMax is the accepted chance that a bug passes its regression test.
+	missChanceMax = 0.05
+	// verifyRunsMax limits the runs of a very rare failure.
+	verifyRunsMax = 50
 )
 
 // missChance returns the probability that n runs all pass although the store has the bug. The
@@ -32,7 +32,7 @@ func (c Case) missChance(n int) float64 {
 }
 
 // RequiredPasses returns how often the case must pass until its failure counts as fixed.
-func (c Case) RequiredPasses() int { return c.runsForMissChance(missMax, verifyMax) }
+func (c Case) RequiredPasses() int { return c.runsForMissChance(missChanceMax, verifyRunsMax) }
 
 // runsForMissChance returns the smallest number of runs for which missChance does not exceed
 // chance. The second argument is an upper limit for the result.
@@ -69,9 +69,9 @@ type regressionCheck struct {
 	c      Case
 	triage failure.Triage
 
-	knownMatch string // a known failure that matches the same anomaly as the case's failure
-	hits       int    // the runs that have shown either the rival or the case's failure
-	controls   int    // runs without faults that have passed
+	knownMatch        string // a known failure that matches the same anomaly as the case's failure
+	hits              int    // the runs that have shown either the rival or the case's failure
+	passedControlRuns int    // runs without faults that have passed
 
 	// For a crash: the name of a different new crash, and the number of runs that had such a crash.
 	otherCrash     string
@@ -139,7 +139,7 @@ func (v *regressionCheck) runOnce(ctx context.Context, n int) (decided bool, err
 
 // recordOtherFailures adds the other failures of a run, and reports whether one is new.
 func (v *regressionCheck) recordOtherFailures(res harness.Result, shows bool) (isNew bool) {
-	failures := v.triage.Classify(failure.InstancesInRun(res, v.c.earlierKinds()))
+	failures := v.triage.Classify(failure.InstancesInRun(res, v.c.earlierFaultKinds()))
 	newCrash := func(f failure.Failure) bool { return !f.Known && f.Checker == crash.Name }
 	if i := slices.IndexFunc(failures, newCrash); i >= 0 && v.c.Checker == crash.Name {
 		v.otherCrash = failures[i].Name
@@ -212,7 +212,7 @@ func (v *regressionCheck) compareWithControl(ctx context.Context, n int) (decide
 		return false, err
 	}
 	control.Run = v.c.WithOnlyKinds(nil)
-	for ; v.controls < n; v.controls++ {
+	for ; v.passedControlRuns < n; v.passedControlRuns++ {
 		res, shows, err := v.run.RunUntilConclusive(ctx, control)
 		RemoveRunFolder(res)
 		if shows || err != nil {
@@ -221,7 +221,7 @@ func (v *regressionCheck) compareWithControl(ctx context.Context, n int) (decide
 			return true, err
 		}
 	}
-	if FisherPValue(v.hits, n, 0, n) > missMax {
+	if FisherPValue(v.hits, n, 0, n) > missChanceMax {
 		return false, nil
 	}
 	v.conclude(harness.Invalid, fmt.Sprintf("it failed in %d of %d runs, and in none without faults", v.hits, n))
