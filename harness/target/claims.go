@@ -80,7 +80,7 @@ func (f *targetFile) parseClaims(settings map[string]string) (Claims, fieldProbl
 		c.Model = model
 	}
 
-	err := thirdparty.CheckAvailability(c.Availability)
+	err := thirdparty.ValidateAvailabilityClaim(c.Availability)
 	p.require(err == nil, "availability", "%v", err)
 	c.TTLGranularity, err = timeField{text: f.TTLGranularity}.duration(settings)
 	p.require(err == nil, "ttl-granularity", "%v", err)

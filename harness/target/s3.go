@@ -22,7 +22,7 @@ var _ thirdparty.Initializer = s3Protocol{}
 func newS3Protocol() s3Protocol {
 	able := harness.Abilities{Can: []string{harness.Get, harness.Put, harness.Delete, harness.Scan}}
 	return s3Protocol{newSecurableProtocol(able, openS3, login.User, login.Password, login.Token, "region",
-		"bucket", s3client.IfMatch, s3client.IfNoneMatch)}
+		"bucket", s3client.IfMatchSetting, s3client.IfNoneMatchSetting)}
 }
 
 func openS3(h Hello, l login.Login) (harness.Client, error) {
@@ -35,7 +35,7 @@ func openS3(h Hello, l login.Login) (harness.Client, error) {
 func (p s3Protocol) Able(ctx context.Context, h Hello) (harness.Abilities, error) {
 	able, err := p.securableProtocol.Able(ctx, h)
 	for _, c := range []struct{ setting, function string }{
-		{s3client.IfMatch, harness.CAS}, {s3client.IfNoneMatch, harness.PutIfAbsent},
+		{s3client.IfMatchSetting, harness.CAS}, {s3client.IfNoneMatchSetting, harness.PutIfAbsent},
 	} {
 		switch value := h.Settings[c.setting]; value {
 		case "", "on", "true":

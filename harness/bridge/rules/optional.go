@@ -124,14 +124,14 @@ func checkOwners(ctx context.Context, t *clientTester) error {
 	}
 
 	if c := t.claims.Cluster; c != nil {
-		if err := thirdparty.CheckOwners(after.Owners, c); err != nil {
+		if err := thirdparty.CheckOwnerNames(after.Owners, c); err != nil {
 			return violationf(remedy, "%v", err)
 		}
 		return nil
 	}
 
 	// This is no violation, because the check need not be told about all nodes.
-	if err := thirdparty.CheckOwners(after.Owners, fixed.New(t.hello.Nodes)); err != nil {
+	if err := thirdparty.CheckOwnerNames(after.Owners, fixed.New(t.hello.Nodes)); err != nil {
 		return skipError(err.Error() + ". If --at names all nodes, no run will understand it either")
 	}
 	return nil

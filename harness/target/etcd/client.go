@@ -39,7 +39,7 @@ type Options struct {
 // Open is [New] with a login.
 func Open(o Options) harness.Client {
 	return &client{
-		http:         login.Client(authenticatingTransport(o.Login.Transport(), o.Address, o.Login)),
+		http:         login.NoRedirectClient(authenticatingTransport(o.Login.Transport(), o.Address, o.Login)),
 		url:          "http://" + o.Address + "/v3/",
 		counts:       o.Workload == "counter",
 		serializable: o.Serializable,

@@ -32,7 +32,7 @@ func New(address string, transport http.RoundTripper) *Node {
 	if transport == nil {
 		transport = &http.Transport{MaxConnsPerHost: 1, DisableCompression: true}
 	}
-	return &Node{address, login.Client(transport)}
+	return &Node{address, login.NoRedirectClient(transport)}
 }
 
 // Close closes the connection.

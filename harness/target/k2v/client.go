@@ -55,7 +55,7 @@ func New(o Options) harness.Client {
 	signed := func(*http.Request, string) error { return nil } // see [client.newSignedRequest]
 	o.Transport = o.Login.HTTP(o.Transport, login.Scheme{Add: signed})
 	return &client{
-		http: login.Client(o.Transport), bucketURL: "http://" + o.Address + "/" + Bucket,
+		http: login.NoRedirectClient(o.Transport), bucketURL: "http://" + o.Address + "/" + Bucket,
 		region: o.Region, signer: v4.NewSigner(), key: key,
 	}
 }

@@ -56,7 +56,7 @@ func New(o Options) harness.Client {
 		path = "/types/" + escapePathSegment(kind) + path
 	}
 	return &client{
-		http: login.Client(o.Transport), keysURL: "http://" + o.Address + path,
+		http: login.NoRedirectClient(o.Transport), keysURL: "http://" + o.Address + path,
 		strict: o.Strict, node: httpjson.New(o.Address, o.Transport), bucketType: kind,
 	}
 }

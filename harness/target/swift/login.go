@@ -35,7 +35,7 @@ func (o Options) authenticate(ctx context.Context, c *http.Client) (string, erro
 		return "", err
 	}
 	if response.StatusCode/100 == 4 {
-		return "", login.ErrorFromResponse(response)
+		return "", login.RefusalFromResponse(response)
 	}
 
 	_ = response.Body.Close() // the answer is in the header

@@ -11,8 +11,8 @@ import (
 	"cartwheel/harness"
 )
 
-// reasonMax limits how many bytes of a refusal are quoted.
-const reasonMax = 300
+// refusalBytesMax limits how many bytes of a refusal are quoted.
+const refusalBytesMax = 300
 
 // Transport returns an HTTP transport with at most one connection to each host. URLs must begin
 // with http:// even if the login uses TLS, because the transport's dialer does the TLS handshake.
@@ -20,9 +20,9 @@ func (l Login) Transport() *http.Transport {
 	return &http.Transport{MaxConnsPerHost: 1, DisableCompression: true, DialContext: l.Dial}
 }
 
-// Client returns a client that follows no redirect. A redirect would take credentials to another
-// host, and the history would name a node that did not serve the request.
-func Client(t http.RoundTripper) *http.Client {
+// NoRedirectClient returns a client that follows no redirect. A redirect would take credentials to
+// another host, and the history would name a node that did not serve the request.
+func NoRedirectClient(t http.RoundTripper) *http.Client {
 	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse
 	}}
@@ -40,7 +40,7 @@ type Scheme struct {
 // HTTP returns a transport that adds the credentials to each request and sends it through base, by
 // default [Login.Transport]. The statuses 401 and 403 become definite errors, with one exception:
 // if a saved session token gets a 401, the session may have expired, so the transport logs in again
-// and resends the request once. Use the transport with [Client].
+// and resends the request once. Use the transport with [NoRedirectClient].
 func (l Login) HTTP(base http.RoundTripper, s Scheme) http.RoundTripper {
 	if base == nil {
 		base = l.Transport()
@@ -80,10 +80,10 @@ func (t *authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
 		if err != nil || response.StatusCode != http.StatusUnauthorized {
 			return failIfUnauthorized(response, err)
 		}
-		_ = ErrorFromResponse(response) // frees the connection
+		_ = RefusalFromResponse(response) // frees the connection
 	}
 
-	token, err := t.scheme.Open(r.Context(), Client(t.base))
+	token, err := t.scheme.Open(r.Context(), NoRedirectClient(t.base))
 	if err != nil {
 		return nil, harness.NotDone(fmt.Errorf("log in: %w", err))
 	}
@@ -110,16 +110,16 @@ func (t *authTransport) CloseIdleConnections() {
 
 func failIfUnauthorized(r *http.Response, err error) (*http.Response, error) {
 	if err == nil && (r.StatusCode == http.StatusUnauthorized || r.StatusCode == http.StatusForbidden) {
-		return nil, ErrorFromResponse(r)
+		return nil, RefusalFromResponse(r)
 	}
 	return r, err
 }
 
-// ErrorFromResponse closes a response that refuses a login, and returns it as a definite error.
-func ErrorFromResponse(r *http.Response) error {
-	reason, _ := io.ReadAll(io.LimitReader(r.Body, reasonMax)) // the status is enough
+// RefusalFromResponse closes a response that refuses a login, and returns it as a definite error.
+func RefusalFromResponse(r *http.Response) error {
+	reason, _ := io.ReadAll(io.LimitReader(r.Body, refusalBytesMax)) // the status is enough
 	_ = r.Body.Close()
-	if len(reason) == reasonMax {
+	if len(reason) == refusalBytesMax {
 		// The limit may have cut a secret in two, and a partial secret would not be masked. So drop
 		// the last word.
 		reason = reason[:max(0, bytes.LastIndexAny(reason, " \n\""))]

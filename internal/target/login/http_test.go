@@ -33,7 +33,7 @@ func echo(w http.ResponseWriter, r *http.Request) {
 
 // post sends "v" through a new client, and returns the answer.
 func post(l Login, s Scheme, node *httptest.Server) (string, error) {
-	c := Client(l.HTTP(nil, s))
+	c := NoRedirectClient(l.HTTP(nil, s))
 	defer c.CloseIdleConnections()
 	r, err := c.Post("http://"+node.Listener.Addr().String(), "", strings.NewReader("v"))
 	if err != nil {
@@ -87,7 +87,7 @@ func TestSessionIsSharedAndRenewedOnce(t *testing.T) {
 
 func TestRefusalQuotesNoPartOfAWord(t *testing.T) {
 	node := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		http.Error(w, "bad token "+strings.Repeat("s", reasonMax), http.StatusForbidden)
+		http.Error(w, "bad token "+strings.Repeat("s", refusalBytesMax), http.StatusForbidden)
 	}))
 	defer node.Close()
 	_, err := post(Login{}, Scheme{}, node)

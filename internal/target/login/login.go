@@ -75,7 +75,7 @@ func Parse(settings map[string]string) (l Login, err error) {
 	}
 
 	for _, name := range []string{CredsFile, NKeyFile} {
-		if err := checkUserSeedFile(settings[name]); err != nil {
+		if err := checkNKeySeedFile(settings[name]); err != nil {
 			return l, fmt.Errorf("setting %s: %w", name, err)
 		}
 	}
@@ -126,7 +126,7 @@ func Parse(settings map[string]string) (l Login, err error) {
 
 	l.tls.InsecureSkipVerify = mode == "verify-ca" || mode == "unverified"
 	if mode == "verify-ca" {
-		l.tls.VerifyConnection = verifierForRoots(l.tls.RootCAs)
+		l.tls.VerifyConnection = chainOnlyVerifier(l.tls.RootCAs)
 	}
 	return l, nil
 }
@@ -163,9 +163,9 @@ func (l Login) For(n harness.NodeID) Login {
 	return l
 }
 
-// verifierForRoots returns a function that verifies a node's certificate against the authorities in
-// roots, without checking the host name.
-func verifierForRoots(roots *x509.CertPool) func(tls.ConnectionState) error {
+// chainOnlyVerifier returns a function that verifies a node's certificate against the authorities
+// in roots, without checking the host name.
+func chainOnlyVerifier(roots *x509.CertPool) func(tls.ConnectionState) error {
 	return func(s tls.ConnectionState) error {
 		o := x509.VerifyOptions{Roots: roots, Intermediates: x509.NewCertPool()}
 		for _, c := range s.PeerCertificates[1:] { // a node always sends a certificate
@@ -224,16 +224,16 @@ func readPEM(file string) ([]byte, error) {
 	return bytes.TrimPrefix(text, []byte("\ufeff")), err
 }
 
-// userSeed matches the seed of a NATS user's NKey: 36 bytes in base 32.
-var userSeed = regexp.MustCompile(`\bSU[A-Z2-7]{56}\b`)
+// nkeySeedPattern matches the seed of a NATS user's NKey: 36 bytes in base 32.
+var nkeySeedPattern = regexp.MustCompile(`\bSU[A-Z2-7]{56}\b`)
 
-// checkUserSeedFile checks that a file, if one is named, has a user's seed.
-func checkUserSeedFile(file string) error {
+// checkNKeySeedFile checks that a file, if one is named, has a user's seed.
+func checkNKeySeedFile(file string) error {
 	if file == "" {
 		return nil
 	}
 	text, err := os.ReadFile(file)
-	if err == nil && !userSeed.Match(text) {
+	if err == nil && !nkeySeedPattern.Match(text) {
 		err = fmt.Errorf("%s has no seed of a user, which begins with SU", file)
 	}
 	return err

@@ -75,9 +75,9 @@ func ExplainTLSError(err error) error {
 	return err
 }
 
-// hungUp matches the errors that a client without TLS gets from a server that expects TLS. Such a
-// server closes the connection or answers with a TLS alert.
-var hungUp = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malformed HTTP|HTTPS|` +
+// serverWantsTLSPattern matches the errors that a client without TLS gets from a server that
+// expects TLS. Such a server closes the connection or answers with a TLS alert.
+var serverWantsTLSPattern = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malformed HTTP|HTTPS|` +
 	`protocol (response )?version|bad response line|unexpected response line`)
 
 // Diagnose is like [ExplainTLSError], but may also connect to the node. If the node hung up on a
@@ -85,7 +85,7 @@ var hungUp = regexp.MustCompile(`\bEOF\b|reset by peer|broken pipe|closed|malfor
 // Diagnose sends no credentials.
 func (l Login) Diagnose(ctx context.Context, address string, err error) error {
 	if err = ExplainTLSError(err); err == nil || l.tls != nil || errors.Is(err, harness.ErrLogin) ||
-		!hungUp.MatchString(err.Error()) {
+		!serverWantsTLSPattern.MatchString(err.Error()) {
 		return err
 	}
 

@@ -43,8 +43,8 @@ func (a requestOptions) applyTo(w harness.Workload) harness.Workload {
 	return w
 }
 
-// parseOptions reads words such as "r1.w3.strict.blocking", in any order.
-func parseOptions(words string) (a requestOptions, err error) {
+// parseRequestOptions reads words such as "r1.w3.strict.blocking", in any order.
+func parseRequestOptions(words string) (a requestOptions, err error) {
 	copies := cartwheel.Replicas
 	for word := range strings.SplitSeq(words, optionSeparator) {
 		n, _ := strconv.Atoi(strings.TrimLeft(word, "rw")) // 0 if it is not a number
@@ -76,9 +76,10 @@ func (a requestOptions) String() (words string) {
 	return words
 }
 
-// drawOptions picks random request options that preserve the workload's guarantees. Strict quorums
-// still overlap and keep their repair mode. The guarantees of sloppy quorums hold for any options.
-func drawOptions(r *rand.Rand, w harness.Workload) requestOptions {
+// randomRequestOptions picks random request options that preserve the workload's guarantees. Strict
+// quorums still overlap and keep their repair mode. The guarantees of sloppy quorums hold for any
+// options.
+func randomRequestOptions(r *rand.Rand, w harness.Workload) requestOptions {
 	if w.Read.R == 0 || r.IntN(3) == 0 {
 		return requestOptions{}
 	}

@@ -41,7 +41,7 @@ func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
 		w, _ := Workload(rapid.SampledFrom(PassingWorkloadNames(false)).Draw(t, "workload"))
-		a := drawOptions(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
+		a := randomRequestOptions(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
 		got, err := Workload(w.Name + a.String())
 		want := a.applyTo(w)
 		if err != nil || got.Read != want.Read || got.Write != want.Write {
@@ -59,11 +59,11 @@ func FuzzParseOptions(f *testing.F) {
 	f.Add("r1.w3.strict.blocking")
 	f.Add("none..r+1")
 	f.Fuzz(func(t *testing.T, words string) {
-		a, err := parseOptions(words)
+		a, err := parseRequestOptions(words)
 		if err != nil {
 			return
 		}
-		if again, err := parseOptions(a.String()[1:]); err != nil || again != a {
+		if again, err := parseRequestOptions(a.String()[1:]); err != nil || again != a {
 			t.Errorf("%q is read as %s, and that as %s, %v; want the same", words, a, again, err)
 		}
 	})

@@ -17,7 +17,7 @@ func TestMutationChangesOneAspect(t *testing.T) {
 		}
 		changes[[3]bool{
 			RandomWorkload(seed) != RandomWorkload(other), RandomNemeses(seed, "cart") != RandomNemeses(other, "cart"),
-			randomizeOptions(seed, harness.StoreOptions{}) != randomizeOptions(other, harness.StoreOptions{}),
+			randomizeStoreOptions(seed, harness.StoreOptions{}) != randomizeStoreOptions(other, harness.StoreOptions{}),
 		}]++
 	}
 

@@ -85,7 +85,7 @@ func RandomWorkload(seed uint64) string {
 			break
 		}
 		w, _ := findSingleWorkload(all[i]) // cannot fail: the name comes from PassingWorkloadNames
-		larger := combined + together.Separator + all[i] + drawOptions(r, w).String()
+		larger := combined + together.Separator + all[i] + randomRequestOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1
 		}
@@ -126,10 +126,10 @@ func randomNemesis(r *rand.Rand, k nemesis.Kind) string {
 	return k.Name + "=" + strings.Join(names, "+")
 }
 
-// randomizeOptions randomizes the store's settings from a seed, as FoundationDB does with its
+// randomizeStoreOptions randomizes the store's settings from a seed, as FoundationDB does with its
 // knobs. It keeps whatever the workload or the user has set, and never changes the store's
 // guarantees. Most limits are far below those of a real cluster, so that short runs reach them.
-func randomizeOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions {
+func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions {
 	r, partitioned := settingsAspect.rand(seed), o.Partitions > 0
 	draw := func(set bool, change func()) {
 		// Draw even if the option is already set, so that setting one option does not change the
@@ -194,14 +194,14 @@ func randomizeOptions(seed uint64, o harness.StoreOptions) harness.StoreOptions 
 	return o
 }
 
-// baselineOps is the number of operations up to which the hint and transfer rates that
-// randomizeOptions picks are high enough to move a run's data in time.
-const baselineOps = 1000
+// unscaledRatesOpsMax is the number of operations up to which the hint and transfer rates that
+// randomizeStoreOptions picks are high enough to move a run's data in time.
+const unscaledRatesOpsMax = 1000
 
-// scaleRates raises the random hint and transfer rates in proportion to a larger run. Rates that
-// were set explicitly are kept.
-func scaleRates(drawn, given harness.StoreOptions, ops float64) harness.StoreOptions {
-	times := int(min(max(ops/baselineOps, 1), 1000))
+// scaleHintAndTransferRates raises the random hint and transfer rates in proportion to a larger
+// run. Rates that were set explicitly are kept.
+func scaleHintAndTransferRates(drawn, given harness.StoreOptions, ops float64) harness.StoreOptions {
+	times := int(min(max(ops/unscaledRatesOpsMax, 1), 1000))
 	drawn.HintRate = cmp.Or(given.HintRate, drawn.HintRate*times)
 	drawn.TransferRate = cmp.Or(given.TransferRate, drawn.TransferRate*times)
 	return drawn

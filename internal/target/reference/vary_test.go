@@ -7,14 +7,14 @@ import (
 	"cartwheel/harness"
 )
 
-// Each setting that randomizeOptions changes must differ from its default in some seeds, but not in
-// all.
+// Each setting that randomizeStoreOptions changes must differ from its default in some seeds, but
+// not in all.
 func TestSeedsVaryEverySetting(t *testing.T) {
 	const seeds = 200
 	set := map[string]int{}
 	for seed := range uint64(seeds) {
-		o := randomizeOptions(seed, harness.StoreOptions{})
-		if again := randomizeOptions(seed, harness.StoreOptions{}); again != o {
+		o := randomizeStoreOptions(seed, harness.StoreOptions{})
+		if again := randomizeStoreOptions(seed, harness.StoreOptions{}); again != o {
 			t.Fatalf("seed %d: %+v, then %+v; want the same options", seed, o, again)
 		}
 		v := reflect.ValueOf(o)
@@ -54,7 +54,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 		RequestsMax: 1, R: 1, W: 1, Grown: true,
 	}
 	for seed := range uint64(20) {
-		if got := randomizeOptions(seed, want); got != want {
+		if got := randomizeStoreOptions(seed, want); got != want {
 			t.Fatalf("seed %d: %+v, want %+v", seed, got, want)
 		}
 	}
@@ -62,7 +62,7 @@ func TestVaryKeepsExplicitSettings(t *testing.T) {
 
 func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 	for seed := range uint64(50) {
-		if o := randomizeOptions(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
+		if o := randomizeStoreOptions(seed, harness.StoreOptions{NoAntiEntropy: true}); o.HintBytes > 0 {
 			t.Fatalf("seed %d: %+v, want no limit on hints", seed, o)
 		}
 	}
@@ -70,10 +70,10 @@ func TestVaryDoesNotLimitHintsWithoutAntiEntropy(t *testing.T) {
 
 func TestRandomRatesScaleWithTheLoad(t *testing.T) {
 	drawn := harness.StoreOptions{HintRate: 100, TransferRate: 200}
-	if got := scaleRates(drawn, harness.StoreOptions{}, 450); got != drawn {
+	if got := scaleHintAndTransferRates(drawn, harness.StoreOptions{}, 450); got != drawn {
 		t.Errorf("in a usual run: %+v; want it unchanged", got)
 	}
-	got := scaleRates(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
+	got := scaleHintAndTransferRates(drawn, harness.StoreOptions{HintRate: 100}, 15_000)
 	if want := (harness.StoreOptions{HintRate: 100, TransferRate: 3000}); got != want {
 		t.Errorf("in a heavy run: %+v, want %+v", got, want)
 	}

@@ -105,7 +105,7 @@ func findSingleWorkload(name string) (harness.Workload, error) {
 		return w, nil
 	}
 
-	a, err := parseOptions(words)
+	a, err := parseRequestOptions(words)
 	if err != nil {
 		return w, engine.Invalidf("workload %q: %w", name, err)
 	}

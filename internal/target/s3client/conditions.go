@@ -42,20 +42,20 @@ func (c *Client) putIfMatch(ctx context.Context, op harness.Op, etag string) err
 	if hasCode(err, "NoSuchKey") {
 		return harness.ErrOtherValue
 	}
-	return classifyConditionalError(err, IfMatch)
+	return classifyConditionalError(err, IfMatchSetting)
 }
 
 func (c *Client) putIfAbsent(ctx context.Context, op harness.Op) error {
 	request := c.putRequest(op.Key, op.Value)
 	request.IfNoneMatch = new("*")
 	_, err := c.api.PutObject(ctx, request)
-	return classifyConditionalError(err, IfNoneMatch)
+	return classifyConditionalError(err, IfNoneMatchSetting)
 }
 
 // The settings that turn conditional writes off, for stores that lack them.
 const (
-	IfMatch     = "if-match"
-	IfNoneMatch = "if-none-match"
+	IfMatchSetting     = "if-match"
+	IfNoneMatchSetting = "if-none-match"
 )
 
 func classifyConditionalError(err error, setting string) error {

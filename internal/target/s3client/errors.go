@@ -18,7 +18,7 @@ import (
 // These error codes mean that the store rejected a request without executing it. They are from the
 // pages "Error" and "PutObject" of the Amazon S3 API Reference.
 var (
-	loginCodes = []string{
+	loginErrorCodes = []string{
 		"AccessDenied", "AccountProblem", "AllAccessDisabled", "AuthorizationHeaderMalformed",
 		"ExpiredToken", "InvalidAccessKeyId", "InvalidSecurity", "InvalidToken",
 		"SignatureDoesNotMatch",
@@ -55,7 +55,7 @@ func classifyError(err error) error {
 	}
 
 	switch {
-	case hasCode(err, loginCodes...):
+	case hasCode(err, loginErrorCodes...):
 		return harness.NotDone(login.MarkRefused(briefErr))
 	case hasCode(err, rejectionCodes...):
 		return harness.NotDone(briefErr)
@@ -63,10 +63,10 @@ func classifyError(err error) error {
 	return briefErr
 }
 
-// A connection sends the SDK's requests. An error is definite if no connection was established.
-type connection struct{ *http.Client }
+// A requestSender sends the SDK's requests. An error is definite if no connection was established.
+type requestSender struct{ *http.Client }
 
-func (c connection) Do(r *http.Request) (*http.Response, error) {
+func (c requestSender) Do(r *http.Request) (*http.Response, error) {
 	connected := false
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) { connected = true }}
 	response, err := c.Client.Do(r.WithContext(httptrace.WithClientTrace(r.Context(), trace)))

@@ -23,10 +23,10 @@ type Dialect struct {
 	create, get, delete, put, append, increment, cas string
 	// isRolledBack reports whether an error proves that the transaction has no effect.
 	isRolledBack func(error) bool
-	// isRefused reports whether an error proves that a statement has no effect. Its transaction may
-	// still be open.
-	isRefused      func(error) bool
-	isMissingTable func(error) bool
+	// isStatementRejected reports whether an error proves that a statement has no effect. Its
+	// transaction may still be open.
+	isStatementRejected func(error) bool
+	isMissingTable      func(error) bool
 	// isAccessDenied reports whether an error refuses a login, or a statement for lack of
 	// privileges.
 	isAccessDenied func(error) bool
@@ -78,7 +78,7 @@ func (c *client) withConn(ctx context.Context, f func(*sql.Conn) error) error {
 	if c.dialect.isAccessDenied(err) {
 		return harness.NotDone(login.MarkRefused(err))
 	}
-	if d := c.dialect; conn == nil || d.isRolledBack(err) || d.isRefused(err) || d.isMissingTable(err) {
+	if d := c.dialect; conn == nil || d.isRolledBack(err) || d.isStatementRejected(err) || d.isMissingTable(err) {
 		return harness.NotDone(err)
 	}
 	return err

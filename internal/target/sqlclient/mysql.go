@@ -31,8 +31,8 @@ func MySQL() Dialect {
 		// component rejects a statement before running it ("Galera Cluster: Known Limitations").
 		// 1205: a lock wait has timed out, which rolls back only the statement ("InnoDB Error
 		// Handling" in MySQL's manual). 1290: the server is read-only.
-		isRefused:      matchMySQLError(1020, 1047, 1205, 1290),
-		isMissingTable: matchMySQLError(1146),
+		isStatementRejected: matchMySQLError(1020, 1047, 1205, 1290),
+		isMissingTable:      matchMySQLError(1146),
 		// Access is denied to the database (1044), for the user (1045), from the host (1130) or to
 		// the table (1142). The password is missing (1698) or has expired (1820, 1862). The account
 		// is locked (3118 in MySQL, 4151 in MariaDB). The server requires TLS (3159).

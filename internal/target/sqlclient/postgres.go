@@ -28,9 +28,9 @@ func Postgres() Dialect {
 		cas:          "UPDATE cartwheel SET v = $1 WHERE k = $2 AND v = $3",
 		isRolledBack: matchPostgresError("40001", "40P01"), // a conflict, a deadlock
 		// A standby refuses writes (25006) and serializable isolation (0A000).
-		isRefused:      matchPostgresError("25006", "0A000"),
-		isMissingTable: matchPostgresError("42P01"),
-		isAccessDenied: matchPostgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
+		isStatementRejected: matchPostgresError("25006", "0A000"),
+		isMissingTable:      matchPostgresError("42P01"),
+		isAccessDenied:      matchPostgresError("28000", "28P01", "42501"), // pg_hba.conf, a password, a privilege
 	}
 }
 
