@@ -51,7 +51,7 @@ func (p *stderrForwarder) readLoop() {
 		if !cut {
 			line := p.mask(string(text))
 			line = strings.TrimSpace(line[:min(len(line), stderrLineBytesMax)])
-			p.handleLine(plaintext.Lines(strings.ToValidUTF8(line, "\uFFFD")))
+			p.handleLine(plaintext.EscapeMultiline(strings.ToValidUTF8(line, "\uFFFD")))
 		}
 		cut = errors.Is(err, bufio.ErrBufferFull)
 		if err != nil && !cut {

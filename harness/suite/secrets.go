@@ -102,7 +102,7 @@ func addTargetFileSecrets(set secret.Set, store target.Store) error {
 // hasFixedChoices reports whether a setting selects from fixed options, which are not secret.
 func hasFixedChoices(known []target.Setting, name string) bool {
 	return slices.ContainsFunc(known, func(s target.Setting) bool {
-		return s.Name == name && secret.IsChoice(name, s.Values)
+		return s.Name == name && secret.IsEnumSetting(name, s.Values)
 	})
 }
 

@@ -32,9 +32,9 @@ func secretsIn(root *yamlfile.Node) fileSecrets {
 	walk = func(field, name string, n *yamlfile.Node) {
 		words := listItems(n)
 		switch texts = append(texts, n.Text); {
-		case field == "settings" && secret.IsChoice(name, words):
+		case field == "settings" && secret.IsEnumSetting(name, words):
 			return
-		case field == "attached" && secret.IsChoice(name, listItems(root.Find("settings."+name))):
+		case field == "attached" && secret.IsEnumSetting(name, listItems(root.Find("settings."+name))):
 			return
 		case n.Kind == yamlfile.Scalar && n.Text == AnyValue:
 		case slices.Contains([]string{"environment", "build", "files", "settings", "attached"}, field):

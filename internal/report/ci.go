@@ -69,7 +69,7 @@ func WriteHuntJUnit(w io.Writer, r hunt.Result) error {
 	s.AddUncheckedClaims(claims)
 	s.Add("all seeds", p.Class(), p.Label()+": "+p.Headline(), HuntText(r))
 	if out := s.Testcases[len(s.Testcases)-1].SystemOut; out != nil { // a pass can have warnings
-		out.Data = plaintext.Lines(HuntText(r))
+		out.Data = plaintext.EscapeMultiline(HuntText(r))
 	}
 	return junit.WriteAll(w, s)
 }
@@ -163,7 +163,7 @@ func writeSummarySection(w io.Writer, title, verdict, body, details string) erro
 	fmt.Fprintf(&b, "### %s: %s\n\n%s", plaintext.EscapeMarkdown(title), verdict, body)
 	fence := fenceFor(details, "```")
 	fmt.Fprintf(&b, "\n<details><summary>details</summary>\n\n%stext\n%s%s\n\n</details>\n\n",
-		fence, plaintext.Lines(details), fence)
+		fence, plaintext.EscapeMultiline(details), fence)
 	if _, err := w.Write(b.Bytes()); err != nil {
 		return fmt.Errorf("write summary: %w", err)
 	}

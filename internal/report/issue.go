@@ -280,7 +280,7 @@ func (i Issue) escapeInline(s string) string {
 }
 
 func (i Issue) writeCodeBlock(b *strings.Builder, language, text string) {
-	text = plaintext.Lines(strings.TrimRight(i.Mask(text), "\n"))
+	text = plaintext.EscapeMultiline(strings.TrimRight(i.Mask(text), "\n"))
 	fmt.Fprintf(b, "%s%s\n%s\n%[1]s\n", fenceFor(text, "```"), language, text)
 }
 

@@ -40,7 +40,7 @@ func (a *app) printAttachedSupport(ctx context.Context, at attachFlags) error {
 		line("clients reach it", "at %s", c.Clients)
 	}
 
-	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+"\n"+describeFaultSupport(cluster, false)))
+	_, err = fmt.Fprint(a.out, plaintext.EscapeMultiline(b.String()+"\n"+describeFaultSupport(cluster, false)))
 	return err
 }
 

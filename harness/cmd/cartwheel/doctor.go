@@ -43,7 +43,7 @@ func (a *app) doctorCommand() *cobra.Command {
 				}
 			}
 
-			if _, err := fmt.Fprint(a.out, plaintext.Lines(b.String())); err != nil {
+			if _, err := fmt.Fprint(a.out, plaintext.EscapeMultiline(b.String())); err != nil {
 				return fmt.Errorf("print findings: %w", err)
 			}
 			if !r.Usable() {

@@ -64,6 +64,6 @@ func (a *app) printHostPlan(ctx context.Context, k suite.Config) error {
 	if len(hooks) > 0 {
 		line("hooks", "%s, only if --nemesis names operator", strings.Join(hooks, ", "))
 	}
-	_, err = fmt.Fprint(a.out, plaintext.Lines(b.String()+describeFaultSupport(cluster, len(hooks) > 0)))
+	_, err = fmt.Fprint(a.out, plaintext.EscapeMultiline(b.String()+describeFaultSupport(cluster, len(hooks) > 0)))
 	return err
 }

@@ -32,14 +32,14 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 	r := rand.New(rand.NewPCG(3, 4))
 	var encoded, settings, client, inFile []string
 	with := func(s secrettest.Syntax, except string) string {
-		value := secrettest.New(r, s.Except+except)
+		value := secrettest.New(r, s.UnsupportedChars+except)
 		for _, encode := range secrettest.Encodings {
 			encoded = append(encoded, encode(value))
 		}
 		return s.Render(value)
 	}
 
-	for i, s := range secrettest.Values {
+	for i, s := range secrettest.ValueSyntaxes {
 		// Commas separate settings, so only secrets in arguments and files have them.
 		if !strings.Contains(s.Format, ",") {
 			settings = append(settings, "--set", fmt.Sprintf("s%d=%s", i, with(s, ",")))

@@ -31,7 +31,7 @@ func (a *app) targetsCommand() *cobra.Command {
 			} else if err := listStores(&b); err != nil {
 				return err
 			}
-			_, err := fmt.Fprint(a.out, plaintext.Lines(b.String()))
+			_, err := fmt.Fprint(a.out, plaintext.EscapeMultiline(b.String()))
 			return err
 		},
 	}

@@ -45,7 +45,7 @@ func ForRun(name string, res harness.Result) *Suite {
 // further results of [label.FindingOutcome].
 func (s *Suite) Add(name, verdict, message, details string) {
 	c := junit.Testcase{Classname: s.Class, Name: plaintext.Line(name)}
-	why := &junit.Result{Message: plaintext.Line(message), Type: verdict, Data: plaintext.Lines(details)}
+	why := &junit.Result{Message: plaintext.Line(message), Type: verdict, Data: plaintext.EscapeMultiline(details)}
 	switch harness.Verdict(verdict) {
 	case harness.Invalid:
 		c.Failure = why

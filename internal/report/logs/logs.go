@@ -112,7 +112,7 @@ func writeMergedParts(dir string, sources []*logSource, marks []EventMarker) (x 
 	enc, now := json.NewEncoder(&rows), partInfo{Lines: make([]int, len(sources))}
 	add := func(at int64, of any, line int, text string) {
 		// writing to a buffer cannot fail
-		_ = enc.Encode([]any{at, of, line, plaintext.Lines(text)})
+		_ = enc.Encode([]any{at, of, line, plaintext.EscapeMultiline(text)})
 		rows.WriteByte(',')
 		now.End = at
 	}

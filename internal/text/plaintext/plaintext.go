@@ -23,8 +23,8 @@ func Truncate(s string, n int) string {
 	return string([]rune(s)[:n-1]) + "…"
 }
 
-// Lines escapes s, but keeps its line breaks and tabs.
-func Lines(s string) string {
+// EscapeMultiline escapes s, but keeps its line breaks and tabs.
+func EscapeMultiline(s string) string {
 	var b strings.Builder
 	for line := range strings.Lines(strings.ReplaceAll(s, "\r\n", "\n")) {
 		b.WriteString(escapeLine(line, "\n\t"))
@@ -32,10 +32,10 @@ func Lines(s string) string {
 	return b.String()
 }
 
-// EscapeAndIndent is [Lines] for a message that may have several lines. Those after the first begin
-// with prefix, so that none can pass for a message of its own.
+// EscapeAndIndent is [EscapeMultiline] for a message that may have several lines. Those after the
+// first begin with prefix, so that none can pass for a message of its own.
 func EscapeAndIndent(s, prefix string) string {
-	return strings.ReplaceAll(Lines(s), "\n", "\n"+prefix)
+	return strings.ReplaceAll(EscapeMultiline(s), "\n", "\n"+prefix)
 }
 
 // QuoteIfNeeded returns s unchanged if it needs no escaping and has no space at its ends. Otherwise
@@ -85,14 +85,14 @@ func EscapeMarkdown(s string) string {
 var markdownEscaper = strings.NewReplacer(`\`, `\\`, "`", "\\`", "*", `\*`, "_", `\_`, "<", "&lt;", "&", "&amp;", "[",
 	`\[`, "|", `\|`, "~", `\~`, "$", `\$`, "://", `\://`, "www.", `www\.`) // the last two begin a link without brackets
 
-// NewEscapingWriter returns a writer that applies [Lines] to each write. Callers must not split a
-// character between two writes.
+// NewEscapingWriter returns a writer that applies [EscapeMultiline] to each write. Callers must not
+// split a character between two writes.
 func NewEscapingWriter(w io.Writer) io.Writer { return escapingWriter{w} }
 
 type escapingWriter struct{ to io.Writer }
 
 func (w escapingWriter) Write(p []byte) (int, error) {
-	if _, err := io.WriteString(w.to, Lines(string(p))); err != nil {
+	if _, err := io.WriteString(w.to, EscapeMultiline(string(p))); err != nil {
 		return 0, err
 	}
 	return len(p), nil

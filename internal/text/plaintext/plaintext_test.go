@@ -22,7 +22,7 @@ func TestEscapes(t *testing.T) {
 		{Line, "  ::error::x", `  \u003a:error::x`},
 		{Line, "::1 and std", "::1 and std"},
 		{Line, "a ##[error]b ##vso[c]", `a #\u0023[error]b #\u0023vso[c]`},
-		{Lines, "a\tb\r\n::stop-commands::x\rc\n", "a\tb\n\\u003a:stop-commands::x\\rc\n"},
+		{EscapeMultiline, "a\tb\r\n::stop-commands::x\rc\n", "a\tb\n\\u003a:stop-commands::x\\rc\n"},
 		{indent, "a\nVALID: b", "a\n| VALID: b"},
 		{QuoteIfNeeded, "a b", "a b"},
 		{QuoteIfNeeded, "", `""`},

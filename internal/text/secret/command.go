@@ -11,9 +11,9 @@ import (
 
 // A knownProgram is a family of programs whose short flag for a password is known.
 type knownProgram struct {
-	names    *regexp.Regexp
-	flag     string // empty: it has none
-	attached bool   // the flag alone prompts, so the next word is no password
+	names        *regexp.Regexp
+	passwordFlag string // empty: it has none
+	attached     bool   // the flag alone prompts, so the next word is no password
 }
 
 func programNamePattern(names string) *regexp.Regexp {
@@ -21,33 +21,33 @@ func programNamePattern(names string) *regexp.Regexp {
 }
 
 var (
-	redis = &knownProgram{names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), flag: "-a"}
+	redis = &knownProgram{names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a"}
 	// For these programs, what follows -u is not USER:PASSWORD.
-	plainU        = &knownProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
-	knownPrograms = []*knownProgram{
-		redis, plainU,
-		{names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), flag: "-p", attached: true},
+	nonLoginUFlagPrograms = &knownProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
+	knownPrograms         = []*knownProgram{
+		redis, nonLoginUFlagPrograms,
+		{names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), passwordFlag: "-p", attached: true},
 		{names: programNamePattern(`y?cqlsh(\.py)?|mongo(sh|dump|restore|stat|top|export|import)?|` +
-			`cypher-shell|couchbase-cli|cbq|rabbitmqadmin|sshpass`), flag: "-p"},
-		{names: programNamePattern(`sqlcmd|bcp|tsql|mosquitto_[ps]ub|aql|asadm|asinfo`), flag: "-P"},
-		{names: programNamePattern(`ldap[a-z]+`), flag: "-w"},
+			`cypher-shell|couchbase-cli|cbq|rabbitmqadmin|sshpass`), passwordFlag: "-p"},
+		{names: programNamePattern(`sqlcmd|bcp|tsql|mosquitto_[ps]ub|aql|asadm|asinfo`), passwordFlag: "-P"},
+		{names: programNamePattern(`ldap[a-z]+`), passwordFlag: "-w"},
 		// These end the scope of an earlier word that looks like a tool, such as a host "mongo".
 		{names: programNamePattern(`curl|mkdir|cp|ps|ssh|nc|psql|pg_\w+|nodetool`)},
 	}
 
-	shellNames      = programNamePattern(`(ba|da|a|z|k)?sh|su|runuser`)
-	scriptFlag      = regexp.MustCompile(`^-[a-z]*c$`)
-	redisLogin      = regexp.MustCompile(`(?i)^(auth|requirepass|masterauth)$`)
-	switchesThenP   = regexp.MustCompile(`^-[ABNfqstv]+p.`) // as in mysql -BNpSECRET
-	anotherFlag     = regexp.MustCompile(`^(--|-\w$)`)
-	portMapping     = regexp.MustCompile(`^[\d.:]+:\d+$`)
-	userFlag        = regexp.MustCompile(`^(?:-[fsSLkv]*[uU]|--(?:proxy-)?user=?)`)
-	userPassword    = regexp.MustCompile(`^[^\s:]*[^\s:\d][^\s:]*:`)
-	variablePattern = regexp.MustCompile(`^\$(?:[A-Z_][A-Z0-9_]*$|\{\w|\(|$)`)
+	shellNames          = programNamePattern(`(ba|da|a|z|k)?sh|su|runuser`)
+	scriptFlag          = regexp.MustCompile(`^-[a-z]*c$`)
+	redisLogin          = regexp.MustCompile(`(?i)^(auth|requirepass|masterauth)$`)
+	bundledPasswordFlag = regexp.MustCompile(`^-[ABNfqstv]+p.`) // as in mysql -BNpSECRET
+	anotherFlag         = regexp.MustCompile(`^(--|-\w$)`)
+	portMapping         = regexp.MustCompile(`^[\d.:]+:\d+$`)
+	userFlag            = regexp.MustCompile(`^(?:-[fsSLkv]*[uU]|--(?:proxy-)?user=?)`)
+	userPassword        = regexp.MustCompile(`^[^\s:]*[^\s:\d][^\s:]*:`)
+	variablePattern     = regexp.MustCompile(`^\$(?:[A-Z_][A-Z0-9_]*$|\{\w|\(|$)`)
 )
 
-// depthMax limits how deep scripts within scripts are searched.
-const depthMax = 4
+// scriptNestingMax limits how deep scripts within scripts are searched.
+const scriptNestingMax = 4
 
 // findInCommand returns the secrets in each word of a command.
 func findInCommand(words []string, depth int) [][]secretSpan {
@@ -68,7 +68,7 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 		}
 
 		script := remote || hasShell && scriptFlag.MatchString(previous) || previous == "CMD-SHELL"
-		several := strings.ContainsAny(word, " \t\n") && depth < depthMax
+		several := strings.ContainsAny(word, " \t\n") && depth < scriptNestingMax
 		if !script || !several {
 			all[i] = findInText(word)
 		}
@@ -95,17 +95,17 @@ func findInFlagValue(p *knownProgram, previous, word string) (from int, name str
 	name = strings.TrimLeft(previous, "-")
 	flag := userFlag.FindString(word)
 	switch {
-	case p.flag != "" && len(word) > len(p.flag) && strings.HasPrefix(word, p.flag):
-		return len(p.flag), ""
-	case p.attached && switchesThenP.MatchString(word):
+	case p.passwordFlag != "" && len(word) > len(p.passwordFlag) && strings.HasPrefix(word, p.passwordFlag):
+		return len(p.passwordFlag), ""
+	case p.attached && bundledPasswordFlag.MatchString(word):
 		return strings.Index(word, "p") + 1, ""
-	case p.flag != "" && previous == p.flag && !p.attached && !portMapping.MatchString(word):
+	case p.passwordFlag != "" && previous == p.passwordFlag && !p.attached && !portMapping.MatchString(word):
 		return 0, ""
 	case anotherFlag.MatchString(word) && flag == "":
 	case isSecretName(name) && !anotherFlag.MatchString(word) &&
 		(name != previous || p == redis && redisLogin.MatchString(name)):
 		return 0, name
-	case p == plainU:
+	case p == nonLoginUFlagPrograms:
 	case flag != "" || previous != "" && userFlag.FindString(previous) == previous:
 		user := userPassword.FindString(word[len(flag):])
 		if from = len(flag) + len(user); user != "" && !strings.HasPrefix(word[from:], "//") {

@@ -18,16 +18,16 @@ func (s secretSpan) overlaps(o secretSpan) bool { return s.from < o.to && o.from
 
 // Patterns for the names of secrets. The weak ones also have harmless uses, as in "auth=digest".
 const (
-	strongName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|jwt|` +
+	certainSecretName = `(?i:[\w.-]*(?:password|passwd|passphrase|secret)[\w.-]*|[\w.-]*(?:pwd|token|jwt|` +
 		`credentials?|authorization|cookie|(?:api|access|private|account|master)[_-]?key|` +
 		`(?:require|ssh|store|key)pass|masterauth))`
-	weakName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z](?:Pass|Pw)`
-	anyName  = `(?:` + strongName + `|` + weakName + `)`
+	ambiguousSecretName = `(?i:(?:[\w.-]*[_.-])?(?:key|pass|pw|auth|sig))|\w*[a-z](?:Pass|Pw)`
+	anySecretName       = `(?:` + certainSecretName + `|` + ambiguousSecretName + `)`
 )
 
 var (
-	strongNamePattern = regexp.MustCompile(`^` + strongName + `$`)
-	secretNamePattern = regexp.MustCompile(`^` + anyName + `$`)
+	strongNamePattern = regexp.MustCompile(`^` + certainSecretName + `$`)
+	secretNamePattern = regexp.MustCompile(`^` + anySecretName + `$`)
 	// harmlessNamePattern matches names that only locate or configure a secret, and keys of data.
 	harmlessNamePattern = regexp.MustCompile(`(?i)^(no|skip|ask)[_-]|` +
 		`(file|path|dir|env|stdin|encryption|method|mode|type|plugin|policy|length|timeout)$|` +

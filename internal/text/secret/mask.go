@@ -18,9 +18,9 @@ const stars = "***"
 
 // Shorter texts occur by chance everywhere, so they stay in free text. The unit is bytes.
 const (
-	maskedMin = 3 // a secret
-	partMin   = 4 // a part of a secret
-	base64Min = 5 // a secret in base64
+	secretLengthMin     = 3 // a secret
+	secretPartLengthMin = 4 // a part of a secret
+	base64LengthMin     = 5 // a secret in base64
 )
 
 // formCache caches the result of [encodedForms] for each secret: every line of a log is masked.
@@ -70,18 +70,18 @@ func maskForms(text string, forms []encodedForm) string {
 func encodedForms(value string) (all []encodedForm) {
 	var texts []string
 	for _, reading := range decodedVariants(value) {
-		if len(reading) < maskedMin {
+		if len(reading) < secretLengthMin {
 			continue
 		}
 		texts = append(texts, reading)
 		texts = append(texts, slices.DeleteFunc(strings.FieldsFunc(reading, func(r rune) bool {
 			return strings.ContainsRune(" \t\r\n;&,@/:#?'\"", r)
-		}), func(part string) bool { return len(part) < partMin })...)
+		}), func(part string) bool { return len(part) < secretPartLengthMin })...)
 		// The encoding depends on the offset, such as the length of the user in basic auth.
 		for offset := range 3 {
 			for _, e := range []*base64.Encoding{base64.RawStdEncoding, base64.RawURLEncoding} {
 				text := e.EncodeToString(append(make([]byte, offset), reading...))
-				if text = text[(offset*8+5)/6 : (offset+len(reading))*8/6]; len(text) >= base64Min {
+				if text = text[(offset*8+5)/6 : (offset+len(reading))*8/6]; len(text) >= base64LengthMin {
 					all = append(all, escapedForms(text, true)...)
 				}
 			}
@@ -151,7 +151,7 @@ func escapedForms(text string, base64 bool) []encodedForm {
 	inQuoting := false
 	for _, r := range text {
 		wasInQuoting := inQuoting
-		switch inQuoting = strings.ContainsRune(quotingChars, r) && others >= maskedMin; {
+		switch inQuoting = strings.ContainsRune(quotingChars, r) && others >= secretLengthMin; {
 		case alphanumeric.MatchString(string(r)):
 			b.WriteRune(r)
 		case !inQuoting:

@@ -11,9 +11,9 @@ import (
 
 func TestNoPartOfASecretRemains(t *testing.T) {
 	r := rand.New(rand.NewPCG(1, 2))
-	for _, syntax := range slices.Concat(secrettest.Values, secrettest.CommandSyntaxes) {
+	for _, syntax := range slices.Concat(secrettest.ValueSyntaxes, secrettest.CommandSyntaxes) {
 		for range 15 {
-			value := secrettest.New(r, syntax.Except)
+			value := secrettest.New(r, syntax.UnsupportedChars)
 			given, set := strings.Split(syntax.Render(value), "¦"), Set{}
 			stored := set.Command("c", given)
 			if strings.Contains(strings.Join(stored, ""), secrettest.Marker) || len(set) == 0 {
@@ -48,7 +48,7 @@ func FuzzMask(f *testing.F) {
 	f.Add("grün 'Zebra\\", "log")
 	f.Add(`"'\}`, "\xff")
 	f.Fuzz(func(t *testing.T, value, around string) {
-		if len(value) < maskedMin || strings.Contains(value, "*") {
+		if len(value) < secretLengthMin || strings.Contains(value, "*") {
 			t.Skip()
 		}
 		got := maskForms(around+" "+value+" "+around, encodedForms(value))

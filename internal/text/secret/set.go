@@ -108,7 +108,7 @@ func (s Set) Command(label string, words []string) []string {
 
 	known := slices.Collect(maps.Values(s))
 	for i, word := range out {
-		if i > 0 && len(word) >= maskedMin && slices.Contains(known, word) {
+		if i > 0 && len(word) >= secretLengthMin && slices.Contains(known, word) {
 			out[i] = s.add(label, word)
 		}
 	}
@@ -155,9 +155,9 @@ func RedactScript(script string) string {
 	return replaceSecrets(script, spans, func(string, string) string { return stars })
 }
 
-// IsChoice reports whether a setting with these values chooses among options, such as
+// IsEnumSetting reports whether a setting with these values chooses among options, such as
 // auth: [plain, digest], and so has no secret. A value "..." allows any other.
-func IsChoice(name string, values []string) bool {
+func IsEnumSetting(name string, values []string) bool {
 	return len(values) > 1 && !slices.Contains(values, "...") && !strongNamePattern.MatchString(name) &&
 		!slices.ContainsFunc(values, func(value string) bool { return RedactSetting("", value) != value })
 }
@@ -166,7 +166,7 @@ func IsChoice(name string, values []string) bool {
 func RedactValues(name string, values []string) []string {
 	hidden := slices.Clone(values)
 	for i, value := range values {
-		if value != "..." && !IsChoice(name, values) {
+		if value != "..." && !IsEnumSetting(name, values) {
 			hidden[i] = RedactSetting(name, value)
 		}
 	}

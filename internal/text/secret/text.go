@@ -31,11 +31,11 @@ var delimitedPatterns = []*regexp.Regexp{
 	// SQL and CQL
 	regexp.MustCompile(`(?i)\b(?:identified (?:with \w+ )?by|password) +()'((?:''|\\.|[^'])+)'`),
 	regexp.MustCompile(`(?m)^[ \t]*(requirepass|masterauth)[ \t]+(.+)`), // redis.conf
-	regexp.MustCompile(`<(` + anyName + `)>([^<]+)</`),
+	regexp.MustCompile(`<(` + anySecretName + `)>([^<]+)</`),
 	// JSON within a JSON string
-	regexp.MustCompile(`\\"(` + anyName + `)\\": *\\"(.*?)\\" *[,}]`),
+	regexp.MustCompile(`\\"(` + anySecretName + `)\\": *\\"(.*?)\\" *[,}]`),
 	// a block scalar of YAML
-	regexp.MustCompile(`(` + anyName + `): +[|>][-+]?\n +(.+(?:\n +.+)*)`),
+	regexp.MustCompile(`(` + anySecretName + `): +[|>][-+]?\n +(.+(?:\n +.+)*)`),
 }
 
 var (
@@ -59,7 +59,7 @@ func findInURLs(text string) (all []secretSpan) {
 }
 
 // pairPattern matches the name of a secret, and what is between it and its value.
-var pairPattern = regexp.MustCompile(`(?:^|[^\w.-])(` + anyName + `)` +
+var pairPattern = regexp.MustCompile(`(?:^|[^\w.-])(` + anySecretName + `)` +
 	`(=|[ \t]*=[ \t]+|[ \t]+=|["']\s*:\s*|:[ \t]*(?i:(?:bearer|basic|token|apikey) +)?)`)
 
 // What ends a value without quotes. A separator counts only if another pair follows it.

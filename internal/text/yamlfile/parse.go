@@ -119,7 +119,7 @@ func syntaxError(err error, text string) error {
 	at := min(max(e.Mark.Line, 1), len(lines))
 
 	// The parser may notice a no-break space only in a later line.
-	odd := slices.IndexFunc(lines[:at], oddSpace.MatchString)
+	odd := slices.IndexFunc(lines[:at], unicodeSpacePattern.MatchString)
 	switch line := strings.TrimLeft(lines[at-1], " "); {
 	case strings.HasPrefix(line, "\t"):
 		what += ": indent with spaces, not tabs"
@@ -133,9 +133,9 @@ func syntaxError(err error, text string) error {
 	return errorAt(at, "%s", what)
 }
 
-// oddSpace matches a Unicode space, such as a no-break space, in the indentation or after a name.
-// YAML treats it as ordinary text.
-var oddSpace = regexp.MustCompile(`^[ -]*(?:[\w-]+:)?[^\P{Zs} ]`)
+// unicodeSpacePattern matches a Unicode space, such as a no-break space, in the indentation or
+// after a name. YAML treats it as ordinary text.
+var unicodeSpacePattern = regexp.MustCompile(`^[ -]*(?:[\w-]+:)?[^\P{Zs} ]`)
 
 const quoteTemplates = "put a value that has {{ }} in quotes"
 

@@ -69,16 +69,16 @@ func ShellQuote(s string) string { return quoteWith("'", "'", `'\''`)(s) }
 
 // A Syntax is a way to pass a secret.
 type Syntax struct {
-	Format string // %s stands for the secret; in a command, "¦" separates the words
-	Except string // characters that it cannot express
-	quote  func(string) string
+	Format           string // %s stands for the secret; in a command, "¦" separates the words
+	UnsupportedChars string // characters that it cannot express
+	quote            func(string) string
 }
 
 // Render returns the text with a secret in it.
 func (s Syntax) Render(secret string) string { return fmt.Sprintf(s.Format, s.quote(secret)) }
 
-// Values are the syntaxes of a setting's value, or of one argument.
-var Values = []Syntax{
+// ValueSyntaxes are the syntaxes of a setting's value, or of one argument.
+var ValueSyntaxes = []Syntax{
 	{"postgres://app:%s@db:5432/x", "", escapeURL},
 	{"mongodb://app:%s@a:1,b:2/x?w=1", "/", unchanged},
 	{"jdbc:postgresql://db/x?user=app&password=%s&ssl=true", "&", unchanged},
