@@ -251,7 +251,7 @@ func (r Run) generatorWorkload() (*custom.Workload, error) {
 	return &custom.Workload{
 		Name: cmp.Or(r.Workload, r.Checker.Name()), Guarantee: r.Guarantee,
 		Generator: func(harness.Setup) Generator { return r.Generator },
-		Final:     r.FinalRead, Checker: r.Checker,
+		FinalRead: r.FinalRead, Checker: r.Checker,
 	}, nil
 }
 
@@ -259,7 +259,7 @@ func (r Run) generatorWorkload() (*custom.Workload, error) {
 func (r Run) addCheckerAndFaults(run *engine.Run) {
 	o := &run.Options
 	if r.Checker != nil {
-		o.Workload.Name += custom.InGo
+		o.Workload.Name += custom.GoCheckerSuffix
 	}
 	if r.Checker != nil && r.Generator == nil {
 		o.Workload.Checkers = append(o.Workload.Checkers, custom.WrapChecker(r.Checker, ""))

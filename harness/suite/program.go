@@ -62,7 +62,7 @@ func queryWorkloadProgram(
 	if err != nil {
 		return nil, engine.Invalidf("%w", err)
 	}
-	p, err := custom.QueryProgram(ctx, command, dir, secrets, model)
+	p, err := custom.ReadProgramGreeting(ctx, command, dir, secrets, model)
 	if err != nil && !errors.As(err, new(custom.GreetingError)) {
 		err = engine.Invalidf("%w", err)
 	}
@@ -79,7 +79,7 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	command, dir := named, ""
 	switch {
 	case named != "":
-	case strings.HasSuffix(p.Workload, custom.InGo):
+	case strings.HasSuffix(p.Workload, custom.GoCheckerSuffix):
 		return w, engine.Invalidf("the checker of this run is part of a Go test; " +
 			"to use another one, name it with --workload")
 	case !custom.IsPlanSigned(path, p):
@@ -107,6 +107,6 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	}
 
 	own := program.Workload(ctx)
-	own.Needs = nil // no client will run
+	own.RequiredFunctions = nil // no client will run
 	return own.New(p.Terms)
 }

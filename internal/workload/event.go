@@ -2,8 +2,8 @@ package workload
 
 import "cartwheel/harness"
 
-// CountLines returns the Count of a [harness.Event] that single lines of a history show.
-func CountLines(match func(harness.Op) bool) func([]harness.Op) int {
+// MatchingOpCounter returns the Count of a [harness.Event] that single lines of a history show.
+func MatchingOpCounter(match func(harness.Op) bool) func([]harness.Op) int {
 	return func(h []harness.Op) (n int) {
 		for _, op := range h {
 			if match(op) {

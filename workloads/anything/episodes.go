@@ -34,7 +34,7 @@ func Episodes() harness.Workload {
 			checker.Surviving(checker.Episodes())),
 		Events: []harness.Event{{
 			Name: "a test sequence completed",
-			Count: workload.CountLines(func(op harness.Op) bool {
+			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 				return op.F == harness.Episode && op.Kind == harness.OK
 			}),
 		}},

@@ -53,7 +53,7 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Events = append(p.Events, harness.Event{
 			Name:   "the store evaluated a cas whose condition cannot hold",
 			PerKey: true,
-			Count: workload.CountLines(func(op harness.Op) bool {
+			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, neverWritten)
 			}),
 		})

@@ -103,7 +103,7 @@ func withRowExplanation(c harness.Checker, why string) harness.Checker {
 type fieldsGenerator struct {
 	changing []string      // the fields that are overwritten and removed
 	pauseMax time.Duration // between two writes of a field
-	bareRows bool          // some rows have the name [field.BareRow]
+	bareRows bool          // some rows have the name [field.BareRowPrefix]
 
 	waiting   []plannedOp // sorted by due time
 	ops, rows int
@@ -124,7 +124,7 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		op.F = harness.Put
 		stem := rowStem
 		if g.bareRows && g.rows%bareOneIn == 1 {
-			stem = field.BareRow
+			stem = field.BareRowPrefix
 		}
 		op.Key = field.Key(field.Created, listedKey(stem, g.rows))
 		g.rows++
@@ -139,7 +139,7 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 	default:
 		names := append([]string{field.Created}, g.changing...)
 		if c.Rand.IntN(emptyOneIn) == 0 {
-			names = []string{field.Empty}
+			names = []string{field.NeverWritten}
 		}
 		even := drawRecentIndex(c, g.rows, recentRows) &^ 1
 		op.F = harness.Get

@@ -97,7 +97,7 @@ func missedQuorumEvent() harness.Event {
 	return harness.Event{
 		Name:   "an operation found no quorum",
 		PerKey: true,
-		Count: workload.CountLines(func(op harness.Op) bool {
+		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
 		}),
 		Needs: checker.KeepsApart,

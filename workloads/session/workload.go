@@ -91,7 +91,7 @@ func staleReplicaEvent() harness.Event {
 	return harness.Event{
 		Name:   "a read found a stale replica",
 		PerKey: true,
-		Count: workload.CountLines(func(op harness.Op) bool {
+		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
 					return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
@@ -126,7 +126,7 @@ func retriedPutEvent() harness.Event {
 	return harness.Event{
 		Name:   "a retried put was acknowledged",
 		PerKey: true,
-		Count: workload.CountLines(func(op harness.Op) bool {
+		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
 		// a shorter run may not have any
@@ -140,7 +140,7 @@ func floorNeededEvent() harness.Event {
 	return harness.Event{
 		Name:   "a read asked more replicas to catch up with its session",
 		PerKey: true,
-		Count: workload.CountLines(func(op harness.Op) bool {
+		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				len(op.Context) > 0 && countReplies(op.Meta) > 1
 		}),

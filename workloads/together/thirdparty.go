@@ -86,7 +86,7 @@ func requiredEvents(p harness.Workload) (all []harness.Event) {
 	wrote := harness.Event{
 		Name:   "a write was acknowledged",
 		PerKey: true,
-		Count:  workload.CountLines(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
+		Count:  workload.MatchingOpCounter(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
 	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{

@@ -18,10 +18,10 @@ import (
 
 // Limits on the size of a finding.
 const (
-	kindsMax = 20   // kinds of anomalies
-	opsMax   = 100  // operations of an anomaly
-	linesMax = 20   // lines of an anomaly's explanation
-	textMax  = 1000 // bytes of one such line, a key or a summary
+	anomalyKindsMax     = 20   // kinds of anomalies
+	opsPerAnomalyMax    = 100  // operations of an anomaly
+	explanationLinesMax = 20   // lines of an anomaly's explanation
+	textMax             = 1000 // bytes of one such line, a key or a summary
 )
 
 // namePattern matches the names of workloads and of kinds of anomalies.
@@ -144,9 +144,9 @@ func normalizeFinding(f harness.Finding, h []harness.Op) (harness.Finding, error
 		if !slices.Contains(kinds, kind) {
 			kinds = append(kinds, kind)
 		}
-		if !namePattern.MatchString(kind) || len(kinds) > kindsMax {
+		if !namePattern.MatchString(kind) || len(kinds) > anomalyKindsMax {
 			return f, fmt.Errorf("reported an anomaly of the kind %.80q: use at most %d kinds, "+
-				"with short names such as lost-message", kind, kindsMax)
+				"with short names such as lost-message", kind, anomalyKindsMax)
 		}
 	}
 
@@ -163,9 +163,9 @@ func normalizeFinding(f harness.Finding, h []harness.Op) (harness.Finding, error
 func truncateAnomaly(a harness.Anomaly) harness.Anomaly {
 	short := harness.Anomaly{
 		Key: plaintext.Truncate(a.Key, textMax), Element: plaintext.Truncate(a.Element, textMax),
-		Ops: slices.Clone(a.Ops[:min(len(a.Ops), opsMax)]),
+		Ops: slices.Clone(a.Ops[:min(len(a.Ops), opsPerAnomalyMax)]),
 	}
-	for _, line := range a.Story[:min(len(a.Story), linesMax)] {
+	for _, line := range a.Story[:min(len(a.Story), explanationLinesMax)] {
 		short.Story = append(short.Story, plaintext.Truncate(line, textMax))
 	}
 	return short

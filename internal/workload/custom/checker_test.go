@@ -69,7 +69,7 @@ func TestFinalReadsRepeatUntilNodesAgreeAndCheckPasses(t *testing.T) {
 		left    int
 	}{{"[1]", harness.Valid, 0}, {"[]", harness.Valid, 1}, {"[1]", harness.Invalid, 1}} {
 		ct := convergenceTracker{checker: fixedChecker(harness.Finding{Verdict: c.verdict})}
-		left := ct.unsettledKeys(t.Context(), []harness.Op{
+		left := ct.unconvergedKeys(t.Context(), []harness.Op{
 			{F: harness.ReplicaRead, Kind: harness.OK, Result: []byte("[1]")},
 			{F: harness.ReplicaRead, Kind: harness.OK, Result: []byte(c.second)},
 		})

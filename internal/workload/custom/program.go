@@ -20,11 +20,11 @@ import (
 )
 
 const (
-	// answerLimit is how long a program may take for its greeting, and for one operation.
-	answerLimit = 10 * time.Second
-	// waitFor is how long to wait before asking again when the program has no operation ready. A
-	// completion ends the wait early.
-	waitFor = 20 * time.Millisecond
+	// responseTimeout is how long a program may take for its greeting, and for one operation.
+	responseTimeout = 10 * time.Second
+	// noOpReadyDelay is how long to wait before asking again when the program has no operation
+	// ready. A completion ends the wait early.
+	noOpReadyDelay = 20 * time.Millisecond
 )
 
 // IsProgram reports whether the name of a workload is a command. No built-in workload of
@@ -61,9 +61,9 @@ func CheckExecutable(command, dir string) error {
 	return nil
 }
 
-// QueryProgram starts a program in a folder to read its greeting, and ends it. The command may
-// refer to secrets. The error is a [GreetingError] unless the command is wrong.
-func QueryProgram(
+// ReadProgramGreeting starts a program in a folder to read its greeting, and ends it. The command
+// may refer to secrets. The error is a [GreetingError] unless the command is wrong.
+func ReadProgramGreeting(
 	ctx context.Context, command, dir string, secrets secret.Set, model harness.ConsistencyModel,
 ) (*Program, error) {
 	if err := CheckExecutable(command, dir); err != nil {
@@ -77,7 +77,7 @@ func QueryProgram(
 	}
 
 	p := &Program{
-		options: bridge.Options{Command: words, Dir: dir, Greeting: answerLimit},
+		options: bridge.Options{Command: words, Dir: dir, Greeting: responseTimeout},
 		secrets: secrets, model: model,
 	}
 
@@ -119,15 +119,15 @@ func (p *Program) start(ctx context.Context, h bridge.WorkloadHello) (*bridge.Wo
 func (p *Program) Workload(ctx context.Context) Workload {
 	g := p.greeting
 	w := Workload{
-		Name:      g.Name,
-		Needs:     g.Needs,
-		Rate:      g.Rate,
-		Checker:   programChecker{p},
-		Guarantee: plaintext.Truncate(p.secrets.Mask(g.Guarantee), textMax),
-		Generator: func(s harness.Setup) harness.Generator { return p.startGenerator(ctx, s) },
+		Name:              g.Name,
+		RequiredFunctions: g.Needs,
+		Rate:              g.Rate,
+		Checker:           programChecker{p},
+		Guarantee:         plaintext.Truncate(p.secrets.Mask(g.Guarantee), textMax),
+		Generator:         func(s harness.Setup) harness.Generator { return p.startGenerator(ctx, s) },
 	}
 	if g.Final != nil {
-		w.Final = func(key string) harness.Op {
+		w.FinalRead = func(key string) harness.Op {
 			op := *g.Final
 			op.Key = key
 			return op
@@ -186,7 +186,7 @@ func (p *Program) startGenerator(ctx context.Context, s harness.Setup) *programG
 
 	g.close = w.Close
 	g.next = func(process int, at time.Duration, completed []harness.Op) (harness.Draw, error) {
-		limited, cancel := context.WithTimeout(ctx, answerLimit)
+		limited, cancel := context.WithTimeout(ctx, responseTimeout)
 		defer cancel()
 		d, err := w.Generate(limited, process, at, completed)
 		if ctx.Err() != nil {
@@ -204,7 +204,7 @@ func (g *programGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gen
 		g.completed = g.completed[:0]
 	}
 	if d.State == harness.Pending {
-		d.At = c.Time + waitFor
+		d.At = c.Time + noOpReadyDelay
 	}
 	if g.err = cmp.Or(g.err, generator.Check(c, d)); g.err != nil {
 		return harness.Draw{State: harness.Done}, g

@@ -21,7 +21,7 @@ const signatureFile = "workload.sig"
 func SignPlan(dir string, p harness.Plan) error {
 	sum, err := computeSignature(p)
 	if errors.Is(err, fs.ErrNotExist) {
-		if err = createKey(); err == nil {
+		if err = createSigningKey(); err == nil {
 			sum, err = computeSignature(p)
 		}
 	}
@@ -40,7 +40,7 @@ func IsPlanSigned(dir string, p harness.Plan) bool {
 }
 
 func computeSignature(p harness.Plan) ([]byte, error) {
-	file, err := keyFile()
+	file, err := signingKeyPath()
 	if err != nil {
 		return nil, err
 	}
@@ -59,14 +59,14 @@ func computeSignature(p harness.Plan) ([]byte, error) {
 	return fmt.Appendf(nil, "%x\n", mac.Sum(nil)), nil
 }
 
-func keyFile() (string, error) {
+func signingKeyPath() (string, error) {
 	cache, err := os.UserCacheDir()
 	return filepath.Join(cache, "cartwheel", "workload.key"), err
 }
 
-// createKey links a complete file into place, so that concurrent runs end up with one key.
-func createKey() error {
-	file, err := keyFile()
+// createSigningKey links a complete file into place, so that concurrent runs end up with one key.
+func createSigningKey() error {
+	file, err := signingKeyPath()
 	if err == nil {
 		err = os.MkdirAll(filepath.Dir(file), 0o700)
 	}

@@ -20,20 +20,20 @@ const defaultRate = 100
 
 // A Workload is what a user supplies. Name, Generator and Checker are required.
 type Workload struct {
-	Name      string   // passed to clients
-	Guarantee string   // what the checker verifies, for the verdict
-	Needs     []string // functions that clients must have
-	Rate      float64
+	Name              string   // passed to clients
+	Guarantee         string   // what the checker verifies, for the verdict
+	RequiredFunctions []string // functions that clients must have
+	Rate              float64
 	// Generator need not limit its rate. If it is an io.Closer, the runner closes it after the
 	// load, and an error makes the run unknown.
 	Generator func(harness.Setup) harness.Generator
-	Final     func(key string) harness.Op // see [harness.Workload].FinalRead
+	FinalRead func(key string) harness.Op // see [harness.Workload].FinalRead
 	Checker   harness.Checker
 }
 
 // New returns the workload for one run of a store.
 func (c Workload) New(t harness.Terms) (harness.Workload, error) {
-	if err := workload.RequireFunctions(t, c.Needs); err != nil {
+	if err := workload.RequireFunctions(t, c.RequiredFunctions); err != nil {
 		return harness.Workload{}, fmt.Errorf("workload %s %w", c.Name, err)
 	}
 
@@ -42,7 +42,7 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 	w := harness.Workload{
 		Name:      c.Name,
 		Terms:     t,
-		FinalRead: c.Final,
+		FinalRead: c.FinalRead,
 		Checkers: []harness.Checker{
 			checker, property.LivenessChecker(), informationalChecker{availability.Outcomes()},
 		},
@@ -52,7 +52,7 @@ func (c Workload) New(t harness.Terms) (harness.Workload, error) {
 		},
 	}
 	if t.Promise != harness.Linearizable && t.Promise != harness.StrictSerializable {
-		w.Unsettled = (&convergenceTracker{checker: c.Checker}).unsettledKeys
+		w.Unsettled = (&convergenceTracker{checker: c.Checker}).unconvergedKeys
 	}
 
 	w.Invoke = w.Perform
@@ -93,7 +93,7 @@ type convergenceTracker struct {
 	history []harness.Op // the load, and all rounds of final reads so far
 }
 
-func (t *convergenceTracker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
+func (t *convergenceTracker) unconvergedKeys(ctx context.Context, h []harness.Op) []string {
 	first := len(t.history) == 0
 	if first {
 		t.history = make([]harness.Op, 0, len(h))
@@ -113,7 +113,7 @@ func (t *convergenceTracker) unsettledKeys(ctx context.Context, h []harness.Op) 
 		state[op.Key] = op.CopyState()
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, answerLimit)
+	ctx, cancel := context.WithTimeout(ctx, responseTimeout)
 	defer cancel()
 
 	if len(left) < len(state) && t.checker.Check(ctx, clientView(t.history)).Verdict == harness.Invalid {
@@ -122,6 +122,6 @@ func (t *convergenceTracker) unsettledKeys(ctx context.Context, h []harness.Op) 
 	return slices.Collect(maps.Keys(left))
 }
 
-// InGo is appended to the name of a workload whose checker is a Go value, so that the stored run
-// is not rechecked as the built-in workload of the same name.
-const InGo = " (Go)"
+// GoCheckerSuffix is appended to the name of a workload whose checker is a Go value, so that the
+// stored run is not rechecked as the built-in workload of the same name.
+const GoCheckerSuffix = " (Go)"

@@ -14,11 +14,11 @@ const Workload = "fields"
 // in listings, and even under last-write-wins no delete can explain its loss.
 const Created = "a"
 
-// Empty is never written. A store may mishandle what follows an empty field.
-const Empty = "b"
+// NeverWritten is never written. A store may mishandle what follows an empty field.
+const NeverWritten = "b"
 
 // Names returns all fields of a row.
-func Names() []string { return append([]string{Created, Empty}, MutableNames()...) }
+func Names() []string { return append([]string{Created, NeverWritten}, MutableNames()...) }
 
 // MutableNames returns the fields that are overwritten and removed.
 func MutableNames() []string { return []string{"c", "d"} }
@@ -45,12 +45,12 @@ func RepeatsCreated(t harness.Terms) bool {
 	return !t.MergesFields && !t.Promise.HasQuorum() && t.Promise != harness.Linearizable
 }
 
-// BareRow begins the names of the rows that are exceptions to [RepeatsCreated]. They test what a
-// replica does with an update of a row that it has missed.
-const BareRow = "bare"
+// BareRowPrefix begins the names of the rows that are exceptions to [RepeatsCreated]. They test
+// what a replica does with an update of a row that it has missed.
+const BareRowPrefix = "bare"
 
-// MayBeDropped reports whether a key is the field [Created] of a [BareRow]. A store may lose that
-// field, but its replicas must agree in the end.
+// MayBeDropped reports whether a key is the field [Created] of a [BareRowPrefix]. A store may lose
+// that field, but its replicas must agree in the end.
 func MayBeDropped(key string) bool {
-	return strings.HasPrefix(strings.TrimPrefix(key, Workload+"--"), Key(Created, BareRow))
+	return strings.HasPrefix(strings.TrimPrefix(key, Workload+"--"), Key(Created, BareRowPrefix))
 }
