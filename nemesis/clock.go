@@ -71,7 +71,7 @@ func withRandomSign(r *rand.Rand, d time.Duration) time.Duration {
 }
 
 // Name returns "clock", followed by the selected fault names, if any.
-func (k *Clock) Name() string { return clockFaults.title(k.Names) }
+func (k *Clock) Name() string { return clockFaults.flagValue(k.Names) }
 
 func (k *Clock) kinds() []string { return []string{ClockKind} }
 
@@ -260,7 +260,7 @@ func (k *Clock) measureOffset(
 	ctx context.Context, cl harness.ClockSkewer, n harness.NodeID,
 ) (ahead time.Duration, err error) {
 	reg := k.registry()
-	limit := beginLimit
+	limit := nodeRestartTimeout
 	if !reg.isRunning(n) {
 		limit = time.Second
 	}
@@ -287,7 +287,7 @@ func (k *Clock) measureOffset(
 	if reg.retry(limited, func() error { return try(limited) }) != nil && slow {
 		timeout = limit
 		if reg.isRunning(n) {
-			timeout = heldLimit
+			timeout = nodeReleaseTimeout
 		}
 		_ = try(ctx)
 	}

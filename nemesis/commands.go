@@ -20,10 +20,10 @@ type commandDrivenStore interface {
 	Pace() harness.TimeLimits
 }
 
-// refusalLimit is how long a store may keep rejecting a command while all its members serve, in
-// addition to its failure detection time. For example, etcd refuses membership changes until it
-// has been connected to all members for five seconds.
-const refusalLimit = 20 * time.Second
+// commandRefusalTimeout is how long a store may keep rejecting a command while all its members
+// serve, in addition to its failure detection time. For example, etcd refuses membership changes
+// until it has been connected to all members for five seconds.
+const commandRefusalTimeout = 20 * time.Second
 
 // retryCommand repeats do until it succeeds. Other faults may be the cause of a failure, so it
 // gives up only when ctx ends, or when do has kept failing while the store serves. The caller
@@ -33,13 +33,13 @@ func (reg *faultRegistry) retryCommand(
 ) error {
 	var commandErr error
 	var since time.Time // start of the current run of failures on a serving store
-	err := reg.retryWithPause(ctx, changeEvery, func() error {
+	err := reg.retryWithPause(ctx, changeRetryInterval, func() error {
 		err := do()
 		if err == nil || ctx.Err() != nil {
 			return err
 		}
 
-		excused := errors.Is(err, harness.ErrPending) || errors.Is(err, errHeld)
+		excused := errors.Is(err, harness.ErrPending) || errors.Is(err, errRequiredNodesStopped)
 		_ = reg.withoutLock(ctx, func() error {
 			excused = excused || !store.Serving(ctx, c)
 			return nil
@@ -50,7 +50,7 @@ func (reg *faultRegistry) retryCommand(
 			since = time.Time{}
 		case since.IsZero():
 			since = time.Now()
-		case time.Since(since) >= refusalLimit+store.Pace().Notice:
+		case time.Since(since) >= commandRefusalTimeout+store.Pace().Notice:
 			commandErr = err
 			return nil
 		}

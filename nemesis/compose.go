@@ -26,10 +26,10 @@ func Compose(parts ...harness.Nemesis) harness.Nemesis {
 }
 
 func compose(parts []harness.Nemesis) *composedNemesis {
-	c := &composedNemesis{parts: slices.Clone(parts), owners: map[faultName][]int{}, reg: new(faultRegistry)}
+	c := &composedNemesis{parts: slices.Clone(parts), partsByFaultName: map[faultName][]int{}, reg: new(faultRegistry)}
 	for i, n := range c.parts {
 		if fs, ok := n.(Funcs); ok {
-			c.parts[i] = &registeredFuncs{Funcs: fs}
+			c.parts[i] = &funcsWithRegistry{Funcs: fs}
 		}
 		if u, ok := c.parts[i].(registryUser); ok {
 			u.useRegistry(c.reg)
@@ -107,10 +107,10 @@ type composedNemesis struct {
 	parts []harness.Nemesis
 	// for each fault name, the indexes of the parts that plan it; read-only once faults are
 	// injected
-	owners map[faultName][]int
-	reg    *faultRegistry
-	turns  *Turns         // nil: the parts overlap at random
-	layout harness.Layout // set by Check
+	partsByFaultName map[faultName][]int
+	reg              *faultRegistry
+	turns            *Turns         // nil: the parts overlap at random
+	layout           harness.Layout // set by Check
 }
 
 func (c *composedNemesis) Name() string {
@@ -163,11 +163,11 @@ func (c *composedNemesis) Check(cl harness.Cluster) error {
 	if err := errors.Join(errs...); err != nil {
 		return err
 	}
-	return c.checkOwners(cl.Nodes())
+	return c.discoverFaultOwners(cl.Nodes())
 }
 
-// lateMax is the maximum delay of a nemesis's plan relative to the first nemesis.
-const lateMax = 4 * time.Second
+// planStartDelayMax is the maximum delay of a nemesis's plan relative to the first nemesis.
+const planStartDelayMax = 4 * time.Second
 
 func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	if c.turns != nil {
@@ -179,7 +179,7 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 		own := rand.New(rand.NewPCG(r.Uint64(), r.Uint64()))
 		late := time.Duration(0) // staggers the first faults of the nemeses
 		if i > 0 {
-			late = time.Duration(own.Int64N(max(1, int64(min(lateMax, span/8)))))
+			late = time.Duration(own.Int64N(max(1, int64(min(planStartDelayMax, span/8)))))
 		}
 		plans[i] = n.Plan(own, nodes, span-late)
 		c.recordOwner(i, plans[i])
@@ -191,7 +191,7 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 
 	plan := schedule.Merge(plans...)
 	plan = movePartitionsBeforeChanges(r, plan)
-	plan = startLateChanges(plan)
+	plan = rescheduleLateChanges(plan)
 	plan = extendPartitionsOverChanges(plan)
 	plan = schedule.Merge(plan)
 	plan = clearFaultsAfterChanges(plan)
@@ -200,13 +200,13 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 	plan = avoidDeadNodes(plan, nodes, c.layout)
 	for _, n := range c.parts {
 		if d, ok := n.(*Disk); ok {
-			plan = d.avoidFragileNodes(plan, nodes)
+			plan = d.avoidPossiblyExitedNodes(plan, nodes)
 		}
 	}
 
-	plan = damageBeforePromotion(plan, c.layout)
+	plan = moveDamageIntoPromotion(plan, c.layout)
 	plan = moveStallsToFreeNodes(plan, nodes, c.layout)
-	plan = keepLinksOpen(plan, nodes)
+	plan = givePacketFaultsOpenLink(plan, nodes)
 	return schedule.Merge(plan)
 }
 

@@ -17,9 +17,9 @@ type faultName struct{ kind, name string }
 // sampleSpan is the length of the sample plan that is used to discover a nemesis's faults.
 const sampleSpan = 30 * time.Minute
 
-// checkOwners finds out which faults the user's nemeses plan, because a replay gets its schedule
-// without calling Plan. It returns an error if two of them plan the same fault.
-func (c *composedNemesis) checkOwners(nodes []harness.NodeID) error {
+// discoverFaultOwners finds out which faults the user's nemeses plan, because a replay gets its
+// schedule without calling Plan. It returns an error if two of them plan the same fault.
+func (c *composedNemesis) discoverFaultOwners(nodes []harness.NodeID) error {
 	var custom []int
 	for i, n := range c.parts {
 		if _, nested := n.(*composedNemesis); nested || !slices.ContainsFunc(kindsOf(n), isBuiltin) {
@@ -46,8 +46,8 @@ func (c *composedNemesis) checkOwners(nodes []harness.NodeID) error {
 
 func (c *composedNemesis) recordOwner(part int, plan []harness.Fault) {
 	for _, f := range plan {
-		if key := (faultName{f.Kind, f.Name}); !slices.Contains(c.owners[key], part) {
-			c.owners[key] = append(c.owners[key], part)
+		if key := (faultName{f.Kind, f.Name}); !slices.Contains(c.partsByFaultName[key], part) {
+			c.partsByFaultName[key] = append(c.partsByFaultName[key], part)
 		}
 	}
 }
@@ -57,7 +57,7 @@ func (c *composedNemesis) nemesisFor(f harness.Fault) (harness.Nemesis, error) {
 	declares := slices.IndexFunc(c.parts, func(n harness.Nemesis) bool {
 		return slices.Contains(kindsOf(n), f.Kind)
 	})
-	owners := c.owners[faultName{f.Kind, f.Name}]
+	owners := c.partsByFaultName[faultName{f.Kind, f.Name}]
 	if declares >= 0 && (isBuiltin(f.Kind) || len(owners) == 0) {
 		return c.parts[declares], nil
 	}
@@ -83,7 +83,7 @@ func (c *composedNemesis) nemesisFor(f harness.Fault) (harness.Nemesis, error) {
 // partsForKind returns the parts that have planned faults of a kind. If none has, it returns those
 // that may have faults which this package does not know.
 func (c *composedNemesis) partsForKind(kind string) (parts []int) {
-	for key, owners := range c.owners {
+	for key, owners := range c.partsByFaultName {
 		if key.kind == kind {
 			parts = append(parts, owners...)
 		}

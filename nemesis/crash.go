@@ -62,12 +62,12 @@ var crashFaults = Kind{
 
 // A long hold lets other threads run their periodic tasks. A short one lets them answer clients
 // before such a task has saved what the held thread has not.
-const holdMin, holdMax = 100 * time.Millisecond, 300 * time.Millisecond
+const threadHoldMin, threadHoldMax = 100 * time.Millisecond, 300 * time.Millisecond
 
 func aimAtCall(r *rand.Rand, f *harness.Fault) {
 	f.Point = &harness.Point{Call: harness.AnyPoint, Seed: r.Uint32()}
 	if r.IntN(3) == 0 {
-		f.Point.Hold = randomDuration(r, holdMin, holdMax)
+		f.Point.Hold = randomDuration(r, threadHoldMin, threadHoldMax)
 	}
 }
 
@@ -83,12 +83,12 @@ func aimAtCallWithTornWrite(r *rand.Rand, f *harness.Fault) {
 
 func aimAtFunction(r *rand.Rand, f *harness.Fault) {
 	f.Point = &harness.Point{
-		Function: harness.AnyPoint, Seed: r.Uint32(), Hold: randomDuration(r, holdMin, holdMax),
+		Function: harness.AnyPoint, Seed: r.Uint32(), Hold: randomDuration(r, threadHoldMin, threadHoldMax),
 	}
 }
 
 // Name returns "crash", followed by the selected fault names, if any.
-func (x *Crash) Name() string { return crashFaults.title(x.Names) }
+func (x *Crash) Name() string { return crashFaults.flagValue(x.Names) }
 
 func (x *Crash) kinds() []string { return []string{CrashKind} }
 
@@ -112,7 +112,7 @@ func (x *Crash) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 	plan := crashFaults.forLayout(x.layout).planFaults(r, nodes, span, x.Timing, x.Names)
 	for i, f := range plan {
 		if len(f.Nodes) > 1 || len(nodes) == 1 {
-			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
+			plan[i].Stop = min(f.Stop, f.Start+fullOutageTimeMax)
 		}
 	}
 	if first := slices.IndexFunc(plan, func(f harness.Fault) bool {
@@ -139,7 +139,7 @@ func (x *Crash) Inject(
 	}
 	defer reg.release()
 
-	k, cl := killWithRegistry(reg), c.(harness.Killer)
+	k, cl := newKillWithRegistry(reg), c.(harness.Killer)
 	k.verifyBefore(ctx, e, cl, f)
 	t := threadHoldInjector{holder: c.(harness.ThreadHolder), evidenceRecorder: e}
 	running := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
@@ -169,5 +169,5 @@ func (x *Crash) Inject(
 func (x *Crash) Heal(
 	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	return killWithRegistry(x.registry()).Heal(ctx, c, f, e, now)
+	return newKillWithRegistry(x.registry()).Heal(ctx, c, f, e, now)
 }

@@ -16,8 +16,8 @@ type customFault interface {
 	expectActive(ctx context.Context, e evidenceRecorder, when string, want bool)
 }
 
-// stoppedLimit is how long a custom fault waits for nodes that other faults have stopped.
-const stoppedLimit = 30 * time.Second
+// stoppedNodesTimeout is how long a custom fault waits for nodes that other faults have stopped.
+const stoppedNodesTimeout = 30 * time.Second
 
 // injectCustom starts a fault. It verifies that the fault was not active before and is active
 // afterwards, so code that always reports success verifies nothing.
@@ -67,13 +67,13 @@ func (reg *faultRegistry) healCustom(ctx context.Context, e evidenceRecorder, f 
 // awaitRunning waits until no other fault stops the nodes, since the user's code may need them to
 // run. It returns how often they have been killed so far.
 func (reg *faultRegistry) awaitRunning(ctx context.Context, nodes []harness.NodeID) (kills int) {
-	ctx, cancel := context.WithTimeout(ctx, stoppedLimit)
+	ctx, cancel := context.WithTimeout(ctx, stoppedNodesTimeout)
 	defer cancel()
 
 	_ = reg.retry(ctx, func() error { // after the limit, the user's code reports what fails
 		for _, n := range nodes {
 			if !reg.isRunning(n) {
-				return errHeld
+				return errRequiredNodesStopped
 			}
 		}
 		return nil

@@ -40,25 +40,25 @@ type Disk struct {
 	layout harness.Layout // set by Check
 }
 
-// targetFew selects a minority of the nodes, but at least one.
-var targetFew = nodeSelector{1, func(r *rand.Rand, n int) int { return max(1, targetMinority.count(r, n)) }}
+// targetMinorityOrOne selects a minority of the nodes, but at least one.
+var targetMinorityOrOne = nodeSelector{1, func(r *rand.Rand, n int) int { return max(1, targetMinority.count(r, n)) }}
 
 var diskFaults = Kind{
 	Name: DiskKind,
 	Faults: []schedule.Maker{
-		targetFew.faultMaker(harness.DiskSlow, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+		targetMinorityOrOne.faultMaker(harness.DiskSlow, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 			return harness.DiskFault{Slow: randomDuration(r, 20*time.Millisecond, 300*time.Millisecond)}
 		})),
-		targetFew.faultMaker(harness.DiskWriteErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+		targetMinorityOrOne.faultMaker(harness.DiskWriteErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 			return harness.DiskFault{WriteErrors: randomFloat(r, 0.2, 1)}
 		})),
-		targetFew.faultMaker(harness.DiskReadErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+		targetMinorityOrOne.faultMaker(harness.DiskReadErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 			return harness.DiskFault{ReadErrors: randomFloat(r, 0.1, 0.5)}
 		})),
-		targetFew.faultMaker(harness.DiskFull, withDiskFault(func(*rand.Rand) harness.DiskFault {
+		targetMinorityOrOne.faultMaker(harness.DiskFull, withDiskFault(func(*rand.Rand) harness.DiskFault {
 			return harness.DiskFault{Full: true}
 		})),
-		targetFew.faultMaker(harness.DiskReadOnly, withDiskFault(func(*rand.Rand) harness.DiskFault {
+		targetMinorityOrOne.faultMaker(harness.DiskReadOnly, withDiskFault(func(*rand.Rand) harness.DiskFault {
 			return harness.DiskFault{ReadOnly: true}
 		})),
 		targetOne.faultMaker(harness.DiskRotten, withDiskFault(randomOfflineBitFlip)),
@@ -66,7 +66,7 @@ var diskFaults = Kind{
 		asOptIn("a node restarts with a truncated file",
 			targetOne.faultMaker(harness.DiskTruncated, withDiskFault(randomTruncation))),
 		asOptIn("simulated only: reads return flipped bits",
-			targetFew.faultMaker(harness.DiskBitFlips, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+			targetMinorityOrOne.faultMaker(harness.DiskBitFlips, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BitFlips: randomFloat(r, 0.1, 0.5)}
 			}))),
 		asOptIn("simulated only: a node writes corrupted hints",
@@ -110,7 +110,7 @@ func withDiskFault(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *ha
 }
 
 // Name returns "disk", followed by the selected fault names, if any.
-func (d *Disk) Name() string { return diskFaults.title(d.Names) }
+func (d *Disk) Name() string { return diskFaults.flagValue(d.Names) }
 
 func (d *Disk) kinds() []string { return []string{DiskKind} }
 
@@ -148,7 +148,7 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	faults := diskFaults.forLayout(d.layout).planFaults(r, nodes, span, t, d.requestedOrSupported(d.Names))
 	if d.damagedNodes > 0 {
 		confineDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
-		return d.avoidFragileNodes(faults, nodes)
+		return d.avoidPossiblyExitedNodes(faults, nodes)
 	}
 
 	var corrupting []harness.NodeID
@@ -215,9 +215,9 @@ func (d *Disk) Inject(
 	return *e.Evidence, errors.Join(errs...)
 }
 
-// roomTime is how long a third-party store runs on a disk that has room again, before it restarts.
-// What it appends after a write that was cut short must then be readable.
-const roomTime = 1500 * time.Millisecond
+// runTimeAfterDiskFull is how long a third-party store runs on a disk that has room again, before
+// it restarts. What it appends after a write that was cut short must then be readable.
+const runTimeAfterDiskFull = 1500 * time.Millisecond
 
 // Heal verifies that the fault has affected disk operations, heals it, and verifies that it affects
 // no more. A store may have abandoned a failed disk, so its process is shut down gracefully and
@@ -245,7 +245,7 @@ func (d *Disk) Heal(
 	defer d.endFault()
 
 	if f.Disk.Stays {
-		return d.leaveDamage(ctx, pr, c, f)
+		return d.endPermanentDamageFault(ctx, pr, c, f)
 	}
 	if f.Disk.HarmsFile() {
 		return d.healDamage(ctx, pr, c, f)
@@ -259,7 +259,7 @@ func (d *Disk) Heal(
 		err := reg.retry(ctx, func() error { return cl.Undisturb(ctx, n) })
 		if err == nil && f.Disk.Full && hasCapability[ThirdPartyDisks](c) {
 			err = reg.withoutLock(ctx, func() error {
-				ctxtime.Sleep(ctx, roomTime)
+				ctxtime.Sleep(ctx, runTimeAfterDiskFull)
 				return nil
 			})
 		}
@@ -305,7 +305,7 @@ func (d *Disk) restartProcess(ctx context.Context, c harness.Killer, n harness.N
 // recordAffectedCalls records how many disk operations the fault affected. There must be at least
 // one.
 func (d *Disk) recordAffectedCalls(ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, f harness.Fault) {
-	brief, cancel := context.WithTimeout(ctx, beginLimit)
+	brief, cancel := context.WithTimeout(ctx, nodeRestartTimeout)
 	defer cancel()
 
 	// Wait for the first hit. The lock is released meanwhile, so that other faults can restart the

@@ -56,7 +56,7 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 				e.addProblem("no file of %s was damaged: %v", n, err)
 				errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			}
-			e.countDamaged(ctx, cl, n)
+			e.recordDamagedFileCount(ctx, cl, n)
 			continue
 		}
 
@@ -67,7 +67,7 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 			continue
 		}
 
-		e.countDamaged(ctx, cl, n)
+		e.recordDamagedFileCount(ctx, cl, n)
 		if refusalErr := k.Restart(ctx, n); refusalErr != nil {
 			e.addProbe(phaseDuring, fmt.Sprintf("%s refused to begin on a damaged disk", n), true, true)
 			continue
@@ -84,14 +84,14 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 
 // damageFiles damages a node's files, and records how.
 func (e evidenceRecorder) damageFiles(ctx context.Context, c harness.Cluster, n harness.NodeID, f harness.Fault) error {
-	return e.logDamage(ctx, c, phaseDuring, n, func() error {
+	return e.applyAndRecordDamage(ctx, c, phaseDuring, n, func() error {
 		return c.(harness.DiskFaulter).Disturb(ctx, n, *f.Disk)
 	})
 }
 
-// countDamaged records how many files of a node were damaged. It counts now, because the node may
-// leave the cluster with its disk before the fault is healed.
-func (e evidenceRecorder) countDamaged(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
+// recordDamagedFileCount records how many files of a node were damaged. It counts now, because the
+// node may leave the cluster with its disk before the fault is healed.
+func (e evidenceRecorder) recordDamagedFileCount(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
 	hit, err := cl.Disturbed(ctx, n)
 	e.Hit += hit
 	e.addProbe(phaseDuring, fmt.Sprintf("%s: %d files were damaged", n, hit), true, err == nil && hit > 0)

@@ -69,9 +69,9 @@ func confineDamage(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID,
 	}
 }
 
-// avoidFragileNodes moves a fault that needs a live node to another node, if all its own nodes may
-// have exited because of disk faults. It drops the fault if no node is available.
-func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID) (plan []harness.Fault) {
+// avoidPossiblyExitedNodes moves a fault that needs a live node to another node, if all its own
+// nodes may have exited because of disk faults. It drops the fault if no node is available.
+func (d *Disk) avoidPossiblyExitedNodes(faults []harness.Fault, nodes []harness.NodeID) (plan []harness.Fault) {
 	if d.damagedNodes == 0 {
 		return faults
 	}
@@ -84,9 +84,9 @@ func (d *Disk) avoidFragileNodes(faults []harness.Fault, nodes []harness.NodeID)
 
 		down := nodesDeadAround(faults, f.Start)
 		for _, o := range faults {
-			failing := o.FailsDiskIO() && f.Kind != DiskKind && f.Start < o.Stop+spareAround
+			failing := o.FailsDiskIO() && f.Kind != DiskKind && f.Start < o.Stop+killAvoidanceMargin
 			for _, n := range o.Nodes {
-				down[n] = down[n] || (o.LeavesDamage() || failing) && o.Start-spareAround < f.Start
+				down[n] = down[n] || (o.LeavesDamage() || failing) && o.Start-killAvoidanceMargin < f.Start
 			}
 		}
 
@@ -116,7 +116,7 @@ func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harn
 	reg := d.registry()
 	var errs []error
 	for _, n := range f.Nodes {
-		reg.tolerateExit(n, damagedFiles, k)
+		reg.tolerateExit(n, exitCauseDamagedFiles, k)
 		disturb := func() error { return e.damageFiles(ctx, c, n, f) }
 		if f.Disk.AtRest() {
 			err = d.changeFilesWhileDead(ctx, e, phaseDuring, k, n, f, disturb)
@@ -128,16 +128,16 @@ func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harn
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
-		e.countDamaged(ctx, cl, n)
+		e.recordDamagedFileCount(ctx, cl, n)
 		e.Injected = e.now()
 	}
 	return errors.Join(errs...)
 }
 
-// leaveDamage heals a fault whose damage is permanent. For the fault "old", this is when the old
-// copy is restored. A node that has refused to run gets its file back, as it would from an
-// operator, so that later faults find it alive.
-func (d *Disk) leaveDamage(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
+// endPermanentDamageFault heals a fault whose damage is permanent. For the fault "old", this is
+// when the old copy is restored. A node that has refused to run gets its file back, as it would
+// from an operator, so that later faults find it alive.
+func (d *Disk) endPermanentDamageFault(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
 	cl, ok := c.(permanentDamager)
 	k, able := c.(harness.Killer)
 	if !ok || !able {
@@ -147,13 +147,13 @@ func (d *Disk) leaveDamage(ctx context.Context, e evidenceRecorder, c harness.Cl
 	var errs []error
 	for _, n := range f.Nodes {
 		hit, err := cl.Disturbed(ctx, n)
-		refused := slices.Contains(d.registry().dead[n], damagedFiles)
+		refused := slices.Contains(d.registry().dead[n], exitCauseDamagedFiles)
 		if refused {
 			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on a damaged disk", n), true, true)
 		}
 		if hit > 0 && (f.Disk.Old || refused && !f.Disk.Empty) {
 			err = d.changeFilesWhileDead(ctx, e, phaseAfter, k, n, f, func() error {
-				return e.logDamage(ctx, c, phaseAfter, n, func() error { return cl.Undisturb(ctx, n) })
+				return e.applyAndRecordDamage(ctx, c, phaseAfter, n, func() error { return cl.Undisturb(ctx, n) })
 			})
 		}
 		if err = errors.Join(err, cl.LeaveDamage(ctx, n)); err != nil {
@@ -181,7 +181,7 @@ func (d *Disk) changeFilesWhileDead(
 ) error {
 	reg := d.registry()
 	reg.markDead(n, f.ID)
-	removeFaultMark(reg.dead, n, damagedFiles) // it may start this time
+	removeFaultMark(reg.dead, n, exitCauseDamagedFiles) // it may start this time
 	err := k.Kill(ctx, n)
 	if err == nil {
 		err = change()
@@ -193,8 +193,9 @@ func (d *Disk) changeFilesWhileDead(
 	return err
 }
 
-// logDamage runs change and records how it altered the node's files, if the cluster logs that.
-func (e evidenceRecorder) logDamage(
+// applyAndRecordDamage runs change and records how it altered the node's files, if the cluster logs
+// that.
+func (e evidenceRecorder) applyAndRecordDamage(
 	ctx context.Context, c harness.Cluster, when string, n harness.NodeID, change func() error,
 ) error {
 	logger, ok := c.(harness.DamageLogger)

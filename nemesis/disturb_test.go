@@ -354,7 +354,7 @@ func TestPartitionsHaveAnIntervalWithoutNodeFaults(t *testing.T) {
 				continue
 			}
 
-			room := min(roomMax, (p.Stop-p.Start)/2)
+			room := min(partitionNodesUpTimeMax, (p.Stop-p.Start)/2)
 			first, last := true, true
 			for _, f := range plan {
 				if f.Kind == PartitionKind {

@@ -19,15 +19,15 @@ const (
 
 const (
 	// probes of a link that should be open before it counts as blocked; degraded links lose probes
-	maxStateChecks = 6
+	linkProbeTriesMax = 6
 	// maximum failed probes that are reported individually, per stage and expectation
-	probesMax = 20
+	reportedProbesMax = 20
 	// how long to wait for another fault to restart a node, and for the node to report its time
-	beginLimit    = 8 * time.Second
-	retryInterval = 100 * time.Millisecond // polling interval
+	nodeRestartTimeout = 8 * time.Second
+	retryInterval      = 100 * time.Millisecond // polling interval
 	// how long to wait for links to carry packets again; one probe takes seconds on a busy machine
-	openLimit = 15 * time.Second
-	heldLimit = time.Minute // how long to wait for other faults to release most nodes
+	linkReopenTimeout  = 15 * time.Second
+	nodeReleaseTimeout = time.Minute // how long to wait for other faults to release most nodes
 )
 
 // An evidenceRecorder collects the evidence of one fault.
@@ -67,7 +67,7 @@ func (r evidenceRecorder) recordLinkStates(when string, links []harness.Link, op
 
 	r.addProbe(when, fmt.Sprintf("%d links %s", len(links), state[open]), true, len(unexpected) == 0)
 	for i, l := range unexpected {
-		if i == probesMax {
+		if i == reportedProbesMax {
 			break
 		}
 		r.addProbe(when, fmt.Sprintf("%s->%s open", l.From, l.To), open, !open)

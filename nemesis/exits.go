@@ -17,8 +17,8 @@ import (
 
 // The registry's pseudo fault IDs for nodes that no fault keeps dead.
 const (
-	damagedFiles = "damaged files"  // all permanent damage
-	doesNotStart = "does not start" // see [faultRegistry.retryStart]
+	exitCauseDamagedFiles = "damaged files"  // all permanent damage
+	exitCauseFailedStart  = "does not start" // see [faultRegistry.retryStart]
 )
 
 // toleratedExits tracks the nodes that are allowed to exit by themselves.
@@ -116,7 +116,7 @@ func (reg *faultRegistry) retryStart(
 	}
 
 	for _, n := range down {
-		reg.tolerateExit(n, doesNotStart, k)
+		reg.tolerateExit(n, exitCauseFailedStart, k)
 		reg.markExited(n)
 	}
 	return nil, nil

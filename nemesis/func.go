@@ -69,23 +69,24 @@ func (fs Funcs) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 func (fs Funcs) Inject(
 	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
-	return (&registeredFuncs{Funcs: fs}).Inject(ctx, c, f, now)
+	return (&funcsWithRegistry{Funcs: fs}).Inject(ctx, c, f, now)
 }
 
 // Heal verifies that the fault is still active, heals it, and verifies that it is gone.
 func (fs Funcs) Heal(
 	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	return (&registeredFuncs{Funcs: fs}).Heal(ctx, c, f, e, now)
+	return (&funcsWithRegistry{Funcs: fs}).Heal(ctx, c, f, e, now)
 }
 
-// registeredFuncs are [Funcs] that know which nodes the other nemeses of a [Compose] have stopped.
-type registeredFuncs struct {
+// funcsWithRegistry are [Funcs] that know which nodes the other nemeses of a [Compose] have
+// stopped.
+type funcsWithRegistry struct {
 	Funcs
 	registryHolder
 }
 
-func (fs *registeredFuncs) callFor(f harness.Fault) (funcCall, error) {
+func (fs *funcsWithRegistry) callFor(f harness.Fault) (funcCall, error) {
 	i := fs.indexByName(f.Name)
 	if i < 0 || len(f.Nodes) != 1 {
 		return funcCall{}, errors.New("the fault is not defined, or does not name one node")
@@ -93,7 +94,7 @@ func (fs *registeredFuncs) callFor(f harness.Fault) (funcCall, error) {
 	return funcCall{fs.Funcs[i], f.Nodes[0], fs.registry()}, nil
 }
 
-func (fs *registeredFuncs) Inject(
+func (fs *funcsWithRegistry) Inject(
 	ctx context.Context, _ harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (e harness.Evidence, err error) {
 	call, err := fs.callFor(f)
@@ -103,7 +104,7 @@ func (fs *registeredFuncs) Inject(
 	return e, err
 }
 
-func (fs *registeredFuncs) Heal(
+func (fs *funcsWithRegistry) Heal(
 	ctx context.Context, _ harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
 	call, err := fs.callFor(f)

@@ -57,9 +57,9 @@ func isEviction(name string) bool { return name == podDeleted || name == podDrai
 
 var errNoEvictor = errors.New("delete and drain need pods of Kubernetes: --attach k8s:NAMESPACE/statefulset/NAME")
 
-// allDeadMax is the longest time for which all nodes are dead. A short outage already loses
+// fullOutageTimeMax is the longest time for which all nodes are dead. A short outage already loses
 // everything in memory; a longer one would only add failed requests.
-const allDeadMax = 2 * time.Second
+const fullOutageTimeMax = 2 * time.Second
 
 var killFaults = Kind{
 	Name: KillKind,
@@ -74,10 +74,10 @@ var killFaults = Kind{
 			targetAll.faultMaker(upgradeName, setSignalTerm)),
 		asOptIn("Kubernetes deletes a pod", targetOne.faultMaker(podDeleted, setSignalTerm)),
 		asOptIn("Kubernetes evicts a pod from its cordoned machine", targetOne.faultMaker(podDrained, setSignalTerm)),
-		asOptIn("one, and again while it starts", targetOne.faultMaker(recoveryName, nil)),
-		sequenceMaker(behindName, "one falls far behind; another is killed as it returns"),
+		asOptIn("one, and again while it starts", targetOne.faultMaker(recoverySequenceName, nil)),
+		sequenceMaker(behindSequenceName, "one falls far behind; another is killed as it returns"),
 		sequenceMaker(Promote, "the only node with all writes among those that restart must lead"),
-		sequenceMaker(absentName, "one stays down while the others, which hold its hints, are killed in turn"),
+		sequenceMaker(absentSequenceName, "one stays down while the others, which hold its hints, are killed in turn"),
 		sequenceMaker(Rotating, "each node in turn, without a gap for repair"),
 		zoneFault(),
 	),
@@ -94,7 +94,7 @@ var killFaults = Kind{
 func setSignalTerm(_ *rand.Rand, f *harness.Fault) { f.Signal = SignalTerm }
 
 // Name returns "kill", followed by the selected fault names, if any.
-func (k *Kill) Name() string { return killFaults.title(k.Names) }
+func (k *Kill) Name() string { return killFaults.flagValue(k.Names) }
 
 func (k *Kill) kinds() []string { return []string{KillKind} }
 
@@ -134,26 +134,26 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			busy = plan[len(plan)-1].Stop + sequenceGap
 			continue
 		case IsSequence(KillKind, f.Name):
-			f.Stop = max(f.Stop, min(f.Start+sequenceMin, span-sequenceGap))
-			plan, busy = append(plan, planSequence(r, f)...), f.Stop+sequenceGap
+			f.Stop = max(f.Stop, min(f.Start+sequenceDurationMin, span-sequenceGap))
+			plan, busy = append(plan, planKillSequence(r, f)...), f.Stop+sequenceGap
 			continue
 		case f.Name == "rolling" || f.Name == upgradeName:
 			r.Shuffle(len(f.Nodes), func(i, j int) {
 				f.Nodes[i], f.Nodes[j] = f.Nodes[j], f.Nodes[i]
 			})
-			plan = append(plan, splitByNode(f)...)
+			plan = append(plan, splitIntoRollingFaults(f)...)
 			continue
 		case f.Name == "all":
-			f.Stop = min(f.Stop, f.Start+allDeadMax)
+			f.Stop = min(f.Stop, f.Start+fullOutageTimeMax)
 		}
 		plan = append(plan, f)
 	}
 	return schedule.Merge(plan)
 }
 
-// splitByNode splits a fault into consecutive faults of one node each. Each node is down for three
-// quarters of its share of the time.
-func splitByNode(f harness.Fault) []harness.Fault {
+// splitIntoRollingFaults splits a fault into consecutive faults of one node each. Each node is down
+// for three quarters of its share of the time.
+func splitIntoRollingFaults(f harness.Fault) []harness.Fault {
 	turn := (f.Stop - f.Start) / time.Duration(len(f.Nodes))
 	faults := make([]harness.Fault, len(f.Nodes))
 	for i, n := range f.Nodes {
@@ -195,9 +195,9 @@ func (k *Kill) Inject(
 	return *e.Evidence, err
 }
 
-// killWithRegistry returns the nemesis that verifies and restarts the nodes that another kind has
-// ended.
-func killWithRegistry(reg *faultRegistry) *Kill {
+// newKillWithRegistry returns the nemesis that verifies and restarts the nodes that another kind
+// has ended.
+func newKillWithRegistry(reg *faultRegistry) *Kill {
 	k := new(Kill)
 	k.useRegistry(reg)
 	return k
@@ -315,7 +315,7 @@ func (k *Kill) Heal(
 	}
 
 	for _, n := range f.Nodes {
-		if f.Name == recoveryName && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
+		if f.Name == recoverySequenceName && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
 			killWhileStarting(ctx, pr, cl, n, f)
 		}
 	}

@@ -14,22 +14,22 @@ import (
 
 // Names of kills that come in a dangerous order. All but recovery become several faults.
 const (
-	recoveryName = "recovery"
-	behindName   = "behind"
-	absentName   = "absent"
+	recoverySequenceName = "recovery"
+	behindSequenceName   = "behind"
+	absentSequenceName   = "absent"
 	// Promote restarts a bare majority in which only one node has all writes, so that this node
 	// must lead. Composed with disk faults, that node's files are damaged first.
 	Promote = "promote"
 )
 
 const (
-	sequenceMin = 15 * time.Second // leaves each step a few seconds
-	sequenceGap = 2 * time.Second  // after a sequence
+	sequenceDurationMin = 15 * time.Second // leaves each step a few seconds
+	sequenceGap         = 2 * time.Second  // after a sequence
 )
 
 // IsSequence reports whether a named fault is a sequence of faults that takes many seconds.
 func IsSequence(kind, name string) bool {
-	return kind == KillKind && (name == behindName || name == absentName || name == Promote) ||
+	return kind == KillKind && (name == behindSequenceName || name == absentSequenceName || name == Promote) ||
 		(kind == KillKind || kind == PartitionKind) && name == Rotating
 }
 
@@ -50,8 +50,8 @@ func sequenceMaker(name, doc string) schedule.Maker {
 	return m
 }
 
-// planSequence splits a fault on all nodes into the kills of its sequence.
-func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
+// planKillSequence splits a fault on all nodes into the kills of its sequence.
+func planKillSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	nodes := slices.Clone(f.Nodes)
 	r.Shuffle(len(nodes), func(i, j int) { nodes[i], nodes[j] = nodes[j], nodes[i] })
 
@@ -64,10 +64,10 @@ func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	}
 
 	switch f.Name {
-	case behindName:
+	case behindSequenceName:
 		return []harness.Fault{step(0, 60, nodes[0]), step(59, 100, nodes[1])}
-	case absentName:
-		others := splitByNode(step(40, 95, nodes[1:]...))
+	case absentSequenceName:
+		others := splitIntoRollingFaults(step(40, 95, nodes[1:]...))
 		return append([]harness.Fault{step(0, 100, nodes[0])}, others...)
 	}
 
@@ -77,9 +77,9 @@ func planSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	return []harness.Fault{step(0, 60, nodes[:half]...), leader, step(38, 100, nodes[half+1:]...)}
 }
 
-// damageBeforePromotion moves a fault that damages a stopped node's files into the first promotion.
-// The nodes of the promotion swap their parts, so that no further node is damaged.
-func damageBeforePromotion(faults []harness.Fault, layout harness.Layout) []harness.Fault {
+// moveDamageIntoPromotion moves a fault that damages a stopped node's files into the first
+// promotion. The nodes of the promotion swap their parts, so that no further node is damaged.
+func moveDamageIntoPromotion(faults []harness.Fault, layout harness.Layout) []harness.Fault {
 	plan := slices.Clone(faults)
 	promotes := func(f harness.Fault) bool { return f.Kind == KillKind && f.Name == Promote }
 	l := slices.IndexFunc(plan, func(f harness.Fault) bool { return promotes(f) && f.Signal == SignalTerm })
@@ -114,9 +114,10 @@ func damageBeforePromotion(faults []harness.Fault, layout harness.Layout) []harn
 
 const (
 	alivePollInterval = 10 * time.Millisecond
-	// The second kill of recovery comes after secondKillMin, doubled up to secondKillSteps times.
-	secondKillMin   = 10 * time.Millisecond
-	secondKillSteps = 8
+	// The second kill of recovery comes after secondKillDelayMin, doubled up to secondKillSteps
+	// times.
+	secondKillDelayMin = 10 * time.Millisecond
+	secondKillSteps    = 8
 )
 
 // killWhileStarting starts a dead node, and kills it again without waiting until it serves. The
@@ -142,7 +143,7 @@ func killWhileStarting(ctx context.Context, e evidenceRecorder, c harness.Killer
 		alive, _ = c.Alive(ctx, n)
 	}
 
-	ctxtime.Sleep(ctx, secondKillMin<<(int64(f.Stop)%secondKillSteps))
+	ctxtime.Sleep(ctx, secondKillDelayMin<<(int64(f.Stop)%secondKillSteps))
 	stop()
 	restart.Wait()
 	if !alive {

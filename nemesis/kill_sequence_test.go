@@ -27,13 +27,13 @@ func TestSequencesOfKills(t *testing.T) {
 			k := &Kill{Names: []string{name}}
 			return k.Plan(rand.New(rand.NewPCG(seed, 0)), nodes, 20*time.Second)
 		}
-		p := plan(behindName)
+		p := plan(behindSequenceName)
 		if dead := deadAt(p, p[0].Stop); len(p) != 2 || len(dead) != 1 || dead[0] == p[0].Nodes[0] ||
 			p[0].Stop-p[0].Start < 8*time.Second {
 			t.Errorf("behind: %v, want a kill of at least 8s that overlaps the kill of another node", p)
 		}
 
-		p = plan(absentName)
+		p = plan(absentSequenceName)
 		for _, f := range p[1:] {
 			if dead := deadAt(p, f.Start); len(p) != len(nodes) || len(dead) != 2 || dead[0] != p[0].Nodes[0] {
 				t.Errorf("absent: %v, want the first node dead during each other kill", p)
@@ -60,7 +60,7 @@ func TestDamagedNodeIsPromoted(t *testing.T) {
 				Disk: &harness.DiskFault{Rotten: 0.5, Stays: true},
 			})
 		}
-		p := damageBeforePromotion(plan, harness.Layout{})
+		p := moveDamageIntoPromotion(plan, harness.Layout{})
 		all := slices.Sorted(slices.Values(deadAt(p, p[2].Start)))
 		if len(p) != 4 || p[1].Nodes[0] != nodes[0] || p[3].Start <= p[1].Start || p[3].Stop >= p[1].Stop ||
 			!slices.Equal(all, nodes) {

@@ -216,7 +216,7 @@ func TestKillsArePlannedToBeVerifiable(t *testing.T) {
 			}
 
 			names[f.Name]++
-			if f.Name == "all" && f.Stop-f.Start > allDeadMax {
+			if f.Name == "all" && f.Stop-f.Start > fullOutageTimeMax {
 				t.Fatalf("seed %d: nobody lives for %v", seed, f.Stop-f.Start)
 			}
 			if (f.Signal == SignalTerm) != (f.Name == "terminate" || f.Name == "upgrade") {

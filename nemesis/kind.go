@@ -56,7 +56,7 @@ func SimulatedKinds() []Kind {
 		if k.Name == KillKind || k.Name == PartitionKind || k.Name == PacketKind {
 			faults := slices.Clone(k.Faults)
 			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
-				return m.Name == recoveryName || m.Name == resetName || m.Name == zoneName || IsSequence(k.Name, m.Name)
+				return m.Name == recoverySequenceName || m.Name == resetName || m.Name == zoneFaultName || IsSequence(k.Name, m.Name)
 			})
 		}
 		if k.Name == DiskKind {
@@ -82,8 +82,8 @@ func (k Kind) withFaults(faults []schedule.Maker) Kind {
 	return k
 }
 
-// title formats the kind and the selected fault names as on a command line.
-func (k Kind) title(names []string) string {
+// flagValue formats the kind and the selected fault names as on a command line.
+func (k Kind) flagValue(names []string) string {
 	if len(names) == 0 {
 		return k.Name
 	}
@@ -154,7 +154,7 @@ func (k Kind) checkSupported(c harness.Cluster, names []string) error {
 		reportProblem("needs more nodes than the cluster's %d", len(c.Nodes()))
 	}
 	if len(errs) == 0 && !k.forLayout(harness.LayoutOf(c)).Fits(names, len(c.Nodes())) {
-		reportProblem("no role that supports %s has enough nodes for it", k.title(names))
+		reportProblem("no role that supports %s has enough nodes for it", k.flagValue(names))
 	}
 	return errors.Join(errs...)
 }

@@ -57,7 +57,7 @@ type Membership struct {
 	turn   contextLock
 	active []harness.Fault // active changes; guarded by the registry's lock
 	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
-	lost map[string]harness.NodeID
+	wipedNodeByFault map[string]harness.NodeID
 	registryHolder
 }
 
@@ -65,23 +65,23 @@ var membershipFaults = Kind{
 	Name: MembershipKind,
 	Faults: []schedule.Maker{
 		targetNone.faultMaker("join", nil),
-		targetOneOf(4).faultMaker("leave", nil), // three must remain, one for each replica
-		targetOneOf(4).faultMaker("replace", nil),
+		targetOneWithMinNodes(4).faultMaker("leave", nil), // three must remain, one for each replica
+		targetOneWithMinNodes(4).faultMaker("replace", nil),
 		asOptIn(
 			"five members grow to seven, then shrink to four",
 			nodeSelector{5, targetAll.count}.faultMaker(Tour, nil),
 		),
-		asOptIn("during a partition", targetOneOf(4).faultMaker(amidPrefix+"leave", nil)),
-		asOptIn("as a partition ends", targetOneOf(4).faultMaker(latePrefix+"leave", nil)),
-		asOptIn("a node loses its disk and is rebuilt in place", targetOneOf(4).faultMaker(rebuildName, nil)),
-		asOptIn("a rebuild as a partition ends", targetOneOf(4).faultMaker(latePrefix+rebuildName, nil)),
-		asOptIn("a replaced node comes back", targetOneOf(4).faultMaker(zombieName, nil)),
-		asOptIn("a healthy member is replaced", targetOneOf(4).faultMaker(evictName, nil)),
-		asOptIn("a member moves to another zone and owns more", targetOneOf(4).faultMaker(weighName, nil)),
-		asOptIn("simulated only: a member comes back with an old disk", targetOneOf(4).faultMaker(rewindName, nil)),
-		asOptIn("a change is aborted", targetOneOf(4).faultMaker(abortName, nil)),
-		asOptIn("two operators commit at once", targetOneOf(4).faultMaker(rivalsName, nil)),
-		asOptIn("simulated only: a member gets another address", targetOneOf(4).faultMaker(moveName, nil)),
+		asOptIn("during a partition", targetOneWithMinNodes(4).faultMaker(amidPrefix+"leave", nil)),
+		asOptIn("as a partition ends", targetOneWithMinNodes(4).faultMaker(latePrefix+"leave", nil)),
+		asOptIn("a node loses its disk and is rebuilt in place", targetOneWithMinNodes(4).faultMaker(rebuildName, nil)),
+		asOptIn("a rebuild as a partition ends", targetOneWithMinNodes(4).faultMaker(latePrefix+rebuildName, nil)),
+		asOptIn("a replaced node comes back", targetOneWithMinNodes(4).faultMaker(zombieName, nil)),
+		asOptIn("a healthy member is replaced", targetOneWithMinNodes(4).faultMaker(evictName, nil)),
+		asOptIn("a member moves to another zone and owns more", targetOneWithMinNodes(4).faultMaker(weighName, nil)),
+		asOptIn("simulated only: a member comes back with an old disk", targetOneWithMinNodes(4).faultMaker(rewindName, nil)),
+		asOptIn("a change is aborted", targetOneWithMinNodes(4).faultMaker(abortName, nil)),
+		asOptIn("two operators commit at once", targetOneWithMinNodes(4).faultMaker(rivalsName, nil)),
+		asOptIn("simulated only: a member gets another address", targetOneWithMinNodes(4).faultMaker(moveName, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Membership{Names: names, Timing: t}
@@ -98,7 +98,7 @@ var membershipFaults = Kind{
 }
 
 // Name returns "membership", followed by the selected fault names, if any.
-func (m *Membership) Name() string { return membershipFaults.title(m.Names) }
+func (m *Membership) Name() string { return membershipFaults.flagValue(m.Names) }
 
 func (m *Membership) kinds() []string { return []string{MembershipKind} }
 
@@ -141,9 +141,9 @@ func (m *Membership) Check(c harness.Cluster) error {
 	return err
 }
 
-// changeEvery is the pause before a refused change is retried. It is long because a store may have
-// to compute a layout before it can refuse.
-const changeEvery = time.Second
+// changeRetryInterval is the pause before a refused change is retried. It is long because a store
+// may have to compute a layout before it can refuse.
+const changeRetryInterval = time.Second
 
 // A membershipChange holds everything that is needed to make or revert one membership change.
 type membershipChange struct {
@@ -153,9 +153,9 @@ type membershipChange struct {
 	cluster harness.Cluster
 	harness.Resizer
 	harness.Killer
-	store  harness.MemberChanger
-	active []harness.Fault // the other active changes
-	lost   harness.NodeID  // rebuild only: the node that lost its disk
+	store     harness.MemberChanger
+	active    []harness.Fault // the other active changes
+	wipedNode harness.NodeID  // rebuild only: the node that lost its disk
 }
 
 var errNoMembership = errors.New(
@@ -229,10 +229,10 @@ func (m *Membership) Inject(
 	}
 
 	if membershipOperation(f) == rebuildName {
-		if m.lost == nil {
-			m.lost = map[string]harness.NodeID{}
+		if m.wipedNodeByFault == nil {
+			m.wipedNodeByFault = map[string]harness.NodeID{}
 		}
-		m.lost[f.ID] = ch.memberOnMachine(ctx, f.Nodes[0])
+		m.wipedNodeByFault[f.ID] = ch.memberOnMachine(ctx, f.Nodes[0])
 	}
 
 	if membershipOperation(f) == rewindName {
@@ -288,7 +288,7 @@ func (ch membershipChange) apply(ctx context.Context) error {
 // requestUntilAccepted retries a request until the store accepts it, because other faults may have
 // stopped or partitioned the node that receives it.
 func (ch membershipChange) requestUntilAccepted(ctx context.Context, do func() error) error {
-	return ch.reg.retryWithPause(ctx, changeEvery, func() error { return ch.reg.withoutLock(ctx, do) })
+	return ch.reg.retryWithPause(ctx, changeRetryInterval, func() error { return ch.reg.withoutLock(ctx, do) })
 }
 
 // killAndWipe kills a node and wipes its disk. Heal restarts the node even if this fails.
@@ -297,7 +297,7 @@ func (ch membershipChange) killAndWipe(ctx context.Context, n harness.NodeID) er
 	if err := ch.Kill(ctx, n); err != nil {
 		return err
 	}
-	ch.reg.stopToleratingExit(n, damagedFiles)
+	ch.reg.stopToleratingExit(n, exitCauseDamagedFiles)
 	return ch.Wipe(ctx, n)
 }
 
@@ -365,9 +365,9 @@ func (m *Membership) Heal(
 		return err
 	}
 
-	ch.lost = m.lost[f.ID]
+	ch.wipedNode = m.wipedNodeByFault[f.ID]
 	if membershipOperation(f) == rewindName {
-		if ch, err = ch.restoreDisk(ctx); err != nil {
+		if ch, err = ch.rewindDiskAndReplace(ctx); err != nil {
 			return err
 		}
 	}
@@ -476,12 +476,12 @@ func (ch membershipChange) awaitAllSettled(
 	})
 }
 
-// errHeld means that other faults have stopped nodes that must answer.
-var errHeld = errors.New("other faults have stopped the other nodes")
+// errRequiredNodesStopped means that other faults have stopped nodes that must answer.
+var errRequiredNodesStopped = errors.New("other faults have stopped the other nodes")
 
-// servingNodes returns the running nodes that must know the members. It returns errHeld unless a
-// majority runs, including all nodes in going: only a leaving node itself can confirm that its
-// disk may be wiped.
+// servingNodes returns the running nodes that must know the members. It returns
+// errRequiredNodesStopped unless a majority runs, including all nodes in going: only a leaving node
+// itself can confirm that its disk may be wiped.
 func (ch membershipChange) servingNodes(members, going []harness.NodeID) (nodes []harness.NodeID, err error) {
 	concerned := append(ch.membersBefore(), ch.membersDuring()...)
 	for _, n := range append(ch.cluster.Nodes(), ch.Spares()...) {
@@ -490,12 +490,12 @@ func (ch membershipChange) servingNodes(members, going []harness.NodeID) (nodes 
 		case ch.reg.isRunning(n):
 			nodes = append(nodes, n)
 		case slices.Contains(going, n):
-			return nil, fmt.Errorf("%s does not run, and cannot tell whether it may go: %w", n, errHeld)
+			return nil, fmt.Errorf("%s does not run, and cannot tell whether it may go: %w", n, errRequiredNodesStopped)
 		}
 	}
 
 	if 2*len(nodes) <= len(members) {
-		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w", nodes, members, errHeld)
+		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w", nodes, members, errRequiredNodesStopped)
 	}
 	return nodes, nil
 }
@@ -520,7 +520,7 @@ func (ch membershipChange) checkAgreement(ctx context.Context, nodes, members []
 // expectMajorityKnows waits until a majority of the nodes knows the new members, and records which
 // do.
 func (ch membershipChange) expectMajorityKnows(ctx context.Context) {
-	ctx, cancel := context.WithTimeout(ctx, openLimit)
+	ctx, cancel := context.WithTimeout(ctx, linkReopenTimeout)
 	defer cancel()
 
 	nodes, want := ch.membersBefore(), ch.membersDuring()
@@ -533,7 +533,7 @@ func (ch membershipChange) expectMajorityKnows(ctx context.Context) {
 		_ = ch.reg.withoutLock(ctx, func() error {
 			for _, n := range serving {
 				if v, err := ch.store.View(ctx, ch.cluster, n); err == nil &&
-					slices.Equal(v.Members, want) && !slices.Contains(v.Nodes, ch.lost) {
+					slices.Equal(v.Members, want) && !slices.Contains(v.Nodes, ch.wipedNode) {
 					knows = append(knows, string(n))
 				}
 			}
@@ -546,8 +546,8 @@ func (ch membershipChange) expectMajorityKnows(ctx context.Context) {
 	})
 
 	what := fmt.Sprintf("members %v known to %s", want, strings.Join(knows, ", "))
-	if ch.lost != "" {
-		what += fmt.Sprintf(", %s none of their nodes", ch.lost)
+	if ch.wipedNode != "" {
+		what += fmt.Sprintf(", %s none of their nodes", ch.wipedNode)
 	}
 
 	ch.addProbe(phaseDuring, what, true, err == nil)
@@ -568,18 +568,18 @@ func (ch membershipChange) awaitSettledWithin(ctx context.Context, timeout time.
 // and records the result. The limit is generous: a node may have just started, and in a tour the
 // previous change may still be in progress.
 func (ch membershipChange) expectOriginalMembersKnown(ctx context.Context, when string) error {
-	timeout := openLimit
+	timeout := linkReopenTimeout
 	if isPartOfTour(ch.fault) {
 		timeout *= 2
 	}
 
 	// Other faults may last longer than planned on a busy machine, which is not the store's fault.
 	// So the store's time limit starts only once a majority runs.
-	ctx, cancel := context.WithTimeout(ctx, heldLimit)
+	ctx, cancel := context.WithTimeout(ctx, nodeReleaseTimeout)
 	defer cancel()
 
-	err := errHeld
-	for errors.Is(err, errHeld) && ctx.Err() == nil {
+	err := errRequiredNodesStopped
+	for errors.Is(err, errRequiredNodesStopped) && ctx.Err() == nil {
 		if err = ch.reg.retry(ctx, func() error {
 			_, err := ch.servingNodes(ch.membersBefore(), nil)
 			return err

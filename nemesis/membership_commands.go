@@ -84,8 +84,8 @@ type commandDrivenChange struct {
 	commands membershipCommandStore
 }
 
-// changedFor is the minimum time for which clients use the new membership.
-const changedFor = 2 * time.Second
+// newMembershipTimeMin is the minimum time for which clients use the new membership.
+const newMembershipTimeMin = 2 * time.Second
 
 // inject makes the change. It verifies that a majority of the members reported the old membership
 // before, and that a majority of the new members reports the new one afterwards.
@@ -98,7 +98,7 @@ func (ch commandDrivenChange) inject(ctx context.Context) error {
 	err := ch.apply(ctx)
 	if err == nil {
 		err = ch.awaitMajorityView(ctx, ch.membersDuring(), false)
-		ch.probeMembers(phaseDuring, ch.membersDuring(), err)
+		ch.recordMembersProbe(phaseDuring, ch.membersDuring(), err)
 	}
 
 	ch.reg.running.Delete(MembershipKind)
@@ -109,7 +109,7 @@ func (ch commandDrivenChange) inject(ctx context.Context) error {
 
 	ch.Injected = began
 	return ch.reg.withoutLock(ctx, func() error {
-		ctxtime.Sleep(ctx, changedFor)
+		ctxtime.Sleep(ctx, newMembershipTimeMin)
 		return nil
 	})
 }
@@ -178,7 +178,7 @@ func (ch commandDrivenChange) revert(ctx context.Context) error {
 
 	return ch.reg.retry(ctx, func() error {
 		if ch.isStoppedByOtherFault(f.Spare) {
-			return fmt.Errorf("remove %s: %w", f.Spare, errHeld)
+			return fmt.Errorf("remove %s: %w", f.Spare, errRequiredNodesStopped)
 		}
 		ch.reg.stopToleratingExit(f.Spare, f.ID)
 		return ch.Remove(ctx, f.Spare)
@@ -224,7 +224,7 @@ func (ch commandDrivenChange) removeMember(ctx context.Context, n harness.NodeID
 	ch.recordChangeStart("leave", n)
 	ch.reg.tolerateExit(n, ch.fault.ID, ch.Killer)
 	return ch.requestUntilAccepted(ctx, func() error {
-		if store, ok := ch.commands.(withdrawer); ok { // aimed faults count from the command
+		if store, ok := ch.commands.(clientDrainer); ok { // aimed faults count from the command
 			store.Withdraw(ctx, ch.cluster, n)
 		}
 		ch.reg.running.Store(MembershipKind, n)
@@ -232,8 +232,8 @@ func (ch commandDrivenChange) removeMember(ctx context.Context, n harness.NodeID
 	})
 }
 
-// A withdrawer is a store that waits for a node's clients before the node leaves.
-type withdrawer interface {
+// A clientDrainer is a store that waits for a node's clients before the node leaves.
+type clientDrainer interface {
 	Withdraw(ctx context.Context, c harness.Cluster, n harness.NodeID)
 }
 
@@ -255,7 +255,7 @@ func (ch commandDrivenChange) addMember(ctx context.Context, n, gone harness.Nod
 	ch.reg.tolerateExit(n, id, ch.Killer)
 	return ch.retry(ctx, func() error {
 		if ch.isStoppedByOtherFault(n) {
-			return fmt.Errorf("start %s: %w", n, errHeld)
+			return fmt.Errorf("start %s: %w", n, errRequiredNodesStopped)
 		}
 		if err := ch.Restart(ctx, n); err != nil {
 			return err
@@ -288,14 +288,14 @@ func (ch commandDrivenChange) requestUntilAccepted(ctx context.Context, do func(
 // expectOriginalMembers records whether a majority of the members reports the old membership.
 func (ch commandDrivenChange) expectOriginalMembers(ctx context.Context) error {
 	err := ch.awaitMajorityView(ctx, ch.membersBefore(), false)
-	ch.probeMembers(phaseBefore, ch.membersBefore(), err)
+	ch.recordMembersProbe(phaseBefore, ch.membersBefore(), err)
 	if err != nil {
 		ch.addProblem("%s: %v", phaseBefore, err)
 	}
 	return err
 }
 
-func (ch commandDrivenChange) probeMembers(when string, members []harness.NodeID, err error) {
+func (ch commandDrivenChange) recordMembersProbe(when string, members []harness.NodeID, err error) {
 	ch.addProbe(when, fmt.Sprintf("members %v known to a majority", members), true, err == nil)
 }
 
@@ -351,7 +351,7 @@ func (ch commandDrivenChange) awaitMajorityView(ctx context.Context, members []h
 			return !ch.reg.isRunning(n)
 		})
 		if 2*len(running) <= len(members) {
-			return fmt.Errorf("of the members %v only %v run: %w", members, running, errHeld)
+			return fmt.Errorf("of the members %v only %v run: %w", members, running, errRequiredNodesStopped)
 		}
 		if !settled {
 			first++

@@ -69,12 +69,12 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Durati
 	}
 
 	if slices.Contains(m.Names, Tour) {
-		return planTour(r, nodes, span)
+		return planMembershipTour(r, nodes, span)
 	}
 
 	// A change that a partition blocks needs to last long enough for the store's timers to fire.
 	if slices.ContainsFunc(m.Names, isDuringPartition) {
-		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidMin), max(t.FaultMax, amidMax), max(t.Head, 2*amidAhead)
+		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidDurationMin), max(t.FaultMax, amidDurationMax), max(t.Head, 2*amidPartitionLeadTime)
 	}
 
 	plan := m.supportedKind().planFaults(r, nodes, span, t, m.Names)
@@ -88,10 +88,10 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Durati
 	return plan
 }
 
-// planTour plans one tour over the whole load: five members grow to seven, go back to five, and
-// shrink to four, one of which is then wiped and replaced. The times are fractions of the load,
-// which should last two minutes in containers.
-func planTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
+// planMembershipTour plans one tour over the whole load: five members grow to seven, go back to
+// five, and shrink to four, one of which is then wiped and replaced. The times are fractions of the
+// load, which should last two minutes in containers.
+func planMembershipTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	whom := r.Perm(len(nodes))
 	var plan []harness.Fault
 	for i, step := range []struct {

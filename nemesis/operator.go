@@ -28,7 +28,7 @@ type Operator struct {
 	hooks            commandDrivenStore // nil: the tasks are those of the reference store
 	supported        Kind               // has the hooks as its faults; set by Check
 	// hooks that have failed permanently; guarded by the registry's lock
-	failed map[string]bool
+	failedHooks map[string]bool
 	faultSerializer
 	registryHolder
 	layout harness.Layout // set by Check
@@ -53,7 +53,7 @@ var operatorFaults = Kind{
 }
 
 // Name returns "operator", followed by the selected fault names, if any.
-func (o *Operator) Name() string { return operatorFaults.title(o.Names) }
+func (o *Operator) Name() string { return operatorFaults.flagValue(o.Names) }
 
 func (o *Operator) kinds() []string { return []string{OperatorKind} }
 
@@ -61,7 +61,7 @@ func (o *Operator) kinds() []string { return []string{OperatorKind} }
 func (o *Operator) Meet(t harness.Target) {
 	o.store, _ = t.(harness.Operator)
 	o.hooks, _ = t.(commandDrivenStore)
-	o.failed = make(map[string]bool)
+	o.failedHooks = make(map[string]bool)
 }
 
 // Check requires a target whose nodes support the tasks.
@@ -164,12 +164,12 @@ func (o *Operator) runTaskStep(
 	if o.hooks != nil {
 		return o.runHook(ctx, c, e, when, f, task)
 	}
-	ctx, cancel := context.WithTimeout(ctx, heldLimit)
+	ctx, cancel := context.WithTimeout(ctx, nodeReleaseTimeout)
 	defer cancel()
 
 	n, reg := f.Nodes[0], o.registry()
 	var done string
-	err := reg.retryWithPause(ctx, changeEvery, func() error {
+	err := reg.retryWithPause(ctx, changeRetryInterval, func() error {
 		return reg.withoutLock(ctx, func() (err error) {
 			done, err = task(ctx, c, n, f.Name)
 			return err

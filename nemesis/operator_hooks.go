@@ -27,7 +27,7 @@ func (o *Operator) runHook(
 	var done string
 	attempt := func() error {
 		if !reg.isRunning(n) {
-			return fmt.Errorf("%s does not run: %w", n, errHeld)
+			return fmt.Errorf("%s does not run: %w", n, errRequiredNodesStopped)
 		}
 		began := e.now()
 		reg.running.Store(OperatorKind, n)
@@ -43,13 +43,13 @@ func (o *Operator) runHook(
 	}
 
 	var err error
-	if o.failed[f.Name] {
+	if o.failedHooks[f.Name] {
 		err = attempt()
 	} else {
 		err = reg.retryCommand(ctx, o.hooks, c, attempt)
 	}
 	if err != nil {
-		o.failed[f.Name] = true
+		o.failedHooks[f.Name] = true
 		e.addProblem("%s: the hook %s on %s: %v", when, f.Name, n, err)
 		return fmt.Errorf("%s at %s: %w", f.Name, n, err)
 	}

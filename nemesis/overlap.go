@@ -13,13 +13,13 @@ import (
 
 const (
 	// time after a membership change that is kept free of partitions, pauses and kills
-	undoMax = 12 * time.Second
+	quietTimeAfterChange = 12 * time.Second
 	// how long before a membership change movePartitionsBeforeChanges starts a partition
 	partitionLeadTime = time.Second
 	// delay from the end of a partition to a "late" membership change
-	lateBy            = 100 * time.Millisecond
-	roomMax           = 2 * time.Second // part of each partition that is kept free of node faults
-	minAdjustedLength = time.Second     // adjustments drop faults that they make shorter than this
+	lateChangeDelay         = 100 * time.Millisecond
+	partitionNodesUpTimeMax = 2 * time.Second // part of each partition that is kept free of node faults
+	minAdjustedLength       = time.Second     // adjustments drop faults that they make shorter than this
 )
 
 // keepNodesUpInPartitions moves pauses, kills and disk faults out of the first or the last part of
@@ -33,7 +33,7 @@ func keepNodesUpInPartitions(r *rand.Rand, faults []harness.Fault) []harness.Fau
 			continue
 		}
 
-		room := min(roomMax, (p.Stop-p.Start)/2)
+		room := min(partitionNodesUpTimeMax, (p.Stop-p.Start)/2)
 		from, to := p.Start, p.Start+room
 		if r.IntN(2) == 0 {
 			from, to = p.Stop-room, p.Stop
@@ -74,16 +74,17 @@ func clearFaultsAfterChanges(faults []harness.Fault) []harness.Fault {
 		if m.Kind != MembershipKind {
 			continue
 		}
-		clearInterval(plan, m.Stop, m.Stop+undoMax)
+		trimFaultsFromInterval(plan, m.Stop, m.Stop+quietTimeAfterChange)
 		if isPartOfTour(m) {
-			clearInterval(plan, m.Start-undoMax, m.Start-partitionLeadTime)
+			trimFaultsFromInterval(plan, m.Start-quietTimeAfterChange, m.Start-partitionLeadTime)
 		}
 	}
 	return dropIneffectivePartitions(dropTooShort(plan, faults))
 }
 
-// clearInterval shortens partitions, pauses and kills so that none is active between from and to.
-func clearInterval(plan []harness.Fault, from, to time.Duration) {
+// trimFaultsFromInterval shortens partitions, pauses and kills so that none is active between from
+// and to.
+func trimFaultsFromInterval(plan []harness.Fault, from, to time.Duration) {
 	for i := range plan {
 		f := &plan[i]
 		switch {
@@ -119,10 +120,10 @@ func movePartitionsBeforeChanges(r *rand.Rand, faults []harness.Fault) []harness
 	return plan
 }
 
-// startLateChanges moves each "late" membership change to the end of the nearest partition, when
-// writes from the partition have not yet reached their owners. The change targets a node outside
-// the partition's named side, because such a node has the writes that the others lack.
-func startLateChanges(faults []harness.Fault) []harness.Fault {
+// rescheduleLateChanges moves each "late" membership change to the end of the nearest partition,
+// when writes from the partition have not yet reached their owners. The change targets a node
+// outside the partition's named side, because such a node has the writes that the others lack.
+func rescheduleLateChanges(faults []harness.Fault) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
 		m := &plan[i]
@@ -141,7 +142,7 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 			continue
 		}
 
-		m.Start, m.Stop = ends.Stop+lateBy, ends.Stop+lateBy+m.Stop-m.Start
+		m.Start, m.Stop = ends.Stop+lateChangeDelay, ends.Stop+lateChangeDelay+m.Stop-m.Start
 		if len(m.Nodes) == 0 || !slices.Contains(ends.Nodes, m.Nodes[0]) {
 			continue
 		}
@@ -157,11 +158,11 @@ func startLateChanges(faults []harness.Fault) []harness.Fault {
 
 // Timing of a membership change that is made during a partition.
 const (
-	amidMin = 18 * time.Second // minimum duration
-	amidMax = 22 * time.Second // maximum duration, exclusive
+	amidDurationMin = 18 * time.Second // minimum duration
+	amidDurationMax = 22 * time.Second // maximum duration, exclusive
 	// the partition starts this much earlier, so that nodes have detected it when the change is
 	// requested
-	amidAhead = 3 * time.Second
+	amidPartitionLeadTime = 3 * time.Second
 )
 
 // extendPartitionsOverChanges extends the nearest partition to cover each "amid" membership change,
@@ -186,7 +187,7 @@ func extendPartitionsOverChanges(faults []harness.Fault) []harness.Fault {
 			continue
 		}
 
-		around.Start, around.Stop = max(0, m.Start-amidAhead), m.Stop
+		around.Start, around.Stop = max(0, m.Start-amidPartitionLeadTime), m.Stop
 		if n := mostIsolatedNode(*around); n != "" {
 			m.Nodes = []harness.NodeID{n}
 		}
@@ -240,16 +241,16 @@ func dropIneffectivePartitions(faults []harness.Fault) []harness.Fault {
 func nodesReplacedBetween(faults []harness.Fault, from, to time.Duration) (gone []harness.NodeID) {
 	for _, m := range faults {
 		if m.Kind == MembershipKind && (membershipOperation(m) == "replace" || membershipOperation(m) == rewindName) &&
-			m.Start < to && from < m.Stop+undoMax {
+			m.Start < to && from < m.Stop+quietTimeAfterChange {
 			gone = append(gone, m.Nodes...)
 		}
 	}
 	return gone
 }
 
-// spareAround is how long before and after a planned kill other faults avoid its nodes: faults
-// take time to begin and to heal.
-const spareAround = 2 * time.Second
+// killAvoidanceMargin is how long before and after a planned kill other faults avoid its nodes:
+// faults take time to begin and to heal.
+const killAvoidanceMargin = 2 * time.Second
 
 // avoidDeadNodes moves node faults away from nodes that are planned to be dead, where they could
 // not be verified. It drops a fault if no node is available. Kills may target any node: a kill of
@@ -274,7 +275,7 @@ func avoidDeadNodesIf(
 		dead := nodesDeadAround(faults, f.Start)
 
 		// A replaced node would be gone before Heal can verify the fault on it.
-		for _, n := range nodesReplacedBetween(faults, f.Start, f.Stop+spareAround) {
+		for _, n := range nodesReplacedBetween(faults, f.Start, f.Stop+killAvoidanceMargin) {
 			dead[n] = true
 		}
 		if f.Kind == DiskKind {
@@ -308,7 +309,7 @@ func avoidDeadNodesIf(
 func nodesDeadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]bool {
 	dead := make(map[harness.NodeID]bool)
 	for _, k := range faults {
-		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-spareAround < at && at < k.Stop+spareAround {
+		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-killAvoidanceMargin < at && at < k.Stop+killAvoidanceMargin {
 			for _, n := range k.Nodes {
 				dead[n] = true
 			}
@@ -317,10 +318,10 @@ func nodesDeadAround(faults []harness.Fault, at time.Duration) map[harness.NodeI
 	return dead
 }
 
-// keepLinksOpen gives each packet fault at least one link that carries packets: one that no
-// partition blocks and that has no node being replaced. A fault without such a link gets all
+// givePacketFaultsOpenLink gives each packet fault at least one link that carries packets: one that
+// no partition blocks and that has no node being replaced. A fault without such a link gets all
 // links, or another pair if it affected a single pair.
-func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
+func givePacketFaultsOpenLink(faults []harness.Fault, nodes []harness.NodeID) []harness.Fault {
 	plan := slices.Clone(faults)
 	for i := range plan {
 		f := &plan[i]
@@ -355,8 +356,8 @@ func keepLinksOpen(faults []harness.Fault, nodes []harness.NodeID) []harness.Fau
 	return plan
 }
 
-// inUse is how long a node must run during a disk fault to be sure to use its disk.
-const inUse = 1500 * time.Millisecond
+// diskUseTimeMin is how long a node must run during a disk fault to be sure to use its disk.
+const diskUseTimeMin = 1500 * time.Millisecond
 
 // mostlyStoppedNodes lists the nodes that are planned to be paused or dead for nearly all of a
 // fault's time.
@@ -369,7 +370,7 @@ func mostlyStoppedNodes(faults []harness.Fault, nodes []harness.NodeID, f harnes
 				runs -= max(0, min(o.Stop, f.Stop)-max(o.Start, f.Start))
 			}
 		}
-		if runs < min(inUse, (f.Stop-f.Start)/2) {
+		if runs < min(diskUseTimeMin, (f.Stop-f.Start)/2) {
 			lazy[n] = true
 		}
 	}
@@ -405,5 +406,5 @@ func hasRunningQuorum(faults []harness.Fault, nodes []harness.NodeID, f harness.
 			long += moments[i+1] - from
 		}
 	}
-	return long >= min(inUse, (f.Stop-f.Start)/2)
+	return long >= min(diskUseTimeMin, (f.Stop-f.Start)/2)
 }

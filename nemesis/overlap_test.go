@@ -121,14 +121,14 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 
 	far := cut
 	far.Start, far.Stop = 14*time.Second, 18*time.Second
-	got := startLateChanges([]harness.Fault{cut, change, far})[1]
-	if got.Start != cut.Stop+lateBy || got.Stop-got.Start != change.Stop-change.Start ||
+	got := rescheduleLateChanges([]harness.Fault{cut, change, far})[1]
+	if got.Start != cut.Stop+lateChangeDelay || got.Stop-got.Start != change.Stop-change.Start ||
 		!slices.Equal(got.Nodes, []harness.NodeID{"n2"}) {
-		t.Errorf("got %+v, want the change of n2 moved to %v", got, cut.Stop+lateBy)
+		t.Errorf("got %+v, want the change of n2 moved to %v", got, cut.Stop+lateChangeDelay)
 	}
 
 	change.Nodes = []harness.NodeID{"n3"}
-	if got := startLateChanges([]harness.Fault{cut, change})[1]; !slices.Equal(
+	if got := rescheduleLateChanges([]harness.Fault{cut, change})[1]; !slices.Equal(
 		got.Nodes,
 		change.Nodes,
 	) {
@@ -146,7 +146,7 @@ func TestLateChangesBeginWhenAPartitionHasEnded(t *testing.T) {
 		{clients, change},
 		{cut, {Kind: MembershipKind, Name: "leave", Start: 10 * time.Second, Stop: 20 * time.Second}},
 	} {
-		if got := startLateChanges(left); !cmp.Equal(got, left) {
+		if got := rescheduleLateChanges(left); !cmp.Equal(got, left) {
 			t.Errorf("faults (-want +got):\n%s", cmp.Diff(left, got))
 		}
 	}
@@ -184,7 +184,7 @@ func TestChangeDuringAPartitionTargetsTheMostIsolatedNode(t *testing.T) {
 				)
 			}
 			p, m := plan[0], plan[1]
-			if p.Start != change.Start-amidAhead || p.Stop != change.Stop ||
+			if p.Start != change.Start-amidPartitionLeadTime || p.Stop != change.Stop ||
 				m.Start != change.Start || m.Stop != change.Stop {
 				t.Fatalf("cut from %v to %v around a change from %v to %v", p.Start, p.Stop, m.Start, m.Stop)
 			}

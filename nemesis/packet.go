@@ -89,7 +89,7 @@ func packetFaultMaker(
 }
 
 // Name returns "packet", followed by the selected fault names, if any.
-func (p *Packet) Name() string { return packetFaults.title(p.Names) }
+func (p *Packet) Name() string { return packetFaults.flagValue(p.Names) }
 
 func (p *Packet) kinds() []string { return []string{PacketKind} }
 

@@ -109,7 +109,7 @@ func partitionMaker(name string, nodes int, draw func(*rand.Rand, []harness.Node
 }
 
 // Name returns "partition", followed by the selected fault names, if any.
-func (p *Partition) Name() string { return partitionFaults.title(p.Names) }
+func (p *Partition) Name() string { return partitionFaults.flagValue(p.Names) }
 
 // Meet asks the target whether a partition must drop packets to be verified, and for its zones.
 func (p *Partition) Meet(t harness.Target) {
@@ -228,7 +228,7 @@ func (p *Partition) Heal(
 
 	if e.Injected > 0 { // otherwise there is nothing to verify
 		if err := p.verifyActive(ctx, pr, net, c.Nodes(), f); err == nil {
-			p.countDropped(ctx, pr, net, f)
+			p.recordDroppedPackets(ctx, pr, net, f)
 		}
 	}
 	if err := retry(ctx, func() error { return net.Mend(ctx, f.ID) }); err != nil {
@@ -280,7 +280,7 @@ func (p *Partition) verifyActive(
 	}
 
 	open, cut := e.observableLinks(phaseDuring, open, seen), e.observableLinks(phaseDuring, f.Links, seen)
-	for range maxStateChecks - 1 { // a lost probe does not mean that a link is blocked
+	for range linkProbeTriesMax - 1 { // a lost probe does not mean that a link is blocked
 		closed := slices.DeleteFunc(slices.Clone(open), func(l harness.Link) bool { return seen[l] })
 		if len(closed) == 0 {
 			break
@@ -304,7 +304,7 @@ func (p *Partition) expectOpen(
 	if len(links) == 0 {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, openLimit)
+	ctx, cancel := context.WithTimeout(ctx, linkReopenTimeout)
 	defer cancel()
 
 	seen, probed := make(map[harness.Link]bool), false
@@ -329,7 +329,7 @@ func (p *Partition) expectOpen(
 	e.recordLinkStates(when, e.observableLinks(when, links, seen), true, seen)
 }
 
-func (p *Partition) countDropped(ctx context.Context, e evidenceRecorder, net harness.Partitioner, f harness.Fault) {
+func (p *Partition) recordDroppedPackets(ctx context.Context, e evidenceRecorder, net harness.Partitioner, f harness.Fault) {
 	var err error
 	awaitEffect(ctx, func() bool {
 		var dropped map[harness.Link]uint64

@@ -54,10 +54,10 @@ func TestStutteringNodeIsPausedRepeatedly(t *testing.T) {
 	plan := (&Pause{Names: []string{"stutter"}}).Plan(rand.New(rand.NewPCG(1, 1)), fake.New(5).Nodes(), time.Minute)
 	again := 0
 	for i, f := range plan {
-		if f.Name != "stutter" || len(f.Nodes) != 1 || f.Stop-f.Start > stutterHeld {
-			t.Errorf("got %+v, want one node that stutters for at most %v", f, stutterHeld)
+		if f.Name != "stutter" || len(f.Nodes) != 1 || f.Stop-f.Start > stutterPauseTime {
+			t.Errorf("got %+v, want one node that stutters for at most %v", f, stutterPauseTime)
 		}
-		if i > 0 && f.Start-plan[i-1].Stop == stutterRuns && slices.Equal(f.Nodes, plan[i-1].Nodes) {
+		if i > 0 && f.Start-plan[i-1].Stop == stutterRunTime && slices.Equal(f.Nodes, plan[i-1].Nodes) {
 			again++
 		}
 	}

@@ -54,12 +54,12 @@ var pauseFaults = Kind{
 const stutterName = "stutter"
 
 const (
-	stutterHeld = 1200 * time.Millisecond // longer than the request timeout
-	stutterRuns = 600 * time.Millisecond  // long enough for peers to consider it alive
+	stutterPauseTime = 1200 * time.Millisecond // longer than the request timeout
+	stutterRunTime   = 600 * time.Millisecond  // long enough for peers to consider it alive
 )
 
 // Name returns "pause", followed by the selected fault names, if any.
-func (p *Pause) Name() string { return pauseFaults.title(p.Names) }
+func (p *Pause) Name() string { return pauseFaults.flagValue(p.Names) }
 
 func (p *Pause) kinds() []string { return []string{PauseKind} }
 
@@ -75,7 +75,7 @@ func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 	for _, f := range pauseFaults.withFaults(explicitNodeMakers(p.Names, nodes)).forLayout(p.layout).planFaults(r,
 		nodes, span, p.Timing, p.Names) {
 		if f.Name == stutterName {
-			plan = append(plan, splitRepeating(f, stutterHeld, stutterRuns)...)
+			plan = append(plan, splitRepeating(f, stutterPauseTime, stutterRunTime)...)
 			continue
 		}
 		plan = append(plan, f)

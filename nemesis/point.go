@@ -15,11 +15,11 @@ import (
 
 const (
 	pointPollInterval = 15 * time.Millisecond
-	// A node has reachLimit to come to a point, from its first call on a data file if it is
-	// starting. It may take startLimit to make that call.
-	reachLimit, startLimit = 2500 * time.Millisecond, 15 * time.Second
-	// followLimit is how long the other nodes have to come to the point of the first.
-	followLimit = 400 * time.Millisecond
+	// A node has reachPointTimeout to come to a point, from its first call on a data file if it is
+	// starting. It may take firstFileCallTimeout to make that call.
+	reachPointTimeout, firstFileCallTimeout = 2500 * time.Millisecond, 15 * time.Second
+	// othersReachPointTimeout is how long the other nodes have to come to the point of the first.
+	othersReachPointTimeout = 400 * time.Millisecond
 )
 
 // extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
@@ -55,7 +55,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 			}
 			if err == nil && choosing.Err() != nil && ctx.Err() == nil && t.restart == nil &&
 				(s.Reached == nil || s.Reached.String() != t.Reached.String()) {
-				brief, cancel := context.WithTimeout(ctx, followLimit+extraTimeToReachPoint(*t.Reached))
+				brief, cancel := context.WithTimeout(ctx, othersReachPointTimeout+extraTimeToReachPoint(*t.Reached))
 				defer cancel()
 				passed := s.Passed
 				s, err = t.holdThread(brief, n, *t.Reached)
@@ -91,9 +91,9 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 func (t threadHoldInjector) holdThread(
 	ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
-	calls, limit := context.WithoutCancel(ctx), reachLimit+extraTimeToReachPoint(p)
+	calls, limit := context.WithoutCancel(ctx), reachPointTimeout+extraTimeToReachPoint(p)
 	if t.restart != nil {
-		err, limit = t.restart.Kill(ctx, n), startLimit
+		err, limit = t.restart.Kill(ctx, n), firstFileCallTimeout
 	}
 	if err == nil {
 		err = t.holder.Aim(calls, n, p)
@@ -122,7 +122,7 @@ func (t threadHoldInjector) holdThread(
 			return s, err
 		}
 		if len(s.Passed) > 0 {
-			deadline = min(deadline, t.now()+reachLimit+extraTimeToReachPoint(p))
+			deadline = min(deadline, t.now()+reachPointTimeout+extraTimeToReachPoint(p))
 		}
 	}
 }

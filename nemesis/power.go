@@ -54,7 +54,7 @@ var powerFaults = Kind{
 }
 
 // Name returns "power", followed by the selected fault names, if any.
-func (p *Power) Name() string { return powerFaults.title(p.Names) }
+func (p *Power) Name() string { return powerFaults.flagValue(p.Names) }
 
 func (p *Power) kinds() []string { return []string{PowerKind} }
 
@@ -84,7 +84,7 @@ func (p *Power) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 		nodes, span, p.Timing, p.Names)
 	for i, f := range p.assignZoneNodes(r, nodes, plan) {
 		if f.Name == "all" {
-			plan[i].Stop = min(f.Stop, f.Start+allDeadMax)
+			plan[i].Stop = min(f.Stop, f.Start+fullOutageTimeMax)
 		}
 		// A draw from r would change the other faults of stored seeds.
 		if own := rand.New(rand.NewPCG(uint64(f.Start), uint64(f.Stop))); own.IntN(4) > 0 && i > 0 {
@@ -109,7 +109,7 @@ func (p *Power) Inject(
 		return *e.Evidence, err
 	}
 	defer reg.release()
-	killWithRegistry(reg).verifyBefore(ctx, e, c.(harness.Killer), f)
+	newKillWithRegistry(reg).verifyBefore(ctx, e, c.(harness.Killer), f)
 	err := reg.cutPower(ctx, e, c, f)
 	return *e.Evidence, err
 }
@@ -131,11 +131,11 @@ func (reg *faultRegistry) cutPower(ctx context.Context, e evidenceRecorder, c ha
 			continue
 		}
 		e.Injected, done = e.now(), append(done, cuts[i])
-		e.recordCanaries(n, cuts[i])
+		e.recordPowerCutLosses(n, cuts[i])
 	}
 
 	if e.Injected > 0 {
-		killWithRegistry(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
+		newKillWithRegistry(reg).verifyActive(ctx, e, c.(harness.Killer), c.Nodes(), f)
 		e.recordWritesAtRisk(done)
 	}
 	return errors.Join(errs...)
@@ -176,8 +176,8 @@ func cutPower(ctx context.Context, c harness.Cluster, n harness.NodeID, tear uin
 	return c.(harness.PowerCutter).CutPower(ctx, n)
 }
 
-// recordCanaries records what a node's disk has lost.
-func (e evidenceRecorder) recordCanaries(n harness.NodeID, cut harness.PowerCut) {
+// recordPowerCutLosses records what a node's disk has lost.
+func (e evidenceRecorder) recordPowerCutLosses(n harness.NodeID, cut harness.PowerCut) {
 	e.addProbe(phaseDuring, fmt.Sprintf("%s kept the unsynced canary", n), false, cut.UnsyncedKept)
 	if cut.UnsyncedKept {
 		e.addProblem("%s kept a file that was not synced: does another program call sync?", n)
@@ -203,5 +203,5 @@ func (e evidenceRecorder) recordCanaries(n harness.NodeID, cut harness.PowerCut)
 func (p *Power) Heal(
 	ctx context.Context, c harness.Cluster, f harness.Fault, e *harness.Evidence, now func() time.Duration,
 ) error {
-	return killWithRegistry(p.registry()).Heal(ctx, c, f, e, now)
+	return newKillWithRegistry(p.registry()).Heal(ctx, c, f, e, now)
 }

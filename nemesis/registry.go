@@ -88,13 +88,13 @@ func removeFaultMark(table map[harness.NodeID][]string, n harness.NodeID, fault 
 func (reg *faultRegistry) isDead(n harness.NodeID) bool   { return len(reg.dead[n]) > 0 }
 func (reg *faultRegistry) isPaused(n harness.NodeID) bool { return len(reg.paused[n]) > 0 }
 
-// awaitAnyNode waits up to beginLimit until the predicate is true for one of the nodes, and
+// awaitAnyNode waits up to nodeRestartTimeout until the predicate is true for one of the nodes, and
 // releases the lock meanwhile. Plans keep faults apart, but on a busy machine one may be healed
 // late.
 func (reg *faultRegistry) awaitAnyNode(
 	ctx context.Context, nodes []harness.NodeID, condition func(harness.NodeID) bool,
 ) {
-	ctx, cancel := context.WithTimeout(ctx, beginLimit)
+	ctx, cancel := context.WithTimeout(ctx, nodeRestartTimeout)
 	defer cancel()
 	_ = reg.retry(ctx, func() error {
 		if slices.ContainsFunc(nodes, condition) {

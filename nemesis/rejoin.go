@@ -84,7 +84,7 @@ func (ch membershipChange) reviveReplaced(ctx context.Context) error {
 	}
 
 	err := ch.reg.withoutLock(ctx, func() error {
-		ctxtime.Sleep(ctx, revivedFor)
+		ctxtime.Sleep(ctx, runTimeBeforeRejoin)
 		return ch.store.Join(ctx, ch.cluster, n)
 	})
 	if err != nil {
@@ -95,12 +95,12 @@ func (ch membershipChange) reviveReplaced(ctx context.Context) error {
 	return nil
 }
 
-// revivedFor is how long a replaced member runs before it tries to rejoin.
-const revivedFor = 2 * time.Second
+// runTimeBeforeRejoin is how long a replaced member runs before it tries to rejoin.
+const runTimeBeforeRejoin = 2 * time.Second
 
-// rewoundFor is how long a member runs on its old disk before it is replaced: long enough for
+// runTimeOnOldDisk is how long a member runs on its old disk before it is replaced: long enough for
 // gossip and anti-entropy with its peers.
-const rewoundFor = 6 * time.Second
+const runTimeOnOldDisk = 6 * time.Second
 
 var errNoImages = errors.New("the cluster cannot save disk images")
 
@@ -119,10 +119,10 @@ func (ch membershipChange) saveDisk(ctx context.Context) error {
 	return nil
 }
 
-// restoreDisk restarts the member on the saved disk, lets it run, and then replaces it as an
-// operator would. It returns the replacement change, which the caller reverts. It verifies that
+// rewindDiskAndReplace restarts the member on the saved disk, lets it run, and then replaces it as
+// an operator would. It returns the replacement change, which the caller reverts. It verifies that
 // the member ran on its old disk.
-func (ch membershipChange) restoreDisk(ctx context.Context) (membershipChange, error) {
+func (ch membershipChange) rewindDiskAndReplace(ctx context.Context) (membershipChange, error) {
 	n := ch.fault.Nodes[0]
 	r, able := ch.cluster.(harness.Rewinder)
 	if !able || ch.Injected == 0 {
@@ -139,7 +139,7 @@ func (ch membershipChange) restoreDisk(ctx context.Context) (membershipChange, e
 	}
 
 	_ = ch.reg.withoutLock(ctx, func() error {
-		ctxtime.Sleep(ctx, rewoundFor)
+		ctxtime.Sleep(ctx, runTimeOnOldDisk)
 		return nil
 	})
 

@@ -37,9 +37,9 @@ type Script struct {
 	Dir      string          // working directory, and base of relative paths; default: current
 	Timing   schedule.Timing // fault durations and gaps
 
-	lag     time.Duration // replaces verifyLimit in tests
-	started sync.Map      // the call of each fault that needs "stop", by its id
-	turn    contextLock   // held while a fault is active
+	verifyTimeoutOverride time.Duration // replaces scriptVerifyTimeout in tests
+	started               sync.Map      // the call of each fault that needs "stop", by its id
+	turn                  contextLock   // held while a fault is active
 	registryHolder
 	layout harness.Layout // set by Check
 }
@@ -48,7 +48,7 @@ type Script struct {
 func (s *Script) Name() string {
 	var names []string
 	for _, path := range slices.Sorted(maps.Keys(s.Programs)) {
-		names = append(names, Kind{Name: path}.title(s.Programs[path]))
+		names = append(names, Kind{Name: path}.flagValue(s.Programs[path]))
 	}
 	return strings.Join(names, ",")
 }
@@ -165,16 +165,16 @@ type scriptCall struct {
 }
 
 const (
-	scriptTimeout = 30 * time.Second // of one call
-	scriptOutput  = 1 << 10          // bytes of trailing output quoted in an error
-	verifyLimit   = 5 * time.Second  // for the effect of "start" or "stop" to show
+	scriptTimeout         = 30 * time.Second // of one call
+	scriptOutputTailBytes = 1 << 10          // bytes of trailing output quoted in an error
+	scriptVerifyTimeout   = 5 * time.Second  // for the effect of "start" or "stop" to show
 )
 
 // expectActive runs "verify" and records its result. If that differs from want, it retries briefly
 // and then records a problem.
 func (s scriptCall) expectActive(ctx context.Context, e evidenceRecorder, when string, want bool) {
 	status, output, err := s.runProgram(ctx, "verify")
-	for end := time.Now().Add(cmp.Or(s.lag, verifyLimit)); err == nil && status <= 1 &&
+	for end := time.Now().Add(cmp.Or(s.verifyTimeoutOverride, scriptVerifyTimeout)); err == nil && status <= 1 &&
 		(status == 0) != want && when != phaseBefore && time.Now().Before(end) && ctxtime.Sleep(ctx, retryInterval); {
 		status, output, err = s.runProgram(ctx, "verify")
 	}
@@ -245,7 +245,7 @@ func (s scriptCall) runProgram(ctx context.Context, action string) (status int, 
 		return 0, "", err
 	}
 
-	end := make([]byte, min(info.Size(), scriptOutput))
+	end := make([]byte, min(info.Size(), scriptOutputTailBytes))
 	if _, err := log.ReadAt(end, info.Size()-int64(len(end))); err != nil {
 		return 0, "", err
 	}

@@ -20,7 +20,7 @@ func scriptIn(t *testing.T, text string, mode os.FileMode) *Script {
 	if err := os.WriteFile(filepath.Join(dir, "f.sh"), []byte(text), mode); err != nil {
 		t.Fatal(err)
 	}
-	return &Script{Programs: map[string][]string{"./f.sh": nil}, Dir: dir, lag: time.Millisecond}
+	return &Script{Programs: map[string][]string{"./f.sh": nil}, Dir: dir, verifyTimeoutOverride: time.Millisecond}
 }
 
 func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {

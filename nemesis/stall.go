@@ -42,7 +42,7 @@ var stallFaults = Kind{
 }
 
 // Name returns "stall", followed by the selected fault names, if any.
-func (s *Stall) Name() string { return stallFaults.title(s.Names) }
+func (s *Stall) Name() string { return stallFaults.flagValue(s.Names) }
 
 func (s *Stall) kinds() []string { return []string{StallKind} }
 
@@ -70,7 +70,7 @@ func moveStallsToFreeNodes(
 	for _, f := range faults {
 		free := func(n harness.NodeID) bool {
 			return !slices.ContainsFunc(faults, func(o harness.Fault) bool {
-				overlaps := o.Start < f.Stop+spareAround && (f.Start < o.Stop+spareAround || o.LeavesDamage())
+				overlaps := o.Start < f.Stop+killAvoidanceMargin && (f.Start < o.Stop+killAvoidanceMargin || o.LeavesDamage())
 				return overlaps && o.Kind != StallKind && len(o.Links) == 0 &&
 					(slices.Contains(o.Nodes, n) || o.Role != nil)
 			})

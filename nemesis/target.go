@@ -25,8 +25,8 @@ var (
 	targetAll      = nodeSelector{1, func(_ *rand.Rand, n int) int { return n }}
 )
 
-// targetOneOf selects one node, in a cluster of at least the given size.
-func targetOneOf(nodes int) nodeSelector { return nodeSelector{nodes, targetOne.count} }
+// targetOneWithMinNodes selects one node, in a cluster of at least the given size.
+func targetOneWithMinNodes(nodes int) nodeSelector { return nodeSelector{nodes, targetOne.count} }
 
 // faultMaker returns a named fault on the target's number of random nodes. If set is not nil, it
 // fills in the fault's other fields.

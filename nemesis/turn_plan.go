@@ -29,8 +29,8 @@ type Turns struct {
 	Tolerated, Nodes int
 }
 
-// tombstonesMax is the longest tombstone lifetime that a membership change outlasts.
-const tombstonesMax = 20 * time.Second
+// tombstoneLifetimeMax is the longest tombstone lifetime that a membership change outlasts.
+const tombstoneLifetimeMax = 20 * time.Second
 
 // Timing returns the times that the nemesis of a kind should have.
 func (t Turns) Timing(kind string) schedule.Timing {
@@ -44,7 +44,7 @@ func (t Turns) Timing(kind string) schedule.Timing {
 		least, spread = time.Second, time.Second
 	case MembershipKind: // keys are deleted and collected before they move back
 		least += 3 * time.Second
-		if t.Pace.Tombstones <= tombstonesMax {
+		if t.Pace.Tombstones <= tombstoneLifetimeMax {
 			least += t.Pace.Tombstones
 		}
 	}
@@ -92,7 +92,7 @@ func (t Turns) lengthOfTurn(title string) time.Duration {
 
 	for name := range strings.SplitSeq(names, "+") {
 		if IsSequence(kind, name) {
-			length = max(3*timing.FaultMin, sequenceMin) + sequenceGap
+			length = max(3*timing.FaultMin, sequenceDurationMin) + sequenceGap
 		}
 	}
 	return length + t.Reserved(title) + t.timeBeforeWindow(kind) + t.timeAfterWindow(kind)
@@ -171,7 +171,7 @@ func (t Turns) plan(
 		left -= used // later kinds get the time in which no further fault of this one fits
 		total -= weight(n)
 	}
-	return schedule.Merge(keepLinksOpen(plan, nodes))
+	return schedule.Merge(givePacketFaultsOpenLink(plan, nodes))
 }
 
 // planTurn plans the faults of one kind, and returns how much of its share they take.

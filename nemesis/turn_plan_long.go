@@ -13,8 +13,8 @@ import (
 // fault under which requests hang therefore has one long fault that the claim covers. These come
 // first, because the checker cannot blame an outage on the store after some other kinds.
 
-// longGap is the time after a long fault.
-const longGap = 500 * time.Millisecond
+// gapAfterLongFault is the time after a long fault.
+const gapAfterLongFault = 500 * time.Millisecond
 
 // availabilityFaultNames returns the names of a kind's faults under which some nodes must still
 // serve.
@@ -50,7 +50,7 @@ func (t Turns) Reserved(title string) time.Duration {
 	if len(t.availabilityFaultNames(title)) == 0 {
 		return 0
 	}
-	return t.Outage + longGap
+	return t.Outage + gapAfterLongFault
 }
 
 // longFault returns the long fault of a nemesis, if it has one.

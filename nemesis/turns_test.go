@@ -78,7 +78,7 @@ func TestMembershipChangeWaitsForARunningMajority(t *testing.T) {
 			}
 		})
 
-		time.Sleep(2 * openLimit)
+		time.Sleep(2 * linkReopenTimeout)
 		if err := n.Heal(t.Context(), c, most, &killed, now); err != nil {
 			t.Fatal(err)
 		}
@@ -239,7 +239,7 @@ func TestPacketFaultsAvoidReplacedNodes(t *testing.T) {
 		moved    bool
 	}{{5, 9, false}, {12, 16, true}, {24, 28, true}, {40, 44, false}} {
 		slow.Start, slow.Stop = time.Duration(c.from)*time.Second, time.Duration(c.to)*time.Second
-		got := keepLinksOpen([]harness.Fault{change, slow}, nodes)[1].Links
+		got := givePacketFaultsOpenLink([]harness.Fault{change, slow}, nodes)[1].Links
 		if moved := !slices.Equal(got, slow.Links); moved != c.moved ||
 			slices.ContainsFunc(got, func(l harness.Link) bool { return moved && (l.From == "n4" || l.To == "n4") }) {
 			t.Errorf("from %d s: %v, want links moved away from n4: %t", c.from, got, c.moved)
@@ -285,10 +285,10 @@ func TestRewoundMemberThatIsPausedIsAlive(t *testing.T) {
 			}
 		})
 
-		time.Sleep(rewoundFor / 2)
+		time.Sleep(runTimeOnOldDisk / 2)
 		pause := harness.Fault{ID: "f2", Kind: PauseKind, Name: "one", Nodes: member}
 		paused, err := n.Inject(t.Context(), c, pause, now)
-		time.Sleep(rewoundFor)
+		time.Sleep(runTimeOnOldDisk)
 		if err := errors.Join(err, n.Heal(t.Context(), c, pause, &paused, now)); err != nil {
 			t.Error(err)
 		}

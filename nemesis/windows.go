@@ -13,10 +13,10 @@ import (
 // and when a node has returned and gets what it has missed.
 
 const (
-	// windowAhead is how long before a fault is healed another begins to wait for the effects.
-	windowAhead = 100 * time.Millisecond
+	// windowLeadTime is how long before a fault is healed another begins to wait for the effects.
+	windowLeadTime = 100 * time.Millisecond
 	// The longest waits for a command, which may first need a new machine, and for an event.
-	commandWithin, eventWithin = time.Minute, 4 * time.Second
+	commandWaitMax, eventWaitMax = time.Minute, 4 * time.Second
 )
 
 // timeAfterWindow returns the time that a kind's turn keeps for the faults that are aimed at its
@@ -81,7 +81,7 @@ func (t Turns) laggingMemberFault(
 	}
 
 	f.Start = change.Start
-	f.Stop = lead + min(change.Start+t.durationSpanningChange(r), change.Stop-windowAhead)
+	f.Stop = lead + min(change.Start+t.durationSpanningChange(r), change.Stop-windowLeadTime)
 	return &f
 }
 
@@ -109,7 +109,7 @@ func (t Turns) planWindowFaults(
 	choose := func(names ...faultName) (harness.Fault, bool) {
 		return chooseNamed(r, samples, names...)
 	}
-	starts := []time.Duration{max(opener.Start, opener.Stop-windowAhead)}
+	starts := []time.Duration{max(opener.Start, opener.Stop-windowLeadTime)}
 	switch opener.Kind {
 	case OperatorKind:
 		starts[0] = opener.Start
@@ -119,7 +119,7 @@ func (t Turns) planWindowFaults(
 		if ok && r.IntN(2) == 0 {
 			slow.Start, slow.Stop = opener.Start, opener.Stop+length
 			if opener.Spare != "" && r.IntN(2) == 0 { // only the links of the receiver
-				slow.On = &harness.Trigger{During: opener.Kind, Within: commandWithin, SameNode: true}
+				slow.On = &harness.Trigger{During: opener.Kind, Within: commandWaitMax, SameNode: true}
 			}
 			aimed = append(aimed, slow)
 		}
@@ -127,7 +127,7 @@ func (t Turns) planWindowFaults(
 
 	spanning := func(sameNode bool) *harness.Trigger {
 		return &harness.Trigger{
-			During: MembershipKind, Within: commandWithin, SameNode: sameNode, Lasts: t.durationSpanningChange(r),
+			During: MembershipKind, Within: commandWaitMax, SameNode: sameNode, Lasts: t.durationSpanningChange(r),
 		}
 	}
 
@@ -169,14 +169,14 @@ func (t Turns) randomTrigger(r *rand.Rand, opener harness.Fault) *harness.Trigge
 	trigger := &harness.Trigger{SameNode: r.IntN(3) > 0}
 	commanded := opener.Does(harness.ChangesMembers | harness.RunsTask)
 	if commanded && (len(t.Events) == 0 || r.IntN(4) > 0) {
-		trigger.During, trigger.Within = opener.Kind, commandWithin
+		trigger.During, trigger.Within = opener.Kind, commandWaitMax
 		trigger.Delay = 5 * time.Millisecond << r.IntN(5) // a command takes a moment to reach the store
 		if opener.Kind == MembershipKind {
 			trigger.Delay *= 20
 		}
 		return trigger
 	}
-	trigger.Event, trigger.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWithin
+	trigger.Event, trigger.Within = t.Events[r.IntN(len(t.Events))], t.Pace.Notice+eventWaitMax
 	return trigger
 }
 

@@ -10,12 +10,12 @@ import (
 	"cartwheel/nemesis/schedule"
 )
 
-// zoneName is the name of the faults that take all nodes of one zone.
-const zoneName = "zone"
+// zoneFaultName is the name of the faults that take all nodes of one zone.
+const zoneFaultName = "zone"
 
 // zoneFault returns such a fault. It has no nodes until [zonePlanner.assignZoneNodes] chooses them.
 func zoneFault() schedule.Maker {
-	return asOptIn("all nodes of one zone", nodeSelector{2, targetNone.count}.faultMaker(zoneName, nil))
+	return asOptIn("all nodes of one zone", nodeSelector{2, targetNone.count}.faultMaker(zoneFaultName, nil))
 }
 
 // zonePlanner is the part of a nemesis that knows the zones of the nodes.
@@ -30,9 +30,9 @@ func (z *zonePlanner) Meet(t harness.Target) {
 
 // checkZones returns an error if the names ask for a zone, and no other zone would remain.
 func (z *zonePlanner) checkZones(kind string, names []string, c harness.Cluster) error {
-	if slices.Contains(names, zoneName) && len(z.zones.Among(c.Nodes())) < 2 {
+	if slices.Contains(names, zoneFaultName) && len(z.zones.Among(c.Nodes())) < 2 {
 		return fmt.Errorf("nemesis %s=%s: needs the nodes of a third-party store in two zones or "+
-			"more: pass --zones, or state zones in the target file", kind, zoneName)
+			"more: pass --zones, or state zones in the target file", kind, zoneFaultName)
 	}
 	return nil
 }
@@ -43,7 +43,7 @@ func (z *zonePlanner) assignZoneNodes(r *rand.Rand, nodes []harness.NodeID, plan
 	zones := z.zones.Among(nodes)
 	var left []int
 	for i, f := range plan {
-		if f.Name != zoneName || len(zones) == 0 {
+		if f.Name != zoneFaultName || len(zones) == 0 {
 			continue
 		}
 		if len(left) == 0 {

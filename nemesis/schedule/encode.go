@@ -33,8 +33,8 @@ func Encode(faults []harness.Fault) ([]byte, error) {
 	return append(data, '\n'), nil
 }
 
-// faultEntry is a fault in the more lenient form that a schedule file allows.
-type faultEntry struct {
+// scheduleFileFault is a fault in the more lenient form that a schedule file allows.
+type scheduleFileFault struct {
 	harness.Fault
 	Start optionalDuration `json:"start"` // overrides Fault.Start: nanoseconds, or a duration like "2.5s"
 	Stop  optionalDuration `json:"stop"`
@@ -43,21 +43,21 @@ type faultEntry struct {
 	Groups [][]harness.NodeID `json:"groups"`
 }
 
-// faultMin is the shortest fault in a file. A shorter one cannot affect a store, and means that
-// the times were written in another unit.
-const faultMin = 10 * time.Millisecond
+// faultDurationMin is the shortest fault in a file. A shorter one cannot affect a store, and means
+// that the times were written in another unit.
+const faultDurationMin = 10 * time.Millisecond
 
-// unitsHint says how to write a time.
-const unitsHint = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
+// timeFormatHint says how to write a time.
+const timeFormatHint = `a number counts nanoseconds, so write two seconds as "2s" or 2000000000`
 
 // checkTimes returns an error if only one of start and stop is set, or if they are too close. If
 // neither is set, [Validate] reports that.
-func (e faultEntry) checkTimes() error {
+func (e scheduleFileFault) checkTimes() error {
 	switch lasts := e.Stop.at - e.Start.at; {
 	case e.Start.set != e.Stop.set:
-		return fmt.Errorf("it needs both a start and a stop: %s", unitsHint)
-	case lasts > 0 && lasts < faultMin:
-		return fmt.Errorf("it lasts only %v, and the minimum is %v: %s", lasts, faultMin, unitsHint)
+		return fmt.Errorf("it needs both a start and a stop: %s", timeFormatHint)
+	case lasts > 0 && lasts < faultDurationMin:
+		return fmt.Errorf("it lasts only %v, and the minimum is %v: %s", lasts, faultDurationMin, timeFormatHint)
 	}
 	return nil
 }
@@ -78,7 +78,7 @@ func (d *optionalDuration) UnmarshalJSON(data []byte) (err error) {
 	switch v := v.(type) {
 	case string:
 		if d.at, err = time.ParseDuration(v); err != nil {
-			return fmt.Errorf("%w: %s", err, unitsHint)
+			return fmt.Errorf("%w: %s", err, timeFormatHint)
 		}
 		return nil
 	case float64:
@@ -88,7 +88,7 @@ func (d *optionalDuration) UnmarshalJSON(data []byte) (err error) {
 			return nil
 		}
 	}
-	return fmt.Errorf("%.40s is not a plausible time: %s", data, unitsHint)
+	return fmt.Errorf("%.40s is not a plausible time: %s", data, timeFormatHint)
 }
 
 // Decode reads a schedule and sorts it by start. Syntax errors and unknown fields are reported
@@ -101,9 +101,9 @@ func Decode(data []byte) ([]harness.Fault, error) {
 		return nil, fmt.Errorf("schedule: %w", err)
 	}
 
-	var lines []faultEntry
+	var lines []scheduleFileFault
 	if err := json.Unmarshal(data, &lines, strictJSON); err != nil {
-		return nil, fmt.Errorf("schedule line %d: %w", errorLine(data, err), rewordJSONError(err))
+		return nil, fmt.Errorf("schedule line %d: %w", jsonErrorLineNumber(data, err), rewordJSONError(err))
 	}
 	if lines == nil {
 		return nil, errors.New("schedule: want a list of faults, got null")
@@ -133,8 +133,8 @@ func Decode(data []byte) ([]harness.Fault, error) {
 var strictJSON = json.JoinOptions(jsonv1.DefaultOptionsV1(), json.RejectUnknownMembers(true),
 	jsontext.AllowDuplicateNames(false), jsonv1.ReportErrorsWithLegacySemantics(false))
 
-// errorLine finds the text line of a JSON error.
-func errorLine(data []byte, err error) int {
+// jsonErrorLineNumber finds the text line of a JSON error.
+func jsonErrorLineNumber(data []byte, err error) int {
 	var semanticErr *json.SemanticError
 	var broken *jsontext.SyntacticError
 	at := int64(0)
@@ -189,7 +189,7 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 			reportProblem("it starts at %v, before the load", f.Start)
 		}
 		if f.Start == 0 && f.Stop == 0 {
-			reportProblem("it has no start and no stop: %s", unitsHint)
+			reportProblem("it has no start and no stop: %s", timeFormatHint)
 		} else if f.Stop <= f.Start {
 			reportProblem("it stops at %v, not after its start at %v", f.Stop, f.Start)
 		}
@@ -244,8 +244,8 @@ func validateParameters(f harness.Fault, reportProblem func(string, ...any)) {
 	}
 }
 
-// triggerMax is the longest time for which a trigger may hold up a schedule.
-const triggerMax = 10 * time.Minute
+// triggerWaitMax is the longest time for which a trigger may hold up a schedule.
+const triggerWaitMax = 10 * time.Minute
 
 func validateTrigger(f harness.Fault, reportProblem func(string, ...any)) {
 	switch trigger := f.On; {
@@ -254,11 +254,11 @@ func validateTrigger(f harness.Fault, reportProblem func(string, ...any)) {
 		reportProblem(`"on" needs either "during" or "event"`)
 	case !slices.Contains([]string{"", "membership", "operator"}, trigger.During):
 		reportProblem(`"during" is %q: want membership or operator`, trigger.During)
-	case trigger.Lasts < 0 || trigger.Lasts > triggerMax:
-		reportProblem(`"lasts" is %v: want nanoseconds, up to %v`, trigger.Lasts, triggerMax)
-	case trigger.Within < faultMin || trigger.Delay < 0 || max(trigger.Within, trigger.Delay) > triggerMax:
+	case trigger.Lasts < 0 || trigger.Lasts > triggerWaitMax:
+		reportProblem(`"lasts" is %v: want nanoseconds, up to %v`, trigger.Lasts, triggerWaitMax)
+	case trigger.Within < faultDurationMin || trigger.Delay < 0 || max(trigger.Within, trigger.Delay) > triggerWaitMax:
 		reportProblem(`"within" is %v and "delay" %v: want nanoseconds, from %v and 0 to %v`,
-			trigger.Within, trigger.Delay, faultMin, triggerMax)
+			trigger.Within, trigger.Delay, faultDurationMin, triggerWaitMax)
 	}
 }
 
