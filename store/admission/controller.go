@@ -16,7 +16,7 @@ const (
 
 const (
 	tickInterval = 250 * time.Millisecond // between decisions
-	windowLong   = 40                     // ticks in the trailing window: 10 seconds
+	windowTicks  = 40                     // ticks in the trailing window: 10 seconds
 	// share when client requests begin, before their latency is known
 	initialShare   = ShareMax / 64
 	gainPerTickMax = ShareMax / 64 // most slices added in a tick
@@ -24,7 +24,7 @@ const (
 	growthDivisor = 16
 	samplesMin    = 20 // requests needed before a high percentile counts
 	// ticks without client requests after which there is no limit
-	idleTicks = 8
+	idleTicksToLiftLimit = 8
 )
 
 // A Controller computes the limit of background work from the latencies of client requests. It is
@@ -45,15 +45,15 @@ type Controller struct {
 // time since any fixed moment.
 func NewController(target, now time.Duration) *Controller {
 	return &Controller{
-		target: target, latencies: latencyWindow{steps: make([]latencyHistogram, windowLong)},
-		share: ShareMax, nextDecision: now + tickInterval, quietTicks: idleTicks,
+		target: target, latencies: latencyWindow{steps: make([]latencyHistogram, windowTicks)},
+		share: ShareMax, nextDecision: now + tickInterval, quietTicks: idleTicksToLiftLimit,
 	}
 }
 
 // Observe notes that a client request has ended, and how long it took.
 func (c *Controller) Observe(now, latency time.Duration) {
-	c.advance(now)
-	if c.quietTicks >= idleTicks {
+	c.runDueTicks(now)
+	if c.quietTicks >= idleTicksToLiftLimit {
 		c.quietTicks, c.share = 0, min(c.share, initialShare)
 	}
 	c.requestsInTick++
@@ -63,7 +63,7 @@ func (c *Controller) Observe(now, latency time.Duration) {
 // Stalled notes that the engine starts or stops holding up writes. A stall reduces the share to
 // ShareMin at once.
 func (c *Controller) Stalled(now time.Duration, begins bool) {
-	c.advance(now)
+	c.runDueTicks(now)
 	if !begins {
 		c.stalls = max(0, c.stalls-1)
 		return
@@ -75,22 +75,22 @@ func (c *Controller) Stalled(now time.Duration, begins bool) {
 // Share returns how many slices background work may use each second, from ShareMin to ShareMax,
 // and whether there is a limit at all.
 func (c *Controller) Share(now time.Duration) (slices float64, limited bool) {
-	c.advance(now)
+	c.runDueTicks(now)
 	return c.share, c.share < ShareMax
 }
 
 // P99 returns the 99th percentile of client latencies at the last decision, at most an eighth too
 // high. It is 0 without client requests.
 func (c *Controller) P99(now time.Duration) time.Duration {
-	c.advance(now)
+	c.runDueTicks(now)
 	return c.p99
 }
 
-// advance makes all decisions that are due. After a long idle period it catches up on at most one
-// window of ticks.
-func (c *Controller) advance(now time.Duration) {
-	if late := now - c.nextDecision; late > windowLong*tickInterval {
-		c.nextDecision = now - windowLong*tickInterval
+// runDueTicks makes all decisions that are due. After a long idle period it catches up on at most
+// one window of ticks.
+func (c *Controller) runDueTicks(now time.Duration) {
+	if late := now - c.nextDecision; late > windowTicks*tickInterval {
+		c.nextDecision = now - windowTicks*tickInterval
 	}
 	for ; c.nextDecision <= now; c.nextDecision += tickInterval {
 		c.adjustShare()
@@ -107,7 +107,7 @@ func (c *Controller) adjustShare() {
 
 	c.requestsInTick = 0
 	p99, count := c.latencies.quantile(0.99)
-	if count > 0 || c.quietTicks >= idleTicks {
+	if count > 0 || c.quietTicks >= idleTicksToLiftLimit {
 		c.p99 = p99
 	}
 
@@ -116,7 +116,7 @@ func (c *Controller) adjustShare() {
 		c.reduceShare(0)
 	case count >= samplesMin && p99 > c.target:
 		c.reduceShare(0.5)
-	case c.quietTicks >= idleTicks:
+	case c.quietTicks >= idleTicksToLiftLimit:
 		c.share = ShareMax // no client requests to protect
 	case p99 > c.target/2: // keep the share, however few samples there are
 	default:

@@ -29,14 +29,14 @@ func (k Kind) String() string {
 	return [...]string{"arrival", "hint", "transfer", "repair", "rebuild", "reap"}[k]
 }
 
-// headStart is the queueing delay added for each step down in priority. Low-priority work is
-// therefore delayed, but never starved.
-const headStart = 250 * time.Millisecond
+// delayPerPriorityStep is the queueing delay added for each step down in priority. Low-priority
+// work is therefore delayed, but never starved.
+const delayPerPriorityStep = 250 * time.Millisecond
 
-// waitMax limits how long data from another node waits for slices. The sender has few requests in
-// flight, so the delay slows it down. A delay beyond its deadline would make it send the data
-// again.
-const waitMax = 250 * time.Millisecond
+// peerDataWaitMax limits how long data from another node waits for slices. The sender has few
+// requests in flight, so the delay slows it down. A delay beyond its deadline would make it send
+// the data again.
+const peerDataWaitMax = 250 * time.Millisecond
 
 // Options of a gate.
 type Options struct {
@@ -50,7 +50,7 @@ type Gate struct {
 
 	mu         sync.Mutex // guards the fields below; never held during a wait
 	controller *Controller
-	overload   overloadMonitor
+	overload   overloadGrantAudit
 	queue      []*waiter
 	// Time at which the slices granted so far are used up, at the current rate.
 	paidUntil time.Duration
@@ -72,7 +72,7 @@ func New(o Options) (*Gate, error) {
 	now := o.Now()
 	return &Gate{
 		now: o.Now, controller: NewController(o.Target, now),
-		overload: overloadMonitor{target: o.Target, nextTick: now + tickInterval},
+		overload: overloadGrantAudit{target: o.Target, nextTick: now + tickInterval},
 	}, nil
 }
 
@@ -121,7 +121,7 @@ func (g *Gate) Arrived(ctx context.Context, sizeBytes int) error {
 		return ctx.Err()
 	}
 
-	most := waitMax
+	most := peerDataWaitMax
 	if deadline, ok := ctx.Deadline(); ok {
 		most = min(most, time.Until(deadline)/2)
 	}
@@ -148,7 +148,7 @@ func (g *Gate) acquire(ctx context.Context, k Kind, slices float64) error {
 	began := g.now()
 	defer func() { g.stats.Waited[k] += g.now() - began }()
 
-	w := &waiter{due: began + time.Duration(k)*headStart, turn: make(chan struct{}, 1)}
+	w := &waiter{due: began + time.Duration(k)*delayPerPriorityStep, turn: make(chan struct{}, 1)}
 	g.enqueue(w)
 	defer g.dequeue(w)
 
@@ -257,7 +257,7 @@ func (g *Gate) Stats() Stats {
 	defer g.mu.Unlock()
 	s := g.stats
 	s.Share, _ = g.controller.Share(g.now())
-	s.Late, s.Beyond = g.overload.granted, g.overload.excess
+	s.Late, s.Beyond = g.overload.grantedInOverload, g.overload.excess
 	s.P99, s.Cuts = g.controller.P99(g.now()), g.controller.cuts
 	return s
 }

@@ -165,15 +165,15 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 		if err := g.Arrived(t.Context(), 0); err != nil {
 			t.Error(err)
 		}
-		if waited := time.Since(began) - paid; waited != waitMax || g.Stats().Unpaid != 1 {
-			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, waitMax, g.Stats().Unpaid)
+		if waited := time.Since(began) - paid; waited != peerDataWaitMax || g.Stats().Unpaid != 1 {
+			t.Errorf("waited %v behind a large one, want %v, %d unpaid", waited, peerDataWaitMax, g.Stats().Unpaid)
 		}
-		ctx, cancel := context.WithTimeout(t.Context(), waitMax)
+		ctx, cancel := context.WithTimeout(t.Context(), peerDataWaitMax)
 		defer cancel()
 
 		began = time.Now()
-		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != waitMax/2 {
-			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began), waitMax, err)
+		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != peerDataWaitMax/2 {
+			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began), peerDataWaitMax, err)
 		}
 
 		cancel()

@@ -9,8 +9,8 @@ import (
 	"time"
 )
 
-// Under random client load and unlimited demand, the controller never exceeds overloadShare during
-// overload. The test also checks that overload did occur.
+// Under random client load and unlimited demand, the controller never exceeds overloadShareMax
+// during overload. The test also checks that overload did occur.
 func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 	var late, beyond float64
 	for seed := range uint64(6) {
@@ -53,7 +53,7 @@ func TestGrantsStayWithinTheOverloadBound(t *testing.T) {
 	}
 }
 
-// Slices granted faster than overloadShare are counted, but only after client requests have been
+// Slices granted faster than overloadShareMax are counted, but only after client requests have been
 // slow for long enough.
 func TestOverloadCheckDetectsUnthrottledGrants(t *testing.T) {
 	const target = 50 * time.Millisecond
@@ -70,7 +70,7 @@ func TestOverloadCheckDetectsUnthrottledGrants(t *testing.T) {
 		{name: "some in time", late: 6, other: 1, ticks: 10},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			s := overloadMonitor{target: target, nextTick: tickInterval}
+			s := overloadGrantAudit{target: target, nextTick: tickInterval}
 			now := time.Duration(0)
 			for range c.ticks {
 				for range c.late {
@@ -85,7 +85,7 @@ func TestOverloadCheckDetectsUnthrottledGrants(t *testing.T) {
 				s.recordGrant(now, 1)
 			}
 			if got := s.excess > 0; got != c.want {
-				t.Errorf("%v of %v slices beyond the bound, want any: %t", s.excess, s.granted, c.want)
+				t.Errorf("%v of %v slices beyond the bound, want any: %t", s.excess, s.grantedInOverload, c.want)
 			}
 		})
 	}

@@ -9,8 +9,8 @@ import (
 	"strings"
 )
 
-// revisionShown is the number of characters of a commit id that we print.
-const revisionShown = 12
+// shortCommitLength is the number of characters of a commit id that we print.
+const shortCommitLength = 12
 
 // Template is the version template of all cobra commands: one line.
 const Template = "{{.Name}} {{.Version}}\n"
@@ -45,7 +45,7 @@ func formatVersion(info *debug.BuildInfo, known string) string {
 
 		version = cmp.Or(info.Main.Version, version)
 		revision := setting["vcs.revision"]
-		revision = revision[:min(len(revision), revisionShown)]
+		revision = revision[:min(len(revision), shortCommitLength)]
 		switch {
 		case revision == "" && known != "":
 			commit = ", commit " + known

@@ -52,15 +52,15 @@ type Options struct {
 
 // A Client reads and writes keys. It is safe for concurrent use.
 type Client struct {
-	opts       Options
-	conns      []grpc.ClientConnInterface
-	close      func() error
-	writeIDs   atomic.Uint64 // number of write ids drawn from Options.Rand
-	requestIDs atomic.Uint64 // number of request ids drawn from Options.Rand
-	roundRobin atomic.Uint64 // round-robin counter that selects the first connection to try
-	router     *router       // nil: ServerDriven
-	hedger     hedger
-	work       sync.WaitGroup // running calls, including reads that were slower than their hedge
+	opts           Options
+	conns          []grpc.ClientConnInterface
+	close          func() error
+	writeIDCount   atomic.Uint64 // number of write ids drawn from Options.Rand
+	requestIDCount atomic.Uint64 // number of request ids drawn from Options.Rand
+	roundRobin     atomic.Uint64 // round-robin counter that selects the first connection to try
+	router         *router       // nil: ServerDriven
+	hedger         hedger
+	work           sync.WaitGroup // running calls, including reads that were slower than their hedge
 
 	direct, redirects, hedges, hedgeWins atomic.Uint64
 
@@ -262,7 +262,7 @@ func (c *Client) newWriteID() (id store.WriteID, err error) {
 		_, err = rand.Read(id[:])
 		return id, err
 	}
-	n := c.writeIDs.Add(1)
+	n := c.writeIDCount.Add(1)
 	binary.BigEndian.PutUint64(id[:8], c.opts.Rand(n, 0))
 	binary.BigEndian.PutUint64(id[8:], c.opts.Rand(n, 1))
 	return id, nil

@@ -8,9 +8,9 @@ import (
 	"cartwheel/store"
 )
 
-// concurrencyMax limits the requests in flight for one GetMany or WriteMany, because an overloaded
-// node rejects requests.
-const concurrencyMax = 64
+// batchConcurrencyMax limits the requests in flight for one GetMany or WriteMany, because an
+// overloaded node rejects requests.
+const batchConcurrencyMax = 64
 
 // A ReadOutcome is the result of one read of a GetMany.
 type ReadOutcome struct {
@@ -62,7 +62,7 @@ func (c *Client) WriteMany(ctx context.Context, writes []store.Write) []WriteOut
 // Request ids are assigned in index order, which keeps simulation deterministic.
 func (c *Client) forEachConcurrently(ctx context.Context, n int, f func(ctx context.Context, i int)) {
 	var calls errgroup.Group
-	calls.SetLimit(concurrencyMax)
+	calls.SetLimit(batchConcurrencyMax)
 	for i := range n {
 		ctx := c.withRequestID(ctx)
 		calls.Go(func() error {

@@ -19,7 +19,7 @@ import (
 // Later keys answer first. A third of the requests are refused, and a third get no answer.
 func TestEachOfManyKeysHasItsOwnOutcome(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		const count = 3 * concurrencyMax
+		const count = 3 * batchConcurrencyMax
 		refused := statusError(t, codes.FailedPrecondition, "BAD_CONTEXT", "true")
 		var running, most atomic.Int64
 		answer := func(key []byte) error {
@@ -66,8 +66,8 @@ func TestEachOfManyKeysHasItsOwnOutcome(t *testing.T) {
 				t.Errorf("put %d: %+v, want %v with a write id", i, got, want[i%3])
 			}
 		}
-		if most.Load() != concurrencyMax {
-			t.Errorf("%d requests at once, want %d", most.Load(), concurrencyMax)
+		if most.Load() != batchConcurrencyMax {
+			t.Errorf("%d requests at once, want %d", most.Load(), batchConcurrencyMax)
 		}
 	})
 }

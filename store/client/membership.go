@@ -33,7 +33,7 @@ const (
 
 // Members returns the current and future members, the progress of a change, and what it waits for.
 func (a *Admin) Members(ctx context.Context) (m Members, err error) {
-	err = a.callDefinite(ctx, "members", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "members", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Members(ctx, &storepb.MembersRequest{})
 		m = rpc.MembersOf(reply)
 		return err
@@ -44,7 +44,7 @@ func (a *Admin) Members(ctx context.Context) (m Members, err error) {
 // Stage adds changes to the plan on the node, all or none, and returns a preview. Nothing takes
 // effect until Commit.
 func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (p Plan, err error) {
-	err = a.callDefinite(ctx, "stage", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "stage", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Stage(ctx, &storepb.StageRequest{Wishes: rpc.WishesToProto(wishes)})
 		p = rpc.PlanOf(reply)
 		return err
@@ -54,7 +54,7 @@ func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (p Plan, err error) {
 
 // Plan returns a preview of the plan on the node.
 func (a *Admin) Plan(ctx context.Context) (p Plan, err error) {
-	err = a.callDefinite(ctx, "plan", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "plan", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Plan(ctx, &storepb.PlanRequest{})
 		p = rpc.PlanOf(reply)
 		return err
@@ -66,7 +66,7 @@ func (a *Admin) Plan(ctx context.Context) (p Plan, err error) {
 // When Commit returns, the version is on the node's disk. If no answer arrived the commit may
 // still have succeeded: check Members before you try again.
 func (a *Admin) Commit(ctx context.Context, number uint64) (v transition.Stamp, err error) {
-	err = a.callDefinite(ctx, "commit", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "commit", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Commit(ctx, &storepb.CommitRequest{Number: number})
 		v = transition.Stamp{Number: reply.GetNumber(), ID: reply.GetId()}
 		return err
@@ -77,7 +77,7 @@ func (a *Admin) Commit(ctx context.Context, number uint64) (v transition.Stamp, 
 // Abort deletes the plan on the node and returns 0. If there is none, it aborts the pending change
 // by a new version with that number, and returns the number.
 func (a *Admin) Abort(ctx context.Context, number uint64) (back uint64, err error) {
-	err = a.callDefinite(ctx, "abort", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "abort", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Abort(ctx, &storepb.AbortRequest{Number: number})
 		back = reply.GetNumber()
 		return err
@@ -87,7 +87,7 @@ func (a *Admin) Abort(ctx context.Context, number uint64) (back uint64, err erro
 
 // Transfers returns what the node copies, hands over and deletes because the layout changes.
 func (a *Admin) Transfers(ctx context.Context) (t Transfers, err error) {
-	err = a.callDefinite(ctx, "transfers", func(ctx context.Context, admin storepb.AdminClient) error {
+	err = a.callWithDefiniteError(ctx, "transfers", func(ctx context.Context, admin storepb.AdminClient) error {
 		reply, err := admin.Transfers(ctx, &storepb.TransfersRequest{})
 		t = rpc.TransfersOf(reply)
 		return err
@@ -95,7 +95,7 @@ func (a *Admin) Transfers(ctx context.Context) (t Transfers, err error) {
 	return t, err
 }
 
-func (a *Admin) callDefinite(ctx context.Context, op string, f func(context.Context, storepb.AdminClient) error) error {
+func (a *Admin) callWithDefiniteError(ctx context.Context, op string, f func(context.Context, storepb.AdminClient) error) error {
 	if err := a.call(ctx, f); err != nil {
 		return &Error{Op: op, Err: err, definite: true}
 	}

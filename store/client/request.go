@@ -18,7 +18,7 @@ func (c *Client) withRequestID(ctx context.Context) context.Context {
 	var id [8]byte
 	if c.opts.Rand != nil {
 		// Write ids pass two numbers to Rand. Passing three here keeps the results distinct.
-		binary.BigEndian.PutUint64(id[:], c.opts.Rand(c.requestIDs.Add(1), 0, 0))
+		binary.BigEndian.PutUint64(id[:], c.opts.Rand(c.requestIDCount.Add(1), 0, 0))
 	} else if _, err := rand.Read(id[:]); err != nil {
 		return ctx
 	}

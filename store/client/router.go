@@ -106,11 +106,11 @@ func (r *router) refreshLoop(ctx context.Context) {
 		select {
 		case <-ctx.Done():
 			return
-		case <-time.After(min(suspectInterval, r.opts.RefreshInterval)):
+		case <-time.After(min(suspectProbeInterval, r.opts.RefreshInterval)):
 		case <-r.wake:
 			// Other requests may fail at the same time. Pause, so that one fetch serves them all
 			// and none is sent if the client is being closed.
-			if !ctxtime.Sleep(ctx, wakePause) {
+			if !ctxtime.Sleep(ctx, refreshDelayAfterFailure) {
 				return
 			}
 			outdated = true

@@ -102,7 +102,7 @@ func (c *Client) route(r routingInfo) (endpoints []endpoint) {
 	}
 
 	slices.SortStableFunc(endpoints,
-		func(a, b endpoint) int { return connectivityRank(a.conn) - connectivityRank(b.conn) })
+		func(a, b endpoint) int { return connFailureRank(a.conn) - connFailureRank(b.conn) })
 	return endpoints
 }
 
@@ -114,9 +114,9 @@ func (c *Client) randomizeFirstAddress() error {
 	return err
 }
 
-// connectivityRank returns 1 if a connection could not be made, or 0. gRPC goes on trying in the
+// connFailureRank returns 1 if a connection could not be made, or 0. gRPC goes on trying in the
 // background.
-func connectivityRank(conn grpc.ClientConnInterface) int {
+func connFailureRank(conn grpc.ClientConnInterface) int {
 	if c, ok := conn.(interface{ GetState() connectivity.State }); ok && c.GetState() == connectivity.TransientFailure {
 		return 1
 	}
@@ -147,7 +147,7 @@ func (c *Client) tryEndpoints(
 
 		err := rpc.Decode(f(ctx, rpc.Requesting(e.conn)))
 		again := c.recordAttempt(e, r, err)
-		if missedQuorum(r, err) {
+		if isDefiniteQuorumFailure(r, err) {
 			missedQuorums++
 			again = missedQuorums == 1 && len(endpoints) > 0
 		}
@@ -193,8 +193,9 @@ func (c *Client) recordAttempt(e endpoint, r routingInfo, err error) (again bool
 	return r.read && silent // reads change nothing
 }
 
-// missedQuorum reports whether the request reached no quorum and certainly had no effect.
-func missedQuorum(r routingInfo, err error) bool {
+// isDefiniteQuorumFailure reports whether the request reached no quorum and certainly had no
+// effect.
+func isDefiniteQuorumFailure(r routingInfo, err error) bool {
 	return errors.Is(err, store.ErrNoQuorum) && (r.read || store.Definite(err))
 }
 
@@ -299,8 +300,8 @@ func (o Options) connect(m store.Member) (grpc.ClientConnInterface, func() error
 const (
 	// refreshTimeout limits how long a request waits for a new layout.
 	refreshTimeout = time.Second
-	// suspectInterval is how often nodes that did not answer are probed.
-	suspectInterval = time.Second
-	// wakePause is the time between a missing answer and the fetch of a new layout.
-	wakePause = time.Millisecond
+	// suspectProbeInterval is how often nodes that did not answer are probed.
+	suspectProbeInterval = time.Second
+	// refreshDelayAfterFailure is the time between a missing answer and the fetch of a new layout.
+	refreshDelayAfterFailure = time.Millisecond
 )

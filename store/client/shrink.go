@@ -25,13 +25,13 @@ func (k *Cart) RemoveItems(ctx context.Context, items ...string) error {
 // Clear removes everything that it reads, including values that are not carts. Concurrent adds
 // survive. It works whatever the total size of the key's siblings.
 func (k *Cart) Clear(ctx context.Context) error {
-	return clearValue(ctx, k.c, k.key, crdt.DecodeCart)
+	return clearCRDT(ctx, k.c, k.key, crdt.DecodeCart)
 }
 
 // Clear removes everything that it reads, including values that are not sets. Concurrent adds
 // survive. It works whatever the total size of the key's siblings.
 func (s *Set) Clear(ctx context.Context) error {
-	return clearValue(ctx, s.c, s.key, crdt.DecodeSet)
+	return clearCRDT(ctx, s.c, s.key, crdt.DecodeSet)
 }
 
 // Mend removes the siblings that are not carts. While the key has such siblings the other methods,
@@ -55,10 +55,10 @@ func (r *Register) Mend(ctx context.Context) error {
 	return dropUndecodable(ctx, r.c, r.key, crdt.DecodeRegister)
 }
 
-// clearValue writes an empty value, which still carries the version vector of all authors. If that
+// clearCRDT writes an empty value, which still carries the version vector of all authors. If that
 // vector alone is too large, it deletes the key instead. A client that read the old value and then
 // adds to it can bring the old elements back.
-func clearValue[T interface {
+func clearCRDT[T interface {
 	Clear() T
 	Encode() []byte
 }](ctx context.Context, c *Client, key store.Key, decode func(...[]byte) (T, error)) error {

@@ -13,8 +13,8 @@ import (
 // Limits of [Client.Update]: the number of attempts, and the first pause between them. Each pause
 // is twice as long as the one before.
 const (
-	updateAttempts = 5
-	updatePause    = 20 * time.Millisecond
+	updateAttempts       = 5
+	updateBackoffInitial = 20 * time.Millisecond
 )
 
 // ErrKeep ends an Update without a write, if the function of the Update returns it.
@@ -33,7 +33,7 @@ var ErrKeep = errors.New("keep the current value")
 func (c *Client) Update(
 	ctx context.Context, key store.Key, change func(live []store.Sibling) ([]byte, error),
 ) (res store.WriteResult, err error) {
-	pause := updatePause
+	pause := updateBackoffInitial
 	var pending *writeRequest // a put whose outcome is unknown
 	for attempt := range updateAttempts {
 		if attempt > 0 {
@@ -94,7 +94,7 @@ func (c *Client) PutAgain(
 		return store.WriteResult{}, 0, err
 	}
 
-	pause := updatePause
+	pause := updateBackoffInitial
 	for unclear := false; ; unclear = true {
 		res, err = c.sendWrite(ctx, w)
 		sent++
@@ -119,7 +119,7 @@ func (c *Client) prepareUpdate(
 	}
 	value, err := change(Live(read.Siblings))
 	if err != nil {
-		return writeRequest{}, &Error{Op: "update", Key: key, Err: &changeError{err}, definite: true}
+		return writeRequest{}, &Error{Op: "update", Key: key, Err: &updateCallbackError{err}, definite: true}
 	}
 	return c.prepareWrite(writeRequest{Key: key, Value: value, Context: read.Context})
 }
@@ -134,15 +134,15 @@ func Live(siblings []store.Sibling) (out []store.Sibling) {
 	return out
 }
 
-// A changeError is an error of the application's function.
-type changeError struct{ err error }
+// An updateCallbackError is an error of the application's function.
+type updateCallbackError struct{ err error }
 
-func (e *changeError) Error() string { return fmt.Sprintf("change: %v", e.err) }
-func (e *changeError) Unwrap() error { return e.err }
+func (e *updateCallbackError) Error() string { return fmt.Sprintf("change: %v", e.err) }
+func (e *updateCallbackError) Unwrap() error { return e.err }
 
 // isFinal reports whether another attempt would fail, too.
 func isFinal(err error) bool {
-	var own *changeError
+	var own *updateCallbackError
 	return errors.As(err, &own) || errors.Is(err, store.ErrInvalid) || errors.Is(err, store.ErrTooLarge) ||
 		errors.Is(err, store.ErrBadContext) || errors.Is(err, store.ErrClosed)
 }

@@ -92,9 +92,9 @@ func (c *Coordinator) releaseRequest() {
 // isUp reports whether the failure detector considers a node reachable. This node is always up.
 func (c *Coordinator) isUp(n store.NodeID) bool { return n == c.opts.Self || c.opts.Detector.Up(n) }
 
-// checkMembership returns an error if this node is not a member. Layout changes wait only for
+// checkSelfIsMember returns an error if this node is not a member. Layout changes wait only for
 // requests that members coordinate, so a non-member's write could miss the new owners.
-func (c *Coordinator) checkMembership(h transition.History) error {
+func (c *Coordinator) checkSelfIsMember(h transition.History) error {
 	if !h.Coordinates(c.opts.Self) {
 		return fmt.Errorf("coordinator: %s has not joined, or has left: %w", c.opts.Self, store.ErrNotMember)
 	}

@@ -17,8 +17,8 @@ type requestDefaults struct {
 	n      int // replicas that the cluster keeps
 	r, w   int // the node's default quorums
 
-	durability   store.Durability // the node's default durability
-	objectBuffer bool             // DurabilityNone is allowed
+	durability           store.Durability // the node's default durability
+	allowsDurabilityNone bool             // DurabilityNone is allowed
 }
 
 // defaultsFor returns the default options for requests to the key. While the cluster has fewer
@@ -35,7 +35,7 @@ func (c *Coordinator) defaultsFor(key store.Key, h transition.History) requestDe
 	}
 	return requestDefaults{
 		bucket: bucket, n: n, r: c.opts.R, w: c.opts.W,
-		durability: c.opts.Durability, objectBuffer: c.opts.ObjectBuffer,
+		durability: c.opts.Durability, allowsDurabilityNone: c.opts.ObjectBuffer,
 	}
 }
 
@@ -93,7 +93,7 @@ func (d requestDefaults) resolveWriteOptions(o store.WriteOptions) (store.WriteO
 	if o.Mode > store.Strict || o.Durability > store.DurabilityNone {
 		errs = append(errs, fmt.Errorf("mode %d, durability %d: %w", o.Mode, o.Durability, store.ErrInvalid))
 	}
-	if o.Durability == store.DurabilityNone && !d.objectBuffer {
+	if o.Durability == store.DurabilityNone && !d.allowsDurabilityNone {
 		errs = append(errs,
 			fmt.Errorf("durability none is an experiment, for nodes with an object buffer: %w", store.ErrInvalid))
 	}

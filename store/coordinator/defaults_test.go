@@ -147,7 +147,7 @@ func TestDurabilityOfAWrite(t *testing.T) {
 	} {
 		d := requestDefaults{
 			bucket: store.Bucket{Durability: c.bucket}, n: 3, r: 2, w: 2,
-			durability: c.node, objectBuffer: true,
+			durability: c.node, allowsDurabilityNone: true,
 		}
 		if got, err := d.resolveWriteOptions(store.WriteOptions{DW: c.dw, Durability: c.request}); err != nil ||
 			got.Durability != c.want {

@@ -28,8 +28,8 @@ type fallbackPlan struct {
 
 	// hedging is set while a read skips some owners (see hedge.go). No fallback node is asked
 	// during that time.
-	hedging  bool
-	deferred []store.NodeID // owners that were not asked yet
+	hedging        bool
+	deferredOwners []store.NodeID // owners that were not asked yet
 }
 
 // A planStep is a planned message to a node, with its progress.
@@ -73,18 +73,18 @@ func (p *fallbackPlan) markDone(req replicaRequest) {
 		}
 	}
 	if !p.hedging {
-		p.retryWaiting()
+		p.retryUnassigned()
 	}
 }
 
 // replaceNode plans a substitute for a node that failed or did not answer in time. It does nothing
 // if the owner is already served or a substitute was already planned.
 func (p *fallbackPlan) replaceNode(req replicaRequest) {
-	if p.isServed(req.owner) || p.latestNode(req.owner) != req.node {
+	if p.isServed(req.owner) || p.lastPlannedNode(req.owner) != req.node {
 		return
 	}
 	if p.hedging {
-		p.markWaiting(req.owner)
+		p.markUnassigned(req.owner)
 		return
 	}
 	p.planFallback(req.owner)
@@ -96,14 +96,14 @@ func (p *fallbackPlan) widen() bool {
 	switch {
 	case !p.hedging:
 		return false
-	case len(p.deferred) > 0:
-		for _, o := range p.deferred {
+	case len(p.deferredOwners) > 0:
+		for _, o := range p.deferredOwners {
 			p.planOwner(o)
 		}
-		p.deferred = nil
+		p.deferredOwners = nil
 	default:
 		p.hedging = false
-		p.retryWaiting()
+		p.retryUnassigned()
 	}
 	return true
 }
@@ -120,8 +120,8 @@ func (p *fallbackPlan) markDiskFailed() {
 	}
 }
 
-// retryWaiting searches again for a substitute for each waiting owner.
-func (p *fallbackPlan) retryWaiting() {
+// retryUnassigned searches again for a substitute for each waiting owner.
+func (p *fallbackPlan) retryUnassigned() {
 	waiting := p.waiting
 	p.waiting = nil
 	for _, o := range waiting {
@@ -157,10 +157,10 @@ func (p *fallbackPlan) planFallback(owner store.NodeID) {
 			return
 		}
 	}
-	p.markWaiting(owner)
+	p.markUnassigned(owner)
 }
 
-func (p *fallbackPlan) markWaiting(owner store.NodeID) {
+func (p *fallbackPlan) markUnassigned(owner store.NodeID) {
 	if !slices.Contains(p.waiting, owner) {
 		p.waiting = append(p.waiting, owner)
 	}
@@ -179,8 +179,8 @@ func (p *fallbackPlan) isServed(owner store.NodeID) bool {
 	return p.hasStep(func(s planStep) bool { return s.owner == owner && s.state == stepDone })
 }
 
-// latestNode returns the node most recently planned for an owner, or "" if there is none.
-func (p *fallbackPlan) latestNode(owner store.NodeID) store.NodeID {
+// lastPlannedNode returns the node most recently planned for an owner, or "" if there is none.
+func (p *fallbackPlan) lastPlannedNode(owner store.NodeID) store.NodeID {
 	for _, s := range slices.Backward(p.steps) {
 		if s.owner == owner {
 			return s.node

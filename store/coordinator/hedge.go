@@ -15,15 +15,15 @@ import (
 // reads therefore defer them and hedge: the extra owners are asked only if an answer is
 // late or is an error.
 
-// With store.RepairSampled, one read in sampleEvery asks all owners.
-const sampleEvery = 10
+// With store.RepairSampled, one read in readsPerRepairSample asks all owners.
+const readsPerRepairSample = 10
 
-// isSampledRead reports whether the n-th read asks all owners. The choice is aperiodic, so a client
-// that cycles through its keys still gets every key sampled.
-func isSampledRead(n uint64) bool {
+// isSampledForRepair reports whether the n-th read asks all owners. The choice is aperiodic, so a
+// client that cycles through its keys still gets every key sampled.
+func isSampledForRepair(n uint64) bool {
 	// 2^64 divided by the golden ratio: its multiples are spread evenly
 	const golden = 0x9e3779b97f4a7c15
-	share, _ := bits.Mul64(n*golden, sampleEvery)
+	share, _ := bits.Mul64(n*golden, readsPerRepairSample)
 	return share == 0
 }
 
@@ -32,7 +32,7 @@ func isSampledRead(n uint64) bool {
 // any owner may have the key.
 func (r *readRequest) splitOwnersForHedging(n uint64) (first, deferred []store.NodeID) {
 	all := r.report.place.owners()
-	if r.options.Repair != store.RepairSampled || isSampledRead(n) || r.options.NotFound != store.NotFoundCounts {
+	if r.options.Repair != store.RepairSampled || isSampledForRepair(n) || r.options.NotFound != store.NotFoundCounts {
 		return all, nil
 	}
 
@@ -64,7 +64,7 @@ func (r *quorumRequest) startHedgeTimer(caller context.Context, deferred []store
 	if end, ok := caller.Deadline(); ok {
 		r.hedgeAfter = min(r.hedgeAfter, time.Until(end)/4)
 	}
-	r.plan.hedging, r.plan.deferred = true, deferred
+	r.plan.hedging, r.plan.deferredOwners = true, deferred
 	r.setAlarm(r.hedgeAfter)
 }
 
@@ -72,7 +72,7 @@ func (r *quorumRequest) startHedgeTimer(caller context.Context, deferred []store
 // fallbacks for the owners that failed. It returns false if no stage is left, and always for a
 // write.
 func (r *quorumRequest) widenHedgedRead() bool {
-	hedged := len(r.plan.deferred) > 0
+	hedged := len(r.plan.deferredOwners) > 0
 	if !r.plan.widen() {
 		return false
 	}

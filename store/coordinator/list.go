@@ -44,17 +44,17 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 	h, end := c.opts.Placement.Read()
 	defer end()
 
-	if err := c.checkMembership(h); err != nil {
+	if err := c.checkSelfIsMember(h); err != nil {
 		return store.KeyPage{}, err
 	}
 	began := c.opts.Now()
-	page, err := c.listOnce(ctx, h, prefix, after, limit, limit)
+	page, err := c.listKeyBatch(ctx, h, prefix, after, limit, limit)
 
 	// Deleted and expired keys can leave a page short. Skip them in growing batches, for a limited
 	// time. If a batch fails, the client gets the error when it asks for the next page.
 	for step := limit; page.Next > after && len(page.Keys) < limit && c.opts.Now()-began < c.opts.ReplicaTimeout/4; {
-		after, step = page.Next, min(listGrowth*step, store.PageKeysMax)
-		rest, err := c.listOnce(ctx, h, prefix, after, step, limit-len(page.Keys))
+		after, step = page.Next, min(listBatchGrowthFactor*step, store.PageKeysMax)
+		rest, err := c.listKeyBatch(ctx, h, prefix, after, step, limit-len(page.Keys))
 		if err != nil {
 			break
 		}
@@ -63,14 +63,16 @@ func (c *Coordinator) List(ctx context.Context, prefix, after store.Key, limit i
 	return page, err
 }
 
-// listGrowth is the factor by which each batch of a listing is larger than the previous one.
-const listGrowth = 32
+// listBatchGrowthFactor is the factor by which each batch of a listing is larger than the previous
+// one.
+const listBatchGrowthFactor = 32
 
-// listOnce asks all owners for about step records, and returns up to limit keys that have a value.
-func (c *Coordinator) listOnce(
+// listKeyBatch asks all owners for about step records, and returns up to limit keys that have a
+// value.
+func (c *Coordinator) listKeyBatch(
 	ctx context.Context, h transition.History, prefix, after store.Key, step, limit int,
 ) (store.KeyPage, error) {
-	l := newListing(h.Read().Layout, c.replicaCount(h))
+	l := newClusterKeyListing(h.Read().Layout, c.replicaCount(h))
 	c.fetchKeyPages(ctx, h.Stamp(), &l, storage.KeyRange{Prefix: prefix, After: after, Limit: l.keysPerNode(step)})
 	if err := errors.Join(ctx.Err(), c.checkListQuorums(&l, prefix, h)); err != nil {
 		return store.KeyPage{}, err
@@ -82,30 +84,30 @@ func (c *Coordinator) listOnce(
 	}), nil
 }
 
-// A listing holds the answers from the owners of all partitions.
-type listing struct {
+// A clusterKeyListing holds the answers from the owners of all partitions.
+type clusterKeyListing struct {
 	layout    *ring.Layout
 	n         int // owners per partition
-	nodes     []nodeListing
+	nodes     []nodeKeyListing
 	nodeIndex map[store.NodeID]int // each node's index in nodes
 }
 
-// A nodeListing is the answer of one node.
-type nodeListing struct {
+// A nodeKeyListing is the answer of one node.
+type nodeKeyListing struct {
 	id   store.NodeID
 	owns []ring.Partition
 	page storage.KeyPage
 	err  error
 }
 
-func newListing(layout *ring.Layout, n int) listing {
-	l := listing{layout: layout, n: n, nodeIndex: map[store.NodeID]int{}}
+func newClusterKeyListing(layout *ring.Layout, n int) clusterKeyListing {
+	l := clusterKeyListing{layout: layout, n: n, nodeIndex: map[store.NodeID]int{}}
 	for p := range ring.Partition(layout.Partitions()) {
 		for _, o := range firstNodes(layout.PreferenceList(p), n) {
 			i, known := l.nodeIndex[o]
 			if !known {
 				i = len(l.nodes)
-				l.nodeIndex[o], l.nodes = i, append(l.nodes, nodeListing{id: o})
+				l.nodeIndex[o], l.nodes = i, append(l.nodes, nodeKeyListing{id: o})
 			}
 			l.nodes[i].owns = append(l.nodes[i].owns, p)
 		}
@@ -115,12 +117,12 @@ func newListing(layout *ring.Layout, n int) listing {
 
 // keysPerNode returns how many keys to request from each node. Keys are spread randomly, so twice a
 // node's expected share plus a margin is nearly always enough.
-func (l listing) keysPerNode(limit int) int {
+func (l clusterKeyListing) keysPerNode(limit int) int {
 	return min(limit, 2*limit*l.n/len(l.nodes)+20)
 }
 
 // fetchKeyPages asks all nodes at the same time.
-func (c *Coordinator) fetchKeyPages(ctx context.Context, at transition.Stamp, l *listing, want storage.KeyRange) {
+func (c *Coordinator) fetchKeyPages(ctx context.Context, at transition.Stamp, l *clusterKeyListing, want storage.KeyRange) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.ReplicaTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)() // Close does not wait for other nodes
@@ -134,7 +136,7 @@ func (c *Coordinator) fetchKeyPages(ctx context.Context, at transition.Stamp, l 
 }
 
 // checkListQuorums returns an error if too few owners of a partition have answered.
-func (c *Coordinator) checkListQuorums(l *listing, prefix store.Key, h transition.History) error {
+func (c *Coordinator) checkListQuorums(l *clusterKeyListing, prefix store.Key, h transition.History) error {
 	quorums, err := c.readOptionsForPrefix(prefix, h)
 	if err != nil {
 		return err
@@ -163,7 +165,7 @@ func (c *Coordinator) checkListQuorums(l *listing, prefix store.Key, h transitio
 }
 
 // partitionError returns the error that kept an owner from listing a partition, or nil.
-func (l *listing) partitionError(owner store.NodeID, p ring.Partition) error {
+func (l *clusterKeyListing) partitionError(owner store.NodeID, p ring.Partition) error {
 	node := l.nodes[l.nodeIndex[owner]]
 	if slices.Contains(node.page.Unreadable, p) {
 		return store.ErrCorrupt
@@ -195,7 +197,7 @@ func (c *Coordinator) readOptionsForPrefix(
 
 // mergePage merges the nodes' answers key by key. If a node has more keys than it returned, the
 // page ends at that node's last key, because later keys would be incomplete.
-func (l listing) mergePage(limit int, live func(store.Key, version.Set) bool) (out store.KeyPage) {
+func (l clusterKeyListing) mergePage(limit int, live func(store.Key, version.Set) bool) (out store.KeyPage) {
 	states := map[store.Key]version.Set{}
 	for _, node := range l.nodes {
 		for _, s := range node.page.States {

@@ -77,14 +77,14 @@ func countUp(nodes []store.NodeID, up func(store.NodeID) bool) int {
 
 // tooFewNodesError returns the error for a request that was not sent because too few nodes are up.
 func (r *quorumRequest) tooFewNodesError(s quorumShortfall) error {
-	r.reportDownOwners()
+	r.markDownOwnersSkipped()
 	missed := r.report.quorumError(0)
 	missed.Counted, missed.Need = s.counted, s.need
 	return fmt.Errorf("only %d of %d %s are up: %w", s.have, s.need, s.counted, missed)
 }
 
-// reportDownOwners adds the owners that are considered down to the report, as skipped.
-func (r *quorumRequest) reportDownOwners() {
+// markDownOwnersSkipped adds the owners that are considered down to the report, as skipped.
+func (r *quorumRequest) markDownOwnersSkipped() {
 	for _, o := range r.report.place.owners() {
 		if !r.c.isUp(o) {
 			r.report.addSkipped(o)

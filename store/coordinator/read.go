@@ -18,12 +18,12 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOption
 
 	h, releaseLayout := c.opts.Placement.Read()
 	release := func() { releaseLayout(); c.releaseRequest() }
-	floor, err := c.checkRead(key, &o, h)
+	floor, err := c.prepareRead(key, &o, h)
 	if err != nil {
 		release()
 		return store.ReadResult{}, err
 	}
-	if err := c.checkMembership(h); err != nil {
+	if err := c.checkSelfIsMember(h); err != nil {
 		release()
 		return store.ReadResult{}, err
 	}
@@ -34,7 +34,7 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOption
 
 	r := newReadRequest(c, h, key, o, floor)
 	r.id = store.RequestOf(ctx)
-	if shortfall := r.unmetQuorum(); shortfall.need > 0 {
+	if shortfall := r.unreachableQuorum(); shortfall.need > 0 {
 		defer release()
 		c.stats.failed.Add(1)
 		return store.ReadResult{}, r.tooFewNodesError(shortfall)
@@ -43,7 +43,7 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOption
 	result, err := r.run(ctx, count)
 	c.runInBackground(func() {
 		defer release()
-		r.finish()
+		r.repairAfterReply()
 	})
 	if err != nil {
 		c.stats.failed.Add(1)
@@ -54,8 +54,8 @@ func (c *Coordinator) Get(ctx context.Context, key store.Key, o store.ReadOption
 	return result, nil
 }
 
-// checkRead fills in defaults, validates the request and decodes the session floor.
-func (c *Coordinator) checkRead(
+// prepareRead fills in defaults, validates the request and decodes the session floor.
+func (c *Coordinator) prepareRead(
 	key store.Key, o *store.ReadOptions, h transition.History,
 ) (floor version.Vector, err error) {
 	if err := checkKey(key); err != nil {
@@ -105,7 +105,7 @@ func newReadRequest(
 
 // run asks the owners and returns the reply. n is the read's sequence number on this node.
 func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, error) {
-	r.reportDownOwners()
+	r.markDownOwnersSkipped()
 	first, deferred := r.splitOwnersForHedging(n)
 	for _, o := range first {
 		r.plan.planOwner(o)
@@ -160,7 +160,7 @@ func (r *readRequest) handleResponse(resp replicaResponse) {
 		return
 	}
 	if resp.err == nil {
-		resp.absent = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts
+		resp.uncountedNotFound = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts
 		r.recordResponse(resp)
 	}
 	r.countResponse(resp, classifyReplica(resp.set, r.merged)) // provisional until mergeResponses has run

@@ -48,8 +48,9 @@ func (r *readRequest) holdsResult(n store.NodeID) bool {
 		})
 }
 
-// unmetQuorum returns a quorum condition that the read cannot meet with the nodes that are up.
-func (r *readRequest) unmetQuorum() quorumShortfall {
+// unreachableQuorum returns a quorum condition that the read cannot meet with the nodes that are
+// up.
+func (r *readRequest) unreachableQuorum() quorumShortfall {
 	shortfall := firstUnmetCondition(readConditions(r.options), r.report.place, r.options.Mode, r.c.isUp)
 	if shortfall.need > 0 || r.options.Repair != store.RepairBlocking {
 		return shortfall
@@ -81,7 +82,7 @@ func (r *readRequest) runBlockingRepair(caller context.Context) error {
 			return nil
 		}
 		if first {
-			r.writeBackToAll()
+			r.writeBackToNonHolders()
 		}
 		if r.repair.inFlight == 0 {
 			missed := r.report.quorumError(shortfall.have)
@@ -94,8 +95,8 @@ func (r *readRequest) runBlockingRepair(caller context.Context) error {
 	}
 }
 
-// writeBackToAll writes the result to all owners that are up and not known to hold it.
-func (r *readRequest) writeBackToAll() {
+// writeBackToNonHolders writes the result to all owners that are up and not known to hold it.
+func (r *readRequest) writeBackToNonHolders() {
 	var owners []store.NodeID
 	for _, version := range r.repair.owners.byVersion {
 		owners = union(owners, version)
@@ -144,10 +145,11 @@ func (r *readRequest) handleRepairResponse(resp replicaResponse) {
 	}
 }
 
-// finish runs read repair after the reply is sent. It waits briefly for late answers, writes the
-// merge of all answers back to the stale owners, and waits for those writes. Reads that are still
-// outstanding then run to their own deadline, so the failure detector sees their timeouts.
-func (r *readRequest) finish() {
+// repairAfterReply runs read repair after the reply is sent. It waits briefly for late answers,
+// writes the merge of all answers back to the stale owners, and waits for those writes. Reads that
+// are still outstanding then run to their own deadline, so the failure detector sees their
+// timeouts.
+func (r *readRequest) repairAfterReply() {
 	defer r.stopTimers()
 
 	if r.options.Repair == store.RepairNone {

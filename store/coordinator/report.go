@@ -81,20 +81,20 @@ func (r *requestReport) replyIndex(req replicaRequest) int {
 
 // ownerCount returns how many owners took part themselves.
 func (r *requestReport) ownerCount() int {
-	return r.countParticipants(func(reply store.Reply) bool {
+	return r.countSuccessfulNodes(func(reply store.Reply) bool {
 		return reply.For == "" && r.place.isOwner(reply.Node)
 	})
 }
 
-// fallbackCount returns how many fallback nodes took part in place of an owner.
-func (r *requestReport) fallbackCount() int {
-	return r.countParticipants(func(reply store.Reply) bool {
+// successfulFallbackCount returns how many fallback nodes took part in place of an owner.
+func (r *requestReport) successfulFallbackCount() int {
+	return r.countSuccessfulNodes(func(reply store.Reply) bool {
 		return reply.For != "" && !r.place.isOwner(reply.Node)
 	})
 }
 
-// countParticipants counts the distinct nodes that have a successful reply which satisfies as.
-func (r *requestReport) countParticipants(as func(store.Reply) bool) (nodes int) {
+// countSuccessfulNodes counts the distinct nodes that have a successful reply which satisfies as.
+func (r *requestReport) countSuccessfulNodes(as func(store.Reply) bool) (nodes int) {
 	counts := func(reply store.Reply) bool { return as(reply) && reply.State < store.ReplicaFailed }
 	for i, reply := range r.replies {
 		if counts(reply) && !slices.ContainsFunc(r.replies[:i], func(e store.Reply) bool {
@@ -110,7 +110,7 @@ func (r *requestReport) countParticipants(as func(store.Reply) bool) (nodes int)
 func (r *requestReport) snapshot() store.Meta {
 	m := r.meta
 	m.Replies = slices.Clone(r.replies)
-	m.Owners, m.StandIns, m.Total = r.ownerCount(), r.fallbackCount(), r.now()-r.began
+	m.Owners, m.StandIns, m.Total = r.ownerCount(), r.successfulFallbackCount(), r.now()-r.began
 	slices.SortStableFunc(m.Replies, func(a, b store.Reply) int {
 		return cmp.Or(
 			cmp.Compare(slices.Index(r.place.list, a.Node), slices.Index(r.place.list, b.Node)),

@@ -30,35 +30,35 @@ type replicaResponse struct {
 	err error
 	rtt time.Duration
 
-	buffered bool        // writes: the data may not be on disk yet
-	set      version.Set // reads: the node's state of the key
-	absent   bool        // reads: "not found", in a mode where that does not count toward R
-	repair   bool        // answers a read-repair write, which counts toward no quorum
+	buffered          bool        // writes: the data may not be on disk yet
+	set               version.Set // reads: the node's state of the key
+	uncountedNotFound bool        // reads: "not found", in a mode where that does not count toward R
+	repair            bool        // answers a read-repair write, which counts toward no quorum
 }
 
 // A quorumRequest sends requests to a key's owners and counts the answers; see the diagram in
 // doc.go. Writes and reads embed it. One goroutine owns it at a time: the caller's until the reply,
 // then a background goroutine.
 type quorumRequest struct {
-	kind      requestKind // the write or read that embeds this
-	c         *Coordinator
-	key       store.Key
-	partition ring.Partition
-	id        string           // identifies the client's request in the logs of all nodes
-	stamp     transition.Stamp // the layout that the request began with
-	plan      fallbackPlan
-	pending   pendingRequests
-	responses chan replicaResponse
-	votes     quorum.Group
-	report    requestReport
-	alarm     *time.Timer // reads: makes awaitEvent return alarmFired; nil until first set
-	storing   bool        // the local write is in progress and holds the key's lock
+	kind                 replicaOperation // the write or read that embeds this
+	c                    *Coordinator
+	key                  store.Key
+	partition            ring.Partition
+	id                   string           // identifies the client's request in the logs of all nodes
+	stamp                transition.Stamp // the layout that the request began with
+	plan                 fallbackPlan
+	pending              pendingRequests
+	responses            chan replicaResponse
+	votes                quorum.Group
+	report               requestReport
+	alarm                *time.Timer // reads: makes awaitEvent return alarmFired; nil until first set
+	localWriteInProgress bool        // the local write is in progress and holds the key's lock
 	// how long a hedged read waits for answers before it asks more nodes
 	hedgeAfter time.Duration
 }
 
-// A requestKind implements the steps in which writes and reads differ.
-type requestKind interface {
+// A replicaOperation implements the steps in which writes and reads differ.
+type replicaOperation interface {
 	// send asks a node and returns its answer. It runs in a goroutine of its own.
 	send(req replicaRequest) replicaResponse
 	// handleResponse handles an answer. It must call countResponse for every answer except those to
@@ -100,7 +100,7 @@ func newQuorumRequest(
 func (r *quorumRequest) sendPlanned() {
 	for i := range r.plan.steps {
 		s := &r.plan.steps[i]
-		if s.state == stepPlanned && !(r.storing && s.node == r.c.opts.Self) {
+		if s.state == stepPlanned && !(r.localWriteInProgress && s.node == r.c.opts.Self) {
 			s.state = stepSent
 			r.dispatch(s.replicaRequest)
 		}
@@ -150,7 +150,7 @@ func (r *quorumRequest) countResponse(resp replicaResponse, state store.ReplicaS
 		r.votes.Failed(resp.node, resp.owner)
 		r.replaceNode(resp.replicaRequest)
 		return
-	case resp.absent:
+	case resp.uncountedNotFound:
 		r.votes.Absent(resp.node, resp.owner)
 	default:
 		r.votes.Acked(resp.node, resp.owner)
@@ -163,7 +163,7 @@ func (r *quorumRequest) countResponse(resp replicaResponse, state store.ReplicaS
 // replaceNode asks the next node of the plan in place of one that failed or did not answer in time.
 func (r *quorumRequest) replaceNode(req replicaRequest) {
 	r.plan.replaceNode(req)
-	if len(r.plan.deferred) > 0 {
+	if len(r.plan.deferredOwners) > 0 {
 		r.widenHedgedRead() // prefer a skipped owner to a fallback node
 	}
 	r.sendPlanned()

@@ -11,8 +11,8 @@ import (
 // consist of stale replicas. The read then retries on every node that may hold a copy, until its
 // result covers the floor or its deadline passes.
 
-// retriesPerFallback is the number of retry rounds per Options.FallbackAfter.
-const retriesPerFallback = 4
+// retriesPerFallbackDelay is the number of retry rounds per Options.FallbackAfter.
+const retriesPerFallbackDelay = 4
 
 // awaitSessionFloor joins the answers of a quorum, and asks again until the result covers the
 // floor.
@@ -25,13 +25,13 @@ func (r *readRequest) awaitSessionFloor(caller context.Context) error {
 			for r.widenHedgedRead() { // a skipped owner may have newer data
 			}
 			r.stopFallbacks()
-			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
+			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallbackDelay)
 		}
 
 		switch r.awaitEvent(caller.Done()) {
 		case alarmFired:
 			r.rereadReplicas()
-			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallback)
+			r.setAlarm(r.c.opts.FallbackAfter / retriesPerFallbackDelay)
 		case callerGone:
 			r.c.stats.unsatisfied.Add(1)
 			meta := r.report.snapshot()

@@ -46,12 +46,12 @@ func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store
 	h, releaseLayout := c.opts.Placement.Write()
 	release := func() { releaseLayout(); c.releaseRequest() }
 	requestedOptions := w.Options
-	token, err := c.checkWrite(&w, h)
+	token, err := c.prepareWrite(&w, h)
 	if err != nil {
 		release()
 		return store.WriteResult{}, err
 	}
-	if err := c.checkMembership(h); err != nil {
+	if err := c.checkSelfIsMember(h); err != nil {
 		release()
 		return store.WriteResult{}, err
 	}
@@ -80,8 +80,8 @@ func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store
 	return c.coordinateWrite(ctx, w, h.Stamp(), token, rep, release)
 }
 
-// checkWrite fills in defaults, validates the request and decodes its context.
-func (c *Coordinator) checkWrite(w *Write, h transition.History) (version.Token, error) {
+// prepareWrite fills in defaults, validates the request and decodes its context.
+func (c *Coordinator) prepareWrite(w *Write, h transition.History) (version.Token, error) {
 	if err := checkKey(w.Key); err != nil {
 		return version.Token{}, err
 	}
@@ -129,7 +129,7 @@ func (c *Coordinator) coordinateWrite(
 	meta, err := r.run(ctx, w, token.Vector)
 	c.runInBackground(func() {
 		defer release()
-		r.finish()
+		r.replicateAfterReply()
 	})
 	if err != nil {
 		c.stats.failed.Add(1)
@@ -152,9 +152,9 @@ func (c *Coordinator) coordinateWrite(
 // state to the other owners, or as hints to their substitutes.
 type writeRequest struct {
 	quorumRequest
-	state    version.Set    // this node's state of the key, including the new version
-	buffered bool           // other nodes may acknowledge from memory
-	durable  []store.NodeID // nodes that have it on disk
+	state        version.Set    // this node's state of the key, including the new version
+	buffered     bool           // other nodes may acknowledge from memory
+	durableNodes []store.NodeID // nodes that have it on disk
 }
 
 func newWriteRequest(c *Coordinator, w Write, at transition.Stamp, rep requestReport) *writeRequest {
@@ -198,16 +198,16 @@ func (r *writeRequest) storeLocally(ctx context.Context, w Write, past version.V
 	})
 
 	own.rtt = c.opts.Now() - began
-	versionCreated := r.storing
+	versionCreated := r.localWriteInProgress
 	switch {
 	case own.err == nil:
-		r.storing = false
+		r.localWriteInProgress = false
 		r.handleResponse(own)
 		return nil
 	case versionCreated:
 		r.handleResponse(own)
 		r.plan.markDiskFailed()
-		r.storing = false
+		r.localWriteInProgress = false
 		r.sendPlanned()
 	case store.Definite(own.err):
 		return own.err
@@ -217,7 +217,7 @@ func (r *writeRequest) storeLocally(ctx context.Context, w Write, past version.V
 
 // replicate sends the new state to the other owners while the local write is in progress.
 func (r *writeRequest) replicate(own replicaRequest, state version.Set) {
-	r.storing = true
+	r.localWriteInProgress = true
 	r.state = state
 	r.report.sent++
 	r.plan.markSent(own)
@@ -240,7 +240,7 @@ func (r *writeRequest) replicate(own replicaRequest, state version.Set) {
 // send stores the state on a node: in its own record, or in the hint for an owner.
 func (r *writeRequest) send(req replicaRequest) (out replicaResponse) {
 	if req.node == r.c.opts.Self {
-		ctx, cancel := r.c.localContext()
+		ctx, cancel := r.c.localWriteContext()
 		defer cancel()
 		_, out.err = r.c.opts.Local.Merge(ctx, r.partition, r.key, req.hintFor(), r.state)
 		return out
@@ -260,9 +260,9 @@ func (r *writeRequest) send(req replicaRequest) (out replicaResponse) {
 func (r *writeRequest) handleResponse(resp replicaResponse) {
 	switch {
 	case resp.err == nil:
-		if !resp.buffered && !slices.Contains(r.durable, resp.node) {
-			r.durable = append(r.durable, resp.node)
-			r.report.meta.Durable = len(r.durable)
+		if !resp.buffered && !slices.Contains(r.durableNodes, resp.node) {
+			r.durableNodes = append(r.durableNodes, resp.node)
+			r.report.meta.Durable = len(r.durableNodes)
 		}
 		if resp.hintFor() != "" {
 			r.report.meta.Hinted++
@@ -274,16 +274,17 @@ func (r *writeRequest) handleResponse(resp replicaResponse) {
 	r.countResponse(resp, store.ReplicaOK)
 }
 
-// finish continues after the reply, until every owner has the state or a hint is stored for it.
-func (r *writeRequest) finish() {
+// replicateAfterReply continues after the reply, until every owner has the state or a hint is
+// stored for it.
+func (r *writeRequest) replicateAfterReply() {
 	defer r.stopTimers()
 	for r.pending.hasAny() {
 		r.awaitEvent(nil)
 	}
 }
 
-// localContext returns a context for local disk writes that Close does not cancel. These writes
-// store the hints for replicas that were not reached.
-func (c *Coordinator) localContext() (context.Context, context.CancelFunc) {
+// localWriteContext returns a context for local disk writes that Close does not cancel. These
+// writes store the hints for replicas that were not reached.
+func (c *Coordinator) localWriteContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(context.WithoutCancel(c.ctx), c.opts.ReplicaTimeout)
 }

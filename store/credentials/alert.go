@@ -7,19 +7,19 @@ import (
 	"syscall"
 )
 
-// An alertConn reports the TLS alert with which a server rejected the client's certificate.
+// A tlsAlertConn reports the TLS alert with which a server rejected the client's certificate.
 //
 // In TLS 1.3 the client's handshake ends before the server has looked at the client's certificate
 // (RFC 8446, section 2). If the server refuses it, it sends an alert with the reason and closes
 // the connection. The client's first write can then fail with "broken pipe" before anybody has
 // read the alert.
-type alertConn struct {
+type tlsAlertConn struct {
 	net.Conn
 	receivedData atomic.Bool // the server has sent data, so it has accepted the certificate
 }
 
 // Read implements net.Conn.
-func (c *alertConn) Read(b []byte) (int, error) {
+func (c *tlsAlertConn) Read(b []byte) (int, error) {
 	n, err := c.Conn.Read(b)
 	if n > 0 {
 		c.receivedData.Store(true)
@@ -28,7 +28,7 @@ func (c *alertConn) Read(b []byte) (int, error) {
 }
 
 // Write implements net.Conn.
-func (c *alertConn) Write(b []byte) (int, error) {
+func (c *tlsAlertConn) Write(b []byte) (int, error) {
 	n, err := c.Conn.Write(b)
 	closed := errors.Is(err, syscall.EPIPE) || errors.Is(err, syscall.ECONNRESET)
 	if closed && !c.receivedData.Load() {

@@ -29,8 +29,8 @@ type Authority struct {
 
 // Names of an authority's files.
 const (
-	authorityCert = "ca.pem"
-	authorityKey  = "ca.key"
+	caCertFileName = "ca.pem"
+	caKeyFileName  = "ca.key"
 )
 
 // Period is the time in which a certificate is valid.
@@ -39,7 +39,7 @@ type Period struct{ From, Until time.Time }
 // OpenAuthority reads the authority in a directory, ca.pem and ca.key. If there is none, it creates
 // one that is valid for that period. It takes keys from random, which must be secret.
 func OpenAuthority(dir string, random io.Reader, p Period) (*Authority, error) {
-	files := Files{Cert: filepath.Join(dir, authorityCert), Key: filepath.Join(dir, authorityKey)}
+	files := Files{Cert: filepath.Join(dir, caCertFileName), Key: filepath.Join(dir, caKeyFileName)}
 	if _, err := os.Stat(files.Cert); errors.Is(err, os.ErrNotExist) {
 		return newAuthority(dir, files, random, p)
 	}
@@ -115,7 +115,7 @@ func (a *Authority) Issue(name string, hosts []string, p Period) (Files, error) 
 
 	files := Files{
 		Cert: filepath.Join(a.dir, name+".pem"), Key: filepath.Join(a.dir, name+".key"),
-		CA: filepath.Join(a.dir, authorityCert),
+		CA: filepath.Join(a.dir, caCertFileName),
 	}
 	return files, writeKeyPair(files, cert, key)
 }

@@ -157,7 +157,7 @@ func (c *reloadingCredentials) ClientHandshake(
 	if err != nil {
 		return nil, nil, c.logHandshakeError(conn, err)
 	}
-	return &alertConn{Conn: secure}, info, nil
+	return &tlsAlertConn{Conn: secure}, info, nil
 }
 
 // ServerHandshake implements credentials.TransportCredentials.

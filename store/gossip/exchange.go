@@ -94,7 +94,7 @@ func (g *Gossip) logForeignCluster(n store.NodeID, err error) {
 	g.mu.Lock()
 	_, was := g.forked[n]
 	switch {
-	case isForked && (was || len(g.forked) < waitingMax):
+	case isForked && (was || len(g.forked) < reportedNodesMax):
 		g.forked[n] = err
 	case err == nil:
 		delete(g.forked, n)
@@ -117,8 +117,8 @@ func (g *Gossip) Forked() map[store.NodeID]error {
 	return maps.Clone(g.forked)
 }
 
-// waitingMax limits how many nodes Waiting and Forked can return.
-const waitingMax = 256
+// reportedNodesMax limits how many nodes Waiting and Forked can return.
+const reportedNodesMax = 256
 
 // recordWaitingNode records a non-member that sent a message, so that an operator can add it.
 func (g *Gossip) recordWaitingNode(m store.Member) {
@@ -128,7 +128,7 @@ func (g *Gossip) recordWaitingNode(m store.Member) {
 	defer g.mu.Unlock()
 	if isMember || h.Fenced(m.ID) || m.Address == "" {
 		delete(g.waiting, m.ID)
-	} else if _, known := g.waiting[m.ID]; known || len(g.waiting) < waitingMax {
+	} else if _, known := g.waiting[m.ID]; known || len(g.waiting) < reportedNodesMax {
 		g.waiting[m.ID] = m
 	}
 }

@@ -90,8 +90,8 @@ func (o Options) validate() error {
 	return errors.Join(errs...)
 }
 
-// kicksMax limits the queue of Kick. Beyond it, calls have no effect.
-const kicksMax = 16
+// kickQueueSize limits the queue of Kick. Beyond it, calls have no effect.
+const kickQueueSize = 16
 
 // A Gossip runs the gossip protocol on one node. It is safe for concurrent use.
 type Gossip struct {
@@ -120,7 +120,7 @@ func Start(o Options) (*Gossip, error) {
 		opts:    o,
 		log:     o.Logger.With("component", "gossip"),
 		changed: make(chan struct{}, 1),
-		kicks:   make(chan store.NodeID, kicksMax),
+		kicks:   make(chan store.NodeID, kickQueueSize),
 		waiting: map[store.NodeID]store.Member{},
 		forked:  map[store.NodeID]error{},
 	}
@@ -240,7 +240,7 @@ func (g *Gossip) runRound(ctx context.Context, number uint64) {
 		to := peers[turn%uint64(len(peers))]
 		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
-	if seeds := g.seeds(); len(seeds) > 0 && (len(peers) == 0 || number%uint64(g.opts.SeedEvery) == 0) {
+	if seeds := g.otherSeeds(); len(seeds) > 0 && (len(peers) == 0 || number%uint64(g.opts.SeedEvery) == 0) {
 		to := store.Member{Address: seeds[g.opts.Rand.Named("gossip: seed", number)%uint64(len(seeds))]}
 		g.recordExchange(ctx, to, g.exchange(ctx, to, false))
 	}
@@ -274,7 +274,7 @@ func (g *Gossip) peers() (out []store.Member) {
 	return out
 }
 
-func (g *Gossip) seeds() (out []string) {
+func (g *Gossip) otherSeeds() (out []string) {
 	for _, s := range g.opts.Seeds {
 		if s != g.opts.Self.Address {
 			out = append(out, s)

@@ -133,7 +133,7 @@ type Handoff struct {
 	wg     sync.WaitGroup
 
 	mu           sync.Mutex // guards the fields below; never held during a wait
-	targets      map[store.NodeID]*watchedTarget
+	targets      map[store.NodeID]*targetWorker
 	inFlight     map[store.NodeID]int // current deliveries by target
 	peakInFlight int                  // highest value in inFlight so far
 	closed       bool
@@ -149,7 +149,7 @@ func Start(o Options) (*Handoff, error) {
 	}
 	h := &Handoff{
 		opts: o, log: o.Logger.With("component", "hint"),
-		targets: map[store.NodeID]*watchedTarget{}, inFlight: map[store.NodeID]int{},
+		targets: map[store.NodeID]*targetWorker{}, inFlight: map[store.NodeID]int{},
 	}
 	h.ctx, h.cancel = context.WithCancel(context.Background())
 	h.Watch(o.Targets)
@@ -157,8 +157,8 @@ func Start(o Options) (*Handoff, error) {
 	return h, nil
 }
 
-// A watchedTarget is a target with its own goroutine.
-type watchedTarget struct {
+// A targetWorker is a target with its own goroutine.
+type targetWorker struct {
 	wake   chan struct{} // has room for one message, which is enough
 	cancel context.CancelFunc
 }
@@ -185,13 +185,13 @@ func (h *Handoff) Watch(nodes []store.NodeID) {
 			continue
 		}
 		ctx, cancel := context.WithCancel(h.ctx)
-		w := &watchedTarget{wake: make(chan struct{}, 1), cancel: cancel}
+		w := &targetWorker{wake: make(chan struct{}, 1), cancel: cancel}
 		h.targets[target] = w
 		h.wg.Go(func() { h.deliveryLoop(ctx, target, w.wake) })
 	}
 }
 
-func (h *Handoff) lookUpTarget(target store.NodeID) *watchedTarget {
+func (h *Handoff) lookUpTarget(target store.NodeID) *targetWorker {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	return h.targets[target]
@@ -211,13 +211,13 @@ func (h *Handoff) Kick(target store.NodeID) {
 
 // A deliveryState is the state of delivery to one owner.
 type deliveryState struct {
-	target  store.NodeID
-	limiter *rateLimiter
-	resume  []byte // cursor of the hint that failed in the last round; nil: all were delivered
+	target       store.NodeID
+	limiter      *slowStartLimiter
+	resumeCursor []byte // cursor of the hint that failed in the last round; nil: all were delivered
 }
 
 func (h *Handoff) newDelivery(target store.NodeID) *deliveryState {
-	return &deliveryState{target: target, limiter: newRateLimiter(h.opts.Rate, h.opts.Concurrency)}
+	return &deliveryState{target: target, limiter: newSlowStartLimiter(h.opts.Rate, h.opts.Concurrency)}
 }
 
 // deliveryLoop runs the rounds of one target.
@@ -279,8 +279,8 @@ func (h *Handoff) nextRoundDelay(target store.NodeID, round uint64) time.Duratio
 // after that hint and tries it last. So a hint that is too large to be sent in time does not block
 // the others.
 func (h *Handoff) runRound(ctx context.Context, delivery *deliveryState) {
-	after := delivery.resume
-	for delivery.resume = nil; ctx.Err() == nil; {
+	after := delivery.resumeCursor
+	for delivery.resumeCursor = nil; ctx.Err() == nil; {
 		page, next, err := h.opts.Hints.NextHints(ctx, delivery.target, after, h.opts.Batch)
 		if err != nil && ctx.Err() == nil {
 			h.log.Warn("could not read all hints", "target", delivery.target, "err", err)
@@ -288,7 +288,7 @@ func (h *Handoff) runRound(ctx context.Context, delivery *deliveryState) {
 		if failed := h.deliverPage(ctx, page, delivery.limiter); failed != nil {
 			h.setBack.Add(1)
 			delivery.limiter.reset()
-			delivery.resume = failed.Cursor()
+			delivery.resumeCursor = failed.Cursor()
 			return
 		}
 		if next != nil || len(page) > 0 {
@@ -303,7 +303,7 @@ func (h *Handoff) runRound(ctx context.Context, delivery *deliveryState) {
 
 // deliverPage sends a page of hints. After a failure it sends no more and waits for deliveries
 // under way. It returns the last hint that failed, or nil.
-func (h *Handoff) deliverPage(ctx context.Context, page []storage.Hint, limiter *rateLimiter) *storage.Hint {
+func (h *Handoff) deliverPage(ctx context.Context, page []storage.Hint, limiter *slowStartLimiter) *storage.Hint {
 	// One result per delivery: its index if it ends the round, or -1.
 	ended := make(chan int, limiter.window)
 	inFlight, last := 0, -1
@@ -433,7 +433,7 @@ func (h *Handoff) deleteHint(
 	ctx context.Context, now transition.History, hint storage.Hint, acked ...store.NodeID,
 ) error {
 	h.delivered.Add(1)
-	if slices.ContainsFunc(recipients(now, hint), func(n store.NodeID) bool {
+	if slices.ContainsFunc(requiredRecipients(now, hint), func(n store.NodeID) bool {
 		return !slices.Contains(acked, n)
 	}) {
 		h.astray.Add(1)
@@ -449,10 +449,10 @@ func (h *Handoff) deleteHint(
 	return nil
 }
 
-// recipients returns the nodes that must have a hint before it is deleted: its target or, if the
-// target does not own the partition in the newest layout, all owners there that were not removed.
-// A former owner alone is not enough, because it may already have handed over its data.
-func recipients(now transition.History, hint storage.Hint) []store.NodeID {
+// requiredRecipients returns the nodes that must have a hint before it is deleted: its target or,
+// if the target does not own the partition in the newest layout, all owners there that were not
+// removed. A former owner alone is not enough, because it may already have handed over its data.
+func requiredRecipients(now transition.History, hint storage.Hint) []store.NodeID {
 	l := now.Newest().Layout
 	if l.Owns(hint.Target, hint.Partition) {
 		return []store.NodeID{hint.Target}

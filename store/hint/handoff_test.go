@@ -492,7 +492,7 @@ func TestRecipientsAreTheTargetOrTheNewOwners(t *testing.T) {
 		{"nothing changes", was, []store.NodeID{"n2"}},
 		{"the target leaves", leaves, []store.NodeID{"n1", "n3", "n4"}},
 	} {
-		if got := slices.Sorted(slices.Values(recipients(c.h, storage.Hint{
+		if got := slices.Sorted(slices.Values(requiredRecipients(c.h, storage.Hint{
 			Target: "n2", Key: "k",
 			Partition: 0,
 		}))); !slices.Equal(got, c.want) {

@@ -9,7 +9,7 @@ import (
 
 // The pace begins slowly, doubles to its limits, and begins again after a failure.
 func TestRateLimiterStartsSlowlyAndDoubles(t *testing.T) {
-	limiter := newRateLimiter(1600, 4)
+	limiter := newSlowStartLimiter(1600, 4)
 	for i, want := range []struct {
 		rate   float64
 		window int
@@ -33,7 +33,7 @@ func TestRateLimiterKeepsToItsRate(t *testing.T) {
 			bytes int
 		}
 
-		limiter := newRateLimiter(slowStartDivisor*1000, 4) // 1000 bytes a second
+		limiter := newSlowStartLimiter(slowStartDivisor*1000, 4) // 1000 bytes a second
 		var all []sent
 		now := time.Hour
 		for range rapid.IntRange(1, 40).Draw(t, "hints") {

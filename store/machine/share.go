@@ -10,25 +10,25 @@ import (
 	"time"
 )
 
-// lookupMax is the timeout for resolving one member's host name.
-const lookupMax = time.Second
+// hostLookupTimeout is the timeout for resolving one member's host name.
+const hostLookupTimeout = time.Second
 
 // A Share limits this process to its share of the CPUs when several cluster members run on one
 // machine. Otherwise their idle threads spin on CPUs that the other nodes need.
 type Share struct {
-	members chan []string // the newest addresses that Keep has not seen
+	addressUpdates chan []string // the newest addresses that Keep has not seen
 }
 
 // NewShare returns a share that does nothing until [Share.Keep] runs.
-func NewShare() *Share { return &Share{members: make(chan []string, 1)} }
+func NewShare() *Share { return &Share{addressUpdates: make(chan []string, 1)} }
 
 // Among sets the addresses of all members, as host:port. It does not block.
 func (s *Share) Among(addresses []string) {
 	for {
 		select {
-		case s.members <- addresses:
+		case s.addressUpdates <- addresses:
 			return
-		case <-s.members: // discard the previous list
+		case <-s.addressUpdates: // discard the previous list
 		}
 	}
 }
@@ -40,7 +40,7 @@ func (s *Share) Keep(ctx context.Context, log *slog.Logger) {
 		select {
 		case <-ctx.Done():
 			return
-		case addresses := <-s.members:
+		case addresses := <-s.addressUpdates:
 			if slices.Equal(addresses, known) {
 				continue
 			}
@@ -83,7 +83,7 @@ func countLocalAddresses(ctx context.Context, addresses []string) (n int) {
 
 	for _, address := range addresses {
 		host, _, _ := net.SplitHostPort(address)
-		lookup, cancel := context.WithTimeout(ctx, lookupMax)
+		lookup, cancel := context.WithTimeout(ctx, hostLookupTimeout)
 		ips, _ := net.DefaultResolver.LookupNetIP(lookup, "ip", host)
 		cancel()
 		if slices.ContainsFunc(ips, func(ip netip.Addr) bool {

@@ -29,9 +29,9 @@ type rawSocket struct {
 	raw syscall.RawConn // waits until a call can succeed, and heeds deadlines and Close
 }
 
-// callBytesMax limits the size of one system call, because the garbage collector cannot stop the
+// syscallBytesMax limits the size of one system call, because the garbage collector cannot stop the
 // thread during it.
-const callBytesMax = 256 << 10
+const syscallBytesMax = 256 << 10
 
 func (s *rawSocket) Read(b []byte) (n int, err error) {
 	if len(b) == 0 {
@@ -59,7 +59,7 @@ func (s *rawSocket) syscallWhenReady(
 	if err := when(func(fd uintptr) bool {
 		for code = syscall.EINTR; code == syscall.EINTR; {
 			n, _, code = syscall.RawSyscall(trap, fd, uintptr(unsafe.Pointer(&b[0])),
-				uintptr(min(len(b), callBytesMax)))
+				uintptr(min(len(b), syscallBytesMax)))
 		}
 		return code != syscall.EAGAIN
 	}); err != nil {

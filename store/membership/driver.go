@@ -112,7 +112,7 @@ func (d *Driver) loop(ctx context.Context) {
 		switch {
 		case ctx.Err() != nil:
 			return
-		case errors.Is(err, errOvertaken):
+		case errors.Is(err, errStepObsolete):
 		case err != nil:
 			// Seed the pause with the number of failures and not of loop passes. Two history
 			// changes can cause one pass or two, which would make simulation nondeterministic.
@@ -127,8 +127,8 @@ func (d *Driver) loop(ctx context.Context) {
 	}
 }
 
-// errOvertaken ends a step that is no longer needed.
-var errOvertaken = errors.New("overtaken by another change")
+// errStepObsolete ends a step that is no longer needed.
+var errStepObsolete = errors.New("overtaken by another change")
 
 // A changeStep is this node's next action in a layout change.
 type changeStep struct {
@@ -159,14 +159,14 @@ func (d *Driver) runStep(ctx context.Context, h transition.History, s changeStep
 		err = d.opts.Keeper.Placement().WritesEnded(ctx, s.version)
 	case "sync-ack":
 		if err = d.opts.Keeper.Placement().ReadsEnded(ctx, s.version); err == nil {
-			err = d.runLongStep(ctx, h, s, d.opts.HandOver)
+			err = d.runCancelableStep(ctx, h, s, d.opts.HandOver)
 		}
 	case "sync":
-		err = d.runLongStep(ctx, h, s, d.opts.Sync)
+		err = d.runCancelableStep(ctx, h, s, d.opts.Sync)
 	}
 	if err != nil {
 		if !d.opts.Keeper.Now().Knows(s.version) {
-			return errOvertaken
+			return errStepObsolete
 		}
 		return err
 	}
@@ -177,9 +177,9 @@ func (d *Driver) runStep(ctx context.Context, h transition.History, s changeStep
 	return err
 }
 
-// runLongStep runs a step that may take long. It cancels the step when the history asks for another
-// one.
-func (d *Driver) runLongStep(
+// runCancelableStep runs a step that may take long. It cancels the step when the history asks for
+// another one.
+func (d *Driver) runCancelableStep(
 	ctx context.Context,
 	h transition.History,
 	s changeStep,
@@ -208,7 +208,7 @@ func (d *Driver) runLongStep(
 			now := chooseStep(d.opts.Keeper.Now().Next(d.opts.Self))
 			if now.name != s.name || now.version.ID != s.version.ID {
 				cancel()
-				return errOvertaken
+				return errStepObsolete
 			}
 		}
 	}

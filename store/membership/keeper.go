@@ -31,7 +31,7 @@ type Keeper struct {
 	log       *slog.Logger
 	guard     Guard
 	// lock for changes; a semaphore, because no mutex may be held during a disk write
-	changing *semaphore.Weighted
+	changeLock *semaphore.Weighted
 
 	mu      sync.Mutex // guards the fields below; never held during a wait
 	encoded []byte     // encoded history, as on disk
@@ -67,7 +67,7 @@ func Open(
 
 	k = &Keeper{
 		disk: d, placement: placement.New(h), log: log.With("component", "membership"),
-		changing: semaphore.NewWeighted(1),
+		changeLock: semaphore.NewWeighted(1),
 	}
 	k.setEncoded(b)
 	return k, found, nil
@@ -99,10 +99,10 @@ func (k *Keeper) setEncoded(b []byte) {
 func (k *Keeper) Change(
 	ctx context.Context, f func(transition.History) (transition.History, error),
 ) (transition.History, error) {
-	if err := k.changing.Acquire(ctx, 1); err != nil {
+	if err := k.changeLock.Acquire(ctx, 1); err != nil {
 		return transition.History{}, context.Cause(ctx)
 	}
-	defer k.changing.Release(1)
+	defer k.changeLock.Release(1)
 
 	was := k.placement.Now()
 	h, err := f(was)

@@ -27,9 +27,9 @@ type Planner struct {
 	keeper  *Keeper
 	waiting func() []store.Member // nodes that wait for a role
 
-	mu      sync.Mutex // guards what follows; never held during a wait
-	wishes  []Wish
-	aborted uint64 // number of plans deleted so far
+	mu               sync.Mutex // guards what follows; never held during a wait
+	wishes           []Wish
+	abortedPlanCount uint64 // number of plans deleted so far
 }
 
 // NewPlanner returns a planner without wishes. waiting returns the nodes that wait for a role.
@@ -119,7 +119,7 @@ func (p *Planner) replicaCount(roles []ring.Role) int { return min(p.Replicas, l
 // returns once the version is on this node's disk. Gossip spreads it to the other nodes.
 func (p *Planner) Commit(ctx context.Context, number uint64) (transition.Version, error) {
 	p.mu.Lock()
-	wishes, aborted := p.wishes, p.aborted
+	wishes, aborted := p.wishes, p.abortedPlanCount
 	p.mu.Unlock()
 
 	if len(wishes) == 0 {
@@ -148,7 +148,7 @@ func (p *Planner) Commit(ctx context.Context, number uint64) (transition.Version
 	p.mu.Lock()
 	defer p.mu.Unlock()
 
-	if p.aborted == aborted { // otherwise p.wishes belongs to a newer plan
+	if p.abortedPlanCount == aborted { // otherwise p.wishes belongs to a newer plan
 		// Keep the wishes that were staged during the commit.
 		p.wishes = slices.Clone(p.wishes[len(wishes):])
 	}
@@ -167,7 +167,7 @@ func (p *Planner) Abort(ctx context.Context, number uint64) (uint64, error) {
 	p.mu.Lock()
 	had := len(p.wishes) > 0
 	p.wishes = nil
-	p.aborted++
+	p.abortedPlanCount++
 	p.mu.Unlock()
 
 	if had {

@@ -61,7 +61,7 @@ func Decode(b []byte) (*Tree, error) {
 			continue
 		}
 
-		t.segments[g], t.stale = new(Sums), t.stale|1<<g
+		t.segments[g], t.staleGroupBits = new(Sums), t.staleGroupBits|1<<g
 		for i := range Fanout {
 			if held>>i&1 == 0 {
 				continue

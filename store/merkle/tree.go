@@ -63,11 +63,11 @@ func (s *Sums) parentSum(level byte) Sum {
 
 // A Tree is the hash tree of a partition. The zero Tree has no keys.
 type Tree struct {
-	segments [Fanout]*Sums // by group; nil: has never held a key
-	groups   Sums          // correct unless the group is stale
-	stale    uint64        // bit set of groups that changed since they were hashed
-	root     Sum           // correct if no group is stale
-	keys     int
+	segments       [Fanout]*Sums // by group; nil: has never held a key
+	groups         Sums          // correct unless the group is stale
+	staleGroupBits uint64        // bit set of groups that changed since they were hashed
+	root           Sum           // correct if no group is stale
+	keys           int
 }
 
 // Replace changes one leaf of the segment. The zero Sum means no leaf: pass it as before to add a
@@ -92,7 +92,7 @@ func (t *Tree) Replace(seg Segment, before, after Sum) {
 	s := &t.segments[g][int(seg)%Fanout]
 	s.xor(before)
 	s.xor(after)
-	t.stale |= 1 << g
+	t.staleGroupBits |= 1 << g
 }
 
 // Keys returns the number of leaves.
@@ -120,11 +120,11 @@ func (t *Tree) Group(g int) Sums {
 
 // rehashStale updates the sums of stale groups and of the root.
 func (t *Tree) rehashStale() {
-	if t.stale == 0 {
+	if t.staleGroupBits == 0 {
 		return
 	}
-	for ; t.stale != 0; t.stale &= t.stale - 1 {
-		g := bits.TrailingZeros64(t.stale)
+	for ; t.staleGroupBits != 0; t.staleGroupBits &= t.staleGroupBits - 1 {
+		g := bits.TrailingZeros64(t.staleGroupBits)
 		t.groups[g] = t.segments[g].parentSum('g')
 	}
 	t.root = t.groups.parentSum('r')

@@ -180,14 +180,14 @@ func (e emitter) emitStatus(st transport.Status) {
 	}
 }
 
-// versionsReturned is the prefix of the counts of gets by the number of versions that they
+// versionsReturnedPrefix is the prefix of the counts of gets by the number of versions that they
 // returned. The last one also counts all higher numbers.
-const versionsReturned = "coordinator_versions_returned_"
+const versionsReturnedPrefix = "coordinator_versions_returned_"
 
 func (e emitter) emitCounters(counters map[string]uint64) {
 	var versions [coordinator.VersionsCounted]uint64
 	for name, n := range counters {
-		if rest, ok := strings.CutPrefix(name, versionsReturned); ok && len(rest) == 1 &&
+		if rest, ok := strings.CutPrefix(name, versionsReturnedPrefix); ok && len(rest) == 1 &&
 			int(rest[0]-'0') < len(versions) {
 			versions[rest[0]-'0'] = n
 			continue

@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// watchClocks tells the clock watcher which nodes are members now.
-func (n *Node) watchClocks(h transition.History) {
+// setClockWatcherMembers tells the clock watcher which nodes are members now.
+func (n *Node) setClockWatcherMembers(h transition.History) {
 	n.clocks.SetMembers(slices.DeleteFunc(memberIDs(h), h.Fenced))
 }
 

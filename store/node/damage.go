@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/ring"
 )
 
-// quarantinedMax limits the number of quarantined keys in a status.
-const quarantinedMax = 100
+// statusQuarantinedKeysMax limits the number of quarantined keys in a status.
+const statusQuarantinedKeysMax = 100
 
 // quarantinedKeys returns the first keys whose records are in quarantine.
 func (n *Node) quarantinedKeys() (keys []store.Key) {
@@ -20,7 +20,7 @@ func (n *Node) quarantinedKeys() (keys []store.Key) {
 		}
 	}
 	slices.Sort(keys)
-	return keys[:min(len(keys), quarantinedMax)]
+	return keys[:min(len(keys), statusQuarantinedKeysMax)]
 }
 
 // Salvage merges the readable records of a damaged directory into the node's records. Transfers

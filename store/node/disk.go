@@ -12,23 +12,23 @@ import (
 	"cartwheel/store/version"
 )
 
-// A trackedDisk is the node's storage, with the time of its last change. The result of a comparison
-// with a peer is still valid if the comparison began after that time.
-type trackedDisk struct {
+// A changeTrackingDisk is the node's storage, with the time of its last change. The result of a
+// comparison with a peer is still valid if the comparison began after that time.
+type changeTrackingDisk struct {
 	*storage.Replica
 	now       func() time.Duration
 	changedAt atomic.Int64  // time of the last change
 	changes   atomic.Uint64 // number of changes
 }
 
-func newTrackedDisk(r *storage.Replica, now func() time.Duration) *trackedDisk {
-	d := &trackedDisk{Replica: r, now: now}
+func newChangeTrackingDisk(r *storage.Replica, now func() time.Duration) *changeTrackingDisk {
+	d := &changeTrackingDisk{Replica: r, now: now}
 	d.changedAt.Store(int64(now()))
 	return d
 }
 
 // Put writes a version (see [storage.Replica.Put]).
-func (d *trackedDisk) Put(
+func (d *changeTrackingDisk) Put(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
 ) (version.Set, error) {
 	defer d.noteChange()
@@ -36,7 +36,7 @@ func (d *trackedDisk) Put(
 }
 
 // Merge merges a set (see [storage.Replica.Merge]).
-func (d *trackedDisk) Merge(
+func (d *changeTrackingDisk) Merge(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	changed, err := d.Replica.Merge(ctx, p, key, hintFor, s)
@@ -47,7 +47,7 @@ func (d *trackedDisk) Merge(
 }
 
 // Buffer merges a set (see [storage.Replica.Buffer]).
-func (d *trackedDisk) Buffer(
+func (d *changeTrackingDisk) Buffer(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	changed, err := d.Replica.Buffer(ctx, p, key, hintFor, s)
@@ -58,7 +58,7 @@ func (d *trackedDisk) Buffer(
 }
 
 // MergeAll merges states (see [storage.Replica.MergeAll]).
-func (d *trackedDisk) MergeAll(ctx context.Context, p ring.Partition, states []storage.State) (int, error) {
+func (d *changeTrackingDisk) MergeAll(ctx context.Context, p ring.Partition, states []storage.State) (int, error) {
 	changed, err := d.Replica.MergeAll(ctx, p, states)
 	if changed > 0 || err != nil {
 		d.noteChange()
@@ -67,7 +67,7 @@ func (d *trackedDisk) MergeAll(ctx context.Context, p ring.Partition, states []s
 }
 
 // DropAll deletes records (see [storage.Replica.DropAll]).
-func (d *trackedDisk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (int, error) {
+func (d *changeTrackingDisk) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (int, error) {
 	dropped, err := d.Replica.DropAll(ctx, p, known)
 	if dropped > 0 || err != nil {
 		d.noteChange()
@@ -76,7 +76,7 @@ func (d *trackedDisk) DropAll(ctx context.Context, p ring.Partition, known []mer
 }
 
 // Prune removes entries from vectors (see [storage.Replica.Prune]).
-func (d *trackedDisk) Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (int, error) {
+func (d *changeTrackingDisk) Prune(ctx context.Context, p ring.Partition, known []storage.Retired) (int, error) {
 	pruned, err := d.Replica.Prune(ctx, p, known)
 	if pruned > 0 || err != nil {
 		d.noteChange()
@@ -85,7 +85,7 @@ func (d *trackedDisk) Prune(ctx context.Context, p ring.Partition, known []stora
 }
 
 // RestoreArchive merges an archive (see [storage.Replica.RestoreArchive]).
-func (d *trackedDisk) RestoreArchive(
+func (d *changeTrackingDisk) RestoreArchive(
 	ctx context.Context, name string, p ring.Partition, partitions int,
 ) (keys, changed int, err error) {
 	keys, changed, err = d.Replica.RestoreArchive(ctx, name, p, partitions)
@@ -96,7 +96,7 @@ func (d *trackedDisk) RestoreArchive(
 }
 
 // Release ends quarantines, which may delete records (see [storage.Replica.Release]).
-func (d *trackedDisk) Release(ctx context.Context, p ring.Partition) (int, error) {
+func (d *changeTrackingDisk) Release(ctx context.Context, p ring.Partition) (int, error) {
 	released, err := d.Replica.Release(ctx, p)
 	if released > 0 || err != nil {
 		d.noteChange()
@@ -105,7 +105,7 @@ func (d *trackedDisk) Release(ctx context.Context, p ring.Partition) (int, error
 }
 
 // noteChange records the time of a completed change. If calls overlap, the later time is kept.
-func (d *trackedDisk) noteChange() {
+func (d *changeTrackingDisk) noteChange() {
 	d.changes.Add(1)
 	now := int64(d.now())
 	for last := d.changedAt.Load(); last < now && !d.changedAt.CompareAndSwap(last, now); last = d.changedAt.Load() {
@@ -113,4 +113,4 @@ func (d *trackedDisk) noteChange() {
 }
 
 // lastChange returns when the disk last changed.
-func (d *trackedDisk) lastChange() time.Duration { return time.Duration(d.changedAt.Load()) }
+func (d *changeTrackingDisk) lastChange() time.Duration { return time.Duration(d.changedAt.Load()) }

@@ -49,57 +49,57 @@ func (n *Node) openDisk() (err error) {
 		return err
 	}
 
-	n.disk = newTrackedDisk(replica, c.Now)
+	n.disk = newChangeTrackingDisk(replica, c.Now)
 	return nil
 }
 
-// A foregroundDisk wraps the disk for client requests, whichever node coordinates them. It reports
-// their latency to the admission gate, which throttles background work accordingly. Operations
-// without a request id, such as hints and repairs from other nodes, are not measured.
-type foregroundDisk struct {
-	*trackedDisk
+// A latencyReportingDisk wraps the disk for client requests, whichever node coordinates them. It
+// reports their latency to the admission gate, which throttles background work accordingly.
+// Operations without a request id, such as hints and repairs from other nodes, are not measured.
+type latencyReportingDisk struct {
+	*changeTrackingDisk
 	admission *admission.Gate
 }
 
 // observeLatency records the latency of an operation that began at the given time.
-func (f foregroundDisk) observeLatency(ctx context.Context, began time.Duration) {
+func (f latencyReportingDisk) observeLatency(ctx context.Context, began time.Duration) {
 	if store.RequestOf(ctx) != "" {
 		f.admission.Observe(f.now() - began)
 	}
 }
 
 // Get reads a key (see [storage.Replica.Get]).
-func (f foregroundDisk) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
+func (f latencyReportingDisk) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.trackedDisk.Get(ctx, p, key)
+	return f.changeTrackingDisk.Get(ctx, p, key)
 }
 
 // Recall reads a key (see [storage.Replica.Recall]).
-func (f foregroundDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
+func (f latencyReportingDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.trackedDisk.Recall(ctx, p, key)
+	return f.changeTrackingDisk.Recall(ctx, p, key)
 }
 
 // Put writes a version (see [storage.Replica.Put]).
-func (f foregroundDisk) Put(
+func (f latencyReportingDisk) Put(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
 ) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.trackedDisk.Put(ctx, p, key, hintFor, w)
+	return f.changeTrackingDisk.Put(ctx, p, key, hintFor, w)
 }
 
 // Merge merges a set (see [storage.Replica.Merge]).
-func (f foregroundDisk) Merge(
+func (f latencyReportingDisk) Merge(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.trackedDisk.Merge(ctx, p, key, hintFor, s)
+	return f.changeTrackingDisk.Merge(ctx, p, key, hintFor, s)
 }
 
 // Buffer merges a set (see [storage.Replica.Buffer]).
-func (f foregroundDisk) Buffer(
+func (f latencyReportingDisk) Buffer(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.trackedDisk.Buffer(ctx, p, key, hintFor, s)
+	return f.changeTrackingDisk.Buffer(ctx, p, key, hintFor, s)
 }

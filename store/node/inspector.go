@@ -85,9 +85,9 @@ func (i nodeInspector) Trees(ctx context.Context, check bool) (transport.TreeRep
 	return report, nil
 }
 
-// overdueIntervals is the number of tombstone intervals in which every node scans several times,
-// even if each scan is late by a quarter of an interval.
-const overdueIntervals = 5
+// tombstoneOverdueIntervals is the number of tombstone intervals in which every node scans several
+// times, even if each scan is late by a quarter of an interval.
+const tombstoneOverdueIntervals = 5
 
 // countOverdueTombstones counts the node's own tombstones that are overdue: all nodes have searched
 // several times since they became old enough. It leaves out younger ones. A timestamp can be ahead
@@ -99,7 +99,7 @@ func (n *Node) countOverdueTombstones(ctx context.Context) (count int, err error
 	}
 
 	latest := n.config.Clock.Now().Add(
-		-n.config.TombstoneGrace - overdueIntervals*n.config.TombstoneInterval).UnixNano()
+		-n.config.TombstoneGrace - tombstoneOverdueIntervals*n.config.TombstoneInterval).UnixNano()
 	for p := range ring.Partition(h.Oldest().Layout.Partitions()) {
 		var after store.Key
 		for more := h.Owns(n.config.ID, p); more; more = after != "" {

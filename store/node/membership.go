@@ -56,11 +56,11 @@ func (n *Node) openMembership() error {
 	keeper.Watch(membership.Guard{Self: n.config.ID, Fence: n.disk.Fence, Holds: func() bool { return holds }})
 	n.members.self, _ = n.config.selfMember()
 
-	// Start gossip now, because the parts that start next may call fetchLayoutFrom.
+	// Start gossip now, because the parts that start next may call startGossipWith.
 	n.gossip, err = gossip.Start(gossip.Options{
 		Self:     n.members.self,
 		Keeper:   keeper,
-		Peers:    transport.GossipPeers{Dial: n.connect},
+		Peers:    transport.GossipPeers{Dial: n.connToAddress},
 		Seeds:    n.config.Seeds,
 		Rand:     n.config.Rand,
 		Interval: n.config.GossipInterval,
@@ -133,8 +133,8 @@ func (n *Node) closeMembership() error {
 	return errors.Join(errs...)
 }
 
-// fetchLayoutFrom starts a gossip exchange with a node that seems to know a newer layout.
-func (n *Node) fetchLayoutFrom(peer store.NodeID) { n.gossip.Kick(peer) }
+// startGossipWith starts a gossip exchange with a node that seems to know a newer layout.
+func (n *Node) startGossipWith(peer store.NodeID) { n.gossip.Kick(peer) }
 
 // logLayout logs the layout at the start.
 func (n *Node) logLayout() {

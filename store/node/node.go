@@ -35,7 +35,7 @@ type Node struct {
 	placement   *placement.Placement
 	began       time.Duration
 	admission   *admission.Gate // nil: background work is not limited
-	disk        *trackedDisk
+	disk        *changeTrackingDisk
 	detector    *detector.Detector
 	clocks      *skew.Watcher
 	peers       *transport.Peers
@@ -78,7 +78,7 @@ func (n *Node) start() error {
 		return err
 	}
 
-	own := foregroundDisk{trackedDisk: n.disk, admission: n.admission}
+	own := latencyReportingDisk{changeTrackingDisk: n.disk, admission: n.admission}
 	if err := n.openMembership(); err != nil {
 		return err
 	}
@@ -95,7 +95,7 @@ func (n *Node) start() error {
 		ProbeInterval: c.ProbeInterval,
 		Logger:        c.Logger,
 		Ping: func(ctx context.Context, to store.NodeID) error {
-			err := transport.Ping(ctx, n.dial, n.placement, c.ID, to)
+			err := transport.Ping(ctx, n.connToMember, n.placement, c.ID, to)
 			n.silence.Ended(to, err == nil)
 			return err
 		},
@@ -111,10 +111,10 @@ func (n *Node) start() error {
 	n.peers = transport.NewPeers(transport.PeersOptions{
 		Self:           c.ID,
 		Placement:      n.placement,
-		Dial:           n.dial,
+		Dial:           n.connToMember,
 		Detector:       n.detector,
 		Silence:        &n.silence,
-		Behind:         n.fetchLayoutFrom,
+		Behind:         n.startGossipWith,
 		Timeout:        c.ReplicaTimeout,
 		ForwardTimeout: c.ForwardTimeout,
 	})
@@ -230,7 +230,7 @@ func (n *Node) start() error {
 		Gossip:      n.gossip,
 		Membership:  membershipAdmin{n},
 		Reaper:      n.reaper,
-		Behind:      n.fetchLayoutFrom,
+		Behind:      n.startGossipWith,
 		Arrived:     n.admission.Arrived,
 		Wall:        c.Clock.Now,
 		Protocol:    c.Protocol,
@@ -241,8 +241,9 @@ func (n *Node) start() error {
 	return nil
 }
 
-// dial returns the connection to a member at its current address, or nil if it is not a member.
-func (n *Node) dial(to store.NodeID) Connection {
+// connToMember returns the connection to a member at its current address, or nil if it is not a
+// member.
+func (n *Node) connToMember(to store.NodeID) Connection {
 	m, ok := n.placement.Now().Member(to)
 	if !ok {
 		return nil
@@ -250,8 +251,9 @@ func (n *Node) dial(to store.NodeID) Connection {
 	return transport.Speaking(n.config.Peers(m), n.config.Protocol, to)
 }
 
-// connect returns the connection to an address, whichever node is there, or nil if there is none.
-func (n *Node) connect(m store.Member) Connection {
+// connToAddress returns the connection to an address, whichever node is there, or nil if there is
+// none.
+func (n *Node) connToAddress(m store.Member) Connection {
 	return transport.Speaking(n.config.Peers(m), n.config.Protocol, "")
 }
 
@@ -260,7 +262,7 @@ func (n *Node) onLayoutChange(h transition.History) {
 	ids := memberIDs(h)
 	n.detector.Watch(ids)
 	n.handoff.Watch(ids)
-	n.watchClocks(h)
+	n.setClockWatcherMembers(h)
 	n.config.OnMembers(h.Members())
 }
 

@@ -13,8 +13,8 @@ import (
 type Placement struct {
 	mu            sync.Mutex // guards all fields; never held during a wait or a callback
 	current       transition.History
-	writes, reads usageByVersion
-	joins         usageByVersion
+	writes, reads requestsByVersion
+	joins         requestsByVersion
 	// closed when the last request of some version has ended; nil: nobody waits
 	ended chan struct{}
 
@@ -25,7 +25,7 @@ type Placement struct {
 
 // New returns a placement with the history h. The zero History is for a node that has not joined.
 func New(h transition.History) *Placement {
-	return &Placement{current: h, writes: usageByVersion{}, reads: usageByVersion{}, joins: usageByVersion{}}
+	return &Placement{current: h, writes: requestsByVersion{}, reads: requestsByVersion{}, joins: requestsByVersion{}}
 }
 
 // Now returns the current history.
@@ -99,7 +99,7 @@ func (p *Placement) Write() (h transition.History, end func()) {
 
 // Read begins a read. It works like Write.
 func (p *Placement) Read() (h transition.History, end func()) {
-	return p.beginRequest(p.reads, readVersion)
+	return p.beginRequest(p.reads, versionForReads)
 }
 
 // Join begins to store data that another node has sent. It works like Write. The data may have
@@ -109,7 +109,7 @@ func (p *Placement) Join() (h transition.History, end func()) {
 }
 
 func (p *Placement) beginRequest(
-	all usageByVersion, selectVersion func(transition.History) transition.Version,
+	all requestsByVersion, selectVersion func(transition.History) transition.Version,
 ) (transition.History, func()) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -122,7 +122,7 @@ func (p *Placement) beginRequest(
 	v := selectVersion(h)
 	u := all[v.ID]
 	if u == nil {
-		u = &versionUsage{version: v, history: h}
+		u = &versionRequests{version: v, history: h}
 		all[v.ID] = u
 	}
 
@@ -140,23 +140,23 @@ func (p *Placement) beginRequest(
 	}
 }
 
-func newestVersion(h transition.History) transition.Version { return h.Newest() }
-func readVersion(h transition.History) transition.Version   { return h.Read() }
+func newestVersion(h transition.History) transition.Version   { return h.Newest() }
+func versionForReads(h transition.History) transition.Version { return h.Read() }
 
-// A versionUsage counts requests of one kind that began with the same version.
-type versionUsage struct {
+// A versionRequests counts requests of one kind that began with the same version.
+type versionRequests struct {
 	version transition.Version // for writes the newest version, for reads the one to read from
 	history transition.History // history of the first of these requests
 	count   int
 }
 
-type usageByVersion map[uint64]*versionUsage // by the version's id
+type requestsByVersion map[uint64]*versionRequests // by the version's id
 
 // WritesEnded waits until all writes that began without knowing v have ended. It returns the error
 // of ctx, or store.ErrInvalid if v is not live here: then new writes without v could begin at any
 // time.
 func (p *Placement) WritesEnded(ctx context.Context, v transition.Version) error {
-	return p.waitForRequests(ctx, v, p.writes, func(u *versionUsage) bool {
+	return p.waitForRequests(ctx, v, p.writes, func(u *versionRequests) bool {
 		return u.history.Knows(v) || u.history.Oldest().Number > v.Number
 	})
 }
@@ -164,17 +164,17 @@ func (p *Placement) WritesEnded(ctx context.Context, v transition.Version) error
 // ReadsEnded waits until all reads of versions before v have ended. v must not be newer than the
 // version that reads use now. Errors are those of WritesEnded.
 func (p *Placement) ReadsEnded(ctx context.Context, v transition.Version) error {
-	return p.waitForRequests(ctx, v, p.reads, func(u *versionUsage) bool { return u.version.Number >= v.Number })
+	return p.waitForRequests(ctx, v, p.reads, func(u *versionRequests) bool { return u.version.Number >= v.Number })
 }
 
 // JoinsEnded waits until all data has been stored that arrived while versions before v were live
 // here. v must not be newer than the oldest live version. Errors are those of WritesEnded.
 func (p *Placement) JoinsEnded(ctx context.Context, v transition.Version) error {
-	return p.waitForRequests(ctx, v, p.joins, func(u *versionUsage) bool { return u.version.Number >= v.Number })
+	return p.waitForRequests(ctx, v, p.joins, func(u *versionRequests) bool { return u.version.Number >= v.Number })
 }
 
 func (p *Placement) waitForRequests(
-	ctx context.Context, v transition.Version, all usageByVersion, canIgnore func(*versionUsage) bool,
+	ctx context.Context, v transition.Version, all requestsByVersion, canIgnore func(*versionRequests) bool,
 ) error {
 	for {
 		p.mu.Lock()

@@ -12,7 +12,7 @@ import (
 // advanceRound takes the next step of a round that holds confirmed tombstones or retired actors.
 func (r *Reaper) advanceRound(ctx context.Context) error {
 	h := r.opts.Placement.Now()
-	if r.round.nextStep(h) == stepAskMembers {
+	if r.round.nextStep(h) == stepAwaitMembersReady {
 		if err := r.checkMembersReady(ctx, h); err != nil {
 			return err
 		}
@@ -20,13 +20,13 @@ func (r *Reaper) advanceRound(ctx context.Context) error {
 	}
 
 	switch r.round.nextStep(h) {
-	case stepSettle:
+	case stepAwaitSettledLayout:
 		return fmt.Errorf("version %d of the layout is pending: not all members have acknowledged it",
 			h.Newest().Number)
 	case stepFirstSweep, stepSecondSweep:
 		return r.appendSweepVersion(ctx, h.Oldest().Number)
 	default:
-		return r.dropAll(ctx, h)
+		return r.dropConfirmed(ctx, h)
 	}
 }
 
@@ -42,9 +42,9 @@ func (r *Reaper) appendSweepVersion(ctx context.Context, behind uint64) error {
 	return err
 }
 
-// dropAll deletes what the round has confirmed. A later round repeats this for everything that an
-// owner could not delete, or whose owners have changed.
-func (r *Reaper) dropAll(ctx context.Context, h transition.History) error {
+// dropConfirmed deletes what the round has confirmed. A later round repeats this for everything
+// that an owner could not delete, or whose owners have changed.
+func (r *Reaper) dropConfirmed(ctx context.Context, h transition.History) error {
 	held := r.round.batches
 	r.round = collectionRound{}
 	var errs []error

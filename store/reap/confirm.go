@@ -12,9 +12,9 @@ import (
 	"cartwheel/store/storage"
 )
 
-// gatherCandidates searches for tombstones and retired actors, confirms them with all owners and
+// gatherAndStartSweep searches for tombstones and retired actors, confirms them with all owners and
 // starts a sweep. It reports whether it has searched at all.
-func (r *Reaper) gatherCandidates(ctx context.Context) (searched bool, err error) {
+func (r *Reaper) gatherAndStartSweep(ctx context.Context) (searched bool, err error) {
 	h := r.opts.Placement.Now()
 	if !h.Joined() || !h.Settled() || !h.Coordinates(r.opts.Self) {
 		return false, nil // try again later

@@ -315,7 +315,7 @@ func (mc *modelCluster) collect() {
 			return m.at < mc.h.Oldest().Number
 		})
 	case len(mc.reaper.round.batches) == 0:
-		_, err := mc.reaper.gatherCandidates(mc.t.Context())
+		_, err := mc.reaper.gatherAndStartSweep(mc.t.Context())
 		mc.must(err)
 	default:
 		_ = mc.reaper.advanceRound(mc.t.Context()) // a blocked or failed step is retried later

@@ -33,10 +33,10 @@ type Reaper struct {
 // A collectionRound is the state of one collection, from the confirmation to the deletion. See
 // [collectionRound.nextStep] for its steps.
 type collectionRound struct {
-	batches     []confirmedBatch   // confirmed by all owners, not deleted yet
-	confirmedAt transition.Version // version in use when they were confirmed
-	readyAt     transition.Version // version in use when all members were ready; number 0: not yet
-	polls       int                // time since the confirmation, in quarters of Options.Poll
+	batches      []confirmedBatch   // confirmed by all owners, not deleted yet
+	confirmedAt  transition.Version // version in use when they were confirmed
+	readyAt      transition.Version // version in use when all members were ready; number 0: not yet
+	quarterPolls int                // time since the confirmation, in quarters of Options.Poll
 }
 
 // A confirmedBatch has tombstones or retired actors of one partition that all owners have
@@ -52,26 +52,26 @@ type confirmedBatch struct {
 type roundStep int
 
 const (
-	stepGather      roundStep = iota // search for tombstones, and confirm them with all owners
-	stepSettle                       // wait until all members know the newest version of the layout
-	stepFirstSweep                   // append a version; when it settles, no earlier write is under way
-	stepAskMembers                   // wait until no member has older data
-	stepSecondSweep                  // append another version, to detect disks that are rolled back later
-	stepDrop                         // delete on all owners
+	stepGather             roundStep = iota // search for tombstones, and confirm them with all owners
+	stepAwaitSettledLayout                  // wait until all members know the newest version of the layout
+	stepFirstSweep                          // append a version; when it settles, no earlier write is under way
+	stepAwaitMembersReady                   // wait until no member has older data
+	stepSecondSweep                         // append another version, to detect disks that are rolled back later
+	stepDrop                                // delete on all owners
 )
 
 // nextStep returns the next step of the round, given the current history. Each step leads to the
-// one below it, except that a change of members leads back to stepAskMembers.
+// one below it, except that a change of members leads back to stepAwaitMembersReady.
 func (r collectionRound) nextStep(h transition.History) roundStep {
 	switch {
 	case len(r.batches) == 0:
 		return stepGather
 	case !h.Settled():
-		return stepSettle
+		return stepAwaitSettledLayout
 	case h.Oldest().Number == r.confirmedAt.Number:
 		return stepFirstSweep
 	case r.readyAt.Number == 0 || r.readyAt.Layout.Digest() != h.Oldest().Layout.Digest():
-		return stepAskMembers
+		return stepAwaitMembersReady
 	case h.Swept() <= r.readyAt.Number:
 		return stepSecondSweep
 	default:
@@ -134,9 +134,9 @@ func (r *Reaper) updateStats(change func(*Stats)) {
 	change(&r.stats)
 }
 
-// waitsMax is the number of polls after which a blocked collection is logged. It is high because
-// even a normal sweep takes several polls.
-const waitsMax = 240
+// blockedPollsBeforeLog is the number of polls after which a blocked collection is logged. It is
+// high because even a normal sweep takes several polls.
+const blockedPollsBeforeLog = 240
 
 func (r *Reaper) loop(ctx context.Context) {
 	for n := uint64(0); ; n++ {
@@ -151,7 +151,7 @@ func (r *Reaper) loop(ctx context.Context) {
 		var err error
 		searched := true
 		if len(r.round.batches) == 0 {
-			searched, err = r.gatherCandidates(ctx)
+			searched, err = r.gatherAndStartSweep(ctx)
 		} else {
 			err = r.advanceRound(ctx)
 		}
@@ -165,7 +165,7 @@ func (r *Reaper) loop(ctx context.Context) {
 // recordStepResult updates the counts after a step.
 func (r *Reaper) recordStepResult(searched bool, err error) {
 	waits := ""
-	if err != nil && r.round.polls > waitsMax {
+	if err != nil && r.round.quarterPolls > blockedPollsBeforeLog {
 		waits = err.Error()
 		if r.Stats().Waits == "" {
 			r.log.Info("tombstones wait to be collected", "for", waits)
@@ -189,10 +189,10 @@ func (r *Reaper) stepDelay(n uint64) time.Duration {
 	case len(r.round.batches) == 0:
 	// Poll less often when the next step calls other members than when it only reads the history.
 	case r.opts.Placement.Now().Settled():
-		r.round.polls += 4
+		r.round.quarterPolls += 4
 		return r.opts.Poll
 	default:
-		r.round.polls++
+		r.round.quarterPolls++
 		return r.opts.Poll / 4
 	}
 	return r.opts.Rand.Jitter(r.opts.Interval, "reap: pause", n)

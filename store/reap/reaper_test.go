@@ -199,7 +199,7 @@ func newTestReaper(t *testing.T) (*fakeCluster, *Reaper, []store.NodeID) {
 func TestCollectionTakesItsSteps(t *testing.T) {
 	c, r, owners := newTestReaper(t)
 	c.lacks = owners[1]
-	if _, err := r.gatherCandidates(t.Context()); err != nil || c.h.Newest().Kind != transition.Sweep {
+	if _, err := r.gatherAndStartSweep(t.Context()); err != nil || c.h.Newest().Kind != transition.Sweep {
 		t.Fatalf("%v, newest %s; want a sweep", err, c.h.Newest())
 	}
 	if err := r.advanceRound(t.Context()); err == nil || len(c.drops) > 0 {
@@ -254,12 +254,12 @@ func TestRetiredActorsArePruned(t *testing.T) {
 	}
 
 	c.keeps = map[store.NodeID]bool{owners[2]: true}
-	if _, err := r.gatherCandidates(t.Context()); err != nil || len(r.round.batches) > 0 || !c.h.Settled() {
+	if _, err := r.gatherAndStartSweep(t.Context()); err != nil || len(r.round.batches) > 0 || !c.h.Settled() {
 		t.Fatalf("%v, held %v; want no batch and no sweep", err, r.round.batches)
 	}
 
 	c.keeps = nil
-	if _, err := r.gatherCandidates(t.Context()); err != nil || len(r.round.batches) != 1 {
+	if _, err := r.gatherAndStartSweep(t.Context()); err != nil || len(r.round.batches) != 1 {
 		t.Fatalf("%v, held %v; want one batch", err, r.round.batches)
 	}
 
@@ -292,7 +292,7 @@ func TestPlanDoesNotReplaceASweep(t *testing.T) {
 	}
 	for _, before := range []bool{true, false} {
 		c, r, _ := newTestReaper(t)
-		if _, err := r.gatherCandidates(t.Context()); err != nil {
+		if _, err := r.gatherAndStartSweep(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 
@@ -332,7 +332,7 @@ func TestFailedDropIsRetriedInALaterRound(t *testing.T) {
 	c, r, owners := newTestReaper(t)
 	c.refuse[owners[1]] = true
 	for range 2 {
-		if _, err := r.gatherCandidates(t.Context()); err != nil {
+		if _, err := r.gatherAndStartSweep(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		c.settle()
@@ -344,7 +344,7 @@ func TestFailedDropIsRetriedInALaterRound(t *testing.T) {
 	}
 
 	c.refuse = nil
-	if _, err := r.gatherCandidates(t.Context()); err != nil {
+	if _, err := r.gatherAndStartSweep(t.Context()); err != nil {
 		t.Fatal(err)
 	}
 
@@ -371,7 +371,7 @@ func TestChangeOfOwnersCancelsTheRound(t *testing.T) {
 
 	t.Run("afterwards", func(t *testing.T) {
 		c, r, owners := newTestReaper(t)
-		if _, err := r.gatherCandidates(t.Context()); err != nil {
+		if _, err := r.gatherAndStartSweep(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		c.settle()
@@ -388,7 +388,7 @@ func TestChangeOfOwnersCancelsTheRound(t *testing.T) {
 			c.during = nil
 			c.h = without(c.h, owners[2])
 		}
-		if _, err := r.gatherCandidates(t.Context()); err == nil || len(r.round.batches) > 0 {
+		if _, err := r.gatherAndStartSweep(t.Context()); err == nil || len(r.round.batches) > 0 {
 			t.Errorf("%v, held %v; want an error and no batch", err, r.round.batches)
 		}
 	})

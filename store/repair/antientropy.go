@@ -21,8 +21,8 @@ type AntiEntropy struct {
 	wg     sync.WaitGroup
 
 	// by peer: where the last exchange ended early; only for the loop
-	resume  map[store.NodeID]keyPosition
-	repeats map[peerKey]repeatedRepair // last repairs by key; only for the loop
+	resumeByPeer  map[store.NodeID]keyPosition
+	repairStreaks map[peerKey]repairStreak // last repairs by key; only for the loop
 
 	mu             sync.Mutex
 	lastCleanRound map[store.NodeID]time.Duration // start of the last round without a difference
@@ -40,8 +40,8 @@ func Start(o Options) (*AntiEntropy, error) {
 	a := &AntiEntropy{
 		opts:           o,
 		log:            o.Logger.With("component", "repair"),
-		resume:         map[store.NodeID]keyPosition{},
-		repeats:        map[peerKey]repeatedRepair{},
+		resumeByPeer:   map[store.NodeID]keyPosition{},
+		repairStreaks:  map[peerKey]repairStreak{},
 		lastCleanRound: map[store.NodeID]time.Duration{},
 	}
 

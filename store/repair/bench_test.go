@@ -97,7 +97,7 @@ func BenchmarkRound(b *testing.B) {
 		b.Run(fmt.Sprintf("%d-differ", different), func(b *testing.B) {
 			m := &meteredPeers{fakePeers: fakePeers{w, "n1"}}
 			a := &AntiEntropy{
-				resume: map[store.NodeID]keyPosition{}, repeats: map[peerKey]repeatedRepair{},
+				resumeByPeer: map[store.NodeID]keyPosition{}, repairStreaks: map[peerKey]repairStreak{},
 				opts: Options{
 					Self: "n1", Placement: placement.New(transition.New(w.layout)),
 					Local: w.replicas["n1"], Peers: m, Detector: w, Rand: hashRand, Now: w.now,

@@ -16,13 +16,13 @@ import (
 	"cartwheel/store/version"
 )
 
-// segmentsAtOnce is the number of segments whose leaves are read together. A larger number wastes
-// more reads when the exchange reaches its key limit.
-const segmentsAtOnce = 16
+// segmentsPerLeafRead is the number of segments whose leaves are read together. A larger number
+// wastes more reads when the exchange reaches its key limit.
+const segmentsPerLeafRead = 16
 
-// differMax is the number of differing segments above which a partition is copied in bulk. That
-// happens when a disk is new, or a node was down for long.
-const differMax = 32
+// bulkCopySegmentThreshold is the number of differing segments above which a partition is copied in
+// bulk. That happens when a disk is new, or a node was down for long.
+const bulkCopySegmentThreshold = 32
 
 // errRepairLimit ends an exchange that has repaired as many keys as allowed.
 var errRepairLimit = errors.New("limit of keys reached")
@@ -102,17 +102,17 @@ func (a *AntiEntropy) syncWithPeer(ctx context.Context, peer store.NodeID) (equa
 		return true, nil
 	}
 
-	from := a.resume[peer]
+	from := a.resumeByPeer[peer]
 	x := &treeExchange{AntiEntropy: a, peer: peer, history: now, repairsLeft: a.opts.Keys, resumeAt: from}
 	for _, s := range []keyRange{{from, lastPosition}, {firstPosition, from}} {
 		if s.after == s.upTo {
 			break
 		}
 		if err = x.run(ctx, trees, s); err != nil {
-			a.resume[peer] = x.resumeAt
+			a.resumeByPeer[peer] = x.resumeAt
 			break
 		}
-		delete(a.resume, peer)
+		delete(a.resumeByPeer, peer)
 	}
 
 	if x.repairedKeys > 0 {
@@ -151,7 +151,7 @@ func (x *treeExchange) comparePartition(ctx context.Context, p ring.Partition, s
 	}
 
 	all, err := w.Segments(ctx)
-	if err == nil && x.opts.Copy != nil && len(all) > differMax {
+	if err == nil && x.opts.Copy != nil && len(all) > bulkCopySegmentThreshold {
 		if l, ok := x.opts.Local.(Loser); ok && x.opts.Local.TreeGroups(p) == (merkle.Sums{}) {
 			err = l.Lose(ctx, p)
 		}
@@ -167,7 +167,7 @@ func (x *treeExchange) comparePartition(ctx context.Context, p ring.Partition, s
 	}
 
 	segments := slices.DeleteFunc(all, func(seg merkle.Segment) bool { return !s.overlapsSegment(p, seg) })
-	for chunk := range slices.Chunk(segments, segmentsAtOnce) {
+	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
 		x.resumeAt = keyPosition{p, chunk[len(chunk)-1] + 1, ""}
 		if err := x.opts.Admit(ctx, 0); err != nil {
 			return err
@@ -212,7 +212,7 @@ func (x *treeExchange) repairKey(ctx context.Context, p ring.Partition, d merkle
 	default:
 		x.repairedKeys++
 		x.repaired.Add(1)
-		x.same.Store(max(x.same.Load(), x.countRepeat(x.peer, d)))
+		x.same.Store(max(x.same.Load(), x.recordRepairStreak(x.peer, d)))
 	}
 	return nil
 }

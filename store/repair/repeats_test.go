@@ -55,7 +55,7 @@ func TestDifferenceThatComesBackIsCounted(t *testing.T) {
 }
 
 func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
-	a := &AntiEntropy{repeats: map[peerKey]repeatedRepair{}}
+	a := &AntiEntropy{repairStreaks: map[peerKey]repairStreak{}}
 	one, two := merkle.Difference{Key: "k", Local: merkle.Sum{1}}, merkle.Difference{
 		Key:   "k",
 		Local: merkle.Sum{2},
@@ -73,15 +73,15 @@ func TestOnlyTheSameDifferenceInARowCounts(t *testing.T) {
 		{"n2", one, 1},
 		{"n3", one, 2},
 	} {
-		if got := a.countRepeat(c.peer, c.d); got != c.want {
+		if got := a.recordRepairStreak(c.peer, c.d); got != c.want {
 			t.Errorf("%d: got %d, want %d", i, got, c.want)
 		}
 	}
 
-	for n := range 2 * repeatsMax {
-		a.countRepeat("n2", merkle.Difference{Key: store.Key(fmt.Sprint(n)), Local: merkle.Sum{1}})
+	for n := range 2 * rememberedRepairsMax {
+		a.recordRepairStreak("n2", merkle.Difference{Key: store.Key(fmt.Sprint(n)), Local: merkle.Sum{1}})
 	}
-	if len(a.repeats) > repeatsMax {
-		t.Errorf("%d keys are remembered, %d at most", len(a.repeats), repeatsMax)
+	if len(a.repairStreaks) > rememberedRepairsMax {
+		t.Errorf("%d keys are remembered, %d at most", len(a.repairStreaks), rememberedRepairsMax)
 	}
 }

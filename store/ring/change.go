@@ -142,7 +142,7 @@ func (l *Layout) assignOwnersByFlow(roles []Role, replicas int) [][]store.NodeID
 	for p := range takes {
 		first := 2 + len(roles) + p*(2+len(zoneOf))
 		once, again, zone := first, first+1, func(z int) int { return first + 2 + z }
-		units := []partitionRoute{
+		units := []partitionFlowArcs{
 			{once, net.addArc(source, once, distinctZones, 0), nil},
 			{again, net.addArc(source, again, replicas-distinctZones, 0), nil},
 		}
@@ -180,14 +180,14 @@ func (l *Layout) assignOwnersByFlow(roles []Role, replicas int) [][]store.NodeID
 	return owners
 }
 
-// A partitionRoute holds the arcs that carry one partition's flow from the source to the zones.
-type partitionRoute struct {
+// A partitionFlowArcs holds the arcs that carry one partition's flow from the source to the zones.
+type partitionFlowArcs struct {
 	vertex, enter int
 	zones         []int // arcs, by zone
 }
 
 // keepReplica assigns a replica to its current node, using the first route with spare capacity.
-func (n *flowNetwork) keepReplica(routes []partitionRoute, zone, take, pass int) {
+func (n *flowNetwork) keepReplica(routes []partitionFlowArcs, zone, take, pass int) {
 	for _, r := range routes {
 		if n.arcs[r.enter].residual > 0 && n.arcs[r.zones[zone]].residual > 0 {
 			for _, at := range []int{r.enter, r.zones[zone], take, pass} {

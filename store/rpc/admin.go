@@ -133,8 +133,8 @@ func CopyOf(r *storepb.ReadReplicaReply) (admin.Copy, error) {
 		Context:   r.GetContext(),
 		State:     r.GetState(),
 		Vector:    r.GetVector(),
-		HintedFor: namesFromProto(r.GetHintedFor()),
-		Owners:    namesFromProto(r.GetOwners()),
+		HintedFor: nodeIDsFromProto(r.GetHintedFor()),
+		Owners:    nodeIDsFromProto(r.GetOwners()),
 	}, err
 }
 

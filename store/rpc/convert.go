@@ -88,14 +88,14 @@ func metaFromProto(m *storepb.Meta) store.Meta {
 	return out
 }
 
-func failureToProto(e *store.QuorumError) *storepb.QuorumFailure {
+func quorumErrorToProto(e *store.QuorumError) *storepb.QuorumFailure {
 	return &storepb.QuorumFailure{
 		Op: e.Op, Counted: e.Counted, Need: uint32(e.Need), Sent: uint32(e.Sent),
 		Acks: uint32(e.Acks), Meta: metaToProto(e.Meta),
 	}
 }
 
-func failureFromProto(f *storepb.QuorumFailure) *store.QuorumError {
+func quorumErrorFromProto(f *storepb.QuorumFailure) *store.QuorumError {
 	return &store.QuorumError{
 		Op: f.GetOp(), Counted: f.GetCounted(), Need: int(f.GetNeed()), Sent: int(f.GetSent()),
 		Acks: int(f.GetAcks()), Meta: metaFromProto(f.GetMeta()),

@@ -33,13 +33,14 @@ const (
 )
 
 const (
-	// roundTripMax is the timeout for the TCP handshake, so links with longer round trips do not
-	// work. It is half of Linux's SYN retransmission timeout, so that a new attempt starts sooner
-	// after a network fault.
-	roundTripMax = 500 * time.Millisecond
-	// connectMax is the timeout for one connection attempt, which takes at most four round trips:
-	// one for TCP, one or two for TLS, and one for the HTTP/2 settings that gRPC waits for.
-	connectMax = 4 * roundTripMax
+	// tcpHandshakeTimeout is the timeout for the TCP handshake, so links with longer round trips do
+	// not work. It is half of Linux's SYN retransmission timeout, so that a new attempt starts
+	// sooner after a network fault.
+	tcpHandshakeTimeout = 500 * time.Millisecond
+	// connectAttemptTimeout is the timeout for one connection attempt, which takes at most four
+	// round trips: one for TCP, one or two for TLS, and one for the HTTP/2 settings that gRPC waits
+	// for.
+	connectAttemptTimeout = 4 * tcpHandshakeTimeout
 )
 
 // Dial returns a connection to host:port. It connects on first use and reconnects when broken. It
@@ -68,14 +69,14 @@ func Dial(address string, extra ...grpc.DialOption) (*grpc.ClientConn, error) {
 				BaseDelay: 100 * time.Millisecond, Multiplier: 1.6,
 				MaxDelay: 500 * time.Millisecond,
 			},
-			MinConnectTimeout: connectMax, // in effect the timeout, as it exceeds MaxDelay
+			MinConnectTimeout: connectAttemptTimeout, // in effect the timeout, as it exceeds MaxDelay
 		}),
 		grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(MessageSizeBytesMax),
 			grpc.MaxCallSendMsgSize(MessageSizeBytesMax)),
 		grpc.WithStaticStreamWindowSize(streamWindowBytes),
 		grpc.WithStaticConnWindowSize(connectionWindowBytes),
-		grpc.WithStatsHandler(sendTracker{}),
-		grpc.WithUnaryInterceptor(markUnsent),
+		grpc.WithStatsHandler(sendStatsHandler{}),
+		grpc.WithUnaryInterceptor(markUnsentInterceptor),
 	}, extra...)
 
 	// With passthrough the dialer resolves the name at each attempt, so it finds a changed
@@ -102,7 +103,7 @@ func DialFromOutside(address string, extra ...grpc.DialOption) (*grpc.ClientConn
 // dialDirect connects to host:port without a proxy. It disables TCP keepalive, because gRPC has
 // its own.
 func dialDirect(ctx context.Context, address string) (net.Conn, error) {
-	return (&net.Dialer{Timeout: roundTripMax, KeepAlive: -1}).DialContext(ctx, "tcp", address)
+	return (&net.Dialer{Timeout: tcpHandshakeTimeout, KeepAlive: -1}).DialContext(ctx, "tcp", address)
 }
 
 // ServerOptions returns the options that every gRPC server of the store needs.
@@ -130,10 +131,10 @@ type sendState struct{ sent atomic.Bool }
 
 type sendStateKey struct{}
 
-// markUnsent marks the error of a call whose request was never sent. No node can have acted on it,
-// so the caller may try another node. An oversized request is also a definite failure: gRPC sends
-// only its header, and no node would accept it.
-func markUnsent(
+// markUnsentInterceptor marks the error of a call whose request was never sent. No node can have
+// acted on it, so the caller may try another node. An oversized request is also a definite failure:
+// gRPC sends only its header, and no node would accept it.
+func markUnsentInterceptor(
 	ctx context.Context,
 	method string,
 	req, reply any,
@@ -154,13 +155,13 @@ func markUnsent(
 	return err
 }
 
-// sendTracker implements stats.Handler. gRPC calls it when a request's header is handed to the
+// sendStatsHandler implements stats.Handler. gRPC calls it when a request's header is handed to the
 // connection, before its body.
-type sendTracker struct{}
+type sendStatsHandler struct{}
 
-func (sendTracker) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
+func (sendStatsHandler) TagRPC(ctx context.Context, _ *stats.RPCTagInfo) context.Context { return ctx }
 
-func (sendTracker) HandleRPC(ctx context.Context, s stats.RPCStats) {
+func (sendStatsHandler) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	if _, ok := s.(*stats.OutHeader); !ok {
 		return
 	}
@@ -169,6 +170,8 @@ func (sendTracker) HandleRPC(ctx context.Context, s stats.RPCStats) {
 	}
 }
 
-func (sendTracker) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context { return ctx }
+func (sendStatsHandler) TagConn(ctx context.Context, _ *stats.ConnTagInfo) context.Context {
+	return ctx
+}
 
-func (sendTracker) HandleConn(context.Context, stats.ConnStats) {}
+func (sendStatsHandler) HandleConn(context.Context, stats.ConnStats) {}

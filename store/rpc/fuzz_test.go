@@ -57,7 +57,7 @@ func FuzzMessages(f *testing.F) {
 
 		var failure storepb.QuorumFailure
 		if proto.Unmarshal(b, &failure) == nil {
-			if e := failureFromProto(&failure); e.Unwrap() != store.ErrNoQuorum {
+			if e := quorumErrorFromProto(&failure); e.Unwrap() != store.ErrNoQuorum {
 				t.Errorf("a failure became %v, want ErrNoQuorum", e)
 			}
 		}

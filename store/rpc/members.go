@@ -58,9 +58,9 @@ func MembersOf(r *storepb.MembersReply) admin.Members {
 		Node:     store.NodeID(r.GetNode()),
 		Cluster:  r.GetCluster(),
 		Read:     r.GetRead(),
-		Removed:  namesFromProto(r.GetRemoved()),
+		Removed:  nodeIDsFromProto(r.GetRemoved()),
 		Step:     r.GetStep(),
-		WaitsFor: namesFromProto(r.GetWaitsFor()),
+		WaitsFor: nodeIDsFromProto(r.GetWaitsFor()),
 		Forked:   map[store.NodeID]string{},
 	}
 
@@ -156,7 +156,7 @@ func PlanOf(r *storepb.PlanReply) admin.Plan {
 	for _, m := range r.GetMoves() {
 		p.Moves = append(p.Moves, ring.Move{
 			Partition: ring.Partition(m.GetPartition()),
-			To:        store.NodeID(m.GetTo()), From: namesFromProto(m.GetFrom()),
+			To:        store.NodeID(m.GetTo()), From: nodeIDsFromProto(m.GetFrom()),
 		})
 	}
 	return p
@@ -241,7 +241,7 @@ func NamesToProto(nodes []store.NodeID) []string {
 	return out
 }
 
-func namesFromProto(names []string) []store.NodeID {
+func nodeIDsFromProto(names []string) []store.NodeID {
 	out := make([]store.NodeID, len(names))
 	for i, n := range names {
 		out[i] = store.NodeID(n)

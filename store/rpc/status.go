@@ -23,9 +23,9 @@ const errorDomain = "cartwheel"
 // Keys in the metadata of the detail.
 const (
 	// "true": the write certainly had no effect; "false": it may take effect
-	metaDefinite = "definite"
-	metaAlso     = "also"    // further reasons, separated by commas
-	metaRequest  = "request" // id of the request, which is also in the logs
+	metaDefinite     = "definite"
+	metaExtraReasons = "also"    // further reasons, separated by commas
+	metaRequestID    = "request" // id of the request, which is also in the logs
 )
 
 // reasonNotSent is set by the client side if a request was never sent.
@@ -89,16 +89,16 @@ func Encode(err error, request string) error {
 	}
 
 	if request != "" {
-		info.Metadata[metaRequest] = request
+		info.Metadata[metaRequestID] = request
 	}
 	if len(also) > 0 {
-		info.Metadata[metaAlso] = strings.Join(also, ",")
+		info.Metadata[metaExtraReasons] = strings.Join(also, ",")
 	}
 
 	details := []protoadapt.MessageV1{info}
 	var missed *store.QuorumError
 	if errors.As(err, &missed) {
-		details = append(details, failureToProto(missed))
+		details = append(details, quorumErrorToProto(missed))
 	}
 
 	var session *store.SessionError
@@ -125,7 +125,7 @@ func NotSent(err error) error {
 
 	text := s.Message()
 	if isCertificateError(text) {
-		info.Metadata[metaAlso] = "DENIED"
+		info.Metadata[metaExtraReasons] = "DENIED"
 		text = "certificate refused: " + text
 	}
 
@@ -183,7 +183,7 @@ func Decode(err error) error {
 	for _, d := range st.Details() {
 		switch f := d.(type) {
 		case *storepb.QuorumFailure:
-			e.causes = append(e.causes, failureFromProto(f))
+			e.causes = append(e.causes, quorumErrorFromProto(f))
 		case *storepb.SessionFailure:
 			e.causes = append(e.causes, &store.SessionError{Meta: metaFromProto(f.GetMeta())})
 		}
@@ -224,7 +224,7 @@ func statusReasons(st *status.Status) []string {
 		return nil
 	}
 	out := []string{info.GetReason()}
-	if also := info.GetMetadata()[metaAlso]; also != "" {
+	if also := info.GetMetadata()[metaExtraReasons]; also != "" {
 		out = append(out, strings.Split(also, ",")...)
 	}
 	return out
@@ -233,7 +233,7 @@ func statusReasons(st *status.Status) []string {
 // Request returns the id of the request in an error, which is also in the logs, or "".
 func Request(err error) string {
 	st, _ := status.FromError(err) // also finds a wrapped status
-	return errorInfo(st).GetMetadata()[metaRequest]
+	return errorInfo(st).GetMetadata()[metaRequestID]
 }
 
 // Canceled reports whether the caller canceled the call.

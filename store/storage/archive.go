@@ -30,14 +30,14 @@ import (
 const (
 	archiveMagic  = "cartwheel part. "
 	archiveFormat = 1
-	// archiveSetMax is larger than any set, because the siblings of a key are limited.
-	archiveSetMax = 1 << 28
+	// archiveSetBytesMax is larger than any set, because the siblings of a key are limited.
+	archiveSetBytesMax = 1 << 28
 )
 
 // Limits of one batch when an archive is restored.
 const (
-	restoreKeysMax  = 256
-	restoreBytesMax = 1 << 20
+	restoreBatchKeysMax  = 256
+	restoreBatchBytesMax = 1 << 20
 )
 
 // An Archive describes the file of a partition.
@@ -163,7 +163,7 @@ func readArchive(
 	in := bufio.NewReader(from)
 	head := make([]byte, len(archiveHeader(0)))
 	if _, err := io.ReadFull(in, head); err != nil {
-		return 0, wrapReadError(err)
+		return 0, eofAsCorruption(err)
 	}
 
 	p = ring.Partition(binary.BigEndian.Uint16(head[len(head)-partSizeBytes:]))
@@ -197,14 +197,14 @@ func readArchive(
 }
 
 func readArchiveRecord(in *bufio.Reader, key []byte) (version.Set, error) {
-	b, err := readLengthPrefixed(in, archiveSetMax)
+	b, err := readLengthPrefixed(in, archiveSetBytesMax)
 	if err != nil {
 		return version.Set{}, err
 	}
 
 	var sum [4]byte
 	if _, err := io.ReadFull(in, sum[:]); err != nil {
-		return version.Set{}, wrapReadError(err)
+		return version.Set{}, eofAsCorruption(err)
 	}
 	if got, want := recordChecksum(key, b), binary.BigEndian.Uint32(sum[:]); got != want {
 		return version.Set{}, fmt.Errorf("archive: %q has the checksum %08x, want %08x: %w",
@@ -227,7 +227,7 @@ func readArchiveTrailer(in *bufio.Reader, head []byte, n uint64) error {
 	tail = binary.BigEndian.AppendUint32(tail, crc32.Checksum(append(bytes.Clone(head), tail...), castagnoli))
 	got := make([]byte, len(tail))
 	if _, err := io.ReadFull(in, got); err != nil {
-		return wrapReadError(err)
+		return eofAsCorruption(err)
 	}
 	if _, err := in.ReadByte(); !bytes.Equal(got, tail) || !errors.Is(err, io.EOF) {
 		return fmt.Errorf("archive of %d records has an invalid end: %w", n, store.ErrCorrupt)
@@ -240,7 +240,7 @@ func readArchiveTrailer(in *bufio.Reader, head []byte, n uint64) error {
 func readLengthPrefixed(in *bufio.Reader, most uint64) ([]byte, error) {
 	n, err := binary.ReadUvarint(in)
 	if err != nil {
-		return nil, wrapReadError(err)
+		return nil, eofAsCorruption(err)
 	}
 	if n > most {
 		return nil, fmt.Errorf("archive: a part of %d bytes, want %d at most: %w", n, most, store.ErrCorrupt)
@@ -251,14 +251,14 @@ func readLengthPrefixed(in *bufio.Reader, most uint64) ([]byte, error) {
 		err = io.ErrUnexpectedEOF
 	}
 	if err != nil {
-		return nil, wrapReadError(err)
+		return nil, eofAsCorruption(err)
 	}
 	return b, nil
 }
 
-// wrapReadError reports an unexpected end of the archive as corruption. Other errors come from the
-// disk.
-func wrapReadError(err error) error {
+// eofAsCorruption reports an unexpected end of the archive as corruption. Other errors come from
+// the disk.
+func eofAsCorruption(err error) error {
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
 		return fmt.Errorf("archive is cut short: %w", store.ErrCorrupt)
 	}
@@ -305,7 +305,7 @@ func (r *Replica) RestoreArchive(
 		for _, v := range s.Versions {
 			size += len(v.Value)
 		}
-		if len(states) < min(r.pageKeys, restoreKeysMax) && size < restoreBytesMax {
+		if len(states) < min(r.pageKeys, restoreBatchKeysMax) && size < restoreBatchBytesMax {
 			return nil
 		}
 		return merge()

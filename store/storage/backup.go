@@ -156,8 +156,8 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 	}
 
 	var b Batch
-	b.Set(restoredKey, nil)
-	b.Delete(cleanKey)
+	b.Set(restoredFromBackupKey, nil)
+	b.Delete(cleanShutdownKey)
 	if err := errors.Join(kv.Apply(&b, true), kv.Close()); err != nil {
 		return fmt.Errorf("restore %s: %w", from, err)
 	}

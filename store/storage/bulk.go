@@ -22,7 +22,7 @@ type State struct {
 
 // State returns the node's own record of a key, without hints.
 func (r *Replica) State(ctx context.Context, p ring.Partition, key store.Key) (State, error) {
-	c, err := r.readLocked(ctx, "read record", p, key, r.loadOwnRecord)
+	c, err := r.lockAndLoad(ctx, "read record", p, key, r.loadOwnRecord)
 	if err != nil {
 		return State{}, err
 	}
@@ -116,13 +116,13 @@ func (r *Replica) DropAll(ctx context.Context, p ring.Partition, known []merkle.
 		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
 	}
 	defer unlock()
-	if dropped, err = r.dropAll(p, known); err != nil {
+	if dropped, err = r.dropMatchingRecords(p, known); err != nil {
 		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
 	}
 	return dropped, nil
 }
 
-func (r *Replica) dropAll(p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
+func (r *Replica) dropMatchingRecords(p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
 	var b Batch
 	var leaves []leafUpdate
 	for _, l := range known {
@@ -136,7 +136,7 @@ func (r *Replica) dropAll(p ring.Partition, known []merkle.Leaf) (dropped int, e
 			continue
 		}
 		b.Delete(dataKey(p, l.Key))
-		b.Delete(listKey(p, l.Key))
+		b.Delete(listIndexKey(p, l.Key))
 		leaves = append(leaves, leafUpdate{key: l.Key})
 	}
 	return len(leaves), r.writeWithLeaves(&b, p, leaves)

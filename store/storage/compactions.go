@@ -22,7 +22,7 @@ func newCompactionScheduler(damaged *atomic.Bool) *compactionScheduler {
 
 // Register is called when the engine opens.
 func (s *compactionScheduler) Register(goroutines int, db pebble.DBForCompaction) {
-	s.CompactionScheduler.Register(goroutines, damageAwareDB{db, s.damaged})
+	s.CompactionScheduler.Register(goroutines, compactionGatingDB{db, s.damaged})
 }
 
 // TrySchedule reports whether a compaction may run now.
@@ -33,36 +33,36 @@ func (s *compactionScheduler) TrySchedule() (bool, pebble.CompactionGrantHandle)
 	return s.CompactionScheduler.TrySchedule()
 }
 
-// A damageAwareDB hides the engine's pending compactions from the scheduler once a table is
+// A compactionGatingDB hides the engine's pending compactions from the scheduler once a table is
 // damaged.
-type damageAwareDB struct {
+type compactionGatingDB struct {
 	pebble.DBForCompaction
 	damaged *atomic.Bool
 }
 
 // GetWaitingCompaction returns the next compaction.
-func (w damageAwareDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
+func (w compactionGatingDB) GetWaitingCompaction() (bool, pebble.WaitingCompaction) {
 	if w.damaged.Load() {
 		return false, pebble.WaitingCompaction{}
 	}
 	return w.DBForCompaction.GetWaitingCompaction()
 }
 
-// sublevelsMax is the number of sublevels in level 0 at which writes stall. It is Pebble's
+// l0SublevelsToStall is the number of sublevels in level 0 at which writes stall. It is Pebble's
 // default.
-const sublevelsMax = 12
+const l0SublevelsToStall = 12
 
-// waitForCompactions stalls a write while compactions are far behind. Pebble's own stall would last
-// forever once a damaged table has stopped compactions. The node could then not even restart, which
-// is how it repairs the damage.
-func (k *pebbleKV) waitForCompactions() {
+// stallIfCompactionsLag stalls a write while compactions are far behind. Pebble's own stall would
+// last forever once a damaged table has stopped compactions. The node could then not even restart,
+// which is how it repairs the damage.
+func (k *pebbleKV) stallIfCompactionsLag() {
 	flushes := k.flushes.Load()
-	if flushes == k.roomAt.Load() {
+	if flushes == k.flushesAtLastL0Room.Load() {
 		return
 	}
 
 	full := func() bool {
-		return !k.damaged.Load() && k.fatalError() == nil && k.db.Metrics().Levels[0].Sublevels >= sublevelsMax
+		return !k.damaged.Load() && k.fatalError() == nil && k.db.Metrics().Levels[0].Sublevels >= l0SublevelsToStall
 	}
 	if full() {
 		k.reportStall(true)
@@ -71,7 +71,7 @@ func (k *pebbleKV) waitForCompactions() {
 		}
 		k.reportStall(false)
 	}
-	k.roomAt.Store(flushes)
+	k.flushesAtLastL0Room.Store(flushes)
 }
 
 // reportStall records the start or the end of a write stall.

@@ -31,7 +31,7 @@ func TestWriteStallEndsWhenCompactionsStop(t *testing.T) {
 		done := make(chan error, 1)
 		go func() {
 			var err error
-			for i := 0; i < 2*sublevelsMax && err == nil; i++ {
+			for i := 0; i < 2*l0SublevelsToStall && err == nil; i++ {
 				var b Batch
 				b.Set([]byte("a"), nil)
 				if err = k.Apply(&b, true); err == nil {
@@ -41,7 +41,7 @@ func TestWriteStallEndsWhenCompactionsStop(t *testing.T) {
 			done <- err
 		}()
 		synctest.Wait()
-		if n := k.db.Metrics().Levels[0].Sublevels; len(done) > 0 || n != sublevelsMax {
+		if n := k.db.Metrics().Levels[0].Sublevels; len(done) > 0 || n != l0SublevelsToStall {
 			t.Errorf("writes went on to %d sublevels", n)
 		}
 

@@ -20,9 +20,9 @@ import (
 	"cartwheel/store/ring"
 )
 
-// damageFile stores the [damageNotes]. It is outside of the databases, so that it survives their
-// loss.
-const damageFile = "damage"
+// damageNotesFile stores the [damageNotes]. It is outside of the databases, so that it survives
+// their loss.
+const damageNotesFile = "damage"
 
 // Formats of the notes, their first byte.
 const (
@@ -40,10 +40,10 @@ const (
 // partition from all other owners: it then has every write that reached a quorum with it. Writes
 // are accepted.
 type damageNotes struct {
-	fs     vfs.FS
-	dir    string
-	log    *slog.Logger
-	saving *semaphore.Weighted // held while the file is written
+	fs       vfs.FS
+	dir      string
+	log      *slog.Logger
+	saveLock *semaphore.Weighted // held while the file is written
 
 	lostCount atomic.Int32 // number of lost partitions; read without the lock
 
@@ -54,8 +54,8 @@ type damageNotes struct {
 
 // openDamageNotes reads the notes. If they are damaged themselves, everything counts as lost.
 func openDamageNotes(o Options, log *slog.Logger) (*damageNotes, error) {
-	d := &damageNotes{fs: o.FS, dir: o.Dir, log: log, saving: semaphore.NewWeighted(1), tables: map[string]bool{}}
-	b, err := readSmallFile(o.FS, o.Dir, damageFile)
+	d := &damageNotes{fs: o.FS, dir: o.Dir, log: log, saveLock: semaphore.NewWeighted(1), tables: map[string]bool{}}
+	b, err := readSmallFile(o.FS, o.Dir, damageNotesFile)
 	if err != nil || b == nil {
 		return d, err
 	}
@@ -131,11 +131,11 @@ func (d *damageNotes) lostPartitions() (lost []ring.Partition) {
 
 // save writes the notes. It returns when they are on disk.
 func (d *damageNotes) save(ctx context.Context) error {
-	if err := d.saving.Acquire(ctx, 1); err != nil {
+	if err := d.saveLock.Acquire(ctx, 1); err != nil {
 		return err
 	}
-	defer d.saving.Release(1)
-	return replaceFile(d.fs, d.dir, damageFile, d.encode())
+	defer d.saveLock.Release(1)
+	return replaceFile(d.fs, d.dir, damageNotesFile, d.encode())
 }
 
 // encode returns the format, a bit for each partition, two zero bytes (see damageFormat), the

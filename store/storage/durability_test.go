@@ -161,7 +161,7 @@ func TestClosingFlushes(t *testing.T) {
 type failingSyncKV struct{ KV }
 
 func (k failingSyncKV) Apply(b *Batch, sync bool) error {
-	if sync && b.Len() == 1 && string(b.ops[0].key) == string(flushedKey) {
+	if sync && b.Len() == 1 && string(b.ops[0].key) == string(syncBarrierKey) {
 		return errors.New("input/output error")
 	}
 	return k.KV.Apply(b, sync)

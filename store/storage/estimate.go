@@ -7,8 +7,8 @@ import (
 	"cartwheel/store"
 )
 
-// sampleRecords is how many records MeanRecordBytes reads.
-const sampleRecords = 1000
+// recordSizeSampleCount is how many records MeanRecordBytes reads.
+const recordSizeSampleCount = 1000
 
 // MeanRecordBytes estimates the stored size of one of the node's records from the first thousand.
 // It is 0 if there are none.
@@ -26,7 +26,7 @@ func (r *Replica) MeanRecordBytes(ctx context.Context) (uint64, error) {
 	err := r.data.Scan(dataPrefix, prefixEnd(dataPrefix), func(at, b []byte) bool {
 		records++
 		size += uint64(len(at) + len(b))
-		return records < sampleRecords
+		return records < recordSizeSampleCount
 	})
 	if err != nil || records == 0 {
 		return 0, err

@@ -88,7 +88,7 @@ func (r *Replica) flush(kv KV) error {
 		return nil
 	}
 	var b Batch
-	b.Set(flushedKey, nil)
+	b.Set(syncBarrierKey, nil)
 	if err := r.write(kv, &b); err != nil {
 		return fmt.Errorf("flush: %w", err)
 	}

@@ -59,7 +59,7 @@ func FuzzKeys(f *testing.F) {
 			t.Errorf("leaf key %x is read as %d %q", b, p, key)
 		}
 		if p, key, target, err := parseHintIndexKey(b); err == nil &&
-			!bytes.Equal(hintIndexKey(p, key, target)[len(indexPrefix):], b[len(indexPrefix):]) {
+			!bytes.Equal(hintIndexKey(p, key, target)[len(hintIndexPrefix):], b[len(hintIndexPrefix):]) {
 			t.Errorf("index entry %x is read as %d %q for %q", b, p, key, target)
 		}
 		if p, key, err := parseCursor(b); err == nil && !bytes.Equal(encodeCursor(p, key), b) {

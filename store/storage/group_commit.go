@@ -5,8 +5,8 @@ import (
 	"sync"
 )
 
-// groupBytesMax is the size from which a group takes no more batches.
-const groupBytesMax = 1 << 20
+// commitGroupBytesMax is the size from which a group takes no more batches.
+const commitGroupBytesMax = 1 << 20
 
 // A groupCommitter combines the batches of concurrent writers, so that they share one sync. It uses
 // no timer, so a single writer is not delayed.
@@ -67,7 +67,7 @@ func (gr *groupCommitter) apply(b *Batch) error {
 func (gr *groupCommitter) join(b *Batch) (g *commitGroup, place int) {
 	gr.mu.Lock()
 	defer gr.mu.Unlock()
-	if gr.open == nil || gr.open.batch.sizeBytes >= groupBytesMax {
+	if gr.open == nil || gr.open.batch.sizeBytes >= commitGroupBytesMax {
 		gr.open = &commitGroup{done: make(chan struct{})}
 	}
 	g = gr.open

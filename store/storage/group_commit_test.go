@@ -23,7 +23,7 @@ func TestWritersThatWaitShareACommitAndItsError(t *testing.T) {
 		})
 
 		errs := make([]error, 4)
-		for i, size := range []int{1, 1, groupBytesMax, 1} {
+		for i, size := range []int{1, 1, commitGroupBytesMax, 1} {
 			var b Batch
 			b.Set([]byte{'a' + byte(i)}, make([]byte, size))
 			go func() { errs[i] = gr.apply(&b) }()

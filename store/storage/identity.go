@@ -14,12 +14,12 @@ import (
 
 const (
 	identityFormat = 1
-	// leaseNumbers is how many counter values one write to disk reserves. A crash wastes at most
-	// that many of 2^64.
-	leaseNumbers = 10_000
-	// counterMax is the highest counter that is accepted from other nodes. Without it, a forged
+	// countersPerLease is how many counter values one write to disk reserves. A crash wastes at
+	// most that many of 2^64.
+	countersPerLease = 10_000
+	// peerCounterMax is the highest counter that is accepted from other nodes. Without it, a forged
 	// counter could use up all numbers of this node.
-	counterMax = 1 << 62
+	peerCounterMax = 1 << 62
 )
 
 // Identity identifies the node in version vectors.
@@ -61,17 +61,17 @@ func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(counterL
 		return nil, err
 	}
 
-	_, clean, err := kv.Get(cleanKey)
+	_, clean, err := kv.Get(cleanShutdownKey)
 	if err != nil {
 		return nil, fmt.Errorf("read the shutdown mark: %w", err)
 	}
 
-	_, restored, err := kv.Get(restoredKey)
+	_, restored, err := kv.Get(restoredFromBackupKey)
 	if err != nil {
 		return nil, fmt.Errorf("read the mark of a restore: %w", err)
 	}
 
-	owner, owned, err := kv.Get(ownerKey) // the earliest releases did not write it
+	owner, owned, err := kv.Get(dirOwnerKey) // the earliest releases did not write it
 	if err != nil {
 		return nil, fmt.Errorf("read the name of the directory's node: %w", err)
 	}
@@ -108,14 +108,14 @@ func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(counterL
 
 	l.next = l.end // the rest of the old lease may have been issued
 	var b Batch
-	b.Delete(cleanKey)
+	b.Delete(cleanShutdownKey)
 	if restored {
-		b.Delete(restoredKey)
+		b.Delete(restoredFromBackupKey)
 	}
 
 	b.Set(identityKey, l.encode())
 	if o.Self != "" {
-		b.Set(ownerKey, []byte(o.Self))
+		b.Set(dirOwnerKey, []byte(o.Self))
 	}
 	if err := errors.Join(keep(l), write(&b)); err != nil {
 		return nil, fmt.Errorf("begin incarnation %d: %w", l.Incarnation, err)
@@ -193,7 +193,7 @@ func (s *counterIssuer) issue(ctx context.Context) (Identity, uint64, error) {
 
 	if l.next >= l.end {
 		longer := l
-		longer.end = l.next + leaseNumbers
+		longer.end = l.next + countersPerLease
 		if err := s.saveLease(longer); err != nil {
 			return Identity{}, 0, fmt.Errorf("lease counters to %d: %w", longer.end, err)
 		}
@@ -229,7 +229,7 @@ func (s *counterIssuer) detectAmnesia(ctx context.Context, rec record, v version
 	if highest == 0 {
 		return false, nil
 	}
-	if highest > counterMax {
+	if highest > peerCounterMax {
 		return false, fmt.Errorf("event %d of this node is too large to be real: %w", highest, store.ErrInvalid)
 	}
 
@@ -248,7 +248,7 @@ func (s *counterIssuer) detectAmnesia(ctx context.Context, rec record, v version
 	later := l
 	later.Incarnation++
 	later.next = max(l.end, highest+1)
-	later.end = later.next + leaseNumbers
+	later.end = later.next + countersPerLease
 	if err := s.saveLease(later); err != nil {
 		return true, fmt.Errorf("begin incarnation %d after amnesia: %w", later.Incarnation, err)
 	}

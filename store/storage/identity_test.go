@@ -53,7 +53,7 @@ func TestCountersAreNeverIssuedTwice(t *testing.T) {
 	var last uint64
 	for identity := range 6 {
 		r := d.open(t)
-		for n := range leaseNumbers + identity%2 { // use up the lease exactly, or start a second one
+		for n := range countersPerLease + identity%2 { // use up the lease exactly, or start a second one
 			_, got, err := r.ids.issue(context.Background())
 			if err != nil {
 				t.Fatal(err)
@@ -208,7 +208,7 @@ func TestImplausiblyLargeCounterIsRefused(t *testing.T) {
 	s := version.Set{}.Put(nil, version.Version{Dot: version.Dot{Actor: version.Actor{
 		Node:  id.Node,
 		Epoch: 1,
-	}, Counter: counterMax + 1}, Tombstone: true})
+	}, Counter: peerCounterMax + 1}, Tombstone: true})
 	if _, err := r.Merge(context.Background(), 0, "k", "", s); !errors.Is(err, store.ErrInvalid) {
 		t.Errorf("merge: got %v, want %v", err, store.ErrInvalid)
 	}

@@ -30,21 +30,21 @@ import (
 //	       i/<len:2><target><part:2><key>           the same hint by target, no value
 //	       x/<part:2><len:2><key><target>           bytes of a damaged hint
 var (
-	identityKey = []byte("m/identity")
-	cleanKey    = []byte("m/clean")
-	historyKey  = []byte("m/history")
-	restoredKey = []byte("m/restored")
-	ownerKey    = []byte("m/owner")
-	leavesKey   = []byte("m/leaves")
-	flushedKey  = []byte("m/flushed")
-	treePrefix  = []byte("m/tree/")
-	dataPrefix  = []byte("d/")
-	leafPrefix  = []byte("t/")
-	listPrefix  = []byte("k/")
-	hintPrefix  = []byte("h/")
+	identityKey           = []byte("m/identity")
+	cleanShutdownKey      = []byte("m/clean")
+	historyKey            = []byte("m/history")
+	restoredFromBackupKey = []byte("m/restored")
+	dirOwnerKey           = []byte("m/owner")
+	leafFormatKey         = []byte("m/leaves")
+	syncBarrierKey        = []byte("m/flushed")
+	treePrefix            = []byte("m/tree/")
+	dataPrefix            = []byte("d/")
+	leafPrefix            = []byte("t/")
+	listIndexPrefix       = []byte("k/")
+	hintPrefix            = []byte("h/")
 
 	quarantinePrefix = []byte("q/")
-	indexPrefix      = []byte("i/")
+	hintIndexPrefix  = []byte("i/")
 )
 
 const partSizeBytes = 2
@@ -83,9 +83,9 @@ func quarantineKey(p ring.Partition, key store.Key) []byte {
 // damagedHintKey returns the database key for the bytes of a damaged hint.
 func damagedHintKey(hint []byte) []byte { return append([]byte("x/"), hint[len(hintPrefix):]...) }
 
-// releasedKey returns the database key for the bytes of a damaged record whose quarantine has
-// ended.
-func releasedKey(p ring.Partition, key store.Key) []byte {
+// releasedQuarantineKey returns the database key for the bytes of a damaged record whose quarantine
+// has ended.
+func releasedQuarantineKey(p ring.Partition, key store.Key) []byte {
 	return prefixedKey([]byte("x/"), p, key)
 }
 
@@ -130,7 +130,7 @@ func hintIndexKey(p ring.Partition, key store.Key, target store.NodeID) []byte {
 
 // parseHintIndexKey is the inverse of hintIndexKey.
 func parseHintIndexKey(b []byte) (p ring.Partition, key store.Key, target store.NodeID, err error) {
-	rest := b[min(len(b), len(indexPrefix)):]
+	rest := b[min(len(b), len(hintIndexPrefix)):]
 	if len(rest) < 2 || len(rest)-2 < int(binary.BigEndian.Uint16(rest)) {
 		return 0, "", "", fmt.Errorf("hint index entry %x: %w", b, store.ErrCorrupt)
 	}

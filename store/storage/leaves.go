@@ -14,9 +14,9 @@ import (
 // leafFormat is the format of stored leaves. Format 1 had no checksum.
 const leafFormat = 2
 
-// leavesMark is stored once all records have leaves and entries in the list index. A release
+// leafFormatMarker is stored once all records have leaves and entries in the list index. A release
 // without the index writes another mark, so the index is never used after such a release has run.
-var leavesMark = []byte{merkle.Format, leafFormat, listFormat}
+var leafFormatMarker = []byte{merkle.Format, leafFormat, listIndexFormat}
 
 // leafSizeBytes is the size of a format, a sum and a checksum.
 const leafSizeBytes = 1 + len(merkle.Sum{}) + 4
@@ -73,7 +73,7 @@ func parseLeafKey(b []byte) (p ring.Partition, key store.Key, err error) {
 // readLeaf returns the stored leaf of a key, or zero if there is none. It reads a damaged leaf
 // several times before it reports an error.
 func (r *Replica) readLeaf(p ring.Partition, key store.Key) (sum merkle.Sum, err error) {
-	for range readsMax {
+	for range recordReadAttempts {
 		if sum, err = r.readLeafOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
 			break
 		}

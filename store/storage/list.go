@@ -37,7 +37,7 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 		return KeyPage{}, fmt.Errorf("list %d keys: %w", want.Limit, store.ErrInvalid)
 	}
 
-	page, places, err := r.scanIndex(ctx, want)
+	page, places, err := r.scanListIndex(ctx, want)
 	if err != nil {
 		return KeyPage{}, fmt.Errorf("list keys of %d partitions: %w", len(want.Partitions), err)
 	}
@@ -73,8 +73,8 @@ func (r *Replica) listedState(ctx context.Context, at partitionKey, entry versio
 	return entry, nil
 }
 
-// scanIndex reads the entries of a page, and where their records are. A damaged entry is zero.
-func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, places []partitionKey, err error) {
+// scanListIndex reads the entries of a page, and where their records are. A damaged entry is zero.
+func (r *Replica) scanListIndex(ctx context.Context, want KeyRange) (page KeyPage, places []partitionKey, err error) {
 	if !r.gate.enter() {
 		return page, nil, store.ErrClosed
 	}
@@ -91,9 +91,9 @@ func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, p
 		}
 	}
 
-	lo, hi := listKeyPrefix(want.Prefix), prefixEnd(listKeyPrefix(want.Prefix))
+	lo, hi := listIndexKeyPrefix(want.Prefix), prefixEnd(listIndexKeyPrefix(want.Prefix))
 	if want.After >= want.Prefix && want.After != "" {
-		lo = listKeyAfter(want.After)
+		lo = listIndexKeyAfter(want.After)
 	}
 	if bytes.Compare(lo, hi) >= 0 || len(page.Unreadable) == len(want.Partitions) {
 		return page, nil, nil
@@ -102,7 +102,7 @@ func (r *Replica) scanIndex(ctx context.Context, want KeyRange) (page KeyPage, p
 	var visitErr error
 	err = r.data.Scan(lo, hi, func(key, entry []byte) bool {
 		var at partitionKey
-		if at, visitErr = parseListKey(key); visitErr != nil || !wanted[at.p] {
+		if at, visitErr = parseListIndexKey(key); visitErr != nil || !wanted[at.p] {
 			return visitErr == nil && ctx.Err() == nil
 		}
 		if page.More = len(places) == want.Limit; page.More {

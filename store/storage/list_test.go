@@ -178,13 +178,13 @@ func TestListingAgreesWithTheRecords(t *testing.T) {
 				delete(sets, key)
 			case do < 19 && !sets[key].IsZero():
 				var b Batch
-				b.Set(listKey(partitionOf(key), key), []byte("damaged"))
+				b.Set(listIndexKey(partitionOf(key), key), []byte("damaged"))
 				err = r.data.Apply(&b, true)
 			case do == 19:
 				var b Batch
-				b.Set(leavesKey, []byte{merkle.Format, leafFormat})
-				b.Delete(listKey(partitionOf(key), key))
-				b.Set(listKey(0, "gone"), nil)
+				b.Set(leafFormatKey, []byte{merkle.Format, leafFormat})
+				b.Delete(listIndexKey(partitionOf(key), key))
+				b.Set(listIndexKey(0, "gone"), nil)
 				err = r.data.Apply(&b, true)
 				closeReplica(t, r)
 				r = d.open(t)
@@ -216,7 +216,7 @@ func TestCheckCorrectsTheListIndex(t *testing.T) {
 	r := openReplica(t, newDisk("a"))
 	mustPut(t, r, "a", "", 1, nil)
 	var b Batch
-	b.Delete(listKey(partitionOf("a"), "a"))
+	b.Delete(listIndexKey(partitionOf("a"), "a"))
 	if err := r.data.Apply(&b, true); err != nil {
 		t.Fatal(err)
 	}

@@ -16,13 +16,13 @@ import (
 // version set without the values. Entries are ordered by key over all partitions, so a page of a
 // listing is one short scan that reads no record.
 
-// listFormat is the format of the index. It is stored once, in leavesMark.
-const listFormat = 1
+// listIndexFormat is the format of the index. It is stored once, in leafFormatMarker.
+const listIndexFormat = 1
 
-// listKeyPrefix returns the common prefix of the entries of all keys that begin with key. Zero
+// listIndexKeyPrefix returns the common prefix of the entries of all keys that begin with key. Zero
 // bytes are escaped, so that the partition number after a key does not affect the order.
-func listKeyPrefix(key store.Key) []byte {
-	b := append(make([]byte, 0, len(listPrefix)+len(key)+2+partSizeBytes), listPrefix...)
+func listIndexKeyPrefix(key store.Key) []byte {
+	b := append(make([]byte, 0, len(listIndexPrefix)+len(key)+2+partSizeBytes), listIndexPrefix...)
 	for i := range len(key) {
 		if b = append(b, key[i]); key[i] == 0 {
 			b = append(b, 0xff)
@@ -31,17 +31,17 @@ func listKeyPrefix(key store.Key) []byte {
 	return b
 }
 
-func listKey(p ring.Partition, key store.Key) []byte {
-	return binary.BigEndian.AppendUint16(append(listKeyPrefix(key), 0, 0), uint16(p))
+func listIndexKey(p ring.Partition, key store.Key) []byte {
+	return binary.BigEndian.AppendUint16(append(listIndexKeyPrefix(key), 0, 0), uint16(p))
 }
 
-// listKeyAfter returns a database key that sorts after the entries of key, and before those of all
-// later keys.
-func listKeyAfter(key store.Key) []byte { return append(listKeyPrefix(key), 0, 1) }
+// listIndexKeyAfter returns a database key that sorts after the entries of key, and before those of
+// all later keys.
+func listIndexKeyAfter(key store.Key) []byte { return append(listIndexKeyPrefix(key), 0, 1) }
 
-// parseListKey is the inverse of listKey.
-func parseListKey(at []byte) (partitionKey, error) {
-	escaped, part, _ := bytes.Cut(bytes.TrimPrefix(at, listPrefix), []byte{0, 0})
+// parseListIndexKey is the inverse of listIndexKey.
+func parseListIndexKey(at []byte) (partitionKey, error) {
+	escaped, part, _ := bytes.Cut(bytes.TrimPrefix(at, listIndexPrefix), []byte{0, 0})
 	if len(escaped) == 0 || len(part) != partSizeBytes {
 		return partitionKey{}, fmt.Errorf("key %x of the list index: %w", at, store.ErrCorrupt)
 	}
@@ -72,12 +72,12 @@ func withoutValues(s version.Set) version.Set {
 
 // setListEntry adds the entry of a record to the batch that writes the record.
 func (b *Batch) setListEntry(p ring.Partition, key store.Key, rec record) {
-	b.Set(listKey(p, key), encodeListEntry(rec))
+	b.Set(listIndexKey(p, key), encodeListEntry(rec))
 }
 
-// checkListEntry corrects the entry of a record. The caller must have locked the key.
-func (r *Replica) checkListEntry(p ring.Partition, key store.Key, rec record) error {
-	got, _, err := r.data.Get(listKey(p, key))
+// correctListEntry corrects the entry of a record. The caller must have locked the key.
+func (r *Replica) correctListEntry(p ring.Partition, key store.Key, rec record) error {
+	got, _, err := r.data.Get(listIndexKey(p, key))
 	if err != nil && !errors.Is(err, store.ErrCorrupt) {
 		return err
 	}

@@ -18,23 +18,23 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// blockSize is the size of the blocks in the engine's logs and manifests. Each block is a list of
-// chunks. A chunk has a checksum (4 bytes), a length (2) and a kind (1). In a log, these are
+// logBlockSize is the size of the blocks in the engine's logs and manifests. Each block is a list
+// of chunks. A chunk has a checksum (4 bytes), a length (2) and a kind (1). In a log, these are
 // followed by the number of the log (4), and by how much of it was on disk before (8), except in
 // the first log of a new database. Described in package record of github.com/cockroachdb/pebble/v2.
-const blockSize = 32 << 10
+const logBlockSize = 32 << 10
 
 // The kinds of chunks: four of a manifest, four of a new database's log, four of other logs. Each
 // four are for a whole record, and for its first, middle and last part.
 const (
-	manifestKinds = 1
-	newKinds      = 5
-	logKinds      = 9
-	kindsEnd      = 13
+	firstManifestChunkKind = 1
+	firstNewLogChunkKind   = 5
+	firstLogChunkKind      = 9
+	chunkKindsEnd          = 13
 )
 
 // chunkHeaderSizes has the size of a chunk's header, by the first kind of each group of four.
-var chunkHeaderSizes = map[byte]int{manifestKinds: 7, newKinds: 11, logKinds: 19}
+var chunkHeaderSizes = map[byte]int{firstManifestChunkKind: 7, firstNewLogChunkKind: 11, firstLogChunkKind: 19}
 
 // A logFile is a log or a manifest of the engine.
 type logFile struct {
@@ -60,20 +60,20 @@ type logChunk struct {
 
 // chunkAt returns the chunk that begins at a position of a block, if it is valid.
 func (l *logFile) chunkAt(block []byte, at int) (c logChunk, ok bool) {
-	if at+chunkHeaderSizes[manifestKinds] > len(block) {
+	if at+chunkHeaderSizes[firstManifestChunkKind] > len(block) {
 		return c, false
 	}
 
 	b := block[at:]
 	kind := b[6]
-	if kind == 0 || kind >= kindsEnd {
+	if kind == 0 || kind >= chunkKindsEnd {
 		return c, false
 	}
 
 	part := (kind - 1) % 4
 	header := chunkHeaderSizes[kind-part]
 	size := header + int(binary.LittleEndian.Uint16(b[4:]))
-	if size > len(b) || (l.number == 0) != (kind < newKinds) ||
+	if size > len(b) || (l.number == 0) != (kind < firstNewLogChunkKind) ||
 		l.number != 0 && binary.LittleEndian.Uint32(b[7:]) != l.number {
 		return c, false
 	}
@@ -84,9 +84,9 @@ func (l *logFile) chunkAt(block []byte, at int) (c logChunk, ok bool) {
 	}
 
 	switch {
-	case kind >= logKinds:
+	case kind >= firstLogChunkKind:
 		c.synced = binary.LittleEndian.Uint64(b[11:])
-	case kind >= newKinds:
+	case kind >= firstNewLogChunkKind:
 		c.synced = math.MaxInt64 // unknown, so assume that everything was synced
 	}
 
@@ -97,16 +97,16 @@ func (l *logFile) chunkAt(block []byte, at int) (c logChunk, ok bool) {
 // maxPadding is the longest rest of a block that is left free because no chunk fits.
 func (l *logFile) maxPadding() int {
 	if l.number == 0 {
-		return chunkHeaderSizes[manifestKinds] - 1
+		return chunkHeaderSizes[firstManifestChunkKind] - 1
 	}
-	return chunkHeaderSizes[logKinds] - 1
+	return chunkHeaderSizes[firstLogChunkKind] - 1
 }
 
 // isEndMarker reports whether a log has its regular end at this position: an empty header with the
 // number of the next log. The number alone is not enough, because a damaged chunk could have it.
 func (l *logFile) isEndMarker(block []byte, at int) bool {
-	return l.number != 0 && at+chunkHeaderSizes[newKinds] <= len(block) &&
-		bytes.Equal(block[at:at+7], []byte{6: newKinds}) && binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
+	return l.number != 0 && at+chunkHeaderSizes[firstNewLogChunkKind] <= len(block) &&
+		bytes.Equal(block[at:at+7], []byte{6: firstNewLogChunkKind}) && binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
 }
 
 // scan finds the end of a file's valid records. The engine treats any invalid chunk as the end,
@@ -118,8 +118,8 @@ func (l *logFile) isEndMarker(block []byte, at int) bool {
 // written so rarely that any data after its end counts as corruption.
 func (l *logFile) scan(r io.Reader) error {
 	var record []byte // the chunks of the current record so far; nil between records
-	block := make([]byte, blockSize)
-	for base := int64(0); ; base += blockSize {
+	block := make([]byte, logBlockSize)
+	for base := int64(0); ; base += logBlockSize {
 		n, err := io.ReadFull(r, block)
 		if errors.Is(err, io.EOF) {
 			return nil
@@ -135,7 +135,7 @@ func (l *logFile) scan(r io.Reader) error {
 					l.hasTrailingBytes = record != nil
 					return nil
 				}
-				if !l.hasTrailingBytes && blockSize-pos <= l.maxPadding() {
+				if !l.hasTrailingBytes && logBlockSize-pos <= l.maxPadding() {
 					break
 				}
 				l.hasTrailingBytes, record = true, nil
@@ -169,7 +169,7 @@ func (l *logFile) scan(r io.Reader) error {
 			}
 			record = nil
 		}
-		l.hasTrailingBytes = l.hasTrailingBytes || record != nil && n < blockSize
+		l.hasTrailingBytes = l.hasTrailingBytes || record != nil && n < logBlockSize
 	}
 }
 
@@ -177,7 +177,7 @@ func (l *logFile) scan(r io.Reader) error {
 // its header states. If no valid chunk is there, the length is damaged, and the next chunk can
 // begin anywhere.
 func (l *logFile) nextChunkOffset(block []byte, at int) int {
-	if at+chunkHeaderSizes[manifestKinds] <= len(block) {
+	if at+chunkHeaderSizes[firstManifestChunkKind] <= len(block) {
 		for _, header := range chunkHeaderSizes {
 			end := at + header + int(binary.LittleEndian.Uint16(block[at+4:]))
 			if _, ok := l.chunkAt(block, end); ok {

@@ -14,13 +14,13 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// wholeDatabase takes the place of a table's name in the damage notes if a database cannot be
+// wholeDatabaseMarker takes the place of a table's name in the damage notes if a database cannot be
 // repaired.
-const wholeDatabase = "*"
+const wholeDatabaseMarker = "*"
 
-// repairsMax limits how often the databases are opened to find and remove damage. Each time
-// removes at least one table, or the database.
-const repairsMax = 100
+// openRepairAttemptsMax limits how often the databases are opened to find and remove damage. Each
+// time removes at least one table, or the database.
+const openRepairAttemptsMax = 100
 
 // openAndRepair opens the databases. It removes damaged tables until everything that the start
 // needs can be read. If that is not enough, it sets a database aside and begins an empty one.
@@ -31,7 +31,7 @@ func (r *Replica) openAndRepair() (err error) {
 	}
 
 	seen := map[string]bool{}
-	for range repairsMax {
+	for range openRepairAttemptsMax {
 		err = r.openAndLoad()
 		found := r.damage.damagedTables("")
 		if err == nil && len(found) == 0 {
@@ -42,7 +42,7 @@ func (r *Replica) openAndRepair() (err error) {
 		}
 		if len(found) == 0 || slices.ContainsFunc(found, func(t string) bool { return seen[t] }) {
 			r.log.Error("could not repair the database", "err", err)
-			r.damage.addTable(path.Join("data", wholeDatabase))
+			r.damage.addTable(path.Join("data", wholeDatabaseMarker))
 		}
 
 		for _, t := range found {
@@ -53,7 +53,7 @@ func (r *Replica) openAndRepair() (err error) {
 		}
 	}
 	return fmt.Errorf("the databases are still damaged after %d attempts to repair them: %w",
-		repairsMax, cmp.Or(err, store.ErrCorrupt))
+		openRepairAttemptsMax, cmp.Or(err, store.ErrCorrupt))
 }
 
 // A cachedEngine is an engine behind its cache of recent writes.
@@ -68,7 +68,7 @@ func (c cachedEngine) Flush() error { return c.engine.Flush() }
 // hint counts.
 func (r *Replica) openAndLoad() error {
 	r.engines, r.ledger.targets, r.ledger.total, r.ledger.bytes = map[string]*pebbleKV{}, nil, 0, 0
-	r.quarantine.keys, r.forest.trees, r.forest.wrote = nil, nil, nil
+	r.quarantine.keys, r.forest.trees, r.forest.leafWriteCounts = nil, nil, nil
 	for _, name := range []string{"data", "hints"} {
 		kv, err := r.openEngine(name)
 		if err != nil {
@@ -79,11 +79,11 @@ func (r *Replica) openAndLoad() error {
 			r.hints = r.wrapEngine(kv)
 			continue
 		}
-		r.recent = newWriteCacheKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
-		r.data = r.wrapEngine(cachedEngine{r.recent, kv})
+		r.writeCache = newWriteCacheKV(kv, cmp.Or(r.opts.CacheSizeBytes, CacheSizeBytesDefault)/4)
+		r.data = r.wrapEngine(cachedEngine{r.writeCache, kv})
 	}
 
-	_, clean, err := r.data.Get(cleanKey) // openIdentity deletes it
+	_, clean, err := r.data.Get(cleanShutdownKey) // openIdentity deletes it
 	if err != nil {
 		return fmt.Errorf("read the shutdown mark: %w", err)
 	}
@@ -125,7 +125,7 @@ func (r *Replica) closeEngines() error {
 func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 	tables := r.damage.damagedTables(name)
 	// Damaged hints are set aside as a whole. Owners get the writes from the remaining copies.
-	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name, wholeDatabase))) {
+	if len(tables) > 0 && (name == "hints" || slices.Contains(tables, path.Join(name, wholeDatabaseMarker))) {
 		if err := r.setDatabaseAside(name, nil); err != nil {
 			return nil, err
 		}
@@ -152,7 +152,7 @@ func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 		err = replayLogRecords(kv, taken)
 	}
 	if err == nil {
-		err = r.removeTables(kv, tables)
+		err = r.removeUnreadableSpans(kv, tables)
 	}
 	if err != nil {
 		return nil, errors.Join(err, kv.Close())
@@ -177,8 +177,8 @@ func (r *Replica) engineOptions(name string) PebbleOptions {
 	}
 }
 
-// reportDamagedTable notes a table that the engine could not read, or wholeDatabase. It is removed
-// at the next start.
+// reportDamagedTable notes a table that the engine could not read, or wholeDatabaseMarker. It is
+// removed at the next start.
 func (r *Replica) reportDamagedTable(table string) {
 	if r.damage.addTable(table) {
 		r.tables.Add(1)
@@ -208,7 +208,7 @@ func allPartitions() []ring.Partition {
 // collection of tombstones.
 func (r *Replica) setDatabaseAside(name string, cause error) error {
 	if name == "data" {
-		r.damage.addTable(path.Join("hints", wholeDatabase))
+		r.damage.addTable(path.Join("hints", wholeDatabaseMarker))
 		if err := r.markPartitionsLost(allPartitions()); err != nil {
 			return err
 		}
@@ -315,6 +315,6 @@ func replayLogRecords(kv *pebbleKV, taken []logFile) error {
 	}
 
 	var end Batch
-	end.Set(flushedKey, nil)
+	end.Set(syncBarrierKey, nil)
 	return kv.Apply(&end, true)
 }

@@ -10,13 +10,13 @@ import (
 
 const (
 	// keys written between two pauses: about 0.2 ms of work if values are small
-	paceKeys  = 64
-	pacePause = time.Millisecond // longest pause
-	paceLook  = 64               // pauses between two checks of the engine's backlog
+	keysPerPause          = 64
+	pacePauseMax          = time.Millisecond // longest pause
+	pausesPerBacklogCheck = 64               // pauses between two checks of the engine's backlog
 	// up to this many sublevels in level 0, which is usual, pauses have their full length
-	paceWaiting = 4
-	// with this many there are no pauses; writes stall at sublevelsMax
-	paceNoPauses = 8
+	fullPauseSublevelsMax = 4
+	// with this many there are no pauses; writes stall at l0SublevelsToStall
+	noPauseSublevelsMin = 8
 )
 
 // A tableWritePacer adds pauses while the engine writes tables, so that requests need not wait for
@@ -43,25 +43,25 @@ func (p *tableWritePacer) newCollector() pebble.BlockPropertyCollector {
 // pauseForBacklog returns the length of a pause, given the number of sublevels that wait for
 // compaction.
 func pauseForBacklog(waiting int) time.Duration {
-	left := min(max(paceNoPauses-waiting, 0), paceNoPauses-paceWaiting)
-	return pacePause * time.Duration(left) / (paceNoPauses - paceWaiting)
+	left := min(max(noPauseSublevelsMin-waiting, 0), noPauseSublevelsMin-fullPauseSublevelsMax)
+	return pacePauseMax * time.Duration(left) / (noPauseSublevelsMin - fullPauseSublevelsMax)
 }
 
 type pacingCollector struct {
-	pacer  *tableWritePacer
-	keys   int // since the last pause
-	pauses int
-	pause  time.Duration
-	logged uint64 // bytes in the engine's log when the table was started
+	pacer           *tableWritePacer
+	keys            int // since the last pause
+	pauses          int
+	pause           time.Duration
+	logBytesAtStart uint64 // bytes in the engine's log when the table was started
 }
 
-// AddPointKey pauses after every paceKeys keys.
+// AddPointKey pauses after every keysPerPause keys.
 func (t *pacingCollector) AddPointKey(pebble.InternalKey, []byte) error {
-	if t.keys++; t.keys < paceKeys {
+	if t.keys++; t.keys < keysPerPause {
 		return nil
 	}
 	t.keys = 0
-	if t.pauses%paceLook == 0 {
+	if t.pauses%pausesPerBacklogCheck == 0 {
 		t.adjustPause()
 	}
 	t.pauses++
@@ -79,11 +79,11 @@ func (t *pacingCollector) adjustPause() {
 	}
 	m := db.Metrics()
 	if t.pauses == 0 {
-		t.logged = m.WAL.BytesIn
+		t.logBytesAtStart = m.WAL.BytesIn
 	}
 	t.pause = pauseForBacklog(int(m.Levels[0].Sublevels))
 	// writes come so fast that the next memtable would fill up before this table is done
-	if m.WAL.BytesIn-t.logged > t.pacer.memtableSize/4 {
+	if m.WAL.BytesIn-t.logBytesAtStart > t.pacer.memtableSize/4 {
 		t.pause = 0
 	}
 }

@@ -26,7 +26,7 @@ func TestTablesAreWrittenWithPausesUnlessWritesWait(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			var pauses atomic.Int32
 			kv := openTestPebble(t, PebbleOptions{Pause: func(time.Duration) { pauses.Add(1) }})
-			for i := range 20 { // many times paceKeys
+			for i := range 20 { // many times keysPerPause
 				b := &Batch{}
 				for j := range 1000 {
 					b.Set(fmt.Appendf(nil, "k%d-%d", j, i), make([]byte, 100))

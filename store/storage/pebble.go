@@ -34,7 +34,7 @@ const (
 	memtablesMax             = 2 // with more, writes wait
 	openFilesMax             = 500
 	// bits per key in the Bloom filters: 1% of the lookups of a missing key read the table
-	filterBits = 10
+	bloomBitsPerKey = 10
 	// the format of the engine's files; a newer one needs a row in docs/dev/FORMATS.md, because
 	// no older release can read it
 	engineFormat = pebble.FormatValueSeparation
@@ -167,7 +167,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		Cache:                       cache,
 		MemTableSize:                uint64(o.MemtableSizeBytes),
 		MemTableStopWritesThreshold: memtablesMax,
-		L0StopWritesThreshold:       math.MaxInt32, // see waitForCompactions
+		L0StopWritesThreshold:       math.MaxInt32, // see stallIfCompactionsLag
 		MaxOpenFiles:                openFilesMax,
 		FormatMajorVersion:          engineFormat,
 		Logger:                      k.log,
@@ -184,7 +184,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		// Levels 1 to 5 get the filter of level 0. The last level has none: most keys that a read
 		// looks for there exist.
 		Levels: [7]pebble.LevelOptions{0: {FilterPolicy: bloom.FilterPolicy(
-			filterBits)}, 6: {FilterPolicy: pebble.NoFilterPolicy}},
+			bloomBitsPerKey)}, 6: {FilterPolicy: pebble.NoFilterPolicy}},
 		WALMinSyncInterval:      func() time.Duration { return o.GroupCommit },
 		BlockPropertyCollectors: tables,
 		// the statistics help compactions only in much larger databases
@@ -205,13 +205,13 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 			k.pacer.urgent.Add(1)
 			_ = db.Close() // nothing was acknowledged yet
 		}
-		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(haltErr, k.unlock()))
+		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(haltErr, k.unlockDir()))
 	}
 	if err != nil {
 		if !isSystemError(err) {
 			err = fmt.Errorf("%w: %w", store.ErrCorrupt, err)
 		}
-		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(err, k.unlock()))
+		return nil, fmt.Errorf("open %s: %w", o.Dir, errors.Join(err, k.unlockDir()))
 	}
 
 	k.db = db
@@ -240,7 +240,7 @@ func (k *pebbleKV) lockDir(fs vfs.FS, dir string) error {
 		err = checkNoDatabaseFiles(fs, dir)
 	}
 	if err != nil {
-		return errors.Join(err, k.unlock())
+		return errors.Join(err, k.unlockDir())
 	}
 	return nil
 }
@@ -257,7 +257,7 @@ func checkNoDatabaseFiles(fs vfs.FS, dir string) error {
 	return err
 }
 
-func (k *pebbleKV) unlock() error {
+func (k *pebbleKV) unlockDir() error {
 	if k.lock == nil {
 		return nil
 	}
@@ -283,7 +283,7 @@ type pebbleKV struct {
 
 	onStall func(begins bool)
 	// flushes so far, and how many there were when level 0 was last found to have room
-	flushes, roomAt atomic.Uint64
+	flushes, flushesAtLastL0Room atomic.Uint64
 }
 
 // fatalError returns the error after which no write is accepted: a write error of the disk, or an
@@ -317,7 +317,7 @@ func (k *pebbleKV) Apply(b *Batch, sync bool) error {
 	k.disk.waiting.Add(1) // must come before the check for the error, see haltOnErrorFS.Create
 	defer k.disk.waiting.Add(-1)
 
-	k.waitForCompactions()
+	k.stallIfCompactionsLag()
 	if err := k.fatalError(); err != nil {
 		return fmt.Errorf("apply: %w", err)
 	}
@@ -393,7 +393,7 @@ func (k *pebbleKV) Scan(lo, hi []byte, fn func(key, value []byte) bool) (err err
 func (k *pebbleKV) Close() error {
 	close(k.disk.closing)
 	k.pacer.urgent.Add(1) // Close waits for tables that are being written
-	return errors.Join(k.db.Close(), k.unlock())
+	return errors.Join(k.db.Close(), k.unlockDir())
 }
 
 // A pebbleLogger forwards log messages and remembers the first fatal error. Pebble calls Fatalf

@@ -211,7 +211,7 @@ func (r *Replica) Restore(
 	if whole {
 		b.Delete(at)
 		if len(n.damagedBytes) > 0 { // the other owners may have missed a write that these bytes have
-			b.Set(releasedKey(p, key), n.damagedBytes)
+			b.Set(releasedQuarantineKey(p, key), n.damagedBytes)
 		}
 	} else {
 		b.Set(at, n.encode())

@@ -70,7 +70,7 @@ func TestDamagedRecordIsRestoredByAllOtherOwners(t *testing.T) {
 	if s := r.Stats(); s.SetAside != 0 || s.Restored != 1 {
 		t.Errorf("counted %+v, want 1 restored and none in quarantine", s)
 	}
-	if kept, _, err := r.data.Get(releasedKey(p, key)); err != nil || len(kept) == 0 {
+	if kept, _, err := r.data.Get(releasedQuarantineKey(p, key)); err != nil || len(kept) == 0 {
 		t.Errorf("the damaged bytes were not kept: %v", err)
 	}
 	if check := mustCheck(t, r); check.Damaged+check.Drift() > 0 {

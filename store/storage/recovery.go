@@ -16,8 +16,9 @@ import (
 	"cartwheel/store/version"
 )
 
-// asideName matches the directories with damaged files, such as data.damaged and hints.damaged.2.
-var asideName = regexp.MustCompile(`^(data|hints)\.damaged(\.\d+)?$`)
+// damagedDirPattern matches the directories with damaged files, such as data.damaged and
+// hints.damaged.2.
+var damagedDirPattern = regexp.MustCompile(`^(data|hints)\.damaged(\.\d+)?$`)
 
 // newDamagedDirPath returns an unused path in dir for damaged files of the database db.
 func newDamagedDirPath(fs vfs.FS, dir, db string) string {
@@ -34,7 +35,7 @@ func newDamagedDirPath(fs vfs.FS, dir, db string) string {
 // They may have the only copies of some writes, see [Replica.Salvage].
 func (r *Replica) DamagedDirs() []string {
 	names, _ := r.opts.FS.List(r.opts.Dir) // after an error, none is reported or deleted
-	names = slices.DeleteFunc(names, func(n string) bool { return !asideName.MatchString(n) })
+	names = slices.DeleteFunc(names, func(n string) bool { return !damagedDirPattern.MatchString(n) })
 	slices.Sort(names)
 	return names
 }
@@ -55,7 +56,7 @@ func (r *Replica) Recovered(ctx context.Context, p ring.Partition, _ bool) error
 	// Delete before saving. After a crash the last partition is still lost, and this is repeated.
 	if last := r.damage.markRecovered(p); last {
 		r.log.Info("copied all lost partitions from their other owners")
-		r.deleteRedundantDirs(ctx)
+		r.deleteRedundantDamagedDirs(ctx)
 	}
 	if err := r.damage.save(ctx); err != nil {
 		r.damage.markLost(p)
@@ -75,12 +76,12 @@ func (d *damageNotes) markRecovered(p ring.Partition) (last bool) {
 	return d.lostCount.Load() == 0
 }
 
-// deleteRedundantDirs deletes each damaged directory that can be read completely, and whose writes
-// are all in the node's records again.
+// deleteRedundantDamagedDirs deletes each damaged directory that can be read completely, and whose
+// writes are all in the node's records again.
 //
 // That the other owners were asked proves nothing: they may have lost their data too, or never
 // have received a write. So the proof is a comparison with the directory's own contents.
-func (r *Replica) deleteRedundantDirs(ctx context.Context) {
+func (r *Replica) deleteRedundantDamagedDirs(ctx context.Context) {
 	for _, name := range r.DamagedDirs() {
 		dir := path.Join(r.opts.Dir, name)
 		unreadable, err := r.scanDamagedDatabase(ctx, dir, func(h Hint) error {

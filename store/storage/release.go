@@ -45,12 +45,12 @@ func (r *Replica) ReleaseKey(ctx context.Context, p ring.Partition, key store.Ke
 
 	var b Batch
 	b.Delete(quarantineKey(p, key))
-	b.Set(releasedKey(p, key), decodeQuarantineNote(stored).damagedBytes)
+	b.Set(releasedQuarantineKey(p, key), decodeQuarantineNote(stored).damagedBytes)
 	var sum merkle.Sum
 	switch since, err := r.readOwnRecord(p, key); {
 	case errors.Is(err, store.ErrCorrupt):
 		b.Delete(dataKey(p, key))
-		b.Delete(listKey(p, key))
+		b.Delete(listIndexKey(p, key))
 	case err != nil:
 		return false, err
 	case since.ownBytes > 0:

@@ -36,7 +36,7 @@ type Replica struct {
 	log         *slog.Logger
 	data, hints KV
 	engines     map[string]*pebbleKV // the databases, by directory name; the map does not change
-	recent      *writeCacheKV        // the cache of recent writes between data and its engine
+	writeCache  *writeCacheKV        // the cache of recent writes between data and its engine
 	ids         *counterIssuer
 	// by partition and key; a lock covers the record and all hints of the key
 	locks      lockTable
@@ -167,7 +167,7 @@ func (r *Replica) Close() error {
 	err = errors.Join(err, r.hints.Close())
 	if err == nil && r.Healthy() == nil {
 		var b Batch
-		b.Set(cleanKey, nil)
+		b.Set(cleanShutdownKey, nil)
 		r.storeTrees(&b)
 		err = r.write(r.data, &b)
 	}
@@ -216,7 +216,7 @@ func (r *Replica) Fence(err error) {
 	if r.fenceErr.CompareAndSwap(nil, &err) {
 		r.writeErr.CompareAndSwap(nil, &err)
 		r.log.Error("this disk was rolled back and may hold values that were deleted", "err", err)
-		r.reportDamagedTable(path.Join("data", wholeDatabase))
+		r.reportDamagedTable(path.Join("data", wholeDatabaseMarker))
 	}
 }
 
@@ -286,11 +286,11 @@ func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key) (key
 	if r.damage.isLost(p) {
 		return keyCopies{}, fmt.Errorf("get %q: %w", key, lostPartitionError(p))
 	}
-	return r.readLocked(ctx, "get", p, key, r.loadCopies)
+	return r.lockAndLoad(ctx, "get", p, key, r.loadRecordAndHints)
 }
 
-// readLocked locks and loads a key. It fails if the record is damaged.
-func (r *Replica) readLocked(
+// lockAndLoad locks and loads a key. It fails if the record is damaged.
+func (r *Replica) lockAndLoad(
 	ctx context.Context,
 	what string,
 	p ring.Partition,
@@ -338,9 +338,9 @@ func (r *Replica) Hints(ctx context.Context, p ring.Partition, key store.Key) ([
 	return out, nil
 }
 
-// loadCopies reads the record and the hints of a key. It sets a damaged record aside. The caller
-// must have locked the key.
-func (r *Replica) loadCopies(p ring.Partition, key store.Key) (keyCopies, error) {
+// loadRecordAndHints reads the record and the hints of a key. It sets a damaged record aside. The
+// caller must have locked the key.
+func (r *Replica) loadRecordAndHints(p ring.Partition, key store.Key) (keyCopies, error) {
 	c, err := r.loadOwnRecord(p, key)
 	if err != nil {
 		return keyCopies{}, err
@@ -361,12 +361,12 @@ func (r *Replica) loadOwnRecord(p ring.Partition, key store.Key) (c keyCopies, e
 	return c, err
 }
 
-// readsMax is how often a record is read before it counts as damaged. The error may have happened
-// during the read, so another read can succeed.
-const readsMax = 3
+// recordReadAttempts is how often a record is read before it counts as damaged. The error may have
+// happened during the read, so another read can succeed.
+const recordReadAttempts = 3
 
 func (r *Replica) readOwnRecord(p ring.Partition, key store.Key) (c keyCopies, err error) {
-	for range readsMax {
+	for range recordReadAttempts {
 		if c, err = r.readOwnRecordOnce(p, key); !errors.Is(err, store.ErrCorrupt) {
 			break
 		}

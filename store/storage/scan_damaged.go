@@ -15,8 +15,8 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// engineMetadata matches the engine's files that hold no keys or values.
-var engineMetadata = regexp.MustCompile(`^(LOCK|(MANIFEST|OPTIONS)-\d+|marker\..*|.*\.dbtmp)$`)
+// engineMetadataFilePattern matches the engine's files that hold no keys or values.
+var engineMetadataFilePattern = regexp.MustCompile(`^(LOCK|(MANIFEST|OPTIONS)-\d+|marker\..*|.*\.dbtmp)$`)
 
 // An engineEntry is one change of a database key in a table or log. Of two entries for a key, the
 // one with the higher sequence number is newer.
@@ -34,7 +34,7 @@ func (r *Replica) scanDamagedDatabase(
 	ctx context.Context, dir string, fn func(Hint) error,
 ) (unreadable []string, err error) {
 	deletedAt := map[string]pebble.SeqNum{}
-	if _, err := r.eachEntry(ctx, dir, func(_ string, e engineEntry) error {
+	if _, err := r.eachTableAndLogEntry(ctx, dir, func(_ string, e engineEntry) error {
 		if e.deleted && (IsRecord(e.key) || IsHint(e.key)) {
 			deletedAt[string(e.key)] = max(deletedAt[string(e.key)], e.seq)
 		}
@@ -44,7 +44,7 @@ func (r *Replica) scanDamagedDatabase(
 	}
 
 	corrupted := map[string]bool{} // files with a record whose checksum is wrong
-	unreadable, err = r.eachEntry(ctx, dir, func(file string, e engineEntry) error {
+	unreadable, err = r.eachTableAndLogEntry(ctx, dir, func(file string, e engineEntry) error {
 		if e.deleted || !IsRecord(e.key) && !IsHint(e.key) || e.seq < deletedAt[string(e.key)] {
 			return nil
 		}
@@ -61,9 +61,9 @@ func (r *Replica) scanDamagedDatabase(
 	return slices.Compact(unreadable), err
 }
 
-// eachEntry calls fn for all readable entries in the tables and logs of a directory, until fn
-// fails. It returns the names of the files that are damaged, or are not the engine's.
-func (r *Replica) eachEntry(
+// eachTableAndLogEntry calls fn for all readable entries in the tables and logs of a directory,
+// until fn fails. It returns the names of the files that are damaged, or are not the engine's.
+func (r *Replica) eachTableAndLogEntry(
 	ctx context.Context, dir string, fn func(file string, e engineEntry) error,
 ) (unreadable []string, err error) {
 	names, err := r.opts.FS.List(dir)
@@ -80,7 +80,7 @@ func (r *Replica) eachEntry(
 			return err == nil
 		}
 
-		complete := engineMetadata.MatchString(name)
+		complete := engineMetadataFilePattern.MatchString(name)
 		if number := logNumber(name); number != 0 {
 			complete = eachLogEntry(r.opts.FS, dir, logFile{name: name, number: number}, visit)
 		} else if strings.HasSuffix(name, tableSuffix) {

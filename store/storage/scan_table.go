@@ -31,7 +31,7 @@ func (k *pebbleKV) eachTableEntry(ctx context.Context, file string, visit func(e
 		index, _ = table.Layout() // nil if it is damaged, too
 	}
 
-	for stored := range intactBlocks(ctx, k.readableBytes(file), index) {
+	for stored := range intactBlocks(ctx, k.readFileZeroingBadPages(file), index) {
 		for _, e := range blockEntries(stored) {
 			if bytes.Compare(e.key, last) > 0 && !visit(e) {
 				return false
@@ -61,8 +61,8 @@ func tableEntry(k pebble.InternalKey, value []byte) engineEntry {
 	return engineEntry{k.UserKey, value, k.SeqNum(), !set}
 }
 
-// readableBytes returns a file, with zeros for the pages that the disk cannot read.
-func (k *pebbleKV) readableBytes(file string) []byte {
+// readFileZeroingBadPages returns a file, with zeros for the pages that the disk cannot read.
+func (k *pebbleKV) readFileZeroingBadPages(file string) []byte {
 	const page = 4096
 	f, err := k.disk.Open(file)
 	if err != nil {
@@ -86,8 +86,8 @@ func (k *pebbleKV) readableBytes(file string) []byte {
 // of its columns, 7; see Pebble's package colblk. Snappy keeps these bytes, after at most 10 of
 // its own.
 const (
-	dataMark                  = "\x00\x00\x01\x07"
-	dataMarkAt, dataMarkAtMax = 2, 12
+	dataBlockSignature                                    = "\x00\x00\x01\x07"
+	dataBlockSignatureOffset, dataBlockSignatureOffsetMax = 2, 12
 )
 
 // intactBlocks yields the blocks of a table whose checksums match. Without the index it searches
@@ -105,14 +105,14 @@ func intactBlocks(ctx context.Context, table []byte, index *sstable.Layout) iter
 		}
 		for rest := table; ctx.Err() == nil; {
 			b := leadingBlock(rest)
-			mark := bytes.Index(rest, []byte(dataMark))
+			mark := bytes.Index(rest, []byte(dataBlockSignature))
 			switch {
 			case mark < 0, b != nil && !yield(b):
 				return
 			case b != nil:
 				rest = rest[len(b):]
 			default:
-				rest = rest[max(1, mark-dataMarkAtMax):]
+				rest = rest[max(1, mark-dataBlockSignatureOffsetMax):]
 			}
 		}
 	}
@@ -145,7 +145,7 @@ func blockEntries(stored []byte) (entries []engineEntry) {
 
 	data := make([]byte, size)
 	if block.DecompressInto(compression, stored[:end], data) != nil ||
-		bytes.Index(data, []byte(dataMark)) != dataMarkAt {
+		bytes.Index(data, []byte(dataBlockSignature)) != dataBlockSignatureOffset {
 		return nil
 	}
 

@@ -83,7 +83,7 @@ func TestScanFindsEveryIntactBlock(t *testing.T) {
 }
 
 func FuzzIntactBlocks(f *testing.F) {
-	f.Add([]byte("\x05\x00" + dataMark + "\x00\x01\x00\x00\x00"))
+	f.Add([]byte("\x05\x00" + dataBlockSignature + "\x00\x01\x00\x00\x00"))
 	f.Fuzz(func(t *testing.T, table []byte) {
 		for b := range intactBlocks(t.Context(), table, nil) {
 			h := block.Handle{Length: uint64(len(b) - block.TrailerLen)}

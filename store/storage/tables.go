@@ -15,9 +15,10 @@ import (
 	"cartwheel/store/ring"
 )
 
-// removeTables removes the unreadable parts of damaged tables from the data. That also removes
-// readable records in the same range of keys, so it first keeps a copy of all tables in the range.
-func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
+// removeUnreadableSpans removes the unreadable parts of damaged tables from the data. That also
+// removes readable records in the same range of keys, so it first keeps a copy of all tables in the
+// range.
+func (r *Replica) removeUnreadableSpans(kv *pebbleKV, tables []string) error {
 	if len(tables) == 0 {
 		return nil
 	}
@@ -66,7 +67,7 @@ func (r *Replica) removeTables(kv *pebbleKV, tables []string) error {
 // they were in the range, because the rest of the data is useless without them.
 func (r *Replica) deleteSpan(kv *pebbleKV, s keySpan) error {
 	var facts Batch
-	for _, at := range [][]byte{identityKey, ownerKey, historyKey, restoredKey} {
+	for _, at := range [][]byte{identityKey, dirOwnerKey, historyKey, restoredFromBackupKey} {
 		if !s.contains(at) {
 			continue
 		}
@@ -78,20 +79,20 @@ func (r *Replica) deleteSpan(kv *pebbleKV, s keySpan) error {
 			}
 			ok = value != nil
 		case err != nil: // treat the node as restored from a backup, so that it gets a new number
-			at, value, ok = restoredKey, nil, true
+			at, value, ok = restoredFromBackupKey, nil, true
 		}
 		if ok {
 			facts.Set(at, value)
 		}
 	}
 
-	facts.Delete(cleanKey)  // the stored hash trees are outdated
-	facts.Delete(leavesKey) // leaves and records no longer match
+	facts.Delete(cleanShutdownKey) // the stored hash trees are outdated
+	facts.Delete(leafFormatKey)    // leaves and records no longer match
 
 	// Also delete the mark before the range. Otherwise, after a crash in between, nothing would
 	// show that entries of the list index are missing.
 	var mark Batch
-	mark.Delete(leavesKey)
+	mark.Delete(leafFormatKey)
 	if err := kv.Apply(&mark, true); err != nil {
 		return err
 	}

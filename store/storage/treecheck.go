@@ -15,8 +15,9 @@ import (
 // damaged records.
 type TreeCheck = admin.TreeCheck
 
-// checkBytes is the cost of checking one key, in bytes for Admit: reading the record and its leaf.
-const checkBytes = 1 << 10
+// keyCheckCostBytes is the cost of checking one key, in bytes for Admit: reading the record and its
+// leaf.
+const keyCheckCostBytes = 1 << 10
 
 // CheckTrees compares the hash trees with the records. It reads all data from disk, and so finds
 // records that were damaged since they were written. Such a record gets a leaf that no other node
@@ -30,9 +31,9 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	}
 	defer r.gate.leave()
 
-	r.recent.purge() // read recent writes from the disk, too
-	if err := r.eachKey(dataPrefix, func(page [][]byte) error {
-		if err := r.opts.Admit(ctx, len(page)*checkBytes); err != nil {
+	r.writeCache.purge() // read recent writes from the disk, too
+	if err := r.eachKeyPage(dataPrefix, func(page [][]byte) error {
+		if err := r.opts.Admit(ctx, len(page)*keyCheckCostBytes); err != nil {
 			return err
 		}
 		for _, at := range page {
@@ -49,8 +50,8 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 		return check, fmt.Errorf("check hash trees: records: %w", err)
 	}
 
-	if err := r.eachKey(leafPrefix, func(page [][]byte) error {
-		if err := r.opts.Admit(ctx, len(page)*checkBytes); err != nil {
+	if err := r.eachKeyPage(leafPrefix, func(page [][]byte) error {
+		if err := r.opts.Admit(ctx, len(page)*keyCheckCostBytes); err != nil {
 			return err
 		}
 		for _, at := range page {
@@ -68,7 +69,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	}
 
 	for _, p := range r.forest.partitions() {
-		if err := r.checkSums(ctx, p, &check); err != nil {
+		if err := r.checkTreeAgainstLeaves(ctx, p, &check); err != nil {
 			return check, fmt.Errorf("check hash trees: partition %d: %w", p, err)
 		}
 	}
@@ -93,7 +94,7 @@ func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key
 	if err != nil {
 		return err
 	}
-	if err := r.checkListEntry(p, key, rec); err != nil {
+	if err := r.correctListEntry(p, key, rec); err != nil {
 		return err
 	}
 
@@ -140,8 +141,8 @@ func (r *Replica) deleteOrphanedLeaf(ctx context.Context, p ring.Partition, key 
 	return r.writeWithLeaf(&Batch{}, p, key, merkle.Sum{})
 }
 
-// checkSums compares a tree in memory with the leaves on disk.
-func (r *Replica) checkSums(ctx context.Context, p ring.Partition, check *TreeCheck) error {
+// checkTreeAgainstLeaves compares a tree in memory with the leaves on disk.
+func (r *Replica) checkTreeAgainstLeaves(ctx context.Context, p ring.Partition, check *TreeCheck) error {
 	if err := r.opts.Admit(ctx, 0); err != nil {
 		return err
 	}

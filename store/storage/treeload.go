@@ -15,13 +15,13 @@ import (
 // from the leaves. If the disk has no leaves of the current format, it creates them from the
 // records.
 func (r *Replica) loadTrees(clean bool) error {
-	format, ok, err := r.data.Get(leavesKey)
+	format, ok, err := r.data.Get(leafFormatKey)
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
 	}
-	if !ok || !bytes.Equal(format, leavesMark) {
+	if !ok || !bytes.Equal(format, leafFormatMarker) {
 		r.log.Info("building hash trees and the list index from records")
-		if err := r.buildLeaves(); err != nil {
+		if err := r.rebuildLeavesAndListIndex(); err != nil {
 			return fmt.Errorf("build hash trees: %w", err)
 		}
 	}
@@ -31,7 +31,7 @@ func (r *Replica) loadTrees(clean bool) error {
 		return fmt.Errorf("load hash trees: %w", err)
 	}
 	if clean && kept != nil {
-		r.forest.trees, r.forest.wrote = kept, map[ring.Partition]uint64{}
+		r.forest.trees, r.forest.leafWriteCounts = kept, map[ring.Partition]uint64{}
 		return nil
 	}
 
@@ -39,8 +39,8 @@ func (r *Replica) loadTrees(clean bool) error {
 	if errors.Is(err, store.ErrCorrupt) {
 		r.drift.Add(1)
 		r.log.Error("could not read the leaves, building hash trees from records", "err", err)
-		r.forest.trees, r.forest.wrote = nil, nil
-		err = errors.Join(r.buildLeaves(), r.buildTreesFromLeaves())
+		r.forest.trees, r.forest.leafWriteCounts = nil, nil
+		err = errors.Join(r.rebuildLeavesAndListIndex(), r.buildTreesFromLeaves())
 	}
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
@@ -87,13 +87,13 @@ func (r *Replica) buildTreesFromLeaves() error {
 	})
 }
 
-// buildLeaves replaces the leaves of all records, and the list index. It writes the mark that they
-// exist last, so after a crash it starts again.
-func (r *Replica) buildLeaves() error {
-	for _, prefix := range [][]byte{leafPrefix, listPrefix} {
-		if err := r.eachKey(prefix, func(page [][]byte) error {
+// rebuildLeavesAndListIndex replaces the leaves of all records, and the list index. It writes the
+// mark that they exist last, so after a crash it starts again.
+func (r *Replica) rebuildLeavesAndListIndex() error {
+	for _, prefix := range [][]byte{leafPrefix, listIndexPrefix} {
+		if err := r.eachKeyPage(prefix, func(page [][]byte) error {
 			var b Batch
-			b.Delete(leavesKey)
+			b.Delete(leafFormatKey)
 			for _, at := range page {
 				b.Delete(at)
 			}
@@ -103,7 +103,7 @@ func (r *Replica) buildLeaves() error {
 		}
 	}
 
-	if err := r.eachKey(dataPrefix, func(page [][]byte) error {
+	if err := r.eachKeyPage(dataPrefix, func(page [][]byte) error {
 		var b Batch
 		for _, at := range page {
 			p, key, err := parseCursor(at[len(dataPrefix):])
@@ -123,13 +123,13 @@ func (r *Replica) buildLeaves() error {
 	}
 
 	var b Batch
-	b.Set(leavesKey, leavesMark)
+	b.Set(leafFormatKey, leafFormatMarker)
 	return r.write(r.data, &b)
 }
 
-// eachKey calls fn for all database keys with the prefix, one page at a time. fn may use the
+// eachKeyPage calls fn for all database keys with the prefix, one page at a time. fn may use the
 // database and keep the slices.
-func (r *Replica) eachKey(prefix []byte, fn func(page [][]byte) error) error {
+func (r *Replica) eachKeyPage(prefix []byte, fn func(page [][]byte) error) error {
 	for lo := prefix; lo != nil; {
 		var page [][]byte
 		if err := r.data.Scan(lo, prefixEnd(prefix), func(at, _ []byte) bool {

@@ -19,8 +19,8 @@ type partitionTrees struct {
 	trees map[ring.Partition]*merkle.Tree
 	// A check detects concurrent writes with these counts: the replaced leaves, and the writes
 	// that may be on disk but are not in the sums yet.
-	wrote   map[ring.Partition]uint64
-	writing map[ring.Partition]int
+	leafWriteCounts map[ring.Partition]uint64
+	writing         map[ring.Partition]int
 }
 
 // beginWrite announces a write of leaves. Call end after the sums were updated.
@@ -43,13 +43,13 @@ func (pt *partitionTrees) replaceLeaf(p ring.Partition, key store.Key, before, a
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
 	pt.tree(p).Replace(merkle.SegmentOf(key), before, after)
-	pt.wrote[p]++
+	pt.leafWriteCounts[p]++
 }
 
 // tree returns the tree of a partition. The caller must hold the lock.
 func (pt *partitionTrees) tree(p ring.Partition) *merkle.Tree {
 	if pt.trees == nil {
-		pt.trees, pt.wrote = map[ring.Partition]*merkle.Tree{}, map[ring.Partition]uint64{}
+		pt.trees, pt.leafWriteCounts = map[ring.Partition]*merkle.Tree{}, map[ring.Partition]uint64{}
 	}
 	if pt.trees[p] == nil {
 		pt.trees[p] = &merkle.Tree{}
@@ -74,7 +74,7 @@ func (pt *partitionTrees) withTree(p ring.Partition, fn func(t *merkle.Tree, wro
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
 	t := pt.tree(p)
-	fn(t, pt.wrote[p])
+	fn(t, pt.leafWriteCounts[p])
 }
 
 // A TreeStat describes the tree of a partition.

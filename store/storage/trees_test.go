@@ -308,14 +308,14 @@ func TestUnchangedMergeRepairsTheLeaf(t *testing.T) {
 func TestUnreadableTreesAreRebuilt(t *testing.T) {
 	for name, change := range map[string]func(b *Batch, r *Replica){
 		"no leaves yet": func(b *Batch, r *Replica) {
-			b.Delete(leavesKey)
+			b.Delete(leafFormatKey)
 			b.Delete(leafKey(partitionOf("k7"), "k7"))
 		},
 		"leaves of another format": func(b *Batch, r *Replica) {
-			b.Set(leavesKey, []byte{merkle.Format + 1})
+			b.Set(leafFormatKey, []byte{merkle.Format + 1})
 		},
 		"an old leaf of no record": func(b *Batch, r *Replica) {
-			b.Delete(leavesKey)
+			b.Delete(leafFormatKey)
 			b.Set(leafKey(partitionOf("x"), "x"), []byte{0})
 		},
 		"a damaged leaf": func(b *Batch, r *Replica) {
@@ -349,7 +349,7 @@ func TestUnreadableTreesAreRebuilt(t *testing.T) {
 				var b Batch
 				change(&b, r)
 				if !clean {
-					b.Delete(cleanKey)
+					b.Delete(cleanShutdownKey)
 				}
 				if err := kv.Apply(&b, true); err != nil {
 					t.Fatal(err)

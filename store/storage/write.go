@@ -62,7 +62,7 @@ func (r *Replica) put(
 		return version.Set{}, err
 	}
 
-	held, err := r.loadCopies(p, key)
+	held, err := r.loadRecordAndHints(p, key)
 	if err != nil {
 		return version.Set{}, err
 	}

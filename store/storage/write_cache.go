@@ -37,9 +37,9 @@ type cacheStripe struct {
 }
 
 const (
-	recentEntrySizeBytes = 128 // approximate overhead of an entry
+	cacheEntryOverheadBytes = 128 // approximate overhead of an entry
 	// the cache has room for at least this many entries; larger values are not cached
-	recentEntriesMin = 64
+	cacheEntriesMin = 64
 )
 
 // newWriteCacheKV returns a KV that caches up to sizeBytesMax bytes. 0 caches nothing.
@@ -53,7 +53,7 @@ func newWriteCacheKV(kv KV, sizeBytesMax int) *writeCacheKV {
 }
 
 func (v *cacheEntry) sizeBytes(keySizeBytes int) int {
-	return recentEntrySizeBytes + keySizeBytes + cap(v.value)
+	return cacheEntryOverheadBytes + keySizeBytes + cap(v.value)
 }
 
 func (w *writeCacheKV) Get(key []byte) ([]byte, bool, error) {
@@ -103,8 +103,8 @@ func (w *writeCacheKV) endWrite(b *Batch, written bool) {
 		s := w.stripeFor(o.key)
 		v := cacheEntry{value: o.value, deleted: o.deleted}
 		// The list index is read by scans, which do not use the cache.
-		if written && !s.overlapped && !bytes.HasPrefix(o.key, listPrefix) &&
-			v.sizeBytes(len(o.key)) <= w.sizeBytesMax/recentEntriesMin {
+		if written && !s.overlapped && !bytes.HasPrefix(o.key, listIndexPrefix) &&
+			v.sizeBytes(len(o.key)) <= w.sizeBytesMax/cacheEntriesMin {
 			w.insert(o.key, v)
 		} else {
 			w.values.Remove(string(o.key))

@@ -126,7 +126,7 @@ func TestRecentWriteCacheStaysWithinItsSize(t *testing.T) {
 		}
 	}
 
-	fit := (64 << 10) / (recentEntrySizeBytes + len("k000") + len(value))
+	fit := (64 << 10) / (cacheEntryOverheadBytes + len("k000") + len(value))
 	for i := range 1000 {
 		before := under.gets
 		if _, ok, err := kv.Get(fmt.Appendf(nil, "k%03d", i)); !ok || err != nil {

@@ -12,11 +12,11 @@ import (
 )
 
 const (
-	// segmentsAtOnce is the number of differing segments whose leaves are read together.
-	segmentsAtOnce = 16
-	// passesMax is how often a partition is compared with one owner at most. Later differences
+	// segmentsPerLeafRead is the number of differing segments whose leaves are read together.
+	segmentsPerLeafRead = 16
+	// copyPassesMax is how often a partition is compared with one owner at most. Later differences
 	// come from current writes, which also reach this node directly.
-	passesMax = 4
+	copyPassesMax = 4
 )
 
 // Sync copies to this node all data that the owners in h.Oldest have for the partitions that it
@@ -72,7 +72,7 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History, v transition
 // copyPartition copies a partition from one node and repeats the comparison until nothing is
 // missing.
 func (t *Transfers) copyPartition(ctx context.Context, v transition.Version, j partitionJob) error {
-	for pass := range passesMax {
+	for pass := range copyPassesMax {
 		changed, err := t.copyPass(ctx, v, j)
 		if err != nil {
 			return err
@@ -80,7 +80,7 @@ func (t *Transfers) copyPartition(ctx context.Context, v transition.Version, j p
 		if changed == 0 {
 			return nil
 		}
-		if pass == passesMax-1 {
+		if pass == copyPassesMax-1 {
 			t.log.Info("a partition kept changing while it was copied",
 				"partition", j.partition, "peer", j.peer, "keys", changed)
 		}
@@ -96,7 +96,7 @@ func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partit
 		return 0, err
 	}
 
-	for chunk := range slices.Chunk(segments, segmentsAtOnce) {
+	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
 		differences, err := w.Leaves(ctx, chunk)
 		if err != nil {
 			return changed, err

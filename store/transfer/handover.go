@@ -41,7 +41,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History, v transi
 		if err != nil {
 			return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 		}
-		for chunk := range slices.Chunk(segments, segmentsAtOnce) {
+		for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
 			if err := t.handOverSegments(ctx, v, j, chunk); err != nil {
 				return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 			}
@@ -93,7 +93,7 @@ func (t *Transfers) handOverSegments(
 			if errors.Is(err, store.ErrCorrupt) {
 				t.log.Error("a record that another node owns cannot be read; it stays here",
 					"key", string(k), "err", err)
-				t.unsent[k] = true
+				t.unreadableKeys[k] = true
 				continue
 			}
 			if err != nil {
@@ -111,14 +111,14 @@ func (t *Transfers) handOverSegments(
 	return nil
 }
 
-// sizeBytesMax limits the size of one message, unless a single record is larger.
-const sizeBytesMax = 1 << 20
+// messageSizeBytesMax limits the size of one message, unless a single record is larger.
+const messageSizeBytesMax = 1 << 20
 
 // sendRecords sends records to a node, in messages of limited size.
 func (t *Transfers) sendRecords(ctx context.Context, j partitionJob, states []storage.State) error {
 	for len(states) > 0 {
 		count, size := 0, 0
-		for count < len(states) && (count == 0 || size < sizeBytesMax) {
+		for count < len(states) && (count == 0 || size < messageSizeBytesMax) {
 			size += len(states[count].Key) + len(states[count].Set.Encode())
 			count++
 		}
@@ -163,7 +163,7 @@ func (t *Transfers) dropUnownedPartitions(ctx context.Context) (err error) {
 		switch err := t.dropPartition(ctx, tree.Partition); {
 		case ctx.Err() != nil:
 			return context.Cause(ctx)
-		case errors.Is(err, errBusy):
+		case errors.Is(err, errLayoutChanging):
 			return nil
 		case err != nil:
 			errs = append(errs, fmt.Errorf("drop partition %d: %w", tree.Partition, err))
@@ -195,7 +195,7 @@ func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 	}
 
 	dropped := 0
-	for chunk := range slices.Chunk(segments, segmentsAtOnce) {
+	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
 		n, err := t.dropSegments(ctx, p, chunk)
 		if dropped += n; err != nil {
 			return err
@@ -218,7 +218,7 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition, segments
 
 	h := t.opts.Placement.Now()
 	if !h.Settled() || h.Fenced(t.opts.Self) || h.Owns(t.opts.Self, p) {
-		return 0, errBusy
+		return 0, errLayoutChanging
 	}
 	if _, err := t.opts.Local.Release(ctx, p); err != nil {
 		return 0, err
@@ -230,7 +230,7 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition, segments
 		return 0, err
 	}
 
-	clear(t.unsent)
+	clear(t.unreadableKeys)
 	for _, j := range t.handoverJobs(h, h.Oldest(), p) {
 		if err := t.handOverSegments(ctx, h.Oldest(), j, segments); err != nil {
 			return 0, err
@@ -238,7 +238,7 @@ func (t *Transfers) dropSegments(ctx context.Context, p ring.Partition, segments
 	}
 
 	// A record that could not be read may be readable again by now, and DropAll would delete it.
-	known = slices.DeleteFunc(known, func(l merkle.Leaf) bool { return t.unsent[l.Key] })
+	known = slices.DeleteFunc(known, func(l merkle.Leaf) bool { return t.unreadableKeys[l.Key] })
 	dropped := 0
 	for batch := range slices.Chunk(known, t.opts.Batch) {
 		n, err := t.opts.Local.DropAll(ctx, p, batch)
@@ -276,8 +276,8 @@ func (t *Transfers) localLeaves(
 	return all, nil
 }
 
-// errBusy ends a round because the layout changes again.
-var errBusy = errors.New("the layout is changing")
+// errLayoutChanging ends a round because the layout changes again.
+var errLayoutChanging = errors.New("the layout is changing")
 
 // handOverHints sends the hints of a node that was removed to the owners of their keys. They no
 // longer accept normal deliveries from it.

@@ -22,19 +22,19 @@ type Transfers struct {
 	opts Options
 	log  *slog.Logger
 	// held while data moves, so that data that is being copied is not deleted at the same time
-	moving *semaphore.Weighted
-	wake   chan struct{}
-	cancel context.CancelFunc
-	wg     sync.WaitGroup
+	transferLock *semaphore.Weighted
+	wake         chan struct{}
+	cancel       context.CancelFunc
+	wg           sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below; never held during a wait
 	work    Work
 	busy    bool
 	lastErr error // result of the last attempt
 
-	doneVersion uint64 // id of the version that done belongs to; guarded by moving
-	done        map[partitionJob]bool
-	unsent      map[store.Key]bool // records that a handover could not read; guarded by moving
+	doneVersion    uint64 // id of the version that done belongs to; guarded by moving
+	done           map[partitionJob]bool
+	unreadableKeys map[store.Key]bool // records that a handover could not read; guarded by moving
 
 	copied, copiedBytes, handed, dropped, damaged atomic.Uint64
 }
@@ -57,11 +57,11 @@ func Start(o Options) (*Transfers, error) {
 	}
 
 	t := &Transfers{
-		opts:   o,
-		log:    o.Logger.With("component", "transfer"),
-		moving: semaphore.NewWeighted(1),
-		wake:   make(chan struct{}, 1),
-		unsent: map[store.Key]bool{},
+		opts:           o,
+		log:            o.Logger.With("component", "transfer"),
+		transferLock:   semaphore.NewWeighted(1),
+		wake:           make(chan struct{}, 1),
+		unreadableKeys: map[store.Key]bool{},
 	}
 
 	ctx, cancel := context.WithCancel(context.Background())
@@ -120,13 +120,13 @@ func (t *Transfers) endWork(err error) {
 
 // lockTransfers waits until no other transfer runs.
 func (t *Transfers) lockTransfers(ctx context.Context) error {
-	if err := t.moving.Acquire(ctx, 1); err != nil {
+	if err := t.transferLock.Acquire(ctx, 1); err != nil {
 		return context.Cause(ctx)
 	}
 	return nil
 }
 
-func (t *Transfers) unlockTransfers() { t.moving.Release(1) }
+func (t *Transfers) unlockTransfers() { t.transferLock.Release(1) }
 
 // newTreeWalk returns a comparison of a partition with a peer. v decides which keys belong to the
 // partition.

@@ -71,10 +71,10 @@ func (p Protocol) checkCompatible(ctx context.Context, self store.NodeID) error 
 		self, p, theirs, older, store.ErrProtocol)
 }
 
-// checkCalledNode returns an error if a call is meant for another node. A member that has lost its
+// checkTargetNode returns an error if a call is meant for another node. A member that has lost its
 // disk restarts with a new id at the same address. If it answered for the old member, writes that
 // the old member had acknowledged would seem to be missing.
-func checkCalledNode(ctx context.Context, self store.NodeID) error {
+func checkTargetNode(ctx context.Context, self store.NodeID) error {
 	if called := metadata.ValueFromIncomingContext(ctx, headerCalled); len(called) == 1 && called[0] != string(self) {
 		return fmt.Errorf("a call for %s has reached %s, check the addresses: %w", called[0], self, store.ErrElsewhere)
 	}

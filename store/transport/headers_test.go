@@ -47,7 +47,7 @@ func TestOverlappingProtocolVersionsAreAccepted(t *testing.T) {
 			}
 
 			if back := rpc.Decode(rpc.Encode(err, "")); !errors.Is(back, store.ErrProtocol) ||
-				!cannotReplicate(rpc.Encode(err, "")) {
+				!isUnusableReplicaError(rpc.Encode(err, "")) {
 				t.Errorf("over the wire it is %v", back)
 			}
 		})

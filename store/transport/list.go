@@ -25,13 +25,13 @@ type KeyLister interface {
 	Keys(ctx context.Context, want storage.KeyRange) (storage.KeyPage, error)
 }
 
-// keysServer implements the service for listings.
-type keysServer struct {
+// keyListingServer implements the service for listings.
+type keyListingServer struct {
 	storepb.UnimplementedKeysServer
 	s *Server
 }
 
-func (k keysServer) List(ctx context.Context, r *storepb.ListRequest) (*storepb.ListReply, error) {
+func (k keyListingServer) List(ctx context.Context, r *storepb.ListRequest) (*storepb.ListReply, error) {
 	return handleCoordinatorCall(ctx, k.s, "list", func(ctx context.Context) (*storepb.ListReply, error) {
 		lister, ok := k.s.Coordinator.(Lister)
 		if !ok {
@@ -61,7 +61,7 @@ func (p *Peers) Keys(
 		r.Partitions = append(r.Partitions, uint32(part))
 	}
 
-	err = p.callAndReport(ctx, peer, p.opts.Timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+	err = p.callAndNotifyDetector(ctx, peer, p.opts.Timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		reply, err := storepb.NewPeerKeysClient(conn).ReplicaList(ctx, r)
 		if err != nil {
 			return err
@@ -82,13 +82,13 @@ func (p *Peers) Keys(
 	return page, err
 }
 
-// peerKeysServer implements the service for listings of other nodes.
-type peerKeysServer struct {
+// peerKeyListingServer implements the service for listings of other nodes.
+type peerKeyListingServer struct {
 	storepb.UnimplementedPeerKeysServer
 	s *Server
 }
 
-func (p peerKeysServer) ReplicaList(
+func (p peerKeyListingServer) ReplicaList(
 	ctx context.Context, r *storepb.ReplicaListRequest,
 ) (*storepb.ReplicaListReply, error) {
 	return handlePeerCall(ctx, p.s, "replicalist", func(ctx context.Context) (*storepb.ReplicaListReply, error) {

@@ -175,13 +175,13 @@ func (p *Peers) stampToProto(at transition.Stamp) *storepb.Stamp {
 func (p *Peers) call(
 	ctx context.Context, to store.NodeID, timeout time.Duration, f func(context.Context, storepb.PeerClient) error,
 ) error {
-	return p.callAndReport(ctx, to, timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+	return p.callAndNotifyDetector(ctx, to, timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		return f(ctx, storepb.NewPeerClient(conn))
 	})
 }
 
-// callAndReport makes one call and reports its result to the detector.
-func (p *Peers) callAndReport(
+// callAndNotifyDetector makes one call and reports its result to the detector.
+func (p *Peers) callAndNotifyDetector(
 	ctx context.Context,
 	to store.NodeID,
 	timeout time.Duration,
@@ -203,7 +203,7 @@ func (p *Peers) callAndReport(
 	err := f(ctx, conn)
 	switch {
 	case rpc.Canceled(err): // canceled by this side before the peer could answer
-	case rpc.Unanswered(err), cannotReplicate(err):
+	case rpc.Unanswered(err), isUnusableReplicaError(err):
 		p.opts.Detector.Failed(to)
 		p.opts.Silence.Ended(to, false)
 	default:
@@ -224,9 +224,9 @@ func (p *Peers) callAndReport(
 	return nil
 }
 
-// cannotReplicate reports whether the error says that the node cannot serve as a replica: its disk
-// accepts no writes, it speaks another protocol version, or it is another node.
-func cannotReplicate(err error) bool {
+// isUnusableReplicaError reports whether the error says that the node cannot serve as a replica:
+// its disk accepts no writes, it speaks another protocol version, or it is another node.
+func isUnusableReplicaError(err error) bool {
 	err = rpc.Decode(err)
 	return (errors.Is(err, store.ErrReadOnly) || errors.Is(err, store.ErrProtocol) ||
 		errors.Is(err, store.ErrElsewhere)) && !errors.Is(err, store.ErrNoQuorum)

@@ -21,9 +21,9 @@ func handleCoordinatorCall[Reply any](
 	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
 	// Count before the check of draining. If the count is 0 after draining has begun, it stays 0.
-	s.serving.Add(1)
-	defer s.serving.Add(-1)
-	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
+	s.drainableCalls.Add(1)
+	defer s.drainableCalls.Add(-1)
+	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
 		if op == opForward {
 			if err := s.checkCaller(ctx); err != nil {
 				var zero Reply
@@ -45,7 +45,7 @@ const opForward = "forward"
 func handlePeerCall[Reply any](
 	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
-	return withRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
+	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
 		if err := s.checkCaller(ctx); err != nil {
 			var zero Reply
 			return zero, err
@@ -59,15 +59,15 @@ func (s *Server) checkCaller(ctx context.Context) error {
 		s.incompatibleCalls.Add(1)
 		return err
 	}
-	return checkCalledNode(ctx, s.Self)
+	return checkTargetNode(ctx, s.Self)
 }
 
 // Strangers returns how many calls were refused because of the caller's protocol versions.
 func (s *Server) Strangers() uint64 { return s.incompatibleCalls.Load() }
 
-// withRequestID runs a handler with the request's id in its context, and logs slow and failed
-// calls. It assigns an id to a client request that has none.
-func withRequestID[Reply any](
+// runLoggedWithRequestID runs a handler with the request's id in its context, and logs slow and
+// failed calls. It assigns an id to a client request that has none.
+func runLoggedWithRequestID[Reply any](
 	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
 ) (Reply, error) {
 	id := incomingRequestID(ctx)
@@ -86,13 +86,13 @@ func withRequestID[Reply any](
 	began := s.Now()
 	reply, err := f(ctx)
 	err = rpc.Encode(err, id)
-	s.logCall(op, id, s.Now()-began, err)
+	s.logSlowOrFailedCall(op, id, s.Now()-began, err)
 	return reply, err
 }
 
-// logLinesMax limits how many calls are logged per second. The next log line says how many were
-// skipped.
-const logLinesMax = 10
+// logLinesPerSecondMax limits how many calls are logged per second. The next log line says how many
+// were skipped.
+const logLinesPerSecondMax = 10
 
 // A logLimiter counts the log lines of the current second.
 type logLimiter struct {
@@ -109,7 +109,7 @@ func (n *logLimiter) allow(now time.Duration) (ok bool, skipped int) {
 	if second := int64(now / time.Second); second != n.second {
 		n.second, n.logged = second, 0
 	}
-	if n.logged == logLinesMax {
+	if n.logged == logLinesPerSecondMax {
 		n.skipped++
 		return false, 0
 	}
@@ -118,8 +118,9 @@ func (n *logLimiter) allow(now time.Duration) (ok bool, skipped int) {
 	return true, skipped
 }
 
-// logCall logs a call that was slow, or that failed for a reason other than the caller's mistake.
-func (s *Server) logCall(op, id string, took time.Duration, err error) {
+// logSlowOrFailedCall logs a call that was slow, or that failed for a reason other than the
+// caller's mistake.
+func (s *Server) logSlowOrFailedCall(op, id string, took time.Duration, err error) {
 	failed := false
 	switch status.Code(err) {
 	case codes.Unavailable, codes.DeadlineExceeded, codes.ResourceExhausted, codes.Internal, codes.Unknown:
@@ -147,7 +148,7 @@ func (s *Server) logCall(op, id string, took time.Duration, err error) {
 // draining, it stays 0.
 func (s *Server) Drain(draining bool) (inFlight int) {
 	s.draining.Store(draining)
-	return int(s.serving.Load())
+	return int(s.drainableCalls.Load())
 }
 
 // Draining reports whether the server refuses new requests of clients.

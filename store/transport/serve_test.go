@@ -19,20 +19,20 @@ func TestSlowAndFailedCallsAreLoggedWithinALimit(t *testing.T) {
 	s := &Server{Services: Services{
 		Now: func() time.Duration { return now }, Logger: slog.New(slog.NewTextHandler(&log, nil)),
 	}.withDefaults()}
-	s.logCall("get", "fast", time.Millisecond, nil)
-	s.logCall("get", "mistaken", 0, rpc.Encode(store.ErrInvalid, ""))
-	s.logCall("get", "drained", 0, rpc.Encode(store.ErrDraining, ""))
+	s.logSlowOrFailedCall("get", "fast", time.Millisecond, nil)
+	s.logSlowOrFailedCall("get", "mistaken", 0, rpc.Encode(store.ErrInvalid, ""))
+	s.logSlowOrFailedCall("get", "drained", 0, rpc.Encode(store.ErrDraining, ""))
 	if log.Len() > 0 {
 		t.Errorf("logged %s, want nothing", log.String())
 	}
 
-	for range logLinesMax + 3 {
-		s.logCall("get", "slow", s.SlowAfter, nil)
+	for range logLinesPerSecondMax + 3 {
+		s.logSlowOrFailedCall("get", "slow", s.SlowAfter, nil)
 	}
 
 	now += time.Second
-	s.logCall("put", "failed", 0, status.Error(codes.Unavailable, "no quorum"))
-	for text, want := range map[string]int{"call was slow": logLinesMax, "call failed": 1, "not_logged=3": 1} {
+	s.logSlowOrFailedCall("put", "failed", 0, status.Error(codes.Unavailable, "no quorum"))
+	for text, want := range map[string]int{"call was slow": logLinesPerSecondMax, "call failed": 1, "not_logged=3": 1} {
 		if got := strings.Count(log.String(), text); got != want {
 			t.Errorf("%d lines with %q, want %d", got, text, want)
 		}

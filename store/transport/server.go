@@ -110,7 +110,7 @@ type Server struct {
 	handlers sync.WaitGroup
 
 	draining          atomic.Bool
-	serving           atomic.Int64  // calls that would be refused while draining
+	drainableCalls    atomic.Int64  // calls that would be refused while draining
 	generatedIDs      atomic.Uint64 // number of ids given to requests without one
 	incompatibleCalls atomic.Uint64 // calls refused because of their protocol version
 	logLimit          logLimiter
@@ -129,13 +129,13 @@ func (s *Server) Register(r grpc.ServiceRegistrar) {
 func (s *Server) RegisterServing(r grpc.ServiceRegistrar) {
 	s.registerClientServices(r)
 	storepb.RegisterPeerServer(r, peerServer{s: s})
-	storepb.RegisterPeerKeysServer(r, peerKeysServer{s: s})
+	storepb.RegisterPeerKeysServer(r, peerKeyListingServer{s: s})
 }
 
 // registerClientServices adds the services for clients to r.
 func (s *Server) registerClientServices(r grpc.ServiceRegistrar) {
 	storepb.RegisterKVServer(r, kvServer{s: s})
-	storepb.RegisterKeysServer(r, keysServer{s: s})
+	storepb.RegisterKeysServer(r, keyListingServer{s: s})
 }
 
 // RegisterAdmin adds Admin to r, and also the services for clients, so that operators need only one

@@ -6,9 +6,9 @@ import (
 	"cartwheel/store"
 )
 
-// silenceMax is how many calls to a node may fail in a row before further calls count as wasted. A
-// detector needs two, and calls that were under way at that time may also fail.
-const silenceMax = 4
+// consecutiveFailuresMax is how many calls to a node may fail in a row before further calls count
+// as wasted. A detector needs two, and calls that were under way at that time may also fail.
+const consecutiveFailuresMax = 4
 
 // A Silence counts calls to unresponsive peers. It is an independent check of the failure
 // detector, which should prevent most such calls. The zero value is ready to use. It is safe for
@@ -26,7 +26,7 @@ func (s *Silence) beginCall(to store.NodeID) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.consecutive[to] >= silenceMax {
+	if s.consecutive[to] >= consecutiveFailuresMax {
 		s.wasted++
 	}
 }

@@ -9,11 +9,11 @@ func TestCallsToUnresponsivePeerCountAsWasted(t *testing.T) {
 		s.Ended("n2", answered)
 	}
 
-	for range silenceMax {
+	for range consecutiveFailuresMax {
 		call(false)
 	}
 	if got := s.Wasted(); got != 0 {
-		t.Errorf("%d of the first %d calls were wasted, want none: they detect the failure", got, silenceMax)
+		t.Errorf("%d of the first %d calls were wasted, want none: they detect the failure", got, consecutiveFailuresMax)
 	}
 
 	for range 3 {

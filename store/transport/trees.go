@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// leavesMax is the largest number of leaves in one reply.
-const leavesMax = 1024
+// leavesPerReplyMax is the largest number of leaves in one reply.
+const leavesPerReplyMax = 1024
 
 // Trees is the part of this node's storage that gives other nodes access to its hash trees.
 type Trees interface {
@@ -207,8 +207,8 @@ func (p peerServer) TreeLeaves(ctx context.Context, r *storepb.TreeLeavesRequest
 		}
 
 		limit := int(r.GetLimit())
-		if limit == 0 || limit > leavesMax {
-			limit = leavesMax
+		if limit == 0 || limit > leavesPerReplyMax {
+			limit = leavesPerReplyMax
 		}
 
 		reply, after := &storepb.TreeLeavesReply{}, store.Key(r.GetAfter())

@@ -35,13 +35,13 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // that detects damage on disk or on the network.
 func (s Set) Encode() []byte { return s.Append(make([]byte, 0, s.SizeBytesAbout())) }
 
-// vectorEntrySizeBytesAbout is the size of an encoded entry whose counters are small.
-const vectorEntrySizeBytesAbout = 14
+// typicalVectorEntryBytes is the size of an encoded entry whose counters are small.
+const typicalVectorEntryBytes = 14
 
 // SizeBytesAbout estimates the number of bytes that Encode returns, to allocate a buffer.
 func (s Set) SizeBytesAbout() int {
 	const ends, head = 8, 48 // fixed overhead of a set and of each version
-	size := ends + vectorEntrySizeBytesAbout*len(s.Vector)
+	size := ends + typicalVectorEntryBytes*len(s.Vector)
 	for _, v := range s.Versions {
 		size += head + len(v.Value)
 	}
@@ -98,7 +98,7 @@ func DecodeSet(b []byte) (Set, error) {
 	}
 
 	s := Set{Vector: d.vector()}
-	n := d.length(27) // a version takes at least 27 bytes
+	n := d.elementCount(27) // a version takes at least 27 bytes
 	for range n {
 		v := Version{Dot: d.dot()}
 		flags := d.byte()
@@ -109,7 +109,7 @@ func DecodeSet(b []byte) (Set, error) {
 		if flags&flagExpires != 0 {
 			v.Expires = d.varint()
 		}
-		if size := d.length(1); size > 0 {
+		if size := d.elementCount(1); size > 0 {
 			v.Value = append([]byte(nil), d.bytes(size)...)
 		} else if !v.Tombstone {
 			v.Value = []byte{}
@@ -238,9 +238,9 @@ func (d *decoder) varint() int64 {
 	return x
 }
 
-// length reads a length. It refuses a length that the remaining bytes cannot hold at size bytes an
-// element, so that damaged input cannot make us allocate much memory.
-func (d *decoder) length(size int) int {
+// elementCount reads a length. It refuses a length that the remaining bytes cannot hold at size
+// bytes an element, so that damaged input cannot make us allocate much memory.
+func (d *decoder) elementCount(size int) int {
 	n := d.uvarint()
 	if n > uint64(len(d.b)/size) {
 		d.failed = true
@@ -256,7 +256,7 @@ func (d *decoder) dot() Dot {
 
 func (d *decoder) vector() Vector {
 	var v Vector
-	for range d.length(10) {
+	for range d.elementCount(10) {
 		e := d.dot()
 		if len(v) > 0 && v[len(v)-1].Actor.compare(e.Actor) >= 0 {
 			d.failed = true

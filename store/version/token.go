@@ -22,7 +22,7 @@ type Token struct {
 
 // Encode returns the context for key. It contains a hash of the key and a CRC32C.
 func (t Token) Encode(key store.Key) store.Context {
-	b := append(make([]byte, 0, 32+len(t.Hint)+vectorEntrySizeBytesAbout*len(t.Vector)), tokenFormat)
+	b := append(make([]byte, 0, 32+len(t.Hint)+typicalVectorEntryBytes*len(t.Vector)), tokenFormat)
 	b = binary.BigEndian.AppendUint64(b, keyHash(key))
 	b = binary.AppendUvarint(b, uint64(len(t.Hint)))
 	b = append(b, t.Hint...)
@@ -45,7 +45,7 @@ func DecodeToken(key store.Key, c store.Context) (Token, error) {
 		return Token{}, fmt.Errorf("%w: it was issued for another key than %q", store.ErrBadContext, key)
 	}
 
-	t := Token{Hint: store.NodeID(d.bytes(d.length(1)))}
+	t := Token{Hint: store.NodeID(d.bytes(d.elementCount(1)))}
 	t.Vector = d.vector()
 	if err := d.finish(); err != nil {
 		return Token{}, asBadContextError(err)

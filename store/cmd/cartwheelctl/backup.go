@@ -13,8 +13,8 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A backupJSON is the result of a backup or restore on one member.
-type backupJSON struct {
+// A backupResultJSON is the result of a backup or restore on one member.
+type backupResultJSON struct {
 	Member store.NodeID `json:"member"`
 	// on the member's machine; a file if it is one partition
 	Dir   string `json:"dir,omitempty"`
@@ -39,15 +39,15 @@ func backupCommand(g *globalFlags) *cobra.Command {
 			"With --partition, only the owners of that partition copy it, each to a file in backups/NAME. 'restore' reads these files.",
 		Example: "  cartwheelctl backup monday\n  cartwheelctl backup monday --partition 7",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			backups, err := g.runBackupOperation(cmd, partition, func(
+			backups, err := g.runBackupOrRestore(cmd, partition, func(
 				ctx context.Context, a *client.Admin,
-			) (b backupJSON, err error) {
+			) (b backupResultJSON, err error) {
 				if partition < 0 {
 					b.Dir, b.Bytes, err = a.Backup(ctx, args[0])
 					return b, err
 				}
 				f, err := a.Archive(ctx, args[0], ring.Partition(partition))
-				return backupJSON{Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys, LeftOut: f.LeftOut}, err
+				return backupResultJSON{Dir: f.File, Bytes: f.SizeBytes, Keys: f.Keys, LeftOut: f.LeftOut}, err
 			})
 			if backups == nil {
 				return err
@@ -91,9 +91,9 @@ func restoreCommand(g *globalFlags) *cobra.Command {
 					"%w: restore needs --partition; a whole backup is restored by 'cartwheeld --restore DIR'", errUsage)
 			}
 
-			restored, err := g.runBackupOperation(cmd, partition, func(
+			restored, err := g.runBackupOrRestore(cmd, partition, func(
 				ctx context.Context, a *client.Admin,
-			) (b backupJSON, err error) {
+			) (b backupResultJSON, err error) {
 				b.Keys, b.Changed, err = a.Restore(ctx, args[0], ring.Partition(partition))
 				return b, err
 			})
@@ -123,10 +123,10 @@ func addPartitionFlag(cmd *cobra.Command, partition *int) {
 	cmd.Flags().IntVar(partition, "partition", -1, "number of a partition, as 'cartwheelctl ring KEY' shows it")
 }
 
-// runBackupOperation asks all members, or the owners of a partition, and joins their errors.
-func (g *globalFlags) runBackupOperation(
-	cmd *cobra.Command, partition int, query func(context.Context, *client.Admin) (backupJSON, error),
-) (out []backupJSON, err error) {
+// runBackupOrRestore asks all members, or the owners of a partition, and joins their errors.
+func (g *globalFlags) runBackupOrRestore(
+	cmd *cobra.Command, partition int, query func(context.Context, *client.Admin) (backupResultJSON, error),
+) (out []backupResultJSON, err error) {
 	if cmd.Flags().Changed("partition") && (partition < 0 || partition >= ring.PartitionsMax) {
 		return nil, fmt.Errorf("%w: --partition is %d, want a number from 0", errUsage, partition)
 	}

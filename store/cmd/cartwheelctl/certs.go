@@ -13,8 +13,8 @@ import (
 	"cartwheel/store/credentials"
 )
 
-// authorityYears is how long a new authority is valid.
-const authorityYears = 10
+// caValidityYears is how long a new authority is valid.
+const caValidityYears = 10
 
 func certsCommand() *cobra.Command {
 	days := 365
@@ -51,7 +51,7 @@ func makeCerts(cmd *cobra.Command, dir string, names []string, days int) error {
 	now := time.Now()
 	from := now.Add(-time.Hour) // other machines' clocks may be behind
 	a, err := credentials.OpenAuthority(dir, rand.Reader, credentials.Period{
-		From: from, Until: now.AddDate(authorityYears, 0, 0),
+		From: from, Until: now.AddDate(caValidityYears, 0, 0),
 	})
 	if err != nil {
 		return err

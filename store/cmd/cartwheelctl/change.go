@@ -13,13 +13,13 @@ import (
 	"cartwheel/store/client"
 )
 
-// A roleFlags has the flags that describe a node.
-type roleFlags struct {
+// A placementFlags has the flags that describe a node.
+type placementFlags struct {
 	zone     string
 	capacity int
 }
 
-func (r *roleFlags) register(cmd *cobra.Command) {
+func (r *placementFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&r.zone, "zone", "",
 		"name of nodes that may fail together, such as a rack (default: no change, or the zone of the replaced node)")
 	cmd.Flags().IntVar(&r.capacity, "capacity", 0,
@@ -27,7 +27,7 @@ func (r *roleFlags) register(cmd *cobra.Command) {
 }
 
 // apply sets the zone and capacity from the flags in a membership change.
-func (r *roleFlags) apply(cmd *cobra.Command, w client.Wish) client.Wish {
+func (r *placementFlags) apply(cmd *cobra.Command, w client.Wish) client.Wish {
 	if w.Capacity = r.capacity; cmd.Flags().Changed("zone") {
 		w.Zone = &r.zone
 	}
@@ -35,7 +35,7 @@ func (r *roleFlags) apply(cmd *cobra.Command, w client.Wish) client.Wish {
 }
 
 // validate refuses a capacity below 0. 0 means no change.
-func (r *roleFlags) validate() error {
+func (r *placementFlags) validate() error {
 	if r.capacity < 0 {
 		return fmt.Errorf("%w: --capacity is %d, want 1 or more", errUsage, r.capacity)
 	}
@@ -52,7 +52,7 @@ func parseMember(text string) (id store.NodeID, address string, err error) {
 }
 
 func joinCommand(g *globalFlags) *cobra.Command {
-	var r roleFlags
+	var r placementFlags
 	cmd := &cobra.Command{
 		Use:   "join ID[=HOST:PORT]",
 		Short: "Plan that a node becomes a member",
@@ -83,7 +83,7 @@ func leaveCommand(g *globalFlags) *cobra.Command {
 }
 
 func replaceCommand(g *globalFlags) *cobra.Command {
-	var r roleFlags
+	var r placementFlags
 	cmd := &cobra.Command{
 		Use:   "replace ID ID[=HOST:PORT]",
 		Short: "Plan that a new node takes a member's place, zone and capacity",
@@ -105,8 +105,8 @@ func replaceCommand(g *globalFlags) *cobra.Command {
 	return cmd
 }
 
-func setCommand(g *globalFlags) *cobra.Command {
-	var r roleFlags
+func setMemberCommand(g *globalFlags) *cobra.Command {
+	var r placementFlags
 	cmd := &cobra.Command{
 		Use:   "set ID[=HOST:PORT]",
 		Short: "Plan that a member gets another zone, capacity or address",
@@ -154,8 +154,8 @@ func (g *globalFlags) stageChange(cmd *cobra.Command, w client.Wish) error {
 	})
 }
 
-// showStaged prints the plan that is staged on the node.
-func (g *globalFlags) showStaged(cmd *cobra.Command, moves bool) error {
+// showStagedPlan prints the plan that is staged on the node.
+func (g *globalFlags) showStagedPlan(cmd *cobra.Command, moves bool) error {
 	return g.withAdmin(cmd.Context(), func(ctx context.Context, a *client.Admin) error {
 		p, err := a.Plan(ctx)
 		if err != nil {

@@ -80,8 +80,8 @@ func (g *globalFlags) adminAddress(m store.Member) string {
 	return m.Address
 }
 
-// failureText describes in a few words why a member did not answer.
-func failureText(err error) string {
+// memberFailureReason describes in a few words why a member did not answer.
+func memberFailureReason(err error) string {
 	switch {
 	case isServerError(err):
 		return "error: " + err.Error()
@@ -98,7 +98,7 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 	var causes []error
 	for _, a := range answers {
 		if a.err != nil {
-			missing = append(missing, fmt.Sprintf("%s at %s (%s)", a.member.ID, a.member.Address, failureText(a.err)))
+			missing = append(missing, fmt.Sprintf("%s at %s (%s)", a.member.ID, a.member.Address, memberFailureReason(a.err)))
 			causes = append(causes, a.err)
 		}
 	}
@@ -116,7 +116,7 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 // printNothingFound prints that nothing was found. If some members did not answer, it adds how many
 // did. If none answered, it prints nothing.
 func printNothingFound[T any](w io.Writer, nothing string, answers []memberResponse[T]) error {
-	whose, anyAnswered := describeCoverage(answers)
+	whose, anyAnswered := describeAnsweredMembers(answers)
 	if !anyAnswered {
 		return nil
 	}
@@ -124,9 +124,9 @@ func printNothingFound[T any](w io.Writer, nothing string, answers []memberRespo
 	return err
 }
 
-// describeCoverage returns a phrase such as " on the 2 of 3 members that answered", or "" if all
-// answered. anyAnswered is false if none answered.
-func describeCoverage[T any](answers []memberResponse[T]) (text string, anyAnswered bool) {
+// describeAnsweredMembers returns a phrase such as " on the 2 of 3 members that answered", or "" if
+// all answered. anyAnswered is false if none answered.
+func describeAnsweredMembers[T any](answers []memberResponse[T]) (text string, anyAnswered bool) {
 	answered := 0
 	for _, a := range answers {
 		if a.err == nil {
@@ -216,14 +216,14 @@ func statusCommand(g *globalFlags) *cobra.Command {
 
 			for _, a := range answers {
 				if a.err != nil {
-					rows = append(rows, []string{string(a.member.ID), a.member.Address, failureText(a.err)})
+					rows = append(rows, []string{string(a.member.ID), a.member.Address, memberFailureReason(a.err)})
 					list = append(list, statusJSON{Member: a.member.ID, Error: a.err.Error()})
 					continue
 				}
 				s := a.answer
 				list = append(list, newStatusJSON(a.member.ID, s))
 				rows = append(rows, []string{
-					string(s.Node), a.member.Address, stateText(s),
+					string(s.Node), a.member.Address, memberStateText(s),
 					s.Uptime.Round(time.Second).String(), fmt.Sprint(s.Incarnation),
 					fmt.Sprint(s.Hints), fmt.Sprint(s.InFlight), orDash(joinNodeIDs(downPeers(s))),
 					formatRingDigest(s.RingDigest)[:8], clockOffsetText(s),
@@ -261,7 +261,7 @@ func clockOffsetText(s client.Status) string {
 	}
 }
 
-func stateText(s client.Status) string {
+func memberStateText(s client.Status) string {
 	switch {
 	case s.Fault != "":
 		return "read only: " + s.Fault

@@ -114,7 +114,7 @@ func acceptLossCommand(g *globalFlags) *cobra.Command {
 		Example: "  cartwheelctl accept-loss cart:1\n" + `  cartwheelctl accept-loss '"id\x00\x01"'`,
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var key store.Key
-			for _, key = range candidateKeys(args[0]) {
+			for _, key = range literalAndUnquotedKeys(args[0]) {
 				if found, err := acceptLoss(cmd, g, key); found || err != nil {
 					return err
 				}
@@ -124,9 +124,9 @@ func acceptLossCommand(g *globalFlags) *cobra.Command {
 	}
 }
 
-// candidateKeys returns the keys that an argument may mean: itself, and then the key that
+// literalAndUnquotedKeys returns the keys that an argument may mean: itself, and then the key that
 // [printDamage] shows like this. A shell may have removed the quotes.
-func candidateKeys(arg string) []store.Key {
+func literalAndUnquotedKeys(arg string) []store.Key {
 	text, err := strconv.Unquote(`"` + arg + `"`)
 	if strings.HasPrefix(arg, `"`) {
 		text, err = strconv.Unquote(arg)

@@ -46,7 +46,7 @@ func TestKeysAreTakenAsStatusShowsThem(t *testing.T) {
 	for _, key := range []store.Key{"a", "id\x00\x01", "\xff\n", `"a"`, `a\x00`, "'é'"} {
 		shown := fmt.Sprintf("%q", key)
 		for _, arg := range []string{shown, shown[1 : len(shown)-1]} {
-			if got := candidateKeys(arg); got[0] != store.Key(arg) || got[len(got)-1] != key {
+			if got := literalAndUnquotedKeys(arg); got[0] != store.Key(arg) || got[len(got)-1] != key {
 				t.Errorf("%s: got %q, want the argument first and %q last", arg, got, key)
 			}
 		}

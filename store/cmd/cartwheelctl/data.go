@@ -20,7 +20,7 @@ import (
 var contextEncoding = base64.RawURLEncoding
 
 func getCommand(g *globalFlags) *cobra.Command {
-	var c quorumFlags
+	var c consistencyFlags
 	cmd := &cobra.Command{
 		Use:   "get KEY...",
 		Short: "Print the value of a key, or of several",
@@ -30,7 +30,7 @@ func getCommand(g *globalFlags) *cobra.Command {
 			"byte for byte; everywhere else control characters are escaped.",
 		RunE: func(cmd *cobra.Command, args []string) error {
 			if len(args) != 1 {
-				return g.getMany(cmd, c, args)
+				return g.readAndPrintMany(cmd, c, args)
 			}
 
 			res, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
@@ -58,9 +58,9 @@ func getCommand(g *globalFlags) *cobra.Command {
 	return cmd
 }
 
-// getMany prints the values of several keys. A key that could not be read, or has no value, does
-// not keep the others from being printed.
-func (g *globalFlags) getMany(cmd *cobra.Command, c quorumFlags, keys []string) error {
+// readAndPrintMany prints the values of several keys. A key that could not be read, or has no
+// value, does not keep the others from being printed.
+func (g *globalFlags) readAndPrintMany(cmd *cobra.Command, c consistencyFlags, keys []string) error {
 	o, err := c.readOptions()
 	switch {
 	case err != nil:
@@ -90,7 +90,7 @@ func (g *globalFlags) getMany(cmd *cobra.Command, c quorumFlags, keys []string) 
 			}
 			if g.json {
 				errs = append(errs,
-					printJSON(cmd.OutOrStdout(), stateJSON(keys[i], got.Siblings, got.Context, got.Meta)))
+					printJSON(cmd.OutOrStdout(), newKeyJSON(keys[i], got.Siblings, got.Context, got.Meta)))
 			}
 			for _, s := range live {
 				rows = append(rows, []string{plaintext.QuoteIfNeeded(keys[i]), valueText(s)})
@@ -105,14 +105,14 @@ func (g *globalFlags) getMany(cmd *cobra.Command, c quorumFlags, keys []string) 
 }
 
 func siblingsCommand(g *globalFlags) *cobra.Command {
-	var c quorumFlags
+	var c consistencyFlags
 	cmd := &cobra.Command{
 		Use:   "siblings KEY",
 		Short: "Show all versions of a key, their context and who answered",
 		Args:  requireArgs("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			_, err := g.readAndPrint(cmd, c, args[0], func(res store.ReadResult) error {
-				return showState(cmd.OutOrStdout(), res.Siblings, res.Context, res.Meta)
+				return showKeyState(cmd.OutOrStdout(), res.Siblings, res.Context, res.Meta)
 			})
 			return err
 		},
@@ -123,7 +123,7 @@ func siblingsCommand(g *globalFlags) *cobra.Command {
 
 // readAndPrint gets a key and prints it, as JSON or with f.
 func (g *globalFlags) readAndPrint(
-	cmd *cobra.Command, c quorumFlags, key string, f func(store.ReadResult) error,
+	cmd *cobra.Command, c consistencyFlags, key string, f func(store.ReadResult) error,
 ) (res store.ReadResult, err error) {
 	o, err := c.readOptions()
 	if err != nil {
@@ -135,20 +135,20 @@ func (g *globalFlags) readAndPrint(
 			return err
 		}
 		if g.json {
-			return printJSON(cmd.OutOrStdout(), stateJSON(key, res.Siblings, res.Context, res.Meta))
+			return printJSON(cmd.OutOrStdout(), newKeyJSON(key, res.Siblings, res.Context, res.Meta))
 		}
 		return f(res)
 	})
 	return res, err
 }
 
-// contextFlags are the flags that choose which versions a write supersedes.
-type contextFlags struct {
+// causalContextFlags are the flags that choose which versions a write supersedes.
+type causalContextFlags struct {
 	token string
 	merge bool
 }
 
-func (p *contextFlags) register(cmd *cobra.Command) {
+func (p *causalContextFlags) register(cmd *cobra.Command) {
 	cmd.Flags().StringVar(&p.token, "context", "",
 		"supersede the versions that this context covers; reads and writes print a context")
 	cmd.Flags().BoolVar(&p.merge, "merge", false,
@@ -156,7 +156,7 @@ func (p *contextFlags) register(cmd *cobra.Command) {
 }
 
 // causalContext returns the context for the write.
-func (p *contextFlags) causalContext(
+func (p *causalContextFlags) causalContext(
 	cmd *cobra.Command, c *client.Client, key store.Key, o store.WriteOptions,
 ) (store.Context, error) {
 	switch {
@@ -174,8 +174,8 @@ func (p *contextFlags) causalContext(
 }
 
 func putCommand(g *globalFlags) *cobra.Command {
-	var c quorumFlags
-	var p contextFlags
+	var c consistencyFlags
+	var p causalContextFlags
 	var ttl time.Duration
 	cmd := &cobra.Command{
 		Use:   "put KEY VALUE",
@@ -210,8 +210,8 @@ func putCommand(g *globalFlags) *cobra.Command {
 }
 
 func deleteCommand(g *globalFlags) *cobra.Command {
-	var c quorumFlags
-	var p contextFlags
+	var c consistencyFlags
+	var p causalContextFlags
 	cmd := &cobra.Command{
 		Use:   "delete KEY",
 		Short: "Delete the versions of a key that a context covers",
@@ -237,8 +237,8 @@ func deleteCommand(g *globalFlags) *cobra.Command {
 
 func (g *globalFlags) writeAndPrint(
 	cmd *cobra.Command,
-	c quorumFlags,
-	p contextFlags,
+	c consistencyFlags,
+	p causalContextFlags,
 	key string,
 	f func(*client.Client, store.Context, store.WriteOptions) (store.WriteResult, error),
 ) error {
@@ -257,14 +257,14 @@ func (g *globalFlags) writeAndPrint(
 			return err
 		}
 		if g.json {
-			return printJSON(cmd.OutOrStdout(), stateJSON(key, res.Siblings, res.Context, res.Meta))
+			return printJSON(cmd.OutOrStdout(), newKeyJSON(key, res.Siblings, res.Context, res.Meta))
 		}
-		return showState(cmd.OutOrStdout(), res.Siblings, res.Context, res.Meta)
+		return showKeyState(cmd.OutOrStdout(), res.Siblings, res.Context, res.Meta)
 	})
 }
 
-// showState prints siblings, their context, and how the request was served.
-func showState(w io.Writer, siblings []store.Sibling, c store.Context, m store.Meta) error {
+// showKeyState prints siblings, their context, and how the request was served.
+func showKeyState(w io.Writer, siblings []store.Sibling, c store.Context, m store.Meta) error {
 	if len(siblings) == 0 {
 		fmt.Fprintln(w, "no versions")
 	} else {

@@ -12,8 +12,8 @@ import (
 	"cartwheel/store/client"
 )
 
-// drainPoll is the pause between two checks of the requests under way.
-const drainPoll = 100 * time.Millisecond
+// drainPollInterval is the pause between two checks of the requests under way.
+const drainPollInterval = 100 * time.Millisecond
 
 // A drainJSON is the progress of draining a node.
 type drainJSON struct {
@@ -74,7 +74,7 @@ func drainCommand(g *globalFlags) *cobra.Command {
 
 // waitUntilDrained waits until no request is under way.
 func waitUntilDrained(ctx context.Context, a *client.Admin, undo bool) (client.Drain, error) {
-	poll := time.NewTicker(drainPoll)
+	poll := time.NewTicker(drainPollInterval)
 	defer poll.Stop()
 
 	for {

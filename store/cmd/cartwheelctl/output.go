@@ -172,7 +172,7 @@ func newStatusJSON(member store.NodeID, s client.Status) statusJSON {
 // formatRingDigest formats the digest or id of a layout.
 func formatRingDigest(d uint64) string { return fmt.Sprintf("%016x", d) }
 
-func stateJSON(key string, siblings []store.Sibling, c store.Context, m store.Meta) keyJSON {
+func newKeyJSON(key string, siblings []store.Sibling, c store.Context, m store.Meta) keyJSON {
 	out := keyJSON{
 		Key:      key,
 		Siblings: siblingsJSON(siblings),

@@ -48,7 +48,7 @@ func TestDrainedNodeIsShownAsSuch(t *testing.T) {
 		"read only: full disk": {Draining: true, Fault: "full disk"},
 		"working":              {},
 	} {
-		if got := stateText(s); got != want {
+		if got := memberStateText(s); got != want {
 			t.Errorf("got %q, want %q", got, want)
 		}
 	}

@@ -13,14 +13,14 @@ import (
 	"cartwheel/store/ring"
 )
 
-// planFlags are the flags of the plan command, which describe a membership change.
-type planFlags struct {
+// membershipChangeFlags are the flags of the plan command, which describe a membership change.
+type membershipChangeFlags struct {
 	join, leave, zone, capacity []string
 	moves                       bool
 }
 
 func planCommand(g *globalFlags) *cobra.Command {
-	var w planFlags
+	var w membershipChangeFlags
 	cmd := &cobra.Command{
 		Use:   "plan",
 		Short: "Show what a change of members would move",
@@ -32,7 +32,7 @@ func planCommand(g *globalFlags) *cobra.Command {
 		Args: requireArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			if w.isEmpty() {
-				return g.showStaged(cmd, w.moves)
+				return g.showStagedPlan(cmd, w.moves)
 			}
 			return g.withClient(func(c *client.Client) error {
 				now, err := c.Layout(cmd.Context())
@@ -61,10 +61,12 @@ func planCommand(g *globalFlags) *cobra.Command {
 	return cmd
 }
 
-func (w planFlags) isEmpty() bool { return len(w.join)+len(w.leave)+len(w.zone)+len(w.capacity) == 0 }
+func (w membershipChangeFlags) isEmpty() bool {
+	return len(w.join)+len(w.leave)+len(w.zone)+len(w.capacity) == 0
+}
 
 // layoutsBeforeAndAfter returns the current layout, and the one after the change.
-func (w planFlags) layoutsBeforeAndAfter(now client.Layout) (from, to *ring.Layout, err error) {
+func (w membershipChangeFlags) layoutsBeforeAndAfter(now client.Layout) (from, to *ring.Layout, err error) {
 	owners := make([][]store.NodeID, len(now.Partitions))
 	for p, list := range now.Partitions {
 		owners[p] = list[:now.Replicas]
@@ -84,7 +86,7 @@ func (w planFlags) layoutsBeforeAndAfter(now client.Layout) (from, to *ring.Layo
 }
 
 // applyToRoles applies the change to the current roles.
-func (w planFlags) applyToRoles(now []ring.Role) ([]ring.Role, error) {
+func (w membershipChangeFlags) applyToRoles(now []ring.Role) ([]ring.Role, error) {
 	roles := slices.Clone(now)
 	find := func(id string) int {
 		return slices.IndexFunc(roles, func(r ring.Role) bool { return string(r.ID) == id })

@@ -10,9 +10,9 @@ import (
 	"cartwheel/store"
 )
 
-// quorumFlags are the flags for the consistency of one request. If a flag is 0 or empty, the
+// consistencyFlags are the flags for the consistency of one request. If a flag is 0 or empty, the
 // default of the key's bucket applies.
-type quorumFlags struct {
+type consistencyFlags struct {
 	replicas, quorum, owners, durable, confirms int
 
 	strict, sloppy   bool
@@ -22,7 +22,7 @@ type quorumFlags struct {
 	timeout          time.Duration
 }
 
-func (c *quorumFlags) register(cmd *cobra.Command, letter, operation, primaries string) {
+func (c *consistencyFlags) register(cmd *cobra.Command, letter, operation, primaries string) {
 	f := cmd.Flags()
 	f.IntVarP(&c.quorum, operation+"-quorum", letter, 0,
 		"replicas that must answer; 0: the default of the key's bucket")
@@ -35,7 +35,7 @@ func (c *quorumFlags) register(cmd *cobra.Command, letter, operation, primaries 
 		"how long the cluster may take before it gives up; --timeout is how long this command waits")
 }
 
-func (c *quorumFlags) registerRead(cmd *cobra.Command) {
+func (c *consistencyFlags) registerRead(cmd *cobra.Command) {
 	c.register(cmd, "r", "read", "pr")
 	cmd.Flags().StringVar(&c.repair, "repair", "",
 		"when to update replicas that are behind: async, blocking, none, or sampled, which asks no more owners than needed")
@@ -45,7 +45,7 @@ func (c *quorumFlags) registerRead(cmd *cobra.Command) {
 		"return at least what this context covers, or fail; reads and writes print a context")
 }
 
-func (c *quorumFlags) registerWrite(cmd *cobra.Command) {
+func (c *consistencyFlags) registerWrite(cmd *cobra.Command) {
 	c.register(cmd, "w", "write", "pw")
 	cmd.Flags().IntVar(&c.durable, "dw", 0, "replicas that must have the write on disk")
 	cmd.Flags().StringVar(&c.durability, "durability", "",
@@ -53,7 +53,7 @@ func (c *quorumFlags) registerWrite(cmd *cobra.Command) {
 }
 
 // validateCounts refuses negative numbers, which the store would report as large positive ones.
-func (c *quorumFlags) validateCounts(quorum, owners string) error {
+func (c *consistencyFlags) validateCounts(quorum, owners string) error {
 	for _, f := range []struct {
 		flag  string
 		value int
@@ -71,7 +71,7 @@ func (c *quorumFlags) validateCounts(quorum, owners string) error {
 	return nil
 }
 
-func (c *quorumFlags) mode() (store.Mode, error) {
+func (c *consistencyFlags) mode() (store.Mode, error) {
 	switch {
 	case c.strict && c.sloppy:
 		return 0, errors.New("--strict and --sloppy exclude each other")
@@ -83,7 +83,7 @@ func (c *quorumFlags) mode() (store.Mode, error) {
 	return store.ModeDefault, nil
 }
 
-func (c *quorumFlags) readOptions() (store.ReadOptions, error) {
+func (c *consistencyFlags) readOptions() (store.ReadOptions, error) {
 	mode, merr := c.mode()
 	repair, rerr := store.ParseRepair(c.repair)
 	absent, aerr := store.ParseNotFound(c.notFound)
@@ -102,7 +102,7 @@ func (c *quorumFlags) readOptions() (store.ReadOptions, error) {
 	}, nil
 }
 
-func (c *quorumFlags) writeOptions() (store.WriteOptions, error) {
+func (c *consistencyFlags) writeOptions() (store.WriteOptions, error) {
 	mode, merr := c.mode()
 	durability, derr := store.ParseDurability(c.durability)
 	if err := errors.Join(c.validateCounts("--write-quorum", "--pw"),

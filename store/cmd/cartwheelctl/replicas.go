@@ -67,7 +67,7 @@ func replicaRows(copies []memberResponse[client.Copy], owners int) [][]string {
 			role = "fallback"
 		}
 		if a.err != nil {
-			rows = append(rows, []string{string(a.member.ID), role, failureText(a.err)})
+			rows = append(rows, []string{string(a.member.ID), role, memberFailureReason(a.err)})
 			continue
 		}
 		var values []string

@@ -27,15 +27,15 @@ func ringCommand(g *globalFlags) *cobra.Command {
 					return err
 				}
 				if len(args) == 0 {
-					return g.showMembers(cmd, layout)
+					return g.showPartitionCounts(cmd, layout)
 				}
-				return g.showKey(cmd, layout, args[0])
+				return g.showPreferenceList(cmd, layout, args[0])
 			})
 		},
 	}
 }
 
-func (g *globalFlags) showMembers(cmd *cobra.Command, l client.Layout) error {
+func (g *globalFlags) showPartitionCounts(cmd *cobra.Command, l client.Layout) error {
 	type memberJSON struct {
 		ID      store.NodeID `json:"id"`
 		Address string       `json:"address"`
@@ -70,7 +70,7 @@ func (g *globalFlags) showMembers(cmd *cobra.Command, l client.Layout) error {
 	return printTable(cmd.OutOrStdout(), rows)
 }
 
-func (g *globalFlags) showKey(cmd *cobra.Command, l client.Layout, key string) error {
+func (g *globalFlags) showPreferenceList(cmd *cobra.Command, l client.Layout, key string) error {
 	partition, list, err := preferenceList(l, key)
 	if err != nil {
 		return err

@@ -106,7 +106,7 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 			return cmd.Help()
 		},
 		PersistentPreRunE: func(*cobra.Command, []string) error {
-			if err := checkEnvironment(environ); err != nil {
+			if err := checkEnvVarNames(environ); err != nil {
 				return err
 			}
 			return g.applyEnvironment(func(name string) (string, bool) {
@@ -139,7 +139,7 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 	cmd.AddCommand(getCommand(g), siblingsCommand(g), putCommand(g), deleteCommand(g),
 		listCommand(g),
 		ringCommand(g), membersCommand(g), joinCommand(g), leaveCommand(g), replaceCommand(g),
-		setCommand(g), forceRemoveCommand(g),
+		setMemberCommand(g), forceRemoveCommand(g),
 		planCommand(g), commitCommand(g), abortCommand(g), transfersCommand(g), replicasCommand(g),
 		hintsCommand(g), treesCommand(g), backupCommand(g), restoreCommand(g), drainCommand(g),
 		salvageCommand(g), acceptLossCommand(g), statusCommand(g), statsCommand(g), certsCommand(),
@@ -148,8 +148,8 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 	return cmd
 }
 
-// checkEnvironment refuses misspelled environment variables.
-func checkEnvironment(environ []string) error {
+// checkEnvVarNames refuses misspelled environment variables.
+func checkEnvVarNames(environ []string) error {
 	known := []string{
 		"CARTWHEELCTL_SERVER", "CARTWHEELCTL_MAP", "CARTWHEELCTL_ADMIN_PORT",
 		"CARTWHEELCTL_TOKEN_FILE", "CARTWHEELCTL_TLS_CA", "CARTWHEELCTL_TLS_CERT",

@@ -73,7 +73,7 @@ func statsCommand(g *globalFlags) *cobra.Command {
 					nothing = fmt.Sprintf("no counter that begins with %q is above 0", args[0])
 				}
 				err = printNothingFound(cmd.OutOrStdout(), nothing, answers)
-				if _, anyAnswered := describeCoverage(answers); anyAnswered && !all {
+				if _, anyAnswered := describeAnsweredMembers(answers); anyAnswered && !all {
 					fmt.Fprintln(cmd.ErrOrStderr(), "--all also shows counters that are 0")
 				}
 			default:

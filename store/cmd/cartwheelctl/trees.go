@@ -14,8 +14,8 @@ import (
 	"cartwheel/store/merkle"
 )
 
-// A treeJSON compares one partition's hash tree on all owners.
-type treeJSON struct {
+// A treeComparisonJSON compares one partition's hash tree on all owners.
+type treeComparisonJSON struct {
 	Partition int                     `json:"partition"`
 	Equal     bool                    `json:"equal"` // on the owners that answered
 	Roots     map[store.NodeID]string `json:"roots"` // by owner; empty: no keys
@@ -71,7 +71,7 @@ func treesCommand(g *globalFlags) *cobra.Command {
 }
 
 // compareTrees returns the partitions in which any owner has keys.
-func compareTrees(answers []memberResponse[client.TreeReport], layout client.Layout) []treeJSON {
+func compareTrees(answers []memberResponse[client.TreeReport], layout client.Layout) []treeComparisonJSON {
 	type root struct {
 		sum  merkle.Sum
 		keys int
@@ -88,9 +88,9 @@ func compareTrees(answers []memberResponse[client.TreeReport], layout client.Lay
 		}
 	}
 
-	out := []treeJSON{}
+	out := []treeComparisonJSON{}
 	for p, preference := range layout.Partitions {
-		t := treeJSON{Partition: p, Equal: true, Roots: map[store.NodeID]string{}, Keys: map[store.NodeID]int{}}
+		t := treeComparisonJSON{Partition: p, Equal: true, Roots: map[store.NodeID]string{}, Keys: map[store.NodeID]int{}}
 		var first *root
 		some := false
 		for _, owner := range preference[:min(layout.Replicas, len(preference))] {
@@ -119,7 +119,7 @@ func compareTrees(answers []memberResponse[client.TreeReport], layout client.Lay
 
 func showTrees(
 	cmd *cobra.Command,
-	trees []treeJSON,
+	trees []treeComparisonJSON,
 	checks map[store.NodeID]treeCheckJSON,
 	answers []memberResponse[client.TreeReport],
 ) error {
@@ -158,7 +158,7 @@ func showTrees(
 		rows = append(rows, row)
 	}
 
-	whose, anyAnswered := describeCoverage(answers)
+	whose, anyAnswered := describeAnsweredMembers(answers)
 	if !anyAnswered {
 		return nil
 	}

@@ -18,7 +18,7 @@ import (
 
 func cartsCommand(g *globalFlags) *cobra.Command {
 	return dataTypeCommand("carts", "Show and change carts: items with quantities",
-		g.changeCommand("add KEY ITEM[=QUANTITY]...", "Add items to a cart", 2, func(
+		g.changeValueCommand("add KEY ITEM[=QUANTITY]...", "Add items to a cart", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			for _, arg := range args {
@@ -35,10 +35,10 @@ func cartsCommand(g *globalFlags) *cobra.Command {
 				}
 			}
 			return nil
-		}), g.changeCommand("remove KEY ITEM...", "Remove items from a cart, whatever their quantities",
+		}), g.changeValueCommand("remove KEY ITEM...", "Remove items from a cart, whatever their quantities",
 			2, func(cmd *cobra.Command, c *client.Client, key store.Key, args []string) error {
 				return c.Cart(key).RemoveItems(cmd.Context(), args...)
-			}), g.showCommand("Show the items of a cart", func(
+			}), g.showValueCommand("Show the items of a cart", func(
 			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			items, err := c.Cart(key).Items(cmd.Context())
@@ -52,15 +52,15 @@ func cartsCommand(g *globalFlags) *cobra.Command {
 
 func setsCommand(g *globalFlags) *cobra.Command {
 	return dataTypeCommand("sets",
-		"Show and change sets of strings", g.changeCommand("add KEY ELEMENT...", "Add elements to a set", 2, func(
+		"Show and change sets of strings", g.changeValueCommand("add KEY ELEMENT...", "Add elements to a set", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			return c.Set(key).Add(cmd.Context(), args...)
-		}), g.changeCommand("remove KEY ELEMENT...", "Remove elements from a set", 2, func(
+		}), g.changeValueCommand("remove KEY ELEMENT...", "Remove elements from a set", 2, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			return c.Set(key).Remove(cmd.Context(), args...)
-		}), g.showCommand("Show the elements of a set", func(
+		}), g.showValueCommand("Show the elements of a set", func(
 			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			elements, err := c.Set(key).Elements(cmd.Context())
@@ -74,7 +74,7 @@ func setsCommand(g *globalFlags) *cobra.Command {
 
 func countersCommand(g *globalFlags) *cobra.Command {
 	add := func(use, short string, sign int64) *cobra.Command {
-		return g.changeCommand(use, short, 1, func(
+		return g.changeValueCommand(use, short, 1, func(
 			cmd *cobra.Command, c *client.Client, key store.Key, args []string,
 		) error {
 			amount := int64(1)
@@ -89,7 +89,7 @@ func countersCommand(g *globalFlags) *cobra.Command {
 	}
 	return dataTypeCommand("counters", "Show and change counters", add("add KEY [N]", "Add N to a counter, or 1", 1),
 		add("subtract KEY [N]", "Subtract N from a counter, or 1", -1),
-		g.showCommand("Show the value of a counter", func(
+		g.showValueCommand("Show the value of a counter", func(
 			cmd *cobra.Command, c *client.Client, key store.Key,
 		) (any, [][]string, error) {
 			n, err := c.Counter(key).Value(cmd.Context())
@@ -114,8 +114,9 @@ func dataTypeCommand(name, short string, actions ...*cobra.Command) *cobra.Comma
 	return cmd
 }
 
-// changeCommand returns a command that changes the value of a key. args are those after the key.
-func (g *globalFlags) changeCommand(
+// changeValueCommand returns a command that changes the value of a key. args are those after the
+// key.
+func (g *globalFlags) changeValueCommand(
 	use, short string, least int, change func(cmd *cobra.Command, c *client.Client, key store.Key, args []string) error,
 ) *cobra.Command {
 	return &cobra.Command{
@@ -133,8 +134,8 @@ func (g *globalFlags) changeCommand(
 	}
 }
 
-// showCommand returns a command that prints the value of a key, as JSON or as rows.
-func (g *globalFlags) showCommand(
+// showValueCommand returns a command that prints the value of a key, as JSON or as rows.
+func (g *globalFlags) showValueCommand(
 	short string, read func(*cobra.Command, *client.Client, store.Key) (value any, rows [][]string, err error),
 ) *cobra.Command {
 	return &cobra.Command{

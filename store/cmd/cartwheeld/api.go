@@ -28,11 +28,11 @@ type httpAPI struct {
 	intercept    grpc.UnaryServerInterceptor
 	replicaCount func(store.Key) int // N of a key
 
-	routes    map[string]routeHandler // by path
-	get       unaryMethod[storepb.GetRequest, storepb.GetReply]
-	put       unaryMethod[storepb.PutRequest, storepb.PutReply]
-	delete    unaryMethod[storepb.DeleteRequest, storepb.PutReply]
-	bodyBytes atomic.Int64 // total size of the bodies of all running requests
+	routes            map[string]routeHandler // by path
+	get               unaryMethod[storepb.GetRequest, storepb.GetReply]
+	put               unaryMethod[storepb.PutRequest, storepb.PutReply]
+	delete            unaryMethod[storepb.DeleteRequest, storepb.PutReply]
+	inFlightBodyBytes atomic.Int64 // total size of the bodies of all running requests
 }
 
 // A routeHandler answers a request whose body has been read, or returns the error to answer with.
@@ -68,7 +68,7 @@ func addMethodRoutes[Request, Reply any](
 		return reply.(*Reply), nil
 	}
 	a.routes["/v1/"+strings.ToLower(path.Base(name))] = jsonRoute(call)
-	a.routes[name] = connectRoute(name, call)
+	a.routes[name] = connectRPCRoute(name, call)
 	return call
 }
 
@@ -86,10 +86,10 @@ func (a *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		serve = handleNotFound
 	}
 
-	body, release, err := readBody(r, bodyMax, &a.bodyBytes)
+	body, release, err := readBody(r, bodyMax, &a.inFlightBodyBytes)
 	if err != nil {
 		release()
-		refuseBody(w, r, err)
+		sendErrorAndDrainBody(w, r, err)
 		return
 	}
 	defer release()
@@ -97,7 +97,7 @@ func (a *httpAPI) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if id := r.Header.Get(rpc.HeaderRequest); store.IsRequestID(id) {
 		r = r.WithContext(store.WithRequest(r.Context(), id))
 	}
-	if err = checkHeaders(r); err == nil {
+	if err = rejectConditionHeaders(r); err == nil {
 		err = serve(w, r, body)
 	}
 	if err != nil {
@@ -110,9 +110,9 @@ func handleNotFound(http.ResponseWriter, *http.Request, []byte) error {
 		"Not Found: the paths are /v1/keys/KEY, /v1/get, /v1/put, /v1/delete, /v1/list and /v1/ring")
 }
 
-// serveAPI serves clients at --http-listen until end is called. Without an address it serves
+// startHTTPAPI serves clients at --http-listen until end is called. Without an address it serves
 // nothing. open counts the connections of this port and the gRPC port together.
-func serveAPI(
+func startHTTPAPI(
 	s settings,
 	n *node.Node,
 	secure securityOptions,
@@ -141,5 +141,5 @@ func serveAPI(
 	// Reserve a tenth of the connections for gRPC, so that HTTP clients cannot lock out other
 	// nodes.
 	most := s.connectionsMax - s.connectionsMax/10
-	return serveHTTP(limitListener(listener, open, most, log), secure.http, a, gracePeriod, log), nil
+	return startHTTPServer(limitListener(listener, open, most, log), secure.http, a, shutdownGracePeriod, log), nil
 }

@@ -108,10 +108,10 @@ func TestOnlyALimitedPartOfABodyIsRead(t *testing.T) {
 		{"/v1/put", -1, 0, 413, messageBytesMax + 1},
 		{"/v1/keys/k", store.ValueSizeBytesMax + 1, 0, 413, 0},
 		{"/v1/keys/k", -1, 0, 413, store.ValueSizeBytesMax + 1},
-		{"/v1/keys/k", -1, bodiesBytesMax - 1000, 429, 64 << 10},
+		{"/v1/keys/k", -1, inFlightBodyBytesMax - 1000, 429, 64 << 10},
 	} {
 		var a httpAPI
-		a.bodyBytes.Store(c.others)
+		a.inFlightBodyBytes.Store(c.others)
 		body, w := &endlessReader{}, httptest.NewRecorder()
 		r := httptest.NewRequest(http.MethodPut, c.path, body)
 		r.ContentLength = c.length
@@ -120,7 +120,7 @@ func TestOnlyALimitedPartOfABodyIsRead(t *testing.T) {
 			t.Errorf("%+v: %d after %d bytes: %s, want a definite %d after at most %d bytes",
 				c, w.Code, body.read, w.Body, c.status, c.most)
 		}
-		if left := a.bodyBytes.Load(); left != c.others {
+		if left := a.inFlightBodyBytes.Load(); left != c.others {
 			t.Errorf("%+v: %d bytes still count; want %d", c, left, c.others)
 		}
 	}
@@ -187,7 +187,7 @@ func TestConnectionsFitTheLimitOfOpenFiles(t *testing.T) {
 	for files, want := range map[uint64][2]int{256: {128, 16}, 1 << 20: {4096, 256}} {
 		s := settings{connectionsMax: 4096}
 		s.fitConnectionLimits(files, slog.New(slog.DiscardHandler))
-		if got := [2]int{s.connectionsMax, s.sideConnections}; got != want {
+		if got := [2]int{s.connectionsMax, s.adminDebugConnLimit}; got != want {
 			t.Errorf("%d files: got %v, want %v", files, got, want)
 		}
 	}
@@ -204,7 +204,7 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			l, log := bufconn.Listen(1<<16), slog.New(slog.DiscardHandler)
-			end := serveHTTP(limitListener(l, new(atomic.Int64), 1, log), nil, &httpAPI{}, 0, log)
+			end := startHTTPServer(limitListener(l, new(atomic.Int64), 1, log), nil, &httpAPI{}, 0, log)
 			conn, err := l.Dial()
 			if err != nil {
 				t.Fatal(err)
@@ -213,7 +213,7 @@ func TestSilentConnectionsAreClosed(t *testing.T) {
 			fmt.Fprint(conn, c.sent)
 			reply, err := io.ReadAll(conn)
 			if took := time.Since(began); err != nil || !strings.Contains(string(reply), c.reply) ||
-				took < c.after || took > c.after+discardTimeout+time.Second {
+				took < c.after || took > c.after+bodyDiscardTimeout+time.Second {
 				t.Errorf("%s: closed after %v with %q, %v; want %v", name, took, reply, err, c.after)
 			}
 			if err := end(); err != nil {

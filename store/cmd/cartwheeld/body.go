@@ -19,16 +19,16 @@ const (
 	// messageBytesMax limits a message. The largest value fits in base64, also if the client's
 	// library escapes every slash.
 	messageBytesMax = 4 * store.ValueSizeBytesMax
-	// bodiesBytesMax limits the bodies of all requests under way. Further ones are refused.
-	bodiesBytesMax = 128 << 20
-	// discardTimeout is how long the rest of a refused body is read and dropped.
-	discardTimeout = 5 * time.Second
+	// inFlightBodyBytesMax limits the bodies of all requests under way. Further ones are refused.
+	inFlightBodyBytesMax = 128 << 20
+	// bodyDiscardTimeout is how long the rest of a refused body is read and dropped.
+	bodyDiscardTimeout = 5 * time.Second
 )
 
 // readBody returns the decompressed body of a request, or fails if it has more than most bytes.
 // The bytes count toward total until release is called. Call release after an error too.
 func readBody(r *http.Request, most int64, total *atomic.Int64) (body []byte, release func(), err error) {
-	from := &countingReader{Reader: r.Body, total: total}
+	from := &bodyBudgetReader{Reader: r.Body, total: total}
 	release = func() { total.Add(-from.read) }
 	tooLarge := func() error {
 		return rpc.Encode(fmt.Errorf("the body has more than %d bytes: %w", most, store.ErrTooLarge), "")
@@ -63,30 +63,32 @@ func readBody(r *http.Request, most int64, total *atomic.Int64) (body []byte, re
 	return body, release, err
 }
 
-// A countingReader adds what it reads to a total, and fails when that exceeds bodiesBytesMax.
-type countingReader struct {
+// A bodyBudgetReader adds what it reads to a total, and fails when that exceeds
+// inFlightBodyBytesMax.
+type bodyBudgetReader struct {
 	io.Reader
 	read  int64
 	total *atomic.Int64
 }
 
-func (c *countingReader) Read(p []byte) (int, error) {
+func (c *bodyBudgetReader) Read(p []byte) (int, error) {
 	n, err := c.Reader.Read(p)
 	c.read += int64(n)
-	if c.total.Add(int64(n)) > bodiesBytesMax && n > 0 {
-		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", bodiesBytesMax, store.ErrOverloaded)
+	if c.total.Add(int64(n)) > inFlightBodyBytesMax && n > 0 {
+		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", inFlightBodyBytesMax, store.ErrOverloaded)
 	}
 	return n, err
 }
 
-// refuseBody answers at once, and then drops what the client still sends. Many clients read only
-// after they have sent everything, and would see a broken connection instead of the answer.
-func refuseBody(w http.ResponseWriter, r *http.Request, err error) {
+// sendErrorAndDrainBody answers at once, and then drops what the client still sends. Many clients
+// read only after they have sent everything, and would see a broken connection instead of the
+// answer.
+func sendErrorAndDrainBody(w http.ResponseWriter, r *http.Request, err error) {
 	control := http.NewResponseController(w)
 	w.Header().Set("Connection", "close")
 	duplexErr := control.EnableFullDuplex()
 	sendError(w, r, err)
-	if duplexErr == nil && control.Flush() == nil && control.SetReadDeadline(time.Now().Add(discardTimeout)) == nil {
+	if duplexErr == nil && control.Flush() == nil && control.SetReadDeadline(time.Now().Add(bodyDiscardTimeout)) == nil {
 		_, _ = io.Copy(io.Discard, r.Body) // the connection is closed in any case
 	}
 }

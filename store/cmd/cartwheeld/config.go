@@ -29,52 +29,52 @@ const envPrefix = "CARTWHEELD_"
 
 // settings are the values of all flags.
 type settings struct {
-	configFile      string
-	id              string
-	listen          string
-	advertise       string
-	members         []string
-	join            []string
-	bucketFlags     []string
-	buckets         store.Buckets
-	data            string
-	storage         string
-	partitions      int
-	replicas        int
-	readQuorum      int
-	writeQuorum     int
-	replicaTimeout  time.Duration
-	repairInterval  time.Duration
-	tombstoneEvery  time.Duration
-	checkInterval   time.Duration
-	tombstoneGrace  time.Duration
-	restore         string
-	durabilityName  string
-	durability      store.Durability
-	objectBuffer    bool
-	flushAfter      time.Duration
-	groupCommit     time.Duration
-	clockSkew       string
-	cacheSize       int
-	memtableSize    int
-	hintSize        uint64
-	hintRate        int
-	batchKeys       int
-	logLevel        string
-	httpListen      string
-	httpPlaintext   bool
-	debugListen     string
-	adminListen     string
-	adminTokenFile  string
-	requestsMax     int
-	connectionsMax  int
-	transferRate    int
-	admission       string
-	admissionTarget time.Duration // parsed from admission; negative: off
-	tls             tlsSettings
-	sideConnections int      // limit for --admin-listen and for --debug-listen
-	sharesCPUs      bool     // GOMAXPROCS is unset, so the node adjusts it
-	ignoredEnvVars  []string // environment variables that resemble no flag
+	configFile          string
+	id                  string
+	listen              string
+	advertise           string
+	members             []string
+	join                []string
+	bucketFlags         []string
+	buckets             store.Buckets
+	data                string
+	storage             string
+	partitions          int
+	replicas            int
+	readQuorum          int
+	writeQuorum         int
+	replicaTimeout      time.Duration
+	repairInterval      time.Duration
+	tombstoneEvery      time.Duration
+	checkInterval       time.Duration
+	tombstoneGrace      time.Duration
+	restore             string
+	durabilityName      string
+	durability          store.Durability
+	objectBuffer        bool
+	flushAfter          time.Duration
+	groupCommit         time.Duration
+	clockSkew           string
+	cacheSize           int
+	memtableSize        int
+	hintSize            uint64
+	hintRate            int
+	batchKeys           int
+	logLevel            string
+	httpListen          string
+	httpPlaintext       bool
+	debugListen         string
+	adminListen         string
+	adminTokenFile      string
+	requestsMax         int
+	connectionsMax      int
+	transferRate        int
+	admission           string
+	admissionTarget     time.Duration // parsed from admission; negative: off
+	tls                 tlsSettings
+	adminDebugConnLimit int      // limit for --admin-listen and for --debug-listen
+	adjustsGOMAXPROCS   bool     // GOMAXPROCS is unset, so the node adjusts it
+	ignoredEnvVars      []string // environment variables that resemble no flag
 }
 
 func (s *settings) registerFlags(f *pflag.FlagSet) {
@@ -218,7 +218,7 @@ func (s *settings) validate() error {
 		s.buckets = append(s.buckets, b)
 	}
 
-	errs = append(errs, s.checkDisk()...)
+	errs = append(errs, s.checkStorageFlags()...)
 	_, err := s.logger(io.Discard)
 	errs = append(errs, err)
 	for _, bound := range []struct {
@@ -238,7 +238,7 @@ func (s *settings) validate() error {
 	if s.batchKeys < 0 || s.batchKeys > 256 {
 		errs = append(errs, fmt.Errorf("--batch-keys is %d, want 0 to 256", s.batchKeys))
 	}
-	if s.admissionTarget, err = parseAdmission(s.admission); err != nil {
+	if s.admissionTarget, err = parseAdmissionTarget(s.admission); err != nil {
 		errs = append(errs, err)
 	}
 	if s.hintSize == 0 {
@@ -261,8 +261,8 @@ func (s *settings) validate() error {
 	return errors.Join(errs...)
 }
 
-// checkDisk checks the settings of the storage.
-func (s *settings) checkDisk() (errs []error) {
+// checkStorageFlags checks the settings of the storage.
+func (s *settings) checkStorageFlags() (errs []error) {
 	var err error
 	if s.durability, err = store.ParseDurability(s.durabilityName); err != nil {
 		errs = append(errs, fmt.Errorf("--durability: %w", err))
@@ -319,8 +319,8 @@ func (s *settings) logger(w io.Writer) (*slog.Logger, error) {
 	return slog.New(slog.NewJSONHandler(w, &slog.HandlerOptions{Level: level})), nil
 }
 
-// parseAdmission returns the target latency for background work. It is negative for "off".
-func parseAdmission(text string) (time.Duration, error) {
+// parseAdmissionTarget returns the target latency for background work. It is negative for "off".
+func parseAdmissionTarget(text string) (time.Duration, error) {
 	if text == "off" {
 		return -1, nil
 	}

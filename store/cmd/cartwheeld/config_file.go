@@ -13,8 +13,8 @@ import (
 	"cartwheel/store/spelling"
 )
 
-// fileErrorsMax limits the errors reported for one file. More than that suggest a wrong file.
-const fileErrorsMax = 20
+// configFileErrorsMax limits the errors reported for one file. More than that suggest a wrong file.
+const configFileErrorsMax = 20
 
 // setFlagsFromFile sets flags that neither the command line nor the environment has set. The file
 // is YAML, and its keys are the names of flags.
@@ -44,7 +44,7 @@ func setFlagsFromFile(f *pflag.FlagSet, file string) error {
 		if err := setFlagFromYAML(f, name, value, known); err != nil {
 			errs = append(errs, fmt.Errorf("--config %s: line %d: %.80q: %w", file, value.Line, name, err))
 		}
-		if len(errs) == fileErrorsMax {
+		if len(errs) == configFileErrorsMax {
 			break
 		}
 	}

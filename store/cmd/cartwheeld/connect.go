@@ -15,17 +15,17 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// connectRoute serves a method to clients of the protocols Connect and gRPC-Web.
-func connectRoute[Request, Reply any](name string, call unaryMethod[Request, Reply]) routeHandler {
+// connectRPCRoute serves a method to clients of the protocols Connect and gRPC-Web.
+func connectRPCRoute[Request, Reply any](name string, call unaryMethod[Request, Reply]) routeHandler {
 	writes := name == storepb.KV_Put_FullMethodName || name == storepb.KV_Delete_FullMethodName
 	handler := connect.NewUnaryHandlerSimple(name, func(ctx context.Context, request *Request) (*Reply, error) {
 		reply, err := call(ctx, request)
 		if err != nil {
-			return nil, connectError(err, writes)
+			return nil, toConnectRPCError(err, writes)
 		}
 		return reply, nil
-	}, connect.WithReadMaxBytes(messageBytesMax), connect.WithCodec(strictJSON{"json"}),
-		connect.WithCodec(strictJSON{"json; charset=utf-8"}))
+	}, connect.WithReadMaxBytes(messageBytesMax), connect.WithCodec(strictProtoJSON{"json"}),
+		connect.WithCodec(strictProtoJSON{"json; charset=utf-8"}))
 
 	return func(w http.ResponseWriter, r *http.Request, body []byte) error {
 		r = r.Clone(r.Context())
@@ -36,8 +36,8 @@ func connectRoute[Request, Reply any](name string, call unaryMethod[Request, Rep
 	}
 }
 
-// connectError converts a gRPC status with its details, and adds the outcome of a write.
-func connectError(err error, write bool) error {
+// toConnectRPCError converts a gRPC status with its details, and adds the outcome of a write.
+func toConnectRPCError(err error, write bool) error {
 	st := status.Convert(err).Proto()
 	converted := connect.NewError(connect.Code(st.GetCode()), errors.New(st.GetMessage()))
 	for _, d := range st.GetDetails() {

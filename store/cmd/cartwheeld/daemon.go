@@ -31,9 +31,9 @@ import (
 	"cartwheel/store/storage"
 )
 
-// gracePeriod is how long running calls may take when the daemon stops. After that, the daemon
-// only waits for the node to close its databases.
-const gracePeriod = 4 * time.Second
+// shutdownGracePeriod is how long running calls may take when the daemon stops. After that, the
+// daemon only waits for the node to close its databases.
+const shutdownGracePeriod = 4 * time.Second
 
 // streamWorkers is the number of reused goroutines that serve calls. A new goroutine has to grow
 // its stack for each call, which took a ninth of the CPU time of puts and gets. If all are
@@ -49,13 +49,13 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 			return err
 		}
 		s.logValues(log)
-		s.sharesCPUs = !slices.ContainsFunc(environ, func(v string) bool {
+		s.adjustsGOMAXPROCS = !slices.ContainsFunc(environ, func(v string) bool {
 			return strings.HasPrefix(v, "GOMAXPROCS=")
 		})
 		return serveWithRestarts(cmd.Context(), s, log)
 	})
 
-	cmd.AddCommand(localCommand(stdout, stderr))
+	cmd.AddCommand(localClusterCommand(stdout, stderr))
 	cmd.SetArgs(args)
 	cmd.SetOut(stdout)
 	cmd.SetErr(stderr)
@@ -78,8 +78,8 @@ func serveWithRestarts(ctx context.Context, s settings, log *slog.Logger) error 
 // errDamaged ends a node whose files are damaged. The next start repairs them.
 var errDamaged = errors.New("files of the node are damaged")
 
-// restartAfter is the minimum uptime before a node restarts to repair damaged files.
-const restartAfter = 10 * time.Second
+// uptimeBeforeRestartMin is the minimum uptime before a node restarts to repair damaged files.
+const uptimeBeforeRestartMin = 10 * time.Second
 
 // serve opens the node, serves it until ctx ends, and closes everything.
 func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
@@ -116,7 +116,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	}
 	if s.restore != "" {
 		if err := storage.RestoreBackup(vfs.Default, s.restore, s.data); err != nil {
-			return errors.Join(err, servers.close())
+			return errors.Join(err, servers.closeUnusedListeners())
 		}
 		log.Info("restored a backup", "from", s.restore, "data", s.data)
 	}
@@ -171,7 +171,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		},
 		OnDrain: func(draining bool) { alive.SetServingStatus("", servingStatus(draining)) },
 		OnDamage: func() {
-			time.AfterFunc(restartAfter-time.Since(began), func() { end(errDamaged) })
+			time.AfterFunc(uptimeBeforeRestartMin-time.Since(began), func() { end(errDamaged) })
 		},
 	})
 	if errors.Is(err, syscall.EAGAIN) { // the directory is locked
@@ -179,7 +179,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 			s.data, err)
 	}
 	if err != nil {
-		return errors.Join(err, servers.close())
+		return errors.Join(err, servers.closeUnusedListeners())
 	}
 
 	shown := metrics.New(log)
@@ -190,21 +190,21 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		}))
 
 	shown.Show(metrics.Source{Build: build.Version(), Status: n.Status, Engines: n.Engines}, servers.servers...)
-	endDebug, err := serveDebug(s, shown.Handler(), n, log)
+	endDebug, err := startDebugServer(s, shown.Handler(), n, log)
 	if err != nil {
-		return errors.Join(err, servers.close(), n.Close())
+		return errors.Join(err, servers.closeUnusedListeners(), n.Close())
 	}
 
-	endAPI, err := serveAPI(s, n, secure, shown.Interceptor(), &servers.open, log)
+	endAPI, err := startHTTPAPI(s, n, secure, shown.Interceptor(), &servers.open, log)
 	if err != nil {
-		return errors.Join(err, endDebug(), servers.close(), n.Close())
+		return errors.Join(err, endDebug(), servers.closeUnusedListeners(), n.Close())
 	}
 
 	beside, endBeside := context.WithCancel(ctx)
 	var watches sync.WaitGroup
 	watches.Go(func() { warnIfNoCluster(beside, n, s.join, log) })
 	watches.Go(func() { self.watch(beside, end) })
-	if s.sharesCPUs {
+	if s.adjustsGOMAXPROCS {
 		watches.Go(func() { share.Keep(beside, log) })
 	}
 
@@ -219,7 +219,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 	// Close the node last, because the metrics endpoint reads from it.
 	err = errors.Join(err, web.Wait(), endDebug(), n.Close())
 	servers.running.Wait()
-	if cause := context.Cause(ctx); errors.Is(cause, errDamaged) || errors.Is(cause, errDuplicate) {
+	if cause := context.Cause(ctx); errors.Is(cause, errDamaged) || errors.Is(cause, errDuplicateNodeID) {
 		err = errors.Join(err, cause)
 	}
 	return err

@@ -16,9 +16,9 @@ import (
 // debugBodyBytesMax limits the addresses that /debug/pprof/symbol looks up.
 const debugBodyBytesMax = 1 << 20
 
-// serveDebug serves metrics, profiles and health over HTTP until end is called. Without an address
-// it serves nothing.
-func serveDebug(s settings, metrics http.Handler, n *node.Node, log *slog.Logger) (end func() error, err error) {
+// startDebugServer serves metrics, profiles and health over HTTP until end is called. Without an
+// address it serves nothing.
+func startDebugServer(s settings, metrics http.Handler, n *node.Node, log *slog.Logger) (end func() error, err error) {
 	if s.debugListen == "" {
 		return func() error { return nil }, nil
 	}
@@ -37,10 +37,10 @@ func serveDebug(s settings, metrics http.Handler, n *node.Node, log *slog.Logger
 	mux.HandleFunc("/debug/pprof/symbol", pprof.Symbol)
 	mux.HandleFunc("/debug/pprof/trace", pprof.Trace)
 	log.Info("serving metrics and profiles", "address", listener.Addr().String())
-	listener = limitListener(listener, new(atomic.Int64), s.sideConnections, log)
+	listener = limitListener(listener, new(atomic.Int64), s.adminDebugConnLimit, log)
 
 	// Give requests no grace period: scrapes are repeated anyway.
-	return serveHTTP(listener, nil, http.MaxBytesHandler(mux, debugBodyBytesMax), 0, log), nil
+	return startHTTPServer(listener, nil, http.MaxBytesHandler(mux, debugBodyBytesMax), 0, log), nil
 }
 
 // serveHealthz answers 200 if the node accepts requests and writes, otherwise 503 with the reason.

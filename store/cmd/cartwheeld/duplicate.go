@@ -10,15 +10,15 @@ import (
 )
 
 const (
-	// duplicateTimeout limits one check for a duplicate. Usually the connection is refused at
+	// duplicateCheckTimeout limits one check for a duplicate. Usually the connection is refused at
 	// once, because this process does not listen yet.
-	duplicateTimeout = time.Second
-	// duplicateInterval is the time between two checks while the node serves.
-	duplicateInterval = 2 * time.Second
+	duplicateCheckTimeout = time.Second
+	// duplicateCheckInterval is the time between two checks while the node serves.
+	duplicateCheckInterval = 2 * time.Second
 )
 
-// errDuplicate stops a node whose id another process uses.
-var errDuplicate = errors.New("two processes have one name: give each node its own --id")
+// errDuplicateNodeID stops a node whose id another process uses.
+var errDuplicateNodeID = errors.New("two processes have one name: give each node its own --id")
 
 // duplicateNodeDetector detects another process with this node's id, as after copying a machine or
 // a configuration. Both would issue the same event numbers for different writes, and replicas would
@@ -54,20 +54,20 @@ func (t duplicateNodeDetector) check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, duplicateTimeout)
+	ctx, cancel := context.WithTimeout(ctx, duplicateCheckTimeout)
 	defer cancel()
 
 	reply, err := storepb.NewPeerClient(conn).Ping(ctx, &storepb.PingRequest{From: t.id})
 	if err != nil || reply.GetId() != t.id || reply.GetProcess() == t.process {
 		return nil // no duplicate
 	}
-	return fmt.Errorf("%s already runs at %s: %w", t.id, t.address, errDuplicate)
+	return fmt.Errorf("%s already runs at %s: %w", t.id, t.address, errDuplicateNodeID)
 }
 
 // watch repeats the check, and stops the node when it finds a duplicate. A check at startup is not
 // enough, because two machines may start at the same moment.
 func (t duplicateNodeDetector) watch(ctx context.Context, end context.CancelCauseFunc) {
-	tick := time.NewTicker(duplicateInterval)
+	tick := time.NewTicker(duplicateCheckInterval)
 	defer tick.Stop()
 	for {
 		select {
@@ -75,7 +75,7 @@ func (t duplicateNodeDetector) watch(ctx context.Context, end context.CancelCaus
 			return
 		case <-tick.C:
 		}
-		if err := t.check(ctx); errors.Is(err, errDuplicate) {
+		if err := t.check(ctx); errors.Is(err, errDuplicateNodeID) {
 			end(err)
 			return
 		}

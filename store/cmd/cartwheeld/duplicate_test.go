@@ -44,7 +44,7 @@ func TestDuplicateExitsWhenRealNodeStarts(t *testing.T) {
 	go func() { ended <- run(ctx, singleNodeArgs(t, second, first), environment(nil), log, log) }()
 	waitUntilReady(t, second)
 	stop, _ := startDaemon(t, nil, singleNodeArgs(t, first, first)...)
-	if err := <-ended; !errors.Is(err, errDuplicate) {
+	if err := <-ended; !errors.Is(err, errDuplicateNodeID) {
 		t.Errorf("the copy ended with %v", err)
 	}
 

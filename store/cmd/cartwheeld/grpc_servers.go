@@ -44,20 +44,20 @@ func listen(s settings, log *slog.Logger) (*grpcServers, error) {
 			if errors.Is(err, syscall.EADDRINUSE) {
 				err = fmt.Errorf("%w: is another daemon running?", err)
 			}
-			return nil, errors.Join(err, g.close())
+			return nil, errors.Join(err, g.closeUnusedListeners())
 		}
 		if i == 0 {
 			l = limitListener(l, &g.open, s.connectionsMax, log)
 		} else {
-			l = limitListener(l, new(atomic.Int64), s.sideConnections, log)
+			l = limitListener(l, new(atomic.Int64), s.adminDebugConnLimit, log)
 		}
 		g.listeners = append(g.listeners, l)
 	}
 	return g, nil
 }
 
-// close closes the ports, if no server uses them yet.
-func (s *grpcServers) close() (err error) {
+// closeUnusedListeners closes the ports, if no server uses them yet.
+func (s *grpcServers) closeUnusedListeners() (err error) {
 	for _, l := range s.listeners {
 		err = errors.Join(err, l.Close())
 	}
@@ -127,7 +127,7 @@ func (s *grpcServers) stop() {
 		close(ended)
 	})
 
-	limit := time.NewTimer(gracePeriod)
+	limit := time.NewTimer(shutdownGracePeriod)
 	defer limit.Stop()
 
 	select {

@@ -68,7 +68,7 @@ func TestFirstPortIsReleasedIfSecondIsTaken(t *testing.T) {
 	if err != nil {
 		t.Fatalf("the first port was kept: %v", err)
 	}
-	if err := again.close(); err != nil {
+	if err := again.closeUnusedListeners(); err != nil {
 		t.Error(err)
 	}
 }

@@ -8,22 +8,22 @@ import (
 	"strings"
 )
 
-// conditionHeader matches the lowercase names of headers that make a request conditional or carry
-// causality, in HTTP and in other stores. Examples: If-Match, WebDAV's If and Lock-Token,
+// conditionHeaderPattern matches the lowercase names of headers that make a request conditional or
+// carry causality, in HTTP and in other stores. Examples: If-Match, WebDAV's If and Lock-Token,
 // X-Riak-If-Not-Modified, X-Goog-If-Generation-Match, X-Riak-Vclock, X-Vold-Vector-Clock,
 // X-Garage-Causality-Token, X-Ms-Session-Token, and misspellings of Cartwheel-Context.
-var conditionHeader = regexp.MustCompile(`(^|-)(if|unless|etag|vtag|cas|overwrite|content-range|` +
+var conditionHeaderPattern = regexp.MustCompile(`(^|-)(if|unless|etag|vtag|cas|overwrite|content-range|` +
 	`v-?clock|vector-?clock|version-?vector|causal(ity)?|(pre)?condition(al)?|expected-version|` +
 	`(lock|ms-session)-token|lease-id|(cartwheel|riak)-?context)(-|$)`)
 
-// checkHeaders refuses a request with a condition or causal context that the store would otherwise
-// ignore: the client would believe in a guarantee that it does not get.
-func checkHeaders(r *http.Request) error {
+// rejectConditionHeaders refuses a request with a condition or causal context that the store would
+// otherwise ignore: the client would believe in a guarantee that it does not get.
+func rejectConditionHeaders(r *http.Request) error {
 	keyRoute := strings.HasPrefix(r.URL.Path, keysPath)
 	read := r.Method == http.MethodGet || r.Method == http.MethodHead
 	for _, name := range slices.Sorted(maps.Keys(r.Header)) {
 		switch {
-		case !conditionHeader.MatchString(strings.ToLower(strings.ReplaceAll(name, "_", "-"))):
+		case !conditionHeaderPattern.MatchString(strings.ToLower(strings.ReplaceAll(name, "_", "-"))):
 		case name == contextHeader && keyRoute:
 		case name == contextHeader:
 			return httpErrorf(http.StatusBadRequest,

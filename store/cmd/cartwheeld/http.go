@@ -23,12 +23,12 @@ const (
 	idleTimeout    = time.Minute      // between two requests
 )
 
-// serveHTTP serves until end is called, which gives running requests some time to end. With
+// startHTTPServer serves until end is called, which gives running requests some time to end. With
 // secure, it serves TLS only.
 //
 // It speaks HTTP/1 only: with one request on a connection at a time, the limit of connections also
 // limits requests.
-func serveHTTP(
+func startHTTPServer(
 	listener net.Listener, secure *tls.Config, handler http.Handler, timeout time.Duration, log *slog.Logger,
 ) (end func() error) {
 	if secure != nil {

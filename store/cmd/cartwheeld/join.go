@@ -8,13 +8,13 @@ import (
 	"cartwheel/store/node"
 )
 
-// joinTimeout is how long a node tries to reach a cluster before it logs a warning.
-const joinTimeout = 5 * time.Second
+// joinWarningDelay is how long a node tries to reach a cluster before it logs a warning.
+const joinWarningDelay = 5 * time.Second
 
 // warnIfNoCluster warns if no node of --join has told this one about a cluster after a few seconds.
 // The node goes on trying.
 func warnIfNoCluster(ctx context.Context, n *node.Node, seeds []string, log *slog.Logger) {
-	timeout := time.NewTimer(joinTimeout)
+	timeout := time.NewTimer(joinWarningDelay)
 	defer timeout.Stop()
 	select {
 	case <-ctx.Done():

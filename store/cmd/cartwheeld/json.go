@@ -29,7 +29,7 @@ func jsonRoute[Request, Reply any](call unaryMethod[Request, Reply]) routeHandle
 		}
 
 		request := new(Request)
-		if err := readMessage(r, body, any(request).(proto.Message)); err != nil {
+		if err := decodeBodyAndQuery(r, body, any(request).(proto.Message)); err != nil {
 			return err
 		}
 
@@ -52,8 +52,8 @@ func jsonRoute[Request, Reply any](call unaryMethod[Request, Reply]) routeHandle
 	}
 }
 
-// readMessage fills m from the body, and then from parameters such as options.w=3.
-func readMessage(r *http.Request, body []byte, m proto.Message) error {
+// decodeBodyAndQuery fills m from the body, and then from parameters such as options.w=3.
+func decodeBodyAndQuery(r *http.Request, body []byte, m proto.Message) error {
 	// The charset makes no difference: all names and values of requests are ASCII.
 	if given := r.Header.Get("Content-Type"); given != "" {
 		if media, _, _ := mime.ParseMediaType(given); media != "application/json" {
@@ -68,7 +68,7 @@ func readMessage(r *http.Request, body []byte, m proto.Message) error {
 	}
 
 	if len(body) > 0 {
-		if err := (strictJSON{}).Unmarshal(body, m); err != nil {
+		if err := (strictProtoJSON{}).Unmarshal(body, m); err != nil {
 			return httpErrorf(http.StatusBadRequest, "%v", err)
 		}
 	} else if len(query) == 0 {
@@ -110,7 +110,7 @@ func setField(m proto.Message, path, text string) error {
 			return err
 		}
 		part := m.ProtoReflect().New().Interface()
-		if err := (strictJSON{}).Unmarshal(object, part); err != nil {
+		if err := (strictProtoJSON{}).Unmarshal(object, part); err != nil {
 			return err
 		}
 		proto.Merge(m, part)
@@ -124,16 +124,16 @@ func setField(m proto.Message, path, text string) error {
 	return err
 }
 
-// strictJSON is the JSON mapping of Protocol Buffers, but refuses input that protojson would
+// strictProtoJSON is the JSON mapping of Protocol Buffers, but refuses input that protojson would
 // misread. It also refuses unknown fields, because a put with a misspelled context would replace
 // nothing.
-type strictJSON struct{ name string }
+type strictProtoJSON struct{ name string }
 
 // Name implements connect.Codec.
-func (s strictJSON) Name() string { return s.name }
+func (s strictProtoJSON) Name() string { return s.name }
 
 // Marshal returns one line of compact JSON. protojson alone varies its whitespace on purpose.
-func (strictJSON) Marshal(m any) ([]byte, error) {
+func (strictProtoJSON) Marshal(m any) ([]byte, error) {
 	text, err := protojson.Marshal(m.(proto.Message))
 	if err != nil {
 		return nil, err
@@ -147,7 +147,7 @@ func (strictJSON) Marshal(m any) ([]byte, error) {
 }
 
 // Unmarshal reads a message. A byte order mark is skipped.
-func (strictJSON) Unmarshal(text []byte, to any) error {
+func (strictProtoJSON) Unmarshal(text []byte, to any) error {
 	text, m := bytes.TrimPrefix(text, []byte("\ufeff")), to.(proto.Message)
 	if bytes.IndexByte(text, 0) >= 0 {
 		return errors.New("the body is not in UTF-8")

@@ -14,9 +14,9 @@ import (
 	"cartwheel/store"
 )
 
-// keyParameters are the parameters of each method of /v1/keys/KEY. A delete without a context
-// reads first.
-var keyParameters = map[string]string{
+// keyQueryParamsByMethod are the parameters of each method of /v1/keys/KEY. A delete without a
+// context reads first.
+var keyQueryParamsByMethod = map[string]string{
 	http.MethodGet:    "n, r, pr, node-confirms, mode, repair, not-found, floor, timeout",
 	http.MethodPut:    "n, w, pw, dw, node-confirms, mode, durability, ttl, timeout",
 	http.MethodDelete: "n, r, pr, w, pw, dw, node-confirms, mode, durability, timeout",
@@ -30,7 +30,7 @@ func parseKeyOptions(r *http.Request, copies int) (read store.ReadOptions, write
 		return read, write, err
 	}
 
-	allowed := cmp.Or(keyParameters[r.Method], keyParameters[http.MethodGet]) // HEAD is like GET
+	allowed := cmp.Or(keyQueryParamsByMethod[r.Method], keyQueryParamsByMethod[http.MethodGet]) // HEAD is like GET
 	if n, err := strconv.Atoi(query.Get("n")); err == nil && n > 0 {
 		copies = n
 	}

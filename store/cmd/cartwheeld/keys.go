@@ -22,11 +22,11 @@ import (
 const keysPath = "/v1/keys/"
 
 const (
-	contextHeader  = "Cartwheel-Context"  // in base64, as cartwheelctl prints it
-	siblingsHeader = "Cartwheel-Siblings" // how many values the key has
-	// valueType is the content type of every value. The store keeps no types, and browsers do not
-	// execute this one.
-	valueType = "application/octet-stream"
+	contextHeader      = "Cartwheel-Context"  // in base64, as cartwheelctl prints it
+	siblingCountHeader = "Cartwheel-Siblings" // how many values the key has
+	// valueContentType is the content type of every value. The store keeps no types, and browsers
+	// do not execute this one.
+	valueContentType = "application/octet-stream"
 )
 
 // serveKey gets, puts or deletes the key in the path.
@@ -77,7 +77,7 @@ func (a *httpAPI) serveKey(w http.ResponseWriter, r *http.Request, body []byte) 
 	}
 
 	left := liveVersions(reply.GetVersions())
-	w.Header().Set(siblingsHeader, strconv.Itoa(len(left)))
+	w.Header().Set(siblingCountHeader, strconv.Itoa(len(left)))
 
 	// The context covers all siblings. If the client has not seen one of them, its next write
 	// would replace that one unread.
@@ -121,12 +121,12 @@ func liveVersions(versions []*storepb.Version) []*storepb.Version {
 func sendValues(w http.ResponseWriter, r *http.Request, reply *storepb.GetReply) error {
 	live := liveVersions(reply.GetVersions())
 	setContextHeader(w, reply.GetContext())
-	w.Header().Set(siblingsHeader, strconv.Itoa(len(live)))
+	w.Header().Set(siblingCountHeader, strconv.Itoa(len(live)))
 	switch accept := r.Header.Get("Accept"); {
 	case len(live) == 0:
 		return sendJSON(w, http.StatusNotFound, status.New(codes.NotFound, "the key has no value").Proto())
 	case len(live) == 1:
-		sendResponse(w, http.StatusOK, valueType, live[0].GetValue())
+		sendResponse(w, http.StatusOK, valueContentType, live[0].GetValue())
 		return nil
 	case strings.Contains(accept, "application/json") && !strings.Contains(accept, "multipart/"):
 		return sendJSON(w, http.StatusMultipleChoices, &storepb.GetReply{Versions: live, Context: reply.GetContext()})
@@ -136,7 +136,7 @@ func sendValues(w http.ResponseWriter, r *http.Request, reply *storepb.GetReply)
 	w.Header().Set("Content-Type", "multipart/mixed; boundary="+parts.Boundary())
 	w.WriteHeader(http.StatusMultipleChoices)
 	for _, v := range live {
-		if part, err := parts.CreatePart(textproto.MIMEHeader{"Content-Type": {valueType}}); err == nil {
+		if part, err := parts.CreatePart(textproto.MIMEHeader{"Content-Type": {valueContentType}}); err == nil {
 			_, _ = part.Write(v.GetValue()) // fails only if the client is gone
 		}
 	}

@@ -57,7 +57,7 @@ func TestKeyHasAURL(t *testing.T) {
 	// first one's value.
 	sendRequest(t, "PUT", cart+"?w=quorum&dw=1", "milk,eggs", contextHeader, first.context()).expect(t, 204, "")
 	second := sendRequest(t, "PUT", cart, "milk,\r\n--soap", contextHeader, first.context()).expect(t, 204, "")
-	if second.context() != "" || second.Header.Get(siblingsHeader) != "2" {
+	if second.context() != "" || second.Header.Get(siblingCountHeader) != "2" {
 		t.Errorf("a put that leaves siblings: %v; want 2 siblings and no context", second.Header)
 	}
 	both := sendRequest(t, "GET", cart, "").expect(t, 300, "")

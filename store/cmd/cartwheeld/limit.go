@@ -16,10 +16,10 @@ import (
 // another node. If the listener only stopped accepting, the client would wait.
 type limitedListener struct {
 	net.Listener
-	limit int64
-	log   *slog.Logger
-	open  *atomic.Int64
-	rate  oncePerSecond // of log lines
+	limit       int64
+	log         *slog.Logger
+	open        *atomic.Int64
+	logThrottle oncePerSecond // of log lines
 }
 
 // limitListener returns a listener that accepts connections while fewer than most are open.
@@ -28,15 +28,15 @@ func limitListener(l net.Listener, open *atomic.Int64, most int, log *slog.Logge
 	return &limitedListener{Listener: l, open: open, limit: int64(most), log: log}
 }
 
-// sideConnectionsMax limits the port for operators and that for metrics. Each has its own count,
+// adminDebugConnsMax limits the port for operators and that for metrics. Each has its own count,
 // so that they answer when clients have used up --connections-max.
-const sideConnectionsMax = 256
+const adminDebugConnsMax = 256
 
 // fitConnectionLimits lowers the limits of connections to fit the number of files that the process
 // may open. Pebble fails without free descriptors, so connections get little more than half of
 // them.
 func (s *settings) fitConnectionLimits(files uint64, log *slog.Logger) {
-	s.sideConnections = int(min(sideConnectionsMax, files/16))
+	s.adminDebugConnLimit = int(min(adminDebugConnsMax, files/16))
 	if uint64(s.connectionsMax) > files/2 {
 		s.connectionsMax = int(files / 2)
 		log.Warn("lowered --connections-max to half of the limit of open files",
@@ -79,7 +79,7 @@ func (l *limitedListener) Accept() (net.Conn, error) {
 // refuse closes a connection. It logs this at most once a second.
 func (l *limitedListener) refuse(conn net.Conn) {
 	err := conn.Close()
-	if l.rate.allow() {
+	if l.logThrottle.allow() {
 		l.log.Warn("refused a connection: there are too many",
 			"from", conn.RemoteAddr().String(), "to", l.Addr().String(), "connections_max", l.limit, "err", err)
 	}

@@ -21,14 +21,15 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// localNodes is the size of a local cluster: the fewest nodes that keep three copies.
-const localNodes = 3
+// localClusterSize is the size of a local cluster: the fewest nodes that keep three copies.
+const localClusterSize = 3
 
-// localStartMax limits how long the nodes of a local cluster take to start.
-const localStartMax = time.Minute
+// localStartTimeout limits how long the nodes of a local cluster take to start.
+const localStartTimeout = time.Minute
 
-// localCommand runs a cluster on this machine, for a first look and for tests of applications.
-func localCommand(stdout, stderr io.Writer) *cobra.Command {
+// localClusterCommand runs a cluster on this machine, for a first look and for tests of
+// applications.
+func localClusterCommand(stdout, stderr io.Writer) *cobra.Command {
 	var data, web string
 	var port int
 	cmd := &cobra.Command{
@@ -40,14 +41,14 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 			return withHelpHint(cobra.NoArgs(cmd, args))
 		},
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			if port < 1 || port > 1<<16-localNodes {
-				return withHelpHint(fmt.Errorf("--port is %d, want 1 to %d", port, 1<<16-localNodes))
+			if port < 1 || port > 1<<16-localClusterSize {
+				return withHelpHint(fmt.Errorf("--port is %d, want 1 to %d", port, 1<<16-localClusterSize))
 			}
 			dir, err := filepath.Abs(data)
 			if err != nil {
 				return err
 			}
-			return runLocal(cmd.Context(), dir, port, web, stdout, stderr)
+			return runLocalCluster(cmd.Context(), dir, port, web, stdout, stderr)
 		},
 	}
 
@@ -59,11 +60,11 @@ func localCommand(stdout, stderr io.Writer) *cobra.Command {
 	return cmd
 }
 
-// runLocal runs the nodes until ctx ends or one of them fails.
-func runLocal(ctx context.Context, dir string, port int, web string, stdout, stderr io.Writer) error {
+// runLocalCluster runs the nodes until ctx ends or one of them fails.
+func runLocalCluster(ctx context.Context, dir string, port int, web string, stdout, stderr io.Writer) error {
 	var nodes []settings
 	var members []string
-	for i := range localNodes {
+	for i := range localClusterSize {
 		var s settings
 		s.registerFlags(pflag.NewFlagSet("", pflag.ContinueOnError)) // sets the defaults
 		s.id, s.logLevel = fmt.Sprintf("n%d", i+1), "warn"
@@ -109,7 +110,7 @@ func runLocal(ctx context.Context, dir string, port int, web string, stdout, std
 
 // awaitServing waits until all nodes answer.
 func awaitServing(ctx context.Context, nodes []settings) error {
-	ctx, cancel := context.WithTimeout(ctx, localStartMax)
+	ctx, cancel := context.WithTimeout(ctx, localStartTimeout)
 	defer cancel()
 
 	for _, s := range nodes {

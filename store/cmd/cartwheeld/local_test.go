@@ -22,14 +22,14 @@ func freePorts(t *testing.T) int {
 			t.Fatal(err)
 		}
 		free := 0
-		for port := first; port < first+localNodes; port++ {
+		for port := first; port < first+localClusterSize; port++ {
 			l, err := net.Listen("tcp", net.JoinHostPort("127.0.0.1", strconv.Itoa(port)))
 			if err == nil {
 				free++
 				_ = l.Close()
 			}
 		}
-		if free == localNodes {
+		if free == localClusterSize {
 			return first
 		}
 	}

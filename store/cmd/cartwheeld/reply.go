@@ -72,7 +72,7 @@ func sendError(w http.ResponseWriter, r *http.Request, err error) {
 }
 
 func sendJSON(w http.ResponseWriter, code int, m proto.Message) error {
-	text, err := strictJSON{}.Marshal(m)
+	text, err := strictProtoJSON{}.Marshal(m)
 	if err == nil {
 		sendResponse(w, code, "application/json", text)
 	}

@@ -10,8 +10,8 @@ import (
 	"cartwheel/store/credentials"
 )
 
-// alwaysValid is a validity period that covers both real and simulated test time.
-var alwaysValid = credentials.Period{
+// alwaysValidPeriod is a validity period that covers both real and simulated test time.
+var alwaysValidPeriod = credentials.Period{
 	From:  time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC),
 	Until: time.Date(2100, 1, 1, 0, 0, 0, 0, time.UTC),
 }
@@ -22,7 +22,7 @@ type Authority struct{ real *credentials.Authority }
 // New creates an authority.
 func New(t *testing.T) *Authority {
 	t.Helper()
-	a, err := credentials.OpenAuthority(t.TempDir(), rand.Reader, alwaysValid)
+	a, err := credentials.OpenAuthority(t.TempDir(), rand.Reader, alwaysValidPeriod)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func New(t *testing.T) *Authority {
 // authority's certificate to dir, and replaces existing files.
 func (a *Authority) Write(t *testing.T, dir, name string) credentials.Files {
 	t.Helper()
-	made, err := a.real.Issue(name, []string{"127.0.0.1"}, alwaysValid)
+	made, err := a.real.Issue(name, []string{"127.0.0.1"}, alwaysValidPeriod)
 	if err != nil {
 		t.Fatal(err)
 	}

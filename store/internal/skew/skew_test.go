@@ -36,7 +36,7 @@ func TestMajorityDecidesTheTime(t *testing.T) {
 	} {
 		v := clockVotes{majority: c.majority}
 		for _, p := range c.peers {
-			v.peers = append(v.peers, at(p))
+			v.peerOrigins = append(v.peerOrigins, at(p))
 		}
 		passed, ok := v.reachedByMajority(at(c.own))
 		if !ok {
@@ -85,7 +85,7 @@ func TestJumpShowsAtOnceAndSilentPeersAreForgotten(t *testing.T) {
 
 		time.Sleep(10 * time.Second)
 		silent.Store(true)
-		time.Sleep(2 * forgetAfter)
+		time.Sleep(2 * peerTimeMaxAge)
 		w.Close()
 		if _, known := w.Offset(); known || w.Passed().Unix() != 0 {
 			t.Errorf("without answers %v has passed", w.Passed())

@@ -9,20 +9,20 @@ import (
 // showed when this node's monotonic clock was zero. The methods take and return origins.
 type clockVotes struct {
 	// Size of a majority of the members, including this node; 0 until they are known.
-	majority int
-	peers    []time.Time // the known origins, in ascending order
+	majority    int
+	peerOrigins []time.Time // the known origins, in ascending order
 }
 
 // agreedTime returns own, unless a majority is ahead of it, or behind it, by more than the
 // tolerance. Then it returns the nearest clock of that majority.
 func (v clockVotes) agreedTime(own time.Time) time.Time {
-	if v.majority == 0 || len(v.peers) < v.majority {
+	if v.majority == 0 || len(v.peerOrigins) < v.majority {
 		return own
 	}
-	if ahead := v.peers[len(v.peers)-v.majority]; ahead.Sub(own) > Tolerance {
+	if ahead := v.peerOrigins[len(v.peerOrigins)-v.majority]; ahead.Sub(own) > Tolerance {
 		return ahead
 	}
-	if behind := v.peers[v.majority-1]; own.Sub(behind) > Tolerance {
+	if behind := v.peerOrigins[v.majority-1]; own.Sub(behind) > Tolerance {
 		return behind
 	}
 	return own
@@ -31,7 +31,7 @@ func (v clockVotes) agreedTime(own time.Time) time.Time {
 // reachedByMajority returns the latest time that a majority has reached, or false if too few clocks
 // are known.
 func (v clockVotes) reachedByMajority(own time.Time) (time.Time, bool) {
-	if v.majority == 0 || len(v.peers)+1 < v.majority {
+	if v.majority == 0 || len(v.peerOrigins)+1 < v.majority {
 		return time.Time{}, false
 	}
 	all := v.sortedWith(own)
@@ -49,6 +49,6 @@ func (v clockVotes) median(own time.Time) time.Time {
 }
 
 func (v clockVotes) sortedWith(own time.Time) []time.Time {
-	at, _ := slices.BinarySearchFunc(v.peers, own, time.Time.Compare)
-	return slices.Insert(slices.Clip(v.peers), at, own)
+	at, _ := slices.BinarySearchFunc(v.peerOrigins, own, time.Time.Compare)
+	return slices.Insert(slices.Clip(v.peerOrigins), at, own)
 }

@@ -19,8 +19,8 @@ const Tolerance = time.Second
 const (
 	retryInterval = 250 * time.Millisecond // a peer that has not answered yet is asked this often
 	// polling intervals for a peer whose clock agrees with ours, and for one whose clock does not
-	interval, intervalSkewed = 5 * time.Second, time.Second
-	forgetAfter              = 10 * time.Second // an older answer does not count
+	pollInterval, skewedPollInterval = 5 * time.Second, time.Second
+	peerTimeMaxAge                   = 10 * time.Second // an older answer does not count
 )
 
 // Options of a [Watcher]. All are required.
@@ -117,10 +117,10 @@ func (w *Watcher) publishVotes() {
 	v := clockVotes{majority: (len(w.peers)+1)/2 + 1}
 	for _, p := range w.peers {
 		if !p.origin.IsZero() {
-			v.peers = append(v.peers, p.origin)
+			v.peerOrigins = append(v.peerOrigins, p.origin)
 		}
 	}
-	slices.SortFunc(v.peers, time.Time.Compare)
+	slices.SortFunc(v.peerOrigins, time.Time.Compare)
 	w.votes.Store(&v)
 }
 
@@ -158,13 +158,13 @@ func (w *Watcher) duePeers() (due []*peerClock) {
 	defer w.mu.Unlock()
 
 	for _, p := range w.peers {
-		if !p.origin.IsZero() && now-p.answeredAt > forgetAfter {
+		if !p.origin.IsZero() && now-p.answeredAt > peerTimeMaxAge {
 			p.origin = time.Time{}
 			w.publishVotes()
 		}
-		every := interval
+		every := pollInterval
 		if !p.origin.IsZero() && p.offset(own).Abs() > Tolerance {
-			every = intervalSkewed
+			every = skewedPollInterval
 		}
 		if !p.answered || now-p.answeredAt >= every {
 			due = append(due, p)
@@ -223,7 +223,7 @@ func (w *Watcher) Passed() time.Time {
 func (w *Watcher) Offset() (time.Duration, bool) {
 	own, _ := w.readOwnClock()
 	v := w.votes.Load()
-	return own.Sub(v.median(own)), len(v.peers) > 0 || v.majority == 1
+	return own.Sub(v.median(own)), len(v.peerOrigins) > 0 || v.majority == 1
 }
 
 // PeerOffset returns how far a peer's clock is ahead of the node's, or false if that is not known.

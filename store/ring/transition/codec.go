@@ -152,9 +152,9 @@ func (d *decoder) uvarint() uint64 {
 	return x
 }
 
-// length reads the number of elements that follow. Each takes at least one byte, so damaged input
-// cannot make us allocate much memory.
-func (d *decoder) length(most uint64) int {
+// elementCount reads the number of elements that follow. Each takes at least one byte, so damaged
+// input cannot make us allocate much memory.
+func (d *decoder) elementCount(most uint64) int {
 	n := d.uvarint()
 	if n > most || n > uint64(len(d.left)) {
 		d.fail("%d fields in %d bytes", n, len(d.left))
@@ -167,7 +167,7 @@ func (d *decoder) name() string { return string(d.take(d.uvarint())) }
 
 func (d *decoder) names() []store.NodeID {
 	var out []store.NodeID
-	for range d.length(1 << 32) {
+	for range d.elementCount(1 << 32) {
 		out = append(out, store.NodeID(d.name()))
 	}
 	return out
@@ -175,7 +175,7 @@ func (d *decoder) names() []store.NodeID {
 
 func (d *decoder) versionsByNode() map[store.NodeID]uint64 {
 	out := map[store.NodeID]uint64{}
-	for range d.length(1 << 32) {
+	for range d.elementCount(1 << 32) {
 		n := store.NodeID(d.name())
 		out[n] = d.uvarint()
 	}
@@ -184,7 +184,7 @@ func (d *decoder) versionsByNode() map[store.NodeID]uint64 {
 
 func (d *decoder) history() (h History) {
 	h.cluster = d.fixed64()
-	live := d.length(LiveMax)
+	live := d.elementCount(LiveMax)
 	for i := range live {
 		number, id := uint64(0), uint64(0)
 		if i == 0 {
@@ -260,7 +260,7 @@ func (d *decoder) layout() *ring.Layout {
 		}
 	}
 
-	roles := make([]ring.Role, d.length(ring.MembersMax))
+	roles := make([]ring.Role, d.elementCount(ring.MembersMax))
 	for i := range roles {
 		roles[i] = ring.Role{
 			Member: store.Member{ID: store.NodeID(d.name()), Address: d.name()},
@@ -268,7 +268,7 @@ func (d *decoder) layout() *ring.Layout {
 		}
 	}
 
-	owners := make([][]store.NodeID, d.length(ring.PartitionsMax))
+	owners := make([][]store.NodeID, d.elementCount(ring.PartitionsMax))
 	replicas := d.uvarint()
 	for p := range owners {
 		for range min(replicas, uint64(len(roles))) {

@@ -26,11 +26,11 @@ const (
 	// larger requests are sent as ordinary calls, because they would delay those behind them
 	requestSizeBytesMax = 64 << 10
 	// most calls under way on one stream; further ones are sent as ordinary calls
-	callsMax = 1024
+	callsPerStreamMax = 1024
 
 	reopenAfter = 500 * time.Millisecond // pause before a new stream is opened
 	// pause before a new stream is opened if the other node does not support streams
-	unknownAfter = 30 * time.Second
+	reopenAfterUnsupported = 30 * time.Second
 )
 
 // A Connection is the part of *grpc.ClientConn that a client needs.
@@ -52,11 +52,11 @@ type Client struct {
 	log     *slog.Logger
 	methods map[string]bool
 
-	ctx     context.Context // for the stream
-	cancel  context.CancelFunc
-	work    sync.WaitGroup
-	wanted  chan struct{} // has a message after a call found no stream
-	current atomic.Pointer[clientStream]
+	ctx          context.Context // for the stream
+	cancel       context.CancelFunc
+	work         sync.WaitGroup
+	streamWanted chan struct{} // has a message after a call found no stream
+	current      atomic.Pointer[clientStream]
 }
 
 // NewClient returns a client. It opens the stream after the first call that could use it.
@@ -66,7 +66,7 @@ func NewClient(o ClientOptions) *Client {
 	}
 	c := &Client{
 		Connection: o.Conn, log: o.Logger.With("component", "callstream"),
-		methods: map[string]bool{}, wanted: make(chan struct{}, 1),
+		methods: map[string]bool{}, streamWanted: make(chan struct{}, 1),
 	}
 	for _, m := range o.Methods {
 		c.methods[m] = true
@@ -107,7 +107,7 @@ func (c *Client) Try(
 	s := c.current.Load()
 	if s == nil {
 		select {
-		case c.wanted <- struct{}{}:
+		case c.streamWanted <- struct{}{}:
 		default:
 		}
 		return false, nil
@@ -178,12 +178,12 @@ func (c *Client) reconnectLoop() {
 		select {
 		case <-c.ctx.Done():
 			return
-		case <-c.wanted:
+		case <-c.streamWanted:
 		}
 		err := c.runStream()
 		pause := reopenAfter
 		if status.Code(err) == codes.Unimplemented {
-			pause = unknownAfter
+			pause = reopenAfterUnsupported
 		}
 		c.log.Debug("stream ended", "err", err)
 		wait := time.NewTimer(pause)
@@ -285,7 +285,7 @@ func (r callResult) decode(reply proto.Message) error {
 func (s *clientStream) startCall(c *storepb.Call) (done chan callResult, ok bool) {
 	done = make(chan callResult, 1)
 	s.mu.Lock()
-	if s.closed || len(s.calls) >= callsMax {
+	if s.closed || len(s.calls) >= callsPerStreamMax {
 		s.mu.Unlock()
 		return nil, false
 	}
@@ -317,7 +317,7 @@ func (s *clientStream) cancelCall(number uint64) (sent bool) {
 		return false
 	}
 	if s.removeCall(number) != nil {
-		s.box.add(outboxEntry{canceled: number})
+		s.box.add(outboxEntry{canceledCall: number})
 	}
 	return true
 }

@@ -8,31 +8,31 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// batchSizeBytes limits the size of a batch, unless it has only one entry.
-const batchSizeBytes = 256 << 10
+// batchSizeBytesMax limits the size of a batch, unless it has only one entry.
+const batchSizeBytesMax = 256 << 10
 
-// batchSizeBytesSoon is the size from which a batch is sent at once, without waiting for more
+// batchFlushThresholdBytes is the size from which a batch is sent at once, without waiting for more
 // entries.
-const batchSizeBytesSoon = 4 << 10
+const batchFlushThresholdBytes = 4 << 10
 
 // An outboxEntry is one thing to send. Only one of its fields is set.
 type outboxEntry struct {
 	call *storepb.Call
 	// number of a call that was canceled
-	canceled uint64
-	answer   *storepb.Answer
-	closing  bool
+	canceledCall uint64
+	answer       *storepb.Answer
+	closing      bool
 }
 
-// A lastCall has the method and headers of the last call on a stream. The next call leaves them
-// out if they are the same.
-type lastCall struct {
+// A lastCallHeaders has the method and headers of the last call on a stream. The next call leaves
+// them out if they are the same.
+type lastCallHeaders struct {
 	method  string
 	headers []string
 }
 
 // omitRepeatedFields removes method and headers from a call if the call before had the same.
-func (s *lastCall) omitRepeatedFields(c *storepb.Call) {
+func (s *lastCallHeaders) omitRepeatedFields(c *storepb.Call) {
 	if c.Method == s.method {
 		c.Method = ""
 	} else {
@@ -60,7 +60,7 @@ type outbox struct {
 	waiting []outboxEntry
 	bytes   int
 	closed  bool
-	last    lastCall
+	last    lastCallHeaders
 }
 
 func newOutbox() *outbox { return &outbox{wake: make(chan struct{}, 1)} }
@@ -117,7 +117,7 @@ func (o *outbox) close() []outboxEntry {
 func (o *outbox) hasSmallBatch() bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	return o.bytes < batchSizeBytesSoon
+	return o.bytes < batchFlushThresholdBytes
 }
 
 // takeBatch returns the next batch, or nil if nothing waits.
@@ -131,7 +131,7 @@ func (o *outbox) takeBatch() *storepb.Batch {
 
 	b, n, size := &storepb.Batch{}, 0, 0
 	for _, e := range o.waiting {
-		if size += e.sizeBytes(); n > 0 && size > batchSizeBytes {
+		if size += e.sizeBytes(); n > 0 && size > batchSizeBytesMax {
 			break
 		}
 		n++
@@ -145,7 +145,7 @@ func (o *outbox) takeBatch() *storepb.Batch {
 		case e.closing:
 			b.Closing = true
 		default:
-			b.GivenUp = append(b.GivenUp, e.canceled)
+			b.GivenUp = append(b.GivenUp, e.canceledCall)
 		}
 	}
 

@@ -20,12 +20,12 @@ import (
 )
 
 const (
-	// servedMax limits the calls of one stream that are running or have an unsent answer. Further
-	// calls stay unread. It is larger than callsMax, so that calls which wait for a call to the
-	// other node cannot use up all slots and deadlock.
-	servedMax = 4 * callsMax
-	// idleMax is how many idle goroutines a stream keeps.
-	idleMax = 64
+	// serverCallsPerStreamMax limits the calls of one stream that are running or have an unsent
+	// answer. Further calls stay unread. It is larger than callsPerStreamMax, so that calls which
+	// wait for a call to the other node cannot use up all slots and deadlock.
+	serverCallsPerStreamMax = 4 * callsPerStreamMax
+	// idleWorkersMax is how many idle goroutines a stream keeps.
+	idleWorkersMax = 64
 )
 
 // ServerOptions are the options of a [Server].
@@ -39,12 +39,12 @@ type ServerOptions struct {
 // by ordinary calls.
 type Server struct {
 	storepb.UnimplementedTrunkServer
-	ordinary  grpc.ServiceRegistrar // for ordinary calls
-	intercept grpc.UnaryServerInterceptor
-	methods   map[string]methodImpl // by "/service/method"; does not change once the server serves
+	unaryRegistrar grpc.ServiceRegistrar // for ordinary calls
+	intercept      grpc.UnaryServerInterceptor
+	methods        map[string]methodImpl // by "/service/method"; does not change once the server serves
 
-	drained chan struct{} // closed by Drain
-	drain   sync.Once
+	drainStarted chan struct{} // closed by Drain
+	drain        sync.Once
 }
 
 // A methodImpl is the implementation of a method.
@@ -56,8 +56,8 @@ type methodImpl struct {
 // NewServer returns a server and registers the service that carries the streams.
 func NewServer(o ServerOptions) *Server {
 	srv := &Server{
-		ordinary: o.Server, intercept: chainInterceptors(o.Intercept), methods: map[string]methodImpl{},
-		drained: make(chan struct{}),
+		unaryRegistrar: o.Server, intercept: chainInterceptors(o.Intercept), methods: map[string]methodImpl{},
+		drainStarted: make(chan struct{}),
 	}
 	storepb.RegisterTrunkServer(o.Server, srv)
 	return srv
@@ -82,7 +82,7 @@ func chainInterceptors(all []grpc.UnaryServerInterceptor) grpc.UnaryServerInterc
 // RegisterService registers a service for ordinary calls and for calls on streams. Call it before
 // the server serves.
 func (srv *Server) RegisterService(desc *grpc.ServiceDesc, impl any) {
-	srv.ordinary.RegisterService(desc, impl)
+	srv.unaryRegistrar.RegisterService(desc, impl)
 	for _, m := range desc.Methods {
 		srv.methods["/"+desc.ServiceName+"/"+m.MethodName] = methodImpl{impl, m.Handler}
 	}
@@ -91,12 +91,12 @@ func (srv *Server) RegisterService(desc *grpc.ServiceDesc, impl any) {
 // Drain tells callers to send no more calls on their streams, and ends each stream when its calls
 // are answered. Call it before a graceful stop, which would otherwise wait for the streams for
 // ever.
-func (srv *Server) Drain() { srv.drain.Do(func() { close(srv.drained) }) }
+func (srv *Server) Drain() { srv.drain.Do(func() { close(srv.drainStarted) }) }
 
 // Carry serves one stream.
 func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 	select {
-	case <-srv.drained:
+	case <-srv.drainStarted:
 		return status.Error(codes.Unavailable, "the node is about to end")
 	default:
 	}
@@ -108,8 +108,8 @@ func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 		server:         srv,
 		ctx:            ctx,
 		box:            newOutbox(),
-		slots:          make(chan struct{}, servedMax),
-		pool:           worker.NewPool(idleMax),
+		slots:          make(chan struct{}, serverCallsPerStreamMax),
+		pool:           worker.NewPool(idleWorkersMax),
 		ctxWithHeaders: metadata.NewIncomingContext(ctx, metadata.MD{}),
 		cancels:        map[uint64]context.CancelFunc{},
 	}
@@ -127,7 +127,7 @@ func (srv *Server) Carry(conn storepb.Trunk_CarryServer) error {
 
 	sending.Go(func() {
 		select {
-		case <-srv.drained:
+		case <-srv.drainStarted:
 			s.box.add(outboxEntry{closing: true})
 		case <-over:
 		}

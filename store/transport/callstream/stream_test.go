@@ -35,9 +35,9 @@ func TestQueuedEntriesShareABatch(t *testing.T) {
 			o.add(outboxEntry{call: &storepb.Call{Number: n + 2}})
 		}
 
-		o.add(outboxEntry{canceled: 1})
+		o.add(outboxEntry{canceledCall: 1})
 		for range 2 { // larger together than a batch may be
-			o.add(outboxEntry{call: &storepb.Call{Request: make([]byte, batchSizeBytes*2/3)}})
+			o.add(outboxEntry{call: &storepb.Call{Request: make([]byte, batchSizeBytesMax*2/3)}})
 		}
 
 		close(over)
@@ -147,14 +147,14 @@ func FuzzCarry(f *testing.F) {
 	f.Add([]byte{})
 	f.Fuzz(func(t *testing.T, data []byte) {
 		b := &storepb.Batch{}
-		if proto.Unmarshal(data, b) != nil || len(b.GetCalls()) > servedMax {
+		if proto.Unmarshal(data, b) != nil || len(b.GetCalls()) > serverCallsPerStreamMax {
 			return // gRPC ends the stream
 		}
 
 		server := grpc.NewServer()
 		e := NewServer(ServerOptions{Server: server})
 		storepb.RegisterPeerServer(e, echoPeer{})
-		w := &fakeStream{ctx: t.Context(), in: []*storepb.Batch{b, b}, sent: make(chan *storepb.Batch, 2*servedMax+2)}
+		w := &fakeStream{ctx: t.Context(), in: []*storepb.Batch{b, b}, sent: make(chan *storepb.Batch, 2*serverCallsPerStreamMax+2)}
 		if err := e.Carry(w); err != nil {
 			t.Fatal(err)
 		}
