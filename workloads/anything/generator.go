@@ -12,10 +12,10 @@ import (
 )
 
 const (
-	defaultRate = 100 // operations per second, of all clients together
-	opsMax      = 600 // operations before new keys replace the old ones
-	siblingsMax = 100 // a store may refuse writes to a key with this many siblings
-	contextsMax = 64  // number of recent answers that clients remember
+	defaultRate       = 100 // operations per second, of all clients together
+	opsPerKeySet      = 600 // operations before new keys replace the old ones
+	siblingsMax       = 100 // a store may refuse writes to a key with this many siblings
+	recentContextsMax = 64  // number of recent answers that clients remember
 )
 
 // The action of a write says which context it carries.
@@ -48,13 +48,13 @@ func Generator(s harness.Setup) harness.Generator {
 type generatorState struct {
 	opMix
 	recentContexts
-	ops, puts int
-	written   []string // the key of each write since the keys were replaced
+	ops, puts   int
+	writtenKeys []string // the key of each write since the keys were replaced
 }
 
 // drawKey draws a key. Some keys are prefixes of others, or contain common separator bytes.
 func (g generatorState) drawKey(r *rand.Rand) string {
-	key := fmt.Sprintf("%s%d", oneOf(r, recentPrefix, "any-"), g.ops/opsMax)
+	key := fmt.Sprintf("%s%d", oneOf(r, freshReadKeyPrefix, "any-"), g.ops/opsPerKeySet)
 	if r.Float64() < g.hot {
 		return key
 	}
@@ -84,17 +84,17 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 	op.Process, op.Request = oneOf(r, c.Free...), drawRequestOptions(r, op, g.rare)
 	if op.IsWrite() {
 		before := 0
-		for _, key := range g.written {
+		for _, key := range g.writtenKeys {
 			if key == op.Key {
 				before++
 			}
 		}
 		op.Request.MayBeFull = before+len(c.All) >= siblingsMax // later writes may arrive first
-		g.written = append(slices.Clip(g.written), op.Key)
+		g.writtenKeys = append(slices.Clip(g.writtenKeys), op.Key)
 	}
 
-	if g.ops++; g.ops%opsMax == 0 {
-		g.written = nil
+	if g.ops++; g.ops%opsPerKeySet == 0 {
+		g.writtenKeys = nil
 	}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
@@ -121,7 +121,7 @@ func (c recentContexts) withCompletion(op harness.Op) recentContexts {
 	if op.Process < 0 || op.Kind != harness.OK || len(op.Siblings) == 0 {
 		return c
 	}
-	return append(slices.Clip(c[max(0, len(c)+1-contextsMax):]), keyContext{op.Key, op.Token})
+	return append(slices.Clip(c[max(0, len(c)+1-recentContextsMax):]), keyContext{op.Key, op.Token})
 }
 
 // contextFor returns the remembered context that the step's action selects, or nil.

@@ -21,7 +21,7 @@ func drawRequestOptions(r *rand.Rand, op harness.Op, rare float64) *harness.Requ
 	}
 
 	n, most := 0, ownersPerKey
-	if drawn := sometimes(ownersPerKey); drawn > 0 && !isRecentKey(op.Key) {
+	if drawn := sometimes(ownersPerKey); drawn > 0 && !requiresFreshReads(op.Key) {
 		// While members change, a write to one owner reports two copies, of which one is dropped.
 		// Checkers would expect it to survive the loss of a disk.
 		if op.IsWrite() {
@@ -32,9 +32,9 @@ func drawRequestOptions(r *rand.Rand, op harness.Op, rare float64) *harness.Requ
 
 	acks, own, nodes, strict := r.IntN(most+1), sometimes(most), sometimes(most), r.IntN(2) == 0
 	switch {
-	case isRecentKey(op.Key) && strict:
+	case requiresFreshReads(op.Key) && strict:
 		acks = max(acks, 2)
-	case isRecentKey(op.Key):
+	case requiresFreshReads(op.Key):
 		own = max(own, 2)
 	}
 
@@ -51,7 +51,7 @@ func drawRequestOptions(r *rand.Rand, op harness.Op, rare float64) *harness.Requ
 	}
 
 	w := harness.WriteOptions{N: n, W: acks, PW: own, DW: sometimes(most), NodeConfirms: nodes, Strict: strict}
-	if !isRecentKey(op.Key) || w.DW > 1 { // DW > 1 overrides a weaker durability
+	if !requiresFreshReads(op.Key) || w.DW > 1 { // DW > 1 overrides a weaker durability
 		w.Durability = oneOf(r, "", "all", "one")
 	}
 	return &harness.Request{Write: w}

@@ -27,10 +27,10 @@ func checkers(collects bool) []harness.Checker {
 	all := checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
 		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())
 	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects}, checker.Recency())
-	return append(checker.ShareIndex(all...), checker.Among("recency", isRecentKey, recency[0]))
+	return append(checker.ShareIndex(all...), checker.Among("recency", requiresFreshReads, recency[0]))
 }
 
-// recentPrefix is the prefix of the keys whose reads must show every acknowledged write.
-const recentPrefix = "recent-"
+// freshReadKeyPrefix is the prefix of the keys whose reads must show every acknowledged write.
+const freshReadKeyPrefix = "recent-"
 
-func isRecentKey(key string) bool { return strings.HasPrefix(key, recentPrefix) }
+func requiresFreshReads(key string) bool { return strings.HasPrefix(key, freshReadKeyPrefix) }

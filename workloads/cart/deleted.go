@@ -10,22 +10,22 @@ import (
 // In the workloads that test tombstone collection, a cart "rests" after a check-out has deleted it:
 // no client uses it for a random time, so that its tombstone can be collected.
 const (
-	cartsAtRest = 20 // carts in use; many, because most of them are resting
-	cartsKept   = 30 // the same if deletes stop early, so that more carts are refilled
+	cartsWithDeletes      = 20 // carts in use; many, because most of them are resting
+	cartsWithEarlyDeletes = 30 // the same if deletes stop early, so that more carts are refilled
 	// longest time for which a cart is left alone after a check-out
-	restMax = 15 * time.Second
+	idleAfterCheckOutMax = 15 * time.Second
 	// most check-outs of a cart before another replaces it
 	checkOutsMax    = 3
-	emptyCartsOneIn = 6 // one in this many writes deletes the cart
+	deleteCartOneIn = 6 // one in this many writes deletes the cart
 	// fraction of the load after which no cart is deleted, so that final reads see the new items
-	keepAfter = 0.75
+	deletesUntilFraction = 0.75
 	// operations per second; few, because collecting tombstones takes time
-	deletedRate = 25
+	rateWithDeletes = 25
 
-	// collectEvery is the time between two searches for tombstones. It is much shorter than the
-	// rest of a cart. So most carts are written again after their tombstone was collected, and
-	// some during the collection.
-	collectEvery = 2 * time.Second
+	// tombstoneScanInterval is the time between two searches for tombstones. It is much shorter
+	// than the rest of a cart. So most carts are written again after their tombstone was collected,
+	// and some during the collection.
+	tombstoneScanInterval = 2 * time.Second
 )
 
 // deletingGenerator returns a generator that deletes whole carts until that fraction of the load
@@ -46,7 +46,7 @@ func (g generatorState) shouldCheckOut(c harness.GenContext) bool {
 	case g.deletesUntil > 0 && c.Time > g.deletesUntil:
 		return false
 	default:
-		return c.Rand.IntN(emptyCartsOneIn) == 0
+		return c.Rand.IntN(deleteCartOneIn) == 0
 	}
 }
 
@@ -74,7 +74,7 @@ func (g generatorState) afterCheckOut(c harness.GenContext, key string) generato
 	g.carts = slices.Clone(g.carts)
 	a := &g.carts[i]
 	a.checkOuts++
-	a.idleUntil = c.Time + time.Duration(c.Rand.Int64N(int64(restMax)))
+	a.idleUntil = c.Time + time.Duration(c.Rand.Int64N(int64(idleAfterCheckOutMax)))
 	if a.checkOuts <= c.Rand.IntN(checkOutsMax+1) {
 		return g
 	}

@@ -13,12 +13,12 @@ import (
 const (
 	cartsAtATime = 5 // few, so that several clients use the same cart
 	// items added to a cart before another replaces it, so that values stay small
-	elementsMax   = 30
-	smallMax      = 5   // the same for small carts
-	defaultRate   = 100 // operations per second, of all clients together
-	removeOneIn   = 5   // one in this many writes removes an item, if there is one
-	checkOutOneIn = 25  // one in this many writes deletes the cart, if it has items
-	setRate       = 40  // operations per second on a set; fewer, because its values only grow
+	itemsPerCartMax      = 30
+	itemsPerSmallCartMax = 5   // the same for small carts
+	defaultRate          = 100 // operations per second, of all clients together
+	removeOneIn          = 5   // one in this many writes removes an item, if there is one
+	checkOutOneIn        = 25  // one in this many writes deletes the cart, if it has items
+	setOpsPerSecond      = 40  // operations per second on a set; fewer, because its values only grow
 )
 
 // Generator makes every thread alternate between reading a cart and writing it.
@@ -33,16 +33,16 @@ func bucketGenerator(prefix string) func(harness.Setup) harness.Generator {
 // smallCartGenerator replaces each cart after a few items. No client uses a replaced cart, so only
 // hinted handoff, not read repair, can bring missed writes to its owners.
 func smallCartGenerator(s harness.Setup) harness.Generator {
-	return newGenerator(s, generatorState{itemsPerCart: smallMax})
+	return newGenerator(s, generatorState{itemsPerCart: itemsPerSmallCartMax})
 }
 
 func newGenerator(s harness.Setup, g generatorState) harness.Generator {
 	open, rate := cartsAtATime, float64(defaultRate)
 	if g.idlesAfterCheckOut {
-		open, rate = cartsAtRest, deletedRate
+		open, rate = cartsWithDeletes, rateWithDeletes
 	}
 	if g.deletesUntil > 0 {
-		open = cartsKept
+		open = cartsWithEarlyDeletes
 	}
 	for range open {
 		g = g.withNewCart()
@@ -59,9 +59,9 @@ const readElementsMax = 30_000
 // reads and writes the set, as if under a perfect lock.
 func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed, generatorState{
-			prefix: prefix, growOnly: true, locked: locked,
-			itemsPerCart: max(elementsMax, readElementsMax/max(s.Concurrency, 1)),
+		return generator.Stagger(cmp.Or(s.Rate, setOpsPerSecond), s.Seed, generatorState{
+			prefix: prefix, growOnly: true, oneClientAtATime: locked,
+			itemsPerCart: max(itemsPerCartMax, readElementsMax/max(s.Concurrency, 1)),
 		}.withNewCart())
 	}
 }
@@ -72,7 +72,7 @@ const smallSetMax = 100
 // SmallSets adds to one set at a time like [Set], but replaces it early. That keeps the history of
 // a long run small, and reaches the replicas of many keys.
 func SmallSets(s harness.Setup) harness.Generator {
-	return generator.Stagger(cmp.Or(s.Rate, setRate), s.Seed,
+	return generator.Stagger(cmp.Or(s.Rate, setOpsPerSecond), s.Seed,
 		generatorState{growOnly: true, itemsPerCart: smallSetMax}.withNewCart())
 }
 
@@ -84,11 +84,11 @@ type generatorState struct {
 	shoppers []shopperState // by thread
 	keys     int            // carts so far; the number of the next one
 	elements int            // items added so far
-	values   int            // puts so far
+	putCount int            // puts so far
 
-	itemsPerCart       int           // items added to a cart before another replaces it; default elementsMax
+	itemsPerCart       int           // items added to a cart before another replaces it; default itemsPerCartMax
 	growOnly           bool          // one cart at a time, from which nothing is removed
-	locked             bool          // one client at a time
+	oneClientAtATime   bool          // one client at a time
 	idlesAfterCheckOut bool          // a cart is not used for a while after its check-out, see deleted.go
 	deletesUntil       time.Duration // if carts rest, none is deleted after this time; 0: no such time
 }
@@ -139,7 +139,7 @@ func (g generatorState) shopper(thread int) shopperState {
 
 func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	process := c.Free[c.Rand.IntN(len(c.Free))]
-	if g.locked {
+	if g.oneClientAtATime {
 		holder := slices.IndexFunc(g.shoppers, func(s shopperState) bool { return s.isBusy() })
 		if holder >= 0 {
 			if process = c.All[holder]; !slices.Contains(c.Free, process) {
@@ -180,7 +180,7 @@ func (g generatorState) nextWrite(c harness.GenContext, s shopperState) (harness
 			s.key)
 	}
 
-	g.values++
+	g.putCount++
 	op := harness.Op{F: harness.Put, Key: s.key, Context: s.token}
 	items := slices.Clone(s.items)
 	if len(items) > 0 && !g.growOnly && c.Rand.IntN(removeOneIn) == 0 {
@@ -194,7 +194,7 @@ func (g generatorState) nextWrite(c harness.GenContext, s shopperState) (harness
 		g = g.withItemAdded(s.key)
 	}
 
-	op.Value = Value{ID: fmt.Sprintf("v%d", g.values), Items: items}.Encode()
+	op.Value = Value{ID: fmt.Sprintf("v%d", g.putCount), Items: items}.Encode()
 	return op, g
 }
 
@@ -206,7 +206,7 @@ func (g generatorState) withItemAdded(key string) generatorState {
 		return g
 	}
 	g.carts = slices.Clone(g.carts)
-	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.itemsPerCart, elementsMax) {
+	if g.carts[i].added++; g.carts[i].added < cmp.Or(g.itemsPerCart, itemsPerCartMax) {
 		return g
 	}
 	g.carts = slices.Delete(g.carts, i, i+1)

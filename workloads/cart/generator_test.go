@@ -138,17 +138,17 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 		if op.Action == "add" {
 			adds[op.Key]++
 		}
-		if n := len(itemsOfPut(op)); n > elementsMax+10 {
-			t.Fatalf("op %d writes %d items, want at most %d", op.Index, n, elementsMax+10)
+		if n := len(itemsOfPut(op)); n > itemsPerCartMax+10 {
+			t.Fatalf("op %d writes %d items, want at most %d", op.Index, n, itemsPerCartMax+10)
 		}
 	}
 
 	full := 0
 	for key, n := range adds {
-		if n > elementsMax+10 { // each thread may add one more to a full cart
-			t.Errorf("%s got %d elements, want at most %d", key, n, elementsMax+10)
+		if n > itemsPerCartMax+10 { // each thread may add one more to a full cart
+			t.Errorf("%s got %d elements, want at most %d", key, n, itemsPerCartMax+10)
 		}
-		if n >= elementsMax {
+		if n >= itemsPerCartMax {
 			full++
 		}
 	}
@@ -171,10 +171,10 @@ func TestSmallCartsAreReplacedEarly(t *testing.T) {
 
 	full, alone := 0, 0
 	for key, n := range adds {
-		if n > smallMax+10 { // each thread may add one more to a full cart
-			t.Errorf("%s got %d elements, want at most %d", key, n, smallMax+10)
+		if n > itemsPerSmallCartMax+10 { // each thread may add one more to a full cart
+			t.Errorf("%s got %d elements, want at most %d", key, n, itemsPerSmallCartMax+10)
 		}
-		if n >= smallMax {
+		if n >= itemsPerSmallCartMax {
 			full++
 			if last[key] < len(h)*9/10 {
 				alone++

@@ -11,12 +11,12 @@ import (
 )
 
 const (
-	// lateRate slows hinted handoff, in bytes per second. It is less than one cart, and delivery
-	// starts at a sixteenth of it.
-	lateRate = 4 << 10
-	// littleRoomBytes limits a node's hints to about five carts, or two for one owner. A partition
-	// causes more hints than that.
-	littleRoomBytes = 4 << 10
+	// slowHandoffBytesPerSecond slows hinted handoff, in bytes per second. It is less than one
+	// cart, and delivery starts at a sixteenth of it.
+	slowHandoffBytesPerSecond = 4 << 10
+	// smallHintLimitBytes limits a node's hints to about five carts, or two for one owner. A
+	// partition causes more hints than that.
+	smallHintLimitBytes = 4 << 10
 )
 
 // Presets returns the cart and its variants. The cart's quorums are sloppy with R = W = 2, so that
@@ -77,7 +77,7 @@ func Presets() []harness.Workload {
 			Doc:       "the cart with R = W = 1, slow hinted handoff and no anti-entropy: membership changes must lose no hint",
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
-			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: lateRate},
+			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: slowHandoffBytesPerSecond},
 			Generator: smallCartGenerator,
 			Checkers:  uncompared,
 		},
@@ -101,7 +101,7 @@ func Presets() []harness.Workload {
 		{
 			Name:   "cart-full",
 			Doc:    "the cart with little space for hints: a refused hint must not count towards the quorum",
-			Store:  harness.StoreOptions{HintBytes: littleRoomBytes},
+			Store:  harness.StoreOptions{HintBytes: smallHintLimitBytes},
 			Events: []harness.Event{hinted},
 		},
 		// Clients delete whole carts, leave them alone for a while, and then fill them again or
@@ -109,8 +109,8 @@ func Presets() []harness.Workload {
 		{
 			Name:      "cart-deleted",
 			Doc:       "carts deleted as a whole and written again while tombstones are collected: deleted data stays deleted",
-			Store:     harness.StoreOptions{TombstoneInterval: collectEvery},
-			Generator: deletingGenerator(keepAfter),
+			Store:     harness.StoreOptions{TombstoneInterval: tombstoneScanInterval},
+			Generator: deletingGenerator(deletesUntilFraction),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection()},
 		},
@@ -118,7 +118,7 @@ func Presets() []harness.Workload {
 		{
 			Name:      "cart-deleted-full",
 			Doc:       "the same without hints: a tombstone is kept until every owner has it",
-			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintBytes: 1},
+			Store:     harness.StoreOptions{TombstoneInterval: tombstoneScanInterval, HintBytes: 1},
 			Generator: deletingGenerator(0),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{collected},
@@ -127,7 +127,7 @@ func Presets() []harness.Workload {
 		{
 			Name:      "cart-deleted-late",
 			Doc:       "the same with slow hinted handoff: a tombstone is kept until older hints are delivered",
-			Store:     harness.StoreOptions{TombstoneInterval: collectEvery, HintRate: lateRate},
+			Store:     harness.StoreOptions{TombstoneInterval: tombstoneScanInterval, HintRate: slowHandoffBytesPerSecond},
 			Generator: deletingGenerator(0),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{hinted, collected},
@@ -143,8 +143,8 @@ func Presets() []harness.Workload {
 			Name:        "cart-lww-held",
 			Doc:         "the cart with last-write-wins, checked only for convergence: replicas agree on a winner",
 			Generator:   bucketGenerator("lww/"),
-			Checkers:    lastWriteCheckers(false),
-			IfCollected: lastWriteCheckers(true),
+			Checkers:    lastWriteWinsCheckers(false),
+			IfCollected: lastWriteWinsCheckers(true),
 			Events:      []harness.Event{hinted},
 		},
 	})
@@ -160,8 +160,9 @@ func checkers(c checker.Claims) []harness.Checker {
 	)...)
 }
 
-// lastWriteCheckers check only that all replicas agree on one value, and that a client wrote it.
-func lastWriteCheckers(collects bool) []harness.Checker {
+// lastWriteWinsCheckers check only that all replicas agree on one value, and that a client wrote
+// it.
+func lastWriteWinsCheckers(collects bool) []harness.Checker {
 	return checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.LWW, Collects: collects},
 		checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
 		checker.Availability(),

@@ -15,9 +15,9 @@ const (
 	countersAtATime = 3 // few, so that several clients use the same counter
 	// operations on a counter before a new one replaces it. Counters are replaced because a
 	// session's later increment restores its lost ones, which would hide the loss
-	opsMax         = 150
-	defaultRate    = 100 // operations per second, of all clients together
-	decrementOneIn = 4   // one in this many writes counts down
+	opsPerCounterMax = 150
+	defaultRate      = 100 // operations per second, of all clients together
+	decrementOneIn   = 4   // one in this many writes counts down
 )
 
 // Generator makes every thread alternate between reading a counter and changing it by one.
@@ -45,7 +45,7 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 	thread := c.Thread(process)
 	slot := c.Rand.IntN(countersAtATime)
 	step := harness.Step{F: harness.Get, Key: fmt.Sprintf("%scount%d.%d",
-		g.prefix, slot, g.ops/(opsMax*countersAtATime))}
+		g.prefix, slot, g.ops/(opsPerCounterMax*countersAtATime))}
 	g.ops++
 
 	if key, ok := g.lastReadKey[thread]; ok {

@@ -156,8 +156,8 @@ func TestCountersAreRetired(t *testing.T) {
 		t.Errorf("%d counters in 2000 operations, want 15 or nearly so", len(ops))
 	}
 	for key, n := range ops {
-		if n > 2*opsMax {
-			t.Errorf("%s had %d operations, want at most %d", key, n, 2*opsMax)
+		if n > 2*opsPerCounterMax {
+			t.Errorf("%s had %d operations, want at most %d", key, n, 2*opsPerCounterMax)
 		}
 	}
 }

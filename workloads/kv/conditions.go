@@ -13,16 +13,16 @@ var casRegisterWorkload = workload.Definition{
 	Name:   "cas-register",
 	Things: "registers with compare-and-set",
 	Doc:    "registers with conditional writes, some of whose conditions cannot hold",
-	For:    conditionalParts,
+	For:    conditionalWriteParts,
 }
 
 const (
-	neverWritten = "never" // the prefix of expected values that no client writes
-	absentKey    = "a"     // the prefix of keys that only get writes whose condition cannot hold
-	seenMax      = 1024    // keys whose last value the generator remembers
+	unwrittenValuePrefix = "never" // the prefix of expected values that no client writes
+	absentKeyPrefix      = "a"     // the prefix of keys that only get writes whose condition cannot hold
+	rememberedKeysMax    = 1024    // keys whose last value the generator remembers
 )
 
-func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
+func conditionalWriteParts(t harness.Terms) (p workload.Parts, err error) {
 	function := harness.CAS
 	atomic := t.AtomicConditions && t.Promise.Base() != harness.SiblingsKept
 	if (atomic || t.Promise == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
@@ -54,7 +54,7 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 			Name:   "the store evaluated a cas whose condition cannot hold",
 			PerKey: true,
 			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
-				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, neverWritten)
+				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, unwrittenValuePrefix)
 			}),
 		})
 	}
@@ -63,11 +63,11 @@ func conditionalParts(t harness.Terms) (p workload.Parts, err error) {
 
 // A conditionalWriteGenerator adds conditions to the puts of another generator. It is immutable.
 type conditionalWriteGenerator struct {
-	plain     harness.Generator
-	model     harness.ConsistencyModel
-	abilities harness.Abilities
-	seen      map[string]string // the value that was last read or written, by key
-	racingPut *harness.Op       // a conditional write to send at once, so that it races with the last one
+	plain          harness.Generator
+	model          harness.ConsistencyModel
+	abilities      harness.Abilities
+	lastValueByKey map[string]string // the value that was last read or written, by key
+	racingPut      *harness.Op       // a conditional write to send at once, so that it races with the last one
 
 	atomic bool // the store claims atomic conditions, so some compare-and-sets get a rival too
 }
@@ -86,7 +86,7 @@ func (g conditionalWriteGenerator) Next(c harness.GenContext) (harness.Draw, har
 	}
 
 	draw.Op = g.withCondition(c, draw.Op)
-	mayHold := draw.Op.F == harness.CAS && draw.Op.Element == g.seen[draw.Op.Key]
+	mayHold := draw.Op.F == harness.CAS && draw.Op.Element == g.lastValueByKey[draw.Op.Key]
 	if mayHold && (draw.Op.Action == harness.PutIfAbsent || g.atomic && c.Rand.IntN(2) == 0) {
 		g.racingPut = new(draw.Op)
 		g.racingPut.Value += "b"
@@ -97,12 +97,12 @@ func (g conditionalWriteGenerator) Next(c harness.GenContext) (harness.Draw, har
 // withCondition returns a conditional write in place of a put, or the put itself.
 func (g conditionalWriteGenerator) withCondition(c harness.GenContext, put harness.Op) harness.Op {
 	op := harness.Op{Process: put.Process, F: harness.CAS, Key: put.Key, Value: put.Value}
-	seen, compares := g.seen[put.Key], g.abilities.Has(harness.CAS)
+	seen, compares := g.lastValueByKey[put.Key], g.abilities.Has(harness.CAS)
 	switch choice := c.Rand.IntN(16); {
 	case compares && choice == 0:
-		op.Key, op.Element = absentKey+op.Key, neverWritten+op.Value
+		op.Key, op.Element = absentKeyPrefix+op.Key, unwrittenValuePrefix+op.Value
 	case compares && choice < 4:
-		op.Element = neverWritten + op.Value
+		op.Element = unwrittenValuePrefix + op.Value
 	case g.model.Base() == harness.SiblingsKept:
 		return put // no model says which siblings a successful conditional write replaces
 	case g.abilities.Has(harness.PutIfAbsent) && (seen == "" || choice == 4):
@@ -124,11 +124,11 @@ func (g conditionalWriteGenerator) Update(c harness.GenContext, op harness.Op) h
 	if op.F == harness.Get && len(op.Siblings) > 0 {
 		value = op.Siblings[0].Value
 	}
-	if op.Process >= 0 && op.Kind == harness.OK && value != "" && value != g.seen[op.Key] {
-		if len(g.seen) >= seenMax {
-			g.seen = nil
+	if op.Process >= 0 && op.Kind == harness.OK && value != "" && value != g.lastValueByKey[op.Key] {
+		if len(g.lastValueByKey) >= rememberedKeysMax {
+			g.lastValueByKey = nil
 		}
-		g.seen = workload.WithMapEntry(g.seen, op.Key, value)
+		g.lastValueByKey = workload.WithMapEntry(g.lastValueByKey, op.Key, value)
 	}
 	return g
 }

@@ -57,7 +57,7 @@ var setWorkload = workload.Definition{
 		if workload.RequireFunctions(t, adds) == nil {
 			return partsWithoutSiblings(t, kindSet, property.Set)
 		}
-		return partsWithoutSiblings(t, kindKeySet, property.Register)
+		return partsWithoutSiblings(t, kindKeyPerElementSet, property.Register)
 	},
 }
 

@@ -43,7 +43,7 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 	p.Generator, p.Events = deleteGeneratorFor(t), property.RequiredDeleteEvents()
 	p.Adjustable = []string{harness.AdjustValueSize}
 	if t.Pace.Tombstones > 0 {
-		p.Rest = t.Pace.Tombstones + restSpread
+		p.Rest = t.Pace.Tombstones + longPauseJitterMax
 	}
 
 	// A linearizable store may have stale replicas, as long as no read shows them.
@@ -86,12 +86,12 @@ var lifecyclePlans = [][]pauseKind{
 const (
 	quickLifecycles = 3
 	// longest short pause, not counting the time to detect a fault
-	shortPauseMax   = 8 * time.Second
-	restSpread      = 5 * time.Second // a long pause exceeds the lifetime by up to this much
-	lifetimeDefault = 5 * time.Second // assumed if the tombstone lifetime is not known
-	waitingMax      = 500             // waiting keys; beyond that, new keys get quick lifecycles
-	attemptsMax     = 8               // attempts at a write, or at a probe
-	retryAfter      = 250 * time.Millisecond
+	shortPauseMax            = 8 * time.Second
+	longPauseJitterMax       = 5 * time.Second // a long pause exceeds the lifetime by up to this much
+	tombstoneLifetimeDefault = 5 * time.Second // assumed if the tombstone lifetime is not known
+	waitingKeysMax           = 500             // waiting keys; beyond that, new keys get quick lifecycles
+	attemptsMax              = 8               // attempts at a write, or at a probe
+	retryAfter               = 250 * time.Millisecond
 )
 
 // A deleteGenerator generates the delete workload. A thread visits one key at a time: it reads the
@@ -101,7 +101,7 @@ type deleteGenerator struct {
 	keyName      func(n int) string // of the keys, from 0
 	plans        [][]pauseKind
 	pace         harness.TimeLimits
-	load         time.Duration  // planned duration of the load; 0 if unknown
+	loadDuration time.Duration  // planned duration of the load; 0 if unknown
 	waiting      []keyLifecycle // sorted by due time
 	threads      []threadState  // by thread
 	keys, values int            // how many were generated so far
@@ -140,7 +140,7 @@ const (
 
 func deleteGeneratorFor(t harness.Terms) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, keysRate), s.Seed,
+		return generator.Stagger(cmp.Or(s.Rate, keyPerWriteRate), s.Seed,
 			newDeleteGenerator(t, s, func(n int) string { return "d" + strconv.Itoa(n+1) }))
 	}
 }
@@ -151,7 +151,7 @@ func newDeleteGenerator(t harness.Terms, s harness.Setup, name func(int) string)
 	if t.Promise.Base() == harness.SiblingsKept {
 		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pauseKind) bool { return len(p) > 2 })
 	}
-	return deleteGenerator{keyName: name, plans: plans, pace: t.Pace, load: s.Time}
+	return deleteGenerator{keyName: name, plans: plans, pace: t.Pace, loadDuration: s.Time}
 }
 
 func (g deleteGenerator) keyCount() int { return g.keys }
@@ -179,7 +179,7 @@ func (g deleteGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		*s, g.waiting = threadState{keyLifecycle: g.waiting[0], step: stepReadBefore}, g.waiting[1:]
 	default:
 		plans := g.plans
-		if len(g.waiting) >= waitingMax {
+		if len(g.waiting) >= waitingKeysMax {
 			plans = plans[:quickLifecycles]
 		}
 		*s = threadState{step: stepWrite, keyLifecycle: keyLifecycle{
@@ -252,14 +252,14 @@ func (g deleteGenerator) drawPause(c harness.GenContext, p pauseKind) time.Durat
 	case shortPause:
 		return upTo(shortPauseMax + g.pace.Notice)
 	case longPause:
-		return cmp.Or(g.pace.Tombstones, lifetimeDefault) + upTo(restSpread)
+		return cmp.Or(g.pace.Tombstones, tombstoneLifetimeDefault) + upTo(longPauseJitterMax)
 	}
 	return 0
 }
 
 // scheduleWrite queues a key for its next write, unless the pause is longer than the whole load.
 func (g deleteGenerator) scheduleWrite(l keyLifecycle, now, pause time.Duration) deleteGenerator {
-	if g.load > 0 && pause > g.load {
+	if g.loadDuration > 0 && pause > g.loadDuration {
 		return g
 	}
 	l.due = now + pause

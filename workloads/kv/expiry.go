@@ -22,11 +22,11 @@ var ttlWorkload = workload.Definition{
 }
 
 const (
-	opsPerKey    = 12 // operations between two new keys; most of them are reads
-	listTTLOneIn = 30 // so that about a fifth of the operations are scans
+	opsBetweenNewTTLKeys = 12 // operations between two new keys; most of them are reads
+	ttlScanOneIn         = 30 // so that about a fifth of the operations are scans
 
-	// deleteMarker stands for a delete among the TTLs of a key's writes.
-	deleteMarker time.Duration = -1
+	// deleteSentinelTTL stands for a delete among the TTLs of a key's writes.
+	deleteSentinelTTL time.Duration = -1
 )
 
 func ttlParts(t harness.Terms) (p workload.Parts, err error) {
@@ -55,7 +55,7 @@ func ttlParts(t harness.Terms) (p workload.Parts, err error) {
 	var operations harness.Generator = g
 	// The scan workload reports a claim about listings that cannot be checked.
 	if listings, err := property.ExpiringListingsChecker(t); err == nil && t.Has(harness.Scan) {
-		operations = newScanGenerator(g, "t", listTTLOneIn)
+		operations = newScanGenerator(g, "t", ttlScanOneIn)
 		p.Checkers = append(p.Checkers, listings)
 	}
 
@@ -76,9 +76,9 @@ type ttlGenerator struct {
 	// readsBack makes clients read what they have just written, which tests sessions.
 	readsBack bool
 
-	written   harness.Op // the write to read back, if it has a key
-	rewrites  []plannedRewrite
-	ops, keys int
+	writeToReadBack harness.Op // the write to read back, if it has a key
+	rewrites        []plannedRewrite
+	ops, keys       int
 }
 
 func newTTLGenerator(t harness.Terms) ttlGenerator {
@@ -89,20 +89,20 @@ func newTTLGenerator(t harness.Terms) ttlGenerator {
 	lasting := max(time.Hour, 10*brief)
 	plans := [][]time.Duration{
 		{brief},
-		{brief, deleteMarker, 0},
+		{brief, deleteSentinelTTL, 0},
 		{lasting},
 		{0, brief},
 		{brief, 0},
 		{longer},
-		{longer, deleteMarker, lasting},
+		{longer, deleteSentinelTTL, lasting},
 		{brief, lasting},
 		{lasting, longer},
 		{longer, 0},
-		{lasting, deleteMarker},
+		{lasting, deleteSentinelTTL},
 	}
 	if !t.Has(harness.Delete) {
 		plans = slices.DeleteFunc(plans, func(p []time.Duration) bool {
-			return slices.Contains(p, deleteMarker)
+			return slices.Contains(p, deleteSentinelTTL)
 		})
 	}
 	return ttlGenerator{plans: plans, shortestTTL: brief, readWindow: longer + brief}
@@ -123,8 +123,8 @@ func (g ttlGenerator) ttlPlan(key int) []time.Duration { return g.plans[key%len(
 func expiringKey(n int) string { return listedKey("t", n) }
 
 func (g ttlGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	op := harness.Op{F: harness.Get, Process: g.written.Process, Key: g.written.Key}
-	g.written = harness.Op{}
+	op := harness.Op{F: harness.Get, Process: g.writeToReadBack.Process, Key: g.writeToReadBack.Key}
+	g.writeToReadBack = harness.Op{}
 	if op.Key != "" && slices.Contains(c.Free, op.Process) {
 		return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 	}
@@ -136,7 +136,7 @@ func (g ttlGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generato
 		return r.read || !r.asked && r.due <= c.Time
 	})
 	switch {
-	case g.ops%opsPerKey == 0:
+	case g.ops%opsBetweenNewTTLKeys == 0:
 		op = g.nextWrite(c, plannedRewrite{key: g.keys})
 		g.keys++
 	case i < 0:
@@ -162,7 +162,7 @@ func (g *ttlGenerator) nextWrite(c harness.GenContext, r plannedRewrite) harness
 	plan := g.ttlPlan(r.key)
 	if r.step+1 < len(plan) {
 		within := g.readWindow / 2
-		if slices.Contains(plan, deleteMarker) {
+		if slices.Contains(plan, deleteSentinelTTL) {
 			within = g.shortestTTL / 2
 		}
 		due := c.Time + time.Duration(c.Rand.Int64N(int64(within)))
@@ -170,7 +170,7 @@ func (g *ttlGenerator) nextWrite(c harness.GenContext, r plannedRewrite) harness
 	}
 
 	op := harness.Op{F: harness.Delete, Key: expiringKey(r.key), Context: r.context}
-	if plan[r.step] != deleteMarker {
+	if plan[r.step] != deleteSentinelTTL {
 		op.F = harness.Put
 		op.Value = fmt.Sprintf("%c%d", 'v'+r.step, r.key)
 		op.TTL = plan[r.step]
@@ -184,7 +184,7 @@ func (g ttlGenerator) Update(c harness.GenContext, op harness.Op) harness.Genera
 	}
 	if op.F != harness.Get {
 		if g.readsBack {
-			g.written = op
+			g.writeToReadBack = op
 		}
 		return g
 	}

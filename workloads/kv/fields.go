@@ -24,13 +24,13 @@ var fieldsWorkload = workload.Definition{
 }
 
 const (
-	rowStem       = "row"
-	opsPerRow     = 12 // operations between two new rows
-	recentRows    = 30 // most reads are of these
-	lastOneIn     = 3  // one in so many writes of a field is its last
-	emptyOneIn    = 10 // of the reads
-	bareOneIn     = 4  // of the rows; this is even, so that they are among those that are not read
-	listRowsOneIn = 30
+	rowStem              = "row"
+	opsBetweenNewRows    = 12 // operations between two new rows
+	recentRows           = 30 // most reads are of these
+	finalFieldWriteOneIn = 3  // one in so many writes of a field is its last
+	emptyFieldReadOneIn  = 10 // of the reads
+	bareRowOneIn         = 4  // of the rows; this is even, so that they are among those that are not read
+	listRowsOneIn        = 30
 )
 
 func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
@@ -75,7 +75,7 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 	}
 
 	p.Generator = func(s harness.Setup) harness.Generator {
-		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, operations)
+		return generator.Stagger(cmp.Or(s.Rate, 2*keyPerWriteRate), s.Seed, operations)
 	}
 	return p, nil
 }
@@ -110,9 +110,9 @@ type fieldsGenerator struct {
 }
 
 type plannedOp struct {
-	f, key string
-	due    time.Duration
-	by     int // of a read: the process whose write it follows
+	f, key        string
+	due           time.Duration
+	writerProcess int // of a read: the process whose write it follows
 }
 
 func (g fieldsGenerator) keyCount() int { return g.rows }
@@ -120,10 +120,10 @@ func (g fieldsGenerator) keyCount() int { return g.rows }
 func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{Process: c.Free[c.Rand.IntN(len(c.Free))]}
 	switch {
-	case g.ops%opsPerRow == 0:
+	case g.ops%opsBetweenNewRows == 0:
 		op.F = harness.Put
 		stem := rowStem
-		if g.bareRows && g.rows%bareOneIn == 1 {
+		if g.bareRows && g.rows%bareRowOneIn == 1 {
 			stem = field.BareRowPrefix
 		}
 		op.Key = field.Key(field.Created, listedKey(stem, g.rows))
@@ -133,12 +133,12 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		g.waiting = g.waiting[1:]
 		op.F = next.f
 		op.Key = next.key
-		if op.F == harness.Get && slices.Contains(c.Free, next.by) {
-			op.Process = next.by
+		if op.F == harness.Get && slices.Contains(c.Free, next.writerProcess) {
+			op.Process = next.writerProcess
 		}
 	default:
 		names := append([]string{field.Created}, g.changing...)
-		if c.Rand.IntN(emptyOneIn) == 0 {
+		if c.Rand.IntN(emptyFieldReadOneIn) == 0 {
 			names = []string{field.NeverWritten}
 		}
 		even := drawRecentIndex(c, g.rows, recentRows) &^ 1
@@ -159,8 +159,8 @@ func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 	}
 
 	name, row := field.SplitKey(op.Key)
-	if op.Kind == harness.OK && isReadRow(row) && c.Rand.IntN(2) == 0 { // this tests sessions
-		g.schedule(plannedOp{f: harness.Get, key: op.Key, by: op.Process})
+	if op.Kind == harness.OK && isRowReadDuringLoad(row) && c.Rand.IntN(2) == 0 { // this tests sessions
+		g.schedule(plannedOp{f: harness.Get, key: op.Key, writerProcess: op.Process})
 	}
 
 	switch {
@@ -170,7 +170,7 @@ func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 		for _, name := range g.changing {
 			g.planWrite(c, harness.Put, field.Key(name, row))
 		}
-	case name == field.Created, c.Rand.IntN(lastOneIn) == 0:
+	case name == field.Created, c.Rand.IntN(finalFieldWriteOneIn) == 0:
 	case op.F == harness.Put && c.Rand.IntN(3) > 0:
 		g.planWrite(c, harness.Delete, op.Key)
 	default:
@@ -179,8 +179,9 @@ func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 	return g
 }
 
-// isReadRow reports whether a row has an even number. [listedKey] preserves that in the last digit.
-func isReadRow(row string) bool { return hasEvenNumber(row) }
+// isRowReadDuringLoad reports whether a row has an even number. [listedKey] preserves that in the
+// last digit.
+func isRowReadDuringLoad(row string) bool { return endsInEvenDigit(row) }
 
 // planWrite plans a write that either races with replication, or may fall on the other side of a
 // fault's start or end.

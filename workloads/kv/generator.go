@@ -13,36 +13,36 @@ import (
 )
 
 const (
-	clientsPerKey = 5   // maximum clients per key; the linearizability search is exponential in this
-	opsMax        = 100 // maximum operations per key
-	opsSession    = 40  // opsMax for registers with session or quorum guarantees
-	// opsFew is opsMax if only the final value is checked. It is small, because only a key's last
-	// write can be found lost, so more keys test more.
-	opsFew           = 12
-	indeterminateMax = 8   // maximum indeterminate writes per key, which also slow the search
-	defaultRate      = 150 // operations a second, all clients together
-	// keysRate is the default rate if each write needs its own key. It is low, because every key
-	// is read at the end.
-	keysRate    = 40
-	uniqueRate  = 200  // the default of the unique workload
-	uniqueReads = 1000 // reads of unique keys choose among so many of the latest
-	amountMax   = 5    // largest number that is added to a counter at once
+	clientsPerKey       = 5   // maximum clients per key; the linearizability search is exponential in this
+	opsPerKeyMax        = 100 // maximum operations per key
+	opsPerSessionKeyMax = 40  // opsPerKeyMax for registers with session or quorum guarantees
+	// opsPerFinalOnlyKeyMax is opsPerKeyMax if only the final value is checked. It is small,
+	// because only a key's last write can be found lost, so more keys test more.
+	opsPerFinalOnlyKeyMax  = 12
+	indeterminatePerKeyMax = 8   // maximum indeterminate writes per key, which also slow the search
+	defaultRate            = 150 // operations a second, all clients together
+	// keyPerWriteRate is the default rate if each write needs its own key. It is low, because every
+	// key is read at the end.
+	keyPerWriteRate     = 40
+	uniqueRate          = 200  // the default of the unique workload
+	uniqueKeyReadWindow = 1000 // reads of unique keys choose among so many of the latest
+	counterAddMax       = 5    // largest number that is added to a counter at once
 )
 
 // A keyKind says what a key is used for.
 type keyKind int
 
 const (
-	kindRegister keyKind = iota
-	kindSet              // a set with an operation to add an element
-	kindKeySet           // a set with a key for each element, written once
-	kindCounter          // a counter with an operation to add a number
+	kindRegister         keyKind = iota
+	kindSet                      // a set with an operation to add an element
+	kindKeyPerElementSet         // a set with a key for each element, written once
+	kindCounter                  // a counter with an operation to add a number
 	kindList
 	kindUnique // every write has a new key
 )
 
 var keyPrefixes = map[keyKind]string{
-	kindRegister: "r", kindSet: "s", kindKeySet: "s", kindCounter: "c",
+	kindRegister: "r", kindSet: "s", kindKeyPerElementSet: "s", kindCounter: "c",
 	kindList: "l", kindUnique: "u",
 }
 
@@ -50,14 +50,14 @@ var keyPrefixes = map[keyKind]string{
 // group uses one key at a time.
 func groupGeneratorFor(k keyKind, t harness.Terms) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
-		rate := cmp.Or(map[keyKind]int{kindKeySet: keysRate, kindUnique: uniqueRate}[k], defaultRate)
-		most := opsMax
+		rate := cmp.Or(map[keyKind]int{kindKeyPerElementSet: keyPerWriteRate, kindUnique: uniqueRate}[k], defaultRate)
+		most := opsPerKeyMax
 		switch p := t.Promise; {
 		case k != kindRegister:
 		case p == harness.SessionOrder, p == harness.Quorum, p == harness.QuorumLWW, t.LocalQuorum:
-			most = opsSession
+			most = opsPerSessionKeyMax
 		case p == harness.EventuallyOne || p == harness.LastWriteWins:
-			most = opsFew
+			most = opsPerFinalOnlyKeyMax
 		}
 		return generator.Stagger(cmp.Or(s.Rate, float64(rate)), s.Seed, groupGenerator{
 			kind: k, maxOpsPerKey: most, traffic: t.Traffic, zoned: len(t.Zones) > 1,
@@ -71,7 +71,7 @@ func adjustableTraffic(k keyKind) []string {
 	switch k {
 	case kindRegister:
 		return []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
-	case kindUnique, kindKeySet:
+	case kindUnique, kindKeyPerElementSet:
 		return []string{harness.AdjustWrites, harness.AdjustValueSize}
 	}
 	return []string{harness.AdjustWrites, harness.AdjustKeys}
@@ -96,7 +96,7 @@ type clientGroup struct {
 	key           string
 	ops           int
 	indeterminate int            // writes of unknown outcome
-	added         []string       // kindKeySet: the keys of the elements
+	added         []string       // kindKeyPerElementSet: the keys of the elements
 	tokens        map[int][]byte // each thread's last context, if the store has contexts
 }
 
@@ -132,11 +132,11 @@ func (g groupGenerator) groupOf(c harness.GenContext, thread int) *clientGroup {
 func (g groupGenerator) chooseGroup(c harness.GenContext, thread int) (groupGenerator, *clientGroup) {
 	g.ops++
 	if n := g.traffic.Keys; n > len(g.groups) {
-		first := g.ops / (n * opsFew) * n
+		first := g.ops / (n * opsPerFinalOnlyKeyMax) * n
 		return g, &clientGroup{key: fmt.Sprintf("%s-%d", keyPrefixes[g.kind], first+c.Rand.IntN(n))}
 	}
 	own := g.groupOf(c, thread)
-	if own.ops >= g.maxOpsPerKey || own.indeterminate >= indeterminateMax {
+	if own.ops >= g.maxOpsPerKey || own.indeterminate >= indeterminatePerKeyMax {
 		g, *own = g.newGroup()
 	}
 	own.ops++
@@ -164,7 +164,7 @@ func (g groupGenerator) Next(c harness.GenContext) (harness.Draw, harness.Genera
 		op.F = harness.Get
 		n := g.values
 		if reads && n > 0 {
-			n -= c.Rand.IntN(min(n, uniqueReads))
+			n -= c.Rand.IntN(min(n, uniqueKeyReadWindow))
 		} else {
 			g.values, n = n+1, n+1
 			op.F, op.Value = harness.Put, fmt.Sprintf("v%d", n)
@@ -177,7 +177,7 @@ func (g groupGenerator) Next(c harness.GenContext) (harness.Draw, harness.Genera
 		}
 		g.values++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.tokens[thread]
-	case kindKeySet:
+	case kindKeyPerElementSet:
 		if reads && len(own.added) > 0 {
 			op.F, op.Key = harness.Get, own.added[c.Rand.IntN(len(own.added))]
 			break
@@ -206,14 +206,14 @@ func (g groupGenerator) Next(c harness.GenContext) (harness.Draw, harness.Genera
 // drawAmount draws the number to add to a counter. Only every second counter is also decremented,
 // because sessions and local copies can be checked only for a count that never falls.
 func (g groupGenerator) drawAmount(c harness.GenContext, key string) int {
-	n := 1 + c.Rand.IntN(amountMax)
-	if g.decrements && hasEvenNumber(key) && c.Rand.IntN(2) == 0 {
+	n := 1 + c.Rand.IntN(counterAddMax)
+	if g.decrements && endsInEvenDigit(key) && c.Rand.IntN(2) == 0 {
 		return -n
 	}
 	return n
 }
 
-func hasEvenNumber(key string) bool { return (key[len(key)-1]-'0')%2 == 0 }
+func endsInEvenDigit(key string) bool { return (key[len(key)-1]-'0')%2 == 0 }
 
 // Update remembers tokens, and counts writes of unknown outcome.
 func (g groupGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {

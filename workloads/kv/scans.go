@@ -21,7 +21,7 @@ var scanWorkload = workload.Definition{
 const (
 	keysPerPrefix  = 32
 	recentPrefixes = 3 // most listings are of these, whose keys still change
-	listOneIn      = 5 // so that about half of the operations are scans
+	scanOneIn      = 5 // so that about half of the operations are scans
 )
 
 func scanParts(t harness.Terms) (p workload.Parts, err error) {
@@ -35,7 +35,7 @@ func scanParts(t harness.Terms) (p workload.Parts, err error) {
 	p.Checkers = append(p.Checkers, listings)
 	p.Generator = func(s harness.Setup) harness.Generator {
 		writes := newDeleteGenerator(t, s, func(n int) string { return listedKey("p", n) })
-		return generator.Stagger(cmp.Or(s.Rate, 2*keysRate), s.Seed, newScanGenerator(writes, "p", listOneIn))
+		return generator.Stagger(cmp.Or(s.Rate, 2*keyPerWriteRate), s.Seed, newScanGenerator(writes, "p", scanOneIn))
 	}
 	return p, err
 }

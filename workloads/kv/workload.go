@@ -9,8 +9,8 @@ import (
 	"cartwheel/workloads/transaction"
 )
 
-// definitions lists the workloads for third-party stores. A new one needs only a line here.
-var definitions = []workload.Definition{
+// workloadDefinitions lists the workloads for third-party stores. A new one needs only a line here.
+var workloadDefinitions = []workload.Definition{
 	registerWorkload,
 	casRegisterWorkload,
 	uniqueWorkload,
@@ -43,7 +43,7 @@ func ForClients(name string) string {
 // Names lists the names of all workloads.
 func Names() []string {
 	var names []string
-	for _, d := range definitions {
+	for _, d := range workloadDefinitions {
 		names = append(names, d.Name)
 	}
 	return names
@@ -51,7 +51,7 @@ func Names() []string {
 
 // Docs describes a workload in one sentence.
 func Docs(name string) string {
-	for _, d := range definitions {
+	for _, d := range workloadDefinitions {
 		if d.Name == name {
 			return d.Doc
 		}
@@ -61,7 +61,7 @@ func Docs(name string) string {
 
 // Clients returns a workload's minimum for the default number of clients.
 func Clients(name string) int {
-	for _, d := range definitions {
+	for _, d := range workloadDefinitions {
 		if d.Name == name {
 			return d.Clients
 		}
@@ -74,7 +74,7 @@ func Clients(name string) int {
 func New(name string, t harness.Terms) (harness.Workload, error) {
 	unsupportedErr := fmt.Errorf("there is no workload %q for this store", name)
 	var fit []string
-	for _, d := range definitions {
+	for _, d := range workloadDefinitions {
 		switch w, err := d.New(t); {
 		case d.Name == name && err == nil:
 			return w, nil

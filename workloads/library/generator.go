@@ -25,11 +25,11 @@ const (
 )
 
 const (
-	defaultRate = 60 // operations per second, of all clients together
-	opsMax      = 60 // operations on a key before another replaces it
-	readOneIn   = 3  // one in this many operations reads
-	amountMax   = 5  // largest number that is added at once
-	clearOneIn  = 20 // one in this many writes to a set or cart removes everything
+	defaultRate  = 60 // operations per second, of all clients together
+	opsPerKeyMax = 60 // operations on a key before another replaces it
+	readOneIn    = 3  // one in this many operations reads
+	amountMax    = 5  // largest number that is added at once
+	clearOneIn   = 20 // one in this many writes to a set or cart removes everything
 )
 
 // keyKind returns the type of a key.
@@ -70,7 +70,7 @@ type activeKey struct {
 	present []string // elements that were added to the key and that nobody has removed
 }
 
-func (k activeKey) name() string { return fmt.Sprintf("%s/%d", k.kind, k.ops/opsMax) }
+func (k activeKey) name() string { return fmt.Sprintf("%s/%d", k.kind, k.ops/opsPerKeyMax) }
 
 func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	g.keys = slices.Clone(g.keys)
@@ -80,7 +80,7 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 		g.writes++
 		op = k.drawWrite(c, op, g.writes)
 	}
-	if k.ops++; k.ops%opsMax == 0 {
+	if k.ops++; k.ops%opsPerKeyMax == 0 {
 		k.present = nil
 	}
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g

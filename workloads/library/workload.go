@@ -10,8 +10,8 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// listedPartitions is small, because a listing reads every partition and a run lists often.
-const listedPartitions = 16
+// partitionsForListing is small, because a listing reads every partition and a run lists often.
+const partitionsForListing = 16
 
 // Presets returns the workloads of the client library.
 func Presets() []harness.Workload {
@@ -28,14 +28,14 @@ func Presets() []harness.Workload {
 		{
 			Name:      "listed",
 			Doc:       "keys are written, deleted and listed by prefix: a successful listing shows every acknowledged key",
-			Store:     harness.StoreOptions{Partitions: listedPartitions},
+			Store:     harness.StoreOptions{Partitions: partitionsForListing},
 			Generator: singleKindGenerator(kindListed),
 			Checkers:  listingCheckers(checker.Contents(true)),
 		},
 		{
 			Name:      "expiring",
 			Doc:       "the same with keys that live for 5 s: none expires early or outlives its TTL",
-			Store:     harness.StoreOptions{Partitions: listedPartitions, TombstoneInterval: 2 * time.Second},
+			Store:     harness.StoreOptions{Partitions: partitionsForListing, TombstoneInterval: 2 * time.Second},
 			Generator: singleKindGenerator(kindExpiring),
 			Checkers:  listingCheckers(checker.ExpiringContents(5 * time.Second)),
 		},

@@ -10,47 +10,47 @@ import (
 )
 
 const (
-	clientsPerKey = 5   // most clients of a key; checking takes time exponential in this number
-	opsMax        = 100 // operations on a key before its writer begins a new one
-	opsFew        = 4   // replaces opsMax in workloads that need many keys
-	defaultRate   = 150 // operations per second, of all clients together
-	ownReads      = 5   // one in this many operations of a writer is a get
-	lookBack      = 8   // one in this many gets reads the group's previous key
+	clientsPerKey        = 5   // most clients of a key; checking takes time exponential in this number
+	opsPerKeyMax         = 100 // operations on a key before its writer begins a new one
+	opsPerShortLivedKey  = 4   // replaces opsPerKeyMax in workloads that need many keys
+	defaultRate          = 150 // operations per second, of all clients together
+	writerReadOneIn      = 5   // one in this many operations of a writer is a get
+	previousKeyReadOneIn = 8   // one in this many gets reads the group's previous key
 	// for this many operations after a put of unknown outcome, half of the gets read the previous
 	// key
-	doubtOps = 40
+	opsAfterIndeterminatePut = 40
 )
 
 // Generator divides the threads into groups of up to five: one writer and its readers. Each group
 // uses one key at a time.
 func Generator(s harness.Setup) harness.Generator { return withRateLimit(s, generatorState{}) }
 
-// ownersGenerator is the generator of [Owners]. Its keys are in the bucket "owners".
-func ownersGenerator(s harness.Setup) harness.Generator {
+// ownersBucketGenerator is the generator of [Owners]. Its keys are in the bucket "owners".
+func ownersBucketGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{prefix: "owners/"})
 }
 
-// lastWriteGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
-func lastWriteGenerator(s harness.Setup) harness.Generator {
+// lastWriteWinsGenerator is the generator of [LastWrite]. Its keys are in the bucket "lww".
+func lastWriteWinsGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{prefix: "lww/"})
 }
 
-// oneGenerator is the generator of [One]: half of the readers' gets read any earlier key.
-func oneGenerator(s harness.Setup) harness.Generator {
+// pastKeyReadGenerator is the generator of [One]: half of the readers' gets read any earlier key.
+func pastKeyReadGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{readsPastKeys: true})
 }
 
-// manyGenerator is the generator of [Mended]. It uses many keys, so that most are not read for a
-// while after a fault.
-func manyGenerator(s harness.Setup) harness.Generator {
-	return withRateLimit(s, generatorState{readsPastKeys: true, opsPerKey: opsFew})
+// manyKeysGenerator is the generator of [Mended]. It uses many keys, so that most are not read for
+// a while after a fault.
+func manyKeysGenerator(s harness.Setup) harness.Generator {
+	return withRateLimit(s, generatorState{readsPastKeys: true, opsPerKey: opsPerShortLivedKey})
 }
 
 // weakGenerator is the generator of [Weak]. Its writers continue only from their own puts. A weak
 // read may return less than its writer has written, and a put with its context would create
 // siblings.
 func weakGenerator(s harness.Setup) harness.Generator {
-	return withRateLimit(s, generatorState{putsOnly: true})
+	return withRateLimit(s, generatorState{putContextsOnly: true})
 }
 
 func withRateLimit(s harness.Setup, g generatorState) harness.Generator {
@@ -61,13 +61,13 @@ func withRateLimit(s harness.Setup, g generatorState) harness.Generator {
 // changes. Thread t belongs to group t mod len(groups). The first thread of each group writes. So
 // the clients of a group use different nodes.
 type generatorState struct {
-	groups []clientGroup
-	keys   int // keys so far; the number of the next one
-	values int // puts so far
+	groups   []clientGroup
+	keys     int // keys so far; the number of the next one
+	putCount int // puts so far
 
-	prefix    string // of all keys
-	putsOnly  bool   // writers do not use contexts of their gets
-	opsPerKey int    // operations on a key before its writer begins a new one; default opsMax
+	prefix          string // of all keys
+	putContextsOnly bool   // writers do not use contexts of their gets
+	opsPerKey       int    // operations on a key before its writer begins a new one; default opsPerKeyMax
 	// some gets read any earlier key of the group, see pastKeyOdds
 	readsPastKeys bool
 }
@@ -87,17 +87,17 @@ type clientGroup struct {
 // previousKeyOdds returns n such that one in n gets reads the previous key. After an indeterminate
 // put more gets read it, because its replicas are then most likely to differ.
 func (g clientGroup) previousKeyOdds() int {
-	if g.previousInDoubt && g.ops < doubtOps {
+	if g.previousInDoubt && g.ops < opsAfterIndeterminatePut {
 		return 2
 	}
-	return lookBack
+	return previousKeyReadOneIn
 }
 
 // pastKeyOdds returns n such that one in n gets reads any earlier key, if keeps is set. With many
 // keys such gets are rarer: a read repairs replicas, and some should stay stale for a while.
 func (g generatorState) pastKeyOdds() int {
 	if g.opsPerKey > 0 {
-		return lookBack
+		return previousKeyReadOneIn
 	}
 	return 2
 }
@@ -121,7 +121,7 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 	at := thread % len(g.groups)
 	own := g.groups[at]
 	writer := thread < len(g.groups)
-	if writer && (own.abandoned || own.ops >= cmp.Or(g.opsPerKey, opsMax)) {
+	if writer && (own.abandoned || own.ops >= cmp.Or(g.opsPerKey, opsPerKeyMax)) {
 		g.keys++
 		own = clientGroup{
 			key: g.keyName(g.keys), previousKey: own.key, previousInDoubt: own.abandoned,
@@ -131,9 +131,9 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 
 	op := harness.Op{Process: process, F: harness.Get, Key: own.key}
 	switch {
-	case writer && c.Rand.IntN(ownReads) > 0:
-		g.values++
-		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), own.token
+	case writer && c.Rand.IntN(writerReadOneIn) > 0:
+		g.putCount++
+		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.putCount), own.token
 	case g.readsPastKeys && len(own.pastKeys) > 0 && c.Rand.IntN(g.pastKeyOdds()) == 0:
 		op.Key = own.pastKeys[c.Rand.IntN(len(own.pastKeys))]
 	case own.previousKey != "" && c.Rand.IntN(own.previousKeyOdds()) == 0:
@@ -160,7 +160,7 @@ func (g generatorState) Update(c harness.GenContext, op harness.Op) harness.Gene
 	}
 
 	switch {
-	case op.Kind == harness.OK && (op.IsWrite() || !g.putsOnly):
+	case op.Kind == harness.OK && (op.IsWrite() || !g.putContextsOnly):
 		g.groups[at].token = op.Token
 	case op.Kind == harness.Info && op.IsWrite():
 		g.groups[at].abandoned = true

@@ -116,7 +116,7 @@ func TestKeyIsNotWrittenAfterAnIndeterminatePut(t *testing.T) {
 			left[op.Key] = true
 		}
 		if op.Kind == harness.Invoke {
-			if begun[op.Key]++; begun[op.Key] == opsMax {
+			if begun[op.Key]++; begun[op.Key] == opsPerKeyMax {
 				rotated++
 			}
 		}
@@ -127,8 +127,8 @@ func TestKeyIsNotWrittenAfterAnIndeterminatePut(t *testing.T) {
 	}
 
 	for key, n := range begun {
-		if n > 2*opsMax { // includes gets after the key was replaced
-			t.Errorf("%s has %d operations, want at most %d", key, n, 2*opsMax)
+		if n > 2*opsPerKeyMax { // includes gets after the key was replaced
+			t.Errorf("%s has %d operations, want at most %d", key, n, 2*opsPerKeyMax)
 		}
 	}
 }
@@ -167,7 +167,7 @@ func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 				t.Fatalf("op %d: %s has two writers", op.Index, op.Key)
 			}
 			writer[op.Key] = thread
-			if keys[op.Key]++; keys[op.Key] > opsFew {
+			if keys[op.Key]++; keys[op.Key] > opsPerShortLivedKey {
 				t.Fatalf("op %d: %s is put to %d times", op.Index, op.Key, keys[op.Key])
 			}
 			if current[group] != op.Key {
@@ -186,7 +186,7 @@ func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 		}
 	}
 
-	if len(keys) < 10*len(h)/(threads*opsMax) || older < len(keys)/4 {
+	if len(keys) < 10*len(h)/(threads*opsPerKeyMax) || older < len(keys)/4 {
 		t.Errorf("%d keys of %d operations, %d gets of replaced keys, %d of them of older ones",
 			len(keys), len(h), back, older)
 	}

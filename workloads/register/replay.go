@@ -17,14 +17,14 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 
 // weakReplay is [Replay] for [Weak]: writers use only the contexts of their own puts.
 func weakReplay(s harness.Setup, steps []harness.Step) harness.Generator {
-	return generator.Replay(steps, s.Time, writerState{putsOnly: true})
+	return generator.Replay(steps, s.Time, writerState{putContextsOnly: true})
 }
 
 // writerState is what the writers know. It is immutable: maps are copied before they change.
 type writerState struct {
-	tokens    map[threadKey][]byte
-	abandoned map[string]bool // keys with a put of unknown outcome
-	putsOnly  bool            // do not use contexts of gets
+	tokens          map[threadKey][]byte
+	abandoned       map[string]bool // keys with a put of unknown outcome
+	putContextsOnly bool            // do not use contexts of gets
 }
 
 // A threadKey is a key and the thread that uses it.
@@ -45,7 +45,7 @@ func (w writerState) Fill(thread int, s harness.Step) (harness.Op, bool) {
 // Saw remembers tokens, and puts of unknown outcome.
 func (w writerState) Saw(thread int, op harness.Op) generator.Memory {
 	switch {
-	case op.Kind == harness.OK && (op.IsWrite() || !w.putsOnly):
+	case op.Kind == harness.OK && (op.IsWrite() || !w.putContextsOnly):
 		w.tokens = workload.WithMapEntry(w.tokens, threadKey{thread, op.Key}, op.Token)
 	case op.Kind == harness.Info && op.IsWrite():
 		w.abandoned = workload.WithMapEntry(w.abandoned, op.Key, true)

@@ -27,7 +27,7 @@ func Presets() []harness.Workload {
 		{
 			Name:      "register-owners",
 			Doc:       "one writer per key, in a bucket whose defaults are PR = PW = 2 and blocking read repair: linearizable",
-			Generator: ownersGenerator,
+			Generator: ownersBucketGenerator,
 			Events:    []harness.Event{missedQuorumEvent()},
 		},
 		// The paper's read engine (section 6). One stale owner is enough to fail. Clients also
@@ -37,7 +37,7 @@ func Presets() []harness.Workload {
 			Doc:       "one writer per key, R = 1 and W = N: linearizable, whichever owner is read",
 			Read:      harness.ReadOptions{R: 1, Strict: true, Repair: "blocking"},
 			Write:     harness.WriteOptions{W: 3, Strict: true},
-			Generator: oneGenerator,
+			Generator: pastKeyReadGenerator,
 			Events:    []harness.Event{idleKeyReadEvent()},
 		},
 		// An owner that has missed a write lacks it until somebody reads the key, and the two
@@ -50,7 +50,7 @@ func Presets() []harness.Workload {
 			Read:      read,
 			Write:     write,
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1},
-			Generator: manyGenerator,
+			Generator: manyKeysGenerator,
 			Checkers: checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.WriteBack},
 				checker.Linearizable(checker.Budget{}), checker.Sanity(), checker.Audits(),
 				checker.Recency(), checker.Availability(),
@@ -64,7 +64,7 @@ func Presets() []harness.Workload {
 			Doc:       "one writer per key with last-write-wins: linearizable under any clock skew",
 			Read:      read,
 			Write:     write,
-			Generator: lastWriteGenerator,
+			Generator: lastWriteWinsGenerator,
 			Events:    []harness.Event{checker.Repaired(), missedQuorumEvent()},
 		},
 		// No write is lost and replicas converge, but a partition causes stale reads.

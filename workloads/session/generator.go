@@ -13,15 +13,15 @@ import (
 )
 
 const (
-	keysAtATime = 2   // few, so that several sessions use the same key and come back to it
-	opsMax      = 200 // operations on a key before a new one replaces it
-	defaultRate = 100 // operations per second, of all clients together
-	putOneIn    = 3   // one in this many operations is a put
+	keysAtATime  = 2   // few, so that several sessions use the same key and come back to it
+	opsPerKeyMax = 200 // operations on a key before a new one replaces it
+	defaultRate  = 100 // operations per second, of all clients together
+	putOneIn     = 3   // one in this many operations is a put
 	// for [Mixed]: one in this many puts uses the context of another key
-	mixOneIn = 8
+	wrongContextOneIn = 8
 
 	// for [Mended]: length of the sweep, which reads every key after all faults are healed
-	sweepTime = time.Second
+	readSweepDuration = time.Second
 )
 
 // Generator lets every thread read and write a few keys. Each thread is a session.
@@ -29,10 +29,10 @@ func Generator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{sendsFloors: true})
 }
 
-// sweepingGenerator is weakGenerator until shortly before the end. By then all faults are healed
-// and no node believes another to be down. Then it reads every key once.
-func sweepingGenerator(s harness.Setup) harness.Generator {
-	return withRateLimit(s, generatorState{sweepAt: s.Time - min(sweepTime, s.Time/4)})
+// finalReadSweepGenerator is noFloorGenerator until shortly before the end. By then all faults are
+// healed and no node believes another to be down. Then it reads every key once.
+func finalReadSweepGenerator(s harness.Setup) harness.Generator {
+	return withRateLimit(s, generatorState{sweepAt: s.Time - min(readSweepDuration, s.Time/4)})
 }
 
 // wrongContextGenerator is Generator with clients that sometimes put to one key with the context of
@@ -41,8 +41,8 @@ func wrongContextGenerator(s harness.Setup) harness.Generator {
 	return withRateLimit(s, generatorState{sendsFloors: true, mixesContexts: true})
 }
 
-// weakGenerator is [Generator] with reads that carry no floor.
-func weakGenerator(s harness.Setup) harness.Generator { return withRateLimit(s, generatorState{}) }
+// noFloorGenerator is [Generator] with reads that carry no floor.
+func noFloorGenerator(s harness.Setup) harness.Generator { return withRateLimit(s, generatorState{}) }
 
 func withRateLimit(s harness.Setup, g generatorState) harness.Generator {
 	return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, g)
@@ -52,17 +52,17 @@ func withRateLimit(s harness.Setup, g generatorState) harness.Generator {
 type generatorState struct {
 	seen          sessionFloors
 	ops           int // operations so far; decides which keys are in use
-	values        int // puts so far
+	putCount      int // puts so far
 	sendsFloors   bool
-	mixesContexts bool // one put in mixOneIn uses the context of another key
+	mixesContexts bool // one put in wrongContextOneIn uses the context of another key
 	// time at which the sweep begins; nothing is written after it; 0: never
-	sweepAt time.Duration
-	swept   int      // keys that the sweep has read
-	missed  []string // keys whose read in the sweep failed
+	sweepAt         time.Duration
+	swept           int      // keys that the sweep has read
+	failedSweepKeys []string // keys whose read in the sweep failed
 }
 
 // keyGeneration returns how often the keys were replaced before an operation.
-func keyGeneration(op int) int { return op / (opsMax * keysAtATime) }
+func keyGeneration(op int) int { return op / (opsPerKeyMax * keysAtATime) }
 
 // keyName returns the n-th key.
 func keyName(n int) string { return fmt.Sprintf("s%d.%d", n%keysAtATime, n/keysAtATime) }
@@ -74,8 +74,8 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 		case g.swept < (keyGeneration(g.ops)+1)*keysAtATime:
 			op.Key = keyName(g.swept)
 			g.swept++
-		case len(g.missed) > 0:
-			op.Key, g.missed = g.missed[0], g.missed[1:]
+		case len(g.failedSweepKeys) > 0:
+			op.Key, g.failedSweepKeys = g.failedSweepKeys[0], g.failedSweepKeys[1:]
 		default:
 			// a read in flight may still fail, and must then be repeated
 			return harness.Draw{State: harness.Pending, At: c.Time + 100*time.Millisecond}, g
@@ -88,10 +88,10 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 	g.ops++
 	floor := g.seen[sessionKey{op.Process, op.Key}]
 	if c.Rand.IntN(putOneIn) == 0 {
-		g.values++
-		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.values), floor
+		g.putCount++
+		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.putCount), floor
 		if other := g.seen[sessionKey{op.Process, keyName(first + (at+1)%keysAtATime)}]; g.mixesContexts &&
-			other != nil && c.Rand.IntN(mixOneIn) == 0 {
+			other != nil && c.Rand.IntN(wrongContextOneIn) == 0 {
 			op.Context = other
 		}
 	} else if g.sendsFloors {
@@ -102,7 +102,7 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 
 func (g generatorState) Update(_ harness.GenContext, op harness.Op) harness.Generator {
 	if g.swept > 0 && op.Process >= 0 && op.F == harness.Get && op.Kind == harness.Fail {
-		g.missed = append(slices.Clone(g.missed), op.Key)
+		g.failedSweepKeys = append(slices.Clone(g.failedSweepKeys), op.Key)
 	}
 	g.seen = g.seen.withCompletion(op.Process, op)
 	return g
@@ -132,8 +132,8 @@ func Replay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, replayState{sendsFloors: true})
 }
 
-// weakReplay is [Replay] with reads that carry no floor.
-func weakReplay(s harness.Setup, steps []harness.Step) harness.Generator {
+// noFloorReplay is [Replay] with reads that carry no floor.
+func noFloorReplay(s harness.Setup, steps []harness.Step) harness.Generator {
 	return generator.Replay(steps, s.Time, replayState{})
 }
 

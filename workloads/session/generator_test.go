@@ -47,9 +47,9 @@ func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 		floors bool
 	}{
 		{"new", Generator(setup), true},
-		{"new, weak", weakGenerator(setup), false},
+		{"new, weak", noFloorGenerator(setup), false},
 		{"replayed", Replay(setup, steps), true},
-		{"replayed, weak", weakReplay(setup, steps), false},
+		{"replayed, weak", noFloorReplay(setup, steps), false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			last, values := map[sessionKey]string{}, map[string]bool{}
@@ -97,7 +97,7 @@ func TestOperationsCarryWhatTheirSessionHasSeen(t *testing.T) {
 func TestSweepReadsEveryKeyAndWritesNone(t *testing.T) {
 	const span = 20 * time.Second
 	setup := harness.Setup{Concurrency: 5, Seed: 1, Time: span}
-	h, err := gentest.Simulate(sweepingGenerator(setup), gentest.Options{
+	h, err := gentest.Simulate(finalReadSweepGenerator(setup), gentest.Options{
 		Seed: 1, Threads: 5,
 		Time: span, Execute: completeWithTokens,
 	})
@@ -108,13 +108,13 @@ func TestSweepReadsEveryKeyAndWritesNone(t *testing.T) {
 	used, read, failed := map[string]bool{}, map[string]bool{}, 0
 	for _, op := range h {
 		switch {
-		case op.Kind == harness.Invoke && op.Time < span-sweepTime:
+		case op.Kind == harness.Invoke && op.Time < span-readSweepDuration:
 			used[op.Key] = true
 		case op.Kind == harness.Invoke && op.F != harness.Get:
 			t.Fatalf("op %d: %s in the sweep", op.Index, op.F)
-		case op.F == harness.Get && op.Kind == harness.OK && op.Time >= span-sweepTime:
+		case op.F == harness.Get && op.Kind == harness.OK && op.Time >= span-readSweepDuration:
 			read[op.Key] = true
-		case op.F == harness.Get && op.Kind == harness.Fail && op.Time >= span-sweepTime:
+		case op.F == harness.Get && op.Kind == harness.Fail && op.Time >= span-readSweepDuration:
 			failed++
 		}
 	}

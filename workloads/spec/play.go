@@ -40,7 +40,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 	}
 
 	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
-	run := runLog{ginkgo.GinkgoWriter, k.Suite}
+	run := runEventPrinter{ginkgo.GinkgoWriter, k.Suite}
 	for line := range strings.Lines(strings.TrimSpace(warning)) {
 		run.eventf("%s", strings.TrimSpace(line))
 	}
@@ -68,19 +68,19 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 
 func isControl() bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), mark.Control) }
 
-// shortLoad has room for one fault, which is enough for most controls.
-const shortLoad = 10 * time.Second
+// shortLoadDuration has room for one fault, which is enough for most controls.
+const shortLoadDuration = 10 * time.Second
 
 // tryShortControl runs a control with a short load, and reports whether that result is final. A
 // load is not cut off instead, because lost writes show only in the final reads.
 func tryShortControl(
-	k suite.Config, run runLog, runTest func(suite.Config) harness.Result, kinds []string,
+	k suite.Config, run runEventPrinter, runTest func(suite.Config) harness.Result, kinds []string,
 ) (res harness.Result, ok bool) {
 	full := k.Time
-	if full <= shortLoad {
+	if full <= shortLoadDuration {
 		return res, false
 	}
-	k.Time = shortLoad
+	k.Time = shortLoadDuration
 	if res = runTest(k); isInconclusive(res, kinds) {
 		run.eventf("the run is inconclusive; trying %v of load", full)
 		return res, false
@@ -90,7 +90,7 @@ func tryShortControl(
 
 // isInconclusive reports whether a run lacks only a required event or, as a control, its anomalies.
 func isInconclusive(res harness.Result, kinds []string) bool {
-	return res.Thin || missedAnomalies(res, kinds)
+	return res.Thin || lacksExpectedAnomalies(res, kinds)
 }
 
 // seedsMax limits the runs of a spec.
@@ -100,7 +100,7 @@ const seedsMax = 3
 // chance, such as a put that is in flight when a partition begins. Any other result is final, and
 // so is that of the last seed.
 func runUntilConclusive(
-	k suite.Config, seeds int, run runLog, runTest func(suite.Config) harness.Result, kinds ...string,
+	k suite.Config, seeds int, run runEventPrinter, runTest func(suite.Config) harness.Result, kinds ...string,
 ) harness.Result {
 	res := runTest(k)
 	for ; isInconclusive(res, kinds) && seeds > 1; seeds-- {
@@ -111,9 +111,9 @@ func runUntilConclusive(
 	return res
 }
 
-// missedAnomalies reports whether a control has shown no anomaly, only some of the kinds, or not
-// its required events. It is false if the run has shown any other violation.
-func missedAnomalies(res harness.Result, kinds []string) bool {
+// lacksExpectedAnomalies reports whether a control has shown no anomaly, only some of the kinds, or
+// not its required events. It is false if the run has shown any other violation.
+func lacksExpectedAnomalies(res harness.Result, kinds []string) bool {
 	shown := 0
 	for _, f := range res.Findings {
 		if f.Verdict == harness.Valid {
@@ -131,7 +131,7 @@ func missedAnomalies(res harness.Result, kinds []string) bool {
 }
 
 // runOnce runs a test and prints its progress and result.
-func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
+func runOnce(ctx context.Context, k suite.Config, run runEventPrinter) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())
@@ -160,7 +160,7 @@ func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
 	}
 
 	if len(res.Plan.Nodes) > 0 { // otherwise the run never started
-		run.eventf("%s: %s", strings.ToUpper(res.Word()), firstReason(res, isControl()))
+		run.eventf("%s: %s", strings.ToUpper(res.Word()), firstVerdictReason(res, isControl()))
 		if res.Dir != "" {
 			run.eventf("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
@@ -172,9 +172,9 @@ func runOnce(ctx context.Context, k suite.Config, run runLog) harness.Result {
 	return res
 }
 
-// firstReason returns the first reason for a verdict. If weak is set, an expected violation is
-// attributed to the weak setting instead of the store.
-func firstReason(res harness.Result, weak bool) string {
+// firstVerdictReason returns the first reason for a verdict. If weak is set, an expected violation
+// is attributed to the weak setting instead of the store.
+func firstVerdictReason(res harness.Result, weak bool) string {
 	if len(res.Reasons) == 0 {
 		return ""
 	}

@@ -11,21 +11,21 @@ import (
 	"cartwheel/workloads/spec/mark"
 )
 
-// A runLog prints the events of a run while it happens, one line each.
-type runLog struct {
+// A runEventPrinter prints the events of a run while it happens, one line each.
+type runEventPrinter struct {
 	w   io.Writer
 	run string
 }
 
-func (s runLog) eventf(format string, args ...any) { s.printLine(mark.Event, format, args...) }
+func (s runEventPrinter) eventf(format string, args ...any) { s.printLine(mark.Event, format, args...) }
 
-func (s runLog) printLine(marker, format string, args ...any) {
+func (s runEventPrinter) printLine(marker, format string, args ...any) {
 	_, _ = fmt.Fprintf(s.w, "%-18s %s %s\n", s.run, marker, fmt.Sprintf(format, args...))
 }
 
 // progressPrinter returns a callback that prints the progress of a run. Only the injection of a
 // fault is marked as an event; other notes are marked as progress, which logs mostly omit.
-func (s runLog) progressPrinter() func(runner.Progress) {
+func (s runEventPrinter) progressPrinter() func(runner.Progress) {
 	status := func(line string, _ ...string) {
 		if line != "" {
 			s.printLine(mark.Progress, "%s", line)

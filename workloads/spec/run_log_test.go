@@ -14,7 +14,7 @@ func TestLogNamesTheTargetsOfAFault(t *testing.T) {
 		{From: "n1", To: "n2"}, {From: "n2", To: "n1"},
 	}}
 	var out strings.Builder
-	show := runLog{&out, "cart"}.progressPrinter()
+	show := runEventPrinter{&out, "cart"}.progressPrinter()
 	load := func(at time.Duration, note string, active ...harness.Fault) {
 		show(runner.Progress{
 			Phase: harness.Load, Elapsed: at, Remaining: 30*time.Second - at, OK: 7, Note: note,

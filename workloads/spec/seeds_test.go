@@ -20,7 +20,7 @@ func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
 		{thin, thin, thin},
 	} {
 		count := 0
-		got := runUntilConclusive(suite.Config{}, seedsMax, runLog{w: io.Discard},
+		got := runUntilConclusive(suite.Config{}, seedsMax, runEventPrinter{w: io.Discard},
 			func(k suite.Config) harness.Result { count++; return runs[k.Seed] })
 		if want := runs[len(runs)-1].Verdict; got.Verdict != want || count != len(runs) {
 			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, count, want, len(runs))
@@ -37,10 +37,10 @@ func TestControlIsInconclusiveOnlyIfNothingElseIsWrong(t *testing.T) {
 				Verdict: harness.Invalid, Counts: map[string]int{string(kind): 1},
 			})
 		}
-		if got := missedAnomalies(res, []string{"a", "b"}); got != want {
+		if got := lacksExpectedAnomalies(res, []string{"a", "b"}); got != want {
 			t.Errorf("missedAnomalies with %q = %t, want %t", shown, got, want)
 		}
-		if got := missedAnomalies(res, nil); got != (shown == "") {
+		if got := lacksExpectedAnomalies(res, nil); got != (shown == "") {
 			t.Errorf("with %q, and any kind wanted: %t", shown, got)
 		}
 	}
@@ -63,10 +63,10 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		"without its required event": {found("a", "an event"), false},
 	} {
 		c.res.Plan.Control = true
-		_, final := tryShortControl(suite.Config{Time: time.Minute}, runLog{w: io.Discard},
+		_, final := tryShortControl(suite.Config{Time: time.Minute}, runEventPrinter{w: io.Discard},
 			func(k suite.Config) harness.Result {
-				if k.Time != shortLoad {
-					t.Errorf("got %v of load, want %v", k.Time, shortLoad)
+				if k.Time != shortLoadDuration {
+					t.Errorf("got %v of load, want %v", k.Time, shortLoadDuration)
 				}
 				return c.res
 			}, []string{"a"})
@@ -79,7 +79,7 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 func TestHeadlineOfAControlNamesTheWeakSetting(t *testing.T) {
 	res := harness.Result{Reasons: []string{"the reference store violated durability: 2 were lost"}}
 	want := "the checker detected that this weak setting violates durability: 2 were lost"
-	if got := firstReason(res, true); got != want || firstReason(res, false) != res.Reasons[0] {
-		t.Errorf("got %q, and %q for other runs; want %q and %q", got, firstReason(res, false), want, res.Reasons[0])
+	if got := firstVerdictReason(res, true); got != want || firstVerdictReason(res, false) != res.Reasons[0] {
+		t.Errorf("got %q, and %q for other runs; want %q and %q", got, firstVerdictReason(res, false), want, res.Reasons[0])
 	}
 }

@@ -9,16 +9,16 @@ import (
 // A keyNamespace tells the keys of one workload from those of the others.
 type keyNamespace struct{ prefix, suffix string }
 
-// prefixEnd stands between the name of a workload and a key of a third-party store. Only letters,
-// digits and hyphens are safe there, and listings need the name to come first.
-const prefixEnd = "--"
+// keyPrefixSeparator stands between the name of a workload and a key of a third-party store. Only
+// letters, digits and hyphens are safe there, and listings need the name to come first.
+const keyPrefixSeparator = "--"
 
 // Prefix returns how a workload's keys begin in a mixed run of a third-party store.
-func Prefix(workload string) string { return workload + prefixEnd }
+func Prefix(workload string) string { return workload + keyPrefixSeparator }
 
 // Owner returns the workload that uses a key in a mixed run of a third-party store, or "".
 func Owner(key string) string {
-	if workload, _, ok := strings.Cut(key, prefixEnd); ok {
+	if workload, _, ok := strings.Cut(key, keyPrefixSeparator); ok {
 		return workload
 	}
 	return ""

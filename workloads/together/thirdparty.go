@@ -11,11 +11,11 @@ import (
 	"cartwheel/internal/workload"
 )
 
-// partRates has the default numbers of operations a second. Together they make about 200 writes.
-// Most go to registers, because each new key costs a final read on every node.
-var partRates = map[string]float64{"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12}
+// defaultRateByWorkload has the default numbers of operations a second. Together they make about
+// 200 writes. Most go to registers, because each new key costs a final read on every node.
+var defaultRateByWorkload = map[string]float64{"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12}
 
-const partRate = 30 // that of other workloads
+const otherWorkloadRate = 30 // that of other workloads
 
 func isThirdParty(w harness.Workload) bool { return w.Terms.Promise != "" }
 
@@ -40,7 +40,7 @@ func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.W
 		})
 		w.Events = append(w.Events, requiredEvents(p)...)
 		if p.Unsettled != nil {
-			w.Unsettled = unsettledKeysFunc(parts)
+			w.Unsettled = combineUnconvergedKeys(parts)
 			w.UnsettledPerKey = w.UnsettledPerKey && p.UnsettledPerKey
 		}
 	}
@@ -48,7 +48,7 @@ func adaptForThirdParty(w harness.Workload, parts []harness.Workload) (harness.W
 	w.Generator = func(s harness.Setup) harness.Generator {
 		return combineGenerators(parts, func(p harness.Workload) harness.Generator {
 			own := s
-			own.Rate = cmp.Or(s.Rate/float64(len(parts)), partRates[p.Name], partRate)
+			own.Rate = cmp.Or(s.Rate/float64(len(parts)), defaultRateByWorkload[p.Name], otherWorkloadRate)
 			return p.Generator(own)
 		})
 	}
@@ -97,7 +97,7 @@ func requiredEvents(p harness.Workload) (all []harness.Event) {
 	return all
 }
 
-func unsettledKeysFunc(parts []harness.Workload) func(context.Context, []harness.Op) []string {
+func combineUnconvergedKeys(parts []harness.Workload) func(context.Context, []harness.Op) []string {
 	return func(ctx context.Context, h []harness.Op) (keys []string) {
 		for _, p := range parts {
 			unsettled := p.Unsettled

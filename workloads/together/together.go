@@ -101,8 +101,8 @@ func (g namespacedGenerator) Update(c harness.GenContext, op harness.Op) harness
 	return namespacedGenerator{g.Generator.Update(c, renameKeys(op, g.namespace.unqualify)), g.namespace}
 }
 
-// nodeCheckers check the state of nodes, not operations, so a run needs each only once.
-var nodeCheckers = []string{"audits", "progress"}
+// nodeStateCheckers check the state of nodes, not operations, so a run needs each only once.
+var nodeStateCheckers = []string{"audits", "progress"}
 
 // serviceCheckers check how a third-party store serves all operations together.
 var serviceCheckers = []string{"liveness", "availability"}
@@ -118,9 +118,9 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 		for _, c := range p.Checkers {
 			b, needs := c.(harness.PlanAware)
 			switch {
-			case slices.Contains(nodeCheckers, c.Name()) && i == 0:
+			case slices.Contains(nodeStateCheckers, c.Name()) && i == 0:
 				all = append(all, c)
-			case slices.Contains(nodeCheckers, c.Name()):
+			case slices.Contains(nodeStateCheckers, c.Name()):
 			case isThirdParty(p) && slices.Contains(serviceCheckers, c.Name()):
 				if i == 0 {
 					last = append(last, c)

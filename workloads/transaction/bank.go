@@ -38,7 +38,7 @@ var Bank = workload.Definition{
 		if t.Promise != harness.StrictSerializable {
 			p.Unsettled = func(_ context.Context, h []harness.Op) []string {
 				b := computeBalanceBounds(h)
-				return slices.DeleteFunc(slices.Clone(accounts), b.isSettled)
+				return slices.DeleteFunc(slices.Clone(accounts), b.hasValidFinalBalances)
 			}
 		}
 		return p, checkRequirements(t, isolation.BankModels(), txn.Transfer, txn.Balances)
@@ -68,13 +68,13 @@ type balanceBounds struct {
 	low, high map[string]int64 // indeterminate transfers make the bounds differ
 	transfers int              // the number of acknowledged transfers
 	// the last final read of each account through each node
-	finals map[string]map[harness.NodeID]harness.Op
+	finalReads map[string]map[harness.NodeID]harness.Op
 }
 
 func computeBalanceBounds(h []harness.Op) balanceBounds {
 	b := balanceBounds{
 		low: make(map[string]int64), high: make(map[string]int64),
-		finals: make(map[string]map[harness.NodeID]harness.Op),
+		finalReads: make(map[string]map[harness.NodeID]harness.Op),
 	}
 
 	for _, p := range history.Pairs(h) {
@@ -82,10 +82,10 @@ func computeBalanceBounds(h []harness.Op) balanceBounds {
 		var args txn.TransferArgs
 		switch {
 		case op.F == harness.ReplicaRead:
-			if b.finals[op.Key] == nil {
-				b.finals[op.Key] = make(map[harness.NodeID]harness.Op)
+			if b.finalReads[op.Key] == nil {
+				b.finalReads[op.Key] = make(map[harness.NodeID]harness.Op)
 			}
-			b.finals[op.Key][op.Node] = op
+			b.finalReads[op.Key][op.Node] = op
 		case op.F != txn.Transfer, op.Kind == harness.Fail, len(op.Keys) != 2, json.Unmarshal(op.Args, &args) != nil:
 		case op.Kind == harness.OK:
 			b.transfers++
@@ -114,7 +114,7 @@ func parseBalance(read harness.Op) (held int64, ok bool) {
 // wrong.
 func (bb balanceBounds) finalBalances(account string) (held map[harness.NodeID]int64, wrong int) {
 	held = make(map[harness.NodeID]int64)
-	for n, read := range bb.finals[account] {
+	for n, read := range bb.finalReads[account] {
 		if b, ok := parseBalance(read); ok {
 			if held[n] = b; b < bb.low[account] || b > bb.high[account] {
 				wrong++
@@ -124,9 +124,9 @@ func (bb balanceBounds) finalBalances(account string) (held map[harness.NodeID]i
 	return held, wrong
 }
 
-func (bb balanceBounds) isSettled(account string) bool {
+func (bb balanceBounds) hasValidFinalBalances(account string) bool {
 	held, wrong := bb.finalBalances(account)
-	return wrong == 0 && len(held) == len(bb.finals[account])
+	return wrong == 0 && len(held) == len(bb.finalReads[account])
 }
 
 // checkFinalBalances finds whole transfers that were lost or applied twice. These leave the total
@@ -153,7 +153,7 @@ func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 			a := harness.Anomaly{Key: account, Story: []string{fmt.Sprintf(
 				"By its transfers, account %s must hold %s in the end.", account, want)}}
 			for _, n := range slices.Sorted(maps.Keys(held)) {
-				a.Ops = append(a.Ops, b.finals[account][n].Index)
+				a.Ops = append(a.Ops, b.finalReads[account][n].Index)
 				a.Story = append(a.Story, fmt.Sprintf("%s shows %d.", n, held[n]))
 			}
 			return a

@@ -34,7 +34,7 @@ func (f finalStateChecker) checkers() []harness.Checker {
 	return []harness.Checker{onKeys("lasting", f.LostWritesChecker()), onKeys("convergence", f.ConvergenceChecker())}
 }
 
-func (f finalStateChecker) unsettledKeys(ctx context.Context, h []harness.Op) []string {
+func (f finalStateChecker) unconvergedKeys(ctx context.Context, h []harness.Op) []string {
 	return f.UnconvergedKeys(ctx, f.toSingleKeyOps(h))
 }
 

@@ -10,9 +10,9 @@ import (
 )
 
 const (
-	activeKeys   = 8  // keys in use at one time
-	writesPerKey = 32 // a key is retired after that many, which keeps reads of lists short
-	stepsMax     = 4  // micro-operations in a transaction
+	activeKeys        = 8  // keys in use at one time
+	writesPerKey      = 32 // a key is retired after that many, which keeps reads of lists short
+	microOpsPerTxnMax = 4  // micro-operations in a transaction
 )
 
 // A txnGenerator draws random transactions. The values of each key count from 1, so every write is
@@ -29,7 +29,7 @@ type activeKey struct {
 }
 
 func (g txnGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
-	steps := make([]txn.MicroOp, 1+c.Rand.IntN(stepsMax))
+	steps := make([]txn.MicroOp, 1+c.Rand.IntN(microOpsPerTxnMax))
 	for i := range steps {
 		k := &g.active[min(c.Rand.IntN(activeKeys), c.Rand.IntN(activeKeys))] // favours low indices
 		if k.name == "" || k.writes-k.failed >= writesPerKey {

@@ -13,8 +13,9 @@ import (
 // but not to the keys within Op.Args.
 type keyPrefix string
 
-// invoke performs a transaction. If the result does not repeat its steps, the outcome is unknown.
-func (p keyPrefix) invoke(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
+// invokeTxn performs a transaction. If the result does not repeat its steps, the outcome is
+// unknown.
+func (p keyPrefix) invokeTxn(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 	var steps []txn.MicroOp
 	if err := json.Unmarshal(op.Args, &steps); err != nil {
 		return harness.Complete(op, harness.NotDone(err))

@@ -26,7 +26,7 @@ func TestResultMustRepeatTheTransaction(t *testing.T) {
 	})
 
 	invoke := func(result string) harness.Op {
-		return keyPrefix("p-").invoke(t.Context(), fixedResultClient{result: result}, op)
+		return keyPrefix("p-").invokeTxn(t.Context(), fixedResultClient{result: result}, op)
 	}
 	done := invoke(`[["r", "p-x", [1, 2]], ["append", "p-y", 3]]`)
 	if want := `[["r","x",[1,2]],["append","y",3]]`; done.Kind != harness.OK ||

@@ -45,13 +45,13 @@ func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error)
 		return p, err
 	}
 	p.Generator = withRateLimit(txnGenerator{registers: registers})
-	p.Invoke = keyPrefix(t.Prefix).invoke
+	p.Invoke = keyPrefix(t.Prefix).invokeTxn
 	p.FinalRead = func(key string) harness.Op { return newTxnOp([]txn.MicroOp{{F: txn.Read, Key: key}}) }
 	checker := isolation.Checker(isolation.Options{Model: t.Promise, Registers: registers})
 	p.Checks = []property.Check{property.WithProperties(checker, property.OfModel(t.Promise)...)}
 	if t.Promise != harness.StrictSerializable {
 		final := newFinalStateChecker(registers)
-		p.Checkers, p.Unsettled = final.checkers(), final.unsettledKeys
+		p.Checkers, p.Unsettled = final.checkers(), final.unconvergedKeys
 	}
 	return p, nil
 }

@@ -17,18 +17,18 @@ import (
 const silenceMax = 10 * time.Second
 
 var (
-	// runLine matches a line about a run, as package spec writes it. Ginkgo indents it.
-	runLine = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
-	// verdictLine matches the last event of a run.
-	verdictLine = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
+	// runLinePattern matches a line about a run, as package spec writes it. Ginkgo indents it.
+	runLinePattern = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
+	// verdictLinePattern matches the last event of a run.
+	verdictLinePattern = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
 )
 
 // A specOutput holds the output of one spec until its outcome is known.
 type specOutput struct {
-	title   string
-	failure []string // why the spec failed, as the suite reported it
-	other   []string // shown if the spec fails without such a report, for example by a panic
-	skipped bool
+	title      string
+	failure    []string // why the spec failed, as the suite reported it
+	otherLines []string // shown if the spec fails without such a report, for example by a panic
+	skipped    bool
 }
 
 // An outputMerger shows the output of specs that run at the same time. It is safe for concurrent
@@ -103,7 +103,7 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
-	switch parts := runLine.FindStringSubmatch(line); {
+	switch parts := runLinePattern.FindStringSubmatch(line); {
 	case parts != nil && parts[2] == mark.Progress:
 		m.status, m.statusSince = fmt.Sprintf("%-18s  %s", parts[1], parts[3]), m.now()
 		if m.display.Status(parts[1], "", m.status) {
@@ -121,7 +121,7 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 		m.rows = append(m.rows, parseRow(line))
 	default:
 		o.skipped = o.skipped || strings.HasPrefix(line, "Ran 0 of ") // Ginkgo's summary
-		o.other = append(o.other, line)
+		o.otherLines = append(o.otherLines, line)
 	}
 }
 
@@ -138,7 +138,7 @@ func (m *outputMerger) handleEvent(run, text string) {
 	}
 
 	m.status, m.statusSince = fmt.Sprintf("%-18s  %s", run, text), m.now()
-	if verdictLine.MatchString(text) {
+	if verdictLinePattern.MatchString(text) {
 		m.status = "waiting for the next run"
 		m.display.Status(run, "")
 	}
@@ -159,7 +159,7 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 
 	m.failed++
 	if len(o.failure) == 0 {
-		m.print(strings.Join(o.other, "\n"))
+		m.print(strings.Join(o.otherLines, "\n"))
 		o.failure = []string{"", fmt.Sprintf("FAILED: %s: %v", o.title, err)}
 	}
 	m.failures = append(m.failures, o.failure...)
