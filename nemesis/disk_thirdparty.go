@@ -137,7 +137,9 @@ func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harn
 // endPermanentDamageFault heals a fault whose damage is permanent. For the fault "old", this is
 // when the old copy is restored. A node that has refused to run gets its file back, as it would
 // from an operator, so that later faults find it alive.
-func (d *Disk) endPermanentDamageFault(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
+func (d *Disk) endPermanentDamageFault(
+	ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault,
+) error {
 	cl, ok := c.(permanentDamager)
 	k, able := c.(harness.Killer)
 	if !ok || !able {

@@ -56,7 +56,8 @@ func SimulatedKinds() []Kind {
 		if k.Name == KillKind || k.Name == PartitionKind || k.Name == PacketKind {
 			faults := slices.Clone(k.Faults)
 			simulated[i].Faults = slices.DeleteFunc(faults, func(m schedule.Maker) bool {
-				return m.Name == recoverySequenceName || m.Name == resetName || m.Name == zoneFaultName || IsSequence(k.Name, m.Name)
+				return m.Name == recoverySequenceName || m.Name == resetName || m.Name == zoneFaultName ||
+					IsSequence(k.Name, m.Name)
 			})
 		}
 		if k.Name == DiskKind {

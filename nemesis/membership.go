@@ -78,7 +78,8 @@ var membershipFaults = Kind{
 		asOptIn("a replaced node comes back", targetOneWithMinNodes(4).faultMaker(zombieName, nil)),
 		asOptIn("a healthy member is replaced", targetOneWithMinNodes(4).faultMaker(evictName, nil)),
 		asOptIn("a member moves to another zone and owns more", targetOneWithMinNodes(4).faultMaker(weighName, nil)),
-		asOptIn("simulated only: a member comes back with an old disk", targetOneWithMinNodes(4).faultMaker(rewindName, nil)),
+		asOptIn("simulated only: a member comes back with an old disk",
+			targetOneWithMinNodes(4).faultMaker(rewindName, nil)),
 		asOptIn("a change is aborted", targetOneWithMinNodes(4).faultMaker(abortName, nil)),
 		asOptIn("two operators commit at once", targetOneWithMinNodes(4).faultMaker(rivalsName, nil)),
 		asOptIn("simulated only: a member gets another address", targetOneWithMinNodes(4).faultMaker(moveName, nil)),
@@ -495,7 +496,8 @@ func (ch membershipChange) servingNodes(members, going []harness.NodeID) (nodes 
 	}
 
 	if 2*len(nodes) <= len(members) {
-		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w", nodes, members, errRequiredNodesStopped)
+		return nil, fmt.Errorf("only %v run of those that should know the members %v: %w",
+			nodes, members, errRequiredNodesStopped)
 	}
 	return nodes, nil
 }

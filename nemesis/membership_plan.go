@@ -74,7 +74,8 @@ func (m *Membership) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Durati
 
 	// A change that a partition blocks needs to last long enough for the store's timers to fire.
 	if slices.ContainsFunc(m.Names, isDuringPartition) {
-		t.FaultMin, t.FaultMax, t.Head = max(t.FaultMin, amidDurationMin), max(t.FaultMax, amidDurationMax), max(t.Head, 2*amidPartitionLeadTime)
+		t.FaultMin, t.FaultMax = max(t.FaultMin, amidDurationMin), max(t.FaultMax, amidDurationMax)
+		t.Head = max(t.Head, 2*amidPartitionLeadTime)
 	}
 
 	plan := m.supportedKind().planFaults(r, nodes, span, t, m.Names)

@@ -309,7 +309,8 @@ func avoidDeadNodesIf(
 func nodesDeadAround(faults []harness.Fault, at time.Duration) map[harness.NodeID]bool {
 	dead := make(map[harness.NodeID]bool)
 	for _, k := range faults {
-		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-killAvoidanceMargin < at && at < k.Stop+killAvoidanceMargin {
+		if (k.EndsProcesses() || k.Kind == MembershipKind) && k.Start-killAvoidanceMargin < at &&
+			at < k.Stop+killAvoidanceMargin {
 			for _, n := range k.Nodes {
 				dead[n] = true
 			}

@@ -329,7 +329,9 @@ func (p *Partition) expectOpen(
 	e.recordLinkStates(when, e.observableLinks(when, links, seen), true, seen)
 }
 
-func (p *Partition) recordDroppedPackets(ctx context.Context, e evidenceRecorder, net harness.Partitioner, f harness.Fault) {
+func (p *Partition) recordDroppedPackets(
+	ctx context.Context, e evidenceRecorder, net harness.Partitioner, f harness.Fault,
+) {
 	var err error
 	awaitEffect(ctx, func() bool {
 		var dropped map[harness.Link]uint64

@@ -70,7 +70,8 @@ func moveStallsToFreeNodes(
 	for _, f := range faults {
 		free := func(n harness.NodeID) bool {
 			return !slices.ContainsFunc(faults, func(o harness.Fault) bool {
-				overlaps := o.Start < f.Stop+killAvoidanceMargin && (f.Start < o.Stop+killAvoidanceMargin || o.LeavesDamage())
+				overlaps := o.Start < f.Stop+killAvoidanceMargin &&
+					(f.Start < o.Stop+killAvoidanceMargin || o.LeavesDamage())
 				return overlaps && o.Kind != StallKind && len(o.Links) == 0 &&
 					(slices.Contains(o.Nodes, n) || o.Role != nil)
 			})

@@ -71,7 +71,8 @@ func FuzzLinesOfWorkloads(f *testing.F) {
 		if g, err := parseWorkloadGreeting(text); err == nil && g.Final != nil && !slices.Contains(g.Needs, g.Final.F) {
 			t.Errorf("the final read %q is not among %q", g.Final.F, g.Needs)
 		}
-		if d, err := parseGeneratorResponse(text, []string{"enqueue"}); err == nil && d.Op.Args != nil && !json.Valid(d.Op.Args) {
+		d, err := parseGeneratorResponse(text, []string{"enqueue"})
+		if err == nil && d.Op.Args != nil && !json.Valid(d.Op.Args) {
 			t.Errorf("the arguments %q are not JSON", d.Op.Args)
 		}
 		if got, err := parseVerdict(text); err == nil && harness.Worst(got.Verdict) != got.Verdict {

@@ -68,7 +68,8 @@ func (c Claims) Promise(kind string) bool {
 	for _, g := range guaranteeTable {
 		for _, k := range g.kinds {
 			if k == kind {
-				return c.forbidsAllAnomalies || !(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
+				return c.forbidsAllAnomalies ||
+					!(c.Repeats && g.needsNoRetries) && (g.modes[c.Mode] || c.Sessions && g.holdsWithSessions)
 			}
 		}
 	}

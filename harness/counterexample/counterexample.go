@@ -120,7 +120,8 @@ func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
 	}
 
 	for _, index := range a.Ops {
-		if i, ok := m.pairByOp[index]; ok && slices.Contains(m.candidatePairs, i) && !slices.Contains(m.evidencePairs, i) {
+		i, ok := m.pairByOp[index]
+		if ok && slices.Contains(m.candidatePairs, i) && !slices.Contains(m.evidencePairs, i) {
 			m.evidencePairs = append(m.evidencePairs, i)
 		}
 	}

@@ -268,7 +268,8 @@ func checkHistory(
 	addRoleFaultCoverage(&res)
 	addRefusingNodesReason(&res, outline)
 	res.Reasons = slices.Concat(refusedWriteReasons(res, h), res.Reasons, mixed, untested, lowRateRemarks(res))
-	thin := len(doubts) == len(res.Missing)+countFaultsWithoutTarget(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
+	thin := len(doubts) ==
+		len(res.Missing)+countFaultsWithoutTarget(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
 	if ofCheckers != harness.Valid && !thin {
 		res.Doubts = doubts

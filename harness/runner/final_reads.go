@@ -55,7 +55,8 @@ func (r *runState) finalReadsLimit() time.Duration {
 	if r.opts.Recovery == Reported {
 		return r.opts.FinalLimit
 	}
-	limit := 2*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + r.extraTimeForKeys() + convergenceTrendWaitMin
+	limit := 2*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + r.extraTimeForKeys() +
+		convergenceTrendWaitMin
 	if r.opts.Workload.CrashReads { // the local copies are read first
 		limit *= 2
 	}
@@ -256,7 +257,8 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 
 	w := f.opts.Workload
 	checksRecency := w.Rereads && w.Terms.Promise.HasQuorum()
-	if !checksRecency || len(keys) == 0 || f.now() < f.unconvergedSince+convergenceTrendWaitMin || f.isPastSettleTime() {
+	if !checksRecency || len(keys) == 0 || f.now() < f.unconvergedSince+convergenceTrendWaitMin ||
+		f.isPastSettleTime() {
 		return keys, nil
 	}
 

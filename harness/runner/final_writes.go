@@ -31,7 +31,9 @@ type finalWriteProber struct {
 // findUnwritableNodes returns a report for each of the nodes that must take writes and does not, or
 // on which the writes of a key hang. If there is no such node, it looks for keys that refuse
 // writes. Before any write can repair a key, it retries a key that no node could read.
-func (r *finalPhase) findUnwritableNodes(ctx context.Context, nodes []harness.NodeID) map[harness.NodeID]nodestate.Report {
+func (r *finalPhase) findUnwritableNodes(
+	ctx context.Context, nodes []harness.NodeID,
+) map[harness.NodeID]nodestate.Report {
 	if r.opts.Recovery != Observed || r.recoveries.givenUp.Load() {
 		return nil
 	}

@@ -31,7 +31,10 @@ func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Ch
 func needsWholeHistoryFunc(ctx context.Context) func(harness.Checker) bool {
 	return func(c harness.Checker) bool {
 		needs := true
-		_ = catchPanic(func() error { needs = batch.NeedsWholeHistory(ctx, c); return nil }) // the check reports a panic
+		_ = catchPanic(func() error { // the check reports a panic
+			needs = batch.NeedsWholeHistory(ctx, c)
+			return nil
+		})
 		return needs
 	}
 }

@@ -151,7 +151,9 @@ func (r *finalPhase) hasUnresponsiveNode() bool {
 // returns an empty report. It gives up once the time to settle has passed and
 // consecutiveFailuresMax requests have timed out, counting the earlier timeouts that the caller
 // passes as known.
-func (r *finalPhase) retryUntilAnswered(w *worker, what string, known int, request func(try int) harness.Op) nodestate.Report {
+func (r *finalPhase) retryUntilAnswered(
+	w *worker, what string, known int, request func(try int) harness.Op,
+) nodestate.Report {
 	began := r.now()
 	stop := r.measureOverload(w.ctx)
 	defer stop()

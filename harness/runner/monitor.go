@@ -146,7 +146,8 @@ func (r *runState) saveDataDirsIfFailed(ctx context.Context, res harness.Result)
 		}
 
 		saving.Go(func() {
-			err := r.monitor.Load().ArchiveDataDir(ctx, n, filepath.Join(r.recording.Dir, dataDir), r.opts.Monitor.KeepData)
+			err := r.monitor.Load().ArchiveDataDir(ctx, n, filepath.Join(r.recording.Dir, dataDir),
+				r.opts.Monitor.KeepData)
 			if err != nil {
 				r.opts.Logger.Warn("data was not kept", "node", n, "err", err)
 			}

@@ -55,7 +55,8 @@ func (r *loadPhase) startPreviewChecks(ctx context.Context) (stop func()) {
 				r.opts.Logger.Warn("the history so far was not checked", "err", err)
 			}
 			took := time.Since(began)
-			pause = max(r.opts.PreviewEvery, min(previewPauseFactor*took, longPreviewPause), busyPreviewPauseFactor*took)
+			pause = max(r.opts.PreviewEvery, min(previewPauseFactor*took, longPreviewPause),
+				busyPreviewPauseFactor*took)
 		}
 	})
 	return func() { cancel(); looking.Wait() }
@@ -202,7 +203,9 @@ func (r *loadPhase) announceViolation(a harness.Anomaly) {
 
 // findProvisionalViolations returns the invalid findings for a partial history. They are not a
 // verdict: a missing element may still reappear, and lost writes show only in the final reads.
-func findProvisionalViolations(ctx context.Context, checkers []harness.Checker, h *batch.History) (invalid []harness.Finding) {
+func findProvisionalViolations(
+	ctx context.Context, checkers []harness.Checker, h *batch.History,
+) (invalid []harness.Finding) {
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.

@@ -43,7 +43,9 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 
 	total := batch.Size{Lines: load.Lines + 2*rounds*keys*len(r.nodes)}
 	total.Bytes = load.Bytes / int64(max(load.Lines, 1)) * int64(total.Lines)
-	d := resourceDemand{memory: total.EstimatedMemory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes}
+	d := resourceDemand{
+		memory: total.EstimatedMemory(), disk: diskForReports + int64(total.Lines)*diskPerLine + 2*total.Bytes,
+	}
 	if !needsAll {
 		d.memory = min(d.memory, memoryForBatches+int64(keys)*memoryPerKey+int64(load.Lines/2)*memoryPerOp)
 	} else if w := r.opts.Workload; w.Unsettled != nil && !w.UnsettledPerKey {
@@ -74,7 +76,8 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 // warnOfShortage warns before the load if the run will probably not fit into memory or onto the disk.
 func (r *runState) warnOfShortage(ctx context.Context) {
 	const opsMin, opsMax = 10_000, 1 << 30
-	ops := int(min(cmp.Or(r.opts.Rate, assumedDefaultRate)*r.opts.Time.Seconds(), float64(cmp.Or(r.opts.OpsUntil, opsMax))))
+	ops := int(min(cmp.Or(r.opts.Rate, assumedDefaultRate)*r.opts.Time.Seconds(),
+		float64(cmp.Or(r.opts.OpsUntil, opsMax))))
 	if ops < opsMin {
 		return
 	}

@@ -109,8 +109,8 @@ func (f *targetFile) checkLocalPathFields(all *fieldProblems) {
 		all.require(len(f.Roles) == 0 || len(f.Compose.Services) == 0, "roles",
 			"they name the nodes: leave out compose.services")
 		all.require(len(f.Compose.Files) > 0, "compose", "name the compose file in its field files")
-		all.require(!f.isStartable() && f.Nodes == 0 && f.Vary[varyNodeCountKey] == nil && len(f.Membership.Members) == 0,
-			"compose", "the compose file describes the nodes: leave "+
-				"out image, packages, build, binary, module, nodes and membership")
+		all.require(!f.isStartable() && f.Nodes == 0 && f.Vary[varyNodeCountKey] == nil &&
+			len(f.Membership.Members) == 0, "compose", "the compose file describes the nodes: leave "+
+			"out image, packages, build, binary, module, nodes and membership")
 	}
 }

@@ -130,7 +130,8 @@ func (p nodeTemplateData) repeatForNodes(except harness.NodeID, text string, sep
 }
 
 func (p nodeTemplateData) parseTemplate(text string) (*template.Template, error) {
-	return template.New("").Option("missingkey=error").Funcs(template.FuncMap{"list": p.repeatForAllNodes, "peers": p.repeatForPeers}).Parse(
+	functions := template.FuncMap{"list": p.repeatForAllNodes, "peers": p.repeatForPeers}
+	return template.New("").Option("missingkey=error").Funcs(functions).Parse(
 		text)
 }
 

@@ -244,7 +244,8 @@ const (
 // error names the commands in prepare.
 func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
 	o, session := r.Options, r.Session
-	if err := errors.Join(checkScheduleSupported(c, o.Schedule), rejectGatewayLocalReads(c, session.Terms)); err != nil {
+	if err := errors.Join(checkScheduleSupported(c, o.Schedule),
+		rejectGatewayLocalReads(c, session.Terms)); err != nil {
 		return NotStartedResult(err)
 	}
 	running, giveUp := context.WithCancel(ctx)

@@ -20,7 +20,8 @@ const (
 func (t Test) Traffic() (harness.Traffic, error) {
 	var p Problems
 	size, ok := ParseSize(cmp.Or(t.ValueSize, "0"))
-	p.Require(ok && size <= ValueBytesMax, "--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
+	p.Require(ok && size <= ValueBytesMax,
+		"--value-size %q: want a size such as 100B or 64KB, up to 16MiB", t.ValueSize)
 	p.Require(0 <= t.Writes && t.Writes <= 100, "--writes %d: want a percentage from 1 to 100", t.Writes)
 	p.Require(0 <= t.Keys && t.Keys <= keysMax, "--keys %d: want 1 to %d", t.Keys, keysMax)
 	return harness.Traffic{

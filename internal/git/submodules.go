@@ -61,7 +61,8 @@ func (r Repository) unpackSubmodules(ctx context.Context, checkout Repository) (
 // submodulePaths returns the paths in .gitmodules by their keys, which a move does not change.
 func (r Repository) submodulePaths(ctx context.Context) map[string]string {
 	// The command fails if there is no such file or key.
-	entries, _ := r.runNULSeparated(ctx, "config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
+	entries, _ := r.runNULSeparated(ctx,
+		"config", "-z", "--file", ".gitmodules", "--get-regexp", `^submodule\..*\.path$`)
 
 	paths := make(map[string]string)
 	for _, entry := range entries {

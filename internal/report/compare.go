@@ -30,7 +30,8 @@ func ComparableFigures(res harness.Result) []Figure {
 	add := func(group, name, value string) {
 		value = strings.Join(strings.Fields(value), " ")
 		if value != "" && value != "0" && value != "0s" {
-			all = append(all, Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Truncate(value, figureTextLenMax))})
+			all = append(all,
+				Figure{group, plaintext.Line(name), plaintext.Line(plaintext.Truncate(value, figureTextLenMax))})
 		}
 	}
 	p := res.Plan

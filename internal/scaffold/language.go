@@ -48,7 +48,8 @@ func (l clientLanguage) clientPath(dir string) string {
 
 // targetFields returns the fields of a target file for a client with this file name.
 func (l clientLanguage) targetFields(name string) []targetField {
-	fields := []targetField{statedField("client", l.commandPrefix+"./"+name, "change its do() so that it calls the store")}
+	fields := []targetField{statedField("client", l.commandPrefix+"./"+name,
+		"change its do() so that it calls the store")}
 	if l.commandPrefix != "" {
 		fields = append(fields, statedField("startup", "5m", "the client may first have to be compiled"))
 	}

@@ -173,7 +173,8 @@ func TestArrivalWaitIsBounded(t *testing.T) {
 
 		began = time.Now()
 		if err := g.Arrived(ctx, 0); err != nil || time.Since(began) != peerDataWaitMax/2 {
-			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began), peerDataWaitMax, err)
+			t.Errorf("waited %v with %v left to its sender, want half of it: %v", time.Since(began), peerDataWaitMax,
+				err)
 		}
 
 		cancel()

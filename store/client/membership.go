@@ -95,7 +95,9 @@ func (a *Admin) Transfers(ctx context.Context) (t Transfers, err error) {
 	return t, err
 }
 
-func (a *Admin) callWithDefiniteError(ctx context.Context, op string, f func(context.Context, storepb.AdminClient) error) error {
+func (a *Admin) callWithDefiniteError(
+	ctx context.Context, op string, f func(context.Context, storepb.AdminClient) error,
+) error {
 	if err := a.call(ctx, f); err != nil {
 		return &Error{Op: op, Err: err, definite: true}
 	}

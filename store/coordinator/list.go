@@ -122,7 +122,9 @@ func (l clusterKeyListing) keysPerNode(limit int) int {
 }
 
 // fetchKeyPages asks all nodes at the same time.
-func (c *Coordinator) fetchKeyPages(ctx context.Context, at transition.Stamp, l *clusterKeyListing, want storage.KeyRange) {
+func (c *Coordinator) fetchKeyPages(
+	ctx context.Context, at transition.Stamp, l *clusterKeyListing, want storage.KeyRange,
+) {
 	ctx, cancel := context.WithTimeout(ctx, c.opts.ReplicaTimeout)
 	defer cancel()
 	defer context.AfterFunc(c.ctx, cancel)() // Close does not wait for other nodes

@@ -106,7 +106,8 @@ func (l *logFile) maxPadding() int {
 // number of the next log. The number alone is not enough, because a damaged chunk could have it.
 func (l *logFile) isEndMarker(block []byte, at int) bool {
 	return l.number != 0 && at+chunkHeaderSizes[firstNewLogChunkKind] <= len(block) &&
-		bytes.Equal(block[at:at+7], []byte{6: firstNewLogChunkKind}) && binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
+		bytes.Equal(block[at:at+7], []byte{6: firstNewLogChunkKind}) &&
+		binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
 }
 
 // scan finds the end of a file's valid records. The engine treats any invalid chunk as the end,

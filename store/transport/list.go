@@ -61,7 +61,9 @@ func (p *Peers) Keys(
 		r.Partitions = append(r.Partitions, uint32(part))
 	}
 
-	err = p.callAndNotifyDetector(ctx, peer, p.opts.Timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+	err = p.callAndNotifyDetector(ctx, peer, p.opts.Timeout, func(
+		ctx context.Context, conn grpc.ClientConnInterface,
+	) error {
 		reply, err := storepb.NewPeerKeysClient(conn).ReplicaList(ctx, r)
 		if err != nil {
 			return err

@@ -13,7 +13,8 @@ func TestCallsToUnresponsivePeerCountAsWasted(t *testing.T) {
 		call(false)
 	}
 	if got := s.Wasted(); got != 0 {
-		t.Errorf("%d of the first %d calls were wasted, want none: they detect the failure", got, consecutiveFailuresMax)
+		t.Errorf("%d of the first %d calls were wasted, want none: they detect the failure", got,
+			consecutiveFailuresMax)
 	}
 
 	for range 3 {

@@ -125,9 +125,12 @@ func Presets() []harness.Workload {
 		},
 		// Many hints are older than a delete that all owners already know from anti-entropy.
 		{
-			Name:      "cart-deleted-late",
-			Doc:       "the same with slow hinted handoff: a tombstone is kept until older hints are delivered",
-			Store:     harness.StoreOptions{TombstoneInterval: tombstoneScanInterval, HintRate: slowHandoffBytesPerSecond},
+			Name: "cart-deleted-late",
+			Doc:  "the same with slow hinted handoff: a tombstone is kept until older hints are delivered",
+			Store: harness.StoreOptions{
+				TombstoneInterval: tombstoneScanInterval,
+				HintRate:          slowHandoffBytesPerSecond,
+			},
 			Generator: deletingGenerator(0),
 			Checkers:  cart.IfCollected,
 			Events:    []harness.Event{hinted, collected},

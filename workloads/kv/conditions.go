@@ -54,7 +54,8 @@ func conditionalWriteParts(t harness.Terms) (p workload.Parts, err error) {
 			Name:   "the store evaluated a cas whose condition cannot hold",
 			PerKey: true,
 			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
-				return op.Kind != harness.Invoke && op.Error == "" && strings.HasPrefix(op.Element, unwrittenValuePrefix)
+				return op.Kind != harness.Invoke && op.Error == "" &&
+					strings.HasPrefix(op.Element, unwrittenValuePrefix)
 			}),
 		})
 	}

@@ -80,6 +80,7 @@ func TestHeadlineOfAControlNamesTheWeakSetting(t *testing.T) {
 	res := harness.Result{Reasons: []string{"the reference store violated durability: 2 were lost"}}
 	want := "the checker detected that this weak setting violates durability: 2 were lost"
 	if got := firstVerdictReason(res, true); got != want || firstVerdictReason(res, false) != res.Reasons[0] {
-		t.Errorf("got %q, and %q for other runs; want %q and %q", got, firstVerdictReason(res, false), want, res.Reasons[0])
+		t.Errorf("got %q, and %q for other runs; want %q and %q", got, firstVerdictReason(res, false), want,
+			res.Reasons[0])
 	}
 }

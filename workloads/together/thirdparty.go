@@ -13,7 +13,9 @@ import (
 
 // defaultRateByWorkload has the default numbers of operations a second. Together they make about
 // 200 writes. Most go to registers, because each new key costs a final read on every node.
-var defaultRateByWorkload = map[string]float64{"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12}
+var defaultRateByWorkload = map[string]float64{
+	"register": 260, "unique": 40, "delete": 50, "scan": 60, "ttl": 40, "set": 12,
+}
 
 const otherWorkloadRate = 30 // that of other workloads
 

@@ -58,7 +58,8 @@ type timeLimits struct {
 }
 
 var defaultLimits = timeLimits{
-	answer: 5 * time.Second, writeVisible: 3 * time.Second, withheldResponse: 6 * time.Second, manyOperations: 5 * time.Second,
+	answer: 5 * time.Second, writeVisible: 3 * time.Second, withheldResponse: 6 * time.Second,
+	manyOperations: 5 * time.Second,
 }
 
 // A rule is checked on a live node.

@@ -61,7 +61,8 @@ func expectPass(t *testing.T, o bridge.Options, skipped int) {
 func expectRulesPass(t *testing.T, tried []rule, o bridge.Options, skipped int) {
 	t.Helper()
 	patient := timeLimits{
-		answer: 10 * time.Second, writeVisible: 5 * time.Second, withheldResponse: 7 * time.Second, manyOperations: time.Second,
+		answer: 10 * time.Second, writeVisible: 5 * time.Second, withheldResponse: 7 * time.Second,
+		manyOperations: time.Second,
 	}
 	all, left := results(t, patient, tried, o)
 	all = slices.DeleteFunc(all, func(r Result) bool { return r.OK && r.Rule == blindPutRule })

@@ -103,7 +103,9 @@ func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 
 // checkRequiredOutcomes reports requests that failed but had to succeed, and those that succeeded
 // but had to fail.
-func (c checker) checkRequiredOutcomes(ctx context.Context, h *batch.History, figures map[string]float64) harness.Finding {
+func (c checker) checkRequiredOutcomes(
+	ctx context.Context, h *batch.History, figures map[string]float64,
+) harness.Finding {
 	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted, Detour)
 	j := newModel(*c.plan, h)
 	for lines := range h.Batches() {

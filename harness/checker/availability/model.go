@@ -285,7 +285,8 @@ func (m *availabilityModel) reportOutOfServiceNodes(c *finding.Collector) {
 		}
 
 		it := m.faultFreeOutcomes[n]
-		if it.ok > 0 || it.total() < outOfServiceRequestsMin || others.total() < outOfServiceRequestsMin || others.successShare() < peerSuccessShareMin {
+		if it.ok > 0 || it.total() < outOfServiceRequestsMin || others.total() < outOfServiceRequestsMin ||
+			others.successShare() < peerSuccessShareMin {
 			continue
 		}
 
@@ -344,7 +345,9 @@ func explainMisrouted(r calls.Call) harness.Anomaly {
 	)
 }
 
-func (m *availabilityModel) explainImpossibleQuorum(r calls.Call, owners []harness.NodeID, most, need int) harness.Anomaly {
+func (m *availabilityModel) explainImpossibleQuorum(
+	r calls.Call, owners []harness.NodeID, most, need int,
+) harness.Anomaly {
 	return anomalyOf(r,
 		fmt.Sprintf("%s of key %s, called at %s, was acknowledged at %s as a strict quorum of %d.",
 			story.Subject(*r.Inv), r.Inv.Key, story.Time(r.Inv.Time), story.Time(r.Done.Time), need),

@@ -203,7 +203,9 @@ func (s *vectorClockSweep) applyResponse(h writeOrResponseRef, k *index.Key, lin
 }
 
 // checkGet verifies that a get covers every write to its key that happened before it.
-func (s *vectorClockSweep) checkGet(h writeOrResponseRef, k *index.Key, clock index.Vector, found func(missedDependency)) {
+func (s *vectorClockSweep) checkGet(
+	h writeOrResponseRef, k *index.Key, clock index.Vector, found func(missedDependency),
+) {
 	a := &k.Answers[h.number]
 	bySession := s.observedByKey[h.key]
 	worst := missedDependency{}

@@ -124,8 +124,9 @@ func (c *collection) checkRead(
 			})
 		case shown[e] == 1 && o.ttl > 0 && a.AckedAt() < r.Inv.Time-o.ttl:
 			found.Add(ReturnedElement, 0, func() harness.Anomaly {
-				return c.explainWrongMembership(r, "showed", a, fmt.Sprintf("which %s had added for %v, acknowledged at %s",
-					story.Op(*a.Inv), o.ttl, story.Time(a.AckedAt())))
+				return c.explainWrongMembership(r, "showed", a,
+					fmt.Sprintf("which %s had added for %v, acknowledged at %s",
+						story.Op(*a.Inv), o.ttl, story.Time(a.AckedAt())))
 			})
 		case shown[e] == 1 && o.mustOmitRemoved:
 			i := slices.IndexFunc(removes, func(m calls.Call) bool {
@@ -134,8 +135,9 @@ func (c *collection) checkRead(
 			if i >= 0 {
 				m := removes[i]
 				found.Add(ReturnedElement, 0, func() harness.Anomaly {
-					return c.explainWrongMembership(r, "showed", a, fmt.Sprintf("which %s had removed, acknowledged at %s",
-						story.Op(*m.Inv), story.Time(m.AckedAt())), m.Inv.Index)
+					return c.explainWrongMembership(r, "showed", a,
+						fmt.Sprintf("which %s had removed, acknowledged at %s",
+							story.Op(*m.Inv), story.Time(m.AckedAt())), m.Inv.Index)
 				})
 			}
 		}

@@ -97,7 +97,9 @@ func finalReadIndices(h []harness.Op) map[int]bool {
 
 // checkFinal checks final reads, given in invocation order. It returns the number of wrong reads
 // that may just have been too early: they were not marked as final, and a later read was correct.
-func (t *storeCounterHistory) checkFinal(key string, final []storeCounterRead, found *finding.Collector) (unsettled int) {
+func (t *storeCounterHistory) checkFinal(
+	key string, final []storeCounterRead, found *finding.Collector,
+) (unsettled int) {
 	possible := possibleSums(t.increments, final[0].Inv.Time)
 	all, lastRight, lost := newIncrementPrefixSums(t.increments), time.Duration(-1), false
 	for _, r := range slices.Backward(final) {

@@ -235,7 +235,8 @@ func (n *siblingCounter) explainRead(x *index.Index, a *index.Answer, v int, b c
 			story.Subject(inv), n.Name, story.Time(inv.Time), v, story.Time(done.Time), b),
 	}
 	if v >= b.least && v <= b.most {
-		n.appendMissingIncrements(&out, a.Covered, func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
+		n.appendMissingIncrements(&out, a.Covered,
+			func(i int32) bool { return n.Times[n.Key.Writes[i].Done] < inv.Time })
 	}
 	out.Story = append(out.Story, x.FaultsDuring(inv.Time, done.Time)...)
 	return out

@@ -54,7 +54,11 @@ type tombstoneAttribution struct {
 // tombstone, and possibly others. A tombstone that was seen before a delete was invoked cannot be
 // that delete's. Tombstones that remain ambiguous are marked Doubtful.
 func (k *Key) attributeTombstones() {
-	t := tombstoneAttribution{taken: make(map[int]bool), tombstonesByDelete: make(map[int][]string), firstLineByTombstone: make(map[string]int32)}
+	t := tombstoneAttribution{
+		taken:                make(map[int]bool),
+		tombstonesByDelete:   make(map[int][]string),
+		firstLineByTombstone: make(map[string]int32),
+	}
 	for _, d := range k.deleteByTombstone { // deletes that their clients named
 		t.taken[d] = true
 	}
@@ -83,7 +87,8 @@ func (k *Key) attributeTombstones() {
 		fresh := slices.DeleteFunc(slices.Clone(t.tombstonesByDelete[d]), func(n string) bool {
 			return t.firstLineByTombstone[n] < k.Writes[d].Inv
 		})
-		if _, known := k.deleteByTombstone[append(fresh, "")[0]]; len(fresh) == 1 && fresh[0] != "" && !known && !t.taken[d] {
+		_, known := k.deleteByTombstone[append(fresh, "")[0]]
+		if len(fresh) == 1 && fresh[0] != "" && !known && !t.taken[d] {
 			k.deleteByTombstone[fresh[0]] = d
 			t.taken[d] = true
 		}

@@ -74,7 +74,8 @@ func TestPredictionCorrectsForCensoredLatencies(t *testing.T) {
 		}
 
 		if c.r+c.w > c.n && p.visibleProbabilityAfter(0) != 1 {
-			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f; want 1", c, p.visibleProbabilityAfter(0))
+			t.Errorf("%+v: quorums intersect, but immediate visibility is only %.3f; want 1", c,
+				p.visibleProbabilityAfter(0))
 		}
 		if c.r+c.w <= c.n && p.visibleProbabilityAfter(0) > 0.99 {
 			t.Errorf("%+v: immediate visibility is %.3f, want some staleness", c, p.visibleProbabilityAfter(0))

@@ -112,7 +112,9 @@ const firstRoundTime = 100 * time.Millisecond
 // searchKeysInRounds searches all keys in up to three rounds. The first round is brief. In the
 // second, each undecided key gets an equal share of the time, and the third divides what is left. A
 // violation on any key decides the verdict and ends the search. Each key is passed to report once.
-func (c casChecker) searchKeysInRounds(ctx context.Context, batches iter.Seq[[]*casKeyHistory], report func(*casKeyHistory)) {
+func (c casChecker) searchKeysInRounds(
+	ctx context.Context, batches iter.Seq[[]*casKeyHistory], report func(*casKeyHistory),
+) {
 	end := time.Now().Add(c.budget.Time)
 	if deadline, ok := ctx.Deadline(); ok {
 		// Reserve a tenth of the time for explaining violations.

@@ -143,7 +143,8 @@ func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 	easy := groupCASOpsByKey(numberLines(sequentialHistory("x", repeatedValueSteps(10)...)))
 	keys = append(keys, easy...)
 	c := casChecker{linearizabilityChecker{Budget{Time: 200 * time.Millisecond}.withDefaults()}}
-	c.searchKeysInRounds(context.WithoutCancel(t.Context()), slices.Values([][]*casKeyHistory{keys}), func(*casKeyHistory) {})
+	c.searchKeysInRounds(context.WithoutCancel(t.Context()), slices.Values([][]*casKeyHistory{keys}),
+		func(*casKeyHistory) {})
 	if last := keys[3]; !last.legal || last.doubt != "" || !keys[0].timedOut {
 		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt, keys[0].timedOut)
 	}

@@ -25,7 +25,8 @@ func (q *linearizationSearch) findObviousViolation() []int32 {
 		needs := o.requiredValue != anyValue && !o.negated && !o.optional
 		switch {
 		case !e.end:
-			if over[e.op] = newest[0]; needs && newest[0] != noOp && q.effects[newest[0]].writtenValue == o.requiredValue {
+			if over[e.op] = newest[0]; needs && newest[0] != noOp &&
+				q.effects[newest[0]].writtenValue == o.requiredValue {
 				over[e.op] = newest[1]
 			}
 			if !o.readOnly() {

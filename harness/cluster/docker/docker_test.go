@@ -378,7 +378,8 @@ func TestFailedProbeSendIsNotABlockedLink(t *testing.T) {
 	}
 
 	// A probe that is sent and dropped before the receiver's rules counts as a blocked link.
-	do(r.pods["n2"], "iptables-"+r.iptablesBackend, "-t", "raw", "-A", "PREROUTING", "-s", p.IP().String(), "-j", "DROP")
+	do(r.pods["n2"], "iptables-"+r.iptablesBackend, "-t", "raw", "-A", "PREROUTING", "-s", p.IP().String(), "-j",
+		"DROP")
 	if got, err := c.Probe(t.Context(), []harness.Link{broken, whole}); err != nil || got[broken] || !got[whole] {
 		t.Errorf("lost on the way: got %v, %v; want n1->n2 closed", got, err)
 	}

@@ -229,7 +229,8 @@ func TestRestartedPodGetsItsRulesBack(t *testing.T) {
 		}
 
 		saved, err := p.Shell.Run(ctx, "", "bash", "-c",
-			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`, "ip6tables-"+r.iptablesBackend+"-save")
+			`if [ -e /proc/net/if_inet6 ]; then "$0" -t mangle; else echo none; fi`,
+			"ip6tables-"+r.iptablesBackend+"-save")
 		if err != nil || saved != "none\n" && strings.Count(saved, "cartwheel/jump") != 1 {
 			t.Errorf("%s: rules of IPv6: %v; want none, or exactly one cartwheel/jump\n%s", loss.name, err, saved)
 		}

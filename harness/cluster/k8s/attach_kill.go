@@ -25,7 +25,8 @@ const earlierPodWaitLimit = 5 * time.Second
 
 // Kill sends SIGKILL to the store's container. The exit is hidden from Kubernetes until Restart.
 func (c *Attached) Kill(ctx context.Context, id harness.NodeID) error {
-	return c.stopProcessHidingExit(ctx, "kill", id, func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
+	return c.stopProcessHidingExit(ctx, "kill", id,
+		func(n *node) error { return n.signalAndWait(ctx, "KILL", stateDead) })
 }
 
 // Terminate sends SIGTERM, and SIGKILL after a timeout, because a graceful shutdown may wait for
@@ -84,7 +85,9 @@ func (c *Attached) Drain(ctx context.Context, id harness.NodeID) (allowed bool, 
 
 // stopProcessHidingExit hides the exit of a node's process from Kubernetes, calls stop to end the
 // process, and waits until it is dead.
-func (c *Attached) stopProcessHidingExit(ctx context.Context, what string, id harness.NodeID, stop func(*node) error) error {
+func (c *Attached) stopProcessHidingExit(
+	ctx context.Context, what string, id harness.NodeID, stop func(*node) error,
+) error {
 	return c.withNodeLock(ctx, what, id, func(n *node) error {
 		if !n.exitHidden {
 			// Wait for a live process first. Otherwise Kubernetes would restart the node during
@@ -144,7 +147,8 @@ func (c *Attached) awaitProcess(ctx context.Context, n *node) error {
 			return false, errors.New("its StatefulSet waits for an earlier pod")
 		case podCondition(pod, corev1.PodScheduled).Status == corev1.ConditionFalse:
 			return false, c.uncordon(ctx, n) // no other machine can run the pod
-		case n.helper != nil && c.isInCrashBackoff(pod) && c.workload.hasPersistentVolumes && !c.waitsForEarlierPods(ctx, n):
+		case n.helper != nil && c.isInCrashBackoff(pod) && c.workload.hasPersistentVolumes &&
+			!c.waitsForEarlierPods(ctx, n):
 			// A replacement pod starts without back-off, and keeps the node's volumes.
 			return false, c.opts.Client.Delete(ctx, kube.Pods, n.pod)
 		}

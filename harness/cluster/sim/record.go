@@ -75,8 +75,9 @@ func (c *Cluster) Trace(zero time.Time) []trace.Line {
 	trace.Sort(out)
 	if r.dropped > 0 {
 		last := trace.Line{
-			Event:  trace.Left,
-			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped, traceLinesMax),
+			Event: trace.Left,
+			Detail: fmt.Sprintf("the run went on for %d lines more than the %d that are recorded", r.dropped,
+				traceLinesMax),
 		}
 		last.Time = out[len(out)-1].Time
 		last.Ended = last.Time

@@ -15,7 +15,8 @@ import (
 )
 
 // errCannotRunContainers means that this machine cannot run a cluster in containers.
-var errCannotRunContainers = errors.New("containers cannot run on this machine: fix the problems above, or use --cluster sim")
+var errCannotRunContainers = errors.New(
+	"containers cannot run on this machine: fix the problems above, or use --cluster sim")
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachFlags

@@ -70,7 +70,8 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.WorkerFlags, s.Progressf, s.Print, s.ReportMetric = simSettingsArgs(s.Settings), a.progressf, a.print, a.printMeasurement
+	s.WorkerFlags = simSettingsArgs(s.Settings)
+	s.Progressf, s.Print, s.ReportMetric = a.progressf, a.print, a.printMeasurement
 	s.Config.Program = programName(os.Args[0])
 	return s.Check(s.First)
 }

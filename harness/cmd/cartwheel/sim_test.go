@@ -20,7 +20,8 @@ const beCartwheel = "CARTWHEEL_TEST_BE_CARTWHEEL"
 
 func TestMain(m *testing.M) {
 	// Child processes for these commands do not inherit the variable.
-	if os.Getenv(beCartwheel) != "" || len(os.Args) > 1 && (os.Args[1] == linearizeCommandName || os.Args[1] == "test") {
+	if os.Getenv(beCartwheel) != "" ||
+		len(os.Args) > 1 && (os.Args[1] == linearizeCommandName || os.Args[1] == "test") {
 		main()
 	}
 	os.Exit(m.Run())

@@ -69,7 +69,9 @@ const (
 
 // fetchStatusesOnSameLayout returns the status of a node and of the first machine. It waits until
 // both know the same versions of the layout, or until layoutAgreementTimeout has passed.
-func fetchStatusesOnSameLayout(ctx context.Context, c harness.Cluster, n harness.NodeID) (st, other client.Status, err error) {
+func fetchStatusesOnSameLayout(
+	ctx context.Context, c harness.Cluster, n harness.NodeID,
+) (st, other client.Status, err error) {
 	for waited := time.Duration(0); ; waited += layoutAgreementPollEvery {
 		if st, err = fetchStatus(ctx, c, n); err != nil {
 			return st, other, err

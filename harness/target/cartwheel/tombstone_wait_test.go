@@ -78,7 +78,10 @@ func TestTombstoneSearchesCountOnlyAfterConvergence(t *testing.T) {
 		}, one},
 		{
 			"both have",
-			statusByNode{"n1": statusAt(99, 9, 100+tombstoneScansNeeded), "n2": statusAt(99, 9, 200+tombstoneScansNeeded)},
+			statusByNode{
+				"n1": statusAt(99, 9, 100+tombstoneScansNeeded),
+				"n2": statusAt(99, 9, 200+tombstoneScansNeeded),
+			},
 			"",
 		},
 		{"once is enough", statusByNode{"n1": statusAt(99, 9, 0), "n2": with(statusAt(99, 9, 0),

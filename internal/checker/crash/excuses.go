@@ -80,7 +80,8 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 		case hit && f.Does(harness.KillsNodes) && t.killExplains(w, in):
 			return exemption{"while " + f.ID + " stopped it", crashed || defect}
 		case defect:
-		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) && !t.isFailedRecoveryAfterHeal(w, in):
+		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) &&
+			!t.isFailedRecoveryAfterHeal(w, in):
 			return exemption{why: "on the faulty disk of " + f.ID}
 		case f.Does(harness.ChangesMembers) &&
 			(hit && in.isWithin(w.Begun, until) || f.Spare == in.Node && in.isWithin(w.Begun, forever)):
@@ -91,7 +92,8 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 	}
 
 	announced := func(a Incident) bool {
-		return t.precedesWithoutRestart(a, in, announcementToExitMax) || in.Type == ChildExit && in.precedes(a, reportSpan)
+		return t.precedesWithoutRestart(a, in, announcementToExitMax) ||
+			in.Type == ChildExit && in.precedes(a, reportSpan)
 	}
 	if found.why == "" && !defect && t.hasIncidentOnNode(in, AnnouncedExit, announced) {
 		return exemption{why: "as it had announced"}

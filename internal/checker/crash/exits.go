@@ -38,7 +38,8 @@ func (in Incident) isByCrashSignal() bool {
 // mayExplainExit reports whether a report may be about an exit. For a child process the report may
 // also follow the exit, because a supervisor logs the exit of its child afterwards.
 func (t incidentContext) mayExplainExit(report, exit Incident) bool {
-	return t.precedesWithoutRestart(report, exit, reportToExitMax) || exit.Type != Exit && exit.precedes(report, reportSpan)
+	return t.precedesWithoutRestart(report, exit, reportToExitMax) ||
+		exit.Type != Exit && exit.precedes(report, reportSpan)
 }
 
 // precedesWithoutRestart reports whether an incident may have happened at most d before a later

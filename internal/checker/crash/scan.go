@@ -146,7 +146,8 @@ func (s *Scanner) Add(number int, at, lag time.Duration, text string) {
 	}
 
 	s.openReport = &logReport{Incident: atLine, rule: r, lines: []string{line}}
-	if n := len(s.recentLines); r.joins == joinsFatalReport && n > 1 && erlangBootFailure.MatchString(s.recentLines[n-2]) {
+	if n := len(s.recentLines); r.joins == joinsFatalReport && n > 1 &&
+		erlangBootFailure.MatchString(s.recentLines[n-2]) {
 		s.openReport.bootFailureLine = s.recentLines[n-2]
 	}
 }

@@ -55,8 +55,9 @@ type replicasCheck struct {
 	comparedReadPairs, pairsAcrossCrash int // pairs of successive reads of a copy
 
 	// The cases of each claim, see [replicasCheck.claims].
-	replicaCountCases, writeQuorumCases, convergenceCases, knownOwnerCases, noRollbackCases, durabilityCases claim.CaseCounter
-	spread, writtenInZones, agreed                                                                           claim.CaseCounter
+	replicaCountCases, writeQuorumCases, convergenceCases claim.CaseCounter
+	knownOwnerCases, noRollbackCases, durabilityCases     claim.CaseCounter
+	spread, writtenInZones, agreed                        claim.CaseCounter
 
 	// readAcrossCrash is set if some copy was read both before and after a crash, even if its node
 	// did not own the key.

@@ -76,7 +76,8 @@ func (c *replicasCheck) claims() []harness.ClaimResult {
 	switch {
 	case claimed.W > 0 && claimed.Sloppy:
 		all = append(all,
-			claim.NotExercised(c.writeQuorumCases.Name, "hints count towards a sloppy quorum, and get-local need not show them"))
+			claim.NotExercised(c.writeQuorumCases.Name,
+				"hints count towards a sloppy quorum, and get-local need not show them"))
 	case claimed.W > 0:
 		add(c.writeQuorumCases, intact, cmp.Or(failure, "leave more time between faults, or lower --rate"),
 			c.unsampledWorkloadDoubts()...)

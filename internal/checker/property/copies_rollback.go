@@ -166,7 +166,9 @@ func (s *copySamples) staysOwner(k *sampledKey, held, now *operation, restarted 
 // earlierReadOfRevivedValue detects a value that a copy had replaced by the read held, and shows
 // again in the read now. It returns the earlier read that showed this value, or nil. Whichever
 // write wins, a replaced value must not come back.
-func (s *copySamples) earlierReadOfRevivedValue(k *sampledKey, held, now *operation, seen map[string]*operation) *operation {
+func (s *copySamples) earlierReadOfRevivedValue(
+	k *sampledKey, held, now *operation, seen map[string]*operation,
+) *operation {
 	i := slices.IndexFunc(now.shown, func(value string) bool {
 		source := k.byValue[value]
 		return seen[value] != nil && !slices.Contains(held.shown, value) && source != nil && source.end < held.inv.Time

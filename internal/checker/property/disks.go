@@ -83,7 +83,9 @@ const afterDiskLoss = "after the loss of a disk"
 // hideReadsAfterDiskLoss returns a copy of a history in which the reads that a lost disk may
 // explain have failed. It counts these reads as exempt, and the other reads that must show a write
 // as checked.
-func (c diskLossExemptingChecker) hideReadsAfterDiskLoss(h []harness.Op, losses faultSpans, reads *claim.CaseCounter) []harness.Op {
+func (c diskLossExemptingChecker) hideReadsAfterDiskLoss(
+	h []harness.Op, losses faultSpans, reads *claim.CaseCounter,
+) []harness.Op {
 	h = slices.Clone(h)
 	writes := make(map[string][]operation)
 	for _, call := range calls.FromHistory(h) {

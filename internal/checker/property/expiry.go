@@ -127,10 +127,12 @@ type expiryCheck struct {
 	losses     faultSpans
 	converging bool // the run stopped waiting too early
 
-	earlyExpiryCases, lateExpiryCases                claim.CaseCounter // these count the values with a TTL that were shown
+	earlyExpiryCases,
+	lateExpiryCases claim.CaseCounter // these count the values with a TTL that were shown
 	lostWriteCases, staleReadCases, convergenceCases claim.CaseCounter // these count keys
-	shown, readAfterExpiry                           int               // values with a TTL: shown by a read; read again after expiry
-	unconvergedKeys                                  int               // keys that were still converging at the end
+	shown,
+	readAfterExpiry int // values with a TTL: shown by a read; read again after expiry
+	unconvergedKeys int // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
 	vanished         int                      // values that were never shown again
@@ -241,7 +243,9 @@ func (c *expiryCheck) claims() []harness.ClaimResult {
 	const advice = "leave more time between faults with --gap-time"
 	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
-	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result(""), c.convergenceCases.Result("")}
+	all := []harness.ClaimResult{
+		early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result(""), c.convergenceCases.Result(""),
+	}
 	if forbidsStaleReads(c.model) {
 		all = append(all, c.staleReadCases.Result(advice))
 	}
@@ -262,7 +266,8 @@ func (c *expiryCheck) doubts(refused string) (doubts []string) {
 
 	if c.unconvergedKeys > 0 {
 		doubts = append(doubts,
-			story.Count(c.unconvergedKeys, "key", "keys")+" had not converged at the end, but the store had not finished")
+			story.Count(c.unconvergedKeys, "key", "keys")+
+				" had not converged at the end, but the store had not finished")
 	}
 	return doubts
 }

@@ -60,7 +60,8 @@ func isVerifiablyHealed(e harness.Evidence) bool {
 
 // areAllFaultsHealed reports whether all faults are gone, also those whose injection has failed.
 func areAllFaultsHealed(h []harness.Op) bool {
-	return !slices.ContainsFunc(lastEvidencePerFault(h), func(op harness.Op) bool { return !isVerifiablyHealed(*op.Evidence) })
+	return !slices.ContainsFunc(lastEvidencePerFault(h),
+		func(op harness.Op) bool { return !isVerifiablyHealed(*op.Evidence) })
 }
 
 // lastEvidencePerFault returns each fault's last history line that has evidence. The faults are in

@@ -202,7 +202,9 @@ func (c *listingCheck) buildFinding() harness.Finding {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", n.stale)
 	}
 
-	f.Claims = []harness.ClaimResult{c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result("")}
+	f.Claims = []harness.ClaimResult{
+		c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result(""),
+	}
 	if c.Ordered {
 		f.Claims = append(f.Claims, c.orderCases.Result("only those with several keys count: raise --time"))
 	}

@@ -113,7 +113,8 @@ func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
 
 	afterFault := len(rc.faults) > 0 && rc.faults[0].Begun <= g.since
 	summary = fmt.Sprintf("no node takes writes of some keys, such as %s (%q), and %s ended the load with a "+
-		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, quotedErrorLenMax), story.Count(refused, "key", "keys"))
+		"refused write", g.RefusedKey, plaintext.Truncate(g.Error, quotedErrorLenMax),
+		story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
 	switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutKeys(g.Error, g.since); {

@@ -130,7 +130,8 @@ func (c *availabilityCheck) stopsServing(own batch.Requests) bool {
 		if failures == 1 {
 			firstFailure = r.Inv.Time
 		}
-		if hasServed && failures >= consecutiveFailuresMin && r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
+		if hasServed && failures >= consecutiveFailuresMin &&
+			r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
 			return true
 		}
 	}

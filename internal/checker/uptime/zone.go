@@ -26,7 +26,8 @@ func (s steadyPeriod) isLossWithinOtherZone(p harness.Plan, n harness.NodeID) bo
 func (s steadyPeriod) testedWholeZoneLoss(p harness.Plan, requests batch.Requests) bool {
 	return slices.ContainsFunc(p.Nodes, func(n harness.NodeID) bool {
 		gone := s.unreachableNodes(p.Nodes, n)
-		return s.isLossWithinOtherZone(p, n) && len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
+		return s.isLossWithinOtherZone(p, n) &&
+			len(gone) == len(p.Terms.Zones.In(p.Terms.Zones.Of(gone[0]), p.Nodes)) &&
 			requests.Contains(func(r batch.Request) bool { return r.Inv.Node == n })
 	})
 }

@@ -54,7 +54,8 @@ func InferRoles(services, gateways []string) Roles {
 // HasOtherInstance reports whether one of the others has the same [TrimInstanceSuffix] as a
 // service.
 func HasOtherInstance(service string, others []string) bool {
-	return slices.ContainsFunc(others, func(other string) bool { return TrimInstanceSuffix(other) == TrimInstanceSuffix(service) })
+	return slices.ContainsFunc(others,
+		func(other string) bool { return TrimInstanceSuffix(other) == TrimInstanceSuffix(service) })
 }
 
 // Validate returns what is wrong with the roles, whichever services exist.

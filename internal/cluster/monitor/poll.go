@@ -48,7 +48,8 @@ func (l *polledLog) poll(ctx context.Context) {
 	wholeLines := b.kept[:bytes.LastIndexByte(b.kept, '\n')+1]
 	l.err = l.appendToSpool(wholeLines[l.seenLength(wholeLines, b.dropped):])
 	l.partialLine = bytes.Clone(b.kept[len(wholeLines):])
-	l.seenTail, l.seenEnd = bytes.Clone(wholeLines[max(0, len(wholeLines)-seenTailBytesMax):]), b.dropped+int64(len(wholeLines))
+	l.seenTail = bytes.Clone(wholeLines[max(0, len(wholeLines)-seenTailBytesMax):])
+	l.seenEnd = b.dropped + int64(len(wholeLines))
 	l.fresh, l.wasRead, l.since = true, true, began
 }
 

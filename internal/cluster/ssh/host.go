@@ -188,7 +188,8 @@ func (h *host) installService(ctx context.Context, s Service) error {
 	if units := systemdUnits(s.Start); len(units) > 0 {
 		text += fmt.Sprintf("store_reset() { systemctl reset-failed %s; }\n", plaintext.ShellQuote(units...))
 	}
-	_, err := h.storeShell.Script(ctx, `cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
+	_, err := h.storeShell.Script(ctx,
+		`cd "$CARTWHEEL_DIR" && echo "$1" >host.sh && echo "$2" >commands`, hostScript, text)
 	return err
 }
 

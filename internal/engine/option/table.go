@@ -101,7 +101,8 @@ var Table = []Option{
 			"volume that they write)",
 	},
 	{
-		Name: "attach", TestField: "Attach", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true, List: true,
+		Name: "attach", TestField: "Attach", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		List: true,
 		Usage: "test containers that are running already: a compose project, PROJECT/SERVICE, a " +
 			"container's name, or a label KEY=VALUE; may be repeated. Or pods: " +
 			"k8s:NAMESPACE/statefulset/NAME",
@@ -191,7 +192,8 @@ var Table = []Option{
 		Usage:           "how long the store keeps tombstones; --workload delete lets keys rest longer",
 	},
 	{
-		Name: "ready", TestField: "Ready", Group: TimeoutsGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "ready", TestField: "Ready", Group: TimeoutsGroup, In: Compare | Hunt | ClientCheck,
+		CommandLineOnly: true,
 		Usage: "command that exits with 0 once a node serves; it runs in each node's container, " +
 			"with --nodes-at on this machine",
 	},

@@ -134,7 +134,8 @@ func renderInputRules(peers []peer, links map[harness.NodeID]linkFaults) string 
 		faults := slices.Sorted(slices.Values(links[p.node].cuts))
 		for _, f := range faults {
 			rule("! -p udp -m comment --comment %s", cutMark(p.mark(), f, cutRuleSuffixes[0]))
-			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort, cutMark(p.mark(), f, cutRuleSuffixes[1]))
+			rule("-p udp -m udp ! --dport %d -m comment --comment %s", probePort,
+				cutMark(p.mark(), f, cutRuleSuffixes[1]))
 		}
 
 		if len(faults) > 0 {

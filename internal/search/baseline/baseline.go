@@ -192,7 +192,8 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	}
 
 	if s.rebuild != "" {
-		p.RebuildCommand = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)), suite.Quoted(s.rebuild))
+		p.RebuildCommand = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)),
+			suite.Quoted(s.rebuild))
 	}
 	return p.useRevision(ctx, old, s)
 }

@@ -369,7 +369,8 @@ func (g callGroup) measure(node harness.NodeID, count callCount) Measurement {
 		site, calls = site+" on one node", calls+" on "+string(node)
 	}
 
-	explanation := fmt.Sprintf("%d of %d calls of %s failed%s", count.errors(), count.calls(), calls, g.period.siteSuffix)
+	explanation := fmt.Sprintf("%d of %d calls of %s failed%s", count.errors(), count.calls(), calls,
+		g.period.siteSuffix)
 	if g.period == duringFault {
 		explanation += " on other nodes"
 	}

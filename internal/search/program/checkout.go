@@ -98,5 +98,6 @@ func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result
 		return harness.Result{}, err
 	}
 	k.Overlay = "" // the build contains the bug
-	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...), k.Results)
+	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...),
+		k.Results)
 }

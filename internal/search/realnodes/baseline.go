@@ -111,7 +111,9 @@ func (baselineSmokeTestSource) next(p *planner) (round, bool) {
 }
 
 // addComparisonToEntry adds to an entry what its run means for the comparison.
-func (p *planner) addComparisonToEntry(e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure) {
+func (p *planner) addComparisonToEntry(
+	e *logEntry, a *attempt, instances []failure.Instance, failures []failure.Failure,
+) {
 	r := e.Round
 	e.Observed = newRunObservation(a, instances)
 

@@ -30,7 +30,8 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
 		all = append(all, m)
 	case a.observer.memberChangeStuck.Load():
-		all = append(all, failure.MeasureUndecidedCheck(a.Result, failure.WholeRunCheck, "a membership change did not end"))
+		all = append(all,
+			failure.MeasureUndecidedCheck(a.Result, failure.WholeRunCheck, "a membership change did not end"))
 	}
 	return all, err
 }

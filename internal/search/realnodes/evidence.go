@@ -42,7 +42,8 @@ func (c *baselineComparison) sizesInBaselineRuns(s *suspect) (sizes []int) {
 			return true
 		}
 		// The blame for a few violations often goes to the wrong fault.
-		blamesOtherFault := len(old.Causes) > 0 && len(needed) > 0 && s.Sighting.Size >= farMoreViolationsFactor && !s.needsSpontaneousCrash()
+		blamesOtherFault := len(old.Causes) > 0 && len(needed) > 0 && s.Sighting.Size >= farMoreViolationsFactor &&
+			!s.needsSpontaneousCrash()
 		return containsAll(had, old.Possible) && !blamesOtherFault
 	}
 
@@ -186,7 +187,8 @@ func (s *suspect) hasSymptomIn(o runObservation) bool {
 // needs.
 func (c *baselineComparison) isLikelyRegression(s *suspect) bool {
 	suspicion := c.suspicionScore(s)
-	return suspicion >= 0 || suspicion == -1 && s.Sighting.Size >= farMoreViolationsFactor && !s.Sighting.isDegradation()
+	return suspicion >= 0 ||
+		suspicion == -1 && s.Sighting.Size >= farMoreViolationsFactor && !s.Sighting.isDegradation()
 }
 
 // needsNewCluster reports whether the replays of one build have shared too few clusters to prove a

@@ -171,7 +171,10 @@ func TestEveryHuntBeginsWithTellingFaults(t *testing.T) {
 func TestShortHuntsMixInAWorkloadThatHasCrashedNodes(t *testing.T) {
 	o, mixed := testOffer(true), 0
 	o.Repairs = true
-	s := persistentState{Planned: map[string]int{runCountPrefix + "workload delete": 1, nodeFailureCountPrefix + "workload delete": 1}}
+	s := persistentState{Planned: map[string]int{
+		runCountPrefix + "workload delete":         1,
+		nodeFailureCountPrefix + "workload delete": 1,
+	}}
 	for night := range uint64(3) {
 		p := newTestPlanner(o, engine.Test{}, night*100_000, s)
 		p.known.Failures = map[string]string{"crash in main.remove": "r"}

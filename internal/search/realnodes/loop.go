@@ -82,7 +82,8 @@ func (h *Hunt) hasRoom() bool {
 	blocks := func(a *attempt) bool { return a.judged || !a.round.countsAsSeedRun() }
 	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.isHeavy() }))
 	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
-		h.clusters.hasRoom(len(h.running)) && heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
+		h.clusters.hasRoom(len(h.running)) &&
+		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
 // runsOnlyLightReplays reports whether light replays are running, and no other round.

@@ -63,7 +63,8 @@ func (a observedAnomaly) minComparableSize() int { return a.scale().minComparabl
 // earlier runs, so any of their workloads stands in for those. Errors are counted for each kind of
 // fault.
 func (a observedAnomaly) resembles(other observedAnomaly) bool {
-	return a.Symptom == other.Symptom && (a.Workload == other.Workload || other.Workload == failure.EarlierKeysWorkload) &&
+	return a.Symptom == other.Symptom &&
+		(a.Workload == other.Workload || other.Workload == failure.EarlierKeysWorkload) &&
 		(a.scale() != errorScale || slices.Equal(a.Possible, other.Possible))
 }
 

@@ -161,8 +161,8 @@ var (
 	}
 
 	patterns = []*faultPattern{
-		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern, maintenancePattern,
-		overlapping, damagedFilesPattern, contentionPattern,
+		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern,
+		maintenancePattern, overlapping, damagedFilesPattern, contentionPattern,
 	}
 
 	// everyKindPattern is only for [untriedKindSource]: one fault of each kind, in turn.

@@ -139,7 +139,10 @@ func (p *planner) failedFast() bool {
 
 // newTriage returns a triage that knows the failures so far. It lacks the provisional names.
 func (p *planner) newTriage() *failure.Triage {
-	t := &failure.Triage{Known: p.known, WorkloadIfFaultFree: len(p.offer.Workloads) > 1, AlwaysNameWorkload: p.comparison != nil}
+	t := &failure.Triage{
+		Known: p.known, WorkloadIfFaultFree: len(p.offer.Workloads) > 1,
+		AlwaysNameWorkload: p.comparison != nil,
+	}
 	for _, g := range p.part.Groups {
 		if p.isNewFailure(g) && g.Checker != "" {
 			t.New = append(t.New, g.Name)

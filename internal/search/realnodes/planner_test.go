@@ -130,7 +130,8 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 
 		starts[all] = true
 		for _, want := range []string{
-			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name, lastingFaults.name,
+			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name,
+			lastingFaults.name,
 			overlapping.name, contentionPattern.name, "kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {

@@ -54,7 +54,8 @@ func isHang(symptom string) bool { return symptom == property.Hang }
 // openSuspects returns the suspects that further replays may decide, the most urgent first.
 func (c *baselineComparison) openSuspects() []*suspect {
 	open := filter(c.suspects, func(s *suspect) bool {
-		return !s.settled && !s.isTooRare() && s.inconclusiveReplays < inconclusiveReplaysMax && c.explainingRegression(s) == nil
+		return !s.settled && !s.isTooRare() && s.inconclusiveReplays < inconclusiveReplaysMax &&
+			c.explainingRegression(s) == nil
 	})
 
 	urgency := map[*suspect]int{}
@@ -106,7 +107,8 @@ func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []r
 	case len(e.current) == 0:
 		r.OnBaseline = baseline == 0 && s.inconclusiveReplays == 0 && (current > 0 || !screened && test == s.tests[0])
 	default:
-		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineReplaysAhead && s.recurred
+		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineReplaysAhead &&
+			s.recurred
 	}
 
 	r.NeedsNewCluster = c.needsNewCluster(s, test, r.OnBaseline)

@@ -160,7 +160,8 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 	if p.Waits >= overlapWaitMin {
 		a.observer.waiting.Store(true)
 	}
-	if a.observer.memberChangeStuck.Load() || a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
+	if a.observer.memberChangeStuck.Load() ||
+		a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
 		a.stop()
 	}
 	if a.round.EndsAtHang && a.observer.seemsToHang() {

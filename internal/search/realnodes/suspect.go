@@ -156,5 +156,6 @@ func (s *suspect) isTooRare() bool {
 
 // carriesOverToNextHunt reports whether the state passes the suspect on to the next hunt.
 func (s *suspect) carriesOverToNextHunt() bool {
-	return s.answer() == hunt.Regression || s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < undecidedHuntsMax
+	return s.answer() == hunt.Regression ||
+		s.answer() == hunt.Undecided && !s.isTooRare() && s.Hunts < undecidedHuntsMax
 }

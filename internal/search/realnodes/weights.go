@@ -25,10 +25,14 @@ var (
 	// repairingStoreStrategy is for stores whose replicas may differ until they are repaired. Most
 	// of their published bugs need a replica that is behind, or moving data.
 	repairingStoreStrategy = patternStrategy{
-		opening:             []*faultPattern{inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern},
+		opening: []*faultPattern{
+			inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern,
+			lastingFaults, shortFaultsPattern,
+		},
 		openingWithBaseline: []*faultPattern{staleReplicasPattern, inTurn},
 		weights: map[*faultPattern]float64{
-			inTurn: 4, movingDataPattern: 4, staleReplicasPattern: 4, rapidRestartsPattern: 4, lastingFaults: 4, damagedFilesPattern: 1,
+			inTurn: 4, movingDataPattern: 4, staleReplicasPattern: 4, rapidRestartsPattern: 4, lastingFaults: 4,
+			damagedFilesPattern: 1,
 		},
 	}
 	// nonRepairingStoreStrategy is for all other stores, whose bugs are mostly in the recovery from
@@ -38,7 +42,9 @@ var (
 			rapidRestartsPattern, movingDataPattern, rapidRestartsPattern, inTurn, rapidRestartsPattern, lastingFaults,
 		},
 		openingWithBaseline: []*faultPattern{rapidRestartsPattern},
-		weights:             map[*faultPattern]float64{rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1},
+		weights: map[*faultPattern]float64{
+			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1,
+		},
 	}
 )
 

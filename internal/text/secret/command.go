@@ -26,7 +26,10 @@ var (
 	nonLoginUFlagPrograms = &knownProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
 	knownPrograms         = []*knownProgram{
 		redis, nonLoginUFlagPrograms,
-		{names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), passwordFlag: "-p", attached: true},
+		{
+			names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), passwordFlag: "-p",
+			attached: true,
+		},
 		{names: programNamePattern(`y?cqlsh(\.py)?|mongo(sh|dump|restore|stat|top|export|import)?|` +
 			`cypher-shell|couchbase-cli|cbq|rabbitmqadmin|sshpass`), passwordFlag: "-p"},
 		{names: programNamePattern(`sqlcmd|bcp|tsql|mosquitto_[ps]ub|aql|asadm|asinfo`), passwordFlag: "-P"},

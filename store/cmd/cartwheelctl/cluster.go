@@ -98,7 +98,8 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 	var causes []error
 	for _, a := range answers {
 		if a.err != nil {
-			missing = append(missing, fmt.Sprintf("%s at %s (%s)", a.member.ID, a.member.Address, memberFailureReason(a.err)))
+			missing = append(missing,
+				fmt.Sprintf("%s at %s (%s)", a.member.ID, a.member.Address, memberFailureReason(a.err)))
 			causes = append(causes, a.err)
 		}
 	}

@@ -90,7 +90,10 @@ func compareTrees(answers []memberResponse[client.TreeReport], layout client.Lay
 
 	out := []treeComparisonJSON{}
 	for p, preference := range layout.Partitions {
-		t := treeComparisonJSON{Partition: p, Equal: true, Roots: map[store.NodeID]string{}, Keys: map[store.NodeID]int{}}
+		t := treeComparisonJSON{
+			Partition: p, Equal: true, Roots: map[store.NodeID]string{},
+			Keys: map[store.NodeID]int{},
+		}
 		var first *root
 		some := false
 		for _, owner := range preference[:min(layout.Replicas, len(preference))] {

@@ -75,7 +75,8 @@ func (c *bodyBudgetReader) Read(p []byte) (int, error) {
 	n, err := c.Reader.Read(p)
 	c.read += int64(n)
 	if c.total.Add(int64(n)) > inFlightBodyBytesMax && n > 0 {
-		return n, fmt.Errorf("the requests under way have more than %d bytes: %w", inFlightBodyBytesMax, store.ErrOverloaded)
+		return n, fmt.Errorf("the requests under way have more than %d bytes: %w",
+			inFlightBodyBytesMax, store.ErrOverloaded)
 	}
 	return n, err
 }
@@ -88,7 +89,8 @@ func sendErrorAndDrainBody(w http.ResponseWriter, r *http.Request, err error) {
 	w.Header().Set("Connection", "close")
 	duplexErr := control.EnableFullDuplex()
 	sendError(w, r, err)
-	if duplexErr == nil && control.Flush() == nil && control.SetReadDeadline(time.Now().Add(bodyDiscardTimeout)) == nil {
+	if duplexErr == nil && control.Flush() == nil &&
+		control.SetReadDeadline(time.Now().Add(bodyDiscardTimeout)) == nil {
 		_, _ = io.Copy(io.Discard, r.Body) // the connection is closed in any case
 	}
 }

@@ -154,7 +154,10 @@ func FuzzCarry(f *testing.F) {
 		server := grpc.NewServer()
 		e := NewServer(ServerOptions{Server: server})
 		storepb.RegisterPeerServer(e, echoPeer{})
-		w := &fakeStream{ctx: t.Context(), in: []*storepb.Batch{b, b}, sent: make(chan *storepb.Batch, 2*serverCallsPerStreamMax+2)}
+		w := &fakeStream{
+			ctx: t.Context(), in: []*storepb.Batch{b, b},
+			sent: make(chan *storepb.Batch, 2*serverCallsPerStreamMax+2),
+		}
 		if err := e.Carry(w); err != nil {
 			t.Fatal(err)
 		}

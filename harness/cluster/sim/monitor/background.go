@@ -74,7 +74,8 @@ func (ps *processState) checkOutgoingCall(c *peerCall, k *peerLink, ofClient boo
 		ps.checkReapOrder(q, k)
 	case *storepb.TreeNodesRequest:
 		p := ring.Partition(q.GetPartition())
-		if peer := ps.processes[c.to]; peer != nil && ps.recordsPerPartition[p] == 0 && peer.recordsPerPartition[p] > refillRecordThreshold {
+		if peer := ps.processes[c.to]; peer != nil && ps.recordsPerPartition[p] == 0 &&
+			peer.recordsPerPartition[p] > refillRecordThreshold {
 			ps.mayBeRefilling, ps.anyDiskDamaged = true, true
 		}
 	case *storepb.TreeRootsRequest:

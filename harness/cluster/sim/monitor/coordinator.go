@@ -112,7 +112,8 @@ func (ps *processState) checkQuorumFailureCause(v *servedCall, m store.Meta) {
 		return
 	}
 
-	owners, nodes, needed := ps.countResponsiveOwners(v, m.N), ps.countResponsiveOwners(v, ring.MembersMax), r.requiredOwners
+	owners, nodes := ps.countResponsiveOwners(v, m.N), ps.countResponsiveOwners(v, ring.MembersMax)
+	needed := r.requiredOwners
 	if r.strict {
 		nodes = owners
 	}
@@ -139,7 +140,8 @@ func (ps *processState) checkFallbacks(v *servedCall, m *storepb.Meta) {
 		}
 		if a.GetNode() != string(ps.ID) && !r.isSessionRead &&
 			ps.isInStableLayout(v.layoutsAtStart) && ps.isPeerResponsive(owner, v.began) {
-			ps.recordViolation(responsiveOwnersAreUsed, "%v asked %s instead of %s, which answers", r, a.GetNode(), owner)
+			ps.recordViolation(responsiveOwnersAreUsed, "%v asked %s instead of %s, which answers", r, a.GetNode(),
+				owner)
 		}
 	}
 }

@@ -12,7 +12,9 @@ import (
 
 // checkKeyPageComplete verifies that a page of keys contains every record of the node within the
 // page's range.
-func (ps *processState) checkKeyPageComplete(v *servedCall, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply) {
+func (ps *processState) checkKeyPageComplete(
+	v *servedCall, q *storepb.ReplicaListRequest, a *storepb.ReplicaListReply,
+) {
 	prefix, after := string(q.GetPrefix()), string(q.GetAfter())
 	if after > prefix && !strings.HasPrefix(after, prefix) {
 		return // no key with the prefix sorts after that

@@ -70,7 +70,8 @@ func runNodeCommand(name string, args []string) (err error) {
 		if err != nil {
 			return err
 		}
-		return commitMemberChanges(ctx, admin, client.Wish{Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2]})
+		return commitMemberChanges(ctx, admin,
+			client.Wish{Kind: client.WishJoin, Node: store.NodeID(id), Zone: &args[2]})
 	case name == "leave":
 		for _, m := range view.Nodes {
 			if m.ID == view.Node && m.State != "leaving" {

@@ -121,7 +121,8 @@ func (k *keysEpisode) get(ctx context.Context) error {
 		res, err := k.session.Get(ctx, key.name, o)
 		key.sessionViews = append(key.sessionViews, observedResponse{res.Context, res.Siblings})
 		return cmp.Or(k.logAndCheckCall(ctx, err, nil, "Session.Get(%s)", name), k.checkRead(key, res),
-			k.expect(contextCoversAll(key.name, k.link.lastReadOptions.Floor, floors), "It asked for less than it has seen."),
+			k.expect(contextCoversAll(key.name, k.link.lastReadOptions.Floor, floors),
+				"It asked for less than it has seen."),
 			k.expect(k.link.lastReadOptions.Timeout > 0, "It has not told the node when to give up."))
 	}
 }
