@@ -124,10 +124,10 @@ if [ "${4:-}" = long ]; then
 	against "sim, 30 seeds, against $revision" "$sim --time 20s --seeds 30"
 
 	ops=${OPS:-1000000}
-	mkfifo nodes
-	./memstore >nodes &
+	mkfifo addresses
+	./memstore >addresses &
 	store=$!
-	read -r nodes <nodes
+	read -r nodes <addresses
 	test="test --target redis --nodes-at $nodes --workload register --nemesis none --concurrency 30"
 	row=$(against "test, COUNTS operations, against $revision" "$test --rate 5000 --time $((ops / 5))ms")
 	# A busy machine does not reach the rate, so the row says how much work each side has done.
