@@ -38,7 +38,7 @@ func TestControlIsInconclusiveOnlyIfNothingElseIsWrong(t *testing.T) {
 			})
 		}
 		if got := lacksExpectedAnomalies(res, []string{"a", "b"}); got != want {
-			t.Errorf("missedAnomalies with %q = %t, want %t", shown, got, want)
+			t.Errorf("lacksExpectedAnomalies with %q = %t, want %t", shown, got, want)
 		}
 		if got := lacksExpectedAnomalies(res, nil); got != (shown == "") {
 			t.Errorf("with %q, and any kind wanted: %t", shown, got)

@@ -71,7 +71,7 @@ func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 	lines := randomLines(1, 500)
 	c := checker.Among("own", func(string) bool { return true }, lineCounter{checker.Register()})
 	if !batch.NeedsWholeHistory(t.Context(), c) {
-		t.Error("NeedsAll: got false, want true")
+		t.Error("NeedsWholeHistory: got false, want true")
 	}
 	if got := batch.Check(t.Context(), c, batchtest.Spill(t, lines, 1)); got.Checked != len(lines) {
 		t.Errorf("got %d lines, want %d", got.Checked, len(lines))
