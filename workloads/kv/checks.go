@@ -56,7 +56,7 @@ func partsWithoutSiblings(
 	addRecencyChecker(&c, t, quorum.StaleReadsChecker())
 
 	// The zone test needs writes that are unique and unconditional.
-	onlyPuts := !slices.Contains(functions, harness.Delete) && !slices.Contains(functions, harness.CAS)
+	onlyPuts := !slices.ContainsFunc(functions, func(f string) bool { return f != harness.Put })
 	if data == property.Register && !final.AnyWinner && onlyPuts {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
 			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))

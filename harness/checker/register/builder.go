@@ -20,7 +20,9 @@ import (
 func registersByBatch(h *batch.History) iter.Seq2[[]*register, bool] {
 	return func(yield func([]*register, bool) bool) {
 		for lines := range h.Streams() {
-			b := registerBuilder{byKey: make(map[string]*register), open: make(map[int]openCall)}
+			b := registerBuilder{
+				byKey: make(map[string]*register), open: make(map[int]openCall), isUpdated: make(map[string]bool),
+			}
 			for op := range lines {
 				b.add(op)
 			}
@@ -36,11 +38,12 @@ func registersByBatch(h *batch.History) iter.Seq2[[]*register, bool] {
 type registerBuilder struct {
 	byKey       map[string]*register
 	open        map[int]openCall // by process
+	isUpdated   map[string]bool  // by key: whether a compare-and-set or an append may have changed it
 	needsSearch bool
 }
 
 type openCall struct {
-	f        string
+	f, key   string
 	register *register // nil for functions other than get, put and delete
 	position int       // in the register's operations
 }
@@ -59,7 +62,7 @@ func (b *registerBuilder) add(op *harness.Op) {
 
 func (b *registerBuilder) invoke(op *harness.Op) openCall {
 	if op.F != harness.Get && op.F != harness.Put && op.F != harness.Delete {
-		return openCall{f: op.F}
+		return openCall{f: op.F, key: op.Key}
 	}
 
 	r := b.byKey[op.Key]
@@ -82,14 +85,16 @@ func (b *registerBuilder) invoke(op *harness.Op) openCall {
 		r.ops = append(make([]registerOp, 0, 2*len(r.ops)), r.ops...)
 	}
 	r.ops = append(r.ops, o)
-	return openCall{op.F, r, len(r.ops) - 1}
+	return openCall{op.F, op.Key, r, len(r.ops) - 1}
 }
 
 func (b *registerBuilder) complete(call openCall, done *harness.Op) {
 	if call.register == nil {
-		mayHaveWritten := done.Kind != harness.Fail
-		b.needsSearch = b.needsSearch || call.f == harness.Append && mayHaveWritten ||
-			call.f == harness.CAS && (mayHaveWritten || done.Error == "")
+		mayHaveWritten := (call.f == harness.CAS || call.f == harness.Append) && done.Kind != harness.Fail
+		if mayHaveWritten {
+			b.isUpdated[call.key] = true
+		}
+		b.needsSearch = b.needsSearch || mayHaveWritten || call.f == harness.CAS && done.Error == ""
 		return
 	}
 
@@ -133,6 +138,10 @@ func (b *registerBuilder) finish() (all []*register, needsSearch bool) {
 
 // checkUniqueValues sets the doubt of a register whose reads cannot be attributed to its writes.
 func (b *registerBuilder) checkUniqueValues(r *register) {
+	if b.isUpdated[r.key] {
+		r.doubt = "the zone test cannot check conditional writes or appends"
+	}
+
 	written := make(map[string]int, len(r.ops)/2) // by value: the index of its write
 	for _, o := range r.ops {
 		switch {

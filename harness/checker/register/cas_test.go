@@ -149,3 +149,14 @@ func TestHardKeyDoesNotStarveOthers(t *testing.T) {
 		t.Errorf("the easy key: legal %t %s; the hard one late %t", last.legal, last.doubt, keys[0].timedOut)
 	}
 }
+
+func TestZoneCheckLeavesOtherWritesUndecided(t *testing.T) {
+	for _, f := range []string{harness.CAS, harness.Append} {
+		h := numberLines(sequentialHistory("x", SearchStep{F: f, Value: "a"}, SearchStep{F: harness.Get, Value: "a"}))
+		for _, c := range []harness.Checker{Zones(), Linearizable(Budget{})} {
+			if got := c.Check(t.Context(), h); got.Verdict != harness.Unknown {
+				t.Errorf("%s, %s: got %s: %s, want unknown", f, c.Name(), got.Verdict, got.Summary)
+			}
+		}
+	}
+}
