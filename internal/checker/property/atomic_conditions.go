@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"iter"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
@@ -19,6 +20,8 @@ const (
 	// NonAtomicCondition is the anomaly of two conditional writes that both took effect, although
 	// each of them makes their common condition false.
 	NonAtomicCondition = "non-atomic-condition"
+
+	contestAdvice = "raise --time or --rate"
 )
 
 // AtomicConditionsChecker checks that at most one write succeeds on each condition. That needs no
@@ -32,7 +35,7 @@ func AtomicConditionsChecker(claimed bool) harness.Checker {
 
 		measured := harness.Finding{
 			Verdict: harness.Valid, Summary: f.Summary, Figures: f.Figures, Claims: []harness.ClaimResult{},
-			Informational: true, Unchecked: f.Unchecked, Unsatisfied: f.Verdict == harness.Invalid,
+			Informational: true, Unchecked: f.Claims[0].Missed(), Unsatisfied: f.Verdict == harness.Invalid,
 		}
 		if measured.Unsatisfied {
 			measured.Warnings = []string{f.Summary + ": if conditional writes should be atomic, " +
@@ -48,8 +51,10 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 	count := claim.CaseCounter{
 		Name: AtomicConditionsClaim, Singular: "contested condition", Plural: "contested conditions",
 	}
+	coverage := conditionCoverage{succeeded: map[string]bool{}, checked: map[string]bool{}}
 
 	for k := range keys {
+		coverage.addWrites(k)
 		for _, writes := range k.writesSharingCondition() {
 			winners := slices.DeleteFunc(slices.Clone(writes), func(w *operation) bool {
 				return k.evidenceOfEffect(w) == nil
@@ -64,6 +69,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 				count.Exempt("that another write may have made true again")
 			case len(winners) == 1:
 				count.Pass()
+				coverage.checked[conditionalFunction(writes[0])] = true
 			default:
 				count.Violate()
 				found.AddAt(NonAtomicCondition, len(k.ops), k.evidenceOfEffect(winners[1]).done.Index,
@@ -72,13 +78,52 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 		}
 	}
 
-	result := count.Result("raise --time or --rate")
+	result := coverage.restrict(count.Result(contestAdvice))
 	contested := story.Count(result.Checked, count.Singular, count.Plural)
 	figures := map[string]float64{"non_atomic_conditions": float64(found.Counts[NonAtomicCondition])}
 	f := buildFinding(found.Among(result.Checked), contested, nil, figures,
 		summaryClause{NonAtomicCondition, "of " + contested + " let more than one write succeed"})
 	f.Claims, f.Unchecked = []harness.ClaimResult{result}, result.Outcome == harness.ClaimNotChecked
 	return f
+}
+
+// A conditionCoverage records how far a run has tested cas and put-if-absent. A store may implement
+// them separately, so one of them says nothing about the other.
+type conditionCoverage struct {
+	succeeded map[string]bool // for each function that was called: whether a call took effect
+	checked   map[string]bool // by function: whether a contested condition had exactly one winner
+}
+
+func (c conditionCoverage) addWrites(k *keyHistory) {
+	for _, w := range k.ops {
+		if f := conditionalFunction(w); w.inv.F == harness.CAS && !c.succeeded[f] {
+			c.succeeded[f] = k.evidenceOfEffect(w) != nil
+		}
+	}
+}
+
+// restrict turns a result into "not checked" unless it is a violation, or covers every function
+// that was called.
+func (c conditionCoverage) restrict(r harness.ClaimResult) harness.ClaimResult {
+	for _, f := range slices.Sorted(maps.Keys(c.succeeded)) {
+		switch {
+		case r.Outcome == harness.ClaimViolated:
+		case !c.succeeded[f]:
+			r.Outcome, r.Unexercised = harness.ClaimNotChecked, false
+			r.Detail = "no " + f + " succeeded; check that the store and its client support it"
+		case !c.checked[f] && r.Outcome == harness.ClaimHeld:
+			r.Outcome, r.Unexercised = harness.ClaimNotChecked, true
+			r.Detail = "no contested condition of a " + f + " could be checked; " + contestAdvice
+		}
+	}
+	return r
+}
+
+func conditionalFunction(w *operation) string {
+	if w.inv.Element == "" {
+		return harness.PutIfAbsent
+	}
+	return harness.CAS
 }
 
 // writesSharingCondition returns each group of two or more writes that expect the same value, or
