@@ -130,8 +130,9 @@ type expiryCheck struct {
 	earlyExpiryCases, lateExpiryCases claim.CaseCounter // these count the values with a TTL that were shown
 
 	lostWriteCases, staleReadCases, convergenceCases claim.CaseCounter // these count keys
-	shown, readAfterExpiry                           int               // values with a TTL: shown by a read; read again after expiry
-	unconvergedKeys                                  int               // keys that were still converging at the end
+
+	shown, readAfterExpiry int // values with a TTL: shown by a read; read again after expiry
+	unconvergedKeys        int // keys that were still converging at the end
 	// If the model allows stale reads, these fields record the values that a read showed, and that
 	// a later read missed before they could have expired.
 	vanished         int                      // values that were never shown again
