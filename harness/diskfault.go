@@ -61,8 +61,8 @@ type DiskFault struct {
 }
 
 // effects returns an entry for each possible effect on a disk.
-func (f DiskFault) effects() parameterEffects {
-	return parameterEffects{
+func (f DiskFault) effects() possibleEffects {
+	return possibleEffects{
 		{DiskSlow, f.Slow != 0, checkNonNegative(DiskSlow, f.Slow)},
 		{DiskReadErrors, f.ReadErrors != 0, checkProbability(DiskReadErrors, f.ReadErrors)},
 		{DiskWriteErrors, f.WriteErrors != 0, checkProbability(DiskWriteErrors, f.WriteErrors)},
@@ -83,7 +83,7 @@ func DiskFaultNames() []string { return DiskFault{}.effects().effectNames(true) 
 
 // Does lists the fault's effects, as Disk constants.
 func (f DiskFault) Does() []string {
-	return append(f.effects(), parameterEffects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
+	return append(f.effects(), possibleEffects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
 		effectNames(false)
 }
 

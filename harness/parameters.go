@@ -4,15 +4,15 @@ import (
 	"fmt"
 )
 
-// parameterEffects lists the possible effects of a fault, with the state of each parameter.
-type parameterEffects []struct {
+// possibleEffects lists the possible effects of a fault, with the state of each parameter.
+type possibleEffects []struct {
 	name   string
 	active bool  // the fault has this effect
 	err    error // why its parameter is invalid, or nil
 }
 
 // effectNames lists the effects that the fault has, or every possible effect if all is set.
-func (e parameterEffects) effectNames(all bool) (names []string) {
+func (e possibleEffects) effectNames(all bool) (names []string) {
 	for _, x := range e {
 		if x.active || all {
 			names = append(names, x.name)
@@ -21,7 +21,7 @@ func (e parameterEffects) effectNames(all bool) (names []string) {
 	return names
 }
 
-func (e parameterEffects) validationErrors() (errs []error) {
+func (e possibleEffects) validationErrors() (errs []error) {
 	for _, x := range e {
 		errs = append(errs, x.err)
 	}

@@ -58,8 +58,8 @@ func (s Shape) With(o Shape) Shape {
 }
 
 // effects returns an entry for each possible effect on packets.
-func (s Shape) effects() parameterEffects {
-	return parameterEffects{
+func (s Shape) effects() possibleEffects {
+	return possibleEffects{
 		{ShapeDelay, s.Delay != 0, checkNonNegative(ShapeDelay, s.Delay)},
 		{ShapeJitter, s.Jitter != 0, checkNonNegative(ShapeJitter, s.Jitter)},
 		{ShapeLoss, s.Loss != 0, checkProbability(ShapeLoss, s.Loss)},

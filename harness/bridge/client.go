@@ -72,7 +72,7 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	}
 
 	began := time.Now()
-	text, err := c.process.sendOperation(ctx, lineWriterFor(request))
+	text, err := c.process.roundTrip(ctx, lineWriterFor(request))
 	if trace := c.options.Trace; trace != nil {
 		trace(c.options.maskSecrets(string(request)), c.options.maskSecrets(text))
 	}
@@ -113,7 +113,7 @@ func (c *Client) prepareToSend(ctx context.Context, op harness.Op) error {
 		return nil
 	}
 
-	p, _, err := c.options.startAndGreet(ctx, c.hello)
+	p, _, err := c.options.startAndReadGreeting(ctx, c.hello)
 	c.process = p
 	return err
 }

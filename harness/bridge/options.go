@@ -62,7 +62,7 @@ func Functions() []string { return harness.Functions() }
 
 // Ask starts a client, reads its greeting and ends the client.
 func (o Options) Ask(ctx context.Context, h Hello) (Able, error) {
-	p, able, err := o.startAndGreet(ctx, h)
+	p, able, err := o.startAndReadGreeting(ctx, h)
 	if err != nil {
 		return Able{}, err
 	}
@@ -72,16 +72,16 @@ func (o Options) Ask(ctx context.Context, h Hello) (Able, error) {
 
 // Open starts a client and reads its greeting. It does not wait for the node to be up.
 func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
-	p, able, err := o.startAndGreet(ctx, h)
+	p, able, err := o.startAndReadGreeting(ctx, h)
 	if err != nil {
 		return nil, err
 	}
 	return &Client{options: o, hello: h, abilities: able, process: p}, nil
 }
 
-// startAndGreet starts a process and reads its greeting. All errors are definite, because no
+// startAndReadGreeting starts a process and reads its greeting. All errors are definite, because no
 // operation was sent.
-func (o Options) startAndGreet(ctx context.Context, h Hello) (*process, Able, error) {
+func (o Options) startAndReadGreeting(ctx context.Context, h Hello) (*process, Able, error) {
 	limit := cmp.Or(o.Greeting, greetingDefault)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()

@@ -112,9 +112,9 @@ var errTimedOut = errors.New("no answer in time")
 // errExited means that the client has closed its output.
 var errExited = errors.New("the client has ended")
 
-// sendOperation sends an operation and returns the answer's line. A definite error means that the
+// roundTrip sends an operation and returns the answer's line. A definite error means that the
 // operation was not sent. After an error the process cannot be used any more.
-func (p *process) sendOperation(ctx context.Context, request lineWriter) (string, error) {
+func (p *process) roundTrip(ctx context.Context, request lineWriter) (string, error) {
 	if err := p.out.checkSilentAndOpen(); err != nil {
 		return "", harness.NotDone(err)
 	}

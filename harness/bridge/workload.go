@@ -164,7 +164,7 @@ func (w *Workload) call(ctx context.Context, rule string, request any, example s
 func (w *Workload) callWithLineWriter(
 	ctx context.Context, rule string, request lineWriter, example string, parse func([]byte) error,
 ) error {
-	send := w.process.sendOperation
+	send := w.process.roundTrip
 	if rule == Greets { // it may have greeted already
 		send = w.process.writeAndReadLine
 	}

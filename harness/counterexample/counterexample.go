@@ -65,8 +65,8 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 	return out
 }
 
-// A keyedValue is a value or a context, together with its key.
-type keyedValue struct{ key, text string }
+// A keyedValueOrContext is a value or a context, together with its key.
+type keyedValueOrContext struct{ key, text string }
 
 // A minimizer holds the history as pairs of invocation and completion.
 type minimizer struct {
@@ -74,20 +74,20 @@ type minimizer struct {
 	anomaly            harness.Anomaly
 	anomalyCountByKind map[string]int // anomalies in the whole history, by kind
 	pairs              []history.Pair
-	pairByOp           map[int]int          // maps an operation's index to its pair
-	evidencePairs      []int                // pairs that the anomaly names
-	sameKeyPairs       []int                // pairs on the anomaly's key
-	candidatePairs     []int                // pairs of clients and of the final phase
-	opaqueWritePairs   []int                // pairs of writes that no response names, such as custom functions
-	writersByValue     map[keyedValue][]int // pairs that wrote a value
-	pairByContext      map[keyedValue]int   // the first pair that received a context
+	pairByOp           map[int]int                   // maps an operation's index to its pair
+	evidencePairs      []int                         // pairs that the anomaly names
+	sameKeyPairs       []int                         // pairs on the anomaly's key
+	candidatePairs     []int                         // pairs of clients and of the final phase
+	opaqueWritePairs   []int                         // pairs of writes that no response names, such as custom functions
+	writersByValue     map[keyedValueOrContext][]int // pairs that wrote a value
+	pairByContext      map[keyedValueOrContext]int   // the first pair that received a context
 	tries              int
 }
 
 func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
 	m := &minimizer{
 		h: h, anomaly: a, pairs: history.Pairs(h), pairByOp: make(map[int]int),
-		writersByValue: make(map[keyedValue][]int), pairByContext: make(map[keyedValue]int),
+		writersByValue: make(map[keyedValueOrContext][]int), pairByContext: make(map[keyedValueOrContext]int),
 	}
 	for i, p := range m.pairs {
 		m.pairByOp[h[p.Invoke].Index] = i
@@ -145,14 +145,14 @@ func (m *minimizer) indexPair(i int) {
 	if inv.IsCustom() && inv.Changes() {
 		m.opaqueWritePairs = append(m.opaqueWritePairs, i)
 	} else if inv.Changes() {
-		m.writersByValue[keyedValue{inv.Key, written}] = append(m.writersByValue[keyedValue{inv.Key, written}], i)
+		m.writersByValue[keyedValueOrContext{inv.Key, written}] = append(m.writersByValue[keyedValueOrContext{inv.Key, written}], i)
 	}
 	if p.Completion < 0 {
 		return
 	}
 	if token := string(m.h[p.Completion].Token); token != "" {
-		if _, known := m.pairByContext[keyedValue{inv.Key, token}]; !known {
-			m.pairByContext[keyedValue{inv.Key, token}] = i
+		if _, known := m.pairByContext[keyedValueOrContext{inv.Key, token}]; !known {
+			m.pairByContext[keyedValueOrContext{inv.Key, token}] = i
 		}
 	}
 }
@@ -209,7 +209,7 @@ func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
 			continue
 		}
 		if inv := m.h[m.pairs[i].Invoke]; inv.IsWrite() {
-			if from, ok := m.pairByContext[keyedValue{inv.Key, string(inv.Context)}]; ok && len(inv.Context) > 0 {
+			if from, ok := m.pairByContext[keyedValueOrContext{inv.Key, string(inv.Context)}]; ok && len(inv.Context) > 0 {
 				keep[from] = true
 			}
 		}
@@ -245,7 +245,7 @@ func (m *minimizer) writesSeenBy(i int) (out []int) {
 	}
 
 	key := m.h[p.Invoke].Key
-	if w := m.lastWriteBefore(keyedValue{key, tombstoneValue("")}, p.Completion); w >= 0 &&
+	if w := m.lastWriteBefore(keyedValueOrContext{key, tombstoneValue("")}, p.Completion); w >= 0 &&
 		len(m.h[p.Completion].Siblings) == 0 {
 		return []int{w} // a delete may explain why the read shows nothing
 	}
@@ -256,13 +256,13 @@ func (m *minimizer) writesSeenBy(i int) (out []int) {
 			name = tombstoneValue(sibling.Write)
 		}
 		names := []string{name}
-		if len(m.writersByValue[keyedValue{key, name}]) == 0 { // a list of added elements
+		if len(m.writersByValue[keyedValueOrContext{key, name}]) == 0 { // a list of added elements
 			names = strings.FieldsFunc(name, func(r rune) bool {
 				return strings.ContainsRune("[]{}(),\" ", r)
 			})
 		}
 		for _, n := range names {
-			if w := m.lastWriteBefore(keyedValue{key, n}, p.Completion); w >= 0 {
+			if w := m.lastWriteBefore(keyedValueOrContext{key, n}, p.Completion); w >= 0 {
 				out = append(out, w)
 			}
 		}
@@ -278,7 +278,7 @@ func (m *minimizer) writesExplainingCAS(p history.Pair) (out []int) {
 		end = p.Completion
 	}
 
-	expected, since := m.lastWriteBefore(keyedValue{inv.Key, inv.Element}, end), 0
+	expected, since := m.lastWriteBefore(keyedValueOrContext{inv.Key, inv.Element}, end), 0
 	if expected >= 0 {
 		out, since = []int{expected}, m.pairs[expected].Invoke
 	}
@@ -297,7 +297,7 @@ func (m *minimizer) writesExplainingCAS(p history.Pair) (out []int) {
 }
 
 // lastWriteBefore returns the last write of a value that began before a position, or -1.
-func (m *minimizer) lastWriteBefore(v keyedValue, before int) int {
+func (m *minimizer) lastWriteBefore(v keyedValueOrContext, before int) int {
 	last := -1
 	for _, w := range m.writersByValue[v] {
 		if m.pairs[w].Invoke < before {

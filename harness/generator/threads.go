@@ -91,7 +91,7 @@ func (g threadGroupGenerator) Next(c harness.GenContext) (harness.Draw, harness.
 			continue
 		}
 		own := c
-		own.Free, own.Only = free[l], next.groupThreads(c, l)
+		own.Free, own.Only = free[l], next.threadsOfGroup(c, l)
 		d, child := next.children[l].Next(own)
 		if d.State == harness.Done {
 			next.children[l] = nil
@@ -130,8 +130,8 @@ func (g threadGroupGenerator) allowedThreads(c harness.GenContext) []int {
 	return threads
 }
 
-// groupThreads lists the threads of one group.
-func (g threadGroupGenerator) groupThreads(c harness.GenContext, group int) []int {
+// threadsOfGroup lists the threads of one group.
+func (g threadGroupGenerator) threadsOfGroup(c harness.GenContext, group int) []int {
 	if g.pool == nil {
 		return []int{group}
 	}

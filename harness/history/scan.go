@@ -99,17 +99,17 @@ func (s *scanner) optionalText(prefix string) string {
 	return s.text()
 }
 
-func (s *scanner) text() string { return internText(s.parser, s.unquote()) }
+func (s *scanner) text() string { return internText(s.parser, s.scanStringRest()) }
 
 func (s *scanner) base64() []byte {
-	data, err := base64.StdEncoding.AppendDecode(nil, s.unquote())
+	data, err := base64.StdEncoding.AppendDecode(nil, s.scanStringRest())
 	s.failed = s.failed || err != nil || len(data) == 0
 	return data
 }
 
-// unquote consumes the rest of a string and its closing quote. The only escapes that it accepts
-// are those of quotes and backslashes.
-func (s *scanner) unquote() []byte {
+// scanStringRest consumes the rest of a string and its closing quote. The only escapes that it
+// accepts are those of quotes and backslashes.
+func (s *scanner) scanStringRest() []byte {
 	rest := s.line[s.offset:]
 	unescaped, from := s.parser.unescaped[:0], 0
 	for i := 0; i < len(rest) && ' ' <= rest[i] && rest[i] <= '~'; i++ {

@@ -91,7 +91,7 @@ func Run(ctx context.Context, o Options, progress Progress) (Matrix, error) {
 	}.Run(ctx)
 	if err == nil {
 		err = campaign.Campaign[Trial, trialResult]{
-			Tests: slices.Values(o.controlTrials(&x)), Pool: campaign.FixedPool(o.Workers, o.testControl),
+			Tests: slices.Values(o.controlTrials(&x)), Pool: campaign.FixedPool(o.Workers, o.runControlTrial),
 			Tally: tally,
 		}.Run(ctx)
 	}
@@ -135,8 +135,8 @@ func (o Options) testMutant(ctx context.Context, row Row, overlay string, report
 	return nil
 }
 
-// testControl tests the correct store.
-func (o Options) testControl(ctx context.Context, t Trial) (trialResult, error) {
+// runControlTrial tests the correct store.
+func (o Options) runControlTrial(ctx context.Context, t Trial) (trialResult, error) {
 	a, _ := o.runTrial(ctx, t)
 	return trialResult{t, a, func(x *Matrix) {
 		x.Control = append(x.Control, ControlRun{t.Workload, t.Nemesis, a})

@@ -10,8 +10,8 @@ import (
 	"cartwheel/internal/ctxtime"
 )
 
-// clientNodes returns the initial nodes that clients call.
-func (r *runState) clientNodes() []harness.NodeID {
+// initialClientNodes returns the initial nodes that clients call.
+func (r *runState) initialClientNodes() []harness.NodeID {
 	return r.recording.Plan.Layout.ClientNodes(r.nodes)
 }
 

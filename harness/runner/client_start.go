@@ -11,9 +11,9 @@ import (
 // each timeout. This startup time says nothing about the store. So a thread gets no operation until
 // its program runs, and the runner extends its waits for the store by the startup time.
 
-// clientStartLimit returns how long a client may take to start. If it is 0, opening a client is a
+// clientStartTimeout returns how long a client may take to start. If it is 0, opening a client is a
 // part of its first operation.
-func (r *runState) clientStartLimit() time.Duration {
+func (r *runState) clientStartTimeout() time.Duration {
 	if t, ok := r.opts.Target.(interface{ ClientStartLimit() time.Duration }); ok {
 		return t.ClientStartLimit()
 	}
@@ -22,17 +22,17 @@ func (r *runState) clientStartLimit() time.Duration {
 
 // needsClientStart reports whether a program must be started for the next operation.
 func (w *worker) needsClientStart() bool {
-	return w.client == nil && w.startErr == nil && w.run.clientStartLimit() > 0
+	return w.client == nil && w.startErr == nil && w.run.clientStartTimeout() > 0
 }
 
 // startClient starts the worker's program. If the start fails, the worker's next operation fails
 // with that error.
 func (w *worker) startClient(ctx context.Context) {
-	limited, cancel := context.WithTimeout(ctx, w.run.clientStartLimit())
+	limited, cancel := context.WithTimeout(ctx, w.run.clientStartTimeout())
 	defer cancel()
 	w.startErr = w.openClient(limited)
 	if errors.Is(w.startErr, context.DeadlineExceeded) && ctx.Err() == nil {
-		w.run.recordProblem("a client program did not start within %v: raise --startup", w.run.clientStartLimit())
+		w.run.recordProblem("a client program did not start within %v: raise --startup", w.run.clientStartTimeout())
 	}
 }
 

@@ -95,7 +95,7 @@ func (r *runState) members() []harness.NodeID {
 	if roster, ok := r.opts.Target.(harness.Roster); ok {
 		return roster.Members(r.opts.Cluster)
 	}
-	return r.clientNodes()
+	return r.initialClientNodes()
 }
 
 // diagnosticCopyKeysMax limits for how many keys the local copies are read when no claim needs
@@ -165,7 +165,7 @@ func (f *finalReader) readCopies(ctx context.Context, keys []string) (failed map
 		failed[n] = last[i]
 	}
 
-	f.awaitSuspectedNodes(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
+	f.awaitPossiblyHungNodes(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
 	return failed
 }
 

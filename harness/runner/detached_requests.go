@@ -61,7 +61,7 @@ func (s *scheduler) detachSlowRequests(now time.Duration) (next time.Duration) {
 // canDetach reports whether a node may have another request that no thread waits for.
 func (s *scheduler) canDetach(n harness.NodeID) bool {
 	room := slowDriverRequests
-	if s.clientStartLimit() > 0 {
+	if s.clientStartTimeout() > 0 {
 		room = slowProgramRequests
 	}
 	for _, r := range s.detached {

@@ -38,7 +38,7 @@ func (r *runState) watchEvictions(ctx context.Context) {
 	w := &evictionWatch{runState: r}
 	ctx, w.cancel = context.WithCancel(ctx)
 	for _, n := range r.nodes {
-		w.watching.Go(func() { w.followNode(ctx, m, n) })
+		w.watching.Go(func() { w.recordNodeEvictions(ctx, m, n) })
 	}
 	r.evictions.Store(w)
 }
@@ -65,7 +65,7 @@ func (w *evictionWatch) close() {
 	}
 }
 
-func (w *evictionWatch) followNode(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
+func (w *evictionWatch) recordNodeEvictions(ctx context.Context, m *monitor.Monitor, n harness.NodeID) {
 	for next := 0; ctxtime.Sleep(ctx, evictionPollEvery); {
 		all := m.Evictions(n)
 		if next == len(all) || w.progress.snapshot().Phase == Starting {

@@ -88,7 +88,7 @@ func (f finalWriteProber) retryRefusedWrites(
 	refused := f.loadWriters.FirstRefused(repeatCandidatesMax)
 	for i, write := range refused {
 		refusal := f.tryWriteOnEachNode(workers, write)
-		for refusal != "" && f.now() < f.endOfRecovery() && ctxtime.Sleep(ctx, rereadPause) {
+		for refusal != "" && f.now() < f.recoveryDeadline() && ctxtime.Sleep(ctx, rereadPause) {
 			refusal = f.tryWriteOnEachNode(workers, write)
 		}
 		if refusal == "" || ctx.Err() != nil {

@@ -74,12 +74,12 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	var evidence harness.Evidence
 	if err := r.resolveRole(ctx, &f, f.Stop+delay, over); err != nil {
 		evidence.Missed = errors.Is(err, errNoNode)
-		r.runFaultAction(f, Inject, &evidence, func() error { return err })
+		r.runAndRecordFaultAction(f, Inject, &evidence, func() error { return err })
 		return
 	}
 
 	r.extendLinksToAddedNodes(&f)
-	r.runFaultAction(f, Inject, &evidence, func() error {
+	r.runAndRecordFaultAction(f, Inject, &evidence, func() error {
 		defer r.rereads.trackFaultAction(f, Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
@@ -113,13 +113,13 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}
 
-	r.awaitOverlappingFault(ctx, f)
+	r.delayHealForOverlap(ctx, f)
 	proven()
 	if restart != nil {
 		defer r.throttleOnLongRecovery()()
 	}
 
-	r.runFaultAction(f, Heal, &evidence, func() error {
+	r.runAndRecordFaultAction(f, Heal, &evidence, func() error {
 		defer r.rereads.trackFaultAction(f, Heal, r.now)()
 		err := r.healFault(ctx, f, &evidence, delay)
 		undone()
@@ -236,9 +236,9 @@ func (r *runState) sleepUntil(ctx context.Context, at time.Duration, over <-chan
 	}
 }
 
-// runFaultAction runs the injection or the healing of a fault and writes it to the journal. Errors
-// become part of the evidence.
-func (r *loadPhase) runFaultAction(f harness.Fault, action string, evidence *harness.Evidence, do func() error) {
+// runAndRecordFaultAction runs the injection or the healing of a fault and writes it to the
+// journal. Errors become part of the evidence.
+func (r *loadPhase) runAndRecordFaultAction(f harness.Fault, action string, evidence *harness.Evidence, do func() error) {
 	op := harness.Op{
 		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
 		Phase: harness.Load, Action: action, Fault: &f,

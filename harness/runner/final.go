@@ -18,7 +18,7 @@ type finalPhase struct {
 	loadSummary
 	loadEnd           time.Duration                       // when all operations and faults had ended
 	quiescent         bool                                // the store has reported that it is quiescent
-	unresponsiveNodes map[harness.NodeID]nodestate.Report // see [finalReader.awaitSuspectedNodes]
+	unresponsiveNodes map[harness.NodeID]nodestate.Report // see [finalReader.awaitPossiblyHungNodes]
 	nodesWithStuckKey map[harness.NodeID]nodestate.Report // see [finalReader.diagnoseReadTimeout]
 }
 

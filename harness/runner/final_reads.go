@@ -50,8 +50,8 @@ type finalReader struct {
 	excusedNodes   []harness.NodeID // damaged nodes that have refused a read
 }
 
-// finalReadsLimit is how long all final reads may take.
-func (r *runState) finalReadsLimit() time.Duration {
+// finalReadsTimeLimit is how long all final reads may take.
+func (r *runState) finalReadsTimeLimit() time.Duration {
 	if r.opts.Recovery == Reported {
 		return r.opts.FinalLimit
 	}
@@ -76,7 +76,7 @@ func (r *runState) extraTimeForKeys() time.Duration {
 // or the deadline has passed. It returns a [harness.Flaw] if keys were still converging at the
 // deadline. It returns only journal errors.
 func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.ReplicaReader) ([]harness.Flaw, error) {
-	ctx, cancel := context.WithTimeout(ctx, r.finalReadsLimit())
+	ctx, cancel := context.WithTimeout(ctx, r.finalReadsTimeLimit())
 	defer cancel()
 
 	f := &finalReader{
@@ -95,7 +95,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		deadline = r.loadEnd + r.opts.ConvergeLimit
 	}
 
-	f.awaitSuspectedNodes(ctx, "", func(n harness.NodeID) int { return r.lastReadTimedOut[n] })
+	f.awaitPossiblyHungNodes(ctx, "", func(n harness.NodeID) int { return r.lastReadTimedOut[n] })
 	copiesLeft, copiesProgressing, err := f.awaitCopiesConverged(ctx, deadline)
 	if err != nil {
 		return nil, err
@@ -175,7 +175,7 @@ func (f *finalReader) rereadUntilConverged(
 		if f.hasUnresponsiveNode() || f.hasNodeExitedForGood(ctx) {
 			return len(keys), true, nil
 		}
-		if f.hasPermanentError(ctx, first) {
+		if f.allNodesFailPermanently(ctx, first) {
 			return len(keys), false, nil
 		}
 
@@ -221,13 +221,13 @@ func (f *finalReader) readRound(ctx context.Context, keys []string) (left []stri
 
 	for i, key := range keys {
 		if ctx.Err() != nil {
-			f.recordProblem("%d keys were not read on their replicas within %v", len(keys)-i, f.finalReadsLimit())
+			f.recordProblem("%d keys were not read on their replicas within %v", len(keys)-i, f.finalReadsTimeLimit())
 			return keys[i:], nil
 		}
 		if i%readAheadKeys == 0 && len(keys) >= readAheadKeys {
 			f.readAhead(ctx, keys[i:min(i+readAheadKeys, len(keys))])
 		}
-		replicasAgree, err := f.readKey(ctx, key)
+		replicasAgree, err := f.readAndCompareReplicas(ctx, key)
 		if err != nil {
 			return nil, err
 		}
@@ -370,9 +370,9 @@ func isFinalCopy(op harness.Op) bool {
 	return op.F == harness.GetLocal && op.Phase == harness.Final && op.Kind == harness.OK
 }
 
-// readKey reads a key on all its replicas. It reports whether no reread is needed: the replicas
-// are equal, or the store has reported quiescence.
-func (f *finalReader) readKey(ctx context.Context, key string) (replicasAgree bool, err error) {
+// readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
+// the replicas are equal, or the store has reported quiescence.
+func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
 	var nodes []harness.NodeID
 	if err := catchPanic(func() (err error) {
 		attempt, cancel := context.WithTimeout(ctx, f.opts.OpTimeout)

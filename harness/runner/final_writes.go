@@ -92,7 +92,7 @@ func (f finalWriteProber) awaitWritableNodes(
 			return writing, reports
 		}
 
-		if try >= consecutiveFailuresMax && f.hadTimeToRecover() || try > 0 && f.hasPermanentError(ctx, f.loadEnd) {
+		if try >= consecutiveFailuresMax && f.hadTimeToRecover() || try > 0 && f.allNodesFailPermanently(ctx, f.loadEnd) {
 			overloaded := stop().severeDuration() > (f.now()-began)/2
 			for _, n := range awaited {
 				report := failures[n]
@@ -123,11 +123,11 @@ func (f finalWriteProber) awaitWritableNodes(
 // hadTimeToRecover reports whether both the time to settle and the store's time to recover from
 // the last fault have passed.
 func (f finalWriteProber) hadTimeToRecover() bool {
-	return f.isPastSettleTime() && f.now() >= f.endOfRecovery()
+	return f.isPastSettleTime() && f.now() >= f.recoveryDeadline()
 }
 
-// endOfRecovery returns until when the last fault allows the store to reject requests.
-func (f finalWriteProber) endOfRecovery() time.Duration {
+// recoveryDeadline returns until when the last fault allows the store to reject requests.
+func (f finalWriteProber) recoveryDeadline() time.Duration {
 	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
 }
 

@@ -56,11 +56,11 @@ func (r *finalPhase) isPastSettleTime() bool {
 	return r.opts.Recovery == Observed && r.now() >= r.loadEnd+r.opts.ConvergeLimit
 }
 
-// awaitSuspectedNodes waits until each member that is suspected of hanging answers a read. An error
-// counts as an answer. The key "except" is not read, unless it is the only key. A member that still
-// times out when the time to settle has passed gets no further final reads. failures returns how
-// many reads of a member have already failed; 0 means that the member is not suspected.
-func (f *finalReader) awaitSuspectedNodes(ctx context.Context, except string, failures func(harness.NodeID) int) {
+// awaitPossiblyHungNodes waits until each member that is suspected of hanging answers a read. An
+// error counts as an answer. The key "except" is not read, unless it is the only key. A member that
+// still times out when the time to settle has passed gets no further final reads. failures returns
+// how many reads of a member have already failed; 0 means that the member is not suspected.
+func (f *finalReader) awaitPossiblyHungNodes(ctx context.Context, except string, failures func(harness.NodeID) int) {
 	keys := slices.DeleteFunc(slices.Clone(f.keys), func(key string) bool {
 		return key == except && len(f.keys) > 1
 	})
@@ -76,7 +76,7 @@ const stuckKeysMax = 4
 // are still read.
 func (f *finalReader) diagnoseReadTimeout(ctx context.Context, n harness.NodeID, key string) {
 	if !f.hasStuckKey(n) {
-		f.awaitSuspectedNodes(ctx, key, func(harness.NodeID) int { return 1 })
+		f.awaitPossiblyHungNodes(ctx, key, func(harness.NodeID) int { return 1 })
 		hung := f.awaitReadOfAnyKey(ctx, []string{key}, func(m harness.NodeID) int {
 			if f.isDamaged(m) || f.hasStuckKey(m) { // a damaged node may rightly lack any one key
 				return 0
@@ -131,7 +131,7 @@ func (r *finalPhase) cyclingReads(keys []string) func(try int) harness.Op {
 }
 
 // isUnresponsive reports whether a node gets no further final reads, see
-// [finalReader.awaitSuspectedNodes].
+// [finalReader.awaitPossiblyHungNodes].
 func (r *finalPhase) isUnresponsive(n harness.NodeID) bool {
 	return r.unresponsiveNodes[n].TimesOut != ""
 }

@@ -33,7 +33,7 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 
 	if !harness.Simulated(r.recording.Plan.World) {
 		// A simulation needs no policy that cuts retries short, because virtual time costs nothing.
-		policy := retry.Policy{Limit: r.healRetryLimit(f), Stop: ctx.Done()}
+		policy := retry.Policy{Limit: r.healRetryTimeLimit(f), Stop: ctx.Done()}
 		policy.Useless = func() bool { return r.isAnyCrashLooping(ctx, f.Nodes) }
 		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
 		if healing = retry.NewContext(healing, policy); restartsNodes(f) {
@@ -97,13 +97,13 @@ func (r *loadPhase) reportHealAndResample(f harness.Fault, e harness.Evidence) {
 		outcome = "ended, but was not verified"
 	}
 	r.progress.removeActiveFault(f, outcome)
-	r.sampleAfterFault()
+	r.resampleRecentKeys()
 }
 
-// healRetryLimit returns how long the heal of a fault retries a node that does not start. The limit
-// includes the time until the end of all faults that do not wait for this fault, because they may
-// be what keeps the node from starting.
-func (r *loadPhase) healRetryLimit(f harness.Fault) time.Duration {
+// healRetryTimeLimit returns how long the heal of a fault retries a node that does not start. The
+// limit includes the time until the end of all faults that do not wait for this fault, because they
+// may be what keeps the node from starting.
+func (r *loadPhase) healRetryTimeLimit(f harness.Fault) time.Duration {
 	if r.recoveries.givenUp.Load() {
 		return 0
 	}
@@ -142,7 +142,7 @@ func (f *finalReader) awaitSkippedNodes(ctx context.Context, deadline time.Durat
 	for _, n := range f.nodes {
 		for len(f.errorsByNode[n]) >= consecutiveFailuresMax && !f.isDamaged(n) &&
 			catchPanic(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
-			if f.hasNodeExitedForGood(ctx) || f.hasPermanentError(ctx, began) || !ctxtime.Sleep(ctx, rereadPause) {
+			if f.hasNodeExitedForGood(ctx) || f.allNodesFailPermanently(ctx, began) || !ctxtime.Sleep(ctx, rereadPause) {
 				return
 			}
 		}

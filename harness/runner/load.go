@@ -39,7 +39,7 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	r.lastReadTimedOut = make(map[harness.NodeID]int)
 	r.resetEpoch()
 	stopChecking := r.startPreviewChecks(ctx)
-	stopSupervising := r.startSupervisor(ctx)
+	stopSupervising := r.startCrashRestarter(ctx)
 	stopWatching := r.endLoadOnLowResources(ctx)
 	err := r.runClientsAndFaults(ctx)
 	stopWatching()
@@ -70,8 +70,8 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 		results:        make(chan workerResult),
 		usedKeys:       make(map[string]bool),
 		lastInvocation: -1,
-		homeNodes:      r.clientNodes(),
-		roster:         r.roster(),
+		homeNodes:      r.initialClientNodes(),
+		roster:         r.rosterIfMembersChange(),
 	}
 
 	for t := range s.opts.Concurrency {
@@ -81,7 +81,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	}
 
 	s.awaitClientsStarted()
-	if _, slow := gen.(io.Closer); slow || r.clientStartLimit() > 0 {
+	if _, slow := gen.(io.Closer); slow || r.clientStartTimeout() > 0 {
 		r.resetEpoch() // starting a user's program is not part of the load
 	}
 
@@ -116,7 +116,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 
 func (r *loadPhase) workloadSetup() harness.Setup {
 	return harness.Setup{
-		Nodes: r.clientNodes(), Concurrency: r.opts.Concurrency,
+		Nodes: r.initialClientNodes(), Concurrency: r.opts.Concurrency,
 		Time: r.opts.Time, Rate: r.opts.Rate, Seed: Stream(r.opts.Seed, "setup").Uint64(),
 	}
 }

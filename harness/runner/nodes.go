@@ -62,7 +62,7 @@ func (r *finalPhase) findNonServingMembers(ctx context.Context) map[harness.Node
 			// run has given up on restarts, or the node is damaged.
 			report.Exited = r.recoveries.givenUp.Load() || r.isDamaged(n)
 		case r.isDamaged(n):
-			attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.opts.OpTimeout)
+			attempt, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+2*r.opts.OpTimeout)
 			defer cancel()
 			err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 			if err != nil {

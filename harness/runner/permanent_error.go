@@ -23,10 +23,10 @@ type permanentErrorTracker struct {
 	since, probed time.Duration
 }
 
-// hasPermanentError reports whether all nodes have returned the same permanent error for so long
-// that further waiting is pointless. waitingSince is when the caller began to wait. This only
+// allNodesFailPermanently reports whether all nodes have returned the same permanent error for so
+// long that further waiting is pointless. waitingSince is when the caller began to wait. This only
 // shortens waits; the checkers decide what the failures mean.
-func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Duration) bool {
+func (r *runState) allNodesFailPermanently(ctx context.Context, waitingSince time.Duration) bool {
 	p := &r.permanentErr
 	if r.opts.Recovery != Observed || r.now() < waitingSince+permanentErrorPollEvery ||
 		r.recoveries.activeFaults.Load() > 0 || !p.mu.TryLock() {
@@ -59,8 +59,8 @@ func (r *runState) hasPermanentError(ctx context.Context, waitingSince time.Dura
 // sharedPermanentError returns the permanent error with which all nodes fail to serve, or "".
 func (r *runState) sharedPermanentError(ctx context.Context) string {
 	var texts []string
-	for _, n := range r.clientNodes() {
-		attempt, cancel := context.WithTimeout(ctx, r.clientStartLimit()+2*r.opts.OpTimeout)
+	for _, n := range r.initialClientNodes() {
+		attempt, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+2*r.opts.OpTimeout)
 		err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 		cancel()
 		if err == nil {

@@ -52,7 +52,7 @@ func (r startPhase) prefillKeys(ctx context.Context) {
 	deadline := r.now() + min(prefillTimeLimit, r.opts.StartLimit)
 	var begun, written atomic.Int64
 	var writing sync.WaitGroup
-	for _, n := range slices.Repeat(r.clientNodes(), prefillWritersPerNode) {
+	for _, n := range slices.Repeat(r.initialClientNodes(), prefillWritersPerNode) {
 		writing.Go(func() {
 			_ = catchPanic(func() error { // the load will show what is wrong
 				return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {

@@ -25,7 +25,7 @@ type finalReadResult struct {
 func (r *finalPhase) readThroughNode(
 	ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
 ) (f finalReadResult) {
-	ctx, cancel := context.WithTimeout(ctx, r.clientStartLimit()+r.opts.OpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+r.opts.OpTimeout)
 	defer cancel()
 	f.err = catchPanic(func() (err error) {
 		f.Reading, err = reader.ReadReplica(ctx, r.opts.Cluster, n, key)

@@ -25,7 +25,7 @@ type recoveryTracker struct {
 	longRecoveries atomic.Int32     // recoveries for which clients slow down
 
 	underway           atomic.Int32 // faults that are active, or whose nodes are restarting
-	outage             atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [supervisor]
+	outage             atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [crashRestarter]
 	resourcesExhausted atomic.Bool  // memory or disk space is short, see [loadPhase.endLoadOnLowResources]
 	lastFailure        atomic.Int64 // time of the last operation that did not succeed
 
@@ -107,7 +107,7 @@ func (r *loadPhase) awaitClientOpsSucceed(ctx context.Context, over <-chan struc
 		if r.hasClientStartingSince(healed + r.opts.OpTimeout) { // the fault has ended a client program
 			deadline = r.now() + r.opts.ConvergeLimit
 		}
-		if r.now() >= deadline || r.hasPermanentError(ctx, healed) {
+		if r.now() >= deadline || r.allNodesFailPermanently(ctx, healed) {
 			s.lastMissedRecovery.Store(int64(r.now()))
 			return
 		}
@@ -253,7 +253,7 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 			deadline = min(deadline, r.now()+r.recoveryLimit())
 		}
 		if err == nil || overdue || r.recoveries.givenUp.Load() || r.now() >= deadline || noActiveFault &&
-			errors.Is(err, harness.ErrEnded) || r.hasPermanentError(ctx, began) || !ctxtime.Sleep(ctx, pause) {
+			errors.Is(err, harness.ErrEnded) || r.allNodesFailPermanently(ctx, began) || !ctxtime.Sleep(ctx, pause) {
 			return err
 		}
 		if !noted && r.now() >= began+notReadyNoteAfter {

@@ -37,8 +37,9 @@ func (s *scheduler) reassignThreadsToMembers() {
 	}
 }
 
-// roster returns the target if clients have to follow its members in this run, or else nil.
-func (r *runState) roster() harness.Roster {
+// rosterIfMembersChange returns the target if clients have to follow its members in this run, or
+// else nil.
+func (r *runState) rosterIfMembersChange() harness.Roster {
 	changes := func(f harness.Fault) bool { return f.Does(harness.ChangesMembers) }
 	if roster, ok := r.opts.Target.(harness.Roster); ok && slices.ContainsFunc(r.recording.Plan.Schedule, changes) {
 		return roster
@@ -49,7 +50,7 @@ func (r *runState) roster() harness.Roster {
 // allClientNodes lists the nodes that clients may have used, including temporarily added ones.
 func (r *runState) allClientNodes() []harness.NodeID {
 	nodes := slices.Clone(r.nodes)
-	if r.roster() == nil {
+	if r.rosterIfMembersChange() == nil {
 		return nodes
 	}
 	for _, f := range r.recording.Plan.Schedule {

@@ -123,7 +123,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 	}
 
 	r.progress.start(o.Progress)
-	r.recording.Trouble = secret.Error(watchdog{r}.superviseRun(ctx), o.Mask)
+	r.recording.Trouble = secret.Error(watchdog{r}.runPhasesUntilStall(ctx), o.Mask)
 	r.recording.Epoch = *r.epoch.Load()
 	r.progress.stop()
 
@@ -186,7 +186,7 @@ type runState struct {
 	recoveries   recoveryTracker
 	permanentErr permanentErrorTracker
 	faultLines   faultLog
-	supervised   atomic.Bool // nodes that exit are restarted, see [supervisor]
+	supervised   atomic.Bool // nodes that exit are restarted, see [crashRestarter]
 	nearOverload atomic.Bool // the machine is halfway to a severe overload
 
 	startingWorkers sync.Map // by *worker: since when it has been starting a program

@@ -140,8 +140,8 @@ func (r *loadPhase) sampleWrite(op harness.Op) {
 	}
 }
 
-// sampleAfterFault reads the most recently sampled keys again.
-func (r *loadPhase) sampleAfterFault() {
+// resampleRecentKeys reads the most recently sampled keys again.
+func (r *loadPhase) resampleRecentKeys() {
 	s := &r.sampler
 	s.heals.Add(1)
 	s.mu.Lock()
@@ -160,7 +160,7 @@ func (r *loadPhase) sampleAfterFault() {
 // lock.
 func (r *loadPhase) enqueueSample(key string) {
 	nodes := r.members()
-	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.roster() != nil
+	asked, all := r.sampler.rand.IntN(max(1, len(nodes))), r.rosterIfMembersChange() != nil
 	for i, n := range nodes {
 		select {
 		case r.sampler.queues[n] <- sampleRequest{key, all || i == asked}:

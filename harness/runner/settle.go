@@ -102,7 +102,7 @@ func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported
 		if r.hasNodeExitedForGood(ctx) {
 			return last, false // the wait ended early, so the store is not to blame
 		}
-		if r.hasPermanentError(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quiescencePollEvery) {
+		if r.allNodesFailPermanently(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quiescencePollEvery) {
 			return last, reported
 		}
 	}

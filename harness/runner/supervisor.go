@@ -26,9 +26,9 @@ const (
 	meanRestartsPerNodeMax = 2
 )
 
-// A supervisor restarts the nodes that crash under the load, so that the run goes on testing. It
-// acts only once a crash has made the run invalid, because a restart can excuse an exit.
-type supervisor struct {
+// A crashRestarter restarts the nodes that crash under the load, so that the run goes on testing.
+// It acts only once a crash has made the run invalid, because a restart can excuse an exit.
+type crashRestarter struct {
 	*loadPhase
 	killer       harness.Killer
 	examined     int // how many exits and fault lines the crash checker has seen
@@ -37,16 +37,16 @@ type supervisor struct {
 	failedStarts map[harness.NodeID]*atomic.Int32 // starts since a node last served
 }
 
-// startSupervisor restarts crashed nodes until stop is called. Only the run's own nodes are
+// startCrashRestarter restarts crashed nodes until stop is called. Only the run's own nodes are
 // restarted.
-func (r *loadPhase) startSupervisor(ctx context.Context) (stop func()) {
+func (r *loadPhase) startCrashRestarter(ctx context.Context) (stop func()) {
 	m := r.monitor.Load()
 	killer, able := r.opts.Cluster.(harness.Killer)
 	if r.opts.Recovery != Observed || m == nil || m.Data == nil || !able {
 		return func() {}
 	}
 
-	s := &supervisor{loadPhase: r, killer: killer, failedStarts: map[harness.NodeID]*atomic.Int32{}}
+	s := &crashRestarter{loadPhase: r, killer: killer, failedStarts: map[harness.NodeID]*atomic.Int32{}}
 	for _, n := range r.nodes {
 		s.failedStarts[n] = new(atomic.Int32)
 	}
@@ -78,7 +78,7 @@ func (r *loadPhase) startSupervisor(ctx context.Context) (stop func()) {
 }
 
 // restartCrashed begins to restart the nodes that are down after a crash.
-func (s *supervisor) restartCrashed(ctx context.Context) {
+func (s *crashRestarter) restartCrashed(ctx context.Context) {
 	exits, watched := s.exitsSoFar()
 	if !watched || s.recoveries.givenUp.Load() || ctx.Err() != nil {
 		return
@@ -151,7 +151,7 @@ func mayKeepDown(faults []timeline.Window, n harness.NodeID) bool {
 // restart begins to restart a node. The crash and the restart are recorded as a kill, because they
 // have the same effects. Checkers then allow what a kill allows, and a later failure is not
 // reported as having happened without any fault.
-func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
+func (s *crashRestarter) restart(ctx context.Context, n harness.NodeID) {
 	s.restarts++
 	if s.restarts == meanRestartsPerNodeMax*len(s.nodes) {
 		s.progress.addNote("the load ends early, because nodes keep crashing")
@@ -168,11 +168,11 @@ func (s *supervisor) restart(ctx context.Context, n harness.NodeID) {
 		Injected: now, Probes: []harness.Probe{{When: "during", What: string(n) + " alive", Time: now}},
 	}
 	s.recoveries.underway.Add(1)
-	s.runFaultAction(f, Inject, &e, func() error { return nil })
+	s.runAndRecordFaultAction(f, Inject, &e, func() error { return nil })
 	s.progress.addNote("restarting " + string(n) + " after a crash")
 	s.starting.Go(func() {
 		defer s.recoveries.underway.Add(-1)
-		s.runFaultAction(f, Heal, &e, func() error {
+		s.runAndRecordFaultAction(f, Heal, &e, func() error {
 			start, cancel := context.WithTimeout(ctx, s.opts.FaultLimit)
 			defer cancel()
 			if err := s.killer.Restart(start, n); err != nil {

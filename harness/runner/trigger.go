@@ -43,10 +43,10 @@ func (r *loadPhase) awaitEarlierRecoveries(i int) time.Duration {
 	return delay
 }
 
-// awaitOverlappingFault delays the heal of a partition or a rotating kill until the next fault of
+// delayHealForOverlap delays the heal of a partition or a rotating kill until the next fault of
 // the same kind and name is active, if the two are planned to overlap. A gap would let the store
 // repair its replicas.
-func (r *loadPhase) awaitOverlappingFault(ctx context.Context, f harness.Fault) {
+func (r *loadPhase) delayHealForOverlap(ctx context.Context, f harness.Fault) {
 	if !f.Does(harness.BlocksLinks) && f.Name != "rotating" {
 		return
 	}

@@ -26,11 +26,11 @@ const machineCreationTimeout = 15 * time.Minute
 // A watchdog is a run with a watchdog, which detects a stall in any phase.
 type watchdog struct{ *runState }
 
-// superviseRun calls runPhases, and ends it when it stalls. Each step of a run has a time limit,
-// but code that ignores its context can exceed that limit. In that case superviseRun saves the
-// stacks of all goroutines, cancels the run and returns [ErrStalled]. If runPhases still does not
-// return, superviseRun stops the cluster itself.
-func (r watchdog) superviseRun(ctx context.Context) error {
+// runPhasesUntilStall calls runPhases, and ends it when it stalls. Each step of a run has a time
+// limit, but code that ignores its context can exceed that limit. In that case runPhasesUntilStall
+// saves the stacks of all goroutines, cancels the run and returns [ErrStalled]. If runPhases still
+// does not return, runPhasesUntilStall stops the cluster itself.
+func (r watchdog) runPhasesUntilStall(ctx context.Context) error {
 	if r.opts.StallAfter == 0 {
 		return r.runPhases(ctx)
 	}
@@ -110,7 +110,7 @@ func (r watchdog) awaitEndOrStall(done chan error) error {
 			slack += machineCreationTimeout
 		}
 		if phase != Starting || r.hasClientStartingSince(r.now()) {
-			slack += r.clientStartLimit()
+			slack += r.clientStartTimeout()
 		}
 
 		if silent := now.Sub(since); silent > r.stallLimit(phase)+slack {
@@ -155,7 +155,7 @@ func (r watchdog) maxRunTime() time.Duration {
 	o.Time += time.Duration(len(r.recoveries.all)) * (o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
 	audits := time.Duration(len(r.nodes)) * auditTimeoutFactor * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
-		o.SettleLimit + r.finalReadsLimit() + o.EqualLimit + r.earlierRunReadsLimit() + audits + 3*o.StopLimit
+		o.SettleLimit + r.finalReadsTimeLimit() + o.EqualLimit + r.earlierRunReadsLimit() + audits + 3*o.StopLimit
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.

@@ -116,8 +116,8 @@ func (c Case) withoutSteps(from, to int) Case {
 	return c
 }
 
-// withoutThreads removes clients with all their steps.
-func (c Case) withoutThreads(from, to int) Case {
+// withoutClients removes clients with all their steps.
+func (c Case) withoutClients(from, to int) Case {
 	steps := c.Steps
 	c.Steps = nil
 	for _, s := range steps {
@@ -141,7 +141,7 @@ func (c Case) withClientsMerged(from, into int) Case {
 			s.Thread, s.Node = into, c.Threads[into]
 		}
 	}
-	return c.withoutThreads(from, from+1)
+	return c.withoutClients(from, from+1)
 }
 
 // withoutNode removes one node. Its clients move to the next node.

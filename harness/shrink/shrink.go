@@ -177,25 +177,25 @@ func (s *shrinker) runShrinkPass(ctx context.Context) bool {
 	return shrank
 }
 
-// A removablePart is a kind of part that can be removed from a case, one or several at once.
-type removablePart struct {
+// A removablePartKind is a kind of part that can be removed from a case, one or several at once.
+type removablePartKind struct {
 	name  string
 	units func(Case) int
 	drop  func(c Case, from, to int) Case
 }
 
 // removableParts lists the kinds of parts, coarsest first.
-var removableParts = []removablePart{
+var removableParts = []removablePartKind{
 	{"keys", func(c Case) int { return len(c.keys()) }, Case.withoutKeys},
 	{"faults", func(c Case) int { return len(c.Schedule) }, Case.withoutFaults},
-	{"clients", func(c Case) int { return len(c.Threads) }, Case.withoutThreads},
+	{"clients", func(c Case) int { return len(c.Threads) }, Case.withoutClients},
 	{"operations", func(c Case) int { return len(c.Steps) }, Case.withoutSteps},
 	{"targets of faults", Case.countIndependentTargets, Case.withoutFaultTargets},
 }
 
 // removeChunks tries to remove chunks of parts, halving the chunk size until no single part can be
 // removed. It starts with the latest parts, because operations after the anomaly did not cause it.
-func (s *shrinker) removeChunks(ctx context.Context, p removablePart) bool {
+func (s *shrinker) removeChunks(ctx context.Context, p removablePartKind) bool {
 	shrank := false
 	for size := p.units(s.best); size >= 1; {
 		removed := false
@@ -281,7 +281,7 @@ func (s *shrinker) shortenGap(ctx context.Context, i int) bool {
 		if share > 1 {
 			by = by / least * least
 		}
-		if by > 0 && (share == 1 || by >= 5*least) && s.tryCandidate(ctx, s.best.shiftEarlier(m[i], by)) {
+		if by > 0 && (share == 1 || by >= 5*least) && s.tryCandidate(ctx, s.best.shiftEarlierFrom(m[i], by)) {
 			return true
 		}
 	}

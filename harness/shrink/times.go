@@ -35,9 +35,9 @@ func (c Case) mapTimes(f func(time.Duration) time.Duration) Case {
 	return c
 }
 
-// shiftEarlier returns the case with all times from before onwards moved earlier by the given
+// shiftEarlierFrom returns the case with all times from before onwards moved earlier by the given
 // amount.
-func (c Case) shiftEarlier(before, by time.Duration) Case {
+func (c Case) shiftEarlierFrom(before, by time.Duration) Case {
 	return c.mapTimes(func(t time.Duration) time.Duration {
 		if t >= before {
 			return t - by

@@ -32,7 +32,7 @@ func (j *job) installWorkloadProgram(
 			"or a client program (--client)")
 	}
 
-	p, err := queryWorkloadProgram(ctx, j.Workload, j.Dir, env.Secrets,
+	p, err := readWorkloadGreeting(ctx, j.Workload, j.Dir, env.Secrets,
 		cmp.Or(j.Model, described.Promise, harness.EventuallyOne))
 	if err != nil {
 		return nil, err
@@ -55,7 +55,7 @@ func (j *job) installWorkloadProgram(
 	}, nil
 }
 
-func queryWorkloadProgram(
+func readWorkloadGreeting(
 	ctx context.Context, command, dir string, secrets secret.Set, model harness.ConsistencyModel,
 ) (*custom.Program, error) {
 	model, err := harness.ParseConsistencyModel(string(model)) // the program gets our name, not an alias
@@ -101,7 +101,7 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	command = rewriteCommandLine(command, func(words []string) []string {
 		return secrets.Command("workload", words)
 	})
-	program, err := queryWorkloadProgram(ctx, command, dir, secrets, cmp.Or(p.Terms.Promise, harness.EventuallyOne))
+	program, err := readWorkloadGreeting(ctx, command, dir, secrets, cmp.Or(p.Terms.Promise, harness.EventuallyOne))
 	if err != nil {
 		return w, err
 	}

@@ -145,7 +145,7 @@ func (r Replaying) newReplayFunc(dir string, p harness.Plan) (replayFunc, string
 		return nil, "", err
 	}
 
-	k.reportFileOrigin(p, r.Hooks.Note)
+	k.noteIfFromOtherDir(p, r.Hooks.Note)
 	k.program = r.Program
 	k.Cluster, k.Image = cmp.Or(r.Cluster, k.Cluster), cmp.Or(r.Image, k.Image)
 	k.Overlay = r.Overlay

@@ -56,7 +56,7 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 		return j.run(ctx, h)
 	}
 
-	ctx = engine.WithStoreProbeCache(ctx, storeMemo(ctx, j.Test))
+	ctx = engine.WithStoreProbeCache(ctx, memoForStore(ctx, j.Test))
 	p, err := j.resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return engine.NotStartedResult(err)
@@ -69,8 +69,8 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 	return r.run(ctx, p)
 }
 
-// storeMemo returns the part of the caller's memo that is about the store of a test.
-func storeMemo(ctx context.Context, t engine.Test) *sync.Map {
+// memoForStore returns the part of the caller's memo that is about the store of a test.
+func memoForStore(ctx context.Context, t engine.Test) *sync.Map {
 	key := fmt.Sprintf("%#v", []any{t.Where, t.Settings, t.Model, t.Image, t.UpgradeFrom})
 	memo, _ := engine.StoreProbeCache(ctx).LoadOrStore(key, new(sync.Map))
 	return memo.(*sync.Map)

@@ -26,7 +26,7 @@ func (s Shrinking) shrinkOnRealNodes(
 		return out, err
 	}
 
-	j.reportFileOrigin(p, s.Note)
+	j.noteIfFromOtherDir(p, s.Note)
 	j.program, j.results = s.Program, s.Results
 	j.Name = strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix
 	c, err := repro.CaseOf(stored, j.Test, symptom, s.Anomaly)

@@ -95,7 +95,7 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 	}
 
 	j.Dir = ""
-	return j.locateFiles(t.Dir)
+	return j.locateTargetAndPrograms(t.Dir)
 }
 
 // canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
@@ -135,9 +135,9 @@ func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 	return t, err
 }
 
-// locateFiles locates the target file and programs of a stored run: in the current directory, which
-// may be another checkout, or else in dir, the run's original one.
-func (j job) locateFiles(dir string) (job, error) {
+// locateTargetAndPrograms locates the target file and programs of a stored run: in the current
+// directory, which may be another checkout, or else in dir, the run's original one.
+func (j job) locateTargetAndPrograms(dir string) (job, error) {
 	if dir == "" || dir == workingDir() {
 		return j, j.checkFilesExist()
 	}
@@ -177,8 +177,8 @@ func (j job) namesFileOnlyIn(dir string) bool {
 	})
 }
 
-// reportFileOrigin says whose files a stored run gets, if it was made in another directory.
-func (j job) reportFileOrigin(p harness.Plan, note func(string)) {
+// noteIfFromOtherDir says whose files a stored run gets, if it was made in another directory.
+func (j job) noteIfFromOtherDir(p harness.Plan, note func(string)) {
 	switch dir := p.Terms.Where.Dir; {
 	case note == nil || dir == "" || dir == workingDir():
 	case j.Dir == "":

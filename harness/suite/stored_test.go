@@ -24,7 +24,7 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 			t.Chdir(from)
 			j, err := loadStoredJob(dir, p, Made{})
 			said := ""
-			j.reportFileOrigin(p, func(text string) { said = text })
+			j.noteIfFromOtherDir(p, func(text string) { said = text })
 			if err != nil || strings.Contains(j.commandLine(), first) != (want == first) ||
 				!strings.HasPrefix(said, "using the files of "+want) {
 				t.Errorf("%s from %s: %v, %q, %s; want the files of %s", client, from, err, said, j.commandLine(), want)

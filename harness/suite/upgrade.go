@@ -27,12 +27,12 @@ func (j job) checkUpgrade(s target.Store) error {
 	case j.upgradesFromImage() || j.placeholderStore().Info().FromSource:
 		return nil
 	}
-	_, err := j.oldStore()
+	_, err := j.preUpgradeStore()
 	return err
 }
 
-// oldStore returns the job's store in the version from which it is upgraded.
-func (j job) oldStore() (target.Store, error) {
+// preUpgradeStore returns the job's store in the version from which it is upgraded.
+func (j job) preUpgradeStore() (target.Store, error) {
 	name, _ := target.Split(j.Target)
 	j.Target = name + ":" + j.UpgradeFrom
 	if _, version := target.Split(j.Target); version == "" || j.Store != nil {
@@ -55,7 +55,7 @@ func (p preparedJob) configureOldVersionStart(ctx context.Context, pods *docker.
 	}
 
 	p.Notef("building the image of %s, on which the nodes start", from)
-	image, version, err := p.oldImage(ctx)
+	image, version, err := p.preUpgradeImage(ctx)
 	if err != nil {
 		return fmt.Errorf("--upgrade-from %s: %w", from, err)
 	}
@@ -74,8 +74,8 @@ func (p preparedJob) configureOldVersionStart(ctx context.Context, pods *docker.
 	return nil
 }
 
-// oldImage returns the image of the old version, and that version if it is known.
-func (p preparedJob) oldImage(ctx context.Context) (image, version string, err error) {
+// preUpgradeImage returns the image of the old version, and that version if it is known.
+func (p preparedJob) preUpgradeImage(ctx context.Context) (image, version string, err error) {
 	from := p.Test.UpgradeFrom
 	switch {
 	case p.job.upgradesFromImage():
@@ -85,7 +85,7 @@ func (p preparedJob) oldImage(ctx context.Context) (image, version string, err e
 		return image, "", err
 	}
 
-	s, err := p.job.oldStore()
+	s, err := p.job.preUpgradeStore()
 	if err == nil {
 		image, err = s.Pods.Image(ctx, docker.Build{Logger: p.hooks.Logger})
 	}

@@ -82,7 +82,7 @@ func (f *targetFile) parseClaims(settings map[string]string) (Claims, fieldProbl
 
 	err := thirdparty.ValidateAvailabilityClaim(c.Availability)
 	p.require(err == nil, "availability", "%v", err)
-	c.TTLGranularity, err = timeField{text: f.TTLGranularity}.duration(settings)
+	c.TTLGranularity, err = durationField{text: f.TTLGranularity}.duration(settings)
 	p.require(err == nil, "ttl-granularity", "%v", err)
 	p.require(r.N == 0 || r.W <= r.N, "replication.w", "%d is more than the %d replicas", r.W, r.N)
 	c.Zones = p.parseZones(f.Zones)

@@ -151,8 +151,8 @@ var composeFieldAdvice = map[string]string{
 	"deploy":      "write the number of replicas in the field nodes",
 }
 
-// withComposeAdvice adds advice to the error for an unknown field that compose files have.
-func withComposeAdvice(err error) error {
+// withComposeFieldAdvice adds advice to the error for an unknown field that compose files have.
+func withComposeFieldAdvice(err error) error {
 	for field, advice := range composeFieldAdvice {
 		if strings.HasSuffix(err.Error(), fmt.Sprintf("unknown field %q", field)) {
 			return fmt.Errorf("%w: %s", err, advice)

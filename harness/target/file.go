@@ -134,7 +134,7 @@ func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 	var f targetFile
 	if len(problems) == 0 {
 		if err := root.Decode(&f); err != nil {
-			return fail(withComposeAdvice(err))
+			return fail(withComposeFieldAdvice(err))
 		}
 		problems = f.validate()
 	}

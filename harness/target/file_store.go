@@ -93,7 +93,7 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 	if err != nil {
 		return Store{}, err
 	}
-	if f.isStartable() {
+	if f.hasImageSource() {
 		s.Pods = &Pods{Image: origin.pullOrBuild, Options: f.containerOptions, Version: origin.storeVersion}
 	}
 
@@ -107,14 +107,14 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 	return s, nil
 }
 
-// A timeField is a duration field of a file, and the destination of its parsed value.
-type timeField struct {
+// A durationField is a duration field of a file, and the destination of its parsed value.
+type durationField struct {
 	name, text string
 	value      *time.Duration
 }
 
-func (f *targetFile) timeFields(p *Pace) []timeField {
-	return []timeField{
+func (f *targetFile) durationFields(p *Pace) []durationField {
+	return []durationField{
 		{"startup", f.Startup, &p.Startup},
 		{"timeout", f.Timeout, &p.Timeout},
 		{"notice", f.Notice, &p.Notice},
@@ -125,7 +125,7 @@ func (f *targetFile) timeFields(p *Pace) []timeField {
 
 // timeLimits returns the store's time limits for the given settings.
 func (f *targetFile) timeLimits(settings map[string]string) (p Pace, err error) {
-	for _, t := range f.timeFields(&p) {
+	for _, t := range f.durationFields(&p) {
 		if *t.value, err = t.duration(settings); err != nil {
 			return p, fmt.Errorf("%s: %w", t.name, err)
 		}
@@ -134,7 +134,7 @@ func (f *targetFile) timeLimits(settings map[string]string) (p Pace, err error) 
 }
 
 // duration fills the field's template and parses the result. An empty field is 0.
-func (t timeField) duration(settings map[string]string) (time.Duration, error) {
+func (t durationField) duration(settings map[string]string) (time.Duration, error) {
 	if t.text == "" {
 		return 0, nil
 	}

@@ -42,8 +42,9 @@ func (s *imageSource) addLocalSources(f *targetFile, dir string) {
 	}
 }
 
-// isStartable reports whether the file says what its image is made from, so runs can start nodes.
-func (f *targetFile) isStartable() bool {
+// hasImageSource reports whether the file says what its image is made from, so runs can start
+// nodes.
+func (f *targetFile) hasImageSource() bool {
 	return f.Image+f.Module+f.Binary != "" || len(f.Packages) > 0 || f.Build != nil
 }
 
@@ -61,10 +62,10 @@ func (f *targetFile) imageSource(version string) (imageSource, error) {
 	case version == "":
 	case f.Compose != nil || f.Build != nil || f.localProgramPath() != "":
 		return s, fmt.Errorf("%s is built from files on this machine, so it has no versions", f.Name)
-	case !f.isStartable():
+	case !f.hasImageSource():
 		return s, fmt.Errorf("runs do not start %s, so they cannot choose its version", f.Name)
-	case semver.IsValid(moduleVersion(version)) &&
-		semver.Compare(moduleVersion(version), moduleVersion(f.OldestVersion)) < 0:
+	case semver.IsValid(withGoVersionPrefix(version)) &&
+		semver.Compare(withGoVersionPrefix(version), withGoVersionPrefix(f.OldestVersion)) < 0:
 		return s, fmt.Errorf("runs start only %s %s and later: start the nodes of %s yourself, and "+
 			"test them with --attach", f.Name, f.OldestVersion, version)
 	case f.Image != "":
@@ -74,14 +75,14 @@ func (f *targetFile) imageSource(version string) (imageSource, error) {
 		}
 		s.image = reference.FamiliarName(named) + ":" + version
 	case s.module.Version != "":
-		s.module.Version = moduleVersion(version)
+		s.module.Version = withGoVersionPrefix(version)
 	}
 	return s, nil
 }
 
-// moduleVersion adds the "v" that Go needs to a version such as 3.5. Branch names and commit
+// withGoVersionPrefix adds the "v" that Go needs to a version such as 3.5. Branch names and commit
 // hashes are unchanged.
-func moduleVersion(version string) string {
+func withGoVersionPrefix(version string) string {
 	if major, _, _ := strings.Cut(version, "."); len(major) <= 4 && strings.Trim(major, "0123456789") == "" {
 		return "v" + version
 	}
@@ -152,7 +153,7 @@ func (s imageSource) baseImage(ctx context.Context, b docker.Build) (image strin
 			return "", fmt.Errorf("version %s: Debian has only %s of %s; name another image with --image",
 				s.wantedVersion, installed, s.packages[0])
 		}
-		s.module.Version = moduleVersion(s.wantedVersion)
+		s.module.Version = withGoVersionPrefix(s.wantedVersion)
 	}
 
 	s.module.Base = image

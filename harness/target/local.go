@@ -101,7 +101,7 @@ func (f *targetFile) checkLocalPathFields(all *fieldProblems) {
 
 	err := f.Roles.Validate()
 	all.require(err == nil, "roles", "%v", err)
-	all.require(len(f.Roles) == 0 || !f.isStartable(), "roles",
+	all.require(len(f.Roles) == 0 || !f.hasImageSource(), "roles",
 		"they name the services of a compose file or of attached containers, "+
 			"but this file starts nodes that are all alike")
 
@@ -109,7 +109,7 @@ func (f *targetFile) checkLocalPathFields(all *fieldProblems) {
 		all.require(len(f.Roles) == 0 || len(f.Compose.Services) == 0, "roles",
 			"they name the nodes: leave out compose.services")
 		all.require(len(f.Compose.Files) > 0, "compose", "name the compose file in its field files")
-		all.require(!f.isStartable() && f.Nodes == 0 && f.Vary[varyNodeCountKey] == nil &&
+		all.require(!f.hasImageSource() && f.Nodes == 0 && f.Vary[varyNodeCountKey] == nil &&
 			len(f.Membership.Members) == 0, "compose", "the compose file describes the nodes: leave "+
 			"out image, packages, build, binary, module, nodes and membership")
 	}

@@ -40,8 +40,8 @@ func (s Store) Reproduce(name string, p Publication) string {
 	return s.Trial(name, secret.RedactScript(p.Test))
 }
 
-// checkFindings checks the publications that are findings.
-func (f *targetFile) checkFindings(all *fieldProblems) {
+// checkPublishedFindings checks the publications that are findings.
+func (f *targetFile) checkPublishedFindings(all *fieldProblems) {
 	for i, p := range f.Published {
 		at := fmt.Sprintf("published[%d]", i)
 		if p.ID == "" {

@@ -78,9 +78,9 @@ func (f *targetFile) validate() (all fieldProblems) {
 	f.checkModule(&all)
 	f.checkLocalPathFields(&all)
 	f.checkTemplates(&all)
-	f.checkFindings(&all)
+	f.checkPublishedFindings(&all)
 
-	for _, t := range f.timeFields(new(Pace)) {
+	for _, t := range f.durationFields(new(Pace)) {
 		_, err := t.duration(Defaults(f.settings()))
 		all.require(err == nil, t.name, "%v", err)
 	}
@@ -90,14 +90,14 @@ func (f *targetFile) validate() (all fieldProblems) {
 // checkContainer validates the fields that say how nodes are started.
 func (f *targetFile) checkContainer(all *fieldProblems) {
 	all.require(f.Image == "" || len(f.Packages) == 0, "packages", "set either image or packages")
-	all.require(f.isStartable() || len(f.Command) == 0, "command", "it needs an image, Debian packages or a Go module")
+	all.require(f.hasImageSource() || len(f.Command) == 0, "command", "it needs an image, Debian packages or a Go module")
 	all.require(len(f.Packages) == 0 || len(f.Command) > 0, "packages", "a command is needed to start the store")
 	for i, p := range f.Packages {
 		all.require(packagePattern.MatchString(p), fmt.Sprintf("packages[%d]", i),
 			"%q is not the name of a Debian package", p)
 	}
 
-	all.require(f.OldestVersion == "" || semver.IsValid(moduleVersion(f.OldestVersion)), "oldest-version",
+	all.require(f.OldestVersion == "" || semver.IsValid(withGoVersionPrefix(f.OldestVersion)), "oldest-version",
 		"%q: want a version such as 6.0", f.OldestVersion)
 	all.require(f.Nodes >= 0 && f.Nodes <= nodesMax, "nodes", "%d: want 1 to %d", f.Nodes, nodesMax)
 	usual := cmp.Or(f.Nodes, defaultNodes)

@@ -129,7 +129,7 @@ func checkLostResponse(ctx context.Context, t *clientTester) error {
 		if !t.supports(f) {
 			continue
 		}
-		err := t.writeWithoutResponse(ctx, f, false)
+		err := t.checkUnansweredWrite(ctx, f, false)
 		if s := skipError(""); errors.As(err, &s) {
 			cause = err
 			continue
@@ -147,12 +147,12 @@ func checkLostResponse(ctx context.Context, t *clientTester) error {
 
 // checkWithheldResponse tries a put on a connection that stays open, but never returns a response.
 func checkWithheldResponse(ctx context.Context, t *clientTester) error {
-	return t.writeWithoutResponse(ctx, harness.Put, true)
+	return t.checkUnansweredWrite(ctx, harness.Put, true)
 }
 
-// writeWithoutResponse sends a write whose response the proxy withholds. The client must answer
+// checkUnansweredWrite sends a write whose response the proxy withholds. The client must answer
 // info, or time out.
-func (t *clientTester) writeWithoutResponse(ctx context.Context, f string, mute bool) error {
+func (t *clientTester) checkUnansweredWrite(ctx context.Context, f string, mute bool) error {
 	op := harness.Op{F: f, Key: t.newKey(), Value: strings.ToLower(rand.Text())}
 	word := op.Value
 	switch f {

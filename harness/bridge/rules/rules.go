@@ -129,7 +129,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 		return len(t.missingFunctions(r)) > 0
 	}))
 	if t.abilities.Contexts {
-		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPut})
+		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPutKeepsSibling})
 	}
 	if t.abilities.Decrements {
 		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkNegativeCounter})

@@ -53,9 +53,9 @@ func checkOverwrite(ctx context.Context, t *clientTester) error {
 
 const blindPutRule = "keeps a value that a put has not seen"
 
-// checkBlindPut checks a second put without a context. A store with contexts must keep the first
-// value as a sibling, or refuse the put as obsolete.
-func checkBlindPut(ctx context.Context, t *clientTester) error {
+// checkBlindPutKeepsSibling checks a second put without a context. A store with contexts must keep
+// the first value as a sibling, or refuse the put as obsolete.
+func checkBlindPutKeepsSibling(ctx context.Context, t *clientTester) error {
 	key, _, err := t.putFreshKey(ctx)
 	if err != nil {
 		return err

@@ -27,7 +27,7 @@ const (
 // timeouts mask many bugs from all other checkers.
 func (m *availabilityModel) describeDelayOrFallback(r calls.Call, at *timeline.Reach) string {
 	if !harness.Simulated(m.plan.World) || r.Done.Kind != harness.OK || r.Done.Meta == nil ||
-		!m.isValidRequest(r) || !r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
+		!m.mustAcceptAsValid(r) || !r.Inv.IsWrite() && len(r.Inv.Context) > 0 { // a session read may wait for all nodes
 		return ""
 	}
 

@@ -144,7 +144,7 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	}
 	defer m.recordIssuedContext(r)
 
-	if r.Done.Blamed && m.isValidRequest(r) {
+	if r.Done.Blamed && m.mustAcceptAsValid(r) {
 		c.Add(Blamed, r.Inv.Index, func() harness.Anomaly { return explainWrongRejection(r) })
 	}
 	if m.plan.Store.RequestsMax > 0 {
@@ -192,10 +192,10 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	}
 }
 
-// isValidRequest reports whether the store had no valid reason to reject the request as invalid or
-// to report corruption: the context belongs to the key, and no disk fault has begun. Some workloads
-// mix up contexts on purpose.
-func (m *availabilityModel) isValidRequest(r calls.Call) bool {
+// mustAcceptAsValid reports whether the store had no valid reason to reject the request as invalid
+// or to report corruption: the context belongs to the key, and no disk fault has begun. Some
+// workloads mix up contexts on purpose.
+func (m *availabilityModel) mustAcceptAsValid(r calls.Call) bool {
 	if _, known := m.issuedContexts[keyContext{r.Inv.Key, string(r.Inv.Context)}]; len(r.Inv.Context) > 0 && !known {
 		return false
 	}

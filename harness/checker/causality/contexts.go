@@ -17,19 +17,19 @@ const ForeignContext = "foreign-context"
 // could supersede versions that its client has never seen. Other checkers cannot detect this,
 // since they do not know what such a context covers. Use it in workloads that mix up contexts on
 // purpose.
-func Contexts() harness.Checker { return contextChecker{} }
+func Contexts() harness.Checker { return foreignContextChecker{} }
 
-type contextChecker struct{}
+type foreignContextChecker struct{}
 
-func (contextChecker) Name() string { return "contexts" }
+func (foreignContextChecker) Name() string { return "contexts" }
 
-func (c contextChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
+func (c foreignContextChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	f := c.check(ctx, h)
 	f.Checker = c.Name()
 	return f
 }
 
-func (contextChecker) check(ctx context.Context, h []harness.Op) harness.Finding {
+func (foreignContextChecker) check(ctx context.Context, h []harness.Op) harness.Finding {
 	if len(h) == 0 {
 		return finding.Unknown("an empty history")
 	}

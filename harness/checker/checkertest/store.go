@@ -92,9 +92,9 @@ func (c *replicaState) write(id string, s harness.Sibling, context []string, b B
 	}
 }
 
-// token lists the writes that the replica has received. Tests use it as the oracle for the index's
-// Covered sets.
-func (c replicaState) token() []byte {
+// receivedWritesToken lists the writes that the replica has received. Tests use it as the oracle
+// for the index's Covered sets.
+func (c replicaState) receivedWritesToken() []byte {
 	return []byte(strings.Join(slices.Sorted(maps.Keys(c.heard)), " "))
 }
 
@@ -191,7 +191,7 @@ func (s *cartSimulation) step(c *simClient) {
 		op := *c.op
 		switch {
 		case !c.indeterminate:
-			op.Kind, op.Siblings, op.Token = harness.OK, c.answer.sortedSiblings(), c.answer.token()
+			op.Kind, op.Siblings, op.Token = harness.OK, c.answer.sortedSiblings(), c.answer.receivedWritesToken()
 		case op.IsWrite():
 			op.Kind, op.Error = harness.Info, "no answer"
 		default:
@@ -319,7 +319,7 @@ func (s *cartSimulation) convergeAndRead() {
 				Node:    harness.NodeID(fmt.Sprintf("n%d", i+1)),
 			}
 			s.recordOp(op)
-			op.Kind, op.Siblings, op.Token = harness.OK, c.sortedSiblings(), c.token()
+			op.Kind, op.Siblings, op.Token = harness.OK, c.sortedSiblings(), c.receivedWritesToken()
 			op.State = string(op.Token) + "|" + harness.SiblingSet(op.Siblings)
 			s.recordOp(op)
 		}

@@ -205,7 +205,7 @@ func (c *cartHistory) classifyElement(found *finding.Collector, t *cartCounts, e
 	switch {
 	case c.final[e]:
 		t.survivors++
-	case removed || c.wasEmptiedAfter(&c.Writes[add]):
+	case removed || c.wasCartDeletedAfter(&c.Writes[add]):
 		t.removed++
 	case !c.allFinalReadsOK:
 		t.unread++
@@ -231,8 +231,8 @@ func (c *cartHistory) wasRemoved(e string) bool {
 	})
 }
 
-// wasEmptiedAfter reports whether a delete of the whole cart superseded an add and took effect.
-func (c *cartHistory) wasEmptiedAfter(add *index.Write) bool {
+// wasCartDeletedAfter reports whether a delete of the whole cart superseded an add and took effect.
+func (c *cartHistory) wasCartDeletedAfter(add *index.Write) bool {
 	return slices.ContainsFunc(c.Deletes, func(i int32) bool {
 		d := &c.Writes[i]
 		return d.Effective() && d.Supersedes(add) &&

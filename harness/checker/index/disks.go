@@ -77,9 +77,9 @@ func DisksLost(h []harness.Op) int {
 // owner is the node that it substituted for.
 type quorumReplica struct{ node, owner harness.NodeID }
 
-// A placement lists the nodes that coordinated and stored a write, according to its
+// A writePlacement lists the nodes that coordinated and stored a write, according to its
 // acknowledgement.
-type placement struct {
+type writePlacement struct {
 	coordinator harness.NodeID
 	copies      []quorumReplica
 }
@@ -87,12 +87,12 @@ type placement struct {
 // placementTable interns the placements of a shard's writes, since many writes have the same one.
 type placementTable struct {
 	ids     map[string]int32
-	sets    []placement // sets[0] is for writes whose placement is unknown
-	scratch []byte      // scratch buffer
+	sets    []writePlacement // sets[0] is for writes whose placement is unknown
+	scratch []byte           // scratch buffer
 }
 
 func newPlacementTable() *placementTable {
-	return &placementTable{ids: make(map[string]int32), sets: make([]placement, 1)}
+	return &placementTable{ids: make(map[string]int32), sets: make([]writePlacement, 1)}
 }
 
 // intern returns the number of the placement that an acknowledgement reports, or 0 if it reports
@@ -115,7 +115,7 @@ func (h *placementTable) intern(m *harness.Meta) int32 {
 
 	id, known := h.ids[string(h.scratch)]
 	if !known {
-		set := placement{coordinator: m.Coordinator}
+		set := writePlacement{coordinator: m.Coordinator}
 		for _, r := range m.Replies {
 			if isOnDisk(m, r) {
 				set.copies = append(set.copies, quorumReplica{r.Node, r.For})

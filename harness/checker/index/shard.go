@@ -159,7 +159,7 @@ func (k *Key) recordWriteInvocation(line int32, op *harness.Op) error {
 	n := int32(len(k.Writes))
 	w := Write{Inv: line, Done: None, Process: int32(op.Process), From: None, Tombstone: op.F == harness.Delete}
 	if len(op.Context) > 0 {
-		if w.From = k.contextSource(op); w.From == None {
+		if w.From = k.answerSupplyingContext(op); w.From == None {
 			w.Incomplete, w.unknownBefore = true, line
 			k.UnknownContexts++
 		}
@@ -213,10 +213,10 @@ func (k *Key) recordDeleteName(n int32, name string) error {
 // verifies that.
 const contextLookbackMax = 1000
 
-// contextSource finds the answer that supplied a write's context: the latest one to the same
-// process, or else the latest one to any process. Among the process's own, it prefers one that
+// answerSupplyingContext finds the answer that supplied a write's context: the latest one to the
+// same process, or else the latest one to any process. Among the process's own, it prefers one that
 // lists siblings.
-func (k *Key) contextSource(op *harness.Op) int32 {
+func (k *Key) answerSupplyingContext(op *harness.Op) int32 {
 	latest := k.build.lastAnswerByContext[k.contextNumber(op.Context, false)]
 	best := latest
 	for a, n := latest, 0; a != None && n < contextLookbackMax; a, n = k.build.prevWithSameContext[a], n+1 {

@@ -53,7 +53,7 @@ func (c *indexCache) indexBuilderFor(id int) func(context.Context, []harness.Op)
 		if len(h) == 0 {
 			return Build(ctx, h)
 		}
-		it := c.takeEntry(id, h)
+		it := c.entryForChecker(id, h)
 		it.once.Do(func() { it.x, it.err = Build(ctx, h) })
 		if it.err != nil && ctx.Err() == nil {
 			return Build(ctx, h) // the shared build failed, perhaps on another checker's deadline
@@ -62,9 +62,9 @@ func (c *indexCache) indexBuilderFor(id int) func(context.Context, []harness.Op)
 	}
 }
 
-// takeEntry returns the cache entry of a history. A checker that asks a second time is starting a
-// new check, and gets a new entry.
-func (c *indexCache) takeEntry(id int, h []harness.Op) *cacheEntry {
+// entryForChecker returns the cache entry of a history. A checker that asks a second time is
+// starting a new check, and gets a new entry.
+func (c *indexCache) entryForChecker(id int, h []harness.Op) *cacheEntry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	it := c.indices[&h[0]]

@@ -128,7 +128,7 @@ func (b *registerBuilder) finish() (all []*register, needsSearch bool) {
 
 	for _, key := range slices.Sorted(maps.Keys(b.byKey)) {
 		r := b.byKey[key]
-		b.checkUniqueValues(r)
+		b.setDoubtIfAmbiguous(r)
 		r.ops = slices.DeleteFunc(r.ops, func(o registerOp) bool { return o.isOmitted || o.isDelete })
 		slices.SortFunc(r.siblingAnomalies, func(x, y harness.Anomaly) int { return cmp.Compare(x.Ops[0], y.Ops[0]) })
 		all = append(all, r)
@@ -136,8 +136,8 @@ func (b *registerBuilder) finish() (all []*register, needsSearch bool) {
 	return all, b.needsSearch
 }
 
-// checkUniqueValues sets the doubt of a register whose reads cannot be attributed to its writes.
-func (b *registerBuilder) checkUniqueValues(r *register) {
+// setDoubtIfAmbiguous sets the doubt of a register whose reads cannot be attributed to its writes.
+func (b *registerBuilder) setDoubtIfAmbiguous(r *register) {
 	if b.isUpdated[r.key] {
 		r.doubt = "the zone test cannot check conditional writes or appends"
 	}

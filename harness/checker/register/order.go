@@ -243,11 +243,13 @@ func packState(at, value int32) uint64 { return uint64(at)<<32 | uint64(uint32(v
 
 func (s searchState) value() int32 { return int32(uint32(s[0])) }
 
-func (q *linearizationSearch) isDone(s searchState, slot int32) bool {
+func (q *linearizationSearch) hasTakenEffect(s searchState, slot int32) bool {
 	return s[1+slot/64]>>(slot%64)&1 == 1
 }
 
-func (q *linearizationSearch) markDone(s searchState, slot int32) { s[1+slot/64] |= 1 << (slot % 64) }
+func (q *linearizationSearch) markTakenEffect(s searchState, slot int32) {
+	s[1+slot/64] |= 1 << (slot % 64)
+}
 
 func (q *linearizationSearch) isOptionalOpUsed(s searchState, bit int) bool {
 	return s[1+q.doneWords+bit/64]>>(bit%64)&1 == 1
@@ -340,9 +342,9 @@ func (q *linearizationSearch) advanceToBranch(s searchState) bool {
 		case !e.end:
 			q.running[o.slot] = e.op
 			if o.readOnly() && o.isPossibleOn(value) {
-				q.markDone(s, o.slot)
+				q.markTakenEffect(s, o.slot)
 			}
-		case q.isDone(s, o.slot):
+		case q.hasTakenEffect(s, o.slot):
 			s[1+o.slot/64] &^= 1 << (o.slot % 64)
 			q.running[o.slot] = noOp
 		default:
@@ -378,7 +380,7 @@ func (q *linearizationSearch) pushSuccessors(s searchState) {
 			continue
 		}
 		o := &q.effects[i]
-		if o.readOnly() || q.isDone(s, o.slot) || !o.isPossibleOn(value) {
+		if o.readOnly() || q.hasTakenEffect(s, o.slot) || !o.isPossibleOn(value) {
 			continue
 		}
 		rank := o.end
@@ -431,7 +433,7 @@ func (q *linearizationSearch) addOptionalCandidates(s searchState) {
 	}
 
 	for _, i := range q.running {
-		if i == noOp || q.isDone(s, q.effects[i].slot) {
+		if i == noOp || q.hasTakenEffect(s, q.effects[i].slot) {
 			continue
 		}
 		if o := &q.effects[i]; o.negated {
@@ -450,7 +452,7 @@ func (q *linearizationSearch) addOptionalCandidates(s searchState) {
 	for i := 0; i < len(q.wanted); i++ {
 		for _, c := range q.values[q.wanted[i]].optional {
 			class := &q.classes[c]
-			if q.nextUnusedBit(s, class) < 0 {
+			if q.firstUnappliedOpBit(s, class) < 0 {
 				continue
 			}
 			if class.needs != anyValue {
@@ -468,9 +470,9 @@ func (q *linearizationSearch) addOptionalCandidates(s searchState) {
 	q.wanted = q.wanted[:0]
 }
 
-// nextUnusedBit returns the state bit of the first operation in a class that has been invoked but
-// has not taken effect, or -1.
-func (q *linearizationSearch) nextUnusedBit(s searchState, c *optionalOpGroup) int {
+// firstUnappliedOpBit returns the state bit of the first operation in a class that has been invoked
+// but has not taken effect, or -1.
+func (q *linearizationSearch) firstUnappliedOpBit(s searchState, c *optionalOpGroup) int {
 	for i, call := range c.calls {
 		if call > q.at {
 			break
@@ -491,12 +493,12 @@ func (q *linearizationSearch) pushSuccessor(s searchState, next candidateOp) {
 	blind, value := false, int32(0)
 	if next.op == noOp {
 		class := &q.classes[next.class]
-		bit := q.nextUnusedBit(s, class)
+		bit := q.firstUnappliedOpBit(s, class)
 		t[1+q.doneWords+bit/64] |= 1 << (bit % 64)
 		blind, value = class.needs == anyValue, class.sets
 	} else {
 		o := &q.effects[next.op]
-		q.markDone(t, o.slot)
+		q.markTakenEffect(t, o.slot)
 		blind, value = o.requiredValue == anyValue, o.writtenValue
 	}
 
@@ -507,7 +509,7 @@ func (q *linearizationSearch) pushSuccessor(s searchState, next candidateOp) {
 	}
 
 	for _, i := range q.running {
-		if i == noOp || q.isDone(t, q.effects[i].slot) {
+		if i == noOp || q.hasTakenEffect(t, q.effects[i].slot) {
 			continue
 		}
 		o := &q.effects[i]
@@ -515,7 +517,7 @@ func (q *linearizationSearch) pushSuccessor(s searchState, next candidateOp) {
 		hidden := blind && !o.readOnly() && o.requiredValue == anyValue && q.lastMissedCAS < q.at &&
 			q.values[o.writtenValue].last < q.at
 		if hidden || o.readOnly() && o.isPossibleOn(value) {
-			q.markDone(t, o.slot)
+			q.markTakenEffect(t, o.slot)
 		}
 	}
 }
@@ -534,7 +536,7 @@ func (q *linearizationSearch) losesNeededValue(s searchState, value int32) bool 
 	}
 
 	for _, i := range q.running {
-		if i == noOp || q.isDone(s, q.effects[i].slot) {
+		if i == noOp || q.hasTakenEffect(s, q.effects[i].slot) {
 			continue
 		}
 		o := &q.effects[i]

@@ -70,7 +70,7 @@ func (k *casKeyHistory) shrink(ctx context.Context) []int {
 		few, _ = s.findFailingSuffix(all)
 	}
 	few.ops = s.reduce(few.ops, few.from)
-	return k.withInitialWrites(few.ops, all.ops, few.from)
+	return k.withNeededEarlierWrites(few.ops, all.ops, few.from)
 }
 
 // relevantSince returns those of the operations that are relevant from the given time on.
@@ -166,9 +166,9 @@ func (s *shrinker) addNeededValue(values map[string]bool, op int) (other bool) {
 	return false
 }
 
-// withInitialWrites adds, for each value that few needs but does not write, its last write before
-// from. The result is non-linearizable even for a register that starts empty.
-func (k *casKeyHistory) withInitialWrites(few, all []int, from time.Duration) []int {
+// withNeededEarlierWrites adds, for each value that few needs but does not write, its last write
+// before from. The result is non-linearizable even for a register that starts empty.
+func (k *casKeyHistory) withNeededEarlierWrites(few, all []int, from time.Duration) []int {
 	s := &shrinker{ops: k.ops}
 	needed := make(map[string]bool)
 	for _, i := range few {

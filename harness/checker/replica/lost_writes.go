@@ -90,7 +90,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			lost = append(lost, l.Write)
 		}
 
-		older := supersededBy(k, lost)
+		older := unionOfCausalPasts(k, lost)
 		for _, l := range losses {
 			kind, rank := LostWrite, 0
 			if l.Returned != index.None {
@@ -225,8 +225,8 @@ func resurrectedWrite(k *index.Key, w *index.Write, a *index.Answer, doubles boo
 	return index.None
 }
 
-// supersededBy returns the union of the causal pasts of the given writes.
-func supersededBy(k *index.Key, writes []int) index.Vector {
+// unionOfCausalPasts returns the union of the causal pasts of the given writes.
+func unionOfCausalPasts(k *index.Key, writes []int) index.Vector {
 	var v index.Vector
 	for _, i := range writes {
 		w := &k.Writes[i]

@@ -136,7 +136,7 @@ func expectedFinalWrites(k *index.Key) []string {
 	}
 
 	all := slices.Sorted(maps.Keys(must))
-	older := supersededBy(k, all)
+	older := unionOfCausalPasts(k, all)
 	var out []string
 	for _, i := range all {
 		if !k.Writes[i].In(older) {

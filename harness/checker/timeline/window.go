@@ -170,12 +170,12 @@ func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
 
 // InitialNodes returns the sorted nodes that clients contacted or that faults name. These are the
 // nodes that the cluster started with.
-func InitialNodes(h []harness.Op) []harness.NodeID { return namedNodes(h, false) }
+func InitialNodes(h []harness.Op) []harness.NodeID { return mentionedNodes(h, false) }
 
 // NodesOf lists every node that a history names, sorted.
-func NodesOf(h []harness.Op) []harness.NodeID { return namedNodes(h, true) }
+func NodesOf(h []harness.Op) []harness.NodeID { return mentionedNodes(h, true) }
 
-func namedNodes(h []harness.Op, inReplies bool) []harness.NodeID {
+func mentionedNodes(h []harness.Op, inReplies bool) []harness.NodeID {
 	seen := make(map[harness.NodeID]bool)
 	for i := range h {
 		op := &h[i]

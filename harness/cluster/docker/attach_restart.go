@@ -15,18 +15,18 @@ import (
 // Kill ends the node's container with SIGKILL, and its network with it. The engine treats that as a
 // manual stop, so no restart policy applies until we start the container again.
 func (c *attachedCluster) Kill(ctx context.Context, n harness.NodeID) error {
-	return c.endProcess(ctx, n, c.Cluster.Kill)
+	return c.stopNodeAndEnsureRules(ctx, n, c.Cluster.Kill)
 }
 
 // Terminate sends the stop signal of the container's image, or SIGTERM. Another signal might mean
 // something else to the store, and would leave the restart policy enabled.
 func (c *attachedCluster) Terminate(ctx context.Context, n harness.NodeID) error {
-	return c.endProcess(ctx, n, func(ctx context.Context, n harness.NodeID) error {
+	return c.stopNodeAndEnsureRules(ctx, n, func(ctx context.Context, n harness.NodeID) error {
 		return terminateOrKill(ctx, c.Cluster, n)
 	})
 }
 
-func (c *attachedCluster) endProcess(
+func (c *attachedCluster) stopNodeAndEnsureRules(
 	ctx context.Context, n harness.NodeID, stop func(context.Context, harness.NodeID) error,
 ) error {
 	if err := c.Refuses("kill"); err != nil {

@@ -183,7 +183,7 @@ func matchSelector(all []userContainer, what string, a Attachment) ([]userContai
 			return project, nil // the roles choose among them
 		}
 		if len(project) > 0 {
-			return projectNodes(project, what, a.Port)
+			return storeNodesOfProject(project, what, a.Port)
 		}
 		matches = matching(func(c userContainer) bool { return c.name == what })
 		if len(matches) == 0 && len(what) >= 4 {
@@ -200,9 +200,9 @@ func matchSelector(all []userContainer, what string, a Attachment) ([]userContai
 	return matches, nil
 }
 
-// projectNodes returns the containers of a Compose project that are the store's nodes: all of them
-// if they have the same image, or else those that expose the port.
-func projectNodes(project []userContainer, name string, port int) ([]userContainer, error) {
+// storeNodesOfProject returns the containers of a Compose project that are the store's nodes: all
+// of them if they have the same image, or else those that expose the port.
+func storeNodesOfProject(project []userContainer, name string, port int) ([]userContainer, error) {
 	nodes := project
 	if countImages(nodes) > 1 && port != 0 {
 		nodes = slices.DeleteFunc(slices.Clone(nodes), func(c userContainer) bool { return !c.exposes(port) })

@@ -28,7 +28,7 @@ type Cluster struct {
 	linkFaults // exports the partition and shaping methods of links
 	links      *inject.Links
 	kernel     func() kernelSupport // detects the kernel's features on the first call
-	loop       loopDisks
+	loop       powerLossDisks
 	clocks     nodeClocks
 	tries      inject.HoldCounts
 
@@ -103,7 +103,7 @@ func newCluster(o Options, layout harness.Layout) *Cluster {
 		c.nodes = append(c.nodes, harness.NodeID(fmt.Sprintf("n%d", i+1)))
 	}
 	c.nodes = layout.NodesOr(c.nodes)
-	c.kernel = sync.OnceValue(c.detectKernel)
+	c.kernel = sync.OnceValue(c.detectKernelSupport)
 	c.links = inject.NewLinks(inject.Options{
 		Members: c.nodes, Shapes: c.Shapes, StartShaper: c.startShaper, Logger: o.Logger,
 	})

@@ -179,7 +179,9 @@ func terminateOrKill(ctx context.Context, nodes harness.Killer, n harness.NodeID
 	return err
 }
 
-func (p *podFactory) runsMainAlone() bool { return p.opts.Custom != nil && p.opts.Custom.MainAlone }
+func (p *podFactory) pausesOnlyMainProcess() bool {
+	return p.opts.Custom != nil && p.opts.Custom.MainAlone
+}
 
 // applyCustomOptions applies [Options.Custom] to the recipe of a store's container.
 func (p *podFactory) applyCustomOptions(self peer, s containerSpec) containerSpec {
@@ -200,8 +202,8 @@ func (p *podFactory) applyCustomOptions(self peer, s containerSpec) containerSpe
 	return s
 }
 
-// copyFiles copies [Custom.Files] into a container before it starts.
-func (p *podFactory) copyFiles(ctx context.Context, self peer, id string) error {
+// copyCustomFiles copies [Custom.Files] into a container before it starts.
+func (p *podFactory) copyCustomFiles(ctx context.Context, self peer, id string) error {
 	if p.opts.Custom == nil {
 		return nil
 	}

@@ -175,7 +175,7 @@ func (r *runningCluster) repopulateVolume(ctx context.Context, n harness.NodeID,
 	return errors.Join(
 		r.factory.copyInto(ctx, p.storeContainer(), copies),
 		r.cli.ContainerRemove(ctx, id, container.RemoveOptions{Force: true, RemoveVolumes: true}),
-		r.factory.copyFiles(ctx, peer{node: n}, p.storeContainer()))
+		r.factory.copyCustomFiles(ctx, peer{node: n}, p.storeContainer()))
 }
 
 // checkStopped returns an error if the store is running.

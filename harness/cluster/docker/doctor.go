@@ -70,7 +70,7 @@ func Examine(ctx context.Context, root string) Report {
 		return r
 	}
 
-	r.checkStoreImage(ctx, cli, root)
+	r.checkStoreBinarySource(ctx, cli, root)
 	exists, ref := r.checkHostImage(ctx, cli)
 	if exists {
 		if r.checkKernel(ctx, cli, ref, root) {
@@ -117,8 +117,8 @@ func (r *Report) checkEngine(ctx context.Context, cli *client.Client) bool {
 	return true
 }
 
-// checkStoreImage reports where the store's binary comes from.
-func (r *Report) checkStoreImage(ctx context.Context, cli *client.Client, root string) {
+// checkStoreBinarySource reports where the store's binary comes from.
+func (r *Report) checkStoreBinarySource(ctx context.Context, cli *client.Client, root string) {
 	const name = "store image"
 	version, err := cli.ServerVersion(ctx)
 	if err != nil {

@@ -24,7 +24,7 @@ const pauseAttempts = 4
 // stays up. Pausing a dead store is an error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "pause", n, func(r *runningCluster, p *pod) error {
-		if r.factory.runsMainAlone() {
+		if r.factory.pausesOnlyMainProcess() {
 			return p.freezeBySignal(ctx, r.cli)
 		}
 		err := repeatUntilFrozenIs(ctx, r.cli, p, true, func() error {

@@ -24,8 +24,8 @@ type kernelSupport struct {
 	shaperImage string // the shaper's image, if it was built
 }
 
-// An engineProbe is a test of what an engine allows.
-type engineProbe struct{ what, engine, image string }
+// An engineProbeKey is a test of what an engine allows.
+type engineProbeKey struct{ what, engine, image string }
 
 // passedProbes has the result of each trial that has succeeded in this process. They take seconds,
 // and a hunt starts many clusters. Failures are not kept, because they may be transient.
@@ -36,8 +36,8 @@ var passedProbes sync.Map
 // and builds the shaper. What fails is logged and left out.
 func (c *Cluster) Shapes() []string { return c.kernel().Shapes() }
 
-// detectKernel is called once, through Cluster.kernel.
-func (c *Cluster) detectKernel() kernelSupport {
+// detectKernelSupport is called once, through Cluster.kernel.
+func (c *Cluster) detectKernelSupport() kernelSupport {
 	ctx, cancel := context.WithTimeout(context.Background(), detectTimeout)
 	defer cancel()
 	k, err := c.probeKernel(ctx)
@@ -64,7 +64,7 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 		}
 	}
 
-	key := engineProbe{what: "kernel", engine: cli.DaemonHost(), image: host}
+	key := engineProbeKey{what: "kernel", engine: cli.DaemonHost(), image: host}
 	if known, ok := passedProbes.Load(key); ok {
 		k = known.(kernelSupport)
 		k.shaperImage, err = ensureShaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone

@@ -42,7 +42,7 @@ func (c *Cluster) largestDataRoleSize() (count int) {
 	return count
 }
 
-// lacksData reports whether a node has a role that holds no data.
-func (c *Cluster) lacksData(n harness.NodeID) bool {
+// hasDatalessRole reports whether a node has a role that holds no data.
+func (c *Cluster) hasDatalessRole(n harness.NodeID) bool {
 	return len(c.layout.DataRoles()) > 0 && !c.layout.RoleOf(n).HasData
 }

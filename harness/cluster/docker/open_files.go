@@ -32,12 +32,12 @@ func openFilesLimit(ctx context.Context, cli *client.Client, hostImage string) (
 	if err != nil {
 		return nil, err
 	}
-	return adjustOpenFiles(limits)
+	return openFilesUlimitsFor(limits)
 }
 
-// adjustOpenFiles takes a soft and a hard limit. It never raises the hard limit, because a
+// openFilesUlimitsFor takes a soft and a hard limit. It never raises the hard limit, because a
 // rootless engine cannot do that.
-func adjustOpenFiles(limits string) ([]*container.Ulimit, error) {
+func openFilesUlimitsFor(limits string) ([]*container.Ulimit, error) {
 	var soft, hard int64
 	if _, err := fmt.Sscan(limits, &soft, &hard); err != nil {
 		return nil, fmt.Errorf("limits %q: %w", limits, err)

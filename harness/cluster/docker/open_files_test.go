@@ -12,7 +12,7 @@ func TestOnlyALowOrAHugeLimitOfOpenFilesIsChanged(t *testing.T) {
 		"1073741816\n1073741816\n": "[nofile=1048576:1048576]",
 		"1024\n4096\n":             "[nofile=4096:4096]",
 	} {
-		if got, err := adjustOpenFiles(limits); fmt.Sprint(got) != want || err != nil {
+		if got, err := openFilesUlimitsFor(limits); fmt.Sprint(got) != want || err != nil {
 			t.Errorf("%q: got %v, %v, want %s", limits, got, err, want)
 		}
 	}

@@ -204,7 +204,7 @@ func (p *podFactory) startPod(
 		if err != nil {
 			return err
 		}
-		return p.copyFiles(groupCtx, self, id)
+		return p.copyCustomFiles(groupCtx, self, id)
 	})
 
 	eg.Go(func() (err error) {

@@ -39,8 +39,8 @@ const (
 		"machine's /dev into the engine's container"
 )
 
-// loopDisks is the state of a cluster's disks that can lose power.
-type loopDisks struct {
+// powerLossDisks is the state of a cluster's disks that can lose power.
+type powerLossDisks struct {
 	probe          sync.Once
 	unsupportedErr error       // why the engine does not support them; valid after probe
 	wanted         atomic.Bool // PreparePower has succeeded
@@ -82,7 +82,7 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 	}
 	defer func() { _ = cli.Close() }()
 
-	for _, n := range slices.DeleteFunc(c.Nodes(), c.lacksData) {
+	for _, n := range slices.DeleteFunc(c.Nodes(), c.hasDatalessRole) {
 		if err := c.opts.forNode(n).checkDataOnOneVolume(ctx, cli); err != nil {
 			return err
 		}
@@ -95,7 +95,7 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 		}
 	}
 
-	key := engineProbe{what: "power", engine: cli.DaemonHost(), image: host}
+	key := engineProbeKey{what: "power", engine: cli.DaemonHost(), image: host}
 	if _, ok := passedProbes.Load(key); ok {
 		return nil
 	}

@@ -178,8 +178,8 @@ func listeningPorts(table string) (ports []int) {
 	return slices.Compact(ports)
 }
 
-// recordObservation stores what a trial has shown of a service.
-func (p *projectStarter) recordObservation(ctx context.Context, s *startingService) (err error) {
+// recordTrialObservation stores what a trial has shown of a service.
+func (p *projectStarter) recordTrialObservation(ctx context.Context, s *startingService) (err error) {
 	if s.pod != nil && len(s.observation.Ports) > 0 {
 		s.observation.Written, err = p.writtenFiles(ctx, s)
 	}

@@ -112,7 +112,7 @@ func (p *podFactory) startProject(ctx context.Context, pods map[harness.NodeID]*
 
 	finish := start.awaitHealthyNode // only now, because health may depend on the set-up
 	if start.trial {
-		finish = start.recordObservation
+		finish = start.recordTrialObservation
 	}
 
 	for _, s := range project.Services {

@@ -51,7 +51,7 @@ func (r *runningCluster) addNode(ctx context.Context, n harness.NodeID) error {
 	}
 
 	own := *r.factory
-	own.opts.Image, own.leaveStoreStopped = r.imageForJoiningNode(r.factory.nodes(), n), own.opts.Custom != nil
+	own.opts.Image, own.leaveStoreStopped = r.imageForJoiningNode(r.factory.initialNodes(), n), own.opts.Custom != nil
 	own.peers = append(slices.Clone(own.peers), self)
 	p, backend, err := own.startPod(ctx, self, r.factory.joinCommand(self, 0))
 	if err == nil && backend != r.iptablesBackend {
@@ -212,8 +212,8 @@ func (o Options) supportsJoin() bool {
 	return o.Join != nil || o.Custom != nil && o.Custom.Joining != nil
 }
 
-// nodes lists the initial nodes.
-func (p *podFactory) nodes() (all []harness.NodeID) {
+// initialNodes lists the initial nodes.
+func (p *podFactory) initialNodes() (all []harness.NodeID) {
 	for _, m := range p.peers {
 		all = append(all, m.node)
 	}

@@ -64,7 +64,7 @@ func (r *runningCluster) recreateContainer(
 
 	p.storeID.Store(id)
 	p.frozenBySignal.Store(false)
-	return b.factory.copyFiles(ctx, self, id)
+	return b.factory.copyCustomFiles(ctx, self, id)
 }
 
 // earlierLogs returns what the pod's earlier containers have printed.

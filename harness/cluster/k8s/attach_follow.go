@@ -64,7 +64,7 @@ func (c *Attached) refreshNode(ctx context.Context, n *node) (corev1.Pod, error)
 	found := parseProcess(output, id)
 	network, err := h.shell.Script(ctx, helperScript, "enter", found.pid)
 	if err == nil && (h != n.helper || network != n.networkPID) {
-		err = c.switchNetwork(ctx, n, pod, c.opts.podShell(h.pod, "nsenter", "-t", network, "-n"))
+		err = c.adoptNewPodNetwork(ctx, n, pod, c.opts.podShell(h.pod, "nsenter", "-t", network, "-n"))
 	}
 	if err == nil {
 		n.process, n.helper, n.networkPID, n.host = found, h, network, pod.Spec.NodeName
@@ -101,8 +101,9 @@ func (n *podNetwork) belongsTo(pod corev1.Pod) bool {
 	return n.uid == string(pod.UID) && pod.DeletionTimestamp == nil && !evictedByKubelet(pod)
 }
 
-// switchNetwork updates the rules and the clients' hosts file for a node's new network namespace.
-func (c *Attached) switchNetwork(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
+// adoptNewPodNetwork updates the rules and the clients' hosts file for a node's new network
+// namespace.
+func (c *Attached) adoptNewPodNetwork(ctx context.Context, n *node, pod corev1.Pod, in inject.Shell) error {
 	address, err := podIPv4(pod)
 	if err != nil {
 		return err

@@ -56,9 +56,9 @@ func (c *baseCluster) AsClient(ctx context.Context, command ...string) (io.ReadW
 	return c.opts.Client.Exec(ctx, c.clients.pod, clientsContainer, command...)
 }
 
-// probeAddress attempts a connection as a probe. The result is read from the node's packet
+// sendConnectProbe attempts a connection as a probe. The result is read from the node's packet
 // counters.
-func (c *clientPod) probeAddress(ctx context.Context, address string) {
+func (c *clientPod) sendConnectProbe(ctx context.Context, address string) {
 	_, _ = c.shell.Script(ctx, `timeout 0.2 bash -c ": >/dev/tcp/${1/://}"`, address)
 }
 

@@ -23,7 +23,7 @@ func (c *Own) Monitor() monitor.Sources {
 	return monitor.Sources{
 		Stamped:      c.copyTimestampedLogs,
 		File:         c.readFile,
-		Data:         c.copyData,
+		Data:         c.archiveData,
 		SeesRestarts: true,
 		Process: func(ctx context.Context, id harness.NodeID) (p monitor.Process, err error) {
 			err = c.withNodeLock(ctx, "look at", id, func(n *node) (err error) {
@@ -105,7 +105,7 @@ func (c *baseCluster) readFile(ctx context.Context, id harness.NodeID, path stri
 	})
 }
 
-func (c *Own) copyData(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
+func (c *Own) archiveData(ctx context.Context, id harness.NodeID, w io.Writer) (err error) {
 	if c.Pause(ctx, id) == nil { // so that its files fit together; it may be dead
 		defer func() { err = errors.Join(err, c.Resume(context.WithoutCancel(ctx), id)) }()
 	}

@@ -64,7 +64,7 @@ func (c *Own) addressWithPort(id harness.NodeID, port int) string {
 	return ""
 }
 
-func (c *Own) members() map[harness.NodeID]string {
+func (c *Own) memberAddresses() map[harness.NodeID]string {
 	all := map[harness.NodeID]string{}
 	for _, id := range c.ids {
 		all[id] = c.Address(id)
@@ -113,7 +113,7 @@ func (c *Own) start(ctx context.Context) error {
 
 	c.diskFaults = c.node(c.ids[0]).shell().DiskFaults(ctx)
 	return c.forEachNode(ctx, "start", func(n *node) error {
-		n.args = c.store.Command(n.id, c.members())
+		n.args = c.store.Command(n.id, c.memberAddresses())
 		return c.startStore(ctx, n)
 	})
 }

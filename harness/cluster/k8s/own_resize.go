@@ -48,7 +48,7 @@ func (c *Own) Add(ctx context.Context, id harness.NodeID) error {
 
 // joinArgs returns the command-line arguments for a node that joins the cluster.
 func (c *Own) joinArgs(n *node) []string {
-	seeds := c.members()
+	seeds := c.memberAddresses()
 	delete(seeds, n.id)
 	return c.store.Join(harness.Life(n.id, n.wiped), c.Address(n.id), slices.Sorted(maps.Values(seeds)))
 }

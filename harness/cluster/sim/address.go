@@ -11,8 +11,8 @@ import (
 // nonexistentNode is a node ID that does not exist. Calls to an abandoned address go there.
 const nonexistentNode harness.NodeID = "nowhere"
 
-// addressChanges counts the changes of a machine's address. Each change uses the next port.
-type addressChanges struct{ begun, finished int }
+// addressChangeCounts counts the changes of a machine's address. Each change uses the next port.
+type addressChangeCounts struct{ begun, finished int }
 
 // AddAddress gives a machine a second address at which other nodes can reach it, unless it already
 // has two. It returns the newer address.
@@ -34,13 +34,13 @@ func (c *Cluster) DropAddress(n harness.NodeID) {
 	}
 }
 
-func (c *Cluster) addressChangesOf(n harness.NodeID) addressChanges {
+func (c *Cluster) addressChangesOf(n harness.NodeID) addressChangeCounts {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if v := c.nodes[n]; v != nil {
 		return v.addressChanges
 	}
-	return addressChanges{}
+	return addressChangeCounts{}
 }
 
 func (c *Cluster) newestAddress(n harness.NodeID) string {

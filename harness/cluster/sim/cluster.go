@@ -103,10 +103,10 @@ func (c *Cluster) Conn(client int, n harness.NodeID) (grpc.ClientConnInterface, 
 // clientName returns a client's ID in the simulated network.
 func clientName(client int) harness.NodeID { return harness.NodeID("c" + strconv.Itoa(client)) }
 
-// partitionGroup returns [harness.Clients] for a client, so that partitions treat all clients as
+// clientGroupOf returns [harness.Clients] for a client, so that partitions treat all clients as
 // one group, and "" otherwise. Clients with negative numbers belong to the harness, and no
 // partition affects them.
-func partitionGroup(id harness.NodeID) harness.NodeID {
+func clientGroupOf(id harness.NodeID) harness.NodeID {
 	if digits, client := strings.CutPrefix(string(id), "c"); client && !strings.HasPrefix(digits, "-") {
 		return harness.Clients
 	}
@@ -136,7 +136,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 
 	o := c.opts.Wire
 	o.Seed = fate.Hash(c.opts.Seed, 'w')
-	o.Crowd = partitionGroup
+	o.Crowd = clientGroupOf
 	c.net = wire.New(o)
 	c.trace.recordNetworkStart()
 	c.nodes = map[harness.NodeID]*machine{}

@@ -30,7 +30,7 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 
 	var net *wire.Net
 	if err == nil {
-		net, err = c.networkForLinks(ctx, links)
+		net, err = c.networkIfLinksValid(ctx, links)
 	}
 	if err != nil {
 		return fmt.Errorf("shape links for %s: %w", fault, err)
@@ -49,7 +49,7 @@ func (c *Cluster) Shape(ctx context.Context, fault string, links []harness.Link,
 
 // Unshape removes the shaping of one fault.
 func (c *Cluster) Unshape(ctx context.Context, fault string) error {
-	net, err := c.networkForLinks(ctx, nil)
+	net, err := c.networkIfLinksValid(ctx, nil)
 	if err != nil {
 		return fmt.Errorf("undo the shaping of %s: %w", fault, err)
 	}
@@ -60,7 +60,7 @@ func (c *Cluster) Unshape(ctx context.Context, fault string) error {
 
 // Shaped counts the packets that a fault has affected, including retransmissions.
 func (c *Cluster) Shaped(ctx context.Context, fault string) (map[harness.Link]uint64, error) {
-	net, err := c.networkForLinks(ctx, nil)
+	net, err := c.networkIfLinksValid(ctx, nil)
 	if err != nil {
 		return nil, fmt.Errorf("count what %s has shaped: %w", fault, err)
 	}

@@ -14,7 +14,7 @@ import (
 
 // Cut blocks the links: all packets on them are dropped from now on.
 func (c *Cluster) Cut(ctx context.Context, fault string, links []harness.Link) error {
-	net, err := c.networkForPartition(ctx, links)
+	net, err := c.networkIfPartitionValid(ctx, links)
 	if err != nil {
 		return fmt.Errorf("cut %s: %w", fault, err)
 	}
@@ -53,7 +53,7 @@ func (c *Cluster) Dropped(_ context.Context, fault string) (map[harness.Link]uin
 
 // Probe sends echo packets over the links concurrently, and reports which links are open.
 func (c *Cluster) Probe(ctx context.Context, links []harness.Link) (map[harness.Link]bool, error) {
-	net, err := c.networkForPartition(ctx, links)
+	net, err := c.networkIfPartitionValid(ctx, links)
 	if err != nil {
 		return nil, fmt.Errorf("probe: %w", err)
 	}
@@ -75,8 +75,9 @@ func (c *Cluster) Probe(ctx context.Context, links []harness.Link) (map[harness.
 	return got, nil
 }
 
-// networkForPartition is like networkForLinks, but also accepts links from or to the clients.
-func (c *Cluster) networkForPartition(ctx context.Context, links []harness.Link) (*wire.Net, error) {
+// networkIfPartitionValid is like networkIfLinksValid, but also accepts links from or to the
+// clients.
+func (c *Cluster) networkIfPartitionValid(ctx context.Context, links []harness.Link) (*wire.Net, error) {
 	var inside []harness.Link
 	for _, l := range links {
 		ends := []harness.NodeID{l.From, l.To}
@@ -89,12 +90,12 @@ func (c *Cluster) networkForPartition(ctx context.Context, links []harness.Link)
 			return nil, err
 		}
 	}
-	return c.networkForLinks(ctx, inside)
+	return c.networkIfLinksValid(ctx, inside)
 }
 
-// networkForLinks returns the network, or an error unless the cluster is running and every link
+// networkIfLinksValid returns the network, or an error unless the cluster is running and every link
 // connects two of its nodes.
-func (c *Cluster) networkForLinks(ctx context.Context, links []harness.Link) (*wire.Net, error) {
+func (c *Cluster) networkIfLinksValid(ctx context.Context, links []harness.Link) (*wire.Net, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -154,7 +155,7 @@ func (c *Cluster) Paused(ctx context.Context, n harness.NodeID) (paused bool, er
 func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	defer c.lockLifecycle()()
 	return c.withMachine(ctx, "kill", n, func(_ *wire.Net, v *machine) error {
-		v.kill()
+		v.killByPowerLoss()
 		return nil
 	})
 }

@@ -38,9 +38,9 @@ func (c *Cluster) newCallJitter(at harness.NodeID) callJitter {
 	return callJitter{seed: c.opts.Seed, owner: at, calls: c.calls}
 }
 
-// beginCall records an outgoing call and returns its hash. The hash covers the caller, the target,
-// the bytes, the request ID and the time, so that calls with equal contents differ.
-func (j callJitter) beginCall(ctx context.Context, to harness.NodeID, method string, req any) (name uint64) {
+// recordAndHashCall records an outgoing call and returns its hash. The hash covers the caller, the
+// target, the bytes, the request ID and the time, so that calls with equal contents differ.
+func (j callJitter) recordAndHashCall(ctx context.Context, to harness.NodeID, method string, req any) (name uint64) {
 	var body []byte
 	if m, ok := req.(proto.Message); ok { // gRPC itself reports other types
 		body, _ = proto.MarshalOptions{Deterministic: true}.Marshal(m)
@@ -61,7 +61,7 @@ func (j callJitter) clientInterceptor(to harness.NodeID) grpc.UnaryClientInterce
 		invoke grpc.UnaryInvoker,
 		opts ...grpc.CallOption,
 	) error {
-		name := j.beginCall(ctx, to, method, req)
+		name := j.recordAndHashCall(ctx, to, method, req)
 		ctx = metadata.AppendToOutgoingContext(ctx, callHashHeader, strconv.FormatUint(name, 16))
 		err := invoke(ctx, method, req, reply, cc, opts...)
 		j.calls.recordReturned(name, err)
@@ -85,7 +85,7 @@ func (s jitteredStreamConn) Try(
 	if ctx.Err() != nil || !slices.Contains(transport.Frequent, method) {
 		return false, nil // whether a canceled call is still sent would depend on scheduling
 	}
-	name := s.beginCall(ctx, s.to, method, req)
+	name := s.recordAndHashCall(ctx, s.to, method, req)
 	headers = append(slices.Clip(headers), callHashHeader, strconv.FormatUint(name, 16))
 	if handled, err = s.Client.Try(ctx, headers, method, req, reply, opts...); handled {
 		s.calls.recordReturned(name, err)

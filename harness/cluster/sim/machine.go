@@ -35,8 +35,8 @@ type machine struct {
 	clock          *wallClock
 	log            *logBuffer
 	starts         uint64
-	snapshot       *vfs.MemFS     // snapshot of the disk, or nil
-	addressChanges addressChanges // guarded by the cluster's mu
+	snapshot       *vfs.MemFS          // snapshot of the disk, or nil
+	addressChanges addressChangeCounts // guarded by the cluster's mu
 
 	restarting atomic.Bool // the process is restarting itself, and counts as alive
 
@@ -215,9 +215,9 @@ func (v *machine) stop() error {
 	return p.close()
 }
 
-// kill simulates an immediate power loss. The process is cut off from its network and disk, and
-// then closed in the background.
-func (v *machine) kill() {
+// killByPowerLoss simulates an immediate power loss. The process is cut off from its network and
+// disk, and then closed in the background.
+func (v *machine) killByPowerLoss() {
 	p := v.detachProcess()
 	if p == nil {
 		return

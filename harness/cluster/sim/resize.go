@@ -56,7 +56,7 @@ func (c *Cluster) Remove(ctx context.Context, n harness.NodeID) error {
 	}
 
 	err := c.withMachine(ctx, "remove", n, func(_ *wire.Net, v *machine) error {
-		v.kill()
+		v.killByPowerLoss()
 		return nil
 	})
 	if err == nil {

@@ -136,7 +136,7 @@ func (s *secrets) files(name string) credentials.Files {
 	return credentials.Files{Cert: s.path(name + ".pem"), Key: s.path(name + ".key"), CA: s.path("ca.pem")}
 }
 
-func (s *secrets) open(name string) (*credentials.Source, error) {
+func (s *secrets) openCredentials(name string) (*credentials.Source, error) {
 	return credentials.Open(s.files(name), slog.New(slog.DiscardHandler))
 }
 
@@ -145,7 +145,7 @@ func (s *secrets) serverOptions() (grpc.ServerOption, []grpc.UnaryServerIntercep
 	if s == nil {
 		return grpc.EmptyServerOption{}, nil, nil
 	}
-	source, err := s.open(nodeCert)
+	source, err := s.openCredentials(nodeCert)
 	if err != nil {
 		return nil, nil, err
 	}
@@ -169,7 +169,7 @@ func (s *secrets) dialOptions(who harness.NodeID) ([]grpc.DialOption, error) {
 		bearer = func() string { return operatorToken(s.issueCount.Load() - 1) }
 	case who == clientName(tokenlessCaller):
 		bearer = func() string { return "" }
-	case who == clientName(callerWithClientCert), partitionGroup(who) == harness.Clients:
+	case who == clientName(callerWithClientCert), clientGroupOf(who) == harness.Clients:
 		name = clientCert
 	case s.usesPreviousCert[who]:
 		name = previousOperatorCert
@@ -178,7 +178,7 @@ func (s *secrets) dialOptions(who harness.NodeID) ([]grpc.DialOption, error) {
 	}
 
 	if s.callers[name] == nil {
-		source, err := s.open(name)
+		source, err := s.openCredentials(name)
 		if err != nil {
 			return nil, err
 		}

@@ -111,7 +111,7 @@ func (r *scenarioRunner) runAll(ctx context.Context, checkout *program.Checkout)
 		}),
 		Tally: func(o scenarioOutcome) bool {
 			r.outcomes[o.scenario] = append(r.outcomes[o.scenario], o)
-			r.app.progressf("%-6s seed %d: %s", r.scenarios[o.scenario].ID, o.Seed, describeOutcome(o.Outcome))
+			r.app.progressf("%-6s seed %d: %s", r.scenarios[o.scenario].ID, o.Seed, describeOutcomeMisses(o.Outcome))
 			if len(o.Misses) > 0 {
 				r.app.verdict = harness.Invalid
 			}
@@ -179,7 +179,7 @@ func (r *scenarioRunner) writeSchedule(s anomaly.Scenario, dir string) (string, 
 	return name, os.WriteFile(name, text, 0o644)
 }
 
-func describeOutcome(o anomaly.Outcome) string {
+func describeOutcomeMisses(o anomaly.Outcome) string {
 	if len(o.Misses) == 0 {
 		return "as published"
 	}
@@ -226,7 +226,7 @@ func (r *scenarioRunner) printTable() error {
 				cells = fmt.Sprintf("%d\t%d\t%d\t%d\t%.1f %%\t%d\t%d",
 					f.Attempted, f.Acknowledged, f.Survivors, f.Lost, 100*f.LossRate(), f.Recovered, f.Siblings)
 			}
-			fmt.Fprintf(w, "  %d\t%s\t%s\n", o.Seed, cells, describeOutcome(o.Outcome))
+			fmt.Fprintf(w, "  %d\t%s\t%s\n", o.Seed, cells, describeOutcomeMisses(o.Outcome))
 		}
 
 		if err := w.Flush(); err != nil {

@@ -39,7 +39,7 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 			if isFolder(args[0]) && isFolder(args[1]) {
 				return a.compareRuns(args)
 			}
-			if err := refuseZero(c.Flags(), "count"); err != nil {
+			if err := refuseZeroFlags(c.Flags(), "count"); err != nil {
 				return err
 			}
 			if !c.Flags().Changed("seed") {

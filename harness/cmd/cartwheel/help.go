@@ -52,7 +52,7 @@ func printUsage(c *cobra.Command) error {
 		fmt.Fprintf(&b, "\nExamples:\n%s\n", c.Example)
 	}
 	if c.HasAvailableSubCommands() {
-		b.WriteString("\nAvailable Commands:\n" + commandHelp(c))
+		b.WriteString("\nAvailable Commands:\n" + subcommandsHelp(c))
 	}
 
 	b.WriteString("\nFlags:\n" + flagHelp(c.Flags()))
@@ -63,7 +63,7 @@ func printUsage(c *cobra.Command) error {
 	return err
 }
 
-func commandHelp(c *cobra.Command) (text string) {
+func subcommandsHelp(c *cobra.Command) (text string) {
 	line := func(sub *cobra.Command) string { return fmt.Sprintf("  %-9s %s\n", sub.Name(), sub.Short) }
 	if c.HasParent() {
 		for _, sub := range c.Commands() {

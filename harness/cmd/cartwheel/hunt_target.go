@@ -75,7 +75,7 @@ func (a *app) wantsRealNodes(f *pflag.FlagSet) (real bool, err error) {
 
 // huntOnRealNodes runs a hunt on real nodes. Flags that were not given have the defaults of a test.
 func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptions) error {
-	if err := errors.Join(h.validateAndSetDefaults(f), refuseZero(f, "budget")); err != nil {
+	if err := errors.Join(h.validateAndSetDefaults(f), refuseZeroFlags(f, "budget")); err != nil {
 		return err
 	}
 	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set

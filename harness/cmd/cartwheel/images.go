@@ -30,7 +30,7 @@ func (a *app) imagesCommand() *cobra.Command {
 				return err
 			}
 
-			store, err := storeImage(c.Context(), bug)
+			store, err := buildStoreImage(c.Context(), bug)
 			if err != nil {
 				return err
 			}
@@ -51,7 +51,7 @@ func (a *app) imagesCommand() *cobra.Command {
 	return c
 }
 
-func storeImage(ctx context.Context, bug program.Bug) (ref string, err error) {
+func buildStoreImage(ctx context.Context, bug program.Bug) (ref string, err error) {
 	if !bug.IsSet() {
 		return docker.StoreImage(ctx, docker.Build{})
 	}

@@ -66,7 +66,7 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 			if c.Flags().Changed("capture") && k.Capture == "" {
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
-			if err := refuseZero(c.Flags(), "count"); err != nil {
+			if err := refuseZeroFlags(c.Flags(), "count"); err != nil {
 				return err
 			}
 			if err := runflags.SetDependentDefaults(c.Flags(), &k); err != nil {
@@ -168,8 +168,8 @@ func (a *app) testMutantInSimulation(ctx context.Context, k suite.Config, p prog
 		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
-// refuseZero is [runflags.RefuseZero] as a usage error.
-func refuseZero(flags *pflag.FlagSet, names ...string) error {
+// refuseZeroFlags is [runflags.RefuseZero] as a usage error.
+func refuseZeroFlags(flags *pflag.FlagSet, names ...string) error {
 	if err := runflags.RefuseZero(flags, names...); err != nil {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}

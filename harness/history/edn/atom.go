@@ -69,12 +69,12 @@ func canonicalNumber(word string) (s string, ok bool) {
 
 var keywordPattern = regexp.MustCompile(`^:[A-Za-z][\w.*+!?/-]*$`)
 
-// isAtom reports whether s is the converted form of a number, a keyword, true, false, or of a
-// string that keeps its quotes. Such a value is written back to EDN unchanged.
-func isAtom(s string) bool {
+// isVerbatimEDN reports whether s is the converted form of a number, a keyword, true, false, or of
+// a string that keeps its quotes. Such a value is written back to EDN unchanged.
+func isVerbatimEDN(s string) bool {
 	if len(s) > 1 && s[0] == '"' {
 		inner, err := unquoteString(s)
-		return err == nil && quoteString(inner) == s && (inner == "" || isAtom(inner))
+		return err == nil && quoteString(inner) == s && (inner == "" || isVerbatimEDN(inner))
 	}
 	canonical, isNumber := canonicalNumber(s)
 	return isNumber && canonical == s || s == "true" || s == "false" || keywordPattern.MatchString(s)

@@ -7,17 +7,17 @@ import (
 	"cartwheel/harness"
 )
 
-// A missingValue is the EDN that [Write] uses for a missing value.
-type missingValue string
+// A missingValueLiteral is the EDN that [Write] uses for a missing value.
+type missingValueLiteral string
 
 const (
-	plainNil missingValue = "nil"     // correct for Elle's lists, but Knossos ignores a read of nil
-	absent   missingValue = ":absent" // for registers, which then begin with a write of it
+	plainNil missingValueLiteral = "nil"     // correct for Elle's lists, but Knossos ignores a read of nil
+	absent   missingValueLiteral = ":absent" // for registers, which then begin with a write of it
 )
 
 // missingValueFor returns the value of a read that finds no key: [] for a set, 0 for a counter, and
 // :absent for a register.
-func missingValueFor(ops []harness.Op) missingValue {
+func missingValueFor(ops []harness.Op) missingValueLiteral {
 	adds, numbers := false, false
 	for _, op := range ops {
 		adds = adds || op.F == harness.Add || op.Action == harness.Add
@@ -36,7 +36,7 @@ func missingValueFor(ops []harness.Op) missingValue {
 	return absent
 }
 
-func (v missingValue) formatScalar(s string) string {
+func (v missingValueLiteral) formatScalar(s string) string {
 	if s == "" {
 		return string(v)
 	}

@@ -34,10 +34,10 @@ func isTextHistoryOrLog(head []byte) bool {
 // testStartLogMarker is what Jepsen logs before the map of each test.
 var testStartLogMarker = regexp.MustCompile(`jepsen\.core\W+Running test:`)
 
-// readPrintedRecords returns a record for each line that matches printedOpPattern, and skips all
+// readRecordsFromLog returns a record for each line that matches printedOpPattern, and skips all
 // others. It fails if there is none, or if a log has several tests, each of which began with an
 // empty store.
-func readPrintedRecords(r io.Reader) (all *packedRecords, notes []string, err error) {
+func readRecordsFromLog(r io.Reader) (all *packedRecords, notes []string, err error) {
 	all = new(packedRecords)
 	in := history.NewLines(r)
 	var errNoHistory error

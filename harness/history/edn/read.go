@@ -63,7 +63,7 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 
 	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), readRecords
 	if isTextHistoryOrLog(text) {
-		find = readPrintedRecords
+		find = readRecordsFromLog
 	}
 
 	_, _ = in.Discard(len(head) - len(text)) // discarding buffered bytes cannot fail

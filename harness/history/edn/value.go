@@ -54,7 +54,7 @@ func elementToString(value []byte) (string, error) {
 		return "", nil
 	}
 	s, err := canonicalForm(value)
-	if err != nil || s[0] != '"' || isAtom(s) {
+	if err != nil || s[0] != '"' || isVerbatimEDN(s) {
 		return s, err
 	}
 	return unquoteString(s)
@@ -115,7 +115,7 @@ func stringToEDN(s string) string {
 	switch {
 	case s == "":
 		return "nil"
-	case isAtom(s):
+	case isVerbatimEDN(s):
 		return s
 	}
 	return quoteString(s)

@@ -93,7 +93,7 @@ func Write(w io.Writer, ops []harness.Op) error {
 const casMismatchError = ":other-value"
 
 // formatOp returns the :f and :value of an operation.
-func (v missingValue) formatOp(op harness.Op) (f, value string, err error) {
+func (v missingValueLiteral) formatOp(op harness.Op) (f, value string, err error) {
 	switch {
 	case op.IsCustom():
 		return formatCustomOp(op)

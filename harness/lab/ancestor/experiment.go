@@ -85,15 +85,15 @@ func (o Outcome) Add(p Outcome) Outcome {
 type experiment struct {
 	Options
 	replicas     []replicaState
-	pending      []message
+	pending      []versionInTransit
 	clients      []client
 	itemsByWrite []itemSet // by write: the items in its value, including its own
 	outcome      Outcome
 	step         uint64
 }
 
-// A message is a version on its way to a copy.
-type message struct {
+// A versionInTransit is a version on its way to a copy.
+type versionInTransit struct {
 	to    int
 	state replicaState
 }
@@ -166,7 +166,7 @@ func Play(o Options) Outcome {
 // stepClient lets a client read, or write what it has read with one more item.
 func (w *experiment) stepClient(c *client) {
 	if !c.read {
-		c.past, c.itemsRead = w.read()
+		c.past, c.itemsRead = w.readAndCountSuperseded()
 		c.read = true
 		return
 	}
@@ -190,7 +190,7 @@ func (w *experiment) stepClient(c *client) {
 		if i < replicaCount-1 {
 			w.replicas[to] = w.replicas[to].merge(state)
 		} else {
-			w.pending = append(w.pending, message{to, state})
+			w.pending = append(w.pending, versionInTransit{to, state})
 		}
 	}
 
@@ -198,8 +198,9 @@ func (w *experiment) stepClient(c *client) {
 	c.read, c.left = false, c.left-1
 }
 
-// read merges two copies and counts the read as false if it returns a superseded version.
-func (w *experiment) read() (causalContext, itemSet) {
+// readAndCountSuperseded merges two copies and counts the read as false if it returns a superseded
+// version.
+func (w *experiment) readAndCountSuperseded() (causalContext, itemSet) {
 	a := w.Rand.IntN(replicaCount)
 	b := (a + 1 + w.Rand.IntN(replicaCount-1)) % replicaCount
 	state := w.replicas[a].merge(w.replicas[b])

@@ -127,7 +127,7 @@ func (c *Cluster) startNode(ctx context.Context, node int) (err error) {
 }
 
 // cpusOf returns the CPUs of a node. The index after the last node stands for the clients.
-func (c *Cluster) cpusOf(node int) []int { return assignCPUs(allowedCPUs(), node, len(c.daemons)) }
+func (c *Cluster) cpusOf(node int) []int { return cpusForProcess(allowedCPUs(), node, len(c.daemons)) }
 
 // Stop ends a node. Nodes are counted from 0.
 func (c *Cluster) Stop(node int) error {

@@ -16,9 +16,9 @@ import (
 // CPUs, if there are enough. Otherwise the scheduler moves processes between CPUs, and each put
 // takes a sixth longer.
 
-// assignCPUs returns the CPUs for the process with the given index. Processes beyond the given
+// cpusForProcess returns the CPUs for the process with the given index. Processes beyond the given
 // count share the CPUs of the first ones.
-func assignCPUs(all []int, number, processes int) (own []int) {
+func cpusForProcess(all []int, number, processes int) (own []int) {
 	n := max(1, len(all)/processes)
 	for i := range n {
 		own = append(own, all[(number*n+i)%len(all)])

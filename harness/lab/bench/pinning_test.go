@@ -17,7 +17,7 @@ func TestProcessesGetSeparateCPUsIfThereAreEnough(t *testing.T) {
 	} {
 		var got [][]int
 		for i := range 4 {
-			got = append(got, assignCPUs(parseAllowedCPUs(c.status), i, 3))
+			got = append(got, cpusForProcess(parseAllowedCPUs(c.status), i, 3))
 		}
 		if fmt.Sprint(got) != c.want {
 			t.Errorf("%q: got %v, want %s", c.status, got, c.want)

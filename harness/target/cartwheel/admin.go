@@ -23,7 +23,7 @@ const harnessClientNumber = -1
 func callAdmin[T any](
 	ctx context.Context, c harness.Cluster, n harness.NodeID, question func(context.Context, *client.Admin) (T, error),
 ) (T, error) {
-	return callAdminAs(ctx, c, harnessClientNumber, n, question)
+	return callAdminAsClient(ctx, c, harnessClientNumber, n, question)
 }
 
 // adaptAdminMethod adapts an Admin method without arguments to the signature that callAdmin
@@ -34,8 +34,8 @@ func adaptAdminMethod[T any](
 	return func(ctx context.Context, a *client.Admin) (T, error) { return m(a, ctx) }
 }
 
-// callAdminAs is like callAdmin but uses the connection of the client with the given number.
-func callAdminAs[T any](
+// callAdminAsClient is like callAdmin but uses the connection of the client with the given number.
+func callAdminAsClient[T any](
 	ctx context.Context,
 	c harness.Cluster,
 	number int,

@@ -31,7 +31,7 @@ func (t *Target) Audit(ctx context.Context, c harness.Cluster, n harness.NodeID)
 	if err == nil && st.Settled && exact {
 		err = t.checkAdminConsistency(ctx, c, n, st, report)
 	}
-	return slices.Concat(statusViolations(st, report), counterViolations(st, exact),
+	return slices.Concat(statusViolations(st, report), metricLimitViolations(st, exact),
 		t.uncollectedTombstoneFlaws(report), layout, t.takeViolations()), err
 }
 
@@ -110,7 +110,7 @@ func (t *Target) auditLayout(ctx context.Context, c harness.Cluster, n harness.N
 		return nil, err
 	}
 	if st.Live == 1 && len(m.Live) == 1 {
-		t.checkMembers(n, l, m)
+		t.checkLayoutMatchesMembers(n, l, m)
 	}
 
 	out := layoutViolations(l, m, t.departedNodes())
@@ -207,9 +207,10 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 // each time a fault keeps one owner from dropping a tombstone that the others have dropped.
 const repeatedRepairsMax = 3
 
-// counterViolations compares a node's counters since startup with their limits. Timing-dependent
-// counters are checked only if exact is set, because real machines can stall a node.
-func counterViolations(st client.Status, exact bool) (out []harness.Flaw) {
+// metricLimitViolations compares a node's counters since startup with their limits.
+// Timing-dependent counters are checked only if exact is set, because real machines can stall a
+// node.
+func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 	if most, limit := st.Counters["hints_at_once"], st.Counters["hints_at_once_limit"]; most > limit {
 		out = append(out, harness.Flaw{
 			Kind:  harness.HintFlood,

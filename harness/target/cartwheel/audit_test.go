@@ -54,7 +54,7 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		"hints_at_once": 4, "hints_at_once_limit": 4,
 		"repair_same": repeatedRepairsMax,
 	}}
-	if got := counterViolations(st, true); len(got) != 0 {
+	if got := metricLimitViolations(st, true); len(got) != 0 {
 		t.Errorf("within its limits: %v; want no violations", got)
 	}
 
@@ -79,7 +79,7 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		}},
 	} {
 		got := map[string]int{}
-		for _, f := range counterViolations(st, c.exact) {
+		for _, f := range metricLimitViolations(st, c.exact) {
 			got[f.Kind] = f.Count
 		}
 		if !reflect.DeepEqual(got, c.want) {

@@ -45,7 +45,7 @@ func (t *Target) rotateCredentials(
 	}
 
 	for _, who := range append(r.Strangers(), harnessClientNumber) {
-		_, err := callAdminAs(ctx, c, who, n, adaptAdminMethod((*client.Admin).Status))
+		_, err := callAdminAsClient(ctx, c, who, n, adaptAdminMethod((*client.Admin).Status))
 		denied := errors.Is(err, store.ErrDenied)
 		if err != nil && !denied {
 			return "", err
@@ -75,9 +75,9 @@ func (t *Target) replaceCertAuthority(ctx context.Context, c harness.Cluster, n 
 			continue // no certificate has been replaced
 		}
 		present, former := r.Newcomers()
-		_, err := callAdminAs(ctx, c, present, n, adaptAdminMethod((*client.Admin).Status))
+		_, err := callAdminAsClient(ctx, c, present, n, adaptAdminMethod((*client.Admin).Status))
 		t.expectContract(n, err == nil, "an operator cannot connect while certificates are replaced: %v", err)
-		_, err = callAdminAs(ctx, c, former, n, adaptAdminMethod((*client.Admin).Status))
+		_, err = callAdminAsClient(ctx, c, former, n, adaptAdminMethod((*client.Admin).Status))
 		trusted := step == harness.Issue
 		t.expectContract(n, trusted == (err == nil),
 			"the former authority is trusted: %t; the error of an operator with its certificate: %v", trusted, err)
@@ -85,9 +85,9 @@ func (t *Target) replaceCertAuthority(ctx context.Context, c harness.Cluster, n 
 	return nil
 }
 
-// checkAccessControl calls every peer and admin method as an ordinary client, and expects each
-// call to be denied.
-func (t *Target) checkAccessControl(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// checkPrivilegedCallsDenied calls every peer and admin method as an ordinary client, and expects
+// each call to be denied.
+func (t *Target) checkPrivilegedCallsDenied(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	r := asRotator(c)
 	if r == nil {
 		return nil

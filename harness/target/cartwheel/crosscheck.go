@@ -64,21 +64,21 @@ func (t *Target) checkAdminConsistency(
 		t.expectContract(n, keys == k.Keys, "its trees have %d keys, and their check %d", keys, k.Keys)
 	}
 	if n == c.Nodes()[0] {
-		t.checkArchives(ctx, c, n, trees)
+		t.checkArchiveAndRestore(ctx, c, n, trees)
 		_, _ = t.sendInvalidRequests(ctx, c, n) // a node that has left refuses all requests anyway
 	}
 
-	err = errors.Join(t.checkStagedPlans(ctx, c, n), t.checkJoinUsesLatestAddress(ctx, c, n),
-		t.checkAccessControl(ctx, c, n), t.checkPreexistingValues(ctx, c, n))
+	err = errors.Join(t.checkRandomStagedPlans(ctx, c, n), t.checkJoinUsesLatestAddress(ctx, c, n),
+		t.checkPrivilegedCallsDenied(ctx, c, n), t.checkPreexistingValues(ctx, c, n))
 	// Last, because these end the quiescence.
 	if nodes := c.Nodes(); err == nil && n == nodes[len(nodes)-1] {
-		err = errors.Join(t.restoreAll(ctx, c), t.replaceCertAuthority(ctx, c, n))
+		err = errors.Join(t.mergeBackupsOnAllNodes(ctx, c), t.replaceCertAuthority(ctx, c, n))
 	}
 	return err
 }
 
-// checkMembers compares a layout that has settled with the list of members.
-func (t *Target) checkMembers(n harness.NodeID, l client.Layout, m client.Members) {
+// checkLayoutMatchesMembers compares a layout that has settled with the list of members.
+func (t *Target) checkLayoutMatchesMembers(n harness.NodeID, l client.Layout, m client.Members) {
 	t.expectContract(n, m.Step == "" && len(m.WaitsFor) == 0 && m.Read == m.Live[0].Number,
 		"no change is pending, but it waits for %q of %v", m.Step, m.WaitsFor)
 	var ids []store.NodeID
@@ -117,9 +117,9 @@ func (t *Target) checkMembershipPlan(n harness.NodeID, p client.Plan) {
 	t.expectContract(n, after == p.Replicas, "its plan shares out %d of %d replicas", after, p.Replicas)
 }
 
-// checkArchives makes a node archive and restore some partitions, and expects it to refuse to
-// archive one that it does not own.
-func (t *Target) checkArchives(ctx context.Context, c harness.Cluster, n harness.NodeID, trees client.TreeReport) {
+// checkArchiveAndRestore makes a node archive and restore some partitions, and expects it to refuse
+// to archive one that it does not own.
+func (t *Target) checkArchiveAndRestore(ctx context.Context, c harness.Cluster, n harness.NodeID, trees client.TreeReport) {
 	// Ignore the error: if this call fails, so do the audit's other calls.
 	_, _ = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
 		l, err := a.Ring(ctx)

@@ -25,9 +25,9 @@ func (s *session) runModelTestEpisode(ctx context.Context, op harness.Op) (harne
 	return harness.Reading{}, err
 }
 
-// checkStagedPlans makes a quiescent node stage random membership changes without committing them,
-// and checks the plans against a model.
-func (t *Target) checkStagedPlans(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+// checkRandomStagedPlans makes a quiescent node stage random membership changes without committing
+// them, and checks the plans against a model.
+func (t *Target) checkRandomStagedPlans(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	_, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Members, error) {
 		m, err := a.Members(ctx)
 		if _, ok := memberOnMachine(m, n); err != nil || !ok || len(m.Live) > 1 || t.writeIDs == nil {

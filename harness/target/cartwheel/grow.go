@@ -29,14 +29,14 @@ type keysWrittenDuringGrowth struct {
 	updates int
 }
 
-func earlyKey(i int) string { return fmt.Sprint("early-", i) }
+func growthKey(i int) string { return fmt.Sprint("early-", i) }
 
 // values returns the known values by key.
 func (e *keysWrittenDuringGrowth) values() map[string][]string {
 	values := map[string][]string{}
 	for i, v := range e.last {
 		if v != "" {
-			values[earlyKey(i)] = []string{v}
+			values[growthKey(i)] = []string{v}
 		}
 	}
 	return values
@@ -49,7 +49,7 @@ func (t *Target) checkAndOverwriteKey(ctx context.Context, c harness.Cluster, n 
 	if err != nil {
 		return err
 	}
-	e, key := &t.growthKeys, store.Key(earlyKey(i))
+	e, key := &t.growthKeys, store.Key(growthKey(i))
 	e.updates++
 
 	// Each client needs its own random source. Otherwise their write ids would be equal, and the
@@ -79,7 +79,7 @@ func (t *Target) checkAndOverwriteKey(ctx context.Context, c harness.Cluster, n 
 	return err
 }
 
-func (t *Target) writeEarlyKeys(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
+func (t *Target) writeGrowthKeys(ctx context.Context, c harness.Cluster, n harness.NodeID) error {
 	for t.growthKeys.updates < earlyKeyCount {
 		if err := t.checkAndOverwriteKey(ctx, c, n, t.growthKeys.updates); err != nil {
 			return err

@@ -20,7 +20,7 @@ func (t *Target) Prepare(ctx context.Context, c harness.Cluster, n harness.NodeI
 	case t.settings.Release != "":
 		return t.restoreOldReleaseArchives(ctx, c, n)
 	case t.settings.Grown && n == c.Nodes()[0]:
-		return t.writeEarlyKeys(ctx, c, n)
+		return t.writeGrowthKeys(ctx, c, n)
 	case t.settings.Grown:
 		return t.joinUnderLoad(ctx, c, n)
 	}

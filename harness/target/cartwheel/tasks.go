@@ -52,7 +52,7 @@ func (t *Target) runAdminTask(
 ) (string, error) {
 	switch {
 	case task == harness.TaskDrain:
-		return t.drain(ctx, c, n, end)
+		return t.drainOrResume(ctx, c, n, end)
 	case task == harness.TaskBackup:
 		return t.backUpNode(ctx, c, n)
 	case task == harness.TaskMisuse:
@@ -86,7 +86,7 @@ func (t *Target) backUpNode(ctx context.Context, c harness.Cluster, n harness.No
 
 func (t *Target) nextBackupName() string { return fmt.Sprint("task-", t.backups.Add(1)) }
 
-func (t *Target) drain(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool) (string, error) {
+func (t *Target) drainOrResume(ctx context.Context, c harness.Cluster, n harness.NodeID, undo bool) (string, error) {
 	d, err := callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Drain, error) {
 		return a.Drain(ctx, undo)
 	})
@@ -142,9 +142,10 @@ func (t *Target) archivePartitions(ctx context.Context, c harness.Cluster, n har
 	return fmt.Sprintf("wrote %d keys of %d partitions to files", keys, len(s.parts)), nil
 }
 
-// restoreAll makes each node merge its last backup again. By the end of a run, much of the backup
-// has been superseded and pruned from version vectors. The monitor detects if any of it reappears.
-func (t *Target) restoreAll(ctx context.Context, c harness.Cluster) error {
+// mergeBackupsOnAllNodes makes each node merge its last backup again. By the end of a run, much of
+// the backup has been superseded and pruned from version vectors. The monitor detects if any of it
+// reappears.
+func (t *Target) mergeBackupsOnAllNodes(ctx context.Context, c harness.Cluster) error {
 	t.mu.Lock()
 	nodes := slices.Sorted(maps.Keys(t.lastBackups))
 	t.mu.Unlock()

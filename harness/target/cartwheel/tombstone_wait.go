@@ -38,7 +38,7 @@ func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) strin
 	}
 
 	nodes := slices.Sorted(maps.Keys(all))
-	if v.idleAt == nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return isBusy(all[n]) }) {
+	if v.idleAt == nil && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return mayHaveUnsentChanges(all[n]) }) {
 		v.idleAt = map[harness.NodeID]time.Duration{}
 		for _, n := range nodes {
 			v.idleAt[n] = all[n].Uptime
@@ -71,8 +71,8 @@ func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) strin
 	return "tombstones are still looked for by " + strings.Join(names, ", ")
 }
 
-// isBusy reports whether a node may still send changes to others, or cannot.
-func isBusy(st client.Status) bool {
+// mayHaveUnsentChanges reports whether a node may still send changes to others, or cannot.
+func mayHaveUnsentChanges(st client.Status) bool {
 	return st.Fault != "" || st.InFlight > 0 || st.Hints > 0 ||
 		slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool { return !p.Up })
 }

@@ -14,7 +14,7 @@ import (
 // more peers. One comparison must have succeeded since its last change, to show that anti-entropy
 // runs.
 func isOnlyComparingTrees(st client.Status) bool {
-	return st.Live == 1 && st.Damage == "" && !isBusy(st) &&
+	return st.Live == 1 && st.Damage == "" && !mayHaveUnsentChanges(st) &&
 		slices.ContainsFunc(st.Peers, func(p client.PeerStatus) bool {
 			return p.Compared && p.CleanAge < st.WriteAge
 		})
@@ -46,11 +46,12 @@ func areTreesEqual(ctx context.Context, c harness.Cluster, all map[harness.NodeI
 		}
 		reports = append(reports, report)
 	}
-	return ownersAgree(layout, reports), nil
+	return ownerMerkleRootsAgree(layout, reports), nil
 }
 
-// ownersAgree reports whether all owners of each partition have reported the same Merkle root.
-func ownersAgree(layout client.Layout, reports []client.TreeReport) bool {
+// ownerMerkleRootsAgree reports whether all owners of each partition have reported the same Merkle
+// root.
+func ownerMerkleRootsAgree(layout client.Layout, reports []client.TreeReport) bool {
 	roots := make(map[store.NodeID]map[int]merkle.Sum) // an empty tree is absent
 	for _, r := range reports {
 		roots[r.Node] = make(map[int]merkle.Sum)

@@ -31,7 +31,7 @@ func TestOwnersAgreeOnlyIfEachReportsTheSameRoot(t *testing.T) {
 		"one empty":          {[]client.TreeReport{report("a"), report("b", x)}, false},
 		"an owner is absent": {[]client.TreeReport{report("a"), report("c")}, false},
 	} {
-		if got := ownersAgree(layout, c.reports); got != c.want {
+		if got := ownerMerkleRootsAgree(layout, c.reports); got != c.want {
 			t.Errorf("%s: got %t, want %t", name, got, c.want)
 		}
 	}

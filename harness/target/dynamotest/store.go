@@ -96,7 +96,7 @@ func (s *Store) Waiting() int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.runDueBackgroundWork()
-	return len(s.fallbacks())
+	return len(s.fallbackVnodes())
 }
 
 // Keys lists the keys of a bucket that have a value.
@@ -352,7 +352,7 @@ func (s *Store) runDueBackgroundWork() {
 		return due
 	})
 
-	for _, p := range s.fallbacks() {
+	for _, p := range s.fallbackVnodes() {
 		if l := s.currentLinkState(p.host, p.owner); !l.open || time.Since(l.since) < s.o.Handoff {
 			continue
 		}
@@ -363,12 +363,12 @@ func (s *Store) runDueBackgroundWork() {
 		delete(s.vnodes, p)
 	}
 
-	if len(s.fallbacks()) == 0 {
+	if len(s.fallbackVnodes()) == 0 {
 		s.collectTombstones()
 	}
 }
 
-func (s *Store) fallbacks() (all []vnode) {
+func (s *Store) fallbackVnodes() (all []vnode) {
 	for p := range s.vnodes {
 		if p.host != p.owner {
 			all = append(all, p)

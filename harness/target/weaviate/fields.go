@@ -14,7 +14,7 @@ func (c *client) putFields(ctx context.Context, key string, f harness.Fields) er
 	if f.Create {
 		return c.upsertObject(ctx, key, f.Values)
 	}
-	return markIfDefinite(c.call(ctx, httpjson.Request{
+	return markIfDefiniteFailure(c.call(ctx, httpjson.Request{
 		Method: http.MethodPatch, Path: objectPath(key) + c.query,
 		Body: object{Class: className, ID: objectID(key), Properties: f.Values},
 	}, nil))

@@ -82,7 +82,7 @@ func processPackets(
 			if ok {
 				a = t.actionFor(from, now(), len(p.data))
 			}
-			send := func() { deliverPacket(q, p, a, log) }
+			send := func() { applyPacketAction(q, p, a, log) }
 			if a.delay == 0 {
 				send()
 			} else {
@@ -92,8 +92,8 @@ func processPackets(
 	}
 }
 
-// deliverPacket applies a packet's fate when the packet is due.
-func deliverPacket(q *netfilterQueue, p queuedPacket, a packetAction, log *slog.Logger) {
+// applyPacketAction applies a packet's fate when the packet is due.
+func applyPacketAction(q *netfilterQueue, p queuedPacket, a packetAction, log *slog.Logger) {
 	var changed []byte
 	if a.corrupted {
 		changed = flipPayloadBit(p.data, a.flipBit)

@@ -196,15 +196,15 @@ func (p ownClusterProxy) Wipe(ctx context.Context, n harness.NodeID) error {
 }
 
 func (p ownClusterProxy) Add(ctx context.Context, n harness.NodeID) error {
-	return p.resize(ctx, Call{Method: "Add", Node: n})
+	return p.callAndRefreshLayout(ctx, Call{Method: "Add", Node: n})
 }
 
 func (p ownClusterProxy) Remove(ctx context.Context, n harness.NodeID) error {
-	return p.resize(ctx, Call{Method: "Remove", Node: n})
+	return p.callAndRefreshLayout(ctx, Call{Method: "Remove", Node: n})
 }
 
-// resize makes a call that changes the layout, and fetches the new one.
-func (p ownClusterProxy) resize(ctx context.Context, q Call) error {
+// callAndRefreshLayout makes a call that changes the layout, and fetches the new one.
+func (p ownClusterProxy) callAndRefreshLayout(ctx context.Context, q Call) error {
 	if err := p.callWithoutResult(ctx, q); err != nil {
 		return err
 	}

@@ -22,7 +22,7 @@ type fileCorruption struct {
 
 // corruptFile truncates one file, or flips a bit in it.
 func corruptFile(fs vfs.FS, f harness.DiskFault) (*fileCorruption, error) {
-	files, err := nonEmptyFiles(fs, "")
+	files, err := corruptionCandidates(fs, "")
 	if err != nil {
 		return nil, err
 	}
@@ -54,10 +54,10 @@ func (x *fileCorruption) undo(fs vfs.FS) error {
 	return writeFileDurably(fs, x.file, x.before)
 }
 
-// nonEmptyFiles reads all non-empty files, sorted by name but with logs first. Names alone would
-// not be deterministic: at startup the scheduler decides whether the log or a table gets the next
-// file number.
-func nonEmptyFiles(fs vfs.FS, dir string) (all []*fileCorruption, err error) {
+// corruptionCandidates reads all non-empty files, sorted by name but with logs first. Names alone
+// would not be deterministic: at startup the scheduler decides whether the log or a table gets the
+// next file number.
+func corruptionCandidates(fs vfs.FS, dir string) (all []*fileCorruption, err error) {
 	names, err := fs.List(dir)
 	if err != nil {
 		return nil, fmt.Errorf("list %q: %w", dir, err)
@@ -78,7 +78,7 @@ func nonEmptyFiles(fs vfs.FS, dir string) (all []*fileCorruption, err error) {
 		switch {
 		case name == "backups", strings.Contains(name, ".damaged"): // the node does not use these
 		case info.IsDir():
-			below, err := nonEmptyFiles(fs, at)
+			below, err := corruptionCandidates(fs, at)
 			if err != nil {
 				return nil, err
 			}

@@ -26,7 +26,7 @@ func (r logWatcher) WithGroup(name string) slog.Handler {
 
 func (r logWatcher) Handle(ctx context.Context, line slog.Record) error {
 	if line.Level >= slog.LevelWarn {
-		r.proc.handleEvent(func() { r.proc.checkLoggedWarning(line) })
+		r.proc.runLockedIfAlive(func() { r.proc.checkLoggedWarning(line) })
 	}
 	return r.Handler.Handle(ctx, line)
 }

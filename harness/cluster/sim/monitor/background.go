@@ -20,12 +20,12 @@ const (
 // up or down.
 func (ps *processState) checkPeersCalledRegularly() {
 	h := ps.layouts()
-	maps.DeleteFunc(ps.links, func(n store.NodeID, _ *peerLink) bool {
+	maps.DeleteFunc(ps.links, func(n store.NodeID, _ *peerCallHistory) bool {
 		_, ok := h.Member(n)
 		return !ok
 	})
 	for _, m := range h.Members() {
-		if k := ps.linkTo(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*probeAfterIdle {
+		if k := ps.callHistoryFor(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*probeAfterIdle {
 			ps.recordViolation(peersStayInTouch, "it has not probed %s for %v", m.ID, 2*probeAfterIdle)
 		}
 	}
@@ -54,7 +54,7 @@ type antiEntropyRound struct {
 const refillRecordThreshold = 32
 
 // checkOutgoingCall checks an outgoing call when it begins.
-func (ps *processState) checkOutgoingCall(c *peerCall, k *peerLink, ofClient bool) {
+func (ps *processState) checkOutgoingCall(c *peerCall, k *peerCallHistory, ofClient bool) {
 	switch q := c.req.(type) {
 	case *storepb.FetchRequest:
 		if ps.now < ps.pause.until && ps.pause.of == ps.currentTransfer() {
@@ -106,7 +106,7 @@ func (ps *processState) currentTransfer() transferID {
 }
 
 // recordReply records the reply to an outgoing call.
-func (ps *processState) recordReply(req, answer any, k *peerLink) {
+func (ps *processState) recordReply(req, answer any, k *peerCallHistory) {
 	switch a := answer.(type) {
 	case *storepb.ReplicaListReply:
 		k.lastListed = ps.now

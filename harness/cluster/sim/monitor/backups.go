@@ -12,8 +12,8 @@ import (
 // checkBackup restores a backup to a scratch disk. The result must contain every record and hint
 // that the node held throughout the backup, and must have a new identity.
 func (ps *processState) checkBackup(v *servedCall, dir string) {
-	restored, identity, err := ps.restoreBackup(dir)
-	ps.handleEvent(func() {
+	restored, identity, err := ps.readBackupContents(dir)
+	ps.runLockedIfAlive(func() {
 		if !ps.isHealthy() {
 			return
 		}
@@ -32,8 +32,8 @@ func (ps *processState) checkBackup(v *servedCall, dir string) {
 	})
 }
 
-// restoreBackup returns the records, hints and identity of a node that starts from a backup.
-func (ps *processState) restoreBackup(dir string) (all map[store.Key]keyCopies, id storage.Identity, err error) {
+// readBackupContents returns the records, hints and identity of a node that starts from a backup.
+func (ps *processState) readBackupContents(dir string) (all map[store.Key]keyCopies, id storage.Identity, err error) {
 	disk := vfs.NewMem()
 	if _, err := vfs.Clone(ps.FS, disk, dir, "backup"); err != nil {
 		return nil, id, err

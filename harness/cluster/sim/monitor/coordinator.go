@@ -59,7 +59,7 @@ func (ps *processState) checkCoordinatorReply(v *servedCall) {
 		ps.checkWriteReachesOwners(v, int(m.GetN()))
 		ps.checkWriteReplyMeta(v, m)
 	} else if ps.isInStableLayout(v.layoutsAtStart) {
-		ps.checkRead(v, m)
+		ps.checkStableLayoutRead(v, m)
 	}
 }
 

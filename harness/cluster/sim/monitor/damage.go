@@ -52,7 +52,7 @@ func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 
 func (ps *processState) checkOwnersConsulted(u storage.Unreadable, g unreadableGap) {
 	for _, o := range g.under.Owners(u.Partition) {
-		if o != ps.ID && ps.linkTo(o).treeComparedAt[u.Partition] <= g.from {
+		if o != ps.ID && ps.callHistoryFor(o).treeComparedAt[u.Partition] <= g.from {
 			ps.recordViolation(damageIsRepaired, "it takes damage in partition %d for repaired, and has not asked %s",
 				u.Partition, o)
 		}

@@ -18,7 +18,7 @@ type monitoredEngine struct {
 
 func (ps *processState) wrapEngine(kv storage.KV) storage.KV {
 	e := &monitoredEngine{KV: kv, proc: ps}
-	ps.handleEvent(func() { ps.engines = append(ps.engines, e) })
+	ps.runLockedIfAlive(func() { ps.engines = append(ps.engines, e) })
 	if ps.inheritsDisk {
 		e.recordExistingData()
 	}
@@ -29,7 +29,7 @@ func (ps *processState) wrapEngine(kv storage.KV) storage.KV {
 // errors, because the node will report them.
 func (e *monitoredEngine) recordExistingData() {
 	_ = e.forEachCopy(
-		func(c *storedCopy) { e.proc.handleEvent(func() { e.proc.recordVersions(c); e.proc.setCopy(c) }) })
+		func(c *storedCopy) { e.proc.runLockedIfAlive(func() { e.proc.recordVersions(c); e.proc.setCopy(c) }) })
 }
 
 // forEachCopy calls fn for every record and hint that is not corrupted.
@@ -47,7 +47,7 @@ func (e *monitoredEngine) Apply(b *storage.Batch, sync bool) error {
 		return err
 	}
 
-	e.proc.handleEvent(func() {
+	e.proc.runLockedIfAlive(func() {
 		if e.synced == e.writes {
 			e.dirtySince = e.proc.now
 		}
@@ -83,7 +83,7 @@ func (e *monitoredEngine) Scan(lo, hi []byte, fn func(key, value []byte) bool) e
 
 func (e *monitoredEngine) observeRead(key, value []byte) {
 	if c := e.decodeCopy(key, value); c != nil {
-		e.proc.handleEvent(func() {
+		e.proc.runLockedIfAlive(func() {
 			c.since = e.proc.now
 			e.proc.checkDiskRead(c)
 		})

@@ -13,9 +13,9 @@ type gossipState struct {
 
 // beginGossip records the start of an exchange, and returns a function that records its end.
 func (ps *processState) beginGossip() (ended func()) {
-	ps.handleEvent(func() { ps.gossip.open++ })
+	ps.runLockedIfAlive(func() { ps.gossip.open++ })
 	return func() {
-		ps.handleEvent(func() { ps.gossip = gossipState{ps.gossip.open - 1, ps.now} })
+		ps.runLockedIfAlive(func() { ps.gossip = gossipState{ps.gossip.open - 1, ps.now} })
 	}
 }
 

@@ -22,19 +22,21 @@ type monitoredProcess struct {
 	proc *processState
 }
 
-func (p monitoredProcess) Register(r grpc.ServiceRegistrar) { p.Process.Register(registrar{r, p.proc}) }
+func (p monitoredProcess) Register(r grpc.ServiceRegistrar) {
+	p.Process.Register(monitoredRegistrar{r, p.proc})
+}
 
 func (p monitoredProcess) Close() error {
-	defer p.proc.handleEvent(func() { p.proc.closedCleanly = true })
+	defer p.proc.runLockedIfAlive(func() { p.proc.closedCleanly = true })
 	return p.Process.Close()
 }
 
-type registrar struct {
+type monitoredRegistrar struct {
 	grpc.ServiceRegistrar
 	proc *processState
 }
 
-func (r registrar) RegisterService(desc *grpc.ServiceDesc, service any) {
+func (r monitoredRegistrar) RegisterService(desc *grpc.ServiceDesc, service any) {
 	tapped := *desc
 	tapped.Methods = slices.Clone(desc.Methods)
 	for i, m := range desc.Methods {
@@ -66,13 +68,13 @@ func (ps *processState) monitorInterceptorAfter(outer grpc.UnaryServerIntercepto
 	return func(ctx context.Context, req any, info *grpc.UnaryServerInfo, serve grpc.UnaryHandler) (any, error) {
 		watched := func(ctx context.Context, req any) (any, error) {
 			v := &servedCall{method: path.Base(info.FullMethod), req: req, ofClient: requestID(ctx) != ""}
-			ps.handleEvent(func() {
+			ps.runLockedIfAlive(func() {
 				v.began, v.layoutsAtStart, v.drained = ps.now, ps.layouts(), ps.draining
 				v.request = ps.beginRequest(ctx, req)
 			})
 			answer, err := serve(ctx, req)
 			v.answer, v.err, v.abandoned = answer, rpc.Decode(err), ctx.Err() != nil
-			ps.handleEvent(func() { ps.checkServedCall(v) })
+			ps.runLockedIfAlive(func() { ps.checkServedCall(v) })
 			if q, ok := req.(*storepb.BackupRequest); ok && q.Partition == nil && err == nil {
 				ps.checkBackup(v, answer.(*storepb.BackupReply).GetDir())
 			}
@@ -97,7 +99,7 @@ func (ps *processState) dial(to store.Member) grpc.ClientConnInterface {
 	case nil:
 		return nil
 	case streamCarrier:
-		return monitoredStream{monitoredConn{c.Beneath(), ps, to.ID}, c}
+		return monitoredStreamConn{monitoredConn{c.Beneath(), ps, to.ID}, c}
 	default:
 		return monitoredConn{c, ps, to.ID}
 	}
@@ -122,15 +124,15 @@ type streamCarrier interface {
 	Beneath() grpc.ClientConnInterface
 }
 
-// A monitoredStream is a conn that also monitors the calls that a carrier sends.
-type monitoredStream struct {
+// A monitoredStreamConn is a conn that also monitors the calls that a carrier sends.
+type monitoredStreamConn struct {
 	monitoredConn
 	carrier streamCarrier
 }
 
-func (s monitoredStream) Beneath() grpc.ClientConnInterface { return s.monitoredConn }
+func (s monitoredStreamConn) Beneath() grpc.ClientConnInterface { return s.monitoredConn }
 
-func (s monitoredStream) Try(
+func (s monitoredStreamConn) Try(
 	ctx context.Context, headers []string, method string, req, answer any, o ...grpc.CallOption,
 ) (handled bool, err error) {
 	if !slices.Contains(transport.Frequent, method) {

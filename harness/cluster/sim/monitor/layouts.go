@@ -9,8 +9,8 @@ import (
 	"cartwheel/store/storepb"
 )
 
-// A layoutChange is a layout version that some node has seen.
-type layoutChange struct {
+// A seenLayoutVersion is a layout version that some node has seen.
+type seenLayoutVersion struct {
 	toCopy       map[store.NodeID][]*storedCopy // the records that each new owner must copy
 	usedForReads bool                           // some node has used it for reads
 }
@@ -33,7 +33,7 @@ func (ps *processState) checkLayouts() {
 	ps.layoutAtLastCall = v
 	c := ps.changes[v.ID]
 	if c == nil {
-		c = &layoutChange{usedForReads: len(h.Live()) != 2} // check only a single pending version
+		c = &seenLayoutVersion{usedForReads: len(h.Live()) != 2} // check only a single pending version
 		ps.changes[v.ID] = c
 		for _, m := range v.Layout.Members() {
 			if h.Fenced(m.ID) {
@@ -79,7 +79,7 @@ func (m *Monitor) recordsToCopy(h transition.History) map[store.NodeID][]*stored
 
 // checkDataMoved verifies, when reads switch to a new layout, that all members know it and that the
 // new owners have copied the older records.
-func (ps *processState) checkDataMoved(v transition.Version, c *layoutChange) {
+func (ps *processState) checkDataMoved(v transition.Version, c *seenLayoutVersion) {
 	for _, m := range v.Layout.Members() {
 		if o := ps.processes[m.ID]; o != nil && o.isHealthy() && o.node != nil &&
 			o.layouts().Stamp().Number < v.Number {

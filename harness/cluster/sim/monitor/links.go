@@ -15,9 +15,9 @@ import (
 // promptLatency is a latency below which a node has no reason to try another peer.
 const promptLatency = 200 * time.Millisecond
 
-// A peerLink records a process's calls to one peer. Like the failure detector, it ignores gossip
-// and clock queries.
-type peerLink struct {
+// A peerCallHistory records a process's calls to one peer. Like the failure detector, it ignores
+// gossip and clock queries.
+type peerCallHistory struct {
 	open         []*peerCall
 	lastUsed     time.Duration // when a call last began or ended
 	lastListed   time.Duration // when the peer last returned a page of keys
@@ -35,9 +35,9 @@ type peerCall struct {
 	began, ended time.Duration // ended is 0 while the call is open
 }
 
-func (ps *processState) linkTo(to store.NodeID) *peerLink {
+func (ps *processState) callHistoryFor(to store.NodeID) *peerCallHistory {
 	if ps.links[to] == nil {
-		ps.links[to] = &peerLink{lastUsed: ps.now, treeComparedAt: map[ring.Partition]time.Duration{}}
+		ps.links[to] = &peerCallHistory{lastUsed: ps.now, treeComparedAt: map[ring.Partition]time.Duration{}}
 	}
 	return ps.links[to]
 }
@@ -52,9 +52,9 @@ func (ps *processState) isPeerResponsive(n store.NodeID, since time.Duration) bo
 
 // beginCall records the start of an outgoing call, and returns a function that records its end.
 func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any) func(answer any, err error) {
-	c, k := &peerCall{to: to, req: req}, (*peerLink)(nil)
-	ps.handleEvent(func() {
-		k, c.began = ps.linkTo(to), ps.now
+	c, k := &peerCall{to: to, req: req}, (*peerCallHistory)(nil)
+	ps.runLockedIfAlive(func() {
+		k, c.began = ps.callHistoryFor(to), ps.now
 		ps.checkOutgoingCall(c, k, store.RequestOf(ctx) != "")
 		k.open, k.lastUsed = append(k.open, c), ps.now
 		if r := ps.requests[store.RequestOf(ctx)]; r != nil {
@@ -66,7 +66,7 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 		if p, ok := answer.(*storepb.PingReply); ok && p.GetId() != string(to) {
 			err = store.ErrElsewhere
 		}
-		ps.handleEvent(func() {
+		ps.runLockedIfAlive(func() {
 			k.open = slices.DeleteFunc(k.open, func(o *peerCall) bool { return o == c })
 			c.ended, k.lastUsed = ps.now, ps.now
 			if err == nil {

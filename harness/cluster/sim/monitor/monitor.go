@@ -27,8 +27,8 @@ type Monitor struct {
 	latestWallTime  time.Time                      // the latest time that any node's clock has shown
 	processes       map[store.NodeID]*processState // the latest process of each node
 	keys            map[store.Key]*keyHistory
-	changes         map[uint64]*layoutChange // by the id of their version
-	anyDiskDamaged  bool                     // some node's disk has been corrupted
+	changes         map[uint64]*seenLayoutVersion // by the id of their version
+	anyDiskDamaged  bool                          // some node's disk has been corrupted
 	scheduledChecks []scheduledCheck
 	lastTick        time.Duration
 	firstViolations map[string]violation // by kind
@@ -40,7 +40,7 @@ type processState struct {
 	*diskState
 	sim.Seams
 	node              *node.Node // nil while the node is starting
-	links             map[store.NodeID]*peerLink
+	links             map[store.NodeID]*peerCallHistory
 	requests          map[string]*clientRequest // by id
 	engines           []*monitoredEngine
 	round             antiEntropyRound
@@ -50,7 +50,7 @@ type processState struct {
 	identity          storage.Identity
 	inheritsDisk      bool // it is the first process that the monitor sees on this disk
 	draining          bool
-	notified          notifiedState
+	notified          callbackState
 	layoutAtLastCall  transition.Version // the newest layout version when it last served a call
 	closedCleanly     bool               // Close ran without a kill before it
 	lastHintRejection time.Duration      // when it last rejected a hint for lack of space
@@ -73,7 +73,7 @@ type violation struct {
 func New(configure func(*node.Config)) *Monitor {
 	m := &Monitor{
 		processes: map[store.NodeID]*processState{}, keys: map[store.Key]*keyHistory{},
-		changes: map[uint64]*layoutChange{}, firstViolations: map[string]violation{},
+		changes: map[uint64]*seenLayoutVersion{}, firstViolations: map[string]violation{},
 	}
 	configure(&m.config)
 	return m
@@ -85,15 +85,15 @@ func (m *Monitor) Watch(open sim.Open) sim.Open {
 	return func(s sim.Seams) (sim.Process, error) {
 		ps, last := m.beginProcess(s)
 		s.Disk, s.Peers, s.Logger = ps.wrapEngine, ps.dial, slog.New(logWatcher{s.Logger.Handler(), ps})
-		s.OnDrain = func(draining bool) { ps.handleEvent(func() { ps.notified.draining = draining }) }
-		s.OnMembers = func(all []store.Member) { ps.handleEvent(func() { ps.notified.members = all }) }
+		s.OnDrain = func(draining bool) { ps.runLockedIfAlive(func() { ps.notified.draining = draining }) }
+		s.OnMembers = func(all []store.Member) { ps.runLockedIfAlive(func() { ps.notified.members = all }) }
 		p, err := open(s)
 		if err != nil {
 			return nil, err
 		}
 		n := p.(*node.Node)
 		st, _ := n.Status(context.Background()) // cannot fail on an open node
-		ps.handleEvent(func() {
+		ps.runLockedIfAlive(func() {
 			ps.node = n
 			ps.checkIdentityAfterRestart(last, st)
 		})
@@ -106,7 +106,7 @@ func (m *Monitor) beginProcess(s sim.Seams) (p, last *processState) {
 		Monitor:   m,
 		Seams:     s,
 		diskState: &diskState{copies: map[store.Key]keyCopies{}, lost: map[store.Key]*storedCopy{}},
-		links:     map[store.NodeID]*peerLink{},
+		links:     map[store.NodeID]*peerCallHistory{},
 		requests:  map[string]*clientRequest{},
 		gossip:    gossipState{ended: s.Now()},
 	}
@@ -146,8 +146,8 @@ func (ps *processState) recordViolation(i invariant, format string, args ...any)
 // tickEvery is the interval of the periodic checks.
 const tickEvery = 500 * time.Millisecond
 
-// handleEvent runs an event handler under the lock. It ignores the events of a killed process.
-func (ps *processState) handleEvent(event func()) {
+// runLockedIfAlive runs an event handler under the lock. It ignores the events of a killed process.
+func (ps *processState) runLockedIfAlive(event func()) {
 	harm := ps.Harm()
 	if harm == disk.Off {
 		return

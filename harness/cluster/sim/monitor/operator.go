@@ -12,9 +12,9 @@ import (
 	"cartwheel/store/storage"
 )
 
-// A notifiedState is the state that a node last reported to its process through callbacks. The
+// A callbackState is the state that a node last reported to its process through callbacks. The
 // daemon uses it for its health status and its connections.
-type notifiedState struct {
+type callbackState struct {
 	draining bool
 	members  []store.Member
 }

@@ -16,8 +16,8 @@ import (
 // wait for late answers.
 const readRepairDelayMax = 500 * time.Millisecond
 
-// checkRead checks a read that succeeded while the layout was stable.
-func (ps *processState) checkRead(v *servedCall, m *storepb.Meta) {
+// checkStableLayoutRead checks a read that succeeded while the layout was stable.
+func (ps *processState) checkStableLayoutRead(v *servedCall, m *storepb.Meta) {
 	r, owners := v.request, preferredNodes(v.layoutsAtStart.Read(), v.request.key, int(m.GetN()))
 
 	// Ignore an invalid context: the history checkers detect that.

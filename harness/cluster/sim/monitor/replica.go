@@ -26,7 +26,7 @@ func (ps *processState) checkServedCall(v *servedCall) {
 	case v.err != nil:
 		ps.checkErrorJustified(v)
 	default:
-		ps.checkAnswer(v)
+		ps.checkSuccessfulReply(v)
 	}
 }
 
@@ -61,7 +61,7 @@ func (ps *processState) checkErrorJustified(v *servedCall) {
 	}
 }
 
-func (ps *processState) checkAnswer(v *servedCall) {
+func (ps *processState) checkSuccessfulReply(v *servedCall) {
 	if s, ofPeer := v.req.(stampedRequest); ofPeer && v.layoutsAtStart.Joined() {
 		from, number := store.NodeID(s.GetStamp().GetFrom()), s.GetStamp().GetVersion()
 		if !acceptsStamp(v.layoutsAtStart, s.GetStamp()) && !acceptsStamp(ps.layouts(), s.GetStamp()) ||
@@ -72,7 +72,7 @@ func (ps *processState) checkAnswer(v *servedCall) {
 	}
 	switch q := v.req.(type) {
 	case *storepb.ReplicaMergeRequest:
-		ps.checkMerge(v, q)
+		ps.checkReplicaWrite(v, q)
 	case *storepb.HandOverRequest:
 		for _, s := range q.GetStates() {
 			ps.checkAckedVersionsOnDisk(s.GetKey(), "", s.GetState(), true)
@@ -121,9 +121,9 @@ func decodeSet(state []byte) version.Set {
 	return s
 }
 
-// checkMerge checks a replica write from another node. If it is part of a client's request,
+// checkReplicaWrite checks a replica write from another node. If it is part of a client's request,
 // background work must not delay it.
-func (ps *processState) checkMerge(v *servedCall, q *storepb.ReplicaMergeRequest) {
+func (ps *processState) checkReplicaWrite(v *servedCall, q *storepb.ReplicaMergeRequest) {
 	ps.checkAckedVersionsOnDisk(q.GetKey(), q.GetHintFor(), q.GetState(), !q.GetBuffered())
 	if to := q.GetHintFor(); to != "" && to != string(ps.ID) && !v.layoutsAtStart.Stays(ps.ID) {
 		ps.recordViolation(handoffBeforeDelete, "it takes a hint although it is leaving")

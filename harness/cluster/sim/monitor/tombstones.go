@@ -19,7 +19,7 @@ func (c *storedCopy) isCollectable() bool {
 
 // checkReapOrder verifies the order of garbage collection: an owner is asked to delete only after
 // it has reported ready and a sweep has followed.
-func (ps *processState) checkReapOrder(q *storepb.ReapRequest, k *peerLink) {
+func (ps *processState) checkReapOrder(q *storepb.ReapRequest, k *peerCallHistory) {
 	deletes := q.GetStep() == storepb.ReapRequest_DROP || q.GetStep() == storepb.ReapRequest_PRUNE
 	if deletes && len(q.GetLeaves())+len(q.GetRetired()) > 0 &&
 		(k.reapReadyVersion == 0 || k.reapReadyVersion >= q.GetStamp().GetVersion()) {

@@ -111,7 +111,7 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts 
 		call.timeout = max(time.Until(deadline)-c.net.localDelay('o', call), 1)
 	}
 
-	c.net.reportMessage(call, c.link, Request, body, nil)
+	c.net.callMessageHook(call, c.link, Request, body, nil)
 	c.net.sendRequest(call)
 	select {
 	case r := <-call.response:
@@ -276,7 +276,7 @@ func (n *Net) sendReset(call *rpcCall, why string, unsent bool) {
 
 // sendResponse sends an answer to the caller. Only the first to arrive counts.
 func (n *Net) sendResponse(call *rpcCall, kind Kind, owner *Proc, r rpcResponse, name uint64) {
-	n.reportMessage(call, call.replyLink(), kind, r.body, r.status)
+	n.callMessageHook(call, call.replyLink(), kind, r.body, r.status)
 	p := call.newPacket(kind, call.replyLink(), owner, name, len(r.body))
 	p.deliver = func() (Fate, func()) {
 		if from := call.conn.from; from != nil && from.isDead() {

@@ -17,8 +17,8 @@ type Message struct {
 	Status *status.Status // for a reply or a reset; nil on success
 }
 
-// reportMessage reports a message to Options.Message before it is sent.
-func (n *Net) reportMessage(call *rpcCall, l harness.Link, kind Kind, body []byte, s *status.Status) {
+// callMessageHook reports a message to Options.Message before it is sent.
+func (n *Net) callMessageHook(call *rpcCall, l harness.Link, kind Kind, body []byte, s *status.Status) {
 	if n.opts.Message != nil {
 		n.opts.Message(Message{Link: l, Kind: kind, Method: call.method, Call: call.hash, Body: body, Status: s})
 	}

@@ -62,7 +62,7 @@ func runNodeCommand(name string, args []string) (err error) {
 		fmt.Println("checked the hash trees")
 		return nil
 	case name == "settled":
-		return checkSettled(ctx, admin, view)
+		return checkNoDataMoving(ctx, admin, view)
 	case name == "zones" && len(args) == 1:
 		return setZones(ctx, admin, view, args[0])
 	case name == "join" && len(args) == 3:
@@ -90,8 +90,8 @@ func runNodeCommand(name string, args []string) (err error) {
 	return fmt.Errorf("unknown command %s %q", name, args)
 }
 
-// checkSettled returns an error while data moves.
-func checkSettled(ctx context.Context, admin *client.Admin, view client.Members) error {
+// checkNoDataMoving returns an error while data moves.
+func checkNoDataMoving(ctx context.Context, admin *client.Admin, view client.Members) error {
 	moves, err := admin.Transfers(ctx)
 	// A sweep collects tombstones and moves nothing. Under deletes one is nearly always live.
 	changing := len(view.Live) == 0
@@ -131,7 +131,7 @@ func setZones(ctx context.Context, admin *client.Admin, view client.Members, lis
 	ctx = context.WithoutCancel(ctx)
 	for tick := time.Tick(time.Second); ; <-tick {
 		view, err := admin.Members(ctx)
-		if err != nil || checkSettled(ctx, admin, view) == nil {
+		if err != nil || checkNoDataMoving(ctx, admin, view) == nil {
 			return err
 		}
 	}

@@ -56,7 +56,7 @@ func (k *keysEpisode) fillSiblingsThenMerge(ctx context.Context) error {
 
 	k.logCall(err, "Put(%s, with a context of %d bytes), up to sibling %d", k.shortName(key.name), len(past), n)
 	full := errors.Is(err, store.ErrSiblings)
-	if err := cmp.Or(k.disturbanceError(ctx),
+	if err := cmp.Or(k.linkOrContextError(ctx),
 		k.expect(len(res.Siblings) <= store.SiblingsMax, "The key was full but accepted the put."),
 		k.expect(err == nil || full && n > store.SiblingsMax, "The key had room for it.")); err != nil {
 		return err
@@ -105,7 +105,7 @@ func (k *keysEpisode) readWithUnreachableFloor(ctx context.Context) error {
 	if late, ok := errors.AsType[*store.SessionError](err); ok {
 		return k.expect(late.Meta.Total < o.Timeout+time.Second, "It went on for %v.", late.Meta.Total)
 	}
-	return cmp.Or(k.disturbanceError(ctx), k.expectError(err, store.ErrSession))
+	return cmp.Or(k.linkOrContextError(ctx), k.expectError(err, store.ErrSession))
 }
 
 // checkSessionKeyLimit reads the maximum number of keys in one session, answered by the link

@@ -70,7 +70,7 @@ func Play(ctx context.Context, conn grpc.ClientConnInterface, c Cluster, theme s
 	case harness.OfValues:
 		return e.runCRDTEpisode(ctx)
 	case harness.OfOptions:
-		return e.runOptionsEpisode(ctx)
+		return e.runRequestOptionsEpisode(ctx)
 	}
 	return fmt.Errorf("there are no episodes of %q", theme)
 }
@@ -116,14 +116,14 @@ func (e *episode) drawPrefix(bucket string) store.Key {
 // interfered.
 func (e *episode) logAndCheckCall(ctx context.Context, err, want error, format string, args ...any) error {
 	e.logCall(err, format, args...)
-	if err := e.disturbanceError(ctx); err != nil {
+	if err := e.linkOrContextError(ctx); err != nil {
 		return err
 	}
 	return cmp.Or(e.expectError(err, want), e.expect(!errors.As(err, new(*client.Error)) || client.Definite(err),
 		"It was refused, and may still take effect."))
 }
 
-func (e *episode) disturbanceError(ctx context.Context) error {
+func (e *episode) linkOrContextError(ctx context.Context) error {
 	if err := e.link.unexpectedError(); err != nil {
 		return err
 	}

@@ -144,7 +144,7 @@ func (k *keysEpisode) getMany(ctx context.Context) error {
 
 	all := k.kv.GetMany(ctx, names, k.read)
 	k.logCall(nil, "GetMany(all %d keys)", len(names))
-	if err := cmp.Or(k.disturbanceError(ctx),
+	if err := cmp.Or(k.linkOrContextError(ctx),
 		k.expect(len(all) == len(names), "It has %d outcomes.", len(all))); err != nil {
 		return err
 	}

@@ -101,7 +101,7 @@ func (l *faultyLink) Invoke(ctx context.Context, method string, request, answer 
 		return nil
 	}
 
-	t, m, before := l.recordRequest(request)
+	t, m, before := l.recordAndPickFault(request)
 	if before != nil {
 		before()
 	}
@@ -162,9 +162,9 @@ func (l *faultyLink) staleReplyFor(request any) *storepb.GetReply {
 	return nil
 }
 
-// recordRequest records a request. For a write it returns the trace, the fault to inject and the
-// hook to call first.
-func (l *faultyLink) recordRequest(request any) (t *writeTrace, m linkFault, before func()) {
+// recordAndPickFault records a request. For a write it returns the trace, the fault to inject and
+// the hook to call first.
+func (l *faultyLink) recordAndPickFault(request any) (t *writeTrace, m linkFault, before func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 
@@ -224,7 +224,7 @@ func (e *episode) checkWriteOutcome(ctx context.Context, t *writeTrace, attempts
 	if err != nil && len(t.sent) == 0 && !client.Definite(err) {
 		return e.expect(false, "It was not sent, and may still take effect.")
 	}
-	if err := e.disturbanceError(ctx); err != nil {
+	if err := e.linkOrContextError(ctx); err != nil {
 		return err
 	}
 

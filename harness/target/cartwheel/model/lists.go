@@ -39,7 +39,7 @@ func (k *keysEpisode) checkListing(ctx context.Context) error {
 	} else {
 		got, err = k.listAllPages(ctx, prefix, after, limit)
 	}
-	return cmp.Or(k.disturbanceError(ctx), k.expectError(err, nil),
+	return cmp.Or(k.linkOrContextError(ctx), k.expectError(err, nil),
 		k.expect(slices.Equal(got, want), "It lists %s, but the model has %s.", got, want))
 }
 

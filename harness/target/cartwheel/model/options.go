@@ -15,9 +15,9 @@ import (
 // defaultQuorum returns the default R or W for a request to n owners, given the node's setting.
 func defaultQuorum(setting, n int) int { return min(cmp.Or(setting, 2), n) }
 
-// runOptionsEpisode sends requests with random options to a random bucket. Each must be either
-// refused or served with its own options, falling back to the bucket's and then the node's.
-func (e *episode) runOptionsEpisode(ctx context.Context) error {
+// runRequestOptionsEpisode sends requests with random options to a random bucket. Each must be
+// either refused or served with its own options, falling back to the bucket's and then the node's.
+func (e *episode) runRequestOptionsEpisode(ctx context.Context) error {
 	name := pick(e.randomSource, e.Buckets...).Name
 	if e.oneIn(2) {
 		name = e.Buckets[len(e.Buckets)-1].Name
