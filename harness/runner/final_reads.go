@@ -348,7 +348,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 		}
 		selected = batch.Of(slices.DeleteFunc(lines, func(op harness.Op) bool { return !keep(&op) }))
 	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
-		ctx = property.WithReadableCopies(ctx)
+		ctx = property.WithGetLocalSupport(ctx)
 	}
 
 	unsettled := make(map[string]bool)

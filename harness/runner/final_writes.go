@@ -128,7 +128,7 @@ func (f finalWriteProber) hadTimeToRecover() bool {
 
 // recoveryDeadline returns until when the last fault allows the store to reject requests.
 func (f finalWriteProber) recoveryDeadline() time.Duration {
-	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.RecoveryTime(f.opts.Workload.Terms.Pace)
+	return min(f.loadWriters.LastHealTime(), f.loadEnd) + uptime.AllowedRecoveryTime(f.opts.Workload.Terms.Pace)
 }
 
 // newProbeWrite returns a write for node n. The write has a new key if possible, because a store

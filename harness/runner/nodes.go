@@ -145,7 +145,7 @@ func (r *finalPhase) recordReportsWithDumps(ctx context.Context, reports map[har
 // addRefusingNodesReason adds to a result's reasons the damaged nodes that refuse to serve. In a
 // valid run, they are named in the headline.
 func addRefusingNodesReason(res *harness.Result, h []harness.Op) {
-	switch remark := nodestate.FromHistory(h).DescribeDamaged(); {
+	switch remark := nodestate.FromHistory(h).DescribeDamagedAndDown(); {
 	case remark == "":
 	case res.Verdict == harness.Valid:
 		res.Reasons[0] += "; " + remark

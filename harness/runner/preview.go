@@ -84,7 +84,7 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	for _, f := range findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
-			if cause.IsCertainKind(a.Kind) {
+			if cause.IsImmediateViolation(a.Kind) {
 				certain = append(certain, a)
 			}
 		}

@@ -24,7 +24,7 @@ func TestCrashesAndWarningsLinkToTheirLines(t *testing.T) {
 		}
 	}
 
-	h := crash.HistoryLines("n1", crash.Watch{}, []crash.Incident{
+	h := crash.HistoryLines("n1", crash.NodeObservation{}, []crash.Incident{
 		{Type: crash.Exception, At: time.Millisecond, Log: "n1.log", Line: 1, Message: "oops"},
 		{
 			Type: crash.Fatal, At: 2 * time.Millisecond, Log: "n1.log", Line: 2, Site: "a.go:1",
@@ -71,7 +71,7 @@ func TestStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 	h := append([]harness.Op{
 		{Kind: harness.Invoke, F: harness.Get, Key: "k1", Node: "n1", Time: 5 * time.Second},
 		{Kind: harness.OK, F: harness.Get, Key: "k1", Node: "n1", Time: 6 * time.Second},
-	}, crash.HistoryLines("n1", crash.Watch{}, []crash.Incident{{Type: crash.Start, At: 5500 * time.Millisecond}})...)
+	}, crash.HistoryLines("n1", crash.NodeObservation{}, []crash.Incident{{Type: crash.Start, At: 5500 * time.Millisecond}})...)
 	for i := range h {
 		h[i].Index = i
 	}

@@ -161,7 +161,7 @@ func formatWrittenValue(k *index.Key, w *index.Write) string {
 // not, and adds them and the faults until then after the first sentence.
 func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 	w := &k.Writes[l.Write]
-	loss := cause.LostWrite{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
+	loss := cause.LostWriteTimes{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
 	var seen *index.Answer
 	for i := range k.Answers {
 		if r := &k.Answers[i]; r.Holds(w) && !r.Replica && len(k.Lines[r.Done].Siblings) > 0 {
@@ -208,7 +208,7 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		strings.TrimSpace(fmt.Sprintf("%s The first later response without %s was that to %s, at %s: %s.",
 			text, write, story.Op(inv), story.Time(done.Time), story.Siblings(done.Siblings))))
 	loss.Replicas = cause.ReplicasOf(k.Lines, k.Name, k.Lines[w.Inv].Node, inv.Node)
-	loss.Explain(a, x.Faults)
+	loss.AttributeToFaults(a, x.Faults)
 }
 
 // explainEqualTokens looks for a concurrent put that got the same token as the lost one. A store

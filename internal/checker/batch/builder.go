@@ -123,7 +123,7 @@ func (b *Builder) History() *History {
 		memoryBytes:  b.options.MemoryLimit(),
 	}
 	s.loadAll = sync.OnceValues(func() ([]harness.Op, error) {
-		if err := s.size.CheckFits(s.memoryBytes); err != nil {
+		if err := s.size.CheckFitsInMemory(s.memoryBytes); err != nil {
 			return nil, err
 		}
 		return s.load(lineFilter{})

@@ -51,7 +51,7 @@ func TestCheckFindsTheSameInBatchesOfRandomHistories(t *testing.T) {
 			plan := harness.Plan{World: "sim", Read: harness.ReadOptions{R: 2}, Write: harness.WriteOptions{W: 2}}
 			batchtest.ExpectSameWhenSpilled(t, checker.Availability().(harness.PlanAware).Brief(plan), lines, spilled)
 
-			batchtest.ExpectSameEvents(t, events, lines, spilled)
+			batchtest.ExpectSameEventCounts(t, events, lines, spilled)
 		})
 	}
 

@@ -26,12 +26,13 @@ const (
 // EstimatedMemory estimates the bytes that a check of all these lines at once needs.
 func (s Size) EstimatedMemory() int64 { return int64(s.Lines)*memoryPerLine + s.Bytes*memoryPerByte }
 
-// CheckFits returns [ErrTooLarge] if a check of all these lines at once needs more than limitBytes.
-func (s Size) CheckFits(limitBytes int64) error {
-	return checkFits(s.Lines, s.EstimatedMemory(), limitBytes)
+// CheckFitsInMemory returns [ErrTooLarge] if a check of all these lines at once needs more than
+// limitBytes.
+func (s Size) CheckFitsInMemory(limitBytes int64) error {
+	return checkFitsInMemory(s.Lines, s.EstimatedMemory(), limitBytes)
 }
 
-func checkFits(lines int, neededBytes, limitBytes int64) error {
+func checkFitsInMemory(lines int, neededBytes, limitBytes int64) error {
 	if neededBytes <= limitBytes {
 		return nil
 	}

@@ -160,7 +160,7 @@ func (s *spilledHistory) load(f lineFilter) ([]harness.Op, error) {
 	for _, b := range s.bucketsFor(f) {
 		for l := range s.selectRecords(b, f) {
 			size = Size{size.Lines + 1, size.Bytes + l.dataBytes()}
-			if err := size.CheckFits(s.memoryBytes); err != nil {
+			if err := size.CheckFitsInMemory(s.memoryBytes); err != nil {
 				return nil, err
 			}
 			records = append(records, encodedLine(strings.Clone(string(l)))) // frees the rest of its extent
@@ -179,7 +179,7 @@ func (s *spilledHistory) decode(records []encodedLine) ([]harness.Op, error) {
 	for _, l := range records {
 		size.Bytes += l.dataBytes()
 	}
-	if err := size.CheckFits(s.memoryBytes); err != nil {
+	if err := size.CheckFitsInMemory(s.memoryBytes); err != nil {
 		return nil, err
 	}
 	slices.Sort(records)
@@ -227,5 +227,5 @@ func (s *spilledHistory) checkStreamFits(b *bucket, f lineFilter) error {
 	for range s.selectRecords(b, f) {
 		lines++
 	}
-	return checkFits(lines, int64(lines)*perLine, s.memoryBytes)
+	return checkFitsInMemory(lines, int64(lines)*perLine, s.memoryBytes)
 }

@@ -16,10 +16,10 @@ var certainKinds = strings.Fields(`
 	G0 G1a G1b G1c G-single G-nonadjacent G2-item garbage-read duplicate-elements future-read
 	incompatible-order lost-update internal`)
 
-// IsCertainKind reports whether an anomaly of this kind is a violation as soon as its last
+// IsImmediateViolation reports whether an anomaly of this kind is a violation as soon as its last
 // operation has ended. No later event can excuse the anomaly or have caused it. The anomaly may
 // still get a more exact kind, as when a stale read turns out to be a lost write.
-func IsCertainKind(kind string) bool { return slices.Contains(certainKinds, kind) }
+func IsImmediateViolation(kind string) bool { return slices.Contains(certainKinds, kind) }
 
 // wrongResponseKinds lists further kinds of anomalies that consist of wrong responses. Only the
 // whole history tells whether they are violations, since a checker may have to exempt them.
@@ -35,5 +35,5 @@ var wrongResponseKinds = strings.Fields(`
 // ended, so that no later fault can have caused it.
 func EndsWithLastOp(kind string) bool {
 	cycle := strings.HasSuffix(kind, "-process") || strings.HasSuffix(kind, "-realtime")
-	return cycle || IsCertainKind(kind) || slices.Contains(wrongResponseKinds, kind)
+	return cycle || IsImmediateViolation(kind) || slices.Contains(wrongResponseKinds, kind)
 }

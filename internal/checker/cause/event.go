@@ -25,7 +25,7 @@ func DescribeFault(w timeline.Window) string {
 	case !f.Does(harness.KillsNodes):
 		return fmt.Sprintf("a thread of %s was held %s", story.Nodes(held), w.Evidence.Reached)
 	}
-	return fmt.Sprintf("%s held %s; then %s", nodesWithVerb(held), w.Evidence.Reached, describeEffect(f))
+	return fmt.Sprintf("%s held %s; then %s", nodesWasOrWere(held), w.Evidence.Reached, describeEffect(f))
 }
 
 func describeEffect(f harness.Fault) string {
@@ -34,24 +34,24 @@ func describeEffect(f harness.Fault) string {
 		return "a partition cut " + plaintext.Truncate(story.Links(f.Links), linkListCharsMax)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
-		return nodesWithVerb(f.Nodes) + " cut off"
+		return nodesWasOrWere(f.Nodes) + " cut off"
 	case f.Does(harness.DropsUnsynced):
 		return story.Nodes(f.Nodes) + " lost power"
 	case f.Upgrade:
-		return nodesWithVerb(f.Nodes) + " stopped for an upgrade"
+		return nodesWasOrWere(f.Nodes) + " stopped for an upgrade"
 	case f.Signal == "TERM":
-		return nodesWithVerb(f.Nodes) + " stopped with SIGTERM"
+		return nodesWasOrWere(f.Nodes) + " stopped with SIGTERM"
 	case f.Does(harness.KillsNodes):
-		return nodesWithVerb(f.Nodes) + " killed"
+		return nodesWasOrWere(f.Nodes) + " killed"
 	case f.Does(harness.FreezesNodes):
-		return nodesWithVerb(f.Nodes) + " paused"
+		return nodesWasOrWere(f.Nodes) + " paused"
 	case f.Disk != nil && f.Disk.Fails() && !f.Disk.Stays:
 		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}
 	return f.Kind + story.With("=", f.Name) + " was injected" + story.With(" on ", story.Nodes(f.Nodes))
 }
 
-func nodesWithVerb(nodes []harness.NodeID) string {
+func nodesWasOrWere(nodes []harness.NodeID) string {
 	if len(nodes) == 1 {
 		return string(nodes[0]) + " was"
 	}

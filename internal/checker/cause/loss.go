@@ -13,17 +13,17 @@ import (
 // namedFaultsMax is how many faults an explanation names during a write, and how many after it.
 const namedFaultsMax = 3
 
-// A LostWrite has the times of a lost write.
-type LostWrite struct {
+// A LostWriteTimes has the times of a lost write.
+type LostWriteTimes struct {
 	Sent, Acked time.Duration
 	LastSeenAt  time.Duration // when the last read that showed the write began; 0: no read did
 	MissedAt    time.Duration // when the next read, which missed the write, ended
 	Replicas    Replicas      // faults that did not affect these nodes are left out
 }
 
-// Explain sets a.Faults to the faults that may have caused the loss, and inserts a description of
-// these faults after the first sentence of a.Story.
-func (l LostWrite) Explain(a *harness.Anomaly, faults []timeline.Window) {
+// AttributeToFaults sets a.Faults to the faults that may have caused the loss, and inserts a
+// description of these faults after the first sentence of a.Story.
+func (l LostWriteTimes) AttributeToFaults(a *harness.Anomaly, faults []timeline.Window) {
 	if len(faults) == 0 {
 		return
 	}
@@ -97,7 +97,7 @@ func earliestEffect(w timeline.Window) time.Duration {
 }
 
 // describeTiming returns a sentence that says when a fault happened, relative to the write.
-func (l LostWrite) describeTiming(w timeline.Window) string {
+func (l LostWriteTimes) describeTiming(w timeline.Window) string {
 	held, since := nodesHeldAtPoint(w)
 	switch {
 	case held != nil && since <= l.Acked && l.Acked < w.From:

@@ -48,7 +48,7 @@ func TestOnlyFaultsBeforeTheLossAreNamed(t *testing.T) {
 		{all{faultWindow("f1", "power", 11*s)}, 15 * s, "", "still showed it after 1 fault"},
 	} {
 		a := harness.Anomaly{Story: []string{"first", "last"}}
-		LostWrite{Sent: 9 * s, Acked: 10 * s, LastSeenAt: c.seen, MissedAt: 20 * s}.Explain(&a, c.faults)
+		LostWriteTimes{Sent: 9 * s, Acked: 10 * s, LastSeenAt: c.seen, MissedAt: 20 * s}.AttributeToFaults(&a, c.faults)
 		if a.Faults == nil || strings.Join(a.Faults, ",") != c.ids || !strings.Contains(a.Story[1], c.says) {
 			t.Errorf("got %v and %q, want %s and %q", a.Faults, a.Story, c.ids, c.says)
 		}

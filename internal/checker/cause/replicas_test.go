@@ -26,8 +26,8 @@ func TestLossNamesOnlyFaultsThatTouchedItsReplicas(t *testing.T) {
 		{"without owners", harness.Fault{Kind: "kill", Nodes: []harness.NodeID{"n4"}}, true},
 	} {
 		a := harness.Anomaly{Story: []string{"Lost."}}
-		loss := LostWrite{Sent: 2, Acked: 3, MissedAt: 4, Replicas: ReplicasOf(h, c.key, "n3")}
-		loss.Explain(&a, []timeline.Window{{Fault: c.fault, From: 1, To: 5}})
+		loss := LostWriteTimes{Sent: 2, Acked: 3, MissedAt: 4, Replicas: ReplicasOf(h, c.key, "n3")}
+		loss.AttributeToFaults(&a, []timeline.Window{{Fault: c.fault, From: 1, To: 5}})
 		if (len(a.Faults) == 1) != c.named ||
 			strings.Contains(a.Story[1], "No fault was active on the key's replicas") == c.named {
 			t.Errorf("%+v: got %q, want the fault named: %t", c, a.Story, c.named)

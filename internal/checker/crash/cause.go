@@ -7,11 +7,11 @@ import (
 	"time"
 )
 
-// A followUpReport is a report that only follows from an earlier report of the same process. The
-// crash is named after the earlier report.
-type followUpReport struct{ effect, cause *regexp.Regexp }
+// A followUpReportRule is a report that only follows from an earlier report of the same process.
+// The crash is named after the earlier report.
+type followUpReportRule struct{ effect, cause *regexp.Regexp }
 
-var followUpReports = []followUpReport{
+var followUpReports = []followUpReportRule{
 	{ // Erlang stops when the supervisors of a crashed process have given up.
 		re(`^.*(Kernel pid terminated|Crash dump )`),
 		re(`CRASH REPORT|crasher:| terminating|^\{"Kernel pid terminated`),
@@ -37,9 +37,9 @@ const (
 // assignSignature gives a report its signature, which is that of its cause if the report is a
 // consequence.
 func (s *Scanner) assignSignature(o *logReport) {
-	text := s.maskedText(o)
+	text := s.textWithoutSecrets(o)
 	o.Signature = signatureOf(text)
-	i := slices.IndexFunc(followUpReports, func(c followUpReport) bool { return c.effect.MatchString(text) })
+	i := slices.IndexFunc(followUpReports, func(c followUpReportRule) bool { return c.effect.MatchString(text) })
 	if i < 0 {
 		return
 	}
@@ -49,7 +49,7 @@ func (s *Scanner) assignSignature(o *logReport) {
 		if !earlier.precedes(o.Incident, followUpDelayMax) || s.hasExitBetween(earlier.Incident, o.Incident) {
 			return
 		}
-		isCause, text := c.cause.MatchString(earlier.lines[0]), s.maskedText(earlier)
+		isCause, text := c.cause.MatchString(earlier.lines[0]), s.textWithoutSecrets(earlier)
 		hasPlace := parseStack(text).inStoreCode || rustPanic.MatchString(text)
 		switch {
 		case earlier.Type == Fatal && isCause:
@@ -64,9 +64,9 @@ func (s *Scanner) assignSignature(o *logReport) {
 	}
 }
 
-// maskedText returns the whole text of a report, without secrets.
-func (s *Scanner) maskedText(o *logReport) string {
-	return strings.Join(s.maskLines(o.linesThroughTrace()), "\n")
+// textWithoutSecrets returns the whole text of a report, without secrets.
+func (s *Scanner) textWithoutSecrets(o *logReport) string {
+	return strings.Join(s.maskSecrets(o.linesThroughTrace()), "\n")
 }
 
 // hasExitBetween reports whether the node's process has exited between two lines of its log.

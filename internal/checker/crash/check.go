@@ -50,7 +50,7 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	f := harness.Finding{Checker: Name, Verdict: harness.Valid}
 	incidents, err := Incidents(h)
 	if err == nil {
-		err = recordCoverage(&f, h)
+		err = recordMonitoringCoverage(&f, h)
 	}
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -97,15 +97,15 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return f
 }
 
-// recordCoverage records in f how many log lines and processes were observed, and adds a warning
-// for everything that could not be observed.
-func recordCoverage(f *harness.Finding, h []harness.Op) error {
+// recordMonitoringCoverage records in f how many log lines and processes were observed, and adds a
+// warning for everything that could not be observed.
+func recordMonitoringCoverage(f *harness.Finding, h []harness.Op) error {
 	lines, processes := 0, 0
 	for _, op := range h {
 		if !isFinalResult(op, WatchOp) {
 			continue
 		}
-		var w Watch
+		var w NodeObservation
 		if err := json.Unmarshal(op.Result, &w); err != nil {
 			return decodeError(op, err)
 		}

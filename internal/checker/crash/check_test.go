@@ -23,7 +23,7 @@ func historyOf(f harness.Fault, incidents ...Incident) (h []harness.Op) {
 		}
 	}
 
-	h = append(h, HistoryLines("n1", Watch{Lines: 9, Processes: true}, incidents)...)
+	h = append(h, HistoryLines("n1", NodeObservation{Lines: 9, Processes: true}, incidents)...)
 	for i := range h {
 		h[i].Index = i
 	}

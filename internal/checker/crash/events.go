@@ -54,7 +54,7 @@ func (s *Scanner) countEvents(atLine Incident, line string) {
 
 // AddEvents adds the bursts that a scanner has found. An event that never occurred gets an empty
 // entry, which records that the log was searched for it.
-func (w *Watch) AddEvents(s *Scanner) {
+func (w *NodeObservation) AddEvents(s *Scanner) {
 	for name := range s.events {
 		if w.Events == nil {
 			w.Events = map[string][]EventBurst{}
@@ -68,7 +68,7 @@ func (w *Watch) AddEvents(s *Scanner) {
 func LoggedEvents(h []harness.Op) (events []harness.LoggedEvent) {
 	bursts := map[string][]EventBurst{}
 	for _, op := range h {
-		var w Watch
+		var w NodeObservation
 		if isFinalResult(op, WatchOp) && json.Unmarshal(op.Result, &w) == nil { // the checker reports errors
 			for name, more := range w.Events {
 				bursts[name] = append(bursts[name], more...)

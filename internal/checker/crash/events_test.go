@@ -19,7 +19,7 @@ func TestEventsAreCountedByTheFaultsAroundThem(t *testing.T) {
 			s.Add(2*i+1, at*time.Second, 0, "became leader of nothing")
 			s.Add(2*i+2, at*time.Second, 0, "\x1b[32mbecame leader\x1b[0m\r")
 		}
-		var w Watch
+		var w NodeObservation
 		w.AddEvents(s)
 		h = append(h, HistoryLines(n, w, s.Finish())...)
 	}
@@ -41,7 +41,7 @@ func TestFloodOfEventsKeepsTheHistorySmall(t *testing.T) {
 	for i := range lines {
 		s.countEvents(Incident{At: time.Duration(i) * time.Hour / lines}, "hint")
 	}
-	var w Watch
+	var w NodeObservation
 	w.AddEvents(s)
 	if got := LoggedEvents(HistoryLines("n1", w, nil))[1]; got.Count != lines || len(w.Events["handoff"]) > 1000 {
 		t.Errorf("got %+v in %d bursts, want %d lines in at most 1000", got, len(w.Events["handoff"]), lines)

@@ -12,7 +12,7 @@ import (
 
 // Functions of history lines. Their completions have a result.
 const (
-	WatchOp    = "watch"    // one for each node; the result is a [Watch]
+	WatchOp    = "watch"    // one for each node; the result is a [NodeObservation]
 	IncidentOp = "incident" // the result is an [Incident]
 )
 
@@ -20,8 +20,8 @@ const (
 // deleted from outside the run.
 const EvictionFaultName = "evicted"
 
-// A Watch says what was observed of a node.
-type Watch struct {
+// A NodeObservation says what was observed of a node.
+type NodeObservation struct {
 	Lines     int      `json:"lines"`               // how many lines of logs were searched
 	Processes bool     `json:"processes,omitempty"` // exits could be seen
 	Problems  []string `json:"problems,omitempty"`  // what could not be observed
@@ -93,7 +93,7 @@ type Incident struct {
 }
 
 // HistoryLines returns the history lines for a node, without indices and times.
-func HistoryLines(n harness.NodeID, w Watch, incidents []Incident) (lines []harness.Op) {
+func HistoryLines(n harness.NodeID, w NodeObservation, incidents []Incident) (lines []harness.Op) {
 	add := func(f string, result any) {
 		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: f, Node: n}
 		done := op

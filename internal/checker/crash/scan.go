@@ -178,16 +178,16 @@ func (s *Scanner) closeReport() {
 	}
 
 	if mayBeCrash {
-		s.keepCrash(o, s.maskLines(lines))
+		s.keepCrash(o, s.maskSecrets(lines))
 	} else {
-		s.keepException(o, lines)
+		s.keepSurvivedException(o, lines)
 	}
 	s.earlierReports = append(s.earlierReports[max(0, len(s.earlierReports)+1-earlierReportsMax):], o)
 }
 
 // keepCrash keeps a report that a process may have died of. lines are its whole, masked text.
 func (s *Scanner) keepCrash(o *logReport, lines []string) {
-	o.fillFromReport(s.maskLines(o.headLines()))
+	o.fillFromReport(s.maskSecrets(o.headLines()))
 	o.Text = excerpt(lines)
 	if genericHeading.MatchString(o.Message) {
 		o.Message = plaintext.Truncate(messageOf(strings.Join(lines, "\n")), lineWidthMax)
@@ -197,25 +197,25 @@ func (s *Scanner) keepCrash(o *logReport, lines []string) {
 	s.keepIncident(o.Incident, repeatsMax)
 }
 
-// keepException keeps a report that the process has survived. A store may log the same stack trace
-// for each request, so repetitions are counted without being parsed.
-func (s *Scanner) keepException(o *logReport, lines []string) {
+// keepSurvivedException keeps a report that the process has survived. A store may log the same
+// stack trace for each request, so repetitions are counted without being parsed.
+func (s *Scanner) keepSurvivedException(o *logReport, lines []string) {
 	trace := slices.DeleteFunc(slices.Clone(lines), isUnindented)
 	hash := sha256.Sum256([]byte(strings.Join(trace, "\n")))
 	if c := s.repeatsByTraceHash[hash]; c != nil && c.count >= examplesMax {
 		s.found[c.last].Repeats++
 		return
 	}
-	o.fillFromReport(s.maskLines(lines))
+	o.fillFromReport(s.maskSecrets(lines))
 	c := s.keepIncident(o.Incident, examplesMax)
 	if len(s.repeatsByTraceHash) < cachedTracesMax && slices.ContainsFunc(trace, sourcePosition.MatchString) {
 		s.repeatsByTraceHash[hash] = c
 	}
 }
 
-// maskLines removes secrets from lines. It masks the lines as one text, because a secret may span
+// maskSecrets removes secrets from lines. It masks the lines as one text, because a secret may span
 // several lines. Call it before clipping, which could cut a secret in two.
-func (s *Scanner) maskLines(lines []string) []string {
+func (s *Scanner) maskSecrets(lines []string) []string {
 	if s.Mask == nil {
 		return lines
 	}
@@ -277,7 +277,7 @@ func (s *Scanner) keepIncident(in Incident, limit int) *repeatCount {
 func (s *Scanner) attachLinesToExits(at time.Duration) {
 	for ; s.exitsPassed < len(s.processExits) && s.processExits[s.exitsPassed].At < at; s.exitsPassed++ {
 		if end := &s.processExits[s.exitsPassed]; end.Log == "" && len(s.recentLines) > 0 {
-			end.Log, end.Line, end.Text = s.log, s.lastLine, excerpt(s.maskLines(s.recentLines))
+			end.Log, end.Line, end.Text = s.log, s.lastLine, excerpt(s.maskSecrets(s.recentLines))
 		}
 	}
 }

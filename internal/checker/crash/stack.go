@@ -32,7 +32,7 @@ var (
 		libraryFrame: re(`@v\d|/vendor/|/usr/(local|lib)/go[^/]*/src/|_cgo_gotypes|^\s*(panic\(|` +
 			`(bufio|bytes|compress|container|context|crypto|database|encoding|fmt|hash|internal|io|` +
 			`log|maps|math|net|os|reflect|regexp|runtime|slices|sort|strconv|strings|sync|time)[./])`),
-		sections: failedGoroutine,
+		sections: failedGoroutineStack,
 		shorten:  func(function, _ string) string { return path.Base(function) },
 	}
 	javaTrace = traceFormat{
@@ -191,9 +191,9 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 var standardFrame = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
 	`|/rustc/|\d: +(std|core)::|/lib(64)?/python[\d.]+/[\w/]+\.py"|"<frozen `)
 
-// failedGoroutine returns the stack of the first goroutine. If a deferred function has panicked
-// again, the stack begins at the first panic.
-func failedGoroutine(report string) []string {
+// failedGoroutineStack returns the stack of the first goroutine. If a deferred function has
+// panicked again, the stack begins at the first panic.
+func failedGoroutineStack(report string) []string {
 	if at := goroutineStart.FindStringIndex(report); at != nil {
 		report = report[at[1]:]
 	}

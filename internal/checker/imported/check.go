@@ -78,15 +78,15 @@ func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []har
 
 func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Result, []harness.Op, error) {
 	m := c.modelFor(l.ops)
-	coverage := c.newWriteCoverage(m)
+	coverage := c.newReadBackCoverage(m)
 	h, changes, err := c.normalizeHistory(m, l, coverage)
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
 	res := runner.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
-		coverage.adjustVerdict(&res)
+		coverage.downgradeIfUntested(&res)
 	}
-	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.usageHints(m, res, h))
+	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.misconfigurationHints(m, res, h))
 	return res, h, nil
 }

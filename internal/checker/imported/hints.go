@@ -10,9 +10,9 @@ import (
 	"cartwheel/internal/text/plaintext"
 )
 
-// usageHints returns advice for an invalid verdict that a wrong model or a missing flag may
-// explain.
-func (o Options) usageHints(m checker.Model, res harness.Result, h []harness.Op) (hints []string) {
+// misconfigurationHints returns advice for an invalid verdict that a wrong model or a missing flag
+// may explain.
+func (o Options) misconfigurationHints(m checker.Model, res harness.Result, h []harness.Op) (hints []string) {
 	switch {
 	case res.Verdict != harness.Invalid:
 	case m.Name == "counter" && res.Findings[0].Counts[checker.ImpossibleCount] == 0:

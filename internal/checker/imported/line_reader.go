@@ -16,7 +16,7 @@ import (
 type normalizingReader struct {
 	in        *history.Reader
 	model     checker.Model
-	coverage  *writeCoverage
+	coverage  *readBackCoverage
 	clock     history.Clock
 	processes history.Processes
 	lines     int
@@ -31,7 +31,7 @@ func (c *Checker) newNormalizingReader(file io.ReaderAt, lastReads map[readID]in
 	return &normalizingReader{
 		in:        history.NewReader(io.NewSectionReader(file, 0, math.MaxInt64)),
 		model:     c.model,
-		coverage:  c.newWriteCoverage(c.model),
+		coverage:  c.newReadBackCoverage(c.model),
 		lastReads: lastReads,
 		// New process numbers start high, because the file's highest one is not yet known.
 		processes: history.Processes{Next: 1 << 30},
@@ -75,6 +75,6 @@ func (r *normalizingReader) isSupersededReplicaRead(op *harness.Op) bool {
 
 // annotateResult adds what the reader has noticed to the result of the check.
 func (r *normalizingReader) annotateResult(o Options, res *harness.Result) {
-	r.coverage.adjustVerdict(res)
+	r.coverage.downgradeIfUntested(res)
 	res.Reasons = slices.Concat(res.Reasons, r.in.Notes(), o.clockNotes(&r.clock), r.processes.Notes())
 }

@@ -15,7 +15,7 @@ import (
 // normalizeHistory puts the operations in order, and gives them increasing times and our function
 // names. It passes each operation to coverage.add, and returns notes on what it changed.
 func (o Options) normalizeHistory(
-	m checker.Model, l loadedHistory, coverage *writeCoverage,
+	m checker.Model, l loadedHistory, coverage *readBackCoverage,
 ) (_ []harness.Op, notes []string, err error) {
 	sorted, err := o.sortByTimeIfNeeded(l)
 	if err != nil {

@@ -52,7 +52,7 @@ func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err
 	}
 	options := edn.Options{
 		Independent: o.Independent, Shape: shape, Indexed: &h.indexed,
-		Sessions: isolation.IsSession(harness.ConsistencyModel(o.Isolation)),
+		Sessions: isolation.IsSessionModel(harness.ConsistencyModel(o.Isolation)),
 	}
 	switch {
 	case !beginsLikeJSON.Match(head), edn.Is(head):
@@ -160,7 +160,7 @@ func (r *sizeLimitedReader) Read(p []byte) (int, error) {
 	// Operations need not have lines of their own, but each names its process. Most bytes are syntax.
 	r.size.Lines += bytes.Count(p[:n], []byte("process"))
 	r.size.Bytes += int64(n / 4)
-	if err := r.size.CheckFits(r.memoryBytes); err != nil {
+	if err := r.size.CheckFitsInMemory(r.memoryBytes); err != nil {
 		return 0, err
 	}
 	return n, err

@@ -88,7 +88,7 @@ func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Resu
 
 	res := runner.CheckModelBatches(ctx, c.model.Name, c.model.Checkers(), c.model.Unique, h, c.Budget)
 	in.annotateResult(c.Options, &res)
-	res.Reasons = append(res.Reasons, c.usageHints(c.model, res, h.Excerpt(res.Findings...))...)
+	res.Reasons = append(res.Reasons, c.misconfigurationHints(c.model, res, h.Excerpt(res.Findings...))...)
 	return res, nil
 }
 

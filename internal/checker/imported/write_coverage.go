@@ -10,9 +10,9 @@ import (
 	"cartwheel/harness/checker"
 )
 
-// A writeCoverage finds out, line by line, whether a history tests its writes at all. Every store
-// passes a check of a history in which no read could have missed a write.
-type writeCoverage struct {
+// A readBackCoverage finds out, line by line, whether a history tests its writes at all. Every
+// store passes a check of a history in which no read could have missed a write.
+type readBackCoverage struct {
 	model   checker.Model
 	initial string // the initial value of registers; reading it does not test a write
 
@@ -36,12 +36,12 @@ type readID struct {
 	node    harness.NodeID
 }
 
-func (o Options) newWriteCoverage(m checker.Model) *writeCoverage {
-	return &writeCoverage{model: m, initial: o.Initial, keys: map[string]*keyWrites{}, openReads: map[readID]int{}}
+func (o Options) newReadBackCoverage(m checker.Model) *readBackCoverage {
+	return &readBackCoverage{model: m, initial: o.Initial, keys: map[string]*keyWrites{}, openReads: map[readID]int{}}
 }
 
 // add records the next line of the history.
-func (b *writeCoverage) add(op *harness.Op) {
+func (b *readBackCoverage) add(op *harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
 		if reads = op.F == harness.ReplicaRead && b.model.Name != "2-atomic-register"; !reads {
@@ -76,7 +76,7 @@ func (b *writeCoverage) add(op *harness.Op) {
 }
 
 // isNoOpWrite reports whether a write leaves its key as it is, so that no read can miss it.
-func (b *writeCoverage) isNoOpWrite(op *harness.Op, k *keyWrites) bool {
+func (b *readBackCoverage) isNoOpWrite(op *harness.Op, k *keyWrites) bool {
 	switch {
 	case op.F == harness.Add:
 		return strings.HasSuffix(b.model.Name, "counter") && op.Element == "0"
@@ -89,7 +89,7 @@ func (b *writeCoverage) isNoOpWrite(op *harness.Op, k *keyWrites) bool {
 }
 
 // showsWrite reports whether a read returned something other than the state before all writes.
-func (b *writeCoverage) showsWrite(op *harness.Op) bool {
+func (b *readBackCoverage) showsWrite(op *harness.Op) bool {
 	if op.F == harness.CAS {
 		return op.Kind == harness.OK && op.Element != b.initial
 	}
@@ -107,9 +107,10 @@ func (b *writeCoverage) showsWrite(op *harness.Op) bool {
 	})
 }
 
-// adjustVerdict makes a valid result unknown if no write was tested. For sets, lists and counters,
-// where every write remains visible, it also notes how many writes had no read after them.
-func (b *writeCoverage) adjustVerdict(res *harness.Result) {
+// downgradeIfUntested makes a valid result unknown if no write was tested. For sets, lists and
+// counters, where every write remains visible, it also notes how many writes had no read after
+// them.
+func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 	if res.Verdict != harness.Valid {
 		return
 	}

@@ -33,7 +33,7 @@ type BankOptions struct {
 // BankChecker returns a checker of the invariant of Jepsen's bank test: transfers never change the
 // total. The [BankModels] preserve this invariant.
 func BankChecker(o BankOptions) harness.Checker {
-	return minimalEvidenceChecker{finding.NewChecker("bank", o.check)}
+	return alreadyMinimalChecker{finding.NewChecker("bank", o.check)}
 }
 
 // isBalancesRead reports whether a line belongs to a read of all accounts, by a client or at the
@@ -93,7 +93,7 @@ func (o BankOptions) check(_ context.Context, h []harness.Op) harness.Finding {
 		var balances []*int64
 		if json.Unmarshal(done.Result, &balances) != nil || len(balances) != len(done.Keys) {
 			return finding.Unknown("%s: want an integer for each of the %d keys, got %.80s",
-				describeLocation(&done), len(done.Keys), done.Result)
+				describeLineOrIndex(&done), len(done.Keys), done.Result)
 		}
 
 		var total int64

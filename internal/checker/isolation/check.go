@@ -36,15 +36,15 @@ func Checker(o Options) harness.Checker {
 		}
 		return a.check(ctx, wanted)
 	}
-	return minimalEvidenceChecker{finding.NewChecker(string(o.Model), check)}
+	return alreadyMinimalChecker{finding.NewChecker(string(o.Model), check)}
 }
 
-// minimalEvidenceChecker marks a checker whose anomalies already contain only the operations that
+// alreadyMinimalChecker marks a checker whose anomalies already contain only the operations that
 // prove them.
-type minimalEvidenceChecker struct{ harness.Checker }
+type alreadyMinimalChecker struct{ harness.Checker }
 
 // ExplainsMinimally tells the runner not to search for a small counterexample.
-func (minimalEvidenceChecker) ExplainsMinimally() {}
+func (alreadyMinimalChecker) ExplainsMinimally() {}
 
 func (a *analysis) check(ctx context.Context, wanted model) harness.Finding {
 	found := finding.Collect(finding.Terms{Promised: wanted.forbids}, AnomalyKinds()...)

@@ -124,12 +124,12 @@ func (a *analysis) loadSteps(t *transaction) error {
 	requested, err := a.decodeSteps(t.inv.Args, false)
 	onlyResult := t.committed && len(t.inv.Args) == 0
 	if err != nil && !onlyResult {
-		return fmt.Errorf("%s: %w: %.80s", describeLocation(t.inv), err, t.inv.Args)
+		return fmt.Errorf("%s: %w: %.80s", describeLineOrIndex(t.inv), err, t.inv.Args)
 	}
 
 	answered, err := a.decodeSteps(t.done.Result, t.committed)
 	if err != nil && t.committed {
-		return fmt.Errorf("%s: %w: %.80s", describeLocation(t.done), err, t.done.Result)
+		return fmt.Errorf("%s: %w: %.80s", describeLineOrIndex(t.done), err, t.done.Result)
 	}
 
 	repeated := requested
@@ -141,7 +141,7 @@ func (a *analysis) loadSteps(t *transaction) error {
 	if !onlyResult && !slices.EqualFunc(repeated, answered, sameStep) {
 		return fmt.Errorf("%s: completion does not repeat its invocation of %s: "+
 			"the steps were %.200s and are %.200s",
-			describeLocation(t.done), describeLocation(t.inv), t.inv.Args, t.done.Result)
+			describeLineOrIndex(t.done), describeLineOrIndex(t.inv), t.inv.Args, t.done.Result)
 	}
 	if t.steps = answered; !t.committed {
 		t.steps = slices.DeleteFunc(requested, func(o microOp) bool { return o.wrote == nil })
@@ -149,9 +149,9 @@ func (a *analysis) loadSteps(t *transaction) error {
 	return nil
 }
 
-// describeLocation names an operation by its line in the file, or by its index if it came from no
-// file.
-func describeLocation(op *harness.Op) string {
+// describeLineOrIndex names an operation by its line in the file, or by its index if it came from
+// no file.
+func describeLineOrIndex(op *harness.Op) string {
 	if op.Line > 0 {
 		return fmt.Sprint("line ", op.Line)
 	}

@@ -116,9 +116,9 @@ func modelNamed(name harness.ConsistencyModel) (m model, ok bool) {
 	return models[i], true
 }
 
-// IsSession reports whether a model is one of the strong session models, which respect the order of
-// each client's transactions but not real time.
-func IsSession(name harness.ConsistencyModel) bool {
+// IsSessionModel reports whether a model is one of the strong session models, which respect the
+// order of each client's transactions but not real time.
+func IsSessionModel(name harness.ConsistencyModel) bool {
 	m, _ := modelNamed(name)
 	return m.ordering == processOrder
 }

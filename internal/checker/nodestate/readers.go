@@ -15,15 +15,15 @@ import (
 type FinalReadSummary struct {
 	// Failed has the keys with an acknowledged write whose last read has failed on every node. The
 	// key with the latest failure comes first. Reads that the runner has skipped do not count.
-	Failed []FailedKey
+	Failed []UnreadableKey
 	// ReadableKey is a key whose last read has succeeded on every node, or "".
 	ReadableKey string
 	// LastRecovery is the last time at which a node read a key that it had failed to read, or 0.
 	LastRecovery time.Duration
 }
 
-// A FailedKey is a key that no node could read.
-type FailedKey struct {
+// An UnreadableKey is a key that no node could read.
+type UnreadableKey struct {
 	Key         string
 	Nodes       []harness.NodeID // sorted
 	LastFailure *harness.Op
@@ -39,7 +39,7 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 	failures := make(map[string]map[harness.NodeID]*harness.Op) // that no success has followed
 	for op := range h.Lines() {
 		switch {
-		case !isFinalResponse(op), strings.HasPrefix(op.Error, NotSentPrefix):
+		case !isFinalReadCompletion(op), strings.HasPrefix(op.Error, NotSentPrefix):
 		case op.Kind != harness.OK:
 			if failures[op.Key] == nil {
 				failures[op.Key] = make(map[harness.NodeID]*harness.Op)
@@ -61,7 +61,7 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 					written[key] = true
 				}
 			}
-		case !isFinalResponse(op):
+		case !isFinalReadCompletion(op):
 		case len(failures[op.Key]) > 0 && failures[op.Key][op.Node] == nil:
 			mayBeReadable[op.Key] = true
 		case len(failures[op.Key]) == 0 && op.Kind == harness.OK && op.Index >= lastRead:
@@ -73,20 +73,20 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 	for key, byNode := range failures {
 		if written[key] && !mayBeReadable[key] {
 			last := slices.MaxFunc(slices.Collect(maps.Values(byNode)), byIndex)
-			reads.Failed = append(reads.Failed, FailedKey{key, slices.Sorted(maps.Keys(byNode)), last})
+			reads.Failed = append(reads.Failed, UnreadableKey{key, slices.Sorted(maps.Keys(byNode)), last})
 		}
 	}
-	slices.SortFunc(reads.Failed, func(a, b FailedKey) int { return byIndex(b.LastFailure, a.LastFailure) })
+	slices.SortFunc(reads.Failed, func(a, b UnreadableKey) int { return byIndex(b.LastFailure, a.LastFailure) })
 	return reads
 }
 
 // HasFailedFinalRead reports whether any final read has not succeeded. It does not read the history.
 func HasFailedFinalRead(h *batch.History) bool {
 	return slices.ContainsFunc(h.Outline(), func(op harness.Op) bool {
-		return isFinalResponse(&op) && op.Kind != harness.OK
+		return isFinalReadCompletion(&op) && op.Kind != harness.OK
 	})
 }
 
-func isFinalResponse(op *harness.Op) bool {
+func isFinalReadCompletion(op *harness.Op) bool {
 	return op.F == harness.ReplicaRead && op.Kind != harness.Invoke
 }

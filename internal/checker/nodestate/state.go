@@ -153,9 +153,9 @@ func (all States) UnavailableDamagedNodes() []harness.NodeID {
 	})
 }
 
-// DescribeDamaged returns a clause that names the damaged nodes that do not serve, or "" if there
-// are none.
-func (all States) DescribeDamaged() string {
+// DescribeDamagedAndDown returns a clause that names the damaged nodes that do not serve, or "" if
+// there are none.
+func (all States) DescribeDamagedAndDown() string {
 	down := all.UnavailableDamagedNodes()
 	if len(down) == 0 {
 		return ""

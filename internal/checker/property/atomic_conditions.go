@@ -65,7 +65,7 @@ func checkAtomicConditions(keys iter.Seq[*keyHistory]) harness.Finding {
 
 			switch {
 			case len(winners) == 0 || len(winners) == 1 && !refused: // the store has decided no contest
-			case k.mayHoldAgain(writes[0].inv.Element):
+			case k.mayReturnToValue(writes[0].inv.Element):
 				count.Exempt("that another write may have made true again")
 			case len(winners) == 1:
 				count.Pass()
@@ -145,10 +145,10 @@ func (k *keyHistory) writesSharingCondition() (groups [][]*operation) {
 	return slices.DeleteFunc(groups, func(writes []*operation) bool { return len(writes) < 2 })
 }
 
-// mayHoldAgain reports whether a key may rightly return to a value, or to absence if the value is
-// empty. That includes the value of an unconditional put: stores such as Cassandra do not order
+// mayReturnToValue reports whether a key may rightly return to a value, or to absence if the value
+// is empty. That includes the value of an unconditional put: stores such as Cassandra do not order
 // those with conditional writes.
-func (k *keyHistory) mayHoldAgain(value string) bool {
+func (k *keyHistory) mayReturnToValue(value string) bool {
 	sources := 0
 	for _, w := range k.ops {
 		switch {

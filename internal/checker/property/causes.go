@@ -41,7 +41,7 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 		return
 	}
 
-	loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end}
+	loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
 	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
@@ -58,12 +58,13 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 	} else {
 		a.Story = slices.Insert(a.Story, 1, text)
 	}
-	loss.Explain(a, faults)
+	loss.AttributeToFaults(a, faults)
 }
 
-// ExplainMissedWrite puts a simpler account at the start of the explanation of a non-linearizable
-// register. It does so only if the anomaly's evidence is a read that lacks an acknowledged put.
-func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
+// PrependMissedWriteStory puts a simpler account at the start of the explanation of a
+// non-linearizable register. It does so only if the anomaly's evidence is a read that lacks an
+// acknowledged put.
+func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
 	if a.Kind != notLinearizable {
 		return
 	}
@@ -101,9 +102,9 @@ func ExplainMissedWrite(a *harness.Anomaly, h []harness.Op) {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
 				story.Subject(*w.inv), k.name, story.Time(w.end), describeReadTime(r), k.describeRead(r))}
-			loss := cause.LostWrite{Sent: w.inv.Time, Acked: w.end, MissedAt: r.end}
+			loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: r.end}
 			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
-			loss.Explain(&plain, faults)
+			loss.AttributeToFaults(&plain, faults)
 		}
 	}
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults

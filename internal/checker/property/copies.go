@@ -49,7 +49,7 @@ type replicasCheck struct {
 	durabilityDoubts []string // why the claim of durable replicas could not be decided
 
 	convergenceWaitOver bool // the wait for the copies to converge is over
-	undecided           undecidedKeys
+	undecided           undecidedKeyCounts
 	replication         replicationCounts
 
 	comparedReadPairs, pairsAcrossCrash int // pairs of successive reads of a copy

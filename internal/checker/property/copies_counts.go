@@ -31,9 +31,9 @@ func (k *sampledKey) addTotalsAtRead(read *operation) addTotals {
 	return adds
 }
 
-// committedCount returns the part of a count that the store cannot roll back: the count minus the
-// adds that were not acknowledged when the read ended.
-func (k *sampledKey) committedCount(read *operation) int {
+// countWithoutUnackedAdds returns the part of a count that the store cannot roll back: the count
+// minus the adds that were not acknowledged when the read ended.
+func (k *sampledKey) countWithoutUnackedAdds(read *operation) int {
 	return max(0, read.number-k.addTotalsAtRead(read).unacknowledged)
 }
 
@@ -41,7 +41,7 @@ func (k *sampledKey) committedCount(read *operation) int {
 // rollback of unacknowledged adds explains. It then returns the last add that was acknowledged by
 // the end of held, and otherwise nil.
 func (k *sampledKey) lastAddIfCountFell(held, now *operation) *operation {
-	if now.number < k.committedCount(held) {
+	if now.number < k.countWithoutUnackedAdds(held) {
 		return k.addTotalsAtRead(held).last
 	}
 	return nil
@@ -74,7 +74,7 @@ func (s *copySamples) counterReadBefore(k *sampledKey, later, add *operation) *o
 func (s *copySamples) countLacksAdd(k *sampledKey, read, add *operation) bool {
 	least := add.number
 	if held := s.counterReadBefore(k, read, add); held != nil {
-		least += k.committedCount(held)
+		least += k.countWithoutUnackedAdds(held)
 	}
 	return read.number < least
 }

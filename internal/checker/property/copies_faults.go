@@ -145,9 +145,9 @@ func (s *copySamples) faultKeepingDown(n harness.NodeID, from, to time.Duration)
 	return nil
 }
 
-// hadClockFault reports whether a fault has set a clock before a time. A healed fault counts too,
+// hadClockFaultBy reports whether a fault has set a clock before a time. A healed fault counts too,
 // because its effect lives on in logical clocks and in timestamps that lie in the future.
-func (s *copySamples) hadClockFault(at time.Duration) bool {
+func (s *copySamples) hadClockFaultBy(at time.Duration) bool {
 	return slices.ContainsFunc(s.skews, func(p *faultPeriod) bool { return p.from <= at })
 }
 

@@ -42,12 +42,12 @@ func (s *copySamples) computeCausalOrder(ctx context.Context, h []harness.Op) {
 // mayEarlierWriteWin reports whether, by the given time, an earlier write may have won against a
 // later write. Last-write-wins allows that, and so does clock skew in a store without siblings.
 func (s *copySamples) mayEarlierWriteWin(at time.Duration) bool {
-	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFault(at)
+	return s.terms.Promise.Base() == harness.LastWriteWins || !s.keepsSiblings() && s.hadClockFaultBy(at)
 }
 
-// mayLoseAdds reports whether one version of a set, list or counter may have replaced another.
-func (s *copySamples) mayLoseAdds(at time.Duration) bool {
-	return AllowsAnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFault(at)
+// mayOverwriteAdds reports whether one version of a set, list or counter may have replaced another.
+func (s *copySamples) mayOverwriteAdds(at time.Duration) bool {
+	return AllowsAnyWinner(s.terms, Counter) || !s.keepsSiblings() && s.hadClockFaultBy(at)
 }
 
 // mayReplace reports whether the write "by" may have replaced the write w on a replica, at or
@@ -74,7 +74,7 @@ func (s *copySamples) supersedes(replacement, w *operation) bool {
 // mayBeOlderThan reports whether, at the given time, the store may consider w to be older than age.
 // Any age is possible once a fault may have set a clock.
 func (s *copySamples) mayBeOlderThan(w *operation, age, at time.Duration) bool {
-	return at >= w.inv.Time+age || s.hadClockFault(at) || s.hadScriptFault(w.inv.Time, at)
+	return at >= w.inv.Time+age || s.hadClockFaultBy(at) || s.hadScriptFault(w.inv.Time, at)
 }
 
 // mayTombstoneBeCollected reports whether the tombstone of a delete may be gone by a time.
@@ -131,7 +131,7 @@ func (s *copySamples) copyLacksWrite(k *sampledKey, read, w *operation) bool {
 	}
 
 	switch {
-	case k.typ != Register && s.mayLoseAdds(read.end):
+	case k.typ != Register && s.mayOverwriteAdds(read.end):
 		return isEmptyCopy(read)
 	case k.typ == Counter:
 		return s.countLacksAdd(k, read, w)

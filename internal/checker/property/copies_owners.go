@@ -158,18 +158,18 @@ func largestEqualGroup(copies []*operation) (most int) {
 	return most
 }
 
-// undecidedKeys counts the keys whose copies neither confirm nor refute convergence.
-type undecidedKeys struct {
+// undecidedKeyCounts counts the keys whose copies neither confirm nor refute convergence.
+type undecidedKeyCounts struct {
 	late, spare, unread int
 	readError           string // of the first unread key
 }
 
-func (u *undecidedKeys) addUnread(failed *operation) {
+func (u *undecidedKeyCounts) addUnread(failed *operation) {
 	u.unread++
 	u.readError = cmp.Or(u.readError, fmt.Sprintf("%s: %q", failed.inv.Node, failed.done.Error))
 }
 
-func (u *undecidedKeys) unreadDoubt() string {
+func (u *undecidedKeyCounts) unreadDoubt() string {
 	return fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(u.unread, "key", "keys"), u.readError)
 }
 

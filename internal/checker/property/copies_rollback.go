@@ -88,7 +88,7 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 // showsAckedWrite reports whether a copy shows an acknowledged write, and so has something to lose.
 func (k *sampledKey) showsAckedWrite(held *operation) bool {
 	if k.typ == Counter {
-		return !k.decremented && k.committedCount(held) > 0
+		return !k.decremented && k.countWithoutUnackedAdds(held) > 0
 	}
 	return slices.ContainsFunc(k.acked, func(w *operation) bool {
 		return w.end <= held.end && (slices.Contains(held.shown, w.value) || w.isDelete() && isEmptyCopy(held))
@@ -185,7 +185,7 @@ func (s *copySamples) earlierReadOfRevivedValue(
 // again, see [copySamples.earlierReadOfRevivedValue].
 func (s *copySamples) findDroppedWrite(k *sampledKey, held, now *operation, returned bool) *operation {
 	if k.typ == Counter {
-		if s.mayLoseAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
+		if s.mayOverwriteAdds(now.end) && now.number > 0 || k.decremented || len(k.deletes) > 0 {
 			return nil
 		}
 		return k.lastAddIfCountFell(held, now)

@@ -24,15 +24,15 @@ import (
 // Only the last round of reads counts, so a store may rely on read repair.
 func LocalCopiesChecker(terms harness.Terms) harness.Checker {
 	return batch.NewChecker("local-copies", func(ctx context.Context, h *batch.History) harness.Finding {
-		return collectSamples(ctx, terms, h).checkCopies(ctx)
+		return collectSamples(ctx, terms, h).checkStaleCopies(ctx)
 	})
 }
 
 type readableCopiesKey struct{}
 
-// WithReadableCopies tells [KeysWithSuspectCopies] that the store supports get-local, which a
+// WithGetLocalSupport tells [KeysWithSuspectCopies] that the store supports get-local, which a
 // single batch of keys may not show.
-func WithReadableCopies(ctx context.Context) context.Context {
+func WithGetLocalSupport(ctx context.Context) context.Context {
 	return context.WithValue(ctx, readableCopiesKey{}, true)
 }
 
@@ -90,11 +90,11 @@ func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (en
 	k.localReads = slices.DeleteFunc(k.localReads, func(r *operation) bool {
 		return refused[r.inv.Node] || owners != nil && !slices.Contains(owners, r.inv.Node)
 	})
-	return owners == nil && k.countCurrentCopies() >= max(1, s.terms.Replication.N)
+	return owners == nil && k.countUpToDateCopies() >= max(1, s.terms.Replication.N)
 }
 
-// countCurrentCopies counts the nodes whose last copy is what the last final reads show.
-func (k *keyHistory) countCurrentCopies() (n int) {
+// countUpToDateCopies counts the nodes whose last copy is what the last final reads show.
+func (k *keyHistory) countUpToDateCopies() (n int) {
 	r := FinalState{Type: Register}.classifyLastRound(k)
 	_, last := k.firstAndLastCopies()
 	for _, local := range last {
@@ -136,7 +136,7 @@ func (k *keyHistory) firstAndLastCopies() (first, last []*operation) {
 
 // staleCopies returns the state of the last final reads, and the local copies that hold a value
 // which those reads lack. Keys whose final reads disagree are left to the other checkers.
-func (k *keyHistory) staleCopies() (r finalRound, odd []*operation) {
+func (k *keyHistory) staleCopies() (r finalRoundOutcome, odd []*operation) {
 	if r = (FinalState{Type: Register}).classifyLastRound(k); !r.allAnswered || r.differ {
 		return r, nil
 	}
@@ -151,10 +151,10 @@ func copiesWithExtraValues(copies []*operation, read *operation) []*operation {
 	})
 }
 
-func (s *copySamples) checkCopies(ctx context.Context) harness.Finding {
+func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica)
 	var keys, read, late, exempt int
-	var undecided undecidedKeys
+	var undecided undecidedKeyCounts
 	supported := false
 	for k, enough := range s.keysAsRegisters() {
 		if ctx.Err() != nil {

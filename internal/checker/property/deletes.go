@@ -80,7 +80,7 @@ func (k *keyHistory) findResurrectedPut(reads []*operation) (put, del *operation
 
 // deleteHidingPut returns the delete before the lost put w, if all final reads show the key as
 // deleted. Otherwise it returns nil.
-func (k *keyHistory) deleteHidingPut(w *operation, f finalRound) *operation {
+func (k *keyHistory) deleteHidingPut(w *operation, f finalRoundOutcome) *operation {
 	if slices.ContainsFunc(f.reads, func(r *operation) bool { return len(r.shown) > 0 }) {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (k *keyHistory) deleteHidingPut(w *operation, f finalRound) *operation {
 }
 
 func (f FinalState) explainResurrected(
-	k *keyHistory, fr finalRound, put, del *operation, faults []timeline.Window,
+	k *keyHistory, fr finalRoundOutcome, put, del *operation, faults []timeline.Window,
 ) harness.Anomaly {
 	a := k.explainFinalReads(nil, fr, "")
 	showing := slices.DeleteFunc(slices.Clone(fr.reads), func(r *operation) bool {
@@ -109,7 +109,7 @@ func (f FinalState) explainResurrected(
 	return a
 }
 
-func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRound) harness.Anomaly {
+func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRoundOutcome) harness.Anomaly {
 	a := k.explainFinalReads(w, r, "the key is deleted on all nodes")
 	a.Ops = append(a.Ops, lineIndices(del)...)
 	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("Its last delete is older: %s ended %s before the put began.",

@@ -107,7 +107,7 @@ func (e Expiry) UnconvergedKeys(_ context.Context, h []harness.Op) (names []stri
 	keys, _ := groupByKey(Register, h) // no error: any response is a valid register value
 	c := e.newCheck(h)
 	for _, k := range keys {
-		c.confirmWrites(k)
+		c.confirmUnlessAppliedTwice(k)
 		f, acked := FinalState{}.classifyLastRound(k), c.ackedWritesOf(k)
 		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
 		if !f.allAnswered || slices.ContainsFunc(f.reads, misses) || f.differ && !c.mayDifferByExpiry(k, f) {
@@ -164,7 +164,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	return c
 }
 
-func (c *expiryCheck) confirmWrites(k *keyHistory) {
+func (c *expiryCheck) confirmUnlessAppliedTwice(k *keyHistory) {
 	if !c.doubles {
 		c.confirmIndeterminateWrites(k, c.model)
 	}
@@ -173,7 +173,7 @@ func (c *expiryCheck) confirmWrites(k *keyHistory) {
 func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	c, puts := e.newCheck(h.Outline()), make(putsByTTL)
 	for k := range keys {
-		c.confirmWrites(k)
+		c.confirmUnlessAppliedTwice(k)
 		puts.add(k)
 
 		reads := slices.Collect(k.successfulReads())
@@ -322,7 +322,7 @@ func (c *expiryCheck) writeMissedBy(acked *ackedWrites, r *operation) *operation
 	if !known || shown != nil && c.model == harness.LastWriteWins { // any write may win
 		return nil
 	}
-	return acked.successor(shown, r.inv.Time)
+	return acked.firstReplacingWrite(shown, r.inv.Time)
 }
 
 // countEarlyExpiryCase counts a pass if a value was read after half its TTL, or an exemption if its
@@ -468,7 +468,7 @@ func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) s
 }
 
 // mayDifferByExpiry reports whether the expiry of a value may explain that final reads differ.
-func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalRound) bool {
+func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalRoundOutcome) bool {
 	return slices.ContainsFunc(k.ops, func(w *operation) bool {
 		return slices.ContainsFunc(r.reads, w.isShownBy) && c.mayHaveExpired(w, r.reads[len(r.reads)-1].end)
 	})

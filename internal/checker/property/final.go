@@ -29,8 +29,8 @@ type FinalState struct {
 	TombstoneLifetime time.Duration
 }
 
-// A finalRound classifies a key after one round of final reads.
-type finalRound struct {
+// A finalRoundOutcome classifies a key after one round of final reads.
+type finalRoundOutcome struct {
 	reads       []*operation // the reads that succeeded
 	failed      []*operation // the reads that failed
 	allAnswered bool         // every node answered
@@ -39,7 +39,7 @@ type finalRound struct {
 	differ      bool
 }
 
-func (r finalRound) hasConverged() bool { return r.allAnswered && len(r.lost) == 0 && !r.differ }
+func (r finalRoundOutcome) hasConverged() bool { return r.allAnswered && len(r.lost) == 0 && !r.differ }
 
 // missingWrites returns the acknowledged writes that a final read should reflect but does not. For
 // registers and counters, whose reads do not list individual writes, it returns only the last
@@ -83,7 +83,7 @@ func (k *keyHistory) finalReadRounds() (all [][]*operation) {
 	return all
 }
 
-func (f FinalState) classifyRound(k *keyHistory, round []*operation) (fr finalRound) {
+func (f FinalState) classifyRound(k *keyHistory, round []*operation) (fr finalRoundOutcome) {
 	lacking := make(map[*operation]int)
 	for _, r := range round {
 		if r.outcome != harness.OK {
@@ -116,10 +116,10 @@ func showSameValue(a, b *operation) bool {
 }
 
 // classifyLastRound classifies a key by its last round of final reads.
-func (f FinalState) classifyLastRound(k *keyHistory) finalRound {
+func (f FinalState) classifyLastRound(k *keyHistory) finalRoundOutcome {
 	rounds := k.finalReadRounds()
 	if len(rounds) == 0 {
-		return finalRound{}
+		return finalRoundOutcome{}
 	}
 	return f.classifyRound(k, rounds[len(rounds)-1])
 }
@@ -249,7 +249,7 @@ func nodesOf(reads []*operation) (nodes []harness.NodeID) {
 
 // explainFinalReads lists what each node shows for a key. If w is not nil, the explanation starts
 // with that write, and fate says what became of it.
-func (k *keyHistory) explainFinalReads(w *operation, f finalRound, fate string) harness.Anomaly {
+func (k *keyHistory) explainFinalReads(w *operation, f finalRoundOutcome, fate string) harness.Anomaly {
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(f.reads...)}
 	switch {
 	case w == nil:

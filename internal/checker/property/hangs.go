@@ -51,7 +51,7 @@ func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 		if g.firstFailure != nil {
 			g.since = g.firstFailure.Inv.Time
 		}
-		if !g.writes || g.Key != "" || rc.mustWrite(n, g.since) {
+		if !g.writes || g.Key != "" || rc.mustAcceptWrites(n, g.since) {
 			all = append(all, g)
 		}
 	}
@@ -155,7 +155,7 @@ func (rc *recoveryCheck) checkHangs() (hung []hangingNode) {
 		// An excuse reduces hanging writes to a warning. That does not apply if the writes of all
 		// keys already hung during the load, because the run has then tested too little.
 		tested := g.Key != "" || g.firstFailure == nil
-		if why := rc.excuseForWrites(g); g.writes && tested && why != "" {
+		if why := rc.excuseForRefusedWrites(g); g.writes && tested && why != "" {
 			rc.warnings = append(rc.warnings, what+", but "+why)
 			continue
 		}

@@ -126,7 +126,7 @@ func (t expiryModel) confirmIndeterminateWrites(k *keyHistory, model harness.Con
 			shows := w.isShownBy(r)
 			if w.isDelete() { // an empty read proves the delete if nothing else explains it
 				shows = forbidsStaleReads(model) && len(r.shown) == 0 &&
-					acked.successor(t.lastEmptyingWrite(others, r.end), r.inv.Time) != nil
+					acked.firstReplacingWrite(t.lastEmptyingWrite(others, r.end), r.inv.Time) != nil
 			}
 			if shows && w.inv.Time <= r.end && r.end < w.effectiveBy() {
 				w.firstShownBy = r

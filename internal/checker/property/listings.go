@@ -172,8 +172,8 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 		c.checkWellFormed(l)
 		var wrong []*operation
 		if fresh {
-			wrong = c.mismatches(l, c.missedWrite, &c.listedKeyCases)
-		} else if len(c.mismatches(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
+			wrong = c.contradictingOps(l, c.missedWrite, &c.listedKeyCases)
+		} else if len(c.contradictingOps(l, c.missedWrite, new(claim.CaseCounter))) > 0 {
 			c.counts.stale++
 		}
 
@@ -182,7 +182,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 				c.counts.unsettled++
 				continue
 			}
-			wrong = c.mismatches(l, c.contradictingRead, &c.listedKeyCases)
+			wrong = c.contradictingOps(l, c.contradictingRead, &c.listedKeyCases)
 		}
 		c.report(l, wrong)
 	}
@@ -218,7 +218,7 @@ func (c *listingCheck) buildFinding() harness.Finding {
 }
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {
-	return len(c.mismatches(l, c.contradictingRead, new(claim.CaseCounter))) > 0
+	return len(c.contradictingOps(l, c.contradictingRead, new(claim.CaseCounter))) > 0
 }
 
 func (c *listingCheck) isFinal(l *listing) bool {
@@ -314,11 +314,11 @@ func (c *listingCheck) checkWellFormed(l *listing) {
 		case len(puts) == 0:
 			kind, why = ListedPhantom, ", which no client had written"
 		case times[name] > 1 && !c.Repeats && times[name] > c.maxOccurrences(l, puts):
-			kind, why = ListedTwice, " twice"+targetFieldHint("repeats")
+			kind, why = ListedTwice, " twice"+allowingFieldHint("repeats")
 		case times[name] == 1 && c.Ordered && name < previous:
 			kind, why = UnorderedListing, " after "+story.Value(previous)
 		case !c.ExceedsLimit && l.overfull != nil && name == l.overfull.Listing.Keys[len(l.overfull.Listing.Keys)-1]:
-			kind, why = OverfullPage, " beyond the limit of its page"+targetFieldHint("exceeds-limit")
+			kind, why = OverfullPage, " beyond the limit of its page"+allowingFieldHint("exceeds-limit")
 		default:
 			previous = max(previous, name)
 			continue
@@ -341,8 +341,8 @@ func (c *listingCheck) checkWellFormed(l *listing) {
 	}
 }
 
-// targetFieldHint names the field of a target file that allows an anomaly.
-func targetFieldHint(field string) string {
+// allowingFieldHint names the field of a target file that allows an anomaly.
+func allowingFieldHint(field string) string {
 	return " (if that is by design, state `listings: {" + field + ": true}`)"
 }
 
@@ -391,7 +391,7 @@ func (c *listingCheck) missedWrite(l *listing, k *keyHistory) (*operation, strin
 // findMissedWrite returns one of the writes that a listing does not reflect, or nil.
 func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *listing) *operation {
 	if !l.shows(acked.name) {
-		return acked.successor(t.lastEmptyingWrite(acked.ops, l.last.Time), l.first.Time)
+		return acked.firstReplacingWrite(t.lastEmptyingWrite(acked.ops, l.last.Time), l.first.Time)
 	}
 
 	var shown, expired *operation
@@ -406,7 +406,7 @@ func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *lis
 	if shown == nil {
 		return expired
 	}
-	return acked.successor(shown, l.first.Time)
+	return acked.firstReplacingWrite(shown, l.first.Time)
 }
 
 // contradictingRead is the rule that a listing agrees with the final reads on whether a key has a
@@ -433,7 +433,7 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
 			return nil, indeterminateWrite
 		}
-		lingers := shows && c.acked[k].successor(w, since.from) == nil && (c.ShowsExpired || !c.hasExpired(w, since))
+		lingers := shows && c.acked[k].firstReplacingWrite(w, since.from) == nil && (c.ShowsExpired || !c.hasExpired(w, since))
 		if c.mayHaveExpired(w, since.to) && (lingers || w.isShownBy(read)) {
 			return nil, mayBeExpiring
 		}
@@ -441,9 +441,9 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 	return read, ""
 }
 
-// mismatches returns the operations that contradict a listing, in the order of their keys. Each key
-// that had been written by the end of the listing is added to count.
-func (c *listingCheck) mismatches(l *listing, rule listingKeyRule, count *claim.CaseCounter) (wrong []*operation) {
+// contradictingOps returns the operations that contradict a listing, in the order of their keys.
+// Each key that had been written by the end of the listing is added to count.
+func (c *listingCheck) contradictingOps(l *listing, rule listingKeyRule, count *claim.CaseCounter) (wrong []*operation) {
 	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
 		if len(k.possiblePutsBy(l.last.Time)) == 0 {
 			continue
@@ -481,7 +481,7 @@ func (c *listingCheck) report(l *listing, wrong []*operation) {
 	kind, what := UnlistedKey, "lacked key "+name
 	switch {
 	case l.shows(name) && cause != nil && !cause.isDelete():
-		kind, what = ListedExpired, "showed the expired key "+name+targetFieldHint("shows-expired")
+		kind, what = ListedExpired, "showed the expired key "+name+allowingFieldHint("shows-expired")
 	case l.shows(name):
 		kind, what = ListedDeleted, "showed the deleted key "+name
 	case c.Ordered && len(wrong) > 1 && l.endsBefore(name):

@@ -103,7 +103,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 		return finding.Unknown("no client ran an operation")
 	}
 
-	free := faultFreeSpans(faults, uptime.RecoveryTime(l.pace), end)
+	free := faultFreeSpans(faults, uptime.AllowedRecoveryTime(l.pace), end)
 	var doubts []string
 	var longest time.Duration
 	wasted := make(map[string]timeSpan) // the outage that covered each fault, by fault ID

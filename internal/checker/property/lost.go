@@ -46,7 +46,7 @@ func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, e
 	})
 }
 
-func (l *lossCollector) addKey(k *keyHistory, r finalRound) {
+func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
 	if put, del := k.findResurrectedPut(r.staleReads); put != nil {
 		l.add(replica.Resurrected, k, del, put, func() harness.Anomaly {
 			return l.explainResurrected(k, r, put, del, l.faults)

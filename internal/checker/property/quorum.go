@@ -91,9 +91,9 @@ func (a *ackedWrites) ackedBefore(t time.Duration) []*operation {
 	return a.writes[:sort.Search(len(a.writes), func(i int) bool { return a.writes[i].end >= t })]
 }
 
-// successor returns the first write that replaced w and was acknowledged before a time, or nil. A
-// nil w stands for the initial state.
-func (a *ackedWrites) successor(w *operation, t time.Duration) *operation {
+// firstReplacingWrite returns the first write that replaced w and was acknowledged before a time,
+// or nil. A nil w stands for the initial state.
+func (a *ackedWrites) firstReplacingWrite(w *operation, t time.Duration) *operation {
 	if w != nil && w.inv.Action == InitialPutAction {
 		return firstWriteWhere(a.ackedBefore(t), func(i int) bool { return a.writes[i] != w })
 	}
@@ -122,7 +122,7 @@ func (a *ackedWrites) writeMissedBy(r *operation) *operation {
 		return firstWriteWhere(a.ackedBefore(r.inv.Time), func(i int) bool { return a.sums[i] > r.number })
 	case a.typ == Register || a.anyWinner:
 		if w, known := a.newestShownWrite(r); known {
-			return a.successor(w, r.inv.Time)
+			return a.firstReplacingWrite(w, r.inv.Time)
 		}
 	default:
 		shown := r.shown

@@ -30,24 +30,24 @@ type recoveryCheck struct {
 	faults   []injectedFault
 	nodes    nodestate.States
 	writers  nodestate.WriteOutcomes
-	recovery time.Duration // see [uptime.RecoveryTime]
+	recovery time.Duration // see [uptime.AllowedRecoveryTime]
 	lastHeal time.Duration // when the last fault was healed
 
 	unusualWrites    bool // see [livenessChecker]
 	downBeforeFaults bool // the store was down before the first fault
 	toleratesDamaged bool // the store claims to serve without the damaged nodes that are down
 
-	servedSinceHeal   map[harness.NodeID]bool       // the node has served since the last heal
-	answeredFinalRead map[harness.NodeID]bool       // the node has answered a final read
-	unread            map[harness.NodeID]unreadKeys // has each node that was read at the end
-	lastFailedRead    map[harness.NodeID]harness.Op // each node's last failed final read
+	servedSinceHeal   map[harness.NodeID]bool                // the node has served since the last heal
+	answeredFinalRead map[harness.NodeID]bool                // the node has answered a final read
+	unread            map[harness.NodeID]failedFinalReadKeys // has each node that was read at the end
+	lastFailedRead    map[harness.NodeID]harness.Op          // each node's last failed final read
 
 	found            *finding.Collector
 	doubts, warnings []string
 }
 
-// unreadKeys are the keys whose last final read through a node has failed.
-type unreadKeys struct {
+// failedFinalReadKeys are the keys whose last final read through a node has failed.
+type failedFinalReadKeys struct {
 	sent       int      // a failed read was really sent
 	skipped    int      // the runner only skipped the key
 	firstAsked []string // sorted, and at most unreadKeysNamed
@@ -65,10 +65,10 @@ func (l livenessChecker) newRecoveryCheck(
 		faults:            faults,
 		nodes:             nodestate.FromHistory(h.Outline()),
 		writers:           nodestate.NewWriteOutcomes(h),
-		recovery:          uptime.RecoveryTime(l.pace),
+		recovery:          uptime.AllowedRecoveryTime(l.pace),
 		servedSinceHeal:   make(map[harness.NodeID]bool),
 		answeredFinalRead: make(map[harness.NodeID]bool),
-		unread:            make(map[harness.NodeID]unreadKeys),
+		unread:            make(map[harness.NodeID]failedFinalReadKeys),
 		lastFailedRead:    make(map[harness.NodeID]harness.Op),
 
 		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
@@ -202,7 +202,7 @@ func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string
 		}
 		switch {
 		case !rc.isUnrecovered(n):
-			doubt("%s", rc.describeUnread(n))
+			doubt("%s", rc.describeFailedFinalReads(n))
 		case rc.hasTooManyDamagedDown() && !rc.nodes.HasExitedForGood(n):
 			doubt("did not serve again, but it may need %s", story.Nodes(rc.nodes.UnavailableDamagedNodes()))
 		case kind == Unrecovered && !rc.nodes.HasExitedForGood(n) && uptime.WasOverloadedSince(rc.outline, rc.lastHeal):
@@ -251,9 +251,9 @@ func (rc *recoveryCheck) allRunning() bool {
 	return !slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.HasExitedForGood)
 }
 
-// describeUnread says which final reads a node has failed, and how many keys the node was never
-// asked for.
-func (rc *recoveryCheck) describeUnread(n harness.NodeID) string {
+// describeFailedFinalReads says which final reads a node has failed, and how many keys the node was
+// never asked for.
+func (rc *recoveryCheck) describeFailedFinalReads(n harness.NodeID) string {
 	unread := rc.unread[n]
 	text := "did not answer the final reads"
 	if unread.sent > unreadKeysNamed {

@@ -15,17 +15,17 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-// mustWrite reports whether a node was required to accept writes, given that all its writes have
-// failed since the given time.
-func (rc *recoveryCheck) mustWrite(n harness.NodeID, since time.Duration) bool {
+// mustAcceptWrites reports whether a node was required to accept writes, given that all its writes
+// have failed since the given time.
+func (rc *recoveryCheck) mustAcceptWrites(n harness.NodeID, since time.Duration) bool {
 	writing := slices.DeleteFunc(rc.writers.NodesAckingSince(since), func(m harness.NodeID) bool {
 		return rc.nodes[m].Line > 0
 	})
 	return rc.writers.MustAcceptWrites(n, writing)
 }
 
-// excuseForWrites returns why even a correct store may not take a node's writes, or "".
-func (rc *recoveryCheck) excuseForWrites(g hangingNode) string {
+// excuseForRefusedWrites returns why even a correct store may not take a node's writes, or "".
+func (rc *recoveryCheck) excuseForRefusedWrites(g hangingNode) string {
 	damaged := slices.ContainsFunc(slices.Collect(maps.Keys(rc.nodes)), rc.nodes.MayBeDownFromDamage)
 	_, newKeys := nodestate.TemplateWriteForNewKeys(rc.outline)
 	switch {
@@ -56,7 +56,7 @@ func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 
 		what := fmt.Sprintf("%s has taken no write since %s (%q), but ",
 			n, story.Time(g.since), plaintext.Truncate(g.Error, quotedErrorLenMax))
-		switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutNode(g); {
+		switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
 			rc.warnings = append(rc.warnings, what+excuse)
 		case strings.Contains(g.Error, storeerror.NoClient):
@@ -117,7 +117,7 @@ func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
 		story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
-	switch excuse, doubt := rc.excuseForWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
+	switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
 	case excuse != "":
 		rc.warnings = append(rc.warnings, summary+", but "+excuse)
 	case rc.unusualWrites && !afterFault:

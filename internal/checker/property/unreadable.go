@@ -58,9 +58,9 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 	return rc.doubtAboutKeys(retried.LastFailure.Error, loadEnd)
 }
 
-func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anomaly {
+func (rc *recoveryCheck) explainUnreadable(key nodestate.UnreadableKey) harness.Anomaly {
 	var write *harness.Op
-	var loss cause.LostWrite
+	var loss cause.LostWriteTimes
 	firstFailure := key.LastFailure
 	ofKey := rc.history.Select(func(op *harness.Op) bool { return slices.Contains(op.AllKeys(), key.Key) })
 	var requests []calls.Call
@@ -73,7 +73,7 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anom
 		switch {
 		case r.Done.GivenUp:
 		case r.Done.Kind == harness.OK && r.Inv.Changes():
-			write, loss, firstFailure = r.Inv, cause.LostWrite{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
+			write, loss, firstFailure = r.Inv, cause.LostWriteTimes{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
 		case r.Done.Kind == harness.OK:
 			loss.LastSeenAt, firstFailure = r.Inv.Time, key.LastFailure
 		case !r.Inv.Changes() && r.Done.Error == key.LastFailure.Error && r.Done.Time < firstFailure.Time:
@@ -91,6 +91,6 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.FailedKey) harness.Anom
 			story.Time(key.LastFailure.Time), story.Nodes(key.Nodes), key.LastFailure.Error),
 		"Note: if the store needs longer to serve all keys again, raise --settle.",
 	}
-	loss.Explain(&a, timeline.Windows(rc.outline))
+	loss.AttributeToFaults(&a, timeline.Windows(rc.outline))
 	return a
 }

@@ -68,9 +68,10 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 	return f
 }
 
-// RecoveryTime is how long after a fault a store may still reject requests: requests from the time
-// of the fault have to time out, nodes have to notice each other, and a leader has to be elected.
-func RecoveryTime(p harness.TimeLimits) time.Duration {
+// AllowedRecoveryTime is how long after a fault a store may still reject requests: requests from
+// the time of the fault have to time out, nodes have to notice each other, and a leader has to be
+// elected.
+func AllowedRecoveryTime(p harness.TimeLimits) time.Duration {
 	return max(5*time.Second, p.Timeout+2*time.Second) + p.Notice
 }
 
@@ -94,7 +95,7 @@ func newCheck(p harness.Plan, claimed Claim, h *batch.History, requests batch.Re
 		history:     h,
 		requests:    requests,
 		faults:      timeline.Windows(h.Shared()),
-		periods:     steadyPeriods(p, h.Shared(), requests, RecoveryTime(p.Terms.Pace)),
+		periods:     steadyPeriods(p, h.Shared(), requests, AllowedRecoveryTime(p.Terms.Pace)),
 		overloads:   overloadsOf(h.Shared()),
 		reliable:    map[string]bool{},
 		firstServed: map[requestStream]time.Duration{},
@@ -220,7 +221,7 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
 
-	result := c.claimCoverage(checked)
+	result := c.claimResultWithoutOutage(checked)
 	switch {
 	case f.Verdict == harness.Invalid:
 		f.Summary = fmt.Sprintf("%s (the claim is %s)", summary, c.claim)
@@ -244,10 +245,10 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 // claimName is the name of the availability claim in a run's list of claims.
 const claimName = "availability"
 
-// claimCoverage returns the result of the claim if there was no outage. Whether a fault tests the
-// claim depends only on the fault's kind and length, which the run's flags decide. An unchecked
-// claim therefore counts as not exercised.
-func (c *availabilityCheck) claimCoverage(checked map[string]bool) harness.ClaimResult {
+// claimResultWithoutOutage returns the result of the claim if there was no outage. Whether a fault
+// tests the claim depends only on the fault's kind and length, which the run's flags decide. An
+// unchecked claim therefore counts as not exercised.
+func (c *availabilityCheck) claimResultWithoutOutage(checked map[string]bool) harness.ClaimResult {
 	faults := claim.CaseCounter{Name: claimName, Singular: "fault", Plural: "faults"}
 	for _, w := range c.faults {
 		switch {

@@ -74,7 +74,7 @@ func (c *availabilityCheck) outageIn(s steadyPeriod, required batch.Requests) (o
 			if failures[current] == 0 || !c.hadServedSinceRestart(current, s) {
 				continue
 			}
-			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.stopsServing(own)) {
+			if !c.stillFails(own, class) && (len(s.faults) > 0 || !c.failsBeyondRecoveryTime(own)) {
 				continue
 			}
 			if o.class != "" && o.class != class {
@@ -114,10 +114,10 @@ func failuresAmongLast(n int, requests batch.Requests) (failures int) {
 	return failures
 }
 
-// stopsServing reports whether a stream that had served then failed for longer than a store may
-// take to recover. No failover explains that in a period without faults, even if the stream serves
-// again later.
-func (c *availabilityCheck) stopsServing(own batch.Requests) bool {
+// failsBeyondRecoveryTime reports whether a stream that had served then failed for longer than a
+// store may take to recover. No failover explains that in a period without faults, even if the
+// stream serves again later.
+func (c *availabilityCheck) failsBeyondRecoveryTime(own batch.Requests) bool {
 	hasServed, failures := false, 0
 	var firstFailure time.Duration
 	for r := range own.All() {
@@ -131,7 +131,7 @@ func (c *availabilityCheck) stopsServing(own batch.Requests) bool {
 			firstFailure = r.Inv.Time
 		}
 		if hasServed && failures >= consecutiveFailuresMin &&
-			r.Inv.Time-firstFailure >= RecoveryTime(c.plan.Terms.Pace) {
+			r.Inv.Time-firstFailure >= AllowedRecoveryTime(c.plan.Terms.Pace) {
 			return true
 		}
 	}

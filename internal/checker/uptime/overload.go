@@ -41,7 +41,7 @@ func (all overloadPeriods) overlap(from, to time.Duration, severely bool) bool {
 func (c *availabilityCheck) overloadExplains(o outage) bool {
 	const sampling = time.Second // sampling may make an overload seem this much longer
 	pace := c.plan.Terms.Pace
-	from := o.from - RecoveryTime(pace)
+	from := o.from - AllowedRecoveryTime(pace)
 	if !c.overloads.overlap(from, o.to, true) {
 		return false
 	}

@@ -29,8 +29,8 @@ type steadyPeriod struct {
 	absentNodes  []harness.NodeID // nodes that such faults may have taken out of service
 }
 
-// noteEarlierFault notes the lasting effects of a fault that was healed before the period.
-func (s *steadyPeriod) noteEarlierFault(f harness.Fault) {
+// noteLastingEffects notes the lasting effects of a fault that was healed before the period.
+func (s *steadyPeriod) noteLastingEffects(f harness.Fault) {
 	removes := f.Does(harness.ChangesMembers) || f.LeavesDamage() || f.DiskLoss() != harness.NoDiskLoss
 	if removes || f.Does(harness.SkewsClocks) {
 		s.lastingFault = &f
@@ -69,7 +69,7 @@ func steadyPeriods(
 		for _, w := range t.Windows {
 			switch {
 			case w.To <= change:
-				s.noteEarlierFault(w.Fault)
+				s.noteLastingEffects(w.Fault)
 				if w.To+recovery > s.from && !hasEveryNodeServed(requests, p.Nodes, w.To, change) {
 					s.from = w.To + recovery
 				}

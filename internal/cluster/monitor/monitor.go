@@ -222,7 +222,7 @@ func (m *Monitor) Finish(ctx context.Context, dir string, epoch time.Time, spare
 }
 
 func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, epoch time.Time) []harness.Op {
-	w := crash.Watch{Processes: m.Events != nil || m.Process != nil}
+	w := crash.NodeObservation{Processes: m.Events != nil || m.Process != nil}
 	addProblem := func(what string, err error) {
 		if err != nil {
 			w.Problems = append(w.Problems, m.mask(fmt.Sprintf("%s: %v", what, err)))

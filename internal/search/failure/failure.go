@@ -57,7 +57,7 @@ func (f Failure) Caveat() string {
 // last fault of the named kind before a wrong read, or the first after a lost write. It may be "".
 func (f Failure) ClosestFault() string {
 	faults := slices.Clone(f.faults)
-	if cause.IsCertainKind(f.Kind) {
+	if cause.IsImmediateViolation(f.Kind) {
 		slices.Reverse(faults)
 	}
 

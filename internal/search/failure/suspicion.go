@@ -37,7 +37,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		}
 
 		s.near++
-		if !cause.IsCertainKind(in.Kind) && slices.ContainsFunc(own, cause.DestroysData) {
+		if !cause.IsImmediateViolation(in.Kind) && slices.ContainsFunc(own, cause.DestroysData) {
 			s.destructive++
 		}
 		if own[0].Does(harness.ChangesMembers) {
@@ -48,7 +48,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		if slices.ContainsFunc(own, active) {
 			s.active++
 		}
-		if cause.IsCertainKind(in.Kind) {
+		if cause.IsImmediateViolation(in.Kind) {
 			slices.Reverse(near)
 		}
 		if FaultKind(near[max(0, slices.IndexFunc(near, active))]) == kind {

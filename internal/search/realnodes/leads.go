@@ -143,7 +143,7 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 		r.Workload = joinWorkloads(p.chooseWorkloads(s.faultPattern))
 	}
 	if l.needsLongerFault() {
-		long := 2 * uptime.RecoveryTime(p.offer.Pace)
+		long := 2 * uptime.AllowedRecoveryTime(p.offer.Pace)
 		setDefault(&r.FaultTime, long)
 		r.Time = max(r.Time, min(3*long, long+faultTurnsTargetTime))
 	}
@@ -174,7 +174,7 @@ func slowRecoveryLeads(res harness.Result) []harness.Lead {
 	}
 
 	longest, pace := slices.Max(took), res.Plan.Terms.Pace
-	slow := len(took) > 2 && longest > max(5*median(took), uptime.RecoveryTime(pace))
+	slow := len(took) > 2 && longest > max(5*median(took), uptime.AllowedRecoveryTime(pace))
 	text := "the nodes of %s (%v) took %v to serve again"
 	if slices.ContainsFunc(slowest.Evidence.Probes, failedAfterHeal) {
 		slow = slow || longest >= cmp.Or(pace.Startup, runner.DefaultStartup)

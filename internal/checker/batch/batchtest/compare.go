@@ -91,9 +91,9 @@ func ExpectSameWhenSpilled(
 	return whole.Verdict
 }
 
-// ExpectSameEvents fails the test unless the events that take batches occur as often in lines as in
-// their spilled copy.
-func ExpectSameEvents(t testing.TB, events []harness.Event, lines []harness.Op, spilled *batch.History) {
+// ExpectSameEventCounts fails the test unless the events that take batches occur as often in lines
+// as in their spilled copy.
+func ExpectSameEventCounts(t testing.TB, events []harness.Event, lines []harness.Op, spilled *batch.History) {
 	t.Helper()
 	batches := slices.Collect(spilled.Batches())
 	for _, e := range events {
