@@ -24,7 +24,7 @@ const (
 
 // extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
 func extraTimeToReachPoint(p harness.Point) time.Duration {
-	if tracer.IsCleanup(p) && !p.Starting {
+	if tracer.DiscardsFileContents(p) && !p.Starting {
 		return tracer.CleanupSkipPeriod
 	}
 	return 0

@@ -63,7 +63,7 @@ func TestGuaranteesGolden(t *testing.T) {
 		}
 		var anomalies []string
 		for _, kind := range g.kinds {
-			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, label.Kind(kind)))
+			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, label.AnomalyKind(kind)))
 		}
 		fmt.Fprintf(&b, " %s |\n", strings.Join(anomalies, ", "))
 	}

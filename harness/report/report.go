@@ -67,7 +67,7 @@ func Coverage(runs []harness.Result) []CoverageRow {
 
 // WriteCoverage prints the rows as a table, with totals.
 func WriteCoverage(w io.Writer, rows []CoverageRow) error {
-	return report.WriteCoverage(w, rows)
+	return report.WriteFaultCoverage(w, rows)
 }
 
 // HuntFile is the page that WriteHunt writes. It is not index.html, so that merging a hunt in the

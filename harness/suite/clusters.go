@@ -80,7 +80,7 @@ func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
 			p.Options.FaultLimit = podsFaultLimit
 		}
 		if hosts, ok := p.Env.ExternalCluster.(*ssh.Cluster); ok {
-			hosts.SetServices(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
+			hosts.SetServiceCommands(p.store.Services(thirdparty.TemplateSettings(p.Session.Terms)))
 		}
 		return p.runOnCluster(ctx, p.Env.ExternalCluster, p.store.Prepare)
 	case Simulated(p.Test.Cluster):

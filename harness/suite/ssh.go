@@ -61,6 +61,6 @@ func Hosts(ctx context.Context, k Config) (_ harness.Cluster, store target.Store
 	if err != nil {
 		return nil, store, engine.Invalidf("%w", err)
 	}
-	c.SetServices(store.Services(target.Defaults(store.Settings)))
+	c.SetServiceCommands(store.Services(target.Defaults(store.Settings)))
 	return c, store, nil
 }

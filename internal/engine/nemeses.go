@@ -35,7 +35,7 @@ func ComposeNemeses(list, dir string, timing schedule.Timing) (harness.Nemesis, 
 
 // buildNemesis returns the nemesis of a test. events are those of the target file.
 func (t Test) buildNemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
-	if !t.HasSequentialFaults() {
+	if !t.RunsFaultKindsInSequence() {
 		return ComposeNemeses(t.Nemesis, t.Dir, t.faultTiming(terms))
 	}
 	turns := t.faultTurnPlanner(terms, events)

@@ -18,8 +18,8 @@ const (
 	OverlapWindows = "windows" // they take turns, and further faults are aimed at moving data
 )
 
-// HasSequentialFaults reports whether the kinds of fault come one after another.
-func (t Test) HasSequentialFaults() bool {
+// RunsFaultKindsInSequence reports whether the kinds of fault come one after another.
+func (t Test) RunsFaultKindsInSequence() bool {
 	return t.Overlap == OverlapNone || t.Overlap == OverlapWindows
 }
 

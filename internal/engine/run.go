@@ -92,7 +92,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	}
 
 	var full, least time.Duration
-	if t.HasSequentialFaults() {
+	if t.RunsFaultKindsInSequence() {
 		full, least = t.fullAndMinLoadTimes(w.Terms, events)
 	}
 	if chosenTime == 0 {
@@ -171,7 +171,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Logger:        env.Logger,
 	}
 	if t.MayHaveEffect(harness.RunsTask | harness.ChangesMembers) {
-		r.Options.FaultLimit = commandTimeout(pace)
+		r.Options.FaultLimit = hookAndMembershipTimeout(pace)
 	}
 	if env.Command != nil {
 		r.Options.Repeat = env.Command(t)
@@ -230,7 +230,7 @@ func WriteReport(dir string, res harness.Result, h []harness.Op) error {
 }
 
 func writeReport(dir string, res harness.Result, h *batch.History) error {
-	return errors.Join(report.WriteBatches(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
+	return errors.Join(report.WriteFromBatchedHistory(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
 }
 
 // Limits of runs in real time, see [runner.Options].
@@ -290,10 +290,10 @@ func NotStartedResult(err error) (harness.Result, error) {
 	return harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}, err
 }
 
-// commandTimeout returns the time limit for a hook or a membership change: the store's startup
-// limit, because startup also moves data. For a store without one it returns 0, the runner's
-// default.
-func commandTimeout(p harness.TimeLimits) time.Duration {
+// hookAndMembershipTimeout returns the time limit for a hook or a membership change: the store's
+// startup limit, because startup also moves data. For a store without one it returns 0, the
+// runner's default.
+func hookAndMembershipTimeout(p harness.TimeLimits) time.Duration {
 	if p.Startup == 0 {
 		return 0
 	}

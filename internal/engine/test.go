@@ -119,9 +119,9 @@ func (t Test) validate(s StoreInfo, running int) error {
 	var p Problems
 	p.Require(t.Gaps == "" || slices.Contains(schedule.Gaps(), t.Gaps), "gaps %q: want one of %s",
 		t.Gaps, strings.Join(schedule.Gaps(), ", "))
-	p.Require(t.Overlap == "" || t.Overlap == OverlapRandom || t.HasSequentialFaults(),
+	p.Require(t.Overlap == "" || t.Overlap == OverlapRandom || t.RunsFaultKindsInSequence(),
 		"--overlap %q: want %s, %s or %s", t.Overlap, OverlapRandom, OverlapNone, OverlapWindows)
-	p.Require(!t.HasSequentialFaults() || s.Recovery == runner.Observed,
+	p.Require(!t.RunsFaultKindsInSequence() || s.Recovery == runner.Observed,
 		"--overlap %s is for third-party stores", t.Overlap)
 	p.Require(t.Time > 0, "time %v: must be positive", t.Time)
 	p.Require(t.FaultTime >= 0, "--fault-time %v: must be positive", t.FaultTime)

@@ -158,15 +158,15 @@ func (a *analysis) axisOrigin() time.Duration {
 			first = min(first, w.Start)
 		}
 	}
-	if first < 0 || first > time.Hour && a.activityEnd()-first < first/10 {
+	if first < 0 || first > time.Hour && a.loadAndFaultsEnd()-first < first/10 {
 		return first
 	}
 	return 0
 }
 
-// activityEnd returns when the load and the faults ended. Plots omit the settling and final reads
-// after that.
-func (a *analysis) activityEnd() time.Duration {
+// loadAndFaultsEnd returns when the load and the faults ended. Plots omit the settling and final
+// reads after that.
+func (a *analysis) loadAndFaultsEnd() time.Duration {
 	t := a.loadBounds[1]
 	for _, w := range a.windows {
 		if w.Injected {

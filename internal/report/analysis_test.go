@@ -233,14 +233,14 @@ func TestLanesCountOmittedOperations(t *testing.T) {
 // An edge that passes behind a write would seem to start there, and could make a lost write look
 // like the final value.
 func TestGraphEdgesAvoidOtherWrites(t *testing.T) {
-	from, other, lost := &writeNode{}, &writeNode{depth: 1}, &writeNode{depth: 1, row: 1}
+	from, other, lost := &causalGraphNode{}, &causalGraphNode{depth: 1}, &causalGraphNode{depth: 1, row: 1}
 	for _, c := range []struct {
 		name  string
-		nodes []*writeNode
+		nodes []*causalGraphNode
 		want  string // the edge's y position where it passes the second column
 	}{
-		{"a free row", []*writeNode{from, lost}, "L332.0,45.0 "},
-		{"a row with another write", []*writeNode{from, other, lost}, "L332.0,72.0 "},
+		{"a free row", []*causalGraphNode{from, lost}, "L332.0,45.0 "},
+		{"a row with another write", []*causalGraphNode{from, other, lost}, "L332.0,72.0 "},
 	} {
 		g := &causalGraph{nodes: c.nodes}
 		g.drawEdge(from, 8+2*columnWidth, 99, "")

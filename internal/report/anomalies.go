@@ -39,7 +39,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 }
 
 func (g anomalyGroup) title() string {
-	return formatCount(g.count, label.Kind(g.kind), label.PluralKind(g.kind))
+	return formatCount(g.count, label.AnomalyKind(g.kind), label.PluralAnomalyKind(g.kind))
 }
 
 // anomalyCount is how many anomalies a checker found; it lists only a few of each kind.

@@ -44,7 +44,7 @@ func ComparableFigures(res harness.Result) []Figure {
 		{"workload", p.Workload},
 		{"faults", p.Nemesis},
 		{"seeded bug", p.Mutant},
-		{"store", storeName(p)},
+		{"store", storeNameWithVersion(p)},
 		{"cluster", p.World},
 		{"nodes", strconv.Itoa(len(p.Nodes))},
 		{"clients", strconv.Itoa(p.Concurrency)},
@@ -75,7 +75,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	}
 	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", label.PluralKind(kind), groupDigits(anomalies[kind]))
+		add("anomalies", label.PluralAnomalyKind(kind), groupDigits(anomalies[kind]))
 	}
 	add("operations", "acknowledged", outcomeCounts(res.Stats).formatAckedShare())
 	for _, where := range outsideAndInsideFaults {

@@ -31,8 +31,8 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 			name, plaintext.Line(format(a)), plaintext.Line(format(b))) // Flush reports errors
 	}
 	row("", func(s Side) string { return plaintext.Truncate(s.Name, 60) })
-	if a.version() != "" || b.version() != "" {
-		row("version", func(s Side) string { return cmp.Or(s.version(), "–") })
+	if a.storeVersion() != "" || b.storeVersion() != "" {
+		row("version", func(s Side) string { return cmp.Or(s.storeVersion(), "–") })
 	}
 
 	row("verdicts", Side.formatVerdicts)
@@ -44,7 +44,7 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 	}
 
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		row(label.PluralKind(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
+		row(label.PluralAnomalyKind(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
 	}
 
 	for _, where := range outsideAndInsideFaults {
@@ -70,8 +70,8 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 	return nil
 }
 
-// version returns the store's version, if it is known.
-func (s Side) version() string {
+// storeVersion returns the store's version, if it is known.
+func (s Side) storeVersion() string {
 	if len(s.Runs) == 0 {
 		return ""
 	}

@@ -132,7 +132,7 @@ func (p *copiesPicture) selectColumns() {
 	for i, column := range p.columns {
 		before := maps.Clone(held)
 		for n, c := range column.reads {
-			held[n] = copyContents(c)
+			held[n] = replicaContents(c)
 		}
 		if column.evidence {
 			evidence = append(evidence, len(changes))
@@ -172,11 +172,11 @@ func sortedElements(c call) []string {
 	return slices.Sorted(slices.Values(v.Items))
 }
 
-func copyContents(c call) string {
+func replicaContents(c call) string {
 	return cmp.Or(strings.Join(sortedElements(c), "\n"), harness.SiblingSet(c.done.Siblings))
 }
 
-func copyLabel(c call) string {
+func replicaStateLabel(c call) string {
 	text := formatSiblings(c.done.Siblings)
 	switch {
 	case len(text) <= copyRunes:
@@ -259,7 +259,7 @@ func (p *copiesPicture) drawColumns() {
 			}
 
 			class := "copy none"
-			if state := copyContents(c); state != "" {
+			if state := replicaContents(c); state != "" {
 				if !slices.Contains(states, state) {
 					states = append(states, state)
 				}
@@ -272,7 +272,7 @@ func (p *copiesPicture) drawColumns() {
 			p.d.openGroup(class, fmt.Sprintf("#%d: %s held %s at %s",
 				c.inv.Index, n, formatSiblings(c.done.Siblings), formatInstant(c.end)), "")
 			p.d.rect(x-copyColumnWidth/2+7, p.rowY(j)-12, copyColumnWidth-14, 24, 4, "")
-			p.d.text(x, p.rowY(j)+4, `class="small mid"`, copyLabel(c))
+			p.d.text(x, p.rowY(j)+4, `class="small mid"`, replicaStateLabel(c))
 			p.d.closeGroup(false)
 		}
 

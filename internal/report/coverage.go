@@ -67,8 +67,8 @@ func CountFaultCoverage(runs []harness.Result) []CoverageRow {
 	return out
 }
 
-// WriteCoverage prints a table of the rows, and what they add up to.
-func WriteCoverage(w io.Writer, rows []CoverageRow) error {
+// WriteFaultCoverage prints a table of the rows, and what they add up to.
+func WriteFaultCoverage(w io.Writer, rows []CoverageRow) error {
 	t := tabwriter.NewWriter(w, 0, 0, 2, ' ', 0)
 	_, _ = fmt.Fprintln(t, "fault\ttarget\tworkload\tcluster\tstore\tinstalled\tindeterminate\tskipped\t")
 	var sum CoverageRow

@@ -53,7 +53,7 @@ func TestCoverageCountsVerifiedUnverifiedAndSkippedFaults(t *testing.T) {
 	}
 
 	var table strings.Builder
-	if err := WriteCoverage(&table, got); err != nil {
+	if err := WriteFaultCoverage(&table, got); err != nil {
 		t.Fatal(err)
 	}
 

@@ -21,12 +21,12 @@ const (
 	rowHeight     = 54.0
 )
 
-// A writeNode is one write of the key.
-type writeNode struct {
+// A causalGraphNode is one write of the key.
+type causalGraphNode struct {
 	c            *call
-	predecessors []*writeNode // direct predecessors: the writes that its context covers
-	successors   []*writeNode
-	indirect     []*writeNode // drawn predecessors that are reached only through omitted writes
+	predecessors []*causalGraphNode // direct predecessors: the writes that its context covers
+	successors   []*causalGraphNode
+	indirect     []*causalGraphNode // drawn predecessors that are reached only through omitted writes
 	depth, row   int
 	final        bool // it is in some replica's final state
 	isEvidence   bool
@@ -43,8 +43,8 @@ type finalStateGroup struct {
 type causalGraph struct {
 	a      *analysis
 	an     harness.Anomaly
-	lost   *writeNode
-	nodes  []*writeNode // the writes that are drawn, in invocation order
+	lost   *causalGraphNode
+	nodes  []*causalGraphNode // the writes that are drawn, in invocation order
 	total  int
 	copies []finalStateGroup
 	d      svgBuilder
@@ -73,9 +73,9 @@ func (a *analysis) drawCausalGraph(an harness.Anomaly) (template.HTML, string) {
 
 // buildNodes creates a node for each write that may have taken effect. Its predecessors are the
 // writes whose values were returned together with its context.
-func (g *causalGraph) buildNodes() []*writeNode {
-	var all []*writeNode
-	byValue := make(map[string]*writeNode)
+func (g *causalGraph) buildNodes() []*causalGraphNode {
+	var all []*causalGraphNode
+	byValue := make(map[string]*causalGraphNode)
 	tokens := make(map[string][]harness.Sibling)
 	lost := g.a.lostWrite(g.an)
 	for i := range g.a.calls {
@@ -90,7 +90,7 @@ func (g *causalGraph) buildNodes() []*writeNode {
 			continue
 		}
 
-		n := &writeNode{c: c}
+		n := &causalGraphNode{c: c}
 		if lost == c {
 			g.lost = n
 		}
@@ -120,7 +120,7 @@ func (g *causalGraph) buildNodes() []*writeNode {
 }
 
 // collectFinalStates groups the replicas by the result of their last final read of the key.
-func (g *causalGraph) collectFinalStates(byValue map[string]*writeNode) {
+func (g *causalGraph) collectFinalStates(byValue map[string]*causalGraphNode) {
 	last := make(map[harness.NodeID]call)
 	for _, c := range g.a.finalReads {
 		if c.inv.Key == g.an.Key && c.outcome() == harness.OK {
@@ -152,10 +152,10 @@ func (g *causalGraph) collectFinalStates(byValue map[string]*writeNode) {
 
 // selectWrites selects the writes to draw: the anomaly's evidence, the final values, and their
 // nearest neighbors.
-func (g *causalGraph) selectWrites(all []*writeNode) {
-	kept := make(map[*writeNode]bool)
-	var near []*writeNode // the selected writes, most important first
-	keep := func(n *writeNode) {
+func (g *causalGraph) selectWrites(all []*causalGraphNode) {
+	kept := make(map[*causalGraphNode]bool)
+	var near []*causalGraphNode // the selected writes, most important first
+	keep := func(n *causalGraphNode) {
 		if n != nil && !kept[n] && len(kept) < graphNodesMax {
 			kept[n] = true
 			near = append(near, n)
@@ -202,12 +202,12 @@ func (g *causalGraph) selectWrites(all []*writeNode) {
 
 // layout places each write one column to the right of its last drawn predecessor.
 func (g *causalGraph) layout() {
-	shown := make(map[*writeNode]bool, len(g.nodes))
+	shown := make(map[*causalGraphNode]bool, len(g.nodes))
 	rows := make(map[int]int)
 	for _, n := range g.nodes { // in invocation order, so predecessors come first
 		shown[n] = true
 		n.indirect = indirectPredecessors(n, shown)
-		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *writeNode) bool { return !shown[p] })
+		n.predecessors = slices.DeleteFunc(n.predecessors, func(p *causalGraphNode) bool { return !shown[p] })
 		for _, p := range slices.Concat(n.predecessors, n.indirect) {
 			n.depth = max(n.depth, p.depth+1)
 		}
@@ -218,11 +218,11 @@ func (g *causalGraph) layout() {
 
 // indirectPredecessors returns the drawn predecessors that n reaches only through omitted writes.
 // Without edges from them, n would look concurrent with writes that it superseded.
-func indirectPredecessors(n *writeNode, shown map[*writeNode]bool) []*writeNode {
-	var indirect []*writeNode
-	seen := make(map[*writeNode]bool)
-	var walk func(*writeNode)
-	walk = func(o *writeNode) {
+func indirectPredecessors(n *causalGraphNode, shown map[*causalGraphNode]bool) []*causalGraphNode {
+	var indirect []*causalGraphNode
+	seen := make(map[*causalGraphNode]bool)
+	var walk func(*causalGraphNode)
+	walk = func(o *causalGraphNode) {
 		for _, p := range o.predecessors {
 			switch {
 			case seen[p]:
@@ -239,7 +239,7 @@ func indirectPredecessors(n *writeNode, shown map[*writeNode]bool) []*writeNode 
 	return indirect
 }
 
-func (n *writeNode) xy() (x, y float64) {
+func (n *causalGraphNode) xy() (x, y float64) {
 	return 8 + columnWidth*float64(n.depth), 26 + rowHeight*float64(n.row)
 }
 
@@ -270,7 +270,7 @@ func (g *causalGraph) draw() (width, height float64) {
 // drawEdge draws a line from a write to a point in a later column. It must not pass behind another
 // write, or it would seem to start there. So it follows its own row, or the gap below it, and
 // turns just before the target's column.
-func (g *causalGraph) drawEdge(from *writeNode, x, y float64, attrs string) {
+func (g *causalGraph) drawEdge(from *causalGraphNode, x, y float64, attrs string) {
 	const gap = columnWidth - nodeWidth
 	left, top := from.xy()
 	x1, y1 := left+nodeWidth, top+nodeHeight/2
@@ -280,7 +280,7 @@ func (g *causalGraph) drawEdge(from *writeNode, x, y float64, attrs string) {
 	}
 
 	lane := y1
-	if slices.ContainsFunc(g.nodes, func(n *writeNode) bool {
+	if slices.ContainsFunc(g.nodes, func(n *causalGraphNode) bool {
 		at, _ := n.xy()
 		return n.row == from.row && at > left && at < x
 	}) {
@@ -329,7 +329,7 @@ func (g *causalGraph) drawFinalStates(x float64) (bottom float64) {
 
 		for i, b := range s.sibs {
 			g.d.text(x+10, y+34+17*float64(i),
-				`class="small"`, plaintext.Truncate(versionText(b.Tombstone, b.Value), 30))
+				`class="small"`, plaintext.Truncate(siblingText(b.Tombstone, b.Value), 30))
 		}
 		y += h + 12
 	}
@@ -339,14 +339,14 @@ func (g *causalGraph) drawFinalStates(x float64) (bottom float64) {
 		g.d.rect(x, y, 210, 40, 5, `class="copies lost"`)
 		g.d.text(x+10, y+17, `class="small bold"`, "missing")
 		g.d.text(x+10, y+33,
-			`class="small"`, plaintext.Truncate(versionText(g.lost.c.inv.F == harness.Delete, g.lost.c.inv.Value), 30))
+			`class="small"`, plaintext.Truncate(siblingText(g.lost.c.inv.F == harness.Delete, g.lost.c.inv.Value), 30))
 		y += 52
 	}
 	return y
 }
 
-// versionText formats a sibling for the column of final states.
-func versionText(tombstone bool, value string) string {
+// siblingText formats a sibling for the column of final states.
+func siblingText(tombstone bool, value string) string {
 	if tombstone {
 		return "deleted"
 	}
@@ -361,7 +361,7 @@ func writeNodeTitle(op harness.Op) string {
 	return opLabel(op) + ": " + valueLabel(op.Value)
 }
 
-func (g *causalGraph) drawNode(n *writeNode) {
+func (g *causalGraph) drawNode(n *causalGraphNode) {
 	x, y := n.xy()
 	class := []string{"node", string(n.c.outcome())}
 	if n.final {

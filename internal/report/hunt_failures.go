@@ -64,8 +64,8 @@ func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 // needsAction reports whether the failure keeps the hunt from passing.
 func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
 
-// isOld reports whether the failure needs only one line outside of the page.
-func (f namedFailure) isOld() bool { return f.Status == statusInBaseline }
+// isInBaseline reports whether the failure needs only one line outside of the page.
+func (f namedFailure) isInBaseline() bool { return f.Status == statusInBaseline }
 
 // summaryLine returns the one line of an old failure.
 func (f namedFailure) summaryLine() string {
@@ -137,7 +137,7 @@ func (p huntPage) newNamedFailure(g hunt.Group) namedFailure {
 
 	// A known failure needs no example, unless it may be another bug. The name of an unexplained
 	// exit has only the exit status, which many bugs share.
-	doubtful := g.What == "unexplained-exit" || p.growthWarning(g) != ""
+	doubtful := g.What == "unexplained-exit" || p.failureSizeWarning(g) != ""
 	if g.Says != "" && (f.Status != statusKnown || doubtful) {
 		f.Example = label.ExplanationStart(harness.Anomaly{Site: g.Site, Story: strings.Split(g.Says, "\n")})
 	}

@@ -46,7 +46,7 @@ func (p huntPage) Grid() *huntGrid {
 		return nil
 	}
 
-	workloads, kinds := p.availableNames(hunt.WorkloadRow("")), p.availableNames(hunt.FaultRow(""))
+	workloads, kinds := p.availableWorkloadsOrFaults(hunt.WorkloadRow("")), p.availableWorkloadsOrFaults(hunt.FaultRow(""))
 	for workload, row := range p.Tally.Grid {
 		workloads, kinds = append(workloads, workload), slices.AppendSeq(kinds, maps.Keys(row))
 	}
@@ -67,8 +67,9 @@ func (p huntPage) Grid() *huntGrid {
 	return g
 }
 
-// availableNames returns the available workloads or kinds of fault, given the prefix of their rows.
-func (p huntPage) availableNames(prefix string) (names []string) {
+// availableWorkloadsOrFaults returns the available workloads or kinds of fault, given the prefix of
+// their rows.
+func (p huntPage) availableWorkloadsOrFaults(prefix string) (names []string) {
 	for _, row := range p.Plan.Offered {
 		if name, ok := strings.CutPrefix(row, prefix); ok {
 			names = append(names, name)

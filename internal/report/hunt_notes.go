@@ -16,7 +16,7 @@ func (p huntPage) failureNotes(g hunt.Group) []string {
 	switch {
 	case g.Count == 0:
 	case p.Plan.Known[g.Name] != "":
-		notes = []string{p.growthWarning(g), p.inexactEntryNote(g), p.missingControlNote(g.Name)}
+		notes = []string{p.failureSizeWarning(g), p.inexactEntryNote(g), p.missingControlNote(g.Name)}
 		if g.Unsure {
 			notes = append(notes, "This time the anomaly came only after faults, so it may be another bug.")
 		}
@@ -36,8 +36,9 @@ func (p huntPage) failureNotes(g hunt.Group) []string {
 // growthMin. Violations come in bursts, so smaller changes are common.
 const growthFactor, growthMin = 10, 20
 
-// growthWarning warns about an accepted or old failure that is far larger than in earlier hunts.
-func (p huntPage) growthWarning(g hunt.Group) string {
+// failureSizeWarning warns about an accepted or old failure that is far larger than in earlier
+// hunts.
+func (p huntPage) failureSizeWarning(g hunt.Group) string {
 	before, _ := p.Plan.SeenBefore(g)
 	grown := before.Size > 0 && g.Size >= max(growthMin, growthFactor*before.Size)
 	if !grown || failsHunt(p.failureStatus(g)) {
@@ -69,7 +70,7 @@ func (p huntPage) missingControlNote(name string) string {
 	}
 	other := func(kind string) bool { return !slices.Contains(kinds, kind) }
 	if len(kinds) == 0 || slices.ContainsFunc(kinds, controlled) ||
-		!slices.ContainsFunc(p.availableNames(hunt.FaultRow("")), other) {
+		!slices.ContainsFunc(p.availableWorkloadsOrFaults(hunt.FaultRow("")), other) {
 		return ""
 	}
 	return "Every run had this kind of fault, so this entry may have hidden a new failure."

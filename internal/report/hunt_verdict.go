@@ -230,7 +230,7 @@ func (p huntPage) runCounts() string {
 func (p huntPage) Warnings() []string {
 	warnings := slices.Concat(p.Problems, p.uncheckedClaims(true))
 	for _, g := range p.Groups {
-		if text := p.growthWarning(g); text != "" {
+		if text := p.failureSizeWarning(g); text != "" {
 			warnings = append(warnings, "warning: "+g.Name+": "+text)
 		}
 	}

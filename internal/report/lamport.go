@@ -92,7 +92,7 @@ func (a *analysis) drawLamportDiagram(lines []trace.Line, linked map[int]bool) *
 	}
 
 	l := newLamportDiagram(a, focus, linked)
-	l.collectContents(lines)
+	l.selectItemsToDraw(lines)
 	if len(l.arrows) == 0 {
 		return nil
 	}
@@ -123,8 +123,8 @@ func newLamportDiagram(a *analysis, focus trace.Focus, linked map[int]bool) *lam
 	}
 }
 
-// collectContents selects the operations, messages, events and faults to draw.
-func (l *lamportDiagram) collectContents(lines []trace.Line) {
+// selectItemsToDraw selects the operations, messages, events and faults to draw.
+func (l *lamportDiagram) selectItemsToDraw(lines []trace.Line) {
 	for _, f := range l.a.res.Findings {
 		for _, an := range f.Anomalies {
 			if f.Verdict == harness.Invalid && len(l.evidence) == 0 {

@@ -91,13 +91,13 @@ func (l *lamportDiagram) clientX(thread int) float64 {
 
 // nodeX returns the x position of a node's lane. Nodes share the width that the clients leave.
 func (l *lamportDiagram) nodeX(i int) float64 {
-	left := l.nodesX()
+	left := l.nodeAreaStartX()
 	step := (l.width - left - 10) / float64(max(len(l.nodes), 1))
 	return left + step*(float64(i)+0.5)
 }
 
-// nodesX returns the x position where the nodes' area begins.
-func (l *lamportDiagram) nodesX() float64 {
+// nodeAreaStartX returns the x position where the nodes' area begins.
+func (l *lamportDiagram) nodeAreaStartX() float64 {
 	return lamportGutter + lamportClientSpacing*(float64(len(l.clients))+0.15)
 }
 

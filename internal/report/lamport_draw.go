@@ -99,7 +99,7 @@ func (l *lamportDiagram) drawTimeLabels() {
 
 // drawFaults shades the nodes that faults affect, and labels the start and end of each fault.
 func (l *lamportDiagram) drawFaults() {
-	left := l.nodesX()
+	left := l.nodeAreaStartX()
 	opening := 0
 	for _, w := range l.bands {
 		top, bottom := l.timeY(w.Start), l.timeY(w.Stop)

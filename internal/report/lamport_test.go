@@ -225,7 +225,7 @@ func lamportOf(t *testing.T, s *staleReadRun) *lamportDiagram {
 		t.Fatal("nothing to look at")
 	}
 	l := newLamportDiagram(a, focus, nil)
-	l.collectContents(s.lines)
+	l.selectItemsToDraw(s.lines)
 	l.assignLanes()
 	l.layOutTimeAxis()
 	return l

@@ -52,7 +52,7 @@ type laneDiagram struct {
 // drawLaneDiagram draws an anomaly, or nothing if its operations are not in the history.
 func (a *analysis) drawLaneDiagram(an harness.Anomaly) template.HTML {
 	l := &laneDiagram{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
-	l.collectContents()
+	l.selectItemsToDraw()
 
 	// The picture of the copies shows a single write with its samples.
 	sampled := func(i int) bool { return a.callByLine[i] != nil && a.callByLine[i].inv.IsSample() }
@@ -95,9 +95,9 @@ func (a *analysis) lostWrite(an harness.Anomaly) *call {
 	return nil
 }
 
-// collectContents selects what is drawn: the operations of the evidence, the nodes that they touch,
-// and the faults that overlap them.
-func (l *laneDiagram) collectContents() {
+// selectItemsToDraw selects what is drawn: the operations of the evidence, the nodes that they
+// touch, and the faults that overlap them.
+func (l *laneDiagram) selectItemsToDraw() {
 	seen := make(map[int]bool)
 	nodes := make(map[harness.NodeID]bool)
 	for _, i := range l.anomaly.Ops {

@@ -28,7 +28,7 @@ func loggedEventRows(events []harness.LoggedEvent) (rows []loggedEventRow) {
 		}
 		row := loggedEventRow{LoggedEvent: e, Causes: strings.Join(kinds, ", ")}
 		if e.Log != "" {
-			row.Link = lineLink(e.Log, fmt.Sprint(e.Line))
+			row.Link = logLineLink(e.Log, fmt.Sprint(e.Line))
 		}
 		rows = append(rows, row)
 	}

@@ -110,17 +110,17 @@ func logMarks(res harness.Result, h []harness.Op) []logs.EventMarker {
 
 	for _, f := range res.Findings {
 		for _, an := range f.Anomalies[:min(len(f.Anomalies), anomaliesMax)] {
-			if op, ok := lastEvidenceLine(an, h); ok && an.Site == "" && len(an.Story) > 0 {
-				add(op.Time, "finding", label.Kind(an.Kind)+": "+an.Story[0])
+			if op, ok := opThatDatesAnomaly(an, h); ok && an.Site == "" && len(an.Story) > 0 {
+				add(op.Time, "finding", label.AnomalyKind(an.Kind)+": "+an.Story[0])
 			}
 		}
 	}
 	return all
 }
 
-// lastEvidenceLine returns the history line that dates an anomaly. That is its last operation
+// opThatDatesAnomaly returns the history line that dates an anomaly. That is its last operation
 // during the load, if it has one, because a final read only reveals what went wrong earlier.
-func lastEvidenceLine(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
+func opThatDatesAnomaly(an harness.Anomaly, h []harness.Op) (last harness.Op, ok bool) {
 	for _, op := range evidenceLines(an, h) {
 		if !ok || op.Process != harness.FinalProcess {
 			last, ok = op, true
@@ -144,7 +144,7 @@ func evidenceLines(an harness.Anomaly, h []harness.Op) (ops []harness.Op) {
 
 // logLink returns the link to an anomaly in the logs; empty if it has no time.
 func (a *analysis) logLink(an harness.Anomaly) string {
-	op, ok := lastEvidenceLine(an, a.ops)
+	op, ok := opThatDatesAnomaly(an, a.ops)
 	if !ok {
 		return ""
 	}
@@ -154,12 +154,12 @@ func (a *analysis) logLink(an harness.Anomaly) string {
 	case in[0].Type == crash.Exit || in[0].Log == "":
 		op.Time = in[0].At
 	default:
-		return lineLink(in[0].Log, fmt.Sprint(in[0].Line))
+		return logLineLink(in[0].Log, fmt.Sprint(in[0].Line))
 	}
 	return fmt.Sprintf("%s#at=%d", logs.PageFile, op.Time.Milliseconds())
 }
 
-func lineLink(log, line string) string {
+func logLineLink(log, line string) string {
 	return logs.PageFile + "#" + url.Values{"log": {log}, "line": {line}}.Encode()
 }
 
@@ -191,7 +191,7 @@ func warningViews(res harness.Result) (all []warningView) {
 	for _, w := range warnings(res) {
 		v := warningView{Text: w}
 		if m := seeLog.FindStringSubmatch(w); m != nil {
-			v.LogLink = lineLink(m[1], m[2])
+			v.LogLink = logLineLink(m[1], m[2])
 		}
 		all = append(all, v)
 	}

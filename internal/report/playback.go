@@ -112,13 +112,13 @@ func (a *analysis) newPlayback() *playbackData {
 			if f.Verdict == harness.Invalid && len(an.Ops) > 0 && a.callByLine[an.Ops[0]] != nil {
 				p.Anomalies = append(p.Anomalies, playbackMark{
 					at(a.callByLine[an.Ops[0]].inv.Time),
-					label.Kind(an.Kind),
+					label.AnomalyKind(an.Kind),
 				})
 			}
 		}
 	}
 
-	p.End = max(at(a.activityEnd()), p.Calls[len(p.Calls)-1][1])
+	p.End = max(at(a.loadAndFaultsEnd()), p.Calls[len(p.Calls)-1][1])
 	if p.Live {
 		p.End = at(a.end)
 	}

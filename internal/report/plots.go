@@ -133,7 +133,7 @@ func (a *analysis) throughputPlot() unrenderedPlot {
 	b := a.newTimeBuckets()
 	rates, most := a.completionRates(b)
 	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(most)*(1+a.faultLabelHeadroom())
-	p.Y.Tick.Marker = countTicks{top: roundUpAxisEnd(most)}
+	p.Y.Tick.Marker = countAxisTicks{top: roundUpAxisEnd(most)}
 	p.Add(gridLines{}, a.newFaultBands())
 	u := unrenderedPlot{
 		title: "Rate by outcome", plot: p,
@@ -229,7 +229,7 @@ func (a *analysis) siblingPlot() unrenderedPlot {
 	}
 
 	p.Y.Min, p.Y.Max = 0, roundUpAxisEnd(top)*(1+a.faultLabelHeadroom())
-	p.Y.Tick.Marker = countTicks{top: roundUpAxisEnd(top)}
+	p.Y.Tick.Marker = countAxisTicks{top: roundUpAxisEnd(top)}
 	end := a.loadBounds[1].Seconds()
 	p.Add(gridLines{}, a.newFaultBands(), stepLine{timeBuckets: b, values: most, end: end, color: roleInfo, width: 1.8},
 		stepLine{timeBuckets: b, values: mean, end: end, color: roleMean, width: 1.8})

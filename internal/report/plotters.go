@@ -243,10 +243,10 @@ func (secondTicks) Ticks(lo, hi float64) []plot.Tick {
 	return ticks
 }
 
-// countTicks marks round numbers up to top, about four of them.
-type countTicks struct{ top float64 }
+// countAxisTicks marks round numbers up to top, about four of them.
+type countAxisTicks struct{ top float64 }
 
-func (t countTicks) Ticks(lo, _ float64) []plot.Tick {
+func (t countAxisTicks) Ticks(lo, _ float64) []plot.Tick {
 	return roundTicks(lo, t.top, roundStep(t.top/4, 1))
 }
 

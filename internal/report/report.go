@@ -25,11 +25,11 @@ const historyFile = "history.jsonl"
 // history may be empty. If the folder has a trace, the page shows the messages around the first
 // anomaly.
 func Write(dir string, res harness.Result, h []harness.Op) error {
-	return WriteBatches(dir, res, batch.Of(h))
+	return WriteFromBatchedHistory(dir, res, batch.Of(h))
 }
 
-// WriteBatches is [Write] for a history that need not be in memory.
-func WriteBatches(dir string, res harness.Result, h *batch.History) error {
+// WriteFromBatchedHistory is [Write] for a history that need not be in memory.
+func WriteFromBatchedHistory(dir string, res harness.Result, h *batch.History) error {
 	lines, err := trace.Load(dir)
 	if err != nil {
 		return fmt.Errorf("report of %s: %w", res.Plan.Suite, err)

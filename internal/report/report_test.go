@@ -41,7 +41,7 @@ func TestWriteBatchesWritesTheSamePageAsWrite(t *testing.T) {
 	_, want := writeReport(t, f.result(), f.lines)
 
 	dir := t.TempDir()
-	if err := WriteBatches(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
+	if err := WriteFromBatchedHistory(dir, f.result(), batchtest.Spill(t, f.lines, 1)); err != nil {
 		t.Fatal(err)
 	}
 	got, err := os.ReadFile(filepath.Join(dir, IndexFile))

@@ -221,7 +221,7 @@ func formatVerdictCounts(runs []runRow) string {
 }
 
 // Store names the store and its version.
-func (r runRow) Store() string { return storeName(r.Plan) }
+func (r runRow) Store() string { return storeNameWithVersion(r.Plan) }
 
 // Settings says how the store was configured. A run with a damaged verdict has none.
 func (r runRow) Settings() string {

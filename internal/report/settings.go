@@ -10,8 +10,10 @@ import (
 	"cartwheel/harness"
 )
 
-// storeName returns the store of a run with its version, if that is known.
-func storeName(p harness.Plan) string { return strings.TrimSpace(p.Target + " " + p.Terms.Version) }
+// storeNameWithVersion returns the store of a run with its version, if that is known.
+func storeNameWithVersion(p harness.Plan) string {
+	return strings.TrimSpace(p.Target + " " + p.Terms.Version)
+}
 
 // storeOptions describes how the store was configured: the consistency model and settings of a
 // third-party store, or the quorums and settings of the reference store.

@@ -61,7 +61,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"clip":      plaintext.Truncate,
 		"word":      classLabel,
 		"checker":   label.Checker,
-		"kind":      label.Kind,
+		"kind":      label.AnomalyKind,
 
 		"loggedEventRows": loggedEventRows,
 		"claimClass":      claimClass,

@@ -58,7 +58,7 @@ func isTerminal(w io.Writer) bool {
 func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s",
-		p.Suite, p.Workload, p.Nemesis, p.Seed, storeName(p), p.World, formatCount(len(p.Nodes), "node", "nodes"),
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), p.World, formatCount(len(p.Nodes), "node", "nodes"),
 		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
 		t.line("  %-4s %-26s %-16s %s",
@@ -202,7 +202,7 @@ func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 				about = strings.TrimPrefix(about+", value "+story.Value(an.Element), ", ")
 			}
 
-			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, label.Kind(g.kind)))
+			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, label.AnomalyKind(g.kind)))
 			explanation := an.Story
 			if i > 0 {
 				explanation = explanation[:min(1, len(explanation))]

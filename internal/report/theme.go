@@ -118,7 +118,7 @@ func (a *analysis) newPlot(yLabel string) *plot.Plot {
 	}
 
 	p.X.Min = a.axisOrigin().Seconds()
-	p.X.Max = max(a.activityEnd().Seconds(), p.X.Min+1)
+	p.X.Max = max(a.loadAndFaultsEnd().Seconds(), p.X.Min+1)
 	p.X.Tick.Marker = secondTicks{}
 	return p
 }

@@ -169,9 +169,10 @@ func portNumber(text string) int {
 	return int(port)
 }
 
-// buildContext returns the directory, from that of a Dockerfile up to the repository's root, that
-// has most of the files which it copies. If they are equal, as for "COPY . .", it is the project's.
-func (p *project) buildContext(dockerfile string, im dockerfileStage) string {
+// dockerContextDir returns the directory, from that of a Dockerfile up to the repository's root,
+// that has most of the files which it copies. If they are equal, as for "COPY . .", it is the
+// project's.
+func (p *project) dockerContextDir(dockerfile string, im dockerfileStage) string {
 	countSources := func(dir string) (n int) {
 		for _, source := range im.copiedPaths {
 			if matches, _ := filepath.Glob(filepath.Join(dir, source)); len(matches) > 0 {

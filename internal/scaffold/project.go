@@ -92,8 +92,8 @@ func (p *project) filesMatching(pattern *regexp.Regexp) []string {
 	})
 }
 
-// matchesImageName reports whether an image has the project's name in its own.
-func (p *project) matchesImageName(image string) bool {
+// isNamedInImage reports whether an image has the project's name in its own.
+func (p *project) isNamedInImage(image string) bool {
 	return strings.Contains(notInName.ReplaceAllString(image, "-"), strings.ToLower(p.name))
 }
 

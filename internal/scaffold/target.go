@@ -61,7 +61,7 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 		switch o, err := readComposeOutline(ctx, filepath.Join(p.dir, name)); {
 		case err != nil && usual && !tool: // it may only lack a file such as .env
 			unreadable = append(unreadable, name)
-		case o.Nodes > 1 && (!tool || o.Image == "" || p.matchesImageName(o.Image)): // not a rival's benchmark
+		case o.Nodes > 1 && (!tool || o.Image == "" || p.isNamedInImage(o.Image)): // not a rival's benchmark
 			clusters = append(clusters, name)
 		default:
 			others = append(others, name)
@@ -177,7 +177,7 @@ const usualFlags = "the program's flags, with values that suit their names"
 
 // buildFieldValue returns the value of the field build for a Dockerfile.
 func (p *project) buildFieldValue(name string, im dockerfileStage) string {
-	dir := p.buildContext(name, im)
+	dir := p.dockerContextDir(name, im)
 	if dir == p.dir && name == "Dockerfile" {
 		return "."
 	}

@@ -34,7 +34,7 @@ func writeWorkflow(ctx context.Context, p *project, dir string, done func(path s
 
 	text, err := renderTemplate(workflowTemplate, map[string]any{
 		"Arguments":  arguments,
-		"Build":      buildCommand(p.readFile("cartwheel.yaml"), below),
+		"Build":      workflowBuildCommand(p.readFile("cartwheel.yaml"), below),
 		"Compares":   p.canBuildOldCommits(ctx),
 		"Submodules": exists(filepath.Join(p.root, ".gitmodules")),
 		"Name":       strings.TrimSuffix(filepath.Base(path), ".yml"),
@@ -47,9 +47,9 @@ func writeWorkflow(ctx context.Context, p *project, dir string, done func(path s
 
 var binaryField = regexp.MustCompile(`(?m)^binary: *['"]?([^#\n]*)`)
 
-// buildCommand returns, in YAML, the command that builds the binary of a target file in the
+// workflowBuildCommand returns, in YAML, the command that builds the binary of a target file in the
 // repository's directory dir. It returns "" for other target files, whose stores the runs build.
-func buildCommand(target, dir string) string {
+func workflowBuildCommand(target, dir string) string {
 	binary := binaryField.FindStringSubmatch(target)
 	if binary == nil {
 		return ""

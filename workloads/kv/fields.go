@@ -51,7 +51,7 @@ func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
 	// Where the latest version of a whole row wins, a write of one field may undo that of another.
 	// With only one field that changes, the order of the rows is that of the field.
 	g := fieldsGenerator{changing: field.MutableNames()[:1], pauseMax: shortPauseMax + t.Pace.Notice}
-	g.bareRows = field.RepeatsCreated(t)
+	g.bareRows = field.UpdatesRewriteCreated(t)
 	why := "Only one field of the row changed after it had been created, so keeping the latest " +
 		"version of a whole row does not explain this, unless that version was incomplete."
 	if t.MergesFields {

@@ -43,7 +43,7 @@ func checkScanOfSpecialKeys(ctx context.Context, t *clientTester) error {
 	}
 
 	var unused []string
-	for name, endings := range thirdparty.KeyForms() {
+	for name, endings := range thirdparty.UnusualKeyForms() {
 		stem := t.newKey() + "-"
 		keys := []string{stem + endings[0], stem + endings[1]}
 		err := t.putIndexAsValue(ctx, keys)

@@ -133,7 +133,7 @@ func (c *attachedCluster) syncSidecarNamespace(
 		return at, nil
 	}
 	if now.startedAt == "" {
-		return nil, c.links.Disconnect(ctx, n)
+		return nil, c.links.MarkNamespaceLost(ctx, n)
 	}
 
 	local, err := inspectLocalNetwork(ctx, r.cli)

@@ -93,7 +93,7 @@ func probeKernel(
 		k.started = true
 		var buildErr error
 		k.shaperImage, buildErr = ensureShaperImage(ctx, cli, root, log)
-		k.KernelSupport, err = inject.DetectKernel(ctx, containerRunFunc(cli, id), func() error {
+		k.KernelSupport, err = inject.DetectKernelSupport(ctx, containerRunFunc(cli, id), func() error {
 			if buildErr != nil {
 				return buildErr
 			}

@@ -235,7 +235,7 @@ func (p *podFactory) startPod(
 func (p *podFactory) installRulesAndCapture(
 	ctx context.Context, self peer, nodePod *pod, locate func(harness.NodeID) *inject.Location,
 ) (backend string, err error) {
-	if backend, err = p.links.Install(ctx, self.node, &nodePod.Node, locate); err != nil {
+	if backend, err = p.links.InstallChains(ctx, self.node, &nodePod.Node, locate); err != nil {
 		return "", err
 	}
 	return backend, p.startCapture(ctx, self, nodePod)

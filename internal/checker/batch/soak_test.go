@@ -56,7 +56,7 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
 		Time: time.Minute, Rate: 50, Dir: cmp.Or(*soakResults, t.TempDir()),
 	}
-	batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteBatches}
+	batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteFromBatchedHistory}
 	if *soakOps > 0 {
 		resource.LimitHeap()
 		o.Time, o.Rate, batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}

@@ -37,8 +37,9 @@ type dataMountCandidate struct {
 // inspectedEntriesMax limits how many entries of a bind mount are looked at.
 const inspectedEntriesMax = 500
 
-// inspectSource looks at the source of a bind mount. It reports false if that is no place for data.
-func (c *dataMountCandidate) inspectSource() (possible bool) {
+// checkSourceMayHoldData looks at the source of a bind mount. It reports false if that is no place
+// for data.
+func (c *dataMountCandidate) checkSourceMayHoldData() (possible bool) {
 	if info, err := os.Stat(c.source); err != nil || !info.IsDir() {
 		return err != nil
 	}
@@ -86,7 +87,7 @@ func (f *File) dataMountCandidates(s types.ServiceConfig) (all []dataMountCandid
 		switch {
 		case v.ReadOnly || nonDataPathPattern.MatchString(c.target) || f.neededMounts[v.Source]:
 		case nodes > 1 && others > 0 && !dataName.MatchString(c.target): // for exchanging files
-		case v.Type == "volume", v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.inspectSource():
+		case v.Type == "volume", v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.checkSourceMayHoldData():
 			all = append(all, c)
 		}
 	}
@@ -206,8 +207,8 @@ func (f *File) mountsToEmpty(s types.ServiceConfig, trial bool) []string {
 	return f.likelyDataDirs(s, f.dataMountCandidates(s))
 }
 
-// dataNote says where a node keeps its data.
-func (f *File) dataNote(s types.ServiceConfig, dir string) string {
+// dataLocationNote says where a node keeps its data.
+func (f *File) dataLocationNote(s types.ServiceConfig, dir string) string {
 	switch written := f.dataFilesFromTrial(s); {
 	case dir != "":
 		return "data in " + dir

@@ -52,8 +52,8 @@ func commandName(s types.ServiceConfig) string {
 	return ""
 }
 
-// networkOwner returns the service whose network namespace a service shares, or "".
-func networkOwner(s types.ServiceConfig) string {
+// networkNamespaceOwner returns the service whose network namespace a service shares, or "".
+func networkNamespaceOwner(s types.ServiceConfig) string {
 	if name, ok := strings.CutPrefix(s.NetworkMode, types.ServicePrefix); ok {
 		return name
 	}
@@ -67,7 +67,7 @@ func (f *File) mayBeNode(s types.ServiceConfig) bool {
 	}
 
 	seen, observed := f.trialObservation(s)
-	return s.GetScale() > 0 && (!observed || len(seen.Ports) > 0) && networkOwner(s) == "" &&
+	return s.GetScale() > 0 && (!observed || len(seen.Ports) > 0) && networkNamespaceOwner(s) == "" &&
 		!f.isDependedOn(s.Name, types.ServiceConditionCompletedSuccessfully)
 }
 

@@ -49,18 +49,18 @@ func (f *File) buildPrivateCopy(images map[string]container.Config, trial bool) 
 				p.NoData, emptied = cmp.Or(p.NoData, dataErr),
 					append(f.restrictedToRole(s).mountsToEmpty(s, trial), c.Data)
 				note = fmt.Sprintf("%s: port %d, %s%s",
-					describeNode(c), c.Port, f.dataNote(s, c.Data), f.existingDataNote(s, emptied))
+					describeNode(c), c.Port, f.dataLocationNote(s, c.Data), f.existingDataNote(s, emptied))
 				if trial {
 					err = f.adaptForTrial(&c, s, err)
 				}
 			} else {
-				note, c.Joins = f.assignNonNodeRole(&c, s, image), nodes[networkOwner(s)]
+				note, c.Joins = f.assignNonNodeRole(&c, s, image), nodes[networkNamespaceOwner(s)]
 				if !c.Setup || c.Guessed {
 					beside = append(beside, name)
 				}
 			}
 
-			if networkOwner(s) != "" && c.Joins == "" {
+			if networkNamespaceOwner(s) != "" && c.Joins == "" {
 				err = fmt.Errorf("service %s: network_mode can only join another service to a node: "+
 					"name the nodes with --service, or leave it out with --without", name)
 			}

@@ -55,7 +55,7 @@ func (f *File) checkSupported() error {
 	var errs []error
 	for _, name := range f.project.ServiceNames() {
 		s := f.project.Services[name]
-		if networkOwner(s) != "" {
+		if networkNamespaceOwner(s) != "" {
 			s.NetworkMode = "" // it is checked once the nodes are known
 		}
 

@@ -40,8 +40,8 @@ func (m *Monitor) ArchiveDataDir(ctx context.Context, n harness.NodeID, dir stri
 	from, to := io.Pipe()
 	var fetching sync.WaitGroup
 	fetching.Go(func() { _ = to.CloseWithError(m.Data(ctx, n, to)) }) // the reader gets the error
-	a := &archiveWriter{file: f, limit: limit, mask: m.mask}
-	err = errors.Join(a.copyEntries(tar.NewReader(from)), f.Close(), from.Close())
+	a := &dataDirArchiveWriter{file: f, limit: limit, mask: m.mask}
+	err = errors.Join(a.copySecretFreeEntries(tar.NewReader(from)), f.Close(), from.Close())
 	fetching.Wait()
 	if err != nil {
 		_ = os.Remove(path) // an incomplete file would look complete
@@ -49,16 +49,16 @@ func (m *Monitor) ArchiveDataDir(ctx context.Context, n harness.NodeID, dir stri
 	return err
 }
 
-// An archiveWriter compresses each entry by itself, so that it can take the last one back. Readers
-// of gzip join such members (RFC 1952, section 2.2).
-type archiveWriter struct {
+// A dataDirArchiveWriter compresses each entry by itself, so that it can take the last one back.
+// Readers of gzip join such members (RFC 1952, section 2.2).
+type dataDirArchiveWriter struct {
 	file        *os.File
 	size, limit int64
 	mask        func(string) string
 	zip         *gzip.Writer
 }
 
-func (a *archiveWriter) copyEntries(from *tar.Reader) error {
+func (a *dataDirArchiveWriter) copySecretFreeEntries(from *tar.Reader) error {
 	a.zip, _ = gzip.NewWriterLevel(a, gzip.BestSpeed) // the level is valid
 	var leftOut strings.Builder
 	for {
@@ -93,7 +93,7 @@ func (a *archiveWriter) copyEntries(from *tar.Reader) error {
 }
 
 // addEntry appends an entry, or nothing.
-func (a *archiveWriter) addEntry(h *tar.Header, contents io.Reader) error {
+func (a *dataDirArchiveWriter) addEntry(h *tar.Header, contents io.Reader) error {
 	before := a.size
 	a.zip.Reset(a)
 	w := tar.NewWriter(a.zip)
@@ -115,7 +115,7 @@ func (a *archiveWriter) addEntry(h *tar.Header, contents io.Reader) error {
 	return nil
 }
 
-func (a *archiveWriter) Write(p []byte) (int, error) {
+func (a *dataDirArchiveWriter) Write(p []byte) (int, error) {
 	if a.size+int64(len(p)) > a.limit {
 		return 0, errTooBig
 	}

@@ -229,7 +229,7 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 		}
 	}
 
-	exits, others := m.processIncidents(n, epoch)
+	exits, others := m.exitsAndOtherIncidents(n, epoch)
 	addProblem("its process was not watched to the end", m.eventsErr)
 	if p := m.watches[n]; p != nil && p.lastPoll.IsZero() && m.Events == nil {
 		addProblem("its process was not seen", p.err)
@@ -278,8 +278,8 @@ func (m *Monitor) finishNode(ctx context.Context, n harness.NodeID, dir string, 
 	return crash.HistoryLines(n, w, append(exits, others...))
 }
 
-// processIncidents returns the exits of a node in the order of time, and its other incidents.
-func (m *Monitor) processIncidents(n harness.NodeID, epoch time.Time) (exits, others []crash.Incident) {
+// exitsAndOtherIncidents returns the exits of a node in the order of time, and its other incidents.
+func (m *Monitor) exitsAndOtherIncidents(n harness.NodeID, epoch time.Time) (exits, others []crash.Incident) {
 	var all []crash.Incident
 	for _, e := range slices.Concat(m.events, m.childEvents) {
 		at := e.Time.Add(-m.clockOffset)

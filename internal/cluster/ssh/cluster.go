@@ -93,7 +93,7 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	}
 
 	c := &Cluster{opts: o}
-	c.SetServices(nil)
+	c.SetServiceCommands(nil)
 	c.survey = sync.OnceValue(c.examineHosts)
 	c.links = inject.NewLinks(inject.Options{
 		Members:     c.Nodes(),
@@ -105,9 +105,9 @@ func New(ctx context.Context, o Options) (*Cluster, error) {
 	return c, nil
 }
 
-// SetServices sets the commands of the store, or none if s is nil. Call it before all other methods
-// but Nodes and Address.
-func (c *Cluster) SetServices(s ServiceFunc) {
+// SetServiceCommands sets the commands of the store, or none if s is nil. Call it before all other
+// methods but Nodes and Address.
+func (c *Cluster) SetServiceCommands(s ServiceFunc) {
 	if c.services = s; s == nil {
 		c.services = func(harness.NodeID, map[harness.NodeID]string) Service { return Service{} }
 	}
@@ -191,7 +191,7 @@ func (c *Cluster) connect(ctx context.Context) (*hostConnections, error) {
 		if len(s.Find) == 0 {
 			return nil
 		}
-		err := h.installService(ctx, s)
+		err := h.uploadServiceScripts(ctx, s)
 		if err == nil {
 			_, err = h.storePIDs(ctx)
 		}
@@ -232,7 +232,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 			err = h.uploadShaper(ctx, found.shapers[h.arch])
 		}
 		if err == nil && found.rulesErr == nil {
-			_, err = c.links.Install(ctx, h.Node, &h.network, locate)
+			_, err = c.links.InstallChains(ctx, h.Node, &h.network, locate)
 		}
 		if err == nil && len(c.services(h.Node, hc.members).Find) > 0 {
 			// From now on the guard leaves the store running. After a survey it does not touch it.

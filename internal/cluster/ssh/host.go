@@ -165,8 +165,8 @@ func (h *host) uploadShaper(ctx context.Context, shaper []byte) error {
 	return nil
 }
 
-// runScript runs a command of host.sh. [host.installService] must have stored the script on the
-// host.
+// runScript runs a command of host.sh. [host.uploadServiceScripts] must have stored the script on
+// the host.
 func (h *host) runScript(ctx context.Context, args ...string) (string, error) {
 	out, err := h.storeShell.Script(ctx, `. "$CARTWHEEL_DIR/host.sh"`, args...)
 	if exit := (*inject.ExitError)(nil); errors.As(err, &exit) {
@@ -175,8 +175,8 @@ func (h *host) runScript(ctx context.Context, args ...string) (string, error) {
 	return out, err
 }
 
-// installService stores host.sh and the store's commands on the host.
-func (h *host) installService(ctx context.Context, s Service) error {
+// uploadServiceScripts stores host.sh and the store's commands on the host.
+func (h *host) uploadServiceScripts(ctx context.Context, s Service) error {
 	text := fmt.Sprintf("store_find() { command %s; }\n", plaintext.ShellQuote(s.Find...))
 	if len(s.Stop) > 0 {
 		text += fmt.Sprintf("store_stop() { command %s; }\n", plaintext.ShellQuote(s.Stop...))

@@ -37,7 +37,7 @@ func (l lab) test(k suite.Config) harness.Result {
 // of run-etcd.
 func (l lab) startCluster(prefix ...string) *ssh.Cluster {
 	c := l.reused
-	c.SetServices(func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
+	c.SetServiceCommands(func(n harness.NodeID, members map[harness.NodeID]string) ssh.Service {
 		ip, _, _ := net.SplitHostPort(members[n])
 		return ssh.Service{
 			Find:  []string{"pgrep", "-x", "etcd"},

@@ -372,7 +372,7 @@ func TestHosts(t *testing.T) {
 			"must print process ids": "echo etcd", "did not run": "no-such-command",
 		} {
 			c := cluster(t, l.config)
-			c.SetServices(func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
+			c.SetServiceCommands(func(harness.NodeID, map[harness.NodeID]string) ssh.Service {
 				return ssh.Service{Find: strings.Fields(find)}
 			})
 			if err := c.Refuses("pause"); err == nil || !strings.Contains(err.Error(), want) {

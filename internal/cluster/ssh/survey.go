@@ -126,7 +126,7 @@ func (c *hostConnections) probeKernels(ctx context.Context, shaperErr error) (al
 	var mu sync.Mutex
 	all = inject.KernelSupport{Loss: true, Queue: true}
 	err = c.forEachHost(func(h *host) error {
-		k, err := inject.DetectKernel(ctx, h.network.Shell.Run, func() error {
+		k, err := inject.DetectKernelSupport(ctx, h.network.Shell.Run, func() error {
 			_, err := h.network.Shell.Script(ctx, `"$CARTWHEEL_SHAPER" probe`)
 			return cmp.Or(shaperErr, err)
 		})

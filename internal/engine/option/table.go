@@ -139,7 +139,7 @@ var Table = []Option{
 	{
 		Name: "promises", TestField: "Model", ConfigField: "Promises", Group: StoreGroup, In: Hunt | ClientCheck,
 		CommandLineOnly: true,
-		Usage: "the consistency model to check a third-party store against: " + modelNames() +
+		Usage: "the consistency model to check a third-party store against: " + consistencyModelNames() +
 			" (default: the target's)",
 	},
 	{
@@ -354,7 +354,7 @@ func referenceSettingOption(o Option) Option {
 	return o
 }
 
-func modelNames() string {
+func consistencyModelNames() string {
 	var names []string
 	for _, c := range harness.Claims() {
 		names = append(names, string(c.Promise))

@@ -18,10 +18,10 @@ type KernelSupport struct {
 	QueueErr error  // why a shaper could not bind the queue
 }
 
-// DetectKernel installs sample rules to find out which faults work, and leaves them in the
+// DetectKernelSupport installs sample rules to find out which faults work, and leaves them in the
 // namespace. A kernel may accept a queue rule but let no process read the queue, so bindQueue must
 // test that with a shaper.
-func DetectKernel(ctx context.Context, run RunFunc, bindQueue func() error) (k KernelSupport, err error) {
+func DetectKernelSupport(ctx context.Context, run RunFunc, bindQueue func() error) (k KernelSupport, err error) {
 	rules := func(f linkFaults) string {
 		return renderInputRules([]peer{{node: "n2", address: netip.MustParseAddr("192.0.2.2")}},
 			map[harness.NodeID]linkFaults{"n2": f})

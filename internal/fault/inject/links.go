@@ -100,10 +100,10 @@ func NewLinks(o Options) *Links {
 	}
 }
 
-// Install creates a node's chains without any fault, and returns the iptables backend that works
-// there. It is called before Start or Add, so locate must supply the locations of the other
+// InstallChains creates a node's chains without any fault, and returns the iptables backend that
+// works there. It is called before Start or Add, so locate must supply the locations of the other
 // members.
-func (l *Links) Install(
+func (l *Links) InstallChains(
 	ctx context.Context, id harness.NodeID, n *Node, locate func(harness.NodeID) *Location,
 ) (backend string, err error) {
 	rules := l.exemptPortRules() + renderNodeRules(peersOf(id, l.opts.Members, locate), n.Location.Load().Clients, nil)
@@ -211,8 +211,8 @@ func (l *Links) installNodeRules(ctx context.Context, s *nodeSet, id harness.Nod
 	return err
 }
 
-// Disconnect notes that a node has lost its network namespace.
-func (l *Links) Disconnect(ctx context.Context, id harness.NodeID) error {
+// MarkNamespaceLost notes that a node has lost its network namespace.
+func (l *Links) MarkNamespaceLost(ctx context.Context, id harness.NodeID) error {
 	return l.withLock(ctx, func(s *nodeSet) error {
 		s.node(id).markNamespaceLost()
 		return nil

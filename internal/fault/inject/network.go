@@ -37,7 +37,7 @@ type Network struct {
 // NewNetwork installs rules at all sites. They stay until [RemoveRulesScript] runs there.
 func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 	run := o.Sites[0].Shell.Run
-	k, err := DetectKernel(ctx, run, func() error {
+	k, err := DetectKernelSupport(ctx, run, func() error {
 		_, err := run(ctx, "", "/shaper", "probe")
 		return err
 	})

@@ -46,22 +46,23 @@ type peer struct {
 }
 
 // mark names the peer in marks of rules.
-func (p peer) mark() harness.NodeID { return indexedName(p.node, p.index) }
+func (p peer) mark() harness.NodeID { return nameWithAddressIndex(p.node, p.index) }
 
 // prefix matches the peer's address. rules.sh tells the address family from its length.
 func (p peer) prefix() netip.Prefix { return netip.PrefixFrom(p.address, p.address.BitLen()) }
 
-// indexedName returns the name that marks use for a node's i-th address. The first address has no
-// suffix.
-func indexedName(name harness.NodeID, i int) harness.NodeID {
+// nameWithAddressIndex returns the name that marks use for a node's i-th address. The first address
+// has no suffix.
+func nameWithAddressIndex(name harness.NodeID, i int) harness.NodeID {
 	if i == 0 {
 		return name
 	}
 	return harness.NodeID(fmt.Sprintf("%s@%d", name, i+1))
 }
 
-// withoutIndex undoes indexedName in a mark, so that the counters of a node's addresses add up.
-func withoutIndex(mark string) string {
+// withoutAddressIndex undoes nameWithAddressIndex in a mark, so that the counters of a node's
+// addresses add up.
+func withoutAddressIndex(mark string) string {
 	name, rest, numbered := strings.Cut(mark, "@")
 	if !numbered {
 		return mark
@@ -208,7 +209,7 @@ func parseCounters(saved string) (map[string]uint64, error) {
 		if !ok || err != nil {
 			return nil, fmt.Errorf("counter of rule %s: %q", mark, fields[0])
 		}
-		counts[withoutIndex(mark)] += n
+		counts[withoutAddressIndex(mark)] += n
 	}
 
 	if err := lines.Err(); err != nil {

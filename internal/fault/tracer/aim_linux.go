@@ -76,7 +76,7 @@ func (s *server) startWatch(q Request) error {
 	s.symbols = busiestProgramSymbols(pids, s.symbols) // before the threads have to wait for this process
 	if q.Point.Function != harness.AnyPoint {
 		if w.functions = s.symbols.find(q.Point.Function); len(w.functions) == 0 {
-			w.MissingFunction = withoutHashes(q.Point.Function)
+			w.MissingFunction = demangleWithoutHashes(q.Point.Function)
 		}
 	}
 	if err := s.attach(root); err != nil {
@@ -134,7 +134,7 @@ func (s *server) onCallEntry(t *thread, c fileCall, onFile bool) bool {
 	case !w.watchesCalls():
 		return false
 	case w.countdown == 1:
-		return w.holdThread(t, w.Point)
+		return w.markThreadHeld(t, w.Point)
 	case w.countdown > 0:
 		w.countdown--
 		return false
@@ -174,13 +174,13 @@ func (w *pointWatch) holdIfAtPoint(t *thread, p harness.Point) bool {
 	}
 	preferred, patience := !slices.Contains(w.Skip, name), SkipPeriod
 	if w.Point.After {
-		preferred, patience = preferred && p.After && IsCleanup(p), CleanupSkipPeriod
+		preferred, patience = preferred && p.After && DiscardsFileContents(p), CleanupSkipPeriod
 	}
 	wanted := w.Point.Call == harness.AnyPoint && (preferred || time.Since(w.firstCall) > patience)
-	return (wanted || name == w.Point.String()) && w.holdThread(t, p)
+	return (wanted || name == w.Point.String()) && w.markThreadHeld(t, p)
 }
 
-func (w *pointWatch) holdThread(t *thread, p harness.Point) bool {
+func (w *pointWatch) markThreadHeld(t *thread, p harness.Point) bool {
 	w.heldThread, w.Reached, w.Held = t, &p, true
 	return true
 }
@@ -201,7 +201,7 @@ func (s *server) handleBreakpoint(t *thread) bool {
 		b.set(nil)
 		p := w.Point
 		p.Function = name
-		return w.holdThread(t, p)
+		return w.markThreadHeld(t, p)
 	}
 
 	s.resume(t, 0)

@@ -52,9 +52,10 @@ const (
 	BreakpointTimeout = 10 * time.Second
 )
 
-// IsCleanup reports whether a point is at a call that discards or replaces a file's contents. A
-// store makes those only every few seconds, as it takes a snapshot or compacts its files.
-func IsCleanup(p harness.Point) bool {
+// DiscardsFileContents reports whether a point is at a call that discards or replaces a file's
+// contents. A store makes those only every few seconds, as it takes a snapshot or compacts its
+// files.
+func DiscardsFileContents(p harness.Point) bool {
 	switch p.Call {
 	case harness.CallRename, harness.CallTruncate, harness.CallUnlink:
 		return true

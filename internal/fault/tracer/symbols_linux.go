@@ -157,8 +157,8 @@ func (s *symbols) find(symbol string) (found []function) {
 
 	for _, normalize := range []func(string) string{
 		func(name string) string { return name },
-		withoutHashes,
-		func(name string) string { return rustname.Simplify(withoutHashes(name)) },
+		demangleWithoutHashes,
+		func(name string) string { return rustname.Simplify(demangleWithoutHashes(name)) },
 	} {
 		wanted := normalize(symbol)
 		for _, f := range s.functions {
@@ -176,8 +176,9 @@ func (s *symbols) find(symbol string) (found []function) {
 // buildSuffix matches what LLVM and GCC append to the symbols of local or specialized functions.
 var buildSuffix = regexp.MustCompile(`\.(llvm|__uniq|lto_priv|isra|constprop)\.\d+`)
 
-// withoutHashes demangles a symbol of Rust or C++, and removes the parts that depend on the build.
-func withoutHashes(symbol string) string {
+// demangleWithoutHashes demangles a symbol of Rust or C++, and removes the parts that depend on the
+// build.
+func demangleWithoutHashes(symbol string) string {
 	return demangle.Filter(buildSuffix.ReplaceAllString(symbol, ""))
 }
 

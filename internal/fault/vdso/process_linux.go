@@ -27,16 +27,16 @@ var errNoVDSO = errors.New("it has no 64-bit vDSO")
 
 // openProcess reads a process's vDSO, which has the given size.
 func openProcess(pid, size int) (*processMemory, error) {
-	p, err := openThread(pid, size)
+	p, err := openMemoryViaThread(pid, size)
 	if procfs.IsProcessGone(err) { // the first thread may exit before the others
 		if threads := procfs.ListIDs(procfs.Path(pid, "task")); len(threads) > 1 {
-			return openThread(threads[len(threads)-1], size)
+			return openMemoryViaThread(threads[len(threads)-1], size)
 		}
 	}
 	return p, err
 }
 
-func openThread(tid, size int) (*processMemory, error) {
+func openMemoryViaThread(tid, size int) (*processMemory, error) {
 	mem, err := os.OpenFile(procfs.Path(tid, "mem"), os.O_RDWR, 0)
 	if err != nil {
 		return nil, err

@@ -24,8 +24,8 @@ type timedWait struct {
 	pc           uint64     // the call's return address
 }
 
-// currentWait returns the wait that a thread is in, or the zero value.
-func currentWait(tid int) timedWait {
+// currentWallClockWait returns the wait that a thread is in, or the zero value.
+func currentWallClockWait(tid int) timedWait {
 	const (
 		futexPrivate      = 128
 		futexWaitRealtime = 9 | 256 // FUTEX_WAIT_BITSET | FUTEX_CLOCK_REALTIME
@@ -84,7 +84,7 @@ type dueWait struct {
 func (l lateWaits) recordWaits(pids []int, ahead time.Duration, earliest time.Time) {
 	for _, pid := range pids {
 		for _, tid := range procfs.ListIDs(procfs.Path(pid, "task")) {
-			w := currentWait(tid)
+			w := currentWallClockWait(tid)
 			due := w.deadline.Add(-ahead)
 			sooner := l[tid].timedWait != w || due.Before(l[tid].due)
 			if w != (timedWait{}) && due.After(earliest) && sooner {
@@ -101,7 +101,7 @@ func (l lateWaits) endDueWaits(dueBy time.Time) (left bool) {
 		if w.due.After(dueBy) {
 			continue
 		}
-		if t, err := readThreadState(tid); err == nil && t.call >= 0 && currentWait(tid) != w.timedWait {
+		if t, err := readThreadState(tid); err == nil && t.call >= 0 && currentWallClockWait(tid) != w.timedWait {
 			delete(l, tid) // it is in another call
 			continue
 		}

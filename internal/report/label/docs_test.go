@@ -22,11 +22,11 @@ func TestManualListsEveryAnomaly(t *testing.T) {
 	for id := range kindNames {
 		// One sentence explains these variants of all cycles.
 		id = strings.TrimSuffix(strings.TrimSuffix(id, "-process"), "-realtime")
-		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+Kind(id)+")") {
+		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+AnomalyKind(id)+")") {
 			continue
 		}
-		if listed[id] != Kind(id) {
-			t.Errorf("%s needs a row that begins with: | `%s` | %s |", page, id, Kind(id))
+		if listed[id] != AnomalyKind(id) {
+			t.Errorf("%s needs a row that begins with: | `%s` | %s |", page, id, AnomalyKind(id))
 		}
 	}
 }

@@ -40,11 +40,11 @@ func splitCheckerID(id string) (workload, checker string) {
 
 var pluralEnding = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
 
-// Kind returns the display name for one anomaly of a kind: "lost write".
-func Kind(id string) string { return inflectKind(id, "$1") }
+// AnomalyKind returns the display name for one anomaly of a kind: "lost write".
+func AnomalyKind(id string) string { return inflectKind(id, "$1") }
 
-// PluralKind returns the plural of [Kind].
-func PluralKind(id string) string { return inflectKind(id, "$2") }
+// PluralAnomalyKind returns the plural of [AnomalyKind].
+func PluralAnomalyKind(id string) string { return inflectKind(id, "$2") }
 
 func inflectKind(id, form string) string {
 	return cmp.Or(pluralEnding.ReplaceAllString(kindNames[id], form), id)
@@ -64,9 +64,9 @@ func FindingSummary(f harness.Finding) string {
 			return m[1] + " cases of " + m[2] + m[3]
 		}
 		if m[1] == "1" {
-			return "1 " + Kind(m[2]) + m[3]
+			return "1 " + AnomalyKind(m[2]) + m[3]
 		}
-		return m[1] + " " + PluralKind(m[2]) + m[3]
+		return m[1] + " " + PluralAnomalyKind(m[2]) + m[3]
 	})
 }
 

@@ -23,11 +23,11 @@ func TestDisplayNames(t *testing.T) {
 		{Checker("my own"), "my own"},
 		{CheckerGuarantee("register zones"), "linearizability"},
 		{CheckerGuarantee("mine"), "mine"},
-		{Kind(checker.FailedVisible), "read of a failed write"},
-		{PluralKind(checker.FailedVisible), "reads of a failed write"},
-		{Kind(harness.Amnesia), "forgotten version history"},
-		{PluralKind(harness.Amnesia), "forgotten version histories"},
-		{PluralKind("odd(s)"), "odd(s)"},
+		{AnomalyKind(checker.FailedVisible), "read of a failed write"},
+		{PluralAnomalyKind(checker.FailedVisible), "reads of a failed write"},
+		{AnomalyKind(harness.Amnesia), "forgotten version history"},
+		{PluralAnomalyKind(harness.Amnesia), "forgotten version histories"},
+		{PluralAnomalyKind("odd(s)"), "odd(s)"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])

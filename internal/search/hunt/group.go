@@ -38,7 +38,7 @@ func (k Kind) String() string {
 	if k.Name != "" {
 		return k.Name
 	}
-	words := []string{k.End, label.Checker(k.Checker), label.Kind(k.What), k.Site}
+	words := []string{k.End, label.Checker(k.Checker), label.AnomalyKind(k.What), k.Site}
 	if k.End == "found" {
 		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
 	}

@@ -182,7 +182,7 @@ func (p *planner) drawHotKeyTraffic(r *round) {
 func (p *planner) drawRate(r *round, saturate bool) {
 	rate := 0
 	switch {
-	case !p.allWorkloadsAccept(harness.AdjustWrites, *r), r.HasSequentialFaults(), len(r.workloads()) > 1:
+	case !p.allWorkloadsAccept(harness.AdjustWrites, *r), r.RunsFaultKindsInSequence(), len(r.workloads()) > 1:
 	case engine.ListsFaultKind(r.Nemesis, nemesis.CrashKind): // a held thread needs only a few writes
 		rate = p.drawLogUniform(intRange{60, 250})
 	case saturate:

@@ -105,7 +105,7 @@ func Parse(settings map[string]string) (l Login, err error) {
 
 	l.tls = &tls.Config{ServerName: l.serverName}
 	if rsa {
-		l.tls.CipherSuites = suitesWithRSA()
+		l.tls.CipherSuites = secureAndRSACipherSuites()
 	}
 	if l.tls.RootCAs, err = loadAuthorities(settings[CAFile]); err != nil {
 		return l, fmt.Errorf("setting %s: %w", CAFile, err)
@@ -142,8 +142,9 @@ func parseBoolSetting(settings map[string]string, name string) (bool, error) {
 	return false, fmt.Errorf("setting %s: %q is neither on nor off", name, settings[name])
 }
 
-// suitesWithRSA returns Go's secure cipher suites, and those with RSA key exchange and AES.
-func suitesWithRSA() (ids []uint16) {
+// secureAndRSACipherSuites returns Go's secure cipher suites, and those with RSA key exchange and
+// AES.
+func secureAndRSACipherSuites() (ids []uint16) {
 	for _, s := range tls.CipherSuites() {
 		ids = append(ids, s.ID)
 	}

@@ -20,8 +20,8 @@ const (
 
 func (a seedAspect) bitOffset() uint64 { return 32 + aspectBits*uint64(a) }
 
-// isolateIn returns a seed without the bits of the other aspects.
-func (a seedAspect) isolateIn(seed uint64) uint64 {
+// clearOtherAspects returns a seed without the bits of the other aspects.
+func (a seedAspect) clearOtherAspects(seed uint64) uint64 {
 	for other := range aspectCount {
 		if other != a {
 			seed &^= (1<<aspectBits - 1) << other.bitOffset()
@@ -33,7 +33,7 @@ func (a seedAspect) isolateIn(seed uint64) uint64 {
 // rand returns the random source for this aspect of a seed.
 func (a seedAspect) rand(seed uint64) *rand.Rand {
 	const salt = 0x5e771465 // separates these streams from those of operations and faults
-	return rand.New(rand.NewPCG(a.isolateIn(seed), salt+uint64(a)))
+	return rand.New(rand.NewPCG(a.clearOtherAspects(seed), salt+uint64(a)))
 }
 
 // MutateSeed returns the seed of a similar run: one with other workloads, other kinds of faults,

@@ -74,7 +74,7 @@ func NemesesForClusterSize(list string, nodes int) string {
 func RandomWorkload(seed uint64) string {
 	all := PassingWorkloadNames(false)
 	if seed%2 == 0 {
-		return all[workloadAspect.isolateIn(seed)/2%uint64(len(all))]
+		return all[workloadAspect.clearOtherAspects(seed)/2%uint64(len(all))]
 	}
 
 	combined := anything.Name + together.Separator + anything.EpisodesName

@@ -19,12 +19,12 @@ func Simplify(text string) string {
 	text = strings.ReplaceAll(text, ") -> ", ") ") // the arrow of a function type closes no bracket
 
 	for innermostBrackets.MatchString(text) {
-		text = innermostBrackets.ReplaceAllStringFunc(text, removeBrackets)
+		text = innermostBrackets.ReplaceAllStringFunc(text, stripGenericsAndTrait)
 	}
 	return text
 }
 
-func removeBrackets(match string) string {
+func stripGenericsAndTrait(match string) string {
 	path, inner, _ := strings.Cut(strings.TrimSuffix(match, ">"), "<")
 
 	if block, isImpl := strings.CutPrefix(inner, "impl "); isImpl { // module::<impl Trait for Type>

@@ -9,8 +9,8 @@ import (
 
 // This file finds secrets in the arguments of commands, and in shell scripts.
 
-// A knownProgram is a family of programs whose short flag for a password is known.
-type knownProgram struct {
+// A passwordFlagProgram is a family of programs whose short flag for a password is known.
+type passwordFlagProgram struct {
 	names        *regexp.Regexp
 	passwordFlag string // empty: it has none
 	attached     bool   // the flag alone prompts, so the next word is no password
@@ -21,10 +21,10 @@ func programNamePattern(names string) *regexp.Regexp {
 }
 
 var (
-	redis = &knownProgram{names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a"}
+	redis = &passwordFlagProgram{names: programNamePattern(`(redis|valkey|keydb)-(cli|benchmark)`), passwordFlag: "-a"}
 	// For these programs, what follows -u is not USER:PASSWORD.
-	nonLoginUFlagPrograms = &knownProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
-	knownPrograms         = []*knownProgram{
+	nonLoginUFlagPrograms = &passwordFlagProgram{names: programNamePattern(`docker|podman|nerdctl|rsync|sort`)}
+	knownPrograms         = []*passwordFlagProgram{
 		redis, nonLoginUFlagPrograms,
 		{
 			names: programNamePattern(`(mysql|mariadb)(-?[a-z]+)?|mariabackup|xtrabackup`), passwordFlag: "-p",
@@ -55,7 +55,7 @@ const scriptNestingMax = 4
 // findInCommand returns the secrets in each word of a command.
 func findInCommand(words []string, depth int) [][]secretSpan {
 	all := make([][]secretSpan, len(words))
-	current, hasShell, remote := &knownProgram{}, false, false
+	current, hasShell, remote := &passwordFlagProgram{}, false, false
 	for i, word := range words {
 		previous := ""
 		if i > 0 && len(all[i-1]) == 0 { // -pmysecret is no flag that takes the next word
@@ -94,7 +94,7 @@ func findInCommand(words []string, depth int) [][]secretSpan {
 
 // findInFlagValue returns where a secret begins that is the value of a flag and fills the rest of a
 // word, or -1.
-func findInFlagValue(p *knownProgram, previous, word string) (from int, name string) {
+func findInFlagValue(p *passwordFlagProgram, previous, word string) (from int, name string) {
 	name = strings.TrimLeft(previous, "-")
 	flag := userFlag.FindString(word)
 	switch {

@@ -27,9 +27,9 @@ const (
 	noOpReadyDelay = 20 * time.Millisecond
 )
 
-// IsProgram reports whether the name of a workload is a command. No built-in workload of
+// IsProgramCommand reports whether the name of a workload is a command. No built-in workload of
 // third-party stores has these characters.
-func IsProgram(workload string) bool { return strings.ContainsAny(workload, "/. ") }
+func IsProgramCommand(workload string) bool { return strings.ContainsAny(workload, "/. ") }
 
 // A GreetingError is the error of a program that started but did not send a valid greeting.
 type GreetingError struct{ error }

@@ -38,15 +38,16 @@ func SplitKey(key string) (name, row string) {
 	return m[2], m[1] + m[3]
 }
 
-// RepeatsCreated reports whether updates of a row repeat its field [Created], because a correct
-// store may lose it otherwise: a node that has not seen the row yet makes a version without that
-// field, and the latest whole row may win. A store that forbids stale reads must have seen the row.
-func RepeatsCreated(t harness.Terms) bool {
+// UpdatesRewriteCreated reports whether updates of a row repeat its field [Created], because a
+// correct store may lose it otherwise: a node that has not seen the row yet makes a version without
+// that field, and the latest whole row may win. A store that forbids stale reads must have seen the
+// row.
+func UpdatesRewriteCreated(t harness.Terms) bool {
 	return !t.MergesFields && !t.Promise.HasQuorum() && t.Promise != harness.Linearizable
 }
 
-// BareRowPrefix begins the names of the rows that are exceptions to [RepeatsCreated]. They test
-// what a replica does with an update of a row that it has missed.
+// BareRowPrefix begins the names of the rows that are exceptions to [UpdatesRewriteCreated]. They
+// test what a replica does with an update of a row that it has missed.
 const BareRowPrefix = "bare"
 
 // MayBeDropped reports whether a key is the field [Created] of a [BareRowPrefix]. A store may lose
