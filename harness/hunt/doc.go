@@ -54,8 +54,8 @@ type (
 // Decode is [hunt.Decode].
 func Decode(data []byte) (Part, error) { return hunt.Decode(data) }
 
-// FaultRow is [hunt.FaultRow].
-func FaultRow(name string) string { return hunt.FaultRow(name) }
+// FaultRow is [hunt.FaultRowName].
+func FaultRow(name string) string { return hunt.FaultRowName(name) }
 
 // FindingOf is [hunt.FindingOf].
 func FindingOf(res harness.Result, lines int) Finding { return hunt.FindingOf(res, lines) }
@@ -96,8 +96,8 @@ func RunFinding(res harness.Result) Finding { return hunt.FindingOfRealRun(res) 
 // SmallestOf is [hunt.SummarizeShrunkRun].
 func SmallestOf(o shrink.Outcome) Smallest { return hunt.SummarizeShrunkRun(o) }
 
-// WorkloadRow is [hunt.WorkloadRow].
-func WorkloadRow(name string) string { return hunt.WorkloadRow(name) }
+// WorkloadRow is [hunt.WorkloadRowName].
+func WorkloadRow(name string) string { return hunt.WorkloadRowName(name) }
 
-// WorkloadRows is [hunt.WorkloadRows].
-func WorkloadRows(name string) []string { return hunt.WorkloadRows(name) }
+// WorkloadRows is [hunt.WorkloadRowNames].
+func WorkloadRows(name string) []string { return hunt.WorkloadRowNames(name) }

@@ -225,7 +225,7 @@ func (p huntPage) untriedFaultsNote(name string) string {
 	kinds := failure.Parse(name).Kinds
 	for row := range p.Tally.Tried {
 		var f harness.Fault
-		f.Kind, f.Name, _ = strings.Cut(strings.TrimPrefix(row, hunt.FaultRow("")), "=")
+		f.Kind, f.Name, _ = strings.Cut(strings.TrimPrefix(row, hunt.FaultRowName("")), "=")
 		kinds = slices.DeleteFunc(kinds, func(k string) bool {
 			return k == failure.FaultKind(f) || k == "upgrade" && f.Name == k
 		})

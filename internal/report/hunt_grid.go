@@ -46,7 +46,7 @@ func (p huntPage) Grid() *huntGrid {
 		return nil
 	}
 
-	workloads, kinds := p.availableWorkloadsOrFaults(hunt.WorkloadRow("")), p.availableWorkloadsOrFaults(hunt.FaultRow(""))
+	workloads, kinds := p.availableWorkloadsOrFaults(hunt.WorkloadRowName("")), p.availableWorkloadsOrFaults(hunt.FaultRowName(""))
 	for workload, row := range p.Tally.Grid {
 		workloads, kinds = append(workloads, workload), slices.AppendSeq(kinds, maps.Keys(row))
 	}

@@ -66,11 +66,11 @@ func (p huntPage) inexactEntryNote(g hunt.Group) string {
 func (p huntPage) missingControlNote(name string) string {
 	kinds := failure.Parse(name).Kinds
 	controlled := func(kind string) bool {
-		return p.Tally.Tried[hunt.FaultRow(kind)].Runs < p.Tally.Seeds-p.Tally.Cut
+		return p.Tally.Tried[hunt.FaultRowName(kind)].Runs < p.Tally.Seeds-p.Tally.Cut
 	}
 	other := func(kind string) bool { return !slices.Contains(kinds, kind) }
 	if len(kinds) == 0 || slices.ContainsFunc(kinds, controlled) ||
-		!slices.ContainsFunc(p.availableWorkloadsOrFaults(hunt.FaultRow("")), other) {
+		!slices.ContainsFunc(p.availableWorkloadsOrFaults(hunt.FaultRowName("")), other) {
 		return ""
 	}
 	return "Every run had this kind of fault, so this entry may have hidden a new failure."

@@ -248,7 +248,7 @@ func (p huntPage) Claims() []harness.ClaimResult {
 		// A claim keeps the reason of only one run, which may not have had the claim's workload.
 		rest, needsWorkload := strings.CutPrefix(c.Detail, "only --workload ")
 		workload, _, _ := strings.Cut(rest, " ")
-		return c.Detail == usedInFailedRun || needsWorkload && p.Tally.Tried[hunt.WorkloadRow(workload)].Invalid > 0
+		return c.Detail == usedInFailedRun || needsWorkload && p.Tally.Tried[hunt.WorkloadRowName(workload)].Invalid > 0
 	})
 }
 

@@ -219,7 +219,7 @@ func (r RegressionRunner) Run(ctx context.Context, tests []RegressionTest) (wors
 			r.Progressf("  its faults have no kill, so the test relies on a node that crashes by itself")
 		}
 
-		v, err := repro.Runner(r.replayCase).Verify(ctx, t.Case, runs, r.knownFailures(t.Test))
+		v, err := repro.Runner(r.replayCase).VerifyFixed(ctx, t.Case, runs, r.knownFailures(t.Test))
 		if errors.Is(err, repro.ErrInconclusive) {
 			v.Why = err.Error()
 		} else if err != nil {

@@ -18,7 +18,7 @@ import (
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
-	s := mutants.SeededCampaign{Progressf: a.progressf}
+	s := mutants.CatalogueCampaign{Progressf: a.progressf}
 	random := mutants.RandomCampaign{Progressf: a.progressf, Print: a.print, ReportMetric: a.printMeasurement}
 	var results, resume, document string
 	var gate, verbose bool
@@ -133,7 +133,7 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 }
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
-func (a *app) testMutants(ctx context.Context, s mutants.SeededCampaign, document string) error {
+func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, document string) error {
 	if err := suite.Check(suite.Config{Cluster: s.Cluster, Time: s.Time}); err != nil {
 		return err
 	}

@@ -51,9 +51,9 @@ func (b *Build) ApplyToConfig(k suite.Config) suite.Config {
 // Close removes the files of a revision. Its image stays until "cartwheel clean" removes it.
 func (b *Build) Close() error { return os.RemoveAll(b.tempDir) }
 
-// HeadCommit returns the commit that is checked out in the working directory. It returns "" outside
-// of a Git repository, and if tracked files are modified.
-func HeadCommit(ctx context.Context) string {
+// CleanHeadCommit returns the commit that is checked out in the working directory. It returns ""
+// outside of a Git repository, and if tracked files are modified.
+func CleanHeadCommit(ctx context.Context) string {
 	repository := git.Repository{Root: "."}
 	if changes, err := repository.UncommittedPatch(ctx); err != nil || changes != "" {
 		return ""
@@ -186,7 +186,7 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	case strings.Contains(old, ":"):
 		return p.useImage(old, s)
 	case builtin && name == target.OwnName:
-		return p.useReferenceRevision(ctx, old)
+		return p.useReferenceStoreRevision(ctx, old)
 	case builtin || len(s.compose)+len(s.codePaths()) == 0 && isVersion(old):
 		return p.useVersion(name, old)
 	}

@@ -177,7 +177,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
 			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
-		if got := HeadCommit(t.Context()); modified && got != "" || !modified && got != head {
+		if got := CleanHeadCommit(t.Context()); modified && got != "" || !modified && got != head {
 			t.Errorf("%+v: Head is %q; want %q, or nothing if modified", c, got, head)
 		}
 	}

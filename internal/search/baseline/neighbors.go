@@ -39,7 +39,7 @@ func (c *checkout) linkExternalProjects() error {
 		}
 
 		dir := filepath.Dir(filepath.Join(c.repository.Root, c.displayPath(path)))
-		for _, reference := range parentPathsIn(path) {
+		for _, reference := range dotDotPathsInFile(path) {
 			project := c.externalProjectOf(filepath.Join(dir, reference))
 			link := filepath.Join(c.scratch, project)
 			if project == "" || exists(link) {
@@ -54,9 +54,9 @@ func (c *checkout) linkExternalProjects() error {
 	})
 }
 
-// parentPathsIn returns the matches of [parentPathPattern] in a file, or in the target of a
+// dotDotPathsInFile returns the matches of [parentPathPattern] in a file, or in the target of a
 // symbolic link.
-func parentPathsIn(path string) []string {
+func dotDotPathsInFile(path string) []string {
 	if target, err := os.Readlink(path); err == nil {
 		return parentPathPattern.FindAllString(target, -1)
 	}

@@ -34,7 +34,7 @@ func (p *preparation) findCommit(ctx context.Context, revision string) (git.Repo
 	return repository, err
 }
 
-func (p *preparation) useReferenceRevision(ctx context.Context, revision string) error {
+func (p *preparation) useReferenceStoreRevision(ctx context.Context, revision string) error {
 	if _, err := p.findCommit(ctx, revision); err != nil {
 		return err
 	}
@@ -187,7 +187,7 @@ func (p *preparation) rejectCurrentCodeOnNodes(baseline, current builtStore) err
 			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST", p.Name, image)
 	}
 
-	if image := baseline.sources.unchangedBaseImage(); image != "" && image == current.sources.unchangedBaseImage() &&
+	if image := baseline.sources.passThroughBaseImage(); image != "" && image == current.sources.passThroughBaseImage() &&
 		slices.Equal(baseline.programIDs, current.programIDs) { // ONBUILD instructions of the base may add files
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, %s, "+
 			"because %s adds no files to that image. Build the store from source in that Dockerfile, or name "+

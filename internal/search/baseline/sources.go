@@ -40,9 +40,9 @@ var (
 	fileInstruction = regexp.MustCompile(`(?im)^\s*(ADD|COPY|RUN)\b`)
 )
 
-// unchangedBaseImage returns the tag of the image from which the Dockerfile takes all its files. It
-// returns "" if the Dockerfile adds files, or names its base by a digest or a variable.
-func (s storeSources) unchangedBaseImage() string {
+// passThroughBaseImage returns the tag of the image from which the Dockerfile takes all its files.
+// It returns "" if the Dockerfile adds files, or names its base by a digest or a variable.
+func (s storeSources) passThroughBaseImage() string {
 	text, _ := os.ReadFile(s.dockerfile) // the store need not have a Dockerfile
 	stages := fromInstruction.FindAllStringSubmatch(string(text), -1)
 	if len(stages) != 1 || fileInstruction.Match(text) || strings.ContainsAny(stages[0][1], "@$") {

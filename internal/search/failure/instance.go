@@ -50,13 +50,13 @@ func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
 		if len(in.Possible) == 0 || s.Checker == earlierKeysChecker {
 			in.Possible = Union(in.Possible, earlier)
 		}
-		in.Size = in.sizeIn(res)
+		in.Size = in.violationCountIn(res)
 		all = append(all, in)
 	}
 	return all
 }
 
-func (in Instance) sizeIn(res harness.Result) int {
+func (in Instance) violationCountIn(res harness.Result) int {
 	size := 1
 	for _, f := range res.Findings {
 		workload := workloadOf(res.Plan, Symptom{f.Checker, in.Anomaly})

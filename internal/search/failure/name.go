@@ -120,8 +120,9 @@ func Name(symptom string, kinds []string) string {
 	return Signature{Symptom: symptom, Kinds: kinds}.String()
 }
 
-// StopsNodes reports whether the failure with a name or a symptom keeps nodes from serving.
-func StopsNodes(name string) bool {
+// KeepsNodesFromServing reports whether the failure with a name or a symptom keeps nodes from
+// serving.
+func KeepsNodesFromServing(name string) bool {
 	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, AnomalyKind(name))
 }
 

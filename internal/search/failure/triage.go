@@ -34,7 +34,7 @@ func (t *Triage) Classify(instances []Instance) (failures []Failure) {
 			f.Name, f.Known = t.Known.EntryOf(listed), true
 			f.Unsure = strings.Contains(listed, withoutFaults) && len(in.Possible) > 0
 		} else {
-			f.Name = t.bestNewName(in, names)
+			f.Name = t.bestMatchAmongNew(in, names)
 			f.Unsure = in.hasOtherCauses(f.Name)
 		}
 		same := func(other Failure) bool { return other.Name == f.Name }
@@ -62,7 +62,7 @@ func (t *Triage) chooseNames(instances []Instance) []string {
 	})
 	for {
 		unnamed := slices.DeleteFunc(slices.Clone(instances), func(in Instance) bool {
-			return t.bestNewName(in, names) != ""
+			return t.bestMatchAmongNew(in, names) != ""
 		})
 		if len(unnamed) == 0 {
 			return names
@@ -76,9 +76,9 @@ func hasExample(instances []Instance, name string) bool {
 	return slices.ContainsFunc(instances, func(in Instance) bool { return in.isExampleOf(name) })
 }
 
-// bestNewName is [Instance.Among] for the names of new failures. It skips names that are less exact
-// than the name that the triage would propose.
-func (t *Triage) bestNewName(in Instance, names []string) string {
+// bestMatchAmongNew is [Instance.Among] for the names of new failures. It skips names that are less
+// exact than the name that the triage would propose.
+func (t *Triage) bestMatchAmongNew(in Instance, names []string) string {
 	return in.Among(slices.DeleteFunc(slices.Clone(names), func(name string) bool {
 		s := Parse(name)
 		return s.Symptom != in.String() || t.AlwaysNameWorkload && s.Workload != in.Workload

@@ -33,7 +33,7 @@ func Select(words []string) (selected []Finding, err error) {
 	if len(words) == 0 {
 		stores, err := target.Builtin()
 		for _, s := range stores {
-			selected = append(selected, storeFindings(s, s.Name)...)
+			selected = append(selected, findingsOfStore(s, s.Name)...)
 		}
 		return selected, err
 	}
@@ -66,7 +66,7 @@ func findByName(word string) ([]Finding, error) {
 		return nil, err
 	}
 
-	all := storeFindings(s, name)
+	all := findingsOfStore(s, name)
 	if len(all) == 0 {
 		return nil, fmt.Errorf("%s has no findings: no entry of \"published\" has an id", name)
 	}
@@ -88,7 +88,7 @@ func isFile(name string) bool {
 	return err == nil && !info.IsDir()
 }
 
-func storeFindings(s target.Store, name string) (all []Finding) {
+func findingsOfStore(s target.Store, name string) (all []Finding) {
 	for _, p := range s.Published {
 		if p.ID != "" {
 			all = append(all, Finding{p, s.Name, name})

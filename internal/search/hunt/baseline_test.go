@@ -19,7 +19,7 @@ func TestOldFailuresMayPreventChecksIfThereIsABaseline(t *testing.T) {
 		{"", "", 100, 1, harness.Unknown},
 	} {
 		var r Result
-		r.Plan.Baseline.Name, r.Plan.Offered = c.baseline, []string{FaultRow("kill")}
+		r.Plan.Baseline.Name, r.Plan.Offered = c.baseline, []string{FaultRowName("kill")}
 		r.Tally.Seeds, r.Tally.Known, r.BaselineMissed = 2, 2, []string{c.missed}
 		r.Tally.Operations, r.Tally.Faults = c.operations, c.faults
 		r.Tally.Claims = []ClaimRow{{Name: "convergence", Missed: 2}}

@@ -72,7 +72,7 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		for _, in := range f.Instances() {
 			row := cmp.Or(in.Workload, gridRowFor(res.Plan, in.Checker))
 			kind := cmp.Or(in.Cause(f.Name), NoFaultsColumn)
-			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.StopsNodes(f.Name)
+			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.KeepsNodesFromServing(f.Name)
 			if needsNoFault && !slices.Contains(gridColumnsFor(res), kind) {
 				kind = NoFaultsColumn // the fault had no effect
 			}
@@ -112,8 +112,8 @@ func (g *Grid) addDegradation(name string) {
 }
 
 func workloadsOf(p harness.Plan) (names []string) {
-	for _, row := range WorkloadRows(p.Workload) {
-		names = append(names, strings.TrimPrefix(row, WorkloadRow("")))
+	for _, row := range WorkloadRowNames(p.Workload) {
+		names = append(names, strings.TrimPrefix(row, WorkloadRowName("")))
 	}
 	return names
 }

@@ -175,7 +175,7 @@ const NoFaultVerified = "no fault was verified"
 // runs had known failures. Without this check, a store that no longer works at all could pass, as
 // long as its failures are known.
 func (r *Result) whyUntested(t Tally) string {
-	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRow("")) }
+	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRowName("")) }
 	switch {
 	case t.Known == 0 || t.Valid+t.Found > 0:
 	case t.Operations == 0:

@@ -18,29 +18,29 @@ type Row struct {
 	Unknown int    `json:"unknown,omitempty"`
 }
 
-// WorkloadRow names the row of a workload.
-func WorkloadRow(name string) string { return "workload " + name }
+// WorkloadRowName names the row of a workload.
+func WorkloadRowName(name string) string { return "workload " + name }
 
-// WorkloadRows names the rows of workloads that run at once, as in "register+set".
-func WorkloadRows(name string) (rows []string) {
+// WorkloadRowNames names the rows of workloads that run at once, as in "register+set".
+func WorkloadRowNames(name string) (rows []string) {
 	if strings.ContainsAny(name, "/ ") { // a command
-		return []string{WorkloadRow(name)}
+		return []string{WorkloadRowName(name)}
 	}
 	for part := range strings.SplitSeq(name, "+") {
-		rows = append(rows, WorkloadRow(part))
+		rows = append(rows, WorkloadRowName(part))
 	}
 	return rows
 }
 
-// FaultRow names the row of a kind of fault, or of a fault as in "partition=halves".
-func FaultRow(name string) string { return "fault " + name }
+// FaultRowName names the row of a kind of fault, or of a fault as in "partition=halves".
+func FaultRowName(name string) string { return "fault " + name }
 
-// faultRows names the rows of a fault and its kind. Each script is a kind of its own.
-func faultRows(f harness.Fault) []string {
+// faultRowNames names the rows of a fault and its kind. Each script is a kind of its own.
+func faultRowNames(f harness.Fault) []string {
 	if f.Kind == "script" {
-		return []string{FaultRow(f.Name)}
+		return []string{FaultRowName(f.Name)}
 	}
-	return []string{FaultRow(f.Kind), FaultRow(f.Kind + "=" + f.Name)}
+	return []string{FaultRowName(f.Kind), FaultRowName(f.Kind + "=" + f.Name)}
 }
 
 // FindingOfRealRun summarizes a run on real nodes, including its workload and its verified faults.
@@ -50,14 +50,14 @@ func FindingOfRealRun(res harness.Result) Finding {
 	f.Logged = res.Logged
 	f.Claims = res.Claims
 	if res.Plan.Workload != "" {
-		f.Tried = WorkloadRows(res.Plan.Workload)
+		f.Tried = WorkloadRowNames(res.Plan.Workload)
 	}
 
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
 			f.Points.addEvidence(r.Evidence)
 			f.Faults++
-			f.Tried = append(f.Tried, faultRows(r.Fault)...)
+			f.Tried = append(f.Tried, faultRowNames(r.Fault)...)
 		}
 	}
 

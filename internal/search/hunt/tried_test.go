@@ -28,7 +28,7 @@ func TestBudgetKeepsAThirdForShrinking(t *testing.T) {
 			p.Add(seeds.Outcome{End: c.end, Took: time.Minute, Report: seeds.Report{Data: data}},
 				func(uint64) string { return "" })
 		}
-		p.Plan.Offered = []string{FaultRow("kill")}
+		p.Plan.Offered = []string{FaultRowName("kill")}
 		want := []Row{{Name: "fault kill"}, {"workload set", c.runs, p.Tally.Failures, 0}}
 		if rows := (Result{Plan: p.Plan, Tally: p.Tally}).Rows(); !slices.Equal(rows, want) {
 			t.Errorf("%s: got %v, want %v", c.verdict, rows, want)
@@ -46,7 +46,7 @@ func TestRealRunIsCountedWithTheVerdictOfItsFolder(t *testing.T) {
 		t.Error("a hunt without a valid run has passed")
 	}
 	all.Add(run(harness.Valid))
-	if all.Valid != 1 || all.Unknown != 1 || all.Tried[WorkloadRow("set")].Unknown != 1 ||
+	if all.Valid != 1 || all.Unknown != 1 || all.Tried[WorkloadRowName("set")].Unknown != 1 ||
 		all.Verdict(Rules{}, true) != harness.Valid {
 		t.Errorf("one valid and one unknown run are counted as %+v", all)
 	}

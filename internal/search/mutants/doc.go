@@ -1,3 +1,3 @@
 // Package mutants has the campaigns of mutation testing, which "cartwheel mutants" runs:
-// [SeededCampaign] for the bugs of the catalogue, and [RandomCampaign] for random mutants.
+// [CatalogueCampaign] for the bugs of the catalogue, and [RandomCampaign] for random mutants.
 package mutants

@@ -29,8 +29,8 @@ const (
 	matrixFile     = "matrix.json" // the result; earlier releases also used it as their checkpoint
 )
 
-// SeededCampaign tests whether the harness finds bugs of the catalogue.
-type SeededCampaign struct {
+// CatalogueCampaign tests whether the harness finds bugs of the catalogue.
+type CatalogueCampaign struct {
 	Mutants     []mutation.Mutant
 	Cluster     string
 	Seed        uint64
@@ -66,7 +66,7 @@ func SelectByID(ids []string, gate bool, cluster string) ([]mutation.Mutant, err
 
 // Run tests the mutants and the control. After an error the matrix has the results so far, and no
 // rows if nothing was started.
-func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
+func (s CatalogueCampaign) Run(ctx context.Context, c *program.Checkout) (x mutation.Matrix, err error) {
 	source, err := mutation.SourceOf(c.Root)
 	if err != nil {
 		return x, err
@@ -98,7 +98,7 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 		if o.Before, err = s.loadCheckpoint(source); err != nil {
 			return x, fmt.Errorf("%w: resume: %w", program.ErrUsage, err)
 		}
-		o.Mutants = s.mutantsToResume(o.Before)
+		o.Mutants = s.selectionFromCheckpoint(o.Before)
 	}
 
 	checkpoint, err := campaign.Lock(filepath.Join(s.ResultsDir, checkpointFile))
@@ -125,8 +125,8 @@ func (s SeededCampaign) Run(ctx context.Context, c *program.Checkout) (x mutatio
 		checkpoint.WriteFile(filepath.Join(s.ResultsDir, matrixFile), text.Bytes()))
 }
 
-// mutantsToResume returns the mutants with which an interrupted campaign continues.
-func (s SeededCampaign) mutantsToResume(before mutation.Matrix) []mutation.Mutant {
+// selectionFromCheckpoint returns the mutants with which an interrupted campaign continues.
+func (s CatalogueCampaign) selectionFromCheckpoint(before mutation.Matrix) []mutation.Mutant {
 	return slices.DeleteFunc(slices.Clone(s.Mutants), func(m mutation.Mutant) bool {
 		return s.DefaultSelection && !slices.ContainsFunc(before.Mutants, func(r mutation.Row) bool {
 			return r.Mutant.ID == m.ID
@@ -136,7 +136,7 @@ func (s SeededCampaign) mutantsToResume(before mutation.Matrix) []mutation.Mutan
 
 // loadCheckpoint reads the results of an interrupted campaign, which must have had the same code
 // and settings.
-func (s SeededCampaign) loadCheckpoint(source string) (x mutation.Matrix, err error) {
+func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err error) {
 	file, decode := filepath.Join(s.ResultsDir, checkpointFile), campaign.Decode
 	if _, err := os.Stat(file); errors.Is(err, fs.ErrNotExist) {
 		file, decode = filepath.Join(s.ResultsDir, matrixFile), json.Unmarshal
@@ -158,7 +158,7 @@ func (s SeededCampaign) loadCheckpoint(source string) (x mutation.Matrix, err er
 }
 
 // runTrial does one run. Its folder is named after the bug, the workload, the nemesis and the seed.
-func (s SeededCampaign) runTrial(
+func (s CatalogueCampaign) runTrial(
 	ctx context.Context, c *program.Checkout, t mutation.Trial,
 ) (res harness.Result, err error) {
 	k := suite.Config{
@@ -190,7 +190,7 @@ func (s SeededCampaign) runTrial(
 	return res, err
 }
 
-func (s SeededCampaign) printAttempt(t mutation.Trial, a mutation.Attempt) {
+func (s CatalogueCampaign) printAttempt(t mutation.Trial, a mutation.Attempt) {
 	word := string(a.Verdict)
 	if a.Killed {
 		word = "KILLED"

@@ -12,7 +12,7 @@ import (
 )
 
 func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
-	s := SeededCampaign{Cluster: "sim", Time: time.Second, ResultsDir: t.TempDir()}
+	s := CatalogueCampaign{Cluster: "sim", Time: time.Second, ResultsDir: t.TempDir()}
 	put := func(name string, data []byte) {
 		t.Helper()
 		if err := os.WriteFile(filepath.Join(s.ResultsDir, name), data, 0o600); err != nil {
@@ -45,11 +45,11 @@ func TestResumeReadsACheckpointOrTheMatrixOfAnEarlierRelease(t *testing.T) {
 func TestResumedCampaignKeepsItsMutantsUnlessOthersAreNamed(t *testing.T) {
 	a, b := mutation.Mutant{ID: "M1"}, mutation.Mutant{ID: "M2"}
 	before := mutation.Matrix{Mutants: []mutation.Row{{Mutant: b}}}
-	s := SeededCampaign{Mutants: []mutation.Mutant{a, b}, DefaultSelection: true}
-	if got := s.mutantsToResume(before); len(got) != 1 || got[0].ID != "M2" {
+	s := CatalogueCampaign{Mutants: []mutation.Mutant{a, b}, DefaultSelection: true}
+	if got := s.selectionFromCheckpoint(before); len(got) != 1 || got[0].ID != "M2" {
 		t.Errorf("without names: %v, want M2", got)
 	}
-	if s.DefaultSelection = false; len(s.mutantsToResume(before)) != 2 {
-		t.Errorf("with names: %v, want both", s.mutantsToResume(before))
+	if s.DefaultSelection = false; len(s.selectionFromCheckpoint(before)) != 2 {
+		t.Errorf("with names: %v, want both", s.selectionFromCheckpoint(before))
 	}
 }

@@ -53,7 +53,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 	old := h.Baseline
 	var lastGood *hunt.LastGood
 	if old == LastGood {
-		lastGood = &hunt.LastGood{Head: baseline.HeadCommit(ctx)}
+		lastGood = &hunt.LastGood{Head: baseline.CleanHeadCommit(ctx)}
 		h.ancestors = baseline.AncestorCommits(ctx, fallbackCommitsMax/2)
 		old, err = prepareLastGood(earlier, lastGood, prepare)
 	} else {
@@ -98,7 +98,7 @@ func (h *Hunt) newComparison() *baselineComparison {
 type baselineSmokeTestSource struct{}
 
 func (baselineSmokeTestSource) next(p *planner) (round, bool) {
-	if p.comparison == nil || p.comparison.identical || p.failedFast() {
+	if p.comparison == nil || p.comparison.identical || p.stoppedByFailFast() {
 		return round{}, false
 	}
 
@@ -137,7 +137,7 @@ func (p *planner) addComparisonToEntry(
 			})
 		}
 	}
-	if !isRefusal(a.err) {
+	if !isConfigRefusal(a.err) {
 		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
 		p.addSevereDegradations(e, a.measurements, example)
 	}
@@ -170,6 +170,6 @@ func (h *Hunt) saveComparison(s *baselineState, e logEntry) {
 	s.Open[c.stateKey] = open
 
 	if e.End {
-		h.moveLastGood(s)
+		h.advanceLastGoodCommit(s)
 	}
 }

@@ -53,13 +53,13 @@ func (p *planner) replayAndShrinkReserve() time.Duration {
 
 // loadTimeLeft returns the time for the load of a round that begins now.
 func (p *planner) loadTimeLeft(reserve time.Duration) time.Duration {
-	_, overhead := p.medianRunTimes()
+	_, overhead := p.medianRunTimeAndOverhead()
 	return p.timeLeft() - reserve - overhead
 }
 
 // mayStartSeed reports whether a further seed may begin, and has time for a useful load.
 func (p *planner) mayStartSeed(reserve time.Duration) bool {
-	return p.hasSeed && !p.failedFast() &&
+	return p.hasSeed && !p.stoppedByFailFast() &&
 		(p.needsSeedForVerdict() || p.loadTimeLeft(reserve) > shortestLoad+p.offer.Notice+faultTimeBeyondNotice)
 }
 
@@ -118,7 +118,8 @@ func (p *planner) mayCutOff(r round) bool {
 
 // timeLimit returns the time after which a round that begins now is cut off. If a round with a
 // membership change would be overdue by then, cutting it off would make the hunt unknown. That
-// round runs on instead, until the change ends or misses its own limit, see [stuckChange].
+// round runs on instead, until the change ends or misses its own limit, see
+// [stuckMembershipChange].
 func (p *planner) timeLimit(r round) time.Duration {
 	mayBeStuck := r.countsAsSeedRun() && r.MayHaveEffect(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
 	if mayBeStuck || !p.mayCutOff(r) {
@@ -138,8 +139,9 @@ func (p *planner) usableOvertime() time.Duration {
 	return p.overtime
 }
 
-// medianRunTimes returns the median length of the seeds' runs, and the same without their loads.
-func (p *planner) medianRunTimes() (length, overhead time.Duration) {
+// medianRunTimeAndOverhead returns the median length of the seeds' runs, and the same without their
+// loads.
+func (p *planner) medianRunTimeAndOverhead() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
 		if e.Finding != nil && !e.Extra && !e.Finding.Cut {
@@ -165,7 +167,7 @@ func (p *planner) faultDeadline(r round) time.Duration {
 		left = max(left, p.part.Plan.Budget/2)
 	}
 
-	length, overhead := p.medianRunTimes()
+	length, overhead := p.medianRunTimeAndOverhead()
 	if length == 0 {
 		left -= left / 3
 	}
@@ -203,7 +205,7 @@ func (p *planner) estimatedLoadTime(r round) time.Duration {
 // isOverdue reports whether a round that was cut off had been running for so long that the store
 // may hang. It then counts as unknown.
 func (p *planner) isOverdue(r round, took time.Duration) bool {
-	length, _ := p.medianRunTimes()
+	length, _ := p.medianRunTimeAndOverhead()
 	return took > 3*max(length, p.estimatedLoadTime(r))
 }
 

@@ -23,8 +23,8 @@ const (
 	growthCooldownSamples = 3
 )
 
-// A machineCapacity decides how many clusters run at a time. It begins with one.
-type machineCapacity struct {
+// A clusterCountLimiter decides how many clusters run at a time. It begins with one.
+type clusterCountLimiter struct {
 	extraClusters  int // than one
 	last           monitor.MachineUsage
 	measuredAt     time.Time
@@ -35,7 +35,7 @@ type machineCapacity struct {
 }
 
 // clusterLimit returns the present number. It measures the machine when that is due.
-func (c *machineCapacity) clusterLimit() int {
+func (c *clusterCountLimiter) clusterLimit() int {
 	if time.Since(c.measuredAt) >= capacityPollInterval {
 		c.measuredAt = time.Now()
 		c.adjust(monitor.MeasureMachine(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
@@ -45,11 +45,11 @@ func (c *machineCapacity) clusterLimit() int {
 
 // hasMemoryForCluster reports whether another cluster fitted at the last measurement, if there was
 // one.
-func (c *machineCapacity) hasMemoryForCluster() bool {
+func (c *clusterCountLimiter) hasMemoryForCluster() bool {
 	return c.last.Total == 0 || c.last.AvailableBytes >= memoryRoom
 }
 
-func (c *machineCapacity) adjust(now monitor.MachineUsage, most int) {
+func (c *clusterCountLimiter) adjust(now monitor.MachineUsage, most int) {
 	before, starting := c.last, c.starting
 	c.starting = false
 	c.last = now

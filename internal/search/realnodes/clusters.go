@@ -76,7 +76,7 @@ type clusterPool struct {
 	offer             suite.Offer
 	fixedClusterCount int // fixed number of clusters; 0: as many as the machine has room for
 
-	capacity            machineCapacity
+	capacity            clusterCountLimiter
 	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
 	idle, busy          []*pooledCluster
 	faultsByCrashPoint  map[string]int // faults by crash point, in this hunt and earlier ones

@@ -15,7 +15,7 @@ func machineSample(idle, total, available uint64) monitor.MachineUsage {
 }
 
 func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
-	var c machineCapacity
+	var c clusterCountLimiter
 	var now monitor.MachineUsage
 	for i, step := range []struct {
 		idle, gigabytes uint64
@@ -46,7 +46,7 @@ func TestClustersFollowTheRoomOnTheMachine(t *testing.T) {
 func TestIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 	seen := new(historyObserver)
 	all := clusterPool{offer: testOffer(true), busy: []*pooledCluster{{observer: seen}}}
-	all.capacity = machineCapacity{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
+	all.capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
 	for want := range 2 {
 		all.hasRoom(1)
 		last := all.capacity.last
@@ -61,7 +61,7 @@ func TestIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 func TestSlowRoundGetsAnotherClusterUnlessTheMachineIsBusy(t *testing.T) {
 	for idle, want := range map[uint64]bool{2: false, 20: false, 60: true} {
 		all := clusterPool{offer: testOffer(true), busy: []*pooledCluster{{observer: new(historyObserver)}}}
-		all.capacity = machineCapacity{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
+		all.capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
 		if all.capacity.adjust(machineSample(idle, 200, memoryRoom), 3); all.hasRoom(1) != want {
 			t.Errorf("%d %% idle: room is %t; want %t", idle, !want, want)
 		}
@@ -84,7 +84,7 @@ func TestRoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
 
 func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
 	all := clusterPool{offer: testOffer(true), faultsByCrashPoint: map[string]int{}}
-	all.capacity = machineCapacity{extraClusters: 4, measuredAt: time.Now().Add(time.Hour)}
+	all.capacity = clusterCountLimiter{extraClusters: 4, measuredAt: time.Now().Add(time.Hour)}
 	for range 3 {
 		all.busy = append(all.busy, &pooledCluster{observer: new(historyObserver)})
 	}
@@ -98,7 +98,7 @@ func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
 func TestRoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 	seen := newHistoryObserver(round{})
 	all := clusterPool{offer: testOffer(true), concurrentRoundsMax: 1, busy: []*pooledCluster{{observer: seen}}}
-	all.capacity = machineCapacity{busy: true, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
+	all.capacity = clusterCountLimiter{busy: true, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
 	before := all.hasRoom(1)
 	seen.waiting.Store(true)
 	if before || !all.hasRoom(1) || all.hasRoom(2) {

@@ -140,17 +140,17 @@ const runCountPrefix, nodeFailureCountPrefix = "runs of ", "node failures in "
 func countNodeFailures(counts map[string]int, a *attempt) {
 	suspect := a.observer.crashingWorkload()
 	for _, name := range a.round.workloads() {
-		counts[runCountPrefix+hunt.WorkloadRow(name)]++
+		counts[runCountPrefix+hunt.WorkloadRowName(name)]++
 		if nodesFailed(a.Result) && (suspect == "" || name == suspect) {
-			counts[nodeFailureCountPrefix+hunt.WorkloadRow(name)]++
+			counts[nodeFailureCountPrefix+hunt.WorkloadRowName(name)]++
 		}
 	}
 }
 
 // hasSeenCrashOrHang reports whether a crash or a hang is known, new, or in the baseline.
 func (p *planner) hasSeenCrashOrHang() bool {
-	return slices.ContainsFunc(p.failureNames(), failure.StopsNodes) ||
-		p.comparison != nil && p.comparison.baselineHasSymptom(failure.StopsNodes)
+	return slices.ContainsFunc(p.failureNames(), failure.KeepsNodesFromServing) ||
+		p.comparison != nil && p.comparison.baselineHasSymptom(failure.KeepsNodesFromServing)
 }
 
 // withoutCrashingWorkloads returns the workloads for the next draw. A crash or a hang names no
@@ -160,7 +160,7 @@ func (p *planner) hasSeenCrashOrHang() bool {
 func (p *planner) withoutCrashingWorkloads(workloads []string) []string {
 	rate := func(name string) float64 {
 		count := func(prefix string) float64 {
-			row := prefix + hunt.WorkloadRow(name)
+			row := prefix + hunt.WorkloadRowName(name)
 			return float64(p.earlier.Planned[row] + p.tried[row])
 		}
 		return count(nodeFailureCountPrefix) / max(count(runCountPrefix), 1)

@@ -37,7 +37,7 @@ func (p *planner) combinations() (all []string) {
 			}
 		}
 		for _, name := range p.offer.Workloads {
-			conditions = append(conditions, hunt.WorkloadRows(name)...)
+			conditions = append(conditions, hunt.WorkloadRowNames(name)...)
 		}
 		for _, condition := range slices.Compact(slices.Sorted(slices.Values(conditions))) {
 			all = append(all, combinationName(f, condition))
@@ -52,9 +52,9 @@ func (p *planner) combinations() (all []string) {
 func coveredCombinations(possible []string, a *attempt) (all []string) {
 	for _, record := range a.Faults {
 		conditions := a.round.coverageConditions()
-		for _, row := range hunt.WorkloadRows(a.round.Workload) {
+		for _, row := range hunt.WorkloadRowNames(a.round.Workload) {
 			if slices.ContainsFunc(a.observer.workloadsDuringFault(record.Fault.ID), func(name string) bool {
-				return name == "" || hunt.WorkloadRow(name) == row
+				return name == "" || hunt.WorkloadRowName(name) == row
 			}) {
 				conditions = append(conditions, row)
 			}

@@ -28,8 +28,8 @@ const (
 	longBudget = 30 * time.Minute
 )
 
-// A sizeScale says how the sizes of a failure in two runs compare.
-type sizeScale struct {
+// A failureSizeScale says how the sizes of a failure in two runs compare.
+type failureSizeScale struct {
 	smallest int // size that counts as an occurrence
 	factor   int // by which a size is far larger than another
 	// Large sizes vary less, so a smaller factor suffices if they exceed it by a margin.
@@ -37,19 +37,19 @@ type sizeScale struct {
 }
 
 var (
-	violationScale = sizeScale{smallest: 1, factor: farMoreViolationsFactor, largeFactor: 3, margin: 20}
-	errorScale     = sizeScale{
+	violationScale = failureSizeScale{smallest: 1, factor: farMoreViolationsFactor, largeFactor: 3, margin: 20}
+	errorScale     = failureSizeScale{
 		smallest: failure.ErrorOddsMin, factor: failure.FarMoreErrorsFactor, largeFactor: failure.FarMoreErrorsFactor,
 	}
 )
 
 // minComparableSize returns the smallest size that is not far smaller than another.
-func (s sizeScale) minComparableSize(size int) int {
+func (s failureSizeScale) minComparableSize(size int) int {
 	return max(size/s.factor, (size-s.margin)/s.largeFactor) + 1
 }
 
 // minFarLargerSize returns the smallest size that is far larger than another.
-func (s sizeScale) minFarLargerSize(size int) int {
+func (s failureSizeScale) minFarLargerSize(size int) int {
 	return min(s.factor*size, s.largeFactor*size+s.margin)
 }
 
@@ -59,7 +59,7 @@ type replayEvidence struct {
 	current, baseline []int
 	sizeAtDiscovery   int // the size in the run that discovered the failure
 	largestInBaseline int // the largest size in any run of the baseline, also of other tests
-	scale             sizeScale
+	scale             failureSizeScale
 }
 
 // countAtLeast counts the runs with at least a size.
@@ -161,7 +161,7 @@ func (e replayEvidence) describe(least int) string {
 	inReplays := func(runs []int, build string) string {
 		replays := story.Count(len(runs), "replay", "replays")
 		if e.scale == errorScale {
-			return fmt.Sprintf(" %s in %s of %s", percentRange(runs), replays, build)
+			return fmt.Sprintf(" %s in %s of %s", formatErrorPercentRange(runs), replays, build)
 		}
 		return fmt.Sprintf(" in %d of %s of %s", countAtLeast(runs, least), replays, build)
 	}
@@ -177,8 +177,8 @@ func (e replayEvidence) describe(least int) string {
 	return subject + inReplays(e.current, "this build") + ", and" + inReplays(e.baseline, "the baseline")
 }
 
-// percentRange describes sizes of [failure.FrequentErrors], as in "55 to 63%".
-func percentRange(sizes []int) string {
+// formatErrorPercentRange describes sizes of [failure.FrequentErrors], as in "55 to 63%".
+func formatErrorPercentRange(sizes []int) string {
 	const nearlyAll = 90 // from here on, a size depends more on the number of calls than on their errors
 
 	low, high := failure.ErrorPercent(slices.Min(sizes)), failure.ErrorPercent(slices.Max(sizes))

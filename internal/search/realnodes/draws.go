@@ -55,7 +55,7 @@ func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []name
 	return filter(faults, func(f namedFault) bool {
 		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
 		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
-			p.part.Tally.Tried[hunt.FaultRow(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
+			p.part.Tally.Tried[hunt.FaultRowName(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
 			!slices.ContainsFunc(p.running, func(r round) bool { return hasKind(&r) })
 	})
 }
@@ -113,12 +113,12 @@ func (p *planner) selectFaults(pt *faultPattern, faults []namedFault, left time.
 		}
 		t := p.userChoices
 		t.Nemesis, t.Overlap = s.nemesisFlag(), p.overlapMode(pt)
-		return p.offer.Turns && (s.brief && p.userChoices.Time == 0 || p.timeForTurns(t) <= length)
+		return p.offer.Turns && (s.brief && p.userChoices.Time == 0 || p.loadTimeForAllFaultKinds(t) <= length)
 	}
 
 	s := faultSelection{faultPattern: pt}
 	for _, f := range rankByLeastTried(p, faults, func(f namedFault) (float64, []string) {
-		return f.weight(), []string{combinationName(f, s.name), hunt.FaultRow(f.String())}
+		return f.weight(), []string{combinationName(f, s.name), hunt.FaultRowName(f.String())}
 	}) {
 		if p.patternAccepts(pt, f) && s.canAdd(f) && fits(s.withFault(f)) {
 			s = s.withFault(f)
@@ -135,7 +135,7 @@ func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 	for _, f := range s.faults {
 		p.chosen[combinationName(f, s.name)]++
 		if !s.brief {
-			p.chosen[hunt.FaultRow(f.String())]++
+			p.chosen[hunt.FaultRowName(f.String())]++
 		}
 	}
 
@@ -195,7 +195,7 @@ func (p *planner) chooseWorkloads(pt *faultPattern) []string {
 	}
 
 	name := chooseLeastTried(p, names, func(name string) (float64, []string) {
-		rows := []string{pt.name + " in " + name, hunt.WorkloadRow(name)}
+		rows := []string{pt.name + " in " + name, hunt.WorkloadRowName(name)}
 		switch {
 		case patternWeightOverrides[pt][name] > 0, name == mixed:
 			return cmp.Or(patternWeightOverrides[pt][name], mixedWeight), rows[:1]
@@ -266,7 +266,7 @@ func choicesMade(r round, res harness.Result) map[string]int {
 		}
 		if len(res.Faults) > 0 && !slices.ContainsFunc(res.Faults, begun) {
 			delete(choices, combinationName(f, r.Pattern))
-			delete(choices, hunt.FaultRow(f.String()))
+			delete(choices, hunt.FaultRowName(f.String()))
 		}
 	}
 	return choices

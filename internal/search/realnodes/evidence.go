@@ -13,8 +13,8 @@ import (
 // same anomaly on a cluster of another size may have another cause, such as the fallback nodes that
 // only a large cluster has. A crash is identified by its place instead.
 func (c *baselineComparison) relevantBaselineRuns(s *suspect) []runObservation {
-	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRun().Nodes }
-	if failure.StopsNodes(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
+	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRunTest().Nodes }
+	if failure.KeepsNodesFromServing(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
 		return c.baseline
 	}
 	return slices.DeleteFunc(slices.Clone(c.baseline), hasOtherSize)
@@ -48,7 +48,7 @@ func (c *baselineComparison) sizesInBaselineRuns(s *suspect) (sizes []int) {
 	}
 
 	for _, o := range c.relevantBaselineRuns(s) {
-		if s.Sighting.scale() == errorScale && len(o.Workloads) > 1 && o.hasSymptom(failure.StopsNodes) {
+		if s.Sighting.scale() == errorScale && len(o.Workloads) > 1 && o.hasSymptom(failure.KeepsNodesFromServing) {
 			continue // another workload's crash or hang may have caused the errors
 		}
 		if o.violationCount(s.Sighting) > 0 {
@@ -56,7 +56,7 @@ func (c *baselineComparison) sizesInBaselineRuns(s *suspect) (sizes []int) {
 		}
 
 		alike := containsAll(had, o.Kinds) && containsAll(o.Kinds, needed) &&
-			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.wholeRun().workloads()))
+			(s.Sighting.Workload != "" || containsAll(o.Workloads, s.wholeRunTest().workloads()))
 		if size := o.violationCount(s.Sighting); size > 0 || alike && s.isTestedBy(o) {
 			sizes = append(sizes, size)
 		}
@@ -104,13 +104,13 @@ func (c *baselineComparison) bestTest(s *suspect) (best *replayTest) {
 	return best
 }
 
-// isMostlyMissed reports whether a failure has had its first replays, including one of its whole
-// run, and the replays of each test have missed it more often than not.
-func (c *baselineComparison) isMostlyMissed(s *suspect) bool {
+// rarelyRecursInReplays reports whether a failure has had its first replays, including one of its
+// whole run, and the replays of each test have missed it more often than not.
+func (c *baselineComparison) rarelyRecursInReplays(s *suspect) bool {
 	misses := 0
 	for _, test := range s.tests {
 		shown, missed := c.countRecurrences(s, test)
-		if shown >= missed && (shown > 0 || test == s.wholeRun()) {
+		if shown >= missed && (shown > 0 || test == s.wholeRunTest()) {
 			return false
 		}
 		misses += missed
@@ -130,7 +130,7 @@ func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
 
 // deservesOvertime reports whether a failure is replayed even after the end of the budget.
 func (c *baselineComparison) deservesOvertime(s *suspect) bool {
-	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.isMostlyMissed(s)
+	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.rarelyRecursInReplays(s)
 }
 
 // blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That

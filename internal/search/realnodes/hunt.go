@@ -193,22 +193,22 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	for _, c := range o.Faults {
 		kinds = append(kinds, c.Kind)
 		if c.Kind != "none" {
-			p.Offered = append(p.Offered, hunt.FaultRow(c.Kind))
+			p.Offered = append(p.Offered, hunt.FaultRowName(c.Kind))
 		}
 	}
 
 	for _, w := range o.Workloads {
 		if !strings.Contains(w, " ") { // skip commands, which may contain secrets
-			p.Offered = append(p.Offered, hunt.WorkloadRows(w)...)
+			p.Offered = append(p.Offered, hunt.WorkloadRowNames(w)...)
 		}
 	}
 
 	for _, w := range o.Unfit {
-		p.Unavailable = append(p.Unavailable, hunt.WorkloadRow(w))
+		p.Unavailable = append(p.Unavailable, hunt.WorkloadRowName(w))
 	}
 
 	for _, kind := range o.Impossible {
-		p.Unavailable = append(p.Unavailable, hunt.FaultRow(kind))
+		p.Unavailable = append(p.Unavailable, hunt.FaultRowName(kind))
 	}
 
 	h.Progressf("searching %s under the faults %s", p.Target, strings.Join(kinds, ", "))

@@ -20,12 +20,12 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	p, r := h.planner, a.round
 	e = logEntry{Round: r, Took: a.took}
 	e.Seed, e.Replaces = r.Seed, a.provisionalEntries
-	e.Extra = !r.countsAsSeedRun() && !(r.Purpose == forControl && a.wasAborted())
+	e.Extra = !r.countsAsSeedRun() && !(r.Purpose == forControl && a.hadInfrastructureError())
 	if r.isPartOfSearch() {
 		h.recordFunctionSupport(&e, a)
 	}
 	if a.observer.timedOut.Load() && a.err == nil {
-		a.Result = h.withKnownHang(a.Result)
+		a.Result = h.blameTimeoutOnKnownHang(a.Result)
 	}
 
 	instances := failure.InstancesInRun(a.Result, a.earlierKinds)
@@ -50,7 +50,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	}
 
 	switch {
-	case !r.isPartOfSearch(), p.planStuckControl(&e, a):
+	case !r.isPartOfSearch(), p.planStuckChangeControl(&e, a):
 	case slices.ContainsFunc(e.Finding.Failures, p.isNewFailure):
 		e.Finding.Limits = append(e.Finding.Limits, a.unfinishedFaults()...)
 	default:
@@ -127,10 +127,10 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	return f
 }
 
-// withKnownHang takes a run in which a node still timed out at the end. The checker reports a hang
-// only if it can rule out other causes, such as a skewed clock. But a known hang that needs no
-// fault is the likeliest, and would otherwise make most hunts unknown.
-func (h *Hunt) withKnownHang(res harness.Result) harness.Result {
+// blameTimeoutOnKnownHang takes a run in which a node still timed out at the end. The checker
+// reports a hang only if it can rule out other causes, such as a skewed clock. But a known hang
+// that needs no fault is the likeliest, and would otherwise make most hunts unknown.
+func (h *Hunt) blameTimeoutOnKnownHang(res harness.Result) harness.Result {
 	i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Checker == "liveness" && f.Verdict == harness.Unknown
 	})

@@ -145,7 +145,7 @@ func TestOnlyAKnownHangExplainsTimeoutsThatTheCheckerDoubts(t *testing.T) {
 		"hang without faults": true, "hang under pause": false, "crash in f": false,
 	} {
 		h := &Hunt{known: failure.Known{Failures: map[string]string{listed: "r"}}}
-		if got := h.withKnownHang(doubted); nodesFailed(got) != want || nodesFailed(doubted) {
+		if got := h.blameTimeoutOnKnownHang(doubted); nodesFailed(got) != want || nodesFailed(doubted) {
 			t.Errorf("with %s listed: %+v, want failed nodes: %t", listed, got, want)
 		}
 	}

@@ -32,9 +32,9 @@ func prepareLastGood(
 		"compare with another revision once, and then delete the file of --state", earlier.Good)
 }
 
-// moveLastGood makes the tested commit the last good one, if the finished hunt allows that. Its
-// fallbacks are the earlier good commits, and then its own ancestors.
-func (h *Hunt) moveLastGood(s *baselineState) {
+// advanceLastGoodCommit makes the tested commit the last good one, if the finished hunt allows
+// that. Its fallbacks are the earlier good commits, and then its own ancestors.
+func (h *Hunt) advanceLastGoodCommit(s *baselineState) {
 	status := h.log.Part.Plan.LastGood
 	if status == nil {
 		return

@@ -67,7 +67,7 @@ func (p *planner) fillRound(r *round, s faultSelection, workloads []string) {
 	}
 
 	r.Workload = joinWorkloads(workloads)
-	p.drawTimes(r, s.faultPattern)
+	p.drawLoadAndFaultTimes(r, s.faultPattern)
 	if !p.offer.Own {
 		return
 	}
@@ -100,8 +100,8 @@ func (p *planner) overlapMode(pt *faultPattern) string {
 	return pt.overlap
 }
 
-// timeForTurns returns the length of a load in which each kind of fault has its turn.
-func (p *planner) timeForTurns(t engine.Test) time.Duration {
+// loadTimeForAllFaultKinds returns the length of a load in which each kind of fault has its turn.
+func (p *planner) loadTimeForAllFaultKinds(t engine.Test) time.Duration {
 	setDefault(&t.Availability, p.offer.Availability)
 	setDefault(&t.Nodes, p.offer.Nodes)
 	return t.LoadTimeForFaultTurns(p.offer.Pace, p.offer.Events)
@@ -116,9 +116,9 @@ func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 	return rest
 }
 
-// drawTimes chooses how long the load and its faults last. Unless the pattern says otherwise,
-// faults outlast the store's failure detection.
-func (p *planner) drawTimes(r *round, pt *faultPattern) {
+// drawLoadAndFaultTimes chooses how long the load and its faults last. Unless the pattern says
+// otherwise, faults outlast the store's failure detection.
+func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 	length := max(roundTime, p.offer.Notice+loadTimeBeyondNotice)
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
@@ -128,10 +128,10 @@ func (p *planner) drawTimes(r *round, pt *faultPattern) {
 
 	if pt.overlap != "" && p.offer.Turns {
 		setDefault(&r.Overlap, p.overlapMode(pt))
-		if pt.brief && p.timeForTurns(r.Test) > briefTurnsMax {
+		if pt.brief && p.loadTimeForAllFaultKinds(r.Test) > briefTurnsMax {
 			setDefault(&r.FaultTime, briefFaultTime)
 		}
-		length = max(length, p.timeForTurns(r.Test))
+		length = max(length, p.loadTimeForAllFaultKinds(r.Test))
 	} else if p.offer.Own {
 		setDefault(&r.GapTime, usualGap)
 	}
@@ -161,7 +161,7 @@ func (p *planner) drawUsualTraffic(r *round) {
 	if p.allWorkloadsAccept(harness.AdjustWrites, *r) && p.oneIn(2) {
 		setDefault(&r.Writes, 20+p.rand.IntN(71))
 	}
-	p.drawRate(r, p.oneIn(6))
+	p.drawRateClientsAndKeys(r, p.oneIn(6))
 }
 
 // drawWriteHeavyTraffic keeps many writes in flight.
@@ -169,7 +169,7 @@ func (p *planner) drawWriteHeavyTraffic(r *round) {
 	if p.allWorkloadsAccept(harness.AdjustWrites, *r) {
 		setDefault(&r.Writes, 80+p.rand.IntN(16))
 	}
-	p.drawRate(r, p.oneIn(2))
+	p.drawRateClientsAndKeys(r, p.oneIn(2))
 }
 
 // drawHotKeyTraffic uses three to five clients, because up to five share a key.
@@ -178,8 +178,8 @@ func (p *planner) drawHotKeyTraffic(r *round) {
 	setDefault(&r.Concurrency, 3+p.rand.IntN(3))
 }
 
-// drawRate chooses the rate, the clients and the number of keys.
-func (p *planner) drawRate(r *round, saturate bool) {
+// drawRateClientsAndKeys chooses the rate, the clients and the number of keys.
+func (p *planner) drawRateClientsAndKeys(r *round, saturate bool) {
 	rate := 0
 	switch {
 	case !p.allWorkloadsAccept(harness.AdjustWrites, *r), r.RunsFaultKindsInSequence(), len(r.workloads()) > 1:
@@ -204,12 +204,12 @@ func (p *planner) drawRate(r *round, saturate bool) {
 	}
 	if r.Rate == 0 && rate > 0 {
 		r.Rate = float64(rate)
-		setDefault(&r.Concurrency, p.drawClients(*r))
+		setDefault(&r.Concurrency, p.drawClientCount(*r))
 	}
 }
 
-// drawClients chooses enough clients for the rate.
-func (p *planner) drawClients(r round) int {
+// drawClientCount chooses enough clients for the rate.
+func (p *planner) drawClientCount(r round) int {
 	nodes := cmp.Or(r.Nodes, p.offer.Nodes)
 	least, most := 2*nodes, max(48, 4*nodes)
 	if p.offer.Programs {

@@ -18,9 +18,9 @@ type logEntry struct {
 	Round round         `json:"round,omitzero"`
 	Took  time.Duration `json:"took,omitempty"`
 
-	Repeat *round       `json:"repeat,omitempty"` // the round that this run calls for
-	Leads  []lead       `json:"leads,omitempty"`
-	Stuck  *stuckChange `json:"stuck,omitempty"`
+	Repeat *round                 `json:"repeat,omitempty"` // the round that this run calls for
+	Leads  []lead                 `json:"leads,omitempty"`
+	Stuck  *stuckMembershipChange `json:"stuck,omitempty"`
 
 	// What the run has shown about the limits of the store and its client.
 	ValueMax    int      `json:"value_max,omitempty"`

@@ -50,7 +50,7 @@ func (a observedAnomaly) isUsualInCorrectStores() bool {
 	return a.anomalyKind() == failure.RefusedKeys || a.isDegradation() && len(a.Possible) > 0
 }
 
-func (a observedAnomaly) scale() sizeScale {
+func (a observedAnomaly) scale() failureSizeScale {
 	if a.anomalyKind() == failure.FrequentErrors {
 		return errorScale
 	}
@@ -123,7 +123,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 		o.addSighting(newObservedAnomaly(in))
 	}
 	if stuck := firstStuckChange(a.Result); stuck != nil {
-		o.addSighting(newObservedAnomaly(stuck.instance()))
+		o.addSighting(newObservedAnomaly(stuck.asLivenessAnomaly()))
 	}
 	for _, m := range a.measurements {
 		if oa := newObservedAnomaly(m.Instance); oa.Size > 0 {

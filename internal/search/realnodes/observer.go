@@ -55,7 +55,7 @@ var activities = map[harness.Phase]string{
 
 func newHistoryObserver(r round) *historyObserver {
 	return &historyObserver{
-		mixed: len(hunt.WorkloadRows(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
+		mixed: len(hunt.WorkloadRowNames(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
 		firstFailedKeyByNode: map[harness.NodeID]string{}, crashesByWorkload: map[string]int{},
 	}
 }
@@ -237,8 +237,8 @@ func (o *historyObserver) allNodesServe() bool {
 	return len(o.failing) == 0
 }
 
-// seemsToHang reports whether a node still does not serve some time into the final reads.
-func (o *historyObserver) seemsToHang() bool {
+// failsLateInFinalReads reports whether a node still does not serve some time into the final reads.
+func (o *historyObserver) failsLateInFinalReads() bool {
 	const patience = 5 * time.Second
 	o.mu.Lock()
 	defer o.mu.Unlock()

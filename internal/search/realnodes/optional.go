@@ -76,7 +76,7 @@ func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
 func (h *Hunt) claimsOfSkippedWorkloads(e logEntry, t harness.Terms) (claims []harness.ClaimResult) {
 	dropped := append(without(h.offer.Workloads, h.planner.offer.Workloads), e.Unsupported...)
 	for _, name := range slices.Sorted(maps.Keys(optionalWorkloads)) {
-		w, row := optionalWorkloads[name], hunt.WorkloadRow(name)
+		w, row := optionalWorkloads[name], hunt.WorkloadRowName(name)
 		lacking := filter(w.functions, func(f string) bool { return !t.Has(f) })
 		switch {
 		case slices.Contains(dropped, name):

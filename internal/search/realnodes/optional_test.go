@@ -61,7 +61,7 @@ func TestWorkloadWhoseCallsAllFailIsNotDroppedInSilence(t *testing.T) {
 		{"fields", 0, harness.Terms{}, false},
 		{"fields", 0, harness.Terms{MergesFields: true}, true},
 	} {
-		row, res := hunt.WorkloadRow(c.workload), harness.Result{Plan: harness.Plan{Terms: c.terms}}
+		row, res := hunt.WorkloadRowName(c.workload), harness.Result{Plan: harness.Plan{Terms: c.terms}}
 		got := withFailedCalls(c.workload, res, persistentState{Tried: map[string]int{row: c.before}})
 		if len(got) != 1 || got[0].Name != row || got[0].Missed() != c.missed {
 			t.Errorf("%+v: got %+v, want %s with Missed() = %t", c, got, row, c.missed)

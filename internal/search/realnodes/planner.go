@@ -132,8 +132,8 @@ func (p *planner) failsHunt(g hunt.Group) bool {
 	return p.isNewFailure(g) && (p.comparison == nil || p.comparison.isRegression(g.Name))
 }
 
-// failedFast reports whether --fail-fast has ended the search.
-func (p *planner) failedFast() bool {
+// stoppedByFailFast reports whether --fail-fast has ended the search.
+func (p *planner) stoppedByFailFast() bool {
 	return p.part.Plan.FailFast && slices.ContainsFunc(p.part.Groups, p.failsHunt)
 }
 

@@ -62,7 +62,7 @@ func (p *planner) recordValidRound(r round, overhead time.Duration) {
 		p.part.Tally.Seeds++
 	}
 	for kind := range engine.ParseNemesisList(r.Nemesis) {
-		p.part.Tally.Tried[hunt.FaultRow(kind)] = hunt.Row{Runs: 1}
+		p.part.Tally.Tried[hunt.FaultRowName(kind)] = hunt.Row{Runs: 1}
 	}
 }
 
@@ -96,7 +96,7 @@ func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T)
 			p.recordValidRound(r, 15*time.Second)
 		}
 		for _, c := range o.Faults {
-			if p.part.Tally.Tried[hunt.FaultRow(c.Kind)].Runs == 0 {
+			if p.part.Tally.Tried[hunt.FaultRowName(c.Kind)].Runs == 0 {
 				t.Errorf("%s: shrinking begins after %v, before any %s", name, p.elapsed, c.Kind)
 			}
 		}
@@ -152,7 +152,7 @@ func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 	for range 1200 {
 		r := p.passSeed()
 		for _, f := range parseFaultList(r.Nemesis) {
-			for _, condition := range append(r.coverageConditions(), hunt.WorkloadRows(r.Workload)...) {
+			for _, condition := range append(r.coverageConditions(), hunt.WorkloadRowNames(r.Workload)...) {
 				seen[combinationName(f, condition)] = true
 			}
 		}

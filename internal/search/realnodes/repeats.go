@@ -24,7 +24,7 @@ type repeatSource struct{}
 func (repeatSource) next(p *planner) (round, bool) {
 	answered := p.handledEntries(forSearch, forOldFailure, forLead, forControl, forStuckChange)
 	for i, e := range p.log {
-		if e.Repeat == nil || answered[i] || p.failedFast() {
+		if e.Repeat == nil || answered[i] || p.stoppedByFailFast() {
 			continue
 		}
 		if r := *e.Repeat; p.timeLeft() > 0 || !p.mayCutOff(r) {
@@ -48,7 +48,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 		message = fmt.Sprintf("the store refuses values of %d bytes, so the hunt keeps to smaller ones", r.valueBytes())
 		e.ValueMax = r.valueBytes() / 2
 		r.ValueSize = formatByteSize(e.ValueMax)
-	case isRefusal(a.err) && p.dropRefusedChoice(&r):
+	case isConfigRefusal(a.err) && p.dropRefusedChoice(&r):
 		message = fmt.Sprintf("seed %d runs with less than was drawn: %v", r.Seed, a.err)
 	default:
 		return p.planGentleRepeat(e, a, r)
@@ -58,7 +58,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 	return message
 }
 
-func isRefusal(err error) bool {
+func isConfigRefusal(err error) bool {
 	return errors.Is(err, suite.ErrConfig) || errors.Is(err, runner.ErrRefused)
 }
 
@@ -87,7 +87,7 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 
 	several, cause := strings.Contains(r.Nemesis, ",") && r.Faults == nil, ""
 	switch {
-	case several && slices.ContainsFunc(a.Faults, isUnfinished):
+	case several && slices.ContainsFunc(a.Faults, isUnfinishedChangeOrHook):
 		cause = "a membership change or hook that the store did not finish among other faults"
 	case r.valueBytes() > mediumValueBytesMax && p.userChoices.ValueSize == "":
 		cause, e.ValueMax = "its load ("+r.describeLoad()+")", r.valueBytes()/4
@@ -130,7 +130,7 @@ func (p *planner) planGentleRepeat(e *logEntry, a *attempt, r round) (message st
 // They may be a bug of their own.
 func (a *attempt) unfinishedFaults() (limits []string) {
 	for _, f := range a.Faults {
-		if isUnfinished(f) && !a.interrupted {
+		if isUnfinishedChangeOrHook(f) && !a.interrupted {
 			limits = append(limits, fmt.Sprintf("seed %d also did not finish %v: %s (%s)",
 				a.round.Seed, namedFault{f.Fault.Kind, f.Fault.Name},
 				strings.Join(f.Evidence.Problems, "; "), relativeRunPath(a.Dir)))
@@ -141,9 +141,9 @@ func (a *attempt) unfinishedFaults() (limits []string) {
 
 func isUnverified(f harness.FaultRecord) bool { return !f.Evidence.Proven() && !f.Evidence.Missed }
 
-// isUnfinished reports whether a fault is a membership change or hook that the store did not
-// finish.
-func isUnfinished(f harness.FaultRecord) bool {
+// isUnfinishedChangeOrHook reports whether a fault is a membership change or hook that the store
+// did not finish.
+func isUnfinishedChangeOrHook(f harness.FaultRecord) bool {
 	return isUnverified(f) && f.Fault.Does(harness.ChangesMembers|harness.RunsTask)
 }
 

@@ -26,7 +26,7 @@ type replaySource struct {
 
 func (source replaySource) next(p *planner) (round, bool) {
 	c := p.comparison
-	if c == nil || p.failedFast() {
+	if c == nil || p.stoppedByFailFast() {
 		return round{}, false
 	}
 
@@ -76,10 +76,10 @@ func (c *baselineComparison) openSuspects() []*suspect {
 // needs further replays only as long as the failure recurs on the current build. A replay that
 // is running counts for its build.
 func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []round) round {
-	wholeRun, test := s.wholeRun(), c.bestTest(s)
+	wholeRun, test := s.wholeRunTest(), c.bestTest(s)
 	narrowTests := map[string]bool{}
 	for _, other := range open {
-		if other.wholeRun().id == wholeRun.id {
+		if other.wholeRunTest().id == wholeRun.id {
 			narrowTests[other.tests[0].id] = true
 		}
 	}

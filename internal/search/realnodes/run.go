@@ -46,8 +46,10 @@ type attempt struct {
 	endedAtHang   atomic.Bool // see round.EndsAtHang
 }
 
-// wasAborted reports whether the harness or the cluster has failed.
-func (a *attempt) wasAborted() bool { return a.err != nil && !a.interrupted && !isRefusal(a.err) }
+// hadInfrastructureError reports whether the harness or the cluster has failed.
+func (a *attempt) hadInfrastructureError() bool {
+	return a.err != nil && !a.interrupted && !isConfigRefusal(a.err)
+}
 
 // startRound starts the goroutine of a round.
 func (h *Hunt) startRound(ctx context.Context, r round) {
@@ -164,7 +166,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 		a.round.Purpose == forStuckChange && a.observer.membershipReverted.Load() {
 		a.stop()
 	}
-	if a.round.EndsAtHang && a.observer.seemsToHang() {
+	if a.round.EndsAtHang && a.observer.failsLateInFinalReads() {
 		a.endedAtHang.Store(true)
 		a.stop()
 	}
@@ -184,7 +186,7 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 // interrupted or has met an error since.
 func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	a.judged = true
-	if a.Dir == "" && a.wasAborted() && !a.round.OnBaseline { // as when the engine is gone
+	if a.Dir == "" && a.hadInfrastructureError() && !a.round.OnBaseline { // as when the engine is gone
 		h.abort(a.err)
 	}
 
@@ -202,11 +204,11 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	if message != "" {
 		h.Progressf("  %s", message)
 	}
-	if !e.needsFolder() {
+	if !e.mustKeepRunFolder() {
 		_ = removeRunFolder(a.Dir) // as above
 	}
 
-	if p.failedFast() && len(e.failures()) > 0 {
+	if p.stoppedByFailFast() && len(e.failures()) > 0 {
 		for _, other := range h.running {
 			other.stop()
 		}
@@ -218,8 +220,8 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	}
 }
 
-// needsFolder reports whether the result of the hunt refers to the folder of the entry's run.
-func (e *logEntry) needsFolder() bool {
+// mustKeepRunFolder reports whether the result of the hunt refers to the folder of the entry's run.
+func (e *logEntry) mustKeepRunFolder() bool {
 	f := e.Finding
 	return len(f.Failures)+len(f.Record.Leads)+len(e.Suspects) > 0 || e.Problem != "" ||
 		!f.Cut && f.Verdict != harness.Valid && (e.Round.Purpose != forControl || !e.Extra)

@@ -39,7 +39,7 @@ func (shrinkSource) next(p *planner) (round, bool) {
 	r.Time = defaultShrinkTime
 	if p.part.Plan.Budget > 0 {
 		left := min(p.timeLeft(), p.shrinkTimeLeft())
-		length, overhead := p.medianRunTimes()
+		length, overhead := p.medianRunTimeAndOverhead()
 		r.Time = min(left, max(left/time.Duration(len(open)), shrinkRunsMin*length))
 		if r.Time <= overhead+shortestLoad {
 			r.Time = 0
@@ -65,7 +65,7 @@ func (p *planner) roundsToShrink() []round {
 
 		var wanted []hunt.Group
 		for _, g := range filter(e.failures(), func(g hunt.Group) bool { return g.Checker != "" }) {
-			if p.comparison != nil && !p.isExample(g) { // other runs may show an old bug under that name
+			if p.comparison != nil && !p.isFromExampleRun(g) { // other runs may show an old bug under that name
 				continue
 			}
 			if runs[g.Name]++; runs[g.Name] <= p.part.Plan.Shrink && !done[i] {
@@ -85,8 +85,8 @@ func (p *planner) roundsToShrink() []round {
 	return append(fresh, old...)
 }
 
-// isExample reports whether the result shows a failure by the run that a group comes from.
-func (p *planner) isExample(g hunt.Group) bool {
+// isFromExampleRun reports whether the result shows a failure by the run that a group comes from.
+func (p *planner) isFromExampleRun(g hunt.Group) bool {
 	return slices.ContainsFunc(p.part.Groups, func(shown hunt.Group) bool {
 		return shown.Name == g.Name && shown.First.Run == g.First.Run
 	})

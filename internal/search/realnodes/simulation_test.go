@@ -73,7 +73,7 @@ func (h *simulatedHunt) runRound(r round) {
 }
 
 func (h *simulatedHunt) run() harness.Verdict {
-	machine := clusterPool{capacity: machineCapacity{busy: true}}
+	machine := clusterPool{capacity: clusterCountLimiter{busy: true}}
 	for first, ok := h.nextRound(); ok; first, ok = h.nextRound() {
 		rounds, limits := []round{first}, []time.Duration{h.timeLimit(first)}
 		h.running = rounds

@@ -13,10 +13,10 @@ import (
 	"cartwheel/internal/search/repro"
 )
 
-// A stuckChange is a membership change that neither ended nor was refused. The run cannot tell
-// whether the store or the commands of its target file are to blame. A control run can: it makes
-// the same change on a new cluster, without data or other faults.
-type stuckChange struct {
+// A stuckMembershipChange is a membership change that neither ended nor was refused. The run cannot
+// tell whether the store or the commands of its target file are to blame. A control run can: it
+// makes the same change on a new cluster, without data or other faults.
+type stuckMembershipChange struct {
 	Change     harness.MemberChange `json:"change"`
 	Fault      harness.Fault        `json:"fault"`
 	Others     []string             `json:"others,omitempty"` // the run's other kinds of fault
@@ -27,24 +27,24 @@ type stuckChange struct {
 func neverEnded(c harness.MemberChange) bool { return c.Pending && c.TookBefore == 0 }
 
 // firstStuckChange returns the first stuck change of a run, or nil.
-func firstStuckChange(res harness.Result) *stuckChange {
+func firstStuckChange(res harness.Result) *stuckMembershipChange {
 	for _, f := range res.Faults {
 		if i := slices.IndexFunc(f.Evidence.Changes, neverEnded); i >= 0 {
 			others := without(failure.BegunFaultKinds(res), []string{f.Fault.Kind})
-			return &stuckChange{Change: f.Evidence.Changes[i], Fault: f.Fault, Others: others}
+			return &stuckMembershipChange{Change: f.Evidence.Changes[i], Fault: f.Fault, Others: others}
 		}
 	}
 	return nil
 }
 
-// instance returns the change as the anomaly that the liveness checker would report.
-func (s stuckChange) instance() failure.Instance {
+// asLivenessAnomaly returns the change as the anomaly that the liveness checker would report.
+func (s stuckMembershipChange) asLivenessAnomaly() failure.Instance {
 	a := harness.Anomaly{Kind: property.StuckChange, Site: s.Change.Name}
 	return failure.Instance{Symptom: failure.Symptom{Anomaly: a}, Possible: []string{s.Fault.Kind}, Size: 1}
 }
 
-// planStuckControl calls for the control run if a run had a stuck change, and reports that.
-func (p *planner) planStuckControl(e *logEntry, a *attempt) bool {
+// planStuckChangeControl calls for the control run if a run had a stuck change, and reports that.
+func (p *planner) planStuckChangeControl(e *logEntry, a *attempt) bool {
 	if e.Stuck = firstStuckChange(a.Result); e.Stuck == nil {
 		return false
 	}
@@ -101,7 +101,7 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 		return
 	}
 
-	named := p.newTriage().Classify([]failure.Instance{s.instance()})[0]
+	named := p.newTriage().Classify([]failure.Instance{s.asLivenessAnomaly()})[0]
 	g := hunt.GroupOf(named, example)
 	g.Says = fmt.Sprintf("The %s, but on a new cluster without data or faults it took %v.", what, took)
 	g.Caveat = "If the store only needs longer to move its data, raise --startup."

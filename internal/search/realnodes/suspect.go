@@ -51,7 +51,7 @@ type replayTest struct {
 
 func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
 
-func (s *suspect) wholeRun() *replayTest { return s.tests[len(s.tests)-1] }
+func (s *suspect) wholeRunTest() *replayTest { return s.tests[len(s.tests)-1] }
 
 // testWithID returns nil if the suspect has no such test.
 func (s *suspect) testWithID(id string) *replayTest {

@@ -71,7 +71,7 @@ func (m Minimizer) Minimize(ctx context.Context, c Case, origin harness.Result) 
 
 	err := s.simplify(ctx)
 	if err == nil && !m.Coarse {
-		err = s.removeFaults(ctx, origin.Plan)
+		err = s.shrinkFaultsAndLoad(ctx, origin.Plan)
 	}
 	if err != nil && ctx.Err() == nil {
 		m.Note("%v: the search ends here", err)
@@ -160,8 +160,8 @@ func (s *minimization) simplify(ctx context.Context) (err error) {
 	return err
 }
 
-// removeFaults removes single faults and their nodes, and shortens the load.
-func (s *minimization) removeFaults(ctx context.Context, p harness.Plan) error {
+// shrinkFaultsAndLoad removes single faults and their nodes, and shortens the load.
+func (s *minimization) shrinkFaultsAndLoad(ctx context.Context, p harness.Plan) error {
 	if len(s.best.Case.Faults) == 0 { // a still shorter load would only make the failure rarer
 		s.best.Minimal = true
 		return nil

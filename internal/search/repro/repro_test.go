@@ -83,7 +83,7 @@ func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 		"other": harness.Valid,
 	} {
 		run := fakeRunner(func(_ Case, n int) string { return map[bool]string{true: last}[n >= 5] })
-		got, err := run.Verify(t.Context(), caseUnder("kill"), 5, known)
+		got, err := run.VerifyFixed(t.Context(), caseUnder("kill"), 5, known)
 		others := map[string]string{"old": "{old under kill true }", "other": "{other under kill false }"}
 		if got.Verdict != want || fmt.Sprint(got.Others) != "["+others[last]+"]" ||
 			errors.Is(err, ErrInconclusive) != (last == "?") {
@@ -113,7 +113,7 @@ func TestKnownFailureWithTheSameSymptomIsToldApartByControlRuns(t *testing.T) {
 		c := caseUnder("a", "b")
 		c.Failure = "lost under a"
 		known := failure.Known{Failures: map[string]string{row.listed: "r"}}
-		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
+		if got, err := run.VerifyFixed(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
 			t.Errorf("%+v: got %+v, %v; want %s", row, got, err, row.want)
 		}
 	}
@@ -141,7 +141,7 @@ func TestFixedNeedsProofThatTheFailureWasLookedFor(t *testing.T) {
 			harness.Finding{Checker: "copies", Verdict: harness.Valid, Summary: "empty"})
 		change(&c, &res)
 		run := Runner(func(context.Context, Case) (harness.Result, error) { return res, nil })
-		got, err := run.Verify(t.Context(), c, 1, failure.Known{})
+		got, err := run.VerifyFixed(t.Context(), c, 1, failure.Known{})
 		fixed := strings.HasPrefix(want, "not seen")
 		if !strings.Contains(fmt.Sprint(got.Why, err), want) || (got.Verdict == harness.Valid) != fixed {
 			t.Errorf("want %q, got %+v, %v", want, got, err)
@@ -179,7 +179,7 @@ func TestCrashIsNotFixedByAnotherCrashOrByASlowerStore(t *testing.T) {
 			}
 			return res, nil
 		})
-		if got, err := run.Verify(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
+		if got, err := run.VerifyFixed(t.Context(), c, 3, known); err != nil || got.Verdict != row.want {
 			t.Errorf("%+v: got %+v, %v; want %s", row, got, err, row.want)
 		}
 	}
@@ -217,7 +217,7 @@ func TestEarlierRunThatFailsUnderAnotherFaultDecidesNothing(t *testing.T) {
 	run := Runner(func(context.Context, Case) (harness.Result, error) {
 		return resultWithAnomaly(caseUnder("kill").Run, "lost"), errors.New("earlier run 1 of 1 is invalid")
 	})
-	if got, _ := run.Verify(t.Context(), caseUnder("pause"), 1, failure.Known{}); got.Verdict != harness.Unknown {
+	if got, _ := run.VerifyFixed(t.Context(), caseUnder("pause"), 1, failure.Known{}); got.Verdict != harness.Unknown {
 		t.Errorf("got %+v, want an unknown verdict", got)
 	}
 }
@@ -255,7 +255,7 @@ func TestCaseWhoseNodeCrashedByItselfCanBeRun(t *testing.T) {
 
 	fixed := fakeRunner(func(Case, int) string { return "" })
 	for want, run := range map[harness.Verdict]Runner{harness.Invalid: crashing, harness.Valid: fixed} {
-		if got, err := run.Verify(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != want {
+		if got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{}); err != nil || got.Verdict != want {
 			t.Errorf("got %+v and %v, want %s", got, err, want)
 		}
 	}
@@ -313,7 +313,7 @@ func TestVerifyCountsNoReplayThatMissedItsCrashPoint(t *testing.T) {
 			return res, nil
 		}
 
-		got, err := run.Verify(t.Context(), c, 3, failure.Known{})
+		got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{})
 		if (got.Verdict == harness.Valid) != (want == "") || !strings.Contains(fmt.Sprint(err), want) {
 			t.Errorf("%s: got %s with the error %v, want the error %q", outcomes, got.Verdict, err, want)
 		}
@@ -331,7 +331,7 @@ func TestCaseWithAtLeastIgnoresSmallerOldFailure(t *testing.T) {
 			return res, nil
 		})
 
-		if got, err := run.Verify(t.Context(), c, 3, failure.Known{}); got.Verdict != want || err != nil {
+		if got, err := run.VerifyFixed(t.Context(), c, 3, failure.Known{}); got.Verdict != want || err != nil {
 			t.Errorf("with %d violations: got %+v and %v, want %s", violations, got, err, want)
 		}
 	}

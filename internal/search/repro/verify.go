@@ -78,9 +78,9 @@ type regressionCheck struct {
 	otherCrashRuns int
 }
 
-// Verify runs a case until its failure occurs, at most runs times. The verdict is only about the
-// case's own failure. Other failures are listed in Verdict.Others.
-func (run Runner) Verify(ctx context.Context, c Case, runs int, known failure.Known) (Verdict, error) {
+// VerifyFixed runs a case until its failure occurs, at most runs times. The verdict is only about
+// the case's own failure. Other failures are listed in Verdict.Others.
+func (run Runner) VerifyFixed(ctx context.Context, c Case, runs int, known failure.Known) (Verdict, error) {
 	v := regressionCheck{run: run, c: c, triage: failure.Triage{Known: known}}
 	for n := 1; n <= runs; n++ {
 		decided, err := v.runOnce(ctx, n)
