@@ -102,7 +102,7 @@ func (k *Clock) Inject(
 	}
 	defer reg.release()
 
-	k.verifyOffsets(ctx, e, cl, phaseBefore, f, zeroOffset)
+	k.verifyOffsets(ctx, e, cl, phaseBefore, f, correctClockOffsetRange)
 	var errs []error
 	for _, n := range f.Nodes {
 		if err := cl.Skew(ctx, n, *f.Skew); err != nil {
@@ -154,7 +154,7 @@ func (k *Clock) Heal(
 	}
 
 	e.Healed = now()
-	k.verifyOffsets(ctx, pr, cl, phaseAfter, f, zeroOffset)
+	k.verifyOffsets(ctx, pr, cl, phaseAfter, f, correctClockOffsetRange)
 	return nil
 }
 
@@ -181,7 +181,7 @@ func (k *Clock) verifyActive(ctx context.Context, e evidenceRecorder, cl harness
 			return
 		}
 		if k.verifyOffsets(ctx, e, cl, phaseDuring, f, expectedRange) == 0 {
-			e.markMissed(
+			e.markNothingAffected(
 				"during: no clock could be looked at: other faults kept all of the nodes from running",
 			)
 		}
@@ -214,8 +214,8 @@ func lastProbeBeforeFault(e harness.Evidence) (at time.Duration) {
 	return at
 }
 
-// zeroOffset is the expected offset range of a correct clock.
-func zeroOffset() (want, most time.Duration) { return 0, 0 }
+// correctClockOffsetRange is the expected offset range of a correct clock.
+func correctClockOffsetRange() (want, most time.Duration) { return 0, 0 }
 
 // verifyOffsets reads the clock of each running node, and verifies that its offset lies in the
 // range that expectedRange returns before and after the reading. It returns how many clocks it

@@ -182,7 +182,7 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 			late = time.Duration(own.Int64N(max(1, int64(min(planStartDelayMax, span/8)))))
 		}
 		plans[i] = n.Plan(own, nodes, span-late)
-		c.recordOwner(i, plans[i])
+		c.recordPartForFaults(i, plans[i])
 		for j := range plans[i] {
 			plans[i][j].Start += late
 			plans[i][j].Stop += late

@@ -33,7 +33,7 @@ func (c *composedNemesis) discoverFaultOwners(nodes []harness.NodeID) error {
 	var errs []error
 	for _, i := range custom {
 		sample := c.parts[i].Plan(rand.New(rand.NewPCG(0, 0)), slices.Clone(nodes), sampleSpan)
-		c.recordOwner(i, sample)
+		c.recordPartForFaults(i, sample)
 		for _, f := range sample {
 			if _, err := c.nemesisFor(f); err != nil {
 				errs = append(errs, err)
@@ -44,7 +44,7 @@ func (c *composedNemesis) discoverFaultOwners(nodes []harness.NodeID) error {
 	return errors.Join(errs...)
 }
 
-func (c *composedNemesis) recordOwner(part int, plan []harness.Fault) {
+func (c *composedNemesis) recordPartForFaults(part int, plan []harness.Fault) {
 	for _, f := range plan {
 		if key := (faultName{f.Kind, f.Name}); !slices.Contains(c.partsByFaultName[key], part) {
 			c.partsByFaultName[key] = append(c.partsByFaultName[key], part)

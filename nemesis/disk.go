@@ -147,7 +147,7 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 
 	faults := diskFaults.forLayout(d.layout).planFaults(r, nodes, span, t, d.requestedOrSupported(d.Names))
 	if d.damagedNodes > 0 {
-		confineDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
+		confinePermanentDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
 		return d.avoidPossiblyExitedNodes(faults, nodes)
 	}
 
@@ -193,13 +193,13 @@ func (d *Disk) Inject(
 
 	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.markMissed("all of its nodes were dead, so no disk was in use")
+		e.markNothingAffected("all of its nodes were dead, so no disk was in use")
 		return *e.Evidence, nil
 	}
 
 	var errs []error
 	for _, n := range whom {
-		d.expectHealthy(ctx, e, cl, phaseBefore, n)
+		d.expectNoAffectedCalls(ctx, e, cl, phaseBefore, n)
 		if k, ok := c.(harness.Killer); ok && f.Disk.Fails() && hasCapability[ThirdPartyDisks](c) {
 			reg.tolerateExit(n, f.ID, k)
 		}
@@ -251,7 +251,7 @@ func (d *Disk) Heal(
 		return d.healDamage(ctx, pr, c, f)
 	}
 	if e.Injected > 0 {
-		d.recordAffectedCalls(ctx, pr, cl, f)
+		d.expectAffectedCalls(ctx, pr, cl, f)
 	}
 
 	var errs []error
@@ -281,7 +281,7 @@ func (d *Disk) Heal(
 
 	e.Healed = now()
 	for _, n := range f.Nodes {
-		d.expectHealthy(ctx, pr, cl, phaseAfter, n)
+		d.expectNoAffectedCalls(ctx, pr, cl, phaseAfter, n)
 	}
 	return nil
 }
@@ -302,9 +302,9 @@ func (d *Disk) restartProcess(ctx context.Context, c harness.Killer, n harness.N
 	return reg.restartNode(ctx, c, n)
 }
 
-// recordAffectedCalls records how many disk operations the fault affected. There must be at least
+// expectAffectedCalls records how many disk operations the fault affected. There must be at least
 // one.
-func (d *Disk) recordAffectedCalls(ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, f harness.Fault) {
+func (d *Disk) expectAffectedCalls(ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, f harness.Fault) {
 	brief, cancel := context.WithTimeout(ctx, nodeRestartTimeout)
 	defer cancel()
 
@@ -333,15 +333,15 @@ func (d *Disk) recordAffectedCalls(ctx context.Context, e evidenceRecorder, cl h
 	switch {
 	case e.Hit > 0:
 	case d.damagedNodes > 0:
-		e.markMissed("no operation met the fault: the store made none of the system calls that it " +
+		e.markNothingAffected("no operation met the fault: the store made none of the system calls that it " +
 			"hits (see docs/reference/FAULTS.md); name other disk faults, or make the store sync its writes")
 	default:
-		e.markMissed("no operation met the fault: nobody used the disks")
+		e.markNothingAffected("no operation met the fault: nobody used the disks")
 	}
 }
 
-// expectHealthy verifies that no fault has affected operations on a node's disk.
-func (d *Disk) expectHealthy(
+// expectNoAffectedCalls verifies that no fault has affected operations on a node's disk.
+func (d *Disk) expectNoAffectedCalls(
 	ctx context.Context, e evidenceRecorder, cl harness.DiskFaulter, when string, n harness.NodeID,
 ) {
 	e.checkNodeState(when, n, "hit by its disk", false, func() (bool, error) {

@@ -43,14 +43,14 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 	reg := d.registry()
 	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.markMissed("all of its nodes were dead, so there was no process to begin on a damaged disk")
+		e.markNothingAffected("all of its nodes were dead, so there was no process to begin on a damaged disk")
 		return nil
 	}
 
 	var errs []error
 	for _, n := range whom {
 		e.checkNodeState(phaseBefore, n, "alive", true, func() (bool, error) { return k.Alive(ctx, n) })
-		d.expectHealthy(ctx, e, cl, phaseBefore, n)
+		d.expectNoAffectedCalls(ctx, e, cl, phaseBefore, n)
 		if !f.Disk.AtRest() {
 			if err := e.damageFiles(ctx, c, n, f); err != nil {
 				e.addProblem("no file of %s was damaged: %v", n, err)
@@ -136,7 +136,7 @@ func (d *Disk) healDamage(ctx context.Context, e evidenceRecorder, c harness.Clu
 
 	e.Healed = e.now()
 	for _, n := range f.Nodes {
-		d.expectHealthy(ctx, e, cl, phaseAfter, n)
+		d.expectNoAffectedCalls(ctx, e, cl, phaseAfter, n)
 		e.checkNodeState(phaseAfter, n, "alive", !reg.isDead(n), func() (bool, error) { return k.Alive(ctx, n) })
 	}
 	return nil

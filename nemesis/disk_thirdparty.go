@@ -55,8 +55,8 @@ func thirdPartyDiskSupport(c ThirdPartyDisks, names []string) (s faultSupport, e
 	return s, errors.Join(errs...)
 }
 
-// confineDamage moves all file damage to the same count nodes, and makes it permanent.
-func confineDamage(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
+// confinePermanentDamage moves all file damage to the same count nodes, and makes it permanent.
+func confinePermanentDamage(r *rand.Rand, faults []harness.Fault, nodes []harness.NodeID, count int) {
 	var minority []harness.NodeID
 	for _, i := range r.Perm(len(nodes))[:min(count, len(nodes))] {
 		minority = append(minority, nodes[i])

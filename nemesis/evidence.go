@@ -40,8 +40,8 @@ func (r evidenceRecorder) addProblem(format string, args ...any) {
 	r.Problems = append(r.Problems, fmt.Sprintf(format, args...))
 }
 
-// markMissed records the problem that the fault had nothing to affect.
-func (r evidenceRecorder) markMissed(why string) {
+// markNothingAffected records the problem that the fault had nothing to affect.
+func (r evidenceRecorder) markNothingAffected(why string) {
 	r.Missed = true
 	r.addProblem("%s", why)
 }

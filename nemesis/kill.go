@@ -79,7 +79,7 @@ var killFaults = Kind{
 		sequenceMaker(Promote, "the only node with all writes among those that restart must lead"),
 		sequenceMaker(absentSequenceName, "one stays down while the others, which hold its hints, are killed in turn"),
 		sequenceMaker(Rotating, "each node in turn, without a gap for repair"),
-		zoneFault(),
+		zoneFaultMaker(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Kill{Names: names, Timing: t}

@@ -147,7 +147,7 @@ func killWhileStarting(ctx context.Context, e evidenceRecorder, c harness.Killer
 	stop()
 	restart.Wait()
 	if !alive {
-		e.markMissed(string(n) + " did not run long enough to be killed again")
+		e.markNothingAffected(string(n) + " did not run long enough to be killed again")
 	} else if err := c.Kill(ctx, n); err != nil {
 		e.addProblem("%s was not killed again: %v", n, err)
 	} else {

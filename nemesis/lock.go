@@ -66,7 +66,7 @@ func (l *contextLock) acquireAfterPreviousFault(ctx context.Context, e evidenceR
 	if err == nil {
 		return nil
 	}
-	e.markMissed("it was not injected: the fault before it was not healed in time")
+	e.markNothingAffected("it was not injected: the fault before it was not healed in time")
 	return fmt.Errorf("inject %s: %w", f.ID, err)
 }
 

@@ -265,12 +265,12 @@ func (ch membershipChange) apply(ctx context.Context) error {
 			return err
 		}
 	case rebuildName:
-		return ch.rebuild(ctx)
+		return ch.wipeAndReplace(ctx)
 	case zombieName:
-		return ch.reviveReplaced(ctx)
+		return ch.replaceThenReviveOld(ctx)
 	case weighName:
 		if f.Name == moveName {
-			return ch.runMoveStep(ctx, harness.Mover.Move)
+			return ch.runAddressChangeStep(ctx, harness.Mover.Move)
 		}
 		return ch.increaseCapacity(ctx)
 	}
@@ -394,7 +394,7 @@ func (ch membershipChange) undo(ctx context.Context) error {
 		return ch.finishRebuild(ctx)
 	case weighName:
 		if f.Name == moveName {
-			return ch.runMoveStep(ctx, harness.Mover.FinishMove)
+			return ch.runAddressChangeStep(ctx, harness.Mover.FinishMove)
 		}
 		if err := ch.setZoneAndCapacity(ctx, "", 1); err != nil {
 			return err
@@ -469,7 +469,7 @@ func (ch membershipChange) awaitAllSettled(
 	ctx context.Context, members []harness.NodeID, going ...harness.NodeID,
 ) error {
 	return ch.reg.retry(ctx, func() error {
-		nodes, err := ch.servingNodes(members, going)
+		nodes, err := ch.nodesThatMustAgree(members, going)
 		if err != nil {
 			return err
 		}
@@ -480,10 +480,10 @@ func (ch membershipChange) awaitAllSettled(
 // errRequiredNodesStopped means that other faults have stopped nodes that must answer.
 var errRequiredNodesStopped = errors.New("other faults have stopped the other nodes")
 
-// servingNodes returns the running nodes that must know the members. It returns
+// nodesThatMustAgree returns the running nodes that must know the members. It returns
 // errRequiredNodesStopped unless a majority runs, including all nodes in going: only a leaving node
 // itself can confirm that its disk may be wiped.
-func (ch membershipChange) servingNodes(members, going []harness.NodeID) (nodes []harness.NodeID, err error) {
+func (ch membershipChange) nodesThatMustAgree(members, going []harness.NodeID) (nodes []harness.NodeID, err error) {
 	concerned := append(ch.membersBefore(), ch.membersDuring()...)
 	for _, n := range append(ch.cluster.Nodes(), ch.Spares()...) {
 		switch {
@@ -583,7 +583,7 @@ func (ch membershipChange) expectOriginalMembersKnown(ctx context.Context, when 
 	err := errRequiredNodesStopped
 	for errors.Is(err, errRequiredNodesStopped) && ctx.Err() == nil {
 		if err = ch.reg.retry(ctx, func() error {
-			_, err := ch.servingNodes(ch.membersBefore(), nil)
+			_, err := ch.nodesThatMustAgree(ch.membersBefore(), nil)
 			return err
 		}); err == nil {
 			err = ch.awaitSettledWithin(ctx, timeout)

@@ -33,8 +33,8 @@ func (ch membershipChange) setZoneAndCapacity(ctx context.Context, zone string, 
 	})
 }
 
-// runMoveStep runs one step of changing the address of the fault's member.
-func (ch membershipChange) runMoveStep(
+// runAddressChangeStep runs one step of changing the address of the fault's member.
+func (ch membershipChange) runAddressChangeStep(
 	ctx context.Context, step func(harness.Mover, context.Context, harness.Cluster, harness.NodeID) error,
 ) error {
 	m, able := ch.store.(harness.Mover)

@@ -68,7 +68,7 @@ func (o *Operator) Meet(t harness.Target) {
 func (o *Operator) Check(c harness.Cluster) error {
 	o.layout = harness.LayoutOf(c)
 	if o.hooks != nil {
-		k, err := hookKind(o.hooks, c)
+		k, err := kindFromHooks(o.hooks, c)
 		if err != nil {
 			return fmt.Errorf("nemesis %s: %w", OperatorKind, err)
 		}

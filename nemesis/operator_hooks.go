@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 )
 
-// hookKind returns the kind whose faults are the hooks of a third-party store.
-func hookKind(store commandDrivenStore, c harness.Cluster) (Kind, error) {
+// kindFromHooks returns the kind whose faults are the hooks of a third-party store.
+func kindFromHooks(store commandDrivenStore, c harness.Cluster) (Kind, error) {
 	names, err := store.Faults(c, OperatorKind)
 	k := operatorFaults
 	k.Faults = nil

@@ -79,7 +79,7 @@ func clearFaultsAfterChanges(faults []harness.Fault) []harness.Fault {
 			trimFaultsFromInterval(plan, m.Start-quietTimeAfterChange, m.Start-partitionLeadTime)
 		}
 	}
-	return dropIneffectivePartitions(dropTooShort(plan, faults))
+	return dropReplacedNodePartitions(dropTooShort(plan, faults))
 }
 
 // trimFaultsFromInterval shortens partitions, pauses and kills so that none is active between from
@@ -226,9 +226,9 @@ func mostIsolatedNode(p harness.Fault) (least harness.NodeID) {
 	return least
 }
 
-// dropIneffectivePartitions drops partitions that block only links of a node that is being
+// dropReplacedNodePartitions drops partitions that block only links of a node that is being
 // replaced. That node is dead, so nothing would be sent over the links.
-func dropIneffectivePartitions(faults []harness.Fault) []harness.Fault {
+func dropReplacedNodePartitions(faults []harness.Fault) []harness.Fault {
 	return slices.DeleteFunc(slices.Clone(faults), func(p harness.Fault) bool {
 		gone := nodesReplacedBetween(faults, p.Start, p.Start+minAdjustedLength)
 		return p.Kind == PartitionKind && len(p.Links) > 0 && !slices.ContainsFunc(p.Links, func(l harness.Link) bool {

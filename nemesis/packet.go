@@ -179,7 +179,7 @@ func (p *Packet) Inject(
 	}
 
 	e.Injected = now()
-	p.recordShapedPackets(ctx, e, cl, f)
+	p.verifyShapedPackets(ctx, e, cl, f)
 	return *e.Evidence, nil
 }
 
@@ -206,14 +206,14 @@ func (p *Packet) Heal(
 		})
 	}
 
-	if e.Injected > 0 && p.recordShapedPackets(ctx, pr, cl, f) && e.Hit == 0 {
+	if e.Injected > 0 && p.verifyShapedPackets(ctx, pr, cl, f) && e.Hit == 0 {
 		switch {
 		case f.On != nil: // its node may just have left; the runner requires a hit of some fault
 			pr.addProbe(phaseDuring, "its links were idle", true, true)
 		case f.Shape.Reset > 0:
-			pr.markMissed("no connection was reset: the nodes had no TCP connection over the links")
+			pr.markNothingAffected("no connection was reset: the nodes had no TCP connection over the links")
 		default:
-			pr.markMissed("no packet was changed or held up: nothing was sent over the links")
+			pr.markNothingAffected("no packet was changed or held up: nothing was sent over the links")
 		}
 	}
 
@@ -227,9 +227,9 @@ func (p *Packet) Heal(
 	return nil
 }
 
-// recordShapedPackets records how many packets the fault has changed or delayed, and verifies that
+// verifyShapedPackets records how many packets the fault has changed or delayed, and verifies that
 // exactly its links are shaped. It returns false if the counters could not be read.
-func (p *Packet) recordShapedPackets(ctx context.Context, e evidenceRecorder, cl harness.Shaper, f harness.Fault) bool {
+func (p *Packet) verifyShapedPackets(ctx context.Context, e evidenceRecorder, cl harness.Shaper, f harness.Fault) bool {
 	hit, err := cl.Shaped(ctx, f.ID)
 	if err != nil {
 		e.addProblem("during: the shaped packets could not be counted: %v", err)

@@ -56,7 +56,7 @@ var partitionFaults = Kind{
 		asOptIn("", partitionMaker("client-majority", 3, clientPartitionShape(targetMajority))),
 		asOptIn("", partitionMaker("client-one-way", 1, grudge.ClientsOneWay)),
 		sequenceMaker(Rotating, "each node in turn, without a gap for repair"),
-		zoneFault(),
+		zoneFaultMaker(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Partition{Names: names, Timing: t}
@@ -152,7 +152,7 @@ func (p *Partition) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duratio
 			plan = append(plan, planRotating(r, f, nodes, max(f.Stop, span-sequenceGap))...)
 			busy = plan[len(plan)-1].Stop + sequenceGap
 		case f.Name == flappingName:
-			plan = append(plan, splitRepeating(f, flapInterval, flapInterval)...)
+			plan = append(plan, splitIntoRepeats(f, flapInterval, flapInterval)...)
 		default:
 			plan = append(plan, f)
 		}
@@ -181,7 +181,7 @@ func (p *Partition) Inject(
 	e, f := evidenceRecorder{&harness.Evidence{}, now}, withIsolatingLinks(c, f)
 	net, ok := c.(harness.Partitioner)
 	if ok && len(f.Links) == 0 && f.Role != nil {
-		e.markMissed(fmt.Sprintf("all nodes were %s, so there was nothing to cut", f.Role.Name))
+		e.markNothingAffected(fmt.Sprintf("all nodes were %s, so there was nothing to cut", f.Role.Name))
 		return *e.Evidence, nil
 	}
 	if !ok || len(f.Links) == 0 {
@@ -346,6 +346,6 @@ func (p *Partition) recordDroppedPackets(
 		return
 	}
 	if e.Dropped == 0 && !p.allowZeroDrops {
-		e.markMissed("no packet met the rules: nothing was sent over the cut links")
+		e.markNothingAffected("no packet met the rules: nothing was sent over the cut links")
 	}
 }

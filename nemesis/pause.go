@@ -75,7 +75,7 @@ func (p *Pause) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) [
 	for _, f := range pauseFaults.withFaults(explicitNodeMakers(p.Names, nodes)).forLayout(p.layout).planFaults(r,
 		nodes, span, p.Timing, p.Names) {
 		if f.Name == stutterName {
-			plan = append(plan, splitRepeating(f, stutterPauseTime, stutterRunTime)...)
+			plan = append(plan, splitIntoRepeats(f, stutterPauseTime, stutterRunTime)...)
 			continue
 		}
 		plan = append(plan, f)
@@ -101,7 +101,7 @@ func (p *Pause) Inject(
 
 	whom := reg.skipDeadNodes(ctx, e, f.Nodes)
 	if len(whom) == 0 {
-		e.markMissed("all of its nodes were dead, so there was nobody to pause")
+		e.markNothingAffected("all of its nodes were dead, so there was nobody to pause")
 		return *e.Evidence, nil
 	}
 

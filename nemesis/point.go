@@ -48,7 +48,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 	var holding sync.WaitGroup
 	for i, n := range nodes {
 		holding.Go(func() {
-			s, err := t.holdThread(choosing, n, p)
+			s, err := t.aimAndAwaitHold(choosing, n, p)
 			if s.Reached != nil {
 				first.Do(func() { t.Reached = s.Reached })
 				chosen()
@@ -58,7 +58,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 				brief, cancel := context.WithTimeout(ctx, othersReachPointTimeout+extraTimeToReachPoint(*t.Reached))
 				defer cancel()
 				passed := s.Passed
-				s, err = t.holdThread(brief, n, *t.Reached)
+				s, err = t.aimAndAwaitHold(brief, n, *t.Reached)
 				s.Passed = append(s.Passed, passed...)
 			}
 			sightings[i], errs[i] = s, err
@@ -86,9 +86,9 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 	}
 }
 
-// holdThread aims at a point on a node, and waits until a thread is held there, or for a limited
-// time. The end of ctx only ends the wait.
-func (t threadHoldInjector) holdThread(
+// aimAndAwaitHold aims at a point on a node, and waits until a thread is held there, or for a
+// limited time. The end of ctx only ends the wait.
+func (t threadHoldInjector) aimAndAwaitHold(
 	ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
 	calls, limit := context.WithoutCancel(ctx), reachPointTimeout+extraTimeToReachPoint(p)

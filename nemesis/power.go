@@ -38,7 +38,7 @@ var powerFaults = Kind{
 		targetMinority.faultMaker("minority", nil),
 		targetMajority.faultMaker("majority", nil),
 		targetAll.faultMaker("all", nil),
-		zoneFault(),
+		zoneFaultMaker(),
 	),
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Power{Names: names, Timing: t}
@@ -162,7 +162,7 @@ func (e evidenceRecorder) recordWritesAtRisk(cuts []harness.PowerCut) {
 			": they survive it even without a sync, which a real disk does not guarantee")
 	}
 	if !files {
-		e.markMissed("the data directory has no files" + advice)
+		e.markNothingAffected("the data directory has no files" + advice)
 	} else if !written {
 		e.Idle = "the store wrote nothing in the data directory under load" + advice
 	}

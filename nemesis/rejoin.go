@@ -28,8 +28,8 @@ func (ch membershipChange) memberOnMachine(ctx context.Context, machine harness.
 	return node
 }
 
-// rebuild wipes a member's disk. The new node that starts on it replaces the member.
-func (ch membershipChange) rebuild(ctx context.Context) error {
+// wipeAndReplace wipes a member's disk. The new node that starts on it replaces the member.
+func (ch membershipChange) wipeAndReplace(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
 	if err := ch.killAndWipe(ctx, n); err != nil {
 		return err
@@ -60,10 +60,10 @@ func (ch membershipChange) finishRebuild(ctx context.Context) error {
 	return ch.awaitAllSettled(ctx, ch.membersDuring(), n)
 }
 
-// reviveReplaced replaces a dead member and, once the replacement has its data, restarts the old
-// member on its old disk. That node then tries to join under its old name, which a store should
+// replaceThenReviveOld replaces a dead member and, once the replacement has its data, restarts the
+// old member on its old disk. That node then tries to join under its old name, which a store should
 // refuse. If the store accepts it, the checkers detect any resulting anomaly.
-func (ch membershipChange) reviveReplaced(ctx context.Context) error {
+func (ch membershipChange) replaceThenReviveOld(ctx context.Context) error {
 	f := ch.fault
 	n := f.Nodes[0]
 	ch.reg.markDead(n, f.ID)

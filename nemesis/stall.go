@@ -112,7 +112,7 @@ func (s *Stall) Inject(
 	if (threadHoldInjector{holder: holder, evidenceRecorder: e}).holdThreads(ctx, running, *f.Point); e.Reached != nil {
 		e.Injected = now()
 	} else if len(e.Problems) == 0 {
-		e.markMissed("no thread came to a point " + f.Point.String())
+		e.markNothingAffected("no thread came to a point " + f.Point.String())
 	}
 	return *e.Evidence, nil
 }
@@ -144,7 +144,7 @@ func (s *Stall) Heal(
 
 	if e.Injected > 0 {
 		if pr.addProbe(phaseDuring, "a thread is held", true, held); !held {
-			pr.markMissed("the thread has ended early, or another fault has released it")
+			pr.markNothingAffected("the thread has ended early, or another fault has released it")
 		}
 		e.Healed = now()
 	}

@@ -129,8 +129,8 @@ func parseNodeGroups(text string, known []harness.NodeID) [][]harness.NodeID {
 	return groups
 }
 
-// splitRepeating splits a fault into several that each last for held, separated by gaps of gone.
-func splitRepeating(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
+// splitIntoRepeats splits a fault into several that each last for held, separated by gaps of gone.
+func splitIntoRepeats(f harness.Fault, held, gone time.Duration) (faults []harness.Fault) {
 	for at := f.Start; at < f.Stop; at += held + gone {
 		one := f
 		one.Start, one.Stop = at, min(at+held, f.Stop)

@@ -16,9 +16,9 @@ import (
 // gapAfterLongFault is the time after a long fault.
 const gapAfterLongFault = 500 * time.Millisecond
 
-// availabilityFaultNames returns the names of a kind's faults under which some nodes must still
+// survivableFaultNames returns the names of a kind's faults under which some nodes must still
 // serve.
-func (t Turns) availabilityFaultNames(title string) (names []string) {
+func (t Turns) survivableFaultNames(title string) (names []string) {
 	kind, given, limited := strings.Cut(title, "=")
 	if t.Outage == 0 || t.Given.FaultMax > 0 || t.hasNoOwnTurn(title) || kind != PauseKind && kind != PartitionKind {
 		return nil
@@ -47,7 +47,7 @@ func (t Turns) availabilityFaultNames(title string) (names []string) {
 
 // Reserved returns the part of a kind's [Turns.Length] that a short load must not shorten.
 func (t Turns) Reserved(title string) time.Duration {
-	if len(t.availabilityFaultNames(title)) == 0 {
+	if len(t.survivableFaultNames(title)) == 0 {
 		return 0
 	}
 	return t.Outage + gapAfterLongFault
@@ -57,17 +57,17 @@ func (t Turns) Reserved(title string) time.Duration {
 func (t Turns) longFault(r *rand.Rand, title string, samples []harness.Fault) (harness.Fault, bool) {
 	kind, _, _ := strings.Cut(title, "=")
 	var names []faultName
-	for _, name := range t.availabilityFaultNames(title) {
+	for _, name := range t.survivableFaultNames(title) {
 		names = append(names, faultName{kind, name})
 	}
-	f, ok := chooseNamed(r, samples, names...)
+	f, ok := drawSampleByName(r, samples, names...)
 	f.Start = 0
 	f.Stop = t.Outage
 	return f, ok
 }
 
-// chooseNamed draws one of the names that the samples have, and then a sample with it.
-func chooseNamed(r *rand.Rand, samples []harness.Fault, names ...faultName) (harness.Fault, bool) {
+// drawSampleByName draws one of the names that the samples have, and then a sample with it.
+func drawSampleByName(r *rand.Rand, samples []harness.Fault, names ...faultName) (harness.Fault, bool) {
 	for _, i := range r.Perm(len(names)) {
 		for _, j := range r.Perm(len(samples)) {
 			if names[i] == (faultName{samples[j].Kind, samples[j].Name}) {

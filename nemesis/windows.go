@@ -72,9 +72,9 @@ func (t Turns) laggingMemberFault(
 
 	// A restarted node stays behind for longer, because the timers of its repair begin again.
 	samples = faultsNotTargeting(samples, change.Nodes)
-	f, ok := chooseNamed(r, samples, killOne)
+	f, ok := drawSampleByName(r, samples, killOne)
 	if !ok || r.IntN(4) == 0 {
-		f, ok = chooseNamed(r, samples, killOne, isolateOne)
+		f, ok = drawSampleByName(r, samples, killOne, isolateOne)
 	}
 	if !ok {
 		return nil
@@ -107,7 +107,7 @@ func (t Turns) planWindowFaults(
 	}
 
 	choose := func(names ...faultName) (harness.Fault, bool) {
-		return chooseNamed(r, samples, names...)
+		return drawSampleByName(r, samples, names...)
 	}
 	starts := []time.Duration{max(opener.Start, opener.Stop-windowLeadTime)}
 	switch opener.Kind {

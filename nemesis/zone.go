@@ -13,8 +13,9 @@ import (
 // zoneFaultName is the name of the faults that take all nodes of one zone.
 const zoneFaultName = "zone"
 
-// zoneFault returns such a fault. It has no nodes until [zonePlanner.assignZoneNodes] chooses them.
-func zoneFault() schedule.Maker {
+// zoneFaultMaker returns such a fault. It has no nodes until [zonePlanner.assignZoneNodes] chooses
+// them.
+func zoneFaultMaker() schedule.Maker {
 	return asOptIn("all nodes of one zone", nodeSelector{2, targetNone.count}.faultMaker(zoneFaultName, nil))
 }
 
