@@ -161,15 +161,15 @@ func (g *Gate) acquire(ctx context.Context, k Kind, slices float64) error {
 				return nil
 			}
 		}
-		if err := g.waitUnlocked(ctx, w, first, min(wait, tickInterval)); err != nil {
+		if err := g.unlockAndWait(ctx, w, first, min(wait, tickInterval)); err != nil {
 			return err
 		}
 	}
 }
 
-// waitUnlocked releases the lock and waits. The first waiter in line waits for d, and the others
+// unlockAndWait releases the lock and waits. The first waiter in line waits for d, and the others
 // until they become first.
-func (g *Gate) waitUnlocked(ctx context.Context, w *waiter, first bool, d time.Duration) error {
+func (g *Gate) unlockAndWait(ctx context.Context, w *waiter, first bool, d time.Duration) error {
 	g.mu.Unlock()
 	defer g.mu.Lock()
 	var passed <-chan time.Time

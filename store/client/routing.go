@@ -146,7 +146,7 @@ func (c *Client) tryEndpoints(
 		}
 
 		err := rpc.Decode(f(ctx, rpc.Requesting(e.conn)))
-		again := c.recordAttempt(e, r, err)
+		again := c.recordAndShouldTryNext(e, r, err)
 		if isDefiniteQuorumFailure(r, err) {
 			missedQuorums++
 			again = missedQuorums == 1 && len(endpoints) > 0
@@ -171,8 +171,8 @@ func (c *Client) tryEndpoints(
 	return refusals
 }
 
-// recordAttempt records how a node has answered, and reports whether to try the next.
-func (c *Client) recordAttempt(e endpoint, r routingInfo, err error) (again bool) {
+// recordAndShouldTryNext records how a node has answered, and reports whether to try the next.
+func (c *Client) recordAndShouldTryNext(e endpoint, r routingInfo, err error) (again bool) {
 	if e.id == "" {
 		return wasNeverSent(err) || isDrainingError(err)
 	}

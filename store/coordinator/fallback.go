@@ -59,8 +59,8 @@ func (p *fallbackPlan) addStep(node, owner store.NodeID) {
 	p.steps = append(p.steps, planStep{replicaRequest: replicaRequest{node, owner}})
 }
 
-// markSent records a step that started outside the plan: the coordinator's local write.
-func (p *fallbackPlan) markSent(req replicaRequest) {
+// addSentStep records a step that started outside the plan: the coordinator's local write.
+func (p *fallbackPlan) addSentStep(req replicaRequest) {
 	p.steps = append(p.steps, planStep{replicaRequest: req, state: stepSent})
 }
 

@@ -97,7 +97,7 @@ func TestFailedRequestIsReplacedOnlyOnce(t *testing.T) {
 // A failed disk stores no hints, whether they were planned before or after the failure.
 func TestHintsMoveOffAFailedLocalDisk(t *testing.T) {
 	p := fallbackPlan{place: place, self: "a", isUp: allUpExcept("b c e")}
-	p.markSent(replicaRequest{"a", "a"})
+	p.addSentStep(replicaRequest{"a", "a"})
 	p.planOwner("b")
 	p.planOwner("c")
 	p.replaceNode(replicaRequest{"a", "a"})

@@ -140,7 +140,7 @@ func (r *readRequest) stopFallbacks() {
 
 // send reads a node's copy.
 func (r *readRequest) send(req replicaRequest) (out replicaResponse) {
-	ctx, cancel := r.replicaContext()
+	ctx, cancel := r.detachedReplicaContext()
 	defer cancel()
 	local, remote := r.c.opts.Local.Get, r.c.opts.Peers.Get
 	if len(r.floor) > 0 {

@@ -112,7 +112,7 @@ func (r *readRequest) writeBackToNonHolders() {
 func (r *readRequest) writeBack(owner store.NodeID, s version.Set) {
 	r.repair.inFlight++
 	r.c.runInBackground(func() {
-		ctx, cancel := r.replicaContext()
+		ctx, cancel := r.detachedReplicaContext()
 		defer cancel()
 		began := r.c.opts.Now()
 		var err error

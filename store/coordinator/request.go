@@ -129,8 +129,9 @@ func (r *quorumRequest) sendAsync(req replicaRequest) {
 	})
 }
 
-// replicaContext returns the context for one replica call. It outlives the caller's context.
-func (r *quorumRequest) replicaContext() (context.Context, context.CancelFunc) {
+// detachedReplicaContext returns the context for one replica call. It outlives the caller's
+// context.
+func (r *quorumRequest) detachedReplicaContext() (context.Context, context.CancelFunc) {
 	return context.WithTimeout(store.WithRequest(r.c.ctx, r.id), r.c.opts.ReplicaTimeout)
 }
 

@@ -220,7 +220,7 @@ func (r *writeRequest) replicate(own replicaRequest, state version.Set) {
 	r.localWriteInProgress = true
 	r.state = state
 	r.report.sent++
-	r.plan.markSent(own)
+	r.plan.addSentStep(own)
 
 	for _, o := range r.report.place.owners() {
 		if o == r.c.opts.Self {
@@ -246,7 +246,7 @@ func (r *writeRequest) send(req replicaRequest) (out replicaResponse) {
 		return out
 	}
 
-	ctx, cancel := r.replicaContext()
+	ctx, cancel := r.detachedReplicaContext()
 	defer cancel()
 
 	merge := r.c.opts.Peers.Merge

@@ -13,7 +13,7 @@ import (
 func (r *Reaper) advanceRound(ctx context.Context) error {
 	h := r.opts.Placement.Now()
 	if r.round.nextStep(h) == stepAwaitMembersReady {
-		if err := r.checkMembersReady(ctx, h); err != nil {
+		if err := r.checkNoStaleData(ctx, h); err != nil {
 			return err
 		}
 		r.round.readyAt = h.Oldest()
@@ -66,9 +66,9 @@ func (r *Reaper) dropConfirmed(ctx context.Context, h transition.History) error 
 	return errors.Join(errs...)
 }
 
-// checkMembersReady returns nil if no member has data from before the version settled that could
+// checkNoStaleData returns nil if no member has data from before the version settled that could
 // bring a deleted value back.
-func (r *Reaper) checkMembersReady(ctx context.Context, h transition.History) error {
+func (r *Reaper) checkNoStaleData(ctx context.Context, h transition.History) error {
 	for _, m := range h.Waits() {
 		var waits string
 		var err error

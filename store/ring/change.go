@@ -160,7 +160,7 @@ func (l *Layout) assignOwnersByFlow(roles []Role, replicas int) [][]store.NodeID
 			at := net.addArc(zone(zoneOf[r.Zone]), node(i), 1, cost)
 			takes[p] = append(takes[p], at)
 			if cost == 0 && net.arcs[passes[i]].residual > 0 { // start with replicas that can stay
-				net.keepReplica(units, zoneOf[r.Zone], at, passes[i])
+				net.routeToCurrentNode(units, zoneOf[r.Zone], at, passes[i])
 			}
 		}
 	}
@@ -186,8 +186,9 @@ type partitionFlowArcs struct {
 	zones         []int // arcs, by zone
 }
 
-// keepReplica assigns a replica to its current node, using the first route with spare capacity.
-func (n *flowNetwork) keepReplica(routes []partitionFlowArcs, zone, take, pass int) {
+// routeToCurrentNode assigns a replica to its current node, using the first route with spare
+// capacity.
+func (n *flowNetwork) routeToCurrentNode(routes []partitionFlowArcs, zone, take, pass int) {
 	for _, r := range routes {
 		if n.arcs[r.enter].residual > 0 && n.arcs[r.zones[zone]].residual > 0 {
 			for _, at := range []int{r.enter, r.zones[zone], take, pass} {

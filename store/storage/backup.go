@@ -58,7 +58,7 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 	if err := fs.MkdirAll(b.Dir, 0o755); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, err)
 	}
-	if err := r.copyEngines(ctx, b.Dir); err != nil {
+	if err := r.copyDataAndHints(ctx, b.Dir); err != nil {
 		return b, fmt.Errorf("backup %q: %w", name, errors.Join(err, fs.RemoveAll(b.Dir)))
 	}
 
@@ -69,9 +69,9 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 	return b, err
 }
 
-// copyEngines copies hints and data to a directory. It starts again if the history of layouts
+// copyDataAndHints copies hints and data to a directory. It starts again if the history of layouts
 // changes during the copy.
-func (r *Replica) copyEngines(ctx context.Context, dir string) error {
+func (r *Replica) copyDataAndHints(ctx context.Context, dir string) error {
 	dbs := []string{"hints", "data"}
 	for range backupTries {
 		before, err := r.History(ctx)

@@ -87,7 +87,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 
 		begun = append(begun, begin)
 		leaves = append(leaves, leafUpdate{key: s.Key, sum: leafSum(s.Key, rec)})
-		r.warnSiblings(s.Key, before, rec.set)
+		r.warnSiblingsOrSize(s.Key, before, rec.set)
 	}
 
 	if len(leaves) == 0 {

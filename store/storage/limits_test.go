@@ -19,14 +19,14 @@ func TestKeyDoesNotGrowBeyondItsLimit(t *testing.T) {
 		full = full.Put(nil, version.Version{Dot: dot, Value: make([]byte, store.ValueSizeBytesMax)})
 	}
 
-	if err := checkKeyLimits(full, Write{Value: []byte("v")}); !errors.Is(err, store.ErrTooLarge) ||
+	if err := checkKeyGrowthLimits(full, Write{Value: []byte("v")}); !errors.Is(err, store.ErrTooLarge) ||
 		!store.Definite(err) {
 		t.Errorf("a blind put on top: got %v; want a definite ErrTooLarge", err)
 	}
-	if err := checkKeyLimits(full, Write{Value: []byte("v"), Past: full.Vector}); err != nil {
+	if err := checkKeyGrowthLimits(full, Write{Value: []byte("v"), Past: full.Vector}); err != nil {
 		t.Errorf("the put that merges: got %v", err)
 	}
-	if err := checkKeyLimits(version.Set{}, Write{Value: make([]byte, store.ValueSizeBytesMax)}); err != nil {
+	if err := checkKeyGrowthLimits(version.Set{}, Write{Value: make([]byte, store.ValueSizeBytesMax)}); err != nil {
 		t.Errorf("the largest value: got %v", err)
 	}
 }

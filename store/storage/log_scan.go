@@ -110,14 +110,14 @@ func (l *logFile) isEndMarker(block []byte, at int) bool {
 		binary.LittleEndian.Uint32(block[at+7:]) == l.number+1
 }
 
-// scan finds the end of a file's valid records. The engine treats any invalid chunk as the end,
-// because usually a power loss has cut off the last write, or the bytes are left from an earlier
-// use of the file. Both search for a later chunk that proves corruption, but the engine does not
-// search the last block.
+// findValidEnd finds the end of a file's valid records. The engine treats any invalid chunk as the
+// end, because usually a power loss has cut off the last write, or the bytes are left from an
+// earlier use of the file. Both search for a later chunk that proves corruption, but the engine
+// does not search the last block.
 //
 // Corruption at the very end of a log cannot be distinguished from a torn write. A manifest is
 // written so rarely that any data after its end counts as corruption.
-func (l *logFile) scan(r io.Reader) error {
+func (l *logFile) findValidEnd(r io.Reader) error {
 	var record []byte // the chunks of the current record so far; nil between records
 	block := make([]byte, logBlockSize)
 	for base := int64(0); ; base += logBlockSize {
@@ -227,7 +227,7 @@ func logNumber(name string) uint32 {
 func (l *logFile) openAndScan(fs vfs.FS, dir string) error {
 	f, err := fs.Open(path.Join(dir, l.name), vfs.SequentialReadsOption)
 	if err == nil {
-		err = errors.Join(l.scan(f), f.Close())
+		err = errors.Join(l.findValidEnd(f), f.Close())
 	}
 	if err != nil {
 		return fmt.Errorf("check %s: %w", path.Join(dir, l.name), err)

@@ -149,7 +149,7 @@ func (r *Replica) openEngine(name string) (*pebbleKV, error) {
 	}
 
 	if len(taken) > 0 {
-		err = replayLogRecords(kv, taken)
+		err = replayTruncatedRecords(kv, taken)
 	}
 	if err == nil {
 		err = r.removeUnreadableSpans(kv, tables)
@@ -229,8 +229,8 @@ func (r *Replica) setDatabaseAside(name string, cause error) error {
 // truncateLogs truncates each write-ahead log after its last valid record, because the engine
 // tolerates trailing bytes only in the last log. If a log is damaged, truncateLogs also removes the
 // records after the damage, in this log and in later ones, and returns these logs for
-// replayLogRecords. Damage in the manifest or in a log of the hints could bring deleted data back,
-// so the database is then set aside.
+// replayTruncatedRecords. Damage in the manifest or in a log of the hints could bring deleted data
+// back, so the database is then set aside.
 func (r *Replica) truncateLogs(name string) (taken []logFile, err error) {
 	dir := path.Join(r.opts.Dir, name)
 	files, err := scanLogFiles(r.opts.FS, dir)
@@ -287,9 +287,9 @@ func copyIntoDir(fs vfs.FS, file, dir string) error {
 		syncDir(fs, fs.PathDir(dir)))
 }
 
-// replayLogRecords applies the records that truncateLogs has removed from logs. It skips logs that
-// the engine did not read, because their changes are already in tables.
-func replayLogRecords(kv *pebbleKV, taken []logFile) error {
+// replayTruncatedRecords applies the records that truncateLogs has removed from logs. It skips logs
+// that the engine did not read, because their changes are already in tables.
+func replayTruncatedRecords(kv *pebbleKV, taken []logFile) error {
 	var records [][]byte
 	for _, l := range taken {
 		if _, needed := kv.disk.logs.Load(l.name); needed {

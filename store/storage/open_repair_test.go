@@ -203,7 +203,7 @@ func TestDamagedLogNumberIsNoEndMarker(t *testing.T) {
 	}
 
 	b[first.end+7] = 3
-	if err := l.scan(bytes.NewReader(b)); err != nil || !l.corrupted || l.end != int64(first.end) ||
+	if err := l.findValidEnd(bytes.NewReader(b)); err != nil || !l.corrupted || l.end != int64(first.end) ||
 		len(l.laterRecords) < 20 {
 		t.Errorf("ends at %d, rotten %v, %d later records, %v; want %d, true, at least 20",
 			l.end, l.corrupted, len(l.laterRecords), err, first.end)

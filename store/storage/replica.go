@@ -168,7 +168,7 @@ func (r *Replica) Close() error {
 	if err == nil && r.Healthy() == nil {
 		var b Batch
 		b.Set(cleanShutdownKey, nil)
-		r.storeTrees(&b)
+		r.addTreesToBatch(&b)
 		err = r.write(r.data, &b)
 	}
 

@@ -52,7 +52,7 @@ func (r *Replica) removeUnreadableSpans(kv *pebbleKV, tables []string) error {
 		if err := r.markPartitionsLost(s.partitions()); err != nil {
 			return err
 		}
-		if err := r.deleteSpan(kv, s); err != nil {
+		if err := r.deleteSpanKeepingMetadata(kv, s); err != nil {
 			return fmt.Errorf("remove the damaged parts of %v: %w", tables, err)
 		}
 		r.log.Error("removed a damaged part of a table, other owners restore its records",
@@ -63,9 +63,9 @@ func (r *Replica) removeUnreadableSpans(kv *pebbleKV, tables []string) error {
 	return r.damage.save(context.Background())
 }
 
-// deleteSpan deletes a range of keys. It then rewrites the node's identity and layout history if
-// they were in the range, because the rest of the data is useless without them.
-func (r *Replica) deleteSpan(kv *pebbleKV, s keySpan) error {
+// deleteSpanKeepingMetadata deletes a range of keys. It then rewrites the node's identity and
+// layout history if they were in the range, because the rest of the data is useless without them.
+func (r *Replica) deleteSpanKeepingMetadata(kv *pebbleKV, s keySpan) error {
 	var facts Batch
 	for _, at := range [][]byte{identityKey, dirOwnerKey, historyKey, restoredFromBackupKey} {
 		if !s.contains(at) {

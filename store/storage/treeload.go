@@ -26,7 +26,7 @@ func (r *Replica) loadTrees(clean bool) error {
 		}
 	}
 
-	kept, err := r.takeStoredTrees()
+	kept, err := r.readAndDeleteStoredTrees()
 	if err != nil {
 		return fmt.Errorf("load hash trees: %w", err)
 	}
@@ -48,9 +48,9 @@ func (r *Replica) loadTrees(clean bool) error {
 	return nil
 }
 
-// takeStoredTrees reads the trees that the last shutdown has stored, and deletes them, because the
-// next write outdates them. It returns nil if any of them is damaged.
-func (r *Replica) takeStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
+// readAndDeleteStoredTrees reads the trees that the last shutdown has stored, and deletes them,
+// because the next write outdates them. It returns nil if any of them is damaged.
+func (r *Replica) readAndDeleteStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
 	trees := map[ring.Partition]*merkle.Tree{}
 	var b Batch
 	err := r.data.Scan(treePrefix, prefixEnd(treePrefix), func(at, value []byte) bool {
@@ -71,8 +71,8 @@ func (r *Replica) takeStoredTrees() (map[ring.Partition]*merkle.Tree, error) {
 	return trees, r.write(r.data, &b)
 }
 
-// storeTrees adds the trees to the last batch of a clean shutdown.
-func (r *Replica) storeTrees(b *Batch) {
+// addTreesToBatch adds the trees to the last batch of a clean shutdown.
+func (r *Replica) addTreesToBatch(b *Batch) {
 	for _, p := range r.forest.partitions() {
 		r.forest.withTree(p, func(t *merkle.Tree, _ uint64) {
 			b.Set(binary.BigEndian.AppendUint16(append([]byte(nil), treePrefix...), uint16(p)), t.Encode())

@@ -92,7 +92,7 @@ func (r *Replica) put(
 		rec.set = withoutExpired(rec.set, r.opts.Expiry.Passed())
 		before = version.Merge(before, rec.set)
 	}
-	if err := checkKeyLimits(r.versionsTowardLimit(before, w), w); err != nil {
+	if err := checkKeyGrowthLimits(r.versionsTowardLimit(before, w), w); err != nil {
 		return version.Set{}, err
 	}
 	if err := r.detectAmnesia(ctx, key, rec, w.Past); err != nil {
@@ -128,13 +128,13 @@ func (r *Replica) put(
 		return version.Set{}, err
 	}
 
-	r.warnSiblings(key, before, shown)
+	r.warnSiblingsOrSize(key, before, shown)
 	return shown, nil
 }
 
-// checkKeyLimits refuses a put that only adds to a key that is already too large. A put that
+// checkKeyGrowthLimits refuses a put that only adds to a key that is already too large. A put that
 // supersedes something is allowed, because that is how a client makes the key smaller.
-func checkKeyLimits(before version.Set, w Write) error {
+func checkKeyGrowthLimits(before version.Set, w Write) error {
 	if supersedesAny(w.Past, before) {
 		return nil
 	}
@@ -242,7 +242,7 @@ func (r *Replica) merge(
 	if err := r.saveRecord(p, key, hintFor, rec, size, Batch{buffered: buffered}); err != nil {
 		return false, err
 	}
-	r.warnSiblings(key, before, rec.set)
+	r.warnSiblingsOrSize(key, before, rec.set)
 	return true, nil
 }
 
@@ -309,7 +309,7 @@ func (r *Replica) saveRecord(
 	return nil
 }
 
-func (r *Replica) warnSiblings(key store.Key, before, after version.Set) {
+func (r *Replica) warnSiblingsOrSize(key store.Key, before, after version.Set) {
 	if n := len(after.Versions); n >= store.SiblingsWarn && len(before.Versions) < store.SiblingsWarn {
 		r.log.Warn("key has many siblings", "key", string(key), "siblings", n)
 	}

@@ -69,7 +69,7 @@ func Start(o Options) (*Transfers, error) {
 	if r, ok := o.Local.(Recoverer); ok && len(r.Lost()) > 0 {
 		t.Changed()
 	}
-	t.wg.Go(func() { t.maintenanceLoop(ctx) })
+	t.wg.Go(func() { t.refillAndDropLoop(ctx) })
 	return t, nil
 }
 
@@ -147,9 +147,9 @@ func (t *Transfers) throttle(ctx context.Context, sizeBytes int) error {
 	return t.opts.Admit(ctx, sizeBytes)
 }
 
-// maintenanceLoop refills partitions that were damaged, and deletes records that this node no
+// refillAndDropLoop refills partitions that were damaged, and deletes records that this node no
 // longer owns.
-func (t *Transfers) maintenanceLoop(ctx context.Context) {
+func (t *Transfers) refillAndDropLoop(ctx context.Context) {
 	for round := uint64(0); ; round++ {
 		pause := time.NewTimer(t.opts.Rand.Jitter(t.opts.Interval, "transfer: pause", round))
 		select {

@@ -108,7 +108,7 @@ func joinMemberErrors[T any](answers []memberResponse[T]) error {
 		return nil
 	}
 
-	return &missingMembersError{
+	return &unresponsiveMembersError{
 		fmt.Sprintf("%d of %d members did not answer: %s", len(missing), len(answers), strings.Join(missing, ", ")),
 		causes,
 	}
@@ -140,14 +140,15 @@ func describeAnsweredMembers[T any](answers []memberResponse[T]) (text string, a
 	return fmt.Sprintf(" on the %d of %d members that answered", answered, len(answers)), answered > 0
 }
 
-// A missingMembersError names the members that did not answer in one line, and wraps their errors.
-type missingMembersError struct {
+// An unresponsiveMembersError names the members that did not answer in one line, and wraps their
+// errors.
+type unresponsiveMembersError struct {
 	text   string
 	causes []error
 }
 
-func (e *missingMembersError) Error() string   { return e.text }
-func (e *missingMembersError) Unwrap() []error { return e.causes }
+func (e *unresponsiveMembersError) Error() string   { return e.text }
+func (e *unresponsiveMembersError) Unwrap() []error { return e.causes }
 
 func hintsCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{

@@ -146,7 +146,7 @@ func TestUnprotectedAdminServiceIsLogged(t *testing.T) {
 		var out syncBuffer
 		cmd := rootCommand(&s, nil, func(*cobra.Command) error {
 			log, err := s.logger(&out)
-			s.logValues(log)
+			s.logSettings(log)
 			return err
 		})
 		cmd.SetArgs(append(c.args, "--id", "n1", "--members", "n1=a:1", "--replicas", "1",

@@ -359,8 +359,8 @@ func (s *settings) clock(log *slog.Logger) clock.Clock {
 	return skewed
 }
 
-// logValues logs the settings at the start.
-func (s *settings) logValues(l *slog.Logger) {
+// logSettings logs the settings at the start.
+func (s *settings) logSettings(l *slog.Logger) {
 	if len(s.ignoredEnvVars) > 0 {
 		l.Warn("ignored environment variables that match no flag", "names", s.ignoredEnvVars)
 	}

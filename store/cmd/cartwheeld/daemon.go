@@ -48,11 +48,11 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 		if err != nil {
 			return err
 		}
-		s.logValues(log)
+		s.logSettings(log)
 		s.adjustsGOMAXPROCS = !slices.ContainsFunc(environ, func(v string) bool {
 			return strings.HasPrefix(v, "GOMAXPROCS=")
 		})
-		return serveWithRestarts(cmd.Context(), s, log)
+		return serveRestartingOnDamage(cmd.Context(), s, log)
 	})
 
 	cmd.AddCommand(localClusterCommand(stdout, stderr))
@@ -62,8 +62,9 @@ func run(ctx context.Context, args, environ []string, stdout, stderr io.Writer) 
 	return cmd.ExecuteContext(ctx)
 }
 
-// serveWithRestarts serves a node until ctx ends. It restarts the node if its files are damaged.
-func serveWithRestarts(ctx context.Context, s settings, log *slog.Logger) error {
+// serveRestartingOnDamage serves a node until ctx ends. It restarts the node if its files are
+// damaged.
+func serveRestartingOnDamage(ctx context.Context, s settings, log *slog.Logger) error {
 	s.fitConnectionLimits(openFilesLimit(), log)
 	for {
 		err := serve(ctx, s, log)

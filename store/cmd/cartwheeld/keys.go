@@ -49,7 +49,7 @@ func (a *httpAPI) serveKey(w http.ResponseWriter, r *http.Request, body []byte) 
 		return sendValues(w, r, reply)
 	}
 
-	seen, err := parseWriteContext(r)
+	seen, err := parseCausalContext(r)
 	if err != nil {
 		return err
 	}
@@ -91,8 +91,8 @@ func (a *httpAPI) serveKey(w http.ResponseWriter, r *http.Request, body []byte) 
 	return nil
 }
 
-// parseWriteContext returns the context of a put or delete.
-func parseWriteContext(r *http.Request) (store.Context, error) {
+// parseCausalContext returns the context of a put or delete.
+func parseCausalContext(r *http.Request) (store.Context, error) {
 	given := r.Header.Values(contextHeader)
 	if len(given) == 0 {
 		return nil, nil

@@ -84,7 +84,7 @@ func runLocalCluster(ctx context.Context, dir string, port int, web string, stdo
 		if err != nil {
 			return err
 		}
-		running.Go(func() error { return serveWithRestarts(ctx, s, log) })
+		running.Go(func() error { return serveRestartingOnDamage(ctx, s, log) })
 	}
 
 	running.Go(func() error {

@@ -42,7 +42,7 @@ func TestMajorityDecidesTheTime(t *testing.T) {
 		if !ok {
 			passed = at(unknown)
 		}
-		got := [3]int64{v.agreedTime(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
+		got := [3]int64{v.clampToMajority(at(c.own)).Unix(), passed.Unix(), v.median(at(c.own)).Unix()}
 		if want := [3]int64{c.agreed, c.passed, c.median}; got != want {
 			t.Errorf("%s: agreed, passed and median are %v, want %v", c.name, got, want)
 		}

@@ -13,9 +13,9 @@ type clockVotes struct {
 	peerOrigins []time.Time // the known origins, in ascending order
 }
 
-// agreedTime returns own, unless a majority is ahead of it, or behind it, by more than the
+// clampToMajority returns own, unless a majority is ahead of it, or behind it, by more than the
 // tolerance. Then it returns the nearest clock of that majority.
-func (v clockVotes) agreedTime(own time.Time) time.Time {
+func (v clockVotes) clampToMajority(own time.Time) time.Time {
 	if v.majority == 0 || len(v.peerOrigins) < v.majority {
 		return own
 	}

@@ -205,7 +205,7 @@ func (w *Watcher) recordPeerTime(p *peerClock, wall time.Time, began time.Durati
 // Now returns the node's own time or, if a majority of the members disagree with it, theirs.
 func (w *Watcher) Now() time.Time {
 	own, now := w.readOwnClock()
-	return w.votes.Load().agreedTime(own).Add(now)
+	return w.votes.Load().clampToMajority(own).Add(now)
 }
 
 // Passed returns the latest time that the clocks of a majority of the members have reached. If too
