@@ -50,9 +50,9 @@ func (g generatorState) shouldCheckOut(c harness.GenContext) bool {
 	}
 }
 
-// isCartIdle reports whether a cart rests or was replaced. A client that has read such a cart only
-// deletes it.
-func (g generatorState) isCartIdle(c harness.GenContext, key string) bool {
+// isCartRestingOrReplaced reports whether a cart rests or was replaced. A client that has read such
+// a cart only deletes it.
+func (g generatorState) isCartRestingOrReplaced(c harness.GenContext, key string) bool {
 	if !g.idlesAfterCheckOut {
 		return false
 	}
@@ -62,7 +62,7 @@ func (g generatorState) isCartIdle(c harness.GenContext, key string) bool {
 
 // hasNothingToDelete reports whether the shopper has read a resting cart and found it empty.
 func (g generatorState) hasNothingToDelete(c harness.GenContext, s shopperState) bool {
-	return len(s.items) == 0 && g.isCartIdle(c, s.key)
+	return len(s.items) == 0 && g.isCartRestingOrReplaced(c, s.key)
 }
 
 // afterCheckOut lets a cart rest for a while after a check-out, or replaces it.

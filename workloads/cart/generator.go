@@ -30,9 +30,9 @@ func bucketGenerator(prefix string) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator { return newGenerator(s, generatorState{prefix: prefix}) }
 }
 
-// smallCartGenerator replaces each cart after a few items. No client uses a replaced cart, so only
-// hinted handoff, not read repair, can bring missed writes to its owners.
-func smallCartGenerator(s harness.Setup) harness.Generator {
+// shortLivedCartGenerator replaces each cart after a few items. No client uses a replaced cart, so
+// only hinted handoff, not read repair, can bring missed writes to its owners.
+func shortLivedCartGenerator(s harness.Setup) harness.Generator {
 	return newGenerator(s, generatorState{itemsPerCart: itemsPerSmallCartMax})
 }
 
@@ -54,10 +54,10 @@ func newGenerator(s harness.Setup, g generatorState) harness.Generator {
 // The history records every read, so without a limit it would grow quadratically.
 const readElementsMax = 30_000
 
-// setGenerator repeats Jepsen's test of Riak (2013): all clients add to one set, and none removes.
-// A full set is replaced; with ten clients, after 3,000 adds. If locked, only one thread at a time
-// reads and writes the set, as if under a perfect lock.
-func setGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
+// addOnlySetGenerator repeats Jepsen's test of Riak (2013): all clients add to one set, and none
+// removes. A full set is replaced; with ten clients, after 3,000 adds. If locked, only one thread
+// at a time reads and writes the set, as if under a perfect lock.
+func addOnlySetGenerator(prefix string, locked bool) func(harness.Setup) harness.Generator {
 	return func(s harness.Setup) harness.Generator {
 		return generator.Stagger(cmp.Or(s.Rate, setOpsPerSecond), s.Seed, generatorState{
 			prefix: prefix, growOnly: true, oneClientAtATime: locked,
@@ -175,7 +175,7 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 // nextWrite returns the write of a shopper that has read a cart. It deletes the cart, removes an
 // item that it saw, or adds a new one.
 func (g generatorState) nextWrite(c harness.GenContext, s shopperState) (harness.Op, generatorState) {
-	if len(s.items) > 0 && !g.growOnly && (g.isCartIdle(c, s.key) || g.shouldCheckOut(c)) {
+	if len(s.items) > 0 && !g.growOnly && (g.isCartRestingOrReplaced(c, s.key) || g.shouldCheckOut(c)) {
 		return harness.Op{F: harness.Delete, Key: s.key, Context: s.token, Action: "check out"}, g.afterCheckOut(c,
 			s.key)
 	}

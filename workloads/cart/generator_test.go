@@ -232,7 +232,7 @@ func TestMergeIsTheUnionOfLiveSiblings(t *testing.T) {
 
 // With the lock, no thread reads until the previous one has written.
 func TestLockedSetHasOneClientAtATime(t *testing.T) {
-	h := generate(t, setGenerator("", true), 3, true)
+	h := generate(t, addOnlySetGenerator("", true), 3, true)
 	holder := -1
 	for _, op := range h {
 		thread := op.Process % 10
@@ -252,7 +252,7 @@ func TestLockedSetHasOneClientAtATime(t *testing.T) {
 
 func TestSetIsOneKeyThatOnlyGrows(t *testing.T) {
 	adds := 0
-	for _, op := range generate(t, setGenerator("", false), 3, true) {
+	for _, op := range generate(t, addOnlySetGenerator("", false), 3, true) {
 		if op.Key != "cart1" || op.Action == "remove" {
 			t.Fatalf("op %d: %s %s of %s, want only cart1, and no removal", op.Index, op.F, op.Action, op.Key)
 		}
@@ -269,7 +269,7 @@ func TestSetIsReplacedSoonerWithManyClients(t *testing.T) {
 	adds := map[string]int{}
 	for _, op := range generate(t, func(s harness.Setup) harness.Generator {
 		s.Concurrency = 300
-		return setGenerator("", false)(s)
+		return addOnlySetGenerator("", false)(s)
 	}, 3, false) {
 		if op.Kind == harness.Invoke && op.Action == "add" {
 			adds[op.Key]++

@@ -46,21 +46,21 @@ func Presets() []harness.Workload {
 			Doc:       "one set that all clients add to, R = W = 1: an acknowledged add is never lost",
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
-			Generator: setGenerator("", false),
+			Generator: addOnlySetGenerator("", false),
 			Events:    []harness.Event{},
 		},
 		{
 			Name:      "set-lww",
 			Doc:       "one set with last-write-wins: expected to lose acknowledged adds",
 			Control:   true,
-			Generator: setGenerator("lww/", false),
+			Generator: addOnlySetGenerator("lww/", false),
 			Events:    []harness.Event{},
 		},
 		{
 			Name:      "set-lww-locked",
 			Doc:       "the set with last-write-wins, under a perfect lock: expected to lose adds under a partition",
 			Control:   true,
-			Generator: setGenerator("lww/", true),
+			Generator: addOnlySetGenerator("lww/", true),
 			Events:    []harness.Event{},
 		},
 		{
@@ -78,7 +78,7 @@ func Presets() []harness.Workload {
 			Read:      harness.ReadOptions{R: 1},
 			Write:     harness.WriteOptions{W: 1},
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintRate: slowHandoffBytesPerSecond},
-			Generator: smallCartGenerator,
+			Generator: shortLivedCartGenerator,
 			Checkers:  uncompared,
 		},
 		// Routing in the client should save a hop (section 6.4 of the paper).

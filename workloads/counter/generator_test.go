@@ -61,7 +61,7 @@ func checkPuts(t *testing.T, h []harness.Op) (counts map[string]int) {
 	}
 
 	counts = map[string]int{}
-	last, acked, values := map[threadKey]harness.Op{}, map[own]sessionCounts{}, map[string]bool{}
+	last, acked, values := map[threadKey]harness.Op{}, map[own]sessionUpDownCounts{}, map[string]bool{}
 	names := map[string]int{} // the process behind a session's name
 	for _, op := range h {
 		at := threadKey{op.Process % threads, op.Key}

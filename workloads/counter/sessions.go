@@ -14,7 +14,7 @@ import (
 // and what they have counted themselves. It is immutable: maps are copied before they change.
 type sessionState struct {
 	lastReads     map[threadKey]readResult
-	own           map[threadKey]sessionCounts
+	own           map[threadKey]sessionUpDownCounts
 	endedSessions map[int]int // by thread: how many sessions have ended with an unknown outcome
 }
 
@@ -30,10 +30,10 @@ type readResult struct {
 	token []byte
 }
 
-// A sessionCounts is what a session has counted on one counter.
-type sessionCounts struct{ up, down int }
+// A sessionUpDownCounts is what a session has counted on one counter.
+type sessionUpDownCounts struct{ up, down int }
 
-func (c sessionCounts) withAction(action string) sessionCounts {
+func (c sessionUpDownCounts) withAction(action string) sessionUpDownCounts {
 	if action == checker.Decrement {
 		c.down++
 	} else {
@@ -97,7 +97,7 @@ func (ss sessionState) withCompletion(thread int, op harness.Op) sessionState {
 	case op.Kind == harness.Info:
 		ss.endedSessions = workload.WithMapEntry(ss.endedSessions, thread, ss.endedSessions[thread]+1)
 		ss.own = maps.Clone(ss.own)
-		maps.DeleteFunc(ss.own, func(k threadKey, _ sessionCounts) bool { return k.thread == thread })
+		maps.DeleteFunc(ss.own, func(k threadKey, _ sessionUpDownCounts) bool { return k.thread == thread })
 	}
 	return ss
 }

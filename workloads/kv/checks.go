@@ -24,7 +24,7 @@ func partsWithoutSiblings(
 		return c, err
 	}
 
-	c.Generator, c.Adjustable = groupGeneratorFor(k, t), adjustableTraffic(k)
+	c.Generator, c.Adjustable = groupGeneratorFor(k, t), supportedTrafficSettings(k)
 	final := property.FinalState{
 		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.Doubles,
 		TombstoneLifetime: t.Pace.Tombstones,

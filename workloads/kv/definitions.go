@@ -36,7 +36,7 @@ func registerParts(t harness.Terms, k keyKind) (workload.Parts, error) {
 	}
 	// Without --keys: only the clients of a group pass contexts, and blind puts pile up siblings.
 	return partsWithSiblings(t, harness.Workload{
-		Generator: groupGeneratorFor(k, t), Adjustable: adjustableTraffic(kindUnique),
+		Generator: groupGeneratorFor(k, t), Adjustable: supportedTrafficSettings(kindUnique),
 	})
 }
 

@@ -120,7 +120,7 @@ func (g ttlGenerator) keyCount() int { return g.keys }
 
 func (g ttlGenerator) ttlPlan(key int) []time.Duration { return g.plans[key%len(g.plans)] }
 
-func expiringKey(n int) string { return listedKey("t", n) }
+func expiringKey(n int) string { return listableKeyName("t", n) }
 
 func (g ttlGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generator) {
 	op := harness.Op{F: harness.Get, Process: g.writeToReadBack.Process, Key: g.writeToReadBack.Key}

@@ -126,7 +126,7 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		if g.bareRows && g.rows%bareRowOneIn == 1 {
 			stem = field.BareRowPrefix
 		}
-		op.Key = field.Key(field.Created, listedKey(stem, g.rows))
+		op.Key = field.Key(field.Created, listableKeyName(stem, g.rows))
 		g.rows++
 	case len(g.waiting) > 0 && g.waiting[0].due <= c.Time:
 		next := g.waiting[0]
@@ -143,7 +143,7 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		}
 		even := drawRecentIndex(c, g.rows, recentRows) &^ 1
 		op.F = harness.Get
-		op.Key = field.Key(names[c.Rand.IntN(len(names))], listedKey(rowStem, even))
+		op.Key = field.Key(names[c.Rand.IntN(len(names))], listableKeyName(rowStem, even))
 	}
 
 	g.ops++
@@ -179,8 +179,8 @@ func (g fieldsGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 	return g
 }
 
-// isRowReadDuringLoad reports whether a row has an even number. [listedKey] preserves that in the
-// last digit.
+// isRowReadDuringLoad reports whether a row has an even number. [listableKeyName] preserves that in
+// the last digit.
 func isRowReadDuringLoad(row string) bool { return endsInEvenDigit(row) }
 
 // planWrite plans a write that either races with replication, or may fall on the other side of a

@@ -66,8 +66,9 @@ func groupGeneratorFor(k keyKind, t harness.Terms) func(harness.Setup) harness.G
 	}
 }
 
-// adjustableTraffic returns the parts of [harness.Traffic] that the operations of a model follow.
-func adjustableTraffic(k keyKind) []string {
+// supportedTrafficSettings returns the parts of [harness.Traffic] that the operations of a model
+// follow.
+func supportedTrafficSettings(k keyKind) []string {
 	switch k {
 	case kindRegister:
 		return []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}

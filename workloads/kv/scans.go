@@ -34,35 +34,35 @@ func scanParts(t harness.Terms) (p workload.Parts, err error) {
 	listings, err := property.ListingsChecker(t)
 	p.Checkers = append(p.Checkers, listings)
 	p.Generator = func(s harness.Setup) harness.Generator {
-		writes := newDeleteGenerator(t, s, func(n int) string { return listedKey("p", n) })
+		writes := newDeleteGenerator(t, s, func(n int) string { return listableKeyName("p", n) })
 		return generator.Stagger(cmp.Or(s.Rate, 2*keyPerWriteRate), s.Seed, newScanGenerator(writes, "p", scanOneIn))
 	}
 	return p, err
 }
 
-// listedKey names the keys of a workload that lists them, from 0. New keys fall between older ones,
-// and some are prefixes of others.
-func listedKey(stem string, n int) string {
-	return listedPrefix(stem, n/keysPerPrefix) + strconv.Itoa(n*7%keysPerPrefix)
+// listableKeyName names the keys of a workload that lists them, from 0. New keys fall between older
+// ones, and some are prefixes of others.
+func listableKeyName(stem string, n int) string {
+	return listableKeyPrefix(stem, n/keysPerPrefix) + strconv.Itoa(n*7%keysPerPrefix)
 }
 
-func listedPrefix(stem string, n int) string { return stem + strconv.Itoa(n) + "-" }
+func listableKeyPrefix(stem string, n int) string { return stem + strconv.Itoa(n) + "-" }
 
-// A listedKeyGenerator is a generator whose keys are named by [listedKey].
-type listedKeyGenerator interface {
+// A listableKeyGenerator is a generator whose keys are named by [listableKeyName].
+type listableKeyGenerator interface {
 	harness.Generator
 	keyCount() int
 }
 
 // A scanGenerator adds listings to the operations of another generator. It is immutable.
 type scanGenerator struct {
-	writes listedKeyGenerator
+	writes listableKeyGenerator
 	stem   string                 // of the keys
 	oneIn  int                    // a listing begins in place of one in so many operations
 	pagers map[int]property.Pager // the listings in progress, by thread
 }
 
-func newScanGenerator(writes listedKeyGenerator, stem string, oneIn int) scanGenerator {
+func newScanGenerator(writes listableKeyGenerator, stem string, oneIn int) scanGenerator {
 	return scanGenerator{writes, stem, oneIn, map[int]property.Pager{}}
 }
 
@@ -74,14 +74,14 @@ func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generat
 	crowded := 2*len(g.pagers) >= len(c.All)
 	if !listing && (crowded || c.Rand.IntN(g.oneIn) > 0) {
 		draw, writes := g.writes.Next(c)
-		g.writes = writes.(listedKeyGenerator)
+		g.writes = writes.(listableKeyGenerator)
 		return draw, g
 	}
 
 	if !listing {
 		prefixes := g.writes.keyCount()/keysPerPrefix + 1
 		pager.Page = harness.Page{
-			Prefix: listedPrefix(g.stem, drawRecentIndex(c, prefixes, recentPrefixes)),
+			Prefix: listableKeyPrefix(g.stem, drawRecentIndex(c, prefixes, recentPrefixes)),
 			Limit:  property.PageLimits[c.Rand.IntN(len(property.PageLimits))],
 		}
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
@@ -105,7 +105,7 @@ func drawRecentIndex(c harness.GenContext, n, few int) int {
 func (g scanGenerator) Update(c harness.GenContext, op harness.Op) harness.Generator {
 	switch {
 	case op.Page == nil:
-		g.writes = g.writes.Update(c, op).(listedKeyGenerator)
+		g.writes = g.writes.Update(c, op).(listableKeyGenerator)
 	case op.Process >= 0 && op.Kind != harness.Invoke:
 		thread := c.Thread(op.Process)
 		pager := g.pagers[thread]

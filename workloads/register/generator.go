@@ -68,7 +68,7 @@ type generatorState struct {
 	prefix          string // of all keys
 	putContextsOnly bool   // writers do not use contexts of their gets
 	opsPerKey       int    // operations on a key before its writer begins a new one; default opsPerKeyMax
-	// some gets read any earlier key of the group, see pastKeyOdds
+	// some gets read any earlier key of the group, see anyPastKeyReadOdds
 	readsPastKeys bool
 }
 
@@ -84,18 +84,18 @@ type clientGroup struct {
 	token           []byte // from the writer's last successful operation on key
 }
 
-// previousKeyOdds returns n such that one in n gets reads the previous key. After an indeterminate
-// put more gets read it, because its replicas are then most likely to differ.
-func (g clientGroup) previousKeyOdds() int {
+// previousKeyReadOdds returns n such that one in n gets reads the previous key. After an
+// indeterminate put more gets read it, because its replicas are then most likely to differ.
+func (g clientGroup) previousKeyReadOdds() int {
 	if g.previousInDoubt && g.ops < opsAfterIndeterminatePut {
 		return 2
 	}
 	return previousKeyReadOneIn
 }
 
-// pastKeyOdds returns n such that one in n gets reads any earlier key, if keeps is set. With many
-// keys such gets are rarer: a read repairs replicas, and some should stay stale for a while.
-func (g generatorState) pastKeyOdds() int {
+// anyPastKeyReadOdds returns n such that one in n gets reads any earlier key, if keeps is set. With
+// many keys such gets are rarer: a read repairs replicas, and some should stay stale for a while.
+func (g generatorState) anyPastKeyReadOdds() int {
 	if g.opsPerKey > 0 {
 		return previousKeyReadOneIn
 	}
@@ -134,9 +134,9 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 	case writer && c.Rand.IntN(writerReadOneIn) > 0:
 		g.putCount++
 		op.F, op.Value, op.Context = harness.Put, fmt.Sprintf("v%d", g.putCount), own.token
-	case g.readsPastKeys && len(own.pastKeys) > 0 && c.Rand.IntN(g.pastKeyOdds()) == 0:
+	case g.readsPastKeys && len(own.pastKeys) > 0 && c.Rand.IntN(g.anyPastKeyReadOdds()) == 0:
 		op.Key = own.pastKeys[c.Rand.IntN(len(own.pastKeys))]
-	case own.previousKey != "" && c.Rand.IntN(own.previousKeyOdds()) == 0:
+	case own.previousKey != "" && c.Rand.IntN(own.previousKeyReadOdds()) == 0:
 		op.Key = own.previousKey
 	}
 

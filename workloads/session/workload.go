@@ -17,7 +17,7 @@ func Presets() []harness.Workload {
 		Generator: Generator,
 		Replay:    Replay,
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
-		Events:    []harness.Event{floorNeededEvent(), checker.CutOff()},
+		Events:    []harness.Event{replicaBelowFloorEvent(), checker.CutOff()},
 	}
 	return workload.Presets(session, []harness.Workload{
 		{
@@ -35,7 +35,7 @@ func Presets() []harness.Workload {
 				"such a put is refused and supersedes nothing",
 			Generator: wrongContextGenerator,
 			Checkers:  append(slices.Clone(session.Checkers), checker.Contexts()),
-			Events:    []harness.Event{floorNeededEvent(), checker.CutOff(), wrongContextEvent()},
+			Events:    []harness.Event{replicaBelowFloorEvent(), checker.CutOff(), wrongContextEvent()},
 		},
 		{
 			Name:      "session-repeated",
@@ -134,9 +134,9 @@ func retriedPutEvent() harness.Event {
 	}
 }
 
-// floorNeededEvent counts reads whose first replica was older than the floor, so that they had to
-// ask other replicas. A run without such reads has not tested floors.
-func floorNeededEvent() harness.Event {
+// replicaBelowFloorEvent counts reads whose first replica was older than the floor, so that they
+// had to ask other replicas. A run without such reads has not tested floors.
+func replicaBelowFloorEvent() harness.Event {
 	return harness.Event{
 		Name:   "a read asked more replicas to catch up with its session",
 		PerKey: true,

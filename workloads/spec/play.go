@@ -56,7 +56,7 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 	}
 
 	runTest := func(k suite.Config) harness.Result {
-		return runOnce(withKubernetes(ctx, lookup), k, run)
+		return runAndPrint(withKubernetes(ctx, lookup), k, run)
 	}
 	if isControl() {
 		if res, ok := tryShortControl(k, run, runTest, kinds); ok {
@@ -130,8 +130,8 @@ func lacksExpectedAnomalies(res harness.Result, kinds []string) bool {
 	return res.Plan.Control && res.Verdict != harness.Unknown && (shown < max(len(kinds), 1) || len(res.Missing) > 0)
 }
 
-// runOnce runs a test and prints its progress and result.
-func runOnce(ctx context.Context, k suite.Config, run runEventPrinter) harness.Result {
+// runAndPrint runs a test and prints its progress and result.
+func runAndPrint(ctx context.Context, k suite.Config, run runEventPrinter) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
 	ginkgo.AddReportEntry("repeat", k.Command())

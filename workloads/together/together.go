@@ -126,7 +126,7 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 					last = append(last, c)
 				}
 			case needs:
-				own = append(own, partPlanChecker{c, b, p})
+				own = append(own, checkerWithOwnPlan{c, b, p})
 			default:
 				own = append(own, c)
 			}
@@ -136,14 +136,14 @@ func combineCheckers(parts []harness.Workload, collects bool) (all []harness.Che
 	return append(all, last...)
 }
 
-// A partPlanChecker gets a plan with the name and quorums of its own workload.
-type partPlanChecker struct {
+// A checkerWithOwnPlan gets a plan with the name and quorums of its own workload.
+type checkerWithOwnPlan struct {
 	harness.Checker
 	needs    harness.PlanAware
 	workload harness.Workload
 }
 
-func (c partPlanChecker) Brief(p harness.Plan) harness.Checker {
+func (c checkerWithOwnPlan) Brief(p harness.Plan) harness.Checker {
 	p.Workload, p.Read, p.Write = c.workload.Name, c.workload.Read, c.workload.Write
 	return c.needs.Brief(p)
 }

@@ -40,7 +40,7 @@ func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int
 	start := func(s spec) {
 		running.Go(func() error {
 			if ctx.Err() == nil {
-				sr.runSpec(s)
+				sr.runSpecInSubprocess(s)
 			}
 			return nil
 		})
@@ -148,8 +148,8 @@ func (sr suiteRunner) suiteCommand(s spec, flags ...string) *exec.Cmd {
 	return c
 }
 
-// runSpec runs one spec, and passes its output and its outcome to the merger.
-func (sr suiteRunner) runSpec(s spec) {
+// runSpecInSubprocess runs one spec, and passes its output and its outcome to the merger.
+func (sr suiteRunner) runSpecInSubprocess(s spec) {
 	c := sr.suiteCommand(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
 	o := &specOutput{title: s.title}
 	pipe, err := c.StdoutPipe()
