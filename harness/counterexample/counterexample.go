@@ -145,7 +145,8 @@ func (m *minimizer) indexPair(i int) {
 	if inv.IsCustom() && inv.Changes() {
 		m.opaqueWritePairs = append(m.opaqueWritePairs, i)
 	} else if inv.Changes() {
-		m.writersByValue[keyedValueOrContext{inv.Key, written}] = append(m.writersByValue[keyedValueOrContext{inv.Key, written}], i)
+		value := keyedValueOrContext{inv.Key, written}
+		m.writersByValue[value] = append(m.writersByValue[value], i)
 	}
 	if p.Completion < 0 {
 		return
@@ -209,7 +210,8 @@ func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
 			continue
 		}
 		if inv := m.h[m.pairs[i].Invoke]; inv.IsWrite() {
-			if from, ok := m.pairByContext[keyedValueOrContext{inv.Key, string(inv.Context)}]; ok && len(inv.Context) > 0 {
+			from, ok := m.pairByContext[keyedValueOrContext{inv.Key, string(inv.Context)}]
+			if ok && len(inv.Context) > 0 {
 				keep[from] = true
 			}
 		}

@@ -238,7 +238,9 @@ func (r *runState) sleepUntil(ctx context.Context, at time.Duration, over <-chan
 
 // runAndRecordFaultAction runs the injection or the healing of a fault and writes it to the
 // journal. Errors become part of the evidence.
-func (r *loadPhase) runAndRecordFaultAction(f harness.Fault, action string, evidence *harness.Evidence, do func() error) {
+func (r *loadPhase) runAndRecordFaultAction(
+	f harness.Fault, action string, evidence *harness.Evidence, do func() error,
+) {
 	op := harness.Op{
 		Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind,
 		Phase: harness.Load, Action: action, Fault: &f,

@@ -92,7 +92,8 @@ func (f finalWriteProber) awaitWritableNodes(
 			return writing, reports
 		}
 
-		if try >= consecutiveFailuresMax && f.hadTimeToRecover() || try > 0 && f.allNodesFailPermanently(ctx, f.loadEnd) {
+		if try >= consecutiveFailuresMax && f.hadTimeToRecover() ||
+			try > 0 && f.allNodesFailPermanently(ctx, f.loadEnd) {
 			overloaded := stop().severeDuration() > (f.now()-began)/2
 			for _, n := range awaited {
 				report := failures[n]

@@ -142,7 +142,8 @@ func (f *finalReader) awaitSkippedNodes(ctx context.Context, deadline time.Durat
 	for _, n := range f.nodes {
 		for len(f.errorsByNode[n]) >= consecutiveFailuresMax && !f.isDamaged(n) &&
 			catchPanic(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
-			if f.hasNodeExitedForGood(ctx) || f.allNodesFailPermanently(ctx, began) || !ctxtime.Sleep(ctx, rereadPause) {
+			if f.hasNodeExitedForGood(ctx) || f.allNodesFailPermanently(ctx, began) ||
+				!ctxtime.Sleep(ctx, rereadPause) {
 				return
 			}
 		}

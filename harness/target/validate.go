@@ -90,7 +90,8 @@ func (f *targetFile) validate() (all fieldProblems) {
 // checkContainer validates the fields that say how nodes are started.
 func (f *targetFile) checkContainer(all *fieldProblems) {
 	all.require(f.Image == "" || len(f.Packages) == 0, "packages", "set either image or packages")
-	all.require(f.hasImageSource() || len(f.Command) == 0, "command", "it needs an image, Debian packages or a Go module")
+	all.require(f.hasImageSource() || len(f.Command) == 0, "command",
+		"it needs an image, Debian packages or a Go module")
 	all.require(len(f.Packages) == 0 || len(f.Command) > 0, "packages", "a command is needed to start the store")
 	for i, p := range f.Packages {
 		all.require(packagePattern.MatchString(p), fmt.Sprintf("packages[%d]", i),

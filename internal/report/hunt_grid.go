@@ -46,7 +46,8 @@ func (p huntPage) Grid() *huntGrid {
 		return nil
 	}
 
-	workloads, kinds := p.availableWorkloadsOrFaults(hunt.WorkloadRowName("")), p.availableWorkloadsOrFaults(hunt.FaultRowName(""))
+	workloads := p.availableWorkloadsOrFaults(hunt.WorkloadRowName(""))
+	kinds := p.availableWorkloadsOrFaults(hunt.FaultRowName(""))
 	for workload, row := range p.Tally.Grid {
 		workloads, kinds = append(workloads, workload), slices.AppendSeq(kinds, maps.Keys(row))
 	}

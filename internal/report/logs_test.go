@@ -71,7 +71,8 @@ func TestStoryHasTheLinesAboutItsKeyAndTheErrorsOfItsTime(t *testing.T) {
 	h := append([]harness.Op{
 		{Kind: harness.Invoke, F: harness.Get, Key: "k1", Node: "n1", Time: 5 * time.Second},
 		{Kind: harness.OK, F: harness.Get, Key: "k1", Node: "n1", Time: 6 * time.Second},
-	}, crash.HistoryLines("n1", crash.NodeObservation{}, []crash.Incident{{Type: crash.Start, At: 5500 * time.Millisecond}})...)
+	}, crash.HistoryLines("n1", crash.NodeObservation{},
+		[]crash.Incident{{Type: crash.Start, At: 5500 * time.Millisecond}})...)
 	for i := range h {
 		h[i].Index = i
 	}

@@ -58,7 +58,8 @@ func isTerminal(w io.Writer) bool {
 func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s",
-		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), p.World, formatCount(len(p.Nodes), "node", "nodes"),
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), p.World,
+		formatCount(len(p.Nodes), "node", "nodes"),
 		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
 		t.line("  %-4s %-26s %-16s %s",

@@ -119,7 +119,9 @@ func (t *Target) checkMembershipPlan(n harness.NodeID, p client.Plan) {
 
 // checkArchiveAndRestore makes a node archive and restore some partitions, and expects it to refuse
 // to archive one that it does not own.
-func (t *Target) checkArchiveAndRestore(ctx context.Context, c harness.Cluster, n harness.NodeID, trees client.TreeReport) {
+func (t *Target) checkArchiveAndRestore(
+	ctx context.Context, c harness.Cluster, n harness.NodeID, trees client.TreeReport,
+) {
 	// Ignore the error: if this call fails, so do the audit's other calls.
 	_, _ = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (client.Layout, error) {
 		l, err := a.Ring(ctx)

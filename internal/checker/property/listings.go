@@ -433,7 +433,8 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 		if w.effectiveBy() == timeline.Forever && (shows != w.isDelete() || w.inv.TTL > 0) {
 			return nil, indeterminateWrite
 		}
-		lingers := shows && c.acked[k].firstReplacingWrite(w, since.from) == nil && (c.ShowsExpired || !c.hasExpired(w, since))
+		lingers := shows && c.acked[k].firstReplacingWrite(w, since.from) == nil &&
+			(c.ShowsExpired || !c.hasExpired(w, since))
 		if c.mayHaveExpired(w, since.to) && (lingers || w.isShownBy(read)) {
 			return nil, mayBeExpiring
 		}
@@ -443,7 +444,9 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 
 // contradictingOps returns the operations that contradict a listing, in the order of their keys.
 // Each key that had been written by the end of the listing is added to count.
-func (c *listingCheck) contradictingOps(l *listing, rule listingKeyRule, count *claim.CaseCounter) (wrong []*operation) {
+func (c *listingCheck) contradictingOps(
+	l *listing, rule listingKeyRule, count *claim.CaseCounter,
+) (wrong []*operation) {
 	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
 		if len(k.possiblePutsBy(l.last.Time)) == 0 {
 			continue

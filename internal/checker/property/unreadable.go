@@ -73,7 +73,8 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.UnreadableKey) harness.
 		switch {
 		case r.Done.GivenUp:
 		case r.Done.Kind == harness.OK && r.Inv.Changes():
-			write, loss, firstFailure = r.Inv, cause.LostWriteTimes{Sent: r.Inv.Time, Acked: r.Done.Time}, key.LastFailure
+			write, firstFailure = r.Inv, key.LastFailure
+			loss = cause.LostWriteTimes{Sent: r.Inv.Time, Acked: r.Done.Time}
 		case r.Done.Kind == harness.OK:
 			loss.LastSeenAt, firstFailure = r.Inv.Time, key.LastFailure
 		case !r.Inv.Changes() && r.Done.Error == key.LastFailure.Error && r.Done.Time < firstFailure.Time:

@@ -87,7 +87,8 @@ func (f *File) dataMountCandidates(s types.ServiceConfig) (all []dataMountCandid
 		switch {
 		case v.ReadOnly || nonDataPathPattern.MatchString(c.target) || f.neededMounts[v.Source]:
 		case nodes > 1 && others > 0 && !dataName.MatchString(c.target): // for exchanging files
-		case v.Type == "volume", v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.checkSourceMayHoldData():
+		case v.Type == "volume",
+			v.Type == "bind" && !isInDir(f.project.WorkingDir, v.Source) && c.checkSourceMayHoldData():
 			all = append(all, c)
 		}
 	}

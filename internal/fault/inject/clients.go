@@ -31,7 +31,8 @@ type ClientPath struct {
 func renderClientRules(c ClientPath, in, out []string) string {
 	var b strings.Builder
 	for i, g := range c.SourceAddrs {
-		c.render(&b, g.String()+"/32", nameWithAddressIndex(harness.Clients, i), nameWithAddressIndex(toClientsMarkName, i), in, out)
+		c.render(&b, g.String()+"/32",
+			nameWithAddressIndex(harness.Clients, i), nameWithAddressIndex(toClientsMarkName, i), in, out)
 	}
 	return b.String()
 }

@@ -294,7 +294,9 @@ func TestCheckName(t *testing.T) {
 // one shows whether they work.
 func TestQueueSupportIsDetectedByBinding(t *testing.T) {
 	for _, binds := range []bool{true, false} {
-		k, err := DetectKernelSupport(t.Context(), func(_ context.Context, _ string, command ...string) (string, error) {
+		k, err := DetectKernelSupport(t.Context(), func(
+			_ context.Context, _ string, command ...string,
+		) (string, error) {
 			if command[0] != "bash" { // AppArmor may confine tools by their path, tcpdump for one
 				return "", &ExitError{Command: command[0], Status: 1}
 			}

@@ -187,7 +187,8 @@ func (p *preparation) rejectCurrentCodeOnNodes(baseline, current builtStore) err
 			"baseline. If your commits do not change the image, pin it as IMAGE@sha256:DIGEST", p.Name, image)
 	}
 
-	if image := baseline.sources.passThroughBaseImage(); image != "" && image == current.sources.passThroughBaseImage() &&
+	if image := baseline.sources.passThroughBaseImage(); image != "" &&
+		image == current.sources.passThroughBaseImage() &&
 		slices.Equal(baseline.programIDs, current.programIDs) { // ONBUILD instructions of the base may add files
 		return engine.Invalidf("--baseline: %s would run the same image as the build under test, %s, "+
 			"because %s adds no files to that image. Build the store from source in that Dockerfile, or name "+

@@ -130,7 +130,8 @@ func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
 
 // deservesOvertime reports whether a failure is replayed even after the end of the budget.
 func (c *baselineComparison) deservesOvertime(s *suspect) bool {
-	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) || !c.baselineHasShown(s) && !c.rarelyRecursInReplays(s)
+	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) ||
+		!c.baselineHasShown(s) && !c.rarelyRecursInReplays(s)
 }
 
 // blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That
