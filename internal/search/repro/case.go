@@ -34,6 +34,9 @@ type Case struct {
 	Failure string `json:"failure"` // its name
 	// A run shows the failure only from this size on, because an older bug causes smaller ones.
 	AtLeast int `json:"at_least,omitempty"`
+	// The failure has shown in a replay that reached none of its crash points, so a run that misses
+	// them is a valid test too.
+	PointsOptional bool `json:"points_optional,omitempty"`
 	// While the store had the bug, the case was replayed Tries times and failed Shown times.
 	Shown int `json:"shown"`
 	Tries int `json:"tries"`

@@ -336,3 +336,28 @@ func TestCaseWithAtLeastIgnoresSmallerOldFailure(t *testing.T) {
 		}
 	}
 }
+
+func TestCaseThatFailedWithoutItsCrashPointPassesWithoutIt(t *testing.T) {
+	runner := func(anomaly string, reachesPoint bool) Runner {
+		return func(_ context.Context, c Case) (harness.Result, error) {
+			res := resultWithAnomaly(c.Run, anomaly)
+			res.Faults[0].Fault.Point = &harness.Point{Function: "flush"}
+			if reachesPoint {
+				res.Faults[0].Evidence.Reached = res.Faults[0].Fault.Point
+			}
+			return res, nil
+		}
+	}
+
+	for failedAtPoint, want := range map[bool]harness.Verdict{true: harness.Unknown, false: harness.Valid} {
+		saved, err := runner("lost", failedAtPoint).Reproduce(t.Context(), caseUnder("crash"), 3, 3)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := runner("", false).VerifyFixed(t.Context(), saved.Case, 3, failure.Known{})
+		if got.Verdict != want {
+			t.Errorf("failed at its point: %t: got %s and %v, want %s", failedAtPoint, got.Verdict, err, want)
+		}
+	}
+}

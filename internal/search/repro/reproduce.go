@@ -46,7 +46,17 @@ func (c Case) whyUntested(res harness.Result) string {
 			return "no fault of the kind " + kind + " was verified"
 		}
 	}
-	return cmp.Or(WhyCrashPointsMissed(res), c.whyUnchecked(res))
+
+	if why := WhyCrashPointsMissed(res); why != "" && !c.PointsOptional {
+		return why
+	}
+	return c.whyUnchecked(res)
+}
+
+// missedAllCrashPoints reports whether a run had crash points, and reached none of them.
+func missedAllCrashPoints(res harness.Result) bool {
+	reached := func(r harness.FaultRecord) bool { return r.Evidence.Reached != nil }
+	return WhyCrashPointsMissed(res) != "" && !slices.ContainsFunc(res.Faults, reached)
 }
 
 // WhyCrashPointsMissed returns why a replay has not tested its crash points, or "". A node that
@@ -232,6 +242,7 @@ func (run Runner) Reproduce(ctx context.Context, c Case, want, tries int) (Repro
 		v.Case.Tries++
 		if shows {
 			v.Case.Shown++
+			v.Case.PointsOptional = v.Case.PointsOptional || missedAllCrashPoints(res)
 			turns, out.Result, res = []*Reproduction{v}, res, out.Result
 		}
 
