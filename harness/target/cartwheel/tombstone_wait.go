@@ -38,12 +38,8 @@ func (t *Target) updateTombstoneWait(all map[harness.NodeID]client.Status) strin
 	}
 
 	nodes := slices.Sorted(maps.Keys(all))
-	if v.idleAt == nil && !slices.ContainsFunc(nodes, func(
-		n harness.NodeID,
-	) bool {
-		return mayHaveUnsentChanges(all[n])
-	},
-	) {
+	isBusy := func(n harness.NodeID) bool { return mayHaveUnsentChanges(all[n]) }
+	if v.idleAt == nil && !slices.ContainsFunc(nodes, isBusy) {
 		v.idleAt = map[harness.NodeID]time.Duration{}
 		for _, n := range nodes {
 			v.idleAt[n] = all[n].Uptime
