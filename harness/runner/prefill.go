@@ -28,8 +28,9 @@ func waitsForDataTransfer(f harness.Fault) bool {
 	return f.On != nil && harness.Fault{Kind: f.On.During}.Does(harness.ChangesMembers)
 }
 
-// prefillKeys writes keys until the cluster has enough, the time is up, or the store refuses them.
-func (r startPhase) prefillKeys(ctx context.Context) {
+// writeFillerKeys writes keys until the cluster has enough, the time is up, or the store refuses
+// them.
+func (r startPhase) writeFillerKeys(ctx context.Context) {
 	var filled int64
 	if r.opts.Series != nil {
 		filled = r.opts.Series.prefilledKeys

@@ -23,7 +23,7 @@ type Series struct {
 	observedUntil time.Time // up to when the nodes' logs and processes have been checked
 	earlierRuns   []*earlierRunKeys
 	impaired      bool
-	prefilledKeys int64 // keys, see [startPhase.prefillKeys]
+	prefilledKeys int64 // keys, see [startPhase.writeFillerKeys]
 
 	mu             sync.Mutex               // guards longestChanges, which the faults of a run use
 	longestChanges map[string]time.Duration // the longest that each membership change took to complete

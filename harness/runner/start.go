@@ -26,7 +26,7 @@ func (r startPhase) prepareCluster(ctx context.Context) error {
 			return err
 		}
 	}
-	r.prefillKeys(ctx)
+	r.writeFillerKeys(ctx)
 	return nil
 }
 

@@ -141,7 +141,7 @@ func (g ttlGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generato
 		g.keys++
 	case i < 0:
 		young := float64(g.keys) * g.readWindow.Seconds() / max(g.readWindow, c.Time).Seconds()
-		op.Key = expiringKey(drawRecentIndex(c, g.keys, int(young)+1))
+		op.Key = expiringKey(drawMostlyRecentIndex(c, g.keys, int(young)+1))
 	case g.rewrites[i].read:
 		op = g.nextWrite(c, g.rewrites[i])
 		g.rewrites = slices.Delete(g.rewrites, i, i+1)

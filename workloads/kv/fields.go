@@ -141,7 +141,7 @@ func (g fieldsGenerator) Next(c harness.GenContext) (harness.Draw, harness.Gener
 		if c.Rand.IntN(emptyFieldReadOneIn) == 0 {
 			names = []string{field.NeverWritten}
 		}
-		even := drawRecentIndex(c, g.rows, recentRows) &^ 1
+		even := drawMostlyRecentIndex(c, g.rows, recentRows) &^ 1
 		op.F = harness.Get
 		op.Key = field.Key(names[c.Rand.IntN(len(names))], listableKeyName(rowStem, even))
 	}

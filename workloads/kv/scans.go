@@ -81,7 +81,7 @@ func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generat
 	if !listing {
 		prefixes := g.writes.keyCount()/keysPerPrefix + 1
 		pager.Page = harness.Page{
-			Prefix: listableKeyPrefix(g.stem, drawRecentIndex(c, prefixes, recentPrefixes)),
+			Prefix: listableKeyPrefix(g.stem, drawMostlyRecentIndex(c, prefixes, recentPrefixes)),
 			Limit:  property.PageLimits[c.Rand.IntN(len(property.PageLimits))],
 		}
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
@@ -94,8 +94,8 @@ func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generat
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, g
 }
 
-// drawRecentIndex draws a number below n, and mostly one of the last few.
-func drawRecentIndex(c harness.GenContext, n, few int) int {
+// drawMostlyRecentIndex draws a number below n, and mostly one of the last few.
+func drawMostlyRecentIndex(c harness.GenContext, n, few int) int {
 	if c.Rand.IntN(5) == 0 {
 		few = n
 	}

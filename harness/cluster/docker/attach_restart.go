@@ -73,7 +73,7 @@ func (c *attachedCluster) Restart(ctx context.Context, n harness.NodeID) error {
 		if err := r.factory.awaitListening(ctx, p); err != nil {
 			return err
 		}
-		return r.startDiskFault(ctx, n, p)
+		return r.applyDiskFault(ctx, n, p)
 	})
 }
 

@@ -168,7 +168,7 @@ func (c *Cluster) Skew(ctx context.Context, n harness.NodeID, s harness.Skew) er
 		}
 		// A thread has only one tracer at a time.
 		return errors.Join(c.Release(ctx, n), r.stopDiskFault(ctx, n, p), clock.Skew(ctx, s),
-			r.startDiskFault(ctx, n, p))
+			r.applyDiskFault(ctx, n, p))
 	})
 }
 

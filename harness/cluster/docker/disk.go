@@ -40,7 +40,7 @@ func (c *Cluster) injectDiskFault(ctx context.Context, n harness.NodeID, f harne
 			return r.damageFiles(ctx, n, p, f)
 		}
 		p.diskFault, p.affectedCalls = f, 0
-		return r.startDiskFault(ctx, n, p)
+		return r.applyDiskFault(ctx, n, p)
 	})
 }
 
@@ -69,9 +69,9 @@ func (c *Cluster) Disturbed(ctx context.Context, n harness.NodeID) (hit uint64, 
 	return hit, err
 }
 
-// startDiskFault applies the node's disk fault to its present processes. A dead store gets it when
+// applyDiskFault applies the node's disk fault to its present processes. A dead store gets it when
 // it has restarted. The caller holds p.busy.
-func (r *runningCluster) startDiskFault(ctx context.Context, n harness.NodeID, p *pod) error {
+func (r *runningCluster) applyDiskFault(ctx context.Context, n harness.NodeID, p *pod) error {
 	if p.diskFault == (harness.DiskFault{}) {
 		return nil
 	}

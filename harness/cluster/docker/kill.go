@@ -100,7 +100,7 @@ func (c *Cluster) Restart(ctx context.Context, n harness.NodeID) error {
 		if err := r.factory.awaitListening(ctx, p); err != nil {
 			return err
 		}
-		return r.startDiskFault(ctx, n, p) // reapply an active disk fault
+		return r.applyDiskFault(ctx, n, p) // reapply an active disk fault
 	})
 }
 

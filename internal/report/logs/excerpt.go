@@ -39,7 +39,7 @@ func FillExcerpts(dir string, excerpts []*Excerpt) error {
 	for _, s := range sources {
 		for err == nil && !s.ended {
 			for _, e := range excerpts {
-				e.addIfRelevant(s)
+				e.addLineIfRelevant(s)
 			}
 			err = s.advance()
 		}
@@ -47,8 +47,8 @@ func FillExcerpts(dir string, excerpts []*Excerpt) error {
 	return err
 }
 
-// addIfRelevant adds the current line of a log if it belongs to the excerpt.
-func (e *Excerpt) addIfRelevant(s *logSource) {
+// addLineIfRelevant adds the current line of a log if it belongs to the excerpt.
+func (e *Excerpt) addLineIfRelevant(s *logSource) {
 	at := time.Duration(s.at) * time.Millisecond
 	if at < e.From || at > e.To {
 		return

@@ -142,8 +142,8 @@ type callCounter struct {
 	lastServed map[harness.NodeID]time.Duration
 }
 
-// measureErrors returns the measurements of [FrequentErrors].
-func measureErrors(res harness.Result) (all []Measurement, err error) {
+// measureFrequentErrors returns the measurements of [FrequentErrors].
+func measureFrequentErrors(res harness.Result) (all []Measurement, err error) {
 	if res.Dir == "" {
 		return nil, nil
 	}

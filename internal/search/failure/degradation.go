@@ -52,7 +52,7 @@ func (m Measurement) Name() string {
 // MeasureDegradations returns a measurement for each degradation that a run could have shown. It
 // reads the history in the run's folder. After an error, the result lacks only the errors of calls.
 func MeasureDegradations(res harness.Result) ([]Measurement, error) {
-	callErrors, err := measureErrors(res)
+	callErrors, err := measureFrequentErrors(res)
 	return slices.Concat(callErrors, measureUndecidedChecks(res), measureRefusedKeyForms(res)), err
 }
 
