@@ -51,15 +51,16 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 	}
 	// The test gets a folder of its own, which stays in place while Git checks out other commits.
 	test := filepath.Join("bisect", failure.FileName(f.Name))
-	step := p.Command("regress --bisect", test)
+	step, reset := p.Command("regress --bisect", test), "git bisect reset"
 	if rebuild := p.Plan.Baseline.Rebuild; rebuild != "" { // 125 skips a commit that does not build
 		step = "sh -c " + plaintext.ShellWord(rebuild+" || exit 125; "+step)
+		reset += " && " + rebuild // or later runs would test the program of an old commit
 	}
 	for i, line := range []string{
 		save + " " + plaintext.ShellWord(filepath.Join(p.Folder, test)),
 		"git bisect start HEAD " + plaintext.ShellWord(p.Plan.Baseline.Commit),
 		"git bisect run " + step,
-		"git bisect reset",
+		reset,
 	} {
 		commands = append(commands, huntCommand{fmt.Sprint("bisect, step ", i+1), line})
 	}
