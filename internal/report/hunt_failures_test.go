@@ -182,7 +182,8 @@ func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 		"1 of 7 runs", "regress --anomaly '"+name+"' --save out/runs/1 "+test, "git bisect start HEAD abc",
 		"git bisect run cartwheel regress --bisect "+test, `- failure: "`+name, "lost-write under kill in register")
 	r.Plan.Baseline.Rebuild = "make"
-	expectInOrder(t, r, "git bisect run sh -c 'make || exit 125; cartwheel regress --bisect "+test)
+	expectInOrder(t, r, "git bisect run sh -c 'make || exit 125; cartwheel regress --bisect "+test,
+		"git bisect reset && make")
 	r.Groups = r.Groups[1:2]
 	r.Groups[0].Checker = ""
 	expectNowhere(t, r, "regress --", "export --")
