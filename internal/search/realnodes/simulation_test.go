@@ -127,7 +127,7 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 			}
 
 			hunts := 1000
-			if testing.Short() || c.budget == time.Hour {
+			if c.budget == time.Hour {
 				hunts = 200
 			}
 
