@@ -335,6 +335,10 @@ func tcpPort(port int) nat.Port { return nat.Port(strconv.Itoa(port) + "/tcp") }
 
 // toolboxSpec describes an idle container with the tools of the host image. Its only capabilities
 // are for changing its network.
+//
+// In the mode "none" the engine would still set up a network sandbox, which takes half of the time
+// of a start. With NetworkDisabled the container only gets an empty network namespace (moby,
+// daemon/start_linux.go and oci/defaults.go).
 func (p *podFactory) toolboxSpec(mode container.NetworkMode) containerSpec {
 	yes := true
 	return containerSpec{
@@ -342,10 +346,9 @@ func (p *podFactory) toolboxSpec(mode container.NetworkMode) containerSpec {
 			Image:      p.hostImage,
 			User:       "0:0",
 			Entrypoint: []string{},
-			Cmd: []string{
-				"sleep",
-				"infinity",
-			},
+			Cmd:        []string{"sleep", "infinity"},
+
+			NetworkDisabled: mode.IsNone(),
 		},
 		host: &container.HostConfig{
 			NetworkMode:    mode,

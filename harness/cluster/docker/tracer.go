@@ -79,6 +79,7 @@ func processSidecarSpec(image string, pids container.PidMode, command []string) 
 		config: &container.Config{
 			Image: image, User: "0:0", Cmd: command,
 			AttachStdin: true, OpenStdin: true, StdinOnce: true,
+			NetworkDisabled: true, // see [podFactory.toolboxSpec]
 		},
 		host: &container.HostConfig{
 			NetworkMode:    "none",
