@@ -70,8 +70,9 @@ func (l Layout) DataRoles() []ServiceRole {
 	return slices.DeleteFunc(slices.Clone(l.Roles), func(role ServiceRole) bool { return !role.HasData })
 }
 
+// HoldsNoData reports whether only other roles than that of a node hold data. It is false if no
+// role is known to hold data.
+func (l Layout) HoldsNoData(n NodeID) bool { return !l.RoleOf(n).HasData && len(l.DataRoles()) > 0 }
+
 // IsGateway reports whether a node serves clients from data that only other roles hold.
-func (l Layout) IsGateway(n NodeID) bool {
-	role := l.RoleOf(n)
-	return role.ServesClients && !role.HasData && len(l.DataRoles()) > 0
-}
+func (l Layout) IsGateway(n NodeID) bool { return l.RoleOf(n).ServesClients && l.HoldsNoData(n) }

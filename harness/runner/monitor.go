@@ -141,7 +141,7 @@ func (r *runState) saveDataDirsIfFailed(ctx context.Context, res harness.Result)
 	var saving sync.WaitGroup
 	layout := harness.LayoutOf(r.opts.Cluster)
 	for _, n := range r.nodes {
-		if len(layout.DataRoles()) > 0 && !layout.RoleOf(n).HasData {
+		if layout.HoldsNoData(n) {
 			continue
 		}
 

@@ -87,7 +87,7 @@ func attachedDisks(
 				"which the fault would hit too: start it without", node.name, mode)
 			ac.unsupportedFaults["crash"], ac.unsupportedFaults["stall"] = d.untracedReason, d.untracedReason
 		}
-		if a.AllowDamage == "" || ac.hasDatalessRole(ac.nodes[i]) {
+		if a.AllowDamage == "" || ac.layout.HoldsNoData(ac.nodes[i]) {
 			continue
 		}
 
@@ -154,7 +154,7 @@ func (d thirdPartyDisks) DiskFaults() []string {
 
 // Disturb injects a disk fault, unless it is refused.
 func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
-	if d.cluster.hasDatalessRole(n) {
+	if d.cluster.layout.HoldsNoData(n) {
 		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
 	}
 	for _, name := range f.Does() {

@@ -41,8 +41,3 @@ func (c *Cluster) largestDataRoleSize() (count int) {
 	}
 	return count
 }
-
-// hasDatalessRole reports whether a node has a role that holds no data.
-func (c *Cluster) hasDatalessRole(n harness.NodeID) bool {
-	return len(c.layout.DataRoles()) > 0 && !c.layout.RoleOf(n).HasData
-}

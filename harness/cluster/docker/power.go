@@ -82,7 +82,7 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 	}
 	defer func() { _ = cli.Close() }()
 
-	for _, n := range slices.DeleteFunc(c.Nodes(), c.hasDatalessRole) {
+	for _, n := range slices.DeleteFunc(c.Nodes(), c.layout.HoldsNoData) {
 		if err := c.opts.forNode(n).checkDataOnOneVolume(ctx, cli); err != nil {
 			return err
 		}
