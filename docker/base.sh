@@ -55,13 +55,17 @@ if [ $# = 0 ]; then
 			ln -s $f-nft$end usr/sbin/$f$end
 		done; done'
 fi
-mmdebstrap --quiet --mode=$mode --variant=$variant --architectures="$arch" \
+
+has_subordinate_ids() {
+	command -v newuidmap >/dev/null && grep -qsE "^($(id -un)|$(id -u)):" /etc/subuid
+}
+if [ $mode = auto ] && [ "$(id -u)" != 0 ] && ! has_subordinate_ids; then
+	echo "Without root, mmdebstrap needs the package uidmap, and a line for you in /etc/subuid and /etc/subgid." >&2
+fi
+
+# With exec, a signal to this script reaches mmdebstrap, which then removes its temporary files.
+exec mmdebstrap --quiet --mode=$mode --variant=$variant --architectures="$arch" \
 	--include="$(IFS=,; echo "$*")" \
 	--aptopt='APT::Install-Recommends "false"' \
 	--$stage-hook="$hook" \
-	bookworm "$out" && exit
-
-if [ $mode = auto ] && [ "$(id -u)" != 0 ]; then
-	echo "Without root, mmdebstrap needs the package uidmap, and a line for you in /etc/subuid and /etc/subgid." >&2
-fi
-exit 1
+	bookworm "$out"
