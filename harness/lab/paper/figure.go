@@ -84,16 +84,22 @@ func Figures() []Figure {
 		},
 		{
 			"strategies", "6.2, figures 7 and 8",
-			"how evenly do the strategies of partitioning load 30 nodes, by the size of the membership information?", "strategy 3 is best, strategy 2 worst; strategy 3 needs a thousandth of the membership information of strategy 1", compareStrategies,
+			"how evenly do the strategies of partitioning load 30 nodes, " +
+				"by the size of the membership information?",
+			"strategy 3 is best, strategy 2 worst; " +
+				"strategy 3 needs a thousandth of the membership information of strategy 1",
+			compareStrategies,
 		},
 		{
 			"versions", "6.3", "how many versions does a read show, by the number of concurrent writers?",
-			"1: 99.94 %, 2: 0.00057 %, 3: 0.00047 %, 4: 0.00009 % (as printed; they do not add up); caused by concurrent writers, not by failures",
+			"1: 99.94 %, 2: 0.00057 %, 3: 0.00047 %, 4: 0.00009 % (as printed; they do not add up); " +
+				"caused by concurrent writers, not by failures",
 			measureSiblingCounts,
 		},
 		{
 			"routing", "6.4, table 2", "how much faster is client-driven coordination?",
-			"99.9th percentile 68.9 and 68.5 ms (reads, writes) by servers, 30.4 and 30.4 by clients; average 3.9 and 4.02, against 1.55 and 1.9",
+			"99.9th percentile 68.9 and 68.5 ms (reads, writes) by servers, 30.4 and 30.4 by clients; " +
+				"average 3.9 and 4.02, against 1.55 and 1.9",
 			compareClientServerRouting,
 		},
 		{
