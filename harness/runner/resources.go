@@ -75,9 +75,9 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 
 // warnOfShortage warns before the load if the run will probably not fit into memory or onto the disk.
 func (r *runState) warnOfShortage(ctx context.Context) {
-	const opsMin, opsMax = 10_000, 1 << 30
+	const opsMin, opsMax = 10_000, 1 << 40 // opsMax keeps the estimates from overflowing
 	ops := int(min(cmp.Or(r.opts.Rate, assumedDefaultRate)*r.opts.Time.Seconds(),
-		float64(cmp.Or(r.opts.OpsUntil, opsMax))))
+		cmp.Or(float64(r.opts.OpsUntil), opsMax)))
 	if ops < opsMin {
 		return
 	}
