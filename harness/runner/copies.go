@@ -109,7 +109,7 @@ const diagnosticCopyKeysMax = 1000
 func (f *finalReader) awaitCopiesConverged(
 	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
-	w, keys := f.opts.Workload, slices.Clone(f.keys)
+	w, keys := f.opts.Workload, f.keys
 	if _, direct := f.opts.Target.(localCopySource); direct || !w.CrashReads && !w.LocalReads {
 		return 0, false, nil // the final reads of a localCopySource are local, too
 	}
@@ -121,7 +121,7 @@ func (f *finalReader) awaitCopiesConverged(
 			return nil, err
 		}
 		unsettled := property.KeysWithUnconvergedCopies(ctx, w.Terms, h)
-		return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), h.Err()
+		return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
 	}
 
 	switch claimed := w.Terms.Replication; {
@@ -131,9 +131,7 @@ func (f *finalReader) awaitCopiesConverged(
 		_, _, err = f.rereadUntilConverged(ctx, deadline, round)
 		return 0, false, err
 	case !w.LocalReads && claimed == harness.Replication{}:
-		draw := Stream(f.opts.Seed, "copies")
-		draw.Shuffle(len(keys), func(i, j int) { keys[i], keys[j] = keys[j], keys[i] })
-		keys = keys[:min(len(keys), diagnosticCopyKeysMax)]
+		keys = sampleKeys(Stream(f.opts.Seed, "copies"), keys, diagnosticCopyKeysMax)
 	}
 
 	f.readCopies(ctx, keys)

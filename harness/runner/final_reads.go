@@ -146,13 +146,13 @@ func (f *finalReader) mayRegress() bool {
 
 // rereadUntilConverged reads all keys, and then those that have not converged, until none is left
 // or the deadline has passed. It returns how many are left, and whether that number still fell in
-// the last third of the wait.
+// the last third of the wait. read must not change its argument.
 func (f *finalReader) rereadUntilConverged(
 	ctx context.Context,
 	deadline time.Duration,
 	read func(ctx context.Context, keys []string) (left []string, err error),
 ) (left int, progressing bool, err error) {
-	keys := slices.Clone(f.keys)
+	keys := f.keys
 
 	// first is when the first round ended. progress is the end of the last round in which a key
 	// converged.
@@ -362,7 +362,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 			f.recordProblem("workload %s: %v", w.Name, err)
 		}
 	}
-	return slices.DeleteFunc(keys, func(key string) bool { return !unsettled[key] }), h.Err()
+	return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
 }
 
 // isFinalCopy reports whether a line shows a node's own copy after the load.

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"net"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"cartwheel/harness"
@@ -61,8 +60,9 @@ func (r *finalPhase) isPastSettleTime() bool {
 // still times out when the time to settle has passed gets no further final reads. failures returns
 // how many reads of a member have already failed; 0 means that the member is not suspected.
 func (f *finalReader) awaitPossiblyHungNodes(ctx context.Context, except string, failures func(harness.NodeID) int) {
-	keys := slices.DeleteFunc(slices.Clone(f.keys), func(key string) bool {
-		return key == except && len(f.keys) > 1
+	const keysMax = 1000 // each key that is tried costs a timeout
+	keys := selectKeys(f.keys[:min(len(f.keys), keysMax)], func(key string) bool {
+		return key != except || len(f.keys) == 1
 	})
 	maps.Copy(f.unresponsiveNodes, f.awaitReadOfAnyKey(ctx, keys, failures))
 }

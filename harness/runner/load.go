@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"maps"
-	"slices"
 	"sync"
 	"sync/atomic"
 
@@ -27,7 +25,7 @@ type loadPhase struct {
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
 type loadSummary struct {
-	keys             []string               // the keys that clients used, sorted
+	keys             []string               // the keys that clients used, sorted; see keys.go
 	hadScans         bool                   // the load had scans
 	lastReadTimedOut map[harness.NodeID]int // 1 if the last read through the node has timed out
 	overload         overloadPeriods
@@ -68,7 +66,6 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 		gen:            gen,
 		rand:           Stream(r.opts.Seed, "generator"),
 		results:        make(chan workerResult),
-		usedKeys:       make(map[string]bool),
 		lastInvocation: -1,
 		homeNodes:      r.initialClientNodes(),
 		roster:         r.rosterIfMembersChange(),
@@ -102,8 +99,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	faults.Wait()
 	stopSampling()
 	s.awaitWorkers()
-	r.keys = slices.AppendSeq(make([]string, 0, len(s.usedKeys)), maps.Keys(s.usedKeys))
-	slices.Sort(r.keys)
+	r.keys = s.usedKeys.list()
 
 	err = errors.Join(err, r.recordActualSchedule())
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here

@@ -20,7 +20,7 @@ type scheduler struct {
 	*loadPhase
 	gen            harness.Generator
 	rand           *rand.Rand
-	usedKeys       map[string]bool
+	usedKeys       keySet
 	threads        []clientThread
 	results        chan workerResult
 	lastInvocation time.Duration // when the last operation began
@@ -202,16 +202,20 @@ func (s *scheduler) beginOp(op harness.Op) {
 	s.hadScans = s.hadScans || op.Page != nil
 	keys := op.AllKeys()
 	if len(keys) == 0 && s.opts.Workload.FinalRead != nil {
-		s.usedKeys[""] = true
+		s.usedKeys.add("")
 	}
 
-	s.mu.Lock()
 	for _, key := range keys {
-		s.usedKeys[key], s.latestKey = true, key
+		s.usedKeys.add(key)
 	}
-	s.mu.Unlock()
+	s.keyCount.Store(int64(s.usedKeys.len()))
 
-	s.keyCount.Store(int64(len(s.usedKeys)))
+	if len(keys) > 0 {
+		s.mu.Lock()
+		s.latestKey = keys[len(keys)-1]
+		s.mu.Unlock()
+	}
+
 	th.op, th.abandonAt = &op, s.lastInvocation+s.opts.OpTimeout+s.opts.Grace
 	s.updateGenerator(th, op)
 	th.worker.jobs <- op // never blocks: the worker is idle, and the channel is buffered
