@@ -5,6 +5,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"io"
 	"os"
 	"path/filepath"
 	"slices"
@@ -74,23 +75,23 @@ func writeCounterexamples(dir string, res harness.Result, h []harness.Op) error 
 		errs = append(errs, os.Remove(name))
 	}
 	for a, number := range numberCounterexamples(res) {
-		b, err := encodeLines(h, func(op harness.Op) bool { return slices.Contains(a.Core, op.Index) })
-		errs = append(errs, err, writeFileAtomically(filepath.Join(dir, counterexampleFile(number)), b))
+		var core bytes.Buffer
+		err := writeLines(&core, h, func(op harness.Op) bool { return slices.Contains(a.Core, op.Index) })
+		errs = append(errs, err, writeFileAtomically(filepath.Join(dir, counterexampleFile(number)), core.Bytes()))
 	}
 	return errors.Join(errs...)
 }
 
-// encodeLines encodes the operations that keep selects as JSON lines.
-func encodeLines(h []harness.Op, keep func(harness.Op) bool) ([]byte, error) {
-	var b bytes.Buffer
-	lines := json.NewEncoder(&b)
+// writeLines writes the operations that keep selects as JSON lines.
+func writeLines(w io.Writer, h []harness.Op, keep func(harness.Op) bool) error {
+	lines := json.NewEncoder(w)
 	lines.SetEscapeHTML(false)
 	for _, op := range h {
 		if keep(op) {
 			if err := lines.Encode(op); err != nil {
-				return nil, fmt.Errorf("encode operation %d: %w", op.Index, err)
+				return fmt.Errorf("write operation %d: %w", op.Index, err)
 			}
 		}
 	}
-	return b.Bytes(), nil
+	return nil
 }

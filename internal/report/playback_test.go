@@ -1,6 +1,7 @@
 package report
 
 import (
+	"bytes"
 	"encoding/json"
 	"net/http"
 	"net/http/httptest"
@@ -53,14 +54,14 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	res.SoFar = "nothing found up to 5s"
 	writeRunFolder(t, dir, res)
 
-	lines, err := encodeLines(f.lines[:500], func(harness.Op) bool { return true })
-	if err != nil {
+	var lines bytes.Buffer
+	if err := writeLines(&lines, f.lines[:500], func(harness.Op) bool { return true }); err != nil {
 		t.Fatal(err)
 	}
 	if err := os.Remove(filepath.Join(dir, IndexFile)); err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(filepath.Join(dir, historyFile), append(lines, `{"ind`...), 0o644); err != nil {
+	if err := os.WriteFile(filepath.Join(dir, historyFile), append(lines.Bytes(), `{"ind`...), 0o644); err != nil {
 		t.Fatal(err)
 	}
 

@@ -1,6 +1,8 @@
 package report
 
 import (
+	"bufio"
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
@@ -90,14 +92,29 @@ func WriteForImported(dir string, res harness.Result, h []harness.Op) error {
 }
 
 func saveHistory(dir string, h []harness.Op) error {
+	return replaceHistoryFile(dir, func(w io.Writer) error {
+		return writeLines(w, h, func(harness.Op) bool { return true })
+	})
+}
+
+// replaceHistoryFile replaces the history in a folder atomically, and creates the folder if needed.
+// A history may be large, so it is not collected in memory first.
+func replaceHistoryFile(dir string, write func(io.Writer) error) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("save report: %w", err)
 	}
-	b, err := encodeLines(h, func(harness.Op) bool { return true })
+	file, err := renameio.NewPendingFile(filepath.Join(dir, historyFile), renameio.WithTempDir(dir),
+		renameio.WithPermissions(0o644))
 	if err != nil {
-		return err
+		return fmt.Errorf("save report: %w", err)
 	}
-	return writeFileAtomically(filepath.Join(dir, historyFile), b)
+	defer func() { _ = file.Cleanup() }() // an earlier error matters more
+
+	buffered := bufio.NewWriter(file)
+	if err := cmp.Or(write(buffered), buffered.Flush()); err != nil {
+		return fmt.Errorf("save report: %w", err)
+	}
+	return file.CloseAtomicallyReplace()
 }
 
 func writeFileAtomically(path string, data []byte) error {
@@ -124,18 +141,8 @@ func CopyHistory(dir, path string, h *batch.History) error {
 	}
 	defer func() { _ = from.Close() }() // the file was only read
 
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	to, err := renameio.NewPendingFile(filepath.Join(dir, historyFile), renameio.WithTempDir(dir),
-		renameio.WithPermissions(0o644))
-	if err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	defer func() { _ = to.Cleanup() }() // an earlier error matters more
-
-	if _, err := io.Copy(to, from); err != nil {
-		return fmt.Errorf("save report: %w", err)
-	}
-	return to.CloseAtomicallyReplace()
+	return replaceHistoryFile(dir, func(w io.Writer) error {
+		_, err := io.Copy(w, from)
+		return err
+	})
 }
