@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/story"
 )
 
 // A readBackCoverage finds out, line by line, whether a history tests its writes at all. Every
@@ -20,6 +21,8 @@ type readBackCoverage struct {
 	openReads map[readID]int // for each open read, the key's acknowledged writes when it began
 	reads     int            // successful reads
 	sawWrite  bool           // a read returned something that was written
+
+	emptyValues int // operations that wrote an empty value to a register, or read one
 }
 
 type keyWrites struct {
@@ -67,12 +70,23 @@ func (b *readBackCoverage) add(op *harness.Op) {
 		delete(b.openReads, r)
 	}
 
+	if op.Kind == harness.OK && isRegister(b.model) && hasEmptyValue(op) {
+		b.emptyValues++
+	}
+
 	if op.Changes() && !b.isNoOpWrite(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
 			k.acked++
 		}
 	}
+}
+
+func hasEmptyValue(op *harness.Op) bool {
+	if op.F == harness.Put || op.F == harness.CAS {
+		return op.Value == ""
+	}
+	return slices.ContainsFunc(op.Siblings, func(s harness.Sibling) bool { return s.Value == "" && !s.Tombstone })
 }
 
 // isNoOpWrite reports whether a write leaves its key as it is, so that no read can miss it.
@@ -109,10 +123,16 @@ func (b *readBackCoverage) showsWrite(op *harness.Op) bool {
 
 // downgradeIfUntested makes a valid result unknown if no write was tested. For sets, lists and
 // counters, where every write remains visible, it also notes how many writes had no read after
-// them.
+// them. For registers it notes empty values, whose loss would not show either.
 func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 	if res.Verdict != harness.Valid {
 		return
+	}
+
+	if b.emptyValues > 0 {
+		res.Reasons = append(res.Reasons, fmt.Sprintf("warning: %s an empty value or null, which the "+
+			"check cannot tell from a missing key; if your store can, record such a value as other text",
+			story.Count(b.emptyValues, "operation has", "operations have")))
 	}
 
 	acked, covered := 0, 0
