@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"io"
 	"os"
-	"slices"
 
 	"github.com/go-json-experiment/json/jsontext"
 
@@ -68,28 +67,25 @@ func (r *Reader) Notes() []string { return r.notes }
 // Read returns all operations of a history. After an error it returns those before the bad line.
 func Read(r io.Reader) (ops []harness.Op, notes []string, err error) { return ReadSized(r, 0) }
 
-// sizeEstimateOps is the number of operations from which [ReadSized] estimates the length of a
-// history.
-const sizeEstimateOps = 4096
-
 // ReadSized is [Read] for a history of about sizeBytes; 0: unknown. It reserves memory for all
-// operations at once. A slice that grows step by step needs more than twice as much at its peak.
+// operations at once. Without the size, it needs twice as much at its peak.
 func ReadSized(r io.Reader, sizeBytes int64) (ops []harness.Op, notes []string, err error) {
 	in := NewReader(r)
+	var list opList
 	for {
-		if n := len(ops); n >= sizeEstimateOps && n == cap(ops) {
+		if list.needsChunk() {
 			// The factor is limited, because the rest of the file may not hold operations.
-			factor := min(1.02*float64(sizeBytes)/float64(in.bytes), 1000)
-			ops = slices.Grow(ops, max(1, int(float64(n)*factor)-n))
+			list.growFirstChunk(min(1.02*float64(sizeBytes)/float64(in.bytes), 1000))
 		}
+
 		op, err := in.Next()
 		switch {
 		case errors.Is(err, io.EOF):
-			return ops, in.Notes(), nil
+			return list.all(), in.Notes(), nil
 		case err != nil:
-			return ops, in.Notes(), err
+			return list.all(), in.Notes(), err
 		}
-		ops = append(ops, op)
+		list.add(op)
 	}
 }
 

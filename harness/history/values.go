@@ -72,13 +72,14 @@ func CutShort(err error, operations int) (notes []string, restErr error) {
 // ReadValues reads a history whose JSON objects are not one to a line; see [Values].
 func ReadValues(r io.Reader) (ops []harness.Op, err error) {
 	var p lineParser
+	var list opList
 	err = Values(r, func(line int, object jsontext.Value) error {
 		op, err := p.parse(object)
 		op.Line = line
-		ops = append(ops, op)
+		list.add(op)
 		return err
 	})
-	return ops, err
+	return list.all(), err
 }
 
 // OnLines reports whether the beginning of a text has one JSON object per line, as [Reader]

@@ -17,6 +17,7 @@ type bucket struct {
 	written  []extent
 	buffered []byte
 	lines    int
+	bytes    int64 // of the records
 }
 
 // hashKey is FNV-1a with its halves folded. It has no seed, so that a history always has the same
@@ -36,6 +37,7 @@ func (b *bucket) add(file *tempFile, record []byte) {
 	}
 	b.buffered = appendText(b.buffered, record)
 	b.lines++
+	b.bytes += int64(len(record))
 }
 
 func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {

@@ -36,9 +36,10 @@ func checkFitsInMemory(lines int, neededBytes, limitBytes int64) error {
 	if neededBytes <= limitBytes {
 		return nil
 	}
-	return fmt.Errorf("%w: the check needs %d or more history lines at once, which take about %s, and %s "+
-		"are available; run 'cartwheel check' on a machine with more memory",
-		ErrTooLarge, lines, resource.FormatBytes(neededBytes), resource.FormatBytes(limitBytes))
+
+	// A caller that stops counting at the limit does not know how much the whole history needs.
+	return fmt.Errorf("%w: the check needs at least %d history lines at once, which take about %s or more; "+
+		"run 'cartwheel check' on a machine with more memory", ErrTooLarge, lines, resource.FormatBytes(neededBytes))
 }
 
 // dataBytes returns the size of the fields of a line that can be large.

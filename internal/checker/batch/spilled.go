@@ -218,14 +218,15 @@ func (s *spilledHistory) stream(b *bucket, f lineFilter) iter.Seq[*harness.Op] {
 }
 
 func (s *spilledHistory) checkStreamFits(b *bucket, f lineFilter) error {
-	const perLine = memoryPerLine / 4 // the checker does not keep the lines
-	if int64(b.lines)*perLine <= s.memoryBytes {
+	// The checker does not keep the lines, but it may keep their values.
+	needed := func(size Size) int64 { return int64(size.Lines)*memoryPerLine/4 + size.Bytes*memoryPerByte/2 }
+	if needed(Size{b.lines, b.bytes}) <= s.memoryBytes {
 		return nil
 	}
 
-	lines := 0
-	for range s.selectRecords(b, f) {
-		lines++
+	var size Size
+	for l := range s.selectRecords(b, f) {
+		size = Size{size.Lines + 1, size.Bytes + l.dataBytes()}
 	}
-	return checkFitsInMemory(lines, int64(lines)*perLine, s.memoryBytes)
+	return checkFitsInMemory(size.Lines, needed(size), s.memoryBytes)
 }

@@ -12,4 +12,5 @@
 //  5. It adds hints to an invalid verdict that a missing flag may have caused (hints.go).
 //
 // A long file is checked in batches of keys or line by line, if the model allows it (stream.go).
+// Any other history is refused if it would not fit into memory (limits.go).
 package imported

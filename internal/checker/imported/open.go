@@ -3,7 +3,6 @@ package imported
 import (
 	"bufio"
 	"bytes"
-	"cmp"
 	"compress/bzip2"
 	"compress/gzip"
 	"errors"
@@ -20,9 +19,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/isolation"
-	"cartwheel/internal/resource"
 )
 
 // A loadedHistory is a history as it was read.
@@ -36,12 +33,12 @@ type loadedHistory struct {
 
 // readHistory reads a history. It recognises the format by the content, not by the name.
 func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err error) {
-	memoryBytes := o.memoryLimit(shape)
-	if err := checkFitsInMemory(name, memoryBytes); err != nil {
+	limits := o.memoryLimits(shape)
+	if err := checkFitsInMemory(name, limits); err != nil {
 		return h, err
 	}
 
-	in, closeFile, err := openHistory(name, memoryBytes)
+	in, closeFile, err := openHistory(name, limits)
 	if err != nil {
 		return h, err
 	}
@@ -83,7 +80,7 @@ var historyFileNames = []string{"history.jsonl", "history.edn", "history.txt", "
 
 // openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
 // and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
-func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile func() error, err error) {
+func openHistory(name string, limits memoryLimits) (text *bufio.Reader, closeFile func() error, err error) {
 	in := os.Stdin
 	closeFile = func() error { return nil }
 	if name != "-" {
@@ -96,74 +93,18 @@ func openHistory(name string, memoryBytes int64) (text *bufio.Reader, closeFile 
 		closeFile = in.Close
 	}
 
-	if info, err := in.Stat(); err == nil && info.Size() > historyBytesMax {
+	limited := &sizeLimitedReader{limits: limits}
+	switch info, err := in.Stat(); {
+	case err == nil && info.Size() > historyBytesMax:
 		return nil, nil, errors.Join(errTooLarge, closeFile())
+	case err == nil && name != "-":
+		limited.fileBytes = info.Size()
 	}
 
-	unpacked, err := decodeToUTF8(in)
-	if err != nil {
+	if limited.in, err = decodeToUTF8(in); err != nil {
 		return nil, nil, errors.Join(err, closeFile())
 	}
-	limited := &sizeLimitedReader{in: unpacked, remaining: historyBytesMax, memoryBytes: memoryBytes}
 	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
-}
-
-// historyBytesMax is the size in bytes of the largest history that is held in memory, after
-// unpacking.
-const historyBytesMax int64 = 4 << 30
-
-var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyBytesMax>>30)
-
-// memoryLimit returns the limit for [batch.Size.EstimatedMemory]. The check of single keys needs
-// about two thirds of that estimate, unless it has to copy the history for its initial values.
-func (o Options) memoryLimit(shape edn.Shape) int64 {
-	limit := min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
-	if shape == edn.SingleKeys && o.Initial == "" {
-		return limit / 2 * 3
-	}
-	return limit
-}
-
-// checkFitsInMemory reads through a large file, and returns [batch.ErrTooLarge] if it cannot be
-// loaded. A parser would find that out too late, because it reserves memory for the whole file.
-func checkFitsInMemory(name string, memoryBytes int64) error {
-	const memoryPerByteMax = 32
-	info, _ := os.Stat(name) // loading reports the error
-	if info == nil || !info.Mode().IsRegular() || info.Size() < memoryBytes/memoryPerByteMax {
-		return nil
-	}
-
-	in, closeFile, err := openHistory(name, memoryBytes)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(io.Discard, in)
-	return errors.Join(err, closeFile())
-}
-
-// sizeLimitedReader is a reader that fails with errTooLarge after a number of bytes, and with
-// [batch.ErrTooLarge] once the history would not fit into memory.
-type sizeLimitedReader struct {
-	in        io.Reader
-	remaining int64
-
-	size        batch.Size // an estimate
-	memoryBytes int64
-}
-
-func (r *sizeLimitedReader) Read(p []byte) (int, error) {
-	n, err := r.in.Read(p)
-	if r.remaining -= int64(n); r.remaining < 0 {
-		return 0, errTooLarge
-	}
-
-	// Operations need not have lines of their own, but each names its process. Most bytes are syntax.
-	r.size.Lines += bytes.Count(p[:n], []byte("process"))
-	r.size.Bytes += int64(n / 4)
-	if err := r.size.CheckFitsInMemory(r.memoryBytes); err != nil {
-		return 0, err
-	}
-	return n, err
 }
 
 // findHistoryFile returns the name of the file that holds the history: the file itself, or one in

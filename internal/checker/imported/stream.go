@@ -69,7 +69,9 @@ func hasJSONLines(file io.ReaderAt) bool {
 
 // checkBatches checks a file in batches of keys.
 func (c *Checker) checkBatches(ctx context.Context, file *os.File) (harness.Result, error) {
-	options := batch.Options{Dir: filepath.Dir(file.Name()), SpillBytes: 1, MemoryBytes: c.memoryLimit(edn.SingleKeys)}
+	options := batch.Options{
+		Dir: filepath.Dir(file.Name()), SpillBytes: 1, MemoryBytes: c.memoryLimits(edn.SingleKeys).knownSize,
+	}
 	in := c.newNormalizingReader(file, make(map[readID]int))
 	h, err := batch.Read(ctx, in, options)
 	if err == nil && in.hasRereads {

@@ -2,6 +2,7 @@ package imported
 
 import (
 	"bytes"
+	"compress/gzip"
 	"errors"
 	"fmt"
 	"os"
@@ -101,5 +102,62 @@ func TestCheckRefusesOnlyWhatMustBeLoadedAndCannotFit(t *testing.T) {
 			t.Errorf("--initial %q: got %q and %v, want the error %v or else a violation",
 				initial, res.Reasons, err, want)
 		}
+	}
+}
+
+func TestCheckCountsValuesAndCompressionAgainstTheMemoryLimit(t *testing.T) {
+	const memoryBytes = 1 << 20
+	for _, c := range []struct {
+		name                string
+		lines, valueBytes   int
+		isPacked, isBatched bool
+		wantRefusal         bool
+	}{
+		{name: "small values", lines: 200, valueBytes: 1},
+		{name: "large values", lines: 200, valueBytes: 4000, wantRefusal: true},
+		{name: "small values in batches", lines: 400, valueBytes: 1, isBatched: true},
+		{name: "large values of one key in batches", lines: 400, valueBytes: 4000, isBatched: true, wantRefusal: true},
+		{name: "many lines", lines: 1000, valueBytes: 1},
+		{name: "many lines in a compressed file", lines: 1000, valueBytes: 1, isPacked: true, wantRefusal: true},
+	} {
+		t.Run(c.name, func(t *testing.T) {
+			var text bytes.Buffer
+			journal := history.NewWriter(&text, func() time.Duration { return 0 })
+			for i := range c.lines {
+				value := fmt.Sprintf("%0*d", c.valueBytes, i/2)
+				op := harness.Op{Kind: []harness.Kind{harness.Invoke, harness.OK}[i%2], F: harness.Put, Value: value}
+				if _, err := journal.Append(op); err != nil {
+					t.Fatal(err)
+				}
+			}
+
+			content := text.Bytes()
+			if c.isPacked {
+				var packed bytes.Buffer
+				w := gzip.NewWriter(&packed)
+				_, err := w.Write(content)
+				if err = errors.Join(err, w.Close()); err != nil {
+					t.Fatal(err)
+				}
+				content = packed.Bytes()
+			}
+			name := filepath.Join(t.TempDir(), "history")
+			if err := os.WriteFile(name, content, 0o600); err != nil {
+				t.Fatal(err)
+			}
+
+			checker, err := New(Options{Model: "register", Budget: time.Hour, memoryBytes: memoryBytes})
+			if err != nil {
+				t.Fatal(err)
+			}
+			if c.isBatched {
+				checker.streamThresholdBytes = 1
+			}
+
+			res, _, err := checker.Check(t.Context(), name)
+			if got := strings.Contains(fmt.Sprint(err, res.Reasons), batch.ErrTooLarge.Error()); got != c.wantRefusal {
+				t.Errorf("got %q and the error %v, want a refusal: %t", res.Reasons, err, c.wantRefusal)
+			}
+		})
 	}
 }
