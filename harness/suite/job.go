@@ -12,6 +12,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -202,8 +203,11 @@ func parseNodeAddresses(list string) (harness.Cluster, error) {
 	return fixed.New(at), nil
 }
 
-// uniqueRunName returns a name that is unique among live runs on this machine: a timestamp and the
-// process ID.
+// runsNamed counts the calls of uniqueRunName. A hunt can begin two replays in the same microsecond.
+var runsNamed atomic.Int64
+
+// uniqueRunName returns a name that is unique among live runs on this machine: a timestamp, the
+// process ID and a serial number.
 func uniqueRunName() string {
-	return fmt.Sprintf("%s-%d", time.Now().UTC().Format("20060102T150405.000000"), os.Getpid())
+	return fmt.Sprintf("%s-%d-%d", time.Now().UTC().Format("20060102T150405.000000"), os.Getpid(), runsNamed.Add(1))
 }
