@@ -66,3 +66,11 @@ func AddIndeterminateWrites(a *harness.Anomaly, all []calls.Call) {
 
 // ProbablePrefix is the prefix of a sentence that states an inference rather than an observed fact.
 const ProbablePrefix = "Probable cause: "
+
+// SkewPrefix begins the sentence that attributes an anomaly to clock skew.
+const SkewPrefix = ProbablePrefix + "clock skew. "
+
+// IsAttributedToSkew reports whether the explanation of an anomaly blames clock skew.
+func IsAttributedToSkew(a harness.Anomaly) bool {
+	return slices.ContainsFunc(a.Story, func(sentence string) bool { return strings.HasPrefix(sentence, SkewPrefix) })
+}

@@ -211,7 +211,7 @@ func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 		second, _ := clockOffsetBounds(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.describe("first"), second.describe("second"))
-			return fmt.Sprintf(cause.ProbablePrefix+"clock skew. %s ended %.3f s before %s began, "+
+			return fmt.Sprintf(cause.SkewPrefix+"%s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
 				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv), strings.Join(errs, ", and "))
 		}

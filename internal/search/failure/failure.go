@@ -44,6 +44,8 @@ func (f Failure) Caveat() string {
 			return "The " + kind + " fault was injected in an earlier run on the same nodes."
 		case !slices.ContainsFunc(f.faults, injected):
 			return "No kill was injected: a node crashed by itself and was restarted."
+		case cause.IsAttributedToSkew(f.Anomaly) && !f.namesClockFault():
+			return "This example points to clock skew, and not to the " + kind + " fault."
 		case slices.ContainsFunc(f.faults, endsWithRestart):
 			return "The " + kind + " fault ended with a restart of its nodes, which alone may be the cause."
 		case len(f.Ops) > 0 && scoreCause(kind, []Instance{f.Instance}).near == 0:
@@ -51,6 +53,12 @@ func (f Failure) Caveat() string {
 		}
 	}
 	return ""
+}
+
+func (f Failure) namesClockFault() bool {
+	return slices.ContainsFunc(f.faults, func(fault harness.Fault) bool {
+		return fault.Does(harness.SkewsClocks) && slices.Contains(Parse(f.Name).Kinds, FaultKind(fault))
+	})
 }
 
 // ClosestFault returns the ID of the fault that has most likely caused the failure's example: the

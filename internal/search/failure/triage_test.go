@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/cause"
 )
 
 // failedRun returns a mixed run with faults, whose ids are their kinds.
@@ -254,6 +255,7 @@ func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 	restarted.Faults[0].Fault.Name = harness.OwnCrash
 	for want, res := range map[string]harness.Result{
 		"":                         failedRun("kill", lostWriteFinding("k", "kill")),
+		"points to clock skew":     failedRun("kill", lostWriteBySkew("k", "kill")),
 		"crashed by itself":        restarted,
 		"in an earlier run":        failedRun("", lostWriteFinding("k", "")),
 		"No kill fault was active": failedRun("kill pause", lostWriteFinding("k", "pause")),
@@ -262,6 +264,22 @@ func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 		got := triage.Classify(InstancesInRun(res, []string{"kill"}))[0].Caveat()
 		if !strings.Contains(got, want) || (got == "") != (want == "") {
 			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func lostWriteBySkew(key, near string) harness.Finding {
+	f := lostWriteFinding(key, near)
+	f.Anomalies[0].Story = []string{cause.SkewPrefix + "The clock of n3 was ahead."}
+	return f
+}
+
+func TestExampleThatBlamesSkewStandsOnlyForAClockFault(t *testing.T) {
+	res := failedRun("clock power", lostWriteBySkew("skewed", "clock power"), lostWriteFinding("unsynced", "clock power"))
+	for name, want := range map[string]string{"lost-write under power": "unsynced", "lost-write under clock": "skewed"} {
+		triage := Triage{New: []string{name}}
+		if got := triage.Classify(InstancesInRun(res, nil))[0]; got.Key != want || got.Caveat() != "" {
+			t.Errorf("%s: got the key %s with the caveat %q, want %s without one", name, got.Key, got.Caveat(), want)
 		}
 	}
 }
