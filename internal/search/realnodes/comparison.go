@@ -266,9 +266,22 @@ func (c *baselineComparison) isRegression(name string) bool {
 // suspect, or nil. Such a suspect needs no proof of its own.
 func (c *baselineComparison) explainingRegression(s *suspect) *suspect {
 	for _, regression := range c.regressions() {
-		if s.answer() == hunt.Undecided && s.isProbablySameBug(regression) && !c.baselineHasShown(s) {
+		isSameBug := s.isProbablySameBug(regression) || c.recursInProofOf(s, regression)
+		if s.answer() == hunt.Undecided && isSameBug && !c.baselineHasShown(s) {
 			return regression
 		}
 	}
 	return nil
+}
+
+// recursInProofOf reports whether most of the replays that have proved a regression show a suspect
+// too.
+func (c *baselineComparison) recursInProofOf(s, regression *suspect) bool {
+	test := s.testWithID(c.bestTest(regression).id)
+	if test == nil {
+		return false
+	}
+
+	shown, missed := c.countRecurrences(s, test)
+	return shown >= 2 && shown > missed
 }

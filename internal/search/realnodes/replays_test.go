@@ -128,6 +128,36 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 	}
 }
 
+func TestFailureThatRecursInTheProofOfARegressionNeedsNoProof(t *testing.T) {
+	lostSet := staleSet
+	lostSet.Symptom = "lost-write"
+	for replaysWithLoss, want := range map[int]string{1: "", 2: "stale-read under kill"} {
+		p, stale := plannerWithSuspect("stale-read under kill", staleSet, "kill")
+		other := suspect{Sighting: lostSet, Run: stale.Run}
+		other.Group.Name = "lost-write under kill"
+		p.comparison.applyEntry(p, logEntry{Suspects: []suspect{other}})
+
+		// Three replays fail on this build, and seven pass on the baseline.
+		for i := range 10 {
+			r := stale.tests[0].round
+			o := runObservation{Test: r.testID(), Checks: []string{anyCheck}, Kinds: []string{"kill"}}
+			if r.OnBaseline = i >= 3; !r.OnBaseline {
+				o.Sightings = []observedAnomaly{staleSet}
+			}
+			if i < replaysWithLoss {
+				o.Sightings = append(o.Sightings, lostSet)
+			}
+			p.applyEntry(logEntry{Round: r, Observed: &o})
+		}
+
+		got := p.comparison.groupFor(p.comparison.suspects[1]).Comparison
+		if stale.answer() != hunt.Regression || got.Answer != hunt.Undecided || got.SameAs != want {
+			t.Errorf("with %d losses: got %s and %+v, want a regression, and the loss undecided with SameAs = %q",
+				replaysWithLoss, stale.answer(), got, want)
+		}
+	}
+}
+
 func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 	s := suspect{Sighting: staleSet, ClosestFault: "f3"}
 	s.Group.Name, s.Run.Test = "stale-read under kill", engine.Test{Workload: "set+unique", Time: time.Minute}
