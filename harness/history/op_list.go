@@ -9,8 +9,8 @@ import (
 // opsPerChunk is the number of operations from which an [opList] grows in chunks.
 const opsPerChunk = 4096
 
-// An opList collects an unknown number of operations. At its peak it needs twice their size. A slice
-// that grows by append leaves its earlier copies behind, and maps up to five times their size.
+// An opList collects an unknown number of operations. At its peak it needs twice their size. A
+// slice that grows by append leaves its earlier copies behind, and maps up to five times as much.
 type opList struct {
 	full [][]harness.Op
 	last []harness.Op
@@ -26,7 +26,7 @@ func (l *opList) add(op harness.Op) {
 	l.last = append(l.last, op)
 }
 
-// growFirstChunk makes room for factor times the present operations, unless there are several chunks.
+// growFirstChunk makes room for factor times the present operations, if there is only one chunk.
 func (l *opList) growFirstChunk(factor float64) {
 	if n := len(l.last); l.full == nil && factor > 1 {
 		l.last = slices.Grow(l.last, int(float64(n)*factor)-n)

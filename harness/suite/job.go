@@ -203,7 +203,7 @@ func parseNodeAddresses(list string) (harness.Cluster, error) {
 	return fixed.New(at), nil
 }
 
-// runsNamed counts the calls of uniqueRunName. A hunt can begin two replays in the same microsecond.
+// runsNamed counts the calls of uniqueRunName. Two replays can begin in the same microsecond.
 var runsNamed atomic.Int64
 
 // uniqueRunName returns a name that is unique among live runs on this machine: a timestamp, the

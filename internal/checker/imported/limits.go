@@ -25,8 +25,8 @@ type memoryLimits struct {
 	unknownSize int64 // for a pipe or a compressed file, whose operations the parser has to copy
 }
 
-// memoryLimits allows for checks of single keys, which need about two thirds of the estimate, unless
-// they have to copy the history for its initial values.
+// memoryLimits allows for checks of single keys, which need about two thirds of the estimate,
+// unless they have to copy the history for its initial values.
 func (o Options) memoryLimits(shape edn.Shape) memoryLimits {
 	available := min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
 	if shape == edn.SingleKeys && o.Initial == "" {

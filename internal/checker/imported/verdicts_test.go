@@ -71,7 +71,8 @@ func TestVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 			"3 0 invoke get", `4 0 ok get "siblings":[{`+a+`}]`, `5 0 invoke put "value":""`,
 			`6 0 ok put "value":""`, "7 0 invoke get", "8 0 ok get"), valid, "1 operation has an empty value"},
 		{
-			"or may never have been written", "register", jsonLines("1 0 invoke get", `2 0 ok get "siblings":[{"value":""}]`,
+			"or may never have been written", "register",
+			jsonLines("1 0 invoke get", `2 0 ok get "siblings":[{"value":""}]`,
 				"3 0 invoke put "+a, "4 0 ok put "+a, "5 0 invoke get", `6 0 ok get "siblings":[{`+a+`}]`),
 			valid, "1 operation has an empty value",
 		},

@@ -275,8 +275,10 @@ func lostWriteBySkew(key, near string) harness.Finding {
 }
 
 func TestExampleThatBlamesSkewStandsOnlyForAClockFault(t *testing.T) {
-	res := failedRun("clock power", lostWriteBySkew("skewed", "clock power"), lostWriteFinding("unsynced", "clock power"))
-	for name, want := range map[string]string{"lost-write under power": "unsynced", "lost-write under clock": "skewed"} {
+	const faults = "clock power"
+	res := failedRun(faults, lostWriteBySkew("skewed", faults), lostWriteFinding("unsynced", faults))
+	for kind, want := range map[string]string{"power": "unsynced", "clock": "skewed"} {
+		name := "lost-write under " + kind
 		triage := Triage{New: []string{name}}
 		if got := triage.Classify(InstancesInRun(res, nil))[0]; got.Key != want || got.Caveat() != "" {
 			t.Errorf("%s: got the key %s with the caveat %q, want %s without one", name, got.Key, got.Caveat(), want)
