@@ -61,8 +61,12 @@ func (c *baselineComparison) openSuspects() []*suspect {
 	urgency := map[*suspect]int{}
 	for _, s := range open {
 		urgency[s] = c.suspicionScore(s)
-		if c.deservesOvertime(s) {
+		switch {
+		case !c.deservesOvertime(s):
+		case s.foundByReplay && !c.keepsRecurring(s, 2):
 			urgency[s] += replaysMax
+		default: // it could make the hunt unknown, so what replays find by chance must not take its time
+			urgency[s] += 2 * replaysMax
 		}
 	}
 	slices.SortStableFunc(open, func(a, b *suspect) int {

@@ -59,6 +59,21 @@ func TestFailuresWithAnOldExplanationWaitForTheSearch(t *testing.T) {
 	}
 }
 
+func TestFailureOfTheSearchIsReplayedBeforeOneThatOnlyAReplayFound(t *testing.T) {
+	oldBug := staleSet
+	oldBug.Workload = "ttl"
+	baseline := runObservation{Sightings: []observedAnomaly{oldBug}}
+	p, searched := plannerWithSuspect("stale-read under kill in set", staleSet, "kill", baseline)
+
+	larger := suspect{Sighting: staleSet, Run: searched.Run, foundByReplay: true}
+	larger.Group.Name, larger.Sighting.Symptom, larger.Sighting.Size = "lost-write under kill in set", "lost-write", 5
+	p.comparison.addSuspect(p, larger)
+
+	if got := p.comparison.openSuspects()[0]; got != searched {
+		t.Errorf("got %s first, want %s, which would make the hunt unknown", got.Group.Name, searched.Group.Name)
+	}
+}
+
 func TestRecordedRunsWithOtherWorkloadsSayNothingAboutACrash(t *testing.T) {
 	crash := observedAnomaly{Symptom: "crash", Size: 1}
 	passed := func(workloads ...string) runObservation {
