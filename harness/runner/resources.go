@@ -21,7 +21,7 @@ const (
 	diskForReports = 32 << 20
 	// If all checkers take batches, memory grows only with the list of keys and with percentiles.
 	memoryForBatches = 160 << 20
-	memoryPerKey     = 90
+	memoryPerKey     = 80
 	memoryPerOp      = 16
 )
 
