@@ -5,6 +5,7 @@ import (
 	"io"
 	"os"
 	"os/exec"
+	"runtime"
 	"slices"
 	"strings"
 	"testing"
@@ -28,6 +29,7 @@ func TestHelperAttachesAndWaits(t *testing.T) {
 	mustSucceed(t, a.Start(ctx), a.Cut(ctx, "f1", links), a.Pause(ctx, "n2"), a.Kill(ctx, "n3"))
 	fmt.Println("faults are injected")
 	_, _ = io.Copy(io.Discard, os.Stdin) // until killed
+	runtime.KeepAlive(a)                 // or the garbage collector would close the file of its lease
 }
 
 // A containerState is the state of a container that a run must restore.
