@@ -15,6 +15,10 @@ import (
 
 // CoverageSummary summarizes which workloads and faults a hunt on real nodes has covered.
 func (p huntPage) CoverageSummary() string {
+	if p.Tally.Seeds == 0 && p.Tally.Operations == 0 { // a control run and its replays may have decided it
+		return "finished no run of the search"
+	}
+
 	var tried []string
 	for _, row := range p.Rows() {
 		if row.Runs > 0 && !strings.Contains(row.Name, "=") {

@@ -94,6 +94,16 @@ func TestHuntSaysWhatItLeftOut(t *testing.T) {
 		"limit: 1 MB", "followed up: n1 was slow; result: seed 7 was valid")
 }
 
+func TestHuntWithoutRunsOfTheSearchDoesNotCountOperations(t *testing.T) {
+	var r hunt.Result
+	r.Plan.Target = "db"
+	expectInOrder(t, r, "finished no run of the search")
+	expectNowhere(t, r, "0 successful operations")
+
+	r.Tally.Seeds = 1
+	expectInOrder(t, r, "tried 0 successful operations")
+}
+
 func TestNewFailureSaysWhetherTheStoreHasChanged(t *testing.T) {
 	for earlier, want := range map[string]string{"a": "late discovery", "b": "regression", "": ""} {
 		p := huntPage{hunt.Result{Plan: hunt.Plan{Image: "a", EarlierImage: earlier}}}
