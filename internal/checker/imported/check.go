@@ -85,7 +85,7 @@ func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Res
 	}
 	res := runner.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
-		coverage.downgradeIfUntested(&res)
+		coverage.qualifyValidResult(&res)
 	}
 	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.misconfigurationHints(m, res, h))
 	return res, h, nil

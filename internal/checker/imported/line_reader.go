@@ -75,6 +75,6 @@ func (r *normalizingReader) isSupersededReplicaRead(op *harness.Op) bool {
 
 // annotateResult adds what the reader has noticed to the result of the check.
 func (r *normalizingReader) annotateResult(o Options, res *harness.Result) {
-	r.coverage.downgradeIfUntested(res)
+	r.coverage.qualifyValidResult(res)
 	res.Reasons = slices.Concat(res.Reasons, r.in.Notes(), o.clockNotes(&r.clock), r.processes.Notes())
 }

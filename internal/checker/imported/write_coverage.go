@@ -121,20 +121,26 @@ func (b *readBackCoverage) showsWrite(op *harness.Op) bool {
 	})
 }
 
-// downgradeIfUntested makes a valid result unknown if no write was tested. For sets, lists and
-// counters, where every write remains visible, it also notes how many writes had no read after
-// them. For registers it notes empty values, whose loss would not show either.
-func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
-	if res.Verdict != harness.Valid {
-		return
+// qualifyValidResult adds to a valid result which losses of writes the check could not have seen.
+func (b *readBackCoverage) qualifyValidResult(res *harness.Result) {
+	if res.Verdict == harness.Valid {
+		b.warnOfEmptyValues(res)
+		b.downgradeIfUntested(res)
 	}
+}
 
+// warnOfEmptyValues notes the empty values of registers, whose loss would not show.
+func (b *readBackCoverage) warnOfEmptyValues(res *harness.Result) {
 	if b.emptyValues > 0 {
 		res.Reasons = append(res.Reasons, fmt.Sprintf("warning: %s an empty value or null, which the "+
 			"check cannot tell from a missing key; if your store can, record such a value as other text",
 			story.Count(b.emptyValues, "operation has", "operations have")))
 	}
+}
 
+// downgradeIfUntested makes a result unknown if no write was tested. For sets, lists and counters,
+// where every write remains visible, it also notes how many writes had no read after them.
+func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 	acked, covered := 0, 0
 	for _, k := range b.keys {
 		acked, covered = acked+k.acked, covered+k.ackedBeforeRead
