@@ -265,9 +265,13 @@ func (c *baselineComparison) isRegression(name string) bool {
 // explainingRegression returns a confirmed regression that is probably the same bug as an undecided
 // suspect, or nil. Such a suspect needs no proof of its own.
 func (c *baselineComparison) explainingRegression(s *suspect) *suspect {
+	if s.answer() != hunt.Undecided {
+		return nil
+	}
+
 	for _, regression := range c.regressions() {
 		isSameBug := s.isProbablySameBug(regression) || c.recursInProofOf(s, regression)
-		if s.answer() == hunt.Undecided && isSameBug && !c.baselineHasShown(s) {
+		if isSameBug && !c.baselineHasShown(s) {
 			return regression
 		}
 	}
