@@ -69,6 +69,8 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	}
 	if r.isPartOfSearch() && !a.cutOff && !e.Finding.Cut {
 		e.Finding.Record.AddGrid(a.Result, failures)
+	} else if len(e.Finding.Failures) > 0 { // a replay or a part of a run passes no cell, but can fail one
+		e.Finding.Record.AddGrid(harness.Result{Plan: a.Plan}, failures)
 	}
 	if r.Purpose == forStuckChange {
 		p.judgeStuckChange(&e, a)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -57,6 +58,32 @@ func TestAcceptedFailureHidesNoOtherWithItsSymptom(t *testing.T) {
 				t.Errorf("want %q, got %s: %+v\n%s", want, r.Verdict, r.Groups, out)
 			}
 		})
+	}
+}
+
+func TestGridShowsFailureThatOnlyAReplayHasFound(t *testing.T) {
+	for _, onBaseline := range []bool{false, true} {
+		kill := harness.FaultRecord{Fault: harness.Fault{ID: "f1", Kind: "kill"}}
+		kill.Evidence = harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
+		replay := round{Purpose: forComparison, OnBaseline: onBaseline, Test: engine.Test{Workload: "set+unique"}}
+
+		a := endedAttempt(replay, harness.Invalid, kill)
+		lost := harness.Anomaly{Kind: "lost-write", Near: []string{"f1"}}
+		a.Findings = []harness.Finding{
+			{Checker: "set lasting", Verdict: harness.Valid},
+			{Checker: "unique lasting", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost}},
+		}
+
+		h := &Hunt{planner: newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})}
+		e, _ := h.evaluateAttempt(a)
+
+		var want hunt.Grid
+		if !onBaseline {
+			want = hunt.Grid{"unique": {"kill": {Runs: 1, Failed: 1, Failures: []string{"lost-write under kill"}}}}
+		}
+		if got := e.Finding.Record.Grid; !reflect.DeepEqual(got, want) {
+			t.Errorf("on the baseline: %v: got %+v, want %+v", onBaseline, got, want)
+		}
 	}
 }
 
