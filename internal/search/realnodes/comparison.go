@@ -169,6 +169,9 @@ func (c *baselineComparison) decide(s *suspect, allHits int) {
 		now.Evidence += "; another run of the baseline has shown it"
 	case now.Answer == hunt.Undecided:
 		now.Evidence += story.With("; ", s.baselineObstacle)
+		if countAtLeast(e.baseline, 1) == 0 && c.resemblesOldFailure(s) {
+			now.Evidence += "; the baseline has shown the same anomaly in another test"
+		}
 	}
 
 	if s.hasEarlierReplays && len(e.current) > 0 {

@@ -69,6 +69,14 @@ func (c *baselineComparison) baselineHasShown(s *suspect) bool {
 	return countAtLeast(c.sizesInBaselineRuns(s), s.Sighting.minComparableSize()) > 0
 }
 
+// resemblesOldFailure reports whether a failure has only a few violations, and the baseline has
+// shown the same anomaly in some workload. One old bug usually affects several workloads, and
+// replays of each would use up the overtime.
+func (c *baselineComparison) resemblesOldFailure(s *suspect) bool {
+	return s.Sighting.Size < farMoreViolationsFactor && !s.Sighting.isDegradation() &&
+		slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn)
+}
+
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
 func (c *baselineComparison) baselineHasSymptom(matches func(symptom string) bool) bool {
 	return slices.ContainsFunc(c.baseline, func(o runObservation) bool { return o.hasSymptom(matches) })
@@ -118,6 +126,15 @@ func (c *baselineComparison) rarelyRecursInReplays(s *suspect) bool {
 	return misses >= 2
 }
 
+// totalRecurrences is [baselineComparison.countRecurrences] for all tests of a failure together.
+func (c *baselineComparison) totalRecurrences(s *suspect) (shown, missed int) {
+	for _, test := range s.tests {
+		shownInTest, missedInTest := c.countRecurrences(s, test)
+		shown, missed = shown+shownInTest, missed+missedInTest
+	}
+	return shown, missed
+}
+
 // keepsRecurring reports whether most replays of the current build have shown a failure, at least
 // so many times, and no replay of the baseline has.
 func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
@@ -130,39 +147,48 @@ func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
 
 // deservesOvertime reports whether a failure is replayed even after the end of the budget.
 func (c *baselineComparison) deservesOvertime(s *suspect) bool {
-	return s.answer() == hunt.Regression || c.keepsRecurring(s, 2) ||
-		!c.baselineHasShown(s) && !c.rarelyRecursInReplays(s)
+	switch {
+	case s.answer() == hunt.Regression, c.keepsRecurring(s, 2):
+		return true
+	case c.baselineHasShown(s), c.rarelyRecursInReplays(s):
+		return false
+	case c.resemblesOldFailure(s):
+		shown, missed := c.totalRecurrences(s)
+		return shown >= missed
+	}
+	return true
 }
 
 // blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That
-// is so if it keeps recurring, or if the search has found it and the time has ended before a replay
-// missed it.
+// is so if it keeps recurring, or if it needs a replay and the time has ended before one missed it.
 func (c *baselineComparison) blocksPassWhileUndecided(s *suspect) bool {
 	if c.baselineHasShown(s) {
 		return c.keepsRecurring(s, failingReplaysMin+1)
 	}
 
-	wasMissed := slices.ContainsFunc(s.tests, func(test *replayTest) bool {
-		_, missed := c.countRecurrences(s, test)
-		return missed > 0
-	})
+	_, missed := c.totalRecurrences(s)
 	ranOutOfTime := c.ended && len(c.regressions()) == 0 // a proven regression ends the hunt on purpose
-	return c.keepsRecurring(s, 2) || ranOutOfTime && !s.foundByReplay && !wasMissed
+	return c.keepsRecurring(s, 2) || ranOutOfTime && c.needsReplayToPass(s) && missed == 0
+}
+
+// needsReplayToPass reports whether the run that has discovered a failure is reason enough to
+// suspect a regression. A failure that a replay has found by chance, or that resembles an old
+// failure, must first recur.
+func (c *baselineComparison) needsReplayToPass(s *suspect) bool {
+	return !s.foundByReplay && !c.resemblesOldFailure(s)
 }
 
 // suspicionScore grows with each run of the current build that shows a failure. It falls with each
 // replay that does not, and if the baseline has ever shown the failure. It falls less if the
 // baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
 // only a replay has found it, or if correct stores have it too.
-func (c *baselineComparison) suspicionScore(s *suspect) (n int) {
+func (c *baselineComparison) suspicionScore(s *suspect) int {
 	if s.answer() == hunt.Regression {
 		return replaysMax
 	}
 
-	for _, test := range s.tests {
-		shown, missed := c.countRecurrences(s, test)
-		n += shown - missed
-	}
+	shown, missed := c.totalRecurrences(s)
+	n := shown - missed
 
 	switch {
 	case c.baselineHasShown(s):

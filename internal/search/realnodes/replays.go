@@ -63,9 +63,9 @@ func (c *baselineComparison) openSuspects() []*suspect {
 		urgency[s] = c.suspicionScore(s)
 		switch {
 		case !c.deservesOvertime(s):
-		case s.foundByReplay && !c.keepsRecurring(s, 2):
+		case !c.needsReplayToPass(s) && !c.keepsRecurring(s, 2):
 			urgency[s] += replaysMax
-		default: // it could make the hunt unknown, so what replays find by chance must not take its time
+		default: // it could make the hunt unknown, so the other failures must not take its time
 			urgency[s] += 2 * replaysMax
 		}
 	}

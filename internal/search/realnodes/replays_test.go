@@ -3,6 +3,7 @@ package realnodes
 import (
 	"fmt"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -60,10 +61,7 @@ func TestFailuresWithAnOldExplanationWaitForTheSearch(t *testing.T) {
 }
 
 func TestFailureOfTheSearchIsReplayedBeforeOneThatOnlyAReplayFound(t *testing.T) {
-	oldBug := staleSet
-	oldBug.Workload = "ttl"
-	baseline := runObservation{Sightings: []observedAnomaly{oldBug}}
-	p, searched := plannerWithSuspect("stale-read under kill in set", staleSet, "kill", baseline)
+	p, searched := plannerWithSuspect("stale-read under kill in set", staleSet, "kill")
 
 	larger := suspect{Sighting: staleSet, Run: searched.Run, foundByReplay: true}
 	larger.Group.Name, larger.Sighting.Symptom, larger.Sighting.Size = "lost-write under kill in set", "lost-write", 5
@@ -71,6 +69,41 @@ func TestFailureOfTheSearchIsReplayedBeforeOneThatOnlyAReplayFound(t *testing.T)
 
 	if got := p.comparison.openSuspects()[0]; got != searched {
 		t.Errorf("got %s first, want %s, which would make the hunt unknown", got.Group.Name, searched.Group.Name)
+	}
+}
+
+func TestFailureThatResemblesAnOldOneMustRecurToBeSuspected(t *testing.T) {
+	for name, c := range map[string]struct {
+		size                 int
+		oldSymptom, oldFault string
+		replays              []int
+		want                 hunt.Answer
+		getsOvertime         bool
+	}{
+		"not replayed":    {3, "stale-read", "kill", nil, hunt.Undecided, true},
+		"missed once":     {3, "stale-read", "kill", []int{0}, hunt.Undecided, false},
+		"recurred once":   {3, "stale-read", "kill", []int{2}, hunt.Undecided, true},
+		"recurred twice":  {3, "stale-read", "kill", []int{2, 4}, hunt.Suspected, true},
+		"many violations": {20, "stale-read", "kill", nil, hunt.Suspected, true},
+		"another anomaly": {3, "lost-write", "kill", nil, hunt.Suspected, true},
+		"another fault":   {3, "stale-read", "pause", nil, hunt.Suspected, true},
+	} {
+		seen := staleSet
+		seen.Size = c.size
+		old := observedAnomaly{Symptom: c.oldSymptom, Workload: "ttl", Possible: []string{c.oldFault}, Size: c.size}
+		baseline := runObservation{Sightings: []observedAnomaly{old}}
+
+		p, s := plannerWithSuspect("stale-read under kill in set", seen, "kill", baseline)
+		s.Replays[s.tests[0].id] = c.replays
+		p.applyEntry(logEntry{Entry: hunt.Entry{End: true}})
+
+		got, getsOvertime := p.comparison.groupFor(s).Comparison, p.comparison.deservesOvertime(s)
+		if got.Answer != c.want || getsOvertime != c.getsOvertime {
+			t.Errorf("%s: got %+v, overtime: %t; want %s, %t", name, got, getsOvertime, c.want, c.getsOvertime)
+		}
+		if got.Answer == hunt.Undecided && (!got.KeepsLastGood || !strings.Contains(got.Evidence, "same anomaly")) {
+			t.Errorf("%s: got %+v, want the reason, and the same baseline for the next hunt", name, got)
+		}
 	}
 }
 
