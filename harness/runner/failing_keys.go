@@ -142,15 +142,40 @@ func (f finalWriteProber) refusesSeveralKeys(ctx context.Context, workers []*wor
 // Otherwise it returns the error of the first node.
 func (f finalWriteProber) tryWriteOnEachNode(workers []*worker, op harness.Op) (refusal string) {
 	for _, w := range workers {
-		if f.opts.Workload.Terms.Contexts { // a store may refuse an old context as obsolete
-			read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: op.Key})
-			op.Context = read.Token
-		}
-		done, _ := w.sendUnrecorded(op)
-		if done.Error == "" {
+		nodeRefusal := f.repeatWrite(w, op)
+		if nodeRefusal == "" {
 			return ""
 		}
-		refusal = cmp.Or(refusal, done.Error)
+		refusal = cmp.Or(refusal, nodeRefusal)
 	}
 	return refusal
+}
+
+// repeatWrite sends a write that may already have taken effect, and returns its error or "". A
+// store may rightly refuse to delete a missing key. So if a delete fails, the key gets a value, and
+// the delete is sent again.
+func (f finalWriteProber) repeatWrite(w *worker, op harness.Op) (refusal string) {
+	refusal = f.writeWithFreshContext(w, op)
+	if refusal == "" || op.F != harness.Delete || f.newKeyWrite.F == "" {
+		return refusal
+	}
+
+	create := f.newKeyWrite
+	create.Key = op.Key
+	if refusal = f.writeWithFreshContext(w, create); refusal != "" {
+		return refusal
+	}
+	return f.writeWithFreshContext(w, op)
+}
+
+// writeWithFreshContext sends a write, and returns its error or "". If the store has contexts, it
+// reads the key first, because the store may refuse an old context as obsolete.
+func (f finalWriteProber) writeWithFreshContext(w *worker, op harness.Op) (refusal string) {
+	if f.opts.Workload.Terms.Contexts {
+		read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: op.Key})
+		op.Context = read.Token
+	}
+
+	done, _ := w.sendUnrecorded(op)
+	return done.Error
 }
