@@ -268,13 +268,13 @@ func (c *baselineComparison) isRegression(name string) bool {
 // explainingRegression returns a confirmed regression that is probably the same bug as an undecided
 // suspect, or nil. Such a suspect needs no proof of its own.
 func (c *baselineComparison) explainingRegression(s *suspect) *suspect {
-	if s.answer() != hunt.Undecided {
+	regressions := c.regressions()
+	if len(regressions) == 0 || s.answer() != hunt.Undecided || c.baselineHasShown(s) {
 		return nil
 	}
 
-	for _, regression := range c.regressions() {
-		isSameBug := s.isProbablySameBug(regression) || c.recursInProofOf(s, regression)
-		if isSameBug && !c.baselineHasShown(s) {
+	for _, regression := range regressions {
+		if s.isProbablySameBug(regression) || c.recursInProofOf(s, regression) {
 			return regression
 		}
 	}

@@ -74,7 +74,13 @@ func (c *baselineComparison) baselineHasShown(s *suspect) bool {
 // replays of each would use up the overtime.
 func (c *baselineComparison) resemblesOldFailure(s *suspect) bool {
 	return s.Sighting.Size < farMoreViolationsFactor && !s.Sighting.isDegradation() &&
-		slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn)
+		c.baselineHasShownInAnyWorkload(s)
+}
+
+// baselineHasShownInAnyWorkload reports whether a run of the baseline had the failure's anomaly,
+// possibly in another workload.
+func (c *baselineComparison) baselineHasShownInAnyWorkload(s *suspect) bool {
+	return slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn)
 }
 
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
@@ -194,7 +200,7 @@ func (c *baselineComparison) suspicionScore(s *suspect) int {
 	case c.baselineHasShown(s):
 		return n - 2
 	case s.needsSpontaneousCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
-		slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn):
+		c.baselineHasShownInAnyWorkload(s):
 		n--
 	}
 	return n + s.foundAgain

@@ -70,7 +70,7 @@ type regressionCheck struct {
 	triage failure.Triage
 
 	knownMatch        string // a known failure that matches the same anomaly as the case's failure
-	hits              int    // the runs that have shown either the rival or the case's failure
+	hits              int    // the runs that have shown either knownMatch or the case's failure
 	passedControlRuns int    // runs without faults that have passed
 
 	// For a crash: the name of a different new crash, and the number of runs that had such a crash.
@@ -117,8 +117,8 @@ func (v *regressionCheck) conclude(verdict harness.Verdict, why string) Verdict 
 // runOnce makes the n-th run, and reports whether that decides the test.
 func (v *regressionCheck) runOnce(ctx context.Context, n int) (decided bool, err error) {
 	res, shows, err := v.run.RunUntilConclusive(ctx, v.c)
-	own, rival := v.c.attributeAnomalies(res, v.triage.Known)
-	keep := v.recordOtherFailures(res, own || rival != "")
+	own, knownMatch := v.c.attributeAnomalies(res, v.triage.Known)
+	keep := v.recordOtherFailures(res, own || knownMatch != "")
 	switch {
 	case err != nil:
 		v.Dir = res.Dir
@@ -127,8 +127,8 @@ func (v *regressionCheck) runOnce(ctx context.Context, n int) (decided bool, err
 		v.Dir = res.Dir
 		v.conclude(harness.Invalid, fmt.Sprintf("it failed in run %d", n))
 		return true, nil
-	case shows && rival != "":
-		v.Dir, v.knownMatch = res.Dir, rival
+	case shows && knownMatch != "":
+		v.Dir, v.knownMatch = res.Dir, knownMatch
 		v.hits++
 		return v.compareWithControl(ctx, n)
 	case !keep:
@@ -163,9 +163,9 @@ func (v *regressionCheck) recordOtherFailures(res harness.Result, shows bool) (i
 
 // attributeAnomalies decides which failure explains the anomalies of a run that have the case's
 // symptom. own is true if one of those anomalies matches no other known failure, and so counts as
-// the case's failure. Otherwise rival is the known failure that matches an anomaly from the case's
-// own checker, if there is such an anomaly.
-func (c Case) attributeAnomalies(res harness.Result, known failure.Known) (own bool, rival string) {
+// the case's failure. Otherwise knownMatch is the known failure that matches an anomaly from the
+// case's own checker, if there is such an anomaly.
+func (c Case) attributeAnomalies(res harness.Result, known failure.Known) (own bool, knownMatch string) {
 	others := slices.DeleteFunc(known.Names(), func(name string) bool { return c.isListedAs(name, known) })
 	for _, in := range c.matchingInstances(res) {
 		name := in.Among(others)
@@ -173,10 +173,10 @@ func (c Case) attributeAnomalies(res harness.Result, known failure.Known) (own b
 			return true, ""
 		}
 		if c.Checker == "" || c.Checker == in.Checker {
-			rival = name
+			knownMatch = name
 		}
 	}
-	return false, rival
+	return false, knownMatch
 }
 
 // isListedAs reports whether a name in the list of known failures refers to the case's own failure,
@@ -193,14 +193,14 @@ func (c Case) isListedAs(name string, known failure.Known) bool {
 }
 
 // compareWithControl is called when the n-th run has an anomaly that could be either the case's
-// failure or the known failure v.rival. compareWithControl makes control runs with fewer faults to
-// distinguish the two failures, and reports whether the control runs decide the test.
+// failure or the known failure v.knownMatch. compareWithControl makes control runs with fewer
+// faults to distinguish the two failures, and reports whether the control runs decide the test.
 func (v *regressionCheck) compareWithControl(ctx context.Context, n int) (decided bool, err error) {
 	control := v.c
 	control.Earlier = nil
 	control.Claims = nil // some claims are checked only under faults that the control run lacks
 
-	if len(failure.Parse(v.knownMatch).Kinds) > 0 { // the rival cannot occur without its faults
+	if len(failure.Parse(v.knownMatch).Kinds) > 0 { // the known failure cannot occur without its faults
 		control.Run = v.c.WithOnlyKinds(v.c.faultKinds())
 		res, shows, err := v.run.RunUntilConclusive(ctx, control)
 		if own, _ := control.attributeAnomalies(res, v.triage.Known); shows && own {
