@@ -162,7 +162,7 @@ coverage: go ## show which faults and workloads the runs in RESULTS have combine
 
 .PHONY: test-docker
 test-docker: go ## test the Docker backend itself: containers, faults and cleanup
-	@$(docker_test) ./harness/cluster/docker
+	@$(docker_test) -parallel 3 ./harness/cluster/docker
 
 .PHONY: test-end-to-end
 test-end-to-end: go ## test the installed command on small stores; needs Docker on Linux

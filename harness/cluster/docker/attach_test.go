@@ -149,6 +149,7 @@ func quietContainers(_ int, s *containerSpec) {
 // The test runs outside a checkout, so the shaper must be built from the test binary's source
 // tree.
 func TestAttachedClusterConforms(t *testing.T) {
+	t.Parallel()
 	f := newAttachFixture(t)
 	a := f.attach(f.startContainers(4, func(_ int, s *containerSpec) {
 		// Neither a restart policy nor a custom stop signal may interfere with kills.
@@ -191,6 +192,7 @@ func expectOpen(t *testing.T, a *Attached, when string, cut ...harness.Link) {
 // Two nodes restart with each other's addresses. Blocked links must follow the nodes, and clients
 // must reach them at their new published ports.
 func TestPartitionsFollowNodesThatSwapAddresses(t *testing.T) {
+	t.Parallel()
 	f := newAttachFixture(t)
 	names := f.startContainers(3, func(i int, s *containerSpec) {
 		quietContainers(i, s)
@@ -271,6 +273,7 @@ func TestSecondRunOnANodeIsRefused(t *testing.T) {
 }
 
 func TestClientsReachNodesByARelay(t *testing.T) {
+	t.Parallel()
 	l := newAttachFixture(t)
 	a := l.attach(l.startContainers(2, quietContainers)...)
 	a.cluster.forceRelay = true
@@ -309,6 +312,7 @@ func TestClientsReachNodesByARelay(t *testing.T) {
 // another is dead from before the partition until after it. Packet delay and capture must continue
 // across the restart.
 func TestPartitionsAndKillsOfAttachedNodesAreVerified(t *testing.T) {
+	t.Parallel()
 	af := newAttachFixture(t)
 	a, err := Attach(t.Context(), Attachment{
 		Run: runName(t), At: af.startContainers(4, nil), Capture: "udp and src host n2", Logger: logger(t),

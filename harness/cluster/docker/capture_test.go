@@ -80,6 +80,7 @@ func countPacketsByPort(packets [][]byte, port uint16) (of, others int) {
 }
 
 func TestCaptureHasThePacketsOfEveryNode(t *testing.T) {
+	t.Parallel()
 	needEngine(t)
 	run := runName(t)
 	o := chatterOptions(t, run)

@@ -79,6 +79,7 @@ func runInDataDir(t *testing.T, c *Cluster, n harness.NodeID, script string) str
 
 // The image runs as an ordinary user, and ships a file in its data directory.
 func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
+	t.Parallel()
 	needEngine(t)
 	ctx, o := t.Context(), quietOptions(t, runName(t))
 	cli, err := connectEngine(ctx)
@@ -142,6 +143,7 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 }
 
 func TestDataOfAttachedContainersIsProtected(t *testing.T) {
+	t.Parallel()
 	a := newAttachFixture(t)
 	names, ctx := a.startContainers(3, nil), t.Context()
 	attach := func(dir string) (*Attached, error) {

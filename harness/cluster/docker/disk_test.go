@@ -39,6 +39,7 @@ func lastSync(c harness.Cluster, n harness.NodeID) (took time.Duration, how stri
 }
 
 func TestDiskFaultsArePerNodeAndSurviveRestart(t *testing.T) {
+	t.Parallel()
 	needEngine(t)
 	o := quietOptions(t, runName(t))
 	o.Nodes = 2

@@ -20,6 +20,9 @@ import (
 )
 
 // needEngine skips tests that need a real engine, unless they were asked for.
+//
+// Such tests mostly wait, so the long ones are parallel. A test must stay serial if it measures
+// time, or looks at what a dead run has left: any other cluster that starts removes those objects.
 func needEngine(t *testing.T) {
 	t.Helper()
 	if os.Getenv("CARTWHEEL_DOCKER") != "1" {
@@ -115,6 +118,7 @@ func leftoversOf(t *testing.T, run string) inventory {
 }
 
 func TestClusterConforms(t *testing.T) {
+	t.Parallel()
 	needEngine(t)
 	run := runName(t)
 	clustertest.Run(t, func() harness.Cluster {
@@ -184,6 +188,7 @@ func TestStoreIsUnprivilegedAndWritesOnlyToItsVolume(t *testing.T) {
 }
 
 func TestClientsReachPartitionedNodesButNotPausedOnes(t *testing.T) {
+	t.Parallel()
 	needEngine(t)
 	c := startCluster(t, quietOptions(t, runName(t)))
 	if err := c.Cut(t.Context(), "f1", clustertest.AllLinks(c.Nodes())); err != nil {
