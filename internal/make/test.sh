@@ -6,13 +6,13 @@
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
 commands="./harness/cmd/cartwheel ./harness/cluster/k8s/..."
 long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest
-	./internal/checker/property $commands"
+	./internal/checker/property ./internal/checker/imported ./harness/compat ./harness/guide $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
 # harness/cluster/sim, harness/runner, and "make test-ties").
 no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./store/crdt
 	./harness/generator/... ./nemesis/grudge ./nemesis/schedule ./harness/lab/paper
-	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... $long"
+	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... ./internal/lint $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
 slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/cartwheel
 	./internal/target/thirdparty ./store/storage ./internal/search/realnodes"
@@ -75,7 +75,8 @@ race)
 		packages=$(all_except $no_race $slow_race $plain)
 		packages="-short $(concurrent $packages)"
 	else
-		plain=$long packages=$(all_except $no_race)
+		# The simulated hunts of realnodes are not built with the race detector.
+		plain="$long ./internal/search/realnodes" packages=$(all_except $no_race)
 	fi
 	status=0
 	use_image_flags

@@ -1,3 +1,7 @@
+// These thousands of hunts run in one goroutine, so the race detector would only slow them down.
+
+//go:build !race
+
 package realnodes
 
 import (
