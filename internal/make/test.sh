@@ -75,13 +75,16 @@ race)
 		packages=$(all_except $no_race $slow_race $plain)
 		packages="-short $(concurrent $packages)"
 	else
-		# The simulated hunts of realnodes are not built with the race detector.
-		plain="$long ./internal/search/realnodes" packages=$(all_except $no_race)
+		plain=$long packages=$(all_except $no_race)
 	fi
 	status=0
 	use_image_flags
 	CGO_ENABLED=${2:+1} go test ${2:-} -vet=off -timeout 15m $packages || status=$?
 	go test -vet=off -timeout 15m $plain || status=$?
+	if [ -z "${SHORT:-}" ]; then
+		# The simulated hunts are not built with the race detector.
+		go test -vet=off -run TestSimulatedHunts ./internal/search/realnodes || status=$?
+	fi
 	exit $status
 	;;
 golden)
