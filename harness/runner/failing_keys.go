@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
 )
@@ -24,18 +25,17 @@ const (
 )
 
 // failsPersistently reports whether a request keeps failing until the store has had time to
-// recover, while a control request keeps succeeding. send reports whether a request was served.
-func (f finalWriteProber) failsPersistently(
-	ctx context.Context, request, control harness.Op, send func(harness.Op) bool,
-) bool {
+// recover, while a control request keeps succeeding. Each function sends its request, and reports
+// whether the store has served it.
+func (f finalWriteProber) failsPersistently(ctx context.Context, sendRequest, sendControl func() bool) bool {
 	for !f.hadTimeToRecover() {
-		if send(request) || !send(control) || !ctxtime.Sleep(ctx, rereadPause) {
+		if sendRequest() || !sendControl() || !ctxtime.Sleep(ctx, rereadPause) {
 			return false
 		}
 	}
 
 	for range keyFailuresMin {
-		if send(request) || !send(control) || ctx.Err() != nil {
+		if sendRequest() || !sendControl() || ctx.Err() != nil {
 			return false
 		}
 	}
@@ -60,7 +60,7 @@ func (f finalWriteProber) confirmUnreadableKey(
 			done, _ := w.sendUnrecorded(op)
 			return done.Kind == harness.OK
 		}
-		if !f.failsPersistently(ctx, read(0), read(1), send) {
+		if !f.failsPersistently(ctx, func() bool { return send(read(0)) }, func() bool { return send(read(1)) }) {
 			return nodestate.Report{}
 		}
 		return nodestate.Report{UnreadableKey: failed.Key}
@@ -85,57 +85,134 @@ func (f finalWriteProber) retryRefusedWrites(
 	}
 	workers := slices.Concat(writers, others)
 
-	refused := f.loadWriters.FirstRefused(repeatCandidatesMax)
-	for i, write := range refused {
-		refusal := f.tryWriteOnEachNode(workers, write)
+	refused, refusal := f.skipServedWrites(ctx, workers, f.loadWriters.FirstRefused(repeatCandidatesMax))
+	if len(refused) == 0 {
+		return nil
+	}
+
+	several := f.refusesSeveralKeys(ctx, workers, refused)
+	if !several { // the store may have recovered during that search
+		if refused, refusal = f.skipServedWrites(ctx, workers, refused); len(refused) == 0 {
+			return nil
+		}
+	}
+	return map[harness.NodeID]nodestate.Report{
+		workers[0].node: {RefusedKey: refused[0].Key, Error: refusal, RefusesSeveralKeys: several},
+	}
+}
+
+// skipServedWrites repeats writes until it finds one that no node takes within the time to recover.
+// It returns the writes from that one on, and the error of that write.
+func (f finalWriteProber) skipServedWrites(
+	ctx context.Context, workers []*worker, writes []harness.Op,
+) (rest []harness.Op, refusal string) {
+	for i, write := range writes {
+		refusal = f.tryWriteOnEachNode(workers, write)
 		for refusal != "" && f.now() < f.recoveryDeadline() && ctxtime.Sleep(ctx, rereadPause) {
 			refusal = f.tryWriteOnEachNode(workers, write)
 		}
-		if refusal == "" || ctx.Err() != nil {
-			continue
+		if refusal != "" && ctx.Err() == nil {
+			return writes[i:], refusal
 		}
-
-		report := nodestate.Report{RefusedKey: write.Key, Error: refusal}
-		report.RefusesSeveralKeys = f.refusesSeveralKeys(ctx, workers, refused[i:])
-		return map[harness.NodeID]nodestate.Report{workers[0].node: report}
 	}
-	return nil
+	return nil, ""
 }
 
-// refusesSeveralKeys reports whether the store refuses the writes of two keys for good. It tries
-// the refused writes, and new keys that sort next to the first of them.
+// refusesSeveralKeys reports whether the store refuses the writes of two keys for good.
 func (f finalWriteProber) refusesSeveralKeys(ctx context.Context, workers []*worker, refused []harness.Op) bool {
 	if f.newKeyWrite.F == "" {
 		return false
-	}
-	// A store may rightly refuse to add to a set or a list that is full.
-	suspects := slices.DeleteFunc(slices.Clone(refused), func(op harness.Op) bool {
-		return op.F != harness.Put && op.F != harness.CAS && op.F != harness.Delete
-	})
-	var controls []harness.Op
-	for i := range refusalProbeKeysMax {
-		suspect, control := f.newKeyWrite, f.newKeyWrite
-		suspect.Key, control.Key = fmt.Sprintf("%s-s%d", refused[0].Key, i), fmt.Sprintf("%s-c%d", f.newKeyWrite.Key, i)
-		suspects, controls = append(suspects, suspect), append(controls, control)
 	}
 
 	// Writes that time out would make the search take minutes.
 	ctx, cancel := context.WithTimeout(ctx, f.opts.ConvergeLimit+f.opts.FinalLimit)
 	defer cancel()
-	send := func(op harness.Op) bool { return f.tryWriteOnEachNode(workers, op) == "" }
-	controls = append(f.loadWriters.LastAcknowledged(), controls...)
-	served := slices.IndexFunc(controls, func(op harness.Op) bool { return ctx.Err() == nil && send(op) })
+	send := func(op harness.Op) bool { return ctx.Err() == nil && f.tryWriteOnEachNode(workers, op) == "" }
+
+	sendControl, refusesOverwrites := f.chooseControlWrite(send)
+	if sendControl == nil {
+		return false
+	}
+	// Such a store rightly refuses to repeat a put that took effect without an acknowledgement.
+	hasImmutableValues := refusesOverwrites && !f.loadWriters.HasOverwrittenValue()
 
 	found := 0
-	for _, suspect := range suspects {
-		if served < 0 || found == 2 || ctx.Err() != nil {
+	for _, suspect := range f.suspectWrites(refused) {
+		if found == 2 || ctx.Err() != nil {
 			break
 		}
-		if f.failsPersistently(ctx, suspect, controls[served], send) {
+		if hasImmutableValues && suspect.F == harness.Put && mayHaveValue(workers[0], suspect.Key) {
+			continue
+		}
+		if f.failsPersistently(ctx, func() bool { return send(suspect) }, sendControl) {
 			found++
 		}
 	}
 	return found == 2
+}
+
+// suspectWrites returns the refused writes, and writes of new keys that sort next to the first one.
+func (f finalWriteProber) suspectWrites(refused []harness.Op) []harness.Op {
+	// A store may rightly refuse to add to a set or a list that is full.
+	suspects := slices.DeleteFunc(slices.Clone(refused), func(op harness.Op) bool {
+		return op.F != harness.Put && op.F != harness.CAS && op.F != harness.Delete
+	})
+
+	first := refused[0]
+	for i := range refusalProbeKeysMax {
+		suspect := f.newKeyWrite
+		if first.F == harness.Delete && i%2 == 1 { // the store may refuse only deletes
+			suspect = harness.Op{F: harness.Delete, Request: first.Request}
+		}
+		suspect.Key = fmt.Sprintf("%s-s%d", first.Key, i)
+		suspects = append(suspects, suspect)
+	}
+	return suspects
+}
+
+// chooseControlWrite returns a function that sends a write which the store takes, or nil if there
+// is no such write. The function keeps to one key, because a new key may belong to a broken shard.
+// It writes a new key each time only if the store refuses to write a key twice.
+func (f finalWriteProber) chooseControlWrite(
+	send func(harness.Op) bool,
+) (sendControl func() bool, refusesOverwrites bool) {
+	keys := 0
+	newKeyWrite := func() harness.Op {
+		op := f.newKeyWrite
+		op.Key += fmt.Sprintf("-c%d", keys)
+		keys++
+		return op
+	}
+
+	for range repeatCandidatesMax {
+		op := newKeyWrite()
+		if !send(op) {
+			continue
+		}
+		if send(op) {
+			return func() bool { return send(op) }, false
+		}
+		refusesOverwrites = true
+	}
+	if refusesOverwrites {
+		return func() bool { return send(newKeyWrite()) }, true
+	}
+
+	// Most new keys are refused, so a key of the load is likelier to take writes.
+	candidates := f.loadWriters.LastAcknowledged()
+	for keys < refusalProbeKeysMax {
+		candidates = append(candidates, newKeyWrite())
+	}
+	if served := slices.IndexFunc(candidates, send); served >= 0 {
+		return func() bool { return send(candidates[served]) }, false
+	}
+	return nil, false
+}
+
+// mayHaveValue reports whether a read of a key fails or returns a value.
+func mayHaveValue(w *worker, key string) bool {
+	read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: key})
+	return read.Kind != harness.OK || len(index.Live(read.Siblings)) > 0
 }
 
 // tryWriteOnEachNode sends a write through each worker until a node serves it, and then returns "".

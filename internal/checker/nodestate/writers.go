@@ -81,6 +81,29 @@ func (w WriteOutcomes) LastAcknowledged() (writes []harness.Op) {
 	return writes
 }
 
+// HasOverwrittenValue reports whether the store has acknowledged two writes of a key whose value
+// cannot have been deleted or have expired.
+func (w WriteOutcomes) HasOverwrittenValue() bool {
+	for lines := range w.history.Batches() {
+		acked, mayBeRemoved := make(map[string]int), make(map[string]bool)
+		for r := range batch.Of(lines).Requests().All() {
+			switch {
+			case r.Inv.F == harness.Delete || r.Inv.HasTTL:
+				mayBeRemoved[r.Inv.Key] = true
+			case isAcknowledged(r) && (r.Inv.F == harness.Put || r.Inv.F == harness.CAS):
+				acked[r.Inv.Key]++
+			}
+		}
+
+		for key, writes := range acked {
+			if writes > 1 && !mayBeRemoved[key] {
+				return true
+			}
+		}
+	}
+	return false
+}
+
 // NodesAckingSince returns the nodes whose last write was sent at or after a time, and
 // acknowledged.
 func (w WriteOutcomes) NodesAckingSince(at time.Duration) []harness.NodeID {
@@ -253,19 +276,19 @@ func (w WriteOutcomes) FirstRefused(n int) (writes []harness.Op) {
 }
 
 // TemplateWriteForNewKeys returns an acknowledged write of a history that would also be valid for a
-// new key. It prefers a write without a condition. Workloads that have only transactions or custom
-// functions have no such write.
+// new key. It prefers a put, which a delete can undo, and then any write without a condition.
+// Workloads that have only transactions or custom functions have no such write.
 func TemplateWriteForNewKeys(h []harness.Op) (write harness.Op, found bool) {
 	for _, op := range h {
 		plain := op.F == harness.Put || op.F == harness.Add || op.F == harness.Append
-		if op.Process < 0 || op.Kind != harness.OK || !plain && op.Action != harness.PutIfAbsent {
+		if op.Process < 0 || op.Kind != harness.OK || !plain && (found || op.Action != harness.PutIfAbsent) {
 			continue
 		}
 		write, found = harness.Op{
 			F: op.F, Key: op.Key, Value: op.Value, Action: op.Action, Element: op.Element,
 			Request: op.Request,
 		}, true
-		if plain {
+		if op.F == harness.Put {
 			break
 		}
 	}

@@ -130,6 +130,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 	rc.downBeforeFaults = len(faults) > 0 && wasted[faults[0].Fault.ID] != timeSpan{}
 	summary := rc.check()
 	rc.warnOfFailingFunctions()
+	rc.warnOfFunctionsThatStopped()
 	if l.model != harness.Linearizable && l.model != harness.StrictSerializable {
 		rc.warnOfNeverWritableNodes()
 	}

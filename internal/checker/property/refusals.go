@@ -175,6 +175,43 @@ func (rc *recoveryCheck) warnOfNeverWritableNodes() {
 	}
 }
 
+// trailingFailuresMin is how many of a node's last calls of a function must fail outside faults to
+// cause a warning.
+const trailingFailuresMin = 8
+
+// warnOfFunctionsThatStopped warns of nodes that stopped taking one kind of write, such as deletes,
+// while they still take other kinds.
+func (rc *recoveryCheck) warnOfFunctionsThatStopped() {
+	for _, n := range rc.writers.Nodes() {
+		failures := make(map[string]int)     // by function that has succeeded: its failures since then
+		lastError := make(map[string]string) // by function
+		for r := range rc.writers.WritesThrough(n).All() {
+			switch _, hasSucceeded := failures[r.Inv.Function]; {
+			case r.Done.Kind == harness.OK:
+				failures[r.Inv.Function] = 0
+			case hasSucceeded && rc.writers.IsOutsideFaults(r):
+				failures[r.Inv.Function]++
+				lastError[r.Inv.Function] = r.Done.Error
+			}
+		}
+
+		for _, function := range slices.Sorted(maps.Keys(lastError)) {
+			if failures[function] < trailingFailuresMin {
+				continue
+			}
+			// If these are most of the failures, the node may have stopped taking all writes.
+			sinceAnyAck := rc.writers.FailedSinceLastAck(n).Where(func(r batch.Request) bool {
+				return r.Inv.Function == function
+			})
+			if sinceAnyAck.Count() < failures[function]/2 {
+				rc.warnings = append(rc.warnings, fmt.Sprintf("the last %d calls of %s through %s failed (%q), "+
+					"although that node took other writes: look at its log",
+					failures[function], function, n, plaintext.Truncate(lastError[function], quotedErrorLenMax)))
+			}
+		}
+	}
+}
+
 // failedCallsMin is how many calls of a function must fail outside faults to cause a warning.
 const failedCallsMin = 3
 
