@@ -1,6 +1,7 @@
 package checker
 
 import (
+	"cmp"
 	"context"
 
 	"cartwheel/harness"
@@ -70,6 +71,7 @@ func (s finalReadsChecker) finalReadsAsGets(h []harness.Op) []harness.Op {
 				busy--
 			}
 			op.F, op.Process, op.State = harness.Get, open[read], ""
+			op.Phase = cmp.Or(op.Phase, harness.Final)
 			if op.Kind == harness.Info {
 				op.Kind = harness.Fail // a read has no effect, so indeterminate equals failed
 			}

@@ -24,7 +24,7 @@ type checkerEntry struct {
 // checkerTable lists the checkers. The checkers of a model run in this order.
 var checkerTable = []checkerEntry{
 	{"register", "register cas-register", register.Register, "gets and puts or compare-and-sets"},
-	{"set", "set", datatype.Set, "adds of unique elements, and gets"},
+	{"set", "set", datatype.ConvergentSet, "adds of unique elements, and gets"},
 	{"contents", "", newContentsChecker, "adds and removes of unique elements, and gets"},
 	{"tally", "counter", datatype.StoreCounter, "adds of numbers, and gets"},
 	{"eventual-counter", "eventual-counter", newEventualCounterChecker, "adds of numbers, and final reads"},

@@ -37,14 +37,19 @@ const (
 // it. It is lost if a later read lacks it and no read after that returns it again. If it does
 // reappear, the read was stale, which is only counted. These are the rules of Jepsen's set-full
 // checker.
-func Set() harness.Checker { return batch.NewChecker("set", checkSets) }
+func Set() harness.Checker { return batch.NewChecker("set", setOptions{}.check) }
 
 // FreshSet is [Set] for stores that guarantee linearizable sets: a stale read is a violation too.
-func FreshSet() harness.Checker {
-	return batch.NewChecker("set", func(ctx context.Context, h *batch.History) harness.Finding {
-		return checkSetsWith(ctx, h, true)
-	})
+func FreshSet() harness.Checker { return batch.NewChecker("set", setOptions{fresh: true}.check) }
+
+// ConvergentSet is [Set] for histories whose convergence no other checker verifies. An acknowledged
+// element is also lost if a node's last read in phase [harness.Final] lacks it.
+func ConvergentSet() harness.Checker {
+	return batch.NewChecker("set", setOptions{convergent: true}.check)
 }
+
+// setOptions select the further rules of [FreshSet] and [ConvergentSet].
+type setOptions struct{ fresh, convergent bool }
 
 // A collection is a key that holds elements.
 type collection struct {
@@ -136,11 +141,7 @@ func concatLiveItems(siblings []harness.Sibling) []string {
 	return all
 }
 
-func checkSets(ctx context.Context, h *batch.History) harness.Finding {
-	return checkSetsWith(ctx, h, false)
-}
-
-func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Finding {
+func (o setOptions) check(ctx context.Context, h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, LostElement, PhantomElement, FutureElement, StaleSet)
 	figures := map[string]float64{
 		"attempted": 0, "acknowledged": 0, "reads": 0, "stable": 0,
@@ -149,7 +150,7 @@ func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Fi
 
 	keys, removes, err := forEachCollection(ctx, h, harness.Add, func(c *collection) {
 		c.checkPhantomAndFuture(found)
-		c.classifyElements(found, figures, fresh)
+		c.classifyElements(found, figures, o)
 	})
 	if err != nil {
 		return finding.Unknown("%v", err)
@@ -166,9 +167,12 @@ func checkSetsWith(ctx context.Context, h *batch.History, fresh bool) harness.Fi
 		)
 	}
 
-	found.Among(int(figures["attempted"]))
-	return found.Finding(fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s", figures["attempted"],
-		figures["acknowledged"], figures["reads"], story.Count(keys, "key", "keys")), doubts, figures)
+	checked := fmt.Sprintf("%.0f adds, %.0f acknowledged, in %.0f reads of %s", figures["attempted"],
+		figures["acknowledged"], figures["reads"], story.Count(keys, "key", "keys"))
+	if stale := int(figures["stale"]); stale > 0 && !o.fresh {
+		checked += "; stale reads missed " + story.Count(stale, "element", "elements")
+	}
+	return found.Among(int(figures["attempted"])).Finding(checked, doubts, figures)
 }
 
 // checkPhantomAndFuture reports elements that a read returned before they were added, or that were
@@ -211,13 +215,18 @@ func (c *collection) explainUnexpectedElement(r collectionRead, e, why string, m
 }
 
 // classifyElements classifies each element as stable, stale, lost or never read.
-func (c *collection) classifyElements(found *finding.Collector, figures map[string]float64, fresh bool) {
+func (c *collection) classifyElements(found *finding.Collector, figures map[string]float64, o setOptions) {
 	figures["reads"] += float64(len(c.reads))
 	shown := map[string][]int{} // positions of the reads that returned each element
 	for i, r := range c.reads {
 		for _, e := range slices.Compact(slices.Sorted(slices.Values(r.items))) {
 			shown[e] = append(shown[e], i)
 		}
+	}
+
+	var finalReads []int
+	if o.convergent {
+		finalReads = c.lastFinalReads()
 	}
 
 	for _, e := range slices.Sorted(maps.Keys(c.adds)) {
@@ -235,11 +244,23 @@ func (c *collection) classifyElements(found *finding.Collector, figures map[stri
 		}
 
 		present, absent, lacking := c.summarizeElementReads(shown[e], known)
+		lackingFinal := slices.IndexFunc(finalReads, func(i int) bool {
+			_, isShown := slices.BinarySearch(shown[e], i)
+			return !isShown && c.reads[i].Inv.Time > a.AckedAt()
+		})
+
 		switch {
 		case absent > present:
 			figures["lost"]++
 			found.Add(LostElement, 0, func() harness.Anomaly {
 				return c.explainLost(e, a, present, absent, lacking)
+			})
+		case lackingFinal >= 0:
+			figures["lost"]++
+			found.Add(LostElement, 0, func() harness.Anomaly {
+				r := c.reads[finalReads[lackingFinal]]
+				return c.explainWrongMembership(r, "lacked", a, fmt.Sprintf(
+					"although it was the final read of %s, and %s had been acknowledged", r.Inv.Node, story.Op(*a.Inv)))
 			})
 		case present < 0:
 			figures["never_read"]++
@@ -248,13 +269,24 @@ func (c *collection) classifyElements(found *finding.Collector, figures map[stri
 			if lacking > 0 {
 				figures["stale"]++
 			}
-			if lacking > 0 && fresh {
+			if lacking > 0 && o.fresh {
 				found.Add(StaleSet, 0, func() harness.Anomaly {
 					return c.explainStale(c.reads[absent], e, a, known)
 				})
 			}
 		}
 	}
+}
+
+// lastFinalReads returns the sorted positions of each node's last read in the final phase.
+func (c *collection) lastFinalReads() []int {
+	last := make(map[harness.NodeID]int)
+	for i, r := range c.reads {
+		if r.Inv.Phase == harness.Final && r.Inv.Node != "" {
+			last[r.Inv.Node] = i
+		}
+	}
+	return slices.Sorted(maps.Values(last))
 }
 
 // summarizeElementReads summarizes the reads of one element, given the positions (shown) of those

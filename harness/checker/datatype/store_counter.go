@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -81,6 +82,7 @@ func (t *storeCounterHistory) checkReads(key string, found *finding.Collector) {
 // storeCountersByKey groups a history by key. It fails if an amount or a count is not an integer.
 func storeCountersByKey(h []harness.Op) (map[string]*storeCounterHistory, error) {
 	keys := make(map[string]*storeCounterHistory)
+	added, subtracted := make(map[string]int), make(map[string]int) // by key; neither is negative
 	for _, c := range calls.OfClients(h) {
 		inv, done := c.Inv, c.Done
 		t := keys[inv.Key]
@@ -96,6 +98,13 @@ func storeCountersByKey(h []harness.Op) (map[string]*storeCounterHistory, error)
 				return nil, fmt.Errorf("op %d adds %q, which is not an integer", inv.Index, inv.Element)
 			}
 			i := increment{amount: amount, invokedAt: inv.Time, ackedAt: c.AckedAt(), failed: done.Kind == harness.Fail}
+			if !i.failed {
+				if amount > math.MaxInt-added[inv.Key] || amount < subtracted[inv.Key]-math.MaxInt {
+					return nil, fmt.Errorf("with op %d, the sum of the adds may overflow a 64-bit integer", inv.Index)
+				}
+				added[inv.Key] += max(amount, 0)
+				subtracted[inv.Key] -= min(amount, 0)
+			}
 			t.increments, t.invocations = append(t.increments, i), append(t.invocations, inv)
 		case inv.F != harness.Get:
 			return nil, fmt.Errorf("op %d is a %s: a counter supports only add and get", inv.Index, inv.F)

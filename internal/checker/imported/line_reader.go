@@ -51,6 +51,10 @@ func (r *normalizingReader) Next() (op harness.Op, err error) {
 		return op, err
 	}
 
+	if op.F == harness.ReplicaRead && r.model.Name == twoAtomicModel {
+		return op, errMustLoad
+	}
+
 	r.lines++
 	err = translateOp(r.model, &op)
 	r.coverage.add(&op)

@@ -161,3 +161,23 @@ func TestCheckCountsValuesAndCompressionAgainstTheMemoryLimit(t *testing.T) {
 		})
 	}
 }
+
+func TestFinalReadsOfALongTwoAtomicHistoryAreChecked(t *testing.T) {
+	name := filepath.Join(t.TempDir(), "h.jsonl")
+	text := jsonLines(`1 0 invoke put "value":"a"`, `2 0 ok put "value":"a"`,
+		`3 0 invoke put "value":"b"`, `4 0 ok put "value":"b"`,
+		`5 -2 invoke replica-read "node":"n1"`, `6 -2 ok replica-read "node":"n1"`)
+	if err := os.WriteFile(name, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+
+	c, err := New(Options{Model: twoAtomicModel, Budget: time.Minute})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	c.streamThresholdBytes = 1
+	if res, _, err := c.Check(t.Context(), name); err != nil || res.Verdict != harness.Invalid {
+		t.Errorf("got %s (%v), want invalid: %q", res.Verdict, err, res.Reasons)
+	}
+}

@@ -2,6 +2,7 @@ package imported
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
@@ -95,9 +96,45 @@ func TestVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 		{"a counter that lags", "counter", lagging + final(1, "3"), invalid, "--model eventual-counter"},
 		{"and converges", "eventual-counter", lagging + final(1, "3"), valid, "1 final read"},
 		{"but not everywhere", "pn-counter", lagging + final(1, "0") + final(2, "3"), invalid, "lost-count"},
+		{"a sum that wraps around", "eventual-counter", successfulOp("0", "add 9223372036854775807") +
+			successfulOp("0", "add 1") + read("-9223372036854775808"), unknown, "may overflow"},
+		{"the greatest sum", "counter", successfulOp("0", "add 9223372036854775806") +
+			successfulOp("0", "add 1") + read("9223372036854775807"), valid, ""},
+		{"a stale set", "set", successfulOp("0", "add 1") + read("[]") + read("[1]"), valid, "missed 1 element"},
 		{"or without a final answer", "g-counter", lagging +
 			formatEDN("1 invoke read nil, :final? true"), unknown, "needs a successful read"},
 	} {
 		t.Run(c.name, func(t *testing.T) { expectOutcome(t, c.text, c.args, c.verdict, c.want) })
+	}
+}
+
+func TestEveryModelWithoutSiblingsChecksTheFinalReadOfEachNode(t *testing.T) {
+	const put, add, items = `put "value":"%d"`, `add "element":"%d"`, `{"items":["1","2"]}`
+	for model, c := range map[string]struct{ write, value string }{
+		"register": {put, "2"}, "cas-register": {put, "2"}, "2-atomic-register": {put, "2"},
+		"counter": {add, "3"}, "eventual-counter": {add, "3"}, "set": {add, items},
+		"list-append": {`append "element":"%d"`, items},
+	} {
+		shows := fmt.Sprintf(`"siblings":[{"value":%q}]`, c.value)
+		var load []string
+		for _, write := range []string{fmt.Sprintf(c.write, 1), fmt.Sprintf(c.write, 2)} {
+			load = append(load, "1 0 invoke "+write, "1 0 ok "+write)
+		}
+		load = append(load, "2 0 invoke get", "2 0 ok get "+shows)
+
+		read := func(node, outcome, result string) []string {
+			op := fmt.Sprintf(` replica-read "node":%q`, node)
+			return []string{"3 -2 invoke" + op, "3 -2 " + outcome + op + result}
+		}
+		empty, other := read("n1", "ok", ""), read("n2", "ok", ","+shows)
+		expect := func(want harness.Verdict, says string, reads ...[]string) {
+			t.Helper()
+			expectOutcome(t, jsonLines(slices.Concat(load, slices.Concat(reads...))...), model, want, says)
+		}
+
+		expect(invalid, "", empty, other)
+		expect(invalid, "", other, empty)
+		expect(valid, "", empty, other, read("n1", "ok", ","+shows))
+		expect(valid, "the last read of 1 replica did not succeed", empty, other, read("n1", "fail", ""))
 	}
 }

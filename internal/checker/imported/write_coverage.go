@@ -22,7 +22,8 @@ type readBackCoverage struct {
 	reads     int            // successful reads
 	sawWrite  bool           // a read returned something that was written
 
-	emptyValues int // operations that wrote an empty value to a register, or read one
+	emptyValues    int             // operations that wrote an empty value to a register, or read one
+	unreadReplicas map[readID]bool // those whose last replica-read has not succeeded
 }
 
 type keyWrites struct {
@@ -40,15 +41,24 @@ type readID struct {
 }
 
 func (o Options) newReadBackCoverage(m checker.Model) *readBackCoverage {
-	return &readBackCoverage{model: m, initial: o.Initial, keys: map[string]*keyWrites{}, openReads: map[readID]int{}}
+	return &readBackCoverage{
+		model: m, initial: o.Initial, keys: map[string]*keyWrites{},
+		openReads: map[readID]int{}, unreadReplicas: map[readID]bool{},
+	}
 }
 
 // add records the next line of the history.
 func (b *readBackCoverage) add(op *harness.Op) {
 	reads := op.F == harness.Get || op.F == harness.CAS
 	if op.Process < 0 {
-		if reads = op.F == harness.ReplicaRead && b.model.Name != "2-atomic-register"; !reads {
+		if reads = op.F == harness.ReplicaRead; !reads {
 			return
+		}
+
+		if id := (readID{op.Process, op.Key, op.Node}); op.Kind == harness.OK {
+			delete(b.unreadReplicas, id)
+		} else {
+			b.unreadReplicas[id] = true
 		}
 	}
 
@@ -125,6 +135,7 @@ func (b *readBackCoverage) showsWrite(op *harness.Op) bool {
 func (b *readBackCoverage) qualifyValidResult(res *harness.Result) {
 	if res.Verdict == harness.Valid {
 		b.warnOfEmptyValues(res)
+		b.warnOfUnreadReplicas(res)
 		b.downgradeIfUntested(res)
 	}
 }
@@ -135,6 +146,14 @@ func (b *readBackCoverage) warnOfEmptyValues(res *harness.Result) {
 		res.Reasons = append(res.Reasons, fmt.Sprintf("warning: %s an empty value or null, which the "+
 			"check cannot tell from a missing key; if your store can, record such a value as other text",
 			story.Count(b.emptyValues, "operation has", "operations have")))
+	}
+}
+
+// warnOfUnreadReplicas notes the final reads that have failed.
+func (b *readBackCoverage) warnOfUnreadReplicas(res *harness.Result) {
+	if n := len(b.unreadReplicas); n > 0 {
+		res.Reasons = append(res.Reasons, fmt.Sprintf("warning: the last read of %s did not succeed, "+
+			"so a loss there would not show", story.Count(n, "replica", "replicas")))
 	}
 }
 
@@ -155,7 +174,7 @@ func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 		}
 		return
 	case acked == 0:
-		why = "no write succeeded"
+		why = "no write succeeded in changing a value"
 	case b.reads == 0:
 		why = "no read succeeded"
 	}
