@@ -10,7 +10,9 @@ func TestReplicasOfTheReferenceStore(t *testing.T) {
 	compared, counted := []string{"against an earlier read"}, []string{"and W = 2 for"}
 	testReference(t, []referenceCase{
 		{
-			"quorum one short", "D06", strict + "--workload unique --nemesis partition=isolate",
+			// Few sampled writes of one partition have a single copy, so this takes many partitions.
+			"quorum one short", "D06",
+			strict + "--workload unique --nemesis partition=halves --fault-time 1s --gap-time 1s",
 			[]string{"had fewer than W copies"},
 		},
 		{
