@@ -133,6 +133,7 @@ func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, e
 		NodesMin:      s.Least,
 		Model:         s.Promise,
 		Protocol:      s.Protocol,
+		Functions:     s.Functions,
 		Settings:      s.Settings,
 		AnySetting:    j.Client != "",
 		Secrets:       secrets,

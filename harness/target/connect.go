@@ -2,8 +2,6 @@ package target
 
 import (
 	"context"
-	"maps"
-	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
@@ -62,8 +60,6 @@ func templateCommand(words []string) thirdparty.Command {
 		return newNodeTemplateData(n, members, settings).renderAll(words...)
 	}
 }
-
-func protocolNames() []string { return slices.Sorted(maps.Keys(builtinProtocols())) }
 
 // Clients returns a protocol for clients that the calling program implements in Go.
 func Clients(able harness.Abilities, open func(ctx context.Context, h Hello) (harness.Client, error)) Protocol {

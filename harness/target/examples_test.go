@@ -8,6 +8,7 @@ import (
 func TestExampleTargetFilesStateTheirGuarantees(t *testing.T) {
 	want := map[string][2]string{ // the model and the availability
 		"raft.yaml":            {"linearizable", "majority"},
+		"grpc.yaml":            {"siblings", ""},
 		"quorum.yaml":          {"quorum", "away=1"},
 		"vector-clocks.yaml":   {"quorum+siblings", "away=1"},
 		"last-write-wins.yaml": {"lww", "live"},

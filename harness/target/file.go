@@ -84,9 +84,11 @@ type targetFile struct {
 	Untried   bool          `yaml:"untried"`
 	Published []Publication `yaml:"published"`
 
-	Client   commandWords `yaml:"client"`
-	Protocol string       `yaml:"protocol"`
-	Direct   bool         `yaml:"direct"`
+	Client    commandWords   `yaml:"client"`
+	Protocol  string         `yaml:"protocol"`
+	API       *yamlfile.Node `yaml:"api"`
+	Functions []string       `yaml:"functions"`
+	Direct    bool           `yaml:"direct"`
 }
 
 // ErrFile marks a file that does not describe a store.
@@ -146,7 +148,12 @@ func parseTargetFile(name, dir, version string, data []byte) (Store, error) {
 		f.Prepare[i] = secret.RedactScript(f.Prepare[i])
 	}
 
-	s, err := f.toStore(dir, version)
+	protocol, err := f.clientProtocol(dir)
+	if err != nil {
+		return fail(err)
+	}
+
+	s, err := f.toStore(dir, version, protocol)
 	secrets.values = append(secrets.values, s.secrets.values...) // those of a compose file
 	s.secrets = secrets
 	return s, err

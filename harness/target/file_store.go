@@ -37,7 +37,7 @@ func modelNamed(name string) harness.ConsistencyModel {
 }
 
 // toStore returns the store that a valid file describes. An empty version means the file's own.
-func (f *targetFile) toStore(dir, version string) (Store, error) {
+func (f *targetFile) toStore(dir, version string, protocol Protocol) (Store, error) {
 	s := Store{
 		Name:      f.Name,
 		Doc:       f.About,
@@ -59,6 +59,8 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 		Claims:    f.claims,
 		Known:     f.knownFailures,
 		Roles:     f.Roles,
+		Protocol:  protocol,
+		Functions: f.Functions,
 	}
 
 	if c, _ := f.claims(Defaults(s.Settings)); c.Model != "" { // the file is valid
@@ -78,13 +80,7 @@ func (f *targetFile) toStore(dir, version string) (Store, error) {
 		s.Pace = f.timeLimits
 	}
 
-	if len(f.Client) > 0 {
-		for i, word := range f.Client {
-			f.Client[i] = resolveSecrets(word)
-		}
-		s.Protocol = Program(f.Client, dir)
-	} else {
-		s.Protocol = builtinProtocols()[f.Protocol]
+	if len(f.Client) == 0 {
 		resolveCertificatePaths(s.Settings, dir)
 	}
 

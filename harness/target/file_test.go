@@ -139,7 +139,7 @@ func TestErrorsNameTheLineAndField(t *testing.T) {
 		{least + "protocol: etcd\n", "line 4: protocol: set either client or protocol"},
 		{
 			"name: a\nport: 1\nprotocol: ftp\n",
-			`line 3: protocol: unknown protocol "ftp": choose one of alternator, cql, etcd, k2v, mysql,`,
+			`line 3: protocol: unknown protocol "ftp": choose one of grpc, http, alternator, cql,`,
 		},
 		{least + "promises: everything\n", `line 4: promises: unknown consistency model "everything"`},
 		{least + "image: a\npackages: [b]\n", "line 5: packages: set either"},

@@ -56,6 +56,8 @@ type Store struct {
 	Pods      *Pods    // how to run nodes in containers
 	Simulate  Simulate // how to simulate nodes
 	Protocol  Protocol // how clients talk to nodes, unless Connect is set
+	// Functions limits the functions of clients that runs call. Nil allows all.
+	Functions []string
 	// Connect returns the target for one run. Default: clients that use Protocol.
 	Connect func(r Run) harness.Target
 

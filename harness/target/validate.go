@@ -38,12 +38,7 @@ const nodesMax = 64
 func (f *targetFile) validate() (all fieldProblems) {
 	all.require(namePattern.MatchString(f.Name), "name",
 		"%q: a name has 1 to 48 letters, digits, '.', '-' and '_', and begins with a letter or digit", f.Name)
-	known := strings.Join(protocolNames(), ", ")
-	all.require(len(f.Client) > 0 || f.Protocol != "", "client",
-		"no client for the store: name a program, or one of the protocols %s", known)
-	all.require(len(f.Client) == 0 || f.Protocol == "", "protocol", "set either client or protocol")
-	all.require(f.Protocol == "" || slices.Contains(protocolNames(), f.Protocol), "protocol",
-		"unknown protocol %q: choose one of %s", f.Protocol, known)
+	f.checkClient(&all)
 	for name, values := range f.Settings {
 		all.require(len(values) > 0 && values[0] != AnyValue, "settings."+name,
 			"list its values, beginning with the default")

@@ -11,7 +11,8 @@ import (
 )
 
 // Decode stores n in the value that to points to. That is made of strings, ints, bools, pointers,
-// slices, maps with string keys, and structs whose fields have a tag `yaml:"name"`.
+// slices, maps with string keys, and structs whose fields have a tag `yaml:"name"`. A [Node] takes
+// any value as it is.
 //
 // A type that implements [encoding.TextUnmarshaler] also accepts a scalar. Null leaves a field of a
 // struct as it is; in a list or map of strings it is the text that was written. As in
@@ -20,6 +21,10 @@ func (n *Node) Decode(to any) error { return n.decode(reflect.ValueOf(to).Elem()
 
 // decode stores n in v. field is the name of the struct's field that n is part of.
 func (n *Node) decode(v reflect.Value, field string) error {
+	if raw, ok := v.Addr().Interface().(*Node); ok {
+		*raw = *n
+		return nil
+	}
 	if u, ok := v.Addr().Interface().(encoding.TextUnmarshaler); ok && n.Kind == Scalar {
 		if err := u.UnmarshalText([]byte(n.Text)); err != nil {
 			return errorAt(n.Line, "%s: %w", field, err)

@@ -39,6 +39,7 @@ type Node struct {
 	Kind   Kind
 	Line   int              // from 1; for a value in a mapping, the line of its name
 	Text   string           // of a Scalar or Null, as it was written, without quotes
+	Quoted bool             // a Scalar was written in quotes
 	Items  []*Node          // of a List
 	Names  []string         // of a Mapping, in the order of the file
 	Values map[string]*Node // of a Mapping, by name
@@ -178,6 +179,7 @@ func (b *treeBuilder) build(y *yaml.Node, depth int) (*Node, error) {
 		}
 	default:
 		n.Text = strings.ReplaceAll(y.Value, dashPlaceholder, "-")
+		n.Quoted = y.Style&(yaml.SingleQuotedStyle|yaml.DoubleQuotedStyle) != 0
 		if y.ShortTag() != "!!null" {
 			n.Kind = Scalar
 		}

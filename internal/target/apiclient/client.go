@@ -1,0 +1,174 @@
+package apiclient
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"sync/atomic"
+
+	"cartwheel/harness"
+	"cartwheel/internal/target/login"
+	"cartwheel/internal/target/protoschema"
+	"cartwheel/internal/text/yamlfile"
+)
+
+// Options are what a description needs from the rest of its target file.
+type Options struct {
+	Protocol string   // [GRPC] or [HTTP]
+	Dir      string   // paths of .proto files are relative to it
+	Settings []string // the settings that requests may use as variables
+}
+
+// An API is a valid description of a store's API.
+type API struct {
+	source      *yamlfile.Node
+	options     Options
+	description *description
+	schema      atomic.Pointer[schema] // of gRPC; with reflection it is nil until a node has answered
+}
+
+// Parse reads the field api of a target file, and the .proto files that it names. Errors have
+// line numbers.
+func Parse(n *yamlfile.Node, o Options) (*API, error) {
+	d, err := parseDescription(n, o)
+	if err != nil {
+		return nil, err
+	}
+	api := &API{source: n, options: o, description: d}
+	if len(d.protoFiles) == 0 {
+		return api, nil
+	}
+
+	for i, name := range d.protoFiles {
+		if !filepath.IsAbs(name) {
+			d.protoFiles[i] = filepath.Join(o.Dir, name)
+		}
+	}
+	methods, err := protoschema.ReadFiles(d.protoFiles...)
+	if err != nil {
+		return nil, fmt.Errorf("line %d: api: %w", n.Values["proto"].Line, err)
+	}
+	return api, api.bindSchema(methods)
+}
+
+// Abilities returns what the API's clients can do.
+func (api *API) Abilities() harness.Abilities { return api.description.abilities }
+
+// Open returns a client of the node at host:port. It connects with the first request.
+func (api *API) Open(address string, l login.Login, settings map[string]string) *Client {
+	c := &Client{api: api, settings: settings}
+	if api.options.Protocol == GRPC {
+		c.transport = &grpcTransport{api: api, address: address, login: l}
+	} else {
+		c.transport = newHTTPTransport(api.description, address, l)
+	}
+	return c
+}
+
+// A transport sends requests in one of the protocols.
+type transport interface {
+	// send performs a function of the description once.
+	send(ctx context.Context, name string, v variables) (exchange, error)
+	Close() error
+}
+
+// An exchange is a request and its answer.
+type exchange struct {
+	function *function // says how to read the answer
+	request  string    // for the user
+	answer   *answer
+}
+
+// A Client is a connection to one node.
+type Client struct {
+	transport
+	api      *API
+	settings map[string]string
+	trace    func(request, answer string) // may be nil
+}
+
+// SetTrace makes the client report each request that gets an answer.
+func (c *Client) SetTrace(trace func(request, answer string)) { c.trace = trace }
+
+// Get reads a key.
+func (c *Client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
+	return c.Do(ctx, harness.Op{F: harness.Get, Key: key})
+}
+
+// Put writes a value.
+func (c *Client) Put(
+	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
+}
+
+// Delete removes a key.
+func (c *Client) Delete(
+	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
+) (harness.Reading, error) {
+	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
+}
+
+// Do performs any function of the description.
+func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
+	e, err := c.perform(ctx, op)
+	switch {
+	case err != nil:
+		return harness.Reading{}, err
+	case isRead(op.F):
+		return e.function.reading(e.answer)
+	}
+	return harness.Reading{}, e.function.failure(e.answer)
+}
+
+// CheckMissingKey reads a key that was never written. If the description took the answer for a
+// value, a correct store would seem to invent values.
+func (c *Client) CheckMissingKey(ctx context.Context) error {
+	e, err := c.perform(ctx, harness.Op{F: harness.Get, Key: "cartwheel-never-written"})
+	if err != nil {
+		return err
+	}
+
+	const advice = "if that is the answer for a missing key, describe it in api.get.not-found"
+	r, err := e.function.reading(e.answer)
+	switch {
+	case err != nil:
+		return fmt.Errorf("%s: %w; %s", e.request, err, advice)
+	case len(r.Siblings) > 0 && !r.Siblings[0].Tombstone:
+		return mismatchf("%s: a key that was never written seems to have a value: %v; %s", e.request, e.answer, advice)
+	}
+	return nil
+}
+
+func (c *Client) perform(ctx context.Context, op harness.Op) (exchange, error) {
+	if c.api.description.functions[op.F] == nil {
+		return exchange{}, harness.NotDone(errors.New("the target file's api does not describe " + op.F))
+	}
+
+	e, err := c.send(ctx, op.F, c.variablesFor(op))
+	if err != nil {
+		return e, err
+	}
+
+	e.answer.key = op.Key
+	if c.trace != nil {
+		c.trace(e.request, e.answer.String())
+	}
+	return e, nil
+}
+
+func (c *Client) variablesFor(op harness.Op) variables {
+	v := generatedVariables()
+	for name, value := range c.settings {
+		v[name] = typedLiteral(value)
+	}
+	v[keyVariable], v[valueVariable] = op.Key, op.Value
+
+	if context, valid := decodeJSON(op.Context); valid {
+		v[contextVariable] = context
+	} else if empty := c.api.description.emptyContext; empty != nil {
+		v[contextVariable] = empty
+	}
+	return v
+}

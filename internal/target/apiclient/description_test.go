@@ -1,0 +1,57 @@
+package apiclient
+
+import (
+	"strings"
+	"testing"
+)
+
+func TestParseNamesTheMistake(t *testing.T) {
+	valid := map[string]string{HTTP: plainGet + plainPut, GRPC: grpcDescription}
+	for _, c := range []struct{ protocol, right, wrong, want string }{
+		{HTTP, plainPut, "", "put is missing"},
+		{HTTP, "body: $value", "bdoy: $value", `line 2: api: unknown field "bdoy": choose from call, body`},
+		{HTTP, "GET /", "GET http://localhost/", "a path without a host"},
+		{HTTP, "GET /$key", "GET /KEY", "get must send $key"},
+		{HTTP, "$value", "$val", "there is no $val here: choose from $id, $key"},
+		{HTTP, "$value", `'{"v": "$value"}'`, "without quotes"},
+		{HTTP, "$value", "[$value, $context]", "only if get has the field context or clock"},
+		{HTTP, "$body", "v, context: c", "put must send $context"},
+		{HTTP, "$body", "$.v", "is no path"},
+		{HTTP, "$body", "v, failed: error", "is no status of HTTP"},
+		{GRPC, "kv/kv", "kv", "no such file"},
+		{GRPC, "KV/Get", "KV/Read", `line 3: api: there is no method "test.KV/Read": choose one of test.KV/Get, `},
+		{GRPC, "KV/Get", "KV/Watch", "streaming"},
+		{GRPC, "KV/Get", "KV/Dump", "needs the type Undefined"},
+		{GRPC, "readQuorum", "r", `no field "r" in the message GetRequest {key, read_quorum}`},
+		{GRPC, "readQuorum: 2", "readQuorum: $key", "$key is text"},
+		{GRPC, "value: value", "value: data", `line 7: api: there is no field "data" in the message Version`},
+		{GRPC, "  value: value\n", "", "value is the message Version"},
+		{GRPC, "clock: clock", "context: result", "cannot fill a map"},
+		{GRPC, "DONE", "OK", "choose from DONE, NO_QUORUM"},
+		{GRPC, "{result: {not: DONE}}", "404", "is no status of gRPC"},
+	} {
+		_, err := parseAPI(c.protocol, strings.Replace(valid[c.protocol], c.right, c.wrong, 1))
+		if err == nil || !strings.Contains(err.Error(), c.want) {
+			t.Errorf("%s in place of %s: got %v, want %s", c.wrong, c.right, err, c.want)
+		}
+	}
+}
+
+func FuzzDescriptionAndAnswer(f *testing.F) {
+	f.Add("get: {call: GET /$key, siblings: [a.*, .], value: base64(v), clock: c, not-found: {e: {not: '*x'}}}\n"+
+		"put: {call: 'PUT /$key?c=$context', body: {v: [$value]}}", `{"e":"x","a":[{"v":"YQ==","c":[["x",1]]}]}`)
+
+	f.Fuzz(func(t *testing.T, description, body string) {
+		api, err := parseAPI(HTTP, description)
+		if err != nil {
+			return
+		}
+
+		a := &answer{status: "200", meaning: statusSuccess, body: body}
+		a.message, a.hasMessage = decodeJSON([]byte(body))
+		r, _ := api.description.functions["get"].reading(a)
+		if _, valid := decodeJSON(r.Token); r.Token != nil && !valid {
+			t.Errorf("got the token %q, want JSON", r.Token)
+		}
+	})
+}

@@ -1,0 +1,25 @@
+package storeerror
+
+import (
+	"errors"
+	"regexp"
+)
+
+// mismatchPattern matches what the usual libraries for HTTP, gRPC and JSON report if the server
+// speaks another protocol, or lacks the method.
+var mismatchPattern = regexp.MustCompile(`(?i)malformed HTTP|BadStatusLine|HTTP/0\.9|http2: frame too large|` +
+	`an http1\.x server|unimplemented|unknown (service|method|command)|JSONDecodeError|` +
+	`looking for beginning of value|\b(HTTP|status)( error| code)?:? (40[05]|415|422|50[15])\b`)
+
+type mismatchError struct{ error }
+
+func (e mismatchError) Unwrap() error { return e.error }
+
+// MarkMismatch marks an error for [IsMismatch], and keeps its text.
+func MarkMismatch(err error) error { return mismatchError{err} }
+
+// IsMismatch reports whether an error says that a node answered, but that the client and the node
+// do not understand each other.
+func IsMismatch(err error) bool {
+	return errors.As(err, new(mismatchError)) || err != nil && mismatchPattern.MatchString(err.Error())
+}
