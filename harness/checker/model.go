@@ -22,7 +22,7 @@ type Model struct {
 
 var functionsByModel = map[string][]string{
 	"register":          {harness.Get, harness.Put, harness.Delete, harness.Append},
-	"cas-register":      {harness.Get, harness.Put, harness.CAS, harness.Append},
+	"cas-register":      {harness.Get, harness.Put, harness.Delete, harness.CAS, harness.Append},
 	"2-atomic-register": {harness.Get, harness.Put, harness.Delete},
 	"set":               {harness.Get, harness.Add, harness.Put},
 	"counter":           {harness.Get, harness.Add},

@@ -15,8 +15,8 @@ import (
 )
 
 // registersByBatch yields the registers of each batch, sorted by key. It also yields whether the
-// batch has operations that only a search can check: compare-and-sets, appends, or puts that repeat
-// a value.
+// batch has operations that only a search can check: compare-and-sets, appends, deletes, or puts
+// that repeat a value.
 func registersByBatch(h *batch.History) iter.Seq2[[]*register, bool] {
 	return func(yield func([]*register, bool) bool) {
 		for lines := range h.Streams() {
@@ -148,6 +148,7 @@ func (b *registerBuilder) setDoubtIfAmbiguous(r *register) {
 		case o.isOmitted:
 		case o.isDelete:
 			r.doubt = fmt.Sprintf("op %d is a delete, whose value is not unique", o.inv)
+			b.needsSearch = true
 		case o.write:
 			other, isRepeated := written[o.value]
 			if isRepeated {

@@ -24,6 +24,9 @@ import (
 // decides. Otherwise it searches for an order. The search is limited by the context's deadline and
 // by memory, never by the number of operations.
 //
+// "Missing" is a value like any other: a key begins with it, and a delete writes it. An empty Value
+// or Element stands for it.
+//
 // A compare-and-set that failed without an error found a different value. One that failed with an
 // error is ignored.
 func Register() harness.Checker { return casChecker{Linearizable(Budget{}).(linearizabilityChecker)} }
@@ -184,7 +187,6 @@ type casKeyHistory struct {
 	ops           []casOp
 	fitsZoneCheck bool // values are unique, and there is no compare-and-set or append
 
-	unsupportedOp string // describes an operation that the model does not support
 	registerResult
 	legal          bool
 	counterexample []int         // positions in ops of a counterexample, if known
@@ -196,9 +198,7 @@ type casKeyHistory struct {
 
 func (k *casKeyHistory) check(ctx context.Context, l searchLimit) {
 	began := time.Now()
-	if k.registerResult = (registerResult{doubt: k.unsupportedOp}); k.unsupportedOp != "" {
-		return
-	}
+	k.registerResult = registerResult{}
 	if k.fitsZoneCheck {
 		k.conflict = findZoneConflict(registerOps(k.ops))
 		k.legal = k.conflict == nil
@@ -330,7 +330,7 @@ func (k *casKeyHistory) add(c calls.Call) {
 	case inv.F == harness.CAS && (kind != harness.Fail || c.Done.Error == ""):
 		o.Missed = kind == harness.Fail
 	case inv.F == harness.Delete && kind != harness.Fail:
-		k.unsupportedOp = fmt.Sprintf("op %d is a delete, which this model lacks", inv.Index)
+		o.F, o.Value = harness.Put, ""
 	default:
 		return
 	}
@@ -427,6 +427,8 @@ func (o casOp) describe() string {
 			seen = "nothing"
 		}
 		return fmt.Sprintf("Process %d read %s (op %d, %s).", o.Process, seen, o.inv.Index, span)
+	case o.F == harness.Put && o.Value == "":
+		return fmt.Sprintf("Process %d deleted the key (op %d, %s%s).", o.Process, o.inv.Index, span, what)
 	case o.F == harness.Put:
 		return fmt.Sprintf("Process %d wrote %s (op %d, %s%s).",
 			o.Process, story.Value(o.Value), o.inv.Index, span, what)

@@ -86,7 +86,11 @@ func TestLongRegisterHistoriesGetVerdict(t *testing.T) {
 				sequentialHistory("y", put("1"), read("2"))...),
 		},
 		{
-			name: "an operation that a register lacks", want: harness.Unknown, says: "is a delete",
+			name: "a deleted value", want: harness.Invalid, proof: 6,
+			h: sequentialHistory("x", put("1"), SearchStep{F: harness.Delete}, read("1")),
+		},
+		{
+			name: "nothing, after a delete", want: harness.Valid,
 			h: sequentialHistory("x", append(repeatedValueSteps(10), SearchStep{F: harness.Delete}, read(""))...),
 		},
 	} {

@@ -77,7 +77,10 @@ func WithSearcher(ctx context.Context, s Searcher) context.Context {
 }
 
 // Answer runs the search in this process, until it exceeds its budget or ctx is done.
-func (s Search) Answer(ctx context.Context) Answer {
+func (s Search) Answer(ctx context.Context) Answer { return runPorcupine(ctx, s, SearchStep.step) }
+
+// runPorcupine runs a search with a sequential model, whose initial state is the zero value.
+func runPorcupine[State comparable](ctx context.Context, s Search, step func(SearchStep, State) (bool, State)) Answer {
 	m := newMemoryLimiter(ctx, len(s.Steps), s.Memory)
 	ops := make([]porcupine.Operation, len(s.Steps))
 	lanes := clientNumbers{}
@@ -89,13 +92,13 @@ func (s Search) Answer(ctx context.Context) Answer {
 	}
 
 	model := porcupine.Model{
-		Init: func() any { return "" },
+		Init: func() any { return *new(State) },
 		Step: func(state, input, _ any) (bool, any) {
-			ok, next := input.(SearchStep).step(state.(string))
+			ok, next := step(input.(SearchStep), state.(State))
 			return ok && m.tryChargeStep(), next
 		},
-		Equal: func(a, b any) bool { return a.(string) == b.(string) },
-		Hash:  func(state any) uint64 { return maphash.String(stateHashSeed, state.(string)) },
+		Equal: func(a, b any) bool { return a.(State) == b.(State) },
+		Hash:  func(state any) uint64 { return maphash.Comparable(stateHashSeed, state.(State)) },
 	}
 
 	result := porcupine.CheckOperationsTimeout(model, ops, s.Time)

@@ -26,6 +26,9 @@ const NotTwoAtomic = "not-2-atomic"
 // because a read sees the last acknowledged write and at most one more is in progress (Lamport's
 // regular register, 1986). The checker needs no contexts. For histories with contexts and
 // siblings, use [causality.Recency], which is exact.
+//
+// A delete writes the value "missing". Reads of that value count for 2-atomicity, but not for the
+// measures in seconds.
 func Staleness() harness.Checker { return index.NewKeyChecker("staleness", checkStaleness) }
 
 // stalenessStats accumulates the figures over all registers.
@@ -46,24 +49,38 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 			break
 		}
 
-		v, why := newVersionedRegister(k)
+		var finalAnswers []int32
+		if x.Terms.ThroughNodes {
+			finalAnswers = lastAnswersOfNodes(k)
+		}
+
+		v, why := newVersionedRegister(k, finalAnswers)
 		if why != "" {
 			doubts = append(doubts, fmt.Sprintf("key %s is not a register: %s", k.Name, why))
 			continue
 		}
 
 		delta := t.add(v)
-		switch {
-		case delta == 0:
-			t.atomic++
+		if delta > 0 {
+			finding.KeepGreatest(worst, k.Name, delta.Seconds())
+		}
+		if delta > 0 && !v.isTwoAtomic() {
+			t.more++
+			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainNotTwoAtomic(k, x, v) })
 			continue
-		case v.isTwoAtomic():
+		}
+
+		switch isAtomic, twoAtomic := checkEmptyReads(ctx, k, v); {
+		case isAtomic && delta == 0:
+			t.atomic++
+		case twoAtomic.Doubt != "":
+			doubts = append(doubts, fmt.Sprintf("key %s: %s", k.Name, twoAtomic.Doubt))
+		case twoAtomic.Legal:
 			t.two++
 		default:
 			t.more++
-			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainNotTwoAtomic(k, x, v) })
+			c.Add(NotTwoAtomic, len(v.reads), func() harness.Anomaly { return explainStaleEmptyRead(ctx, k, v) })
 		}
-		finding.KeepGreatest(worst, k.Name, delta.Seconds())
 	}
 
 	if t.reads == 0 && len(doubts) == 0 {
@@ -78,15 +95,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 		figures["delta_seconds/"+key] = worst[key]
 	}
 
-	checked := story.Count(
-		t.reads,
-		"get",
-		"gets",
-	) + " of " + story.Count(
-		t.keys,
-		"register",
-		"registers",
-	)
+	checked := story.Count(t.reads, "get", "gets") + " of " + story.Count(t.keys, "register", "registers")
 	if t.delta > 0 {
 		checked += fmt.Sprintf(", up to %.3f s behind", t.delta.Seconds())
 	}
@@ -96,7 +105,7 @@ func checkStaleness(ctx context.Context, x *index.Index) harness.Finding {
 func (t *stalenessStats) add(v *versionedRegister) time.Duration {
 	delta, gamma := v.deltaAndGamma()
 	t.keys++
-	t.reads += len(v.reads)
+	t.reads += len(v.reads) + len(v.emptyReads)
 	t.delta, t.gamma = max(t.delta, delta), max(t.gamma, gamma)
 	v.forEachReadLag(func(versions int, age time.Duration) {
 		if versions > 0 {
@@ -178,7 +187,7 @@ func (v *versionedRegister) minimalNotTwoAtomic() *versionedRegister {
 	keep := v
 	for size := len(v.reads); size > 0; size /= 2 {
 		for at := 0; at < len(keep.reads); {
-			less := &versionedRegister{keep.writes, slices.Delete(slices.Clone(keep.reads), at,
+			less := &versionedRegister{writes: keep.writes, reads: slices.Delete(slices.Clone(keep.reads), at,
 				min(at+size, len(keep.reads)))}
 			if less.isTwoAtomic() {
 				at += size

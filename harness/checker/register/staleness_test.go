@@ -107,7 +107,7 @@ func TestFastAndSlowJudgesOfStalenessAgree(t *testing.T) {
 		}
 
 		k := x.Keys[0]
-		v, why := newVersionedRegister(k)
+		v, why := newVersionedRegister(k, nil)
 		if why != "" {
 			seen["not a register"]++
 			continue
@@ -171,5 +171,40 @@ func makeStale(r *rand.Rand, reg *register) {
 			}
 		}
 		o.value = old[r.IntN(len(old))]
+	}
+}
+
+func TestStalenessWithDeletesAgreesWithBruteForce(t *testing.T) {
+	r := rand.New(rand.NewPCG(2, 9))
+	seen := make(map[harness.Verdict]int)
+	for range 2000 {
+		reg := randomRegister(r, 3+r.IntN(6))
+		makeStale(r, reg)
+
+		isDelete := make(map[string]bool)
+		for _, o := range reg.ops {
+			isDelete[o.value] = r.IntN(3) == 0
+		}
+		for i, o := range reg.ops {
+			if isDelete[o.value] {
+				reg.ops[i].value = ""
+			}
+		}
+
+		h := reg.lines()
+		for i, op := range h {
+			if op.F == harness.Put && op.Value == "" {
+				h[i].F = harness.Delete
+			}
+		}
+
+		f, want := Staleness().Check(t.Context(), h), isKAtomic(reg.ops, []string{""}, 2)
+		if seen[f.Verdict]++; f.Verdict != harness.Unknown && (f.Verdict == harness.Valid) != want {
+			t.Fatalf("got %s, want 2-atomic: %t, for %+v", f.Summary, want, reg.ops)
+		}
+	}
+
+	if seen[harness.Valid] < 500 || seen[harness.Invalid] < 10 {
+		t.Errorf("got the verdicts %v, want many valid and some invalid ones", seen)
 	}
 }

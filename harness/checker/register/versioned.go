@@ -2,10 +2,12 @@ package register
 
 import (
 	"cmp"
+	"maps"
 	"slices"
 	"sort"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/timeline"
 )
@@ -15,6 +17,10 @@ import (
 type versionedRegister struct {
 	writes []writeInterval
 	reads  []versionRead // in invocation order
+
+	// If the key has deletes, a read that found no value does not identify its write. Such reads are
+	// kept here, in order of completion.
+	emptyReads []versionRead
 }
 
 // A writeInterval is the time in which a write took effect. It ends no later than the first read
@@ -24,7 +30,7 @@ type writeInterval struct {
 	call, ret time.Duration
 }
 
-// A versionRead is a read. The field of is the number of the write that it returned.
+// A versionRead is a read. The field write is the number of the write that it returned.
 type versionRead struct {
 	answer    int32 // position in Key.Answers
 	write     int32
@@ -33,12 +39,9 @@ type versionRead struct {
 
 // newVersionedRegister converts a key to a register, or returns why that is impossible. It omits
 // writes that definitely failed, and indeterminate writes that were never read.
-func newVersionedRegister(k *index.Key) (v *versionedRegister, why string) {
-	if k.NoTombstones || k.TombstonesCollected && slices.ContainsFunc(k.Deletes, func(d int32) bool {
-		return k.Writes[d].Effective()
-	}) {
-		return nil, "its deletes leave no tombstones that reads could return"
-	}
+// The answers in finalAnswers count as gets.
+func newVersionedRegister(k *index.Key, finalAnswers []int32) (v *versionedRegister, why string) {
+	hasDeletes := slices.ContainsFunc(k.Deletes, func(d int32) bool { return k.Writes[d].Effective() })
 
 	first := make([]time.Duration, len(k.Writes)) // when each write's first read ended
 	for i := range first {
@@ -48,7 +51,7 @@ func newVersionedRegister(k *index.Key) (v *versionedRegister, why string) {
 	v = &versionedRegister{writes: []writeInterval{{index.None, initialWriteTime, initialWriteTime}}}
 	for i := range k.Answers {
 		a := &k.Answers[i]
-		if !a.IsGet() {
+		if !a.IsGet() && !slices.Contains(finalAnswers, int32(i)) {
 			continue
 		}
 
@@ -62,6 +65,10 @@ func newVersionedRegister(k *index.Key) (v *versionedRegister, why string) {
 			write:  index.None,
 			call:   k.Times[a.Inv],
 			ret:    k.Times[a.Done],
+		}
+		if hasDeletes && a.Live == 0 {
+			v.emptyReads = append(v.emptyReads, r)
+			continue
 		}
 		if len(seen) == 1 {
 			r.write = seen[0]
@@ -99,6 +106,16 @@ func newVersionedRegister(k *index.Key) (v *versionedRegister, why string) {
 		func(a, b versionRead) int { return cmp.Compare(a.call, b.call) },
 	)
 	return v, ""
+}
+
+// lastAnswersOfNodes returns the answer to each node's last final read, as a position in
+// Key.Answers.
+func lastAnswersOfNodes(k *index.Key) []int32 {
+	last := make(map[harness.NodeID]int32)
+	for _, read := range slices.Concat(k.Rounds...) {
+		last[read.Node] = read.Answer
+	}
+	return slices.Collect(maps.Values(last))
 }
 
 // deltaAndGamma returns two measures of staleness, both 0 for a linearizable register. Delta is the
