@@ -32,12 +32,12 @@ var missingFieldSentinels = harness.Op{
 	F: "\x00",
 }
 
-// parse reads one line.
-func (p *lineParser) parse(line []byte) (harness.Op, error) {
-	if p.parseFastPath(line, &p.parsed) {
-		return p.parsed, nil
+// parse reads one line into p.parsed.
+func (p *lineParser) parse(line []byte) (err error) {
+	if !p.parseFastPath(line, &p.parsed) {
+		p.parsed, err = p.parseStrictly(line)
 	}
-	return p.parseStrictly(line)
+	return err
 }
 
 // parseStrictly reads any line, and defines what a line means.

@@ -19,7 +19,7 @@ type Processes struct {
 
 // Set rewrites the process number of the next line.
 func (p *Processes) Set(op *harness.Op) {
-	if op.Process < 0 {
+	if op.Process < 0 || p.numbers == nil && op.Kind != harness.Info {
 		return
 	}
 	if p.numbers == nil {

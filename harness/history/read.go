@@ -32,6 +32,14 @@ func NewReader(r io.Reader) *Reader {
 // and is final. Blank lines are skipped. A killed writer may leave an incomplete last line. Next
 // skips it and adds a note, unless it is the only line.
 func (r *Reader) Next() (harness.Op, error) {
+	if _, err := r.advance(); err != nil {
+		return harness.Op{}, err
+	}
+	return r.parser.parsed, nil
+}
+
+// advance parses the next operation into r.parser.parsed, and returns its text.
+func (r *Reader) advance() ([]byte, error) {
 	for r.err == nil {
 		line, err := r.in.Next()
 		if err != nil && !errors.Is(err, io.EOF) {
@@ -46,23 +54,52 @@ func (r *Reader) Next() (harness.Op, error) {
 			continue
 		}
 
-		op, perr := r.parser.parse(text)
+		perr := r.parser.parse(text)
 		switch {
 		case perr == nil:
 			r.ops++
-			op.Line = r.in.Number()
-			return op, nil
+			r.parser.parsed.Line = r.in.Number()
+			return text, nil
 		case err != nil && r.ops > 0 && !jsontext.Value(text).IsValid():
 			r.notes = append(r.notes, fmt.Sprintf("line %d is cut short and was left out: %v", r.in.Number(), perr))
 		default:
 			r.err = fmt.Errorf("history line %d: %w", r.in.Number(), perr)
 		}
 	}
-	return harness.Op{}, r.err
+	return nil, r.err
 }
 
 // Notes describes the lines that were skipped. The list is complete after Next has returned io.EOF.
 func (r *Reader) Notes() []string { return r.notes }
+
+// ForEach calls yield with each operation of a history in JSON, and with the operation's text. Both
+// are valid only during the call. The objects need not be one to a line. An error from yield ends
+// the reading, and is returned with the number of the line.
+func ForEach(r io.Reader, yield func(op *harness.Op, text []byte) error) (notes []string, err error) {
+	in := NewReader(r)
+	buffered := in.in.in
+	head, err := buffered.Peek(buffered.Size())
+	if err != nil && !errors.Is(err, io.EOF) {
+		return nil, err
+	}
+	if !OnLines(head) {
+		count, err := forEachValue(buffered, yield)
+		return CutShort(err, count)
+	}
+
+	for op := &in.parser.parsed; ; {
+		text, err := in.advance()
+		if errors.Is(err, io.EOF) {
+			return in.Notes(), nil
+		}
+		if err != nil {
+			return nil, err
+		}
+		if err := yield(op, text); err != nil {
+			return nil, fmt.Errorf("line %d: %w", op.Line, err)
+		}
+	}
+}
 
 // Read returns all operations of a history. After an error it returns those before the bad line.
 func Read(r io.Reader) (ops []harness.Op, notes []string, err error) { return ReadSized(r, 0) }

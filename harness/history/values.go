@@ -71,15 +71,26 @@ func CutShort(err error, operations int) (notes []string, restErr error) {
 
 // ReadValues reads a history whose JSON objects are not one to a line; see [Values].
 func ReadValues(r io.Reader) (ops []harness.Op, err error) {
-	var p lineParser
 	var list opList
-	err = Values(r, func(line int, object jsontext.Value) error {
-		op, err := p.parse(object)
-		op.Line = line
-		list.add(op)
-		return err
+	_, err = forEachValue(r, func(op *harness.Op, _ []byte) error {
+		list.add(*op)
+		return nil
 	})
 	return list.all(), err
+}
+
+// forEachValue is [ForEach] for objects that are not one to a line. It returns their number.
+func forEachValue(r io.Reader, yield func(*harness.Op, []byte) error) (count int, err error) {
+	var p lineParser
+	err = Values(r, func(line int, object jsontext.Value) error {
+		if err := p.parse(object); err != nil {
+			return err
+		}
+		count++
+		p.parsed.Line = line
+		return yield(&p.parsed, object)
+	})
+	return count, err
 }
 
 // OnLines reports whether the beginning of a text has one JSON object per line, as [Reader]

@@ -5,7 +5,7 @@
 // history.txt and jepsen.log. [ReadJSON] accepts the same fields in JSON. A [Shape] says what the
 // operations are:
 //
-//   - :read, :write, :cas, :add (or :broadcast) and :append on single keys
+//   - :read, :write, :delete, :cas, :add (or :broadcast) and :append on single keys
 //   - transactions with any number of micro-operations, as Elle and Maelstrom write them
 //   - the :read and :transfer of Jepsen's bank test
 //

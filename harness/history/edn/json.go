@@ -26,8 +26,13 @@ func IsJSON(head []byte) bool {
 
 // ReadJSON is [Read] for a history with Jepsen's fields in JSON, on lines or in an array.
 func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
+	return collectOps(LoadJSON(r, o))
+}
+
+// LoadJSON is [Load] for such a history.
+func LoadJSON(r io.Reader, o Options) (*History, error) {
 	all := new(packedRecords)
-	err = history.Values(r, func(line int, object jsontext.Value) error {
+	err := history.Values(r, func(line int, object jsontext.Value) error {
 		rec := opRecord{line: line}
 		in := jsontext.NewDecoder(bytes.NewReader(object))
 		if t, err := in.ReadToken(); err != nil || t.Kind() != '{' {
@@ -53,11 +58,11 @@ func ReadJSON(r io.Reader, o Options) (ops []harness.Op, notes []string, err err
 		return rec.validate()
 	})
 
-	notes, err = history.CutShort(err, all.count)
+	notes, err := history.CutShort(err, all.count)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return recordsToOps(all, notes, o)
+	return newHistory(all, notes, o), nil
 }
 
 // jsonToEDN reads the next value and writes it as EDN.

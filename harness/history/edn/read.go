@@ -55,10 +55,15 @@ func Is(head []byte) bool {
 // position in the file, from 0, as in jepsen.history. Their times are those of the file, if it has
 // any.
 func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) {
+	return collectOps(Load(r, o))
+}
+
+// Load is [Read] for a long history. It leaves the conversion of operations to [History.ForEach].
+func Load(r io.Reader, o Options) (*History, error) {
 	in := bufio.NewReaderSize(r, HeadBytes)
 	head, err := in.Peek(HeadBytes)
 	if err != nil && !errors.Is(err, io.EOF) {
-		return nil, nil, err
+		return nil, err
 	}
 
 	text, find := bytes.TrimPrefix(head, []byte(history.ByteOrderMark)), readRecords
@@ -69,105 +74,9 @@ func Read(r io.Reader, o Options) (ops []harness.Op, notes []string, err error) 
 	_, _ = in.Discard(len(head) - len(text)) // discarding buffered bytes cannot fail
 	all, notes, err := find(in)
 	if err != nil {
-		return nil, notes, err
+		return nil, err
 	}
-	return recordsToOps(all, notes, o)
-}
-
-// recordsToOps turns records into operations.
-func recordsToOps(all *packedRecords, notes []string, o Options) ([]harness.Op, []string, error) {
-	p := parser{
-		options: o, ops: make([]harness.Op, 0, all.count), open: map[int]openInvocation{},
-		processNumberByName: map[string]int{},
-	}
-
-	for _, rec := range all.all() {
-		f := jepsenFunctions[keywordText(rec.f)]
-		if p.options.Shape == AnyShape && isMultiOpOrEmptyTxn(rec.f, rec.value) {
-			p.options.Shape = Transactions
-		}
-		p.hasAdds = p.hasAdds || f == harness.Add || f == harness.Append
-		p.hasWrites = p.hasWrites || f == harness.Put || f == harness.CAS
-		if n, err := strconv.Atoi(string(rec.process)); err == nil {
-			p.firstNamedProcess = max(p.firstNamedProcess, n+1)
-		}
-	}
-
-	if p.options.Shape == Transactions && !hasInvocations(all) {
-		all = withSyntheticInvocations(all, o.Sessions)
-		note := "all transactions count as concurrent"
-		if o.Sessions {
-			note = "a transaction counts as beginning when the previous one of its process ends"
-		}
-		notes = append(notes, "there are no invocations: "+note)
-	}
-
-	if !o.Independent && hasIndependentKeys(all) {
-		p.options.Independent = true
-		notes = append(notes, "values are [key value] pairs: each key is checked independently")
-	}
-
-	for i, rec := range all.all() {
-		if err := p.addRecord(i, *rec); err != nil {
-			return nil, notes, fmt.Errorf("line %d: %w", rec.line, err)
-		}
-	}
-
-	if p.skipped > 0 {
-		notes = append(notes, fmt.Sprintf("%d lines of the nemesis or without an operation were left out", p.skipped))
-	}
-	if p.nilReads > 0 {
-		notes = append(notes, fmt.Sprintf("%d reads are :ok with nil, which says nothing about the value", p.nilReads))
-	}
-	if len(p.processNumberByName) > 0 {
-		notes = append(notes, fmt.Sprintf("processes with names have numbers from %d on", p.firstNamedProcess))
-	}
-
-	p.applyFileIndices()
-	if slices.ContainsFunc(p.ops, func(op harness.Op) bool { return op.F == harness.Append }) {
-		p.treatEmptyAsMissing()
-	}
-	return p.ops, notes, nil
-}
-
-// treatEmptyAsMissing treats empty strings as missing values. In a history that appends text, the
-// empty string is the initial state of a key.
-func (p *parser) treatEmptyAsMissing() {
-	for i := range p.ops {
-		op := &p.ops[i]
-		if op.Value == emptyString {
-			op.Value = ""
-		}
-		op.Siblings = slices.DeleteFunc(op.Siblings, func(s harness.Sibling) bool {
-			return s.Value == emptyString
-		})
-	}
-}
-
-// hasIndependentKeys reports whether all values are [key value] pairs. That needs evidence: a read
-// that is invoked with [key nil] instead of nil, or a transaction whose first item is a key instead
-// of a micro-operation.
-func hasIndependentKeys(all *packedRecords) (found bool) {
-	for _, r := range all.all() {
-		kind, f := harness.Kind(keywordText(r.kind)), jepsenFunctions[keywordText(r.f)]
-		if keywordText(r.f) == "txn" { // [key [[:r 1 nil]]]
-			pair, ok := collectionItemsUpTo(2, r.value)
-			if !ok || len(pair) != 2 || pair[0][0] == '[' {
-				return false
-			}
-			found = true
-			continue
-		}
-		if f == "" || kind != harness.Invoke && (kind != harness.OK || isNil(r.value)) {
-			continue
-		}
-		pair, ok := collectionItemsUpTo(2, r.value)
-		if !ok || len(pair) != 2 {
-			return false
-		}
-		found = found || f == harness.Get && kind == harness.Invoke && string(pair[1]) == "nil"
-	}
-	return found
+	return newHistory(all, notes, o), nil
 }
 
 // jepsenFunctions maps Jepsen's names of client operations to ours.
@@ -175,13 +84,19 @@ var jepsenFunctions = map[string]string{
 	"read": harness.Get, "r": harness.Get, "get": harness.Get,
 	"write": harness.Put, "w": harness.Put, "put": harness.Put,
 	"cas": harness.CAS, "compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
-	"add": harness.Add, "append": harness.Append,
+	"delete": harness.Delete, "add": harness.Add, "append": harness.Append,
 	"broadcast": harness.Add, // Maelstrom checks its broadcast workload as a set
 }
 
 // keywordText returns the name of a keyword without its colon. In JSON the keyword is a string.
 func keywordText(form []byte) string {
-	form = bytes.Trim(form, `":`)
+	for len(form) > 0 && (form[0] == ':' || form[0] == '"') { // bytes.Trim takes several times as long
+		form = form[1:]
+	}
+	for len(form) > 0 && (form[len(form)-1] == ':' || form[len(form)-1] == '"') {
+		form = form[:len(form)-1]
+	}
+
 	for _, common := range [...]string{"invoke", "ok", "read", "write", "add"} {
 		if string(form) == common {
 			return common // this avoids an allocation for each line
@@ -193,28 +108,40 @@ func keywordText(form []byte) string {
 // isNil reports whether a field is nil or missing, which is the same in Clojure.
 func isNil(form []byte) bool { return len(form) == 0 || string(form) == "nil" }
 
-// openInvocation is an invocation without a completion.
-type openInvocation struct {
-	at int    // its position in parser.ops
-	f  []byte // its :f in the file
+// A queuedOp is an operation that waits to be yielded, or an invocation that waits for its
+// completion.
+type queuedOp struct {
+	harness.Op
+	f            []byte // its :f in the file
+	isIncomplete bool   // its completion may still add to it
 }
 
+// A parser converts the records of a history to operations.
 type parser struct {
-	options             Options
-	ops                 []harness.Op
-	open                map[int]openInvocation // invocations without a completion, by process
-	indices             []int                  // the :index of each operation, until one is missing or out of order
-	processNumberByName map[string]int         // the numbers given to processes that have names in the file
-	firstNamedProcess   int                    // the first number for a named process
-	hasWrites           bool                   // the history has a write or a cas
-	hasAdds             bool                   // the history has an add or an append
+	*History
+	queue               []*queuedOp
+	open                map[int]*queuedOp // invocations without a completion, by process
+	spare               []*queuedOp       // for reuse once the queue is empty
+	processNumberByName map[string]int    // the numbers given to processes that have names in the file
 	skipped             int
 	nilReads            int // reads that were answered with nil
 	clock               int64
 }
 
+// enqueue appends an empty operation to the queue.
+func (p *parser) enqueue() (q *queuedOp) {
+	if last := len(p.spare) - 1; last >= 0 && len(p.queue) == 0 {
+		q, p.spare = p.spare[last], p.spare[:last]
+		*q = queuedOp{}
+	} else {
+		q = new(queuedOp)
+	}
+	p.queue = append(p.queue, q)
+	return q
+}
+
 // addRecord adds the operation of a record. place is the record's position, and its default index.
-func (p *parser) addRecord(place int, r opRecord) error {
+func (p *parser) addRecord(place int, r *opRecord) error {
 	process, err := p.processNumber(r)
 	if err != nil {
 		return err
@@ -242,41 +169,51 @@ func (p *parser) addRecord(place int, r opRecord) error {
 	if t, err := strconv.ParseInt(string(r.time), 10, 64); err == nil {
 		p.clock = t
 	}
-	if i, err := strconv.Atoi(string(r.index)); err == nil && len(p.indices) == len(p.ops) &&
-		i >= 0 && (len(p.indices) == 0 || i > p.indices[len(p.indices)-1]) {
-		p.indices = append(p.indices, i)
+	if p.isIndexed {
+		place, _ = strconv.Atoi(string(r.index)) // the survey has checked it
 	}
 
-	op := harness.Op{Index: place, Line: r.line, Process: process, Kind: kind, Time: time.Duration(p.clock)}
+	q := p.enqueue()
+	op := &q.Op
+	op.Index, op.Line, op.Process, op.Kind, op.Time = place, r.line, process, kind, time.Duration(p.clock)
 	if kind == harness.Invoke && string(r.final) == "true" {
 		op.Phase = harness.Final
 	}
 
+	// A completion without an invocation is parsed like one. A history.Validator reports it.
+	completes = completes && kind != harness.Invoke
 	switch custom := p.options.Shape == Transactions || p.options.Shape == Bank; {
-	case custom && (kind == harness.Invoke || !completes):
-		if err = p.parseCustomInvocation(&op, r); kind == harness.Invoke {
-			p.open[process] = openInvocation{len(p.ops), r.f}
-		}
+	case custom && completes:
+		err = p.parseCustomCompletion(op, r, inv)
 	case custom:
-		delete(p.open, process)
-		err = p.parseCustomCompletion(&op, r, inv)
-	case kind == harness.Invoke:
-		p.open[process] = openInvocation{len(p.ops), r.f}
-		err = p.parseInvocation(&op, r)
+		err = p.parseCustomInvocation(op, r)
 	case completes:
-		delete(p.open, process)
-		err = p.parseCompletion(&op, r, inv)
-	default: // a completion without an invocation, which a history.Validator reports
-		err = p.parseInvocation(&op, r)
+		err = p.parseCompletion(op, r, inv)
+	default:
+		err = p.parseInvocation(op, r)
 	}
 
-	p.ops = append(p.ops, op)
+	if kind == harness.Invoke {
+		q.f, q.isIncomplete, p.open[process] = r.f, isFilledInByCompletion(op), q
+	} else if completes {
+		delete(p.open, process)
+		inv.isIncomplete = false
+		p.spare = append(p.spare[:min(len(p.spare), spareOpsMax)], inv, q)
+	}
 	return err
+}
+
+const spareOpsMax = 256
+
+// isFilledInByCompletion reports whether an invocation may get its value or its keys from its
+// completion.
+func isFilledInByCompletion(op *harness.Op) bool {
+	return op.Value == "" && op.Element == "" && op.Args == nil && op.F != harness.Get && op.F != harness.Delete
 }
 
 // processNumber returns the number of a client's process, or -1 for the nemesis. Jepsen's clients
 // have numbers. A process with a name counts as a client if its function is a client operation.
-func (p *parser) processNumber(r opRecord) (int, error) {
+func (p *parser) processNumber(r *opRecord) (int, error) {
 	name := keywordText(r.process)
 	if n, err := strconv.Atoi(name); err == nil && n >= 0 {
 		return n, nil
@@ -301,28 +238,15 @@ func (p *parser) processNumber(r opRecord) (int, error) {
 	return p.processNumberByName[name], nil
 }
 
-// applyFileIndices sets the indices to the file's own, if all operations have one.
-func (p *parser) applyFileIndices() {
-	if len(p.indices) != len(p.ops) {
-		return
-	}
-	for i := range p.ops {
-		p.ops[i].Index = p.indices[i]
-	}
-	if p.options.Indexed != nil {
-		*p.options.Indexed = true
-	}
-}
-
 // parseInvocation sets the operation's function and arguments.
-func (p *parser) parseInvocation(op *harness.Op, r opRecord) error {
+func (p *parser) parseInvocation(op *harness.Op, r *opRecord) error {
 	f, value, err := p.parseFunctionAndValue(op, r)
 	if err != nil {
 		return err
 	}
 
 	switch op.F = jepsenFunctions[f]; op.F {
-	case harness.Get:
+	case harness.Get, harness.Delete:
 	case harness.Put:
 		op.Value, err = p.parseValue(value)
 	case harness.CAS:
@@ -336,14 +260,14 @@ func (p *parser) parseInvocation(op *harness.Op, r opRecord) error {
 	case harness.Add, harness.Append:
 		op.Element, err = elementToString(value)
 	default:
-		return fmt.Errorf("function :%.60s is none of :read, :write, :cas, :add, :append", f)
+		return fmt.Errorf("function :%.60s is none of :read, :write, :cas, :add, :append, :delete", f)
 	}
 	return err
 }
 
 // parseFunctionAndValue returns an operation's function and value, and sets the key. It unpacks the
 // [key value] pairs of independent keys, and transactions with one micro-operation.
-func (p *parser) parseFunctionAndValue(op *harness.Op, r opRecord) (f string, value []byte, err error) {
+func (p *parser) parseFunctionAndValue(op *harness.Op, r *opRecord) (f string, value []byte, err error) {
 	f, value = keywordText(r.f), r.value
 	if r.key != nil {
 		if op.Key, err = elementToString(r.key); err != nil {
@@ -393,8 +317,7 @@ func (p *parser) parseFunctionAndValue(op *harness.Op, r opRecord) (f string, va
 // parseCompletion sets the fields of a completion, and takes those that it omits from the
 // invocation. If it contradicts the invocation, it keeps its own values, and a [history.Validator]
 // reports that.
-func (p *parser) parseCompletion(op *harness.Op, r opRecord, o openInvocation) error {
-	inv := &p.ops[o.at]
+func (p *parser) parseCompletion(op *harness.Op, r *opRecord, inv *queuedOp) error {
 	op.F, op.Value, op.Element, op.Key = inv.F, inv.Value, inv.Element, inv.Key
 	if s := strings.TrimSpace(string(r.reason)); s != "" && s != "nil" {
 		op.Error = s
@@ -412,16 +335,16 @@ func (p *parser) parseCompletion(op *harness.Op, r opRecord, o openInvocation) e
 	}
 
 	if r.f == nil {
-		r.f = o.f
+		r.f = inv.f
 	}
 
 	stated := harness.Op{Key: inv.Key}
 	err := p.parseInvocation(&stated, r)
 	if err != nil || isNil(r.value) { // only the fields :f and :key can be compared
-		if f := keywordText(r.f); f != keywordText(o.f) && f != txn.Txn {
+		if f := keywordText(r.f); f != keywordText(inv.f) && f != txn.Txn {
 			op.F = cmp.Or(jepsenFunctions[f], f)
 		}
-		keyInValue := p.options.Independent || keywordText(o.f) == txn.Txn
+		keyInValue := p.options.Independent || keywordText(inv.f) == txn.Txn
 		if key, err := elementToString(r.key); err == nil && !keyInValue {
 			op.Key = key
 		}
@@ -464,7 +387,7 @@ func (p *parser) parseValue(value []byte) (string, error) {
 }
 
 // parseReadResult sets the result of a read.
-func (p *parser) parseReadResult(op *harness.Op, r opRecord) error {
+func (p *parser) parseReadResult(op *harness.Op, r *opRecord) error {
 	f, value, err := p.parseFunctionAndValue(op, r)
 	if err != nil {
 		return err
@@ -483,8 +406,9 @@ func (p *parser) parseReadResult(op *harness.Op, r opRecord) error {
 // interpretNilRead interprets a read that returned nil. For sets, lists and counters nil means
 // empty, as in Jepsen's set-full. So it does in Elle's transactions, whose reads are :r. For a
 // register, nil means that the result is unknown, as in Knossos, so the read counts as failed.
-func (p *parser) interpretNilRead(op *harness.Op, f string, r opRecord) {
-	if p.hasAdds && !p.hasWrites || f == "r" || r.absent != nil {
+// Knossos has no deletes, so in a history with deletes nil means that the key is missing.
+func (p *parser) interpretNilRead(op *harness.Op, f string, r *opRecord) {
+	if p.hasAdds && !p.hasWrites || p.hasDeletes || f == "r" || r.absent != nil {
 		return
 	}
 	p.nilReads++

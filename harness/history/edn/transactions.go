@@ -93,7 +93,7 @@ func withSyntheticInvocations(all *packedRecords, sessions bool) *packedRecords 
 }
 
 // parseCustomInvocation sets the function and arguments in a history of Transactions or of a Bank.
-func (p *parser) parseCustomInvocation(op *harness.Op, r opRecord) (err error) {
+func (p *parser) parseCustomInvocation(op *harness.Op, r *opRecord) (err error) {
 	switch f := keywordText(r.f); {
 	case p.options.Shape == Transactions:
 		op.F = txn.Txn
@@ -111,15 +111,14 @@ func (p *parser) parseCustomInvocation(op *harness.Op, r opRecord) (err error) {
 
 // parseCustomCompletion is [parser.parseCompletion] for a history of Transactions or of a Bank. The
 // checker compares the steps of a transaction's result with those of its invocation.
-func (p *parser) parseCustomCompletion(op *harness.Op, r opRecord, o openInvocation) (err error) {
-	inv := &p.ops[o.at]
+func (p *parser) parseCustomCompletion(op *harness.Op, r *opRecord, inv *queuedOp) (err error) {
 	op.F, op.Keys, op.Args, op.ReadOnly = inv.F, inv.Keys, inv.Args, inv.ReadOnly
 	if !isNil(r.reason) {
 		op.Error = string(r.reason)
 	}
 
 	switch ok := op.Kind == harness.OK; {
-	case r.f != nil && o.f != nil && keywordText(r.f) != keywordText(o.f):
+	case r.f != nil && inv.f != nil && keywordText(r.f) != keywordText(inv.f):
 		op.F = ":" + keywordText(r.f)
 	case op.F == txn.Balances && ok:
 		op.Keys, op.Result, err = parseBalances(r.value)

@@ -60,8 +60,7 @@ func (b *Builder) InMemory() bool { return b.file == nil }
 
 // Add appends a copy of a line. [History.Err] reports a failure to write the temporary file.
 func (b *Builder) Add(op *harness.Op) {
-	b.size.Lines++
-	b.size.Bytes += dataBytes(op)
+	b.size.Add(op)
 	if b.file != nil {
 		b.spill(b.size.Lines-1, op)
 		return

@@ -21,12 +21,11 @@ type rareFields struct {
 	Request  *harness.Request  `json:",omitzero"`
 	Fault    *harness.Fault    `json:",omitzero"`
 	Evidence *harness.Evidence `json:",omitzero"`
-	Keys     []string          `json:",omitzero"`
 	Flaws    []harness.Flaw    `json:",omitzero"`
 }
 
 func hasRareFields(op *harness.Op) bool {
-	return op.Request != nil || op.Fault != nil || op.Evidence != nil || op.Keys != nil || op.Flaws != nil
+	return op.Request != nil || op.Fault != nil || op.Evidence != nil || op.Flaws != nil
 }
 
 func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte, error) {
@@ -61,7 +60,7 @@ func appendRecord(out []byte, position int, op *harness.Op, t *lineType) ([]byte
 		return out, nil
 	}
 
-	rare, err := json.Marshal(rareFields{op.Request, op.Fault, op.Evidence, op.Keys, op.Flaws})
+	rare, err := json.Marshal(rareFields{op.Request, op.Fault, op.Evidence, op.Flaws})
 	if err != nil {
 		return out, fmt.Errorf("encode history line %d: %w", position+1, err)
 	}
@@ -118,18 +117,18 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 		return fmt.Errorf("decode history line %d: %w", position+1, err)
 	}
 	op.Request, op.Fault, op.Evidence = rare.Request, rare.Fault, rare.Evidence
-	op.Keys, op.Flaws = rare.Keys, rare.Flaws
+	op.Flaws = rare.Flaws
 	return nil
 }
 
 // hasNestedFields reports whether a line has one of the lists and structs that are frequent in some
 // workloads.
 func hasNestedFields(op *harness.Op) bool {
-	return op.Owners != nil || op.Page != nil || op.Listing != nil || op.Meta != nil
+	return op.Keys != nil || op.Owners != nil || op.Page != nil || op.Listing != nil || op.Meta != nil
 }
 
 func appendNestedFields(out []byte, op *harness.Op) []byte {
-	out = appendTexts(out, op.Owners)
+	out = appendTexts(appendTexts(out, op.Keys), op.Owners)
 	if out = appendBool(out, op.Page != nil); op.Page != nil {
 		out = appendNumbers(appendText(appendText(out, op.Page.Prefix), op.Page.After), int64(op.Page.Limit))
 	}
@@ -151,7 +150,7 @@ func appendNestedFields(out []byte, op *harness.Op) []byte {
 }
 
 func decodeNestedFields(in *decoder, op *harness.Op) {
-	op.Owners = decodeTexts[harness.NodeID](in)
+	op.Keys, op.Owners = decodeTexts[string](in), decodeTexts[harness.NodeID](in)
 	if in.bool() {
 		op.Page = &harness.Page{Prefix: in.text(), After: in.text(), Limit: int(in.number())}
 	}

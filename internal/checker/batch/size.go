@@ -17,6 +17,12 @@ type Size struct {
 	Bytes int64 // of the keys, values and other data in the lines
 }
 
+// Add counts a line.
+func (s *Size) Add(op *harness.Op) {
+	s.Lines++
+	s.Bytes += dataBytes(op)
+}
+
 // These factors cover the lines, one copy of them, and what two checkers build from them.
 const (
 	memoryPerLine = 1300

@@ -21,20 +21,20 @@ type Options struct {
 	Initial     string        // the value of every register before the history; empty: none
 	Order       string        // [OrderAuto] (the default), [OrderLines] or [OrderTime]
 	Budget      time.Duration // the time limit of each checker
-	KeepHistory bool          // the caller needs the operations, so no file is checked as a stream
+	KeepHistory bool          // the caller needs all operations
 
 	Isolation  string // an isolation model or a quorum model; empty: the default of Model
 	Total      *int64 // the sum of a bank's balances; nil: the sum in the first read
 	Overdrafts bool   // a bank's balances may be negative
 
 	memoryBytes int64 // 0: what the process may use
+	spillBytes  int64 // see [batch.Options]; 0: the default
 }
 
 // A Checker checks history files against one model.
 type Checker struct {
 	Options
-	model                checker.Model
-	streamThresholdBytes int64 // the size in bytes from which a file is checked line by line
+	model checker.Model
 }
 
 // New returns a Checker, or an error if the options do not fit the model.
@@ -54,39 +54,44 @@ func New(o Options) (*Checker, error) {
 	case !slices.Contains([]string{OrderAuto, OrderLines, OrderTime}, o.Order):
 		return nil, fmt.Errorf("--order %q: want auto, lines or time", o.Order)
 	}
-	return &Checker{Options: o, model: m, streamThresholdBytes: defaultStreamThreshold}, nil
+	return &Checker{Options: o, model: m}, nil
 }
 
 var errNoOperations = errors.New("the file has no operations: docs/reference/HISTORY.md says what a line must contain")
 
-// Check checks a history file, or the one in a folder; "-" is standard input. It also returns the
-// operations as the checkers saw them, unless it checked the file as a stream. An error means that
-// the file cannot be read as a history of the model.
+// Check checks a history file, or the one in a folder; "-" is standard input. With KeepHistory, it
+// also returns the operations as the checkers saw them. An error means that the file cannot be read
+// as a history of the model.
 func (c *Checker) Check(ctx context.Context, name string) (harness.Result, []harness.Op, error) {
-	if res, err := c.checkWithoutLoading(ctx, name); !errors.Is(err, errMustLoad) {
-		return res, nil, err
-	}
-	h, err := c.readHistory(name, ednShape(c.model))
-	if err == nil && len(h.ops) == 0 {
-		err = errNoOperations
-	}
+	file, err := openHistory(name)
 	if err != nil {
 		return harness.Result{}, nil, err
 	}
-	return c.checkLoaded(ctx, h)
+	defer file.close()
+
+	src, err := c.newSource(ctx, file)
+	if err != nil {
+		return harness.Result{}, nil, err
+	}
+	return c.checkSource(ctx, src)
 }
 
-func (c *Checker) checkLoaded(ctx context.Context, l loadedHistory) (harness.Result, []harness.Op, error) {
-	m := c.modelFor(l.ops)
-	coverage := c.newReadBackCoverage(m)
-	h, changes, err := c.normalizeHistory(m, l, coverage)
+func (c *Checker) checkSource(ctx context.Context, src source) (res harness.Result, ops []harness.Op, err error) {
+	h, err := c.load(ctx, src)
 	if err != nil {
-		return harness.Result{}, nil, err
+		return res, nil, err
 	}
-	res := runner.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h, c.Budget)
+	defer h.Close()
+
+	m := h.model
+	res = runner.CheckModelBatches(ctx, m.Name, m.Checkers(), m.Unique, h.History, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
-		coverage.qualifyValidResult(&res)
+		h.coverage.qualifyValidResult(&res)
 	}
-	res.Reasons = slices.Concat(res.Reasons, l.notes, changes, c.misconfigurationHints(m, res, h))
-	return res, h, nil
+	res.Reasons = slices.Concat(res.Reasons, h.notes, c.misconfigurationHints(m, res, h.Excerpt(res.Findings...)))
+
+	if c.KeepHistory {
+		ops, err = h.All()
+	}
+	return res, ops, err
 }

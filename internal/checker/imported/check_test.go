@@ -1,7 +1,6 @@
 package imported
 
 import (
-	"errors"
 	"flag"
 	"fmt"
 	"os"
@@ -50,10 +49,10 @@ func checkFile(t *testing.T, name, args string) (harness.Verdict, string) {
 		return refused, err.Error()
 	}
 
-	c.streamThresholdBytes = 1
-	long, err := c.checkWithoutLoading(t.Context(), name)
-	if !errors.Is(err, errMustLoad) && (err != nil || long.Verdict != res.Verdict || long.Stats != res.Stats) {
-		t.Errorf("line by line: got %s with %q and %v, want %s", long.Verdict, long.Reasons, err, res.Verdict)
+	c.spillBytes = 1
+	long, _, err := c.Check(t.Context(), name)
+	if err != nil || long.Verdict != res.Verdict || long.Stats != res.Stats {
+		t.Errorf("in batches: got %s with %q and %v, want %s", long.Verdict, long.Reasons, err, res.Verdict)
 	}
 
 	var out strings.Builder

@@ -2,6 +2,7 @@ package imported
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -20,11 +21,19 @@ func (o Options) misconfigurationHints(m checker.Model, res harness.Result, h []
 			"as in Maelstrom, check its final reads with --model eventual-counter")
 	case isRegister(m) && o.Initial == "":
 		hints = unwrittenValueHint(h)
+		if slices.ContainsFunc(h, needsEmptyString) {
+			hints = append(hints, `the empty string is a value: if "" stands for a missing key, record null instead`)
+		}
 		if res.Findings[0].Counts[isolation.GarbageRead] > 0 {
 			hints = append(hints, "if all registers began with one value, say --initial VALUE")
 		}
 	}
 	return hints
+}
+
+// needsEmptyString reports whether an operation has read or expected the empty string.
+func needsEmptyString(op harness.Op) bool {
+	return op.Element == emptyString || len(op.Siblings) == 1 && op.Siblings[0].Value == emptyString
 }
 
 // unwrittenValueHint names the first value that was read although no operation wrote it. It may be

@@ -1,87 +1,54 @@
 package imported
 
 import (
-	"bytes"
 	"cmp"
-	"errors"
+	"context"
 	"fmt"
 	"io"
-	"os"
 
 	"cartwheel/harness/history/edn"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/resource"
 )
 
-// historyBytesMax is the size in bytes of the largest history that is held in memory, after
-// unpacking.
+// historyBytesMax limits the size of a history after unpacking, unless it is a plain file in our
+// own format.
 const historyBytesMax int64 = 4 << 30
 
-var errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyBytesMax>>30)
+var (
+	errTooLarge = fmt.Errorf("larger than %d GiB, the limit for a history: split it by key", historyBytesMax>>30)
 
-// memoryLimits are the limits for the [batch.Size.EstimatedMemory] of a history.
-type memoryLimits struct {
-	knownSize   int64 // for a plain file
-	unknownSize int64 // for a pipe or a compressed file, whose operations the parser has to copy
+	errEDNTooLarge = fmt.Errorf("%w: a history in Jepsen's format may be half as large as the memory; "+
+		"split it by key, or run 'cartwheel check' on a machine with more memory", batch.ErrTooLarge)
+)
+
+func (o Options) availableMemory() int64 {
+	return min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
 }
 
-// memoryLimits allows for checks of single keys, which need about two thirds of the estimate,
-// unless they have to copy the history for its initial values.
-func (o Options) memoryLimits(shape edn.Shape) memoryLimits {
-	available := min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
-	if shape == edn.SingleKeys && o.Initial == "" {
-		return memoryLimits{knownSize: available / 2 * 3, unknownSize: available}
+// batchOptions says when a history goes to a temporary file, and how much of it may be loaded.
+func (c *Checker) batchOptions(dir string) batch.Options {
+	available := c.availableMemory()
+	o := batch.Options{Dir: dir, SpillBytes: cmp.Or(c.spillBytes, 16<<20), MemoryBytes: available}
+	if ednShape(c.model) == edn.SingleKeys { // such checks need about two thirds of the estimate
+		o.MemoryBytes = available / 2 * 3
 	}
-	return memoryLimits{knownSize: available, unknownSize: available}
+	return o
 }
 
-// checkFitsInMemory reads through a large file, and returns [batch.ErrTooLarge] if it cannot be
-// loaded. A parser would find that out too late, because it reserves memory for the whole file.
-func checkFitsInMemory(name string, limits memoryLimits) error {
-	const memoryPerByteMax = 32
-	info, _ := os.Stat(name) // loading reports the error
-	if info == nil || !info.Mode().IsRegular() || info.Size() < limits.knownSize/memoryPerByteMax {
-		return nil
-	}
+// readerFunc turns a function into an [io.Reader].
+type readerFunc func([]byte) (int, error)
 
-	in, closeFile, err := openHistory(name, limits)
-	if err != nil {
-		return err
-	}
-	_, err = io.Copy(io.Discard, in)
-	return errors.Join(err, closeFile())
-}
+func (read readerFunc) Read(p []byte) (int, error) { return read(p) }
 
-// sizeLimitedReader is a reader that fails with errTooLarge after [historyBytesMax], and with
-// [batch.ErrTooLarge] once the history would not fit into memory.
-type sizeLimitedReader struct {
-	in        io.Reader
-	fileBytes int64 // before unpacking; 0 for standard input
-	limits    memoryLimits
-
-	bytesRead int64
-	lines     int // an estimate
-}
-
-// syntaxBytesPerLine is about the length of a line of JSON without its keys and values.
-const syntaxBytesPerLine = 200
-
-func (r *sizeLimitedReader) Read(p []byte) (int, error) {
-	n, err := r.in.Read(p)
-	if r.bytesRead += int64(n); r.bytesRead > historyBytesMax {
-		return 0, errTooLarge
-	}
-
-	// Operations need not have lines of their own, but each names its process.
-	r.lines += bytes.Count(p[:n], []byte("process"))
-	dataBytes := max(r.bytesRead/4, r.bytesRead-int64(r.lines)*syntaxBytesPerLine)
-
-	limit := r.limits.knownSize
-	if r.bytesRead > r.fileBytes {
-		limit = r.limits.unknownSize
-	}
-	if err := (batch.Size{Lines: r.lines, Bytes: dataBytes}).CheckFitsInMemory(limit); err != nil {
-		return 0, err
-	}
-	return n, err
+// limitReader returns a reader that fails with errPastLimit after limitBytes, and fails once ctx is
+// done.
+func limitReader(ctx context.Context, in io.Reader, limitBytes int64, errPastLimit error) io.Reader {
+	return readerFunc(func(p []byte) (int, error) {
+		n, err := in.Read(p)
+		if limitBytes -= int64(n); limitBytes < 0 {
+			return 0, errPastLimit
+		}
+		return n, cmp.Or(context.Cause(ctx), err)
+	})
 }

@@ -2,14 +2,12 @@ package imported
 
 import (
 	"cmp"
-	"context"
 	"fmt"
 	"slices"
 	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/history/edn"
 	"cartwheel/internal/checker/isolation"
 	"cartwheel/internal/workload/txn"
@@ -117,37 +115,14 @@ func isTransactional(m checker.Model) bool {
 	return ednShape(m) == edn.Transactions || ednShape(m) == edn.Bank
 }
 
+// isPlainRegister reports whether a model has registers without transactions.
+func isPlainRegister(m checker.Model) bool { return isRegister(m) && !isTransactional(m) }
+
 // modelFor returns the model for a history. "list-append" becomes "txn-list-append" if the history
-// has transactions, and "2-atomic-register" includes the final reads if there are any.
-func (c *Checker) modelFor(h []harness.Op) checker.Model {
-	isTxn := func(op harness.Op) bool { return op.F == txn.Txn }
-	if ednShape(c.model) == edn.AnyShape && !harness.ConsistencyModel(c.Isolation).HasQuorum() &&
-		slices.ContainsFunc(h, isTxn) {
+// has transactions.
+func (c *Checker) modelFor(s *survey) checker.Model {
+	if s.hasTxns && ednShape(c.model) == edn.AnyShape && !harness.ConsistencyModel(c.Isolation).HasQuorum() {
 		return c.txnModels()[0]
 	}
-
-	isReplicaRead := func(op harness.Op) bool { return op.F == harness.ReplicaRead }
-	if c.model.Name == twoAtomicModel && slices.ContainsFunc(h, isReplicaRead) {
-		return withLastReplicaReads(c.model)
-	}
 	return c.model
-}
-
-// twoAtomicModel is the only model whose own checkers leave out the final reads. They could not
-// check a stream otherwise.
-const twoAtomicModel = "2-atomic-register"
-
-// withLastReplicaReads returns a model whose first checker takes each node's last replica-read of a
-// key for a get.
-func withLastReplicaReads(m checker.Model) checker.Model {
-	usual := m.Checkers
-	m.Checkers = func() []harness.Checker {
-		// The first checker gets another history than the others, so it must not share their index.
-		all, first := usual(), checker.WithFinalReads(usual()[0])
-		all[0] = finding.NewChecker(first.Name(), func(ctx context.Context, h []harness.Op) harness.Finding {
-			return first.Check(ctx, withoutEarlierReplicaReads(slices.Clone(h)))
-		})
-		return all
-	}
-	return m
 }

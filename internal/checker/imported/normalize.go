@@ -1,144 +1,155 @@
 package imported
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/property"
 )
 
-// normalizeHistory puts the operations in order, and gives them increasing times and our function
-// names. It passes each operation to coverage.add, and returns notes on what it changed.
-func (o Options) normalizeHistory(
-	m checker.Model, l loadedHistory, coverage *readBackCoverage,
-) (_ []harness.Op, notes []string, err error) {
-	sorted, err := o.sortByTimeIfNeeded(l)
-	if err != nil {
-		return nil, nil, err
-	}
-	if sorted != "" {
-		notes = append(notes, sorted)
-	}
+// A normalizer gives the lines of a history our vocabulary, increasing times, and a new process
+// after each indeterminate operation.
+type normalizer struct {
+	options      Options
+	model        checker.Model
+	survey       *survey
+	hasRegisters bool
+	isSorted     bool // lines with equal times are then concurrent
 
-	h := l.ops
-	if !m.Unique {
-		h = withoutEarlierReplicaReads(h)
-	}
+	out       *batch.Builder
+	coverage  *readBackCoverage
+	clock     history.Clock
+	processes history.Processes
+	lines     int
+	nulls     int // successful operations on registers that had a null value
 
-	for i := range h {
-		if err := translateOp(m, &h[i]); err != nil {
-			return nil, nil, err
-		}
-		coverage.add(&h[i])
-	}
-
-	first := 0
-	if o.Initial != "" && !isTransactional(m) {
-		puts := initialPuts(h, o.Initial)
-		h, first = slices.Concat(puts, h), len(puts)
-	}
-
-	var clock history.Clock
-	var processes history.Processes
-	for _, op := range h {
-		processes.Next = max(processes.Next, op.Process+1)
-	}
-
-	var before time.Duration
-	for i := range h {
-		tie := sorted != "" && i > first && h[i].Time == before
-		before = h[i].Time
-		if clock.Set(&h[i]); tie {
-			h[i].Time = h[i-1].Time // events with equal times stay concurrent after sorting
-		}
-		processes.Set(&h[i])
-	}
-	return h, slices.Concat(notes, o.clockNotes(&clock), processes.Notes()), nil
+	lastRecordedTime, lastTime time.Duration // of the previous line, before and after the clock has set it
 }
 
-// withoutEarlierReplicaReads keeps only each node's last replica-read of a key. Earlier reads may
-// show a replica that had not caught up yet, and tell nothing about what clients could read.
-func withoutEarlierReplicaReads(h []harness.Op) []harness.Op {
-	last := make(map[readID]int) // the position of the last read's invocation
-	for i, op := range h {
-		if op.F == harness.ReplicaRead && op.Kind == harness.Invoke {
-			last[readID{op.Process, op.Key, op.Node}] = i
-		}
+func (c *Checker) newNormalizer(s *survey, isSorted bool, out *batch.Builder) *normalizer {
+	m := c.modelFor(s)
+	return &normalizer{
+		options: c.Options, model: m, survey: s, hasRegisters: isPlainRegister(m), isSorted: isSorted,
+		out: out, coverage: c.newReadBackCoverage(m), processes: history.Processes{Next: s.nextProcess},
 	}
-	kept := h[:0]
-	for i, op := range h {
-		if op.F != harness.ReplicaRead || i >= last[readID{op.Process, op.Key, op.Node}] {
-			kept = append(kept, op)
-		}
-	}
-	return kept
 }
 
-// functionSynonyms maps other tools' function names to ours.
-var functionSynonyms = map[string]string{
-	"read": harness.Get, "r": harness.Get,
-	"write": harness.Put, "w": harness.Put, "set": harness.Put,
-	"compare-and-set": harness.CAS, "compare-and-swap": harness.CAS,
-	"remove": harness.Delete, "del": harness.Delete,
-	"broadcast": harness.Add,
+// add normalizes the next line, and passes it on.
+func (n *normalizer) add(op *harness.Op) error {
+	position := n.lines
+	if n.lines++; position == 0 && n.survey.keys != nil {
+		n.addInitialPuts(op)
+	}
+
+	// A replica-read before a node's last one may show a replica that had not caught up yet, and tells
+	// nothing about what clients could read.
+	if op.F == harness.ReplicaRead && !n.model.Unique &&
+		position < n.survey.lastReplicaReads[readID{op.Process, op.Key, op.Node}] {
+		return nil
+	}
+
+	if err := n.translate(op); err != nil {
+		return err
+	}
+	n.coverage.add(op)
+
+	isTie := n.isSorted && position > 0 && op.Time == n.lastRecordedTime
+	n.lastRecordedTime = op.Time
+	if n.clock.Set(op); isTie {
+		op.Time = n.lastTime
+	}
+	n.lastTime = op.Time
+
+	n.processes.Set(op)
+	n.out.Add(op)
+	return nil
 }
 
-// translateOp rewrites an operation in our vocabulary. It returns an error if a client invokes a
+// notes describes what was changed. Call it after the last line.
+func (n *normalizer) notes() []string {
+	notes := slices.Concat(n.options.clockNotes(&n.clock), n.processes.Notes())
+	if n.nulls > 0 {
+		notes = append(notes, fmt.Sprintf("warning: %s no value or null, which counts as a missing key",
+			story.Count(n.nulls, "operation has", "operations have")))
+	}
+	return notes
+}
+
+// canonicalFunction returns our name for another tool's function.
+func canonicalFunction(f string) string {
+	switch f {
+	case "read", "r":
+		return harness.Get
+	case "write", "w", "set":
+		return harness.Put
+	case "compare-and-set", "compare-and-swap":
+		return harness.CAS
+	case "remove", "del":
+		return harness.Delete
+	case "broadcast":
+		return harness.Add
+	}
+	return f
+}
+
+// translate rewrites an operation in our vocabulary. It returns an error if a client invokes a
 // function that the model lacks, because the checkers would ignore that operation and their verdict
 // would be meaningless.
-func translateOp(m checker.Model, op *harness.Op) error {
-	if f, ok := functionSynonyms[op.F]; ok {
-		op.F = f
-	}
+func (n *normalizer) translate(op *harness.Op) error {
+	op.F = canonicalFunction(op.F)
 	if (op.F == harness.Add || op.F == harness.Append) && op.Element == "" {
 		op.Element, op.Value = op.Value, ""
 	}
 
-	if !m.Unique && !isRegister(m) { // null is an empty set or list, or a count of 0
+	switch {
+	case n.hasRegisters:
+		if n.survey.hasAppends { // text is appended to the empty string, with which each key begins
+			unquoteEmptyStrings(op)
+		}
+		if translateNulls(op) && op.Kind == harness.OK {
+			n.nulls++
+		}
+	case !n.model.Unique: // null is an empty set or list, or a count of 0
 		op.Siblings = slices.DeleteFunc(op.Siblings, func(s harness.Sibling) bool {
 			return s.Value == "" || s.Value == "null"
 		})
 	}
-	if op.Process < 0 || op.Kind != harness.Invoke || slices.Contains(m.Functions, op.F) {
+
+	if op.Process < 0 || op.Kind != harness.Invoke || slices.Contains(n.model.Functions, op.F) {
 		return nil
 	}
-	return fmt.Errorf("line %d: the model %s has no %.60q, only %s",
-		op.Line, m.Name, op.F, strings.Join(m.Functions, ", "))
+	return fmt.Errorf("the model %s has no %.60q, only %s", n.model.Name, op.F, strings.Join(n.model.Functions, ", "))
 }
 
-// initialPuts returns a put of the value to every key, to be placed before the history.
-func initialPuts(h []harness.Op, value string) (puts []harness.Op) {
-	var keys []string
-	known := map[string]bool{}
-	process := 0
-	for _, op := range h {
-		process = max(process, op.Process+1)
-		if (op.Process >= 0 || op.F == harness.ReplicaRead) && !known[op.Key] {
-			known[op.Key] = true
-			keys = append(keys, op.Key)
-		}
-	}
+// addInitialPuts writes the initial value to every key, before the first line of the history.
+func (n *normalizer) addInitialPuts(first *harness.Op) {
+	firstUse := n.survey.keys
+	keys := slices.SortedFunc(maps.Keys(firstUse), func(a, b string) int { return cmp.Compare(firstUse[a], firstUse[b]) })
 
-	for i, k := range keys {
-		put := harness.Op{
-			Index:   h[0].Index - 2*(len(keys)-i),
-			Time:    h[0].Time,
-			Process: process,
-			Kind:    harness.Invoke,
-			F:       harness.Put,
-			Key:     k,
-			Value:   value,
-			Phase:   h[0].Phase,
-			Action:  property.InitialPutAction,
-		}
-		done := put
-		done.Index, done.Kind = put.Index+1, harness.OK
-		puts = append(puts, put, done)
+	put := harness.Op{
+		Index: first.Index - 2*len(keys), Process: n.processes.Next, Phase: first.Phase,
+		F: harness.Put, Action: property.InitialPutAction, Value: n.options.Initial,
 	}
-	return puts
+	if n.survey.hasAppends {
+		unquoteEmptyStrings(&put)
+	}
+	n.processes.Next++
+
+	for _, key := range keys {
+		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
+			put.Key, put.Kind, put.Time = key, kind, first.Time
+			n.clock.Set(&put)
+			n.out.Add(&put)
+			put.Index++
+		}
+	}
 }

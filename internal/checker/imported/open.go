@@ -9,102 +9,70 @@ import (
 	"fmt"
 	"io"
 	"io/fs"
+	"math"
 	"os"
 	"path/filepath"
-	"regexp"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
-	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
-	"cartwheel/internal/checker/isolation"
 )
-
-// A loadedHistory is a history as it was read.
-type loadedHistory struct {
-	ops   []harness.Op
-	notes []string
-	// indexed is set if Jepsen has numbered the operations in the order of the file. The file is
-	// then a single log, and not a concatenation of logs.
-	indexed bool
-}
-
-// readHistory reads a history. It recognises the format by the content, not by the name.
-func (o Options) readHistory(name string, shape edn.Shape) (h loadedHistory, err error) {
-	limits := o.memoryLimits(shape)
-	if err := checkFitsInMemory(name, limits); err != nil {
-		return h, err
-	}
-
-	in, closeFile, err := openHistory(name, limits)
-	if err != nil {
-		return h, err
-	}
-	defer func() { err = errors.Join(err, closeFile()) }()
-	head, err := in.Peek(edn.HeadBytes)
-	if err != nil && !errors.Is(err, io.EOF) {
-		return h, err
-	}
-	options := edn.Options{
-		Independent: o.Independent, Shape: shape, Indexed: &h.indexed,
-		Sessions: isolation.IsSessionModel(harness.ConsistencyModel(o.Isolation)),
-	}
-	switch {
-	case !beginsLikeJSON.Match(head), edn.Is(head):
-		h.ops, h.notes, err = edn.Read(in, options)
-	case edn.IsJSON(head):
-		h.ops, h.notes, err = edn.ReadJSON(in, options)
-	case o.Independent:
-		err = errors.New("--independent is for EDN: JSON lines have a \"key\" field")
-	case !history.OnLines(head):
-		h.ops, err = history.ReadValues(in)
-		h.notes, err = history.CutShort(err, len(h.ops))
-	default:
-		var size int64
-		if info, err := os.Stat(name); err == nil {
-			size = info.Size()
-		}
-		h.ops, h.notes, err = history.ReadSized(in, size)
-	}
-	return h, err
-}
-
-// beginsLikeJSON matches objects and arrays of them, and an empty file.
-var beginsLikeJSON = regexp.MustCompile(`^[\s\[]*(?:[{\]]|$)`)
 
 // historyFileNames are the files that may hold the history in a folder of cartwheel or Jepsen, in
 // order of preference.
 var historyFileNames = []string{"history.jsonl", "history.edn", "history.txt", "history.json", "jepsen.log"}
 
-// openHistory opens a history file, or the one in a folder; "-" is standard input. It unpacks gzip
-// and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
-func openHistory(name string, limits memoryLimits) (text *bufio.Reader, closeFile func() error, err error) {
-	in := os.Stdin
-	closeFile = func() error { return nil }
+// A historyFile is an open file that can be read several times, even if it is a pipe.
+type historyFile struct {
+	content *os.File // the file itself, or a temporary copy of what has been read from pipe
+	pipe    *os.File // nil for a regular file
+	size    int64    // of a regular file
+	dir     string   // of a regular file
+}
+
+// openHistory opens a history file, or the one in a folder; "-" is standard input.
+func openHistory(name string) (f *historyFile, err error) {
+	f = &historyFile{pipe: os.Stdin}
 	if name != "-" {
 		if name, err = findHistoryFile(name); err != nil {
-			return nil, nil, err
+			return nil, err
 		}
-		if in, err = os.Open(name); err != nil {
-			return nil, nil, err
+		file, err := os.Open(name)
+		if err != nil {
+			return nil, err
 		}
-		closeFile = in.Close
+		if info, err := file.Stat(); err == nil && info.Mode().IsRegular() {
+			return &historyFile{content: file, size: info.Size(), dir: filepath.Dir(name)}, nil
+		}
+		f.pipe = file
 	}
 
-	limited := &sizeLimitedReader{limits: limits}
-	switch info, err := in.Stat(); {
-	case err == nil && info.Size() > historyBytesMax:
-		return nil, nil, errors.Join(errTooLarge, closeFile())
-	case err == nil && name != "-":
-		limited.fileBytes = info.Size()
+	if f.content, err = os.CreateTemp("", "cartwheel-history-*"); err != nil {
+		f.close()
+		return nil, fmt.Errorf("keep a copy of the input; set TMPDIR to a writable folder: %w", err)
 	}
+	_ = os.Remove(f.content.Name()) // without a name, it disappears even if the process is killed
+	return f, nil
+}
 
-	if limited.in, err = decodeToUTF8(in); err != nil {
-		return nil, nil, errors.Join(err, closeFile())
+// text returns a reader from the beginning of the file, and invalidates earlier readers. It unpacks
+// gzip and bzip2, and converts UTF-16, which some editors and shells write, to UTF-8.
+func (f *historyFile) text() (io.Reader, error) {
+	var in io.Reader = io.NewSectionReader(f.content, 0, math.MaxInt64)
+	if f.pipe != nil {
+		in = io.MultiReader(in, io.TeeReader(f.pipe, f.content))
 	}
-	return bufio.NewReaderSize(limited, edn.HeadBytes), closeFile, nil
+	return decodeToUTF8(in)
+}
+
+// close ignores errors, because nothing that was written is needed afterwards.
+func (f *historyFile) close() {
+	_ = f.content.Close()
+	if f.pipe != os.Stdin {
+		_ = f.pipe.Close()
+	}
 }
 
 // findHistoryFile returns the name of the file that holds the history: the file itself, or one in

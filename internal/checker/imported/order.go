@@ -3,11 +3,13 @@ package imported
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
-	"time"
+	"sort"
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/batch"
 )
 
 // Values of [Options.Order], which says what determines the order of events.
@@ -17,70 +19,68 @@ const (
 	OrderTime  = "time"
 )
 
-// sortByTimeIfNeeded sorts a history by time if Order requires it. It returns a note if it has
-// sorted.
-func (o Options) sortByTimeIfNeeded(l loadedHistory) (note string, err error) {
-	h := l.ops
-	var clock history.Clock
-	for _, op := range h {
-		clock.Set(&op)
+// mustSort reports whether Order requires a history to be sorted by time.
+func (o Options) mustSort(src source, s *survey) (bool, error) {
+	switch stepBack, _ := s.clock.StepBack(); {
+	case stepBack == 0, o.Order == OrderLines:
+		return false, nil
+	case o.Order == OrderAuto:
+		return s.clientStepBack == nil && !src.isIndexed && looksConcatenated(s), nil
+	case s.clientStepBack != nil:
+		return false, fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
+			"cannot be used", s.clientStepBack.Line, s.clientStepBack.Process)
 	}
-
-	stepBack, line := clock.StepBack()
-	if stepBack == 0 || o.Order == OrderLines {
-		return "", nil
-	}
-
-	coverage := slices.IndexFunc(h, newTimeRegressionDetector())
-	switch {
-	case o.Order == OrderTime && coverage >= 0:
-		return "", fmt.Errorf("line %d: the time of process %d steps back, so --order time "+
-			"cannot be used", h[coverage].Line, h[coverage].Process)
-	case o.Order != OrderTime && (coverage >= 0 || l.indexed || !looksConcatenated(h)):
-		return "", nil
-	}
-
-	slices.SortStableFunc(h, func(a, b harness.Op) int { return cmp.Compare(a.Time, b.Time) })
-	for i := range h {
-		h[i].Index = i
-	}
-
-	return fmt.Sprintf("warning: time steps back by %v in line %d, as in logs that were "+
-		"concatenated. Operations were sorted by time and renumbered, which is right only if all "+
-		"clients used one clock; --order lines keeps the order of the file", stepBack, line), nil
-}
-
-// newTimeRegressionDetector returns a function to call with each line in turn. It reports whether
-// the line's time is before that of the previous line of the same client.
-func newTimeRegressionDetector() func(harness.Op) bool {
-	last := map[int]time.Duration{}
-	return func(op harness.Op) bool {
-		before, ok := last[op.Process]
-		last[op.Process] = op.Time
-		return ok && op.Process >= 0 && op.Time < before
-	}
+	return true, nil
 }
 
 // looksConcatenated reports whether a history looks like several clients' logs, one after another:
 // time steps back at some line, and no client from before that line appears again.
-func looksConcatenated(h []harness.Op) bool {
-	ends := map[int]int{}
-	for i, op := range h {
-		ends[op.Process] = i
-	}
-
+func looksConcatenated(s *survey) bool {
+	byFirstLine := func(a, b *clientSpan) int { return cmp.Compare(a.first, b.first) }
 	end := -1 // the last line of the clients so far
-	var latest time.Duration
-	for i, op := range h {
-		if op.Process < 0 {
-			continue
-		}
-		if end >= 0 && end < i && op.Time < latest {
+	for _, client := range slices.SortedFunc(maps.Values(s.clients), byFirstLine) {
+		if end >= 0 && end < client.first && client.beginsEarlier {
 			return true
 		}
-		end, latest = max(end, ends[op.Process]), max(latest, op.Time)
+		end = max(end, client.last)
 	}
 	return false
+}
+
+// sortByTime loads all operations, sorts them and renumbers them.
+func (c *Checker) sortByTime(src source, s *survey) (source, error) {
+	limit := c.batchOptions(src.dir).MemoryBytes
+	if err := (batch.Size{Lines: s.lines}).CheckFitsInMemory(limit); err != nil {
+		return src, err
+	}
+
+	var size batch.Size
+	ops := make([]harness.Op, 0, s.lines)
+	notes, err := src.forEach(func(op *harness.Op) error {
+		ops = append(ops, *op)
+		size.Add(op)
+		return size.CheckFitsInMemory(limit)
+	})
+	if err != nil {
+		return src, err
+	}
+
+	for i := range ops { // a stable sort would move the operations far more often
+		ops[i].Index = i
+	}
+	sort.Slice(ops, func(i, j int) bool {
+		return cmp.Or(cmp.Compare(ops[i].Time, ops[j].Time), cmp.Compare(ops[i].Index, ops[j].Index)) < 0
+	})
+	for i := range ops {
+		ops[i].Index = i
+	}
+
+	stepBack, line := s.clock.StepBack()
+	sorted := sourceOf(ops, append(notes, fmt.Sprintf("warning: time steps back by %v in line %d, as in logs that "+
+		"were concatenated. Operations were sorted by time and renumbered, which is right only if all "+
+		"clients used one clock; --order lines keeps the order of the file", stepBack, line)))
+	sorted.dir, sorted.isSorted = src.dir, true
+	return sorted, nil
 }
 
 // clockNotes returns the notes of a clock that has seen all lines. The notes include a warning if

@@ -68,16 +68,6 @@ func TestVerdictClaimsNoMoreThanTheHistoryShows(t *testing.T) {
 		{"a cas reads", "cas-register", successfulOp("0", "write 1") + successfulOp("0", "cas [1 2]"), valid, ""},
 		{"some adds are not read", "set", successfulOp("0", "add 1") + read("[1]") + successfulOp("0", "add 2"), valid, "1 of 2"},
 
-		{"an empty value may have been lost", "register", jsonLines("1 0 invoke put "+a, "2 0 ok put "+a,
-			"3 0 invoke get", `4 0 ok get "siblings":[{`+a+`}]`, `5 0 invoke put "value":""`,
-			`6 0 ok put "value":""`, "7 0 invoke get", "8 0 ok get"), valid, "1 operation has an empty value"},
-		{
-			"or may never have been written", "register",
-			jsonLines("1 0 invoke get", `2 0 ok get "siblings":[{"value":""}]`,
-				"3 0 invoke put "+a, "4 0 ok put "+a, "5 0 invoke get", `6 0 ok get "siblings":[{`+a+`}]`),
-			valid, "1 operation has an empty value",
-		},
-
 		{"concatenated logs", "register", staleByTime, invalid, "time steps back by 5s in line 3"},
 		{"concatenated logs of a correct store", "register", jsonLines("5 0 invoke get",
 			`6 0 ok get "siblings":[{`+a+`}]`, "1 1 invoke put "+a, "2 1 ok put "+a), valid, "sorted by time"},

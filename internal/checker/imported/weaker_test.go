@@ -116,7 +116,7 @@ func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.F
 		if err != nil {
 			t.Fatal(err)
 		}
-		res, _, err := c.checkLoaded(t.Context(), loadedHistory{ops: h})
+		res, _, err := c.checkSource(t.Context(), sourceOf(h, nil))
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -22,7 +22,6 @@ type readBackCoverage struct {
 	reads     int            // successful reads
 	sawWrite  bool           // a read returned something that was written
 
-	emptyValues    int             // operations that wrote an empty value to a register, or read one
 	unreadReplicas map[readID]bool // those whose last replica-read has not succeeded
 }
 
@@ -80,23 +79,12 @@ func (b *readBackCoverage) add(op *harness.Op) {
 		delete(b.openReads, r)
 	}
 
-	if op.Kind == harness.OK && isRegister(b.model) && hasEmptyValue(op) {
-		b.emptyValues++
-	}
-
 	if op.Changes() && !b.isNoOpWrite(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
 			k.acked++
 		}
 	}
-}
-
-func hasEmptyValue(op *harness.Op) bool {
-	if op.F == harness.Put || op.F == harness.CAS {
-		return op.Value == ""
-	}
-	return slices.ContainsFunc(op.Siblings, func(s harness.Sibling) bool { return s.Value == "" && !s.Tombstone })
 }
 
 // isNoOpWrite reports whether a write leaves its key as it is, so that no read can miss it.
@@ -134,18 +122,8 @@ func (b *readBackCoverage) showsWrite(op *harness.Op) bool {
 // qualifyValidResult adds to a valid result which losses of writes the check could not have seen.
 func (b *readBackCoverage) qualifyValidResult(res *harness.Result) {
 	if res.Verdict == harness.Valid {
-		b.warnOfEmptyValues(res)
 		b.warnOfUnreadReplicas(res)
 		b.downgradeIfUntested(res)
-	}
-}
-
-// warnOfEmptyValues notes the empty values of registers, whose loss would not show.
-func (b *readBackCoverage) warnOfEmptyValues(res *harness.Result) {
-	if b.emptyValues > 0 {
-		res.Reasons = append(res.Reasons, fmt.Sprintf("warning: %s an empty value or null, which the "+
-			"check cannot tell from a missing key; if your store can, record such a value as other text",
-			story.Count(b.emptyValues, "operation has", "operations have")))
 	}
 }
 
