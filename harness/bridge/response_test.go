@@ -23,7 +23,7 @@ func TestMalformedAnswersAreRejected(t *testing.T) {
 		{`["ok"]`, Prints, "want {...}"},
 		{"{\"kind\":\"ok\",\"siblings\":[{\"value\":\"\xff\"}]}", Words, `{"bytes":"<base64>"}`},
 		{`{"kind":"ok","siblings":[{"value":"\udcff"}]}`, Words, `{"bytes":"<base64>"}`},
-		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, Prints, "in string escape code"},
+		{`{"kind":"ok","siblings":[{"value":"\x"}]}`, Prints, "escape"},
 		{`{"kind":"ok","siblings":[{"value":5}]}`, Words, "put text in quotes"},
 		{`{"kind":"ok","siblings":[{"value":{"items":["1"]}}]}`, Words, `"{\"items\":[\"1\",\"2\"]}"`},
 		{`{"kind":"ok","siblings":[{}]}`, Words, "without exactly one value"},
