@@ -19,8 +19,8 @@ type Signature struct {
 	Kind      string   `json:"kind"`
 	Functions []string `json:"functions,omitempty"` // the innermost first
 	File      string   `json:"file,omitempty"`      // only if the report names no function
-	// ReleasedFunctions are the Functions of a Rust program as release 8836202 named them, if that
-	// differs. Users' lists of known failures contain these names.
+	// ReleasedFunctions are the Functions of a Go or Rust program as earlier releases named them, if
+	// that differs. Users' lists of known failures contain these names.
 	ReleasedFunctions []string `json:"released_functions,omitempty"`
 }
 
@@ -65,11 +65,12 @@ func signatureOf(report string) Signature {
 		return signatureWithoutStack(report)
 	}
 	kind := cmp.Or(crashKind(report, s), stripVariableParts(messageOf(report)))
+	culprits := func(s callStack) []string { return s.functions }
 	switch {
 	case strings.Contains(report, "WARNING: DATA RACE"):
-		kind, s.functions = "data race", []string{racingFunctions(report)}
+		kind, culprits = "data race", func(s callStack) []string { return []string{racingFunctions(report, s.format)} }
 	case stackOverflow.MatchString(kind):
-		s.functions = collapseRecursion(s.functions)
+		culprits = func(s callStack) []string { return collapseRecursion(s.functions) }
 	case strings.Contains(report, "\nDuring handling of the above"):
 		// Either exception may be the bug: the first one, or the one that its handler has raised.
 		last := tracebackHeader + textAfterLast(report, tracebackHeader)
@@ -77,16 +78,19 @@ func signatureOf(report string) Signature {
 			kind = crashKind(last, handler) + " in " + handler.functions[0] + " after " + kind
 		}
 	}
-	signature := Signature{Kind: clipWithHash(kind), Functions: signatureFunctions(s.functions)}
+	signature := Signature{Kind: clipWithHash(kind), Functions: signatureFunctions(culprits(s))}
 
-	if s.format == &rustTrace {
-		released, foreign := legacyRustTrace.functions(report)
-		if len(released) == 0 {
-			released = foreign
+	var released []string
+	switch s.format {
+	case &rustTrace:
+		released = parseStackAs(report, &legacyRustTrace).functions
+	case &goTrace:
+		if old := parseStackAs(report, &legacyGoTrace); old.format != nil {
+			released = culprits(old)
 		}
-		if released = signatureFunctions(released); !slices.Equal(released, signature.Functions) {
-			signature.ReleasedFunctions = released
-		}
+	}
+	if released = signatureFunctions(released); !slices.Equal(released, signature.Functions) {
+		signature.ReleasedFunctions = released
 	}
 	return signature
 }
@@ -115,10 +119,10 @@ func signatureWithoutStack(report string) Signature {
 }
 
 // racingFunctions names the two accesses of a data race, which may be reported in either order.
-func racingFunctions(report string) string {
+func racingFunctions(report string, format *traceFormat) string {
 	var functions []string
 	for _, access := range blankLine.Split(report, -1) {
-		if s := parseStack(access); len(s.functions) > 0 && len(functions) < 2 {
+		if s := parseStackAs(access, format); len(s.functions) > 0 && len(functions) < 2 {
 			functions = append(functions, s.functions[0])
 		}
 	}

@@ -229,3 +229,19 @@ func TestNameHasNoDateThreadOrKey(t *testing.T) {
 		}
 	}
 }
+
+func TestGoClosureHasOneNameWhereverItIsInlined(t *testing.T) {
+	for _, c := range []struct{ frame, want, released string }{
+		{"main.(*Store).put.func1", "(*Store).put.func", "main.(*Store).put"},
+		{"main.(*Store).register.(*Store).put.func2", "(*Store).put.func", "main.(*Store).register.(*Store).put"},
+		{"main.main.func1.(*Store[...]).put.2", "(*Store).put.func", "main.main.(*Store).put.2"},
+		{"example.com/db/api.Logged.func1.1", "Logged.func", "api.Logged"},
+		{"main.(*Store).register.Logged.func3", "Logged.func", "main.(*Store).register.Logged"},
+		{"main.main.Ring.walk-range1", "walk.func", "main.main.Ring.walk"},
+	} {
+		s := signatureOf("panic: broken\n\ngoroutine 1 [running]:\n" + c.frame + "()\n\t/src/main.go:7 +0x1\n")
+		if !slices.Equal(s.Functions, []string{c.want}) || !slices.Contains(s.aliases(), s.Kind+" in "+c.released) {
+			t.Errorf("%s: got %q with the aliases %q, want %s and %s", c.frame, s, s.aliases(), c.want, c.released)
+		}
+	}
+}

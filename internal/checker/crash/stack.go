@@ -28,6 +28,14 @@ const erlangAtom = `(?:[a-z]\w*|'[^'\n]+')`
 
 var (
 	goTrace = traceFormat{
+		frame:        legacyGoTrace.frame,
+		libraryFrame: legacyGoTrace.libraryFrame,
+		sections:     legacyGoTrace.sections,
+		simplify:     simplifyGoClosure,
+		shorten:      legacyGoTrace.shorten,
+	}
+	// legacyGoTrace yields [Signature.ReleasedFunctions], and must not change.
+	legacyGoTrace = traceFormat{
 		frame: re(`(?m)^[ \t]*(\S+)\([^()\n]*\)\n[ \t]+.+\.go:\d+`),
 		libraryFrame: re(`@v\d|/vendor/|/usr/(local|lib)/go[^/]*/src/|_cgo_gotypes|^\s*(panic\(|` +
 			`(bufio|bytes|compress|container|context|crypto|database|encoding|fmt|hash|internal|io|` +
@@ -139,8 +147,11 @@ type callStack struct {
 }
 
 // parseStack returns the store's own functions in a report, or else those of its dependencies.
-func parseStack(report string) (fallback callStack) {
-	for _, format := range traceFormats {
+func parseStack(report string) callStack { return parseStackAs(report, traceFormats...) }
+
+// parseStackAs is [parseStack] for some formats.
+func parseStackAs(report string, formats ...*traceFormat) (fallback callStack) {
+	for _, format := range formats {
 		sections := format.sections(report)
 		for _, section := range sections {
 			own, foreign := format.functions(section)
@@ -190,6 +201,20 @@ func (f *traceFormat) functions(section string) (own, foreign []string) {
 // "go install" or pip.
 var standardFrame = re(`^\s*(panic\(|runtime[./]|log\.|go\.uber\.org/zap|github\.com/(sirupsen|rs/zerolog))` +
 	`|/rustc/|\d: +(std|core)::|/lib(64)?/python[\d.]+/[\w/]+\.py"|"<frozen `)
+
+// goClosure matches the end of a closure's name. Its group is the function that contains the closure.
+var goClosure = re(`\.((?:\(\*[^().]+\)\.)?[^()./-]+)(?:\.(?:func|gowrap|deferwrap)?\d+|-range\d+)+$`)
+
+// simplifyGoClosure names a closure after the function that contains it, as in "(*Store).put.func".
+// If that function is inlined, Go 1.21 to 1.26 put the caller's package and name first (closureName
+// in cmd/compile/internal/ir). So the package is left out, and so is a receiver that is no pointer,
+// which looks like a caller.
+func simplifyGoClosure(function string) string {
+	if m := goClosure.FindStringSubmatch(strings.ReplaceAll(function, "[...]", "")); m != nil {
+		return m[1] + ".func"
+	}
+	return function
+}
 
 // failedGoroutineStack returns the stack of the first goroutine. If a deferred function has
 // panicked again, the stack begins at the first panic.
