@@ -7,6 +7,8 @@ import (
 	"os/exec"
 	"strings"
 	"sync"
+
+	"cartwheel/internal/git"
 )
 
 // A Dockerfile says how to build a user's image.
@@ -60,7 +62,14 @@ func DockerfileImage(ctx context.Context, d Dockerfile) (string, error) {
 		if d.File != "" {
 			cmd.Args = append(cmd.Args, "--file", d.File)
 		}
-		cmd.Args = append(append(cmd.Args, d.Flags...), "--", d.Context)
+		cmd.Args = append(cmd.Args, d.Flags...)
+
+		// Cargo and make decide by timestamps. With shared cache mounts, they would put the baseline's
+		// code into the user's next build.
+		if baseline := git.BaselineOf(d.Context); baseline != "" {
+			cmd.Args = append(cmd.Args, "--build-arg=BUILDKIT_CACHE_MOUNT_NS="+baseline)
+		}
+		cmd.Args = append(cmd.Args, "--", d.Context)
 
 		// In containerd's image store an attestation changes each build's ID (moby/moby#48391).
 		cmd.Env = append(cmd.Environ(), "BUILDX_NO_DEFAULT_ATTESTATIONS=1")

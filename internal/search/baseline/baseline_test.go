@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/git"
 	"cartwheel/internal/git/gittest"
 )
 
@@ -97,6 +98,25 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 		t.Fatal(err)
 	}
 	gittest.ExpectFiles(t, ".", files{"shop": "new", "node_modules/driver": "installed"})
+}
+
+func TestRebuildHasItsOwnCargoDirectories(t *testing.T) {
+	shared := t.TempDir()
+	t.Setenv("CARGO_TARGET_DIR", shared)
+	t.Setenv("CARGO_BUILD_BUILD_DIR", shared)
+
+	gittest.InitAndChdir(t)
+	const script = "mkdir -p $CARGO_TARGET_DIR/release $CARGO_BUILD_BUILD_DIR/deps; cp source shop"
+	old := gittest.Commit(t, files{"source": "old", "cartwheel.yaml": shop + "binary: ./shop\nrebuild: " + script})
+	gittest.WriteExecutables(t, files{"shop": "new"})
+	b := mustPrepare(t, old, shopKnobs)
+
+	if written, err := os.ReadDir(shared); err != nil || len(written) > 0 {
+		t.Errorf("got %v and %v in the user's directory, want nothing", written, err)
+	}
+	if name := git.BaselineOf(b.ApplyToConfig(shopKnobs).Target); !strings.Contains(name, old[:7]) {
+		t.Errorf("got %q as the name of the cache mounts, want the commit %s in it", name, old)
+	}
 }
 
 func TestRevisionNeverRunsTheNewCode(t *testing.T) {

@@ -49,7 +49,7 @@ func (p *preparation) useRevision(ctx context.Context, revision string, s storeS
 	if err != nil {
 		return err
 	}
-	if p.tempDir, err = os.MkdirTemp("", "cartwheel-baseline-"); err != nil {
+	if p.tempDir, err = git.MakeBaselineDir(p.Commit); err != nil {
 		return err
 	}
 
