@@ -97,6 +97,10 @@ func (r *Report) checkEngine(ctx context.Context, cli *client.Client) bool {
 		r.addCheck("engine", Broken, "it runs "+info.OSType+" containers", "switch it to Linux containers")
 		return false
 	}
+	if isSnap(info) {
+		r.addCheck("engine", Broken, errSnap.Error(), snapRemedy)
+		return false
+	}
 
 	r.addCheck("engine", Fine, fmt.Sprintf("%s at %s, API %s, %s, kernel %s, %d CPUs, %.1f GiB",
 		info.ServerVersion, cli.DaemonHost(), cli.ClientVersion(), info.OperatingSystem,

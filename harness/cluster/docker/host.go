@@ -53,6 +53,10 @@ func HasHostImage(ctx context.Context, _ string) (bool, error) {
 }
 
 func ensureHostImage(ctx context.Context, cli *client.Client, log *slog.Logger) (string, error) {
+	if err := refuseSnap(ctx, cli); err != nil {
+		return "", err
+	}
+
 	ref, recipe, err := hostImageRefAndRecipe()
 	if err != nil {
 		return "", fmt.Errorf("host image: %w", err)
@@ -69,7 +73,7 @@ func buildDebianImage(
 	ctx context.Context, cli *client.Client, log *slog.Logger, ref, kind string, recipe []byte, packages []string,
 ) error {
 	log.Info("building image, this happens once", "image", ref)
-	buildErr := pullIfMissingWithin(ctx, cli, debianBase, buildablePullTimeout)
+	buildErr := pullForEngine(ctx, cli, debianBase, buildablePullTimeout)
 	if buildErr == nil {
 		if buildErr = buildImage(ctx, cli, ref, kind, []buildContextFile{{
 			name: "Dockerfile", mode: 0o644,

@@ -35,7 +35,7 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 	}
 	defer func() { _ = cli.Close() }()
 
-	found, err := cli.ImageInspect(ctx, ref)
+	found, err := inspectImage(ctx, cli, ref, nil)
 	if err != nil {
 		return "", err
 	}
@@ -62,6 +62,8 @@ func ImageContents(ctx context.Context, ref string) (hash string, err error) {
 			id, err := p.createContainer(ctx, peer{}, "contents", containerSpec{
 				config: &container.Config{Image: found.ID, Cmd: []string{"never-started"}},
 				host:   &container.HostConfig{NetworkMode: "none"},
+
+				platform: parsePlatform(found.Os + "/" + found.Architecture),
 			})
 			if err != nil {
 				return err

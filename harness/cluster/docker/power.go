@@ -109,7 +109,7 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 // checkDataOnOneVolume refuses an image that declares a volume below the data directory. The engine
 // would mount an ordinary volume there, which no fault reaches.
 func (o Options) checkDataOnOneVolume(ctx context.Context, cli *client.Client) error {
-	image, err := cli.ImageInspect(ctx, o.Image)
+	image, err := inspectImage(ctx, cli, o.Image, nil)
 	if err != nil || image.Config == nil {
 		return wrapError(err, "image %s", o.Image)
 	}

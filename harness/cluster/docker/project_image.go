@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/docker/docker/api/types/container"
+	"github.com/docker/docker/api/types/image"
+	"github.com/docker/docker/api/types/versions"
 	"github.com/docker/docker/client"
 	"github.com/docker/go-connections/nat"
 	ocispec "github.com/opencontainers/image-spec/specs-go/v1"
@@ -27,19 +29,44 @@ func (p PullPolicy) Apply(ctx context.Context, ref string) error {
 			return "", err
 		}
 		defer func() { _ = cli.Close() }()
-		return ref, p.pullIfNeeded(ctx, cli, ref)
+		return ref, p.pullIfNeeded(ctx, cli, ref, registryTimeout)
 	})
 	return wrapError(err, "image %s", ref)
 }
 
-func (p PullPolicy) pullIfNeeded(ctx context.Context, cli *client.Client, ref string) error {
-	present, err := cli.ImageInspect(ctx, ref)
+func (p PullPolicy) pullIfNeeded(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
 	wanted := parsePlatform(p.Platform)
+	present, err := inspectImage(ctx, cli, ref, wanted)
 	if p.Never || err == nil && (wanted == nil || wanted.Architecture == present.Architecture) &&
 		(p.MaxAge == 0 || time.Since(present.Metadata.LastTagTime).Abs() < p.MaxAge) {
 		return err
 	}
-	return pullImage(ctx, cli, ref, p.Platform, registryTimeout, pullStallTimeout)
+	return pullImage(ctx, cli, ref, p.Platform, first, pullStallTimeout)
+}
+
+// inspectImage describes an image for the wanted platform, if that is present. Without a wanted
+// platform it prefers the engine's, and otherwise takes any that is present.
+//
+// containerd's image store answers only for the engine's platform unless it is asked for another, and
+// has no configuration if that was not pulled (ImageInspect in moby's daemon/containerd).
+func inspectImage(
+	ctx context.Context, cli *client.Client, ref string, wanted *ocispec.Platform,
+) (image.InspectResponse, error) {
+	isWanted := func(arch string) bool { return arch != "" && (wanted == nil || arch == wanted.Architecture) }
+	found, err := cli.ImageInspect(ctx, ref)
+	if err != nil || isWanted(found.Architecture) || versions.LessThan(cli.ClientVersion(), "1.49") {
+		return found, err
+	}
+
+	all, err := cli.ImageInspect(ctx, ref, client.ImageInspectWithManifests(true))
+	for _, m := range all.Manifests {
+		if m.Available && m.ImageData != nil && isWanted(m.ImageData.Platform.Architecture) {
+			other, err := cli.ImageInspect(ctx, ref, client.ImageInspectWithPlatform(&m.ImageData.Platform))
+			other.ID = found.ID // the engine does not find an image by the ID of one platform
+			return other, err
+		}
+	}
+	return found, err
 }
 
 // parsePlatform reads OS/ARCH[/VARIANT]. It returns nil if there is no architecture.
@@ -65,7 +92,7 @@ func ImageConfig(ctx context.Context, ref string) (c container.Config, err error
 	}
 	defer func() { _ = cli.Close() }()
 
-	found, err := cli.ImageInspect(ctx, ref)
+	found, err := inspectImage(ctx, cli, ref, nil)
 	if err != nil {
 		return c, fmt.Errorf("image %s: %w", ref, err)
 	}

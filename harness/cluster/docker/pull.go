@@ -33,15 +33,20 @@ func Pull(ctx context.Context, ref string) error {
 
 // pullIfMissing pulls an image unless it is present.
 func pullIfMissing(ctx context.Context, cli *client.Client, ref string) error {
-	return pullIfMissingWithin(ctx, cli, ref, registryTimeout)
-}
-
-// pullIfMissingWithin is [pullIfMissing] with a limit for the time until a registry answers.
-func pullIfMissingWithin(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
 	if exists, err := hasImage(ctx, cli, ref); exists || err != nil {
 		return err
 	}
-	return pullImage(ctx, cli, ref, "", first, pullStallTimeout)
+	return pullImage(ctx, cli, ref, "", registryTimeout, pullStallTimeout)
+}
+
+// pullForEngine pulls an image unless it is present for the engine's own platform. first limits the
+// time until a registry answers.
+func pullForEngine(ctx context.Context, cli *client.Client, ref string, first time.Duration) error {
+	engine, err := cli.ServerVersion(ctx)
+	if err != nil {
+		return err
+	}
+	return PullPolicy{Platform: "linux/" + engine.Arch}.pullIfNeeded(ctx, cli, ref, first)
 }
 
 // pullImage pulls an image. It gives up if no registry answers within the time first, or if the
