@@ -12,7 +12,8 @@ import (
 )
 
 // MemoryLimit returns the most bytes that this process can hold, including those that it holds now.
-// That is the least of the machine's available memory, the container's limit and "ulimit -d".
+// That is the least of the machine's available memory, what other processes leave of the
+// container's limit, and "ulimit -d".
 func MemoryLimit() int64 {
 	samples := []metrics.Sample{{Name: "/memory/classes/total:bytes"}, {Name: "/memory/classes/heap/released:bytes"}}
 	metrics.Read(samples)
@@ -36,14 +37,16 @@ func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
 		limit = kibibytes<<10 + heldBytes
 	}
 
+	ownKibibytes, _ := readLabeledNumber(root, "proc/self/status", "RssAnon:")
 	groups, _ := fs.ReadFile(root, "proc/self/cgroup")
 	for line := range strings.Lines(string(groups)) {
 		_, line, _ = strings.Cut(strings.TrimSpace(line), ":")
 		controllers, group, _ := strings.Cut(line, ":")
 
-		mount, file := "sys/fs/cgroup", "memory.max"
+		// Only anonymous memory counts as used, because the kernel can reclaim the page cache.
+		mount, file, usedLabel := "sys/fs/cgroup", "memory.max", "anon "
 		if slices.Contains(strings.Split(controllers, ","), "memory") { // version 1
-			mount, file = "sys/fs/cgroup/memory", "memory.limit_in_bytes"
+			mount, file, usedLabel = "sys/fs/cgroup/memory", "memory.limit_in_bytes", "total_rss "
 		} else if controllers != "" {
 			continue
 		}
@@ -51,17 +54,18 @@ func memoryLimitIn(root fs.FS, heldBytes int64) int64 {
 		// The limits of all ancestors apply. A container has its own group at the mount point.
 		for dir := path.Join(mount, group); strings.HasPrefix(dir, mount); dir = path.Dir(dir) {
 			if bytes, ok := readLabeledNumber(root, path.Join(dir, file), ""); ok {
-				limit = min(limit, bytes)
+				used, _ := readLabeledNumber(root, path.Join(dir, "memory.stat"), usedLabel)
+				limit = min(limit, bytes-max(0, used-ownKibibytes<<10))
 			}
 		}
 	}
 	return limit
 }
 
-// readLabeledNumber returns the number that follows a label in a file.
+// readLabeledNumber returns the number that follows a label at the beginning of a line.
 func readLabeledNumber(root fs.FS, name, label string) (n int64, ok bool) {
 	text, _ := fs.ReadFile(root, name)
-	_, rest, _ := strings.Cut(string(text), label)
+	_, rest, _ := strings.Cut("\n"+string(text), "\n"+label)
 	_, err := fmt.Sscan(rest, &n)
 	return n, err == nil
 }

@@ -26,3 +26,19 @@ func TestMemoryLimitIsTheLeastOfMachineAndCgroups(t *testing.T) {
 		}
 	}
 }
+
+func TestMemoryLimitLeavesOutOtherProcessesOfTheCgroup(t *testing.T) {
+	for _, groups := range []string{"0::/\n", "4:memory:/\n"} {
+		root := fstest.MapFS{
+			"proc/self/cgroup":                           {Data: []byte(groups)},
+			"proc/self/status":                           {Data: []byte("VmRSS:\t 3 kB\nRssAnon:\t 1 kB\n")},
+			"sys/fs/cgroup/memory.max":                   {Data: []byte("9000\n")},
+			"sys/fs/cgroup/memory.stat":                  {Data: []byte("active_anon 1\nanon 3024\nfile 5000\n")},
+			"sys/fs/cgroup/memory/memory.limit_in_bytes": {Data: []byte("9000\n")},
+			"sys/fs/cgroup/memory/memory.stat":           {Data: []byte("rss 1\ntotal_cache 5000\ntotal_rss 3024\n")},
+		}
+		if got := memoryLimitIn(root, 0); got != 7000 {
+			t.Errorf("%q: got %d, want 7000", groups, got)
+		}
+	}
+}
