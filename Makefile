@@ -42,7 +42,8 @@ help-all: ## list all targets
 .PHONY: go
 go:
 	@command -v go >/dev/null || \
-		{ echo "Go is missing: see https://go.dev/doc/install, and go.mod" >&2; exit 1; }
+		{ echo "Go is missing: $(if $(SUDO_USER),sudo changes PATH$(comma) so try without it or )see" \
+			"https://go.dev/doc/install, and go.mod" >&2; exit 1; }
 
 # Building and installing
 
@@ -51,10 +52,19 @@ build: go ## build cartwheel, cartwheeld and cartwheelctl into bin/
 	CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=auto \
 		-ldflags "$(ldflags)" -o bin/ ./store/cmd/... ./harness/cmd/...
 
+# Packagers and root install for the whole system, and other users for themselves.
+prefix = $(or $(PREFIX),$(if $(DESTDIR)$(filter 0,$(shell id -u)),/usr/local,$(HOME)/.local))
+
 .PHONY: install
-install: build ## install cartwheel under PREFIX (default /usr/local); supports DESTDIR
+install: destination build ## install cartwheel under PREFIX (default ~/.local, for root /usr/local); supports DESTDIR
 	LDFLAGS="$(ldflags)" harness/packaging/tree.sh "$$(go env GOOS)" "$$(go env GOARCH)" \
-		"$(DESTDIR)$(or $(PREFIX),/usr/local)" "$$(go env GOARCH)"
+		"$(DESTDIR)$(prefix)" "$$(go env GOARCH)"
+	@[ -n "$(DESTDIR)" ] || [ "$$(command -v cartwheel)" -ef "$(prefix)/bin/cartwheel" ] || \
+		echo 'To use this installation, run: export PATH="$(prefix)/bin:$$PATH"'
+
+.PHONY: destination
+destination:
+	@$(scripts)/destination.sh "$(DESTDIR)$(prefix)"
 
 .PHONY: dist
 dist: build ## build archives for Linux and macOS, Debian packages and checksums into dist/
