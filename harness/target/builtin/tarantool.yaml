@@ -2,7 +2,7 @@ name: tarantool
 about: Tarantool with asynchronous replication between nodes that all take writes
 promises: eventual
 availability: live # replication is asynchronous
-tried: version 2.6.0 from Debian 12's package
+tried: version 2.6.0 from Debian 12's package, which does not exist for arm64
 packages: [tarantool]
 command: [tarantool, /etc/node.lua]
 files:
