@@ -134,9 +134,11 @@ jobs:
     strategy:
       fail-fast: false
       matrix:
-        job: [mutants CLUSTER=docker, test-ssh, test-guides, test-install CARTWHEEL_DOCKER=1, test-replay, test-ties, bench-harness, bench-sim SEEDS=2000, fuzz-check, fuzz TIME=1m, bench-check]
+        job: [mutants CLUSTER=docker, test-ssh, test-guides, test-install CARTWHEEL_DOCKER=1, test-replay, test-ties, bench-harness, bench-sim SEEDS=2000, fuzz-check, fuzz TIME=1m, bench-check, test RAPID_SEED=0]
     steps:
       - uses: actions/checkout@v7
+        with:
+          fetch-depth: 0 # bench-check builds the last release
       - uses: actions/setup-go@v7
         with:
           go-version: 1.26.x

@@ -6,7 +6,7 @@ import (
 )
 
 const (
-	testEvidence  = testStandIn + " --compose compose.yaml --workload unique --seed 1 " + fastFaults
+	testEvidence  = testStandIn + " --compose compose.yaml --workload unique " + fastFaults
 	testPowerData = testEvidence + " --nemesis power --data /data"
 )
 

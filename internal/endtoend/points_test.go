@@ -2,7 +2,7 @@ package endtoend
 
 import "testing"
 
-const testPoints = testStandIn + " --compose compose.yaml --workload unique --time 5s --seed 1 " +
+const testPoints = testStandIn + " --compose compose.yaml --workload unique --time 5s " +
 	fastFaults
 
 func TestCorrectStoreSurvivesCrashPointsAndStalls(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 // Flags for the store in testdata/store.py. Later flags override them.
 const (
 	testStandIn = "test --client ./client.py --promises linearizable --rate 40 --nemesis none " +
-		"--time 3s --startup 90s"
+		"--time 3s --startup 90s --seed 1"
 	fastFaults = "--fault-time 300ms --gap-time 700ms"
 )
 

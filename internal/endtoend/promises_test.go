@@ -4,7 +4,7 @@ import "testing"
 
 func TestQuorumsListingsAndExpiryOfTheReferenceStore(t *testing.T) {
 	const (
-		strict = " --set quorum=strict --seed 1 --time 25s --availability none --nemesis "
+		strict = " --set quorum=strict --time 25s --availability none --nemesis "
 		all    = "--workload register+scan+ttl --rate 90 --settle 3m"
 	)
 	cases := []referenceCase{
@@ -12,7 +12,7 @@ func TestQuorumsListingsAndExpiryOfTheReferenceStore(t *testing.T) {
 		{"bug/D21", "D21", "--workload scan" + strict + "none", []string{"unlisted-key"}},
 		{"bug/D22", "D22", "--workload ttl --rate 60 --nemesis none --time 15s", []string{"outlived-ttl"}},
 		{
-			"correct/sloppy", "", all + " --unusual-keys --seed 1 --time 25s --nemesis partition",
+			"correct/sloppy", "", all + " --unusual-keys --time 25s --nemesis partition",
 			[]string{"convergent listings"},
 		},
 	}

@@ -6,7 +6,7 @@ import (
 	"testing"
 )
 
-const testPowerLoss = "test --workload set --nemesis power=all --rate 40 --time 8s --settle 10s "
+const testPowerLoss = "test --workload set --nemesis power=all --rate 40 --time 8s --settle 10s --seed 1 "
 
 // sourceProject has the source, the binary, the Dockerfile and the compose file of a small store.
 func sourceProject(t *testing.T) project {

@@ -3,6 +3,9 @@
 # Chooses the packages of a Make target, and runs "go test" on them.
 . internal/make/common.sh
 
+# Property tests try the same cases each time, so that only a change can fail them. 0 draws a new seed.
+export RAPID_SEED=${RAPID_SEED:-1}
+
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
 commands="./harness/cmd/cartwheel ./harness/cluster/k8s/..."
 long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest
