@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/ddmin"
 )
 
 // checkerRunsMax limits how often the checker runs.
@@ -37,24 +38,18 @@ func Of(ctx context.Context, c harness.Checker, h []harness.Op, f harness.Findin
 		return nil
 	}
 
-	for size := (len(left) + 1) / 2; size > 0 && len(left) > 1; {
-		smaller := false
-		for from := 0; from < len(left) && m.tries < checkerRunsMax && ctx.Err() == nil; {
-			rest := slices.Concat(left[:from], left[min(from+size, len(left)):])
-			if len(rest) > 0 && shows(rest) {
-				left, smaller = rest, true
-			} else {
-				from += size
+	ddmin.Input{
+		Len:        func() int { return len(left) },
+		ShouldStop: func() bool { return m.tries >= checkerRunsMax || ctx.Err() != nil },
+		TryRemove: func(from, to int) bool {
+			rest := slices.Concat(left[:from], left[to:])
+			if len(rest) == 0 || !shows(rest) {
+				return false
 			}
-		}
-		if m.tries >= checkerRunsMax || ctx.Err() != nil {
-			break
-		}
-		if size == 1 && !smaller {
-			break
-		}
-		size = max(size/2, 1)
-	}
+			left = rest
+			return true
+		},
+	}.Minimize((len(left) + 1) / 2)
 
 	var out []int
 	for _, op := range m.subHistoryWithCauses(left) {

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"fmt"
 	"time"
+
+	"cartwheel/internal/checker/ddmin"
 )
 
 // ErrNotShown means that the original case does not show the anomaly.
@@ -196,30 +198,14 @@ var removableParts = []removablePartKind{
 // removeChunks tries to remove chunks of parts, halving the chunk size until no single part can be
 // removed. It starts with the latest parts, because operations after the anomaly did not cause it.
 func (s *shrinker) removeChunks(ctx context.Context, p removablePartKind) bool {
-	shrank := false
-	for size := p.units(s.best); size >= 1; {
-		removed := false
-		for to := p.units(s.best); to > 0; to -= size {
-			// parts before the removed ones keep their index
-			if to = min(to, p.units(s.best)); to <= 0 {
-				break
-			}
-			if s.tryCandidate(ctx, p.drop(s.best, max(0, to-size), to)) {
-				removed = true
-			}
-		}
-
-		shrank = shrank || removed
-		switch {
-		case s.stopReason(ctx) != nil:
-			return shrank
-		case size > 1:
-			size = min(size/2, max(1, p.units(s.best)))
-		case !removed:
-			return shrank
-		}
-	}
-	return shrank
+	return ddmin.Input{
+		Len:        func() int { return p.units(s.best) },
+		ShouldStop: func() bool { return s.stopReason(ctx) != nil },
+		TryRemove: func(from, to int) bool {
+			n := p.units(s.best)
+			return s.tryCandidate(ctx, p.drop(s.best, n-to, n-from))
+		},
+	}.Minimize(p.units(s.best))
 }
 
 // mergeClients gives the steps of one client to another where possible.

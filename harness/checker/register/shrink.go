@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/ddmin"
 )
 
 // beforeAll is earlier than every operation.
@@ -102,22 +103,18 @@ func (s *shrinker) isNonLinearizable(subset []int, from time.Duration) bool {
 // reduce removes as many operations as it can by delta debugging: first halves, finally single
 // operations.
 func (s *shrinker) reduce(few []int, from time.Duration) []int {
-	for size := (len(few) + 1) / 2; size > 0; {
-		smaller := false
-		for at := 0; at < len(few) && time.Now().Before(s.limit.until); {
-			rest := s.withoutUnneededInRange(few, at, min(at+size, len(few)))
-			if len(rest) < len(few) && s.isNonLinearizable(rest, from) {
-				few, smaller = rest, true
-			} else {
-				at += size
+	ddmin.Input{
+		Len:        func() int { return len(few) },
+		ShouldStop: func() bool { return time.Now().After(s.limit.until) },
+		TryRemove: func(start, end int) bool {
+			rest := s.withoutUnneededInRange(few, start, end)
+			if len(rest) == len(few) || !s.isNonLinearizable(rest, from) {
+				return false
 			}
-		}
-		if size > 1 {
-			size /= 2
-		} else if !smaller {
-			break
-		}
-	}
+			few = rest
+			return true
+		},
+	}.Minimize((len(few) + 1) / 2)
 	return few
 }
 

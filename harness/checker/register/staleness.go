@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/ddmin"
 )
 
 // NotTwoAtomic is the kind of anomaly that [Staleness] finds: there is no order of the writes in
@@ -185,27 +186,25 @@ func explainNotTwoAtomic(k *index.Key, x *index.Index, v *versionedRegister) har
 // operations.
 func (v *versionedRegister) minimalNotTwoAtomic() *versionedRegister {
 	keep := v
-	for size := len(v.reads); size > 0; size /= 2 {
-		for at := 0; at < len(keep.reads); {
-			less := &versionedRegister{writes: keep.writes, reads: slices.Delete(slices.Clone(keep.reads), at,
-				min(at+size, len(keep.reads)))}
-			if less.isTwoAtomic() {
-				at += size
-			} else {
-				keep = less
-			}
+	try := func(less *versionedRegister) bool {
+		if less.isTwoAtomic() {
+			return false
 		}
+		keep = less
+		return true
 	}
 
-	for size := len(v.writes); size > 0; size /= 2 {
-		for at := 1; at < len(keep.writes); {
-			if less := keep.withoutWrites(at, min(at+size, len(keep.writes))); less.isTwoAtomic() {
-				at += size
-			} else {
-				keep = less
-			}
-		}
-	}
+	ddmin.Input{
+		Len: func() int { return len(keep.reads) },
+		TryRemove: func(from, to int) bool {
+			return try(&versionedRegister{writes: keep.writes, reads: slices.Concat(keep.reads[:from], keep.reads[to:])})
+		},
+	}.Minimize(len(v.reads))
+
+	ddmin.Input{ // write 0, the initial value, stays
+		Len:       func() int { return len(keep.writes) - 1 },
+		TryRemove: func(from, to int) bool { return try(keep.withoutWrites(from+1, to+1)) },
+	}.Minimize(len(v.writes))
 	return keep
 }
 
