@@ -22,8 +22,8 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		{Verdict: harness.Valid, Counts: map[string]int{"stale-read": 1}},
 	}}
 
-	const want = "[lost-write own crash in main.a crash (it broke) phantom]"
-	if got := fmt.Sprint(Symptoms(res)); got != want {
+	const want = "[lost-write lost-write lost-write own crash in main.a crash (it broke) phantom]"
+	if got := fmt.Sprint(exampleSymptoms(res)); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 

@@ -28,16 +28,6 @@ func (s Symptom) String() string {
 	return plaintext.Line(strings.Join(strings.Fields(text), " "))
 }
 
-// Symptoms returns the distinct symptoms of a run, in the order of its report.
-func Symptoms(res harness.Result) (all []Symptom) {
-	for _, s := range exampleSymptoms(res) {
-		if !slices.ContainsFunc(all, func(o Symptom) bool { return o.String() == s.String() }) {
-			all = append(all, s)
-		}
-	}
-	return all
-}
-
 // exampleSymptoms returns all anomalies of a run, and at least one of each kind that was counted.
 func exampleSymptoms(res harness.Result) (all []Symptom) {
 	for _, f := range res.Findings {
@@ -59,17 +49,6 @@ func exampleSymptoms(res harness.Result) (all []Symptom) {
 		}
 	}
 	return all
-}
-
-// FindBySymptom returns the first anomaly of a run that has the named symptom, see
-// [Symptom.HasName].
-func FindBySymptom(res harness.Result, symptom string) (Symptom, bool) {
-	for _, s := range exampleSymptoms(res) {
-		if s.HasName(symptom) {
-			return s, true
-		}
-	}
-	return Symptom{}, false
 }
 
 // ChooseSymptom returns the symptom of a run that a user has asked for. wanted is a kind of

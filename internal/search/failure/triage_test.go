@@ -245,7 +245,7 @@ func TestLessExactNameAcceptsACrashButDoesNotNameIt(t *testing.T) {
 			t.Errorf("got %s, want %s", got[0].Name, want)
 		}
 	}
-	if _, found := FindBySymptom(res, "crash in old"); !found {
+	if _, err := ChooseSymptom(res, "crash in old"); err != nil {
 		t.Error("the crash was not found by its old name")
 	}
 }
