@@ -8,7 +8,6 @@ import (
 	"path/filepath"
 	"strings"
 	"testing"
-	"time"
 
 	"cartwheel/harness"
 )
@@ -24,21 +23,15 @@ func TestGoldenBuiltinStores(t *testing.T) {
 
 	tried := "| `--target` | what we have tested |\n| --- | --- |\n"
 	experimental := "| experimental " + tried[2:]
-	times := "| `--target` | time to detect a failure (`notice`) | `notice` with `--attach` | " +
-		"time to converge (`settle`) |\n| --- | --- | --- | --- |\n"
 	for _, s := range all[1:] {
 		if s.Tried == "" || s.Pace == nil {
 			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)
 		}
 
-		own, err := s.Pace(Defaults(s.Settings))
-		if err != nil {
-			t.Fatal(err)
-		}
-
-		attached, err := s.Pace(Defaults(s.Attached().Settings))
-		if err != nil {
-			t.Fatal(err)
+		for _, settings := range [][]Setting{s.Settings, s.Attached().Settings} {
+			if _, err := s.Pace(Defaults(settings)); err != nil {
+				t.Fatal(err)
+			}
 		}
 
 		row := fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
@@ -47,21 +40,11 @@ func TestGoldenBuiltinStores(t *testing.T) {
 		} else {
 			tried += row
 		}
-
-		times += fmt.Sprintf("| `%s` | %s | %s | %s |\n",
-			s.Name, formatSeconds(own.Notice), formatSeconds(attached.Notice), formatSeconds(own.Settle))
 	}
 
-	for _, table := range []string{tried, experimental, times} {
+	for _, table := range []string{tried, experimental} {
 		checkTable(t, "../../docs/reference/STORES.md", table)
 	}
-}
-
-func formatSeconds(d time.Duration) string {
-	if d == 0 {
-		return "default"
-	}
-	return fmt.Sprintf("%.0f s", d.Seconds())
 }
 
 // checkTable finds a table in a page by its first line, and compares the rest.

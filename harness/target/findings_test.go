@@ -27,12 +27,8 @@ func TestGoldenFindings(t *testing.T) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}
 
-	const columns = " | what the test found | source | reproduced in | the test passes with |\n" +
+	defects := "| finding | version | defect | what the test found | source | reproduced in | the test passes with |\n" +
 		"| --- | --- | --- | --- | --- | --- | --- |\n"
-	tables := map[bool]string{
-		true:  "| finding | version | defect" + columns,
-		false: "| finding | version | documented behaviour" + columns,
-	}
 
 	best := make([]string, len(inReadme))
 	for _, f := range all {
@@ -40,6 +36,10 @@ func TestGoldenFindings(t *testing.T) {
 		if row.Verdict() != harness.Valid || row.Test.Flags != f.Flags(false) ||
 			f.HasControl() && row.Control.Flags != f.Flags(true) {
 			t.Errorf("%s has not been reproduced as it is now: make findings STORES=%[1]s", f.Name())
+		}
+
+		if !f.Defect {
+			continue
 		}
 
 		passes := "no version or flag that we know of"
@@ -54,7 +54,7 @@ func TestGoldenFindings(t *testing.T) {
 		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s",
 			row.Test.Expected, row.Test.Runs, row.Test.MedianRunTime().Seconds())
 		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
-		tables[f.Defect] += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, found,
+		defects += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, found,
 			"["+f.By+"]("+f.Source+")", reproduced, passes)
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
 			store, _, _ := strings.Cut(f.Name(), "/")
@@ -62,9 +62,7 @@ func TestGoldenFindings(t *testing.T) {
 		}
 	}
 
-	for _, table := range tables {
-		target.CheckTable(t, "../../docs/reference/FINDINGS.md", table)
-	}
+	target.CheckTable(t, "../../docs/reference/FINDINGS.md", defects)
 	target.CheckTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
 		"| --- | --- | --- |\n"+strings.Join(best, ""))
 }

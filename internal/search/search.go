@@ -118,8 +118,8 @@ func (s Search) PrintPlan(first uint64, count int) {
 	if s.Ties && !hasRaceDetector() {
 		s.Progressf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
-	s.Progressf("%s from %d, %s under %s, %v each",
-		formatSeedCount(count), first, strings.Join(s.Workloads, " and "), s.Config.Nemesis, s.Config.Time)
+	s.Progressf("%s from %d, %v each; workloads: %s; faults: %s",
+		formatSeedCount(count), first, s.Config.Time, strings.Join(s.Workloads, " and "), s.Config.Nemesis)
 }
 
 func formatSeedCount(n int) string { return story.Count(n, "seed", "seeds") }

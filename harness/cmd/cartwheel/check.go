@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"io/fs"
 	"os"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -108,8 +107,8 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		},
 	}
 
-	c.Flags().StringVar(&workload, "workload", "", "use the checkers of this workload: "+strings.Join(
-		suite.Workloads(), ", ")+", or a workload program, which is then executed (default: that of the run)")
+	c.Flags().StringVar(&workload, "workload", "",
+		"use the checkers of this workload, or execute this workload program (default: that of the run)")
 	c.Flags().DurationVar(&budget, "budget", time.Minute, "time limit for each checker, per million operations")
 	c.Flags().Int64Var(&memory, "memory", 1024, "memory limit for the search on each register, in MiB")
 	c.Flags().StringVar(&page, "report", "",

@@ -24,10 +24,15 @@ const targetUsage = `your target file, which "cartwheel init" writes, or a store
 const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
 	"linearizable; see docs/guides/GUARANTEES.md (default: the target's)"
 
+const defaultTargetNote = `
+
+Name your store with --target, --compose or --attach. Otherwise the command tests cartwheel's
+reference store, even if this folder has a cartwheel.yaml.`
+
 var shortHelps = map[string]shortHelp{
 	"test": {
-		text: `Starts your store, runs concurrent clients against it while it injects faults, and checks the
-history against the store's consistency model. The report is results/latest/index.html.`,
+		text: `Starts a store, runs concurrent clients against it while it injects faults, and checks the
+history against the store's consistency model. The report is results/latest/index.html.` + defaultTargetNote,
 		examples: `  cartwheel test --target cartwheel.yaml
   cartwheel test --target cartwheel.yaml --workload unique --nemesis partition,power
   cartwheel test --target etcd --nemesis kill`,
@@ -38,13 +43,13 @@ history against the store's consistency model. The report is results/latest/inde
 			"promises": promisesUsage,
 			"set":      "a setting of the target, as NAME=VALUE; may be repeated",
 			"workload": "what clients do: " + strings.Join(kv.Names(), ", ") +
-				", or a program such as ./my.py (default: register)",
+				", or a program such as ./my.py (default: register; cart for the reference store)",
 		},
 	},
 	"hunt": {
-		text: `Tests your store with all workloads and faults that it supports, until the budget is used up. It
+		text: `Tests a store with all workloads and faults that it supports, until the budget is used up. It
 names each failure, shrinks the new ones, and writes one page. Known failures do not fail it.
-If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.`,
+If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.` + defaultTargetNote,
 		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
   cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
 		flags: "target compose attach client promises budget workload nemesis baseline known state " +
@@ -61,6 +66,13 @@ If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.`,
 			"workers":   "clusters at a time (default: as many as the machine has room for)",
 		},
 	},
+	"replay": {
+		text: `Repeats a stored run with the same settings, seed and faults. The faults come from schedule.json
+in the run's folder, which you may edit. The timing of real nodes varies, so a failure may not recur.`,
+		examples: `  cartwheel replay results/latest
+  cartwheel replay --image my-store:fixed results/latest`,
+		flags: "image results verbose",
+	},
 }
 
 // realNodeHuntDefaults has what a hunt on real nodes does in place of a simulation's defaults.
@@ -72,7 +84,7 @@ var realNodeHuntDefaults = map[string]string{
 // addHelpAll gives all commands the flag --help-all, and shortens --help for some.
 func addHelpAll(root *cobra.Command) {
 	full := root.HelpFunc()
-	for _, c := range append([]*cobra.Command{root}, root.Commands()...) {
+	for _, c := range withSubcommands(root) {
 		short, has := shortHelps[c.Name()]
 		c.InitDefaultHelpFlag()
 		all := c.Flags().VarPF(c.Flags().Lookup("help").Value, "help-all", "", "help with all flags")
@@ -91,6 +103,15 @@ func addHelpAll(root *cobra.Command) {
 			}
 		}
 	}
+}
+
+// withSubcommands returns a command and all commands below it.
+func withSubcommands(c *cobra.Command) []*cobra.Command {
+	all := []*cobra.Command{c}
+	for _, sub := range c.Commands() {
+		all = append(all, withSubcommands(sub)...)
+	}
+	return all
 }
 
 func (h shortHelp) print(c *cobra.Command) {

@@ -32,10 +32,18 @@ func TestHelpShowsEveryCommandAndFlagOnce(t *testing.T) {
 	}
 }
 
+func TestSubcommandsHaveHelpAll(t *testing.T) {
+	for _, args := range []string{"client check --help-all", "hunt merge --help-all"} {
+		if code, help, _ := cartwheel(nil, strings.Fields(args)...); code != 0 || !strings.Contains(help, "Flags:") {
+			t.Errorf("%s: got exit code %d and %q, want 0 and the flags", args, code, help)
+		}
+	}
+}
+
 func TestShortHelpHasFewFlagsAndTheirDefaults(t *testing.T) {
 	for name := range shortHelps {
 		code, help, _ := cartwheel(nil, name, "--help")
-		_, flags, _ := strings.Cut(help, "Common flags:\n      --target ")
+		_, flags, _ := strings.Cut(help, "Common flags:\n      --")
 		if code != 0 || !strings.Contains(flags, "--help-all") || strings.Contains(flags, "simul") {
 			t.Errorf("%s: exit code %d; want 0, --help-all and no flag of the simulation:\n%s", name, code, help)
 		}
@@ -73,5 +81,12 @@ func TestCommandLinesNameTheProgramAsItWasCalled(t *testing.T) {
 		if got := programName(called); got != want {
 			t.Errorf("%s: got %q, want %q", called, got, want)
 		}
+	}
+}
+
+func TestTargetsPrintsTheTimesOfAStore(t *testing.T) {
+	const want = "16s, and 25s with --attach\n\nTime to converge (settle)\n  2m0s"
+	if _, got, _ := cartwheel(nil, "targets", "cassandra"); !strings.Contains(got, want) {
+		t.Errorf("got %s, want %q", got, want)
 	}
 }

@@ -47,8 +47,8 @@ func (a *app) huntCommand() *cobra.Command {
 	var cover search.CoverageOptions
 	c := &cobra.Command{
 		Use:   "hunt",
-		Short: "Fuzz with all workloads and faults, group the failures, measure code coverage",
-		Long: `A randomized search: runs seeds as "cartwheel sim" does, with all workloads and all faults.
+		Short: "Search for bugs with many runs, under all workloads and faults",
+		Long: `A randomized search: tests a store in many runs, with all workloads and all faults.
 It continues after a failure, groups the failures, and writes one page. If it is interrupted, the
 same command resumes it.
 
@@ -63,11 +63,13 @@ regression. Far more errors are a regression too. The replays of a possible regr
 the budget, for --overtime; if they do not decide, the result is unknown. "--baseline last-good"
 compares with the last commit that passed, which --state remembers.
 
+Without --target, --compose or --attach it searches the reference store, as "cartwheel sim" does.
+
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
 With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.
 
-With --coverage it builds the store of this checkout with counters, and prints which share of each
+With --coverage it builds the reference store with counters, and prints which share of each
 package the runs execute. Every third seed is then a mutation of one that reached something new. It
 leaves these files in a new folder of the results:
 

@@ -105,6 +105,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		}
 	}
 
+	describeTimes(b, s)
 	if s.Name == target.OwnName {
 		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(cartwheelstore.SettingNames()))
 		fmt.Fprintf(b, "\nWorkloads, which docs/store/WORKLOADS.md explains\n%s", formatColumns(suite.Workloads()))
@@ -131,6 +132,26 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 		fmt.Fprintf(b, "  %s\n", strings.ReplaceAll(command, "\n", "\n  "))
 	}
 	fmt.Fprintf(b, "\nRuns in %s\n  %s\n", strings.Join(supportedClusters(s), ", "), s.Trial(name, ""))
+}
+
+// describeTimes writes the time limits that a store sets for its default settings.
+func describeTimes(b *strings.Builder, s target.Store) {
+	if s.Pace == nil {
+		return
+	}
+
+	own, ownErr := s.Pace(target.Defaults(s.Settings))
+	attached, attachedErr := s.Pace(target.Defaults(s.Attached().Settings))
+	if ownErr != nil || attachedErr != nil { // a run reports the error
+		return
+	}
+
+	if own.Notice+attached.Notice > 0 {
+		fmt.Fprintf(b, "\nTime to detect a failure (notice)\n  %v, and %v with --attach\n", own.Notice, attached.Notice)
+	}
+	if own.Settle > 0 {
+		fmt.Fprintf(b, "\nTime to converge (settle)\n  %v\n", own.Settle)
+	}
 }
 
 // describeModels writes the consistency models that runs expect with other settings.

@@ -77,7 +77,9 @@ func Merge(dir string, unknownOK bool) (Result, error) {
 	if len(missing) > 0 {
 		r.addProblem("missing part numbers: %s", FormatRanges(missing))
 	}
-	if len(unfinished) > 0 {
+	if len(unfinished) > 0 && r.Plan.Parts == 1 {
+		r.addProblem("the hunt did not finish")
+	} else if len(unfinished) > 0 {
 		r.addProblem("unfinished part numbers: %s", FormatRanges(unfinished))
 	}
 
