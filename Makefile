@@ -81,6 +81,10 @@ image: build ## build a container image for CI jobs, named IMAGE (default cartwh
 test: go ## run the quick tests, also of the runner, the checkers and hunts; needs no Docker
 	@$(scripts)/test.sh unit
 
+.PHONY: test-changed
+test-changed: go ## run the quick tests of the packages that differ from BASE (default HEAD)
+	@$(scripts)/test.sh changed $(or $(BASE),HEAD)
+
 .PHONY: test-sim
 test-sim: go ## run all workloads and faults in deterministic simulation; needs no Docker
 	@$(scripts)/test.sh sim

@@ -1,5 +1,6 @@
 #!/usr/bin/env bash
-# Usage: test.sh unit | sim | race [-race] | golden | fuzz TIME | image-flags ARGUMENTS OF GO TEST
+# Usage: test.sh unit | sim | changed REVISION | race [-race] | golden | fuzz TIME |
+#                image-flags ARGUMENTS OF GO TEST
 # Chooses the packages of a Make target, and runs "go test" on them.
 . internal/make/common.sh
 
@@ -24,6 +25,18 @@ slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
 	./harness/lab/... ./harness/mutation/... ./harness/target/columntest ./harness/target/dynamotest"
+
+# Tests of hundreds of whole runs, which "make test-changed" leaves out.
+exhaustive='Matrix|Mask|SimulatedHunts'
+
+# changed_packages REVISION prints the packages with a file that differs from the revision.
+changed_packages() {
+	local folder
+	{ git diff --name-only "$1" -- && git ls-files --others --exclude-standard; } |
+		sed -E 's,^,./,; s,/testdata/.*|/[^/]*$,,' | sort -u | while read -r folder; do
+		if compgen -G "$folder/*_test.go" >/dev/null; then echo "$folder"; fi
+	done
+}
 
 all_except() {
 	local excluded
@@ -71,6 +84,16 @@ unit)
 	short $packages
 	;;
 sim) short $simulated ;;
+changed)
+	packages=$(changed_packages "$2")
+	use_image_flags
+	if [ -n "$packages" ]; then
+		go test -short -vet=off -skip "$exhaustive" $packages
+	else
+		echo "no package with tests differs from $2"
+	fi
+	go test -short -vet=off -run '^TestScheduleIsReplayed$' ./harness/suite # whole runs, in simulation
+	;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	if [ -n "${SHORT:-}" ]; then
