@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/harness/cluster/fixed"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -54,11 +55,19 @@ func isTerminal(w io.Writer) bool {
 	return ok && term.IsTerminal(int(f.Fd()))
 }
 
+// describeBackend names what the nodes of a run are on.
+func describeBackend(p harness.Plan) string {
+	if p.World == fixed.World {
+		return "the given addresses"
+	}
+	return p.World
+}
+
 // WritePlan prints what a run is about to do.
 func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
-	t.line("%s: workload %s, nemesis %s, seed %d, target %s on %s, %s, %s, load %v, %s",
-		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), p.World,
+	t.line("%s: workload %s, nemesis %s, seed %d, testing %s on %s, %s, %s, load %v, %s",
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p),
 		formatCount(len(p.Nodes), "node", "nodes"),
 		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
@@ -171,8 +180,8 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 		t.line("the plan is not known; the history shows %s, %s, load %v",
 			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
-		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, p.World, p.Seed, formatCount(len(p.Nodes),
-			"node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
+		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p), p.Seed,
+			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	}
 
 	if p.Mutant != "" {
