@@ -16,6 +16,7 @@ type Clock struct {
 	zero, last time.Duration
 	first      time.Duration // the time of the first line in the file
 	unit       time.Duration // the unit of the file's times
+	limit      time.Duration // the greatest time in that unit that does not overflow
 	notes      []string
 
 	latest, maxStepBack time.Duration // the greatest time so far, and the greatest step back from it
@@ -45,10 +46,10 @@ func (c *Clock) Set(op *harness.Op) {
 					fmt.Sprintf("times are %s since 1970: they are counted from the first line", s.name))
 			}
 		}
+		c.limit = math.MaxInt64 / 2 / c.unit
 	}
 
-	limit := math.MaxInt64 / 2 / c.unit
-	t := min(max(op.Time-c.zero, -limit), limit) * c.unit
+	t := min(max(op.Time-c.zero, -c.limit), c.limit) * c.unit
 	if c.lines == 1 || t > c.latest {
 		c.latest = t
 	} else if c.latest-t > c.maxStepBack {

@@ -59,10 +59,12 @@ type Validator struct {
 	line           int  // the current line of the file, or a count if operations have no Line
 	lastIndex      int  // of the previous line
 	lastTime       time.Duration
-	open           map[laneID]*openInvocation // invocations without completion
-	spare          []*openInvocation          // entries of completed operations, for reuse
-	retired        map[int]int                // client processes that ended with an Info, with its line number
-	putLineByValue map[keyValue]int           // the line number of each put
+	open           map[int]*openInvocation // invocations without completion, by the number of their lane
+	otherLanes     map[laneID]int          // the numbers of open lanes that belong to no client
+	lastOtherLane  int
+	spare          []*openInvocation // entries of completed operations, for reuse
+	retired        map[int]int       // client processes that ended with an Info, with its line number
+	putLineByValue map[keyValue]int  // the line number of each put
 	phase          int
 	problems       []error
 }
@@ -70,7 +72,7 @@ type Validator struct {
 // NewValidator returns a Validator for a new history.
 func NewValidator() *Validator {
 	return &Validator{
-		open: make(map[laneID]*openInvocation), retired: make(map[int]int),
+		open: make(map[int]*openInvocation), otherLanes: make(map[laneID]int), retired: make(map[int]int),
 		putLineByValue: make(map[keyValue]int), lastIndex: math.MinInt,
 	}
 }
@@ -156,8 +158,27 @@ func (v *Validator) checkOrder(op *harness.Op) error {
 	return nil
 }
 
+// laneNumber returns the process of a client, or a negative number for another lane. A number is
+// several times faster to look up than a laneID.
+func (v *Validator) laneNumber(op *harness.Op) int {
+	if op.Process >= 0 {
+		return op.Process
+	}
+
+	lane := laneOf(op)
+	number, isOpen := v.otherLanes[lane]
+	if !isOpen {
+		v.lastOtherLane--
+		number, v.otherLanes[lane] = v.lastOtherLane, v.lastOtherLane
+	}
+	if op.Kind != harness.Invoke {
+		delete(v.otherLanes, lane)
+	}
+	return number
+}
+
 func (v *Validator) checkInvocation(op *harness.Op) error {
-	d := laneOf(op)
+	d := v.laneNumber(op)
 	if o, ok := v.open[d]; ok {
 		return fmt.Errorf("process %d invokes again, but its operation of line %d has not "+
 			"completed", op.Process, o.line)
@@ -185,7 +206,7 @@ func (v *Validator) checkInvocation(op *harness.Op) error {
 }
 
 func (v *Validator) checkCompletion(op *harness.Op) error {
-	d := laneOf(op)
+	d := v.laneNumber(op)
 	o, ok := v.open[d]
 	if !ok {
 		return fmt.Errorf("process %d completes what it never invoked", op.Process)

@@ -16,22 +16,37 @@ import (
 
 // registersByBatch yields the registers of each batch, sorted by key. It also yields whether the
 // batch has operations that only a search can check: compare-and-sets, appends, deletes, or puts
-// that repeat a value.
+// that repeat a value. The registers are valid until the next batch.
 func registersByBatch(h *batch.History) iter.Seq2[[]*register, bool] {
 	return func(yield func([]*register, bool) bool) {
+		var spare [][]registerOp
 		for lines := range h.Streams() {
 			b := registerBuilder{
 				byKey: make(map[string]*register), open: make(map[int]openCall), isUpdated: make(map[string]bool),
+				spare: spare,
 			}
 			for op := range lines {
 				b.add(op)
 			}
-			if !yield(b.finish()) {
+
+			registers, needsSearch := b.finish()
+			if !yield(registers, needsSearch) {
 				return
+			}
+
+			spare = b.spare
+			for _, r := range registers {
+				if cap(r.ops) <= reusedOpsMax && len(spare) < reusedRegistersMax {
+					clear(r.ops)
+					spare = append(spare, r.ops[:0])
+				}
 			}
 		}
 	}
 }
+
+// These limit the memory that is kept from one batch to the next.
+const reusedRegistersMax, reusedOpsMax = 32, 4096
 
 // A registerBuilder converts lines to registers, without keeping the lines. It omits writes that
 // definitely failed and reads that did not succeed.
@@ -40,6 +55,7 @@ type registerBuilder struct {
 	open        map[int]openCall // by process
 	isUpdated   map[string]bool  // by key: whether a compare-and-set or an append may have changed it
 	needsSearch bool
+	spare       [][]registerOp // memory of earlier batches
 }
 
 type openCall struct {
@@ -69,6 +85,9 @@ func (b *registerBuilder) invoke(op *harness.Op) openCall {
 	if r == nil {
 		r = &register{key: op.Key}
 		b.byKey[op.Key] = r
+		if last := len(b.spare) - 1; last >= 0 {
+			r.ops, b.spare = b.spare[last], b.spare[:last]
+		}
 	}
 
 	o := registerOp{

@@ -43,8 +43,9 @@ func siblingsAnomaly(inv, done harness.Op) harness.Anomaly {
 // validate returns an error if the register's operations are not a well-formed history. Porcupine
 // does not check that, and could return a wrong verdict.
 func (r *register) validate() error {
-	busy := make(map[int]registerOp)
-	for i, o := range r.ops {
+	busy := make(map[int]*registerOp)
+	for i := range r.ops {
+		o := &r.ops[i]
 		if o.ret < o.call {
 			return fmt.Errorf("op %d ended before it began", o.inv)
 		}

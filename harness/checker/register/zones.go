@@ -68,7 +68,8 @@ func (all *registerResults) add(r *register, result registerResult) {
 	}
 	if con := result.conflict; con != nil {
 		all.gamma = max(all.gamma, con.gap)
-		all.found.Add(NotLinearizable, len(con.lineIndices()), func() harness.Anomaly { return con.anomaly(r.key) })
+		a := con.anomaly(r.key) // at once, because the next batch overwrites the operations
+		all.found.Add(NotLinearizable, len(a.Ops), func() harness.Anomaly { return a })
 	}
 }
 
@@ -127,7 +128,7 @@ func findZoneConflict(ops []registerOp) *conflict {
 		return con
 	}
 
-	sort.SliceStable(clusters, func(i, j int) bool { return clusters[i].f < clusters[j].f })
+	slices.SortStableFunc(clusters, func(a, b *valueCluster) int { return cmp.Compare(a.f, b.f) })
 	f, s := make([]time.Duration, len(clusters)), make([]time.Duration, len(clusters))
 	for i, c := range clusters {
 		f[i], s[i] = c.f, c.s
@@ -174,12 +175,21 @@ func forEachConflictingPair(f, s []time.Duration, found func(i, j int) bool) {
 // clusterByValue groups operations by value. It returns a conflict instead if a read returned a
 // value that was not written before the read ended.
 func clusterByValue(ops []registerOp) ([]*valueCluster, *conflict) {
-	byValue := make(map[string]*valueCluster, len(ops)/2)
+	writes := 0
+	for i := range ops {
+		if ops[i].write {
+			writes++
+		}
+	}
+
+	clusters := make([]valueCluster, writes) // one allocation for all
+	byValue := make(map[string]*valueCluster, writes+1)
 	byValue[""] = &valueCluster{f: initialWriteTime, s: initialWriteTime}
-	order := []*valueCluster{byValue[""]}
+	order := append(make([]*valueCluster, 0, writes+1), byValue[""])
 	for i := range ops {
 		if o := &ops[i]; o.write {
-			c := &valueCluster{value: o.value, write: o, first: o, last: o, f: o.ret, s: o.call}
+			c := &clusters[len(order)-1]
+			*c = valueCluster{value: o.value, write: o, first: o, last: o, f: o.ret, s: o.call}
 			byValue[o.value] = c
 			order = append(order, c)
 		}

@@ -4,6 +4,7 @@ import (
 	"encoding/binary"
 	"iter"
 	"slices"
+	"sync"
 )
 
 const (
@@ -35,10 +36,15 @@ func (b *bucket) add(file *tempFile, record []byte) {
 		b.written = append(b.written, file.write(b.buffered))
 		b.buffered = make([]byte, 0, extentBytes)
 	}
+	if len(b.buffered) > extentBytes/16 && cap(b.buffered) < extentBytes { // append would copy it many times
+		b.buffered = append(make([]byte, 0, extentBytes), b.buffered...)
+	}
 	b.buffered = appendText(b.buffered, record)
 	b.lines++
 	b.bytes += int64(len(record))
 }
+
+var extentBuffers = sync.Pool{New: func() any { return new([extentBytes]byte) }}
 
 func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {
 	return func(yield func(encodedLine) bool) {
@@ -51,7 +57,10 @@ func (b *bucket) records(file *tempFile) iter.Seq[encodedLine] {
 			return true
 		}
 
-		var buffer []byte
+		reused := extentBuffers.Get().(*[extentBytes]byte)
+		defer extentBuffers.Put(reused)
+
+		buffer := reused[:]
 		for _, e := range b.written {
 			if buffer = file.read(e, buffer); buffer == nil || !yieldAll(buffer) {
 				return

@@ -40,11 +40,11 @@ func (d *decoder) atEnd() bool { return d.offset == len(d.data) }
 // number is [binary.Varint] for a string.
 func (d *decoder) number() int64 {
 	var zigzag uint64
-	for shift := uint(0); ; shift += 7 {
-		b := d.data[d.offset]
-		d.offset++
-		zigzag |= uint64(b&0x7f) << shift
+	for i, shift := d.offset, 0; ; i, shift = i+1, shift+7 {
+		b := d.data[i]
+		zigzag |= uint64(b&0x7f) << (shift & 63)
 		if b < 0x80 {
+			d.offset = i + 1
 			return int64(zigzag>>1) ^ -int64(zigzag&1)
 		}
 	}

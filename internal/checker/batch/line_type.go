@@ -55,7 +55,7 @@ func (all *lineTypes) add(op *harness.Op) *lineType {
 		hasTTL:     op.TTL != 0,
 		isNegative: strings.HasPrefix(op.Element, "-"),
 	}
-	t := all.byFields[fields]
+	t := all.find(&fields)
 	switch {
 	case t == nil:
 		t = &lineType{lineTypeFields: fields, id: len(all.byID), first: *op, last: *op}
@@ -85,6 +85,21 @@ func (all *lineTypes) add(op *harness.Op) *lineType {
 		}
 	}
 	return t
+}
+
+// find returns the type with some fields, or nil.
+func (all *lineTypes) find(fields *lineTypeFields) *lineType {
+	const scannedTypesMax = 16 // up to here, comparing is faster than hashing five strings
+	if len(all.byID) > scannedTypesMax {
+		return all.byFields[*fields]
+	}
+
+	for _, t := range all.byID {
+		if t.lineTypeFields == *fields {
+			return t
+		}
+	}
+	return nil
 }
 
 // outline implements [History.Outline].

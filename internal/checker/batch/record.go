@@ -96,8 +96,11 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 	op.Index, op.Line = int(position+in.number()), int(position+in.number())
 	op.Time, op.Process = time.Duration(in.number()), int(in.number())
 
-	for range in.number() {
-		op.Siblings = append(op.Siblings, harness.Sibling{Value: in.text(), Write: in.text(), Tombstone: in.bool()})
+	if n := in.number(); n > 0 {
+		op.Siblings = make([]harness.Sibling, n)
+	}
+	for i := range op.Siblings {
+		op.Siblings[i] = harness.Sibling{Value: in.text(), Write: in.text(), Tombstone: in.bool()}
 	}
 	op.Value = in.text()
 	if in.atEnd() {

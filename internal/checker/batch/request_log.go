@@ -17,8 +17,8 @@ type requestLog struct {
 	count  int
 	open   map[int]int // by process: the number of its request that has not completed
 
-	// Reused from the block that was written last.
-	spare   []Request
+	// Reused from the blocks that were written.
+	spare   [][]Request
 	encoded []byte
 }
 
@@ -58,8 +58,11 @@ func (l *requestLog) invoke(op *harness.Op, t *lineType) {
 		l.open = make(map[int]int)
 	}
 	if l.count%requestsPerBlock == 0 {
-		l.blocks = append(l.blocks, requestBlock{requests: l.spare, from: op.Time, to: op.Time})
-		l.spare = nil
+		next := requestBlock{from: op.Time, to: op.Time}
+		if last := len(l.spare) - 1; last >= 0 {
+			next.requests, l.spare = l.spare[last], l.spare[:last]
+		}
+		l.blocks = append(l.blocks, next)
 	}
 
 	b := &l.blocks[len(l.blocks)-1]
@@ -104,7 +107,7 @@ func (l *requestLog) spillBlock(b *requestBlock) {
 		previous = r.Inv
 	}
 
-	l.encoded, l.spare = out, b.requests[:0]
+	l.encoded, l.spare = out, append(l.spare, b.requests[:0])
 	b.written, b.requests = l.file.write(out), nil
 }
 

@@ -29,7 +29,7 @@ func (o Options) availableMemory() int64 {
 // batchOptions says when a history goes to a temporary file, and how much of it may be loaded.
 func (c *Checker) batchOptions(dir string) batch.Options {
 	available := c.availableMemory()
-	o := batch.Options{Dir: dir, SpillBytes: cmp.Or(c.spillBytes, 16<<20), MemoryBytes: available}
+	o := batch.Options{Dir: dir, SpillBytes: cmp.Or(c.spillBytes, 8<<20), MemoryBytes: available}
 	if ednShape(c.model) == edn.SingleKeys { // such checks need about two thirds of the estimate
 		o.MemoryBytes = available / 2 * 3
 	}

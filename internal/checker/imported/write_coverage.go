@@ -18,9 +18,9 @@ type readBackCoverage struct {
 	initial string // the initial value of registers; reading it does not test a write
 
 	keys      map[string]*keyWrites
-	openReads map[readID]int // for each open read, the key's acknowledged writes when it began
-	reads     int            // successful reads
-	sawWrite  bool           // a read returned something that was written
+	openReads []openRead // in invocation order
+	reads     int        // successful reads
+	sawWrite  bool       // a read returned something that was written
 
 	unreadReplicas map[readID]bool // those whose last replica-read has not succeeded
 }
@@ -29,6 +29,11 @@ type keyWrites struct {
 	attempted       bool
 	acked           int
 	ackedBeforeRead int // writes that were acknowledged before a successful read began
+}
+
+type openRead struct {
+	readID
+	ackedBefore int // the key's acknowledged writes when the read began
 }
 
 // A readID identifies an open read. The process alone does not, because the final phase reads
@@ -42,7 +47,7 @@ type readID struct {
 func (o Options) newReadBackCoverage(m checker.Model) *readBackCoverage {
 	return &readBackCoverage{
 		model: m, initial: o.Initial, keys: map[string]*keyWrites{},
-		openReads: map[readID]int{}, unreadReplicas: map[readID]bool{},
+		unreadReplicas: map[readID]bool{},
 	}
 }
 
@@ -67,24 +72,36 @@ func (b *readBackCoverage) add(op *harness.Op) {
 		b.keys[op.Key] = k
 	}
 
-	if r := (readID{op.Process, op.Key, op.Node}); reads && op.Kind == harness.Invoke {
-		b.openReads[r] = k.acked
+	if id := (readID{op.Process, op.Key, op.Node}); reads && op.Kind == harness.Invoke {
+		b.openReads = append(b.openReads, openRead{id, k.acked})
 	} else if reads {
+		ackedBefore := b.closeRead(id)
+
 		// A compare-and-set that fails without an error has seen another value.
 		if op.Kind == harness.OK || op.F == harness.CAS && op.Kind == harness.Fail && op.Error == "" {
 			b.reads++
-			k.ackedBeforeRead = max(k.ackedBeforeRead, b.openReads[r])
+			k.ackedBeforeRead = max(k.ackedBeforeRead, ackedBefore)
 			b.sawWrite = b.sawWrite || k.attempted && b.showsWrite(op)
 		}
-		delete(b.openReads, r)
 	}
 
-	if op.Changes() && !b.isNoOpWrite(op, k) {
+	if op.F != harness.Get && op.Changes() && !b.isNoOpWrite(op, k) {
 		k.attempted = true
 		if op.Kind == harness.OK {
 			k.acked++
 		}
 	}
+}
+
+// closeRead returns the writes that had been acknowledged when an open read began.
+func (b *readBackCoverage) closeRead(id readID) int {
+	for i, r := range slices.Backward(b.openReads) {
+		if r.readID == id {
+			b.openReads = slices.Delete(b.openReads, i, i+1)
+			return r.ackedBefore
+		}
+	}
+	return 0
 }
 
 // isNoOpWrite reports whether a write leaves its key as it is, so that no read can miss it.
