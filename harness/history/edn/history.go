@@ -49,6 +49,9 @@ func newHistory(all *packedRecords, notes []string, o Options) *History {
 	return h
 }
 
+// Shape returns the shape of the operations. [AnyShape] has become [Transactions] if they need it.
+func (h *History) Shape() Shape { return h.options.Shape }
+
 func (h *History) newParser() *parser {
 	return &parser{History: h, open: map[int]*queuedOp{}, processNumberByName: map[string]int{}}
 }

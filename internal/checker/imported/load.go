@@ -21,7 +21,7 @@ type loadedHistory struct {
 // load surveys and normalizes a history. Most histories allow both in one reading. The others are
 // read again once the survey is finished. The caller closes the result.
 func (c *Checker) load(ctx context.Context, src source) (loadedHistory, error) {
-	s := c.newSurvey()
+	s := c.newSurvey(src)
 	h, err := c.normalize(ctx, src, s, func(op *harness.Op) bool {
 		s.add(op)
 		return !c.affectsEarlierLines(s)

@@ -121,7 +121,8 @@ func isPlainRegister(m checker.Model) bool { return isRegister(m) && !isTransact
 // modelFor returns the model for a history. "list-append" becomes "txn-list-append" if the history
 // has transactions.
 func (c *Checker) modelFor(s *survey) checker.Model {
-	if s.hasTxns && ednShape(c.model) == edn.AnyShape && !harness.ConsistencyModel(c.Isolation).HasQuorum() {
+	hasTxns := s.hasTxns || s.expectsTxns
+	if hasTxns && ednShape(c.model) == edn.AnyShape && !harness.ConsistencyModel(c.Isolation).HasQuorum() {
 		return c.txnModels()[0]
 	}
 	return c.model

@@ -25,6 +25,7 @@ type source struct {
 	// isIndexed is set if Jepsen has numbered the operations in the order of the file. The file is
 	// then a single log, and not a concatenation of logs.
 	isIndexed bool
+	hasTxns   bool // it is known before the survey that the operations are transactions
 	isSorted  bool // the operations were sorted by time
 }
 
@@ -71,7 +72,7 @@ func (c *Checker) newJepsenSource(
 	if err != nil {
 		return source{}, err
 	}
-	return source{forEach: h.ForEach, dir: file.dir, isIndexed: isIndexed}, nil
+	return source{forEach: h.ForEach, dir: file.dir, isIndexed: isIndexed, hasTxns: h.Shape() == edn.Transactions}, nil
 }
 
 func (c *Checker) newJSONSource(ctx context.Context, file *historyFile) source {

@@ -23,6 +23,7 @@ type survey struct {
 	keys             map[string]int // when each key was first used; nil unless needed
 
 	hasRereads, hasReusedProcesses, hasTxns, hasAppends bool
+	expectsTxns                                         bool
 }
 
 // A clientSpan says where the lines of a client are.
@@ -33,8 +34,9 @@ type clientSpan struct {
 	isRetired     bool // its last operation is indeterminate
 }
 
-func (c *Checker) newSurvey() *survey {
+func (c *Checker) newSurvey(src source) *survey {
 	s := &survey{clients: map[int]*clientSpan{}, lastReplicaReads: map[readID]int{}}
+	s.expectsTxns = src.hasTxns || isTransactional(c.model)
 	if c.Initial != "" && isPlainRegister(c.model) {
 		s.keys = map[string]int{}
 	}
@@ -83,5 +85,5 @@ func (s *survey) addClientLine(op *harness.Op) {
 // affectsEarlierLines reports whether a normalizer needs the finished survey before its first line.
 func (c *Checker) affectsEarlierLines(s *survey) bool {
 	return s.keys != nil || s.hasReusedProcesses || s.hasRereads && !c.model.Unique ||
-		s.hasAppends && isRegister(c.model) || s.hasTxns && !isTransactional(c.model)
+		s.hasAppends && isRegister(c.model) || s.hasTxns && !s.expectsTxns
 }
