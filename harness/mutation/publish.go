@@ -189,7 +189,8 @@ with its own seed. A bug counts as detected only if the expected checker reporte
 anomaly. A crash, a timeout, another checker or an unknown verdict does not count. Where a row lists
 faults after "not", the same seeds found nothing under those faults. A row keeps its measurement
 until its bug changes. [Checkers](../../../docs/dev/CHECKERS.md#mutation-testing) says how to measure
-the rate for bugs outside this catalogue.
+the rate for bugs outside this catalogue. [Guarantees](../../../docs/store/GUARANTEES.md) says which
+guarantee each anomaly violates, and [Workloads](../../../docs/store/WORKLOADS.md) explains the workloads.
 
 Each bug has a file in this folder of the source tree, which explains the bug and has its patch.
 The M bugs can occur in any such store, and the D bugs are specific to this store's design.
@@ -216,7 +217,15 @@ Another %[10]d bugs are not seeded, for the reasons at the end.%[11]s
 		fmt.Fprintf(&b, "| %s; %s | %d | %d | %d |\n", t.Workload, t.Nemesis, t.Valid, t.Unknown, t.Invalid)
 	}
 
-	b.WriteString("\n## Not seeded\n\n| id | bug | why not | |\n| --- | --- | --- | --- |\n")
+	b.WriteString(`
+## Not seeded
+
+A bug is *absent* if the store lacks its mechanism, and *equivalent* if it would have no visible effect.
+It is *unseen* if only a unit test can reveal it, and *open* if it could be seeded but is not yet.
+
+| id | bug | why not | |
+| --- | --- | --- | --- |
+`)
 	for _, l := range left {
 		fmt.Fprintf(&b, "| %s | %s | %s | %s |\n", l.ID, l.Title, l.Why, l.Reason)
 	}
