@@ -41,6 +41,8 @@ func deletingGenerator(until float64) func(harness.Setup) harness.Generator {
 // shouldCheckOut reports whether the next write is a check-out.
 func (g generatorState) shouldCheckOut(c harness.GenContext) bool {
 	switch {
+	case g.neverChecksOut:
+		return false
 	case !g.idlesAfterCheckOut:
 		return c.Rand.IntN(checkOutOneIn) == 0
 	case g.deletesUntil > 0 && c.Time > g.deletesUntil:

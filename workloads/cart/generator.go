@@ -24,6 +24,11 @@ const (
 // Generator makes every thread alternate between reading a cart and writing it.
 func Generator(s harness.Setup) harness.Generator { return bucketGenerator("")(s) }
 
+// WithoutDeletes is [Generator] for a store that cannot delete: no cart is checked out.
+func WithoutDeletes(s harness.Setup) harness.Generator {
+	return newGenerator(s, generatorState{neverChecksOut: true})
+}
+
 // bucketGenerator returns a [Generator] for carts in a bucket. prefix is the bucket's name with a
 // slash.
 func bucketGenerator(prefix string) func(harness.Setup) harness.Generator {
@@ -88,6 +93,7 @@ type generatorState struct {
 
 	itemsPerCart       int           // items added to a cart before another replaces it; default itemsPerCartMax
 	growOnly           bool          // one cart at a time, from which nothing is removed
+	neverChecksOut     bool          // no cart is deleted
 	oneClientAtATime   bool          // one client at a time
 	idlesAfterCheckOut bool          // a cart is not used for a while after its check-out, see deleted.go
 	deletesUntil       time.Duration // if carts rest, none is deleted after this time; 0: no such time

@@ -305,3 +305,10 @@ func TestCheckOutDeletesWhatItsThreadSaw(t *testing.T) {
 		t.Errorf("only %d check-outs, want at least 20", checkOuts)
 	}
 }
+
+func TestWithoutDeletesNeverChecksOut(t *testing.T) {
+	h := generate(t, WithoutDeletes, 1, true)
+	if len(h) == 0 || slices.ContainsFunc(h, func(op harness.Op) bool { return op.F == harness.Delete }) {
+		t.Errorf("got %d lines, want some, and no delete among them", len(h))
+	}
+}

@@ -93,6 +93,11 @@ var cartWorkload = workload.Definition{
 		if t.Promise.Base() != harness.SiblingsKept {
 			return workload.Parts{}, errors.New("needs a store that keeps siblings")
 		}
-		return partsWithSiblings(t, cart.Workload(), checker.Elements())
+
+		carts := cart.Workload()
+		if !t.Has(harness.Delete) {
+			carts.Generator = cart.WithoutDeletes
+		}
+		return partsWithSiblings(t, carts, checker.Elements())
 	},
 }
