@@ -30,6 +30,8 @@ type Result struct {
 	Doubts []string `json:"doubts,omitempty"`
 	// functions, such as cas, that clients called without any success; the verdict does not cover them
 	NeverSucceeded []string `json:"never_succeeded,omitempty"`
+	// no node returned a value that was written through another, so the set-up may be wrong
+	Unconnected bool `json:"unconnected,omitempty"`
 	// preliminary findings of a run that has not finished; not a verdict
 	SoFar string `json:"so_far,omitempty"`
 }

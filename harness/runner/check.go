@@ -234,6 +234,7 @@ func checkHistory(
 		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformedErr))
 	} else {
 		res.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
+		res.Findings = separateClockCollisions(ctx, res, w.Checkers, h, budget)
 		addLikelyTriggers(res, h.Excerpt(res.Findings...))
 		res.Claims = collectClaims(res, h)
 	}
@@ -268,6 +269,7 @@ func checkHistory(
 	addRoleFaultCoverage(&res)
 	addRefusingNodesReason(&res, outline)
 	res.Reasons = slices.Concat(refusedWriteReasons(res, h), res.Reasons, mixed, untested, lowRateRemarks(res))
+	addUnconnectedReason(&res, h)
 	thin := len(doubts) ==
 		len(res.Missing)+countFaultsWithoutTarget(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
 	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin

@@ -89,7 +89,8 @@ const otherAnomalies = "*"
 // anomaliesBySeverity lists anomalies from the most to the least harmful: lost data, deleted data
 // that returns, lost copies, crashes, wrong responses, unavailability, and staleness.
 var anomaliesBySeverity = strings.Fields(`
-	lost-write lost-element lost-count lost-update unreadable-key buried-write expired-early wrong-balance
+	lost-write lost-element lost-count lost-update unreadable-key buried-write clock-collision
+	expired-early wrong-balance
 	resurrected returned-element uncovered-value
 	forgotten-write copy-went-back lost-copy missing-replica
 	crash oom-kill unexplained-exit sanitizer-report ` + otherAnomalies + `

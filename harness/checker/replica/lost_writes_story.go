@@ -65,17 +65,23 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 			r.Node, story.Siblings(k.Lines[r.Done].Siblings), k.Lines[r.Inv].Index))
 	}
 
-	explainSurvivingWrites(k, &a, l)
-	explainLastSeen(k, &a, x, l)
+	seen, missed := findDisappearance(k, l)
+	survivors := &k.Answers[l.Absent[0].Answer]
+	if x.Terms.ThroughNodes { // the writes that took its place say more than their late successors
+		survivors = missed
+	}
+
+	explainSurvivingWrites(k, &a, l, survivors)
+	explainLastSeen(k, &a, l, seen, missed).AttributeToFaults(&a, x.Faults)
 	explainEqualTokens(k, &a, w)
 	return a
 }
 
 // explainSurvivingWrites describes the contexts of the writes that survived. Their writers had not
 // seen the lost write, so it should have remained as their sibling.
-func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss) {
+func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss, survivors *index.Answer) {
 	lost := &k.Writes[l.Write]
-	shown := k.Seen(&k.Answers[l.Absent[0].Answer])
+	shown := k.Seen(survivors)
 	explained, unseen := 0, formatWrittenValue(k, lost)
 	if lost.Tombstone { // the responses may contain other tombstones
 		unseen = "the lost tombstone"
@@ -99,10 +105,9 @@ func explainSurvivingWrites(k *index.Key, a *harness.Anomaly, l Loss) {
 		from := &k.Answers[w.From]
 		a.Ops = append(a.Ops, k.Lines[from.Done].Index)
 		a.Story = append(a.Story, fmt.Sprintf(
-			"%s carried the context of %s, which showed %s and not %s.",
-			story.Subject(
-				inv,
-			),
+			"%s carried the context%s of %s, which showed %s and not %s.",
+			story.Subject(inv),
+			story.With(" ", story.Token(inv.Context)),
 			story.Op(k.Lines[from.Inv]),
 			story.Siblings(k.Lines[from.Done].Siblings),
 			unseen,
@@ -157,26 +162,44 @@ func formatWrittenValue(k *index.Key, w *index.Write) string {
 	return story.Value(k.Lines[w.Inv].Value)
 }
 
-// explainLastSeen finds the last response that covered the lost write and the next one that did
-// not, and adds them and the faults until then after the first sentence.
-func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
+// findDisappearance returns the last response that covered the lost write, which may be nil, and
+// the next one that did not.
+func findDisappearance(k *index.Key, l Loss) (seen, missed *index.Answer) {
 	w := &k.Writes[l.Write]
-	loss := cause.LostWriteTimes{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
-	var seen *index.Answer
+	after := w.Done
 	for i := range k.Answers {
 		if r := &k.Answers[i]; r.Holds(w) && !r.Replica && len(k.Lines[r.Done].Siblings) > 0 {
-			seen = r
+			seen, after = r, max(after, r.Done)
 		}
 	}
 
+	for i := range k.Answers {
+		r := &k.Answers[i]
+		lists := r.Write == index.None || len(k.Lines[r.Done].Siblings) > 0
+		if w.Tombstone && len(k.Lines[r.Done].Siblings) == 0 {
+			continue
+		}
+		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete && (!r.Replica || provesLoss(k, l, r)) {
+			return seen, r
+		}
+	}
+	return seen, &k.Answers[l.Absent[0].Answer]
+}
+
+// explainLastSeen adds the responses of [findDisappearance] after the first sentence, and returns
+// their times.
+func explainLastSeen(k *index.Key, a *harness.Anomaly, l Loss, seen, missed *index.Answer) cause.LostWriteTimes {
+	w := &k.Writes[l.Write]
+	loss := cause.LostWriteTimes{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
+
 	write := "the lost " + k.Lines[w.Inv].F
-	text, after := "No response to a client contained "+write+".", w.Done
+	text := "No response to a client contained " + write + "."
 	if w.Tombstone { // an empty response may or may not have been due to the delete
 		write, text = "the delete", ""
 	}
 
 	if seen != nil {
-		loss.LastSeenAt, after = k.Lines[seen.Inv].Time, max(after, seen.Done)
+		loss.LastSeenAt = k.Lines[seen.Inv].Time
 		a.Ops = append(a.Ops, k.Lines[seen.Done].Index)
 		what := write
 		if !slices.Contains(k.Seen(seen), int32(l.Write)) {
@@ -189,26 +212,13 @@ func explainLastSeen(k *index.Key, a *harness.Anomaly, x *index.Index, l Loss) {
 		}
 	}
 
-	missed := &k.Answers[l.Absent[0].Answer]
-	for i := range k.Answers {
-		r := &k.Answers[i]
-		lists := r.Write == index.None || len(k.Lines[r.Done].Siblings) > 0
-		if w.Tombstone && len(k.Lines[r.Done].Siblings) == 0 {
-			continue
-		}
-		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete && (!r.Replica || provesLoss(k, l, r)) {
-			missed = r
-			break
-		}
-	}
-
 	inv, done := k.Lines[missed.Inv], k.Lines[missed.Done]
 	loss.MissedAt, a.Ops = done.Time, append(a.Ops, inv.Index, done.Index)
 	a.Story = slices.Insert(a.Story, 1,
 		strings.TrimSpace(fmt.Sprintf("%s The first later response without %s was that to %s, at %s: %s.",
 			text, write, story.Op(inv), story.Time(done.Time), story.Siblings(done.Siblings))))
 	loss.Replicas = cause.ReplicasOf(k.Lines, k.Name, k.Lines[w.Inv].Node, inv.Node)
-	loss.AttributeToFaults(a, x.Faults)
+	return loss
 }
 
 // explainEqualTokens looks for a concurrent put that got the same token as the lost one. A store

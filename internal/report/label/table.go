@@ -7,6 +7,7 @@ var checkerNames = map[string]string{
 	"availability":      "availability",
 	"atomic-conditions": "the atomicity of conditional writes",
 	"causal":            "causal consistency",
+	"clocks":            "durability of concurrent writes",
 	"conditions":        "conditional writes",
 	"contents":          "set consistency (with removals)",
 	"contexts":          "context isolation between keys",
@@ -89,6 +90,7 @@ var kindNames = map[string]string{
 	"too-few-zones":          "key(s) in too few zones",
 	"under-replicated-write": "under-replicated write(s)",
 
+	"clock-collision": "write(s) lost to a colliding vector clock",
 	"buried-write":    "write(s) buried by an old tombstone",
 	"copy-went-back":  "replica rollback(s)",
 	"divergent":       "divergent key(s)",

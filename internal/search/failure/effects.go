@@ -6,7 +6,7 @@ import "slices"
 // effect and its cause, the effect is taken to be the same violation as another checker sees it.
 var causesOf = map[string][]string{
 	"too-many-siblings":  {"false-sibling"},
-	"unequal-siblings":   {"false-sibling", "duplicate-sibling", "phantom", "stale-read"},
+	"unequal-siblings":   {"false-sibling", "duplicate-sibling", "phantom", "stale-read", "clock-collision"},
 	"listed-deleted-key": {"resurrected"},
 	"listed-expired-key": {"outlived-ttl"},
 	"unlisted-key":       {"lost-write"},

@@ -82,10 +82,14 @@ func Parse(name string) Signature {
 	return s
 }
 
-// Names returns the texts by which a name can refer to this symptom, the exact one first. A crash
-// also has the less exact names that earlier releases gave it, because users' files contain them.
+// Names returns the texts by which a name can refer to this symptom, the exact one first. A crash or
+// a clock collision also has the less exact names that earlier releases gave it, because users'
+// files contain them.
 func (s Symptom) Names() []string {
 	names := []string{s.String()}
+	if s.Kind == "clock-collision" {
+		names = append(names, "lost-write", "lost-element", "lost-count")
+	}
 	for _, site := range s.Aliases {
 		names = append(names, Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String())
 	}

@@ -1,0 +1,130 @@
+package collision
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
+)
+
+// A scope says which writes of a key raise the same counter.
+type scope int
+
+const (
+	perNode scope = iota // the node that a client calls coordinates its write
+	perKey               // one node coordinates all writes of a key, or a version is a single number
+)
+
+// A dot is the entry that a write raises in its clock.
+type dot struct {
+	coordinator harness.NodeID
+	counter     int
+}
+
+// A clockedKey is a key with the dots that its writes get if a clock is the context plus one.
+type clockedKey struct {
+	*index.Key
+	dots   []dot // by write
+	writes map[dot][]*index.Write
+}
+
+func assignDots(k *index.Key, s scope) clockedKey {
+	c := clockedKey{Key: k, dots: make([]dot, len(k.Writes)), writes: map[dot][]*index.Write{}}
+	clocks := make([]map[harness.NodeID]int, len(k.Writes))
+	for i := range k.Writes {
+		w := &k.Writes[i]
+		clocks[i] = map[harness.NodeID]int{}
+		for _, seen := range c.seenBy(w) {
+			for node, counter := range clocks[seen] {
+				clocks[i][node] = max(clocks[i][node], counter)
+			}
+		}
+
+		var coordinator harness.NodeID
+		if s == perNode {
+			coordinator = c.nodeOf(w)
+		}
+		clocks[i][coordinator]++
+
+		c.dots[i] = dot{coordinator, clocks[i][coordinator]}
+		if w.Effective() {
+			c.writes[c.dots[i]] = append(c.writes[c.dots[i]], w)
+		}
+	}
+	return c
+}
+
+// seenBy returns the known writes in the answer that gave a write its context.
+func (k clockedKey) seenBy(w *index.Write) []int32 {
+	if w.From == index.None {
+		return nil
+	}
+	return slices.DeleteFunc(slices.Clone(k.Seen(&k.Answers[w.From])), func(s int32) bool { return s < 0 })
+}
+
+func (k clockedKey) nodeOf(w *index.Write) harness.NodeID { return k.Lines[w.Inv].Node }
+
+// rivalsOf returns the other writes with the dot of write i. It leaves out those whose context was
+// read after that write had vanished, because they are a result of the loss and not its cause.
+func (k clockedKey) rivalsOf(i int) []*index.Write {
+	w, sameDot := &k.Writes[i], k.writes[k.dots[i]]
+	if len(sameDot) < 2 {
+		return nil
+	}
+
+	lastSeen := w.Done
+	for j := len(k.Answers) - 1; j >= 0 && k.Answers[j].Done > lastSeen; j-- {
+		if k.Answers[j].Holds(w) {
+			lastSeen = k.Answers[j].Done
+		}
+	}
+	missed := k.firstReadWithout(w, lastSeen)
+
+	return slices.DeleteFunc(slices.Clone(sameDot), func(other *index.Write) bool {
+		if other.From == index.None {
+			return other == w || missed != nil && other.Inv > missed.Done
+		}
+		return other == w || k.Answers[other.From].Inv > lastSeen
+	})
+}
+
+// firstReadWithout returns the first read that began after a line and certainly lacks w, or nil.
+func (k clockedKey) firstReadWithout(w *index.Write, after int32) *index.Answer {
+	for i := range k.Answers {
+		if a := &k.Answers[i]; a.Write == index.None && a.Inv > after && !k.mayHold(a, w) {
+			return a
+		}
+	}
+	return nil
+}
+
+func (k clockedKey) mayHold(a *index.Answer, w *index.Write) bool {
+	return a.Holds(w) || k.MayHold(a, false)(w)
+}
+
+// survives reports whether all final reads may hold a write or a successor.
+func (k clockedKey) survives(w *index.Write) bool {
+	return !slices.ContainsFunc(k.FinalReads(), func(r index.CopyRead) bool {
+		return r.Answer != index.None && !k.mayHold(&k.Answers[r.Answer], w)
+	})
+}
+
+// findOverwrite returns the first read that has a rival in place of write i, and that rival. The
+// read is nil if there is none.
+func (k clockedKey) findOverwrite(i int) (*index.Answer, *index.Write) {
+	w, rivals := &k.Writes[i], k.rivalsOf(i)
+	for j := 0; j < len(k.Answers) && len(rivals) > 0; j++ {
+		read := &k.Answers[j]
+		if read.Write != index.None || read.Inv < w.Done || k.mayHold(read, w) {
+			continue
+		}
+		for _, rival := range rivals {
+			if read.Holds(rival) || rival.Tombstone && k.mayHold(read, rival) {
+				return read, rival
+			}
+		}
+	}
+	return nil, nil
+}
+
+func isAcknowledgedPut(w *index.Write) bool { return w.Acked() && !w.Tombstone }
