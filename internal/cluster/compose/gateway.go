@@ -107,9 +107,10 @@ func (f *File) possibleGatewayNotes() []string {
 	return nil
 }
 
-// inferRoles gives roles to the gateways, to the given services, and to all that these rely on.
-func (f *File) inferRoles(services []string) {
-	gateways := f.gateways()
+func (f *File) inferRoles(services []string) { f.roles = f.rolesAround(f.gateways(), services) }
+
+// rolesAround returns roles for the gateways, for the given services, and for all that these rely on.
+func (f *File) rolesAround(gateways, services []string) layout.Roles {
 	members := slices.Concat(gateways, services)
 
 	for i := 0; i < len(members); i++ {
@@ -122,18 +123,20 @@ func (f *File) inferRoles(services []string) {
 			}
 		}
 	}
-	f.roles = layout.InferRoles(members, gateways)
+	return layout.InferRoles(members, gateways)
 }
 
 // reliesOn reports whether a service depends on another one, or is given that one's host and port.
 func reliesOn(s, other types.ServiceConfig) bool {
-	if _, depends := s.DependsOn[other.Name]; depends {
-		return true
-	}
+	_, depends := s.DependsOn[other.Name]
+	return depends || mentionsHost(s, other, `:\d`)
+}
 
+// mentionsHost reports whether a service's settings have another one's host, followed by a pattern.
+func mentionsHost(s, other types.ServiceConfig, suffix string) bool {
 	text := strings.Join(slices.Concat(s.Entrypoint, s.Command, s.Environment.ToMapping().Values()), " ")
 	return slices.ContainsFunc([]string{other.Name, other.Hostname, other.ContainerName}, func(host string) bool {
-		return host != "" && regexp.MustCompile(`(^|[^\w.-])`+regexp.QuoteMeta(host)+`:\d`).MatchString(text)
+		return host != "" && regexp.MustCompile(`(^|[^\w.-])`+regexp.QuoteMeta(host)+suffix).MatchString(text)
 	})
 }
 

@@ -67,6 +67,9 @@ func Load(ctx context.Context, o Options) (*File, error) {
 		f.collectSecrets(secrets)
 		err = errors.Join(f.loadCachedTrial(), f.checkSupported(), f.chooseNodes())
 	}
+	if err == nil {
+		err = f.requireStatedRoles()
+	}
 	if err != nil {
 		err = fmt.Errorf("%s: %w", strings.Join(o.Files, ", "), err)
 		return nil, secret.Error(err, secrets.Mask)

@@ -142,8 +142,9 @@ func (f *File) chooseNodes() error {
 			f.inferRoles(tied)
 			return f.chooseRoleNodes()
 		}
-		return fmt.Errorf("cannot tell which services are the nodes: name them with --service (%s)",
-			strings.Join(f.project.ServiceNames(), ", "))
+		f.nodes = tied
+		return cmp.Or(f.askForRoles(), fmt.Errorf("cannot tell which services are the nodes: name them with "+
+			"--service (%s)", strings.Join(f.project.ServiceNames(), ", ")))
 	}
 	f.nodes, f.Nodes, f.tiedServices = largest[0].names, largest[0].containers, nil
 	for _, g := range largest[1:] {

@@ -12,6 +12,8 @@ type NodeSummary struct {
 	Nodes int    // containers
 	Ports []int  // that the first node publishes, or else exposes
 	Image string // of the first node, if the project does not build it
+	// Roles is a proposal for that field of a target file, or empty. Ports are then the gateway's.
+	Roles string
 
 	ServicePorts map[string][]int  // of all services, by their names
 	Environment  map[string]string // the variables of all nodes; their values may be secrets
@@ -33,6 +35,11 @@ func ReadNodeSummary(ctx context.Context, name string) (NodeSummary, error) {
 	o := NodeSummary{Nodes: groups[0].containers, Ports: servicePorts(first)}
 	if f.dockerfile(first) == nil {
 		o.Image = first.Image
+	}
+
+	f.nodes = groups[0].names
+	if roles, ports := f.proposeRoles(); len(roles) > 0 {
+		o.Roles, o.Ports, o.Nodes = roles.YAML(), ports, max(o.Nodes, len(roles.Services()))
 	}
 
 	o.ServicePorts, o.Environment = map[string][]int{}, map[string]string{}

@@ -140,3 +140,17 @@ func (roles Roles) Of(service string) Role {
 	}
 	return Role{}
 }
+
+// YAML returns the services of the roles, and which of them serve clients, as one line of a target
+// file.
+func (roles Roles) YAML() string {
+	var entries []string
+	for _, name := range roles.Names() {
+		fields := "services: [" + strings.Join(roles[name].Services, ", ") + "]"
+		if roles[name].Clients {
+			fields += ", clients: true"
+		}
+		entries = append(entries, name+": {"+fields+"}")
+	}
+	return "{" + strings.Join(entries, ", ") + "}"
+}
