@@ -45,13 +45,17 @@ func WithClient(
 		}
 		claims := rules.Claims{
 			Listings: p.Session.Terms.Listings, TTLGranularity: p.Session.Terms.TTLGranularity,
-			Cluster: c, Known: &known,
+			Cluster: c, Known: &known, Settle: p.Session.Terms.Pace.Settle,
 		}
 		options := bridge.Options{Mask: p.Session.Mask}
 		if thirdparty.IsProgram(p.store.Protocol) {
 			options = thirdparty.ProgramOptions(p.store.Protocol, p.Session)
 		} else {
-			claims.BuiltIn = &rules.BuiltIn{Abilities: p.Session.Terms.Abilities, Open: p.openBuiltInClient}
+			claims.BuiltIn = &rules.BuiltIn{
+				Abilities: p.Session.Terms.Abilities, Open: p.openBuiltInClient,
+				Described: thirdparty.IsDescribed(p.store.Protocol),
+			}
+			claims.DiscardsSiblings = p.Session.Terms.Promise.Base() != harness.SiblingsKept
 		}
 		clientErr = try(ctx, options, hello, claims)
 		return errInspected

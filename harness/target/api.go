@@ -41,3 +41,6 @@ func (p describedProtocol) Initialize(ctx context.Context, h Hello) error {
 	}
 	return errors.Join(c.(*apiclient.Client).CheckMissingKey(ctx), c.Close())
 }
+
+// Described marks the protocol for [thirdparty.IsDescribed].
+func (describedProtocol) Described() {}

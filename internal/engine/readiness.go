@@ -23,6 +23,10 @@ const (
 	missingSchemaGrace = 10 * time.Second
 	// how long nodes that the run started may refuse logins: their users may not exist yet
 	newUserGrace = 10 * time.Second
+	// how long a node and the client may misunderstand each other, in case the node is starting
+	mismatchGrace = 10 * time.Second
+	// how long a node may lack its peers while only the client is checked
+	missingPeersGrace = 30 * time.Second
 )
 
 // A readinessWaiter waits for nodes to start serving. It reports why they do not, and gives up
@@ -37,11 +41,42 @@ type readinessWaiter struct {
 	runSetup      func() error // runs setupCommands; nil if the user must, or once it has succeeded
 	setupErr      error        // of runSetup
 
+	checksClient  bool // the run only checks its client, and the user is waiting
+	startupStated bool // the store has a startup limit of its own, so it may be slow
+
+	mismatches, missingPeers recurringError
+
 	schemaMissingSince  time.Time // since when nodes have reported a missing schema
 	nextNoteAt          time.Time // when to print the next message
 	protocolErrorsSince time.Time // since when clients have only violated the protocol
 	loginRefusedSince   time.Time // since when nodes have refused the login
 	gaveUp              bool
+}
+
+// A recurringError is a kind of error that one node keeps returning, perhaps between others.
+type recurringError struct {
+	node   harness.NodeID
+	since  time.Time
+	lasted time.Duration // 0 unless the latest error is of this kind
+}
+
+func (r *recurringError) observe(n harness.NodeID, occurred bool) {
+	r.lasted = 0
+	if occurred && r.node != n {
+		r.node, r.since = n, time.Now()
+	} else if occurred {
+		r.lasted = time.Since(r.since)
+	}
+}
+
+// isSetupWrong reports whether a node has answered for too long in a way that suggests a mistake in
+// the client or in the cluster. A stated startup limit asks for patience.
+func (w *readinessWaiter) isSetupWrong(e *NotReady) bool {
+	w.mismatches.observe(e.Node, storeerror.IsMismatch(e))
+	w.missingPeers.observe(e.Node, storeerror.IsLackOfPeers(e.Error()))
+
+	return !w.startupStated && len(w.setupCommands) == 0 &&
+		(w.mismatches.lasted > mismatchGrace || w.checksClient && w.missingPeers.lasted > missingPeersGrace)
 }
 
 func (w *readinessWaiter) onNotReady(e *NotReady) {
@@ -79,7 +114,7 @@ func (w *readinessWaiter) onNotReady(e *NotReady) {
 		w.loginRefusedSince = now
 	}
 
-	if errors.Is(e, harness.ErrEnded) || errors.Is(e, harness.ErrSetup) ||
+	if w.isSetupWrong(e) || errors.Is(e, harness.ErrEnded) || errors.Is(e, harness.ErrSetup) ||
 		!w.loginRefusedSince.IsZero() && (!w.startedNodes || now.Sub(w.loginRefusedSince) > newUserGrace) ||
 		!w.protocolErrorsSince.IsZero() && now.Sub(w.protocolErrorsSince) > brokenClientGrace ||
 		!w.schemaMissingSince.IsZero() && now.Sub(w.schemaMissingSince) > missingSchemaGrace {
@@ -96,6 +131,19 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 	if !w.gaveUp {
 		text = fmt.Sprintf("\nIf the store needs more than %v to start, raise --startup.", startup)
 	}
+
+	switch {
+	case w.mismatches.lasted > 0:
+		text += "\nThe node answers, but it and the client do not understand each other, so the client is the " +
+			"likely cause. Check its protocol, its requests and the port: see docs/guides/CLIENTS.md."
+	case w.missingPeers.lasted > 0:
+		text += "\nThe node answers, but seems to lack its peers, so the cluster's set-up is the likely cause. " +
+			"Check the addresses that the nodes have of each other."
+	}
+	if w.gaveUp && w.mismatches.lasted+w.missingPeers.lasted > 0 {
+		text += " If the node answers like this while it starts, pass --startup 10m."
+	}
+
 	if !w.loginRefusedSince.IsZero() {
 		text += "\nCheck the settings " + cmp.Or(strings.Join(w.loginSettings, ", "), "for the login") +
 			" and those of TLS: see \"Secured clusters\" in docs/reference/STORES.md."

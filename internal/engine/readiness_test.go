@@ -35,6 +35,13 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 		{"a client that waits for the store", func(time.Duration) error {
 			return errors.Join(died, context.DeadlineExceeded)
 		}, 0, 4},
+		{"a client of another protocol", func(d time.Duration) error {
+			if d%(2*time.Second) == 0 {
+				return errors.New("BadStatusLine('')")
+			}
+			return errors.New("connection reset by peer")
+		}, 12 * time.Second, 1},
+		{"a node without peers", func(time.Duration) error { return errors.New("no quorum") }, 31 * time.Second, 1},
 		{"a store that has ended", func(d time.Duration) error {
 			if d < 3*time.Second {
 				return refused
@@ -46,8 +53,9 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				told, ended, began := 0, time.Duration(0), time.Now()
 				p := readinessWaiter{
-					note:   func(string, ...any) { told++ },
-					giveUp: func() { ended = time.Since(began) },
+					checksClient: true,
+					note:         func(string, ...any) { told++ },
+					giveUp:       func() { ended = time.Since(began) },
 				}
 				for ; ended == 0 && time.Since(began) < 2*time.Minute; time.Sleep(time.Second) {
 					p.onNotReady(&NotReady{Node: "n1", Err: c.says(time.Since(began))})

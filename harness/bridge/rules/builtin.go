@@ -15,7 +15,13 @@ import (
 // settings suit that client. Rules about the conduct of a program are left out.
 type BuiltIn struct {
 	Abilities harness.Abilities
+	// Described is set if the target file describes the requests, so that the user can correct them.
+	Described bool
 	Open      func(context.Context, bridge.Hello) (harness.Client, error)
+}
+
+func (t *clientTester) isDescribed() bool {
+	return t.claims.BuiltIn != nil && t.claims.BuiltIn.Described
 }
 
 // A client is a connection of a client program, or of a [BuiltIn].
@@ -30,7 +36,7 @@ func (t *clientTester) open(ctx context.Context, h bridge.Hello) (client, error)
 		return t.options.Open(ctx, h)
 	}
 	return &builtInClient{
-		builtIn: t.claims.BuiltIn, hello: h,
+		builtIn: t.claims.BuiltIn, hello: h, trace: t.transcript.add,
 		connections: map[string]harness.Client{}, workloadOf: map[string]string{},
 	}, nil
 }
@@ -53,6 +59,7 @@ func (t *clientTester) applicableRules(all []rule) []rule {
 type builtInClient struct {
 	builtIn     *BuiltIn
 	hello       bridge.Hello
+	trace       func(request, answer string)
 	connections map[string]harness.Client // by workload
 	workloadOf  map[string]string         // by key, for sets and lists
 }
@@ -91,6 +98,9 @@ func (c *builtInClient) connectionFor(ctx context.Context, op harness.Op) (harne
 		connection, err := c.builtIn.Open(ctx, hello)
 		if err != nil {
 			return nil, err
+		}
+		if traced, ok := connection.(interface{ SetTrace(func(string, string)) }); ok {
+			traced.SetTrace(c.trace)
 		}
 		c.connections[hello.Workload] = connection
 	}

@@ -24,6 +24,7 @@ type Result struct {
 	Skipped bool   // the rule could not be checked; Problem says why
 	Problem string // what the client did instead
 	Remedy  string // how to correct it
+	Cause   Cause  // of a broken rule
 	// Unless the rule was kept: its last requests (">") and answers ("<"), one on each line.
 	Transcript string
 	// If the store may have caused the Problem: its name for a list of known failures.
@@ -37,6 +38,10 @@ type Result struct {
 type Claims struct {
 	Listings       harness.Listings
 	TTLGranularity time.Duration
+	// DiscardsSiblings is set if the store has contexts, but keeps only one of two concurrent puts.
+	DiscardsSiblings bool
+	// Settle is how long a write may take to reach the other nodes; default: a few seconds.
+	Settle time.Duration
 	// Cluster knows the addresses that the nodes have among themselves, for owners; optional.
 	Cluster harness.Cluster
 	// Known lists the store's accepted failures. Those that need no fault break no rule; optional.
@@ -128,7 +133,10 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 	all = slices.Concat(all, slices.DeleteFunc(optionalRules(), func(r rule) bool {
 		return len(t.missingFunctions(r)) > 0
 	}))
-	if t.abilities.Contexts {
+	if len(h.Nodes) > 1 {
+		all = append(all, rule{clusterRule, []string{harness.Get, harness.Put}, checkCluster})
+	}
+	if t.abilities.Contexts && !t.claims.DiscardsSiblings {
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPutKeepsSibling})
 	}
 	if t.abilities.Decrements {
@@ -159,7 +167,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 					strings.Join(lacks, " and ") + ` in "can"`,
 			}
 		} else if err := r.check(ctx, t); err != nil {
-			res = resultFromError(r.name, err)
+			res = resultFromError(r, err)
 		}
 
 		if t.knownFailure != nil && (res.OK || res.Skipped) {
@@ -184,22 +192,25 @@ func (t *clientTester) missingFunctions(r rule) []string {
 }
 
 // resultFromError converts the error of a check into a result.
-func resultFromError(name string, err error) Result {
+func resultFromError(r rule, err error) Result {
 	var broken *bridge.Broken
 	var s skipError
 	switch {
 	case errors.As(err, &s):
-		return Result{Rule: name, Skipped: true, Problem: string(s)}
+		return Result{Rule: r.name, Skipped: true, Problem: string(s)}
 	case errors.As(err, &broken):
 		d, _ := errors.AsType[storeDeviation](err)
 		return Result{
 			Failure: d.knownFailureName,
-			Rule:    cmp.Or(broken.Rule, name),
+			Rule:    cmp.Or(broken.Rule, r.name),
+			Cause:   causeOf(r, err),
 			Problem: broken.Problem,
 			Remedy:  broken.Remedy,
 		}
 	}
-	return Result{Rule: name, Problem: err.Error(), Remedy: "look for the cause in the store's log"}
+	return Result{
+		Rule: r.name, Cause: causeOf(r, err), Problem: err.Error(), Remedy: "look for the cause in the store's log",
+	}
 }
 
 // checkGreeting checks the rules about starting and greeting. They need no store, so the client
@@ -224,7 +235,7 @@ func (t *clientTester) checkGreeting(ctx context.Context, report func(Result)) b
 
 	for _, name := range first {
 		if err != nil && name == at {
-			report(resultFromError(name, err))
+			report(resultFromError(rule{name: name}, err))
 			return false
 		}
 		report(Result{Rule: name, OK: true})

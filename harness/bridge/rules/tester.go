@@ -112,11 +112,9 @@ func (t *clientTester) expectSuccessWith(ctx context.Context, c client, op harne
 		return got, err
 	}
 	kind := harness.Complete(op, err).Kind
-	return got, failedOpError{
-		violationf("answer ok if the store applied it; otherwise read the store's log",
-			"the %s on a healthy store was answered %s: %v", op.F, kind, err),
-		harness.Definite(err),
-	}
+	violation := violationf("answer ok if the store applied it; otherwise read the store's log",
+		"the %s on a healthy store was answered %s: %v", op.F, kind, err)
+	return got, failedOpError{blamedError{violation, causeOfFailedOp(err)}, harness.Definite(err)}
 }
 
 // A failedOpError is an operation that the client answered with fail or info. A store may refuse
@@ -129,7 +127,10 @@ type failedOpError struct {
 func (e failedOpError) Unwrap() error { return e.error }
 
 // wrongValuesError is the error of a get that succeeded, but did not show the expected values.
-type wrongValuesError struct{ error }
+type wrongValuesError struct {
+	error
+	values []string
+}
 
 func (w wrongValuesError) Unwrap() error { return w.error }
 
@@ -183,7 +184,7 @@ func (t *clientTester) pollForValues(ctx context.Context, do opExecutor, key str
 		if ctx.Err() != nil || time.Since(began) > t.limits.writeVisible {
 			return nil, wrongValuesError{violationf(
 				`answer a get with "siblings":[{"value":...}], and with none for a missing key`,
-				"a get of %q showed %s, want %s", key, formatValues(values), formatValues(want))}
+				"a get of %q showed %s, want %s", key, formatValues(values), formatValues(want)), values}
 		}
 	}
 }

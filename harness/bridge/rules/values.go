@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/checker/collision"
 )
 
 func checkMissingKey(ctx context.Context, t *clientTester) error {
@@ -80,8 +81,21 @@ func checkBlindPutKeepsSibling(ctx context.Context, t *clientTester) error {
 		return violationf("answer fail only if the put certainly has no effect",
 			"a put without a context was answered fail, but then %s", problemText(err))
 	}
-	return violationf(`pass "context" to the store unchanged, and omit it if the request has none`,
-		"a put without a context did not keep the value that it had not seen: %s", problemText(err))
+
+	const remedy = `pass "context" to the store unchanged, and omit it if the request has none`
+	problem := "a put without a context did not keep the value that it had not seen: " + problemText(err)
+	wrong, _ := errors.AsType[wrongValuesError](err)
+	survivors := slices.Compact(wrong.values)
+	if len(survivors) != 1 || !slices.Contains(want, survivors[0]) {
+		return violationf(remedy, "%s", problem)
+	}
+
+	// A client program can cause the same loss: it may fetch a context, or return only one sibling.
+	err = violationf(remedy+"; return all siblings", "%s.\n%s", problem, collision.Explanation)
+	if t.claims.BuiltIn != nil {
+		err = blamedError{violationf("give each put a counter of its own", "%s", problemText(err)), CauseStore}
+	}
+	return t.excuseIfKnown(collision.Kind, err)
 }
 
 func checkDelete(ctx context.Context, t *clientTester) error {
@@ -221,7 +235,7 @@ func (t *clientTester) putAndReadBack(
 		err := t.put(ctx, key, value, nil)
 		f := failedOpError{}
 		switch {
-		case errors.As(err, &f) && f.definite:
+		case errors.As(err, &f) && (f.definite || t.isDescribed()): // a description need not name refusals
 			refused = append(refused, e.name)
 			continue
 		case err != nil:
@@ -230,9 +244,12 @@ func (t *clientTester) putAndReadBack(
 		entries = append(entries, entry{e.name, key, value})
 	}
 
-	for _, e := range entries {
+	for i, e := range entries {
 		_, err := t.awaitValues(ctx, e.key, e.value)
 		if errors.As(err, &wrongValuesError{}) {
+			if t.isDescribed() && i > 0 { // the description has worked, and cartwheel does the escaping
+				err = blamedError{violationf("fix the store", "%s", problemText(err)), CauseStore}
+			}
 			err = t.excuseIfKnown(anomaly, err)
 		}
 		if err != nil {
@@ -240,6 +257,9 @@ func (t *clientTester) putAndReadBack(
 		}
 	}
 
+	if len(entries) == 0 {
+		return skipError("the store refused all examples")
+	}
 	if len(refused) > 0 {
 		return skipError(
 			"the store refused " + strings.Join(refused, ", ") + "; all others were returned unchanged",

@@ -50,7 +50,9 @@ func (a *app) clientCheckCommand() *cobra.Command {
 		Use:   "check [COMMAND]",
 		Short: "Check whether a client works with the store, and follows the protocol",
 		Long: `Starts a client program several times, lets it work on a running store, and checks each rule
-of docs/reference/CLIENT-PROTOCOL.md. It uses new keys, and deletes them at the end.
+of docs/reference/CLIENT-PROTOCOL.md. It also writes through each node and reads through the others,
+and says whether the client, the cluster or the store is at fault. It uses new keys, and deletes them
+at the end.
 
 It finds or starts the store as "cartwheel test" does, with --target, --compose, --attach, --ssh or
 --nodes-at. A built-in client is checked too, which shows whether the store and the settings suit it.
@@ -121,7 +123,7 @@ the address of the store.`,
 	runflags.Add(c.Flags(), &k, option.ClientCheck)
 	defaults = k
 	c.Flags().
-		StringSliceVar(&at, "at", nil, "addresses of the store's nodes, as NODE=HOST:PORT; the first one is used")
+		StringSliceVar(&at, "at", nil, "addresses of the store's nodes, as NODE=HOST:PORT; most rules use the first")
 	c.Flags().
 		StringArrayVar(&set, "set", nil, "setting for the client, as NAME=VALUE; may be repeated")
 	c.Flags().StringVar(&known.file, "known", "", knownUsage)
@@ -242,7 +244,7 @@ func (a *app) checkClient(
 	claims.Known.Include(known.Known)
 	a.print("Checking the client against node %s, without faults. A correct client:", h.Node)
 	printer := rulePrinter{app: a, mask: o.Mask, knownFile: cmp.Or(known.file, failure.KnownFile)}
-	printer.builtInClient = claims.BuiltIn != nil
+	printer.builtIn = claims.BuiltIn
 	err := claims.Try(ctx, o, h, printer.printResult)
 
 	if printer.broken > 0 {

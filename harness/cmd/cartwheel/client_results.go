@@ -15,9 +15,10 @@ import (
 // A rulePrinter prints and counts the results of "client check".
 type rulePrinter struct {
 	*app
-	mask          func(string) string
-	knownFile     string
-	builtInClient bool // the user cannot change the client
+	mask       func(string) string
+	knownFile  string
+	builtIn    *rules.BuiltIn // nil for a client program
+	firstCause rules.Cause
 
 	passed, accepted, broken, skipped int
 }
@@ -49,6 +50,7 @@ func (p *rulePrinter) printResult(r rules.Result) {
 		p.print("ok       %s", r.Rule)
 	default:
 		p.broken++
+		p.firstCause = cmp.Or(p.firstCause, r.Cause)
 		p.print("BROKEN   %s", r.Rule)
 		p.printDetail("What happened: %s", r.Problem)
 		p.printRemedy(r)
@@ -60,16 +62,28 @@ func (p *rulePrinter) printResult(r rules.Result) {
 }
 
 func (p *rulePrinter) printRemedy(r rules.Result) {
-	if p.builtInClient {
-		r.Remedy = `read the store's log, and check the settings that "cartwheel targets NAME" lists for the client`
+	switch {
+	case r.Cause == rules.CauseCluster, r.Cause == rules.CauseStore:
+	case r.Cause == rules.CauseClusterOrStore:
+		r.Remedy = "look in the nodes' logs for whether they reach each other"
+	case p.builtIn != nil && p.builtIn.Described:
+		r.Remedy = `compare the field "api" of the target file with the store's answers: see docs/reference/API.md`
+	case p.builtIn != nil:
+		r.Remedy = `read the store's log, and check the settings that "cartwheel targets NAME" lists for the client. ` +
+			`If the store lacks this function, list the others in the field "functions" of the target file`
 	}
-	if r.Failure == "" {
+
+	entry := strings.TrimSpace(failure.FormatKnownEntry(r.Failure))
+	switch {
+	case r.Failure == "":
 		p.printDetail("What to do: %s", r.Remedy)
-		return
+	case r.Cause == rules.CauseStore:
+		p.printDetail("What to do: %s, or accept this behaviour in %s:\n%s", r.Remedy, p.knownFile, entry)
+	default:
+		p.printDetail("If the client is the cause: %s", r.Remedy)
+		p.printDetail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
+			p.knownFile, entry)
 	}
-	p.printDetail("If the client is the cause: %s", r.Remedy)
-	p.printDetail("If the store is the cause, fix the store, or accept this behaviour in %s:\n%s",
-		p.knownFile, strings.TrimSpace(failure.FormatKnownEntry(r.Failure)))
 }
 
 // printDetail prints indented lines below a rule.
@@ -87,6 +101,7 @@ func (p *rulePrinter) printSummary() {
 	if p.broken > 0 {
 		p.print("The check failed: %s broken. Begin with the first one, because later rules\n"+
 			"depend on earlier ones, and then run this command again.", story.Count(p.broken, "rule is", "rules are"))
+		p.print("The cause of the first one is %s.", p.firstCause)
 		return
 	}
 	p.print("The check passed: the client follows every rule that could be checked.")

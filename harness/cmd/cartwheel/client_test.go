@@ -43,7 +43,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 		{"right", []string{
 			"python3 " + right, "--at", "n1=" + address + ",n2=" + address, "--set",
 			"reads=all",
-		}, exitValid, "17 passed, 0 broken, 5 skipped"},
+		}, exitValid, "18 passed, 0 broken, 5 skipped"},
 		{
 			"wrong",
 			[]string{"python3 " + wrong, "--at", "n1=" + address},

@@ -21,6 +21,10 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 	if err != nil || !res.Plan.ThirdParty() || res.Found() || a.ci.arguments() != nil {
 		return
 	}
+	if res.Unconnected {
+		a.progressf(`next: check the set-up with "cartwheel client check" and the same flags for the store`)
+		return
+	}
 	if res.Verdict == harness.Unknown {
 		a.progressf("next: look up the reason in docs/guides/UNKNOWN.md, and run the test again")
 		return

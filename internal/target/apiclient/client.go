@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"regexp"
 	"sync/atomic"
 
 	"cartwheel/harness"
@@ -122,6 +123,9 @@ func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 	return harness.Reading{}, e.function.failure(e.answer)
 }
 
+// notFoundPattern matches errors that probably mean a missing key, so that waiting is of no use.
+var notFoundPattern = regexp.MustCompile(`(?i)not.?found|no such key|not exist|"(ok|success)":\s*false`)
+
 // CheckMissingKey reads a key that was never written. If the description took the answer for a
 // value, a correct store would seem to invent values.
 func (c *Client) CheckMissingKey(ctx context.Context) error {
@@ -133,6 +137,8 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 	const advice = "if that is the answer for a missing key, describe it in api.get.not-found"
 	r, err := e.function.reading(e.answer)
 	switch {
+	case err != nil && notFoundPattern.MatchString(e.answer.body):
+		return mismatchf("%s: %w; %s", e.request, err, advice)
 	case err != nil:
 		return fmt.Errorf("%s: %w; %s", e.request, err, advice)
 	case len(r.Siblings) > 0 && !r.Siblings[0].Tombstone:

@@ -56,3 +56,9 @@ const NoClient = "the client program did not start"
 
 // UnknownNode is in the error for an answer that has a name of its own for a node.
 const UnknownNode = "is not the name or address of one of the nodes"
+
+var peersPattern = regexp.MustCompile(`(?i)quorum|majority|(not enough|insufficient|too few|no) ` +
+	`(\w+ )?(replicas|nodes|peers|acks|responses)|\b(HTTP|status) 503\b`)
+
+// IsLackOfPeers reports whether an error says that a node answers, but cannot reach enough others.
+func IsLackOfPeers(text string) bool { return peersPattern.MatchString(text) }
