@@ -17,6 +17,7 @@ type targetFile struct {
 	Name     string `yaml:"name"`
 	About    string `yaml:"about"`
 	Promises string `yaml:"promises"`
+	Todo     string `yaml:"todo"`
 
 	Availability     string            `yaml:"availability"`
 	DurableReplicas  string            `yaml:"durable-replicas"`

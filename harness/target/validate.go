@@ -38,6 +38,7 @@ const nodesMax = 64
 func (f *targetFile) validate() (all fieldProblems) {
 	all.require(namePattern.MatchString(f.Name), "name",
 		"%q: a name has 1 to 48 letters, digits, '.', '-' and '_', and begins with a letter or digit", f.Name)
+	all.require(f.Todo == "", "todo", "the file is not finished: %s; then delete this line", f.Todo)
 	f.checkClient(&all)
 	for name, values := range f.Settings {
 		all.require(len(values) > 0 && values[0] != AnyValue, "settings."+name,

@@ -8,7 +8,7 @@ func TestClientCheckStartsTheStoreOfAGoModule(t *testing.T) {
 		"compose.yaml": "services: {db: {image: " + standIn + ", expose: [8000]}}",
 	})
 	p.shell(0, "rm client.py")
-	p.expect(0, "init", "wrote client.go", "client check --target cartwheel.yaml")
+	p.expect(0, "init --client-program", "wrote client.go", "client check --target cartwheel.yaml")
 	p.expect(valid, "client check --target cartwheel.yaml", " 0 broken")
 	p.expect(valid, "test --target cartwheel.yaml --nemesis none --time 3s --rate 40")
 }

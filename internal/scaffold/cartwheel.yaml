@@ -1,7 +1,7 @@
 # Describes the store for "cartwheel test --target cartwheel.yaml".
 # All fields: docs/reference/TARGET-FILES.md in cartwheel's manual.
 name: [[.Name]]
-promises: eventual         # the consistency model to check: eventual, quorum (R + W > N), session,
+promises: [[.Model]]         # the consistency model to check: eventual, quorum (R + W > N), session,
                            # linearizable, siblings, lww, or several, as in quorum+siblings
 [[range .Client]][[.]]
 [[end -]]

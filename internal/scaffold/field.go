@@ -34,6 +34,10 @@ func fieldFromCandidates[T any](name, value, comment string, candidates []T) tar
 }
 
 func (f targetField) String() string {
+	if f.comment == "" {
+		return strings.TrimRight(f.name+": "+f.value, " ")
+	}
+
 	comment := strings.Join(strings.Fields(f.comment), " ") // names of files may have line breaks
 	if f.guess {
 		comment = "guess: " + comment

@@ -11,6 +11,7 @@ type composeOutline struct {
 	Nodes int
 	Ports []int
 	Image string
+	Roles string
 
 	ServicePorts map[string][]int
 	Environment  map[string]string

@@ -32,15 +32,16 @@ type programFlag struct {
 	name         string
 	numeric      bool
 	defaultValue string
+	usage        string
 }
 
 var (
 	flagDefinition = regexp.MustCompile(`\.(String|Int|Uint)(?:Slice|\d+)?(?:Var)?(?:P\(` +
-		`(?:&[\w.]+,\s*)?"([\w-]+)",\s*"\w?"|\((?:&[\w.]+,\s*)?"([\w-]+)"),\s*"?([^",]*)"?,\s*"`)
+		`(?:&[\w.]+,\s*)?"([\w-]+)",\s*"\w?"|\((?:&[\w.]+,\s*)?"([\w-]+)"),\s*("[^"]*"|[^",]*),\s*"([^"]*)`)
 	idFlag     = regexp.MustCompile(`(?i)^(node|(node|server)?[-_]?(id|name))$`)
 	listenFlag = regexp.MustCompile(`(?i)^(http|api|client|grpc|listen|bind)?[-_]?(port|addr|address|listen|http)$`)
-	peersFlag  = regexp.MustCompile(`(?i)^(peers|seeds|join)$`)
-	dataFlag   = regexp.MustCompile(`(?i)^(dir|data|(data|db|storage)[-_]?(dir|path))$`)
+	dataFlag   = regexp.MustCompile(`(?i)^(dir|data|db|(data|db|storage)[-_]?(dir|path|file))$`)
+	fileName   = regexp.MustCompile(`\w\.\w+$`)
 )
 
 type programFlags []programFlag
@@ -52,7 +53,9 @@ func (p *project) flagsDefinedIn(dir string) (all programFlags) {
 			continue
 		}
 		for _, m := range flagDefinition.FindAllStringSubmatch(p.readFile(name), -1) {
-			all = append(all, programFlag{name: m[2] + m[3], numeric: m[1] != "String", defaultValue: m[4]})
+			all = append(all, programFlag{
+				name: m[2] + m[3], numeric: m[1] != "String", defaultValue: strings.Trim(m[4], `"`), usage: m[5],
+			})
 		}
 	}
 	return all
@@ -69,8 +72,9 @@ func (all programFlags) defaultPorts() (ports []int) {
 	return ports
 }
 
-// nodeArguments returns a node's values for the flags whose names have a usual meaning.
-func (all programFlags) nodeArguments(port int, data string) (words []string) {
+// nodeArguments returns a node's values for the flags whose names have a usual meaning, and
+// whether they name its peers.
+func (all programFlags) nodeArguments(port int, data, readme string) (words []string, hasPeers bool) {
 	listens := false
 	for _, f := range all {
 		own := programFlags{f}.defaultPorts()
@@ -80,8 +84,10 @@ func (all programFlags) nodeArguments(port int, data string) (words []string) {
 			value = "{{.Number}}"
 		case idFlag.MatchString(f.name):
 			value = "{{.Node}}"
-		case peersFlag.MatchString(f.name):
-			value = fmt.Sprintf(`{{peers "ADDRESS:%d"}}`, port)
+		case peersFlag.MatchString(f.name) && f.peersTemplate(port, readme) != "":
+			value, hasPeers = f.peersTemplate(port, readme), true
+		case dataFlag.MatchString(f.name) && fileName.MatchString(f.defaultValue):
+			value = path.Join(data, path.Base(f.defaultValue))
 		case dataFlag.MatchString(f.name):
 			value = data
 		case !listenFlag.MatchString(f.name), listens, len(own) > 0 && own[0] != port:
@@ -95,5 +101,5 @@ func (all programFlags) nodeArguments(port int, data string) (words []string) {
 		}
 		words = append(words, fmt.Sprintf("--%s=%v", f.name, value))
 	}
-	return words
+	return words, hasPeers
 }

@@ -19,7 +19,8 @@ type project struct {
 	root  string   // of its repository, or else dir
 	files []string // relative to dir, the likeliest to be the server's first
 
-	servesS3 bool // the target file has the built-in S3 client
+	servesS3      bool // the target file has the built-in S3 client
+	keepsSiblings bool // its API has siblings and contexts
 }
 
 const maxDepth = 5 // of directories, as in crates/server/src/bin/node

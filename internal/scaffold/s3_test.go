@@ -30,14 +30,14 @@ func TestOnlyAProjectThatServesS3GetsTheBuiltInClient(t *testing.T) {
 		{"README.md", "Backups go to an S3-compatible store.", ""},
 		{"README.md", "Requirements:\n\n* An S3-compatible store", ""},
 	} {
-		r, _ := writeScaffold(t, newRepository(t, files{c.file: c.text}), "")
-		if (r.Client == "") != (c.user != "") {
-			t.Errorf("%q: got the client %q; want one only without a user", c.text, r.Client)
+		r, _ := writeScaffoldWith(t, Options{}, newRepository(t, files{c.file: c.text}), "")
+		if text := readFileOrEmpty(r.Target); strings.Contains(text, "protocol: s3") != (c.user != "") {
+			t.Errorf("%q: want the S3 client only with a user, got:\n%s", c.text, text)
 		}
 		if c.user == "" {
 			continue
 		}
-		s, err := stores.Read(r.Target)
+		s, err := readWithoutGap(t, r)
 		if user := stores.Defaults(s.Settings)["user"]; err != nil || user != c.user {
 			t.Errorf("%q: got the user %q, %v; want %q", c.text, user, err, c.user)
 		}
@@ -52,7 +52,7 @@ func TestS3CredentialFollowsTheVariablesOfCompose(t *testing.T) {
 		"${PAIL_KEY:-made-up}":                "['${CARTWHEEL_SECRET_PASSWORD}', ...]",
 		"${PAIL_UNSET}":                       "[minioadmin, ...]",
 	} {
-		r, _ := writeScaffold(t, newRepository(t, files{
+		r, _ := writeScaffoldWith(t, Options{}, newRepository(t, files{
 			"compose.yaml": "services: {db: {image: rustfs, scale: 4, environment: {RUSTFS_SECRET_KEY: '" +
 				value + "'}}}",
 			".env": "PAIL_KEY=private",
@@ -69,7 +69,7 @@ func TestS3PortMayBelongToAnyService(t *testing.T) {
 		"front: {image: seaweedfs, expose: [8333]}":    "8333",
 		"s3-api: {image: seaweedfs, expose: [7000]}":   "7000",
 	} {
-		r, _ := writeScaffold(t, newRepository(t, files{
+		r, _ := writeScaffoldWith(t, Options{}, newRepository(t, files{
 			"compose.yaml": "services: {filer: {image: seaweedfs, expose: [8888, 18888]}, " + service + "}",
 		}), "")
 		if got := readFileOrEmpty(r.Target); !strings.Contains(got, "\nport: "+want+" ") {

@@ -23,17 +23,26 @@ var (
 	cargoDockerfile string
 )
 
+// TargetFile is the name of the target file.
+const TargetFile = "cartwheel.yaml"
+
+// Options say what to write.
+type Options struct {
+	ClientProgram bool // write a client program, and do not describe the store's API
+}
+
 // A Result says what is left for the user to do. Its paths begin as the directory's does.
 type Result struct {
 	Target  string
 	Client  string   // "" if the target file has a built-in client, or another program
 	Guesses []string // lines of a new target file
+	Gap     string   // what the user must add before a new target file can be used, or ""
 }
 
 // Write creates the files for the project in a directory, and calls done for each. The workflow
 // goes to the root of the repository. The files of an earlier call are kept, and if another file
 // has the usual name, the new one gets a different name.
-func Write(ctx context.Context, dir string, done func(path string, kept bool)) (Result, error) {
+func Write(ctx context.Context, dir string, o Options, done func(path string, kept bool)) (Result, error) {
 	if err := os.MkdirAll(dir, 0o777); err != nil {
 		return Result{}, err
 	}
@@ -43,21 +52,22 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 		return Result{}, err
 	}
 
-	r := Result{Target: filepath.Join(dir, "cartwheel.yaml")}
+	r := Result{Target: filepath.Join(dir, TargetFile)}
 	client := p.chooseLanguage()
 	r.Client = client.clientPath(dir)
 	name := filepath.Base(r.Client)
 	var text string
 	if exists(r.Target) {
-		if !hasWord(readFileOrEmpty(r.Target), name) && !hasWord(readFileOrEmpty(r.Target), "./"+name) {
+		kept := readFileOrEmpty(r.Target)
+		if !o.ClientProgram && !hasWord(kept, name) && !hasWord(kept, "./"+name) {
 			r.Client = ""
 		}
 	} else {
 		fields := client.targetFields(name)
-		if builtIn := p.s3ClientFields(ctx); builtIn != nil && !exists(r.Client) {
-			fields, r.Client, p.servesS3 = builtIn, "", true
+		if !o.ClientProgram && !exists(r.Client) {
+			fields, r.Client = p.builtInClientFields(ctx), ""
 		}
-		if text, r.Guesses, err = p.renderTargetFile(ctx, fields); err != nil {
+		if text, err = p.renderTargetFile(ctx, fields, &r); err != nil {
 			return r, err
 		}
 	}
@@ -76,6 +86,22 @@ func Write(ctx context.Context, dir string, done func(path string, kept bool)) (
 		}
 	}
 	return r, writeWorkflow(ctx, p, dir, done)
+}
+
+// builtInClientFields returns the fields for the protocol that the project most likely serves.
+func (p *project) builtInClientFields(ctx context.Context) []targetField {
+	if fields := p.s3ClientFields(ctx); fields != nil {
+		p.servesS3 = true
+		return fields
+	}
+
+	// If the README lists routes, gRPC is probably spoken only among the nodes.
+	if !keyRoute.MatchString(p.readFile("README.md")) {
+		if fields := p.grpcClientFields(); fields != nil {
+			return fields
+		}
+	}
+	return p.httpClientFields()
 }
 
 // chooseFileName returns the usual path, unless a file that is not ours has it. It then tries

@@ -33,10 +33,15 @@ func newRepository(t *testing.T, has files) string {
 	return root
 }
 
-// writeScaffold calls Write for a directory of a repository, and returns the files that it created.
-func writeScaffold(t *testing.T, root, dir string) (r Result, created []string) {
+func writeScaffold(t *testing.T, root, dir string) (Result, []string) {
 	t.Helper()
-	r, err := Write(t.Context(), filepath.Join(root, dir), func(path string, kept bool) {
+	return writeScaffoldWith(t, Options{ClientProgram: !exists(filepath.Join(root, dir, TargetFile))}, root, dir)
+}
+
+// writeScaffoldWith calls Write for a directory of a repository, and returns the files that it created.
+func writeScaffoldWith(t *testing.T, o Options, root, dir string) (r Result, created []string) {
+	t.Helper()
+	r, err := Write(t.Context(), filepath.Join(root, dir), o, func(path string, kept bool) {
 		if !kept {
 			created = append(created, strings.TrimPrefix(path, root+"/"))
 		}

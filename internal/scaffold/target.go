@@ -12,11 +12,12 @@ import (
 	"strings"
 )
 
-// renderTargetFile returns a target file that suits the project, and its lines that are guesses.
-func (p *project) renderTargetFile(ctx context.Context, client []targetField) (string, []string, error) {
+// renderTargetFile returns a target file that suits the project, and adds its guesses and its gap
+// to the result.
+func (p *project) renderTargetFile(ctx context.Context, client []targetField, r *Result) (string, error) {
 	fields, cluster := p.fieldsFromCompose(ctx)
 	composed := true
-	if source, found := p.fieldsFromSource(); fields == nil || found && !cluster {
+	if source, found := p.fieldsFromSource(ctx); fields == nil || found && !cluster {
 		if fields != nil {
 			source = append(source, statedField("# compose", fields[0].value, "it has no cluster of the store"))
 		}
@@ -24,20 +25,26 @@ func (p *project) renderTargetFile(ctx context.Context, client []targetField) (s
 		composed = false
 	}
 
-	var guesses []string
 	for _, f := range slices.Concat(client, fields) {
 		if f.guess {
-			guesses = append(guesses, f.String())
+			r.Guesses = append(r.Guesses, strings.TrimSpace(f.String()))
+		}
+		if f.name == gapField {
+			r.Gap = f.value
 		}
 	}
 
-	text, err := renderTemplate(targetTemplate, map[string]any{
+	model := "eventual"
+	if p.keepsSiblings {
+		model = "siblings"
+	}
+	return renderTemplate(targetTemplate, map[string]any{
+		"Model":    model,
 		"Name":     p.name,
 		"Client":   client,
 		"Composed": composed,
 		"Fields":   fields,
 	})
-	return text, guesses, err
 }
 
 var (
@@ -88,18 +95,22 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 	port := statedField("# port", "8001", "the port for clients, if the nodes have several")
 	if s3Port, found := p.s3Port(o); found && p.servesS3 {
 		port = s3Port
-	} else if len(o.Ports) > 1 {
+	} else if len(o.Ports) > 1 || o.Roles != "" {
 		port, _ = p.chooseClientPort(o.Ports, "the compose file")
 	} else if names, im := p.dockerfiles(); len(o.Ports) == 0 && len(im.ports) > 1 {
 		port, _ = p.chooseClientPort(im.ports, "EXPOSE in "+names[0])
 	}
 
 	data := statedField("# data", "/data", "the data directory, if the nodes have no volume or several")
-	return []targetField{file, port, data}, len(all) > len(others)
+	fields = []targetField{file, port, data}
+	if o.Roles != "" && !p.servesS3 { // the port of S3 shows which service is the gateway
+		fields = append(fields, guessedField("roles", o.Roles, "clients call only a gateway; see docs/reference/ROLES.md"))
+	}
+	return fields, len(all) > len(others)
 }
 
 // fieldsFromSource returns the fields that build and start a node, and whether it found a program.
-func (p *project) fieldsFromSource() (fields []targetField, found bool) {
+func (p *project) fieldsFromSource(ctx context.Context) (fields []targetField, found bool) {
 	mains := p.mainPackages()
 	var known programFlags
 	if len(mains) > 0 {
@@ -115,19 +126,26 @@ func (p *project) fieldsFromSource() (fields []targetField, found bool) {
 	}
 
 	port, number := p.chooseClientPort(im.ports, "EXPOSE in "+name)
-	if len(im.ports) == 0 {
+	if len(im.ports) == 0 && len(known.defaultPorts()) > 0 {
 		port, number = p.chooseClientPort(known.defaultPorts(), "the default of a flag")
+	} else if len(im.ports) == 0 {
+		port, number = p.chooseClientPort(p.portsOfBuiltService(ctx), "the compose file")
 	}
 
 	data, dir := dataDirectory(name, im)
-	arguments := known.nodeArguments(number, dir)
+	arguments, hasPeers := known.nodeArguments(number, dir, p.readFile("README.md"))
+	last := []targetField{port, data}
+	if !hasPeers || name != "" && len(im.entrypoint)+len(im.command) != 1 { // see commandFields
+		last = append(last, statedField(gapField, peersTask, "then delete this line"))
+	}
+
 	if name != "" {
 		build := fieldFromCandidates("build", p.buildFieldValue(name, im), "a Dockerfile", names)
 		if !build.guess && !usualDockerfile.MatchString(name) {
 			build = guessedField("build", build.value, "check that this Dockerfile builds the store")
 		}
 		fields = append([]targetField{build}, commandFields(name, im, arguments)...)
-		return append(fields, port, data), true
+		return append(fields, last...), true
 	}
 
 	command := guessedField("command", yamlCommand([]string{p.name}, arguments...), usualFlags)
@@ -144,7 +162,15 @@ func (p *project) fieldsFromSource() (fields []targetField, found bool) {
 		fields = append(fields,
 			statedField("# rebuild", "make", "builds the binary of an older commit, with which a hunt compares"))
 	}
-	return append(fields, command, port, data), found
+	return append(append(fields, command), last...), found
+}
+
+// portsOfBuiltService returns the ports of a compose file that builds the project.
+func (p *project) portsOfBuiltService(ctx context.Context) []int {
+	if o, err := readComposeOutline(ctx, p.dir); err == nil && (o.Image == "" || p.isNamedInImage(o.Image)) {
+		return o.Ports
+	}
+	return nil
 }
 
 var usualDockerfile = regexp.MustCompile(`(?i)^((\.?docker|build|deploy)/)*(docker|container)file$`)

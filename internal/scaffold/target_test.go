@@ -1,6 +1,7 @@
 package scaffold
 
 import (
+	"os"
 	"regexp"
 	"slices"
 	"strings"
@@ -15,7 +16,7 @@ const (
 var (
 	id    = flag.String("node-id", "", "this node")
 	addr  = flag.String("listen", "localhost:7100", "where to listen")
-	peers = pflag.StringSliceP("peers", "p", nil, "other nodes")
+	peers = pflag.StringSliceP("peers", "p", nil, "other nodes, such as localhost:7101")
 	r     = flag.Int("read-quorum", 2, "replies")
 )
 
@@ -26,7 +27,20 @@ func init() { flag.StringVar(&c.Dir, "data-dir", "./data", "where to store") }
 )
 
 var nodeField = regexp.MustCompile(
-	`(?m)^((?:compose|build|module|binary|rebuild|entrypoint|command|port|data): .*?) +# (guess)?`)
+	`(?m)^((?:compose|build|module|binary|rebuild|entrypoint|command|port|data|roles): .*?) +# (guess)?`)
+
+// readWithoutGap reads a new target file, which must be refused for as long as it has a gap.
+func readWithoutGap(t *testing.T, r Result) (stores.Store, error) {
+	t.Helper()
+	if _, err := stores.Read(r.Target); r.Gap != "" && (err == nil || !strings.Contains(err.Error(), r.Gap)) {
+		t.Errorf("got %v, want a refusal that names the gap", err)
+	}
+	text := strings.Replace(readFileOrEmpty(r.Target), "\ntodo:", "\n#", 1)
+	if err := os.WriteFile(r.Target, []byte(text), 0o600); err != nil {
+		t.Fatal(err)
+	}
+	return stores.Read(r.Target)
+}
 
 func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
 	needsImage := []string{"build: .?", "port: 8001?", "data: /data?"}
@@ -51,6 +65,20 @@ func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
 				"test/compose.yaml":   "services: {db: {image: kv, scale: 5}}",
 			},
 			want: []string{"compose: docker?"},
+		},
+		"a gateway": {
+			has: files{"compose.yaml": "services: {gw: {image: g, ports: [80], command: 'db:9'}, " +
+				"db: {image: kv, scale: 3, ports: [9]}}"},
+			want: []string{"compose: .", "port: 80", "roles: {gw: {services: [gw], clients: true}, db: {services: [db]}}?"},
+		},
+		"named peers and a data file": {
+			has: files{"go.mod": "module kv", "main.go": program +
+				`var p = flag.String("peers", "a=localhost:8001,b=localhost:8002,c=localhost:8003", "")
+				var d = flag.String("data", "./data.db", "")`},
+			want: []string{
+				"module: .", `command: [kv, '--peers={{list "NODE=ADDRESS:8001"}}', --data=/data/data.db]?`,
+				"port: 8001?", "data: /data?",
+			},
 		},
 		"only one node": {
 			has:  files{"compose.yaml": "services: {db: {image: kv}}"},
@@ -163,7 +191,10 @@ ENTRYPOINT kv`},
 			if want := strings.Count(strings.Join(c.want, ""), "?"); len(r.Guesses) != want {
 				t.Errorf("got the guesses %q, want %d", r.Guesses, want)
 			}
-			if s, err := stores.Read(r.Target); err != nil || s.Pods == nil {
+			if text := strings.Join(got, " "); (r.Gap == "") != regexp.MustCompile("--peers|compose:").MatchString(text) {
+				t.Errorf("got the gap %q, want one only if nothing connects the nodes", r.Gap)
+			}
+			if s, err := readWithoutGap(t, r); err != nil || s.Pods == nil {
 				t.Errorf("the store cannot be started: %v", err)
 			}
 		})
