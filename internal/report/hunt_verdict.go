@@ -34,7 +34,7 @@ func (p huntPage) Headline() string {
 	switch {
 	case p.Plan.Target == "":
 		_, failures := p.Tally.Word(p.Verdict)
-		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s",
+		return fmt.Sprintf("%d of %s tried: %d valid, %d unknown, %s in the reference store",
 			p.Tally.Seeds, story.Count(p.Plan.Seeds, "seed", "seeds"), p.Tally.Valid, p.Tally.Unknown, failures)
 	case p.Verdict == harness.Invalid:
 		return p.whyInvalid()

@@ -96,6 +96,9 @@ leaves these files in a new folder of the results:
 				return err
 			}
 
+			a.noteUnusedTargetFile(c)
+			defer a.noteUnusedTargetFile(c) // again, below the verdict
+
 			switch {
 			case coverage:
 				cover.Dir = newResultsPath(h.Results, "hunt")

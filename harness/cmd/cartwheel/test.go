@@ -81,6 +81,9 @@ writes the report. Press it twice to quit at once; "cartwheel clean" then remove
 				k.Cluster, _ = suite.Tier(grpc, false)
 			}
 
+			a.noteUnusedTargetFile(c)
+			defer a.noteUnusedTargetFile(c) // again, below the verdict
+
 			switch {
 			case count > 1 && mutant != "":
 				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"", errUsage)
