@@ -210,6 +210,10 @@ func wrapWithExampleName(name string, err error) error {
 	if d, ok := errors.AsType[storeDeviation](err); ok {
 		return storeDeviation{wrapWithExampleName(name, d.error), d.knownFailureName}
 	}
+	if blamed, ok := errors.AsType[blamedError](err); ok {
+		return blamedError{wrapWithExampleName(name, blamed.error), blamed.cause}
+	}
+
 	var b *bridge.Broken
 	if !errors.As(err, &b) {
 		return fmt.Errorf("%s: %w", name, err)

@@ -82,7 +82,7 @@ func (c *collisions) check(ctx context.Context, x *index.Index) harness.Finding 
 func (c *collisions) add(k clockedKey, s scope) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
-		if !isAcknowledgedPut(w) {
+		if !w.Acked() {
 			continue
 		}
 		read, rival := k.findOverwrite(i)
@@ -91,7 +91,7 @@ func (c *collisions) add(k clockedKey, s scope) {
 		}
 
 		c.overwritten[k.Lines[w.Done].Index] = true
-		if k.survives(w) {
+		if w.Tombstone || k.survives(w) {
 			continue
 		}
 

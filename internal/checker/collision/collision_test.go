@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/collision"
@@ -31,6 +31,7 @@ type store struct {
 	dotted     bool // each put gets a counter of its own
 	oneCounter bool // a version is a single number
 	lastWins   bool // of two equal clocks
+	deletes    bool // clients also delete
 	dropsOneIn int  // an unrelated defect
 
 	puts     int
@@ -40,7 +41,7 @@ type store struct {
 func (s *store) get(key string) (siblings []harness.Sibling, token []byte) {
 	merged := clock{}
 	for _, v := range s.versions[key] {
-		siblings = append(siblings, harness.Sibling{Value: v.value})
+		siblings = append(siblings, harness.Sibling{Value: v.value, Tombstone: v.value == ""})
 		for node, counter := range v.clock {
 			merged[node] = max(merged[node], counter)
 		}
@@ -90,7 +91,7 @@ func (s *store) record(seed uint64) (h []harness.Op) {
 		op.Node = harness.NodeID(fmt.Sprint("n", op.Process%3+1))
 		op.Index, op.Time, op.Kind = len(h), time.Duration(len(h))*time.Millisecond, harness.Invoke
 		h = append(h, op)
-		if op.F == harness.Put {
+		if op.Changes() {
 			s.put(op)
 		} else {
 			op.Siblings, op.Token = s.get(op.Key)
@@ -105,6 +106,9 @@ func (s *store) record(seed uint64) (h []harness.Op) {
 		op := harness.Op{Process: random.IntN(6), F: harness.Get, Key: fmt.Sprint("k", random.IntN(3))}
 		if read := last[op.Process]; read.F == harness.Get {
 			op.F, op.Key, op.Value, op.Context = harness.Put, read.Key, fmt.Sprint("v", i), read.Token
+		}
+		if s.deletes && op.Context != nil && i%15 == 0 {
+			op.F, op.Value = harness.Delete, ""
 		}
 		op.Phase = harness.Load
 		last[op.Process] = perform(op)
@@ -126,13 +130,15 @@ func TestCollisionsAreToldFromOtherLostWrites(t *testing.T) {
 		"dotted, drops half":  {store{dotted: true, dropsOneIn: 2}, "lost-write"},
 		"plain":               {store{}, "clock-collision"},
 		"plain, last wins":    {store{lastWins: true}, "clock-collision"},
+		"plain, with deletes": {store{deletes: true}, "clock-collision"},
 		"one counter":         {store{oneCounter: true}, "clock-collision"},
 		"plain, drops a few":  {store{dropsOneIn: 30}, "clock-collision lost-write"},
 	} {
 		for seed := range uint64(10) {
 			h := batch.Of(c.store.record(seed))
 			collisions, rest := collision.Separate(t.Context(), h, harness.Terms{}, strings.Clone)
-			others := batch.Check(t.Context(), replica.LostWrites(), cmp.Or(rest, h))
+			lostWrites := checker.Under(checker.Claims{ThroughNodes: true}, checker.LostWrites())[0]
+			others := batch.Check(t.Context(), lostWrites, cmp.Or(rest, h))
 
 			kinds := slices.AppendSeq(slices.Collect(maps.Keys(collisions.Counts)), maps.Keys(others.Counts))
 			if got := strings.Join(kinds, " "); got != c.want {
@@ -144,7 +150,7 @@ func TestCollisionsAreToldFromOtherLostWrites(t *testing.T) {
 
 func TestRunReportsCollisionsWithTheirClocks(t *testing.T) {
 	plan := harness.Plan{Terms: harness.Terms{Promise: harness.SiblingsKept}}
-	w := harness.Workload{Checkers: []harness.Checker{replica.LostWrites()}}
+	w := harness.Workload{Checkers: []harness.Checker{checker.LostWrites()}}
 	res := runner.Check(t.Context(), plan, w, new(store).record(1), time.Minute)
 
 	if res.Verdict != harness.Invalid || len(res.Findings) != 2 || res.Findings[1].Verdict != harness.Valid {

@@ -19,7 +19,7 @@ type evidence struct {
 func (e *evidence) add(k clockedKey, s scope) {
 	for i := range k.Writes {
 		w := &k.Writes[i]
-		if !isAcknowledgedPut(w) {
+		if !w.Acked() || w.Tombstone {
 			continue
 		}
 
@@ -34,11 +34,11 @@ func (e *evidence) add(k clockedKey, s scope) {
 		rivals = slices.DeleteFunc(rivals, func(r *index.Write) bool { return r.Tombstone || !k.survives(r) })
 		sameNode := func(r *index.Write) bool { return k.nodeOf(r) == k.nodeOf(w) }
 		switch {
-		case len(rivals) == 0, k.Deleted(w, false), s == perKey && slices.ContainsFunc(rivals, sameNode):
-		case k.survives(w):
-			e.kept++
-		default:
+		case len(rivals) == 0, s == perKey && slices.ContainsFunc(rivals, sameNode):
+		case !k.survives(w):
 			e.overwritten++
+		case k.wasReadWith(w, rivals[0]):
+			e.kept++
 		}
 	}
 }

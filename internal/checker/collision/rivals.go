@@ -54,12 +54,20 @@ func assignDots(k *index.Key, s scope) clockedKey {
 	return c
 }
 
-// seenBy returns the known writes in the answer that gave a write its context.
-func (k clockedKey) seenBy(w *index.Write) []int32 {
+// seenBy returns the writes in the answer that gave a write its context. A tombstone without a name
+// stands for all earlier deletes.
+func (k clockedKey) seenBy(w *index.Write) (seen []int32) {
 	if w.From == index.None {
 		return nil
 	}
-	return slices.DeleteFunc(slices.Clone(k.Seen(&k.Answers[w.From])), func(s int32) bool { return s < 0 })
+
+	read := &k.Answers[w.From]
+	for _, d := range k.Deletes {
+		if read.Shown > read.Live && k.Writes[d].Effective() && k.Writes[d].Inv < read.Inv {
+			seen = append(seen, d)
+		}
+	}
+	return slices.DeleteFunc(append(seen, k.Seen(read)...), func(s int32) bool { return s < 0 })
 }
 
 func (k clockedKey) nodeOf(w *index.Write) harness.NodeID { return k.Lines[w.Inv].Node }
@@ -109,6 +117,11 @@ func (k clockedKey) survives(w *index.Write) bool {
 	})
 }
 
+// wasReadWith reports whether an answer certainly held both writes, or their successors.
+func (k clockedKey) wasReadWith(w, other *index.Write) bool {
+	return slices.ContainsFunc(k.Answers, func(a index.Answer) bool { return a.Holds(w) && a.Holds(other) })
+}
+
 // findOverwrite returns the first read that has a rival in place of write i, and that rival. The
 // read is nil if there is none.
 func (k clockedKey) findOverwrite(i int) (*index.Answer, *index.Write) {
@@ -119,12 +132,10 @@ func (k clockedKey) findOverwrite(i int) (*index.Answer, *index.Write) {
 			continue
 		}
 		for _, rival := range rivals {
-			if read.Holds(rival) || rival.Tombstone && k.mayHold(read, rival) {
+			if k.mayHold(read, rival) {
 				return read, rival
 			}
 		}
 	}
 	return nil, nil
 }
-
-func isAcknowledgedPut(w *index.Write) bool { return w.Acked() && !w.Tombstone }
