@@ -27,8 +27,8 @@ func TestGoldenFindings(t *testing.T) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}
 
-	defects := "| finding | version | defect | what the test found | source | reproduced in | the test passes with |\n" +
-		"| --- | --- | --- | --- | --- | --- | --- |\n"
+	defects := "| finding | version | defect | what the test found | source | reproduced in | " +
+		"the test passes with |\n| --- | --- | --- | --- | --- | --- | --- |\n"
 
 	best := make([]string, len(inReadme))
 	for _, f := range all {

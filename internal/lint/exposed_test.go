@@ -22,7 +22,8 @@ const releasedExposures = "internal/lint/testdata/released-exposures.txt"
 func TestPublicDeclarationsHaveNoInternalTypes(t *testing.T) {
 	var found []string
 	for _, file := range filesEndingIn(t, ".go") {
-		if isExampleOrTestData(file) || strings.HasSuffix(file, "_test.go") || strings.Contains("/"+file, "/internal/") {
+		isInternal := strings.Contains("/"+file, "/internal/")
+		if isInternal || isExampleOrTestData(file) || strings.HasSuffix(file, "_test.go") {
 			continue
 		}
 

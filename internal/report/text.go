@@ -181,7 +181,8 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
 		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p), p.Seed,
-			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
+			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"),
+			p.Time, storeOptions(p))
 	}
 
 	if p.Mutant != "" {

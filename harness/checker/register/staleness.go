@@ -197,7 +197,8 @@ func (v *versionedRegister) minimalNotTwoAtomic() *versionedRegister {
 	ddmin.Input{
 		Len: func() int { return len(keep.reads) },
 		TryRemove: func(from, to int) bool {
-			return try(&versionedRegister{writes: keep.writes, reads: slices.Concat(keep.reads[:from], keep.reads[to:])})
+			reads := slices.Concat(keep.reads[:from], keep.reads[to:])
+			return try(&versionedRegister{writes: keep.writes, reads: reads})
 		},
 	}.Minimize(len(v.reads))
 

@@ -103,7 +103,8 @@ func TestPolicyDecidesWhetherAPresentImageIsPulled(t *testing.T) {
 		{Platform: "linux/arm64"}:              "pulled:linux/arm64",
 		{Platform: "linux/arm64", Never: true}: "<nil>",
 	} {
-		if got := fmt.Sprint(policy.pullIfNeeded(t.Context(), cli, "s", registryTimeout)); !strings.HasSuffix(got, want) {
+		got := fmt.Sprint(policy.pullIfNeeded(t.Context(), cli, "s", registryTimeout))
+		if !strings.HasSuffix(got, want) {
 			t.Errorf("%+v: got %q, want %q", policy, got, want)
 		}
 	}

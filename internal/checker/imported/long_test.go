@@ -50,7 +50,7 @@ func TestCheckRefusesOnlyWhatMustBeLoadedAndCannotFit(t *testing.T) {
 			res, _, err := checker.Check(t.Context(), file)
 			isRefused := strings.Contains(fmt.Sprint(err, res.Reasons), batch.ErrTooLarge.Error())
 			if isRefused != c.wantRefusal || !isRefused && res.Verdict != invalid {
-				t.Errorf("got %q and the error %v, want a refusal (%t) or else a violation", res.Reasons, err, c.wantRefusal)
+				t.Errorf("got %q and %v, want a refusal (%t) or else a violation", res.Reasons, err, c.wantRefusal)
 			}
 		})
 	}

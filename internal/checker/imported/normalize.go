@@ -132,8 +132,8 @@ func (n *normalizer) translate(op *harness.Op) error {
 
 // addInitialPuts writes the initial value to every key, before the first line of the history.
 func (n *normalizer) addInitialPuts(first *harness.Op) {
-	firstUse := n.survey.keys
-	keys := slices.SortedFunc(maps.Keys(firstUse), func(a, b string) int { return cmp.Compare(firstUse[a], firstUse[b]) })
+	byFirstUse := func(a, b string) int { return cmp.Compare(n.survey.keys[a], n.survey.keys[b]) }
+	keys := slices.SortedFunc(maps.Keys(n.survey.keys), byFirstUse)
 
 	put := harness.Op{
 		Index: first.Index - 2*len(keys), Process: n.processes.Next, Phase: first.Phase,
