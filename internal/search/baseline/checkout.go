@@ -175,7 +175,7 @@ func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
 	}
 	cmd := exec.CommandContext(ctx, "sh", "-ec", script)
 	cmd.Dir, cmd.WaitDelay, cmd.SysProcAttr = dir, time.Second, &syscall.SysProcAttr{Setpgid: true}
-	cmd.Env = append(cmd.Environ(), c.cargoEnv(script)...)
+	cmd.Env = append(cmd.Environ(), c.cargoEnv(script, cmd.Environ())...)
 	cmd.Cancel = func() error { return syscall.Kill(-cmd.Process.Pid, syscall.SIGKILL) }
 	out, err := cmd.CombinedOutput()
 	if err == nil || errors.Is(err, exec.ErrWaitDelay) { // a build tool may leave a daemon running
@@ -188,11 +188,14 @@ func (c *checkout) rebuild(ctx context.Context, script, dir string) error {
 // cargoEnv keeps a rebuild out of the directories that Cargo shares between builds. Cargo decides by
 // timestamps, so the user's next build would keep the baseline's version of each unedited crate. See
 // https://doc.rust-lang.org/cargo/reference/build-cache.html.
-func (c *checkout) cargoEnv(script string) []string {
+func (c *checkout) cargoEnv(script string, inherited []string) []string {
 	env := []string{"CARGO_BUILD_BUILD_DIR=" + filepath.Join(c.scratch, ".cargo-build")} // since Cargo 1.91
-	for _, name := range []string{"CARGO_TARGET_DIR", "CARGO_BUILD_TARGET_DIR"} {
+	for _, variable := range inherited {
+		name, dir, _ := strings.Cut(variable, "=")
+		isTargetDir := name == "CARGO_TARGET_DIR" || name == "CARGO_BUILD_TARGET_DIR"
+
 		// A script that spells the directory out would find the current program there.
-		if dir := os.Getenv(name); filepath.IsAbs(dir) && !strings.Contains(script, dir) {
+		if isTargetDir && filepath.IsAbs(dir) && !strings.Contains(script, dir) {
 			env = append(env, name+"="+filepath.Join(c.scratch, resolveSymlinks(dir)))
 		}
 	}
