@@ -30,6 +30,10 @@ const (
 	AfterRestart = "after-restart"
 )
 
+// RepeatedRead is the Element of a [ReplicaRead] that asks a node again within one round of final
+// reads. Any other second read of a key through a node begins the next round.
+const RepeatedRead = "again"
+
 // AskQuiescent is the Action of the settle phase when the harness polls a third-party store for
 // quiescence. Otherwise the store must converge by a deadline.
 const AskQuiescent = "ask-quiescent"

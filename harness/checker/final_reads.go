@@ -70,7 +70,7 @@ func (s finalReadsChecker) finalReadsAsGets(h []harness.Op) []harness.Op {
 			} else {
 				busy--
 			}
-			op.F, op.Process, op.State = harness.Get, open[read], ""
+			op.F, op.Process, op.State, op.Element = harness.Get, open[read], "", ""
 			op.Phase = cmp.Or(op.Phase, harness.Final)
 			if op.Kind == harness.Info {
 				op.Kind = harness.Fail // a read has no effect, so indeterminate equals failed

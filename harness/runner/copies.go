@@ -125,11 +125,9 @@ func (f *finalReader) awaitCopiesConverged(
 	}
 
 	switch claimed := w.Terms.Replication; {
-	case claimed.Converges:
-		return f.rereadUntilConverged(ctx, deadline, round)
-	case claimed.N > 0:
-		_, _, err = f.rereadUntilConverged(ctx, deadline, round)
-		return 0, false, err
+	case claimed.Converges, claimed.N > 0:
+		keys, progressing, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
+		return len(keys), progressing && claimed.Converges, err
 	case !w.LocalReads && claimed == harness.Replication{}:
 		keys = sampleKeys(Stream(f.opts.Seed, "copies"), keys, diagnosticCopyKeysMax)
 	}

@@ -1,20 +1,16 @@
 package runner
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"math/rand/v2"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
-	"cartwheel/internal/ctxtime"
 )
 
 const (
@@ -23,8 +19,6 @@ const (
 	// consecutiveFailuresMax is how many consecutive final reads a third-party node may fail before
 	// it is skipped for the rest of the round. Each failure may take a whole timeout.
 	consecutiveFailuresMax = 3
-	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
-	convergenceTrendWaitMin = 5 * time.Second
 )
 
 // finalReader reads keys on their replicas, in rounds.
@@ -34,13 +28,15 @@ type finalReader struct {
 	roundFirstLine int                         // the index of the first line of the current round
 	errorsByNode   map[harness.NodeID][]string // each node's consecutive errors in this round
 	answersNeeded  map[harness.NodeID]int      // answers needed to cancel a node's late timeouts
+	answers        *roundAnswers               // of this round
+	rand           *rand.Rand                  // orders repeated reads
 	rounds         int                         // so far
 	copyRounds     int                         // calls of [finalReader.readCopies]
 	// clients for the workload's own final reads
 	workers map[harness.NodeID]*worker
 
 	stuckKeys        []string      // whose reads hang, see [finalReader.diagnoseReadTimeout]
-	lostKeys         int           // how many keys are no longer read, see [finalReader.withoutLostKeys]
+	lostKeys         int           // how many keys are no longer read, see [finalReader.withoutHopelessKeys]
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
 
@@ -55,7 +51,7 @@ func (r *runState) finalReadsTimeLimit() time.Duration {
 	if r.opts.Recovery == Reported {
 		return r.opts.FinalLimit
 	}
-	limit := 2*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + r.extraTimeForKeys() +
+	limit := 4*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + 2*r.extraTimeForKeys() +
 		convergenceTrendWaitMin
 	if r.opts.Workload.CrashReads { // the local copies are read first
 		limit *= 2
@@ -80,7 +76,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 	defer cancel()
 
 	f := &finalReader{
-		finalPhase: r, reader: reader,
+		finalPhase: r, reader: reader, rand: Stream(r.opts.Seed, "final reads"),
 		workers: make(map[harness.NodeID]*worker), answersNeeded: make(map[harness.NodeID]int),
 	}
 	defer func() {
@@ -101,14 +97,14 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		return nil, err
 	}
 
-	left, progressing, err := f.rereadUntilConverged(ctx, deadline, f.readRound)
+	left, progressing, err := f.awaitValuesConverged(ctx, deadline)
 	if err == nil && left+f.lostKeys == 0 && r.now() < deadline && f.mayRegress() {
 		r.progress.addUndroppableNote(func(p *Progress) {
 			p.Note = "all keys have converged; reading them again when --settle has passed"
 			p.Waits = deadline - r.now()
 		})
 		if r.sleepUntil(ctx, deadline, nil) {
-			left, progressing, err = f.rereadUntilConverged(ctx, deadline, f.readRound)
+			left, progressing, err = f.awaitValuesConverged(ctx, deadline)
 		}
 	}
 
@@ -144,71 +140,32 @@ func (f *finalReader) mayRegress() bool {
 		len(f.recording.Plan.Schedule) > 0 && (!f.opts.Workload.WriteOnce || f.opts.Series == nil)
 }
 
-// rereadUntilConverged reads all keys, and then those that have not converged, until none is left
-// or the deadline has passed. It returns how many are left, and whether that number still fell in
-// the last third of the wait. read must not change its argument.
-func (f *finalReader) rereadUntilConverged(
-	ctx context.Context,
-	deadline time.Duration,
-	read func(ctx context.Context, keys []string) (left []string, err error),
+// awaitValuesConverged is [finalReader.rereadUntilConverged] for the values of all keys.
+func (f *finalReader) awaitValuesConverged(
+	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
-	keys := f.keys
-
-	// first is when the first round ended. progress is the end of the last round in which a key
-	// converged.
-	var first, progress time.Duration
-	for round := 1; ; round++ {
-		before := len(keys) + f.abandonedKeyCount()
-		if keys, err = read(ctx, keys); err != nil || len(keys) == 0 || ctx.Err() != nil {
-			return len(keys), false, err
-		}
-
-		now := f.now()
-		if round == 1 { // the first round may have used up the deadline
-			first = now
-			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
-			deadline = max(deadline, now+least)
-		} else if len(keys)+f.abandonedKeyCount() < before {
-			progress = now
-		}
-
-		if f.hasUnresponsiveNode() || f.hasNodeExitedForGood(ctx) {
-			return len(keys), true, nil
-		}
-		if f.allNodesFailPermanently(ctx, first) {
-			return len(keys), false, nil
-		}
-
-		if now >= deadline {
-			progressing = progress > now-(now-first)/3
-			if !progressing || f.opts.Recovery == Reported || now-first >= convergenceTrendWaitMin {
-				return len(keys), progressing, nil
-			}
-			deadline = now + rereadPause
-		}
-
-		if len(keys) > consecutiveFailuresMax && f.opts.Recovery == Observed {
-			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
-			keys = slices.Concat(keys[consecutiveFailuresMax:], keys[:consecutiveFailuresMax])
-		}
-
-		f.progress.addNote(story.Count(len(keys), "key", "keys") + " not converged yet")
-		pause := rereadPause
-		if f.opts.Recovery == Observed { // growing pauses keep the history of a long wait short
-			pause = min(max(pause, min((now-first)/4, f.opts.ConvergeLimit/12)), deadline-now)
-		}
-		if ctxtime.Sleep(ctx, pause) && f.opts.Recovery == Observed {
-			f.awaitSkippedNodes(ctx, deadline)
-		}
+	keys, progressing, err := f.rereadUntilConverged(ctx, deadline, f.keys, convergenceCheck{
+		readRound: f.readRound, repeat: f.repeatAndCheckReads, stillWait: f.withoutHopelessKeys,
+	})
+	if err == nil && !progressing && f.opts.Recovery == Observed {
+		_, err = f.collectAllAnswers(ctx, keys)
 	}
+	return len(keys), progressing, err
 }
 
-// abandonedKeyCount returns how many keys are no longer read, although they have not converged.
-func (f *finalReader) abandonedKeyCount() int { return f.lostKeys + len(f.stuckKeys) }
+func (f *finalReader) recordUnreadKeys(count int) {
+	f.recordProblem("%d keys were not read on their replicas within %v", count, f.finalReadsTimeLimit())
+}
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
 func (f *finalReader) readRound(ctx context.Context, keys []string) (left []string, err error) {
-	f.roundFirstLine = f.journal.Len()
+	if f.unconverged > 0 && f.opts.Recovery == Observed {
+		if err := f.triggerReadRepair(ctx, keys); err != nil {
+			return nil, err
+		}
+	}
+
+	f.roundFirstLine, f.answers = f.journal.Len(), newRoundAnswers()
 	f.errorsByNode = make(map[harness.NodeID][]string)
 	f.prefetched = nil
 	f.rounds++
@@ -221,8 +178,8 @@ func (f *finalReader) readRound(ctx context.Context, keys []string) (left []stri
 
 	for i, key := range keys {
 		if ctx.Err() != nil {
-			f.recordProblem("%d keys were not read on their replicas within %v", len(keys)-i, f.finalReadsTimeLimit())
-			return keys[i:], nil
+			f.recordUnreadKeys(len(keys) - i)
+			return slices.Clone(keys), nil
 		}
 		if i%readAheadKeys == 0 && len(keys) >= readAheadKeys {
 			f.readAhead(ctx, keys[i:min(i+readAheadKeys, len(keys))])
@@ -237,20 +194,16 @@ func (f *finalReader) readRound(ctx context.Context, keys []string) (left []stri
 	}
 
 	if f.opts.Workload.Unsettled != nil {
-		if left, err = f.unconvergedKeys(ctx, keys); err != nil {
-			return nil, err
-		}
+		return f.unconvergedKeys(ctx, keys)
 	}
-
-	return f.withoutLostKeys(ctx, slices.DeleteFunc(left, func(key string) bool {
-		return slices.Contains(f.stuckKeys, key)
-	}))
+	return left, nil
 }
 
-// withoutLostKeys removes the keys whose violation is certain, see [property.CertainlyLostKeys]. It
-// removes no key until the number of unconverged keys has stopped changing, so that a late write is
-// not reported as a lost one.
-func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]string, error) {
+// withoutHopelessKeys removes the keys whose reads hang, and those whose violation is certain, see
+// [property.CertainlyLostKeys]. No key counts as lost until the number of unconverged keys has
+// stopped changing, so that a late write is not reported as a lost one.
+func (f *finalReader) withoutHopelessKeys(ctx context.Context, keys []string) ([]string, error) {
+	keys = withoutKeys(keys, f.stuckKeys)
 	if len(keys) != f.unconverged {
 		f.unconverged, f.unconvergedSince = len(keys), f.now()
 	}
@@ -267,7 +220,14 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 		return nil, err
 	}
 
-	lost := property.CertainlyLostKeys(ctx, w.Terms, h)
+	lacksWrite := property.CertainlyLostKeys(ctx, w.Terms, h)
+	lost := selectKeys(keys, func(key string) bool { return lacksWrite[key] })
+	unsteady, err := f.collectAllAnswers(ctx, lost)
+	if err != nil {
+		return nil, err
+	}
+
+	lost = withoutKeys(lost, unsteady)
 	if len(lost) > 0 && f.lostKeys == 0 {
 		for _, kind := range []harness.Kind{harness.Invoke, harness.OK} {
 			f.appendNemesisLine(harness.Op{
@@ -283,97 +243,33 @@ func (f *finalReader) withoutLostKeys(ctx context.Context, keys []string) ([]str
 	}
 
 	f.lostKeys += len(lost)
-	return slices.DeleteFunc(keys, func(key string) bool { return lost[key] }), h.Err()
-}
-
-// historyOfKeys returns the shared lines and the lines about the keys, without the final reads of
-// earlier rounds.
-func (f *finalReader) historyOfKeys(keys []string) (*batch.History, error) {
-	h, isAboutKeys, err := f.narrowHistory(keys, true)
-	if err != nil {
-		return nil, err
-	}
-	return h.Select(isAboutKeys), nil
-}
-
-// narrowHistory returns a history with at least the lines about the keys, and a predicate for those
-// lines. Without perKey, it allows for operations on several keys.
-func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History, func(*harness.Op) bool, error) {
-	h, err := f.readHistory()
-	if err != nil {
-		return nil, nil, err
-	}
-
-	hasEmptyKey := slices.Contains(keys, "")
-	isWanted := func(key string) bool { return key != "" || hasEmptyKey }
-	if len(keys) < len(f.keys) {
-		wanted := make(map[string]bool, len(keys))
-		for _, key := range keys {
-			wanted[key] = true
-		}
-		isWanted = func(key string) bool { return wanted[key] }
-		if perKey {
-			h = h.OfKeys(wanted)
-		}
-	}
-
-	return h, func(op *harness.Op) bool {
-		if op.F == harness.ReplicaRead {
-			return op.Index >= f.roundFirstLine
-		}
-		about := isWanted(op.Key) || slices.ContainsFunc(op.Keys, isWanted)
-		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "")
-	}, nil
-}
-
-// unconvergedKeys returns the keys that have not converged according to the workload.
-func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
-	w := f.opts.Workload
-	h, isAboutKeys, err := f.narrowHistory(keys, w.UnsettledPerKey)
-	if err != nil {
-		return nil, err
-	}
-
-	needsFaults := w.Terms.Has(harness.PutTTL)
-	keep := func(op *harness.Op) bool {
-		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
-	}
-	selected := h.Map(func(lines []harness.Op) []harness.Op { return harness.Select(lines, keep) })
-	switch {
-	case h.InMemory():
-	case !w.UnsettledPerKey:
-		lines, err := h.Select(keep).All()
-		if err != nil {
-			return nil, err
-		}
-		selected = batch.Of(slices.DeleteFunc(lines, func(op harness.Op) bool { return !keep(&op) }))
-	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
-		ctx = property.WithGetLocalSupport(ctx)
-	}
-
-	unsettled := make(map[string]bool)
-	for lines := range selected.Batches() {
-		if err := catchPanic(func() error {
-			for _, key := range w.Unsettled(ctx, lines) {
-				unsettled[strings.Clone(key)] = true
-			}
-			return nil
-		}); err != nil {
-			f.recordProblem("workload %s: %v", w.Name, err)
-		}
-	}
-	return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
-}
-
-// isFinalCopy reports whether a line shows a node's own copy after the load.
-func isFinalCopy(op harness.Op) bool {
-	return op.F == harness.GetLocal && op.Phase == harness.Final && op.Kind == harness.OK
+	return withoutKeys(keys, lost), h.Err()
 }
 
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
 // the replicas are equal, or the store has reported quiescence.
 func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
-	var nodes []harness.NodeID
+	distinctAnswers := 0
+	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
+		op, err := f.readReplica(ctx, n, key)
+		if err != nil {
+			return false, err
+		}
+		if op.Kind != harness.OK && f.isDamaged(n) {
+			continue
+		}
+		if op.Kind != harness.OK {
+			f.answers.failedKeys[key] = true
+		} else if f.answers.add(key, op.CopyState()) {
+			distinctAnswers++
+		}
+	}
+	return !f.answers.failedKeys[key] && (distinctAnswers <= 1 || f.quiescent), nil
+}
+
+// replicasOf returns the nodes through which a key is read. If they are not known, it records that
+// as a problem of the run.
+func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harness.NodeID) {
 	if err := catchPanic(func() (err error) {
 		attempt, cancel := context.WithTimeout(ctx, f.opts.OpTimeout)
 		defer cancel()
@@ -384,37 +280,49 @@ func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (r
 		return err
 	}); err != nil {
 		f.recordProblem("replicas of key %q are not known: %v", key, err)
-		return true, nil // there is nothing to read again
+		return nil
 	}
-
-	replicasAgree = true
-	var digests []string
-	for _, n := range f.sortDamagedLast(nodes) {
-		op, err := f.readReplica(ctx, n, key)
-		if err != nil {
-			return false, err
-		}
-		if op.Kind != harness.OK && f.isDamaged(n) {
-			continue
-		}
-		digests = append(digests, op.CopyState())
-		replicasAgree = replicasAgree && op.Kind == harness.OK && (digests[len(digests)-1] == digests[0] || f.quiescent)
-	}
-	return replicasAgree, nil
+	return nodes
 }
 
-func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op, error) {
-	op := harness.Op{
+// newFinalRead returns the invocation of a final read, and the workload's own operation for it, if
+// the workload has one.
+func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom harness.Op, err error) {
+	op = harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
 		Key: key, Node: n, Phase: harness.Final,
 	}
 
-	var custom harness.Op
 	if read := f.opts.Workload.FinalRead; read != nil {
 		if err := catchPanic(func() error { custom = read(key); return nil }); err != nil {
-			return op, fmt.Errorf("workload %s: %w", f.opts.Workload.Name, err)
+			return op, custom, fmt.Errorf("workload %s: %w", f.opts.Workload.Name, err)
 		}
 		op.Action, op.Keys, op.Args = custom.F, custom.Keys, custom.Args
+	}
+	return op, custom, nil
+}
+
+// sendFinalRead takes the results of [finalReader.newFinalRead], and returns the completion.
+func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) harness.Op {
+	if f.opts.Workload.FinalRead != nil {
+		done := f.invoke(ctx, op.Node, custom)
+		op.Kind, op.Error = done.Kind, done.Error
+		op.Siblings, op.Result = done.Siblings, done.Result
+		return op
+	}
+
+	got, ok := f.prefetched[keyOnNode{op.Key, op.Node}]
+	if !ok {
+		got = f.readThroughNode(ctx, f.reader, op.Node, op.Key)
+	}
+	op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
+	return harness.Complete(op, got.err)
+}
+
+func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op, error) {
+	op, custom, err := f.newFinalRead(n, key)
+	if err != nil {
+		return op, err
 	}
 
 	if _, err := f.record(op); err != nil {
@@ -425,19 +333,7 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 	}
 
 	sent := f.now()
-	if f.opts.Workload.FinalRead != nil {
-		done := f.invoke(ctx, n, custom)
-		op.Kind, op.Error = done.Kind, done.Error
-		op.Siblings, op.Result = done.Siblings, done.Result
-	} else {
-		got, ok := f.prefetched[keyOnNode{key, n}]
-		if !ok {
-			got = f.readThroughNode(ctx, f.reader, n, key)
-		}
-		op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
-		op = harness.Complete(op, got.err)
-	}
-
+	op = f.sendFinalRead(ctx, op, custom)
 	if op.Kind == harness.OK {
 		delete(f.errorsByNode, n)
 	} else {
@@ -445,7 +341,7 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 	}
 
 	timedOut := f.countAnswerOrTimeout(op, f.now()-sent)
-	op, err := f.record(op)
+	op, err = f.record(op)
 	if timedOut && (len(f.errorsByNode[n]) == 1 || f.hasStuckKey(n)) {
 		f.diagnoseReadTimeout(ctx, n, key)
 		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node

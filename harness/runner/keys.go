@@ -84,3 +84,16 @@ func sampleKeys(random *rand.Rand, keys []string, n int) []string {
 	random.Shuffle(len(sample), func(i, j int) { sample[i], sample[j] = sample[j], sample[i] })
 	return sample
 }
+
+// withoutKeys returns the keys that are not unwanted. It may return its first argument.
+func withoutKeys(keys, unwanted []string) []string {
+	if len(unwanted) == 0 {
+		return keys
+	}
+
+	unwanted = slices.Sorted(slices.Values(unwanted))
+	return selectKeys(keys, func(key string) bool {
+		_, found := slices.BinarySearch(unwanted, key)
+		return !found
+	})
+}

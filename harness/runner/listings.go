@@ -1,67 +1,140 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
 )
 
-// listUntilConverged lists every prefix of the load through every node, until the listings agree
-// with the final reads or the deadline has passed. Its results are those of
-// [finalReader.rereadUntilConverged].
+// A finalLister lists the prefixes of the load through every node.
+type finalLister struct {
+	*finalReader
+	scans map[string][]harness.Op // by prefix: the first scan of its listing through each node
+}
+
+// listUntilConverged is [finalReader.rereadUntilConverged] for listings, which must agree with the
+// final reads. It counts prefixes instead of keys.
 func (f *finalReader) listUntilConverged(
 	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
-	h, err := f.readHistory()
+	scans, err := f.unconvergedScans()
 	if err != nil {
 		return 0, false, err
 	}
 
-	scans := property.FinalScansToRepeat(f.opts.Workload.Terms, h)
-	round := func(ctx context.Context, _ []string) (prefixes []string, err error) {
-		failures := make(map[harness.NodeID]int)
-		for _, scan := range scans {
-			if failures[scan.Node] >= consecutiveFailuresMax || f.isUnresponsive(scan.Node) || ctx.Err() != nil {
+	l := finalLister{f, scans}
+	prefixes, progressing, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
+		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings})
+	return len(prefixes), progressing, err
+}
+
+// unconvergedScans returns [property.FinalScansToRepeat], by prefix.
+func (f *finalReader) unconvergedScans() (map[string][]harness.Op, error) {
+	h, err := f.readHistory()
+	if err != nil {
+		return nil, err
+	}
+
+	scans := make(map[string][]harness.Op)
+	for _, scan := range property.FinalScansToRepeat(f.opts.Workload.Terms, h) {
+		scans[scan.Page.Prefix] = append(scans[scan.Page.Prefix], scan)
+	}
+	return scans, h.Err()
+}
+
+// listRound lists prefixes, and returns those that have not converged.
+func (l finalLister) listRound(ctx context.Context, prefixes []string) (wrong []string, err error) {
+	// A listing that was right is not recorded again, because it might fail this time.
+	scans, err := l.unconvergedScans()
+	if err != nil {
+		return nil, err
+	}
+
+	l.answers = newRoundAnswers()
+	failures := make(map[harness.NodeID]int)
+	for _, prefix := range prefixes {
+		for _, scan := range scans[prefix] {
+			if failures[scan.Node] >= consecutiveFailuresMax || l.isUnresponsive(scan.Node) || ctx.Err() != nil {
 				continue
 			}
-			last, err := f.readListing(ctx, scan)
+
+			keys, last := l.readListing(ctx, scan, func(line harness.Op) { err = cmp.Or(err, l.appendLines(line)) })
 			if err != nil {
 				return nil, err
 			}
-			if last.Kind != harness.OK || last.Listing != nil && last.Listing.Next != "" {
+			if endsListing(last) {
+				l.answers.add(prefix, keys)
+			} else {
 				failures[scan.Node]++
 			}
 		}
-
-		h, err := f.readHistory()
-		if err != nil {
-			return nil, err
-		}
-
-		scans = property.FinalScansToRepeat(f.opts.Workload.Terms, h)
-		for _, scan := range scans {
-			prefixes = append(prefixes, scan.Page.Prefix)
-		}
-		return prefixes, h.Err()
 	}
-	return f.rereadUntilConverged(ctx, deadline, round)
+	return l.unconvergedPrefixes(prefixes)
 }
 
-// readListing reads the pages of one listing, and returns the completion of the last.
-func (f *finalReader) readListing(ctx context.Context, scan harness.Op) (done harness.Op, err error) {
-	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
-	pager := property.Pager{Page: *scan.Page}
-	for more := true; more; more = pager.Advance(done) {
-		page := pager.Page
-		scan.Page = &page
-		if _, err := f.journal.Append(scan); err != nil {
-			return done, err
-		}
-		if done, err = f.journal.Append(f.invoke(ctx, scan.Node, scan)); err != nil {
-			return done, err
+// repeatListings lists prefixes once more, and returns those that turn out not to have converged.
+func (l finalLister) repeatListings(ctx context.Context, prefixes []string) (wrong []string, err error) {
+	var changed []string
+	for _, prefix := range sampleKeys(l.rand, prefixes, len(prefixes)) {
+		for _, scan := range l.scans[prefix] {
+			if !l.takesRepeatedReads(scan.Node) || ctx.Err() != nil {
+				continue
+			}
+
+			var lines []harness.Op
+			sent := l.now()
+			keys, last := l.readListing(ctx, scan, func(line harness.Op) { lines = append(lines, line) })
+			if l.answers.countOutcome(last, l.now()-sent) && endsListing(last) && l.answers.add(prefix, keys) {
+				changed = append(changed, prefix)
+				if err := l.appendLines(lines...); err != nil {
+					return nil, err
+				}
+			}
 		}
 	}
-	return done, nil
+	return l.unconvergedPrefixes(slices.Compact(changed))
+}
+
+func (l finalLister) unconvergedPrefixes(prefixes []string) ([]string, error) {
+	if len(prefixes) == 0 {
+		return nil, nil
+	}
+
+	scans, err := l.unconvergedScans()
+	return selectKeys(prefixes, func(prefix string) bool { return len(scans[prefix]) > 0 }), err
+}
+
+// readListing reads the pages of one listing, and passes their lines to record. It returns a text
+// that identifies the listed keys, and the completion of the last page.
+func (l finalLister) readListing(
+	ctx context.Context, scan harness.Op, record func(harness.Op),
+) (keys string, last harness.Op) {
+	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
+	pager := property.Pager{Page: *scan.Page}
+
+	var listed []string
+	for more := true; more; more = pager.Advance(last) {
+		scan.Page = new(pager.Page)
+		record(scan)
+		last = l.invoke(ctx, scan.Node, scan)
+		record(last)
+
+		l.parsed.steps.Add(1)
+		if last.Listing != nil {
+			listed = append(listed, last.Listing.Keys...)
+		}
+	}
+
+	slices.Sort(listed)
+	return fmt.Sprintf("%q", listed), last
+}
+
+func endsListing(done harness.Op) bool {
+	return done.Kind == harness.OK && (done.Listing == nil || done.Listing.Next == "")
 }

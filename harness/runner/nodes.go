@@ -162,17 +162,13 @@ func (r *finalPhase) sortDamagedLast(nodes []harness.NodeID) []harness.NodeID {
 		slices.DeleteFunc(slices.Clone(nodes), intact)...)
 }
 
-// recordIfSucceeded records a final read of a damaged node only if it succeeds. No clients are
-// running, so writing the invocation late does not reorder any operations.
+// recordIfSucceeded records a final read of a damaged node only if it succeeds.
 func (f *finalReader) recordIfSucceeded(op harness.Op) (harness.Op, error) {
 	switch op.Kind {
 	case harness.Invoke:
 		f.heldInvocation = op
 	case harness.OK:
-		if _, err := f.journal.Append(f.heldInvocation); err != nil {
-			return op, err
-		}
-		return f.journal.Append(op)
+		return op, f.appendLines(f.heldInvocation, op)
 	default:
 		if !slices.Contains(f.excusedNodes, op.Node) {
 			f.excusedNodes = append(f.excusedNodes, op.Node)

@@ -55,7 +55,7 @@ func (f *finalReader) readAhead(ctx context.Context, keys []string) {
 			if f.isDamaged(n) {
 				break
 			}
-			if f.skipReason(n, key, f.errorsByNode[n]) != nil {
+			if f.skipReason(n, key, f.errorsByNode[n]) != nil || !f.takesRepeatedReads(n) {
 				continue
 			}
 			r := f.readThroughNode(ctx, f.reader, n, key)

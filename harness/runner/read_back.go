@@ -20,7 +20,8 @@ type journalReader struct {
 	lines *batch.Builder
 	close func() error // nil if there is no file
 
-	// steps counts the lines and batches that were read. The run is not stalled while it grows.
+	// steps counts work that adds no line: reading lines and batches, and repeating final reads.
+	// The run is not stalled while it grows.
 	steps atomic.Int64
 }
 

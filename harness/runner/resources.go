@@ -21,7 +21,7 @@ const (
 	diskForReports = 32 << 20
 	// If all checkers take batches, memory grows only with the list of keys and with percentiles.
 	memoryForBatches = 160 << 20
-	memoryPerKey     = 80
+	memoryPerKey     = 110
 	memoryPerOp      = 16
 )
 

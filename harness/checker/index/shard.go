@@ -322,7 +322,7 @@ func (k *Key) writeOfSibling(s *harness.Sibling) (int32, fingerprint) {
 }
 
 // addReplicaRead records a final read of one replica. A second read of the same node starts a new
-// round.
+// round, unless it is a [harness.RepeatedRead].
 func (s *shard) addReplicaRead(line int32, op *harness.Op) {
 	name := keyOnNode{op.Node, op.Key}
 	if op.Kind == harness.Invoke {
@@ -330,7 +330,7 @@ func (s *shard) addReplicaRead(line int32, op *harness.Op) {
 		c := CopyRead{Node: op.Node, Inv: line, Done: None, Answer: None}
 		last := len(k.Rounds) - 1
 		if last < 0 || slices.ContainsFunc(k.Rounds[last], func(o CopyRead) bool {
-			return o.Node == c.Node
+			return o.Node == c.Node && op.Element != harness.RepeatedRead
 		}) {
 			k.Rounds = append(k.Rounds, nil)
 			last++
@@ -347,7 +347,7 @@ func (s *shard) addReplicaRead(line int32, op *harness.Op) {
 
 	delete(s.final, name)
 	round := p.k.Rounds[p.round]
-	c := &round[slices.IndexFunc(round, func(o CopyRead) bool { return o.Node == op.Node })]
+	c := &round[slices.IndexFunc(round, func(o CopyRead) bool { return o.Inv == p.inv })]
 	c.Done = line
 	if op.Kind == harness.OK {
 		c.State, c.Siblings = op.CopyState(), op.Siblings

@@ -118,13 +118,13 @@ func divergenceKind(k *index.Key, x *index.Index, read []index.CopyRead, odd int
 		return Divergent
 	}
 
-	behind := make(map[harness.NodeID]bool)
+	behind := make(map[int32]bool) // by the line of the read
 	for _, l := range findLosses(k, x, new(lossCounts)) {
 		if !l.isStillOnSomeNode(k) {
 			return ""
 		}
 		for _, r := range l.Absent {
-			behind[r.Node] = true
+			behind[r.Inv] = true
 		}
 	}
 
@@ -245,22 +245,22 @@ func isEmpty(r index.CopyRead) bool { return len(r.Siblings) == 0 }
 func explainDivergent(k *index.Key, x *index.Index, read []index.CopyRead) harness.Anomaly {
 	a := harness.Anomaly{Key: k.Name}
 	byState := make(map[string][]harness.NodeID)
-	var states []string
+	var examples []index.CopyRead // one for each state
+	stateOf := func(r index.CopyRead) string { return r.State + "\n" + siblingSet(r) }
 	for _, r := range read {
-		s := r.State + "\n" + siblingSet(r)
+		s := stateOf(r)
 		if byState[s] == nil {
-			states = append(states, s)
+			examples = append(examples, r)
 		}
-		byState[s] = append(byState[s], r.Node)
+		byState[s] = slices.Compact(append(byState[s], r.Node))
 		a.Ops = append(a.Ops, k.Lines[r.Inv].Index, k.Lines[r.Done].Index)
 	}
 
-	a.Story = append(a.Story, fmt.Sprintf(wordingFor(x).differ, len(read), k.Name, len(states)))
-	for _, s := range states {
-		i := slices.IndexFunc(read, func(r index.CopyRead) bool { return r.Node == byState[s][0] })
-		done := k.Lines[read[i].Done]
-		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d%s).", story.Nodes(byState[s]),
-			story.Siblings(done.Siblings), k.Lines[read[i].Inv].Index, story.With(", state ", done.State)))
+	a.Story = append(a.Story, fmt.Sprintf(wordingFor(x).differ, len(read), k.Name, len(examples)))
+	for _, r := range examples {
+		done := k.Lines[r.Done]
+		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d%s).", story.Nodes(byState[stateOf(r)]),
+			story.Siblings(done.Siblings), k.Lines[r.Inv].Index, story.With(", state ", done.State)))
 	}
 
 	for _, r := range k.FinalReads() {

@@ -2,6 +2,7 @@ package replica
 
 import (
 	"fmt"
+	"slices"
 
 	"cartwheel/harness/checker/index"
 )
@@ -26,7 +27,7 @@ func wordingFor(x *index.Index) finalReadWording {
 			onEvery:   "through every node",
 			onSeveral: "through every node",
 			shows:     "The final read through %s returned %s",
-			differ:    "After everything was healed, %d nodes answered a read of key %s in %d ways.",
+			differ:    "After everything was healed, %d reads of key %s got %d different answers.",
 		}
 	}
 	return finalReadWording{
@@ -48,7 +49,10 @@ func (w finalReadWording) describeLacking(absent int, reads []index.CopyRead) st
 	if n < len(reads) {
 		which = " that answered"
 	}
+	throughOtherNode := func(r index.CopyRead) bool { return r.Node != reads[0].Node }
 	switch {
+	case n > 1 && absent == n && !slices.ContainsFunc(reads, throughOtherNode):
+		return fmt.Sprintf("no read through %s shows it", reads[0].Node)
 	case n == 1:
 		return fmt.Sprintf("the one %s%s does not show it", w.source, which)
 	case absent == n:

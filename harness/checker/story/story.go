@@ -57,7 +57,7 @@ func Value(value string) string {
 // Title returns a short description of an operation: "add e17", "put v3", "get".
 func Title(op harness.Op) string {
 	switch {
-	case op.Action != "" && op.Element != "":
+	case op.Action != "" && op.Element != "" && op.F != harness.ReplicaRead:
 		return op.Action + " " + Value(op.Element)
 	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
 		return op.Action + " " + Value(op.Value)

@@ -1,6 +1,7 @@
 package property
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -71,10 +72,10 @@ func sumAdds(adds []*operation) (n int) {
 }
 
 // finalReadRounds splits the final reads of a key into rounds. A new round starts when a node is
-// read again.
+// read again, except by a [harness.RepeatedRead].
 func (k *keyHistory) finalReadRounds() (all [][]*operation) {
 	for _, r := range k.finalReads {
-		again := func(o *operation) bool { return o.inv.Node == r.inv.Node }
+		again := func(o *operation) bool { return o.inv.Node == r.inv.Node && !r.isRepeatedRead() }
 		if len(all) == 0 || slices.ContainsFunc(all[len(all)-1], again) {
 			all = append(all, nil)
 		}
@@ -82,6 +83,8 @@ func (k *keyHistory) finalReadRounds() (all [][]*operation) {
 	}
 	return all
 }
+
+func (o *operation) isRepeatedRead() bool { return o.inv.Element == harness.RepeatedRead }
 
 func (f FinalState) classifyRound(k *keyHistory, round []*operation) (fr finalRoundOutcome) {
 	lacking := make(map[*operation]int)
@@ -148,6 +151,7 @@ const singleNodeReason = "there was no second node to compare with"
 func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
 	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
 	stale := make(map[harness.NodeID]bool)
+	alternating := false
 	var took []time.Duration // convergence times of the keys that were not converged at first
 	var total, compared, onSeveral, converged, changing int
 	loadEnd := sync.OnceValue(func() time.Duration { return endOfLoad(h.Outline()) })
@@ -170,13 +174,18 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			}
 		case len(r.lost) > 0 || !r.differ || resurrected != nil:
 		case len(r.staleReads) > 0 && len(r.staleReads) < len(r.reads):
+			alternating = alternating || k.hasAlternatingAnswers()
 			nodes := nodesOf(r.staleReads)
 			for _, n := range nodes {
 				stale[n] = true
 			}
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missingWrites(k, r.staleReads[0])[0]
-				a := k.explainFinalReads(w, r, "it is missing on "+story.Nodes(nodes))
+				fate := "it is missing on " + story.Nodes(nodes)
+				if k.hasAlternatingAnswers() {
+					fate = "only some reads show it"
+				}
+				a := k.explainFinalReads(w, r, fate)
 				f.addLossTimeline(&a, k, w, timeline.Windows(h.Shared()))
 				return a
 			})
@@ -200,15 +209,22 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 
 	all := story.Count(total, "key", "keys")
 	checked := all
+	if n := onlyNodeRead(h.Outline()); n != "" {
+		checked += " by repeated reads through " + string(n) + " alone"
+	}
 	if converged == total && converged > 0 {
 		checked += story.Converged(len(took), slices.Max(append(took, 0)))
 	}
 
 	figures := map[string]float64{"keys": float64(total)}
 	finding.Percentiles(figures, "agreed_within_seconds", took, time.Duration.Seconds)
+	where := "on " + story.Nodes(slices.Sorted(maps.Keys(stale)))
+	if alternating { // the node that was asked need not be the stale one
+		where = "on a replica that answers only some reads"
+	}
+
 	result := buildFinding(found.Among(onSeveral), checked, doubts, figures,
-		summaryClause{replica.StaleReplica, fmt.Sprintf("of %s stayed stale on %s",
-			all, story.Nodes(slices.Sorted(maps.Keys(stale))))},
+		summaryClause{replica.StaleReplica, "of " + all + " stayed stale " + where},
 		summaryClause{replica.Divergent, "of " + all + " diverged between nodes"})
 	if result.Unchecked {
 		result.Summary = singleNodeReason
@@ -230,6 +246,26 @@ func (f FinalState) convergedAt(k *keyHistory) (at time.Duration, late bool) {
 	return at, false
 }
 
+// hasAlternatingAnswers reports whether the final reads through some node have returned to an
+// earlier answer. Such a node passes reads on to changing replicas.
+func (k *keyHistory) hasAlternatingAnswers() bool {
+	answers := make(map[harness.NodeID][]*operation) // the distinct ones, in order
+	for _, r := range k.finalReads {
+		if r.outcome != harness.OK {
+			continue
+		}
+
+		earlier := answers[r.inv.Node]
+		switch i := slices.IndexFunc(earlier, func(o *operation) bool { return showSameValue(o, r) }); {
+		case i < 0:
+			answers[r.inv.Node] = append(earlier, r)
+		case i < len(earlier)-1:
+			return true
+		}
+	}
+	return false
+}
+
 // endOfLoad returns the time by which all client operations had ended and all faults were healed.
 func endOfLoad(h []harness.Op) time.Duration {
 	for _, op := range slices.Backward(h) {
@@ -240,9 +276,23 @@ func endOfLoad(h []harness.Op) time.Duration {
 	return 0
 }
 
+// onlyNodeRead returns the node that has got all final reads, or "" if there were several.
+func onlyNodeRead(outline []harness.Op) (node harness.NodeID) {
+	for i := range outline {
+		if op := &outline[i]; op.F == harness.ReplicaRead {
+			if node = cmp.Or(node, op.Node); node != op.Node {
+				return ""
+			}
+		}
+	}
+	return node
+}
+
 func nodesOf(reads []*operation) (nodes []harness.NodeID) {
 	for _, r := range reads {
-		nodes = append(nodes, r.inv.Node)
+		if !slices.Contains(nodes, r.inv.Node) {
+			nodes = append(nodes, r.inv.Node)
+		}
 	}
 	return nodes
 }
@@ -273,6 +323,10 @@ func (k *keyHistory) explainFinalReads(w *operation, f finalRoundOutcome, fate s
 			story.Nodes(nodesOf(equal)), k.describeRead(first), first.inv.Index, story.Time(first.end)))
 	}
 
+	if f.differ && k.hasAlternatingAnswers() {
+		a.Story = append(a.Story, "Repeated reads through one node went back and forth between answers, "+
+			"so the replicas behind that node differ.")
+	}
 	if len(f.failed) > 0 {
 		a.Ops = append(a.Ops, lineIndices(f.failed...)...)
 		a.Story = append(a.Story, story.Nodes(nodesOf(f.failed))+" did not answer.")

@@ -275,7 +275,7 @@ func TestClaimHoldsOnlyIfTheRunCouldHaveViolatedIt(t *testing.T) {
 		{"fields eventual merges-fields idle-script", merges, harness.ClaimHeld, "assumes that your own fault"},
 		{"register eventual zones read-only-zone", local, harness.ClaimNotChecked, "in zone b, no read"},
 		{"register eventual zones", local, harness.ClaimHeld, "in zone b"},
-		{"fields eventual half-rows lags one-node", "convergence", harness.ClaimNotChecked, "no second node"},
+		{"fields eventual half-rows lags one-node", "convergence", harness.ClaimHeld, "by repeated reads through n1 alone"},
 	} {
 		res := runGossip(t, c.test)
 		if got := claimNamed(res.Claims, c.claim); got.Outcome != c.want || !strings.Contains(got.Detail, c.says) ||

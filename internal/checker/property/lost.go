@@ -1,6 +1,7 @@
 package property
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -72,6 +73,9 @@ func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
 			if !r.allAnswered {
 				return k.explainFinalReads(w, r, "no node that answered shows it")
 			}
+			if len(nodesOf(r.reads)) == 1 {
+				return k.explainFinalReads(w, r, "no read shows it")
+			}
 			return k.explainFinalReads(w, r, "no node shows it")
 		})
 	}
@@ -111,14 +115,15 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 	}
 
 	all, writes := story.Count(written, "key", "keys"), story.Count(acked, "acknowledged write", "acknowledged writes")
-	loss := "of " + writes + " were lost on all nodes"
+	where := whereLost(h.Outline())
+	loss := "of " + writes + " were lost" + where
 	switch {
 	case f.AnyWinner:
-		loss = "of " + all + " lost all their acknowledged writes on all nodes"
+		loss = "of " + all + " lost all their acknowledged writes" + where
 	case f.Type == Register:
-		loss = "of " + all + " lost their last acknowledged write on all nodes"
+		loss = "of " + all + " lost their last acknowledged write" + where
 	case f.Type == Counter:
-		loss = "of " + all + " lost acknowledged adds on all nodes"
+		loss = "of " + all + " lost acknowledged adds" + where
 	}
 
 	l.Among(losable)
@@ -140,4 +145,10 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 		}
 	}
 	return result
+}
+
+// whereLost ends a sentence about lost writes. Reads through a single gateway do not tell what the
+// nodes behind it hold.
+func whereLost(outline []harness.Op) string {
+	return cmp.Or(story.With(", as read through ", string(onlyNodeRead(outline))), " on all nodes")
 }

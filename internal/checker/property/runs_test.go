@@ -255,7 +255,7 @@ func TestFinalReadsWaitForConvergence(t *testing.T) {
 			hides: func(now time.Duration, write int) bool {
 				return now >= 30*s && time.Duration(write) > (now-30*s)/(s/10)
 			},
-			says: "keys were still converging after 30s",
+			says: "keys were still converging after 3",
 		},
 		{
 			name: "loses writes after it has converged", pauses: []time.Duration{2 * s},

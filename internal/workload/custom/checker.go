@@ -71,7 +71,7 @@ func clientView(h []harness.Op) (view []harness.Op) {
 	view = slices.Grow(view, len(h))
 	for _, op := range h {
 		if op.F == harness.ReplicaRead {
-			op.F, op.Action = cmp.Or(op.Action, harness.Get), ""
+			op.F, op.Action, op.Element = cmp.Or(op.Action, harness.Get), "", ""
 		} else if op.Process < 0 {
 			continue
 		}

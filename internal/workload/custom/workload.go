@@ -101,7 +101,7 @@ func (t *convergenceTracker) unconvergedKeys(ctx context.Context, h []harness.Op
 
 	state, left := map[string]string{}, map[string]bool{}
 	for _, op := range h {
-		if first || op.F == harness.ReplicaRead {
+		if first || op.F == harness.ReplicaRead && op.Index > t.history[len(t.history)-1].Index {
 			t.history = append(t.history, op)
 		}
 		if op.F != harness.ReplicaRead || op.Kind == harness.Invoke {

@@ -1,0 +1,160 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"time"
+
+	"cartwheel/harness/checker/story"
+	"cartwheel/internal/ctxtime"
+)
+
+// A store may answer each read from other replicas, so the nodes can agree once by chance. A key
+// has therefore converged only if repeated reads keep agreeing. These constants count the reads of
+// a key through all nodes together.
+const (
+	// agreeingReadsAtFirst is enough for a key whose reads have never disagreed.
+	agreeingReadsAtFirst = 6
+	// Any other key needs between agreeingReadsMin and agreeingReadsMax. Such keys are tested as a
+	// group, which needs agreeingReadsPerGroup: if one key disagrees, the count begins again for
+	// the others. So many keys need few reads each, and a rarely wrong key does not pass by luck.
+	agreeingReadsMin, agreeingReadsMax = 12, 96
+	agreeingReadsPerGroup              = 200
+)
+
+const (
+	// agreementTimeMax limits the time over which the agreeing reads of a group are spread.
+	agreementTimeMax = 4 * time.Second
+	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
+	convergenceTrendWaitMin = 5 * time.Second
+)
+
+// A keyFilter returns some of the keys in a new list.
+type keyFilter func(ctx context.Context, keys []string) ([]string, error)
+
+// A convergenceCheck reads something that must converge: values, local copies or listings. Only
+// readRound is required. Without repeat, one agreeing round is enough.
+type convergenceCheck struct {
+	readRound keyFilter // begins a round, and returns the keys with wrong or failed answers
+	repeat    keyFilter // reads the keys once more in the same round, and returns the wrong ones
+	stillWait keyFilter // returns those of the unconverged keys that are worth another round
+}
+
+// rereadUntilConverged reads the keys, and then those that have not converged, until none is left
+// or the deadline has passed. It returns the keys that are left, and whether their number still
+// fell in the last third of the wait.
+func (f *finalReader) rereadUntilConverged(
+	ctx context.Context, deadline time.Duration, keys []string, check convergenceCheck,
+) (left []string, progressing bool, err error) {
+	// first is the time of the first round, and progress that of the last round in which a key
+	// converged.
+	var first, progress time.Duration
+	for round := 1; ; round++ {
+		wrong, err := check.readRound(ctx, keys)
+		now := f.now()
+		if err == nil {
+			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, round > 1)
+		}
+
+		if round == 1 { // the first round may have used up the deadline
+			first = now
+			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
+			deadline = max(deadline, f.now()+least)
+		} else if len(wrong) < len(keys) {
+			progress = now
+		}
+
+		if keys = wrong; err == nil && check.stillWait != nil {
+			keys, err = check.stillWait(ctx, keys)
+		}
+		switch {
+		case err != nil || len(keys) == 0 || ctx.Err() != nil:
+			return keys, false, err
+		case f.hasUnresponsiveNode() || f.hasNodeExitedForGood(ctx):
+			return keys, true, nil
+		case f.allNodesFailPermanently(ctx, first):
+			return keys, false, nil
+		}
+
+		if now >= deadline {
+			progressing = progress > now-(now-first)/3
+			if !progressing || f.opts.Recovery == Reported || now-first >= convergenceTrendWaitMin {
+				return keys, progressing, nil
+			}
+			deadline = now + rereadPause
+		}
+
+		if len(keys) > consecutiveFailuresMax && f.opts.Recovery == Observed {
+			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
+			keys = slices.Concat(keys[consecutiveFailuresMax:], keys[:consecutiveFailuresMax])
+		}
+
+		f.progress.addNote(story.Count(len(keys), "key", "keys") + " not converged yet")
+		f.awaitNextRound(ctx, first, now, deadline)
+	}
+}
+
+// awaitNextRound pauses between two rounds. It takes the times of the first and the last round.
+func (f *finalReader) awaitNextRound(ctx context.Context, first, last, deadline time.Duration) {
+	if f.opts.Recovery == Reported {
+		ctxtime.Sleep(ctx, rereadPause)
+		return
+	}
+
+	// Growing pauses keep the history of a long wait short.
+	pause := max(rereadPause, min((last-first)/4, f.opts.ConvergeLimit/12))
+	if f.sleepUntil(ctx, min(last+pause, deadline), nil) {
+		f.awaitSkippedNodes(ctx, deadline)
+	}
+}
+
+// addUnsteadyKeys repeats the reads of those keys of a round that are not wrong. It returns the
+// wrong keys, together with those whose agreement did not last.
+func (f *finalReader) addUnsteadyKeys(
+	ctx context.Context, repeat keyFilter, keys, wrong []string, disagreedBefore bool,
+) ([]string, error) {
+	if repeat == nil || f.opts.Recovery == Reported { // such reads always reach the same replica
+		return wrong, nil
+	}
+
+	agreeing := withoutKeys(keys, wrong)
+	for passes := 1; len(agreeing) > 0; passes++ {
+		needed, pause := f.passesFor(agreeingReadsAtFirst), time.Duration(0)
+		if disagreedBefore {
+			needed = f.passesFor(agreeingReadsFor(agreeing))
+			pause = min(f.opts.ConvergeLimit/8, agreementTimeMax) / time.Duration(needed-1)
+		}
+		if passes >= needed {
+			break
+		}
+
+		ctxtime.Sleep(ctx, pause)
+		unsteady, err := repeat(ctx, agreeing)
+		if err != nil {
+			return nil, err
+		}
+		if ctx.Err() != nil {
+			f.recordUnreadKeys(len(agreeing))
+			break
+		}
+
+		wrong, agreeing = append(wrong, unsteady...), withoutKeys(agreeing, unsteady)
+		if len(unsteady) > 0 && disagreedBefore {
+			passes = 0
+		}
+	}
+	return wrong, nil
+}
+
+// agreeingReadsFor returns how many reads each key of a group needs. The group must not be empty.
+func agreeingReadsFor(group []string) int {
+	return min(max(agreeingReadsPerGroup/len(group), agreeingReadsMin), agreeingReadsMax)
+}
+
+// passesFor returns how often a key must be read through each node to get a number of reads. That
+// is at least twice.
+func (f *finalReader) passesFor(reads int) int {
+	nodes := max(1, len(f.members()))
+	return max(2, (reads+nodes-1)/nodes)
+}

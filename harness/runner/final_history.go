@@ -1,0 +1,95 @@
+package runner
+
+import (
+	"context"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/property"
+)
+
+// historyOfKeys returns the shared lines and the lines about the keys, without the final reads of
+// earlier rounds.
+func (f *finalReader) historyOfKeys(keys []string) (*batch.History, error) {
+	h, isAboutKeys, err := f.narrowHistory(keys, true)
+	if err != nil {
+		return nil, err
+	}
+	return h.Select(isAboutKeys), nil
+}
+
+// narrowHistory returns a history with at least the lines about the keys, and a predicate for those
+// lines. Without perKey, it allows for operations on several keys.
+func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History, func(*harness.Op) bool, error) {
+	h, err := f.readHistory()
+	if err != nil {
+		return nil, nil, err
+	}
+
+	hasEmptyKey := slices.Contains(keys, "")
+	isWanted := func(key string) bool { return key != "" || hasEmptyKey }
+	if len(keys) < len(f.keys) {
+		wanted := make(map[string]bool, len(keys))
+		for _, key := range keys {
+			wanted[key] = true
+		}
+		isWanted = func(key string) bool { return wanted[key] }
+		if perKey {
+			h = h.OfKeys(wanted)
+		}
+	}
+
+	return h, func(op *harness.Op) bool {
+		if op.F == harness.ReplicaRead {
+			return op.Index >= f.roundFirstLine
+		}
+		about := isWanted(op.Key) || slices.ContainsFunc(op.Keys, isWanted)
+		return about && (op.Process >= 0 || op.Phase == harness.Final && op.Key != "")
+	}, nil
+}
+
+// unconvergedKeys returns the keys that have not converged according to the workload.
+func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
+	w := f.opts.Workload
+	h, isAboutKeys, err := f.narrowHistory(keys, w.UnsettledPerKey)
+	if err != nil {
+		return nil, err
+	}
+
+	needsFaults := w.Terms.Has(harness.PutTTL)
+	keep := func(op *harness.Op) bool {
+		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
+	}
+	selected := h.Map(func(lines []harness.Op) []harness.Op { return harness.Select(lines, keep) })
+	switch {
+	case h.InMemory():
+	case !w.UnsettledPerKey:
+		lines, err := h.Select(keep).All()
+		if err != nil {
+			return nil, err
+		}
+		selected = batch.Of(slices.DeleteFunc(lines, func(op harness.Op) bool { return !keep(&op) }))
+	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
+		ctx = property.WithGetLocalSupport(ctx)
+	}
+
+	unsettled := make(map[string]bool)
+	for lines := range selected.Batches() {
+		if err := catchPanic(func() error {
+			for _, key := range w.Unsettled(ctx, lines) {
+				unsettled[strings.Clone(key)] = true
+			}
+			return nil
+		}); err != nil {
+			f.recordProblem("workload %s: %v", w.Name, err)
+		}
+	}
+	return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
+}
+
+// isFinalCopy reports whether a line shows a node's own copy after the load.
+func isFinalCopy(op harness.Op) bool {
+	return op.F == harness.GetLocal && op.Phase == harness.Final && op.Kind == harness.OK
+}
