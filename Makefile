@@ -244,7 +244,7 @@ bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the
 
 .PHONY: bench-release
 bench-release: build ## compare CPU time and memory with RELEASE (default: the last release)
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),8836202) $(ROUNDS)
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),977197a) $(ROUNDS)
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one
@@ -289,7 +289,7 @@ bench_check = GOMEMLIMIT=3500MiB $(scripts)/bench.sh ./harness/checker TestBench
 
 .PHONY: bench-check
 bench-check: build ## measure the checkers on large histories, and compare with Porcupine and RELEASE
-	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),8836202) $(or $(ROUNDS),1) long
+	@harness/lab/bench/release.sh bin/cartwheel $(or $(RELEASE),977197a) $(or $(ROUNDS),1) long
 	@CARTWHEEL_BENCH_CHECK=large $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=hot $(bench_check)
 	@CARTWHEEL_BENCH_CHECK=causal $(bench_check)
