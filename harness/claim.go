@@ -29,6 +29,9 @@ type ClaimResult struct {
 	// It was not checked because the run's own workload, faults or length do not exercise it, as
 	// with availability in a run without faults. That does not affect the verdict.
 	Unexercised bool `json:"unexercised,omitempty"`
+	// For a form of unusual keys or values: whether it could be written and read back before the
+	// load. Nil for other claims, and if that is not known.
+	FormAccepted *bool `json:"form_accepted,omitempty"`
 }
 
 // Missed reports whether the run should have checked the claim, and has not.

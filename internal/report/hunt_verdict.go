@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/hunt"
 )
@@ -246,9 +247,11 @@ const usedInFailedRun = "it was used, but not all checkers passed"
 func (p huntPage) Claims() []harness.ClaimResult {
 	return slices.DeleteFunc(p.Tally.ClaimResults(), func(c harness.ClaimResult) bool {
 		// A claim keeps the reason of only one run, which may not have had the claim's workload.
-		rest, needsWorkload := strings.CutPrefix(c.Detail, "only --workload ")
-		workload, _, _ := strings.Cut(rest, " ")
-		return c.Detail == usedInFailedRun || needsWorkload && p.Tally.Tried[hunt.WorkloadRowName(workload)].Invalid > 0
+		ranAndFailed := func(r property.Requirement) bool {
+			return r.Claim == c.Name && p.Tally.Tried[hunt.WorkloadRowName(r.Workload)].Invalid > 0
+		}
+		return c.Detail == usedInFailedRun ||
+			c.Unexercised && slices.ContainsFunc(property.WorkloadRequirements(), ranAndFailed)
 	})
 }
 

@@ -93,10 +93,3 @@ func NotExercised(name, why string) harness.ClaimResult {
 	r.Unexercised = true
 	return r
 }
-
-// Why a run has not exercised a form of unusual keys. The error of the probe follows
-// KeyFormRefused.
-const (
-	KeyFormRefused = "the store or its client refuses or changes them: "
-	KeyFormUnused  = "the run had too few keys: raise --keys or --time"
-)

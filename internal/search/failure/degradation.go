@@ -5,7 +5,6 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/report/label"
 )
 
@@ -17,7 +16,7 @@ const (
 	FrequentErrors = "frequent-errors"
 	// UndecidedCheck means that a checker, or the run as a whole, has reached no verdict.
 	UndecidedCheck = "undecided-check"
-	// RefusedKeys means that a form of unusual keys cannot be written and read back.
+	// RefusedKeys means that a form of unusual keys or values cannot be written and read back.
 	RefusedKeys = "refused-keys"
 )
 
@@ -122,18 +121,16 @@ func measureUndecidedChecks(res harness.Result) (all []Measurement) {
 	return append(all, MeasureUndecidedCheck(res, WholeRunCheck, doubts...))
 }
 
-// measureRefusedKeyForms returns a measurement for each form of unusual keys that a run has tried.
+// measureRefusedKeyForms returns a measurement for each form of keys or values that a run has tried.
 func measureRefusedKeyForms(res harness.Result) (all []Measurement) {
 	if !res.Plan.Terms.Traffic.UnusualKeys {
 		return nil
 	}
 
 	for _, c := range res.Claims {
-		refused := strings.HasPrefix(c.Detail, claim.KeyFormRefused)
-		accepted := c.Checker == "" && (c.Outcome == harness.ClaimHeld || c.Detail == claim.KeyFormUnused)
-		if refused || accepted {
+		if c.FormAccepted != nil {
 			explanation := "The run left out " + c.Name + ", because " + c.Detail + "."
-			all = append(all, newBooleanMeasurement(RefusedKeys, c.Name, refused, explanation))
+			all = append(all, newBooleanMeasurement(RefusedKeys, c.Name, !*c.FormAccepted, explanation))
 		}
 	}
 	return all

@@ -3,12 +3,11 @@ package realnodes
 import (
 	"cmp"
 	"fmt"
-	"maps"
 	"slices"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -25,24 +24,6 @@ func (h *Hunt) dropTTLWorkloadIfSlow() {
 	o.Unfit = append(o.Unfit, ttl)
 	o.Skipped = append(o.Skipped, fmt.Sprintf("workload ttl: with its ttl-granularity, a load must "+
 		"last %v for values to expire; test it with --workload ttl --time %[1]v", needs))
-}
-
-// An optionalWorkload needs functions that a client may lack.
-type optionalWorkload struct {
-	functions []string
-	// claimed reports whether the target file states a claim that only this workload checks.
-	claimed func(harness.Terms) bool
-}
-
-var optionalWorkloads = map[string]optionalWorkload{
-	"scan": {[]string{harness.Scan}, func(t harness.Terms) bool { return t.Listings != harness.Listings{} }},
-	"ttl": {[]string{harness.PutTTL}, func(t harness.Terms) bool {
-		isDefault := t.Has(harness.PutTTL) && t.TTLGranularity == time.Second
-		return t.TTLGranularity != 0 && !isDefault
-	}},
-	"fields": {[]string{harness.PutFields, harness.GetFields}, func(t harness.Terms) bool {
-		return t.MergesFields
-	}},
 }
 
 const whyUnsupported = "every call of the client's function for it has failed; " +
@@ -75,19 +56,17 @@ func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
 // each that a claim needs although the client lacks its functions.
 func (h *Hunt) claimsOfSkippedWorkloads(e logEntry, t harness.Terms) (claims []harness.ClaimResult) {
 	dropped := append(without(h.offer.Workloads, h.planner.offer.Workloads), e.Unsupported...)
-	for _, name := range slices.Sorted(maps.Keys(optionalWorkloads)) {
-		w, row := optionalWorkloads[name], hunt.WorkloadRowName(name)
-		lacking := filter(w.functions, func(f string) bool { return !t.Has(f) })
+	for _, r := range property.WorkloadRequirements() {
+		name, row, lack := r.Workload, hunt.WorkloadRowName(r.Workload), r.WhyUncheckable(t)
 		switch {
 		case slices.Contains(dropped, name):
 			// An older client may have a custom function of the same name, which is no defect.
 			missed := claim.NotChecked(row, whyUnsupported)
-			missed.Unexercised = h.planner.earlier.Tried[row] == 0 && !w.claimed(t)
+			missed.Unexercised = h.planner.earlier.Tried[row] == 0 && !r.IsStated(t)
 			claims = append(claims, missed)
-		case len(lacking) > 0 && w.claimed(t) && slices.Contains(h.Workloads, "all") &&
-			!slices.Contains(h.offer.Workloads, name):
+		case lack != "" && slices.Contains(h.Workloads, "all") && !slices.Contains(h.offer.Workloads, name):
 			claims = append(claims, claim.NotChecked(row, "the target file has a claim for it, but "+
-				"the client has no "+lacking[0]+": add that, or remove the claim"))
+				lack+": add that, or remove the claim"))
 		}
 	}
 	return claims

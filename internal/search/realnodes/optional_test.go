@@ -81,8 +81,9 @@ func TestCallsThatFailOnCrashedNodesLeaveNoWorkloadOut(t *testing.T) {
 func TestHuntMissesClaimsWhoseFunctionsTheClientLacks(t *testing.T) {
 	terms := harness.Terms{
 		Listings: harness.Listings{Ordered: true}, TTLGranularity: time.Second, MergesFields: true,
+		AtomicConditions: true,
 	}
-	for workload, want := range map[string]int{"all": 3, "register": 0} {
+	for workload, want := range map[string]int{"all": 4, "register": 0} {
 		h := &Hunt{planner: new(planner)}
 		h.Workloads = []string{workload}
 		if got := h.claimsOfSkippedWorkloads(logEntry{}, terms); len(got) != want {
