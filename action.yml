@@ -8,6 +8,9 @@ inputs:
   budget:
     description: search for this long, such as 1h, with all workloads and faults ("cartwheel hunt")
     default: ""
+  deadline:
+    description: with a budget, have the verdict written after this time; keep it below the job's timeout
+    default: ""
   baseline:
     description: >-
       with a budget, fail only for a regression against this build: "last-good" for a nightly job,
@@ -87,6 +90,7 @@ runs:
         ARGUMENTS: ${{ inputs.arguments }}
         BASELINE: ${{ inputs.baseline }}
         BUDGET: ${{ inputs.budget }}
+        DEADLINE: ${{ inputs.deadline }}
         SERVICE: ${{ inputs.service }}
         START: ${{ inputs.start }}
         STATE: ${{ runner.temp }}/cartwheel-state-${{ inputs.artifact }}/state.json
@@ -124,6 +128,7 @@ runs:
         else
           # each run of the workflow tries new seeds
           arguments=(--first "${GITHUB_RUN_NUMBER}00000" --budget "$BUDGET" "${arguments[@]}")
+          if [ -n "${DEADLINE:-}" ]; then arguments=(--deadline "$DEADLINE" "${arguments[@]}"); fi
           exec cartwheel hunt "${nodes[@]}" --folder results --state "$STATE" \
             --junit results/junit.xml --summary "$GITHUB_STEP_SUMMARY" "${arguments[@]}"
         fi

@@ -17,8 +17,8 @@ type Result struct {
 	Logged   []LoggedEvent `json:"logged,omitempty"`
 	Missing  []string      `json:"missing,omitempty"` // required events that did not happen
 	Claims   []ClaimResult `json:"claims,omitempty"`  // empty in runs of earlier releases
-	// the verdict is unknown only because required events are missing, claims were not checked, or
-	// faults had nothing to affect
+	// the verdict is unknown only because required events are missing, claims were not checked,
+	// faults had nothing to affect, or the load was ended early
 	Thin    bool          `json:"thin,omitempty"`
 	Stats   Stats         `json:"stats"`
 	Latency Latency       `json:"latency,omitzero"`
@@ -28,6 +28,9 @@ type Result struct {
 	// of a run with an invalid or undecided checker: what else would make it unknown, apart from
 	// what Thin stands for
 	Doubts []string `json:"doubts,omitempty"`
+	// Every reason why the run cannot be valid, apart from violations; the likeliest cause is first.
+	// Verdict, Reasons, Thin and Doubts derive from this list and from the findings.
+	AllDoubts []Doubt `json:"all_doubts,omitempty"`
 	// functions, such as cas, that clients called without any success; the verdict does not cover them
 	NeverSucceeded []string `json:"never_succeeded,omitempty"`
 	// no node returned a value that was written through another, so the set-up may be wrong

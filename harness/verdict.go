@@ -47,6 +47,8 @@ type Finding struct {
 	Verdict Verdict `json:"verdict"`
 	// one sentence, also if valid: what was checked, and how much
 	Summary string `json:"summary"`
+	// why the verdict is unknown; optional
+	Doubt DoubtKind `json:"doubt,omitempty"`
 	// A valid finding has passed unless it had nothing to check, or found a violation of something
 	// that the store does not guarantee.
 	Unchecked   bool `json:"unchecked,omitempty"`

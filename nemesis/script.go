@@ -13,6 +13,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"cartwheel/harness"
@@ -229,6 +230,7 @@ func (s scriptCall) runProgram(ctx context.Context, action string) (status int, 
 	}
 
 	cmd.Dir, cmd.Stdout, cmd.Stderr = s.Dir, log, log
+	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true} // so that Ctrl-C does not leave a fault half done
 	cmd.Env = append(cmd.Environ(), s.environment()...)
 	err = cmd.Run()
 	switch {

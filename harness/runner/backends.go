@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
 )
@@ -38,7 +39,7 @@ func (r *finalPhase) findNonServingBackends(ctx context.Context) map[harness.Nod
 			}
 			if report.Exited || r.isPastSettleTime() || !ctxtime.Sleep(ctx, rereadPause) {
 				reason, _, _ := strings.Cut(report.Error, "\n")
-				r.recordProblem("%s did not serve other nodes at the end of the run: %s", n, reason)
+				r.recordProblem(doubt.NotServing, "%s did not serve other nodes at the end of the run: %s", n, reason)
 				return report
 			}
 		}

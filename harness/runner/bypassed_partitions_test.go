@@ -6,6 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 )
 
 func TestPartitionsMustDropPackets(t *testing.T) {
@@ -48,8 +49,11 @@ func TestFailedCleanUpIsTheFirstReason(t *testing.T) {
 	for verdict, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
-		res := withRunProblem(harness.Result{Verdict: verdict, Reasons: []string{"checked"}}, why)
-		if res.Verdict != want || res.Reasons[0] != why || verdict == harness.Invalid && res.Reasons[1] != "checked" {
+		a := assessment{Result: harness.Result{Findings: []harness.Finding{{Verdict: verdict, Summary: "checked"}}}}
+		a.addTrouble(doubt.NotCleanedUp, why)
+		res := a.decide()
+		if res.Verdict != want || res.Reasons[0] != why ||
+			verdict == harness.Invalid && !strings.HasSuffix(res.Reasons[1], "checked") {
 			t.Errorf("%s: got %s, %q; want %s, %q", verdict, res.Verdict, res.Reasons, want, why)
 		}
 	}

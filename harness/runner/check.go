@@ -1,7 +1,6 @@
 package runner
 
 import (
-	"bytes"
 	"cmp"
 	"context"
 	"encoding/json"
@@ -10,12 +9,11 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
-	"slices"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/checker/doubt"
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
@@ -23,9 +21,6 @@ import (
 func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, error) {
 	o = o.withDefaults()
 	budget := o.CheckBudget
-	if ctx.Err() != nil {
-		budget = min(budget, 10*time.Second)
-	}
 	checking, release := withGracePeriod(ctx)
 	defer release()
 
@@ -39,30 +34,31 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 		checking = batch.WithProgressFunc(checking, show)
 	}
 
-	res := checkRun(checking, rec.Plan, o.Workload, h, budget)
-	res.Started, res.Dir = rec.Started, rec.Dir
+	a := assessRun(checking, rec.Plan, o.Workload, h, budget)
+	a.Started, a.Dir = rec.Started, rec.Dir
+	a.keepAnnounced(rec.announced.all(), h)
 	if rec.Trouble != nil {
-		res = withRunProblem(res, rec.Trouble.Error())
+		a.addTrouble(troubleKind(ctx, rec.Trouble, h), rec.Trouble.Error())
 	}
+
+	res := a.decide()
 	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
 		o.Series.rememberWrites(rec.Plan, o.Workload, h)
 	}
+
 	var stopErr error
 	if rec.saveDataAndStop != nil {
+		_ = saveVerdict(res) // in case the process is killed meanwhile; it is saved again below
 		if stopErr = rec.saveDataAndStop(ctx, res); stopErr != nil {
-			res = withRunProblem(res, stopErr.Error())
+			a.addTrouble(troubleKind(ctx, stopErr, h), stopErr.Error())
+			res = a.decide()
 		}
 	}
 	if rec.Dir == "" {
 		return res, stopErr
 	}
-	var junit bytes.Buffer
-	errs := []error{
-		stopErr,
-		saveJSON(filepath.Join(rec.Dir, verdictFile), res),
-		JUnit(&junit, res),
-		saveFile(filepath.Join(rec.Dir, junitFile), junit.Bytes()),
-	}
+
+	errs := []error{stopErr, saveVerdict(res)}
 	if rec.Attach != nil {
 		errs = append(errs, catchPanic(func() error { return rec.Attach(res, rec.History) }))
 	}
@@ -98,14 +94,14 @@ func writeReports(ctx context.Context, o Options, res harness.Result, h *batch.H
 func Check(
 	ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op, budget time.Duration,
 ) harness.Result {
-	return checkRun(ctx, p, w, batch.Of(h), budget)
+	return assessRun(ctx, p, w, batch.Of(h), budget).decide()
 }
 
-// checkRun is [Check] for a history that need not be in memory.
-func checkRun(
+// assessRun checks the history of a whole run.
+func assessRun(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
-) harness.Result {
-	return checkHistory(ctx, p, w, h, h.Validate(true), budget, true)
+) *assessment {
+	return assessHistory(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
 // CheckModel checks a history from any source with the given checkers. It needs no plan: the only
@@ -125,7 +121,7 @@ func CheckModelBatches(
 	p.Suite, p.Workload = name, name
 	// faults are shown in the report, but need no verification
 	p.Nemesis, p.Schedule = "none", []harness.Fault{}
-	return checkHistory(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false)
+	return assessHistory(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false).decide()
 }
 
 // CheckDir checks a stored run again, given its folder or a history file. find returns the workload
@@ -177,13 +173,13 @@ func CheckDirBatches(
 		return harness.Result{}, h, fmt.Errorf("find workload: %w", err)
 	}
 
-	res := checkHistory(ctx, stored.Plan, w, h, h.Validate(true), budget, isWholeRun)
-	res.Started, res.Dir = stored.Started, dir
+	a := assessHistory(ctx, stored.Plan, w, h, h.Validate(true), budget, isWholeRun)
+	a.Started, a.Dir = stored.Started, dir
 	if stored.Trouble != "" { // the history does not record this
-		res = withRunProblem(res, stored.Trouble)
+		a.addTrouble(doubt.Of(stored)[0].Kind, stored.Trouble)
 	}
-	res.Reasons = append(res.Reasons, notes...)
-	return res, h, nil
+	a.remarks = append(a.remarks, notes...)
+	return a.decide(), h, nil
 }
 
 // ErrStored marks a stored run that cannot be read.
@@ -201,80 +197,4 @@ func Stored(dir string) (harness.Result, error) {
 	}
 	res.Dir = dir
 	return res, nil
-}
-
-func checkHistory(
-	ctx context.Context,
-	p harness.Plan,
-	w harness.Workload,
-	h *batch.History,
-	malformedErr error,
-	budget time.Duration,
-	isWholeRun bool,
-) harness.Result {
-	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
-	outline := h.Outline()
-	res := harness.Result{
-		Plan:           p,
-		Stats:          countCompletions(h),
-		Latency:        latencyPercentiles(h),
-		Phases:         phaseRecords(outline),
-		Faults:         faultRecords(h),
-		Events:         []harness.EventRecord{},
-		Findings:       []harness.Finding{},
-		Logged:         crash.LoggedEvents(outline),
-		NeverSucceeded: functionSuccessesOf(outline).neverSucceeded(),
-	}
-	if isWholeRun && len(w.Checkers) > 0 {
-		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, outline), outline), outline)
-	}
-	var doubts []string
-	if malformedErr != nil {
-		// Checkers would report nonsense for a malformed history.
-		doubts = append(doubts, fmt.Sprintf("the history is malformed: %v", malformedErr))
-	} else {
-		res.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
-		res.Findings = separateClockCollisions(ctx, res, w.Checkers, h, budget)
-		addLikelyTriggers(res, h.Excerpt(res.Findings...))
-		res.Claims = collectClaims(res, h)
-	}
-	if len(w.Checkers) == 0 {
-		doubts = append(doubts, "nothing was checked")
-	}
-	if isWholeRun {
-		doubts = append(doubts, incompleteRunDoubts(outline)...)
-	}
-	doubts = append(doubts, noSuccessDoubts(res.Stats)...)
-	doubts = append(doubts, unverifiedFaultDoubts(p, res.Faults)...)
-	doubts = append(doubts, bypassedPartitionDoubts(res)...)
-	mixed, unmixed := mixedVersionCoverage(p, res.Faults, h)
-	unwritten, untested := powerLossCoverageGaps(res.Faults)
-	if blamesPowerLoss(res) {
-		unwritten = nil
-	}
-	unaimed := append(unreachedPointDoubts(res.Faults), unwritten...)
-	doubts = slices.Concat(doubts, unmixed, unaimed)
-	var eventDoubts []string
-	res.Events, res.Missing, eventDoubts = countRequiredEvents(p, w.Events, h)
-	unchecked := uncheckedClaimDoubts(res)
-	doubts = slices.Concat(doubts, eventDoubts, unchecked)
-	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
-		res.Findings, res.Claims, res.Missing = []harness.Finding{}, nil, nil
-		res.Verdict, res.Reasons = harness.Unknown, []string{"the history was not checked: " + err.Error()}
-		return res
-	}
-
-	ofCheckers, _ := decideVerdict(res, nil)
-	res.Verdict, res.Reasons = decideVerdict(res, doubts)
-	addRoleFaultCoverage(&res)
-	addRefusingNodesReason(&res, outline)
-	res.Reasons = slices.Concat(refusedWriteReasons(res, h), res.Reasons, mixed, untested, lowRateRemarks(res))
-	addUnconnectedReason(&res, h)
-	thin := len(doubts) ==
-		len(res.Missing)+countFaultsWithoutTarget(res.Faults)+len(unmixed)+len(unaimed)+len(unchecked)
-	res.Thin = ofCheckers == harness.Valid && len(doubts) > 0 && thin
-	if ofCheckers != harness.Valid && !thin {
-		res.Doubts = doubts
-	}
-	return res
 }

@@ -5,6 +5,8 @@ import (
 	"errors"
 	"slices"
 	"time"
+
+	"cartwheel/internal/checker/doubt"
 )
 
 // A client program may take longer to start than an operation may take, and is started again after
@@ -32,7 +34,8 @@ func (w *worker) startClient(ctx context.Context) {
 	defer cancel()
 	w.startErr = w.openClient(limited)
 	if errors.Is(w.startErr, context.DeadlineExceeded) && ctx.Err() == nil {
-		w.run.recordProblem("a client program did not start within %v: raise --startup", w.run.clientStartTimeout())
+		w.run.recordProblem(doubt.Other,
+			"a client program did not start within %v: raise --startup", w.run.clientStartTimeout())
 	}
 }
 

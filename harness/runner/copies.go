@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 )
@@ -79,7 +80,7 @@ func (c *localCopyReader) send(op harness.Op) harness.Op {
 	if !direct {
 		out := c.execute(op)
 		if out.problem != "" {
-			c.run.recordProblem("%s", out.problem)
+			c.run.recordProblem(doubt.Other, "%s", out.problem)
 		}
 		return out.op
 	}
@@ -200,8 +201,7 @@ func (f *finalReader) readCopiesOf(
 // withCopiesChecker adds the check of local copies, if the run has sampled them or a claim needs
 // that.
 func withCopiesChecker(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
-	r := p.Terms.Replication
-	claimed := p.ThirdParty() && (r.N > 0 || r.W > 0 || r.Converges)
+	claimed := p.ThirdParty() && property.ReplicationRequirement.IsStated(p.Terms)
 	if !claimed && !w.CrashReads && !property.HasCopySamples(h) {
 		return w.Checkers
 	}

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/ctxtime"
 )
@@ -74,7 +75,7 @@ func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.Replic
 	// Ask the current run's reader for the nodes, because it knows of membership changes.
 	nodes, err := current.Replicas(ctx, r.opts.Cluster, "")
 	if err != nil {
-		r.recordProblem("the nodes that hold the keys of earlier runs are not known: %v", err)
+		r.recordProblem(doubt.Other, "the nodes that hold the keys of earlier runs are not known: %v", err)
 		return
 	}
 

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/ctxtime"
 )
@@ -134,7 +135,7 @@ func (w *evictionWatch) recordAndAwaitRecovery(
 	if !replaced() || errors.Is(ctx.Err(), context.Canceled) {
 		e.Problems = []string{"the pod of " + string(n) + " was evicted or deleted from outside " +
 			"the run, and did not return in time"}
-		w.recordProblem("%s", e.Problems[0])
+		w.recordProblem(doubt.NotServing, "%s", e.Problems[0])
 		appendLine(Heal, harness.Info, &e)
 		return
 	}

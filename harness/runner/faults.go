@@ -59,6 +59,10 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		}
 	}
 
+	if r.recoveries.loadEndedAt.Load() != nil {
+		return
+	}
+
 	r.recoveries.activeFaults.Add(1)
 	undone := sync.OnceFunc(func() { r.recoveries.activeFaults.Add(-1) })
 	defer undone()
@@ -152,14 +156,20 @@ func (r *loadPhase) hasReachedOpsLimit() bool {
 
 // recordActualSchedule makes the plan say what has happened, for replays: it removes the skipped
 // faults, and names the points that were reached.
-func (r *loadPhase) recordActualSchedule() error {
+func (r *loadPhase) recordActualSchedule(ctx context.Context) error {
+	endedEarly := r.recoveries.loadEndedAt.Load() != nil || ctx.Err() != nil
+	begun := make(map[string]bool)
+	for _, line := range r.faultLines.all() {
+		begun[line.Fault.ID] = true
+	}
+
 	var faults []harness.Fault
 	changed := false
 	for _, f := range r.recording.Plan.Schedule {
 		if point, ok := r.reachedPoints.Load(f.ID); ok {
 			f.Point, changed = point.(*harness.Point), true
 		}
-		if g := r.recoveries.forFault(f); g != nil && g.skipped {
+		if g := r.recoveries.forFault(f); g != nil && g.skipped || endedEarly && !begun[f.ID] {
 			changed = true
 		} else {
 			faults = append(faults, f)

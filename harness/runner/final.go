@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -72,6 +73,11 @@ func (r *finalPhase) readFinalState(ctx context.Context) error {
 
 	reports := r.findNonServingBackends(ctx)
 	maps.Copy(reports, r.findNonServingMembers(ctx))
+	if ctx.Err() != nil { // requests that were cancelled say nothing about the nodes
+		clear(reports)
+		r.recordProblem(doubt.Unfinished, "the run was interrupted before it had seen all nodes serve again")
+	}
+
 	r.saveLogsAndRecordCrashes(ctx, harness.Final)
 	r.recordReportsWithDumps(ctx, reports)
 	end.Kind = harness.OK
@@ -79,7 +85,10 @@ func (r *finalPhase) readFinalState(ctx context.Context) error {
 
 	r.mu.Lock()
 	if len(r.problems) > 0 {
-		end.Kind, end.Error = harness.Info, strings.Join(r.problems, "; ")
+		end.Kind, end.Error = harness.Info, strings.Join(r.problems.Texts(), "; ")
+	}
+	for _, problem := range r.problems {
+		end.Flaws = append(end.Flaws, harness.Flaw{Kind: string(problem.Kind), Count: 1, What: problem.Text})
 	}
 	r.mu.Unlock()
 

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/property"
 )
 
@@ -83,7 +84,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 			}
 			return nil
 		}); err != nil {
-			f.recordProblem("workload %s: %v", w.Name, err)
+			f.recordProblem(doubt.Other, "workload %s: %v", w.Name, err)
 		}
 	}
 	return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()

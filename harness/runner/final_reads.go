@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 )
@@ -118,15 +119,15 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		return nil, err
 	}
 
-	what := fmt.Sprintf("keys were still converging after %v, with %d left: "+
-		"raise --settle to wait longer", (r.now() - r.loadEnd).Round(time.Second), left)
+	kind, what := doubt.StillConverging, fmt.Sprintf("keys were still converging after %v, with %d left: "+
+		"raise --settle to wait longer", (r.now()-r.loadEnd).Round(time.Second), left)
 	if r.recoveries.givenUp.Load() {
-		what = "the run did not wait for keys to converge, because a node does not run"
+		kind, what = doubt.NotServing, "the run did not wait for keys to converge, because a node does not run"
 	} else if r.hasUnresponsiveNode() {
-		what = "keys could not converge, because a node does not answer"
+		kind, what = doubt.NotServing, "keys could not converge, because a node does not answer"
 	}
 
-	r.recordProblem("%s", what)
+	r.recordProblem(kind, "%s", what)
 	return []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: what}}, err
 }
 
@@ -154,7 +155,8 @@ func (f *finalReader) awaitValuesConverged(
 }
 
 func (f *finalReader) recordUnreadKeys(count int) {
-	f.recordProblem("%d keys were not read on their replicas within %v", count, f.finalReadsTimeLimit())
+	f.recordProblem(doubt.NotServing,
+		"%d keys were not read on their replicas within %v", count, f.finalReadsTimeLimit())
 }
 
 // readRound reads keys on all their replicas, and returns those that have not converged.
@@ -249,7 +251,7 @@ func (f *finalReader) withoutHopelessKeys(ctx context.Context, keys []string) ([
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
 // the replicas are equal, or the store has reported quiescence.
 func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
-	distinctAnswers := 0
+	distinctAnswers, failed := 0, false
 	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
 		op, err := f.readReplica(ctx, n, key)
 		if err != nil {
@@ -259,12 +261,16 @@ func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (r
 			continue
 		}
 		if op.Kind != harness.OK {
-			f.answers.failedKeys[key] = true
+			failed = true
 		} else if f.answers.add(key, op.CopyState()) {
 			distinctAnswers++
 		}
 	}
-	return !f.answers.failedKeys[key] && (distinctAnswers <= 1 || f.quiescent), nil
+
+	if distinctAnswers == 0 {
+		f.answers.failedKeys[key] = true
+	}
+	return !failed && (distinctAnswers <= 1 || f.quiescent), nil
 }
 
 // replicasOf returns the nodes through which a key is read. If they are not known, it records that
@@ -279,7 +285,7 @@ func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harne
 		}
 		return err
 	}); err != nil {
-		f.recordProblem("replicas of key %q are not known: %v", key, err)
+		f.recordProblem(doubt.Other, "replicas of key %q are not known: %v", key, err)
 		return nil
 	}
 	return nodes
@@ -379,7 +385,7 @@ func (f *finalReader) invoke(ctx context.Context, n harness.NodeID, op harness.O
 	op.Node = n
 	out := w.execute(op)
 	if out.problem != "" {
-		f.recordProblem("%s", out.problem)
+		f.recordProblem(doubt.Other, "%s", out.problem)
 	}
 	if out.op.Kind != harness.OK {
 		w.closeClient()

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"sync"
@@ -13,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/counterexample"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 )
 
@@ -145,11 +147,14 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 		}); err != nil {
 			f = unknown(fmt.Sprintf("the checker failed: %v", err))
 		}
+		if ctx.Err() != nil {
+			f = doubt.IfUnknown(f, doubt.CheckLimit)
+		}
 		result <- f
 	})
 
-	late := time.NewTimer(budget + budget/4 + time.Second)
-	defer late.Stop()
+	late, release := withGracePeriod(ctx)
+	defer release()
 
 	select {
 	case f := <-result:
@@ -157,7 +162,11 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 			f.Checker = c.Name()
 		}
 		return f
-	case <-late.C:
-		return unknown(fmt.Sprintf("the checker did not return within its budget of %v", budget))
+	case <-late.Done():
+		f := unknown(fmt.Sprintf("the checker did not return within its budget of %v", budget))
+		if !errors.Is(ctx.Err(), context.DeadlineExceeded) {
+			f.Summary = "the check was cut short: " + context.Cause(ctx).Error()
+		}
+		return doubt.IfUnknown(f, doubt.CheckLimit)
 	}
 }

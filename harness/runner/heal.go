@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 	retry "cartwheel/internal/fault/restart"
 )
@@ -50,7 +51,7 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 func (r *runState) endEarly(reason string) {
 	if !r.recoveries.givenUp.Swap(true) {
 		r.progress.addNote("the run ends early, because " + reason)
-		r.recordProblem("the run ended early, because %s", reason)
+		r.recordProblem(doubt.NotServing, "the run ended early, because %s", reason)
 	}
 }
 

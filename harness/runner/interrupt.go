@@ -6,11 +6,12 @@ import (
 	"time"
 
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/interrupt"
 )
 
 // How long a run may go on collecting logs, or checking, after it was cancelled.
 const (
-	// graceAfterInterrupt applies to Ctrl-C, because the user is waiting.
+	// graceAfterInterrupt applies to signals and deadlines, because time is short.
 	graceAfterInterrupt = 2 * time.Second
 	// graceAfterEarlyEnd applies if the caller has given a cause, such as a hunt that has seen a
 	// failure. Such a caller still needs the verdict.
@@ -22,7 +23,7 @@ func withGracePeriod(ctx context.Context) (context.Context, context.CancelFunc) 
 	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		grace := graceAfterEarlyEnd
-		if errors.Is(context.Cause(ctx), context.Canceled) {
+		if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) || errors.Is(cause, interrupt.ErrDeadline) {
 			grace = graceAfterInterrupt
 		}
 		ctxtime.Sleep(later, grace)

@@ -7,8 +7,11 @@ import (
 	"io"
 	"sync"
 	"sync/atomic"
+	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/interrupt"
 )
 
 // A loadPhase is a run under its load and its faults.
@@ -21,6 +24,9 @@ type loadPhase struct {
 	latestKey     string       // key of the latest operation; guarded by mu
 	sampler       copySampler
 	rereads       rereadState
+
+	faultsOver chan struct{} // closed when active faults must be healed, and no further one may begin
+	endFaults  func()        // closes faultsOver; may be called again
 }
 
 // A loadSummary is what the end of a run needs to know of its load. Only one goroutine writes it.
@@ -33,7 +39,8 @@ type loadSummary struct {
 
 // runLoadPhase runs the load, and meanwhile checks the history and restarts crashed nodes.
 func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
-	r := &loadPhase{runState: shared}
+	r := &loadPhase{runState: shared, faultsOver: make(chan struct{})}
+	r.endFaults = sync.OnceFunc(func() { close(r.faultsOver) })
 	r.lastReadTimedOut = make(map[harness.NodeID]int)
 	r.resetEpoch()
 	stopChecking := r.startPreviewChecks(ctx)
@@ -87,27 +94,58 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	defer r.endLoadOnTotalOutage(ctx)()
 
 	r.progress.enterPhase(harness.Load, r.opts.Time, "load began")
-	over := make(chan struct{})
+	stopFollowing := r.endLoadOnRequest(ctx)
 	stopSampling := r.startCopySampling(ctx)
 	var faults sync.WaitGroup
 	for i, f := range r.recording.Plan.Schedule {
-		faults.Go(func() { r.runFault(ctx, i, f, over) })
+		faults.Go(func() { r.runFault(ctx, i, f, r.faultsOver) })
 	}
 
 	err := s.runOperations(ctx)
-	close(over)
+	stopFollowing()
+	r.endFaults()
 	faults.Wait()
 	stopSampling()
 	s.awaitWorkers()
 	r.keys = s.usedKeys.list()
 
-	err = errors.Join(err, r.recordActualSchedule())
+	err = errors.Join(err, r.recordActualSchedule(ctx))
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := catchPanic(c.Close); err != nil {
-			r.recordProblem("%v", err)
+			r.recordProblem(doubt.Other, "%v", err)
 		}
 	}
 	return err
+}
+
+// endLoadOnRequest ends the load if the caller of the run asks for that before stop is called, see
+// package interrupt. A simulation cannot wait for anything outside of its virtual time.
+func (r *loadPhase) endLoadOnRequest(ctx context.Context) (stop func() bool) {
+	load := ctx
+	if !harness.Simulated(r.recording.Plan.World) {
+		load = interrupt.BeginLoad(ctx)
+	}
+
+	return context.AfterFunc(load, func() {
+		if ctx.Err() == nil { // or else the whole run is being stopped
+			r.endLoadEarly(doubt.LoadEndedEarly, context.Cause(load).Error())
+		}
+	})
+}
+
+// endLoadEarly heals the active faults and skips the others. The rest of the run goes on as usual.
+func (r *loadPhase) endLoadEarly(kind harness.DoubtKind, cause string) {
+	now := r.now()
+	if !r.recoveries.loadEndedAt.CompareAndSwap(nil, &now) {
+		return
+	}
+
+	delay, _ := r.recoveries.scheduleDelay()
+	reason := fmt.Sprintf("the load ended after %v of %v, because %s",
+		now.Round(time.Second), max(now, r.opts.Time+delay).Round(time.Second), cause)
+	r.progress.addNote(reason)
+	r.recordProblem(kind, "%s", reason)
+	r.endFaults()
 }
 
 func (r *loadPhase) workloadSetup() harness.Setup {

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
 )
 
@@ -81,7 +82,7 @@ func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.P
 
 	lines := m.Finish(ctx, dir, *r.epoch.Load(), spares)
 	if graceful.Err() != nil {
-		r.recordProblem("the run was interrupted before all logs were searched for crashes")
+		r.recordProblem(doubt.Unfinished, "the run was interrupted before all logs were searched for crashes")
 	}
 	if r.journal.Len() == 0 {
 		return // the store has never served, and the run's error says why

@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/ctxtime"
 )
@@ -42,8 +43,8 @@ func (r *loadPhase) endLoadOnTotalOutage(ctx context.Context) (stop func()) {
 			}
 
 			if lasted > limit {
-				r.recordProblem("the load ended early, because no node served a request for %v without "+
-					"a fault", limit)
+				r.recordProblem(doubt.NotServing,
+					"the load ended early, because no node served a request for %v without a fault", limit)
 				r.progress.addNote("the load ends early, because no node serves")
 				s.outage.Store(true)
 				return

@@ -1,10 +1,11 @@
 package runner
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
-	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
@@ -37,6 +38,7 @@ const (
 type previewState struct {
 	lines          int             // how many lines have been checked
 	announcedKinds map[string]bool // the kinds of violations that were announced
+	hasReport      bool            // a preliminary report has been written
 }
 
 // startPreviewChecks checks the history now and then while it grows, until stop is called.
@@ -78,15 +80,19 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	limit := r.opts.PreviewEvery * time.Duration(1+h.Len()/linesPerPreviewLimit)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
-	res := r.provisionalResult()
+
 	var certain []harness.Anomaly
 	kinds := slices.Collect(maps.Keys(state.announcedKinds))
 	for _, f := range findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
+		before := len(certain)
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
 			if cause.IsImmediateViolation(a.Kind) {
 				certain = append(certain, a)
 			}
+		}
+		if h.Err() == nil {
+			r.recording.announced.add(f, slices.Clone(certain[before:]))
 		}
 	}
 	if err := h.Err(); err != nil {
@@ -99,6 +105,8 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	if watched {
 		r.announceFirstCrashes(ctx, exits, h.Outline())
 	}
+
+	res := r.provisionalResult()
 	slices.Sort(kinds)
 	switch {
 	case len(certain)+len(state.announcedKinds) > 0:
@@ -113,7 +121,13 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	res.SoFar += story.With("; checked only after the load, to save memory: ", joinFirstNames(skipped))
 
 	r.progress.update(func() { r.progress.previewSummary = res.SoFar })
-	err = saveJSON(filepath.Join(r.recording.Dir, verdictFile), res)
+	err = saveVerdict(res)
+	if report := batch.RunOptionsFrom(ctx).Report; report != nil && res.Verdict == harness.Invalid && !state.hasReport {
+		// A CI service may kill the process long before the run has ended.
+		state.hasReport = true
+		err = errors.Join(err, catchPanic(func() error { return report(res.Dir, withHistorySummary(res, h), h) }))
+	}
+
 	for _, a := range certain {
 		if !state.announcedKinds[a.Kind] && !r.recording.Plan.MustFind() {
 			r.announceViolation(a)
@@ -153,21 +167,23 @@ func (r *loadPhase) announceFirstCrashes(ctx context.Context, exits monitor.Snap
 		return true
 	}
 	found := unexplainedCrashes(ctx, exits, h)
-	if len(found) > 0 && !r.crashed.Swap(true) {
-		for _, a := range found {
+	if len(found.Anomalies) > 0 && !r.crashed.Swap(true) {
+		for i, a := range found.Anomalies {
 			r.announceViolation(a)
+			found.Anomalies[i].Ops = nil // the history does not have these lines yet
 		}
+		r.recording.announced.add(found, found.Anomalies)
 	}
 	return r.crashed.Load()
 }
 
 // unexplainedCrashes returns the crashes and exits that no fault of a partial history explains. It
 // reads the logs only after such an exit.
-func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) []harness.Anomaly {
+func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) harness.Finding {
 	for _, w := range timeline.Attempts(h) {
 		if w.From == 0 && w.Healed == timeline.Forever {
 			// This fault is still being injected, so its nodes may not be known yet.
-			return nil
+			return harness.Finding{}
 		}
 	}
 
@@ -175,14 +191,15 @@ func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness
 	for _, logs := range []bool{false, true} {
 		f = crash.Checker().Check(ctx, concatAndRenumber(h, exits.Lines(ctx, logs)))
 		if f.Verdict != harness.Invalid || ctx.Err() != nil {
-			return nil
+			return harness.Finding{}
 		}
 	}
 
 	// An exit during a fault may still be excused, if the node comes back.
-	return slices.DeleteFunc(f.Anomalies, func(a harness.Anomaly) bool {
+	f.Anomalies = slices.DeleteFunc(f.Anomalies, func(a harness.Anomaly) bool {
 		return a.Kind == crash.UnexplainedExit && len(a.Faults) > 0
 	})
+	return f
 }
 
 // concatAndRenumber concatenates lists of lines into one history, and renumbers the lines.
@@ -211,6 +228,7 @@ func findProvisionalViolations(
 		// A checker that panics does so again at the end, where it is reported.
 		_ = catchPanic(func() error { f = batch.Check(ctx, c, h); return nil })
 		if f.Verdict == harness.Invalid {
+			f.Checker = cmp.Or(f.Checker, c.Name())
 			invalid = append(invalid, f)
 		}
 	}

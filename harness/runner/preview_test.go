@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"path/filepath"
 	"slices"
 	"testing"
 	"testing/synctest"
@@ -131,4 +132,35 @@ func TestCrashIsAnnouncedDuringTheLoadUnlessItIsExcused(t *testing.T) {
 			}
 		})
 	}
+}
+
+func TestAnnouncedViolationStandsIfTheLastCheckDoesNotFinish(t *testing.T) {
+	slowAtTheEnd := checkerFunc(func(ctx context.Context, h []harness.Op) harness.Finding {
+		if h[len(h)-1].Time > 6*time.Second {
+			<-ctx.Done()
+			return harness.Finding{Verdict: harness.Unknown}
+		}
+		return harness.Finding{Verdict: harness.Invalid, Anomalies: []harness.Anomaly{
+			{Kind: "lost-write"}, {Kind: "phantom", Story: []string{"Nobody wrote it."}},
+		}}
+	})
+	synctest.Test(t, func(t *testing.T) {
+		o := newFixture(storeBugs{}, 7).options
+		o.Workload, o.Nemesis, o.Dir = blindWriteWorkload(slowAtTheEnd), nil, t.TempDir()
+		o.Time, o.PreviewEvery = time.Hour, 5*time.Second
+
+		ctx, stop := context.WithCancel(t.Context())
+		var beforeStop harness.Result
+		time.AfterFunc(8*time.Second, func() {
+			beforeStop, _ = runner.Stored(filepath.Join(o.Dir, "latest"))
+			stop()
+		})
+
+		final, _ := runner.Run(ctx, o)
+		for _, res := range []harness.Result{beforeStop, final} {
+			if res.Verdict != harness.Invalid || len(res.Findings[len(res.Findings)-1].Anomalies) != 1 {
+				t.Errorf("got %s with %+v, want invalid with only the phantom", res.Verdict, res.Findings)
+			}
+		}
+	})
 }

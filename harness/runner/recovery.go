@@ -24,10 +24,11 @@ type recoveryTracker struct {
 	givenUp        atomic.Bool      // a node will not run again, see [runState.endEarly]
 	longRecoveries atomic.Int32     // recoveries for which clients slow down
 
-	underway           atomic.Int32 // faults that are active, or whose nodes are restarting
-	outage             atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [crashRestarter]
-	resourcesExhausted atomic.Bool  // memory or disk space is short, see [loadPhase.endLoadOnLowResources]
-	lastFailure        atomic.Int64 // time of the last operation that did not succeed
+	underway    atomic.Int32 // faults that are active, or whose nodes are restarting
+	outage      atomic.Bool  // nodes do not serve, see [loadPhase.endLoadOnTotalOutage] and [crashRestarter]
+	lastFailure atomic.Int64 // time of the last operation that did not succeed
+
+	loadEndedAt atomic.Pointer[time.Duration] // see [loadPhase.endLoadEarly]
 
 	lastRead, lastWrite atomic.Int64 // time of the last successful read and write
 	lastSuccessByNode   sync.Map     // by node: the time of its last successful operation
@@ -64,7 +65,7 @@ func (s *recoveryTracker) selectFaultsToAwait(p harness.Plan, all bool) {
 
 // shouldEndLoad reports whether further load and faults would be wasted.
 func (s *recoveryTracker) shouldEndLoad() bool {
-	return s.givenUp.Load() || s.outage.Load() || s.resourcesExhausted.Load()
+	return s.givenUp.Load() || s.outage.Load()
 }
 
 // restartsNodes reports whether a fault or its heal may start processes, which then need time to

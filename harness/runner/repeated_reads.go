@@ -15,7 +15,7 @@ import (
 type roundAnswers struct {
 	seed       maphash.Seed
 	hashes     map[uint64]struct{}    // of each key with one of its answers
-	failedKeys map[string]bool        // their reads are not repeated
+	failedKeys map[string]bool        // no node has answered, so their reads are not repeated
 	failures   map[harness.NodeID]int // consecutive failures of repeated reads
 	repeats    int                    // passes over the keys, apart from the first
 }
@@ -50,7 +50,7 @@ func (a *roundAnswers) countOutcome(done harness.Op, took time.Duration) (succee
 }
 
 // repeatFailuresMax is how many repeated reads in a row a node may fail before it gets no further
-// ones in the round. Such failures are not recorded, because the node has already answered.
+// ones in the round. Such failures are not recorded, because the key has already been read.
 const repeatFailuresMax = 8
 
 func (f *finalReader) takesRepeatedReads(n harness.NodeID) bool {

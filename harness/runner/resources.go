@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/resource"
 )
@@ -135,11 +136,7 @@ func (r *loadPhase) endLoadOnLowResources(ctx context.Context) (stop func()) {
 			d := r.estimateDemand(size, int(r.keyCount.Load()), needsWhole != "")
 			d.disk -= r.estimateDemand(size, 0, false).disk - diskForReports // the load's lines are already written
 			if shortage := r.describeShortage(d, needsWhole); shortage != "" {
-				reason := fmt.Sprintf("the load ended after %v of %v, because the rest of the run needs %s",
-					r.now().Round(time.Second), r.opts.Time, shortage)
-				r.progress.addNote(reason)
-				r.recordProblem("%s: lower --time or --rate", reason)
-				r.recoveries.resourcesExhausted.Store(true)
+				r.endLoadEarly(doubt.LowResources, "the rest of the run needs "+shortage)
 				return
 			}
 		}

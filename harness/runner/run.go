@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/resource"
 	"cartwheel/internal/text/secret"
@@ -52,6 +53,8 @@ type Recording struct {
 
 	// batches replaces History within [Run], where a long history need not be in memory.
 	batches *batch.History
+	// announced has the violations that were certain during the load.
+	announced *announcedFindings
 	// saveDataAndStop saves the data of a failed run and stops the cluster. It is set only if the
 	// cluster has been left running until the verdict is known.
 	saveDataAndStop func(context.Context, harness.Result) error
@@ -62,7 +65,7 @@ type Recording struct {
 // An error means that the options were invalid, or that the harness or the cluster failed. A
 // consistency violation is not an error; see the verdict. The result is usable even with an error.
 // A run that did not finish is Unknown, or Invalid if its history already shows an anomaly. If ctx
-// is cancelled, the load ends early and all faults are healed.
+// is cancelled, the run heals all faults and stops without its final reads.
 func Run(ctx context.Context, o Options) (harness.Result, error) {
 	rec, err := recordRun(ctx, o, true)
 	if rec == nil {
@@ -97,7 +100,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 
 	r := &runState{
 		opts:               o,
-		recording:          &Recording{Started: o.Started, Plan: buildPlan(o)},
+		recording:          &Recording{Started: o.Started, Plan: buildPlan(o), announced: new(announcedFindings)},
 		nodes:              o.Cluster.Nodes(),
 		callerWillConclude: concludes,
 	}
@@ -205,7 +208,7 @@ type runState struct {
 	keyCount atomic.Int64 // how many keys clients have used
 
 	mu       sync.Mutex
-	problems []string // what went wrong with the run itself; makes the verdict unknown
+	problems doubt.List // what went wrong with the run itself; makes the verdict unknown
 }
 
 func (r *runState) now() time.Duration { return time.Since(*r.epoch.Load()) }
@@ -217,13 +220,16 @@ func (r *runState) resetEpoch() {
 }
 
 // recordProblem records that something is wrong with the run itself. It keeps at most ten problems.
-func (r *runState) recordProblem(format string, args ...any) {
+func (r *runState) recordProblem(kind harness.DoubtKind, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
-	r.opts.Logger.Error("run went wrong", "problem", text)
+	if kind != doubt.LoadEndedEarly {
+		r.opts.Logger.Error("run went wrong", "problem", text)
+	}
+
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if len(r.problems) < 10 && !slices.Contains(r.problems, text) {
-		r.problems = append(r.problems, text)
+	if len(r.problems) < 10 && !slices.Contains(r.problems.Texts(), text) {
+		r.problems.Add(kind, text)
 	}
 }
 
@@ -274,10 +280,12 @@ func (r *runState) createRunFiles() error {
 
 // provisionalResult returns the result that is stored until the run is checked.
 func (r *runState) provisionalResult() harness.Result {
-	return harness.Result{
-		Plan: r.recording.Plan, Started: r.recording.Started, Verdict: harness.Unknown,
-		Reasons: []string{"the run has not finished"},
-	}
+	a := assessment{Result: harness.Result{
+		Plan: r.recording.Plan, Started: r.recording.Started, Dir: r.recording.Dir,
+		Findings: r.recording.announced.all(),
+	}}
+	a.doubts.Add(doubt.Unfinished, "the run has not finished")
+	return a.decide()
 }
 
 // runPhases goes through all phases. It always saves the cluster's logs and stops the cluster.

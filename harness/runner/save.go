@@ -81,6 +81,16 @@ func sanitizeFileName(s string) string {
 	}, []byte(s)))
 }
 
+// saveVerdict writes a result into its run's folder, for programs and for CI systems.
+func saveVerdict(res harness.Result) error {
+	var junit bytes.Buffer
+	return errors.Join(
+		saveJSON(filepath.Join(res.Dir, verdictFile), res),
+		JUnit(&junit, res),
+		saveFile(filepath.Join(res.Dir, junitFile), junit.Bytes()),
+	)
+}
+
 // saveJSON writes a JSON file atomically.
 func saveJSON(path string, v any) error {
 	var buf bytes.Buffer

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/doubt"
 )
 
 // scheduler asks the generator for operations and writes the clients' lines of the journal. Only
@@ -117,9 +118,11 @@ func (s *scheduler) loadEnd() time.Duration {
 		planned = min(planned, end)
 	}
 
-	switch {
-	case s.recoveries.shouldEndLoad():
+	switch ended := s.recoveries.loadEndedAt.Load(); {
+	case s.recoveries.shouldEndLoad(), ended != nil && s.pendingFaults.Load() == 0:
 		return 0
+	case ended != nil: // a fault that is being injected may need traffic to be verified
+		return min(now+loadEndPollEvery, *ended+s.opts.Overtime)
 	case !final:
 		return max(planned, now+loadEndPollEvery)
 	case now < planned || s.pendingFaults.Load() == 0:
@@ -232,7 +235,13 @@ func (s *scheduler) awaitResult(ctx context.Context, until time.Duration) {
 		cancelled = ctx.Done()
 	}
 
+	var loadEnded <-chan struct{}
+	if s.recoveries.loadEndedAt.Load() == nil { // likewise
+		loadEnded = s.faultsOver
+	}
+
 	select {
+	case <-loadEnded:
 	case out := <-s.results:
 		s.handleResult(out)
 	case <-timer.C:
@@ -274,7 +283,7 @@ func (s *scheduler) completionLine(op harness.Op, out workerResult) harness.Op {
 		out.problem = fmt.Sprintf("workload %s completed an operation with kind %q", s.opts.Workload.Name, k)
 	}
 	if out.problem != "" { // the workload has a bug, so the outcome is unknown
-		s.recordProblem("%s", out.problem)
+		s.recordProblem(doubt.Other, "%s", out.problem)
 		out.op = op
 		out.op.Kind, out.op.Error = harness.Info, out.problem
 	}
@@ -397,6 +406,6 @@ func (s *scheduler) awaitWorkers() {
 	select {
 	case <-joined:
 	case <-timer.C:
-		s.recordProblem("a client has not returned %v after the load", s.opts.StopLimit)
+		s.recordProblem(doubt.Other, "a client has not returned %v after the load", s.opts.StopLimit)
 	}
 }

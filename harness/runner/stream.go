@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/doubt"
 )
 
 // A Streamer checks a history line by line without keeping it in memory, as checker.Stream does.
@@ -59,9 +60,9 @@ func CheckStream(
 
 	res.Plan.Concurrency = len(threads)
 	res.NeverSucceeded = successes.neverSucceeded()
-	doubts := noSuccessDoubts(res.Stats)
+	var doubts doubt.List
 	if err := formed.Err(); err != nil {
-		doubts = append([]string{fmt.Sprintf("the history is malformed: %v", err)}, doubts...)
+		doubts.Add(doubt.MalformedHistory, fmt.Sprintf("the history is malformed: %v", err))
 	} else {
 		within, cancel := context.WithTimeout(ctx, budget)
 		defer cancel()
@@ -75,6 +76,6 @@ func CheckStream(
 		})
 	}
 
-	res.Verdict, res.Reasons = decideVerdict(res, doubts)
-	return res, nil
+	a := assessment{Result: res, doubts: append(doubts, noSuccessDoubts(res.Stats)...)}
+	return a.decide(), nil
 }

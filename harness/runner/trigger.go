@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 )
 
@@ -188,14 +189,14 @@ func (r *loadPhase) isFaultOrRecoveryPending(f harness.Fault) bool {
 func (r *loadPhase) awaitLoggedEvent(ctx context.Context, event string) (triggerNode harness.NodeID) {
 	logs, able := r.opts.Cluster.(logFollower)
 	if !able || r.opts.Monitor == nil {
-		r.recordProblem("a fault waits for the event %q, but the run cannot follow the logs of these "+
+		r.recordProblem(doubt.Other, "a fault waits for the event %q, but the run cannot follow the logs of these "+
 			"nodes: let it start them in Docker", event)
 		return ""
 	}
 
 	pattern, err := regexp.Compile(r.opts.Monitor.Rules.Events[event])
 	if err != nil || pattern.String() == "" {
-		r.recordProblem("a fault waits for the event %q, which the target file does not have", event)
+		r.recordProblem(doubt.Other, "a fault waits for the event %q, which the target file does not have", event)
 		return ""
 	}
 	ctx, cancel := context.WithCancel(ctx)

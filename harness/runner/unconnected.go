@@ -1,8 +1,6 @@
 package runner
 
 import (
-	"slices"
-
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 )
@@ -11,22 +9,22 @@ import (
 // something about the cluster.
 const missedReadsMin = 10
 
-// addUnconnectedReason changes the headline of a failed run in which no node ever returned a value
+// unconnectedReasons returns the headline of a failed run in which no node ever returned a value
 // that was put through another. The likely cause is the set-up. The verdict stays, because a store
 // whose replication is broken looks the same.
-func addUnconnectedReason(res *harness.Result, h *batch.History) {
+func unconnectedReasons(res harness.Result, h *batch.History) []string {
 	if res.Verdict == harness.Valid || !res.Plan.ThirdParty() {
-		return
+		return nil
 	}
 
 	var reads readOrigins
 	for lines := range h.Batches() {
 		if reads.add(lines); reads.sawOther {
-			return
+			return nil
 		}
 	}
 	if reads.missed < missedReadsMin {
-		return
+		return nil
 	}
 
 	reason := "no node of " + storeName(res.Plan) + " ever returned a value that was written through another node, " +
@@ -35,7 +33,7 @@ func addUnconnectedReason(res *harness.Result, h *batch.History) {
 		reason = "no read of " + storeName(res.Plan) + " ever returned a value that was written, " +
 			"so the client may not fit the store"
 	}
-	res.Unconnected, res.Reasons = true, slices.Insert(res.Reasons, 0, reason)
+	return []string{reason}
 }
 
 // readOrigins records through which nodes the values were put that reads have returned.

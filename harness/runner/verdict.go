@@ -7,51 +7,83 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 )
 
-// decideVerdict returns the verdict and its reasons. The first reason is the headline. Any doubt
-// turns a valid run into an unknown one; see unverifiedFaultDoubts, incompleteRunDoubts,
-// noSuccessDoubts and countRequiredEvents for their sources.
-func decideVerdict(res harness.Result, doubts []string) (harness.Verdict, []string) {
-	store, model := storeName(res.Plan), res.Plan.Terms.Says
-	var broken, unsure []string
-	verdicts := make([]harness.Verdict, 0, len(res.Findings)+1)
+// decide returns the result with its verdict: invalid if a checker has found a violation, and
+// otherwise unknown if there is any doubt. It reads no text.
+func (a *assessment) decide() harness.Result {
+	res := a.Result
+	violations, undecided := violationReasons(res), doubt.OfFindings(res.Findings)
+
+	// A problem with the run is often why a checker is undecided, so it comes first.
+	res.AllDoubts = slices.Concat(a.troubles, a.doubts, undecided)
+	lacksOnlyCoverage := len(a.doubts.Except(doubt.Coverage)) == 0
+	if len(violations)+len(undecided) > 0 && !lacksOnlyCoverage {
+		res.Doubts = a.doubts.Texts()
+	}
+
+	switch {
+	case len(violations) > 0:
+		res.Verdict, res.Reasons = harness.Invalid, a.invalidRunReasons(violations, undecided)
+	case len(res.AllDoubts) == 0:
+		res.Verdict, res.Reasons = harness.Valid, validRunReasons(res)
+	case len(a.troubles) > 0 && res.Stats == harness.Stats{}:
+		res.Verdict = harness.Unknown
+		res.Reasons = append(a.troubles.Texts(), "the run was cut short before any client ran an operation")
+		return res
+	default:
+		res.Verdict, res.Thin = harness.Unknown, lacksOnlyCoverage && len(a.troubles)+len(undecided) == 0
+
+		var refusals doubt.List
+		refusals.Add(doubt.WritesRefused, a.refusedWrites...)
+		res.AllDoubts = slices.Insert(res.AllDoubts, len(a.troubles), refusals...)
+		res.Reasons = doubt.Of(res).Texts()
+	}
+
+	if len(a.outline) > 0 {
+		addRoleFaultCoverage(&res)
+		addRefusingNodesReason(&res, a.outline)
+	}
+	res.Unconnected, res.Reasons = len(a.unconnected) > 0, slices.Concat(a.unconnected, res.Reasons, a.remarks)
+	return res
+}
+
+// invalidRunReasons begins with the violations, unless the user must first clean up.
+func (a *assessment) invalidRunReasons(violations []string, undecided doubt.List) []string {
+	reasons := slices.Concat(violations, a.doubts.Texts(), undecided.Texts())
+	if len(a.troubles) > 0 && a.troubles[0].Kind == doubt.NotCleanedUp {
+		return append(a.troubles.Texts(), reasons...)
+	}
+	return append(reasons, a.troubles.Texts()...)
+}
+
+// violationReasons returns a sentence for each invalid finding. The first is a headline.
+func violationReasons(res harness.Result) (reasons []string) {
 	for _, f := range res.Findings {
-		verdicts = append(verdicts, f.Verdict)
-		what := label.DescribeViolation(f)
-		reason := label.Checker(f.Checker) + ": " + what
-		switch {
-		case f.Verdict == harness.Valid:
-		case f.Verdict != harness.Invalid:
-			unsure = append(unsure, reason)
-		case len(broken) > 0:
-			broken = append(broken, reason)
-		default:
-			violated := model
-			inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
-			if model == "" || len(f.Properties) == 0 || inZone {
-				// The violated guarantee is not part of the consistency model.
-				violated = label.CheckerGuarantee(f.Checker)
-			}
-			what, remark := label.CutRemark(what) // the remark is too long for a headline
-			if broken = []string{store + " violated " + violated + ": " + what}; remark != "" {
-				broken = append(broken, remark)
-			}
+		if f.Verdict != harness.Invalid {
+			continue
+		}
+		if len(reasons) > 0 {
+			reasons = append(reasons, label.Checker(f.Checker)+": "+label.DescribeViolation(f))
+			continue
+		}
+
+		violated := res.Plan.Terms.Says
+		inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
+		if violated == "" || len(f.Properties) == 0 || inZone {
+			// The violated guarantee is not part of the consistency model.
+			violated = label.CheckerGuarantee(f.Checker)
+		}
+
+		what, remark := label.CutRemark(label.DescribeViolation(f)) // the remark is too long for a headline
+		if reasons = []string{storeName(res.Plan) + " violated " + violated + ": " + what}; remark != "" {
+			reasons = append(reasons, remark)
 		}
 	}
-
-	if len(doubts) > 0 {
-		verdicts = append(verdicts, harness.Unknown)
-	}
-
-	verdict := harness.Worst(verdicts...)
-	if verdict != harness.Valid {
-		// A problem with the run is often why a checker is unsure, so it comes first.
-		return verdict, slices.Concat(broken, doubts, unsure)
-	}
-	return verdict, validRunReasons(res)
+	return reasons
 }
 
 // validRunReasons returns the reasons of a valid run: a headline with the amount of evidence, the

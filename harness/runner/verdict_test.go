@@ -21,15 +21,15 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 		"the reference store violated durability": {Target: "cartwheel"},
 		"olric 0.7 violated eventual consistency": {Target: "olric", Terms: terms},
 	} {
-		_, got := decideVerdict(harness.Result{Plan: p, Findings: []harness.Finding{lost}}, nil)
+		got := violationReasons(harness.Result{Plan: p, Findings: []harness.Finding{lost}})
 		if want += ": 2 of 9 acknowledged writes were lost"; got[0] != want {
 			t.Errorf("got %q, want %q", got[0], want)
 		}
 	}
 
-	_, got := decideVerdict(harness.Result{Findings: []harness.Finding{{
+	got := violationReasons(harness.Result{Findings: []harness.Finding{{
 		Checker: "liveness", Verdict: harness.Invalid, Summary: "n1 is down (raise --settle)",
-	}}}, nil)
+	}}})
 	want := []string{"the history violated liveness: n1 is down", "raise --settle"}
 	if !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)

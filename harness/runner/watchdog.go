@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 )
 
 // ErrStalled reports that a run was aborted because it made no progress, or because it exceeded the
@@ -45,7 +46,7 @@ func (r watchdog) runPhasesUntilStall(ctx context.Context) error {
 		return <-done
 	}
 
-	r.recordProblem("%v", stallErr)
+	r.recordProblem(doubt.Other, "%v", stallErr)
 	r.saveStacks()
 	cancel(stallErr)
 	if err, ended := awaitWithTimeout(r.opts.FaultLimit+2*r.opts.StopLimit, done); ended {

@@ -218,6 +218,10 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 		return nil
 	}
 
+	if res.SoFar != "" { // the run goes on, and has not saved the nodes' logs yet
+		return writeReport(dir, res, h)
+	}
+
 	if r.Env.WriteExtraFiles != nil {
 		err = r.Env.WriteExtraFiles(dir, res)
 	}

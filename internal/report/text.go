@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -169,7 +170,7 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 		t.line("  warning: %s", w)
 	}
 	if res.Verdict == harness.Unknown {
-		t.line("  next step: %s", label.AdviceForUnknown(first))
+		t.line("  next step: %s", doubt.Advice(res))
 	}
 
 	p, s := res.Plan, res.Stats

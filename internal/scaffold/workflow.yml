@@ -27,6 +27,7 @@ jobs:
     timeout-minutes: 105
 [[- template "steps" .]]
           budget: 1h
+          deadline: 90m # leaves 15 minutes of the timeout for the other steps
 [[- if .Compares]]
           baseline: last-good # the last commit whose hunt has passed
   pull-request:
@@ -37,6 +38,7 @@ jobs:
       cancel-in-progress: true
 [[- template "steps" .]]
           budget: 10m # a shorter search rarely has time to confirm a regression
+          deadline: 40m
           baseline: pull-request # the commit into which the pull request would be merged
           state-from: hunt # reads what the nightly job has recorded
 [[- end]]

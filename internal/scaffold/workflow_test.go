@@ -3,6 +3,7 @@ package scaffold
 import (
 	"fmt"
 	"testing"
+	"time"
 
 	"go.yaml.in/yaml/v4"
 )
@@ -26,7 +27,10 @@ func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 		type step struct{ With map[string]string }
 		var written struct {
 			On   map[string]any
-			Jobs map[string]struct{ Steps []step }
+			Jobs map[string]struct {
+				Steps          []step
+				TimeoutMinutes float64 `yaml:"timeout-minutes"`
+			}
 		}
 
 		text := readFileOrEmpty(root + "/.github/workflows/cartwheel.yml")
@@ -38,6 +42,9 @@ func TestWorkflowComparesCommitsIfItCanBuildThem(t *testing.T) {
 		for name, job := range written.Jobs {
 			with := job.Steps[len(job.Steps)-1].With
 			jobs[name] = []string{with["budget"], with["baseline"], with["state-from"]}
+			if deadline, err := time.ParseDuration(with["deadline"]); err != nil || deadline.Minutes() >= job.TimeoutMinutes {
+				t.Errorf("job %s has the deadline %q, want one below %v minutes", name, with["deadline"], job.TimeoutMinutes)
+			}
 			if job.Steps[0].With["submodules"] != "recursive" {
 				t.Errorf("job %s does not check out submodules", name)
 			}

@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/doubt"
 )
 
 // Register checks that each key is a linearizable register. Values may repeat, and clients may use
@@ -103,9 +104,14 @@ func (c casChecker) searchRegisters(ctx context.Context, h *batch.History) harne
 	if total == 0 {
 		doubts = append(doubts, "no operation to check")
 	}
-	return found.Among(total).Finding(fmt.Sprintf("%s on %s",
+
+	f := found.Among(total).Finding(fmt.Sprintf("%s on %s",
 		story.Count(total, "operation", "operations"), story.Count(keys, "key", "keys")), truncateDoubts(doubts),
 		map[string]float64{"operations": float64(total), "keys": float64(keys)})
+	if total == 0 {
+		return f
+	}
+	return doubt.IfUnknown(f, doubt.CheckLimit)
 }
 
 // firstRoundTime is each key's time limit in the first round of searches. Nearly all keys need

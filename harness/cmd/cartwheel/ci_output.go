@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -39,7 +40,7 @@ func (p *ciOutput) arguments() (args []string) {
 // printAndRecordResult prints a result, and keeps it for writeCIFiles.
 func (a *app) printAndRecordResult(res harness.Result) error {
 	a.ci.results = append(a.ci.results, res)
-	return report.Text(a.out, res)
+	return interrupt.IgnoreClosedOutput(report.Text(a.out, res))
 }
 
 // setVerdictAndWriteCIFiles sets the verdict of a search and writes the CI files. r is nil if the

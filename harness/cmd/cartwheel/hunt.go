@@ -16,9 +16,11 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/hunt"
 )
@@ -28,6 +30,7 @@ type huntOptions struct {
 	search.Hunt
 	budget          time.Duration // on real nodes
 	overtime        time.Duration // likewise
+	deadline        time.Duration // likewise
 	failFast        bool          // likewise
 	known, state    string        // likewise
 	baseline        string        // likewise
@@ -64,6 +67,9 @@ the budget, for --overtime; if they do not decide, the result is unknown. "--bas
 compares with the last commit that passed, which --state remembers.
 
 Without --target, --compose or --attach it searches the reference store, as "cartwheel sim" does.
+
+The budget ends only the load of the last run, which then still waits for the store. With --deadline
+the hunt has written its verdict and cleaned up by that time. A run that it has to stop is unknown.
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
@@ -131,7 +137,9 @@ leaves these files in a new folder of the results:
 		"not have: a Git revision, an image, a version, settings as NAME=VALUE, or last-good")
 	f.DurationVar(&h.overtime, "overtime", 15*time.Minute,
 		"with --baseline: time after the budget for the replays of a possible regression")
-	for _, name := range []string{"known", "state", "baseline", "overtime"} {
+	f.DurationVar(&h.deadline, "deadline", 0,
+		"on real nodes: time after which the verdict and the report are written and the nodes are removed")
+	for _, name := range []string{"known", "state", "baseline", "overtime", "deadline"} {
 		f.Lookup(name).Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	}
 
@@ -232,6 +240,10 @@ func (a *app) explainHuntError(ctx context.Context, err error) error {
 	switch {
 	case errors.Is(err, hunt.ErrOtherHunt), errors.Is(err, hunt.ErrClaimed):
 		return fmt.Errorf("%w: %w; choose another --folder", errUsage, err)
+	case errors.Is(err, interrupt.ErrDeadline) && !errors.Is(err, runner.ErrNotCleanedUp):
+		a.verdict = harness.Unknown
+		a.progressf("%v", err)
+		return nil
 	case err != nil && ctx.Err() != nil:
 		a.verdict = harness.Unknown
 		a.progressf("%v\ninterrupted: the same command resumes from here", err)

@@ -7,11 +7,16 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync/atomic"
+	"time"
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/report"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/interrupt"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/realnodes"
 )
 
@@ -28,7 +33,7 @@ var sharedHuntFlags = []string{
 
 // realNodesOnlyFlags are those that only a hunt on real nodes has.
 var realNodesOnlyFlags = []string{
-	"budget", "fail-fast", "known", "state", "baseline", "overtime", "k8s-client-image", "k8s-copy",
+	"budget", "fail-fast", "known", "state", "baseline", "overtime", "deadline", "k8s-client-image", "k8s-copy",
 }
 
 // flagsImplyingRealNodes are the flags that make a hunt one on real nodes.
@@ -81,6 +86,9 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	if f.Changed("baseline") && h.baseline == "" { // as from a variable that the job has not set
 		return fmt.Errorf("%w: --baseline is empty", errUsage)
 	}
+	if f.Changed("deadline") && h.deadline < realnodes.DeadlineMin {
+		return fmt.Errorf("%w: --deadline %v: must be at least %v", errUsage, h.deadline, realnodes.DeadlineMin)
+	}
 	if h.overtime < 0 {
 		return fmt.Errorf("%w: --overtime %v: must not be negative", errUsage, h.overtime)
 	}
@@ -104,10 +112,66 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		h.budget = 0
 	}
 	real := realnodes.Hunt{
-		Hunt: h.Hunt, Budget: h.budget, FailFast: h.failFast,
+		Hunt: h.Hunt, Budget: h.budget, Deadline: h.deadline, FailFast: h.failFast,
 		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
 	}
-	p, err := real.RunPart(ctx)
-	h.Folder = real.Folder
-	return a.finishHuntPart(ctx, h, p, err)
+	return a.runRealNodesHunt(ctx, &real, h)
+}
+
+// verdictTime is how long before its deadline a hunt stops waiting for its clean-up.
+const verdictTime = time.Second
+
+// runRealNodesHunt runs a hunt and gives its verdict. The hunt's log has all that is known at any
+// time, so neither a kill after a signal nor a clean-up that hangs leaves the job without a result.
+func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h huntOptions) error {
+	var folder atomic.Pointer[string]
+	folder.Store(new(""))
+	real.OnLogOpened = func() { folder.Store(new(real.Folder)) }
+
+	stopFollowing := onInterrupt(ctx, func() {
+		a.progressf("%s", interruptNote)
+		if dir := *folder.Load(); dir != "" && !h.mergedElsewhere {
+			a.saveHuntSoFar(dir, h.UnknownOK)
+		}
+	})
+
+	type outcome struct {
+		part hunt.Part
+		err  error
+	}
+	ended := make(chan outcome, 1)
+	go func() {
+		part, err := real.RunPart(ctx)
+		ended <- outcome{part, err}
+	}()
+
+	var overdue <-chan time.Time
+	if h.deadline > 0 {
+		overdue = time.After(h.deadline - verdictTime)
+	}
+
+	var result outcome
+	select {
+	case result = <-ended:
+		h.Folder = real.Folder
+	case <-overdue:
+		result.err = fmt.Errorf("%w before the hunt had cleaned up: run 'cartwheel clean', and check that "+
+			"no fault is left", interrupt.ErrDeadline)
+	}
+
+	stopFollowing()
+	if errors.Is(result.err, interrupt.ErrDeadline) {
+		h.Folder = *folder.Load()
+	}
+	return a.finishHuntPart(ctx, h, result.part, result.err)
+}
+
+// saveHuntSoFar writes the page and the JUnit file of a hunt that is still running, see
+// [onInterrupt].
+func (a *app) saveHuntSoFar(folder string, unknownOK bool) {
+	if r, err := hunt.Merge(folder, unknownOK); err == nil {
+		r.Folder, r.Program = folder, programName(os.Args[0])
+		_ = report.WriteHunt(folder, r)
+		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.HuntJUnit, r)
+	}
 }

@@ -3,19 +3,13 @@
 package main
 
 import (
-	"context"
 	"os"
-	"os/signal"
-	"syscall"
 
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/resource"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	// The first signal ends the load and still heals all faults. It also restores default
-	// handling, so a second signal ends the process.
-	context.AfterFunc(ctx, stop)
 	resource.LimitHeap()
-	os.Exit(run(ctx, os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
+	os.Exit(run(interrupt.OnSignals(), os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
 }

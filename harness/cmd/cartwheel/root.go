@@ -20,6 +20,7 @@ import (
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
@@ -101,6 +102,11 @@ func readsStoredRun(c *cobra.Command) bool {
 	return slices.Contains([]string{"check", "replay", "shrink", "export", "compare"}, c.Name())
 }
 
+// injectsFaults reports whether a command may have faults to heal.
+func injectsFaults(c *cobra.Command) bool {
+	return slices.Contains([]string{"test", "hunt", "replay", "shrink", "regress", "findings", "mutants"}, c.Name())
+}
+
 func (a *app) rootCommand() *cobra.Command {
 	root := &cobra.Command{
 		Use:   "cartwheel",
@@ -141,6 +147,9 @@ lines "figure NAME VALUE UNIT".`,
 		},
 		RunE: func(c *cobra.Command, _ []string) error { return c.Help() },
 		PersistentPreRunE: func(c *cobra.Command, _ []string) error {
+			if injectsFaults(c) {
+				interrupt.SurviveClosedOutput()
+			}
 			return a.setFlagsFromEnv(c.Flags(), func(f *pflag.Flag) bool {
 				_, typed := f.Annotations[runflags.CommandLineOnly]
 				return !typed

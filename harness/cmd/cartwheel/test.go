@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"sync/atomic"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -15,9 +16,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/report/progress"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
@@ -42,8 +45,9 @@ is part of this project.
 
 ` + workloadsHelp() + `
 
-Press Ctrl-C once to end the load early: the command still heals the faults, stops the cluster and
-writes the report. Press it twice to quit at once; "cartwheel clean" then removes what is left.`,
+Press Ctrl-C once to end the load early: the run heals its faults, waits for the store, reads the
+final state and checks it. Press it again to skip the final reads. A third Ctrl-C quits at once;
+"cartwheel clean" then removes what is left.`,
 		Example: `  cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --target ./my-store.yaml --workload set            # a store described in a file
   cartwheel test --compose compose.yaml --client ./client.py --nemesis partition,power
@@ -184,20 +188,29 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	if err := suite.Check(k); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(a.out, "SEED %d\n", k.Seed); err != nil {
+	if _, err := fmt.Fprintf(a.out, "SEED %d\n", k.Seed); interrupt.IgnoreClosedOutput(err) != nil {
 		return fmt.Errorf("print the seed: %w", err)
 	}
 
 	d := progress.NewDisplay(screen.New(a.err), time.Now)
 	note := func(text string) { fmt.Fprintln(d, plaintext.EscapeAndIndent("  "+text, "  | ")) }
-	defer context.AfterFunc(c.Context(), func() {
-		note("interrupted: healing faults, stopping the cluster and writing the report; press Ctrl-C again to quit at once")
-	})()
+	ctx, control := interrupt.ForRun(c.Context())
+	defer control.Stop(nil)
+
+	var runDir atomic.Value
+	stopFollowing := onInterrupt(c.Context(), func() {
+		note(interruptNote)
+		dir, _ := runDir.Load().(string)
+		if known, err := runner.Stored(dir); dir != "" && err == nil {
+			_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.JUnit, append(slices.Clip(a.ci.results), known))
+		}
+	})
 
 	var printErr error
-	res, err := suite.Run(c.Context(), k, suite.Hooks{
+	res, err := suite.Run(ctx, k, suite.Hooks{
 		Planned: func(p harness.Plan, dir string) {
-			printErr = d.PrintAbove(func() error { return a.printPlan(p, dir) })
+			runDir.Store(dir)
+			printErr = interrupt.IgnoreClosedOutput(d.PrintAbove(func() error { return a.printPlan(p, dir) }))
 		},
 		Progress: progress.NewCallback(report.Fault, note, func(line string, block ...string) {
 			d.Status("", line, block...)
@@ -206,6 +219,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 		Logger: newLogger(d, verbose),
 	})
 
+	stopFollowing()
 	d.Close()
 	a.verdict = res.Verdict
 	if err != nil && len(res.Plan.Nodes) == 0 {

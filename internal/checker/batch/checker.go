@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 )
 
 // A Checker can check a history that is not in memory. Its verdict, counts and claims must not
@@ -25,7 +26,7 @@ func Check(ctx context.Context, c harness.Checker, h *History) harness.Finding {
 
 	lines, err := h.All()
 	if err != nil {
-		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Summary: err.Error()}
+		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Doubt: doubt.CheckLimit, Summary: err.Error()}
 	}
 	return c.Check(ctx, lines)
 }
@@ -68,6 +69,7 @@ func (c funcChecker) CheckBatches(ctx context.Context, h *History) harness.Findi
 	if ctx.Err() != nil && f.Verdict != harness.Invalid {
 		f = harness.Finding{
 			Verdict: harness.Unknown,
+			Doubt:   doubt.CheckLimit,
 			Summary: "the check was cut short: " + context.Cause(ctx).Error(),
 		}
 	}

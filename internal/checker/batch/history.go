@@ -16,7 +16,7 @@ import (
 // therefore ask [History.Err] afterwards.
 type History struct {
 	lines    []harness.Op    // if the history is in memory
-	requests func() Requests // of lines
+	requests func() Requests // nil if they must be taken from spilled
 
 	spilled   *spilledHistory // nil if the history is in memory
 	filter    lineFilter
@@ -233,6 +233,7 @@ func (h *History) Map(transform func([]harness.Op) []harness.Op) *History {
 	}
 
 	mapped := *h
+	mapped.requests = nil
 	mapped.transform = func(lines []harness.Op) []harness.Op { return transform(h.applyTransform(lines)) }
 	return &mapped
 }
@@ -247,8 +248,16 @@ func (h *History) Select(keep func(*harness.Op) bool) *History {
 	}
 
 	selected := *h
+	selected.requests = nil
 	selected.filter.lines = append(slices.Clip(h.filter.lines), keep)
 	return &selected
+}
+
+// WithoutReadsAfter returns the history without the harness's own reads that follow a line.
+func (h *History) WithoutReadsAfter(index int) *History {
+	selected := h.Select(func(op *harness.Op) bool { return op.Process >= 0 || op.Index <= index })
+	selected.requests = h.Requests
+	return selected
 }
 
 // OfKeys returns the shared lines, and the lines whose Key is in keys. For a few keys it is much
@@ -259,6 +268,7 @@ func (h *History) OfKeys(keys map[string]bool) *History {
 	}
 
 	selected := *h
+	selected.requests = nil
 	selected.filter.keys = &keys
 	return &selected
 }
@@ -282,7 +292,7 @@ func (h *History) WithProgress(report func(share float64)) *History {
 // Requests returns the requests of clients.
 func (h *History) Requests() Requests {
 	switch {
-	case h.InMemory():
+	case h.requests != nil:
 		return h.requests()
 	case h.isUnmodifiedView():
 		return h.spilled.requests

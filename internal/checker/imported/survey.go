@@ -51,7 +51,7 @@ func (s *survey) add(op *harness.Op) {
 	if op.Process >= 0 {
 		s.addClientLine(op)
 	}
-	if op.F == harness.ReplicaRead && op.Kind == harness.Invoke {
+	if op.F == harness.ReplicaRead && op.Kind == harness.Invoke && op.Element != harness.RepeatedRead {
 		id := readID{op.Process, op.Key, op.Node}
 		_, isReread := s.lastReplicaReads[id]
 		s.lastReplicaReads[id], s.hasRereads = s.lines, s.hasRereads || isReread

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/doubt"
 )
 
 // A readBackCoverage finds out, line by line, whether a history tests its writes at all. Every
@@ -176,4 +177,5 @@ func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 
 	res.Verdict = harness.Unknown
 	res.Reasons[0] = "the history tests no write: " + why
+	res.AllDoubts = []harness.Doubt{{Kind: doubt.Other, Text: res.Reasons[0]}}
 }

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/isolation"
 )
 
@@ -38,7 +39,7 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding 
 
 	waited := formatSeconds(h[len(h)-1].Time - h[start].Time)
 	if slices.ContainsFunc(h[start:], isStillConverging) {
-		f.Verdict, f.Anomalies, f.Counts = harness.Unknown, nil, nil
+		f.Verdict, f.Doubt, f.Anomalies, f.Counts = harness.Unknown, doubt.StillConverging, nil, nil
 		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
 	}
 	if len(f.Anomalies) == 0 {

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/doubt"
 )
 
 // Kinds of anomalies that [Expiry] finds.
@@ -205,6 +206,9 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 		"shown": float64(c.shown), "expired": float64(c.readAfterExpiry),
 	})
 	f.Claims = c.claims()
+	if refused == "" && c.unconvergedKeys == 0 {
+		f = doubt.IfUnknown(f, doubt.TooFewOperations)
+	}
 	if f.Verdict != harness.Valid {
 		return f
 	}

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -214,7 +215,7 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	if f.Verdict == harness.Valid && f.Claims[0].Outcome == harness.ClaimHeld {
 		f.Properties = []string{c.listedKeyCases.Name}
 	}
-	return f
+	return doubt.IfUnknown(f, doubt.RequestsFailed)
 }
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {

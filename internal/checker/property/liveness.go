@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/uptime"
 )
 
@@ -105,6 +106,7 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 
 	free := faultFreeSpans(faults, uptime.AllowedRecoveryTime(l.pace), end)
 	var doubts []string
+	cause := doubt.NotServing
 	var longest time.Duration
 	wasted := make(map[string]timeSpan) // the outage that covered each fault, by fault ID
 	for _, c := range requestClasses {
@@ -112,8 +114,8 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 			continue // for example, a queue has no reads: all its operations are writes
 		}
 		down := findOutages(requests, c.writes)
-		if doubt := c.describeRejections(requests, down, free); doubt != "" && len(doubts) == 0 {
-			doubts = append(doubts, doubt)
+		if rejections := c.describeRejections(requests, down, free); rejections != "" && len(doubts) == 0 {
+			doubts, cause = append(doubts, rejections), doubt.RequestsRejected
 		}
 		for _, d := range down {
 			longest = max(longest, d.to-d.from)
@@ -139,7 +141,11 @@ func (l livenessChecker) check(_ context.Context, h *batch.History) harness.Find
 		append(doubts, rc.doubts...),
 		map[string]float64{"longest_outage_seconds": longest.Seconds()})
 	f.Summary, f.Warnings = cmp.Or(summary, f.Summary), rc.warnings
-	return f
+
+	if len(doubts) == 0 && uptime.WasOverloadedSince(rc.outline, rc.lastHeal) {
+		cause = doubt.Overloaded
+	}
+	return doubt.IfUnknown(f, cause)
 }
 
 // describeRejections describes how the store failed to serve this class of requests while no fault

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 )
 
 // LostWritesChecker checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no node shows it.
@@ -132,6 +133,9 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 	}, summaryClause{replica.Resurrected, "of " + all + " had a deleted value resurrected"},
 		summaryClause{replica.BuriedWrite, "of " + all + " had a write buried by an older delete"},
 		summaryClause{l.kind, loss})
+	if written == 0 {
+		result = doubt.IfUnknown(result, doubt.RequestsFailed)
+	}
 	if l.skewed > 0 {
 		result.Figures["lost_to_clock_skew"] = float64(l.skewed)
 		result.Summary += fmt.Sprintf("; clock skew is the probable cause of %d", l.skewed)

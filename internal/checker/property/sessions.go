@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/doubt"
 )
 
 // SessionsChecker checks [ReadYourWrites] and [MonotonicReads] (Terry and others, "Session
@@ -85,11 +86,12 @@ func checkSessions(_ context.Context, keys iter.Seq[*keyHistory], _ *batch.Histo
 	}
 
 	all := story.Count(reads, "read", "reads")
-	return buildFinding(found.Among(max(afterWrite, afterRead)),
+	f := buildFinding(found.Among(max(afterWrite, afterRead)),
 		fmt.Sprintf("%s, %d of them after the client's own write", all, afterWrite), doubts,
 		map[string]float64{"reads": float64(reads)},
 		summaryClause{causality.OwnWriteUnread, "of " + all + " lacked the client's own acknowledged write"},
 		summaryClause{causality.ReadWentBack, "of " + all + " lacked what the client had read before"})
+	return doubt.IfUnknown(f, doubt.TooFewOperations)
 }
 
 // contradictedOp returns an earlier operation of the session that a read fails to reflect, or nil.

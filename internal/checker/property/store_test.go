@@ -44,6 +44,17 @@ type version struct {
 	deletes   bool
 }
 
+func newVersion(number int, n harness.NodeID, write harness.Op) version {
+	v := version{
+		id: strconv.Itoa(number), value: write.Value, node: n, deletes: write.F == harness.Delete,
+		replaces: strings.Fields(string(write.Context)),
+	}
+	if write.F == harness.Add || write.F == harness.Append {
+		v.value = write.Element
+	}
+	return v
+}
+
 // A fakeStore has three nodes that share a log of writes for each key, so it is linearizable
 // unless it has a defect. Request counts trigger the defects, so they are deterministic.
 type fakeStore struct {
@@ -106,15 +117,9 @@ func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err 
 
 func (s *fakeStore) write(n harness.NodeID, op harness.Op, seen []version) (r harness.Reading, err error) {
 	s.writes, s.lastWrite = s.writes+1, s.requests
-	v := version{
-		id: strconv.Itoa(s.writes), value: op.Value, node: n, deletes: op.F == harness.Delete,
-		replaces: strings.Fields(string(op.Context)),
-	}
+	v := newVersion(s.writes, n, op)
 	if s.defect == dropsSiblings {
 		v.replaces = strings.Fields(string(s.stateAfter(seen).Token))
-	}
-	if op.F == harness.Add || op.F == harness.Append {
-		v.value = op.Element
 	}
 	if s.logs == nil {
 		s.logs, s.unread = make(map[string][]version), make(map[string]bool)
@@ -245,9 +250,11 @@ func (s *fakeStore) directProtocol(terms harness.Terms) target.Protocol {
 	})
 }
 
-// A directClient calls a node of a fakeStore in the same process, for runs on virtual time.
+// A directClient calls a node of a store in the same process, for runs on virtual time.
 type directClient struct {
-	store *fakeStore
+	store interface {
+		do(harness.NodeID, harness.Op) (harness.Reading, error)
+	}
 	node  harness.NodeID
 	hangs bool // after an error, block until the request times out
 }

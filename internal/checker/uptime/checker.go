@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/doubt"
 )
 
 // Kinds of anomalies.
@@ -211,13 +212,14 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 	if n := found.Counts[Outage]; n > 1 {
 		summary += ", and " + story.Count(n-1, "more outage", "more outages")
 	}
-	if slow, doubt := c.checkLatency(timed, found); summary == "" {
-		summary, doubts = slow, append(doubts, doubt...)
+	if slow, more := c.checkLatency(timed, found); summary == "" {
+		summary, doubts = slow, append(doubts, more...)
 	}
 
 	f := found.Finding(fmt.Sprintf("the claim %q with %s, in %s under faults",
 		c.claim, story.Count(required, "request", "requests"), story.Count(underFaults, "period", "periods")),
 		doubts, map[string]float64{"owed": float64(required)})
+	f = doubt.IfUnknown(f, doubt.Overloaded)
 	f.Warnings = warnings[:min(len(warnings), 1)]
 	f.Leads = leads[:min(len(leads), 3)]
 

@@ -6,6 +6,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/property"
 	"cartwheel/internal/search/failure"
 )
 
@@ -176,9 +178,7 @@ func (g Grid) hasPassedWorkload() bool {
 // rowPassed reports whether a run was complete and had the required events of a row, all checkers
 // of the row are valid, and at least one of those checkers had something to check.
 func rowPassed(res harness.Result, row string) bool {
-	isUndecided := func(f harness.Finding) bool { return f.Verdict == harness.Unknown }
-	if res.Trouble != "" || len(res.Doubts) > 0 ||
-		res.Verdict == harness.Unknown && !res.Thin && !slices.ContainsFunc(res.Findings, isUndecided) {
+	if len(doubt.Of(res).AboutWholeRun().Except(doubt.Coverage)) > 0 || property.HasFailedFunction(res, row) {
 		return false
 	}
 

@@ -76,3 +76,17 @@ func TestJoinedGroupsKeepARegressionAndTheFirstExample(t *testing.T) {
 		t.Errorf("got %+v, want a regression of 3 runs that begins with seed 1", groups)
 	}
 }
+
+func TestGridDoesNotPassAWorkloadWhoseOwnFunctionAlwaysFailed(t *testing.T) {
+	var r Record
+	r.AddGrid(harness.Result{
+		Verdict: harness.Valid, Plan: harness.Plan{Workload: "cas-register+unique"}, NeverSucceeded: []string{"cas"},
+		Findings: []harness.Finding{
+			{Checker: "cas-register lasting", Verdict: harness.Valid}, {Checker: "unique lasting", Verdict: harness.Valid},
+		},
+	}, nil)
+
+	if r.Grid["cas-register"][NoFaultsColumn].Passed != 0 || r.Grid["unique"][NoFaultsColumn].Passed != 1 {
+		t.Errorf("got %+v, want only unique to pass", r.Grid)
+	}
+}

@@ -2,22 +2,19 @@ package realnodes
 
 import (
 	"cmp"
-	"context"
 	"errors"
 	"slices"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/search/hunt"
 )
 
 const (
-	// cleanUpTime is about how long a run that is cut off takes to heal and stop its nodes.
-	cleanUpTime = 15 * time.Second
+	// runEndTime is about how long a run goes on after its load, if the store converges quickly.
+	runEndTime = 15 * time.Second
 	// faultTimeBeyondNotice is about how much longer than the store's notice a fault takes.
 	faultTimeBeyondNotice = 10 * time.Second
-	servingPollInterval   = 20 * time.Millisecond
 	// seedsMin is the number of seeds that a hunt runs however long its replays take.
 	seedsMin = 2
 	// defaultSettleTimeout is the runner's limit for a store that states none.
@@ -27,20 +24,20 @@ const (
 // forever is the time that is left in a hunt without a budget.
 const forever = 100 * 365 * 24 * time.Hour
 
-// Why a run was cut off. A run that is given a cause takes the time to check its history.
+// Why a hunt ends the load of a run, and why it stops a run.
 var (
 	errBudget = errors.New("the budget of the hunt was used up")
 	errEnough = errors.New("the hunt did not need the rest of the run")
 )
 
-// timeLeft returns the time until runs are cut off, so that the hunt ends within a tenth of its
-// budget.
+// timeLeft returns the time until loads are ended, so that the hunt usually ends within a tenth of
+// its budget.
 func (p *planner) timeLeft() time.Duration {
 	budget := p.part.Plan.Budget
 	if budget == 0 {
-		return forever
+		return p.loadTimeBeforeDeadline()
 	}
-	return max(budget/2, min(budget, budget+budget/10-cleanUpTime)) - p.elapsed
+	return min(max(budget/2, min(budget, budget+budget/10-runEndTime))-p.elapsed, p.loadTimeBeforeDeadline())
 }
 
 // replayAndShrinkReserve returns the time that the search leaves for replays and shrinking.
@@ -72,7 +69,7 @@ func (p *planner) needsSeedForVerdict() bool {
 // replaysDisplacedSearch reports whether replays have taken the time of the first few seeds. Those
 // seeds may then use a fifth of the overtime, or old failures could keep new ones from being found.
 func (p *planner) replaysDisplacedSearch() bool {
-	if p.usableOvertime() == 0 || p.timeLeft()+p.overtime/5 <= 0 {
+	if p.usableOvertime() == 0 || min(p.timeLeft()+p.overtime/5, p.loadTimeBeforeDeadline()) <= 0 {
 		return false
 	}
 
@@ -104,9 +101,9 @@ func (p *planner) searchHasPriority() bool {
 	return p.elapsed >= p.part.Plan.Budget/2 && p.awaitsRoundWithEveryKind() && p.replaysDisplacedSearch()
 }
 
-// mayCutOff reports whether a round that begins now ends with the budget. A round that decides
-// whether the hunt has a verdict at all does not.
-func (p *planner) mayCutOff(r round) bool {
+// endsWithBudget reports whether the load of a round that begins now ends with the budget. A round
+// that decides whether the hunt has a verdict at all does not.
+func (p *planner) endsWithBudget(r round) bool {
 	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
@@ -116,17 +113,13 @@ func (p *planner) mayCutOff(r round) bool {
 	return r.Purpose == forControl || r.Purpose == forComparison
 }
 
-// timeLimit returns the time after which a round that begins now is cut off. If a round with a
-// membership change would be overdue by then, cutting it off would make the hunt unknown. That
-// round runs on instead, until the change ends or misses its own limit, see
-// [stuckMembershipChange].
+// timeLimit returns the time after which the load of a round that begins now is ended.
 func (p *planner) timeLimit(r round) time.Duration {
-	mayBeStuck := r.countsAsSeedRun() && r.MayHaveEffect(harness.ChangesMembers) && p.isOverdue(r, p.timeLeft())
-	if mayBeStuck || !p.mayCutOff(r) {
-		return forever
-	}
-	if r.UsesOvertime {
-		return p.timeLeft() + p.usableOvertime()
+	switch {
+	case !p.endsWithBudget(r):
+		return p.loadTimeBeforeDeadline()
+	case r.UsesOvertime:
+		return min(p.timeLeft()+p.usableOvertime(), p.loadTimeBeforeDeadline())
 	}
 	return p.timeLeft()
 }
@@ -160,7 +153,7 @@ func median(all []time.Duration) time.Duration {
 }
 
 // faultDeadline returns the limit for the faults of a round that leaves time for its end. That is
-// more than the median time, because a round that is cut off has checked little.
+// more than the median time, so that the hunt rarely exceeds its budget.
 func (p *planner) faultDeadline(r round) time.Duration {
 	left := p.timeLeft()
 	if p.replaysDisplacedSearch() {
@@ -180,47 +173,23 @@ func (p *planner) faultDeadline(r round) time.Duration {
 	return r.FaultsUntil
 }
 
-// endAfterBudgetIfServing returns a context that ends with ctx, or after the budget as soon as all
-// nodes serve. A store that does not serve may hang, and only the run's own limits can tell. A run
-// that has missed such a limit is finished, even if a later restart makes its nodes serve.
-func endAfterBudgetIfServing(ctx, budget context.Context, seen *historyObserver) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(ctx)
-	stop := context.AfterFunc(budget, func() {
-		for (!seen.allNodesServe() || seen.unrecovered.Load()) && ctx.Err() == nil {
-			select {
-			case <-time.After(servingPollInterval):
-			case <-ctx.Done():
-			}
-		}
-		cancel(context.Cause(budget))
-	})
-	return ctx, func() { stop(); cancel(errEnough) }
-}
-
 // estimatedLoadTime returns about how long the load of a round may take.
 func (p *planner) estimatedLoadTime(r round) time.Duration {
 	return cmp.Or(r.Time, 2*max(p.offer.Notice+loadTimeBeyondNotice, p.offer.Traits[r.Workload].Rest))
 }
 
-// isOverdue reports whether a round that was cut off had been running for so long that the store
-// may hang. It then counts as unknown.
-func (p *planner) isOverdue(r round, took time.Duration) bool {
-	length, _ := p.medianRunTimeAndOverhead()
-	return took > 3*max(length, p.estimatedLoadTime(r))
-}
-
-// warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first
-// is never cut off, because the hunt would have no result.
+// warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first run
+// always has its whole load, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
 	load, settle := h.planner.estimatedLoadTime(first), cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)
 	switch {
-	case h.Budget == 0:
+	case h.Budget == 0, h.Deadline > 0:
 	case startup+load+settle > h.Budget:
 		h.Progressf("  the budget of %v may not hold: the first run is always finished, and may take %v "+
 			"to start (--startup), %v under load and %v to settle (--settle)", h.Budget, startup, load, settle)
 	case startup+settle > h.Budget/10:
-		h.Progressf("  a node that does not serve when the budget ends still gets %v to start (--startup) "+
-			"and %v to settle (--settle)", startup, settle)
+		h.Progressf("  when the budget ends, the store still gets %v to start (--startup) and %v to "+
+			"settle (--settle); --deadline sets a hard limit", startup, settle)
 	}
 }

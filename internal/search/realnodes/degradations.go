@@ -19,7 +19,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 	// A node that hangs leaves any checks undecided, and so does the hunt if it ends the run.
 	doubtsLiveness := func(f harness.Finding) bool { return f.Checker == "liveness" && f.Verdict != harness.Valid }
 	hung := a.observer.timedOut.Load() && slices.ContainsFunc(a.Findings, doubtsLiveness) || a.endedAtHang.Load()
-	if hung || a.interrupted {
+	if hung || a.wasShortened() && (!a.round.countsAsSeedRun() || len(a.unknownReasons()) == 0) {
 		all = filter(all, func(m failure.Measurement) bool { return m.Kind != failure.UndecidedCheck })
 	}
 
@@ -27,7 +27,7 @@ func (a *attempt) measureDegradations() ([]failure.Measurement, error) {
 	case hung:
 		m := failure.MeasureUndecidedCheck(a.Result, "liveness", "a node's requests still timed out at the end")
 		m.Checker = "liveness"
-		m.Severe = !nodesFailed(a.Result) && !a.interrupted // or else the hang itself is compared
+		m.Severe = !nodesFailed(a.Result) && !a.wasStoppedAsUnneeded() // or else the hang itself is compared
 		all = append(all, m)
 	case a.observer.memberChangeStuck.Load():
 		all = append(all,

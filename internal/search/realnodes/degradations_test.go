@@ -127,3 +127,15 @@ func TestAcceptedDegradationPassesAndIsListed(t *testing.T) {
 		}
 	})
 }
+
+func TestBuildThatDropsEmptyValuesIsARegression(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
+		s.dropsEmptyIn = "new"
+		h.Workloads, h.Config.Time, h.Config.Flags = []string{"register"}, 3*time.Second, "unusual-keys=true"
+		r, out := s.hunt(t, h, "none", 1)
+		if r.Verdict != harness.Invalid || !strings.Contains(r.Groups[0].Name, "empty values") {
+			t.Errorf("got %s with %+v, want a regression for empty values\n%s", r.Verdict, r.Groups, out)
+		}
+	})
+}

@@ -6,7 +6,7 @@
 //  1. The planner asks its sources, in order, for the next round (sources.go). A round is a test
 //     together with the reason for running it (round.go).
 //  2. The round runs on a new cluster, or on the cluster of an earlier round (run.go, clusters.go).
-//     It is cut off at the end of the budget (budget.go).
+//     The budget ends its load (budget.go), and the deadline stops it (deadline.go).
 //  3. The run is judged (judge.go), and its entry is appended to the log (log.go). Only then are
 //     its failures printed, so a kill cannot lose them.
 //

@@ -22,14 +22,17 @@ import (
 // A fakeStore is a linearizable store on a fake cluster. Its bugs are optional.
 type fakeStore struct {
 	*fake.Cluster
-	custom     []string      // functions that its client lists, and that always fail
-	undeletes  string        // a restart brings back the deleted keys that contain this
-	hangsAt    time.Time     // from then on it serves nothing
-	restarting time.Duration // how long it refuses requests after a restart
+	custom       []string      // functions that its client lists, and that always fail
+	undeletes    string        // a restart brings back the deleted keys that contain this
+	hangsAt      time.Time     // from then on it serves nothing
+	dropsEmptyIn string        // the build that acknowledges empty values, and forgets them
+	restarting   time.Duration // how long it refuses requests after a restart
 	// drops decides whether it acknowledges a put and forgets it
 	drops func(key string) bool
 	// dropsIn is the same for one value of the setting "build"
 	dropsIn map[string]func(key string) bool
+	// hides decides whether a node still lacks a key
+	hides func(n harness.NodeID, key string) bool
 	// refuses decides whether a put or a delete fails
 	refuses         func(c fakeClient, function, key string) bool
 	beforeInterrupt func() // see [fakeStore.huntUntil]
@@ -86,7 +89,7 @@ func (c fakeClient) serve(ctx context.Context, do func()) error {
 
 func (c fakeClient) Get(ctx context.Context, key string, _ harness.ReadOptions) (r harness.Reading, err error) {
 	err = c.serve(ctx, func() {
-		if value, ok := c.values[key]; ok {
+		if value, ok := c.values[key]; ok && (c.hides == nil || !c.hides(c.node, key)) {
 			r.Siblings = []harness.Sibling{{Value: value}}
 		}
 	})
@@ -101,6 +104,9 @@ func (c fakeClient) Put(
 	}
 	return harness.Reading{}, c.serve(ctx, func() {
 		if own := c.dropsIn[c.build]; own != nil && own(key) || c.drops != nil && c.drops(key) {
+			return
+		}
+		if value == "" && c.build == c.dropsEmptyIn {
 			return
 		}
 		c.values[key] = value

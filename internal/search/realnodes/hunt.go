@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/baseline"
 	"cartwheel/internal/search/failure"
@@ -39,7 +40,13 @@ type Hunt struct {
 	Baseline  string // optional: [LastGood], or see [baseline.Prepare]
 	// Overtime is how long after the budget the replays of a possible regression may go on.
 	Overtime time.Duration
+	// Deadline is the time after which RunPart has returned, unless its clean-up hangs. It is 0 for
+	// none, and otherwise at least [DeadlineMin].
+	Deadline time.Duration
+	// OnLogOpened is called once Folder has a part that can be merged; optional.
+	OnLogOpened func()
 
+	stopAt                 time.Time // when the deadline stops the runs; zero: never
 	offer                  suite.Offer
 	userTest               engine.Test       // what the flags say
 	secretWorkloadCommands map[string]string // the workloads that have secrets, by their names in the offer
@@ -76,6 +83,20 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		return p, fmt.Errorf("%w: --baseline %s needs --state, which remembers the last good commit, "+
 			"and takes no --parts", program.ErrUsage, LastGood)
 	}
+
+	if h.Deadline > 0 {
+		h.stopAt = time.Now().Add(h.Deadline - cleanUpTimeBefore(h.Deadline))
+		var cancel context.CancelFunc
+		ctx, cancel = interrupt.WithDeadline(ctx, h.stopAt)
+		defer cancel()
+
+		defer func() {
+			if err != nil && h.log == nil && isPastDeadline(ctx) {
+				err = fmt.Errorf("UNKNOWN: %w before the first run: %w", interrupt.ErrDeadline, err)
+			}
+		}()
+	}
+
 	if err := h.surveyStore(ctx); err != nil {
 		return p, err
 	}
@@ -102,6 +123,10 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 		if err := h.openLog(claim, p, earlier); err != nil {
 			return err
 		}
+		if h.OnLogOpened != nil {
+			h.OnLogOpened()
+		}
+
 		err := h.loop(ctx)
 		p = h.log.Part
 		_ = rebuildRunIndex(filepath.Join(h.Folder, runsFolder)) // there may have been no run

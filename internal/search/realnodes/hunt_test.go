@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -64,15 +65,16 @@ func TestKeysAreWrittenDeletedAndCheckedInDifferentRounds(t *testing.T) {
 func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
 	for _, failFast := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
-			s, h, stopped := newFakeStore(), &Hunt{FailFast: failFast}, false
-			other := &attempt{stop: func() { stopped = true }}
+			s, h := newFakeStore(), &Hunt{FailFast: failFast}
+			otherRun, control := interrupt.ForRun(t.Context())
+			other := &attempt{control: control}
 			addOther := sync.OnceFunc(func() {
 				h.callInLoop(func() { h.running = append(h.running, other) })
 				time.AfterFunc(time.Hour, func() { h.callInLoop(func() { h.running = nil }) })
 			})
 			s.drops = func(string) bool { go addOther(); return true }
 			r, out := s.hunt(t, h, "none", 2)
-			if stopped != failFast || (r.Tally.Seeds == 1) != failFast {
+			if stopped := otherRun.Err() != nil; stopped != failFast || (r.Tally.Seeds == 1) != failFast {
 				t.Errorf("stopped: %t, want %t: %+v\n%s", stopped, failFast, r.Tally, out)
 			}
 		})

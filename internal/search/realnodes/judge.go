@@ -8,8 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/property"
-	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -83,7 +83,7 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 // summarizeRun summarizes a run for the result of the hunt.
 func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) hunt.Finding {
 	r, f := a.round, hunt.FindingOfRealRun(a.Result)
-	if a.cutOff && !h.planner.isOverdue(r, a.took) {
+	if a.cutOff {
 		return hunt.Finding{Cut: true, Record: a.observer.summary()}
 	}
 
@@ -149,26 +149,20 @@ func (h *Hunt) blameTimeoutOnKnownHang(res harness.Result) harness.Result {
 
 // unknownReasons returns why an attempt would be unknown without its failures, since accepting them
 // does not accept what else went wrong. Nodes that have crashed or do not serve are explanation
-// enough, as is a run that the hunt cut off.
+// enough, as is a run that the hunt has not needed.
 func (a *attempt) unknownReasons() []string {
 	if a.Verdict == harness.Unknown && !a.Thin && !a.cutOff {
 		return a.Reasons
 	}
-	if a.Verdict != harness.Invalid || a.interrupted || nodesFailed(a.Result) {
+	if a.Verdict != harness.Invalid || a.wasStoppedAsUnneeded() || nodesFailed(a.Result) {
 		return nil
 	}
 
-	doubts := slices.Clone(a.Doubts)
-	if a.Trouble != "" {
-		doubts = append(doubts, a.Trouble)
+	doubts := doubt.Of(a.Result).Except(doubt.Coverage)
+	if a.wasShortened() {
+		doubts = doubts.Except(doubt.Setup)
 	}
-
-	for _, f := range a.Findings {
-		if f.Verdict == harness.Unknown {
-			doubts = append(doubts, label.Checker(f.Checker)+": "+f.Summary)
-		}
-	}
-	return doubts
+	return doubts.Texts()
 }
 
 // markClaimsUncheckable marks the claims that a run has not checked as ones that it could not

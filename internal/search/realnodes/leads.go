@@ -188,3 +188,5 @@ func slowRecoveryLeads(res harness.Result) []harness.Lead {
 	text = fmt.Sprintf(text, f.ID, namedFault{f.Kind, f.Name}, longest.Round(time.Second))
 	return []harness.Lead{{Kind: harness.LeadSlowRecovery, At: at, Text: text}}
 }
+
+func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }

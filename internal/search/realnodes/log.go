@@ -2,8 +2,8 @@ package realnodes
 
 import (
 	"maps"
+	"net/url"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/internal/search/hunt"
@@ -49,7 +49,8 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	}
 
 	p := newPlanner(h.offer, h.userTest, &h.log.Part)
-	p.known, p.plainKeys = h.known, strings.Contains(h.Config.Flags, "unusual-keys=false")
+	given, _ := url.ParseQuery(h.Config.Flags) // surveyStore has parsed them too
+	p.known, p.plainKeys = h.known, given.Has("unusual-keys") && !h.userTest.UnusualKeys
 	p.comparison, p.overtime = h.newComparison(), h.Overtime
 	for _, e := range h.log.Entries {
 		p.applyEntry(e)
@@ -62,6 +63,10 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	}
 
 	h.planner, h.began = p, time.Now().Add(-h.log.Part.Took)
+	if !h.stopAt.IsZero() {
+		p.deadline = max(h.stopAt.Sub(h.began), 1)
+	}
+
 	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers, faultsByCrashPoint: map[string]int{}}
 	addCounts(h.clusters.faultsByCrashPoint, p.earlier.Points)
 	addCounts(h.clusters.faultsByCrashPoint, h.log.Part.Tally.Points.Calls)

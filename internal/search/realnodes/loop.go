@@ -42,8 +42,16 @@ func (h *Hunt) loop(ctx context.Context) error {
 
 	h.workers.Wait()
 	err := stopClusters(ctx, h.clusters.idle)
-	h.appendEntry(logEntry{Entry: hunt.Entry{End: ctx.Err() == nil}})
-	return errors.Join(context.Cause(ctx), err, h.cleanUpErr)
+	h.appendEntry(logEntry{Entry: hunt.Entry{End: interruption(ctx) == nil}})
+	return errors.Join(interruption(ctx), err, h.cleanUpErr)
+}
+
+// interruption returns why the hunt has not come to its end, or nil. The deadline is a regular end.
+func interruption(ctx context.Context) error {
+	if isPastDeadline(ctx) {
+		return nil
+	}
+	return context.Cause(ctx)
 }
 
 // callInLoop lets the goroutine of the loop call a function for a run, and waits for it.

@@ -116,7 +116,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 	if a.round.Purpose == forComparison {
 		o.Test, o.Cluster = a.round.testID(), a.clusterName
 		o.MissedPoint = repro.WhyCrashPointsMissed(a.Result)
-		o.Cut = a.interrupted && !a.endedAtHang.Load() && !a.observer.memberChangeStuck.Load()
+		o.Cut = a.wasShortened() && !a.endedAtHang.Load() && !a.observer.memberChangeStuck.Load()
 	}
 
 	for _, in := range instances {
@@ -160,7 +160,7 @@ func (a *attempt) decidedChecks() (checks []string) {
 	case a.successfulWrites() == 0:
 		return nil
 	case a.endedAtHang.Load(): // its load is complete, so the checks that need no final reads count
-	case a.interrupted, a.Trouble != "":
+	case a.wasShortened(), a.Trouble != "":
 		return nil
 	case a.Verdict != harness.Unknown || a.Thin:
 		checks = []string{anyCheck}

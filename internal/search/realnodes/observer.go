@@ -35,7 +35,6 @@ type historyObserver struct {
 	waiting              atomic.Bool // little but a long wait is left
 	nodesStarted         atomic.Bool // the nodes have started
 	timedOut             atomic.Bool // a node's requests still timed out at the end
-	unrecovered          atomic.Bool // a fault's effect has outlasted it, as when a node misses --startup
 	triedWrite           atomic.Bool // a client has sent a write
 	membershipReverted   atomic.Bool // a membership change has been reverted
 	memberChangeStuck    atomic.Bool // see [neverEnded]
@@ -136,7 +135,6 @@ func (o *historyObserver) readLine(line []byte) {
 		Action        string
 		Fault         *harness.Fault
 		Evidence      struct {
-			Probes  []harness.Probe
 			Changes []harness.MemberChange
 		}
 	}
@@ -156,9 +154,6 @@ func (o *historyObserver) readLine(line []byte) {
 	}
 	if strings.HasSuffix(op.Error, nodestate.FrequentTimeoutsSuffix) {
 		o.timedOut.Store(true)
-	}
-	if slices.ContainsFunc(op.Evidence.Probes, failedAfterHeal) {
-		o.unrecovered.Store(true)
 	}
 	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {
 		o.memberChangeStuck.Store(true)
@@ -214,8 +209,6 @@ func (o *historyObserver) readLine(line []byte) {
 		o.failing[op.Node] = true
 	}
 }
-
-func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }
 
 // keyChangeOf says what an operation does to its key, or returns "".
 func keyChangeOf(op harness.Op) string {

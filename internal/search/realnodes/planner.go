@@ -20,6 +20,7 @@ type planner struct {
 	plainKeys   bool        // the user has turned unusual keys off
 	known       failure.Known
 	overtime    time.Duration // see Hunt.Overtime
+	deadline    time.Duration // the elapsed time at which runs are stopped; 0: never
 
 	// What is derived from the log.
 	log        []*logEntry

@@ -27,7 +27,7 @@ func (repeatSource) next(p *planner) (round, bool) {
 		if e.Repeat == nil || answered[i] || p.stoppedByFailFast() {
 			continue
 		}
-		if r := *e.Repeat; p.timeLeft() > 0 || !p.mayCutOff(r) {
+		if r := *e.Repeat; p.timeLeft() > 0 || !p.endsWithBudget(r) {
 			r.Answers = i
 			return r, true
 		}

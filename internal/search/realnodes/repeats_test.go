@@ -103,7 +103,7 @@ func TestUnknownRunCountsUnlessItsRepeatHasAVerdict(t *testing.T) {
 func TestChangeThatDidNotFinishIsRepeatedEvenAfterTheBudget(t *testing.T) {
 	h := newHuntWithLog(t, engine.Test{})
 	h.finishAttempt(t.Context(), endedAttempt(searchRoundWith("membership,kill"), harness.Unknown, refusedJoin))
-	if r, ok := h.planner.next(time.Hour, nil); !ok || h.planner.mayCutOff(r) {
+	if r, ok := h.planner.next(time.Hour, nil); !ok || h.planner.endsWithBudget(r) {
 		t.Errorf("got %+v, want a round that cannot be cut off", r)
 	}
 }

@@ -16,17 +16,20 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis/schedule"
 )
 
 // An attempt is the run of a round.
 type attempt struct {
-	round    round
-	observer *historyObserver
-	stop     func() // cuts the run off
+	round     round
+	observer  *historyObserver
+	control   *interrupt.Control
+	endLoadAt time.Time
 
 	earlierSeeds          []uint64      // that its cluster had run
 	earlierKinds          []string      // of the faults that its cluster had
@@ -36,14 +39,39 @@ type attempt struct {
 	failedAfter           time.Duration // the hunt's time at its first violation, if it announced one
 
 	harness.Result
-	measurements  []failure.Measurement // only in a hunt with a baseline
-	err           error
-	took          time.Duration
-	interrupted   bool // the hunt has ended the run
-	cutOff        bool // interrupted before it had a verdict
-	lacksFunction bool // see [Hunt.recordFunctionSupport]
-	judged        bool
-	endedAtHang   atomic.Bool // see round.EndsAtHang
+	measurements   []failure.Measurement // only in a hunt with a baseline
+	err            error
+	took           time.Duration
+	interrupted    bool // the hunt has stopped the run
+	missedDeadline bool // the deadline was the reason for that
+	cutOff         bool // see [attempt.saysNothing]
+	lacksFunction  bool // see [Hunt.recordFunctionSupport]
+	judged         bool
+	endedAtHang    atomic.Bool // see round.EndsAtHang
+}
+
+// stop stops a run whose remainder cannot change the result of the hunt.
+func (a *attempt) stop() { a.control.Stop(errEnough) }
+
+// wasStoppedAsUnneeded reports whether the hunt has stopped the run for another reason than time.
+func (a *attempt) wasStoppedAsUnneeded() bool { return a.interrupted && !a.missedDeadline }
+
+// wasShortened reports whether the run has not had its whole load and its whole check.
+func (a *attempt) wasShortened() bool {
+	return a.interrupted || doubt.Has(a.Result, doubt.LoadEndedEarly)
+}
+
+// saysNothing reports whether the hunt alone is to blame that the run has no verdict: it has not
+// needed the run, or has left the load too short for some check. A doubt about the store always
+// counts.
+func (a *attempt) saysNothing() bool {
+	switch {
+	case a.Verdict != harness.Unknown, a.Thin, doubt.Has(a.Result, doubt.NotCleanedUp):
+		return false
+	case a.wasStoppedAsUnneeded():
+		return !a.observer.memberChangeStuck.Load()
+	}
+	return a.wasShortened() && len(doubt.Of(a.Result).Except(doubt.Coverage, doubt.Setup)) == 0
 }
 
 // hadInfrastructureError reports whether the harness or the cluster has failed.
@@ -54,14 +82,14 @@ func (a *attempt) hadInfrastructureError() bool {
 // startRound starts the goroutine of a round.
 func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
-	if !p.mayCutOff(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
+	if !p.endsWithBudget(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
 		h.printNoteOnce(fmt.Sprintf("the budget has ended, but a failure may be a regression: "+
 			"replays go on for at most %v (--overtime)", p.overtime))
 	}
-	if p.mayCutOff(r) || r.Limit == "" {
+	if p.endsWithBudget(r) || r.Limit == "" {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 
@@ -73,12 +101,10 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 	}
 
 	h.running = append(h.running, a)
-	budget, cancel := context.WithTimeoutCause(ctx, p.timeLimit(r), errBudget)
-	running, stop := endAfterBudgetIfServing(ctx, budget, a.observer)
-	a.stop = stop
+	running, control := interrupt.ForRun(ctx)
+	a.control, a.endLoadAt = control, time.Now().Add(p.timeLimit(r))
 	h.workers.Go(func() {
-		defer cancel()
-		defer stop()
+		defer a.stop()
 		h.runAttempt(running, a, c, surplus)
 		h.callInLoop(func() { h.finishAttempt(ctx, a) }) // first, because stopping nodes takes a while
 		var err error
@@ -118,8 +144,8 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	})
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
-	a.cutOff = a.interrupted && a.Verdict == harness.Unknown && !a.Thin && !a.observer.memberChangeStuck.Load() &&
-		!errors.Is(a.err, runner.ErrNotCleanedUp)
+	a.missedDeadline = isPastDeadline(ctx)
+	a.cutOff = a.saysNothing()
 
 	if h.baseline != nil {
 		a.clusterName = c.name
@@ -159,6 +185,9 @@ func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 
 // onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
 func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
+	if p.Phase == harness.Load && p.Elapsed >= shortestLoad && time.Now().After(a.endLoadAt) {
+		a.control.EndLoad(errBudget)
+	}
 	if p.Waits >= overlapWaitMin {
 		a.observer.waiting.Store(true)
 	}
@@ -192,7 +221,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 
 	p, before := h.planner, slices.Clone(h.log.Part.Groups)
 	e, message := h.evaluateAttempt(a)
-	if ctx.Err() != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
+	if interruption(ctx) != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
 		if len(a.provisionalEntries) == 0 {
 			_ = removeRunFolder(a.Dir) // a folder that stays does no harm
 		}

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/workloads/together"
@@ -32,7 +33,7 @@ type Runner func(context.Context, Case) (harness.Result, error)
 // the load that the case needs.
 func (c Case) whyUntested(res harness.Result) string {
 	switch {
-	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "":
+	case res.Verdict == harness.Unknown && !res.Thin, res.Trouble != "", doubt.Has(res, doubt.LoadEndedEarly):
 		return cmp.Or(res.Trouble, strings.Join(res.Reasons, "; "), "a run had no verdict")
 	case c.hasTooFewOperations(res):
 		return fmt.Sprintf("only %d operations succeeded, and %d when it was saved", res.Stats.OK, c.Operations)

@@ -1,0 +1,120 @@
+package runner
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/checker/doubt"
+)
+
+// An assessment has the facts about a run. [assessment.decide] derives the verdict from them, and
+// can be called again after a finding or a doubt has been added.
+type assessment struct {
+	harness.Result // without the verdict and its reasons
+
+	troubles      doubt.List // why the run did not finish normally
+	doubts        doubt.List // what else the history shows against the run, apart from its findings
+	refusedWrites []string   // if the run is unknown, the likely cause of its other doubts
+	unconnected   []string   // if the run is not valid, why its set-up may be to blame
+	remarks       []string   // they do not affect the verdict
+	outline       []harness.Op
+}
+
+// assessHistory checks a history. Only that of a whole run must have all phases.
+func assessHistory(
+	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History,
+	malformedErr error, budget time.Duration, isWholeRun bool,
+) *assessment {
+	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
+	a := &assessment{Result: withHistorySummary(harness.Result{Plan: p, Findings: []harness.Finding{}}, h)}
+
+	h = withoutUnfinishedFinalReads(h)
+	a.outline = h.Outline()
+	if isWholeRun && len(w.Checkers) > 0 {
+		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, a.outline), a.outline), a.outline)
+	}
+
+	if malformedErr != nil { // checkers would report nonsense
+		a.doubts.Add(doubt.MalformedHistory, fmt.Sprintf("the history is malformed: %v", malformedErr))
+	} else {
+		a.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
+		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
+		addLikelyTriggers(a.Result, h.Excerpt(a.Findings...))
+		a.Claims = collectClaims(a.Result, h)
+	}
+
+	if len(w.Checkers) == 0 {
+		a.doubts.Add(doubt.Other, "nothing was checked")
+	}
+	if isWholeRun {
+		a.doubts = append(a.doubts, incompleteRunDoubts(a.outline)...)
+	}
+	a.assessCoverage(w.Events, h)
+	preliminary := a.decide()
+	a.refusedWrites, a.unconnected = refusedWriteReasons(preliminary, h), unconnectedReasons(preliminary, h)
+
+	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
+		a = &assessment{Result: a.Result}
+		a.Findings, a.Claims, a.Missing = []harness.Finding{}, nil, nil
+		a.doubts.Add(doubt.Other, "the history was not checked: "+err.Error())
+	}
+	return a
+}
+
+// withHistorySummary adds to a result what needs no checker.
+func withHistorySummary(res harness.Result, h *batch.History) harness.Result {
+	outline := h.Outline()
+	res.Stats, res.Latency = countCompletions(h), latencyPercentiles(h)
+	res.Phases, res.Faults = phaseRecords(outline), faultRecords(h)
+	res.Logged, res.NeverSucceeded = crash.LoggedEvents(outline), functionSuccessesOf(outline).neverSucceeded()
+	return res
+}
+
+// withoutUnfinishedFinalReads removes the final reads of a run that was stopped during them. They
+// do not show the final state, because the store has not had its time to converge.
+func withoutUnfinishedFinalReads(h *batch.History) *batch.History {
+	lines := h.Shared()
+	for i := len(lines) - 1; i >= 0; i-- {
+		if op := &lines[i]; op.Process == harness.FinalProcess && op.F == EndOp {
+			if op.Kind == harness.Invoke {
+				return h.WithoutReadsAfter(op.Index)
+			}
+			break
+		}
+	}
+	return h
+}
+
+// assessCoverage adds a doubt for everything that the run was meant to test, and has not tested.
+func (a *assessment) assessCoverage(events []harness.Event, h *batch.History) {
+	a.doubts = slices.Concat(a.doubts, noSuccessDoubts(a.Stats), unverifiedFaultDoubts(a.Plan, a.Faults))
+	a.doubts.Add(doubt.FaultBypassed, bypassedPartitionDoubts(a.Result)...)
+
+	mixed, unmixed := mixedVersionCoverage(a.Plan, a.Faults, h)
+	a.doubts.Add(doubt.VersionsNotMixed, unmixed...)
+
+	a.doubts.Add(doubt.DataNotReached, unreachedPointDoubts(a.Faults)...)
+	unwritten, untested := powerLossCoverageGaps(a.Faults)
+	if !blamesPowerLoss(a.Result) {
+		a.doubts.Add(doubt.DataNotReached, unwritten...)
+	}
+
+	var eventDoubts doubt.List
+	a.Events, a.Missing, eventDoubts = countRequiredEvents(a.Plan, events, h)
+	a.doubts = append(a.doubts, eventDoubts...)
+	a.doubts.Add(doubt.UncheckedClaim, uncheckedClaimDoubts(a.Result)...)
+
+	a.remarks = slices.Concat(mixed, untested, lowRateRemarks(a.Result))
+}
+
+// addTrouble adds a reason why the run did not finish normally.
+func (a *assessment) addTrouble(kind harness.DoubtKind, text string) {
+	a.Trouble = text
+	a.troubles = slices.Insert(a.troubles, 0, harness.Doubt{Kind: kind, Text: text})
+}

@@ -1,0 +1,61 @@
+package doubt
+
+import (
+	"flag"
+	"fmt"
+	"maps"
+	"os"
+	"slices"
+	"strings"
+	"testing"
+
+	"cartwheel/harness"
+)
+
+var rewrite = flag.Bool("rewrite", false, "update the table of kinds in the manual")
+
+func TestGoldenTableOfKinds(t *testing.T) {
+	const page, header = "../../../docs/guides/UNKNOWN.md", "| kind | class | next step |\n"
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want := "| --- | --- | --- |\n"
+	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
+		want += fmt.Sprintf("| `%s` | %s | %s |\n", kind, kinds[kind].class, kinds[kind].advice)
+	}
+
+	before, got, _ := strings.Cut(string(text), header)
+	if *rewrite {
+		err, got = os.WriteFile(page, []byte(before+header+want), 0o644), want
+	}
+	if err != nil || got != want {
+		t.Errorf("%s is out of date: run 'make golden' (error: %v)", page, err)
+	}
+}
+
+func TestAdviceIgnoresTheWordsOfTheStore(t *testing.T) {
+	var doubts List
+	doubts.Add(WritesRefused, `the store refused 9 of 9 writes, most often with "retry budget exhausted"`)
+	if got := Advice(harness.Result{AllDoubts: doubts}); got != checkClient {
+		t.Errorf("got %q, want %q", got, checkClient)
+	}
+}
+
+func TestDoubtsOfEarlierReleasesKeepTheirClass(t *testing.T) {
+	for name, c := range map[string]struct {
+		res                 harness.Result
+		all, beyondCoverage int
+	}{
+		"valid":   {harness.Result{Verdict: harness.Valid}, 0, 0},
+		"thin":    {harness.Result{Verdict: harness.Unknown, Thin: true, Reasons: []string{"a"}}, 1, 0},
+		"trouble": {harness.Result{Verdict: harness.Unknown, Thin: true, Trouble: "a"}, 1, 1},
+		"unknown": {harness.Result{Verdict: harness.Unknown}, 1, 1},
+		"invalid": {harness.Result{Verdict: harness.Invalid, Doubts: []string{"a", "b"}}, 2, 2},
+	} {
+		if got := Of(c.res); len(got) != c.all || len(got.Except(Coverage)) != c.beyondCoverage {
+			t.Errorf("%s: got %v, want %d doubts, and %d beyond coverage", name, got, c.all, c.beyondCoverage)
+		}
+	}
+}

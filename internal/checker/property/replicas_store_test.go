@@ -1,0 +1,216 @@
+package property_test
+
+import (
+	"errors"
+	"maps"
+	"math/rand/v2"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+)
+
+const (
+	replicaCount = 3
+	never        = 1000 * time.Hour
+)
+
+// A readPolicy says which replicas answer a read.
+type readPolicy string
+
+const (
+	ownReplica     readPolicy = "own"
+	randomReplica  readPolicy = "random"
+	roundRobin     readPolicy = "round-robin"
+	fastestReplica readPolicy = "fastest" // the replica with the outage wins one race in five
+	twoReplicas    readPolicy = "two"     // two of them have the outage, so quorums need not overlap
+)
+
+// A repairPolicy says how a replica gets the writes that it has missed.
+type repairPolicy string
+
+const (
+	noRepair       repairPolicy = "never"
+	readRepair     repairPolicy = "reads"
+	rareReadRepair repairPolicy = "some-reads" // one read in ten
+	hintedHandoff  repairPolicy = "hints"      // one write after the other, within repairTime
+	antiEntropy    repairPolicy = "background" // all writes at once, after repairTime
+)
+
+// A replicaDesign describes a [replicatedStore].
+type replicaDesign struct {
+	reads        readPolicy
+	repair       repairPolicy
+	gateway      bool          // clients reach only one node, which holds no data
+	delay        time.Duration // the longest that a message takes
+	repairTime   time.Duration // from the end of the outage
+	outageStart  time.Duration
+	outageEnd    time.Duration
+	failureShare float64 // of requests; a write then takes effect without an acknowledgement
+	dropShare    float64 // of acknowledged writes that reach no replica
+}
+
+// A replicatedStore has the data types of a [fakeStore] on three replicas. The last one misses the
+// writes during an outage. The store knows when each write reaches each replica, and so it knows its
+// true state.
+type replicatedStore struct {
+	replicaDesign
+	data    *fakeStore // only computes states
+	started time.Time
+
+	mu               sync.Mutex
+	rand             *rand.Rand
+	logs             map[string][]*replicatedWrite
+	writeCount, turn int
+}
+
+type replicatedWrite struct {
+	version
+	arrivals [replicaCount]time.Duration
+}
+
+func (r *replicatedStore) now() time.Duration { return time.Since(r.started) }
+
+func (r *replicatedStore) upTo(d time.Duration) time.Duration {
+	return time.Duration(r.rand.Float64() * float64(d))
+}
+
+func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
+	time.Sleep(time.Millisecond) // virtual time, so that final reads overlap repairs
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	switch {
+	case op.Page != nil:
+		reading.Listing = r.scan(*op.Page, r.chooseReplicas(n))
+	case op.F == harness.Get:
+		reading = r.stateOn(op.Key, r.chooseReplicas(n)...)
+		r.repairAfterRead(op.Key)
+	default:
+		reading = r.write(op)
+	}
+
+	if op.Page == nil && r.rand.Float64() < r.failureShare {
+		return harness.Reading{}, errors.New("connection reset")
+	}
+	return reading, nil
+}
+
+func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {
+	r.turn++
+	first := r.rand.IntN(replicaCount)
+
+	switch r.reads {
+	case ownReplica:
+		return []int{slices.Index([]harness.NodeID{"n1", "n2", "n3"}, n)}
+	case roundRobin:
+		return []int{r.turn % replicaCount}
+	case fastestReplica:
+		return []int{r.rand.IntN(5) / 2}
+	case twoReplicas:
+		return []int{first, (first + 1) % replicaCount}
+	default:
+		return []int{first}
+	}
+}
+
+// stateOn merges the copies of a key on some replicas.
+func (r *replicatedStore) stateOn(key string, replicas ...int) harness.Reading {
+	var log []version
+	now := r.now()
+	for _, w := range r.logs[key] {
+		if slices.ContainsFunc(replicas, func(i int) bool { return w.arrivals[i] <= now }) {
+			log = append(log, w.version)
+		}
+	}
+	return r.data.stateAfter(log)
+}
+
+func (r *replicatedStore) repairAfterRead(key string) {
+	if r.now() < r.outageEnd || r.repair != readRepair && (r.repair != rareReadRepair || r.rand.IntN(10) > 0) {
+		return
+	}
+
+	arrival := r.now() + r.upTo(r.delay)
+	for _, w := range r.logs[key] {
+		w.arriveBy([replicaCount]time.Duration{arrival, arrival, arrival})
+	}
+}
+
+func (w *replicatedWrite) arriveBy(times [replicaCount]time.Duration) {
+	for i, at := range times {
+		w.arrivals[i] = min(w.arrivals[i], at)
+	}
+}
+
+// write stores a write on the first replica, and sends it to the others.
+func (r *replicatedStore) write(op harness.Op) (reading harness.Reading) {
+	r.writeCount++
+	w := &replicatedWrite{version: newVersion(r.writeCount, "", op)}
+	if r.rand.Float64() < r.dropShare {
+		return reading
+	}
+
+	for i := 1; i < replicaCount; i++ {
+		w.arrivals[i] = r.arrivalAt(i)
+	}
+	for _, older := range r.logs[op.Key] { // a version carries its causal past
+		if slices.Contains(w.replaces, older.id) {
+			older.arriveBy(w.arrivals)
+		}
+	}
+
+	r.logs[op.Key] = append(r.logs[op.Key], w)
+	if r.data.siblings {
+		if reading = r.stateOn(op.Key, 0); w.deletes {
+			reading.Write = w.id
+		}
+	}
+	return reading
+}
+
+func (r *replicatedStore) arrivalAt(replica int) time.Duration {
+	hasOutage := replica == replicaCount-1 || r.reads == twoReplicas
+	switch now := r.now(); {
+	case !hasOutage || now < r.outageStart || now >= r.outageEnd:
+		return now + r.upTo(r.delay)
+	case r.repair == hintedHandoff:
+		return r.outageEnd + r.upTo(r.repairTime)
+	case r.repair == antiEntropy:
+		return r.outageEnd + r.repairTime
+	}
+	return never
+}
+
+func (r *replicatedStore) scan(page harness.Page, replicas []int) *harness.Listing {
+	listing := new(harness.Listing)
+	for _, key := range slices.Sorted(maps.Keys(r.logs)) {
+		if !strings.HasPrefix(key, page.Prefix) || key <= page.After || r.stateOn(key, replicas...).Siblings == nil {
+			continue
+		}
+		if listing.Keys = append(listing.Keys, key); len(listing.Keys) == page.Limit {
+			listing.Next = key
+			break
+		}
+	}
+	return listing
+}
+
+// divergentKeyCount returns for how many keys clients can get different answers now.
+func (r *replicatedStore) divergentKeyCount() (count int) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	behind := []int{2}
+	if r.reads == twoReplicas {
+		behind = []int{1, 2}
+	}
+	for key := range r.logs {
+		if harness.SiblingSet(r.stateOn(key, 0).Siblings) != harness.SiblingSet(r.stateOn(key, behind...).Siblings) {
+			count++
+		}
+	}
+	return count
+}
