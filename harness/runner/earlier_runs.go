@@ -160,6 +160,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 		f := r.readThroughNode(ctx, reader, n, put.Key)
 		if op.Kind, op.Siblings = harness.OK, f.Siblings; f.err != nil {
 			op.Kind, op.Error = harness.Fail, f.err.Error()
+			op.Result = property.ControlReadResult(r.readsKeyOfThisRun(ctx, n))
 			failures++
 		}
 
@@ -168,6 +169,12 @@ func (r *finalPhase) readEarlierKeysViaNode(
 			shown.Store(put.Key, true)
 		}
 	}
+}
+
+// readsKeyOfThisRun tells a node that cannot read one key from a node that reads nothing.
+func (r *finalPhase) readsKeyOfThisRun(ctx context.Context, n harness.NodeID) bool {
+	reader, ok := r.opts.Target.(harness.ReplicaReader)
+	return ok && len(r.keys) > 0 && r.readThroughNode(ctx, reader, n, r.keys[0]).err == nil
 }
 
 // withEarlierRunsChecker adds the checker of earlier runs' keys, if the history has reads of them.

@@ -1,7 +1,9 @@
 package property
 
 import (
+	"bytes"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"slices"
@@ -115,12 +117,12 @@ func nodesAnsweringFinalReads(h []harness.Op) (nodes []harness.NodeID) {
 }
 
 // failedPersistently reports whether the failed reads of a key were repeated on exactly these
-// nodes, and have always got an error that does not suggest trying again.
+// nodes, and the key itself was always to blame.
 func failedPersistently(failures []harness.Op, nodes []harness.NodeID) bool {
 	const triesMin = 3
 	tries := make(map[harness.NodeID]int)
 	for _, op := range failures {
-		if storeerror.CommonPermanentError(op.Error) == "" || strings.Contains(op.Error, storeerror.NoClient) {
+		if !isFailureOfKey(op) {
 			return false
 		}
 		tries[op.Node]++
@@ -128,6 +130,23 @@ func failedPersistently(failures []harness.Op, nodes []harness.NodeID) bool {
 
 	return len(tries) == len(nodes) &&
 		!slices.ContainsFunc(nodes, func(n harness.NodeID) bool { return tries[n] < triesMin })
+}
+
+// ControlReadResult returns the Result of a failed [harness.EarlierRead]. It records whether the node
+// could read another key right afterwards.
+func ControlReadResult(succeeded bool) json.RawMessage {
+	return fmt.Appendf(nil, `{"reads_other_key":%t}`, succeeded)
+}
+
+// isFailureOfKey reports whether a read has failed although its node and its client worked.
+func isFailureOfKey(read harness.Op) bool {
+	switch {
+	case strings.Contains(read.Error, storeerror.NoClient):
+		return false
+	case len(read.Result) == 0: // earlier releases made no control read
+		return storeerror.CommonPermanentError(read.Error) != ""
+	}
+	return bytes.Equal(read.Result, ControlReadResult(true))
 }
 
 // classify returns the kind of anomaly in the answers about a key, if any, and the answers that
