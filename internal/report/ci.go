@@ -128,7 +128,7 @@ func WriteHuntMarkdown(w io.Writer, r hunt.Result) error {
 
 	var reasons []string
 	for _, f := range append(p.Failures(), p.UnseenFailures()...) {
-		if f.isInBaseline() {
+		if p.needsOneLine(f) {
 			reasons = append(reasons, f.summaryLine())
 		} else {
 			reasons = append(reasons, f.Message())

@@ -64,10 +64,13 @@ func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 // needsAction reports whether the failure keeps the hunt from passing.
 func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
 
-// isInBaseline reports whether the failure needs only one line outside of the page.
-func (f namedFailure) isInBaseline() bool { return f.Status == statusInBaseline }
+// needsOneLine reports whether a failure needs only one line outside of the page: it is old, or it
+// is undecided beside a proven regression, whose effect it often is.
+func (p huntPage) needsOneLine(f namedFailure) bool {
+	return f.Status == statusInBaseline || f.Status == statusUndecided && p.Verdict == harness.Invalid
+}
 
-// summaryLine returns the one line of an old failure.
+// summaryLine returns the one line of such a failure.
 func (f namedFailure) summaryLine() string {
 	line := f.Title()
 	if len(f.Related) > 0 {

@@ -278,3 +278,23 @@ func TestRunWithoutFaultsDoesNotNameCause(t *testing.T) {
 
 	expectNowhere(t, r, "is the likely cause")
 }
+
+func TestRegressionBeginsWithItsHarmAndShortensUndecidedFailures(t *testing.T) {
+	r := hunt.Result{Verdict: harness.Invalid, Plan: hunt.Plan{Target: "kv"}}
+	r.Plan.Baseline.Name = "main"
+	for kind, answer := range map[string]hunt.Comparison{"lost-write": {Answer: hunt.Regression}, "phantom": {}} {
+		res := harness.Result{Findings: []harness.Finding{{
+			Checker: "lasting", Verdict: harness.Invalid, Summary: "11 of 24 keys were lost", Counts: map[string]int{kind: 11},
+			Anomalies: []harness.Anomaly{{Kind: kind, Story: []string{"The story of " + kind + "."}}},
+		}}}
+		g := hunt.GroupOf(new(failure.Triage).Classify(failure.InstancesInRun(res, nil))[0], hunt.Example{})
+		g.Count, g.Comparison = 1, answer
+		r.Groups = append(r.Groups, g)
+	}
+
+	text := HuntText(r)
+	if !strings.HasSuffix(strings.Split(text, "\n")[1], ": 11 of 24 keys were lost.") ||
+		!strings.Contains(text, "undecided: phantom") || strings.Contains(text, "story of phantom") {
+		t.Errorf("want the harm in the second line, and only the name of the phantom:\n%s", text)
+	}
+}

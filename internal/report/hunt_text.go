@@ -31,7 +31,7 @@ func HuntText(r hunt.Result) string {
 
 	old, unseen := "", ""
 	for _, f := range p.Failures() {
-		if f.isInBaseline() {
+		if p.needsOneLine(f) {
 			old += f.summaryLine() + "\n"
 		} else {
 			blocks = append(blocks, f.Title()+"\n"+p.failureText(f))

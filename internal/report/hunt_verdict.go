@@ -154,11 +154,14 @@ func (p huntPage) Next() string {
 // totalRuns returns the number of runs, including control runs and replays.
 func (p huntPage) totalRuns() int { return p.Tally.Seeds + p.Tally.Extra }
 
-// Scope returns lines that say how much a hunt on real nodes has tested, and against which
-// baseline.
+// Scope returns lines that say how bad the main failure of a hunt on real nodes is, how much the
+// hunt has tested, and against which baseline.
 func (p huntPage) Scope() (lines []string) {
 	if p.Plan.Target == "" {
 		return nil
+	}
+	if failures := p.Failures(); len(failures) > 0 && failures[0].needsAction() && failures[0].group.Harm != "" {
+		lines = append(lines, "In the worst run with "+failures[0].Name+": "+failures[0].group.Harm+".")
 	}
 	if b := p.Plan.Baseline; b.SamePrograms {
 		lines = append(lines, "Warning: the code has changed since "+b.Name+", but the nodes of both builds "+

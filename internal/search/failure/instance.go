@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/report/label"
 	"cartwheel/workloads/together"
 )
 
@@ -30,6 +31,8 @@ type Instance struct {
 	// checkers can report the same violation, so Size is the largest count of any one checker and
 	// not the sum.
 	Size int
+	// Harm is the summary of the checker that has found the anomaly, such as "3 of 9 writes were lost".
+	Harm string
 
 	faults []harness.Fault // the run's faults that had begun when the anomaly was proved, in order
 }
@@ -50,10 +53,21 @@ func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
 		if len(in.Possible) == 0 || s.Checker == earlierKeysChecker {
 			in.Possible = Union(in.Possible, earlier)
 		}
-		in.Size = in.violationCountIn(res)
+		in.Size, in.Harm = in.violationCountIn(res), in.harmIn(res)
 		all = append(all, in)
 	}
 	return all
+}
+
+// harmIn returns "" for a single violation, which its example describes better.
+func (in Instance) harmIn(res harness.Result) string {
+	for _, f := range res.Findings {
+		if f.Checker == in.Checker && f.Counts[in.Kind] > 1 && in.Site == "" {
+			harm, _ := label.CutRemark(label.DescribeViolation(f))
+			return harm
+		}
+	}
+	return ""
 }
 
 func (in Instance) violationCountIn(res harness.Result) int {

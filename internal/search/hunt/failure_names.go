@@ -21,6 +21,7 @@ func GroupOf(f failure.Failure, first Example) Group {
 		Unsure:  f.Unsure,
 		Beside:  f.Beside,
 		Size:    f.Size,
+		Harm:    truncateUTF8(f.Harm, descriptionBytesMax),
 		Aliases: f.Aliases,
 	}
 

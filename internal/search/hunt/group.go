@@ -71,6 +71,8 @@ type Group struct {
 	Beside string `json:"beside,omitempty"`
 	// On real nodes: the most violations that one run has had.
 	Size int `json:"size,omitempty"`
+	// What that run has suffered, see [failure.Instance].
+	Harm string `json:"harm,omitempty"`
 	// In a hunt with a baseline, every failure that is not known has a comparison.
 	Comparison Comparison `json:"comparison,omitzero"`
 }
@@ -169,7 +171,9 @@ func (g *Group) merge(more Group) {
 	g.Unsure = g.Unsure && (more.Unsure || more.Count == 0)
 	g.Beside = cmp.Or(g.Beside, more.Beside)
 	g.Count += more.Count
-	g.Size = max(g.Size, more.Size)
+	if more.Size > g.Size {
+		g.Size, g.Harm = more.Size, more.Harm
+	}
 	g.Workloads = failure.Union(g.Workloads, more.Workloads)
 	g.Samples = append(g.Samples, more.Samples...)
 	if IsMoreUrgent(more.Comparison.Answer, g.Comparison.Answer) {
