@@ -37,6 +37,7 @@ func WithClient(
 	}
 
 	var clientErr error
+	p.Session.ChecksClient = true
 	p.Options.Inspect = func(ctx context.Context, c harness.Cluster) error {
 		first := c.Nodes()[0]
 		hello := bridge.Hello{Node: first, Address: c.Address(first), Nodes: map[harness.NodeID]string{}}

@@ -258,7 +258,8 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 	waiter := &readinessWaiter{note: r.Notef, giveUp: giveUp, setupCommands: prepare}
 	waiter.loginSettings = r.Env.Store.Info().LoginSettings
 	waiter.startedNodes = r.Env.ExternalCluster == nil
-	waiter.checksClient, waiter.startupStated = o.Inspect != nil, session.Terms.Pace.Startup != runner.DefaultStartup
+	waiter.checksClient = session.ChecksClient
+	waiter.startupStated = session.Terms.Pace.Startup != runner.DefaultStartup
 	if r.CreateSchema != nil {
 		waiter.runSetup = func() error {
 			ctx, cancel := context.WithTimeout(running, o.StartLimit)

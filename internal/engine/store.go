@@ -72,6 +72,8 @@ type Session struct {
 	// SkipsFirstWrite is set if the run must leave the store empty. It then does not wait for the
 	// store to take a write.
 	SkipsFirstWrite bool
+	// ChecksClient is set if the run only checks its client, so that a mistake there is likely.
+	ChecksClient bool
 
 	Notef func(format string, args ...any) // tells the user; may be nil
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.

@@ -150,7 +150,9 @@ func describeNotFound(answer protoreflect.MessageDescriptor, value fieldPath) []
 }
 
 func findOutcome(answer protoreflect.MessageDescriptor) fieldPath {
-	return findField(answer, outcomeName, func(p fieldPath) bool { return p.firstList() < 0 && p.last().Message() == nil })
+	return findField(answer, outcomeName, func(p fieldPath) bool {
+		return p.firstList() < 0 && p.last().Message() == nil
+	})
 }
 
 // enumValue returns the first value with such a name that an optional field can have, or "".

@@ -39,7 +39,9 @@ const (
 	statusNotUnderstood // the node lacks the method, or cannot read the request
 )
 
-func (a *answer) String() string { return shorten("status " + a.status + " " + a.body) }
+func (a *answer) String() string {
+	return shorten("status " + a.status + " " + strings.ReplaceAll(a.body, "\n", " "))
+}
 
 // shorten cuts a text between words, because a part of a secret would not be masked.
 func shorten(text string) string {

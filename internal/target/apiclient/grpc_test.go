@@ -1,12 +1,15 @@
 package apiclient
 
 import (
+	"errors"
 	"net"
+	"net/http/httptest"
 	"strings"
 	"testing"
 
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/metadata"
 	"google.golang.org/grpc/reflection"
 	"google.golang.org/grpc/reflection/grpc_reflection_v1alpha"
 	"google.golang.org/grpc/status"
@@ -14,6 +17,7 @@ import (
 	"google.golang.org/protobuf/types/known/emptypb"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/login"
 	"cartwheel/internal/text/storeerror"
 	"cartwheel/store/storepb"
 )
@@ -98,5 +102,32 @@ func TestReflectionNamesTheMethodsThatExist(t *testing.T) {
 		if !storeerror.IsMismatch(err) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want a mismatch with %q", version, err, want)
 		}
+	}
+}
+
+func TestGRPCClientLogsInOverTLS(t *testing.T) {
+	server := httptest.NewUnstartedServer(grpc.NewServer(grpc.UnknownServiceHandler(
+		func(_ any, stream grpc.ServerStream) error {
+			if metadata.ValueFromIncomingContext(stream.Context(), "authorization")[0] != "Bearer right" {
+				return status.Error(codes.Unauthenticated, "wrong token")
+			}
+			return stream.SendMsg(new(emptypb.Empty))
+		})))
+	server.EnableHTTP2 = true
+	server.StartTLS()
+	defer server.Close()
+
+	for token, want := range map[string]error{"right": nil, "wrong": harness.ErrLogin} {
+		api, parseErr := parseAPI(GRPC, grpcDescription)
+		l, loginErr := login.Parse(map[string]string{login.TLS: "unverified", login.Token: token})
+		if err := errors.Join(parseErr, loginErr); err != nil {
+			t.Fatal(err)
+		}
+
+		client := api.Open(server.Listener.Addr().String(), l, nil)
+		if _, err := client.Do(t.Context(), put); !errors.Is(err, want) {
+			t.Errorf("the %s token: got %v, want %v", token, err, want)
+		}
+		_ = client.Close()
 	}
 }

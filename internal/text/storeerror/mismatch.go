@@ -23,3 +23,8 @@ func MarkMismatch(err error) error { return mismatchError{err} }
 func IsMismatch(err error) bool {
 	return errors.As(err, new(mismatchError)) || err != nil && mismatchPattern.MatchString(err.Error())
 }
+
+var hangUpPattern = regexp.MustCompile(`(?i)\bEOF\b|reset|broken pipe|closed|hang up|empty reply|server preface`)
+
+// IsHangUp reports whether an error says that a connection ended without a proper answer.
+func IsHangUp(text string) bool { return hangUpPattern.MatchString(text) }
