@@ -101,6 +101,7 @@ type Config struct {
 	// [storage.PebbleOptions]; default 16 MiB.
 	MemtableSizeBytes, CacheSizeBytes int
 	ShareSyncs                        bool                // see [storage.PebbleOptions]
+	NoTableStats                      bool                // see [storage.PebbleOptions]
 	GroupCommit                       time.Duration       // see [storage.PebbleOptions]; default 0
 	Pause                             func(time.Duration) // see [storage.PebbleOptions]
 	Yield                             func(place int)     // see [storage.Options]

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"io"
 	"path"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -153,4 +154,71 @@ func TestNewDiskIsFilledSoon(t *testing.T) {
 				st.Counters["transfer_copied"], refused, err, keys/10)
 		}
 	})
+}
+
+// A node that has missed a bulk load has empty partitions, like a node with a new disk. But it has
+// acknowledged none of these writes, so it must not wait for the owner that is cut off next.
+func TestMajorityServesThroughTwoOutages(t *testing.T) {
+	for _, healthyFor := range []time.Duration{0, time.Minute} {
+		withClusterOfNodes(t, five[:3], nil, func(t *testing.T, c *cluster) {
+			time.Sleep(healthyFor)
+			c.net.partition([]store.NodeID{"n1", "n2"}, []store.NodeID{"n3"})
+			keys := c.bulkLoad("n1")
+
+			c.net.partition([]store.NodeID{"n2", "n3"}, []store.NodeID{"n1"})
+			time.Sleep(time.Minute)
+			c.wantBulkLoad("n2", keys)
+		})
+	}
+}
+
+// Only n1 and the old disk of n2 have the last write. A quorum of n2 and n3 would miss it.
+func TestNewDiskRefusesReadsUntilAllOwnersHaveRefilledIt(t *testing.T) {
+	withClusterOfNodes(t, five[:3], nil, func(t *testing.T, c *cluster) {
+		keys := c.bulkLoad("n1")
+		c.waitUntilSettled()
+
+		c.stop("n3") // it must remember the old disk of n2 across a restart
+		if _, err := c.client("n1").Put(t.Context(), "last", []byte("milk"), nil, store.WriteOptions{}); err != nil {
+			t.Fatal(err)
+		}
+
+		c.stop("n1")
+		c.stop("n2")
+		c.disks["n2"] = nil
+		c.start("n2")
+		c.start("n3")
+		time.Sleep(time.Minute)
+		if got, err := c.client("n3").Get(t.Context(), "last", store.ReadOptions{}); !errors.Is(err, store.ErrNoQuorum) {
+			t.Errorf("without n1: got %q, %v; want ErrNoQuorum", values(got.Siblings), err)
+		}
+
+		c.start("n1")
+		c.waitUntilSettled()
+		c.stop("n1")
+		c.wantBulkLoad("n2", append(keys, "last"))
+	})
+}
+
+// bulkLoad writes so many keys that anti-entropy copies each partition in bulk.
+func (c *cluster) bulkLoad(through store.NodeID) (keys []store.Key) {
+	c.t.Helper()
+	for i := range 1000 {
+		key := store.Key(fmt.Sprint(i))
+		if _, err := c.client(through).Put(c.t.Context(), key, []byte("milk"), nil, store.WriteOptions{}); err != nil {
+			c.t.Fatal(err)
+		}
+		keys = append(keys, key)
+	}
+	return keys
+}
+
+func (c *cluster) wantBulkLoad(through store.NodeID, keys []store.Key) {
+	c.t.Helper()
+	for _, key := range keys {
+		got, err := c.client(through).Get(c.t.Context(), key, store.ReadOptions{})
+		if err != nil || !slices.Equal(values(got.Siblings), []string{"milk"}) {
+			c.t.Fatalf("get %s: %q, %v; want milk", key, values(got.Siblings), err)
+		}
+	}
 }

@@ -36,6 +36,7 @@ func (n *Node) openDisk() (err error) {
 		CacheSizeBytes:    c.CacheSizeBytes,
 		GroupCommit:       c.GroupCommit,
 		ShareSyncs:        c.ShareSyncs,
+		NoTableStats:      c.NoTableStats,
 		Yield:             c.Yield,
 		Pause:             c.Pause,
 		HintSizeBytesMax:  c.HintSizeBytesMax,

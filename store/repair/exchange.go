@@ -152,13 +152,7 @@ func (x *treeExchange) comparePartition(ctx context.Context, p ring.Partition, s
 
 	all, err := w.Segments(ctx)
 	if err == nil && x.opts.Copy != nil && len(all) > bulkCopySegmentThreshold {
-		if l, ok := x.opts.Local.(Loser); ok && x.opts.Local.TreeGroups(p) == (merkle.Sums{}) {
-			err = l.Lose(ctx, p)
-		}
-		if err == nil {
-			err = x.opts.Copy(ctx, p, x.peer)
-		}
-		if err == nil {
+		if err = x.opts.Copy(ctx, p, x.peer); err == nil {
 			all, err = w.Segments(ctx)
 		}
 	}

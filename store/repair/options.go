@@ -43,10 +43,9 @@ type Restorer interface {
 }
 
 // A Loser is a Local that can mark a partition as lost, and then refuses reads of it.
+//
+// Deprecated: Anti-entropy marks no partitions. See [storage.Replica.BeginRefill].
 type Loser interface {
-	// Lose marks a partition as lost, because it is empty here and has much data on other owners:
-	// the disk is new. Reads fail until everything is copied, because the old disk may have been
-	// part of a write quorum.
 	Lose(ctx context.Context, p ring.Partition) error
 }
 

@@ -185,7 +185,7 @@ func (d *damageNotes) decode(b []byte) error {
 
 // lostPartitionError is the error of reads of a partition that may lack records.
 func lostPartitionError(p ring.Partition) error {
-	return fmt.Errorf("files of partition %d were damaged, and other owners have not restored it yet: %w",
+	return fmt.Errorf("files of partition %d were damaged or replaced, and other owners have not restored it yet: %w",
 		p, store.ErrCorrupt)
 }
 
@@ -223,14 +223,14 @@ func (r *Replica) Lost() []ring.Partition {
 }
 
 // Lose marks a partition as lost: any of its records may be missing.
-func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
+func (r *Replica) Lose(ctx context.Context, p ring.Partition) error { return r.losePartitions(ctx, p) }
+
+func (r *Replica) losePartitions(ctx context.Context, partitions ...ring.Partition) error {
 	if !r.gate.enter() {
 		return closedError()
 	}
 	defer r.gate.leave()
-	if r.damage.isLost(p) {
-		return nil
-	}
-	r.damage.markLost(p)
+
+	r.damage.markLost(partitions...)
 	return r.damage.save(ctx)
 }

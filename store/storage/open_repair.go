@@ -173,6 +173,7 @@ func (r *Replica) engineOptions(name string) PebbleOptions {
 		MemtableSizeBytes: r.opts.MemtableSizeBytes,
 		CacheSizeBytes:    r.opts.CacheSizeBytes,
 		GroupCommit:       r.opts.GroupCommit,
+		NoTableStats:      r.opts.NoTableStats,
 		Pause:             r.opts.Pause,
 	}
 }

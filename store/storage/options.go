@@ -31,6 +31,7 @@ type Options struct {
 	// CacheSizeBytes in addition.
 	MemtableSizeBytes, CacheSizeBytes int
 	ShareSyncs                        bool                // see [PebbleOptions]
+	NoTableStats                      bool                // see [PebbleOptions]
 	GroupCommit                       time.Duration       // see [PebbleOptions]
 	Pause                             func(time.Duration) // see [PebbleOptions]
 

@@ -60,6 +60,9 @@ type PebbleOptions struct {
 	GroupCommit time.Duration
 	// ShareSyncs lets writers that come at the same time share a sync, without a wait.
 	ShareSyncs bool
+	// NoTableStats stops the engine from reading its tables in the background, which a simulation
+	// cannot repeat exactly. The engine then frees deleted data much later.
+	NoTableStats bool
 	// Pause sleeps. If it is set, the engine pauses while it writes tables, so that requests are
 	// served sooner; default: no pauses.
 	Pause func(time.Duration)
@@ -174,7 +177,12 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 		EventListener: &pebble.EventListener{
 			WriteStallBegin: func(pebble.WriteStallBeginInfo) { k.reportStall(true) },
 			WriteStallEnd:   func() { k.reportStall(false) },
-			FlushEnd:        func(pebble.FlushInfo) { k.flushes.Add(1) },
+			FlushEnd: func(i pebble.FlushInfo) {
+				k.flushes.Add(1)
+				k.jobErrors.flush.Store(&i.Err)
+			},
+			CompactionEnd:   func(i pebble.CompactionInfo) { k.jobErrors.compaction.Store(&i.Err) },
+			BackgroundError: k.onBackgroundError,
 			// without this handler, the engine treats a damaged table as a fatal error
 			DataCorruption: func(i pebble.DataCorruptionInfo) {
 				k.damaged.Store(true)
@@ -187,8 +195,7 @@ func openPebble(o PebbleOptions) (*pebbleKV, error) {
 			bloomBitsPerKey)}, 6: {FilterPolicy: pebble.NoFilterPolicy}},
 		WALMinSyncInterval:      func() time.Duration { return o.GroupCommit },
 		BlockPropertyCollectors: tables,
-		// the statistics help compactions only in much larger databases
-		DisableTableStats: true,
+		DisableTableStats:       o.NoTableStats,
 	}
 
 	k.opts.Experimental.CompactionScheduler = newCompactionScheduler(&k.damaged)
@@ -272,11 +279,12 @@ func isSystemError(err error) bool {
 }
 
 type pebbleKV struct {
-	lock *pebble.Lock // nil: the engine has its own
-	db   *pebble.DB
-	opts *pebble.Options
-	log  *pebbleLogger
-	disk *haltOnErrorFS
+	jobErrors jobErrors
+	lock      *pebble.Lock // nil: the engine has its own
+	db        *pebble.DB
+	opts      *pebble.Options
+	log       *pebbleLogger
+	disk      *haltOnErrorFS
 
 	damaged atomic.Bool // set once a damaged table was found
 	pacer   tableWritePacer

@@ -46,6 +46,7 @@ type Replica struct {
 	flusher    flusher
 	quarantine quarantine
 	damage     *damageNotes
+	disks      knownDisks
 	open       atomic.Bool // Open has succeeded
 	pageKeys   int         // page size when all keys are read
 
@@ -70,7 +71,7 @@ func Open(o Options) (*Replica, error) {
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}),
 	}
-	if err := r.openAndRepair(); err != nil {
+	if err := errors.Join(r.openAndRepair(), r.loadKnownDisks()); err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
 	}
 

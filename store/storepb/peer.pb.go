@@ -77,7 +77,7 @@ func (x ReapRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReapRequest_Step.Descriptor instead.
 func (ReapRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20, 0}
 }
 
 // A Stamp identifies the caller, and the newest layout version that it knew when its request
@@ -463,6 +463,7 @@ type TreeRootsRequest struct {
 	Format        uint32                 `protobuf:"varint,2,opt,name=format,proto3" json:"format,omitempty"`
 	Sum           []byte                 `protobuf:"bytes,3,opt,name=sum,proto3" json:"sum,omitempty"` // hash of the caller's roots
 	Stamp         *Stamp                 `protobuf:"bytes,4,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	Disks         *Disks                 `protobuf:"bytes,5,opt,name=disks,proto3" json:"disks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -518,17 +519,79 @@ func (x *TreeRootsRequest) GetStamp() *Stamp {
 	return nil
 }
 
+func (x *TreeRootsRequest) GetDisks() *Disks {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
+// Disks lets the receiver find out that its disk has been replaced. A disk is known by a random
+// number. Earlier releases leave this message out.
+type Disks struct {
+	state           protoimpl.MessageState `protogen:"open.v1"`
+	Sender          uint64                 `protobuf:"fixed64,1,opt,name=sender,proto3" json:"sender,omitempty"`
+	FirstOfReceiver uint64                 `protobuf:"fixed64,2,opt,name=first_of_receiver,json=firstOfReceiver,proto3" json:"first_of_receiver,omitempty"` // the first disk with which the sender has seen the receiver; 0: none
+	unknownFields   protoimpl.UnknownFields
+	sizeCache       protoimpl.SizeCache
+}
+
+func (x *Disks) Reset() {
+	*x = Disks{}
+	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Disks) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Disks) ProtoMessage() {}
+
+func (x *Disks) ProtoReflect() protoreflect.Message {
+	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Disks.ProtoReflect.Descriptor instead.
+func (*Disks) Descriptor() ([]byte, []int) {
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{7}
+}
+
+func (x *Disks) GetSender() uint64 {
+	if x != nil {
+		return x.Sender
+	}
+	return 0
+}
+
+func (x *Disks) GetFirstOfReceiver() uint64 {
+	if x != nil {
+		return x.FirstOfReceiver
+	}
+	return 0
+}
+
 type TreeRootsReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Equal         bool                   `protobuf:"varint,1,opt,name=equal,proto3" json:"equal,omitempty"` // the receiver's roots have the same sum
 	Roots         []*TreeRootsReply_Root `protobuf:"bytes,2,rep,name=roots,proto3" json:"roots,omitempty"`  // otherwise, of the trees that hold a key, by partition
+	Disks         *Disks                 `protobuf:"bytes,3,opt,name=disks,proto3" json:"disks,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *TreeRootsReply) Reset() {
 	*x = TreeRootsReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	mi := &file_store_storepb_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -540,7 +603,7 @@ func (x *TreeRootsReply) String() string {
 func (*TreeRootsReply) ProtoMessage() {}
 
 func (x *TreeRootsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	mi := &file_store_storepb_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -553,7 +616,7 @@ func (x *TreeRootsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRootsReply.ProtoReflect.Descriptor instead.
 func (*TreeRootsReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{7}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *TreeRootsReply) GetEqual() bool {
@@ -570,6 +633,13 @@ func (x *TreeRootsReply) GetRoots() []*TreeRootsReply_Root {
 	return nil
 }
 
+func (x *TreeRootsReply) GetDisks() *Disks {
+	if x != nil {
+		return x.Disks
+	}
+	return nil
+}
+
 type TreeNodesRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Format        uint32                 `protobuf:"varint,1,opt,name=format,proto3" json:"format,omitempty"`
@@ -582,7 +652,7 @@ type TreeNodesRequest struct {
 
 func (x *TreeNodesRequest) Reset() {
 	*x = TreeNodesRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[8]
+	mi := &file_store_storepb_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -594,7 +664,7 @@ func (x *TreeNodesRequest) String() string {
 func (*TreeNodesRequest) ProtoMessage() {}
 
 func (x *TreeNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[8]
+	mi := &file_store_storepb_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -607,7 +677,7 @@ func (x *TreeNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeNodesRequest.ProtoReflect.Descriptor instead.
 func (*TreeNodesRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TreeNodesRequest) GetFormat() uint32 {
@@ -647,7 +717,7 @@ type TreeNodesReply struct {
 
 func (x *TreeNodesReply) Reset() {
 	*x = TreeNodesReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[9]
+	mi := &file_store_storepb_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -659,7 +729,7 @@ func (x *TreeNodesReply) String() string {
 func (*TreeNodesReply) ProtoMessage() {}
 
 func (x *TreeNodesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[9]
+	mi := &file_store_storepb_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -672,7 +742,7 @@ func (x *TreeNodesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeNodesReply.ProtoReflect.Descriptor instead.
 func (*TreeNodesReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{9}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TreeNodesReply) GetSums() []byte {
@@ -696,7 +766,7 @@ type TreeLeavesRequest struct {
 
 func (x *TreeLeavesRequest) Reset() {
 	*x = TreeLeavesRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[10]
+	mi := &file_store_storepb_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -708,7 +778,7 @@ func (x *TreeLeavesRequest) String() string {
 func (*TreeLeavesRequest) ProtoMessage() {}
 
 func (x *TreeLeavesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[10]
+	mi := &file_store_storepb_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -721,7 +791,7 @@ func (x *TreeLeavesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesRequest.ProtoReflect.Descriptor instead.
 func (*TreeLeavesRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{10}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TreeLeavesRequest) GetFormat() uint32 {
@@ -776,7 +846,7 @@ type TreeLeavesReply struct {
 
 func (x *TreeLeavesReply) Reset() {
 	*x = TreeLeavesReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[11]
+	mi := &file_store_storepb_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -788,7 +858,7 @@ func (x *TreeLeavesReply) String() string {
 func (*TreeLeavesReply) ProtoMessage() {}
 
 func (x *TreeLeavesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[11]
+	mi := &file_store_storepb_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -801,7 +871,7 @@ func (x *TreeLeavesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesReply.ProtoReflect.Descriptor instead.
 func (*TreeLeavesReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{11}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TreeLeavesReply) GetLeaves() []*TreeLeavesReply_Leaf {
@@ -828,7 +898,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[12]
+	mi := &file_store_storepb_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -840,7 +910,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[12]
+	mi := &file_store_storepb_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -853,7 +923,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *PingRequest) GetFrom() string {
@@ -882,7 +952,7 @@ type PingReply struct {
 
 func (x *PingReply) Reset() {
 	*x = PingReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[13]
+	mi := &file_store_storepb_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -894,7 +964,7 @@ func (x *PingReply) String() string {
 func (*PingReply) ProtoMessage() {}
 
 func (x *PingReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[13]
+	mi := &file_store_storepb_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -907,7 +977,7 @@ func (x *PingReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingReply.ProtoReflect.Descriptor instead.
 func (*PingReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{13}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PingReply) GetId() string {
@@ -949,7 +1019,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[14]
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -961,7 +1031,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[14]
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -974,7 +1044,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{14}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *FetchRequest) GetPartition() uint32 {
@@ -1011,7 +1081,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1023,7 +1093,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1036,7 +1106,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchReply) GetStates() [][]byte {
@@ -1071,7 +1141,7 @@ type KeyState struct {
 
 func (x *KeyState) Reset() {
 	*x = KeyState{}
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1083,7 +1153,7 @@ func (x *KeyState) String() string {
 func (*KeyState) ProtoMessage() {}
 
 func (x *KeyState) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1096,7 +1166,7 @@ func (x *KeyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyState.ProtoReflect.Descriptor instead.
 func (*KeyState) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *KeyState) GetKey() []byte {
@@ -1131,7 +1201,7 @@ type HandOverRequest struct {
 
 func (x *HandOverRequest) Reset() {
 	*x = HandOverRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1143,7 +1213,7 @@ func (x *HandOverRequest) String() string {
 func (*HandOverRequest) ProtoMessage() {}
 
 func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1156,7 +1226,7 @@ func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverRequest.ProtoReflect.Descriptor instead.
 func (*HandOverRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *HandOverRequest) GetFrom() string {
@@ -1188,7 +1258,7 @@ type HandOverReply struct {
 
 func (x *HandOverReply) Reset() {
 	*x = HandOverReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1200,7 +1270,7 @@ func (x *HandOverReply) String() string {
 func (*HandOverReply) ProtoMessage() {}
 
 func (x *HandOverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1213,7 +1283,7 @@ func (x *HandOverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverReply.ProtoReflect.Descriptor instead.
 func (*HandOverReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
 }
 
 type ReapRequest struct {
@@ -1230,7 +1300,7 @@ type ReapRequest struct {
 
 func (x *ReapRequest) Reset() {
 	*x = ReapRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1242,7 +1312,7 @@ func (x *ReapRequest) String() string {
 func (*ReapRequest) ProtoMessage() {}
 
 func (x *ReapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1255,7 +1325,7 @@ func (x *ReapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest.ProtoReflect.Descriptor instead.
 func (*ReapRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ReapRequest) GetStamp() *Stamp {
@@ -1311,7 +1381,7 @@ type Retired struct {
 
 func (x *Retired) Reset() {
 	*x = Retired{}
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1323,7 +1393,7 @@ func (x *Retired) String() string {
 func (*Retired) ProtoMessage() {}
 
 func (x *Retired) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1336,7 +1406,7 @@ func (x *Retired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retired.ProtoReflect.Descriptor instead.
 func (*Retired) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *Retired) GetKey() []byte {
@@ -1365,7 +1435,7 @@ type ReapReply struct {
 
 func (x *ReapReply) Reset() {
 	*x = ReapReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1377,7 +1447,7 @@ func (x *ReapReply) String() string {
 func (*ReapReply) ProtoMessage() {}
 
 func (x *ReapReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1390,7 +1460,7 @@ func (x *ReapReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapReply.ProtoReflect.Descriptor instead.
 func (*ReapReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *ReapReply) GetEqual() []uint32 {
@@ -1432,7 +1502,7 @@ type GossipRequest struct {
 
 func (x *GossipRequest) Reset() {
 	*x = GossipRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1444,7 +1514,7 @@ func (x *GossipRequest) String() string {
 func (*GossipRequest) ProtoMessage() {}
 
 func (x *GossipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1457,7 +1527,7 @@ func (x *GossipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipRequest.ProtoReflect.Descriptor instead.
 func (*GossipRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *GossipRequest) GetFrom() *Member {
@@ -1492,7 +1562,7 @@ type GossipReply struct {
 
 func (x *GossipReply) Reset() {
 	*x = GossipReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1504,7 +1574,7 @@ func (x *GossipReply) String() string {
 func (*GossipReply) ProtoMessage() {}
 
 func (x *GossipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1517,7 +1587,7 @@ func (x *GossipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipReply.ProtoReflect.Descriptor instead.
 func (*GossipReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GossipReply) GetFrom() *Member {
@@ -1554,7 +1624,7 @@ type ReplicaListRequest struct {
 
 func (x *ReplicaListRequest) Reset() {
 	*x = ReplicaListRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1566,7 +1636,7 @@ func (x *ReplicaListRequest) String() string {
 func (*ReplicaListRequest) ProtoMessage() {}
 
 func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1579,7 +1649,7 @@ func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListRequest.ProtoReflect.Descriptor instead.
 func (*ReplicaListRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *ReplicaListRequest) GetStamp() *Stamp {
@@ -1628,7 +1698,7 @@ type ReplicaListReply struct {
 
 func (x *ReplicaListReply) Reset() {
 	*x = ReplicaListReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1640,7 +1710,7 @@ func (x *ReplicaListReply) String() string {
 func (*ReplicaListReply) ProtoMessage() {}
 
 func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1653,7 +1723,7 @@ func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListReply.ProtoReflect.Descriptor instead.
 func (*ReplicaListReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplicaListReply) GetStates() []*KeyState {
@@ -1687,7 +1757,7 @@ type TreeRootsReply_Root struct {
 
 func (x *TreeRootsReply_Root) Reset() {
 	*x = TreeRootsReply_Root{}
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1699,7 +1769,7 @@ func (x *TreeRootsReply_Root) String() string {
 func (*TreeRootsReply_Root) ProtoMessage() {}
 
 func (x *TreeRootsReply_Root) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1712,7 +1782,7 @@ func (x *TreeRootsReply_Root) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRootsReply_Root.ProtoReflect.Descriptor instead.
 func (*TreeRootsReply_Root) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{7, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8, 0}
 }
 
 func (x *TreeRootsReply_Root) GetPartition() uint32 {
@@ -1739,7 +1809,7 @@ type TreeLeavesReply_Leaf struct {
 
 func (x *TreeLeavesReply_Leaf) Reset() {
 	*x = TreeLeavesReply_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1751,7 +1821,7 @@ func (x *TreeLeavesReply_Leaf) String() string {
 func (*TreeLeavesReply_Leaf) ProtoMessage() {}
 
 func (x *TreeLeavesReply_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1764,7 +1834,7 @@ func (x *TreeLeavesReply_Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesReply_Leaf.ProtoReflect.Descriptor instead.
 func (*TreeLeavesReply_Leaf) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{11, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12, 0}
 }
 
 func (x *TreeLeavesReply_Leaf) GetKey() []byte {
@@ -1791,7 +1861,7 @@ type ReapRequest_Leaf struct {
 
 func (x *ReapRequest_Leaf) Reset() {
 	*x = ReapRequest_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1803,7 +1873,7 @@ func (x *ReapRequest_Leaf) String() string {
 func (*ReapRequest_Leaf) ProtoMessage() {}
 
 func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1816,7 +1886,7 @@ func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest_Leaf.ProtoReflect.Descriptor instead.
 func (*ReapRequest_Leaf) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20, 0}
 }
 
 func (x *ReapRequest_Leaf) GetKey() []byte {
@@ -1860,14 +1930,19 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\bhint_for\x18\x03 \x01(\tR\ahintFor\x12/\n" +
 	"\x05stamp\x18\x04 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12\x1a\n" +
 	"\bbuffered\x18\x05 \x01(\bR\bbuffered\"\x13\n" +
-	"\x11ReplicaMergeReply\"m\n" +
+	"\x11ReplicaMergeReply\"\x9e\x01\n" +
 	"\x10TreeRootsRequest\x12\x16\n" +
 	"\x06format\x18\x02 \x01(\rR\x06format\x12\x10\n" +
 	"\x03sum\x18\x03 \x01(\fR\x03sum\x12/\n" +
-	"\x05stamp\x18\x04 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\"\x9d\x01\n" +
+	"\x05stamp\x18\x04 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12/\n" +
+	"\x05disks\x18\x05 \x01(\v2\x19.cartwheel.store.v1.DisksR\x05disks\"K\n" +
+	"\x05Disks\x12\x16\n" +
+	"\x06sender\x18\x01 \x01(\x06R\x06sender\x12*\n" +
+	"\x11first_of_receiver\x18\x02 \x01(\x06R\x0ffirstOfReceiver\"\xce\x01\n" +
 	"\x0eTreeRootsReply\x12\x14\n" +
 	"\x05equal\x18\x01 \x01(\bR\x05equal\x12=\n" +
-	"\x05roots\x18\x02 \x03(\v2'.cartwheel.store.v1.TreeRootsReply.RootR\x05roots\x1a6\n" +
+	"\x05roots\x18\x02 \x03(\v2'.cartwheel.store.v1.TreeRootsReply.RootR\x05roots\x12/\n" +
+	"\x05disks\x18\x03 \x01(\v2\x19.cartwheel.store.v1.DisksR\x05disks\x1a6\n" +
 	"\x04Root\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\fR\x03sum\"\x91\x01\n" +
@@ -1996,7 +2071,7 @@ func file_store_storepb_peer_proto_rawDescGZIP() []byte {
 
 var (
 	file_store_storepb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 29)
+	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 30)
 	file_store_storepb_peer_proto_goTypes   = []any{
 		ReapRequest_Step(0),          // 0: cartwheel.store.v1.ReapRequest.Step
 		(*Stamp)(nil),                // 1: cartwheel.store.v1.Stamp
@@ -2006,87 +2081,90 @@ var (
 		(*ReplicaMergeRequest)(nil),  // 5: cartwheel.store.v1.ReplicaMergeRequest
 		(*ReplicaMergeReply)(nil),    // 6: cartwheel.store.v1.ReplicaMergeReply
 		(*TreeRootsRequest)(nil),     // 7: cartwheel.store.v1.TreeRootsRequest
-		(*TreeRootsReply)(nil),       // 8: cartwheel.store.v1.TreeRootsReply
-		(*TreeNodesRequest)(nil),     // 9: cartwheel.store.v1.TreeNodesRequest
-		(*TreeNodesReply)(nil),       // 10: cartwheel.store.v1.TreeNodesReply
-		(*TreeLeavesRequest)(nil),    // 11: cartwheel.store.v1.TreeLeavesRequest
-		(*TreeLeavesReply)(nil),      // 12: cartwheel.store.v1.TreeLeavesReply
-		(*PingRequest)(nil),          // 13: cartwheel.store.v1.PingRequest
-		(*PingReply)(nil),            // 14: cartwheel.store.v1.PingReply
-		(*FetchRequest)(nil),         // 15: cartwheel.store.v1.FetchRequest
-		(*FetchReply)(nil),           // 16: cartwheel.store.v1.FetchReply
-		(*KeyState)(nil),             // 17: cartwheel.store.v1.KeyState
-		(*HandOverRequest)(nil),      // 18: cartwheel.store.v1.HandOverRequest
-		(*HandOverReply)(nil),        // 19: cartwheel.store.v1.HandOverReply
-		(*ReapRequest)(nil),          // 20: cartwheel.store.v1.ReapRequest
-		(*Retired)(nil),              // 21: cartwheel.store.v1.Retired
-		(*ReapReply)(nil),            // 22: cartwheel.store.v1.ReapReply
-		(*GossipRequest)(nil),        // 23: cartwheel.store.v1.GossipRequest
-		(*GossipReply)(nil),          // 24: cartwheel.store.v1.GossipReply
-		(*ReplicaListRequest)(nil),   // 25: cartwheel.store.v1.ReplicaListRequest
-		(*ReplicaListReply)(nil),     // 26: cartwheel.store.v1.ReplicaListReply
-		(*TreeRootsReply_Root)(nil),  // 27: cartwheel.store.v1.TreeRootsReply.Root
-		(*TreeLeavesReply_Leaf)(nil), // 28: cartwheel.store.v1.TreeLeavesReply.Leaf
-		(*ReapRequest_Leaf)(nil),     // 29: cartwheel.store.v1.ReapRequest.Leaf
-		(*PutRequest)(nil),           // 30: cartwheel.store.v1.PutRequest
-		(*DeleteRequest)(nil),        // 31: cartwheel.store.v1.DeleteRequest
-		(*Member)(nil),               // 32: cartwheel.store.v1.Member
-		(*PutReply)(nil),             // 33: cartwheel.store.v1.PutReply
+		(*Disks)(nil),                // 8: cartwheel.store.v1.Disks
+		(*TreeRootsReply)(nil),       // 9: cartwheel.store.v1.TreeRootsReply
+		(*TreeNodesRequest)(nil),     // 10: cartwheel.store.v1.TreeNodesRequest
+		(*TreeNodesReply)(nil),       // 11: cartwheel.store.v1.TreeNodesReply
+		(*TreeLeavesRequest)(nil),    // 12: cartwheel.store.v1.TreeLeavesRequest
+		(*TreeLeavesReply)(nil),      // 13: cartwheel.store.v1.TreeLeavesReply
+		(*PingRequest)(nil),          // 14: cartwheel.store.v1.PingRequest
+		(*PingReply)(nil),            // 15: cartwheel.store.v1.PingReply
+		(*FetchRequest)(nil),         // 16: cartwheel.store.v1.FetchRequest
+		(*FetchReply)(nil),           // 17: cartwheel.store.v1.FetchReply
+		(*KeyState)(nil),             // 18: cartwheel.store.v1.KeyState
+		(*HandOverRequest)(nil),      // 19: cartwheel.store.v1.HandOverRequest
+		(*HandOverReply)(nil),        // 20: cartwheel.store.v1.HandOverReply
+		(*ReapRequest)(nil),          // 21: cartwheel.store.v1.ReapRequest
+		(*Retired)(nil),              // 22: cartwheel.store.v1.Retired
+		(*ReapReply)(nil),            // 23: cartwheel.store.v1.ReapReply
+		(*GossipRequest)(nil),        // 24: cartwheel.store.v1.GossipRequest
+		(*GossipReply)(nil),          // 25: cartwheel.store.v1.GossipReply
+		(*ReplicaListRequest)(nil),   // 26: cartwheel.store.v1.ReplicaListRequest
+		(*ReplicaListReply)(nil),     // 27: cartwheel.store.v1.ReplicaListReply
+		(*TreeRootsReply_Root)(nil),  // 28: cartwheel.store.v1.TreeRootsReply.Root
+		(*TreeLeavesReply_Leaf)(nil), // 29: cartwheel.store.v1.TreeLeavesReply.Leaf
+		(*ReapRequest_Leaf)(nil),     // 30: cartwheel.store.v1.ReapRequest.Leaf
+		(*PutRequest)(nil),           // 31: cartwheel.store.v1.PutRequest
+		(*DeleteRequest)(nil),        // 32: cartwheel.store.v1.DeleteRequest
+		(*Member)(nil),               // 33: cartwheel.store.v1.Member
+		(*PutReply)(nil),             // 34: cartwheel.store.v1.PutReply
 	}
 )
 
 var file_store_storepb_peer_proto_depIdxs = []int32{
-	30, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
-	31, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
+	31, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
+	32, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
 	1,  // 2: cartwheel.store.v1.ForwardRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 3: cartwheel.store.v1.ReplicaGetRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 4: cartwheel.store.v1.ReplicaMergeRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 5: cartwheel.store.v1.TreeRootsRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	27, // 6: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
-	1,  // 7: cartwheel.store.v1.TreeNodesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	1,  // 8: cartwheel.store.v1.TreeLeavesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	28, // 9: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
-	1,  // 10: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	21, // 11: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
-	17, // 12: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
-	1,  // 13: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	0,  // 14: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
-	29, // 15: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
-	21, // 16: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
-	21, // 17: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
-	32, // 18: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
-	32, // 19: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
-	1,  // 20: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	17, // 21: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
-	2,  // 22: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
-	3,  // 23: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
-	5,  // 24: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
-	7,  // 25: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
-	9,  // 26: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
-	11, // 27: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
-	15, // 28: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
-	18, // 29: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
-	20, // 30: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
-	23, // 31: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
-	13, // 32: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
-	25, // 33: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
-	33, // 34: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
-	4,  // 35: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
-	6,  // 36: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
-	8,  // 37: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
-	10, // 38: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
-	12, // 39: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
-	16, // 40: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
-	19, // 41: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
-	22, // 42: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
-	24, // 43: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
-	14, // 44: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
-	26, // 45: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
-	34, // [34:46] is the sub-list for method output_type
-	22, // [22:34] is the sub-list for method input_type
-	22, // [22:22] is the sub-list for extension type_name
-	22, // [22:22] is the sub-list for extension extendee
-	0,  // [0:22] is the sub-list for field type_name
+	8,  // 6: cartwheel.store.v1.TreeRootsRequest.disks:type_name -> cartwheel.store.v1.Disks
+	28, // 7: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
+	8,  // 8: cartwheel.store.v1.TreeRootsReply.disks:type_name -> cartwheel.store.v1.Disks
+	1,  // 9: cartwheel.store.v1.TreeNodesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	1,  // 10: cartwheel.store.v1.TreeLeavesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	29, // 11: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
+	1,  // 12: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	22, // 13: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
+	18, // 14: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
+	1,  // 15: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	0,  // 16: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
+	30, // 17: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
+	22, // 18: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
+	22, // 19: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
+	33, // 20: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
+	33, // 21: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
+	1,  // 22: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	18, // 23: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
+	2,  // 24: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
+	3,  // 25: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
+	5,  // 26: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
+	7,  // 27: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
+	10, // 28: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
+	12, // 29: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
+	16, // 30: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
+	19, // 31: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
+	21, // 32: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
+	24, // 33: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
+	14, // 34: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
+	26, // 35: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
+	34, // 36: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
+	4,  // 37: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
+	6,  // 38: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
+	9,  // 39: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
+	11, // 40: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
+	13, // 41: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
+	17, // 42: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
+	20, // 43: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
+	23, // 44: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
+	25, // 45: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
+	15, // 46: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
+	27, // 47: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
+	36, // [36:48] is the sub-list for method output_type
+	24, // [24:36] is the sub-list for method input_type
+	24, // [24:24] is the sub-list for extension type_name
+	24, // [24:24] is the sub-list for extension extendee
+	0,  // [0:24] is the sub-list for field type_name
 }
 
 func init() { file_store_storepb_peer_proto_init() }
@@ -2099,14 +2177,14 @@ func file_store_storepb_peer_proto_init() {
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_Delete)(nil),
 	}
-	file_store_storepb_peer_proto_msgTypes[13].OneofWrappers = []any{}
+	file_store_storepb_peer_proto_msgTypes[14].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_storepb_peer_proto_rawDesc), len(file_store_storepb_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   29,
+			NumMessages:   30,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

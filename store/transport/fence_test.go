@@ -130,7 +130,8 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 	}
 
 	p, n, _, _ := newPeersAndServer(t)
-	own := placement.New(p.opts.Placement.Now())
+	before := p.opts.Placement.Now()
+	own := placement.New(before)
 	p.opts.Placement = own
 	n.work = func(context.Context) error { // it is removed while it answers
 		return own.Update(remove("n2", "n1"))
@@ -140,6 +141,12 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 	}
 	if _, err := p.Get(context.Background(), currentStamp(p), "n2", "k"); !errors.Is(err, store.ErrDown) {
 		t.Errorf("after it was removed: %v; want ErrDown", err)
+	}
+
+	own = placement.New(before)
+	p.opts.Placement = own
+	if _, err := p.Forward(context.Background(), "n2", Write{Key: "k"}); err == nil || store.Definite(err) {
+		t.Errorf("a write that it has done meanwhile: %v; want an unknown outcome", err)
 	}
 }
 

@@ -46,7 +46,8 @@ type PeersOptions struct {
 	Placement Placement
 	Dial      Dialer
 	Detector  Detector
-	Silence   *Silence // counts calls without an answer; default none
+	Disks     DiskWitness // default none
+	Silence   *Silence    // counts calls without an answer; default none
 	// called when an answer shows that the other node knows a newer layout; must not block;
 	// default none
 	Behind  func(peer store.NodeID)
@@ -144,6 +145,7 @@ func (p *Peers) Forward(ctx context.Context, to store.NodeID, w coordinator.Writ
 	defer cancel()
 	defer context.AfterFunc(ctx, cancel)()
 
+	written := false
 	err = p.call(fctx, to, p.opts.ForwardTimeout, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.ForwardRequest{Stamp: p.stampToProto(p.opts.Placement.Now().Stamp())}
 		if w.Tombstone {
@@ -155,12 +157,16 @@ func (p *Peers) Forward(ctx context.Context, to store.NodeID, w coordinator.Writ
 		if err != nil {
 			return err
 		}
-		if res, err = rpc.WriteResult(reply, w.Value); err != nil {
-			// not wrapped: a damaged reply does not tell whether the write succeeded
-			return fmt.Errorf("reply: %v", err)
-		}
-		return nil
+		written = true
+		res, err = rpc.WriteResult(reply, w.Value)
+		return err
 	})
+
+	if err != nil && written {
+		// The reply is damaged, or its sender has been removed. The error is not wrapped, because
+		// it would pass for a refusal, see [store.Definite].
+		return store.WriteResult{}, fmt.Errorf("reply: %v", err)
+	}
 	return res, err
 }
 

@@ -67,6 +67,7 @@ type Services struct {
 	Gossip      Gossiper
 	Membership  Membership
 	Reaper      Reaper
+	Disks       DiskWitness             // default none
 	Behind      func(peer store.NodeID) // see PeersOptions
 
 	// Arrived waits until sizeBytes bytes from another node can be stored without slowing down

@@ -33,11 +33,13 @@ func (p *Peers) TreeRoots(
 	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
 		reply, err := c.TreeRoots(ctx, &storepb.TreeRootsRequest{
 			Format: merkle.Format, Sum: sum[:],
-			Stamp: p.currentStamp(),
+			Stamp: p.currentStamp(), Disks: disksToProto(p.opts.Disks, from),
 		})
 		if err != nil {
 			return err
 		}
+
+		compareDisks(ctx, p.opts.Disks, from, reply.GetDisks())
 		equal = reply.GetEqual()
 		for _, r := range reply.GetRoots() {
 			sum, err := rpc.SumOf(r.GetSum())
@@ -151,14 +153,16 @@ func (p peerServer) TreeRoots(ctx context.Context, r *storepb.TreeRootsRequest) 
 		}
 
 		from := store.NodeID(r.GetStamp().GetFrom())
+		compareDisks(ctx, p.s.Disks, from, r.GetDisks())
+
 		roots := p.s.Local.TreeRoots(func(part ring.Partition) bool {
 			return h.Owns(p.s.Self, part) && h.Owns(from, part)
 		})
-		if merkle.SumRoots(roots) == theirs {
-			return &storepb.TreeRootsReply{Equal: true}, nil
+		reply := &storepb.TreeRootsReply{Equal: merkle.SumRoots(roots) == theirs, Disks: disksToProto(p.s.Disks, from)}
+		if reply.GetEqual() {
+			return reply, nil
 		}
 
-		reply := &storepb.TreeRootsReply{}
 		for _, root := range roots {
 			reply.Roots = append(reply.Roots, &storepb.TreeRootsReply_Root{
 				Partition: root.Tree,

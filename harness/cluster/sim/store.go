@@ -14,7 +14,7 @@ import (
 // (group commit), as in the daemon.
 func Store(configure func(*node.Config)) Open {
 	return func(s Seams) (Process, error) {
-		c := node.Config{Rand: s.Rand, ShareSyncs: true, Yield: delayWokenWriter}
+		c := node.Config{Rand: s.Rand, ShareSyncs: true, NoTableStats: true, Yield: delayWokenWriter}
 		if configure != nil {
 			configure(&c)
 		}

@@ -48,11 +48,6 @@ type antiEntropyRound struct {
 	ours, theirs transition.History
 }
 
-// refillRecordThreshold is a number of records. If a node has an empty partition for which a peer
-// has more than this, the node may conclude that its disk is new, and refuse reads as it does after
-// corruption.
-const refillRecordThreshold = 32
-
 // checkOutgoingCall checks an outgoing call when it begins.
 func (ps *processState) checkOutgoingCall(c *peerCall, k *peerCallHistory, ofClient bool) {
 	switch q := c.req.(type) {
@@ -72,12 +67,6 @@ func (ps *processState) checkOutgoingCall(c *peerCall, k *peerCallHistory, ofCli
 		}
 	case *storepb.ReapRequest:
 		ps.checkReapOrder(q, k)
-	case *storepb.TreeNodesRequest:
-		p := ring.Partition(q.GetPartition())
-		if peer := ps.processes[c.to]; peer != nil && ps.recordsPerPartition[p] == 0 &&
-			peer.recordsPerPartition[p] > refillRecordThreshold {
-			ps.mayBeRefilling, ps.anyDiskDamaged = true, true
-		}
 	case *storepb.TreeRootsRequest:
 		ps.checkRoundConverged(ps.round)
 		k.handoff.lastLeavesRequest = nil

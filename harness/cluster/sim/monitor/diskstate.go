@@ -7,24 +7,21 @@ import (
 	"time"
 
 	"cartwheel/store"
-	"cartwheel/store/ring"
 	"cartwheel/store/storage"
 	"cartwheel/store/version"
 )
 
 // A diskState is the monitor's view of a node's disk. It persists across restarts.
 type diskState struct {
-	copies              map[store.Key]keyCopies
-	recordsPerPartition [ring.PartitionsMax]int // number of records in each partition
-	hints               int
+	copies map[store.Key]keyCopies
+	hints  int
 
 	lastWriteAt  time.Duration // when the node last wrote a record
 	newestLayout uint64        // the newest layout version under which it has served
 
-	damaged        bool                      // the disk was corrupted, so any data may be missing
-	loggedError    bool                      // the node has logged an error since the corruption
-	lost           map[store.Key]*storedCopy // records that were lost to corruption
-	mayBeRefilling bool                      // the node may have concluded that its disk is new
+	damaged     bool                      // the disk was corrupted, so any data may be missing
+	loggedError bool                      // the node has logged an error since the corruption
+	lost        map[store.Key]*storedCopy // records that were lost to corruption
 }
 
 // keyCopies holds a node's copies of one key: its hints by owner, and its own record under "".
@@ -112,19 +109,18 @@ func (m *Monitor) lacksVersions(n store.NodeID, c *storedCopy) bool {
 }
 
 func (s *diskState) setCopy(c *storedCopy) {
-	count := &s.hints
-	if c.Target == "" {
-		count = &s.recordsPerPartition[c.Partition]
-	}
-	if s.copies[c.Key][c.Target] != nil {
-		*count--
+	isHint := c.Target != ""
+	if isHint && s.copies[c.Key][c.Target] != nil {
+		s.hints--
 	}
 	if c.Set.IsZero() {
 		delete(s.copies[c.Key], c.Target)
 		return
 	}
 
-	*count++
+	if isHint {
+		s.hints++
+	}
 	if s.copies[c.Key] == nil {
 		s.copies[c.Key] = keyCopies{}
 	}

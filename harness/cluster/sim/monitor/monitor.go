@@ -162,7 +162,7 @@ func (ps *processState) runLockedIfAlive(event func()) {
 	if harm >= disk.Damaged {
 		ps.damaged, ps.anyDiskDamaged = true, true
 	}
-	if ps.node != nil && (ps.damaged || ps.mayBeRefilling) {
+	if ps.node != nil && ps.damaged {
 		ps.trackUnreadable()
 	}
 	if ps.now-ps.lastTick >= tickEvery {
@@ -206,9 +206,9 @@ func (ps *processState) hasEnded() bool {
 	}
 }
 
-// isHealthy reports whether the process is running on a healthy disk, and is not refilling it.
+// isHealthy reports whether the process is running on a healthy disk.
 func (ps *processState) isHealthy() bool {
-	return !ps.hasEnded() && ps.Harm() == disk.Well && !ps.mayBeRefilling
+	return !ps.hasEnded() && ps.Harm() == disk.Well
 }
 
 func (ps *processState) layouts() transition.History {

@@ -1,0 +1,50 @@
+package node
+
+import (
+	"context"
+
+	"cartwheel/store"
+	"cartwheel/store/ring"
+)
+
+// A diskWitness is the node's [transport.DiskWitness].
+type diskWitness struct{ n *Node }
+
+// DiskNumbers is [storage.Replica.DiskNumbers].
+func (w diskWitness) DiskNumbers(peer store.NodeID) (own, firstOfPeer uint64) {
+	return w.n.disk.DiskNumbers(peer)
+}
+
+// CompareDisks remembers the peer's disk, and begins a refill if the peer has known this node with
+// another disk. After an error, the next comparison tries again.
+func (w diskWitness) CompareDisks(ctx context.Context, peer store.NodeID, ofPeer, firstOwn uint64) {
+	n := w.n
+	if _, member := n.placement.Now().Member(peer); !member {
+		return
+	}
+
+	if err := n.disk.RememberDisk(ctx, peer, ofPeer); err != nil {
+		n.log.Debug("could not remember a peer's disk", "peer", peer, "err", err)
+	}
+	if own, _ := w.DiskNumbers(peer); firstOwn == 0 || firstOwn == own {
+		return
+	}
+
+	switch begun, err := n.disk.BeginRefill(ctx, n.ownedPartitions()); {
+	case err != nil:
+		n.log.Warn("could not record that the disk is new", "err", err)
+	case begun:
+		n.log.Warn("learned that the disk is new, and began to refill it from the other owners", "peer", peer)
+	}
+}
+
+// ownedPartitions returns the partitions that the node owns in any live version of the layout.
+func (n *Node) ownedPartitions() (owned []ring.Partition) {
+	h := n.placement.Now()
+	for p := range ring.Partition(h.Newest().Layout.Partitions()) {
+		if h.Owns(n.config.ID, p) {
+			owned = append(owned, p)
+		}
+	}
+	return owned
+}
