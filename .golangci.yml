@@ -160,8 +160,8 @@ linters:
       - {linters: [revive], path: /(doc|deprecated)\.go$}
       - {linters: [forbidigo, gochecknoinits], path: _test\.go$}
       - {linters: [forbidigo], text: '`time\.', path: ^(harness|internal|nemesis|workloads|store/clock|store/cmd)/}
-      - {linters: [forbidigo], text: '`os\.', path: ^(harness|store)/cmd/}
-      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(packaging/archive|lab/bench/client)|workloads/spec/(prepare|tell))/}
+      - {linters: [forbidigo], text: '`os\.', path: ^((harness|store)/cmd|workloads/spec/tell)/}
+      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(packaging/archive|lab/bench/client)|workloads/spec/prepare)/}
       # This package finds its engine as the docker command does.
       - {linters: [forbidigo], text: '`os\.Getenv', path: ^harness/cluster/docker/}
       # These packages divide the CPUs among processes.

@@ -8,10 +8,11 @@
 CLUSTER ?=
 SEED    ?=
 TIME    ?=
+FOCUS   ?=
 STORES  ?=
 SHORT   ?=
 RESULTS ?= $(CURDIR)/results
-export CLUSTER SEED TIME STORES SHORT RESULTS
+export CLUSTER SEED TIME FOCUS STORES SHORT RESULTS
 
 scripts := internal/make
 # The flags of commands that write results.
@@ -118,7 +119,7 @@ fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)
 # runs on one Docker Engine are isolated from each other.
 
 .PHONY: test-partition
-test-partition: go ## test five nodes of the reference store under network partitions
+test-partition: go ## test the reference store under partitions and pauses, simulated and in containers
 	@$(scripts)/suites.sh partition 3
 
 .PHONY: test-pause

@@ -192,6 +192,9 @@ type Flaw struct {
 	What  string `json:"what"`  // a sentence without the node's name
 	// the name of the rule that was violated, if Kind stands for several
 	Invariant string `json:"invariant,omitempty"`
+	Key       string `json:"key,omitempty"` // the key that it is about, if any
+	// how long before the end of the audit a monitor saw the violation; 0: not known
+	Age time.Duration `json:"age,omitempty"`
 }
 
 // SiblingSet returns a string that is equal for equal sets of siblings, in any order.

@@ -114,6 +114,8 @@ type StoreOptions struct {
 	// RequestsMax is how many requests a node coordinates at once. It refuses further ones. 0: the
 	// store's default.
 	RequestsMax int `json:"requests_max,omitempty"`
+	// Replicas is N, the number of owners of each key. 0: the store's default.
+	Replicas int `json:"replicas,omitempty"`
 	// R and W are the nodes' own defaults, for requests and buckets that name none. 0: the store's.
 	R int `json:"r,omitempty"`
 	W int `json:"w,omitempty"`

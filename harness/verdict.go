@@ -1,6 +1,9 @@
 package harness
 
-import "context"
+import (
+	"context"
+	"time"
+)
 
 // A Verdict is the result of a run or a check. Unknown never counts as a pass.
 type Verdict string
@@ -91,6 +94,9 @@ type Anomaly struct {
 	Near []string `json:"near,omitempty"`
 	// ids of the faults that cannot be the cause, because they began after the anomaly was proved
 	Later []string `json:"later,omitempty"`
+	// of an invariant violation: the invariant's name, and when a monitor saw it, if one did
+	Invariant string        `json:"invariant,omitempty"`
+	At        time.Duration `json:"at,omitempty"`
 	// of a crash: the place in the store's code, or what else tells it from other crashes
 	Site string `json:"site,omitempty"`
 	// of a crash: less exact sites that also name it, such as its site in earlier releases

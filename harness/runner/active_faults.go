@@ -21,6 +21,7 @@ func addLikelyTriggers(res harness.Result, h []harness.Op) {
 		return
 	}
 	if !res.Plan.ThirdParty() {
+		pointMonitorAnomaliesAtRequests(res.Findings, h)
 		attachFaultsToAnomalies(res, h)
 		return
 	}
@@ -36,6 +37,27 @@ func addLikelyTriggers(res harness.Result, h []harness.Op) {
 		}
 		for i := range f.Anomalies {
 			cause.AddIndeterminateWrites(&f.Anomalies[i], requests)
+		}
+	}
+}
+
+// pointMonitorAnomaliesAtRequests replaces the evidence of violations that a monitor has seen. The
+// final audit only reports them, so the evidence becomes the last request for the key before the
+// violation.
+func pointMonitorAnomaliesAtRequests(findings []harness.Finding, h []harness.Op) {
+	for _, f := range findings {
+		for i := range f.Anomalies {
+			a := &f.Anomalies[i]
+			if a.At == 0 {
+				continue
+			}
+
+			a.Core = nil
+			for _, c := range calls.OfClients(h) {
+				if c.Inv.Time <= a.At && (a.Key == "" || c.Inv.Key == a.Key) {
+					a.Ops = []int{c.Inv.Index}
+				}
+			}
 		}
 	}
 }
@@ -58,10 +80,13 @@ func attachFaultsToAnomalies(res harness.Result, h []harness.Op) {
 					spans = append(spans, s)
 				}
 			}
+			if a.At != 0 {
+				spans = []cause.EvidenceSpan{{From: a.At, To: a.At}}
+			}
 			if len(a.Ops) > 0 && a.Faults == nil {
 				a.Faults = faultsActiveDuring(spans, res.Faults, replicasAndCoordinators(*a, h))
 			}
-			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name
+			proved := cause.EndsWithLastOp(a.Kind) || f.Checker == crash.Name || a.At != 0
 			cause.SetNearAndLaterFaults(a, spans, proved, faults, uptime.AllowedRecoveryTime(res.Plan.Terms.Pace))
 		}
 	}

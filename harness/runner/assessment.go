@@ -11,6 +11,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/script"
 )
 
 // An assessment has the facts about a run. [assessment.decide] derives the verdict from them, and
@@ -38,6 +39,7 @@ func assessHistory(
 	a.outline = h.Outline()
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, a.outline), a.outline), a.outline)
+		w.Checkers = script.WithChecker(w.Checkers, outline)
 	}
 
 	if malformedErr != nil { // checkers would report nonsense

@@ -43,6 +43,10 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	r.endFaults = sync.OnceFunc(func() { close(r.faultsOver) })
 	r.lastReadTimedOut = make(map[harness.NodeID]int)
 	r.resetEpoch()
+	if r.opts.Script != nil {
+		return r.runScript(ctx)
+	}
+
 	stopChecking := r.startPreviewChecks(ctx)
 	stopSupervising := r.startCrashRestarter(ctx)
 	stopWatching := r.endLoadOnLowResources(ctx)

@@ -91,6 +91,9 @@ type Options struct {
 	Keep    bool      // leave the cluster running at the end
 	Journal io.Writer // gets a copy of the history while it is written; optional
 
+	// Script sends the requests and injects the faults, within Time; optional.
+	Script Script
+
 	// Series makes the run one of several on the same nodes; optional.
 	Series *Series
 	// Connect returns a target for the keys of an earlier run of the Series; optional.
@@ -224,7 +227,7 @@ func (o Options) validate() error {
 
 	require(o.Cluster != nil, "no cluster")
 	require(o.Target != nil, "no target")
-	require(o.Workload.Generator != nil, "workload %q has no generator", o.Workload.Name)
+	require(o.Workload.Generator != nil || o.Script != nil, "workload %q has no generator", o.Workload.Name)
 	require(o.Workload.Invoke != nil, "workload %q has no invoke", o.Workload.Name)
 	require(o.Concurrency > 0, "concurrency %d is not positive", o.Concurrency)
 	require(o.Time > 0, "time %v is not positive", o.Time)

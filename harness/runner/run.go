@@ -170,7 +170,7 @@ func buildPlan(o Options) harness.Plan {
 		if s, ok := o.Nemesis.(harness.Skipper); ok {
 			p.Skipped = s.Skipped()
 		}
-		if p.Schedule == nil {
+		if p.Schedule == nil && o.Script == nil {
 			p.Schedule = o.Nemesis.Plan(Stream(o.Seed, "schedule"), slices.Clone(p.Nodes), o.Time)
 		}
 	}

@@ -27,6 +27,11 @@ type Hooks struct {
 	// receives the lines of the history as they are written
 	Journal io.Writer
 	Packets func(wire.Tally) // simulation only: network statistics
+
+	// Script replaces the workload's operations and the random faults. It cannot run on Kubernetes.
+	Script runner.Script
+	// Repeat replaces [Config.Command] in the run's plan and its report.
+	Repeat string
 }
 
 // Run runs a test. ErrConfig and [runner.ErrRefused] mean that it did not start; any other error
@@ -47,7 +52,7 @@ func Check(k Config) (err error) {
 }
 
 func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
-	if j.needsKubernetesDispatch() {
+	if j.Scripted = h.Script != nil; j.needsKubernetesDispatch() && !j.Scripted {
 		return j.dispatchToKubernetes(ctx, h)
 	}
 	p, err := j.resolveAfterTrialStart(ctx, h)
@@ -106,7 +111,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 		Logger:      h.Logger,
 		Note:        h.Note,
 		Command: func(t engine.Test) string {
-			return job{Test: t, Made: j.Made, program: j.program}.commandLine()
+			return cmp.Or(h.Repeat, job{Test: t, Made: j.Made, program: j.program}.commandLine())
 		},
 	}
 
@@ -134,6 +139,7 @@ func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
 	}
 
 	started(run)
+	run.Options.Script = h.Script
 	p = preparedJob{Run: run, job: j, store: store, hooks: h}
 	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
 		terms.Settings, run.Env.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage

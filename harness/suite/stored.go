@@ -75,6 +75,10 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 		return job{}, err
 	}
 
+	if t.Scripted {
+		return job{}, engine.Invalidf("the run is a scenario, which only its spec can repeat: %s", p.Repeat)
+	}
+
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
 	j := job{Test: t, Made: m}
 	// Use the current code, unless an upgrade names both versions.

@@ -73,6 +73,8 @@ type Test struct {
 
 	Mutant  string `json:"mutant,omitempty"`  // the seeded bug that the store has
 	Control bool   `json:"control,omitempty"` // the run is expected to fail
+	// a [runner.Script] has driven the run, so only its spec can repeat the run
+	Scripted bool `json:"scripted,omitempty"`
 }
 
 // ErrInvalid marks a test that cannot be run.

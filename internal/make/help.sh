@@ -8,7 +8,7 @@ all=$(awk -F ':.*## ' '/^[a-z-]+:.*## / { printf "%-17s %s\n", $1, $2 }' Makefil
 for target; do grep "^$target " <<<"$all"; done
 cat <<'END'
 
-Variables: CLUSTER=docker|k8s|sim SEED=7 TIME=30s RESULTS=folder
+Variables: CLUSTER=docker|k8s|sim SEED=7 TIME=30s N=3 R=2 W=2 FOCUS=spec RESULTS=folder
 Example:   make test-partition SEED=7 TIME=2m
 END
 [ $# != 0 ] || exit 0

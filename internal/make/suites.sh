@@ -27,7 +27,7 @@ if [ "${CLUSTER:-docker}" = docker ]; then
 	host_builder=$!
 	store=./store/cmd/cartwheeld
 fi
-compile "the store and the harness" $store ./workloads/spec/tell ./workloads/spec
+compile "the store and the harness" $store ./workloads/spec/tell ./workloads/spec/scenario
 if [ -n "$store" ]; then
 	# If the build of the host image has already failed, every spec would repeat its error.
 	kill -0 "$host_builder" 2>/dev/null || wait "$host_builder" ||

@@ -21,7 +21,8 @@ import (
 const segmentsPerLeafRead = 16
 
 // bulkCopySegmentThreshold is the number of differing segments above which a partition is copied in
-// bulk. That happens when a disk is new, or a node was down for long.
+// bulk. That happens when a disk is new, or a node was down for long. A smaller Options.Page
+// lowers it.
 const bulkCopySegmentThreshold = 32
 
 // errRepairLimit ends an exchange that has repaired as many keys as allowed.
@@ -151,7 +152,7 @@ func (x *treeExchange) comparePartition(ctx context.Context, p ring.Partition, s
 	}
 
 	all, err := w.Segments(ctx)
-	if err == nil && x.opts.Copy != nil && len(all) > bulkCopySegmentThreshold {
+	if err == nil && x.opts.Copy != nil && len(all) > min(bulkCopySegmentThreshold, x.opts.Page) {
 		if err = x.opts.Copy(ctx, p, x.peer); err == nil {
 			all, err = w.Segments(ctx)
 		}

@@ -77,6 +77,9 @@ type Placement interface {
 	Write() (h transition.History, end func())
 }
 
+// PagesPerRound limits the default of Options.Keys.
+const PagesPerRound = 16
+
 // Options of anti-entropy.
 type Options struct {
 	Self      store.NodeID         // this node; required
@@ -89,7 +92,8 @@ type Options struct {
 	Interval  time.Duration        // between rounds; default 2s
 	Timeout   time.Duration        // limit for one request; default 1s
 	Page      int                  // leaves in one request; default 1024
-	// most keys repaired in one round; the next round with the peer continues; default 1024
+	// most keys repaired in one round; the next round with the peer continues; default 1024, or
+	// PagesPerRound pages if that is less
 	Keys   int
 	Logger *slog.Logger // default discards
 
@@ -116,7 +120,7 @@ func (o Options) withDefaults() Options {
 		o.Page = 1024
 	}
 	if o.Keys == 0 {
-		o.Keys = 1024
+		o.Keys = min(1024, PagesPerRound*o.Page)
 	}
 
 	if o.CheckInterval == 0 {

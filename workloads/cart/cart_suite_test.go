@@ -8,11 +8,8 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
-	"cartwheel/workloads/spec/mark"
 )
 
 func TestCart(t *testing.T) {
@@ -25,36 +22,14 @@ var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 
 var _ = ReportAfterSuite("runs", spec.Tell)
 
-// With last-write-wins, concurrent adds are lost even without faults. Replicas still converge, and
-// no other checker may fail.
-var _ = It("a cart loses items with last-write-wins, and the checkers detect it (control)",
-	Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-		res := spec.Play(ctx, os.LookupEnv, suite.Config{
-			Suite: "cart-lww", Workload: "cart-lww",
-			Nemesis: "partition",
-		})
-		Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
-		for _, f := range res.Findings {
-			switch f.Checker {
-			case "lost-writes":
-				Expect(f.Counts).To(HaveKeyWithValue(checker.LostWrite, BeNumerically(">", 0)), spec.Where(res))
-			case "elements":
-				Expect(f.Verdict).To(Equal(harness.Invalid), spec.Where(res))
-			default:
-				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary, spec.Where(res))
-			}
-		}
-	})
-
 var _ = DescribeTable("a cart keeps every acknowledged add, and its replicas converge",
 	func(ctx SpecContext, nemesis string) {
 		res := spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite:    spec.Suite("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis,
 		})
-		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+		spec.ExpectValid(res)
 	},
-	Entry("under partitions", Label("partition", "fault"), limit, "partition"),
 	Entry("under pauses", Label("pause", "fault"), limit, "pause"),
 	Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
 	Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit, "packet"),
@@ -74,6 +49,6 @@ var _ = It("a cart keeps every acknowledged add under partitions, while the clus
 			Suite:    spec.Suite("cart", nemesis),
 			Workload: "cart", Nemesis: nemesis, Time: 150 * time.Second,
 		})
-		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+		spec.ExpectValid(res)
 	},
 )

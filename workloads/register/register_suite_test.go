@@ -7,11 +7,8 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
-	"cartwheel/workloads/spec/mark"
 )
 
 func TestRegister(t *testing.T) {
@@ -25,37 +22,14 @@ var limit = SpecTimeout(spec.Limit(os.LookupEnv))
 var _ = ReportAfterSuite("runs", spec.Tell)
 
 var _ = Describe("a single-writer register", func() {
-	// R = W = 1 allows stale reads. No checker but that of linearizability may fail.
-	It("is not linearizable with R = W = 1, and the checkers detect it (control)",
-		Label("partition", "fault", mark.Control), limit, func(ctx SpecContext) {
-			res := spec.Find(ctx, os.LookupEnv, suite.Config{
-				Suite:    "register-weak",
-				Workload: "register-weak", Nemesis: "partition",
-			}, checker.NotLinearizable)
-			Expect(res.Verdict).To(Equal(harness.Invalid), spec.Where(res))
-			for _, f := range res.Findings {
-				if f.Checker == "linearizable" {
-					Expect(f.Counts).To(HaveKeyWithValue(checker.NotLinearizable, BeNumerically(">", 0)),
-						spec.Where(res))
-					continue
-				}
-				if f.Checker == "recency" {
-					Expect(f.Figures).To(HaveKeyWithValue("measured/"+checker.Stale, BeNumerically(">", 0)),
-						spec.Where(res))
-				}
-				Expect(f.Verdict).To(Equal(harness.Valid), "%s: %s\n%s", f.Checker, f.Summary, spec.Where(res))
-			}
-		})
-
 	DescribeTable("is linearizable with strict quorums and blocking read repair",
 		func(ctx SpecContext, nemesis string) {
 			res := spec.Play(ctx, os.LookupEnv, suite.Config{
 				Suite:    spec.Suite("register", nemesis),
 				Workload: "register", Nemesis: nemesis,
 			})
-			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+			spec.ExpectValid(res)
 		},
-		Entry("under partitions", Label("partition", "fault"), limit, "partition"),
 		Entry("under pauses", Label("pause", "fault"), limit, "pause"),
 		Entry("under kills and restarts", Label("kill", "fault"), limit, "kill"),
 		Entry("under packet loss, delay and reordering", Label("packet", "fault"), limit, "packet"),
@@ -72,6 +46,6 @@ var _ = Describe("a single-writer register", func() {
 				Suite:    "register-one",
 				Workload: "register-one", Nemesis: "membership",
 			})
-			Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+			spec.ExpectValid(res)
 		})
 })

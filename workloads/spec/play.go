@@ -3,9 +3,9 @@ package spec
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"path/filepath"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -14,7 +14,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/target/reference"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -29,34 +31,14 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 // Find is [Play] for a control that must show anomalies of all these kinds.
 func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
-	s, err := Read(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter())
-	if err != nil {
-		ginkgo.Fail("settings from the environment: " + err.Error())
-	}
-
-	s, warning := s.Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
-	if suite.Simulated(s.Cluster) && k.Target != "" {
-		ginkgo.Skip(k.Target + " needs Docker: it cannot run in simulation")
-	}
-
-	k.Cluster, k.Seed, k.Time, k.Results = s.Cluster, s.Seed, max(s.Time, k.Time), s.Results
-	run := runEventPrinter{ginkgo.GinkgoWriter, k.Suite}
-	for line := range strings.Lines(strings.TrimSpace(warning)) {
-		run.eventf("%s", strings.TrimSpace(line))
-	}
-	if warning != "" {
-		ginkgo.AddReportEntry("SIMULATED", "there is no Docker Engine")
-	}
-
-	run.eventf("%s", ginkgo.CurrentSpecReport().FullText())
-	ginkgo.AddReportEntry("run", k.Suite, ginkgo.ReportEntryVisibilityNever)
+	k, hooks, run := prepare(ctx, lookup, k)
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
 	}
 
 	runTest := func(k suite.Config) harness.Result {
-		return runAndPrint(withKubernetes(ctx, lookup), k, run)
+		return runAndPrint(withKubernetes(ctx, lookup), k, hooks, run)
 	}
 	if isControl() {
 		if res, ok := tryShortControl(k, run, runTest, kinds); ok {
@@ -66,7 +48,85 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 	return runUntilConclusive(k, seeds, run, runTest, kinds...)
 }
 
-func isControl() bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), mark.Control) }
+// RunScript is [Play] for a run that a script drives; see package scenario.
+func RunScript(
+	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script runner.Script,
+) harness.Result {
+	ginkgo.GinkgoHelper()
+	Needs("Docker or the simulation", Current(lookup).Cluster != suite.WorldKubernetes)
+	if isReferenceStore(k) {
+		k.Workload = cmp.Or(k.Workload, reference.ScenarioWorkload)
+	}
+
+	k, hooks, run := prepare(ctx, lookup, k)
+	hooks.Script = script
+	return runAndPrint(ctx, k, hooks, run)
+}
+
+// Current returns the settings of the running spec, and fails the spec if they are invalid.
+func Current(lookup func(string) (string, bool)) Settings {
+	ginkgo.GinkgoHelper()
+	s, err := Read(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter())
+	failOnInvalidSettings(err)
+	return s
+}
+
+func failOnInvalidSettings(err error) {
+	ginkgo.GinkgoHelper()
+	if err != nil {
+		addHiddenEntry("cause", "settings")
+		ginkgo.Fail("settings from the environment: " + err.Error())
+	}
+}
+
+// Needs skips the spec unless it has what it needs. The summary says what that is.
+func Needs(what string, has bool) {
+	ginkgo.GinkgoHelper()
+	if !has {
+		addHiddenEntry("needs", what)
+		ginkgo.Skip("the spec needs " + what)
+	}
+}
+
+// shortSpecLoad is the default load of a spec with the label [mark.Short] on real nodes.
+const shortSpecLoad = 12 * time.Second
+
+// prepare applies the settings to a test, or skips the spec if they do not suit it.
+func prepare(
+	ctx context.Context, lookup func(string) (string, bool), k suite.Config,
+) (suite.Config, suite.Hooks, runEventPrinter) {
+	ginkgo.GinkgoHelper()
+	s, warning := Current(lookup).Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
+	simulated := suite.Simulated(s.Cluster)
+	Needs("CLUSTER=docker", !simulated || isReferenceStore(k))
+	k, needs := CurrentQuorums(lookup).applyTo(k)
+	Needs(needs, needs == "")
+
+	if given, _ := lookup("TIME"); given == "" && !simulated && hasLabel(mark.Short) {
+		s.Time = shortSpecLoad
+	}
+	k.Cluster, k.Seed, k.Time = s.Cluster, s.seedFor(k.Suite), max(s.Time, k.Time)
+	k.Results = cmp.Or(k.Results, s.Results)
+
+	run := runEventPrinter{ginkgo.GinkgoWriter, k.Suite}
+	if simulated {
+		run.run = mark.SimulatedPrefix + k.Suite
+	}
+	for line := range strings.Lines(strings.TrimSpace(warning)) {
+		run.eventf("%s", strings.TrimSpace(line))
+	}
+	if warning != "" {
+		ginkgo.AddReportEntry("SIMULATED", "there is no Docker Engine")
+	}
+
+	run.eventf("%s", strings.Replace(ginkgo.CurrentSpecReport().FullText(), k.Suite+": ", "", 1))
+	addHiddenEntry("run", run.run)
+	return k, suite.Hooks{Repeat: repeatCommand(lookup, s, k.Suite)}, run
+}
+
+func hasLabel(label string) bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), label) }
+
+func isControl() bool { return hasLabel(mark.Control) }
 
 // shortLoadDuration has room for one fault, which is enough for most controls.
 const shortLoadDuration = 10 * time.Second
@@ -131,25 +191,27 @@ func lacksExpectedAnomalies(res harness.Result, kinds []string) bool {
 }
 
 // runAndPrint runs a test and prints its progress and result.
-func runAndPrint(ctx context.Context, k suite.Config, run runEventPrinter) harness.Result {
+func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run runEventPrinter) harness.Result {
 	ginkgo.GinkgoHelper()
 	ginkgo.AddReportEntry("seed", k.Seed)
-	ginkgo.AddReportEntry("repeat", k.Command())
-	res, err := suite.Run(ctx, k, suite.Hooks{
-		Note: func(text string) { run.eventf("%s", text) },
-		Planned: func(p harness.Plan, _ string) {
+	ginkgo.AddReportEntry("repeat", hooks.Repeat)
+	hooks.Note = func(text string) { run.eventf("%s", text) }
+	hooks.Progress = run.progressPrinter()
+	if hooks.Script == nil {
+		hooks.Planned = func(p harness.Plan, _ string) {
 			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
 			failOnPrintError(report.Plan(ginkgo.GinkgoWriter, p))
-		},
-		Progress: run.progressPrinter(),
-	})
+		}
+	}
 
-	ginkgo.AddReportEntry("verdict", res.Word(), ginkgo.ReportEntryVisibilityNever)
+	res, err := suite.Run(ctx, k, hooks)
+	addHiddenEntry("cause", causeOf(res))
+	addHiddenEntry("verdict", res.Word())
 	if k.Control || res.Plan.Control { // a run that could not start has no plan
-		ginkgo.AddReportEntry("control", "", ginkgo.ReportEntryVisibilityNever)
+		addHiddenEntry("control", "")
 	}
 	if res.Plan.ThirdParty() {
-		ginkgo.AddReportEntry("store", thirdPartyCells(res.Plan, k.Settings), ginkgo.ReportEntryVisibilityNever)
+		addHiddenEntry("store", thirdPartyCells(res.Plan, k.Settings))
 	}
 
 	if res.Dir != "" {
@@ -167,7 +229,8 @@ func runAndPrint(ctx context.Context, k suite.Config, run runEventPrinter) harne
 		failOnPrintError(report.Text(ginkgo.GinkgoWriter, res))
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
-		ginkgo.Fail("the harness failed, so the run has no verdict: " + err.Error())
+		addHiddenEntry("cause", strconv.Quote(err.Error()))
+		ginkgo.Fail("the harness failed, so the run has no verdict: " + err.Error() + "\nrepeat: " + hooks.Repeat)
 	}
 	return res
 }
@@ -201,73 +264,8 @@ func Suite(workload, nemesis string) string {
 	return workload + "-" + strings.NewReplacer(",", "-", "=", "-").Replace(nemesis)
 }
 
-// cellSeparator separates the cells of a row.
-const cellSeparator = " " + mark.Row + " "
-
-// Expects names the kind of anomaly that a control must find, for the table.
-func Expects(kind string) {
-	ginkgo.AddReportEntry("expects", kind, ginkgo.ReportEntryVisibilityNever)
-}
-
-// Tell prints a table of the runs of a suite, and below it why specs failed. Use it in
-// ReportAfterSuite.
-func Tell(r ginkgo.Report) { fmt.Print(formatRuns(r)) }
-
-func formatRuns(r ginkgo.Report) string {
-	var rows, failures strings.Builder
-	head := mark.Head
-	for _, s := range r.SpecReports {
-		entries := make(map[string]string)
-		for _, e := range s.ReportEntries {
-			entries[e.Name] = e.StringRepresentation()
-		}
-
-		actual := entries["verdict"]
-		if s.Failed() {
-			actual = strings.TrimSpace("FAILED " + actual)
-			fmt.Fprintf(&failures, "%s\n%s FAILED: %s\n", mark.Failed, mark.Failed, s.FullText())
-			why, _, _ := strings.Cut(s.FailureMessage(), "\nExpected\n    <harness.Verdict>")
-			for line := range strings.Lines(strings.TrimSpace(why)) {
-				fmt.Fprintf(&failures, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
-			}
-		}
-		if actual == "" {
-			continue
-		}
-
-		expected := "valid"
-		if _, control := entries["control"]; control {
-			expected = cmp.Or(entries["expects"], "failure")
-		}
-
-		run := cmp.Or(entries["run"], s.LeafNodeText)
-		if store := entries["store"]; store != "" {
-			head, run = mark.HeadOfStores, run+cellSeparator+store
-		}
-
-		fmt.Fprintln(&rows, mark.Row, strings.Join([]string{
-			run, expected, actual, cmp.Or(entries["report"], "-"),
-		}, cellSeparator), mark.Row)
-	}
-
-	if rows.Len() == 0 {
-		return ""
-	}
-	return "\n" + head + "\n" + rows.String() + failures.String()
-}
-
 // failOnPrintError fails the spec if err is not nil.
 func failOnPrintError(err error) {
 	ginkgo.GinkgoHelper()
 	gomega.Expect(err).NotTo(gomega.HaveOccurred())
-}
-
-// Where returns the verdict, its reasons and the path of the report, for the message of an
-// assertion.
-func Where(res harness.Result) string {
-	see := ""
-	if res.Dir != "" {
-		see = "see " + filepath.Join(res.Dir, report.IndexFile) + "\n"
-	}
-	return fmt.Sprintf("%s: %s\n%srepeat: %s", res.Verdict, strings.Join(res.Reasons, "\n"), see, res.Plan.Repeat)
 }

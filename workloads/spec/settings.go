@@ -6,6 +6,8 @@ import (
 	"path/filepath"
 	"strconv"
 	"time"
+
+	"cartwheel/harness/runner"
 )
 
 // Settings are the environment variables that apply to all runs of a suite.
@@ -60,6 +62,17 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 	return s, errors.Join(errs...)
 }
 
+// isPlainTest reports whether neither specs nor a cluster were chosen, as in a plain "go test".
+func (s Settings) isPlainTest() bool { return s.Results == "" }
+
+// seedFor returns the seed of one spec, so that specs do not all get the same faults.
+func (s Settings) seedFor(run string) uint64 {
+	if s.isPlainTest() {
+		return s.Seed
+	}
+	return uint64(runner.Stream(s.Seed, run).Uint32())
+}
+
 // Settle returns the settings for this machine. If Docker does not answer and was not asked for by
 // name, it switches to the simulation and returns a warning.
 func (s Settings) Settle(reach func(cluster string) error) (_ Settings, warning string) {
@@ -70,8 +83,8 @@ func (s Settings) Settle(reach func(cluster string) error) (_ Settings, warning 
 	return s, `
 !!! NO DOCKER ENGINE ANSWERS: this run is SIMULATED, in one process and in virtual time.
 !!! The store, workload, faults and checkers are the same; processes, network and disks are not.
-!!! "bin/cartwheel doctor" explains how to get Docker. Set CLUSTER=docker to require it, or
-!!! CLUSTER=sim to choose the simulation without this warning.
+!!! "make build && bin/cartwheel doctor" explains how to get Docker. Set CLUSTER=docker to require
+!!! it, or CLUSTER=sim to choose the simulation without this warning.
 `
 }
 

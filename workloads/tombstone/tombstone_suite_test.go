@@ -8,7 +8,6 @@ import (
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
 
-	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
 )
@@ -32,7 +31,7 @@ var _ = DescribeTable(
 			Suite:    spec.Suite("cart-deleted", nemesis),
 			Workload: "cart-deleted", Nemesis: nemesis, Time: length,
 		})
-		Expect(res.Verdict).To(Equal(harness.Valid), spec.Where(res))
+		spec.ExpectValid(res)
 	},
 	Entry("under partitions", Label("soak", "fault"), limit, "partition", 2*time.Minute),
 	Entry("under membership changes", Label("soak", "fault"), limit, "membership", time.Minute),

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"slices"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -52,19 +53,7 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 				continue
 			}
 
-			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
-				text := fmt.Sprintf("The audit of %s after the run found: %s.", op.Node, flaw.What)
-				switch flaw.Kind {
-				case harness.LostCopy, harness.Neglected, harness.Needless:
-					text = fmt.Sprintf("The monitor saw %s.", flaw.What)
-				case harness.WrongAnswer:
-					text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
-				}
-				if flaw.Invariant != "" {
-					text = fmt.Sprintf("Invariant %s is violated by %s.", flaw.Invariant, flaw.What)
-				}
-				return harness.Anomaly{Ops: []int{op.Index}, Story: []string{text}}
-			})
+			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly { return explainFlaw(flaw, op.Node, op.Index, op.Time) })
 		}
 	}
 
@@ -80,6 +69,26 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 	}
 	return c.Among(nodes).Finding(story.Count(nodes, "node", "nodes"), doubts,
 		map[string]float64{"audited": float64(nodes)})
+}
+
+// explainFlaw describes a violation that the audit of node n has returned, in a line of the history.
+func explainFlaw(flaw harness.Flaw, n harness.NodeID, line int, audited time.Duration) harness.Anomaly {
+	a := harness.Anomaly{Key: flaw.Key, Invariant: flaw.Invariant, Ops: []int{line}}
+	text := fmt.Sprintf("The audit of %s after the run found: %s.", n, flaw.What)
+	switch {
+	case flaw.Age > 0:
+		a.At = audited - flaw.Age
+		text = fmt.Sprintf("Invariant %s is violated at %s by %s.", flaw.Invariant, story.Time(a.At), flaw.What)
+	case flaw.Invariant != "":
+		text = fmt.Sprintf("Invariant %s is violated by %s.", flaw.Invariant, flaw.What)
+	case flaw.Kind == harness.WrongAnswer:
+		text = fmt.Sprintf("A wrong answer came from %s.", flaw.What)
+	case flaw.Kind == harness.LostCopy, flaw.Kind == harness.Neglected, flaw.Kind == harness.Needless:
+		text = fmt.Sprintf("The monitor saw %s.", flaw.What)
+	}
+
+	a.Story = []string{text}
+	return a
 }
 
 // mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be

@@ -28,6 +28,7 @@ type setting struct {
 // [daemonFlags] and [Configure].
 func settingsTable(o *harness.StoreOptions, c *storenode.Config) []setting {
 	return []setting{
+		{"replicas", &o.Replicas, "replicas", &c.N},
 		{"default-read-quorum", &o.R, "read-quorum", &c.R},
 		{"default-write-quorum", &o.W, "write-quorum", &c.W},
 		{"default-durability", &o.Durability, "durability", nil},

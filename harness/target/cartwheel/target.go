@@ -20,7 +20,7 @@ import (
 	"cartwheel/store/rpc"
 )
 
-// Replicas is the number of owners of each key (N). A cluster needs at least as many nodes.
+// Replicas is the default number of owners of each key (N). A cluster needs at least as many nodes.
 const Replicas = ring.DefaultReplicas
 
 // callTimeout limits calls of the harness itself, not those of clients.

@@ -35,6 +35,7 @@ var checkerNames = map[string]string{
 	"recency":           "read recency",
 	"register":          "linearizability",
 	"sanity":            "read validity",
+	"scenario":          "the scenario",
 	"sessions":          "session guarantees",
 	"set":               "set consistency",
 	"siblings":          "the bound on siblings",
@@ -100,11 +101,14 @@ var kindNames = map[string]string{
 	"resurrected":     "resurrected value(s)",
 	"stale-replica":   "stale replica(s)",
 
+	// Scenarios.
+	"failed-step": "failed step(s)",
+
 	// Registers, sets, lists and counters.
 	"count-behind":         "stale counter read(s)",
 	"future-element":       "element(s) from the future",
 	"impossible-count":     "impossible count(s)",
-	"lost-count":           "counter(s) with lost increments",
+	"lost-count":           "counter(s) with lost updates",
 	"lost-element":         "lost element(s)",
 	"not-2-atomic":         "key(s) with reads more than one version behind",
 	"not-linearizable":     "non-linearizable key(s)",

@@ -21,7 +21,9 @@ func (s Store) withReplicaSampling(w harness.Workload, t engine.Test) harness.Wo
 	}
 	w.CrashReads = true
 	w.Terms.Contexts, w.Terms.Collects = true, true // attached nodes may collect tombstones
-	w.Terms.Replication = harness.Replication{N: s.Replicas, W: w.Write.W, Sloppy: !w.Write.Strict}
+	w.Terms.Replication = harness.Replication{
+		N: cmp.Or(w.Store.Replicas, s.Replicas), W: w.Write.W, Sloppy: !w.Write.Strict,
+	}
 	w.Terms.DurableReplicas = w.Write.DW == 0 && cmp.Or(w.Write.Durability, "all") == "all"
 	return w
 }

@@ -19,6 +19,10 @@ import (
 // DefaultWorkload is used when a test names no workload.
 const DefaultWorkload = "cart"
 
+// ReplicasMin is the least value of the setting "replicas", because the harness's buckets have
+// quorums of two.
+const ReplicasMin = 2
+
 // A Store is the reference store, or a variant of it that a program has made.
 type Store struct {
 	Name                      string
@@ -86,6 +90,11 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 	p.Require(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
+	if n := w.Store.Replicas; n != 0 && n != s.Replicas {
+		p.Require(n >= ReplicasMin && n <= t.Nodes, "replicas %d: must be from %d to the %d nodes", n, ReplicasMin, t.Nodes)
+		p.Require(w.Read.R > 0 && !varied && w.Store.Release == "" && !w.Store.Grown,
+			"replicas %d: needs a single workload with fixed quorums, and none of vary, release and grown", n)
+	}
 
 	if err := errors.Join(lookupErr, p.Err()); err != nil {
 		return harness.Workload{}, err
@@ -108,6 +117,12 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 func (s Store) applySettings(
 	settings []string, o *harness.StoreOptions, p *engine.Problems,
 ) (a requestOptions, varied bool) {
+	for _, setting := range settings { // the quorums depend on it, wherever it stands
+		if value, ok := strings.CutPrefix(setting, "replicas="); ok && cartwheel.Set(o, "replicas", value) == nil {
+			s.Replicas = cmp.Or(o.Replicas, s.Replicas)
+		}
+	}
+
 	for _, setting := range settings {
 		name, value, ok := strings.Cut(setting, "=")
 		replicas := func() int {

@@ -68,6 +68,9 @@ func Workload(name string) (harness.Workload, error) {
 	if slices.Contains(genericWorkloadNames, name) {
 		return genericWorkload(name)
 	}
+	if name == ScenarioWorkload {
+		return scenarioWorkload(), nil
+	}
 	if !strings.Contains(name, together.Separator) {
 		return findSingleWorkload(name)
 	}

@@ -6,12 +6,27 @@ package mark
 // the resulting violation. Such specs run last, and try a short load first.
 const Control = "control"
 
+// Further Ginkgo labels.
+const (
+	// Simulated marks a spec that runs on real nodes only if FOCUS and CLUSTER ask for it.
+	Simulated = "simulated"
+	// Short marks a spec whose load on real nodes is short, unless TIME is set.
+	Short = "short"
+)
+
+// MakeTarget is the environment variable that tells a spec which Make target has started it.
+const MakeTarget = "CARTWHEEL_MAKE_TARGET"
+
 // Markers in the output of a suite, for programs that merge the output of several.
 const (
 	Event    = "|" // after a run's name: something happened
 	Progress = "~" // after a run's name: its progress
 	Row      = "|" // between the cells of the table of runs
 	Failed   = "!" // before a line about a spec that failed
+
+	Cause           = "failure cause: "  // before a name that failures with the same cause share
+	Needs           = "skipped, needs: " // before what a skipped spec lacks
+	SimulatedPrefix = "sim/"             // before the name of a simulated run
 
 	// Head is the first row of the table. Programs match its text, so it never changes.
 	Head = "| run | had to be | was | report |"

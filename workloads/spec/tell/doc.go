@@ -3,7 +3,8 @@
 //	tell LABEL PARALLEL FOLDER...
 //
 // It runs the specs that have the label, each in its own process and PARALLEL at a time, in the
-// order of the folders. Controls come last. The test binaries are kept in bin/tools.
+// order of the folders. Controls come last. The test binaries are kept in bin/tools. FOCUS and
+// CLUSTER select among the specs, as docs/guides/TEST-PARTITION.md describes.
 //
 // A terminal shows the progress of each run in place; a log gets it only after ten seconds without
 // other output. At the end it prints a table of the runs, why specs failed, and a summary.

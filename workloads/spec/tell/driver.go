@@ -24,13 +24,17 @@ type suiteRunner struct {
 	label string
 	seed  int64 // the default of SEED, the same for all specs
 	out   *outputMerger
+	selection
 }
 
 // A spec is one Ginkgo spec in a test binary.
 type spec struct {
 	dir, binary string
 	title       string // begins with the suite's description, as Ginkgo's focus expects
-	control     bool
+	name        string // the text of its It or Entry, up to a colon
+	cluster     string // overrides CLUSTER
+
+	control, onlySimulated bool // its labels
 }
 
 // runSuites runs the specs of the suites in dirs. It links a suite while the specs of the earlier
@@ -38,24 +42,32 @@ type spec struct {
 func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int) error {
 	var running errgroup.Group
 	start := func(s spec) {
-		running.Go(func() error {
-			if ctx.Err() == nil {
-				sr.runSpecInSubprocess(s)
-			}
-			return nil
-		})
+		running.Go(func() error { return sr.runSpecInSubprocess(ctx, s) })
 	}
 
 	running.SetLimit(parallel)
 	var controls []spec
 	var errs []error
+	var names []string
+	selected := 0
 	for _, dir := range dirs {
 		specs, err := sr.buildSuite(ctx, dir)
 		if err != nil && ctx.Err() == nil {
 			errs = append(errs, fmt.Errorf("build the suite in %s: %w", dir, err))
 		}
-		sr.out.addExpectedSpecs(len(specs))
 		for _, s := range specs {
+			names = append(names, s.name)
+		}
+
+		first, then := sr.split(specs)
+		selected += len(first) + len(then)
+		sr.out.addExpectedSpecs(len(first) + len(then))
+		if len(first) > 0 && !sr.simulate(ctx, first, parallel) {
+			sr.out.notef("Specs failed in simulation, so no containers are started; CLUSTER=docker starts them.")
+			break
+		}
+
+		for _, s := range then {
 			if s.control {
 				controls = append(controls, s)
 			} else {
@@ -64,14 +76,25 @@ func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int
 		}
 	}
 
-	_ = running.Wait()             // the merger counts the failures
-	running.SetLimit(2 * parallel) // controls are short
 	for _, s := range controls {
 		start(s)
 	}
 
-	_ = running.Wait()
+	_ = running.Wait() // the merger counts the failures
+	if selected == 0 && len(names) > 0 {
+		errs = append(errs, fmt.Errorf("FOCUS=%q selects none of these specs: %s", sr.focus, strings.Join(names, ", ")))
+	}
 	return errors.Join(append(errs, context.Cause(ctx))...)
+}
+
+// simulate runs specs, and reports whether none has failed.
+func (sr suiteRunner) simulate(ctx context.Context, specs []spec, parallel int) bool {
+	var running errgroup.Group
+	running.SetLimit(parallel)
+	for _, s := range specs {
+		running.Go(func() error { return sr.runSpecInSubprocess(ctx, s) })
+	}
+	return running.Wait() == nil
 }
 
 // buildSuite links a suite and lists its specs. It names only the suite's files: with the package's
@@ -111,7 +134,10 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 	type specReport struct {
 		ContainerHierarchyTexts, LeafNodeLabels []string
 		LeafNodeText, LeafNodeType, State       string
-		LeafNodeLocation                        struct{ LineNumber int }
+		LeafNodeLocation                        struct {
+			FileName   string
+			LineNumber int
+		}
 	}
 
 	var reports []struct {
@@ -124,13 +150,16 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 
 	for _, r := range reports {
 		slices.SortStableFunc(r.SpecReports, func(a, b specReport) int {
-			return cmp.Compare(a.LeafNodeLocation.LineNumber, b.LeafNodeLocation.LineNumber)
+			x, y := a.LeafNodeLocation, b.LeafNodeLocation
+			return cmp.Or(cmp.Compare(x.FileName, y.FileName), cmp.Compare(x.LineNumber, y.LineNumber))
 		})
 		for _, listed := range r.SpecReports {
 			s := suite
 			s.title = strings.Join(slices.Concat([]string{r.SuiteDescription},
 				listed.ContainerHierarchyTexts, []string{listed.LeafNodeText}), " ")
 			s.control = slices.Contains(listed.LeafNodeLabels, mark.Control)
+			s.onlySimulated = slices.Contains(listed.LeafNodeLabels, mark.Simulated)
+			s.name, _, _ = strings.Cut(listed.LeafNodeText, ": ")
 			if listed.LeafNodeType == "It" && listed.State == "passed" && !slices.Contains(specs, s) {
 				specs = append(specs, s)
 			}
@@ -145,13 +174,19 @@ func (sr suiteRunner) suiteCommand(s spec, flags ...string) *exec.Cmd {
 	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+sr.label, fmt.Sprint("-ginkgo.seed=", sr.seed),
 		"-ginkgo.timeout=0", "-ginkgo.fail-on-empty", "-ginkgo.no-color")...)
 	c.Dir = s.dir
+	c.Env = append(c.Environ(), mark.MakeTarget+"=test-"+sr.label, "CLUSTER="+cmp.Or(s.cluster, sr.cluster))
 	return c
 }
 
-// runSpecInSubprocess runs one spec, and passes its output and its outcome to the merger.
-func (sr suiteRunner) runSpecInSubprocess(s spec) {
+// runSpecInSubprocess runs one spec unless ctx has ended, and passes its output and its outcome to
+// the merger.
+func (sr suiteRunner) runSpecInSubprocess(ctx context.Context, s spec) error {
+	if ctx.Err() != nil {
+		return nil
+	}
+
 	c := sr.suiteCommand(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
-	o := &specOutput{title: s.title}
+	o := &specOutput{title: s.title, name: s.name}
 	pipe, err := c.StdoutPipe()
 	if c.Stderr = c.Stdout; err == nil {
 		err = c.Start()
@@ -167,4 +202,5 @@ func (sr suiteRunner) runSpecInSubprocess(s spec) {
 		err = c.Wait()
 	}
 	sr.out.recordExit(o, err)
+	return err
 }

@@ -1,6 +1,7 @@
 package main
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 	"strconv"
 	"time"
 
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/screen"
 )
 
@@ -33,8 +35,23 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 		return errUsage
 	}
 	r := suiteRunner{label: args[0], seed: time.Now().Unix(), out: newOutputMerger(s, time.Now)}
+	r.focus, r.cluster = os.Getenv("FOCUS"), os.Getenv("CLUSTER")
+	r.hasDocker = func() bool { return docker.Reachable(ctx) == nil }
+	r.out.notef("%s: %s", r.label, describeVariables(r.seed))
+
 	stop := r.out.startStatusTicker()
 	err = r.runSuites(ctx, args[2:], parallel)
 	stop()
 	return errors.Join(err, r.out.printSummary())
+}
+
+// describeVariables returns the seed, and the quorums that are set.
+func describeVariables(defaultSeed int64) string {
+	text := "SEED=" + cmp.Or(os.Getenv("SEED"), fmt.Sprint(defaultSeed))
+	for _, name := range []string{"N", "R", "W"} {
+		if value := os.Getenv(name); value != "" {
+			text += " " + name + "=" + value
+		}
+	}
+	return text
 }

@@ -18,17 +18,21 @@ const silenceMax = 10 * time.Second
 
 var (
 	// runLinePattern matches a line about a run, as package spec writes it. Ginkgo indents it.
-	runLinePattern = regexp.MustCompile(`^ *([\w.-]+) +([|~]) (.*)$`)
+	runLinePattern = regexp.MustCompile(`^ *([\w./-]+) +([|~]) (.*)$`)
+	// stepLinePattern matches what Ginkgo prints for a call of By.
+	stepLinePattern = regexp.MustCompile(`^ *STEP: (.*) @ `)
 	// verdictLinePattern matches the last event of a run.
 	verdictLinePattern = regexp.MustCompile(`^(VALID|INVALID|UNKNOWN|EXPECTED FAILURE): `)
 )
 
 // A specOutput holds the output of one spec until its outcome is known.
 type specOutput struct {
-	title      string
-	failure    []string // why the spec failed, as the suite reported it
-	otherLines []string // shown if the spec fails without such a report, for example by a panic
-	skipped    bool
+	title        string
+	name         string   // of its run, once that is known
+	cause, needs string   // see [mark.Cause] and [mark.Needs]
+	failure      []string // why the spec failed, as the suite reported it
+	otherLines   []string // shown if the spec fails without such a report, for example by a panic
+	skipped      bool
 }
 
 // An outputMerger shows the output of specs that run at the same time. It is safe for concurrent
@@ -46,7 +50,7 @@ type outputMerger struct {
 
 	header                tableRow // the longest table header of all suites
 	rows                  []tableRow
-	failures              []string
+	failures, skips       []*specOutput
 	specs, passed, failed int
 }
 
@@ -91,6 +95,13 @@ func (m *outputMerger) print(line string) {
 	fmt.Fprintln(m.display, line)
 }
 
+// notef prints a line that is about no single run.
+func (m *outputMerger) notef(format string, args ...any) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.print(fmt.Sprintf(format, args...))
+}
+
 // addExpectedSpecs adds to the number of specs that should run.
 func (m *outputMerger) addExpectedSpecs(specs int) {
 	m.mu.Lock()
@@ -105,12 +116,20 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 
 	switch parts := runLinePattern.FindStringSubmatch(line); {
 	case parts != nil && parts[2] == mark.Progress:
-		m.status, m.statusSince = fmt.Sprintf("%-18s  %s", parts[1], parts[3]), m.now()
+		m.status, m.statusSince = fmt.Sprintf("%-20s  %s", parts[1], parts[3]), m.now()
 		if m.display.Status(parts[1], "", m.status) {
 			m.printedAt = m.now()
 		}
 	case parts != nil:
-		m.handleEvent(parts[1], parts[3])
+		o.name = parts[1]
+		m.handleEvent(o.name, parts[3])
+	case stepLinePattern.MatchString(line):
+		m.handleEvent(o.name, "step: "+stepLinePattern.FindStringSubmatch(line)[1])
+	case strings.HasPrefix(line, mark.Cause):
+		o.cause = line[len(mark.Cause):]
+	case strings.HasPrefix(line, mark.Needs):
+		o.needs = line[len(mark.Needs):]
+		m.skips = append(m.skips, o)
 	case strings.HasPrefix(line, mark.Failed):
 		o.failure = append(o.failure, strings.TrimPrefix(line[len(mark.Failed):], " "))
 	case line == mark.Head || line == mark.HeadOfStores:
@@ -137,12 +156,14 @@ func (m *outputMerger) handleEvent(run, text string) {
 		return // the table shows it
 	}
 
-	m.status, m.statusSince = fmt.Sprintf("%-18s  %s", run, text), m.now()
+	m.status, m.statusSince = fmt.Sprintf("%-20s  %s", run, text), m.now()
 	if verdictLinePattern.MatchString(text) {
 		m.status = "waiting for the next run"
 		m.display.Status(run, "")
+	} else if strings.HasPrefix(run, mark.SimulatedPrefix) {
+		return // the run is over in a moment
 	}
-	m.print(fmt.Sprintf("%-18s  %s", run, text))
+	m.print(fmt.Sprintf("%-20s  %s", run, text))
 }
 
 // recordExit records the outcome of a spec. err is that of its process.
@@ -162,7 +183,7 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 		m.print(strings.Join(o.otherLines, "\n"))
 		o.failure = []string{"", fmt.Sprintf("FAILED: %s: %v", o.title, err)}
 	}
-	m.failures = append(m.failures, o.failure...)
+	m.failures = append(m.failures, o)
 }
 
 // printSummary prints the table, why specs failed, and the summary. It returns an error if a spec
@@ -176,12 +197,16 @@ func (m *outputMerger) printSummary() error {
 		m.print("\n" + formatTable(m.header, m.rows))
 	}
 
-	for _, line := range m.failures {
+	for _, line := range formatFailures(m.failures) {
 		m.print(line)
 	}
 
 	m.print(fmt.Sprintf("\nRan %d of %d specs in %v: %d passed, %d failed.",
 		m.passed+m.failed, m.specs, m.now().Sub(m.began).Round(time.Second), m.passed, m.failed))
+	for _, line := range formatSkips(m.skips) {
+		m.print(line)
+	}
+
 	success := m.passed > 0 && m.failed == 0
 	if success {
 		m.print(summarizeRuns(m.rows))

@@ -37,12 +37,14 @@ func (r tableRow) expected() string   { return r[len(r)-3] }
 func (r tableRow) actual() string     { return r[len(r)-2] }
 func (r tableRow) reportPath() string { return r[len(r)-1] }
 
-// sortRank orders the table: failed runs first, controls last.
+// sortRank orders the table: failed runs first, then those on real nodes, and controls last.
 func (r tableRow) sortRank() int {
 	switch {
 	case strings.HasPrefix(r.actual(), "FAILED"):
 		return 0
 	case r.expected() != "valid":
+		return 3
+	case strings.HasPrefix(r.runName(), mark.SimulatedPrefix):
 		return 2
 	}
 	return 1

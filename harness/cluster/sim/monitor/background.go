@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/repair"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storepb"
@@ -134,15 +135,18 @@ func (ps *processState) checkFetchedKeyDiffers(key store.Key, r antiEntropyRound
 	}
 }
 
-// repairsPerRoundMax is the maximum number of keys that one round repairs.
-const repairsPerRoundMax = 1024
+// repairsPerRoundMax returns the maximum number of keys that one round repairs.
+func (m *Monitor) repairsPerRoundMax() int {
+	const usual = 1024
+	return min(usual, repair.PagesPerRound*cmp.Or(m.config.BatchKeys, usual))
+}
 
 // checkRoundConverged verifies that after an undisturbed round, both nodes have every record that
 // either had before.
 func (ps *processState) checkRoundConverged(r antiEntropyRound) {
 	if r.peer == nil || !ps.isHealthy() || !r.peer.isHealthy() || !ps.isPeerResponsive(r.peer.ID, r.began) ||
 		!ps.isInStableLayout(r.ours) || !r.peer.isInStableLayout(r.theirs) ||
-		r.ours.Stamp() != r.theirs.Stamp() || len(ps.keys) > repairsPerRoundMax {
+		r.ours.Stamp() != r.theirs.Stamp() || len(ps.keys) > ps.repairsPerRoundMax() {
 		return
 	}
 	for from, to := range map[*processState]*processState{ps: r.peer, r.peer: ps} {

@@ -65,7 +65,8 @@ type scheduledCheck struct {
 }
 
 type violation struct {
-	at time.Duration
+	at    time.Duration
+	clock func() time.Duration // that of at
 	harness.Flaw
 }
 
@@ -126,7 +127,9 @@ func (m *Monitor) Flaws() (all []harness.Flaw) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	for _, kind := range slices.Sorted(maps.Keys(m.firstViolations)) {
-		all = append(all, m.firstViolations[kind].Flaw)
+		v := m.firstViolations[kind]
+		v.Age = v.clock() - v.at
+		all = append(all, v.Flaw)
 	}
 	clear(m.firstViolations)
 	return all
@@ -135,12 +138,29 @@ func (m *Monitor) Flaws() (all []harness.Flaw) {
 // recordViolation records a violation. Among simultaneous violations of one kind it keeps the one
 // whose text sorts first, so that the result is deterministic.
 func (ps *processState) recordViolation(i invariant, format string, args ...any) {
-	what := fmt.Sprintf("%s at %.3fs: %s", ps.ID, ps.now.Seconds(), fmt.Sprintf(format, args...))
+	what := fmt.Sprintf("%s: %s", ps.ID, fmt.Sprintf(format, args...))
 	if was, seen := ps.firstViolations[i.kind]; !seen || was.at == ps.now && what < was.What {
 		ps.firstViolations[i.kind] = violation{
-			ps.now, harness.Flaw{Kind: i.kind, Invariant: i.name, Count: 1, What: what},
+			ps.now, ps.Now, harness.Flaw{Kind: i.kind, Invariant: i.name, Key: string(keyAmong(args)), Count: 1, What: what},
 		}
 	}
+}
+
+// keyAmong returns the key that the arguments of a violation's text are about, or "".
+func keyAmong(args []any) store.Key {
+	for _, arg := range args {
+		switch arg := arg.(type) {
+		case store.Key:
+			return arg
+		case *clientRequest:
+			return arg.key
+		case *storedCopy:
+			if arg != nil {
+				return arg.Key
+			}
+		}
+	}
+	return ""
 }
 
 // tickEvery is the interval of the periodic checks.

@@ -1,0 +1,4 @@
+// Package partition has the specs of "make test-partition": scenarios that show each mechanism of
+// Dynamo at work, and workloads under random partitions and pauses. See
+// docs/guides/TEST-PARTITION.md.
+package partition

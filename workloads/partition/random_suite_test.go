@@ -1,0 +1,75 @@
+package partition_test
+
+import (
+	"os"
+	"strings"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+
+	"cartwheel/harness/checker"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec"
+	"cartwheel/workloads/spec/mark"
+)
+
+// quickFaults fits at least two partitions into the load of a spec with the label [mark.Short].
+const quickFaults = "fault-time=3s&gap-time=1.5s"
+
+// partitionShapes deals all shapes out to three specs, in another way for each seed. Each spec gets
+// one shape that splits the cluster, and one that leaves its sides partly connected.
+func partitionShapes(hand int) string {
+	splits := []string{"halves", "minority", "isolate"}
+	partial := []string{"bridge", "majorities-ring", "one-way"}
+	order := runner.Stream(spec.Current(os.LookupEnv).Seed, "shapes").Perm(len(partial))
+	return "partition=" + splits[hand] + "+" + partial[order[hand]]
+}
+
+var _ = DescribeTable("under random faults,",
+	func(ctx SpecContext, workload string, hand int, moreFaults ...string) {
+		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
+			Suite: workload, Workload: workload, Flags: quickFaults,
+			Nemesis: strings.Join(append(moreFaults, partitionShapes(hand)), ","),
+		}))
+	},
+	// Without a pause, the run is valid only if the smaller half has acknowledged a write.
+	Entry("cart: no acknowledged add is lost", Label(mark.Short), limit, "cart", 0),
+	Entry("counter: no acknowledged increment is lost", Label(mark.Short), limit, "counter", 1, "pause"),
+	Entry("register: strict quorums are linearizable", Label(mark.Short), limit, "register", 2, "pause=one"),
+)
+
+var simulated = Label(mark.Simulated)
+
+var _ = DescribeTable("under random faults,",
+	func(ctx SpecContext, workload, nemesis string) {
+		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
+			Suite: workload, Workload: workload, Nemesis: nemesis, Flags: quickFaults, Time: 30 * time.Second,
+		}))
+	},
+	Entry("session: clients read their writes", simulated, limit, "session", "partition,pause"),
+	Entry("session-mixed: another key's context does no harm", simulated, limit, "session-mixed", "partition"),
+	Entry("session-repeated: a retried put takes effect once", simulated, limit, "session-repeated", "partition"),
+	Entry("cart-hints: hints alone make replicas converge", simulated, limit, "cart-hints", "partition,pause"),
+	Entry("cart-full: a refused hint is no acknowledgement", simulated, limit, "cart-full", "partition"),
+	Entry("register-mended: read repair alone is enough", simulated, limit, "register-mended", "partition"),
+	Entry("anything: all options work on hot and cold keys", simulated, limit, "anything",
+		"partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter"),
+)
+
+var control = Label(mark.Control)
+
+var _ = DescribeTable("as a control,",
+	func(ctx SpecContext, workload string, required []string, allowed ...string) {
+		k := suite.Config{Suite: workload, Workload: workload, Nemesis: "partition"}
+		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, required...), required, allowed...)
+	},
+	Entry("cart-lww: last-write-wins loses items", control, limit,
+		"cart-lww", []string{checker.LostWrite, checker.LostElement}),
+	Entry("counter-lww: last-write-wins loses increments", control, simulated, limit,
+		"counter-lww", []string{checker.LostWrite, checker.LostCount}),
+	Entry("register-weak: R = W = 1 is not linearizable", control, simulated, limit,
+		"register-weak", []string{checker.NotLinearizable}),
+	Entry("session-weak: reads without a context go back in time", control, simulated, limit,
+		"session-weak", []string{checker.OwnWriteUnread, checker.ReadWentBack}),
+)

@@ -1,0 +1,106 @@
+package spec
+
+import (
+	"cmp"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+
+	"github.com/onsi/ginkgo/v2"
+
+	"cartwheel/harness"
+	"cartwheel/harness/report"
+	"cartwheel/internal/checker/script"
+	"cartwheel/internal/report/label"
+)
+
+// ExpectValid fails the spec unless the run is valid.
+func ExpectValid(res harness.Result) {
+	ginkgo.GinkgoHelper()
+	if res.Verdict != harness.Valid {
+		ginkgo.Fail(Where(res))
+	}
+}
+
+// ExpectAnomalies fails the spec unless a control has shown each required kind of anomaly, and no
+// kind besides these and the allowed ones. The failure leaves the intended anomalies out.
+func ExpectAnomalies(res harness.Result, required []string, allowed ...string) {
+	ginkgo.GinkgoHelper()
+	if rest := withoutKinds(res, slices.Concat(required, allowed)); len(rest.Findings) > 0 {
+		addHiddenEntry("verdict", string(rest.Verdict))
+		addHiddenEntry("cause", causeOf(rest))
+		ginkgo.Fail(Where(rest))
+	}
+
+	for _, kind := range required {
+		if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool { return f.Counts[kind] > 0 }) {
+			addHiddenEntry("verdict", "no "+kind)
+			addHiddenEntry("cause", "")
+			res.Findings = nil
+			ginkgo.Fail("the checkers did not detect the expected " + kind + "\n" + Where(res))
+		}
+	}
+}
+
+// withoutKinds returns what is wrong with a run apart from these kinds of anomaly.
+func withoutKinds(res harness.Result, kinds []string) harness.Result {
+	rest := harness.Result{Plan: res.Plan, Dir: res.Dir, Verdict: harness.Valid}
+	for _, f := range res.Findings {
+		all := len(f.Anomalies)
+		f.Anomalies = slices.DeleteFunc(slices.Clone(f.Anomalies), func(a harness.Anomaly) bool {
+			return slices.Contains(kinds, a.Kind)
+		})
+		if f.Verdict == harness.Valid || all > 0 && len(f.Anomalies) == 0 {
+			continue
+		}
+
+		rest.Verdict, rest.Findings = harness.Worst(rest.Verdict, f.Verdict), append(rest.Findings, f)
+		rest.Reasons = append(rest.Reasons, label.Checker(f.Checker)+": "+label.DescribeViolation(f))
+	}
+	return rest
+}
+
+// leadingAnomaly returns the anomaly that is closest to the cause of a failure. That is the earliest
+// violated invariant, because it names a mechanism of the store. Otherwise it is the first anomaly.
+func leadingAnomaly(res harness.Result) (lead harness.Anomaly) {
+	for _, f := range res.Findings {
+		for _, a := range f.Anomalies {
+			if f.Verdict == harness.Invalid && (lead.Kind == "" || a.At != 0 && (lead.At == 0 || a.At < lead.At)) {
+				lead = a
+			}
+		}
+	}
+	return lead
+}
+
+// causeOf returns a name that failures with the same cause share, or "" if the cause is not known.
+func causeOf(res harness.Result) string {
+	lead := leadingAnomaly(res)
+	if lead.Kind == script.FailedStep {
+		return "" // each scenario has steps of its own
+	}
+	return cmp.Or(lead.Invariant, lead.Kind)
+}
+
+// storyLinesMax limits the explanation of a failure. The report has the rest.
+const storyLinesMax = 3
+
+// Where returns the verdict, its explanation, the path of the report and the command that repeats
+// the run, for the message of an assertion.
+func Where(res harness.Result) string {
+	lines := slices.Clone(res.Reasons)
+	if lead := leadingAnomaly(res); len(lead.Story) > 0 && len(lines) > 0 {
+		lines = append(lines[:1], lead.Story[:min(len(lead.Story), storyLinesMax)]...)
+		for _, f := range res.Plan.Schedule {
+			if slices.Contains(lead.Faults, f.ID) {
+				lines = append(lines, "fault at that time: "+report.Fault(f))
+			}
+		}
+	}
+
+	if res.Dir != "" {
+		lines = append(lines, "see "+filepath.Join(res.Dir, report.IndexFile))
+	}
+	return fmt.Sprintf("%s: %s\nrepeat: %s", res.Verdict, strings.Join(lines, "\n"), res.Plan.Repeat)
+}
