@@ -101,6 +101,8 @@ type StoreOptions struct {
 	TombstoneGrace time.Duration `json:"tombstone_grace,omitempty"`
 	// BatchKeys is the most keys in one step of background work. 0: the store's default.
 	BatchKeys int `json:"batch_keys,omitempty"`
+	// BatchBytes is the size at which a batch of records is full. 0: the store's default.
+	BatchBytes int `json:"batch_bytes,omitempty"`
 	// Admission is the disk latency at which background work is throttled. 0: the store's default;
 	// negative: it is never throttled.
 	Admission time.Duration `json:"admission,omitempty"`

@@ -39,7 +39,7 @@ func assessHistory(
 	a.outline = h.Outline()
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, a.outline), a.outline), a.outline)
-		w.Checkers = script.WithChecker(w.Checkers, outline)
+		w.Checkers = script.WithChecker(w.Checkers, a.outline)
 	}
 
 	if malformedErr != nil { // checkers would report nonsense

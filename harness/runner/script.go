@@ -12,6 +12,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/script"
 )
 
@@ -122,7 +123,7 @@ func (d *Driver) sendAsClient(th *clientThread, op harness.Op) harness.Op {
 	op.Process, op.Kind = th.process, harness.Invoke
 	out := th.worker.execute(d.appendLine(op))
 	if out.problem != "" {
-		d.load.recordProblem("%s", out.problem)
+		d.load.recordProblem(doubt.Other, "%s", out.problem)
 	}
 
 	op = d.appendLine(out.op)

@@ -23,7 +23,7 @@ if [ "${CLUSTER:-docker}" = docker ]; then
 	# The host image takes long the first time, so it is built while the rest compiles.
 	compile "the Docker client" ./workloads/spec/prepare
 	build prepare
-	bin/tools/prepare host &
+	bin/tools/prepare &
 	host_builder=$!
 	store=./store/cmd/cartwheeld
 fi
@@ -32,7 +32,6 @@ if [ -n "$store" ]; then
 	# If the build of the host image has already failed, every spec would repeat its error.
 	kill -0 "$host_builder" 2>/dev/null || wait "$host_builder" ||
 		die "the host image could not be built, see the error above; CLUSTER=sim needs no image"
-	bin/tools/prepare store 2>/dev/null & # after an error, the first spec tries again and reports it
 fi
 build tell
 # shellcheck disable=SC2086 # one argument for each suite

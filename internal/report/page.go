@@ -248,6 +248,9 @@ func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 	return tiles
 }
 
+// Claims returns the claims that the list of checks does not already show.
+func (p *runPage) Claims() []harness.ClaimResult { return label.ClaimsBeyondSummaries(p.Res) }
+
 // findingViews lists violations first, then inconclusive checks.
 func (a *analysis) findingViews() []findingView {
 	rank := map[harness.Verdict]int{harness.Invalid: 0, harness.Unknown: 1, harness.Valid: 2}

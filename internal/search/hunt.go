@@ -22,16 +22,23 @@ import (
 type Hunt struct {
 	Search
 	Part, Parts int
-	Shrink      int    // see hunt.Plan
+	Shrink      int // see hunt.Plan
+	Stop        StopRules
 	Folder      string // for the parts; default: in Results, named after the plan and the build
 	Results     string
+}
+
+// StopRules end a hunt before its last seed, see [hunt.Plan].
+type StopRules struct {
+	Budget   time.Duration
+	FailFast bool
 }
 
 // Plan returns what all parts must agree on.
 func (h Hunt) Plan() hunt.Plan {
 	return hunt.Plan{
 		First: h.First, Seeds: h.Seeds, Parts: h.Parts, Shrink: h.Shrink, Flags: h.WorkerFlags,
-		Least: h.verdictRules().Least,
+		Least: h.verdictRules().Least, Budget: h.Stop.Budget, FailFast: h.Stop.FailFast,
 	}
 }
 

@@ -94,6 +94,7 @@ type Config struct {
 	// most keys that background work sends, reads or restores at once, up to 256; default 64 to
 	// 1024, by the kind of work
 	BatchKeys        int
+	BatchBytes       int    // size at which a batch of copied or restored records is full; default 1 MiB
 	HintRateBytes    int    // most bytes a second of hints to one owner; default 10 MiB
 	HintSizeBytesMax uint64 // limit for all hints, half of it for one owner; default 1 GiB
 

@@ -42,6 +42,7 @@ func (n *Node) openDisk() (err error) {
 		HintSizeBytesMax:  c.HintSizeBytesMax,
 		FlushAfter:        c.FlushAfter,
 		PageKeys:          c.BatchKeys,
+		BatchBytes:        c.BatchBytes,
 		Admit:             n.admission.Of(admission.Rebuild),
 		OnStall:           n.admission.Stalled,
 		OnDamage:          c.OnDamage,

@@ -81,18 +81,19 @@ func sameMembers(a, b []store.Member) bool {
 func (n *Node) startMembership() (err error) {
 	c, m := n.config, &n.members
 	if m.transfers, err = transfer.Start(transfer.Options{
-		Self:      c.ID,
-		Placement: n.placement,
-		Local:     n.disk,
-		Peers:     n.peers,
-		Rand:      c.Rand,
-		Interval:  c.DropInterval,
-		Timeout:   c.ReplicaTimeout,
-		RateBytes: c.TransferRateBytes,
-		Page:      c.BatchKeys,
-		Batch:     c.BatchKeys,
-		Admit:     n.admission.Of(admission.Transfer),
-		Logger:    c.Logger,
+		Self:       c.ID,
+		Placement:  n.placement,
+		Local:      n.disk,
+		Peers:      n.peers,
+		Rand:       c.Rand,
+		Interval:   c.DropInterval,
+		Timeout:    c.ReplicaTimeout,
+		RateBytes:  c.TransferRateBytes,
+		Page:       c.BatchKeys,
+		Batch:      c.BatchKeys,
+		BatchBytes: c.BatchBytes,
+		Admit:      n.admission.Of(admission.Transfer),
+		Logger:     c.Logger,
 	}); err != nil {
 		return err
 	}

@@ -230,6 +230,7 @@ func (n *Node) start() error {
 		Inspector:   nodeInspector{n},
 		Gossip:      n.gossip,
 		Membership:  membershipAdmin{n},
+		BatchBytes:  c.BatchBytes,
 		Reaper:      n.reaper,
 		Disks:       diskWitness{n},
 		Behind:      n.startGossipWith,

@@ -162,7 +162,7 @@ func (x *treeExchange) comparePartition(ctx context.Context, p ring.Partition, s
 	}
 
 	segments := slices.DeleteFunc(all, func(seg merkle.Segment) bool { return !s.overlapsSegment(p, seg) })
-	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
+	for chunk := range slices.Chunk(segments, min(segmentsPerLeafRead, x.opts.Page)) {
 		x.resumeAt = keyPosition{p, chunk[len(chunk)-1] + 1, ""}
 		if err := x.opts.Admit(ctx, 0); err != nil {
 			return err

@@ -305,7 +305,7 @@ func (r *Replica) RestoreArchive(
 		for _, v := range s.Versions {
 			size += len(v.Value)
 		}
-		if len(states) < min(r.pageKeys, restoreBatchKeysMax) && size < restoreBatchBytesMax {
+		if len(states) < min(r.pageKeys, restoreBatchKeysMax) && size < r.opts.BatchBytes {
 			return nil
 		}
 		return merge()

@@ -48,7 +48,8 @@ type Options struct {
 	// how long a buffered write waits for its sync; default 100ms
 	FlushAfter time.Duration
 	// most records that background work reads or restores at once; default 1024, and 256 restored
-	PageKeys int
+	PageKeys   int
+	BatchBytes int // size at which a batch of restored records is full; default 1 MiB
 
 	// Admit waits until background work on sizeBytes bytes may go on, or returns the error of ctx;
 	// default: no wait.
@@ -64,6 +65,9 @@ type Options struct {
 func (o Options) withDefaults() Options {
 	if o.PageKeys <= 0 {
 		o.PageKeys = 1024
+	}
+	if o.BatchBytes <= 0 {
+		o.BatchBytes = restoreBatchBytesMax
 	}
 	if o.FS == nil {
 		o.FS = vfs.Default

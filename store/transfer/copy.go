@@ -96,7 +96,7 @@ func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partit
 		return 0, err
 	}
 
-	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
+	for chunk := range slices.Chunk(segments, min(segmentsPerLeafRead, t.opts.Page)) {
 		differences, err := w.Leaves(ctx, chunk)
 		if err != nil {
 			return changed, err

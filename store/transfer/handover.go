@@ -41,7 +41,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History, v transi
 		if err != nil {
 			return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 		}
-		for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
+		for chunk := range slices.Chunk(segments, min(segmentsPerLeafRead, t.opts.Page)) {
 			if err := t.handOverSegments(ctx, v, j, chunk); err != nil {
 				return fmt.Errorf("hand over partition %d: %w", j.partition, err)
 			}
@@ -118,7 +118,7 @@ const messageSizeBytesMax = 1 << 20
 func (t *Transfers) sendRecords(ctx context.Context, j partitionJob, states []storage.State) error {
 	for len(states) > 0 {
 		count, size := 0, 0
-		for count < len(states) && (count == 0 || size < messageSizeBytesMax) {
+		for count < len(states) && (count == 0 || size < t.opts.BatchBytes) {
 			size += len(states[count].Key) + len(states[count].Set.Encode())
 			count++
 		}
@@ -195,7 +195,7 @@ func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 	}
 
 	dropped := 0
-	for chunk := range slices.Chunk(segments, segmentsPerLeafRead) {
+	for chunk := range slices.Chunk(segments, min(segmentsPerLeafRead, t.opts.Page)) {
 		n, err := t.dropSegments(ctx, p, chunk)
 		if dropped += n; err != nil {
 			return err

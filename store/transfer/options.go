@@ -86,11 +86,15 @@ type Options struct {
 	RateBytes int
 	// Admit waits until work after the next sizeBytes bytes may go on without slowing down
 	// clients, or returns the error of ctx; default: no wait. RateBytes applies in addition.
-	Admit  func(ctx context.Context, sizeBytes int) error
-	Logger *slog.Logger // default discards
+	Admit      func(ctx context.Context, sizeBytes int) error
+	BatchBytes int          // size at which a message of a handover is full; default 1 MiB
+	Logger     *slog.Logger // default discards
 }
 
 func (o Options) withDefaults() Options {
+	if o.BatchBytes <= 0 {
+		o.BatchBytes = messageSizeBytesMax
+	}
 	if o.Interval == 0 {
 		o.Interval = 5 * time.Second
 	}

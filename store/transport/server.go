@@ -75,6 +75,8 @@ type Services struct {
 	// default: no wait.
 	Arrived func(ctx context.Context, sizeBytes int) error
 
+	BatchBytes int // size at which a reply to Fetch is full; default 1 MiB
+
 	Protocol Protocol // versions that other nodes may speak; default Current
 	// monotonic time, to find slow calls; default: slow calls are not logged
 	Now       func() time.Duration
@@ -83,6 +85,9 @@ type Services struct {
 }
 
 func (s Services) withDefaults() Services {
+	if s.BatchBytes <= 0 {
+		s.BatchBytes = fetchSizeBytesMax
+	}
 	if s.Arrived == nil {
 		s.Arrived = func(ctx context.Context, _ int) error { return ctx.Err() }
 	}

@@ -124,7 +124,7 @@ func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storep
 
 			state := stateToProto(s.Set)
 			reply.States = append(reply.States, state)
-			if size += len(state); size >= fetchSizeBytesMax {
+			if size += len(state); size >= p.s.BatchBytes {
 				break
 			}
 		}

@@ -23,11 +23,15 @@ func Workload() harness.Workload {
 	}
 }
 
+// sloppyCheckers check plain values under any quorums.
+func sloppyCheckers(collects bool) []harness.Checker {
+	return checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
+		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())...)
+}
+
 func checkers(collects bool) []harness.Checker {
-	all := checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
-		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())
 	recency := checker.Under(checker.Claims{Mode: checker.Strict, Collects: collects}, checker.Recency())
-	return append(checker.ShareIndex(all...), checker.Among("recency", requiresFreshReads, recency[0]))
+	return append(sloppyCheckers(collects), checker.Among("recency", requiresFreshReads, recency[0]))
 }
 
 // freshReadKeyPrefix is the prefix of the keys whose reads must show every acknowledged write.

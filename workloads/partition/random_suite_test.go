@@ -15,7 +15,7 @@ import (
 )
 
 // quickFaults fits at least two partitions into the load of a spec with the label [mark.Short].
-const quickFaults = "fault-time=3s&gap-time=1.5s"
+const quickFaults = "fault-time=4.5s&gap-time=1.5s"
 
 // partitionShapes deals all shapes out to three specs, in another way for each seed. Each spec gets
 // one shape that splits the cluster, and one that leaves its sides partly connected.
@@ -30,7 +30,7 @@ var _ = DescribeTable("under random faults,",
 	func(ctx SpecContext, workload string, hand int, moreFaults ...string) {
 		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
 			Suite: workload, Workload: workload, Flags: quickFaults,
-			Nemesis: strings.Join(append(moreFaults, partitionShapes(hand)), ","),
+			Nemesis: strings.Join(append([]string{partitionShapes(hand)}, moreFaults...), ","),
 		}))
 	},
 	// Without a pause, the run is valid only if the smaller half has acknowledged a write.
@@ -53,6 +53,7 @@ var _ = DescribeTable("under random faults,",
 	Entry("cart-hints: hints alone make replicas converge", simulated, limit, "cart-hints", "partition,pause"),
 	Entry("cart-full: a refused hint is no acknowledgement", simulated, limit, "cart-full", "partition"),
 	Entry("register-mended: read repair alone is enough", simulated, limit, "register-mended", "partition"),
+	Entry("bulk: no key of a bulk load is lost", simulated, limit, "bulk", "partition=isolate+minority"),
 	Entry("anything: all options work on hot and cold keys", simulated, limit, "anything",
 		"partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter"),
 )
@@ -60,16 +61,16 @@ var _ = DescribeTable("under random faults,",
 var control = Label(mark.Control)
 
 var _ = DescribeTable("as a control,",
-	func(ctx SpecContext, workload string, required []string, allowed ...string) {
+	func(ctx SpecContext, workload string, anomalies ...string) {
 		k := suite.Config{Suite: workload, Workload: workload, Nemesis: "partition"}
-		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, required...), required, allowed...)
+		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, anomalies...), anomalies...)
 	},
-	Entry("cart-lww: last-write-wins loses items", control, limit,
-		"cart-lww", []string{checker.LostWrite, checker.LostElement}),
+	Entry("cart-lww: last-write-wins loses items", control, Label(mark.Short), limit,
+		"cart-lww", checker.LostWrite, checker.LostElement),
 	Entry("counter-lww: last-write-wins loses increments", control, simulated, limit,
-		"counter-lww", []string{checker.LostWrite, checker.LostCount}),
+		"counter-lww", checker.LostWrite, checker.LostCount),
 	Entry("register-weak: R = W = 1 is not linearizable", control, simulated, limit,
-		"register-weak", []string{checker.NotLinearizable}),
+		"register-weak", checker.NotLinearizable),
 	Entry("session-weak: reads without a context go back in time", control, simulated, limit,
-		"session-weak", []string{checker.OwnWriteUnread, checker.ReadWentBack}),
+		"session-weak", checker.OwnWriteUnread, checker.ReadWentBack),
 )

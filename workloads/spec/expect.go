@@ -23,17 +23,17 @@ func ExpectValid(res harness.Result) {
 	}
 }
 
-// ExpectAnomalies fails the spec unless a control has shown each required kind of anomaly, and no
-// kind besides these and the allowed ones. The failure leaves the intended anomalies out.
-func ExpectAnomalies(res harness.Result, required []string, allowed ...string) {
+// ExpectAnomalies fails the spec unless a control has shown each of these kinds of anomaly, and no
+// other. The failure leaves the intended anomalies out.
+func ExpectAnomalies(res harness.Result, kinds ...string) {
 	ginkgo.GinkgoHelper()
-	if rest := withoutKinds(res, slices.Concat(required, allowed)); len(rest.Findings) > 0 {
+	if rest := withoutKinds(res, kinds); len(rest.Findings) > 0 {
 		addHiddenEntry("verdict", string(rest.Verdict))
 		addHiddenEntry("cause", causeOf(rest))
 		ginkgo.Fail(Where(rest))
 	}
 
-	for _, kind := range required {
+	for _, kind := range kinds {
 		if !slices.ContainsFunc(res.Findings, func(f harness.Finding) bool { return f.Counts[kind] > 0 }) {
 			addHiddenEntry("verdict", "no "+kind)
 			addHiddenEntry("cause", "")

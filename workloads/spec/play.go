@@ -88,8 +88,11 @@ func Needs(what string, has bool) {
 	}
 }
 
-// shortSpecLoad is the default load of a spec with the label [mark.Short] on real nodes.
-const shortSpecLoad = 12 * time.Second
+// The load of a spec with the label [mark.Short] on real nodes.
+const (
+	shortSpecLoad = 14 * time.Second
+	shortSpecRate = 50
+)
 
 // prepare applies the settings to a test, or skips the spec if they do not suit it.
 func prepare(
@@ -102,9 +105,16 @@ func prepare(
 	k, needs := CurrentQuorums(lookup).applyTo(k)
 	Needs(needs, needs == "")
 
-	if given, _ := lookup("TIME"); given == "" && !simulated && hasLabel(mark.Short) {
-		s.Time = shortSpecLoad
+	if !simulated && hasLabel(mark.Short) {
+		k.Rate = cmp.Or(k.Rate, shortSpecRate)
+		if given, _ := lookup("TIME"); given == "" {
+			s.Time = shortSpecLoad
+		}
 	}
+	if s.Cluster == "docker" && isReferenceStore(k) && k.Image+k.Overlay == "" {
+		k.Image, _ = lookup(mark.StoreImage)
+	}
+
 	k.Cluster, k.Seed, k.Time = s.Cluster, s.seedFor(k.Suite), max(s.Time, k.Time)
 	k.Results = cmp.Or(k.Results, s.Results)
 

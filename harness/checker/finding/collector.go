@@ -144,6 +144,11 @@ func (c *Collector) Finding(checked string, doubts []string, figures map[string]
 	}
 
 	f.Unchecked = c.empty && f.Verdict == harness.Valid
+	if len(c.kinds) > 0 && f.Verdict == harness.Valid && !slices.ContainsFunc(c.kinds, c.terms.isViolation) {
+		// The store guarantees nothing that this checker looks for.
+		f.Informational, f.Unsatisfied, f.Claims = true, c.Summary(false) != "", []harness.ClaimResult{}
+	}
+
 	for i, d := range doubts {
 		if i == 0 && f.Verdict == harness.Unknown {
 			f.Summary += ": " + d

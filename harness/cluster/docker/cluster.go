@@ -219,8 +219,10 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 	if _, err := cli.ImageInspect(ctx, plan.hostImage); err != nil {
 		return nil, fmt.Errorf("image %s: %w", plan.hostImage, err)
 	}
-	if plan.ulimits, err = openFilesLimit(ctx, cli, plan.hostImage); err != nil {
-		c.opts.Logger.Warn("limit of open files not read", "err", err)
+	if c.opts.Custom != nil { // a Go program, such as the reference store, raises its own limit
+		if plan.ulimits, err = openFilesLimit(ctx, cli, plan.hostImage); err != nil {
+			c.opts.Logger.Warn("limit of open files not read", "err", err)
+		}
 	}
 
 	r = &runningCluster{cli: cli, lease: held, factory: plan}

@@ -28,10 +28,8 @@ import (
 // huntOptions say what a hunt searches, and where it runs.
 type huntOptions struct {
 	search.Hunt
-	budget          time.Duration // on real nodes
-	overtime        time.Duration // likewise
+	overtime        time.Duration // on real nodes
 	deadline        time.Duration // likewise
-	failFast        bool          // likewise
 	known, state    string        // likewise
 	baseline        string        // likewise
 	mergedElsewhere bool          // this process runs one part, and another one merges
@@ -125,11 +123,11 @@ leaves these files in a new folder of the results:
 		`"cartwheel targets", or a file that describes a store`
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
 		"clusters at a time (default: as many as the machine has room for)"
-	f.DurationVar(&h.budget, "budget", 30*time.Minute,
-		"on real nodes: time for searching and shrinking; with --seeds the default is no limit")
+	f.DurationVar(&h.Stop.Budget, "budget", 30*time.Minute,
+		"time for searching and shrinking; in simulation or with --seeds, the default is no limit")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
-	f.BoolVar(&h.failFast, "fail-fast", false,
-		"on real nodes: at the first new failure, stop all runs and only shrink that failure")
+	f.BoolVar(&h.Stop.FailFast, "fail-fast", false,
+		"at the first new failure, stop all runs and only shrink that failure")
 	f.StringVar(&h.known, "known", "", "on real nodes: "+knownUsage)
 	f.StringVar(&h.state, "state", "",
 		"on real nodes: file that keeps what was tried and what failed, for the next hunt")
@@ -174,8 +172,14 @@ leaves these files in a new folder of the results:
 // other flags.
 func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 	coverage, _ := f.GetBool("coverage") // the flag exists
-	ofParts := []string{"part", "parts", "shrink", "folder", "on"}
+	ofParts := []string{"part", "parts", "shrink", "folder", "on", "budget", "fail-fast"}
 	h.mergedElsewhere = f.Changed("part")
+	if !f.Changed("budget") {
+		h.Stop.Budget = 0
+	} else if !f.Changed("seeds") && h.Stop.Budget > 0 {
+		h.Seeds = seedsWithinBudget
+	}
+
 	switch {
 	case coverage && slices.ContainsFunc(ofParts, f.Changed):
 		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage, strings.Join(ofParts, ", --"))

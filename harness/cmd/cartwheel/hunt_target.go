@@ -20,20 +20,20 @@ import (
 	"cartwheel/internal/search/realnodes"
 )
 
-// defaultRealNodeSeeds is the default number of seeds on real nodes. It is so large that the budget
+// seedsWithinBudget is the default number of seeds with a budget. It is so large that the budget
 // ends the hunt first.
-const defaultRealNodeSeeds = 100_000
+const seedsWithinBudget = 100_000
 
 // sharedHuntFlags are the flags outside of [option.Table] that a hunt on real nodes has in
 // common with one in simulation.
 var sharedHuntFlags = []string{
 	"workload", "seeds", "first", "part", "parts", "shrink", "folder", "results", "allow-unknown",
-	"keep-going", "workers", "junit", "summary", "figures",
+	"keep-going", "workers", "junit", "summary", "figures", "budget", "fail-fast",
 }
 
 // realNodesOnlyFlags are those that only a hunt on real nodes has.
 var realNodesOnlyFlags = []string{
-	"budget", "fail-fast", "known", "state", "baseline", "overtime", "deadline", "k8s-client-image", "k8s-copy",
+	"known", "state", "baseline", "overtime", "deadline", "k8s-client-image", "k8s-copy",
 }
 
 // flagsImplyingRealNodes are the flags that make a hunt one on real nodes.
@@ -107,12 +107,12 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 		h.Shrink = 1
 	}
 	if !f.Changed("seeds") {
-		h.Seeds = defaultRealNodeSeeds
+		h.Seeds = seedsWithinBudget
 	} else if !f.Changed("budget") {
-		h.budget = 0
+		h.Stop.Budget = 0
 	}
 	real := realnodes.Hunt{
-		Hunt: h.Hunt, Budget: h.budget, Deadline: h.deadline, FailFast: h.failFast,
+		Hunt: h.Hunt, Budget: h.Stop.Budget, Deadline: h.deadline, FailFast: h.Stop.FailFast,
 		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
 	}
 	return a.runRealNodesHunt(ctx, &real, h)

@@ -40,6 +40,7 @@ func settingsTable(o *harness.StoreOptions, c *storenode.Config) []setting {
 		{"cache-bytes", &o.CacheBytes, "cache-bytes", &c.CacheSizeBytes},
 		{"memtable-bytes", &o.MemtableBytes, "memtable-bytes", &c.MemtableSizeBytes},
 		{"batch-keys", &o.BatchKeys, "batch-keys", &c.BatchKeys},
+		{"batch-bytes", &o.BatchBytes, "batch-bytes", &c.BatchBytes},
 		{"check-interval", &o.CheckInterval, "check-interval", &c.CheckInterval},
 		{"flush-after", &o.FlushAfter, "flush-after", &c.FlushAfter},
 		{"tombstone-interval", &o.TombstoneInterval, "", &c.TombstoneInterval},

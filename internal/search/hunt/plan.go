@@ -24,12 +24,13 @@ type Plan struct {
 	Flags  []string `json:"flags"` // the flags that determine a seed's test
 	Least  int      `json:"least"` // see Rules; derived from Flags
 
-	// The other fields are for a hunt on real nodes.
-	Target string `json:"target,omitempty"` // the store, with its version
+	Target string `json:"target,omitempty"` // the store on real nodes, with its version
 	// real time for each part, with shrinking; 0: no limit
 	Budget time.Duration `json:"budget,omitempty"`
 	// no seed starts after the first failure
 	FailFast bool `json:"fail_fast,omitempty"`
+
+	// The other fields are for a hunt on real nodes.
 	// Names of the workloads and faults available, see Row.
 	Offered []string `json:"offered,omitempty"`
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible

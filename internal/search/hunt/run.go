@@ -6,6 +6,7 @@ import (
 	"iter"
 	"maps"
 	"slices"
+	"time"
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/sim/seeds"
@@ -60,7 +61,7 @@ func RunPart(ctx context.Context, p *Part, o Options) error {
 // searchCampaign returns the campaign over the seeds that are left.
 func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome] {
 	_, count := p.Plan.Share(p.Number)
-	next := p.nextSeed()
+	next, began := p.nextSeed(), time.Now().Add(-p.Took)
 
 	// Simulated seeds are counted in order, so that the result does not depend on the workers.
 	// Outcomes that arrive early are buffered; the time limit per seed bounds the buffer. A run on
@@ -87,6 +88,9 @@ func (p *Part) searchCampaign(o Options) campaign.Campaign[uint64, seeds.Outcome
 			for out, ok := early[next]; ok; out, ok = early[next] {
 				delete(early, next)
 				add(out)
+			}
+			if p.Plan.Target == "" && p.Plan.Budget > 0 {
+				p.Took = time.Since(began) // the budget is not for the sum of the workers' times
 			}
 			return !p.isSearchBudgetSpent()
 		},

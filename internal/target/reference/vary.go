@@ -70,7 +70,8 @@ func NemesesForClusterSize(list string, nodes int) string {
 
 // RandomWorkload picks a workload name for a seed, from the workloads that a correct store passes.
 // Even seeds run a single unmodified workload. Odd seeds combine "anything", "episodes" and up to
-// three more, each with its own quorums, on nodes that have the settings of all of them.
+// three more, each with its own quorums, on nodes that have the settings of all of them. A
+// quarter of those also have bulk loads.
 func RandomWorkload(seed uint64) string {
 	all := PassingWorkloadNames(false)
 	if seed%2 == 0 {
@@ -88,6 +89,12 @@ func RandomWorkload(seed uint64) string {
 		larger := combined + together.Separator + all[i] + randomRequestOptions(r, w).String()
 		if _, err := Workload(larger); err == nil {
 			combined, more = larger, more-1
+		}
+	}
+
+	if withBulk := combined + together.Separator + anything.BulkName; r.IntN(4) == 0 {
+		if _, err := Workload(withBulk); err == nil {
+			return withBulk
 		}
 	}
 	return combined
@@ -191,6 +198,8 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 	draw(o.R+o.W > 0, func() { *raised = cartwheel.Replicas })
 	grows := r.IntN(3) == 0
 	draw(o.Grown || o.Release != "" || o.NoAntiEntropy || !grows, func() { o.Grown = true })
+	batchBytes := 1 << r.IntN(12)
+	draw(o.BatchBytes > 0, func() { o.BatchBytes = batchBytes })
 	return o
 }
 

@@ -19,15 +19,17 @@ import (
 // Workloads returns all workloads, with the checkers that every run has. Seeds draw from this
 // list, so its order decides what a seed runs.
 func Workloads() []harness.Workload {
-	all := slices.Concat(
+	return addCommonCheckers(slices.Concat(
 		cart.Presets(),
 		counter.Presets(),
 		register.Presets(),
 		session.Presets(),
 		library.Presets(),
 		[]harness.Workload{anything.Workload(), anything.Episodes()},
-	)
+	)...)
+}
 
+func addCommonCheckers(all ...harness.Workload) []harness.Workload {
 	for i := range all {
 		w := &all[i]
 		if w.Checkers = withCommonCheckers(w.Checkers); w.IfCollected != nil {
@@ -68,9 +70,6 @@ func Workload(name string) (harness.Workload, error) {
 	if slices.Contains(genericWorkloadNames, name) {
 		return genericWorkload(name)
 	}
-	if name == ScenarioWorkload {
-		return scenarioWorkload(), nil
-	}
 	if !strings.Contains(name, together.Separator) {
 		return findSingleWorkload(name)
 	}
@@ -96,7 +95,7 @@ func Workload(name string) (harness.Workload, error) {
 
 func findSingleWorkload(name string) (harness.Workload, error) {
 	base, words, hasOptions := strings.Cut(name, optionSeparator)
-	all := Workloads()
+	all := append(Workloads(), addCommonCheckers(anything.Bulk(), scenarioWorkload())...)
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",

@@ -23,6 +23,9 @@ import (
 	"cartwheel/store/storage"
 )
 
+// batchBytesMax is the default of --batch-bytes.
+const batchBytesMax = 1 << 20
+
 // envPrefix is the prefix of environment variables. --read-quorum falls back to
 // CARTWHEELD_READ_QUORUM.
 const envPrefix = "CARTWHEELD_"
@@ -60,6 +63,7 @@ type settings struct {
 	hintSize            uint64
 	hintRate            int
 	batchKeys           int
+	batchBytes          int
 	logLevel            string
 	httpListen          string
 	httpPlaintext       bool
@@ -140,6 +144,8 @@ func (s *settings) registerFlags(f *pflag.FlagSet) {
 		"most bytes a second that this node copies or hands over when members change")
 	f.IntVar(&s.batchKeys, "batch-keys", 0,
 		"most keys in one step of background work, up to 256; 0: 64 to 1024, by the kind of work")
+	f.IntVar(&s.batchBytes, "batch-bytes", batchBytesMax,
+		"size at which a batch of copied or restored records is full; it can only be lowered")
 	f.StringVar(&s.admission, "admission", "50ms",
 		"highest 99th percentile of the latency of client reads and writes on this node's disk.\nAbove it, hints, transfers, anti-entropy and checks slow down; off: never")
 	f.StringVar(&s.httpListen, "http-listen", "",
@@ -237,6 +243,9 @@ func (s *settings) validate() error {
 
 	if s.batchKeys < 0 || s.batchKeys > 256 {
 		errs = append(errs, fmt.Errorf("--batch-keys is %d, want 0 to 256", s.batchKeys))
+	}
+	if s.batchBytes < 1 || s.batchBytes > batchBytesMax {
+		errs = append(errs, fmt.Errorf("--batch-bytes is %d, want 1 to %d", s.batchBytes, batchBytesMax))
 	}
 	if s.admissionTarget, err = parseAdmissionTarget(s.admission); err != nil {
 		errs = append(errs, err)
@@ -377,7 +386,8 @@ func (s *settings) logSettings(l *slog.Logger) {
 		s.partitions, "replicas", s.replicas,
 		"read_quorum", s.readQuorum, "write_quorum", s.writeQuorum, "buckets", s.bucketFlags,
 		"cache_bytes", s.cacheSize, "memtable_bytes", s.memtableSize, "hint_bytes", s.hintSize,
-		"hint_rate", s.hintRate, "batch_keys", s.batchKeys, "replica_timeout", s.replicaTimeout,
+		"hint_rate", s.hintRate, "batch_keys", s.batchKeys, "batch_bytes", s.batchBytes,
+		"replica_timeout", s.replicaTimeout,
 		"repair_interval", s.repairInterval, "check_interval", s.checkInterval,
 		"tombstone_interval", s.tombstoneEvery, "tombstone_grace", s.tombstoneGrace, "restore",
 		s.restore, "durability", s.durabilityName, "object_buffer", s.objectBuffer, "flush_after",

@@ -161,6 +161,7 @@ func serve(ctx context.Context, s settings, log *slog.Logger) (err error) {
 		HintRateBytes:     s.hintRate,
 		Logger:            log,
 		BatchKeys:         s.batchKeys,
+		BatchBytes:        s.batchBytes,
 		Peers:             conns.peerConnection,
 		OnMembers: func(members []store.Member) {
 			var addresses []string

@@ -10,12 +10,16 @@ const Control = "control"
 const (
 	// Simulated marks a spec that runs on real nodes only if FOCUS and CLUSTER ask for it.
 	Simulated = "simulated"
-	// Short marks a spec whose load on real nodes is short, unless TIME is set.
+	// Short marks a spec whose load on real nodes is light, and short unless TIME is set.
 	Short = "short"
 )
 
 // MakeTarget is the environment variable that tells a spec which Make target has started it.
 const MakeTarget = "CARTWHEEL_MAKE_TARGET"
+
+// StoreImage is the environment variable with the image of the reference store, if that has already
+// been built from the checkout.
+const StoreImage = "CARTWHEEL_SUITE_IMAGE"
 
 // Markers in the output of a suite, for programs that merge the output of several.
 const (

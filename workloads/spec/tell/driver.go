@@ -25,6 +25,7 @@ type suiteRunner struct {
 	seed  int64 // the default of SEED, the same for all specs
 	out   *outputMerger
 	selection
+	storeImage func() string // see [mark.StoreImage]; it waits for the build
 }
 
 // A spec is one Ginkgo spec in a test binary.
@@ -186,6 +187,10 @@ func (sr suiteRunner) runSpecInSubprocess(ctx context.Context, s spec) error {
 	}
 
 	c := sr.suiteCommand(s, "-ginkgo.v", "-ginkgo.focus=^"+regexp.QuoteMeta(s.title)+"$")
+	if s.cluster == "" {
+		c.Env = append(c.Env, mark.StoreImage+"="+sr.storeImage())
+	}
+
 	o := &specOutput{title: s.title, name: s.name}
 	pipe, err := c.StdoutPipe()
 	if c.Stderr = c.Stdout; err == nil {

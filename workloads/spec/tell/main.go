@@ -8,6 +8,7 @@ import (
 	"os"
 	"os/signal"
 	"strconv"
+	"sync"
 	"time"
 
 	"cartwheel/harness/cluster/docker"
@@ -37,6 +38,12 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 	r := suiteRunner{label: args[0], seed: time.Now().Unix(), out: newOutputMerger(s, time.Now)}
 	r.focus, r.cluster = os.Getenv("FOCUS"), os.Getenv("CLUSTER")
 	r.hasDocker = func() bool { return docker.Reachable(ctx) == nil }
+	r.storeImage = sync.OnceValue(func() (image string) {
+		if cmp.Or(r.cluster, "docker") == "docker" {
+			image, _ = docker.StoreImage(ctx, docker.Build{}) // after an error, a spec tries again and reports it
+		}
+		return image
+	})
 	r.out.notef("%s: %s", r.label, describeVariables(r.seed))
 
 	stop := r.out.startStatusTicker()

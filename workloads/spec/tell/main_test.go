@@ -49,6 +49,8 @@ func runCommand(ctx context.Context, t *testing.T, commands string) (string, err
 	dir := t.TempDir()
 	t.Chdir(dir)
 	t.Setenv("PATH", dir+":"+os.Getenv("PATH"))
+	t.Setenv("CLUSTER", "sim")
+	t.Setenv("FOCUS", "")
 	t.Setenv("RESULTS", filepath.Join(dir, "results"))
 
 	for name, text := range map[string]string{
