@@ -65,9 +65,13 @@ var operationTrials = []trial{
 	}},
 }
 
-var _ = Describe("faults that do nothing", Label("stores"), func() {
+func selectsEtcd() bool {
 	stores := os.Getenv("STORES")
-	if stores != "" && !slices.Contains(strings.Split(stores, ","), "etcd") {
+	return stores == "" || slices.Contains(strings.Split(stores, ","), "etcd")
+}
+
+var _ = Describe("faults that do nothing", Label("stores"), func() {
+	if !selectsEtcd() {
 		return
 	}
 	It("make a run unknown", limit, func(ctx SpecContext) {

@@ -24,9 +24,6 @@ const (
 	fallbackNodes = 2 // a cluster has so many nodes besides the owners of a key
 )
 
-// String returns the quorums as variables for make.
-func (q Quorums) String() string { return fmt.Sprintf("N=%d R=%d W=%d", q.N, q.R, q.W) }
-
 // CurrentQuorums returns the variables N, R and W, and fails the spec if they are invalid.
 func CurrentQuorums(lookup func(string) (string, bool)) Quorums {
 	ginkgo.GinkgoHelper()
@@ -59,7 +56,7 @@ func (q Quorums) applyTo(k suite.Config) (_ suite.Config, needs string) {
 	case q == defaultQuorums || !isReferenceStore(k) || err != nil: // the run reports the error
 		return k, ""
 	case w.Control || w.Read.R != defaultQuorums.R || w.Write.W != defaultQuorums.W:
-		return k, "its own quorums, so leave N, R and W unset"
+		return k, "the default N, R and W"
 	case w.Read.Strict && q.R+q.W <= q.N:
 		return k, "R + W > N"
 	}
