@@ -108,7 +108,7 @@ var kindNames = map[string]string{
 	"count-behind":         "stale counter read(s)",
 	"future-element":       "element(s) from the future",
 	"impossible-count":     "impossible count(s)",
-	"lost-count":           "counter(s) with lost updates",
+	"lost-count":           "counter(s) with a wrong final value",
 	"lost-element":         "lost element(s)",
 	"not-2-atomic":         "key(s) with reads more than one version behind",
 	"not-linearizable":     "non-linearizable key(s)",

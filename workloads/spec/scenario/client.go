@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"github.com/onsi/gomega"
 
@@ -25,6 +26,9 @@ type Client struct {
 // do not see the number.
 const attemptSeparator = "-"
 
+// writeRetryInterval is long, because each failed write may leave a sibling, and stores limit those.
+const writeRetryInterval = time.Second
+
 // Get reads the key with the run's quorum. It returns the values of all siblings, sorted.
 func (c *Client) Get() ([]string, error) { return c.send(harness.Op{F: harness.Get}) }
 
@@ -42,7 +46,7 @@ func (c *Client) TryPut(value string) error {
 
 // Put repeats TryPut until the store acknowledges it. It fails the spec if that takes too long.
 func (c *Client) Put(value string) {
-	gomega.Eventually(c.TryPut).WithArguments(value).Should(gomega.Succeed())
+	gomega.Eventually(c.TryPut).WithArguments(value).WithPolling(writeRetryInterval).Should(gomega.Succeed())
 }
 
 // Delete is like Put, and deletes the key.
@@ -50,7 +54,7 @@ func (c *Client) Delete() {
 	gomega.Eventually(func() error {
 		_, err := c.send(harness.Op{F: harness.Delete, Context: c.context})
 		return err
-	}).Should(gomega.Succeed())
+	}).WithPolling(writeRetryInterval).Should(gomega.Succeed())
 }
 
 // Meta says how the store has served the client's last request, if the store reports that.
