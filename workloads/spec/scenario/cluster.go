@@ -21,8 +21,8 @@ type Cluster struct {
 // Nodes returns all nodes.
 func (c *Cluster) Nodes() []harness.NodeID { return slices.Clone(c.driver.Plan().Nodes) }
 
-// Owners returns the nodes that store a key, in the order of its preference list, and the other
-// nodes. The client of a third-party store must support "owners".
+// Owners returns the nodes that store a key, and the other nodes.
+// The client of a third-party store must support "owners".
 func (c *Cluster) Owners(key string) (owners, others []harness.NodeID) {
 	gomega.Eventually(func() (err error) {
 		owners, err = c.driver.Find(harness.Role{Name: harness.PreferenceList, Key: key})
