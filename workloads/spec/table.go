@@ -47,7 +47,7 @@ func formatRuns(r ginkgo.Report) string {
 				fmt.Fprintf(&notes, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
 			}
 		}
-		if actual == "" {
+		if actual == "" || entries["run"] == "" {
 			continue
 		}
 
@@ -56,7 +56,7 @@ func formatRuns(r ginkgo.Report) string {
 			expected = cmp.Or(entries["expects"], "failure")
 		}
 
-		run := cmp.Or(entries["run"], s.LeafNodeText)
+		run := entries["run"]
 		if store := entries["store"]; store != "" {
 			head, run = mark.HeadOfStores, run+cellSeparator+store
 		}

@@ -1,6 +1,7 @@
 package event
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -172,7 +173,12 @@ func Repaired() harness.Event {
 					}))
 			})
 		},
-		Needs: func(p harness.Plan) bool { return KeepsApart(p) && p.Read.Repair != "none" },
+		Needs: func(p harness.Plan) bool {
+			// If every read asks all owners, one copy is enough, and blocking repair has nothing to do.
+			const defaultReplicas = 3
+			readsAll := p.Read.Repair == "blocking" && p.Read.R == cmp.Or(p.Store.Replicas, defaultReplicas)
+			return KeepsApart(p) && p.Read.Repair != "none" && !readsAll
+		},
 	}
 }
 

@@ -20,6 +20,12 @@ import (
 // failed call.
 func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, judge func(client.Plan)) (err error) {
 	p := &membershipPlanEpisode{randomSource: randomSource{rand.New(rand.NewPCG(seed, 1))}}
+	layout, err := a.Ring(ctx)
+	if err != nil {
+		return err
+	}
+
+	p.replicas = layout.Replicas
 	p.now.roles = map[store.NodeID]ring.Role{}
 	for _, s := range m.Nodes {
 		p.now.roles[s.ID] = s.Role
@@ -62,6 +68,7 @@ func Plan(ctx context.Context, a *client.Admin, m client.Members, seed uint64, j
 }
 
 type membershipPlanEpisode struct {
+	replicas int // a plan must leave so many members
 	randomSource
 	transcript
 	members []store.NodeID
@@ -143,7 +150,7 @@ func (p *membershipPlanEpisode) expectedPlanWith(more []client.Wish) (planModel,
 		addresses[r.Address] = true
 	}
 
-	if 0 < forced && forced < len(m.staged) || len(m.roles) < ring.DefaultReplicas || len(addresses) < len(m.roles) {
+	if 0 < forced && forced < len(m.staged) || len(m.roles) < p.replicas || len(addresses) < len(m.roles) {
 		return m, store.ErrInvalid
 	}
 	return m, nil
