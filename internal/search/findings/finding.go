@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/search/failure"
 )
 
 // A Finding is a published result that a test reproduces.
@@ -140,7 +141,6 @@ func (f Finding) Config(control bool, dir string) (k suite.Config, err error) {
 
 // IsShownBy reports whether a run is invalid with the finding's anomaly.
 func (f Finding) IsShownBy(res harness.Result) bool {
-	return res.Verdict == harness.Invalid && slices.ContainsFunc(res.Findings, func(c harness.Finding) bool {
-		return c.Verdict == harness.Invalid && c.Counts[f.Anomaly] > 0
-	})
+	_, err := failure.ChooseSymptom(res, f.Anomaly)
+	return res.Verdict == harness.Invalid && err == nil
 }
