@@ -59,7 +59,8 @@ func (g burstGenerator) Next(c harness.GenContext) (harness.Draw, harness.Genera
 		return harness.Draw{State: harness.Pending, At: due}, g
 	}
 
-	op, _ := recentContexts{}.Fill(0, harness.Step{F: harness.Put, Key: bulkKey(g.puts), Action: noContext, Put: g.puts + 1})
+	put := harness.Step{F: harness.Put, Key: bulkKey(g.puts), Action: noContext, Put: g.puts + 1}
+	op, _ := recentContexts{}.Fill(0, put)
 	op.Process = oneOf(c.Rand, c.Free...)
 	return harness.Draw{State: harness.Ready, Op: op, At: c.Time}, burstGenerator{g.puts + 1}
 }

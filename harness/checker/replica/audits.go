@@ -53,7 +53,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 				continue
 			}
 
-			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly { return explainFlaw(flaw, op.Node, op.Index, op.Time) })
+			c.Add(flaw.Kind, -flaw.Count, func() harness.Anomaly {
+				return explainFlaw(flaw, op.Node, op.Index, op.Time)
+			})
 		}
 	}
 

@@ -87,7 +87,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 
 func TestHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 	for args, says := range map[string]string{
-		"--budget 1m":                        "add --target",
+		"--overtime 1m":                      "add --target",
 		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
 		"--k8s-copy lib":                     "add --target",
 		"--target etcd --baseline last-good": "needs --state",

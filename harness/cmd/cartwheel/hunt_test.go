@@ -56,6 +56,13 @@ func TestHuntResultIsTheSameWhenSplitOrResumed(t *testing.T) {
 	}
 }
 
+func TestSimulatedHuntEndsEarlyOnRequest(t *testing.T) {
+	t.Setenv(beCartwheel, "1")
+	for _, flag := range []string{"--fail-fast", "--budget=1ns"} {
+		mustExitWith(t, exitInvalid, "1 of 6 seeds tried", lossyHuntArgs(t.TempDir(), flag)...)
+	}
+}
+
 // signalOnOutput starts a command, and signals it and its workers when it prints a text.
 func signalOnOutput(t *testing.T, text string, signal syscall.Signal, args []string) {
 	t.Helper()

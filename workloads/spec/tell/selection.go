@@ -41,7 +41,9 @@ func (sel selection) focused(all []spec) (specs []spec) {
 			return s.name == strings.TrimPrefix(strings.TrimSpace(name), mark.SimulatedPrefix)
 		})
 		if i < 0 {
-			return slices.DeleteFunc(slices.Clone(all), func(s spec) bool { return !strings.Contains(s.title, sel.focus) })
+			return slices.DeleteFunc(slices.Clone(all), func(s spec) bool {
+				return !strings.Contains(s.title, sel.focus)
+			})
 		}
 		specs = append(specs, all[i])
 	}

@@ -141,7 +141,8 @@ func (ps *processState) recordViolation(i invariant, format string, args ...any)
 	what := fmt.Sprintf("%s: %s", ps.ID, fmt.Sprintf(format, args...))
 	if was, seen := ps.firstViolations[i.kind]; !seen || was.at == ps.now && what < was.What {
 		ps.firstViolations[i.kind] = violation{
-			ps.now, ps.Now, harness.Flaw{Kind: i.kind, Invariant: i.name, Key: string(keyAmong(args)), Count: 1, What: what},
+			at: ps.now, clock: ps.Now,
+			Flaw: harness.Flaw{Kind: i.kind, Invariant: i.name, Key: string(keyAmong(args)), Count: 1, What: what},
 		}
 	}
 }
