@@ -17,6 +17,8 @@ const (
 	// countersPerLease is how many counter values one write to disk reserves. A crash wastes at
 	// most that many of 2^64.
 	countersPerLease = 10_000
+	// incarnationGapMax limits the counters that a node skips after an unclean shutdown.
+	incarnationGapMax = 1 << 24
 	// peerCounterMax is the highest counter that is accepted from other nodes. Without it, a forged
 	// counter could use up all numbers of this node.
 	peerCounterMax = 1 << 62
@@ -104,6 +106,11 @@ func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(counterL
 	clean = clean && !lost
 	if !found || !clean {
 		l.Incarnation++
+		if found {
+			// A disk that was rolled back starts from this lease a second time. Without a random
+			// gap, the node could give a new write the actor and the counter of a forgotten one.
+			l.end += o.Rand.Named("storage: gap before a new incarnation") % incarnationGapMax
+		}
 	}
 
 	l.next = l.end // the rest of the old lease may have been issued

@@ -275,3 +275,22 @@ func TestTenure(t *testing.T) {
 		}
 	})
 }
+
+func TestTwoStartsFromOneSnapshotIssueDifferentCounters(t *testing.T) {
+	open := func(fs vfs.FS, seed uint64) *Replica {
+		r, err := Open(Options{FS: fs, Dir: "data", Rand: func(...uint64) uint64 { return seed }})
+		if err != nil {
+			t.Fatal(err)
+		}
+		t.Cleanup(func() { closeReplica(t, r) })
+		return r
+	}
+
+	fs := vfs.NewCrashableMem()
+	open(fs, 1)
+	a, first, errA := open(fs.CrashClone(vfs.CrashCloneCfg{}), 2).ids.issue(t.Context())
+	b, second, errB := open(fs.CrashClone(vfs.CrashCloneCfg{}), 3).ids.issue(t.Context())
+	if errA != nil || errB != nil || a != b || first == second {
+		t.Errorf("got %d of %v and %d of %v (%v, %v); want different counters of one node", first, a, second, b, errA, errB)
+	}
+}
