@@ -24,8 +24,12 @@ const (
 )
 
 const (
-	// agreementTimeMax limits the time over which the agreeing reads of a group are spread.
-	agreementTimeMax = 4 * time.Second
+	// usualAgreementTime is how long the reads of a group must agree, see [finalReader.agreementTime].
+	usualAgreementTime = 4 * time.Second
+	// While the reader waits, it reads sampledKeys keys every sampleInterval, because a store may ask
+	// its stale replica only from time to time.
+	sampledKeys    = 8
+	sampleInterval = 400 * time.Millisecond
 	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
 	convergenceTrendWaitMin = 5 * time.Second
 )
@@ -39,6 +43,8 @@ type convergenceCheck struct {
 	readRound keyFilter // begins a round, and returns the keys with wrong or failed answers
 	repeat    keyFilter // reads the keys once more in the same round, and returns the wrong ones
 	stillWait keyFilter // returns those of the unconverged keys that are worth another round
+
+	haveDisagreed bool // the keys are known to have disagreed before the first round
 }
 
 // rereadUntilConverged reads the keys, and then those that have not converged, until none is left
@@ -54,7 +60,7 @@ func (f *finalReader) rereadUntilConverged(
 		wrong, err := check.readRound(ctx, keys)
 		now := f.now()
 		if err == nil {
-			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, round > 1)
+			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, round > 1 || check.haveDisagreed)
 		}
 
 		if round == 1 { // the first round may have used up the deadline
@@ -119,18 +125,21 @@ func (f *finalReader) addUnsteadyKeys(
 	}
 
 	agreeing := withoutKeys(keys, wrong)
+	f.agreeingSince = f.now()
 	for passes := 1; len(agreeing) > 0; passes++ {
 		needed, pause := f.passesFor(agreeingReadsAtFirst), time.Duration(0)
 		if disagreedBefore {
 			needed = f.passesFor(agreeingReadsFor(agreeing))
-			pause = min(f.opts.ConvergeLimit/8, agreementTimeMax) / time.Duration(needed-1)
+			pause = f.agreementTime() / time.Duration(needed-1)
 		}
 		if passes >= needed {
 			break
 		}
 
-		ctxtime.Sleep(ctx, pause)
-		unsteady, err := repeat(ctx, agreeing)
+		unsteady, err := f.sampleUntil(ctx, f.now()+pause, repeat, agreeing)
+		if err == nil && len(unsteady) == 0 {
+			unsteady, err = repeat(ctx, agreeing)
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -141,10 +150,42 @@ func (f *finalReader) addUnsteadyKeys(
 
 		wrong, agreeing = append(wrong, unsteady...), withoutKeys(agreeing, unsteady)
 		if len(unsteady) > 0 && disagreedBefore {
+			f.noteBrokenAgreement()
 			passes = 0
 		}
 	}
 	return wrong, nil
+}
+
+// sampleUntil keeps passing a few of the keys to a filter, until a time. Once the filter returns any,
+// sampleUntil passes it the other keys too, and returns all its results.
+func (f *finalReader) sampleUntil(
+	ctx context.Context, end time.Duration, filter keyFilter, keys []string,
+) ([]string, error) {
+	for f.sleepUntil(ctx, min(f.now()+sampleInterval, end), nil) && f.now() < end {
+		found, err := filter(ctx, sampleKeys(f.rand, keys, sampledKeys))
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			more, err := filter(ctx, withoutKeys(keys, found))
+			return append(found, more...), err
+		}
+	}
+	return nil, nil
+}
+
+// noteBrokenAgreement records that reads have just disagreed again.
+func (f *finalReader) noteBrokenAgreement() {
+	f.longestBrokenAgreement = max(f.longestBrokenAgreement, f.now()-f.agreeingSince)
+	f.agreeingSince = f.now()
+}
+
+// agreementTime returns how long the reads of keys that have disagreed must agree. If an agreement
+// has not lasted, the next one must last much longer.
+func (f *finalReader) agreementTime() time.Duration {
+	usual := min(f.opts.ConvergeLimit/8, usualAgreementTime)
+	return max(usual, min(3*f.longestBrokenAgreement, f.opts.ConvergeLimit/2))
 }
 
 // agreeingReadsFor returns how many reads each key of a group needs. The group must not be empty.

@@ -2,7 +2,6 @@ package runner
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"math/rand/v2"
 	"slices"
@@ -10,7 +9,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 )
 
@@ -41,6 +39,10 @@ type finalReader struct {
 	unconverged      int           // keys that had not converged after the last round
 	unconvergedSince time.Duration // when that number last changed
 
+	agreeingSince          time.Duration          // the start of the last round, or the last disagreement in it
+	longestBrokenAgreement time.Duration          // see [finalReader.agreementTime]
+	futileRetries          map[harness.NodeID]int // see [finalReader.sendWithRetries]
+
 	prefetched map[keyOnNode]finalReadResult // see [finalReader.readAhead]
 
 	heldInvocation harness.Op       // held back until a damaged node's read succeeds
@@ -52,7 +54,7 @@ func (r *runState) finalReadsTimeLimit() time.Duration {
 	if r.opts.Recovery == Reported {
 		return r.opts.FinalLimit
 	}
-	limit := 4*r.opts.FinalLimit + r.opts.ConvergeLimit + r.opts.EqualLimit + 2*r.extraTimeForKeys() +
+	limit := 4*r.opts.FinalLimit + 3*r.opts.ConvergeLimit + r.opts.EqualLimit + 2*r.extraTimeForKeys() +
 		convergenceTrendWaitMin
 	if r.opts.Workload.CrashReads { // the local copies are read first
 		limit *= 2
@@ -79,6 +81,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 	f := &finalReader{
 		finalPhase: r, reader: reader, rand: Stream(r.opts.Seed, "final reads"),
 		workers: make(map[harness.NodeID]*worker), answersNeeded: make(map[harness.NodeID]int),
+		futileRetries: make(map[harness.NodeID]int),
 	}
 	defer func() {
 		for _, w := range f.workers {
@@ -98,15 +101,9 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		return nil, err
 	}
 
-	left, progressing, err := f.awaitValuesConverged(ctx, deadline)
+	left, progressing, err := f.awaitValuesConverged(ctx, deadline, nil)
 	if err == nil && left+f.lostKeys == 0 && r.now() < deadline && f.mayRegress() {
-		r.progress.addUndroppableNote(func(p *Progress) {
-			p.Note = "all keys have converged; reading them again when --settle has passed"
-			p.Waits = deadline - r.now()
-		})
-		if r.sleepUntil(ctx, deadline, nil) {
-			left, progressing, err = f.awaitValuesConverged(ctx, deadline)
-		}
+		left, progressing, err = f.watchUntilDeadline(ctx, deadline)
 	}
 
 	if copiesProgressing {
@@ -141,12 +138,44 @@ func (f *finalReader) mayRegress() bool {
 		len(f.recording.Plan.Schedule) > 0 && (!f.opts.Workload.WriteOnce || f.opts.Series == nil)
 }
 
-// awaitValuesConverged is [finalReader.rereadUntilConverged] for the values of all keys.
-func (f *finalReader) awaitValuesConverged(
+// watchUntilDeadline samples the converged keys until the deadline, and then reads them all again.
+func (f *finalReader) watchUntilDeadline(
 	ctx context.Context, deadline time.Duration,
 ) (left int, progressing bool, err error) {
-	keys, progressing, err := f.rereadUntilConverged(ctx, deadline, f.keys, convergenceCheck{
+	f.progress.addUndroppableNote(func(p *Progress) {
+		p.Note = "all keys have converged; reading them again when --settle has passed"
+		p.Waits = deadline - f.now()
+	})
+
+	for {
+		unsteady, err := f.sampleUntil(ctx, deadline, f.repeatAndCheckReads, f.keys)
+		if err != nil || ctx.Err() != nil {
+			return 0, false, err
+		}
+		if len(unsteady) > 0 {
+			f.noteBrokenAgreement()
+		}
+
+		left, progressing, err = f.awaitValuesConverged(ctx, deadline, unsteady)
+		if err != nil || left+f.lostKeys > 0 || len(unsteady) == 0 {
+			return left, progressing, err
+		}
+	}
+}
+
+// awaitValuesConverged is [finalReader.rereadUntilConverged] for the values of some keys that have
+// just disagreed. If there are none, it reads all keys.
+func (f *finalReader) awaitValuesConverged(
+	ctx context.Context, deadline time.Duration, unsteady []string,
+) (left int, progressing bool, err error) {
+	keys := unsteady
+	if len(keys) == 0 {
+		keys = f.keys
+	}
+
+	keys, progressing, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{
 		readRound: f.readRound, repeat: f.repeatAndCheckReads, stillWait: f.withoutHopelessKeys,
+		haveDisagreed: len(unsteady) > 0,
 	})
 	if err == nil && !progressing && f.opts.Recovery == Observed {
 		_, err = f.collectAllAnswers(ctx, keys)
@@ -246,157 +275,4 @@ func (f *finalReader) withoutHopelessKeys(ctx context.Context, keys []string) ([
 
 	f.lostKeys += len(lost)
 	return withoutKeys(keys, lost), h.Err()
-}
-
-// readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
-// the replicas are equal, or the store has reported quiescence.
-func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
-	distinctAnswers, failed := 0, false
-	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
-		op, err := f.readReplica(ctx, n, key)
-		if err != nil {
-			return false, err
-		}
-		if op.Kind != harness.OK && f.isDamaged(n) {
-			continue
-		}
-		if op.Kind != harness.OK {
-			failed = true
-		} else if f.answers.add(key, op.CopyState()) {
-			distinctAnswers++
-		}
-	}
-
-	if distinctAnswers == 0 {
-		f.answers.failedKeys[key] = true
-	}
-	return !failed && (distinctAnswers <= 1 || f.quiescent), nil
-}
-
-// replicasOf returns the nodes through which a key is read. If they are not known, it records that
-// as a problem of the run.
-func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harness.NodeID) {
-	if err := catchPanic(func() (err error) {
-		attempt, cancel := context.WithTimeout(ctx, f.opts.OpTimeout)
-		defer cancel()
-		nodes, err = f.reader.Replicas(attempt, f.opts.Cluster, key)
-		if err == nil && len(nodes) == 0 {
-			err = errors.New("no node holds it")
-		}
-		return err
-	}); err != nil {
-		f.recordProblem(doubt.Other, "replicas of key %q are not known: %v", key, err)
-		return nil
-	}
-	return nodes
-}
-
-// newFinalRead returns the invocation of a final read, and the workload's own operation for it, if
-// the workload has one.
-func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom harness.Op, err error) {
-	op = harness.Op{
-		Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
-		Key: key, Node: n, Phase: harness.Final,
-	}
-
-	if read := f.opts.Workload.FinalRead; read != nil {
-		if err := catchPanic(func() error { custom = read(key); return nil }); err != nil {
-			return op, custom, fmt.Errorf("workload %s: %w", f.opts.Workload.Name, err)
-		}
-		op.Action, op.Keys, op.Args = custom.F, custom.Keys, custom.Args
-	}
-	return op, custom, nil
-}
-
-// sendFinalRead takes the results of [finalReader.newFinalRead], and returns the completion.
-func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) harness.Op {
-	if f.opts.Workload.FinalRead != nil {
-		done := f.invoke(ctx, op.Node, custom)
-		op.Kind, op.Error = done.Kind, done.Error
-		op.Siblings, op.Result = done.Siblings, done.Result
-		return op
-	}
-
-	got, ok := f.prefetched[keyOnNode{op.Key, op.Node}]
-	if !ok {
-		got = f.readThroughNode(ctx, f.reader, op.Node, op.Key)
-	}
-	op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
-	return harness.Complete(op, got.err)
-}
-
-func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op, error) {
-	op, custom, err := f.newFinalRead(n, key)
-	if err != nil {
-		return op, err
-	}
-
-	if _, err := f.record(op); err != nil {
-		return op, err
-	}
-	if err := f.skipReason(n, key, f.errorsByNode[n]); err != nil && f.opts.Recovery == Observed {
-		return f.record(harness.Complete(op, err))
-	}
-
-	sent := f.now()
-	op = f.sendFinalRead(ctx, op, custom)
-	if op.Kind == harness.OK {
-		delete(f.errorsByNode, n)
-	} else {
-		f.errorsByNode[n] = append(f.errorsByNode[n], op.Error)
-	}
-
-	timedOut := f.countAnswerOrTimeout(op, f.now()-sent)
-	op, err = f.record(op)
-	if timedOut && (len(f.errorsByNode[n]) == 1 || f.hasStuckKey(n)) {
-		f.diagnoseReadTimeout(ctx, n, key)
-		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node
-			delete(f.errorsByNode, n)
-		}
-	}
-	return op, err
-}
-
-// skipReason returns the error of a final read that is not worth sending, given the node's latest
-// errors in a row. Otherwise it returns nil.
-func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) error {
-	const format = nodestate.NotSentPrefix + " %d failures: %s"
-	switch {
-	case f.isUnresponsive(n):
-		return fmt.Errorf(format, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
-	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
-		return fmt.Errorf(format, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
-	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
-		return fmt.Errorf(format, f.timeoutsSinceSettle(n), nodestate.FrequentTimeoutsSuffix)
-	case len(errs) >= consecutiveFailuresMax:
-		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
-	}
-	return nil
-}
-
-// invoke does an operation of the workload through a node, and returns its completion.
-func (f *finalReader) invoke(ctx context.Context, n harness.NodeID, op harness.Op) harness.Op {
-	w := f.workers[n]
-	if w == nil {
-		w = &worker{run: f.runState, ctx: ctx, node: n}
-		f.workers[n] = w
-	}
-
-	op.Node = n
-	out := w.execute(op)
-	if out.problem != "" {
-		f.recordProblem(doubt.Other, "%s", out.problem)
-	}
-	if out.op.Kind != harness.OK {
-		w.closeClient()
-	}
-	return out.op
-}
-
-// record writes a line of a final read.
-func (f *finalReader) record(op harness.Op) (harness.Op, error) {
-	if f.isDamaged(op.Node) {
-		return f.recordIfSucceeded(op)
-	}
-	return f.journal.Append(op)
 }

@@ -148,7 +148,7 @@ type Progress struct {
 	SoFar        string          // see [harness.Result]
 	// Violation is set if Note announces an anomaly that makes the run invalid, whatever follows.
 	Violation *harness.Anomaly
-	// Waits is set if Note announces a wait of this length, in which the run sends no requests.
+	// Waits is set if Note announces a wait of this length, in which the run sends few requests.
 	Waits time.Duration
 }
 

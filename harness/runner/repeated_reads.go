@@ -17,7 +17,6 @@ type roundAnswers struct {
 	hashes     map[uint64]struct{}    // of each key with one of its answers
 	failedKeys map[string]bool        // no node has answered, so their reads are not repeated
 	failures   map[harness.NodeID]int // consecutive failures of repeated reads
-	repeats    int                    // passes over the keys, apart from the first
 }
 
 func newRoundAnswers() *roundAnswers {
@@ -68,7 +67,11 @@ func (f *finalReader) repeatAndCheckReads(ctx context.Context, keys []string) (w
 
 // repeatReads reads keys once more through every node, and returns those with a new answer.
 func (f *finalReader) repeatReads(ctx context.Context, keys []string) (changed []string, err error) {
-	f.answers.repeats++
+	// A load balancer may tie each connection to one replica.
+	if target, able := f.reader.(interface{ RenewConnections() }); able {
+		target.RenewConnections()
+	}
+
 	for chunk := range slices.Chunk(keys, readAheadKeys) {
 		// In a fixed order, a round-robin gateway could send each key to the same replica again.
 		chunk = selectKeys(chunk, func(key string) bool { return !f.answers.failedKeys[key] })
@@ -115,7 +118,8 @@ func (f *finalReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewA
 		hasNewAnswer = hasNewAnswer || isNew
 
 		// With a single gateway, only a second read gives the checkers something to compare.
-		if isNew || len(nodes) == 1 && f.answers.repeats == 1 {
+		isSecondRead := len(nodes) == 1 && f.answers.add(key, harness.RepeatedRead)
+		if isNew || isSecondRead {
 			if err := f.appendLines(op, done); err != nil {
 				return false, err
 			}
@@ -154,6 +158,12 @@ func (f *finalReader) collectAllAnswers(ctx context.Context, keys []string) (cha
 	// A checker of the whole history, such as a user's, may look only at each node's last answer.
 	if len(keys) == 0 || !f.opts.Workload.UnsettledPerKey {
 		return nil, nil
+	}
+
+	if f.longestBrokenAgreement > 0 { // the store may change its replicas only from time to time
+		if changed, err = f.sampleUntil(ctx, f.now()+f.agreementTime(), f.repeatReads, keys); err != nil {
+			return nil, err
+		}
 	}
 
 	reads := agreeingReadsFor(keys)

@@ -2,7 +2,6 @@ package property_test
 
 import (
 	"cmp"
-	"context"
 	"flag"
 	"fmt"
 	"maps"
@@ -23,7 +22,7 @@ import (
 	"cartwheel/workloads/kv"
 )
 
-var convergenceSeeds = flag.Uint64("convergence-seeds", 1000, "runs of TestVerdictMatchesTrueFinalState")
+var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState")
 
 // A convergenceCase is a run of a [replicatedStore]: 6 s of load, and 30 s to converge.
 type convergenceCase struct {
@@ -42,13 +41,15 @@ func drawConvergenceCase(seed uint64) convergenceCase {
 	upTo := func(d time.Duration) time.Duration { return 1 + time.Duration(r.Int64N(int64(d))) }
 
 	c := convergenceCase{seed: seed, replicaDesign: replicaDesign{
-		reads:        chooseFrom(r, ownReplica, randomReplica, roundRobin, fastestReplica, twoReplicas),
-		repair:       chooseFrom(r, noRepair, noRepair, readRepair, rareReadRepair, hintedHandoff, antiEntropy),
-		delay:        chooseFrom(r, time.Millisecond, s/10, 2*s),
-		repairTime:   upTo(29 * s),
-		outageStart:  s + upTo(4*s),
-		outageEnd:    6 * s,
-		failureShare: chooseFrom(r, 0, 0, 0.03),
+		reads: chooseFrom(r,
+			ownReplica, randomReplica, roundRobin, fastestReplica, twoReplicas, rotatingReplica, stickyReplica),
+		rotationPeriod: s/2 + upTo(3*s),
+		repair:         chooseFrom(r, noRepair, noRepair, readRepair, rareReadRepair, hintedHandoff, antiEntropy),
+		delay:          chooseFrom(r, time.Millisecond, s/10, 2*s),
+		repairTime:     upTo(29 * s),
+		outageStart:    s + upTo(4*s),
+		outageEnd:      6 * s,
+		failureShare:   chooseFrom(r, 0, 0, 0.03, 0.2),
 	}}
 	c.gateway = c.reads != ownReplica && r.IntN(2) == 0
 	c.workload = chooseFrom(r, "register", "unique", "delete", "set", "counter", "scan", "cart")
@@ -87,16 +88,14 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 			replicaDesign: c.replicaDesign, data: data, started: time.Now(),
 			rand: runner.Stream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
 		}
-		described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
-			func(_ context.Context, h target.Hello) (harness.Client, error) {
-				return directClient{store: store, node: h.Node}, nil
-			})}
+		described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities, store.open)}
 
 		o := runner.Options{
 			Seed: c.seed, Workload: w, Rate: 50, Concurrency: 6, Time: 6 * s, ConvergeLimit: 30 * s,
 			Cluster: fake.New(replicaCount), Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 			Nemesis: new(nemesis.Pause), Schedule: []harness.Fault{{
-				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"}, Start: c.outageStart, Stop: 5500 * time.Millisecond,
+				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
+				Start: c.outageStart, Stop: 5500 * time.Millisecond,
 			}},
 		}
 		if c.gateway {

@@ -422,9 +422,8 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 			continue
 		}
 
-		returns := slices.ContainsFunc(reads[i:], func(later *operation) bool {
-			return w.isShownBy(later) || w.isDelete() && len(later.shown) == 0
-		})
+		reflects := func(other *operation) bool { return w.isShownBy(other) || w.isDelete() && len(other.shown) == 0 }
+		returns := slices.ContainsFunc(reads[i:], reflects) || isFinal && slices.ContainsFunc(final, reflects)
 		kind := c.kindOfMiss(k, w, r, returns)
 		explain := func() harness.Anomaly { return c.explain(k, w, r) }
 		switch {
@@ -456,7 +455,7 @@ func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool 
 }
 
 // kindOfMiss returns the kind of anomaly for the read r, which misses the write w. returns says
-// that a later read reflects w again.
+// that a later read, or another one of the last round, reflects w.
 func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) string {
 	switch {
 	case len(r.shown) > 0 && c.mayHaveExpired(w, r.end):

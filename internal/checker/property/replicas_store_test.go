@@ -1,6 +1,7 @@
 package property_test
 
 import (
+	"context"
 	"errors"
 	"maps"
 	"math/rand/v2"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/target"
 )
 
 const (
@@ -17,15 +19,19 @@ const (
 	never        = 1000 * time.Hour
 )
 
+var replicaNames = []harness.NodeID{"n1", "n2", "n3"}
+
 // A readPolicy says which replicas answer a read.
 type readPolicy string
 
 const (
-	ownReplica     readPolicy = "own"
-	randomReplica  readPolicy = "random"
-	roundRobin     readPolicy = "round-robin"
-	fastestReplica readPolicy = "fastest" // the replica with the outage wins one race in five
-	twoReplicas    readPolicy = "two"     // two of them have the outage, so quorums need not overlap
+	ownReplica      readPolicy = "own"
+	randomReplica   readPolicy = "random"
+	roundRobin      readPolicy = "round-robin"
+	fastestReplica  readPolicy = "fastest"  // the replica with the outage wins one race in five
+	rotatingReplica readPolicy = "rotating" // all reads go to one replica, which changes every rotationPeriod
+	stickyReplica   readPolicy = "sticky"   // each connection keeps its replica
+	twoReplicas     readPolicy = "two"      // two of them have the outage, so quorums need not overlap
 )
 
 // A repairPolicy says how a replica gets the writes that it has missed.
@@ -41,15 +47,16 @@ const (
 
 // A replicaDesign describes a [replicatedStore].
 type replicaDesign struct {
-	reads        readPolicy
-	repair       repairPolicy
-	gateway      bool          // clients reach only one node, which holds no data
-	delay        time.Duration // the longest that a message takes
-	repairTime   time.Duration // from the end of the outage
-	outageStart  time.Duration
-	outageEnd    time.Duration
-	failureShare float64 // of requests; a write then takes effect without an acknowledgement
-	dropShare    float64 // of acknowledged writes that reach no replica
+	reads          readPolicy
+	repair         repairPolicy
+	gateway        bool          // clients reach only one node, which holds no data
+	delay          time.Duration // the longest that a message takes
+	repairTime     time.Duration // from the end of the outage
+	rotationPeriod time.Duration
+	outageStart    time.Duration
+	outageEnd      time.Duration
+	failureShare   float64 // of requests; a write then takes effect without an acknowledgement
+	dropShare      float64 // of acknowledged writes that reach no replica
 }
 
 // A replicatedStore has the data types of a [fakeStore] on three replicas. The last one misses the
@@ -75,6 +82,16 @@ func (r *replicatedStore) now() time.Duration { return time.Since(r.started) }
 
 func (r *replicatedStore) upTo(d time.Duration) time.Duration {
 	return time.Duration(r.rand.Float64() * float64(d))
+}
+
+func (r *replicatedStore) open(_ context.Context, h target.Hello) (harness.Client, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.reads == stickyReplica {
+		h.Node = chooseFrom(r.rand, replicaNames...)
+	}
+	return directClient{store: r, node: h.Node}, nil
 }
 
 func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
@@ -103,8 +120,10 @@ func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {
 	first := r.rand.IntN(replicaCount)
 
 	switch r.reads {
-	case ownReplica:
-		return []int{slices.Index([]harness.NodeID{"n1", "n2", "n3"}, n)}
+	case ownReplica, stickyReplica:
+		return []int{slices.Index(replicaNames, n)}
+	case rotatingReplica:
+		return []int{int(r.now()/r.rotationPeriod) % replicaCount}
 	case roundRobin:
 		return []int{r.turn % replicaCount}
 	case fastestReplica:

@@ -52,10 +52,22 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 	switch {
 	case len(diskLossesOf(rc.outline)) > 0:
 		return "a fault has damaged or replaced a disk"
+	case !rc.hasReadAnyValue():
+		return "no read has ever returned a value, so the client may be wrong: run 'cartwheel client check'"
 	case reads.LastRecovery > waitEnd-(waitEnd-loadEnd)/3:
 		return "other keys were still becoming readable: raise --settle to wait longer"
 	}
 	return rc.doubtAboutKeys(retried.LastFailure.Error, loadEnd)
+}
+
+func (rc *recoveryCheck) hasReadAnyValue() bool {
+	for op := range rc.history.Lines() {
+		isRead := op.F == harness.Get || op.F == harness.ReplicaRead || op.Process >= 0 && op.IsCustom()
+		if isRead && op.Kind == harness.OK && len(op.Siblings)+len(op.Result) > 0 {
+			return true
+		}
+	}
+	return false
 }
 
 func (rc *recoveryCheck) explainUnreadable(key nodestate.UnreadableKey) harness.Anomaly {

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"net/http"
 	"regexp"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -63,7 +64,7 @@ func (f *function) failure(a *answer) error {
 		return harness.NotDone(errors.New(a.String()))
 	case f.ok.holdFor(a, hasErrorStatus):
 		return nil
-	case a.meaning == statusNotUnderstood, a.meaning == statusNotFound:
+	case a.meaning == statusNotUnderstood, a.meaning == statusNotFound && !f.namesAsFailure(a):
 		return mismatchf("%v", a)
 	case hasErrorStatus, f.failed.holdFor(a, false), f.failed == nil && f.hasUsualErrorField(a):
 		return errors.New(a.String())
@@ -105,5 +106,15 @@ func (f *function) meansNotFoundIfEmpty(field string) bool {
 
 // isNotFound reports whether the answer to a read says that the key has no value.
 func (f *function) isNotFound(a *answer, isError bool) bool {
-	return f.notFound.holdFor(a, isError) || a.meaning == statusNotFound && !f.notFound.mention(statusStep)
+	byStatus := a.meaning == statusNotFound && !f.notFound.mention(statusStep) && !f.namesAsFailure(a)
+	return byStatus || f.notFound.holdFor(a, isError)
+}
+
+// namesAsFailure reports whether failed has the very error of an answer, such as "no quorum". A
+// condition for any error does not count, because the answer for a missing key may have one too.
+func (f *function) namesAsFailure(a *answer) bool {
+	isExact := func(c comparison) bool { return c.want != anyValue && !c.negated }
+	return slices.ContainsFunc(f.failed, func(c condition) bool {
+		return slices.ContainsFunc(c, isExact) && conditions{c}.holdFor(a, true)
+	})
 }

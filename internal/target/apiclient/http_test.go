@@ -90,6 +90,8 @@ func TestGetReadsTheDescribedAnswer(t *testing.T) {
 	}{
 		{"value: $body", 200, `{"error":"x"}`, `[{"error":"x"}]`},
 		{"value: $body", 404, "no", "[]"},
+		{"value: v, failed: {error: no quorum}", 404, `{"error":"no quorum"}`, "error"},
+		{"value: v, failed: {error: no quorum}", 404, `{"error":"no key"}`, "[]"},
 		{"value: $body, not-found: 400", 404, "no", "mismatch"},
 		{"value: $body, separator: ', '", 200, "a, b, ", "[a b]"},
 		{"value: $body, context: $header.x-context", 404, "", `[]"c1"`},
