@@ -89,10 +89,21 @@ func (k clockedKey) rivalsOf(i int) []*index.Write {
 	missed := k.firstReadWithout(w, lastSeen)
 
 	return slices.DeleteFunc(slices.Clone(sameDot), func(other *index.Write) bool {
+		if k.restartsClockAfter(w, other) {
+			return true
+		}
 		if other.From == index.None {
 			return other == w || missed != nil && other.Inv > missed.Done
 		}
 		return other == w || k.Answers[other.From].Inv > lastSeen
+	})
+}
+
+// restartsClockAfter reports whether w has an empty context and follows a delete that follows the
+// other write. The loss of such a write is a buried write: the two were not concurrent.
+func (k clockedKey) restartsClockAfter(w, other *index.Write) bool {
+	return len(k.seenBy(w)) == 0 && slices.ContainsFunc(k.Deletes, func(d int32) bool {
+		return k.Writes[d].Effective() && other.Inv < k.Writes[d].Inv && k.Writes[d].Inv < w.Inv
 	})
 }
 

@@ -340,7 +340,7 @@ func TestEachDefectOfZonesViolatesItsOwnClaim(t *testing.T) {
 	}
 }
 
-func TestEachFormOfKeysHasAResult(t *testing.T) {
+func TestEachFormOfKeysAndValuesHasAResult(t *testing.T) {
 	outcomes := func(res harness.Result) (held, unused int) {
 		for _, c := range res.Claims {
 			if c.Checker == "" && c.Outcome == harness.ClaimHeld {
@@ -352,9 +352,10 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 		return held, unused
 	}
 
-	if held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout")); held != 11 ||
-		unused != 0 {
-		t.Errorf("got %d forms that held and %d unused, want all 11", held, unused)
+	// The model stores a delete as the empty value, so that form does not work.
+	held, unused := outcomes(runRing(t, 1, "unique", "unusual-keys", "spare-copy", "one-timeout"))
+	if held != 11+5 || unused != 1 {
+		t.Errorf("got %d forms that held and %d unused, want 11 of keys and 5 of values, and 1", held, unused)
 	}
 	if held, unused := outcomes(runRing(t, 1, "unique")); held+unused != 0 {
 		t.Errorf("got %d forms without --unusual-keys", held+unused)
@@ -363,7 +364,7 @@ func TestEachFormOfKeysHasAResult(t *testing.T) {
 
 func TestClientThatCutsKeysInOwnersIsNoDefectOfTheStore(t *testing.T) {
 	res := runRing(t, 1, "unique", "unusual-keys", "owners-cuts-at-hash")
-	if res.Verdict != harness.Valid || !slices.Contains(res.Reasons, "not checked: keys with #") {
+	if res.Verdict != harness.Valid || !strings.Contains(fmt.Sprint(res.Reasons), "not checked: keys with #") {
 		t.Errorf("got %s: %q, want valid, without a check of keys with #", res.Verdict, res.Reasons)
 	}
 }
