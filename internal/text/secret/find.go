@@ -33,6 +33,8 @@ var (
 		`(file|path|dir|env|stdin|encryption|method|mode|type|plugin|policy|length|timeout)$|` +
 		`(sort|primary|partition|shard|routing|public|hash|range|row)[_.-]key$`)
 	keywordPattern = regexp.MustCompile(`(?i)^(true|false|on|off|yes|no|none|null|bearer|basic|)$`)
+	// keyFilePattern matches the path of a key file. The file's content is secret, but its path is not.
+	keyFilePattern = regexp.MustCompile(`^[\w.~-]*(/[\w.-]+)+\.(key|pem)$`)
 	// placeholderPattern matches references, and the templates of target files.
 	placeholderPattern = regexp.MustCompile(
 		referencePattern.String() + `|\{\{[- ]*(?:\.[A-Z.]?|(?:if|else|end|with|list|peers)\b).*?\}\}`)
@@ -60,7 +62,8 @@ func replaceSecrets(text string, spans []secretSpan, replacement func(name, valu
 	var secrets []secretSpan
 	for _, s := range spans {
 		value, _, _ := strings.Cut(literal[s.from:s.to], placeholderFiller)
-		if !harmlessNamePattern.MatchString(s.name) && !keywordPattern.MatchString(value) {
+		isHarmlessValue := keywordPattern.MatchString(value) || keyFilePattern.MatchString(value)
+		if !harmlessNamePattern.MatchString(s.name) && !isHarmlessValue {
 			secrets = append(secrets, secretSpan{s.from, s.from + len(value), s.name})
 		}
 	}

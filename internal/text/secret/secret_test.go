@@ -140,3 +140,16 @@ func FuzzConcealedCommandsRoundTrip(f *testing.F) {
 		}
 	})
 }
+
+func TestPathOfAKeyFileIsNoSecret(t *testing.T) {
+	for value, want := range map[string]string{
+		"/app/certs/node/node-1.key": "/app/certs/node/node-1.key",
+		"./certs/server.pem":         "./certs/server.pem",
+		"/9j4AAQSkZ/JRgABAQ":         "***",
+		"hunter2.key":                "***",
+	} {
+		if got := RedactSetting("TLS_NODE_KEY", value); got != want {
+			t.Errorf("%s became %s, want %s", value, got, want)
+		}
+	}
+}
