@@ -15,7 +15,9 @@ func TestSignalsEndTheLoadAndThenStopTheRun(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signals := make(chan os.Signal)
 		var restored atomic.Bool
-		run, control := ForRun(followSignals(signals, func() { restored.Store(true) }))
+		ctx, wait := followSignals(signals, func() { restored.Store(true) })
+		defer wait()
+		run, control := ForRun(ctx)
 		defer control.Stop(nil)
 		load := BeginLoad(run)
 
@@ -61,7 +63,9 @@ func TestRunIsStoppedUnlessASignalEndsItsLoad(t *testing.T) {
 func TestDeadlineOutlastsTheFirstSignal(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		signals := make(chan os.Signal)
-		parent, cancel := WithDeadline(followSignals(signals, func() {}), time.Now().Add(time.Minute))
+		ctx, wait := followSignals(signals, func() {})
+		defer wait()
+		parent, cancel := WithDeadline(ctx, time.Now().Add(time.Minute))
 		defer cancel()
 		run, _ := ForRun(parent)
 		BeginLoad(run)

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"os"
 	"os/signal"
+	"sync"
 	"syscall"
 	"time"
 )
@@ -22,34 +23,46 @@ func (signalError) Unwrap() error { return context.Canceled }
 const duplicateSignalWindow = 200 * time.Millisecond
 
 // OnSignals returns a context that ends with the first SIGINT, SIGTERM or SIGHUP. A second signal
-// stops the runs of that context, and a third one ends the process. Only main calls OnSignals.
-func OnSignals() context.Context {
+// stops the runs of that context, and a third one ends the process. Only main calls OnSignals, and
+// it calls stop once.
+func OnSignals() (ctx context.Context, stop func()) {
 	signals := make(chan os.Signal, 1)
 	signal.Notify(signals, os.Interrupt, syscall.SIGTERM)
 	if !signal.Ignored(syscall.SIGHUP) { // as under nohup
 		signal.Notify(signals, syscall.SIGHUP)
 	}
-	return followSignals(signals, func() { signal.Reset(os.Interrupt, syscall.SIGTERM) })
+
+	ctx, wait := followSignals(signals, func() { signal.Reset(os.Interrupt, syscall.SIGTERM) })
+	return ctx, func() {
+		signal.Stop(signals)
+		close(signals)
+		wait()
+	}
 }
 
-func followSignals(signals <-chan os.Signal, restoreDefaults func()) context.Context {
+// followSignals reads signals until the second one, or until the channel is closed.
+func followSignals(signals <-chan os.Signal, restoreDefaults func()) (ctx context.Context, wait func()) {
 	final, onSecond := context.WithCancelCause(context.Background())
 	ctx, onFirst := context.WithCancelCause(context.WithValue(final, finalKey{}, final))
 
-	go func() {
-		<-signals
-		first := time.Now()
-		onFirst(ErrSignal)
-
-		// When a terminal closes, both the shell and the kernel send SIGHUP.
-		for <-signals == syscall.SIGHUP || time.Since(first) < duplicateSignalWindow {
+	var following sync.WaitGroup
+	following.Go(func() {
+		var first time.Time
+		for s := range signals {
+			switch {
+			case first.IsZero():
+				first = time.Now()
+				onFirst(ErrSignal)
+			case s == syscall.SIGHUP: // when a terminal closes, both the shell and the kernel send it
+			case time.Since(first) >= duplicateSignalWindow:
+				onSecond(ErrSignal)
+				time.Sleep(duplicateSignalWindow)
+				restoreDefaults()
+				return
+			}
 		}
-		onSecond(ErrSignal)
-
-		time.Sleep(duplicateSignalWindow)
-		restoreDefaults()
-	}()
-	return ctx
+	})
+	return ctx, following.Wait
 }
 
 // SurviveClosedOutput makes writes to a closed pipe fail, instead of ending the process. It does

@@ -7,6 +7,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 
@@ -140,10 +141,11 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 		err  error
 	}
 	ended := make(chan outcome, 1)
-	go func() {
+	var running sync.WaitGroup
+	running.Go(func() {
 		part, err := real.RunPart(ctx)
 		ended <- outcome{part, err}
-	}()
+	})
 
 	var overdue <-chan time.Time
 	if h.deadline > 0 {
@@ -153,8 +155,9 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 	var result outcome
 	select {
 	case result = <-ended:
+		running.Wait()
 		h.Folder = real.Folder
-	case <-overdue:
+	case <-overdue: // the hunt is abandoned, and ends with the process
 		result.err = fmt.Errorf("%w before the hunt had cleaned up: run 'cartwheel clean', and check that "+
 			"no fault is left", interrupt.ErrDeadline)
 	}

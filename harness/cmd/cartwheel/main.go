@@ -11,5 +11,9 @@ import (
 
 func main() {
 	resource.LimitHeap()
-	os.Exit(run(interrupt.OnSignals(), os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr))
+
+	ctx, stop := interrupt.OnSignals()
+	exitCode := run(ctx, os.Args[1:], os.LookupEnv, os.Stdout, os.Stderr)
+	stop()
+	os.Exit(exitCode)
 }

@@ -1,15 +1,16 @@
-package label
+package label_test
 
 import (
 	"testing"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/internal/report/label"
 )
 
 func TestEveryCheckerHasADisplayName(t *testing.T) {
 	for _, id := range append(checker.Names(), "lasting", "steady", "liveness") {
-		if checkerNames[id] == "" {
+		if label.CheckerNames[id] == "" {
 			t.Errorf("%s has no display name", id)
 		}
 	}
@@ -17,17 +18,17 @@ func TestEveryCheckerHasADisplayName(t *testing.T) {
 
 func TestDisplayNames(t *testing.T) {
 	for _, c := range [][2]string{
-		{Checker("steady"), "session guarantees"},
-		{Checker("siblings"), "bound on siblings"},
-		{Checker("cart lost-writes"), "durability in cart"},
-		{Checker("my own"), "my own"},
-		{CheckerGuarantee("register zones"), "linearizability"},
-		{CheckerGuarantee("mine"), "mine"},
-		{AnomalyKind(checker.FailedVisible), "read of a failed write"},
-		{PluralAnomalyKind(checker.FailedVisible), "reads of a failed write"},
-		{AnomalyKind(harness.Amnesia), "forgotten version history"},
-		{PluralAnomalyKind(harness.Amnesia), "forgotten version histories"},
-		{PluralAnomalyKind("odd(s)"), "odd(s)"},
+		{label.Checker("steady"), "session guarantees"},
+		{label.Checker("siblings"), "bound on siblings"},
+		{label.Checker("cart lost-writes"), "durability in cart"},
+		{label.Checker("my own"), "my own"},
+		{label.CheckerGuarantee("register zones"), "linearizability"},
+		{label.CheckerGuarantee("mine"), "mine"},
+		{label.AnomalyKind(checker.FailedVisible), "read of a failed write"},
+		{label.PluralAnomalyKind(checker.FailedVisible), "reads of a failed write"},
+		{label.AnomalyKind(harness.Amnesia), "forgotten version history"},
+		{label.PluralAnomalyKind(harness.Amnesia), "forgotten version histories"},
+		{label.PluralAnomalyKind("odd(s)"), "odd(s)"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])
@@ -44,7 +45,7 @@ func TestViolation(t *testing.T) {
 		"3 of 9 keys lost a write": "3 of 9 keys lost a write",
 		"measured: 4 stale-read":   "measured: 4 stale reads",
 	} {
-		got := DescribeViolation(harness.Finding{
+		got := label.DescribeViolation(harness.Finding{
 			Summary: summary, Counts: map[string]int{checker.LostWrite: 3},
 			Figures:   map[string]float64{"acknowledged": 9},
 			Anomalies: []harness.Anomaly{{Story: []string{example}}},
@@ -60,7 +61,7 @@ func TestUsersKindOfAnomalyIsCountedInCases(t *testing.T) {
 		Summary: "159 missing-value, 2 lost-write in the history",
 		Counts:  map[string]int{"missing-value": 159, "lost-write": 2},
 	}
-	if got := FindingSummary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
+	if got := label.FindingSummary(f); got != "159 cases of missing-value, 2 lost writes in the history" {
 		t.Errorf("got %q, want 159 cases of missing-value and 2 lost writes", got)
 	}
 }
