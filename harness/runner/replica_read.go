@@ -92,7 +92,9 @@ func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) 
 // sendWithRetries repeats a final read that fails, because a store that refuses a share of its reads
 // would otherwise never seem to converge. It does not retry after a timeout, or on a node where
 // retries have mostly been futile. took is the duration of the last try.
-func (f *finalReader) sendWithRetries(ctx context.Context, op, custom harness.Op) (done harness.Op, took time.Duration) {
+func (f *finalReader) sendWithRetries(
+	ctx context.Context, op, custom harness.Op,
+) (done harness.Op, took time.Duration) {
 	const retriesMax, futileRetriesMax = 5, 2
 
 	mayRetry := f.opts.Recovery == Observed && len(f.errorsByNode[op.Node]) == 0 && !f.isDamaged(op.Node) &&

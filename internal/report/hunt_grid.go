@@ -95,7 +95,7 @@ func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 		cell.gridMark = markNew
 	case c.Failed > 0:
 		cell.gridMark = markFailed
-	case c.Passed > 0:
+	case c.Passed > 0 && c.Suspicious == 0:
 		cell.gridMark = markPassed
 	case c.Runs > 0:
 		cell.gridMark = markUnclear

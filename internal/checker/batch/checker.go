@@ -26,7 +26,9 @@ func Check(ctx context.Context, c harness.Checker, h *History) harness.Finding {
 
 	lines, err := h.All()
 	if err != nil {
-		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Doubt: doubt.CheckLimit, Summary: err.Error()}
+		return harness.Finding{
+			Checker: c.Name(), Verdict: harness.Unknown, Doubt: doubt.CheckLimit, Summary: err.Error(),
+		}
 	}
 	return c.Check(ctx, lines)
 }

@@ -34,6 +34,9 @@ func (l List) Except(classes ...Class) List {
 	})
 }
 
+// HasClass reports whether a doubt is of a class.
+func (l List) HasClass(class Class) bool { return len(l.Except(class)) < len(l) }
+
 // AboutWholeRun returns the doubts that are not those of a single checker.
 func (l List) AboutWholeRun() List {
 	return slices.DeleteFunc(slices.Clone(l), func(d harness.Doubt) bool { return d.Checker != "" })

@@ -30,6 +30,8 @@ type Cell struct {
 	Passed   int      `json:"passed,omitempty"`
 	Failed   int      `json:"failed,omitempty"`
 	Failures []string `json:"failures,omitempty"` // their names, sorted
+	// Suspicious counts the unknown runs in which the store misbehaved. Passed runs do not excuse them.
+	Suspicious int `json:"suspicious,omitempty"`
 }
 
 func (g *Grid) set(workload, kind string, c Cell) {
@@ -47,7 +49,7 @@ func (g *Grid) merge(other Grid) {
 		for kind, more := range row {
 			c := (*g)[workload][kind]
 			g.set(workload, kind, Cell{
-				Runs: c.Runs + more.Runs, Passed: c.Passed + more.Passed,
+				Runs: c.Runs + more.Runs, Passed: c.Passed + more.Passed, Suspicious: c.Suspicious + more.Suspicious,
 				Failed: c.Failed + more.Failed, Failures: failure.Union(c.Failures, more.Failures),
 			})
 		}
@@ -87,6 +89,8 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 		c := Cell{Runs: 1}
 		if len(run[row]) == 0 && rowPassed(res, row) {
 			c.Passed = 1
+		} else if res.Verdict == harness.Unknown && doubt.Of(res).HasClass(doubt.Store) {
+			c.Suspicious = 1
 		}
 		for _, kind := range gridColumnsFor(res) {
 			if run[row][kind].Failed == 0 {

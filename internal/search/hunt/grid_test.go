@@ -7,6 +7,7 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/search/failure"
 )
 
@@ -88,5 +89,19 @@ func TestGridDoesNotPassAWorkloadWhoseOwnFunctionAlwaysFailed(t *testing.T) {
 
 	if r.Grid["cas-register"][NoFaultsColumn].Passed != 0 || r.Grid["unique"][NoFaultsColumn].Passed != 1 {
 		t.Errorf("got %+v, want only unique to pass", r.Grid)
+	}
+}
+
+func TestGridCountsSuspiciousRuns(t *testing.T) {
+	var r Record
+	for _, kind := range []harness.DoubtKind{doubt.StillConverging, doubt.Overloaded} {
+		r.AddGrid(harness.Result{
+			Verdict: harness.Unknown, Plan: harness.Plan{Workload: "set"}, AllDoubts: []harness.Doubt{{Kind: kind}},
+			Findings: []harness.Finding{{Checker: "lasting", Verdict: harness.Valid}},
+		}, nil)
+	}
+
+	if diff := cmp.Diff(Cell{Runs: 2, Suspicious: 1}, r.Grid["set"][NoFaultsColumn]); diff != "" {
+		t.Errorf("cell (-want +got):\n%s", diff)
 	}
 }

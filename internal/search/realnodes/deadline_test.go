@@ -40,7 +40,8 @@ func TestLastRunOfAHuntGetsItsTimeToConverge(t *testing.T) {
 				h.Config.Promises, h.Config.Pace.Settle = "eventual", 2*time.Minute
 				r, out := s.hunt(t, h, "none", 100)
 
-				if took := time.Since(began); r.Verdict != c.want || r.Tally.Cut > 0 || c.deadline > 0 && took > c.deadline {
+				took := time.Since(began)
+				if r.Verdict != c.want || r.Tally.Cut > 0 || c.deadline > 0 && took > c.deadline {
 					t.Errorf("got the result below after %v, want %s\n%s\n%s", took, c.want, out, report.HuntText(r))
 				}
 			})
@@ -55,7 +56,8 @@ func TestBudgetAndDeadlineEndALongLoad(t *testing.T) {
 			h.Workloads, h.Config.Time = []string{"register"}, 50*time.Second
 			r, out := newFakeStore().hunt(t, h, "none", 100)
 
-			if took := time.Since(began); r.Verdict != harness.Valid || r.Tally.Thin != 1 || took > max(h.Budget, h.Deadline) {
+			took := time.Since(began)
+			if r.Verdict != harness.Valid || r.Tally.Thin != 1 || took > max(h.Budget, h.Deadline) {
 				t.Errorf("got the result below after %v, want a valid run and a shortened one\n%s\n%s",
 					took, out, report.HuntText(r))
 			}
