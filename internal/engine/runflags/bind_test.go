@@ -37,7 +37,7 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 }
 
 func TestEveryFieldOfATestHasAFlag(t *testing.T) {
-	without := []string{"Name", "Dir", "Mutant", "Control"} // set by programs
+	without := []string{"Name", "Dir", "Mutant", "Control", "Scripted"} // set by programs
 	for _, f := range reflect.VisibleFields(reflect.TypeFor[engine.Test]()) {
 		has := slices.ContainsFunc(option.Table, func(o option.Option) bool {
 			return o.TestField == f.Name || strings.HasPrefix(o.TestField, f.Name+".")
