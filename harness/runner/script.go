@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"unicode/utf8"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
@@ -85,7 +86,7 @@ func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
 		ok = ok && slices.Contains(named.Roles(), role.Name)
 	}
 	if !ok {
-		return nil, d.abortf("%s has no role %q", o.Target.Name(), role.Name)
+		return nil, d.Abortf("%s has no role %q", o.Target.Name(), role.Name)
 	}
 
 	ctx, cancel := context.WithTimeout(d.ctx, leaderQueryTimeout)
@@ -98,12 +99,17 @@ func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
 func (d *Driver) Do(op harness.Op) harness.Op {
 	th := d.clients[op.Node]
 	if th == nil {
-		return harness.Complete(op, d.abortf("there is no node %q that serves clients", op.Node))
+		return harness.Complete(op, d.Abortf("there is no node %q that serves clients", op.Node))
+	}
+
+	if op.Key == "" || !utf8.ValidString(op.Key) || !utf8.ValidString(op.Value) {
+		return harness.Complete(op,
+			d.Abortf("key %q, value %q: a history needs UTF-8, and a key that is not empty", op.Key, op.Value))
 	}
 
 	_, readsCopies := d.load.opts.Target.(localCopySource)
 	if op.F == harness.GetLocal && !readsCopies && !d.Plan().Terms.Has(harness.GetLocal) {
-		return harness.Complete(op, d.abortf("the store's client cannot do %s", op.F))
+		return harness.Complete(op, d.Abortf("the store's client cannot do %s", op.F))
 	}
 
 	d.usedKeys.add(op.Key)
@@ -148,7 +154,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 	act := func(action string, do func() error) {
 		r.runAndRecordFaultAction(f, action, &e, func() error { return catchPanic(do) })
 		if len(e.Problems) > 0 {
-			_ = d.abortf("fault %s (%s) was not verified: %s", f.ID, f.Kind, e.Problems[0])
+			_ = d.Abortf("fault %s (%s) was not verified: %s", f.ID, f.Kind, e.Problems[0])
 		}
 	}
 
@@ -175,7 +181,8 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 	return heal
 }
 
-func (d *Driver) abortf(format string, args ...any) error {
+// Abortf records why the script cannot go on, see [Driver.Err]. It returns the first such reason.
+func (d *Driver) Abortf(format string, args ...any) error {
 	d.err = cmp.Or(d.err, fmt.Errorf(format, args...))
 	return d.err
 }

@@ -13,17 +13,20 @@ import (
 
 func TestScriptDecidesTheVerdictUnlessTheHarnessFails(t *testing.T) {
 	for name, c := range map[string]struct {
+		key     string
 		paused  harness.NodeID
 		failure error
 		want    harness.Verdict
 		says    string
 	}{
-		"met":              {"n2", nil, harness.Valid, "under 1 verified fault"},
-		"not met":          {"n2", errors.New("no milk"), harness.Invalid, "1 failed step"},
-		"unverified fault": {"n9", errors.New("no milk"), harness.Unknown, "was not verified"},
+		"met":              {"cart", "n2", nil, harness.Valid, "under 1 verified fault"},
+		"not met":          {"cart", "n2", errors.New("no milk"), harness.Invalid, "1 failed step"},
+		"unverified fault": {"cart", "n9", errors.New("no milk"), harness.Unknown, "was not verified"},
+		"binary key":       {"\xff", "n2", errors.New("no milk"), harness.Unknown, "needs UTF-8"},
+		"empty key":        {"", "n2", errors.New("no milk"), harness.Unknown, "not empty"},
 	} {
 		script := func(d *runner.Driver) ([]string, error) {
-			d.Do(harness.Op{F: harness.Put, Node: "n1", Key: "cart", Value: "milk"})
+			d.Do(harness.Op{F: harness.Put, Node: "n1", Key: c.key, Value: "milk"})
 			d.Inject(harness.Fault{Kind: "pause", Name: "one", Nodes: []harness.NodeID{c.paused}})
 			return []string{"shopping"}, c.failure
 		}

@@ -46,15 +46,29 @@ func (c *Client) TryPut(value string) error {
 
 // Put repeats TryPut until the store acknowledges it. It fails the spec if that takes too long.
 func (c *Client) Put(value string) {
-	gomega.Eventually(c.TryPut).WithArguments(value).WithPolling(writeRetryInterval).Should(gomega.Succeed())
+	c.repeatUntilAcknowledged(func() error { return c.TryPut(value) })
 }
 
-// Delete is like Put, and deletes the key.
+// Delete is like Put, and deletes the key. A client without a context reads the key first.
 func (c *Client) Delete() {
-	gomega.Eventually(func() error {
+	c.repeatUntilAcknowledged(func() error {
+		if c.context == nil {
+			if _, err := c.Get(); err != nil {
+				return err
+			}
+		}
+
 		_, err := c.send(harness.Op{F: harness.Delete, Context: c.context})
 		return err
-	}).WithPolling(writeRetryInterval).Should(gomega.Succeed())
+	})
+}
+
+func (c *Client) repeatUntilAcknowledged(write func() error) {
+	if c.cluster.stopped[c.node] {
+		_ = c.cluster.driver.Abortf("%s cannot acknowledge a write, because the script has stopped it", c.node)
+		c.cluster.stopIfAborted()
+	}
+	gomega.Eventually(write).WithPolling(writeRetryInterval).Should(gomega.Succeed())
 }
 
 // Meta says how the store has served the client's last request, if the store reports that.

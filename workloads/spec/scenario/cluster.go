@@ -14,8 +14,9 @@ import (
 // A Cluster is the store under test. Its faults are verified, and last until the function that they
 // return is called, or until the script ends.
 type Cluster struct {
-	driver *runner.Driver
-	puts   map[string]int // by value: how often it has been sent
+	driver  *runner.Driver
+	puts    map[string]int          // by value: how often it has been sent
+	stopped map[harness.NodeID]bool // the nodes that are paused or killed
 }
 
 // Nodes returns all nodes.
@@ -46,12 +47,26 @@ func (c *Cluster) Partition(side ...harness.NodeID) (heal func()) {
 
 // Pause freezes the nodes.
 func (c *Cluster) Pause(nodes ...harness.NodeID) (resume func()) {
-	return c.inject(harness.Fault{Kind: nemesis.PauseKind, Nodes: nodes})
+	return c.stopNodes(nemesis.PauseKind, nodes)
 }
 
 // Kill ends the nodes with SIGKILL. restart waits until they serve again.
 func (c *Cluster) Kill(nodes ...harness.NodeID) (restart func()) {
-	return c.inject(harness.Fault{Kind: nemesis.KillKind, Nodes: nodes})
+	return c.stopNodes(nemesis.KillKind, nodes)
+}
+
+func (c *Cluster) stopNodes(kind string, nodes []harness.NodeID) (start func()) {
+	heal := c.inject(harness.Fault{Kind: kind, Nodes: nodes})
+	for _, n := range nodes {
+		c.stopped[n] = true
+	}
+
+	return func() {
+		heal()
+		for _, n := range nodes {
+			delete(c.stopped, n)
+		}
+	}
 }
 
 func (c *Cluster) inject(f harness.Fault) (heal func()) {

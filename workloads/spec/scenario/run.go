@@ -11,6 +11,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 	"github.com/onsi/gomega"
 
+	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
@@ -35,7 +36,7 @@ func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Con
 
 	k.Nemesis, k.Time = cmp.Or(k.Nemesis, "partition,pause,kill"), cmp.Or(k.Time, scriptTimeLimit)
 	spec.ExpectValid(spec.RunScript(ctx, lookup, k, func(d *runner.Driver) ([]string, error) {
-		c := &Cluster{driver: d, puts: make(map[string]int)}
+		c := &Cluster{driver: d, puts: make(map[string]int), stopped: make(map[harness.NodeID]bool)}
 		failure := gomega.InterceptGomegaFailure(func() { script(c) })
 		return stepsSoFar(), asOneLine(failure)
 	}))

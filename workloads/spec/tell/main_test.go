@@ -119,6 +119,24 @@ func TestSkippedSpecDoesNotCountAsPassed(t *testing.T) {
 	}
 }
 
+func TestSkipDoesNotHideAVerdict(t *testing.T) {
+	got, err := runCommand(t.Context(), t, "echo 'two | UNKNOWN: panic'; echo Ran 0 of 3 Specs")
+	if want := "skipped after its run had begun"; err == nil || !strings.Contains(got, want) {
+		t.Errorf("got %v, want an error and %q in:\n%s", err, want, got)
+	}
+}
+
+func TestCommandFailsIfEverySpecIsSkipped(t *testing.T) {
+	m := newOutputMerger(screen.New(new(bytes.Buffer)), time.Now)
+	o := &specOutput{name: "siblings", skipped: true}
+	m.handleLine(o, mark.Needs+"N > 2")
+	m.recordExit(o, nil)
+
+	if err := m.printSummary(); err == nil || !strings.Contains(err.Error(), "nothing was tested") {
+		t.Errorf("got %v, want an error that nothing was tested", err)
+	}
+}
+
 func TestInterruptedCommandFails(t *testing.T) {
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()

@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"regexp"
 	"strings"
@@ -33,6 +34,7 @@ type specOutput struct {
 	failure      []string // why the spec failed, as the suite reported it
 	otherLines   []string // shown if the spec fails without such a report, for example by a panic
 	skipped      bool
+	hasVerdict   bool // a run of the spec has ended
 }
 
 // An outputMerger shows the output of specs that run at the same time. It is safe for concurrent
@@ -121,7 +123,7 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 			m.printedAt = m.now()
 		}
 	case parts != nil:
-		o.name = parts[1]
+		o.name, o.hasVerdict = parts[1], o.hasVerdict || verdictLinePattern.MatchString(parts[3])
 		m.handleEvent(o.name, parts[3])
 	case stepLinePattern.MatchString(line):
 		m.handleEvent(o.name, "step: "+stepLinePattern.FindStringSubmatch(line)[1])
@@ -171,6 +173,9 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	if err == nil && o.skipped && o.hasVerdict {
+		err = errors.New("the spec was skipped after its run had begun")
+	}
 	if err == nil {
 		if !o.skipped {
 			m.passed++
@@ -187,7 +192,7 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 }
 
 // printSummary prints the table, why specs failed, and the summary. It returns an error if a spec
-// failed.
+// failed, or if the settings suited no spec.
 func (m *outputMerger) printSummary() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -223,6 +228,9 @@ func (m *outputMerger) printSummary() error {
 	}
 	if m.failed > 0 {
 		return fmt.Errorf("%d of %d specs failed", m.failed, m.specs)
+	}
+	if m.passed == 0 && len(m.skips) > 0 {
+		return errors.New("nothing was tested, because every selected spec needs other settings")
 	}
 	return nil
 }
