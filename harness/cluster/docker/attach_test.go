@@ -149,6 +149,10 @@ func quietContainers(_ int, s *containerSpec) {
 // The test runs outside a checkout, so the shaper must be built from the test binary's source
 // tree.
 func TestAttachedClusterConforms(t *testing.T) {
+	if testing.Short() {
+		t.Skip("it takes three minutes")
+	}
+
 	t.Parallel()
 	f := newAttachFixture(t)
 	a := f.attach(f.startContainers(4, func(_ int, s *containerSpec) {
