@@ -55,6 +55,8 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 	stopSupervising()
 	stopChecking()
 
+	// This changes the plan, so it must follow the end of all goroutines that read the plan.
+	err = errors.Join(err, r.recordActualSchedule(ctx))
 	if err == nil && ctx.Err() != nil {
 		err = fmt.Errorf("load was interrupted: %w", context.Cause(ctx))
 	}
@@ -113,7 +115,6 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	s.awaitWorkers()
 	r.keys = s.usedKeys.list()
 
-	err = errors.Join(err, r.recordActualSchedule(ctx))
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
 		if err := catchPanic(c.Close); err != nil {
 			r.recordProblem(doubt.Other, "%v", err)
