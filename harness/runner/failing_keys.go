@@ -17,8 +17,8 @@ import (
 // does not record these requests.
 
 const (
-	// keyFailuresMin is how often a key must fail, each time beside a request that succeeds.
-	keyFailuresMin = 8
+	// persistentFailuresMin is how often in a row a request must fail, to rule out random errors.
+	persistentFailuresMin = 8
 	// refusalProbeKeysMax is how many new keys are written in search of a second key that refuses
 	// writes.
 	refusalProbeKeysMax = 64
@@ -34,7 +34,7 @@ func (f finalWriteProber) failsPersistently(ctx context.Context, sendRequest, se
 		}
 	}
 
-	for range keyFailuresMin {
+	for range persistentFailuresMin {
 		if sendRequest() || !sendControl() || ctx.Err() != nil {
 			return false
 		}

@@ -110,7 +110,7 @@ func (r *finalPhase) readUntilConverged(ctx context.Context, reader harness.Repl
 		left, progressing = max(left, copiesLeft), true
 	}
 	if err == nil && !progressing && r.hadScans {
-		left, progressing, err = f.listUntilConverged(ctx, deadline)
+		left, progressing, err = f.awaitListingsConverged(ctx, deadline, left+f.lostKeys == 0)
 	}
 	if !progressing || r.opts.Recovery == Reported {
 		return nil, err

@@ -92,7 +92,11 @@ func (f finalWriteProber) awaitWritableNodes(
 			return writing, reports
 		}
 
-		if try >= consecutiveFailuresMax && f.hadTimeToRecover() ||
+		triesMin := consecutiveFailuresMax // a timeout takes long, whereas an error is cheap to retry
+		if slices.ContainsFunc(awaited, func(n harness.NodeID) bool { return failures[n].RefusesWrites }) {
+			triesMin = persistentFailuresMin
+		}
+		if try >= triesMin && f.hadTimeToRecover() ||
 			try > 0 && f.allNodesFailPermanently(ctx, f.loadEnd) {
 			overloaded := stop().severeDuration() > (f.now()-began)/2
 			for _, n := range awaited {

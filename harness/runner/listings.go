@@ -18,10 +18,27 @@ type finalLister struct {
 	scans map[string][]harness.Op // by prefix: the first scan of its listing through each node
 }
 
+// awaitListingsConverged waits until the listings agree with the final reads. If they do not, a late
+// write may have outdated those reads, so converged values are read again for a second comparison.
+func (f *finalReader) awaitListingsConverged(
+	ctx context.Context, deadline time.Duration, valuesConverged bool,
+) (left int, progressing bool, err error) {
+	left, progressing, err = f.listUntilConverged(ctx, deadline, false)
+	if err != nil || left == 0 || progressing || !valuesConverged || ctx.Err() != nil {
+		return left, progressing, err
+	}
+
+	left, progressing, err = f.awaitValuesConverged(ctx, deadline, nil)
+	if err != nil || progressing {
+		return left, progressing, err
+	}
+	return f.listUntilConverged(ctx, deadline, true)
+}
+
 // listUntilConverged is [finalReader.rereadUntilConverged] for listings, which must agree with the
 // final reads. It counts prefixes instead of keys.
 func (f *finalReader) listUntilConverged(
-	ctx context.Context, deadline time.Duration,
+	ctx context.Context, deadline time.Duration, haveDisagreed bool,
 ) (left int, progressing bool, err error) {
 	scans, err := f.unconvergedScans()
 	if err != nil {
@@ -30,7 +47,7 @@ func (f *finalReader) listUntilConverged(
 
 	l := finalLister{f, scans}
 	prefixes, progressing, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
-		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings})
+		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings, haveDisagreed: haveDisagreed})
 	return len(prefixes), progressing, err
 }
 

@@ -110,11 +110,15 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 		if res, err = runner.Run(ctx, o); err != nil && ctx.Err() == nil {
 			t.Fatal(err)
 		}
-		time.Sleep(c.delay) // for the writes with which the run has probed the store at its end
+		time.Sleep(c.delay) // for the writes that are still on their way
 		divergentKeys = store.divergentKeyCount()
 	})
 	return res, divergentKeys
 }
+
+// rareConvergenceSeeds always run. In them, a probe would repair a key, a late put appears
+// between the final reads and the listings, and several probes in a row fail by chance.
+var rareConvergenceSeeds = []uint64{999, 1616, 1733, 1887}
 
 func TestVerdictMatchesTrueFinalState(t *testing.T) {
 	seeds := *convergenceSeeds
@@ -122,8 +126,15 @@ func TestVerdictMatchesTrueFinalState(t *testing.T) {
 		seeds /= 10
 	}
 
-	outcomes := map[string]int{}
+	all := slices.Clone(rareConvergenceSeeds)
 	for seed := range seeds {
+		if !slices.Contains(rareConvergenceSeeds, seed) {
+			all = append(all, seed)
+		}
+	}
+
+	outcomes := map[string]int{}
+	for _, seed := range all {
 		c := drawConvergenceCase(seed)
 		res, divergentKeys := c.run(t)
 

@@ -73,6 +73,10 @@ type replicatedStore struct {
 	writeCount, turn int
 }
 
+// probesFrom is a time after the load. Later writes are probes that follow the final reads. They are
+// acknowledged and ignored, so that they do not repair the state that the run has judged.
+const probesFrom = 20 * time.Second
+
 type replicatedWrite struct {
 	version
 	arrivals [replicaCount]time.Duration
@@ -105,7 +109,7 @@ func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.R
 	case op.F == harness.Get:
 		reading = r.stateOn(op.Key, r.chooseReplicas(n)...)
 		r.repairAfterRead(op.Key)
-	default:
+	case r.now() < probesFrom:
 		reading = r.write(op)
 	}
 
