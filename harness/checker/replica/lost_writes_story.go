@@ -165,10 +165,16 @@ func formatWrittenValue(k *index.Key, w *index.Write) string {
 // findDisappearance returns the last response that covered the lost write, which may be nil, and
 // the next one that did not.
 func findDisappearance(k *index.Key, l Loss) (seen, missed *index.Answer) {
+	// A final read counts in any round, but only on a node that lacks the write in the end.
+	counts := func(r *index.Answer) bool {
+		return !r.Replica ||
+			slices.ContainsFunc(l.Absent, func(c index.CopyRead) bool { return c.Node == k.Lines[r.Inv].Node })
+	}
+
 	w := &k.Writes[l.Write]
 	after := w.Done
 	for i := range k.Answers {
-		if r := &k.Answers[i]; r.Holds(w) && !r.Replica && len(k.Lines[r.Done].Siblings) > 0 {
+		if r := &k.Answers[i]; r.Holds(w) && counts(r) && len(k.Lines[r.Done].Siblings) > 0 {
 			seen, after = r, max(after, r.Done)
 		}
 	}
@@ -179,7 +185,7 @@ func findDisappearance(k *index.Key, l Loss) (seen, missed *index.Answer) {
 		if w.Tombstone && len(k.Lines[r.Done].Siblings) == 0 {
 			continue
 		}
-		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete && (!r.Replica || provesLoss(k, l, r)) {
+		if r.Inv > after && lists && !r.Holds(w) && !r.Incomplete && counts(r) {
 			return seen, r
 		}
 	}
@@ -244,9 +250,4 @@ func explainEqualTokens(k *index.Key, a *harness.Anomaly, lost *index.Write) {
 			fmt.Sprintf("Two concurrent puts got the same token: this one and %s.", story.Op(k.Lines[r.Inv])))
 		return
 	}
-}
-
-// provesLoss reports whether an answer is one of the final reads that lack the write.
-func provesLoss(k *index.Key, l Loss, a *index.Answer) bool {
-	return slices.ContainsFunc(l.Absent, func(r index.CopyRead) bool { return r.Done == a.Done })
 }

@@ -33,3 +33,18 @@ func TestResurrectedValueIsNotSaidToBeMissing(t *testing.T) {
 		t.Errorf("got %+v, want one anomaly with %q", f, want)
 	}
 }
+
+func TestLossNamesTheFirstRoundOfFinalReadsThatMissedIt(t *testing.T) {
+	for rounds, want := range map[string]string{
+		"final n1 x\nfinal n1 x\nfinal n1 x":        "without the lost put was that to replica-read (op 2 at n1)",
+		"final n1 x sees=a\nfinal n1 x\nfinal n1 x": "without the lost put was that to replica-read (op 4 at n1)",
+		"final n1 x\nfinal n1 x sees=a\nfinal n1 x": "with the lost put was that to replica-read (op 4 at n1)",
+		// n1 only lagged behind, and n2 is the replica that lacks the put in the end.
+		"final n1 x\nfinal n2 x\nfinal n1 x sees=a\nfinal n2 x": "without the lost put was that to replica-read (op 4 at n2)",
+	} {
+		f := replica.LostWrites().Check(t.Context(), checkertest.History(t, "0 put x a ok sees=a\n"+rounds))
+		if len(f.Anomalies) != 1 || !strings.Contains(f.Anomalies[0].Story[1], want) {
+			t.Errorf("%q: got %+v, want one anomaly with %q", rounds, f.Anomalies, want)
+		}
+	}
+}
