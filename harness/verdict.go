@@ -46,8 +46,11 @@ type PlanAware interface {
 
 // A Finding is one checker's result.
 type Finding struct {
-	Checker string  `json:"checker"`
-	Verdict Verdict `json:"verdict"`
+	Checker string `json:"checker"`
+	// In a run of several workloads, the one whose keys were checked. Checker then begins with this
+	// name and a space. Empty in other runs, and for a checker of the whole run.
+	Workload string  `json:"workload,omitempty"`
+	Verdict  Verdict `json:"verdict"`
 	// one sentence, also if valid: what was checked, and how much
 	Summary string `json:"summary"`
 	// why the verdict is unknown; optional
@@ -84,6 +87,9 @@ type Anomaly struct {
 	Element string   `json:"element,omitempty"` // the value or element that it is about
 	Story   []string `json:"story"`             // what happened, in sentences
 	Ops     []int    `json:"ops"`               // indices of the operations that show it
+	// Of a finding that covers several workloads or crash sites: for how many violations this example
+	// stands, all in its own workload and at its own site. 0 stands for 1.
+	Count int `json:"count,omitempty"`
 	// indices of a small subset of operations in which the checker still finds the anomaly; empty
 	// if none was found
 	Core []int `json:"core,omitempty"`

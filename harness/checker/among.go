@@ -13,9 +13,10 @@ func Among(name string, keys func(key string) bool, c harness.Checker) harness.C
 	return (&keyFilter{matches: keys}).wrap(name, c)
 }
 
-// AllAmong applies [Among] to several checkers, and prefixes their names with name.
+// AllAmong applies [Among] to the checkers of the workload with this name. It prefixes their names
+// with name, and sets the [harness.Finding.Workload] of their findings.
 func AllAmong(name string, keys func(key string) bool, checkers ...harness.Checker) []harness.Checker {
-	f, out := &keyFilter{matches: keys}, make([]harness.Checker, len(checkers))
+	f, out := &keyFilter{matches: keys, workload: name}, make([]harness.Checker, len(checkers))
 	for i, c := range checkers {
 		out[i] = f.wrap(name+" "+c.Name(), c)
 	}
@@ -25,7 +26,8 @@ func AllAmong(name string, keys func(key string) bool, checkers ...harness.Check
 // A keyFilter filters histories by key. It caches the last result, so that all its checkers get the
 // same slice and can share an index.
 type keyFilter struct {
-	matches func(string) bool
+	matches  func(string) bool
+	workload string // whose keys match, if they are those of a workload
 
 	mu       sync.Mutex // guards the fields below: the last history, and its filtered lines
 	first    *harness.Op
@@ -66,6 +68,9 @@ type filteredChecker struct {
 
 func (c filteredChecker) Name() string { return c.name }
 
+// Workload serves [batch.NamedFinding].
+func (c filteredChecker) Workload() string { return c.section.workload }
+
 func (c filteredChecker) Check(ctx context.Context, h []harness.Op) harness.Finding {
 	return c.CheckBatches(ctx, batch.Of(h))
 }
@@ -78,13 +83,14 @@ func (c filteredChecker) CheckBatches(ctx context.Context, h *batch.History) har
 	}
 
 	f := batch.Check(ctx, c.Checker, h)
-	f.Checker = c.name
+	f.Checker, f.Workload = c.name, c.Workload()
 	return f
 }
 
 // Alone returns a copy of the checker that builds its own index; see [ShareIndex].
 func (c filteredChecker) Alone() harness.Checker {
-	return filteredChecker{withOwnIndex(c.Checker), c.name, &keyFilter{matches: c.section.matches}}
+	section := &keyFilter{matches: c.section.matches, workload: c.Workload()}
+	return filteredChecker{withOwnIndex(c.Checker), c.name, section}
 }
 
 // planAwareFilteredChecker is the [Among] wrapper for a checker that needs the run's plan.

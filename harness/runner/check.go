@@ -3,7 +3,6 @@ package runner
 import (
 	"cmp"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -14,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/legacy"
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
@@ -187,12 +187,13 @@ var ErrStored = errors.New("no run can be read")
 
 // Stored reads the result of a run from its folder. Errors are [ErrStored].
 func Stored(dir string) (harness.Result, error) {
-	var res harness.Result
 	data, err := os.ReadFile(filepath.Join(dir, verdictFile))
 	if err != nil {
-		return res, fmt.Errorf("%w: read verdict: %w", ErrStored, err)
+		return harness.Result{}, fmt.Errorf("%w: read verdict: %w", ErrStored, err)
 	}
-	if err := json.Unmarshal(data, &res); err != nil {
+
+	res, err := legacy.DecodeResult(data)
+	if err != nil {
 		return harness.Result{}, fmt.Errorf("%w: %s is damaged: %w", ErrStored, filepath.Join(dir, verdictFile), err)
 	}
 	res.Dir = dir

@@ -70,11 +70,11 @@ func decideRecordedClaim(c harness.ClaimResult, res harness.Result, h *batch.His
 	case c.Name == property.FieldMergeClaim:
 		c = property.FieldMergeResult(res.Plan.Terms, h, findings(func(f harness.Finding) bool {
 			return !slices.Contains(wholeRunCheckers, f.Checker) &&
-				cmp.Or(workloadOfFinding(f), res.Plan.Workload) == field.Workload
+				cmp.Or(f.Workload, res.Plan.Workload) == field.Workload
 		}))
 	case c.Name == property.ListingsClaim:
 		c = combinedClaim(c.Name, findings(func(f harness.Finding) bool {
-			return strings.TrimPrefix(f.Checker, workloadOfFinding(f)+" ") == c.Name
+			return label.OwnChecker(f) == c.Name
 		}))
 	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool {
 		return f.Verdict != harness.Valid
@@ -115,8 +115,7 @@ func claimsOfAllFindings(res harness.Result) (all []harness.ClaimResult) {
 			f.Checked = res.Stats.OK + res.Stats.Fail + res.Stats.Info
 		}
 		for _, c := range claimsOfFinding(f, res.Findings) {
-			c.Checker = f.Checker
-			c.Workload = workloadOfFinding(f)
+			c.Checker, c.Workload = f.Checker, f.Workload
 			if !slices.Contains(wholeRunCheckers, f.Checker) {
 				c.Workload = cmp.Or(c.Workload, res.Plan.Workload)
 			}
@@ -124,17 +123,12 @@ func claimsOfAllFindings(res harness.Result) (all []harness.ClaimResult) {
 				return other.Name == c.Name && other.Workload == c.Workload
 			}
 			if slices.ContainsFunc(all, sameName) { // two checkers verify the same property
-				c.Name = label.Checker(strings.TrimPrefix(f.Checker, c.Workload+" "))
+				c.Name = label.Checker(label.OwnChecker(f))
 			}
 			all = append(all, c)
 		}
 	}
 	return all
-}
-
-// workloadOfFinding returns the workload of a finding in a run that has several, or else "".
-func workloadOfFinding(f harness.Finding) string {
-	return f.Checker[:max(0, strings.LastIndexByte(f.Checker, ' '))]
 }
 
 // claimsOfFinding returns the claims of finding f. all has every finding of the run.
@@ -144,7 +138,7 @@ func claimsOfFinding(f harness.Finding, all []harness.Finding) []harness.ClaimRe
 	}
 
 	c := harness.ClaimResult{
-		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.CheckerGuarantee(f.Checker)),
+		Name:    cmp.Or(strings.Join(f.Properties, " and "), label.CheckerGuarantee(f)),
 		Outcome: harness.ClaimNotChecked,
 		Detail:  label.FindingSummary(f),
 		Checked: f.Checked,
@@ -186,7 +180,7 @@ func claimsListedByChecker(f harness.Finding) []harness.ClaimResult {
 func isVerifiedByOthers(f harness.Finding, all []harness.Finding) bool {
 	for _, name := range f.Properties {
 		verifies := func(other harness.Finding) bool {
-			return workloadOfFinding(other) == workloadOfFinding(f) && !other.Unchecked &&
+			return other.Workload == f.Workload && !other.Unchecked &&
 				slices.Contains(other.Properties, name)
 		}
 		if !slices.ContainsFunc(all, verifies) {

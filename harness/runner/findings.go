@@ -132,7 +132,9 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 	defer cancel()
 
 	unknown := func(summary string) harness.Finding {
-		return harness.Finding{Checker: c.Name(), Verdict: harness.Unknown, Summary: summary}
+		f := batch.NamedFinding(c)
+		f.Verdict, f.Summary = harness.Unknown, summary
+		return f
 	}
 	result := make(chan harness.Finding, 1)
 

@@ -146,7 +146,7 @@ func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Che
 		if fits || !needsWholeHistoryFunc(ctx)(c) {
 			checkers = append(checkers, c)
 		} else {
-			skipped = append(skipped, label.Checker(c.Name()))
+			skipped = append(skipped, label.Finding(batch.NamedFinding(c)))
 		}
 	}
 	return checkers, skipped

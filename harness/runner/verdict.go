@@ -67,7 +67,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 			continue
 		}
 		if len(reasons) > 0 {
-			reasons = append(reasons, label.Checker(f.Checker)+": "+label.DescribeViolation(f))
+			reasons = append(reasons, label.Finding(f)+": "+label.DescribeViolation(f))
 			continue
 		}
 
@@ -75,10 +75,10 @@ func violationReasons(res harness.Result) (reasons []string) {
 		inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
 		if violated == "" || len(f.Properties) == 0 || inZone {
 			// The violated guarantee is not part of the consistency model.
-			violated = label.CheckerGuarantee(f.Checker)
+			violated = label.CheckerGuarantee(f)
 		}
 
-		what, remark := label.CutRemark(label.DescribeViolation(f)) // the remark is too long for a headline
+		what, remark := label.Headline(f)
 		if reasons = []string{storeName(res.Plan) + " violated " + violated + ": " + what}; remark != "" {
 			reasons = append(reasons, remark)
 		}

@@ -2,6 +2,7 @@ package runner
 
 import (
 	"reflect"
+	"strings"
 	"testing"
 	"time"
 
@@ -32,6 +33,26 @@ func TestHeadlineStatesGuaranteeViolationAndSize(t *testing.T) {
 	}}})
 	want := []string{"the history violated liveness: n1 is down", "raise --settle"}
 	if !reflect.DeepEqual(got, want) {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}
+
+func TestHeadlineOfAMixedRunNamesTheWorkloadOfItsCount(t *testing.T) {
+	res := harness.Result{Plan: harness.Plan{
+		Target: "olric", Workload: "register+unique", Terms: harness.Terms{Says: "eventual consistency"},
+	}}
+	for workload := range strings.SplitSeq(res.Plan.Workload, "+") {
+		res.Findings = append(res.Findings, harness.Finding{
+			Checker: workload + " lost-writes", Workload: workload, Verdict: harness.Invalid,
+			Summary: "2 of 9 writes were lost", Properties: []string{"no lost writes"},
+		})
+	}
+
+	want := []string{
+		"olric violated eventual consistency: in register, 2 of 9 writes were lost",
+		"durability in unique: 2 of 9 writes were lost",
+	}
+	if got := violationReasons(res); !reflect.DeepEqual(got, want) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -101,7 +101,7 @@ func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 
 		for _, f := range res.Findings {
 			if outcome := label.FindingOutcome(f); outcome != string(f.Verdict) {
-				reasons = append(reasons, outcome+": "+label.Checker(f.Checker))
+				reasons = append(reasons, outcome+": "+label.Finding(f))
 			}
 		}
 

@@ -26,14 +26,16 @@ func runUnder(kind string, anomalies ...string) harness.Result {
 		}}
 	}
 
-	for checker := range strings.SplitSeq(res.Plan.Workload+"+crashes", "+") {
-		res.Findings = append(res.Findings, harness.Finding{Checker: checker, Verdict: harness.Valid})
+	for name := range strings.SplitSeq(res.Plan.Workload, "+") {
+		f := harness.Finding{Checker: name + " check", Workload: name, Verdict: harness.Valid}
+		res.Findings = append(res.Findings, f)
 	}
+	res.Findings = append(res.Findings, harness.Finding{Checker: "crashes", Verdict: harness.Valid})
 
 	for _, text := range anomalies {
 		words := strings.Fields(text)
 		res.Findings = append(res.Findings, harness.Finding{
-			Checker: words[0] + " check", Verdict: harness.Invalid,
+			Checker: words[0] + " check", Workload: words[0], Verdict: harness.Invalid,
 			Anomalies: []harness.Anomaly{{Kind: words[1], Key: words[2], Story: []string{"It <broke>."}}},
 		})
 	}

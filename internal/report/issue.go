@@ -77,9 +77,9 @@ func (i Issue) writeSetup(b *strings.Builder) {
 		switch {
 		case f.Verdict != harness.Invalid:
 		case f.Checker == crash.Name: // it is no part of a consistency model
-			besides = label.CheckerGuarantee(f.Checker)
+			besides = label.CheckerGuarantee(f)
 		case len(f.Properties) == 0:
-			violated = append(violated, label.CheckerGuarantee(f.Checker))
+			violated = append(violated, label.CheckerGuarantee(f))
 		default:
 			violated = append(violated, f.Properties...)
 		}

@@ -258,7 +258,7 @@ func (a *analysis) findingViews() []findingView {
 	numbers := numberCounterexamples(a.res)
 	for _, f := range a.res.Findings {
 		v := findingView{
-			Finding: f, Name: label.Checker(f.Checker), Class: findingClass(a.res, f),
+			Finding: f, Name: label.Finding(f), Class: findingClass(a.res, f),
 			ID: "finding-" + f.Checker,
 		}
 		v.Summary, v.Label = label.FindingSummary(f), classLabel(v.Class)
@@ -329,7 +329,7 @@ func checkerPictures(res harness.Result) []checkerPicture {
 			continue
 		}
 		pic := checkerPicture{
-			Checker: f.Checker, Name: label.Checker(f.Checker), File: "porcupine.html", data: f.Picture,
+			Checker: f.Checker, Name: label.Finding(f), File: "porcupine.html", data: f.Picture,
 		}
 		if len(out) > 0 {
 			pic.File = fmt.Sprintf("picture-%d.html", len(out)+1)

@@ -3,7 +3,6 @@ package report
 import (
 	"bytes"
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io/fs"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/legacy"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -100,7 +100,7 @@ func forEachRun(results fs.FS, yield func(dir string, res harness.Result)) error
 		var res harness.Result
 		data, err := fs.ReadFile(results, name)
 		if err == nil {
-			err = json.Unmarshal(data, &res)
+			res, err = legacy.DecodeResult(data)
 		}
 		if err != nil {
 			res = harness.Result{Verdict: harness.Unknown, Reasons: []string{err.Error()}}

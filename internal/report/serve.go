@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/legacy"
 )
 
 // revalidateCacheControl is the Cache-Control value that makes a browser revalidate on every
@@ -75,7 +76,10 @@ func readRunInProgress(
 		return res, nil, false
 	}
 	text, err := fs.ReadFile(results, path.Join(dir, "verdict.json"))
-	if err != nil || json.Unmarshal(text, &res) != nil {
+	if err == nil {
+		res, err = legacy.DecodeResult(text)
+	}
+	if err != nil {
 		return res, nil, false
 	}
 	file, err := results.Open(path.Join(dir, historyFile))

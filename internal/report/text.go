@@ -199,7 +199,7 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 // example in full, and the others in one sentence.
 func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 	word := strings.TrimSuffix(classLabel(findingClass(res, f)), " failure") // "expected" fits the column
-	t.line("%-8s %s: %s", strings.ToUpper(word), label.Checker(f.Checker), label.FindingSummary(f))
+	t.line("%-8s %s: %s", strings.ToUpper(word), label.Finding(f), label.FindingSummary(f))
 	numbers := numberCounterexamples(res)
 	for _, g := range groupAnomalies(f) {
 		heading := fmt.Sprintf("  %s (%s)", g.title(), g.kind)

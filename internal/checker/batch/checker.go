@@ -79,3 +79,12 @@ func (c funcChecker) CheckBatches(ctx context.Context, h *History) harness.Findi
 	f.Checker = c.name
 	return f
 }
+
+// NamedFinding returns a finding that has only the name and the workload of a checker.
+func NamedFinding(c harness.Checker) harness.Finding {
+	f := harness.Finding{Checker: c.Name()}
+	if limited, ok := c.(interface{ Workload() string }); ok {
+		f.Workload = limited.Workload()
+	}
+	return f
+}

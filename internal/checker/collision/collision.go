@@ -100,6 +100,7 @@ func (c *collisions) add(k clockedKey, s scope) {
 		if !slices.ContainsFunc(c.examples, ofSameGroup) {
 			c.examples = append(c.examples, k.explain(w, rival, read, s))
 		}
+		c.examples[slices.IndexFunc(c.examples, ofSameGroup)].Count++
 	}
 }
 

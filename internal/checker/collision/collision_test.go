@@ -144,6 +144,14 @@ func TestCollisionsAreToldFromOtherLostWrites(t *testing.T) {
 			if got := strings.Join(kinds, " "); got != c.want {
 				t.Errorf("%s, seed %d: got %q, want %q", name, seed, got, c.want)
 			}
+
+			counted := 0
+			for _, a := range collisions.Anomalies {
+				counted += a.Count
+			}
+			if want := collisions.Counts[collision.Kind]; counted != want {
+				t.Errorf("%s, seed %d: the examples stand for %d collisions, want %d", name, seed, counted, want)
+			}
 		}
 	}
 }

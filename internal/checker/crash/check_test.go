@@ -154,7 +154,8 @@ The process of n1 exited with status 2 by +1.100 s.
 The first report is at logs/n1.log:7:
 | panic: it broke`
 	if !maps.Equal(f.Counts, map[string]int{Crash: 3}) || len(f.Anomalies) != 2 ||
-		strings.Join(f.Anomalies[0].Story, "\n") != want || f.Anomalies[1].Site != "ring.go:3" {
+		strings.Join(f.Anomalies[0].Story, "\n") != want || f.Anomalies[1].Site != "ring.go:3" ||
+		f.Anomalies[0].Count != 2 {
 		t.Errorf("got %+v, want 3 crashes in 2 anomalies, the second at ring.go:3 and the first with %q", f, want)
 	}
 }

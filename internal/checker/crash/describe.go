@@ -78,7 +78,7 @@ func (t incidentContext) addAnomalies(f *harness.Finding, groups []eventGroup) {
 
 func (t incidentContext) newAnomaly(g eventGroup) harness.Anomaly {
 	e := g[0]
-	a := harness.Anomaly{Kind: e.kind, Ops: []int{e.Index}, Story: []string{g.describe() + "."}}
+	a := harness.Anomaly{Kind: e.kind, Count: g.count(), Ops: []int{e.Index}, Story: []string{g.describe() + "."}}
 	a.Site, a.Aliases = g.nameAndAliases()
 	addSentence := func(format string, args ...any) {
 		a.Story = append(a.Story, fmt.Sprintf(format, args...))

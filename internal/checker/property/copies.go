@@ -42,7 +42,8 @@ func (replicasChecker) ExplainsMinimally() {}
 // A replicasCheck is the state of one check.
 type replicasCheck struct {
 	*copySamples
-	found     *finding.Collector
+	found     *finding.Collector            // only counts
+	examples  map[string]*finding.Collector // by workload, see [sampledKey.workload]
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
 
@@ -91,12 +92,48 @@ var copyLeads = map[string]string{
 	replica.Divergent:      harness.LeadStaleCopy,
 }
 
-func (c *replicasCheck) reportIfClaimed(kind string, claimed bool, rank int, explain func() harness.Anomaly) {
+func copyAnomalyKinds() (kinds []string) {
+	for _, a := range copyAnomalyTexts {
+		kinds = append(kinds, a.kind)
+	}
+	return kinds
+}
+
+// report records a violation in a key.
+func (c *replicasCheck) report(k *sampledKey, kind string, rank int, explain func() harness.Anomaly) {
+	if c.examples[k.workload()] == nil {
+		c.examples[k.workload()] = finding.Collect(finding.Terms{}, copyAnomalyKinds()...)
+	}
+	c.examples[k.workload()].Add(kind, rank, explain)
+	c.found.Add(kind, rank, explain)
+}
+
+func (c *replicasCheck) reportIfClaimed(
+	k *sampledKey, kind string, claimed bool, rank int, explain func() harness.Anomaly,
+) {
 	if claimed {
-		c.found.Add(kind, rank, explain)
+		c.report(k, kind, rank, explain)
 	} else {
 		c.unclaimed[kind]++
 	}
+}
+
+// examplesOfAllWorkloads returns the examples, the worst kind first. In a mixed run, the first
+// example of each kind and workload also stands for the violations that have none.
+func (c *replicasCheck) examplesOfAllWorkloads() (all []harness.Anomaly) {
+	for _, workload := range slices.Sorted(maps.Keys(c.examples)) {
+		f := c.examples[workload].Finding("", nil, nil)
+		for i, a := range f.Anomalies {
+			if workload != "" && (i == 0 || f.Anomalies[i-1].Kind != a.Kind) {
+				a.Count = 1 + max(0, f.Counts[a.Kind]-finding.ExamplesMax)
+			}
+			all = append(all, a)
+		}
+	}
+
+	severity := func(a harness.Anomaly) int { return slices.Index(copyAnomalyKinds(), a.Kind) }
+	slices.SortStableFunc(all, func(a, b harness.Anomaly) int { return severity(a) - severity(b) })
+	return all
 }
 
 func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) harness.Finding {
@@ -123,18 +160,15 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) h
 
 // checkAllBatches returns nil if ctx ends before all copies have been followed.
 func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
-	var kinds []string
-	for _, a := range copyAnomalyTexts {
-		kinds = append(kinds, a.kind)
-	}
-
 	c := &replicasCheck{
 		copySamples:         s,
-		found:               finding.Collect(finding.Terms{}, kinds...),
+		found:               finding.Collect(finding.Terms{}, copyAnomalyKinds()...),
+		examples:            make(map[string]*finding.Collector),
 		unclaimed:           make(map[string]int),
 		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
 		replication:         make(replicationCounts),
 	}
+	c.found.Mute = true
 	c.initClaimCounts()
 	if c.nonEmptyReads == 0 { // the client may not support this data type
 		return c
@@ -191,7 +225,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 	f := c.found.Finding(checked, doubts, map[string]float64{
 		"copies": float64(c.successfulReads), "compared": float64(c.comparedReadPairs), "writes": float64(counted),
 	})
-	f.Unchecked = c.nonEmptyReads == 0
+	f.Anomalies, f.Unchecked = c.examplesOfAllWorkloads(), c.nonEmptyReads == 0
 	if c.hasUserClaims() {
 		f.Claims = c.claims()
 	}

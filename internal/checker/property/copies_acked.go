@@ -63,7 +63,7 @@ func (c *replicasCheck) checkWriteQuorums(k *sampledKey) {
 			c.writeQuorumCases.Exempt(q.doubt)
 		}
 		if violated != "" {
-			c.found.Add(UnderReplicated, w.inv.Index, func() harness.Anomaly {
+			c.report(k, UnderReplicated, w.inv.Index, func() harness.Anomaly {
 				return q.explain(k, w, violated)
 			})
 		}

@@ -212,7 +212,7 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	default:
 		c.convergenceCases.Violate()
 		reported = claimed
-		c.reportIfClaimed(p.anomalyKind, claimed, len(k.ops), func() harness.Anomaly {
+		c.reportIfClaimed(k, p.anomalyKind, claimed, len(k.ops), func() harness.Anomaly {
 			return c.explainPlacement(k, p, endOfLoad(c.outline))
 		})
 	}

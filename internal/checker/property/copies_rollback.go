@@ -110,10 +110,10 @@ func (c *replicasCheck) reportLosses() {
 		switch {
 		case l.restart == nil:
 			c.noRollbackCases.Violate()
-			c.reportIfClaimed(replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
+			c.reportIfClaimed(l.key, replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
 		case !c.mayLossHaveOtherCause(l):
 			c.durabilityCases.Violate()
-			c.reportIfClaimed(ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
+			c.reportIfClaimed(l.key, ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
 		case c.terms.DurableReplicas:
 			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
 				"crash, but the store also undoes writes of that key without a crash"}

@@ -80,7 +80,7 @@ func (c *replicasCheck) checkOwnerAgreement(k *sampledKey, settled bool) {
 		c.agreed.Exempt("that the store had not finished")
 	default:
 		c.agreed.Violate()
-		c.found.Add(ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainOwnerConflict(views) })
+		c.report(k, ConflictingOwners, -len(views), func() harness.Anomaly { return k.explainOwnerConflict(views) })
 	}
 }
 

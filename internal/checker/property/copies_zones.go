@@ -55,7 +55,7 @@ func (c *replicasCheck) checkZoneSpread(k *sampledKey, p keyPlacement, settled b
 		c.spread.Exempt("that the store had not finished")
 	default:
 		c.spread.Violate()
-		c.found.Add(TooFewZones, len(k.ops), func() harness.Anomaly {
+		c.report(k, TooFewZones, len(k.ops), func() harness.Anomaly {
 			return harness.Anomaly{
 				Key: k.name,
 				Ops: lineIndices(evidence...),

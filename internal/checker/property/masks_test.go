@@ -15,6 +15,8 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -214,6 +216,21 @@ func TestNoMaskHidesADefect(t *testing.T) {
 				t.Run(m.name, func(t *testing.T) { checkMasked(t, 1, d, m.name) })
 			}
 		})
+	}
+}
+
+func TestReplicasCheckerCountsEachWorkloadOfAMixedRun(t *testing.T) {
+	res := runRing(t, 1, "unique", "mixed", "one-copy")
+	f := res.Findings[slices.IndexFunc(res.Findings, func(f harness.Finding) bool { return f.Checker == "replicas" })]
+
+	sizes := map[string]int{}
+	for _, in := range failure.InstancesInRun(res, nil) {
+		if in.Kind == property.UnderReplicated {
+			sizes[in.Workload] = in.Size
+		}
+	}
+	if total := f.Counts[property.UnderReplicated]; len(sizes) != 2 || sizes["unique"]+sizes["set"] != total {
+		t.Errorf("got the sizes %v, want two that add up to %d", sizes, total)
 	}
 }
 

@@ -12,30 +12,25 @@ import (
 // ConfidenceRunsMin is the least number of runs for which a confidence interval is worth showing.
 const ConfidenceRunsMin = 10
 
-// Checker returns the display name of a checker. The id may begin with a workload, as in
-// "cart lost-writes", if a run has several.
-func Checker(id string) string {
-	workload, own := splitCheckerID(id)
-	name, known := checkerNames[own]
-	switch name = strings.TrimPrefix(name, "the "); {
-	case !known:
-		return id
-	case workload != "":
-		return name + " in " + workload
+// Checker returns the display name of a checker, given its [OwnChecker] name.
+func Checker(name string) string { return cmp.Or(strings.TrimPrefix(checkerNames[name], "the "), name) }
+
+// OwnChecker returns the name that a finding's checker has if its workload runs alone.
+func OwnChecker(f harness.Finding) string { return strings.TrimPrefix(f.Checker, f.Workload+" ") }
+
+// Finding returns the display name of a finding's checker: "durability", or in a run of several
+// workloads "durability in cart".
+func Finding(f harness.Finding) string {
+	if name := OwnChecker(f); f.Workload != "" && checkerNames[name] != "" {
+		return Checker(name) + " in " + f.Workload
 	}
-	return name
+	return Checker(f.Checker)
 }
 
-// CheckerGuarantee returns what a store violates if this checker finds an anomaly.
-func CheckerGuarantee(checker string) string {
-	_, own := splitCheckerID(checker)
-	name, _, _ := strings.Cut(checkerNames[own], " (")
-	return cmp.Or(name, checker)
-}
-
-func splitCheckerID(id string) (workload, checker string) {
-	i := strings.LastIndexByte(id, ' ')
-	return id[:max(i, 0)], id[i+1:]
+// CheckerGuarantee returns what a store violates if a finding's checker finds an anomaly.
+func CheckerGuarantee(f harness.Finding) string {
+	name, _, _ := strings.Cut(checkerNames[OwnChecker(f)], " (")
+	return cmp.Or(name, f.Checker)
 }
 
 var pluralEnding = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
@@ -92,7 +87,7 @@ func DescribeViolation(f harness.Finding) string {
 		if n == 1 {
 			verb = "was"
 		}
-		_, remark := CutRemark(WithoutExample(f.Summary, f))
+		_, remark := cutRemark(WithoutExample(f.Summary, f))
 		if remark != "" {
 			remark = " (" + remark + ")"
 		}
@@ -101,10 +96,20 @@ func DescribeViolation(f harness.Finding) string {
 	return FindingSummary(f)
 }
 
+// Headline is [DescribeViolation] for a sentence about the whole run. It names the workload that the
+// numbers are about, and splits off advice, which is too long for such a sentence.
+func Headline(f harness.Finding) (text, remark string) {
+	text, remark = cutRemark(DescribeViolation(f))
+	if f.Workload != "" {
+		text = "in " + f.Workload + ", " + text
+	}
+	return text, remark
+}
+
 var endsWithRemark = regexp.MustCompile(`^(.*) \(([^()]* [^()]*)\)$`)
 
-// CutRemark splits advice in parentheses off the end of a summary.
-func CutRemark(summary string) (rest, remark string) {
+// cutRemark splits advice in parentheses off the end of a summary.
+func cutRemark(summary string) (rest, remark string) {
 	if m := endsWithRemark.FindStringSubmatch(summary); m != nil {
 		return m[1], m[2]
 	}

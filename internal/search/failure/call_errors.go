@@ -227,7 +227,7 @@ func (c *callCounter) addInvocation(op harness.Op) {
 		return
 	}
 
-	workload := workloadOf(c.res.Plan, Symptom{Anomaly: harness.Anomaly{Key: op.KeyOrPrefix()}})
+	workload := workloadOf(c.res.Plan, harness.Finding{}, op.KeyOrPrefix())
 	group := callGroup{workload: workload, function: clientFunction(op), period: beforeFaults}
 	switch {
 	case c.lastFault == nil:

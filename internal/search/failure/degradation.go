@@ -87,9 +87,8 @@ func measureUndecidedChecks(res harness.Result) (all []Measurement) {
 			reasons = []string{f.Summary}
 		}
 
-		workload := workloadOf(res.Plan, Symptom{Checker: f.Checker})
-		m := MeasureUndecidedCheck(res, label.Checker(strings.TrimPrefix(f.Checker, workload+" ")), reasons...)
-		m.Checker, m.Workload = f.Checker, workload
+		m := MeasureUndecidedCheck(res, label.Checker(label.OwnChecker(f)), reasons...)
+		m.Checker, m.Workload = f.Checker, workloadOf(res.Plan, f, "")
 		all = append(all, m)
 	}
 

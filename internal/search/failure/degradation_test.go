@@ -78,9 +78,9 @@ func TestViolationDoesNotHideUndecidedCheck(t *testing.T) {
 	res := harness.Result{
 		Plan: harness.Plan{Workload: "register+unique"}, Verdict: harness.Invalid,
 		Findings: []harness.Finding{
-			{Checker: "register first", Verdict: harness.Invalid},
-			{Checker: "unique second", Verdict: harness.Unknown},
-			{Checker: "unique third", Verdict: harness.Valid},
+			{Checker: "register first", Workload: "register", Verdict: harness.Invalid},
+			{Checker: "unique second", Workload: "unique", Verdict: harness.Unknown},
+			{Checker: "unique third", Workload: "unique", Verdict: harness.Valid},
 		},
 	}
 

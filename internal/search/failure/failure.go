@@ -10,7 +10,7 @@ import (
 const unrecovered = "unrecovered"
 
 // A Failure stands for all instances of a run that have the same name. The embedded instance is the
-// best example of that name, but its Size is the largest of all the instances.
+// best example of that name, but its Size and Harm are those of the largest instance.
 type Failure struct {
 	Instance
 	Name  string // for a known failure, the first name of its entry
@@ -85,7 +85,9 @@ func (f *Failure) merge(other Failure) {
 		f.Instance, other.Instance = other.Instance, f.Instance
 	}
 	f.others = append(f.others, other.Instance)
-	f.Size = max(f.Size, other.Size)
+	if other.Size > f.Size {
+		f.Size, f.Harm = other.Size, other.Harm
+	}
 	f.Unsure = f.Unsure && other.Unsure
 }
 

@@ -22,8 +22,13 @@ func TestEverySymptomOfARunIsNamedOnce(t *testing.T) {
 		{Verdict: harness.Valid, Counts: map[string]int{"stale-read": 1}},
 	}}
 
+	var symptoms []Symptom
+	for _, f := range res.Findings {
+		symptoms = append(symptoms, exampleSymptoms(f)...)
+	}
+
 	const want = "[lost-write lost-write lost-write own crash in main.a crash (it broke) phantom]"
-	if got := fmt.Sprint(exampleSymptoms(res)); got != want {
+	if got := fmt.Sprint(symptoms); got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 

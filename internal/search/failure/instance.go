@@ -1,6 +1,7 @@
 package failure
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -25,8 +26,10 @@ const EarlierKeysWorkload = "earlier-keys"
 // An Instance is one anomaly of a run, with the evidence for its cause.
 type Instance struct {
 	Symptom
-	Workload string   // the built-in workload that shows the anomaly, if there is one
-	Possible []string // the sorted kinds of fault that had begun when the anomaly was proved
+	Workload string // the built-in workload that shows the anomaly, if there is one
+	// The [harness.Finding.Workload] of the checker. Unlike Workload, it need not fit into a name.
+	CheckerWorkload string
+	Possible        []string // the sorted kinds of fault that had begun when the anomaly was proved
 	// Size is the number of violations of this kind in this workload, and at least 1. Several
 	// checkers can report the same violation, so Size is the largest count of any one checker and
 	// not the sum.
@@ -42,70 +45,60 @@ type Instance struct {
 // possible cause in only two cases: the key was written in an earlier run, or no other fault is
 // possible.
 func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
-	for _, s := range exampleSymptoms(res) {
-		in := Instance{Symptom: s, Workload: workloadOf(res.Plan, s)}
-		for _, r := range res.Faults {
-			if !slices.Contains(s.Later, r.Fault.ID) {
-				in.faults = append(in.faults, r.Fault)
+	for _, f := range res.Findings {
+		for _, s := range exampleSymptoms(f) {
+			in := Instance{Symptom: s, Workload: workloadOf(res.Plan, f, s.Key), CheckerWorkload: f.Workload}
+			for _, r := range res.Faults {
+				if !slices.Contains(s.Later, r.Fault.ID) {
+					in.faults = append(in.faults, r.Fault)
+				}
 			}
+
+			in.Possible = FaultKinds(in.faults)
+			if len(in.Possible) == 0 || s.Checker == earlierKeysChecker {
+				in.Possible = Union(in.Possible, earlier)
+			}
+
+			in.Size = in.violationCountIn(res)
+			if f.Counts[in.Kind] > 1 && in.Site == "" { // the example describes a single violation better
+				in.Harm, _ = label.Headline(f)
+			}
+			all = append(all, in)
 		}
-		in.Possible = FaultKinds(in.faults)
-		if len(in.Possible) == 0 || s.Checker == earlierKeysChecker {
-			in.Possible = Union(in.Possible, earlier)
-		}
-		in.Size, in.Harm = in.violationCountIn(res), in.harmIn(res)
-		all = append(all, in)
 	}
 	return all
-}
-
-// harmIn returns "" for a single violation, which its example describes better.
-func (in Instance) harmIn(res harness.Result) string {
-	for _, f := range res.Findings {
-		if f.Checker == in.Checker && f.Counts[in.Kind] > 1 && in.Site == "" {
-			harm, _ := label.CutRemark(label.DescribeViolation(f))
-			return harm
-		}
-	}
-	return ""
 }
 
 func (in Instance) violationCountIn(res harness.Result) int {
 	size := 1
 	for _, f := range res.Findings {
-		workload := workloadOf(res.Plan, Symptom{f.Checker, in.Anomaly})
-		if f.Verdict != harness.Invalid || workload != in.Workload {
+		if f.Verdict != harness.Invalid || workloadOf(res.Plan, f, in.Key) != in.Workload {
 			continue
 		}
 
 		// A checker's count may include other workloads, or crashes at other sites.
-		own, foreign := 0, 0
+		own, total := 0, f.Counts[in.Kind]
 		for _, a := range f.Anomalies {
 			switch {
 			case a.Kind != in.Kind:
-			case a.Site == in.Site && workloadOf(res.Plan, Symptom{f.Checker, a}) == in.Workload:
-				own++
+			case a.Site == in.Site && workloadOf(res.Plan, f, a.Key) == in.Workload:
+				own += max(a.Count, 1)
 			default:
-				foreign++
+				total = 0
 			}
 		}
-
-		if own > 0 || foreign == 0 {
-			size = max(size, own, f.Counts[in.Kind]-foreign)
-		}
+		size = max(size, own, total)
 	}
 	return size
 }
 
-func workloadOf(p harness.Plan, s Symptom) string {
+// workloadOf returns the built-in workload that a finding about a key belongs to, or "".
+func workloadOf(p harness.Plan, f harness.Finding, key string) string {
 	name := p.Workload
 	if strings.Contains(name, together.Separator) {
-		name = together.Owner(s.Key)
-		if prefix, _, ok := strings.Cut(s.Checker, " "); ok {
-			name = prefix
-		}
+		name = cmp.Or(f.Workload, together.Owner(key))
 	}
-	if IsClusterChecker(s.Checker) || !workloadName.MatchString(name) {
+	if IsClusterChecker(f.Checker) || !workloadName.MatchString(name) {
 		return ""
 	}
 	return name

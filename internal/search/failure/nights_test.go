@@ -7,7 +7,7 @@ import (
 	"slices"
 	"testing"
 
-	"cartwheel/harness"
+	"cartwheel/internal/legacy"
 )
 
 // A recordedHunts has the failed runs of consecutive hunts of a store, without their histories, and
@@ -16,7 +16,7 @@ type recordedHunts struct {
 	Known  string
 	Nights []struct {
 		New  []string // in the first night: without the entries
-		Runs []harness.Result
+		Runs []json.RawMessage
 	}
 }
 
@@ -40,7 +40,11 @@ func TestRecordedNightsAreKnownOnceTheFirstIsAccepted(t *testing.T) {
 
 		expect := func(night int, known Known, want []string) {
 			triage := Triage{Known: known, WorkloadIfFaultFree: true}
-			for _, res := range r.Nights[night].Runs {
+			for _, run := range r.Nights[night].Runs {
+				res, err := legacy.DecodeResult(run)
+				if err != nil {
+					t.Fatal(err)
+				}
 				triage.Classify(InstancesInRun(res, nil))
 			}
 			if got := Union(triage.New); !slices.Equal(got, Union(want)) {

@@ -28,25 +28,26 @@ func (s Symptom) String() string {
 	return plaintext.Line(strings.Join(strings.Fields(text), " "))
 }
 
-// exampleSymptoms returns all anomalies of a run, and at least one of each kind that was counted.
-func exampleSymptoms(res harness.Result) (all []Symptom) {
-	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid {
-			continue
+// exampleSymptoms returns all anomalies of a finding, and at least one of each kind that was counted.
+// A finding that is not invalid has none.
+func exampleSymptoms(f harness.Finding) (all []Symptom) {
+	if f.Verdict != harness.Invalid {
+		return nil
+	}
+
+	found := slices.Clone(f.Anomalies)
+	for _, kind := range slices.Sorted(maps.Keys(f.Counts)) { // not every kind has an example
+		ofKind := func(a harness.Anomaly) bool { return a.Kind == kind }
+		if f.Counts[kind] > 0 && !slices.ContainsFunc(found, ofKind) {
+			found = append(found, harness.Anomaly{Kind: kind, Story: []string{f.Summary}})
 		}
-		found := slices.Clone(f.Anomalies)
-		for _, kind := range slices.Sorted(maps.Keys(f.Counts)) { // not every kind has an example
-			ofKind := func(a harness.Anomaly) bool { return a.Kind == kind }
-			if f.Counts[kind] > 0 && !slices.ContainsFunc(found, ofKind) {
-				found = append(found, harness.Anomaly{Kind: kind, Story: []string{f.Summary}})
-			}
-		}
-		if len(found) == 0 {
-			found = []harness.Anomaly{{Kind: f.Checker, Story: []string{f.Summary}}}
-		}
-		for _, a := range found {
-			all = append(all, Symptom{f.Checker, a})
-		}
+	}
+	if len(found) == 0 {
+		found = []harness.Anomaly{{Kind: f.Checker, Story: []string{f.Summary}}}
+	}
+
+	for _, a := range found {
+		all = append(all, Symptom{f.Checker, a})
 	}
 	return all
 }
@@ -57,7 +58,8 @@ func exampleSymptoms(res harness.Result) (all []Symptom) {
 func ChooseSymptom(res harness.Result, wanted string) (Symptom, error) {
 	var others []string
 	named := Parse(wanted).Symptom
-	for _, s := range exampleSymptoms(res) {
+	for _, in := range InstancesInRun(res, nil) {
+		s := in.Symptom
 		if wanted == "" || wanted == s.Kind || s.HasName(wanted) || s.HasName(named) {
 			return s, nil
 		}

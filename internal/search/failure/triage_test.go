@@ -2,11 +2,13 @@ package failure
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 	"testing"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/legacy"
 )
 
 // failedRun returns a mixed run with faults, whose ids are their kinds.
@@ -23,7 +25,10 @@ func failedRun(kinds string, findings ...harness.Finding) harness.Result {
 func findingWithAnomaly(checker, kind, near, later string) harness.Finding {
 	a := harness.Anomaly{Near: strings.Fields(near), Later: strings.Fields(later)}
 	a.Kind, a.Site, _ = strings.Cut(kind, " in ")
-	return harness.Finding{Checker: checker, Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a}}
+	return harness.Finding{
+		Checker: checker, Workload: legacy.WorkloadOfChecker(checker, "register+unique"),
+		Verdict: harness.Invalid, Anomalies: []harness.Anomaly{a},
+	}
 }
 
 func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
@@ -215,6 +220,43 @@ func TestFailuresByWorkloadHaveTheirOwnSizes(t *testing.T) {
 		if got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+func TestInstancesShareTheCountOfACheckerOfTheWholeRun(t *testing.T) {
+	const kind = "forgotten-write"
+	res := failedRun("power", harness.Finding{
+		Checker: "replicas", Verdict: harness.Invalid, Counts: map[string]int{kind: 158},
+		Anomalies: []harness.Anomaly{
+			{Kind: kind, Key: "register--a", Count: 149},
+			{Kind: kind, Key: "register--b"},
+			{Kind: kind, Key: "unique--a", Count: 8},
+		},
+	}, harness.Finding{
+		Checker: "crashes", Verdict: harness.Invalid, Counts: map[string]int{"crash": 7},
+		Anomalies: []harness.Anomaly{{Kind: "crash", Site: "f", Count: 5}, {Kind: "crash", Site: "g", Count: 2}},
+	})
+
+	var sizes []int
+	for _, in := range InstancesInRun(res, nil) {
+		sizes = append(sizes, in.Size)
+	}
+	if want := []int{150, 150, 8, 5, 2}; !slices.Equal(sizes, want) {
+		t.Errorf("got the sizes %v, want %v", sizes, want)
+	}
+}
+
+func TestHarmOfAFailureIsThatOfItsWorstWorkload(t *testing.T) {
+	var findings []harness.Finding
+	for i, workload := range []string{"register", "unique"} {
+		f := findingWithAnomaly(workload+" lasting", "lost-write", "kill", "")
+		f.Counts, f.Summary = map[string]int{"lost-write": 2 + i}, fmt.Sprint(2+i, " keys were lost")
+		findings = append(findings, f)
+	}
+
+	got := new(Triage).Classify(InstancesInRun(failedRun("kill", findings...), nil))
+	if want := "in unique, 3 keys were lost"; len(got) != 1 || got[0].Harm != want {
+		t.Errorf("got %+v, want one failure with the harm %q", got, want)
 	}
 }
 

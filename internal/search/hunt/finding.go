@@ -3,11 +3,11 @@ package hunt
 import (
 	"encoding/json"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/report/label"
 )
 
 // A Finding is what a worker reports about a seed.
@@ -91,9 +91,7 @@ func FindingOf(res harness.Result, lines int) Finding {
 
 	for _, c := range res.Findings {
 		if c.Verdict == harness.Invalid && len(c.Anomalies) > 0 {
-			// In a run with several workloads, a checker's name is prefixed with its workload's.
-			f.Checker = c.Checker[strings.LastIndex(c.Checker, " ")+1:]
-			f.Anomaly, f.Site = c.Anomalies[0].Kind, c.Anomalies[0].Site
+			f.Checker, f.Anomaly, f.Site = label.OwnChecker(c), c.Anomalies[0].Kind, c.Anomalies[0].Site
 			// A search writes no report, so quote the anomaly here.
 			if story := c.Anomalies[0].Story; len(story) > 0 {
 				f.Reasons = append(slices.Clone(f.Reasons), "for example: "+story[0])

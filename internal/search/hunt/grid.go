@@ -74,7 +74,7 @@ func (r *Record) AddGrid(res harness.Result, failures []failure.Failure) {
 	var run Grid
 	for _, f := range failures {
 		for _, in := range f.Instances() {
-			row := cmp.Or(in.Workload, gridRowFor(res.Plan, in.Checker))
+			row := cmp.Or(in.Workload, gridRowFor(res.Plan, in.Checker, in.CheckerWorkload))
 			kind := cmp.Or(in.Cause(f.Name), NoFaultsColumn)
 			needsNoFault := len(failure.Parse(f.Name).Kinds) == 0 && !failure.KeepsNodesFromServing(f.Name)
 			if needsNoFault && !slices.Contains(gridColumnsFor(res), kind) {
@@ -124,17 +124,15 @@ func workloadsOf(p harness.Plan) (names []string) {
 	return names
 }
 
-// gridRowFor returns the row for the findings of a checker. In a run with several workloads, the
-// name of a checker begins with its workload.
-func gridRowFor(p harness.Plan, checker string) string {
-	workloads := workloadsOf(p)
-	prefix, _, _ := strings.Cut(checker, " ")
-	switch {
+// gridRowFor returns the row for the findings of a checker. workload is its
+// [harness.Finding.Workload].
+func gridRowFor(p harness.Plan, checker, workload string) string {
+	switch workloads := workloadsOf(p); {
 	case checker == "" || failure.IsClusterChecker(checker):
 	case len(workloads) == 1:
 		return workloads[0]
-	case slices.Contains(workloads, prefix):
-		return prefix
+	case workload != "":
+		return workload
 	}
 	return WholeClusterRow
 }
@@ -192,14 +190,14 @@ func rowPassed(res harness.Result, row string) bool {
 		}
 	}
 	for _, claim := range res.Claims {
-		if claim.Missed() && cmp.Or(claim.Workload, gridRowFor(res.Plan, claim.Checker)) == row {
+		if claim.Missed() && cmp.Or(claim.Workload, gridRowFor(res.Plan, claim.Checker, "")) == row {
 			return false
 		}
 	}
 
 	checked := false
 	for _, f := range res.Findings {
-		if gridRowFor(res.Plan, f.Checker) != row {
+		if gridRowFor(res.Plan, f.Checker, f.Workload) != row {
 			continue
 		}
 		if f.Verdict != harness.Valid {

@@ -22,9 +22,9 @@ func TestGridPassesOnlyWhatWasChecked(t *testing.T) {
 			{Fault: harness.Fault{ID: "f3", Kind: "clock"}},
 		},
 		Findings: []harness.Finding{
-			{Checker: "set lasting", Verdict: harness.Valid},
+			{Checker: "set lasting", Workload: "set", Verdict: harness.Valid},
 			{Checker: "ttl expiry", Verdict: harness.Valid, Unchecked: true},
-			{Checker: "unique lasting", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost, lost}},
+			{Checker: "unique lasting", Workload: "unique", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost, lost}},
 			{Checker: "crashes", Verdict: harness.Valid},
 		},
 	}
@@ -83,7 +83,8 @@ func TestGridDoesNotPassAWorkloadWhoseOwnFunctionAlwaysFailed(t *testing.T) {
 	r.AddGrid(harness.Result{
 		Verdict: harness.Valid, Plan: harness.Plan{Workload: "cas-register+unique"}, NeverSucceeded: []string{"cas"},
 		Findings: []harness.Finding{
-			{Checker: "cas-register lasting", Verdict: harness.Valid}, {Checker: "unique lasting", Verdict: harness.Valid},
+			{Checker: "cas-register lasting", Workload: "cas-register", Verdict: harness.Valid},
+			{Checker: "unique lasting", Workload: "unique", Verdict: harness.Valid},
 		},
 	}, nil)
 

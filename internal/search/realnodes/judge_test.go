@@ -70,8 +70,8 @@ func TestGridShowsFailureThatOnlyAReplayHasFound(t *testing.T) {
 		a := endedAttempt(replay, harness.Invalid, kill)
 		lost := harness.Anomaly{Kind: "lost-write", Near: []string{"f1"}}
 		a.Findings = []harness.Finding{
-			{Checker: "set lasting", Verdict: harness.Valid},
-			{Checker: "unique lasting", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost}},
+			{Checker: "set lasting", Workload: "set", Verdict: harness.Valid},
+			{Checker: "unique lasting", Workload: "unique", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{lost}},
 		}
 
 		h := &Hunt{planner: newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})}

@@ -173,7 +173,7 @@ func (a *attempt) decidedChecks() (checks []string) {
 		}
 
 		checks = append(checks, f.Checker)
-		if prefix, _, _ := strings.Cut(f.Checker, " "); prefix == f.Checker || !slices.Contains(workloads, prefix) {
+		if f.Workload == "" {
 			for _, workload := range workloads {
 				checks = append(checks, qualifiedCheckerName(workload, f.Checker))
 			}

@@ -131,8 +131,8 @@ func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
 	a.endedAtHang.Store(true)
 	a.Findings = []harness.Finding{
-		{Checker: "set recency", Verdict: harness.Valid},
-		{Checker: "set lasting", Verdict: harness.Unknown},
+		{Checker: "set recency", Workload: "set", Verdict: harness.Valid},
+		{Checker: "set lasting", Workload: "set", Verdict: harness.Unknown},
 	}
 
 	if got := newRunObservation(a, nil).Checks; !slices.Equal(got, []string{"set recency"}) {
@@ -230,7 +230,7 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 func TestReplayCountsForItsDecidedChecks(t *testing.T) {
 	a := endedAttempt(round{Test: engine.Test{Workload: "set"}}, harness.Unknown)
 	a.Findings = []harness.Finding{
-		{Checker: "set recency", Verdict: harness.Valid},
+		{Checker: "set recency", Workload: "set", Verdict: harness.Valid},
 		{Checker: "availability", Verdict: harness.Unknown},
 	}
 

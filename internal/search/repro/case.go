@@ -11,13 +11,13 @@ import (
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strings"
 
 	"golang.org/x/text/encoding/unicode"
 	"golang.org/x/text/transform"
 
 	"cartwheel/harness"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/legacy"
 	"cartwheel/internal/search/failure"
 )
 
@@ -137,8 +137,8 @@ func DegradationCase(res harness.Result, t engine.Test, name string) (Case, erro
 // counts.
 func (c Case) workload() string {
 	name := failure.Parse(c.Failure).Workload
-	foundIn, _, mixed := strings.Cut(c.Checker, " ")
-	if !slices.Contains(c.workloads(), name) || mixed && foundIn != name {
+	foundIn := legacy.WorkloadOfChecker(c.Checker, c.Test.Workload)
+	if !slices.Contains(c.workloads(), name) || foundIn != "" && foundIn != name {
 		return ""
 	}
 	return name

@@ -29,7 +29,7 @@ func minimizeSample(t *testing.T, m Minimizer, fails func(kinds []string, n int)
 		res := resultWithAnomaly(c.Run, lostIf(failed))
 		res.Plan.Workload, res.Plan.Nodes = c.Test.Workload, []harness.NodeID{"n1"}
 		if failed {
-			res.Findings[0].Checker = "unique durability"
+			res.Findings[0].Checker, res.Findings[0].Workload = "unique durability", "unique"
 		}
 		return res
 	}

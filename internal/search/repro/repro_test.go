@@ -269,7 +269,7 @@ func TestCaseIgnoresItsSymptomInOtherWorkloads(t *testing.T) {
 		f := res.Findings[0]
 		res.Plan.Workload, res.Findings = run.Test.Workload, nil
 		for _, workload := range workloads {
-			f.Checker = workload + " lasting"
+			f.Checker, f.Workload = workload+" lasting", workload
 			res.Findings = append(res.Findings, f)
 		}
 		return res
