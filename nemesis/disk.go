@@ -265,9 +265,8 @@ func (d *Disk) Heal(
 		}
 		reg.stopToleratingExit(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
-			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, func(harness.NodeID) error {
-				return d.restartProcess(ctx, killer, n)
-			})
+			restart := func(n harness.NodeID) error { return d.restartProcess(ctx, killer, n) }
+			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, restart, func(harness.NodeID) {})
 		}
 		if err != nil {
 			pr.addProblem("%s was not healed: %v", n, err)
@@ -299,7 +298,7 @@ func (d *Disk) restartProcess(ctx context.Context, c harness.Killer, n harness.N
 	if err := terminate(ctx, c, n); err != nil {
 		return err
 	}
-	return reg.restartNode(ctx, c, n)
+	return c.Restart(ctx, n)
 }
 
 // expectAffectedCalls records how many disk operations the fault affected. There must be at least

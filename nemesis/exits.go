@@ -66,34 +66,34 @@ func (reg *faultRegistry) lockAndRecordExits(
 	return nil
 }
 
-// restartNode starts a node. If the node is allowed to exit and does so immediately, that is not an
-// error.
-func (reg *faultRegistry) restartNode(ctx context.Context, k harness.Killer, n harness.NodeID) error {
-	err := k.Restart(ctx, n)
-	if reg.mayExit(n) && errors.Is(err, harness.ErrEnded) {
-		reg.markExited(n)
-		return nil
-	}
-	return err
-}
-
 // retryStart calls start for each node until it succeeds, within the runner's policy if there is
-// one. It tries each before it retries any, because a node may exit for lack of its peers. After an
+// one, and then calls started. It tries each before it retries any, because a node may exit for lack
+// of its peers. The calls of start may be concurrent, so they must not change the registry. After an
 // error, down has the nodes that did not start.
+//
+// If a node is allowed to exit and does so immediately, that is not an error.
 //
 // A node that exits at each start until the policy gives up is no error: the fault is gone, and the
 // checkers decide what it means that the store does not run.
 func (reg *faultRegistry) retryStart(
-	ctx context.Context, k harness.Killer, nodes []harness.NodeID, start func(harness.NodeID) error,
+	ctx context.Context, k harness.Killer, nodes []harness.NodeID,
+	start func(harness.NodeID) error, started func(harness.NodeID),
 ) (down []harness.NodeID, err error) {
 	down = slices.Clone(nodes)
 	failures := make(map[harness.NodeID]error)
 	startAll := func() (errs error) {
-		down = slices.DeleteFunc(down, func(n harness.NodeID) bool {
-			failures[n] = start(n)
-			errs = errors.Join(errs, failures[n])
-			return failures[n] == nil
-		})
+		for i, err := range forEachNode(down, startsInAnyOrder(k), start) {
+			n := down[i]
+			if reg.mayExit(n) && errors.Is(err, harness.ErrEnded) {
+				reg.markExited(n)
+				err = nil
+			}
+			if failures[n], errs = err, errors.Join(errs, err); err == nil {
+				started(n)
+			}
+		}
+
+		down = slices.DeleteFunc(down, func(n harness.NodeID) bool { return failures[n] == nil })
 		return errs
 	}
 

@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"math/rand/v2"
 	"slices"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -211,18 +210,7 @@ func (k *Kill) killNodes(ctx context.Context, e evidenceRecorder, c harness.Clus
 	// A node that is killed later has time to save what the others have lost. A simulation takes no
 	// time for a kill, and must keep its order.
 	atOnce := !harness.Simulated(c.World()) && f.Signal != SignalTerm && !isEviction(f.Name)
-	ended := make([]error, len(f.Nodes))
-	var ending sync.WaitGroup
-	for i, n := range f.Nodes {
-		end := func() { ended[i] = k.signalNode(ctx, c, cl, n, f) }
-		if atOnce {
-			ending.Go(end)
-		} else {
-			end()
-		}
-	}
-
-	ending.Wait()
+	ended := forEachNode(f.Nodes, atOnce, func(n harness.NodeID) error { return k.signalNode(ctx, c, cl, n, f) })
 	for i, n := range f.Nodes {
 		if err := ended[i]; err != nil {
 			e.addProblem("%s was not killed: %v", n, err)
@@ -347,15 +335,14 @@ func restartDeadNode(ctx context.Context, reg *faultRegistry, c harness.Killer, 
 func restartDeadNodes(
 	ctx context.Context, reg *faultRegistry, c harness.Killer, nodes []harness.NodeID, fault string,
 ) (down []harness.NodeID, err error) {
-	down, err = reg.retryStart(ctx, c, nodes, func(n harness.NodeID) error {
-		if !slices.ContainsFunc(reg.dead[n], func(faultID string) bool { return faultID != fault }) {
-			if err := reg.restartNode(ctx, c, n); err != nil {
-				return err
-			}
+	start := func(n harness.NodeID) error {
+		if slices.ContainsFunc(reg.dead[n], func(faultID string) bool { return faultID != fault }) {
+			return nil
 		}
-		removeFaultMark(reg.dead, n, fault)
-		return nil
-	})
+		return c.Restart(ctx, n)
+	}
+
+	down, err = reg.retryStart(ctx, c, nodes, start, func(n harness.NodeID) { removeFaultMark(reg.dead, n, fault) })
 	for _, n := range nodes {
 		removeFaultMark(reg.dead, n, fault)
 	}

@@ -5,6 +5,7 @@ import (
 	"math/rand/v2"
 	"slices"
 	"strings"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -312,4 +313,39 @@ func TestNodesAreKilledAtTheSameTime(t *testing.T) {
 			t.Errorf("two kills took %v: %v; want 1s", took, err)
 		}
 	})
+}
+
+// slowStartCluster takes a second for each restart, and fails the first restart of n2.
+type slowStartCluster struct {
+	*fake.Cluster
+	anyOrder bool
+	failed   atomic.Bool
+}
+
+func (c *slowStartCluster) StartsInAnyOrder() bool { return c.anyOrder }
+
+func (c *slowStartCluster) Restart(ctx context.Context, n harness.NodeID) error {
+	time.Sleep(time.Second)
+	if n == "n2" && !c.failed.Swap(true) {
+		return harness.ErrEnded
+	}
+	return c.Cluster.Restart(ctx, n)
+}
+
+func TestKillRestartsNodesConcurrentlyUnlessTheyNeedAnOrder(t *testing.T) {
+	for anyOrder, want := range map[bool]time.Duration{true: 2 * time.Second, false: 3 * time.Second} {
+		synctest.Test(t, func(t *testing.T) {
+			nodes, now := startFakeCluster(t)
+			c, k := &slowStartCluster{Cluster: nodes, anyOrder: anyOrder}, &Kill{}
+			e, err := k.Inject(t.Context(), c, killTwo, now)
+			if err == nil {
+				err = k.Heal(t.Context(), c, killTwo, &e, now)
+			}
+
+			if took := (e.Healed - e.Injected).Truncate(time.Second); err != nil || !e.Proven() || took != want {
+				t.Errorf("in any order: %t: got %v, problems %q, after %v; want a verified fault after %v",
+					anyOrder, err, joinProblems(e), took, want)
+			}
+		})
+	}
 }

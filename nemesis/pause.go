@@ -110,9 +110,10 @@ func (p *Pause) Inject(
 	}
 
 	var errs []error
-	for _, n := range whom {
-		reg.markPaused(n, f.ID)
-		if err := cl.Pause(ctx, n); err != nil {
+	pause := func(n harness.NodeID) error { return cl.Pause(ctx, n) }
+	for i, err := range forEachNode(whom, !harness.Simulated(c.World()), pause) {
+		n := whom[i]
+		if reg.markPaused(n, f.ID); err != nil {
 			e.addProblem("%s was not paused: %v", n, err)
 			errs = append(errs, fmt.Errorf("pause %s: %w", n, err))
 		}
@@ -148,14 +149,16 @@ func (p *Pause) Heal(
 	}
 
 	delete(reg.endedPauses, f.ID)
+	whom := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
+		return removeFaultMark(reg.paused, n, f.ID) || reg.isDead(n)
+	})
+
 	var errs []error
-	for _, n := range f.Nodes {
-		if removeFaultMark(reg.paused, n, f.ID) || reg.isDead(n) {
-			continue
-		}
-		if err := retry(ctx, func() error { return cl.Resume(ctx, n) }); err != nil {
-			pr.addProblem("%s was not resumed: %v", n, err)
-			errs = append(errs, fmt.Errorf("resume %s: %w", n, err))
+	resume := func(n harness.NodeID) error { return retry(ctx, func() error { return cl.Resume(ctx, n) }) }
+	for i, err := range forEachNode(whom, !harness.Simulated(c.World()), resume) {
+		if err != nil {
+			pr.addProblem("%s was not resumed: %v", whom[i], err)
+			errs = append(errs, fmt.Errorf("resume %s: %w", whom[i], err))
 		}
 	}
 

@@ -11,6 +11,15 @@ import (
 // Layout returns the roles of the nodes, if they differ.
 func (c *Cluster) Layout() harness.Layout { return c.layout }
 
+// StartsInAnyOrder reports whether the nodes may be restarted concurrently. That is not so if they
+// have roles, or if one may depend on another.
+func (c *Cluster) StartsInAnyOrder() bool {
+	return len(c.layout.Roles) == 0 && !c.opts.Project.mayOrderNodes()
+}
+
+// StartsInAnyOrder is [Cluster.StartsInAnyOrder].
+func (c *thirdPartyCluster) StartsInAnyOrder() bool { return c.cluster.StartsInAnyOrder() }
+
 // CheckListening returns nil if a node has opened its port. That is how a node that serves no
 // clients shows that it has started.
 func (c *Cluster) CheckListening(ctx context.Context, n harness.NodeID) error {

@@ -72,6 +72,17 @@ func (p *Project) serviceOf(n harness.NodeID) *Service {
 	return nil
 }
 
+// mayOrderNodes reports whether a node needs another node, or a service that has needs of its own.
+// The project may be nil.
+func (p *Project) mayOrderNodes() bool {
+	return p != nil && slices.ContainsFunc(p.Services, func(s Service) bool {
+		return s.Node != "" && slices.ContainsFunc(p.Services, func(other Service) bool {
+			_, needed := s.Needs[other.Name]
+			return needed && (other.Node != "" || len(other.Needs) > 0)
+		})
+	})
+}
+
 func (p *Project) subnet() netip.Prefix {
 	if p == nil {
 		return netip.Prefix{}

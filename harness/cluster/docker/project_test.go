@@ -15,6 +15,8 @@ import (
 
 	"github.com/docker/docker/client"
 	"pgregory.net/rapid"
+
+	"cartwheel/harness"
 )
 
 func TestOnlyProcessesWithoutFurtherStepsAreEndless(t *testing.T) {
@@ -130,6 +132,28 @@ func TestCopiesCanBeUsedByTheirRecipient(t *testing.T) {
 		h, err := tar.NewReader(&archive).Next()
 		if err != nil || !strings.Contains(fmt.Sprintf("%d %o", h.Uid, h.Mode&0o777), c.want) {
 			t.Errorf("%+v: got %+v, %v; want owner and mode %q", c, h, err, c.want)
+		}
+	}
+}
+
+func TestNodesStartInAnyOrderUnlessOneMayNeedAnother(t *testing.T) {
+	needs := func(name string) map[string]Condition { return map[string]Condition{name: Started} }
+	first := Service{Name: "first", Node: "n1"}
+	for name, tt := range map[string]struct {
+		others []Service
+		want   bool
+	}{
+		"no needs":       {[]Service{{Name: "second", Node: "n2"}}, true},
+		"a set-up after": {[]Service{{Name: "init", Needs: needs("first")}}, true},
+		"a shared proxy": {[]Service{{Name: "proxy"}, {Name: "second", Node: "n2", Needs: needs("proxy")}}, true},
+		"a seed node":    {[]Service{{Name: "second", Node: "n2", Needs: needs("first")}}, false},
+		"a set-up between": {[]Service{
+			{Name: "init", Needs: needs("first")}, {Name: "second", Node: "n2", Needs: needs("init")},
+		}, false},
+	} {
+		c := newCluster(Options{Project: &Project{Services: append(tt.others, first)}}, harness.Layout{})
+		if got := c.StartsInAnyOrder(); got != tt.want {
+			t.Errorf("%s: got %t, want %t", name, got, tt.want)
 		}
 	}
 }
