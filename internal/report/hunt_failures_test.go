@@ -211,11 +211,10 @@ func TestFeatureThatFailedIsNotCalledUnchecked(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
 	r.Tally.Tried = map[string]hunt.Row{"workload scan": {Runs: 1, Invalid: 1}}
 	r.Tally.Claims = []hunt.ClaimRow{
-		{Name: "keys with /", Unexercised: 1, Why: usedInFailedRun},
 		{Name: "listings", Unexercised: 2, Why: "only --workload scan lists keys"},
 		{Name: "merging", Unexercised: 2, Why: "only --workload fields writes rows"},
 	}
-	expectNowhere(t, r, "keys with /", "listings")
+	expectNowhere(t, r, "listings")
 	expectInOrder(t, r, "stale-set under kill", "not checked in any run: merging")
 }
 
@@ -238,7 +237,13 @@ func TestUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 			r.Tally.Claims = []hunt.ClaimRow{{Name: "W = 2", Missed: 1, Why: "no copy was read"}}
 		}},
 		{"does not build", "give --baseline", func(r *hunt.Result) {
-			r.Problems = []string{"the baseline does not build"}
+			r.BaselineProblem = "the baseline does not build"
+		}},
+		{"baseline.json is left out", "fix that problem", func(r *hunt.Result) {
+			r.Problems = []string{"baseline.json is left out"}
+		}},
+		{"not tested", "choose other faults", func(r *hunt.Result) {
+			r.Problems, r.NoFaultVerified = []string{"not tested"}, true
 		}},
 		{"n1 did not start", "logs: out/runs/0/index.html", func(r *hunt.Result) {
 			r.Groups = []hunt.Group{{

@@ -101,9 +101,6 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	if p.Plan.Target == "" {
 		longer = "hunt again with more --seeds or a longer --time"
 	}
-	ofBaseline := slices.IndexFunc(p.Problems, func(problem string) bool {
-		return p.hasBaseline() && strings.Contains(problem, "baseline")
-	})
 	unknown := slices.IndexFunc(p.Groups, func(g hunt.Group) bool { return g.End == string(harness.Unknown) })
 	missed := slices.IndexFunc(p.Claims(), harness.ClaimResult.Missed)
 	failures := p.Failures()
@@ -111,8 +108,8 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	switch {
 	case len(failures) > 0 && failures[0].Status == statusSuspected:
 		return failures[0].group.Suspicion(), "read that failure's report, or hunt again with a longer --overtime"
-	case ofBaseline >= 0:
-		return p.Problems[ofBaseline], "give --baseline a version of the store that builds and starts"
+	case p.BaselineProblem != "":
+		return p.BaselineProblem, "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:
 		return "the hunt did not finish", "run the same hunt again, which resumes where it stopped"
 	case unknown >= 0:
@@ -132,8 +129,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 		return "no run completed all its checks", longer
 	case len(p.Tally.Never(hunt.Rules{Least: p.Plan.Least})) > 0:
 		return p.Problems[0], longer
-	}
-	if strings.HasSuffix(p.Problems[0], hunt.NoFaultVerified) {
+	case p.NoFaultVerified && len(p.Problems) == 1:
 		return p.Problems[0], "read in a run's report why its faults were not verified, or choose other faults"
 	}
 	return p.Problems[0], "fix that problem, and run the hunt again"
@@ -242,9 +238,6 @@ func (p huntPage) Warnings() []string {
 	return slices.DeleteFunc(warnings, func(text string) bool { return text == headline })
 }
 
-// usedInFailedRun is what a run records about a feature, such as listings, if any checker objects.
-const usedInFailedRun = "it was used, but not all checkers passed"
-
 // Claims returns the result of each claim over all runs. It omits the features that only failed
 // runs have used: those features were checked, and the claims of their checkers have the results.
 func (p huntPage) Claims() []harness.ClaimResult {
@@ -253,8 +246,7 @@ func (p huntPage) Claims() []harness.ClaimResult {
 		ranAndFailed := func(r property.Requirement) bool {
 			return r.Claim == c.Name && p.Tally.Tried[hunt.WorkloadRowName(r.Workload)].Invalid > 0
 		}
-		return c.Detail == usedInFailedRun ||
-			c.Unexercised && slices.ContainsFunc(property.WorkloadRequirements(), ranAndFailed)
+		return c.Unexercised && slices.ContainsFunc(property.WorkloadRequirements(), ranAndFailed)
 	})
 }
 

@@ -71,7 +71,9 @@ func OnlyFailures(f Finding, activity string) Finding {
 // applyEntry adds the next entry of the log.
 func (p *Part) applyEntry(e Entry) {
 	p.Took, p.Stopped, p.Running = max(p.Took, e.After), e.End, !e.End
-	p.Problem = cmp.Or(p.Problem, e.Problem)
+	if p.Problem == "" {
+		p.Problem, p.BaselineUnusable = e.Problem, e.BaselineUnusable
+	}
 	p.BaselineMissed = failure.Union(p.BaselineMissed, e.BaselineMissed)
 	if e.Finding != nil {
 		p.applyRun(e, *e.Finding)

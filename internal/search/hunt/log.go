@@ -42,6 +42,8 @@ type Entry struct {
 	Compared []Group `json:"compared,omitzero"`
 	Problem  string  `json:"problem,omitempty"` // see Result.Problems
 	End      bool    `json:"end,omitempty"`     // the hunt has finished
+
+	BaselineUnusable bool `json:"baseline_unusable,omitempty"` // see Part
 }
 
 func (e Entry) entry() Entry { return e }
@@ -101,6 +103,7 @@ func readLog[E AnyEntry](name string) (entries []E, size int64, err error) {
 		if !bytes.HasSuffix(line, []byte("\n")) || campaign.Decode(line, &e) != nil {
 			break
 		}
+		any(&e).(interface{ upgrade() }).upgrade() // that of the embedded Entry
 		entries, size = append(entries, e), size+int64(len(line))
 	}
 	return entries, size, err

@@ -30,6 +30,10 @@ type Result struct {
 	Took    time.Duration // real time, summed over all parts
 	// why the hunt is inconclusive, in sentences; a hunt with a problem is never valid
 	Problems []string
+	// These say more about Problems: the one that leaves no baseline to compare with, and whether
+	// one is that no fault had an effect.
+	BaselineProblem string
+	NoFaultVerified bool
 	// For the commands in reports: the hunt's folder, and how this program is called. Optional.
 	Folder, Program string
 	BaselineMissed  []string // see [Entry]
@@ -145,6 +149,9 @@ func (r *Result) addPart(p Part) {
 	if p.Problem != "" {
 		r.addProblem("%s", p.Problem)
 	}
+	if p.BaselineUnusable {
+		r.BaselineProblem = cmp.Or(r.BaselineProblem, p.Problem)
+	}
 }
 
 func (r *Result) setVerdict(rules Rules) {
@@ -156,9 +163,7 @@ func (r *Result) setVerdict(rules Rules) {
 	if r.Plan.Baseline.Name != "" {
 		t = r.tallyAgainstBaseline()
 	}
-	if why := r.whyUntested(t); why != "" {
-		r.addProblem("the store was not tested: %s", why)
-	}
+	r.requireTestedStore(t)
 	if r.Tally.Diverged > 0 {
 		r.addProblem("seeds that ran twice with different results: %d", r.Tally.Diverged)
 	}
@@ -170,22 +175,19 @@ func (r *Result) setVerdict(rules Rules) {
 	})
 }
 
-// NoFaultVerified ends the problem of a hunt whose faults had no effect.
-const NoFaultVerified = "no fault was verified"
-
-// whyUntested returns why a hunt has not tested the store, or "". It applies only if all conclusive
-// runs had known failures. Without this check, a store that no longer works at all could pass, as
-// long as its failures are known.
-func (r *Result) whyUntested(t Tally) string {
+// requireTestedStore adds a problem if a hunt has not tested the store. It applies only if all
+// conclusive runs had known failures. Without this check, a store that no longer works at all could
+// pass, as long as its failures are known.
+func (r *Result) requireTestedStore(t Tally) {
 	isFault := func(row string) bool { return strings.HasPrefix(row, FaultRowName("")) }
 	switch {
 	case t.Known == 0 || t.Valid+t.Found > 0:
 	case t.Operations == 0:
-		return "no operation succeeded"
+		r.addProblem("the store was not tested: no operation succeeded")
 	case t.Faults == 0 && slices.ContainsFunc(r.Plan.Offered, isFault):
-		return NoFaultVerified
+		r.addProblem("the store was not tested: no fault was verified")
+		r.NoFaultVerified = true
 	}
-	return ""
 }
 
 func (r *Result) addProblem(format string, args ...any) {

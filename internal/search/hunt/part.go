@@ -32,6 +32,8 @@ type Part struct {
 	Running bool `json:"running,omitempty"`
 	// On real nodes: why the part cannot pass, whatever its runs show. See Result.Problems.
 	Problem string `json:"problem,omitempty"`
+	// The Problem is that the baseline cannot be built or does not serve.
+	BaselineUnusable bool `json:"baseline_unusable,omitempty"`
 	// On real nodes: the names from Entry.BaselineMissed, sorted.
 	BaselineMissed []string `json:"baseline_missed,omitempty"`
 }
@@ -132,5 +134,7 @@ func Decode(data []byte) (Part, error) {
 	if err := p.Validate(); err != nil {
 		return Part{}, fmt.Errorf("%w: %w", ErrDamaged, err)
 	}
+
+	p.upgrade()
 	return p, nil
 }

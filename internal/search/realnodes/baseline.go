@@ -66,7 +66,7 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 		return err
 	case err != nil:
 		h.baseline, p.Plan.Baseline.Name = nil, secret.RedactScript(cmp.Or(old, h.Baseline))
-		p.Problem = fmt.Sprintf("there is no baseline to compare with: %v", err)
+		p.Problem, p.BaselineUnusable = fmt.Sprintf("there is no baseline to compare with: %v", err), true
 		return nil
 	case old == "" && lastGood.Head == "": // every hunt would be the first, and pass
 		return errors.Join(h.baseline.Close(), engine.Invalidf("--baseline %s: the first hunt becomes "+
@@ -125,6 +125,7 @@ func (p *planner) addComparisonToEntry(
 	if r.OnBaseline {
 		if r.Purpose == forTrialStart && a.successfulWrites() == 0 {
 			e.Problem = "the baseline does not start or serve: " + strings.Join(a.Reasons, "; ")
+			e.BaselineUnusable = true
 		}
 		return
 	}
