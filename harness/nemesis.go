@@ -130,6 +130,8 @@ type Probe struct {
 	Want bool          `json:"want"`
 	Got  bool          `json:"got"`
 	Time time.Duration `json:"time"` // since the beginning of the load
+	// the node of which a thread was seen to be held at [Evidence.Reached], if the probe is about that
+	Held NodeID `json:"held,omitempty"`
 }
 
 // A Skipper is a nemesis that may skip faults that a cluster does not support.

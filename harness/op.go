@@ -110,6 +110,8 @@ type Op struct {
 	// audit: the invariant violations that the node found; episode: those that its model found
 	Flaws []Flaw `json:"flaws,omitempty"`
 	Error string `json:"error,omitempty"`
+	// set if the error comes from the harness, and checkers must not take it for the store's answer
+	ErrorKind ErrorKind `json:"error_kind,omitempty"`
 	// the error says that the request was invalid or that stored data is corrupt
 	Blamed bool `json:"blamed,omitempty"`
 	// it was pending when the run was interrupted, so its failure says nothing about the store
@@ -118,6 +120,10 @@ type Op struct {
 	Fault    *Fault    `json:"fault,omitempty"`    // lines of faults
 	Evidence *Evidence `json:"evidence,omitempty"` // lines of faults, on completion
 }
+
+// An ErrorKind names an error of the harness itself, such as "no-client".
+// docs/reference/RUN-FILES.md lists the kinds. Later releases may add further ones.
+type ErrorKind string
 
 // A Request has the options of one operation.
 type Request struct {
@@ -277,5 +283,17 @@ func Complete(op Op, err error) Op {
 	default:
 		op.Kind, op.Error = Info, err.Error()
 	}
+
+	if err != nil {
+		op.ErrorKind = errorKindOf(err)
+	}
 	return op
+}
+
+func errorKindOf(err error) ErrorKind {
+	var marked interface{ ErrorKind() ErrorKind }
+	if errors.As(err, &marked) {
+		return marked.ErrorKind()
+	}
+	return ""
 }

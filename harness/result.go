@@ -54,8 +54,9 @@ type FaultRecord struct {
 
 // An EventRecord says how often a required event happened.
 type EventRecord struct {
-	Name  string `json:"name"`
-	Count int    `json:"count"`
+	Name     string `json:"name"`
+	Count    int    `json:"count"`
+	Workload string `json:"workload,omitempty"` // see [Event]
 }
 
 // A PhaseRecord says when a phase began and ended, since the beginning of the load.

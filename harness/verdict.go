@@ -100,6 +100,8 @@ type Anomaly struct {
 	Near []string `json:"near,omitempty"`
 	// ids of the faults that cannot be the cause, because they began after the anomaly was proved
 	Later []string `json:"later,omitempty"`
+	// the probable cause, if the history shows more than the times of faults: "clock-skew"
+	Cause string `json:"cause,omitempty"`
 	// of an invariant violation: the invariant's name, and when a monitor saw it, if one did
 	Invariant string        `json:"invariant,omitempty"`
 	At        time.Duration `json:"at,omitempty"`
@@ -122,4 +124,6 @@ type Event struct {
 	// PerKey allows Count to get a long history in batches of keys, each with the lines of the
 	// faults. The results are then added up.
 	PerKey bool
+	// Workload is set in a run of several workloads, to the one that requires the event.
+	Workload string
 }

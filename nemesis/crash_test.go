@@ -100,7 +100,8 @@ func TestCrashSaysWhereItsNodesWere(t *testing.T) {
 func TestAllNodesCrashAtTheSamePoint(t *testing.T) {
 	c := &threadHoldingCluster{files: map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"db", "wal"}}}
 	e := c.injectAndHeal(t, new(Crash), harness.Fault{Nodes: []harness.NodeID{"n1", "n2"}})
-	if strings.Count(probesOf(e), "was held "+e.Reached.String()) != 2 {
+	held := slices.DeleteFunc(slices.Clone(e.Probes), func(p harness.Probe) bool { return p.Held == "" })
+	if strings.Count(probesOf(e), "was held "+e.Reached.String()) != 2 || len(held) != 2 {
 		t.Errorf("got %s, want two nodes held at the same point", probesOf(e))
 	}
 }

@@ -83,6 +83,10 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 		default:
 			t.addProbe(phaseDuring, fmt.Sprintf("%s was held %s", n, s.Reached), true, true)
 		}
+
+		if errs[i] == nil && s.Reached != nil && t.Reached != nil && s.Reached.String() == t.Reached.String() {
+			t.Probes[len(t.Probes)-1].Held = n
+		}
 	}
 }
 

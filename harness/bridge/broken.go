@@ -26,7 +26,7 @@ type Broken struct {
 	cause   error
 }
 
-// Unwrap returns [context.DeadlineExceeded] if an answer was late.
+// Unwrap returns the cause, if there is one: [context.DeadlineExceeded] if an answer was late.
 func (b *Broken) Unwrap() error { return b.cause }
 
 func newViolation(rule, problem, remedy string) *Broken {

@@ -10,14 +10,17 @@ import (
 	"slices"
 	"strings"
 	"unicode/utf8"
+
+	"cartwheel/harness"
 )
 
 // A formatError describes what is wrong with a line of output. Its text completes the sentence "the
 // client printed LINE, which ...".
 type formatError struct {
 	problem       string
-	remedy        string // optional; replaces the rule's general advice
-	isSyntaxError bool   // the line is not JSON
+	remedy        string            // optional; replaces the rule's general advice
+	isSyntaxError bool              // the line is not JSON
+	kind          harness.ErrorKind // optional
 }
 
 func (e *formatError) Error() string { return e.problem }

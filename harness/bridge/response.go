@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
+	"cartwheel/internal/text/storeerror"
 )
 
 // A clientResponse is a client's parsed response to an operation.
@@ -129,9 +130,10 @@ func (c clientResponse) checkFieldsFor(op harness.Op) error {
 	}
 
 	var field string
+	var kind harness.ErrorKind
 	switch r := c.reading; {
 	case r.Result != nil && !op.IsCustom():
-		field = `a "result", which only custom functions have`
+		field, kind = `a "result", which only custom functions have`, storeerror.UnexpectedResult
 	case r.Siblings != nil && (op.Page != nil || op.Fields != nil):
 		field = `"siblings"`
 	case r.Listing != nil && op.Page == nil:
@@ -143,7 +145,7 @@ func (c clientResponse) checkFieldsFor(op harness.Op) error {
 	default:
 		return nil
 	}
-	return &formatError{problem: fmt.Sprintf("answers a %s with %s", op.F, field), remedy: remedy}
+	return &formatError{problem: fmt.Sprintf("answers a %s with %s", op.F, field), remedy: remedy, kind: kind}
 }
 
 // asError converts an answer to an error. A conditional write that fails without a message means
@@ -298,6 +300,9 @@ func asViolation(err error, text, rule string) error {
 	b := newViolation(rule, fmt.Sprintf("the client printed %s, which %s", quoteOutput(text), e.problem), e.remedy)
 	if e.isSyntaxError {
 		b.Rule = Prints
+	}
+	if e.kind != "" {
+		b.cause = storeerror.Mark(e.kind, e)
 	}
 
 	switch {

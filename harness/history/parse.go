@@ -14,6 +14,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"cartwheel/harness"
+	"cartwheel/internal/legacy"
 )
 
 // strictOptions makes the parser refuse lines that it would otherwise misread: unknown, misspelled
@@ -37,6 +38,7 @@ func (p *lineParser) parse(line []byte) (err error) {
 	if !p.parseFastPath(line, &p.parsed) {
 		p.parsed, err = p.parseStrictly(line)
 	}
+	legacy.UpgradeOp(&p.parsed)
 	return err
 }
 

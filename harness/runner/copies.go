@@ -70,7 +70,8 @@ func (c *localCopyReader) sendAndRecord(op harness.Op, send func(harness.Op) har
 	op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, c.node
 	_, _ = c.run.journal.Append(op)
 	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
-	op.Kind, op.Error, op.Siblings, op.Owners = got.Kind, got.Error, got.Siblings, got.Owners
+	op.Kind, op.Error, op.ErrorKind = got.Kind, got.Error, got.ErrorKind
+	op.Siblings, op.Owners = got.Siblings, got.Owners
 	done, _ := c.run.journal.Append(op)
 	return done
 }
@@ -180,9 +181,7 @@ func (f *finalReader) readCopiesOf(
 	for i, key := range keys {
 		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
 		if err := f.skipReason(n, key, errs); err != nil {
-			c.sendAndRecord(op, func(harness.Op) harness.Op {
-				return harness.Op{Kind: harness.Fail, Error: err.Error()}
-			})
+			c.sendAndRecord(op, func(read harness.Op) harness.Op { return harness.Complete(read, err) })
 			continue
 		}
 		sent := f.now()

@@ -41,7 +41,7 @@ func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 
 // recordedProblems returns the problems of a run from the completion of its [EndOp].
 func recordedProblems(end harness.Op) (problems doubt.List) {
-	fallback := doubt.Other // for the histories of earlier releases, which have only the texts
+	fallback := doubt.Other // for the histories of earlier releases, which have only the error
 	for _, flaw := range end.Flaws {
 		if flaw.Kind == harness.Unfinished { // it tells the checkers that the wait was too short
 			fallback = doubt.StillConverging
@@ -51,7 +51,7 @@ func recordedProblems(end harness.Op) (problems doubt.List) {
 	}
 
 	if len(problems) == 0 && end.Kind == harness.Info {
-		problems.Add(fallback, strings.Split(end.Error, "; ")...)
+		problems.Add(fallback, end.Error)
 	}
 	return problems
 }

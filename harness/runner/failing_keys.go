@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/text/storeerror"
 )
 
 // A store may serve most keys, and fail others for good, for example those of a broken shard. The
@@ -97,7 +98,10 @@ func (f finalWriteProber) retryRefusedWrites(
 		}
 	}
 	return map[harness.NodeID]nodestate.Report{
-		workers[0].node: {RefusedKey: refused[0].Key, Error: refusal, RefusesSeveralKeys: several},
+		workers[0].node: {
+			RefusedKey: refused[0].Key, RefusesSeveralKeys: several,
+			Error: refusal.Error(), ErrorKind: storeerror.KindOf(refusal),
+		},
 	}
 }
 
@@ -105,17 +109,17 @@ func (f finalWriteProber) retryRefusedWrites(
 // It returns the writes from that one on, and the error of that write.
 func (f finalWriteProber) skipServedWrites(
 	ctx context.Context, workers []*worker, writes []harness.Op,
-) (rest []harness.Op, refusal string) {
+) (rest []harness.Op, refusal error) {
 	for i, write := range writes {
 		refusal = f.tryWriteOnEachNode(workers, write)
-		for refusal != "" && f.now() < f.recoveryDeadline() && ctxtime.Sleep(ctx, rereadPause) {
+		for refusal != nil && f.now() < f.recoveryDeadline() && ctxtime.Sleep(ctx, rereadPause) {
 			refusal = f.tryWriteOnEachNode(workers, write)
 		}
-		if refusal != "" && ctx.Err() == nil {
+		if refusal != nil && ctx.Err() == nil {
 			return writes[i:], refusal
 		}
 	}
-	return nil, ""
+	return nil, nil
 }
 
 // refusesSeveralKeys reports whether the store refuses the writes of two keys for good.
@@ -127,7 +131,7 @@ func (f finalWriteProber) refusesSeveralKeys(ctx context.Context, workers []*wor
 	// Writes that time out would make the search take minutes.
 	ctx, cancel := context.WithTimeout(ctx, f.opts.ConvergeLimit+f.opts.FinalLimit)
 	defer cancel()
-	send := func(op harness.Op) bool { return ctx.Err() == nil && f.tryWriteOnEachNode(workers, op) == "" }
+	send := func(op harness.Op) bool { return ctx.Err() == nil && f.tryWriteOnEachNode(workers, op) == nil }
 
 	sendControl, refusesOverwrites := f.chooseControlWrite(send)
 	if sendControl == nil {
@@ -215,44 +219,43 @@ func mayHaveValue(w *worker, key string) bool {
 	return read.Kind != harness.OK || len(index.Live(read.Siblings)) > 0
 }
 
-// tryWriteOnEachNode sends a write through each worker until a node serves it, and then returns "".
+// tryWriteOnEachNode sends a write through each worker until a node serves it, and then returns nil.
 // Otherwise it returns the error of the first node.
-func (f finalWriteProber) tryWriteOnEachNode(workers []*worker, op harness.Op) (refusal string) {
+func (f finalWriteProber) tryWriteOnEachNode(workers []*worker, op harness.Op) (refusal error) {
 	for _, w := range workers {
 		nodeRefusal := f.repeatWrite(w, op)
-		if nodeRefusal == "" {
-			return ""
+		if nodeRefusal == nil {
+			return nil
 		}
 		refusal = cmp.Or(refusal, nodeRefusal)
 	}
 	return refusal
 }
 
-// repeatWrite sends a write that may already have taken effect, and returns its error or "". A
-// store may rightly refuse to delete a missing key. So if a delete fails, the key gets a value, and
-// the delete is sent again.
-func (f finalWriteProber) repeatWrite(w *worker, op harness.Op) (refusal string) {
+// repeatWrite sends a write that may already have taken effect. A store may rightly refuse to
+// delete a missing key. So if a delete fails, the key gets a value, and the delete is sent again.
+func (f finalWriteProber) repeatWrite(w *worker, op harness.Op) (refusal error) {
 	refusal = f.writeWithFreshContext(w, op)
-	if refusal == "" || op.F != harness.Delete || f.newKeyWrite.F == "" {
+	if refusal == nil || op.F != harness.Delete || f.newKeyWrite.F == "" {
 		return refusal
 	}
 
 	create := f.newKeyWrite
 	create.Key = op.Key
-	if refusal = f.writeWithFreshContext(w, create); refusal != "" {
+	if refusal = f.writeWithFreshContext(w, create); refusal != nil {
 		return refusal
 	}
 	return f.writeWithFreshContext(w, op)
 }
 
-// writeWithFreshContext sends a write, and returns its error or "". If the store has contexts, it
-// reads the key first, because the store may refuse an old context as obsolete.
-func (f finalWriteProber) writeWithFreshContext(w *worker, op harness.Op) (refusal string) {
+// writeWithFreshContext sends a write. If the store has contexts, it reads the key first, because
+// the store may refuse an old context as obsolete.
+func (f finalWriteProber) writeWithFreshContext(w *worker, op harness.Op) (refusal error) {
 	if f.opts.Workload.Terms.Contexts {
 		read, _ := w.sendUnrecorded(harness.Op{F: harness.Get, Key: op.Key})
 		op.Context = read.Token
 	}
 
 	done, _ := w.sendUnrecorded(op)
-	return done.Error
+	return storeerror.Of(done)
 }

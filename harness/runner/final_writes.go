@@ -157,9 +157,9 @@ func (f finalWriteProber) tryWrite(ctx context.Context, n harness.NodeID, op har
 	defer w.closeClient()
 	switch done, timedOut := w.sendUnrecorded(op); {
 	case timedOut:
-		return nodestate.Report{TimesOut: nodestate.Writes, Error: done.Error}
+		return nodestate.Report{TimesOut: nodestate.Writes, Error: done.Error, ErrorKind: done.ErrorKind}
 	case done.Error != "":
-		return nodestate.Report{RefusesWrites: true, Error: done.Error}
+		return nodestate.Report{RefusesWrites: true, Error: done.Error, ErrorKind: done.ErrorKind}
 	}
 	return nodestate.Report{}
 }

@@ -169,7 +169,7 @@ func (r *finalPhase) retryUntilAnswered(
 		over := r.isPastSettleTime() || r.recoveries.givenUp.Load()
 		if over && known+try+1 >= consecutiveFailuresMax {
 			return nodestate.Report{
-				TimesOut: what, Error: done.Error,
+				TimesOut: what, Error: done.Error, ErrorKind: done.ErrorKind,
 				Overloaded: stop().severeDuration() > (r.now()-began)/2,
 			}
 		}

@@ -159,7 +159,7 @@ func countRequiredEvents(
 			doubts.Add(doubt.MissingEvent, "a required event did not occur: "+e.Name)
 		}
 		if needed || n > 0 {
-			records = append(records, harness.EventRecord{Name: e.Name, Count: n})
+			records = append(records, harness.EventRecord{Name: e.Name, Count: n, Workload: e.Workload})
 		}
 	}
 	return records, missing, doubts

@@ -66,7 +66,7 @@ func (r *runState) sharedPermanentError(ctx context.Context) string {
 		if err == nil {
 			return ""
 		}
-		if texts = append(texts, err.Error()); storeerror.CommonPermanentError(texts...) == "" {
+		if texts = append(texts, storeerror.OwnWords(err)); storeerror.CommonPermanentError(texts...) == "" {
 			return ""
 		}
 	}

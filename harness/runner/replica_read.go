@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/text/storeerror"
 )
 
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
@@ -76,7 +77,7 @@ func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom har
 func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) harness.Op {
 	if f.opts.Workload.FinalRead != nil {
 		done := f.invoke(ctx, op.Node, custom)
-		op.Kind, op.Error = done.Kind, done.Error
+		op.Kind, op.Error, op.ErrorKind = done.Kind, done.Error, done.ErrorKind
 		op.Siblings, op.Result = done.Siblings, done.Result
 		return op
 	}
@@ -151,16 +152,19 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 // skipReason returns the error of a final read that is not worth sending, given the node's latest
 // errors in a row. Otherwise it returns nil.
 func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) error {
-	const format = nodestate.NotSentPrefix + " %d failures: %s"
+	notSent := func(kind harness.ErrorKind, failures int, why string) error {
+		return storeerror.Mark(kind, fmt.Errorf("not sent after %d failures: %s", failures, why))
+	}
+
 	switch {
 	case f.isUnresponsive(n):
-		return fmt.Errorf(format, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
+		return notSent(storeerror.NotSent, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
 	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
-		return fmt.Errorf(format, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
+		return notSent(storeerror.NotSent, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
 	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
-		return fmt.Errorf(format, f.timeoutsSinceSettle(n), nodestate.FrequentTimeoutsSuffix)
+		return notSent(storeerror.FrequentTimeouts, f.timeoutsSinceSettle(n), "many reads time out")
 	case len(errs) >= consecutiveFailuresMax:
-		return fmt.Errorf(format, len(errs), errs[len(errs)-1])
+		return notSent(storeerror.NotSent, len(errs), errs[len(errs)-1])
 	}
 	return nil
 }

@@ -7,6 +7,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/internal/text/storeerror"
 )
 
 // A worker does the operations of one thread, one at a time, with its own client.
@@ -95,8 +96,8 @@ func (w *worker) execute(op harness.Op) workerResult {
 		w.startClient(w.ctx)
 	}
 	if w.startErr != nil {
-		op.Kind, op.Error, op.GivenUp = harness.Fail, w.startErr.Error(), w.ctx.Err() != nil ||
-			errors.Is(w.startErr, context.DeadlineExceeded)
+		op.Kind, op.Error, op.ErrorKind = harness.Fail, w.startErr.Error(), storeerror.KindOf(w.startErr)
+		op.GivenUp = w.ctx.Err() != nil || errors.Is(w.startErr, context.DeadlineExceeded)
 		w.startErr = nil
 		return workerResult{worker: w, op: op}
 	}
@@ -106,7 +107,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 
 	if w.client == nil {
 		if err := w.openClient(ctx); err != nil {
-			op.Kind, op.Error = harness.Fail, err.Error() // nothing was sent
+			op.Kind, op.Error, op.ErrorKind = harness.Fail, err.Error(), storeerror.KindOf(err) // nothing was sent
 			op.GivenUp = w.ctx.Err() != nil
 			return workerResult{worker: w, op: op}
 		}
@@ -133,7 +134,7 @@ func (w *worker) openClient(ctx context.Context) error {
 	return catchPanic(func() error {
 		client, err := w.run.opts.Target.Open(ctx, w.run.opts.Cluster, w.node)
 		if err != nil {
-			return fmt.Errorf("open client of %s: %w", w.node, err)
+			return err
 		}
 		if client == nil {
 			return errors.New("open client: the target returned none")

@@ -19,3 +19,23 @@ func TestDecodeResultFindsOnlyTheWorkloadsOfAMixedRun(t *testing.T) {
 		}
 	}
 }
+
+func TestDecodeResultFindsCausesHeldNodesAndWorkloadsOfEvents(t *testing.T) {
+	res, err := DecodeResult([]byte(`{"plan": {"workload": "set+ttl"},
+		"findings": [{"anomalies": [{"story": ["Lost.", "Probable cause: clock skew. It was ahead."]}, {}]}],
+		"faults": [{"evidence": {"reached": {"call": "write", "file": "wal"}, "probes": [
+			{"what": "n1 was held before writing wal"}, {"what": "n2 was held before writing log"}]}}],
+		"events": [{"name": "a write was acknowledged in ttl"}, {"name": "a read in flight"}]}`))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	anomalies, probes := res.Findings[0].Anomalies, res.Faults[0].Evidence.Probes
+	got := fmt.Sprintf("%q", []any{
+		anomalies[0].Cause, anomalies[1].Cause, probes[0].Held, probes[1].Held,
+		res.Events[0].Workload, res.Events[1].Workload,
+	})
+	if want := `["clock-skew" "" "n1" "" "ttl" ""]`; got != want {
+		t.Errorf("got %s, want %s", got, want)
+	}
+}

@@ -92,7 +92,7 @@ func requiredEvents(p harness.Workload) (all []harness.Event) {
 	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{
-			Name: e.Name + " in " + p.Name, Needs: e.Needs, PerKey: e.PerKey,
+			Name: e.Name + " in " + p.Name, Workload: p.Name, Needs: e.Needs, PerKey: e.PerKey,
 			Count: func(h []harness.Op) int { return e.Count(namespaceFor(p).filterHistory(h)) },
 		})
 	}

@@ -6,12 +6,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/storeerror"
 )
 
 // optionalRules returns the rules of the optional functions. They are shown only for a client that
@@ -42,7 +42,7 @@ func (t *clientTester) tryOptionalFunction(ctx context.Context, op harness.Op) (
 	}
 
 	var b *bridge.Broken
-	if errors.As(err, &b) && b.Rule == bridge.Words && !strings.Contains(b.Problem, `"result"`) {
+	if errors.As(err, &b) && b.Rule == bridge.Words && storeerror.KindOf(err) != storeerror.UnexpectedResult {
 		return got, err
 	}
 	if err == nil && got.Result != nil {

@@ -3,7 +3,6 @@ package cause
 import (
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -59,17 +58,10 @@ func nodesWasOrWere(nodes []harness.NodeID) string {
 }
 
 // nodesHeldAtPoint returns the nodes that were held at a fault's point (see [harness.Fault.Point]),
-// and the time by which all of these nodes had reached the point. It searches the text of the
-// probes of package nemesis, because nothing else records this for each node.
+// and the time by which all of these nodes had reached the point.
 func nodesHeldAtPoint(w timeline.Window) (nodes []harness.NodeID, since time.Duration) {
-	if w.Evidence.Reached == nil {
-		return nil, 0
-	}
 	for _, n := range w.Fault.Nodes {
-		i := slices.IndexFunc(w.Evidence.Probes, func(p harness.Probe) bool {
-			return strings.HasPrefix(p.What, string(n)+" was held ") &&
-				strings.HasSuffix(p.What, w.Evidence.Reached.String())
-		})
+		i := slices.IndexFunc(w.Evidence.Probes, func(p harness.Probe) bool { return p.Held == n })
 		if i >= 0 {
 			nodes, since = append(nodes, n), max(since, w.Evidence.Probes[i].Time)
 		}

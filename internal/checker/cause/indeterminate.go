@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/report/label"
 )
 
 // finalStateKinds lists the kinds of anomalies for which [AddIndeterminateWrites] may put its
@@ -53,24 +54,13 @@ func AddIndeterminateWrites(a *harness.Anomaly, all []calls.Call) {
 	}
 
 	at := len(a.Story)
-	for at > 1 && strings.HasPrefix(a.Story[at-1], "Note: ") {
+	for at > 1 && strings.HasPrefix(a.Story[at-1], label.NotePrefix) {
 		at--
 	}
 
-	if slices.Contains(finalStateKinds, a.Kind) && at > 2 && !strings.HasPrefix(a.Story[2], ProbablePrefix) {
+	if slices.Contains(finalStateKinds, a.Kind) && at > 2 && a.Cause == "" {
 		at = 2
 	}
 	a.Story = slices.Insert(slices.Clip(a.Story), at, fmt.Sprintf("The key had %s with an unknown outcome: %s.",
 		story.Count(len(writes), "write", "writes"), strings.Join(named, ", ")))
-}
-
-// ProbablePrefix is the prefix of a sentence that states an inference rather than an observed fact.
-const ProbablePrefix = "Probable cause: "
-
-// SkewPrefix begins the sentence that attributes an anomaly to clock skew.
-const SkewPrefix = ProbablePrefix + "clock skew. "
-
-// IsAttributedToSkew reports whether the explanation of an anomaly blames clock skew.
-func IsAttributedToSkew(a harness.Anomaly) bool {
-	return slices.ContainsFunc(a.Story, func(sentence string) bool { return strings.HasPrefix(sentence, SkewPrefix) })
 }

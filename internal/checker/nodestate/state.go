@@ -34,7 +34,10 @@ type Report struct {
 	// UnreadableKey is a key that this node still failed to read when the time to settle had passed,
 	// although the node read another key.
 	UnreadableKey string `json:"unreadable_key,omitempty"`
-	Error         string `json:"error,omitempty"` // of the last attempt
+
+	// Of the last attempt, as in [harness.Op].
+	Error     string            `json:"error,omitempty"`
+	ErrorKind harness.ErrorKind `json:"error_kind,omitempty"`
 
 	// The following fields are set only with TimesOut or RefusesWrites.
 	Key        string `json:"key,omitempty"`        // the key whose requests time out; "": all keys
@@ -48,13 +51,6 @@ const (
 	Reads  = "reads"
 	Writes = "writes"
 )
-
-// NotSentPrefix is the prefix of the error of a final read that the runner has skipped.
-const NotSentPrefix = "not sent after"
-
-// FrequentTimeoutsSuffix ends the error of a final read that was not sent, because too many reads
-// of its node have timed out, although no read timed out three times in a row.
-const FrequentTimeoutsSuffix = "many reads time out"
 
 // HistoryLines returns the history lines of a report, without indices and times.
 func HistoryLines(n harness.NodeID, r Report) []harness.Op {

@@ -51,10 +51,9 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 	}
 	a.Ops = append(a.Ops, lineIndices(missed)...)
 
-	// A probable cause belongs among the first sentences, which reports lead with.
-	i := slices.IndexFunc(a.Story, func(s string) bool { return strings.HasPrefix(s, cause.ProbablePrefix) })
-	if i > 0 {
-		a.Story = slices.Concat(a.Story[:1], []string{a.Story[i], text}, a.Story[1:i], a.Story[i+1:])
+	// A probable cause ends the story so far, and belongs among the sentences that reports lead with.
+	if last := len(a.Story) - 1; a.Cause != "" {
+		a.Story = slices.Concat(a.Story[:1], []string{a.Story[last], text}, a.Story[1:last])
 	} else {
 		a.Story = slices.Insert(a.Story, 1, text)
 	}
@@ -211,7 +210,7 @@ func explainBySkew(earlier, lost *operation, faults []timeline.Window) string {
 		second, _ := clockOffsetBounds(lost, p[1], faults)
 		if first.offset-second.offset >= gap {
 			errs := slices.Concat(first.describe("first"), second.describe("second"))
-			return fmt.Sprintf(cause.SkewPrefix+"%s ended %.3f s before %s began, "+
+			return fmt.Sprintf("%s ended %.3f s before %s began, "+
 				"but %s. A last-write-wins store then keeps the earlier write.",
 				story.Subject(*earlier.inv), gap.Seconds(), story.Op(*lost.inv), strings.Join(errs, ", and "))
 		}

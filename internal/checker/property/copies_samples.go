@@ -271,9 +271,8 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 // the claim of N, so an answer with fewer than N owners is ignored.
 func (s *copySamples) addOwnerList(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
-	unknown := strings.Contains(o.done.Error, storeerror.UnknownNode)
 	switch {
-	case unknown && len(s.rebalancesBetween(0, o.done.Time)) == 0:
+	case o.done.ErrorKind == storeerror.UnknownNode && len(s.rebalancesBetween(0, o.done.Time)) == 0:
 		// The store names its nodes differently than the run does. No answer can be trusted then,
 		// because names that match ours may match by accident. This does not follow after a change
 		// of members, when the unknown node may just be a former member.

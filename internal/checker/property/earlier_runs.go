@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 
 	"cartwheel/harness"
@@ -140,13 +139,7 @@ func ControlReadResult(succeeded bool) json.RawMessage {
 
 // isFailureOfKey reports whether a read has failed although its node and its client worked.
 func isFailureOfKey(read harness.Op) bool {
-	switch {
-	case strings.Contains(read.Error, storeerror.NoClient):
-		return false
-	case len(read.Result) == 0: // earlier releases made no control read
-		return storeerror.CommonPermanentError(read.Error) != ""
-	}
-	return bytes.Equal(read.Result, ControlReadResult(true))
+	return read.ErrorKind != storeerror.NoClient && bytes.Equal(read.Result, ControlReadResult(true))
 }
 
 // classify returns the kind of anomaly in the answers about a key, if any, and the answers that

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/doubt"
 )
@@ -520,8 +521,8 @@ func (c *expiryCheck) explain(k *keyHistory, w, r *operation) harness.Anomaly {
 		a.Ops = append(a.Ops, evidenceLines(old)...)
 		a.Story = append(a.Story,
 			fmt.Sprintf("Before it, %s%s %s.", story.Op(*old.inv), old.ttlSuffix(), old.describeEffect()))
-		if cause := explainBySkew(old, w, c.faults); cause != "" && !w.isShownBy(r) {
-			a.Story = append(a.Story, cause)
+		if skew := explainBySkew(old, w, c.faults); skew != "" && !w.isShownBy(r) {
+			cause.AttributeToSkew(&a, skew)
 		}
 	}
 

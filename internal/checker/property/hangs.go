@@ -84,11 +84,13 @@ func (rc *recoveryCheck) doubtAboutNode(g hangingNode) string {
 
 // doubtAboutKeys is like [recoveryCheck.doubtAboutNode], for keys that fail with an error since the
 // given time, while all nodes serve other keys.
-func (rc *recoveryCheck) doubtAboutKeys(failure string, since time.Duration) string {
+func (rc *recoveryCheck) doubtAboutKeys(
+	failure string, kind harness.ErrorKind, since time.Duration,
+) string {
 	switch {
 	case !areAllFaultsHealed(rc.outline):
 		return "a fault may not have been healed"
-	case strings.Contains(failure, storeerror.NoClient):
+	case kind == storeerror.NoClient:
 		return "the last request was never sent"
 	case storeerror.CommonPermanentError(failure) != "" || storeerror.IsReadOnly(failure):
 		return "" // the store does not say that it is waiting for anything

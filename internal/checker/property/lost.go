@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/doubt"
 )
 
@@ -34,14 +35,15 @@ type lossCollector struct {
 
 // add counts the loss of w. The earlier write is the one that a register shows instead, or nil.
 func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, explain func() harness.Anomaly) {
-	rank, cause := len(k.ops), explainBySkew(earlier, w, l.faults)
-	if cause != "" {
+	rank, skew := len(k.ops), explainBySkew(earlier, w, l.faults)
+	if skew != "" {
 		l.skewed, rank = l.skewed+1, 0
 	}
 	l.Add(kind, rank, func() harness.Anomaly {
 		a := explain()
-		if cause != "" {
-			a.Ops, a.Story = append(a.Ops, lineIndices(earlier)...), append(a.Story, cause)
+		if skew != "" {
+			a.Ops = append(a.Ops, lineIndices(earlier)...)
+			cause.AttributeToSkew(&a, skew)
 		}
 		l.addLossTimeline(&a, k, w, l.faults)
 		return a

@@ -33,11 +33,14 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 }
 
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
-	for text, want := range map[string]int{"connection refused": 1, storeerror.NoClient: 0} {
-		h := []harness.Op{{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Error: text}}
+	for kind, want := range map[harness.ErrorKind]int{"": 1, storeerror.NoClient: 0} {
+		h := []harness.Op{
+			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "a", Error: "no", ErrorKind: kind},
+			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "b", Error: "no", ErrorKind: storeerror.NotSent},
+		}
 		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{healVerified: true}})
 		if summary := c.check(); c.found.Total() != want || len(c.doubts) != 1-want {
-			t.Errorf("%s: found %q, with the doubts %q", text, summary, c.doubts)
+			t.Errorf("%q: found %q, with the doubts %q", kind, summary, c.doubts)
 		}
 	}
 }

@@ -240,7 +240,7 @@ func (a *ackedWrites) explain(r, w *operation, faults []timeline.Window) harness
 			out.Story = append(out.Story,
 				fmt.Sprintf("Timestamps do not explain it: %s showed %s.", story.Op(*proof.inv), a.describeRead(proof)))
 		} else if skew := explainBySkew(old, w, faults); skew != "" {
-			out.Story = append(out.Story, skew)
+			cause.AttributeToSkew(&out, skew)
 		}
 	}
 

@@ -41,6 +41,7 @@ type recoveryCheck struct {
 	answeredFinalRead map[harness.NodeID]bool                // the node has answered a final read
 	unread            map[harness.NodeID]failedFinalReadKeys // has each node that was read at the end
 	lastFailedRead    map[harness.NodeID]harness.Op          // each node's last failed final read
+	lastSentFailure   map[harness.NodeID]harness.Op          // the last of those that was not skipped
 
 	found            *finding.Collector
 	doubts, warnings []string
@@ -70,6 +71,7 @@ func (l livenessChecker) newRecoveryCheck(
 		answeredFinalRead: make(map[harness.NodeID]bool),
 		unread:            make(map[harness.NodeID]failedFinalReadKeys),
 		lastFailedRead:    make(map[harness.NodeID]harness.Op),
+		lastSentFailure:   make(map[harness.NodeID]harness.Op),
 
 		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
@@ -111,10 +113,13 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 			continue
 		}
 
-		sent := !strings.HasPrefix(op.Error, nodestate.NotSentPrefix) || op.Key == rc.nodes[op.Node].Key
+		sent := storeerror.WasSent(*op) || op.Key == rc.nodes[op.Node].Key
 		wasSent[op.Node][op.Key] = wasSent[op.Node][op.Key] || sent
 		if op.Index >= rc.lastFailedRead[op.Node].Index {
 			rc.lastFailedRead[op.Node] = *op
+		}
+		if storeerror.WasSent(*op) && op.Index >= rc.lastSentFailure[op.Node].Index {
+			rc.lastSentFailure[op.Node] = *op
 		}
 	}
 
@@ -131,6 +136,15 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 		unread.firstAsked = unread.firstAsked[:min(unread.sent, unreadKeysNamed)]
 		rc.unread[n] = unread
 	}
+}
+
+// lastReadError returns the error that made a node's last final read fail. If that read was skipped,
+// this is the error of an earlier request.
+func (rc *recoveryCheck) lastReadError(n harness.NodeID) (text string, kind harness.ErrorKind) {
+	if state := rc.nodes[n]; state.TimesOut == nodestate.Reads && !storeerror.WasSent(rc.lastFailedRead[n]) {
+		return state.Error, state.ErrorKind
+	}
+	return rc.lastSentFailure[n].Error, rc.lastSentFailure[n].ErrorKind
 }
 
 // check records the anomalies and the doubts. It returns the headline, if there is an anomaly.
@@ -174,9 +188,10 @@ func (rc *recoveryCheck) hasTooManyDamagedDown() bool {
 // failure to recover only if the store worked before the faults, and every fault was verifiably
 // healed.
 func (rc *recoveryCheck) isUnrecovered(n harness.NodeID) bool {
+	_, kind := rc.lastReadError(n)
 	return len(rc.faults) > 0 && !rc.downBeforeFaults && !rc.servedSinceHeal[n] &&
 		!slices.ContainsFunc(rc.faults, func(f injectedFault) bool { return !f.healVerified }) &&
-		!strings.Contains(rc.lastFailedRead[n].Error, storeerror.NoClient)
+		kind != storeerror.NoClient
 }
 
 // checkRecovery records an anomaly for each failing node that never recovered from the faults, and
@@ -184,8 +199,8 @@ func (rc *recoveryCheck) isUnrecovered(n harness.NodeID) bool {
 func (rc *recoveryCheck) checkRecovery(failing []harness.NodeID) (summary string) {
 	var errs []string
 	for _, n := range failing {
-		if rc.isUnrecovered(n) {
-			errs = append(errs, rc.lastFailedRead[n].Error)
+		if text, _ := rc.lastReadError(n); rc.isUnrecovered(n) {
+			errs = append(errs, text)
 		}
 	}
 

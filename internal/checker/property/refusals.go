@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -59,7 +58,7 @@ func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 		switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
 			rc.warnings = append(rc.warnings, what+excuse)
-		case strings.Contains(g.Error, storeerror.NoClient):
+		case g.ErrorKind == storeerror.NoClient:
 			rc.doubts = append(rc.doubts, what+"the last write was never sent")
 		case doubt != "":
 			rc.doubts = append(rc.doubts, what+doubt)
@@ -117,7 +116,7 @@ func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
 		story.Count(refused, "key", "keys"))
 
 	const unusual = ", but the store may refuse large values or unusual keys"
-	switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutKeys(g.Error, g.since); {
+	switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutKeys(g.Error, g.ErrorKind, g.since); {
 	case excuse != "":
 		rc.warnings = append(rc.warnings, summary+", but "+excuse)
 	case rc.unusualWrites && !afterFault:

@@ -57,7 +57,7 @@ func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) 
 	case reads.LastRecovery > waitEnd-(waitEnd-loadEnd)/3:
 		return "other keys were still becoming readable: raise --settle to wait longer"
 	}
-	return rc.doubtAboutKeys(retried.LastFailure.Error, loadEnd)
+	return rc.doubtAboutKeys(retried.LastFailure.Error, retried.LastFailure.ErrorKind, loadEnd)
 }
 
 func (rc *recoveryCheck) hasReadAnyValue() bool {

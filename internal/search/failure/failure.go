@@ -44,7 +44,7 @@ func (f Failure) Caveat() string {
 			return "The " + kind + " fault was injected in an earlier run on the same nodes."
 		case !slices.ContainsFunc(f.faults, injected):
 			return "No kill was injected: a node crashed by itself and was restarted."
-		case cause.IsAttributedToSkew(f.Anomaly) && !f.namesClockFault():
+		case f.Anomaly.Cause == cause.ClockSkew && !f.namesClockFault():
 			return "This example points to clock skew, and not to the " + kind + " fault."
 		case slices.ContainsFunc(f.faults, endsWithRestart):
 			return "The " + kind + " fault ended with a restart of its nodes, which alone may be the cause."

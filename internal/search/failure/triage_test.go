@@ -312,7 +312,7 @@ func TestFailureSaysIfItsExampleLacksTheFaultOfItsName(t *testing.T) {
 
 func lostWriteBySkew(key, near string) harness.Finding {
 	f := lostWriteFinding(key, near)
-	f.Anomalies[0].Story = []string{cause.SkewPrefix + "The clock of n3 was ahead."}
+	f.Anomalies[0].Cause = cause.ClockSkew
 	return f
 }
 

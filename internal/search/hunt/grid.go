@@ -184,8 +184,8 @@ func rowPassed(res harness.Result, row string) bool {
 		return false
 	}
 
-	for _, event := range res.Missing {
-		if row == res.Plan.Workload || strings.HasSuffix(event, " in "+row) {
+	for _, event := range res.Events {
+		if event.Count == 0 && cmp.Or(event.Workload, res.Plan.Workload) == row {
 			return false
 		}
 	}

@@ -180,10 +180,10 @@ func TestOnlyAKnownHangExplainsTimeoutsThatTheCheckerDoubts(t *testing.T) {
 
 func TestObserverSeesNodesThatStillTimeOut(t *testing.T) {
 	for line, want := range map[string]bool{
-		`"f":"node-state","result":{"times_out":"reads"}`:                             true,
-		`"f":"node-state","result":{"exited":true}`:                                   false,
-		`"f":"replica-read","error":"not sent after 4 failures: many reads time out"`: true,
-		`"f":"replica-read","error":"connection refused"`:                             false,
+		`"f":"node-state","result":{"times_out":"reads"}`:                  true,
+		`"f":"node-state","result":{"exited":true}`:                        false,
+		`"f":"replica-read","error":"no","error_kind":"frequent-timeouts"`: true,
+		`"f":"replica-read","error":"connection refused"`:                  false,
 	} {
 		seen := newHistoryObserver(round{})
 		_, _ = seen.Write([]byte(`{"process":-2,"kind":"ok",` + line + "}\n"))

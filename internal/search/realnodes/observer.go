@@ -5,7 +5,6 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -15,6 +14,7 @@ import (
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/text/storeerror"
 	"cartwheel/workloads/together"
 )
 
@@ -128,6 +128,7 @@ func (o *historyObserver) readLine(line []byte) {
 		Kind          harness.Kind
 		Phase         harness.Phase
 		F, Error, Key string
+		ErrorKind     harness.ErrorKind `json:"error_kind"`
 		Node          harness.NodeID
 		Result        json.RawMessage
 		TTL           time.Duration
@@ -152,7 +153,7 @@ func (o *historyObserver) readLine(line []byte) {
 	if op.Process >= 0 && keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
 	}
-	if strings.HasSuffix(op.Error, nodestate.FrequentTimeoutsSuffix) {
+	if op.ErrorKind == storeerror.FrequentTimeouts {
 		o.timedOut.Store(true)
 	}
 	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {

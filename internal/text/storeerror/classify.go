@@ -17,9 +17,7 @@ var (
 		`too many|try ?again|retry|temporar|\b50[234]\b`)
 	readOnlyPattern = regexp.MustCompile(`(?i)read.?only`)
 	refusedPattern  = regexp.MustCompile(`(?i)refused`)
-	// what the harness and its clients put before the store's own words
-	harnessPrefixPattern = regexp.MustCompile(`^(not sent after \d+ failures: |at \S+: |open client of \S+: )+`)
-	digits               = regexp.MustCompile(`\d+`)
+	digits          = regexp.MustCompile(`\d+`)
 )
 
 // IsMissingSchema reports whether an error says that a keyspace, table, bucket or the like does not
@@ -31,7 +29,7 @@ func IsMissingSchema(text string) bool { return missingPattern.MatchString(text)
 // addresses.
 func CommonPermanentError(texts ...string) (common string) {
 	for _, text := range texts {
-		text = strings.TrimSpace(harnessPrefixPattern.ReplaceAllString(text, ""))
+		text = strings.TrimSpace(text)
 		switch {
 		case text == "", !IsMissingSchema(text) && transientPattern.MatchString(text):
 			return ""
@@ -50,12 +48,6 @@ func IsReadOnly(text string) bool {
 	rest := refusedPattern.ReplaceAllString(readOnlyPattern.ReplaceAllString(text, ""), "")
 	return readOnlyPattern.MatchString(text) && !transientPattern.MatchString(rest)
 }
-
-// NoClient is in the error of a request that never reached the store, for lack of a client.
-const NoClient = "the client program did not start"
-
-// UnknownNode is in the error for an answer that has a name of its own for a node.
-const UnknownNode = "is not the name or address of one of the nodes"
 
 var peersPattern = regexp.MustCompile(`(?i)quorum|majority|(not enough|insufficient|too few|no) ` +
 	`(\w+ )?(replicas|nodes|peers|acks|responses)|\b(HTTP|status) 503\b`)

@@ -1,13 +1,19 @@
 package storeerror
 
-import "testing"
+import (
+	"errors"
+	"strings"
+	"testing"
+
+	"cartwheel/internal/text/secret"
+)
 
 func TestPermanent(t *testing.T) {
 	for _, c := range []struct {
 		texts []string
 		want  string
 	}{
-		{[]string{"at 10.0.0.1:4222: stream not found", "not sent after 3 failures: stream not found"}, "stream not found"},
+		{[]string{"stream not found", "stream not found\n"}, "stream not found"},
 		{[]string{"segment 7 is corrupt", "segment 12 is corrupt"}, "segment 7 is corrupt"},
 		{[]string{"stream not found", "segment 7 is corrupt"}, ""},
 		{[]string{"stream not found", "context deadline exceeded"}, ""},
@@ -21,5 +27,13 @@ func TestPermanent(t *testing.T) {
 		if got := CommonPermanentError(c.texts...); got != c.want {
 			t.Errorf("%q: got %q, want %q", c.texts, got, c.want)
 		}
+	}
+}
+
+func TestOwnWordsOmitThePrefixAndKeepSecretsMasked(t *testing.T) {
+	err := secret.Error(WithPrefix("at primary:80: ", errors.New("hunter2 is wrong")),
+		strings.NewReplacer("hunter2", "***").Replace)
+	if got, want := OwnWords(err), "*** is wrong"; got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }
