@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/noisetest"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -255,6 +256,7 @@ func TestUnknownHuntGivesItsCauseAndANextStep(t *testing.T) {
 		r.Verdict = harness.Unknown
 		c.change(&r)
 		expectInOrder(t, r, "UNKNOWN", c.cause, c.next)
+		noisetest.ExpectSame(t, r, func(r hunt.Result) string { return huntPage{r}.Next() })
 	}
 }
 

@@ -25,8 +25,8 @@ func crashWindow(held, killed time.Duration) timeline.Window {
 	w.Fault.Point = &harness.Point{Call: harness.CallWrite, File: "wal"}
 	w.Evidence.Reached, w.Evidence.Probes = w.Fault.Point, []harness.Probe{
 		{When: "before", Time: 1},
-		{What: "n1 was held before writing wal", Time: held, Held: "n1"},
-		{What: "n2 did not come to the point", Time: held},
+		{When: "during", Time: held, Held: "n1"},
+		{When: "during", Time: held},
 	}
 	return w
 }

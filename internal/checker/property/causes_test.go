@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/property"
 )
 
@@ -65,7 +66,8 @@ func TestLossIsBlamedOnAClockOnlyIfTheSkewExplainsIt(t *testing.T) {
 			}
 			f := property.FinalState{Type: property.Register}.LostWritesChecker().Check(t.Context(), h)
 			if f.Verdict != harness.Invalid || !strings.Contains(findingText(f), c.want) ||
-				strings.Contains(f.Summary, "clock skew") != (c.want != "") {
+				strings.Contains(f.Summary, "clock skew") != (c.want != "") ||
+				(f.Anomalies[0].Cause == cause.ClockSkew) != (c.want != "") {
 				t.Errorf("got %s, want the cause %q:\n%s", f.Verdict, c.want, findingText(f))
 			}
 			f = property.FinalState{Type: property.Register, AnyWinner: true}.LostWritesChecker().Check(t.Context(), h)

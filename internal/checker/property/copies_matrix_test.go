@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/noisetest"
 	"cartwheel/workloads/kv"
 )
 
@@ -162,7 +162,7 @@ func runReplicated(t *testing.T, row []string, defect string) harness.Result {
 			return replicatedClient{directClient{store: store, node: h.Node}, log}, nil
 		})}
 
-	res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
+	res, err := noisetest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: replicaLoad, ConvergeLimit: 10 * s, Cluster: fake.New(4),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	})

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/noisetest"
 	"cartwheel/workloads/kv"
 )
 
@@ -100,7 +100,7 @@ func TestLocalReadsFindWhatQuorumReadsHide(t *testing.T) {
 						return client, nil
 					})}
 
-				res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
+				res, err := noisetest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Time: 5 * s, ConvergeLimit: 5 * s, Cluster: fake.New(3),
 					Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 				})

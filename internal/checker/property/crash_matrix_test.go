@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness/generator"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/noisetest"
 	"cartwheel/workloads/kv"
 )
 
@@ -80,7 +80,7 @@ func TestCrashColumnsOfTheMatrix(t *testing.T) {
 				}
 				described := target.Store{Name: "fake", Protocol: store.directProtocol(terms)}
 				nodes := fixed.New(map[harness.NodeID]string{"n1": "a:1", "n2": "a:2", "n3": "a:3"})
-				res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
+				res, err := noisetest.Run(t, runner.Options{
 					Seed: 7, Workload: w, Concurrency: 3, Rate: 5000, Time: time.Hour,
 					OpTimeout: time.Minute, ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 					Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),

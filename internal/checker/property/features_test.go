@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/noisetest"
 	"cartwheel/workloads/kv"
 )
 
@@ -114,7 +114,7 @@ func runFeature(
 			return featureClient{featureStore: store, node: h.Node}, nil
 		})}
 
-	res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
+	res, err := noisetest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Time: 15 * s, ConvergeLimit: 8 * s, Cluster: fake.New(3),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 	})

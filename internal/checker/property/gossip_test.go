@@ -16,7 +16,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/noisetest"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -208,7 +208,7 @@ func runGossip(t *testing.T, test string) (res harness.Result) {
 				{ID: "f1", Kind: "script", Name: "./idle.sh", Nodes: ringNodes[:1], Start: s, Stop: 5 * s},
 			}
 		}
-		if res, err = batchtest.RunAndSpotCheckBatches(t, o); err != nil {
+		if res, err = noisetest.Run(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

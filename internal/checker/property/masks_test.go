@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/noisetest"
 	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
@@ -183,7 +183,7 @@ func runRing(t *testing.T, seed uint64, workload string, words ...string) (res h
 			})
 		}
 
-		if res, err = batchtest.RunAndSpotCheckBatches(t, o); err != nil {
+		if res, err = noisetest.Run(t, o); err != nil {
 			t.Fatal(err)
 		}
 	})

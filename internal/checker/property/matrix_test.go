@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/generator"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/noisetest"
 	"cartwheel/internal/workload/txn"
 	"cartwheel/workloads/kv"
 )
@@ -232,7 +232,7 @@ func runCell(t *testing.T, p target.Protocol, store *fakeStore, terms harness.Te
 	w.Generator = func(s harness.Setup) harness.Generator { return generator.Limit(300, endless(s)) }
 	described := target.Store{Name: "fake", Protocol: p}
 	const unused = "127.0.0.1:9"
-	res, err := batchtest.RunAndSpotCheckBatches(t, runner.Options{
+	res, err := noisetest.Run(t, runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
 		Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),

@@ -3,6 +3,7 @@ package property_test
 import (
 	"cmp"
 	"context"
+	"errors"
 	"slices"
 	"strings"
 	"testing"
@@ -13,7 +14,9 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/checker/batch/batchtest"
+	"cartwheel/internal/checker/property"
+	"cartwheel/internal/noisetest"
+	"cartwheel/internal/text/storeerror"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -23,12 +26,13 @@ const s = time.Second
 // A scenario is a run of 30 s in virtual time, with 30 s more to converge. Its functions receive
 // the time since the start.
 type scenario struct {
-	name    string
-	model   harness.ConsistencyModel // default: run with both eventual and siblings
-	pauses  []time.Duration          // when a pause of 4 s begins
-	rejects func(now time.Duration, n harness.NodeID, op harness.Op) bool
-	hangs   bool                                    // rejected requests time out
-	hides   func(now time.Duration, write int) bool // whether all nodes fail to show a write
+	name      string
+	model     harness.ConsistencyModel // default: run with both eventual and siblings
+	pauses    []time.Duration          // when a pause of 4 s begins
+	rejects   func(now time.Duration, n harness.NodeID, op harness.Op) bool
+	hangs     bool                                    // rejected requests time out
+	rejection error                                   // optional; their error
+	hides     func(now time.Duration, write int) bool // whether all nodes fail to show a write
 	// when the store starts reporting quiescence; 0 if it cannot report it
 	quiescent time.Duration
 	firstHeal time.Duration // how long the first pause takes to heal
@@ -70,7 +74,7 @@ func (p slowHeal) Heal(
 func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Result {
 	start := time.Now()
 	store, terms := storeFor("register", model)
-	terms.Availability = c.availability
+	terms.Availability, store.rejection = c.availability, c.rejection
 	if c.rejects != nil {
 		store.rejects = func(n harness.NodeID, op harness.Op) bool {
 			return op.Key != "ready" && c.rejects(time.Since(start), n, op)
@@ -87,6 +91,9 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 
 	described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities,
 		func(_ context.Context, h target.Hello) (harness.Client, error) {
+			if errors.Is(c.rejection, errNoClient) && store.rejects(h.Node, harness.Op{F: harness.Get}) {
+				return nil, errNoClient
+			}
 			return directClient{store, h.Node, c.hangs}, nil
 		})}
 
@@ -106,7 +113,7 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 		})
 	}
 
-	res, err := batchtest.RunAndSpotCheckBatches(t, o)
+	res, err := noisetest.Run(t, o)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -221,6 +228,38 @@ func TestRunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 		{
 			name: "dead before the first fault", pauses: three, rejects: rejectAllDuring(s/2, time.Hour),
 			want: harness.Unknown, says: "1 of 1 fault (f1) hit a store that was already down",
+		},
+	})
+}
+
+var errNoClient = storeerror.Mark(storeerror.NoClient, errors.New("no such program"))
+
+func TestOnlyTheStoresOwnErrorsCountAgainstIt(t *testing.T) {
+	three := []time.Duration{2 * s, 12 * s, 22 * s}
+	runScenarios(t, []scenario{
+		{
+			name: "skipped reads keep a permanent error", model: harness.Linearizable, pauses: three,
+			rejects: rejectAllDuring(23*s, time.Hour), rejection: errors.New("stream not found"),
+			want: harness.Invalid, finds: property.PermanentError, says: `every node still answers "stream not found"`,
+		},
+		{
+			name: "no client starts any more", model: harness.Linearizable, pauses: three,
+			rejects: rejectAllDuring(23*s, time.Hour), rejection: errNoClient,
+			want: harness.Unknown, says: "n1 did not answer the final reads",
+		},
+		{
+			name: "no client starts for writes", model: harness.Linearizable, pauses: three, rejection: errNoClient,
+			rejects: func(now time.Duration, _ harness.NodeID, op harness.Op) bool {
+				return now > 23*s && op.Changes()
+			},
+			want: harness.Unknown, says: "the last write was never sent",
+		},
+		{
+			name: "no client starts for some keys", model: harness.Linearizable, pauses: three, rejection: errNoClient,
+			rejects: func(now time.Duration, _ harness.NodeID, op harness.Op) bool {
+				return now > 23*s && op.Changes() && strings.ContainsAny(op.Key[len(op.Key)-1:], "13579")
+			},
+			want: harness.Unknown, says: "the last request was never sent",
 		},
 	})
 }

@@ -1,6 +1,7 @@
 package property_test
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -64,8 +65,9 @@ type fakeStore struct {
 	defect   defect
 	form     answerForm // optional
 	// Optional hooks for time-dependent defects.
-	rejects func(n harness.NodeID, op harness.Op) bool
-	hides   func(v version) bool
+	rejects   func(n harness.NodeID, op harness.Op) bool
+	rejection error // optional; the error of rejected requests
+	hides     func(v version) bool
 
 	serial sync.Mutex // held during a transaction
 
@@ -87,7 +89,7 @@ func (s *fakeStore) do(n harness.NodeID, op harness.Op) (r harness.Reading, err 
 		defer s.form(s, op, &r)
 	}
 	if s.defect == isDown && s.requests > 30 || s.rejects != nil && s.rejects(n, op) {
-		return harness.Reading{}, harness.NotDone(errors.New("unavailable"))
+		return harness.Reading{}, harness.NotDone(cmp.Or(s.rejection, errors.New("unavailable")))
 	}
 
 	log := slices.DeleteFunc(slices.Clone(s.logs[op.Key]), func(v version) bool {
