@@ -119,11 +119,12 @@ func (p preparedJob) ensureStoreImage(ctx context.Context) (string, error) {
 	return p.store.Pods.Image(ctx, docker.Build{Overlay: p.Test.Overlay, Logger: p.hooks.Logger})
 }
 
-func (p preparedJob) ensureHostImage(ctx context.Context) (string, error) {
+// ensureToolsImage builds the sidecars' image, so that it does not count for the start of a cluster.
+func (p preparedJob) ensureToolsImage(ctx context.Context) (string, error) {
 	if exists, err := docker.HasHostImage(ctx, ""); err == nil && !exists {
 		p.Notef("building the image of the nodes' hosts: this happens once and takes a minute or a few")
 	}
-	return docker.HostImage(ctx, "", p.hooks.Logger)
+	return docker.ToolsImage(ctx, p.hooks.Logger)
 }
 
 // runInDocker gets the store's image, and does the run in new containers.
@@ -139,18 +140,18 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 		}
 	}
 
-	host, err := p.ensureHostImage(ctx)
+	tools, err := p.ensureToolsImage(ctx)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	if err := docker.CheckCapture(ctx, host, k.Capture, p.Nodes); errors.Is(err, docker.ErrFilter) {
+	if err := docker.CheckCapture(ctx, tools, k.Capture, p.Nodes); errors.Is(err, docker.ErrFilter) {
 		return engine.NotStartedResult(engine.Invalidf("capture: %w", err))
 	} else if err != nil {
 		return engine.NotStartedResult(err)
 	}
 
 	pods := p.store.Pods.Options(p.Session)
-	pods.Run, pods.Nodes, pods.Image, pods.HostImage = uniqueRunName(), k.Nodes, image, host
+	pods.Run, pods.Nodes, pods.Image = uniqueRunName(), k.Nodes, image
 	pods.Capture, pods.Logger = k.Capture, h.Logger
 	if pods.Project != nil {
 		pods.Project.Note = p.printMaskedNote

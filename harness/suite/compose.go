@@ -81,13 +81,12 @@ func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, 
 
 	p.Notef("starting the services once, to see which of them listen and where they write " +
 		"(--service, --port and --data together skip this)")
-	host, err := p.ensureHostImage(ctx)
-	if err != nil {
+	if _, err := p.ensureToolsImage(ctx); err != nil {
 		return p, err
 	}
 
 	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
-		o.Run, o.HostImage, o.Logger, o.Project.Note = uniqueRunName(), host, h.Logger, p.printMaskedNote
+		o.Run, o.Logger, o.Project.Note = uniqueRunName(), h.Logger, p.printMaskedNote
 	})
 	if err != nil {
 		return p, secret.Error(err, p.Env.Secrets.Mask)

@@ -128,7 +128,7 @@ func (c *attachedCluster) nodePort(ctx context.Context, n harness.NodeID, sideca
 		return cmp.Or(found.role.Port, c.opts.Port), nil
 	}
 
-	open, err := listOpenPorts(ctx, sidecar.Shell.Run)
+	open, err := listOpenPorts(ctx, sidecar.Inspector)
 	if err != nil {
 		return 0, err
 	}

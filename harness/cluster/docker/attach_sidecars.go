@@ -71,7 +71,7 @@ func (c *attachedCluster) startSidecars(ctx context.Context, p *podFactory) (map
 	p.opts.Capture, p.captureDevice = c.captureFilterAndDevice(pods)
 	r := &runningCluster{cli: p.cli, factory: p, pods: pods}
 	if err := c.startRelay(ctx, r); err != nil {
-		closeShells(pods)
+		disconnectPods(pods)
 		return nil, "", err
 	}
 
@@ -81,7 +81,7 @@ func (c *attachedCluster) startSidecars(ctx context.Context, p *podFactory) (map
 		return pods[self.node], backend, err
 	})
 	if err != nil {
-		closeShells(pods)
+		disconnectPods(pods)
 	}
 	return pods, backend, err
 }
@@ -147,11 +147,11 @@ func (c *attachedCluster) startSidecar(
 	if err := p.startContainer(ctx, nodePod.host); err != nil {
 		return nil, fmt.Errorf("sidecar of %s: %w", now.name, err)
 	}
-	nodePod.Shell = newShell(p.cli, nodePod.host)
+	nodePod.connect(p.cli)
 
 	port, err := c.nodePort(ctx, n, nodePod)
 	if err != nil {
-		nodePod.Shell.Close()
+		nodePod.Disconnect()
 		return nil, err
 	}
 	nodePod.Location.Store(local.location(now, c.sharedNetworks, port))

@@ -5,7 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
-	"log/slog"
+	"slices"
 	"sync"
 	"time"
 
@@ -31,8 +31,7 @@ const roleClock = "clock"
 // nodeClocks are the clocks of a cluster's nodes. Each is made when it is first used.
 type nodeClocks struct {
 	detect         sync.Once
-	image          string // image of the sidecars
-	unsupportedErr error  // why the engine's machine cannot skew clocks
+	unsupportedErr error // why the engine's machine cannot skew clocks
 
 	mu     sync.Mutex
 	byNode map[harness.NodeID]*inject.Clock
@@ -79,12 +78,9 @@ func (c *Cluster) detectClockSkewSupport() error {
 		}
 		defer func() { _ = cli.Close() }()
 
-		host := c.opts.HostImage
-		if host == "" {
-			host, err = ensureHostImage(ctx, cli, c.opts.Logger)
-		}
+		tools, err := c.opts.ensureToolsImage(ctx, cli)
 		if err == nil {
-			c.clocks.image, err = probeClockSkewSupport(ctx, cli, host, c.opts.Root, c.opts.Logger)
+			err = probeClockSkewSupport(ctx, cli, tools)
 		}
 
 		// errNoProgram includes its own remedy
@@ -98,42 +94,34 @@ func (c *Cluster) detectClockSkewSupport() error {
 const clockRemedy = "use an amd64 or arm64 engine that has cgroups and grants SYS_PTRACE, on a " +
 	"kernel that neither seals system mappings nor restricts /proc/PID/mem; or choose other faults"
 
-// probeClockSkewSupport skews the clock of an idle container, and returns the image of the sidecar.
-func probeClockSkewSupport(
-	ctx context.Context, cli *client.Client, host, root string, log *slog.Logger,
-) (image string, err error) {
+// probeClockSkewSupport skews the clock of an idle container.
+func probeClockSkewSupport(ctx context.Context, cli *client.Client, toolsImage string) error {
 	if version, err := cli.ServerVersion(ctx); err != nil {
-		return "", fmt.Errorf("engine version: %w", err)
+		return fmt.Errorf("engine version: %w", err)
 	} else if version.Arch != "amd64" && version.Arch != "arm64" {
-		return "", fmt.Errorf("there is no vDSO patch for its architecture, %s", version.Arch)
-	}
-	if image, err = ensureShaperImage(ctx, cli, root, log); err != nil {
-		return "", err
+		return fmt.Errorf("there is no vDSO patch for its architecture, %s", version.Arch)
 	}
 
-	return image, withTemporaryRun(ctx, cli, host, "doctor", func(p *podFactory) error {
+	return withTemporaryRun(ctx, cli, toolsImage, "doctor", func(p *podFactory) error {
 		id, err := p.startIdleHost(ctx)
 		if err != nil {
 			return err
 		}
 		idle := &pod{}
 		idle.storeID.Store(id)
-		clock := inject.NewClock(p.clockSidecarOpener("n1", idle, image, false), nil)
+		clock := inject.NewClock(p.clockSidecarOpener("n1", idle, false), nil)
 		defer clock.Close()
 		return clock.CheckSkewSupport(ctx)
 	})
 }
 
 // checkClockSkewSupport adds to a report whether clocks can be skewed.
-func (r *Report) checkClockSkewSupport(ctx context.Context, cli *client.Client, host, root string) {
-	switch _, err := probeClockSkewSupport(ctx, cli, host, root, nil); {
-	case errors.Is(err, errNoProgram):
-		r.addCheck("clock skew", Lacking, err.Error(), "or choose other faults")
-	case err != nil:
+func (r *Report) checkClockSkewSupport(ctx context.Context, cli *client.Client, toolsImage string) {
+	if err := probeClockSkewSupport(ctx, cli, toolsImage); err != nil {
 		r.addCheck("clock skew", Lacking, err.Error(), clockRemedy)
-	default:
-		r.addCheck("clock skew", Fine, "the vDSO of a process can be patched", "")
+		return
 	}
+	r.addCheck("clock skew", Fine, "the vDSO of a process can be patched", "")
 }
 
 // clock returns a node's clock.
@@ -153,7 +141,7 @@ func (c *Cluster) clock(n harness.NodeID) (*inject.Clock, error) {
 	}
 	if c.clocks.byNode[n] == nil {
 		attached := c.opts.Image == ""
-		c.clocks.byNode[n] = inject.NewClock(r.factory.clockSidecarOpener(n, p, c.clocks.image, attached), nil)
+		c.clocks.byNode[n] = inject.NewClock(r.factory.clockSidecarOpener(n, p, attached), nil)
 	}
 	return c.clocks.byNode[n], nil
 }
@@ -204,7 +192,7 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (offset time.Dur
 
 // clockSidecarOpener returns a function that starts a node's clock sidecar, replacing the previous
 // one. The sidecar of an attached node also marks it as needing clean-up, see [resetClock].
-func (p *podFactory) clockSidecarOpener(n harness.NodeID, node *pod, image string, attached bool) inject.Opener {
+func (p *podFactory) clockSidecarOpener(n harness.NodeID, node *pod, attached bool) inject.Opener {
 	var last string
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 		state, err := p.cli.ContainerInspect(ctx, node.storeContainer())
@@ -218,7 +206,8 @@ func (p *podFactory) clockSidecarOpener(n harness.NodeID, node *pod, image strin
 			removeContainer(ctx, p.cli, last)
 		}
 
-		s := processSidecarSpec(image, container.PidMode("container:"+state.ID), append(command, state.ID))
+		command = slices.Concat([]string{"/shaper"}, command, []string{state.ID})
+		s := processSidecarSpec(p.hostImage, pidNamespaceOf(state.ID), command)
 		if attached {
 			s.config.Labels = map[string]string{labelAttached: state.ID}
 		}

@@ -138,7 +138,7 @@ func (c *Cluster) AdminAddress(n harness.NodeID) string {
 	return cmp.Or(at.Admin, at.Endpoint)
 }
 
-// Start removes what killed runs have left, builds the host image if it is not there yet,
+// Start removes what killed runs have left, builds the tools image if it is not there yet,
 // and starts all pods at once. On an error it removes all that it made.
 func (c *Cluster) Start(ctx context.Context) (err error) {
 	if err := lock(ctx, c.lifecycle); err != nil {
@@ -211,13 +211,8 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 	}.labels(c.opts.Run)}
 
 	plan.usesLoopDevices = c.loop.wanted.Load()
-	if plan.hostImage = c.opts.HostImage; plan.hostImage == "" {
-		if plan.hostImage, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
-			return nil, err
-		}
-	}
-	if _, err := cli.ImageInspect(ctx, plan.hostImage); err != nil {
-		return nil, fmt.Errorf("image %s: %w", plan.hostImage, err)
+	if plan.hostImage, err = c.opts.ensureToolsImage(ctx, cli); err != nil {
+		return nil, err
 	}
 	if c.opts.Custom != nil { // a Go program, such as the reference store, raises its own limit
 		if plan.ulimits, err = openFilesLimit(ctx, cli, plan.hostImage); err != nil {
@@ -226,7 +221,6 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 	}
 
 	r = &runningCluster{cli: cli, lease: held, factory: plan}
-	r.tracers.image = func() string { return c.kernel().shaperImage }
 	r.pods, r.iptablesBackend, err = c.createPods(ctx, plan)
 	return r, err
 }
@@ -262,7 +256,7 @@ func (c *Cluster) startOwnPods(
 		err = p.startWithRestarts(ctx, pods)
 	}
 	if err != nil {
-		closeShells(pods)
+		disconnectPods(pods)
 	}
 	return pods, backend, err
 }

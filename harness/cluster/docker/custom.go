@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
@@ -130,17 +129,16 @@ func (c *thirdPartyCluster) runSetupCommand(ctx context.Context, step int) (stri
 	return c.Exec(ctx, first, c.cluster.opts.Custom.Once[step](first, r.factory.peerAddresses()))
 }
 
-// allNodesListen reports whether all nodes have opened the port for clients. The kernel's tables
-// have ports in hexadecimal, and the state 0A for a socket that listens.
+// allNodesListen reports whether all nodes have opened the port for clients.
 func (c *thirdPartyCluster) allNodesListen(ctx context.Context) bool {
-	return forEachConcurrently(c.cluster.nodes, func(n harness.NodeID) error {
+	return !slices.ContainsFunc(c.cluster.nodes, func(n harness.NodeID) bool {
 		_, p, err := c.cluster.pod(n)
-		if err == nil {
-			socket := fmt.Sprintf(":%04X [0-9A-F:]+ 0A ", p.port())
-			_, err = p.Shell.Run(ctx, "", "grep", "-qsE", socket, "/proc/net/tcp", "/proc/net/tcp6")
+		if err != nil {
+			return true
 		}
-		return err
-	}) == nil
+		sockets, _ := p.clientPortSockets(ctx)
+		return len(sockets) == 0
+	})
 }
 
 // Exec runs a command in a node's container, and returns its output and its exit status.

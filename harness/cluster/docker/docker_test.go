@@ -10,6 +10,7 @@ import (
 	"os"
 	"slices"
 	"strings"
+	"sync"
 	"testing"
 	"time"
 
@@ -524,5 +525,44 @@ func TestExamineFindsTheEngineUsable(t *testing.T) {
 		return c.Name == "packet filter" && c.Level == Fine
 	}) {
 		t.Errorf("got %+v, want an engine that can run clusters", r)
+	}
+}
+
+// The inspector must see one version of the rules while they are replaced, also if they fill
+// several messages.
+func TestInspectorCountsAsIptablesDoes(t *testing.T) {
+	needEngine(t)
+	t.Parallel()
+	o := quietOptions(t, runName(t))
+	o.Nodes = 2
+	c, ctx := startCluster(t, o), t.Context()
+	link, receiver := []harness.Link{{From: "n1", To: "n2"}}, c.running.pod("n2")
+	for i := range 20 {
+		mustSucceed(t, c.Cut(ctx, fmt.Sprint("f", i), link))
+		_, err := c.running.pod("n1").Shell.Script(ctx, `echo >"/dev/udp/$1/7"`, receiver.IP().String())
+		mustSucceed(t, err)
+	}
+
+	for _, inspector := range []*inject.Inspector{nil, receiver.Inspector} {
+		receiver.Inspector = inspector
+		eventually(t, "the first fault has dropped all packets", func() (bool, string) {
+			got, err := c.Dropped(ctx, "f0")
+			return got[link[0]] == 20, fmt.Sprint(got, err)
+		})
+	}
+
+	var healing sync.WaitGroup
+	defer healing.Wait()
+	healing.Go(func() {
+		for i := range 10 {
+			if err := c.Mend(ctx, fmt.Sprint("f", i)); err != nil {
+				t.Error(err)
+			}
+		}
+	})
+	for range 50 {
+		if got, err := c.Probe(ctx, link); err != nil || got[link[0]] {
+			t.Fatalf("got %v, %v; want a blocked link", got, err)
+		}
 	}
 }

@@ -72,15 +72,14 @@ func Examine(ctx context.Context, root string) Report {
 	}
 
 	r.checkStoreBinarySource(ctx, cli, root)
-	exists, ref := r.checkHostImage(ctx, cli)
-	if exists {
-		if r.checkKernel(ctx, cli, ref, root) {
-			r.checkPowerLossSupport(ctx, cli, ref)
-			r.checkClockSkewSupport(ctx, cli, ref, root)
-		}
-	} else {
+	if exists, ref := r.checkHostImage(ctx, cli); !exists {
 		r.addCheck("packet filter",
 			Lacking, "not tried: there is no host image yet", "the first run builds the image and checks this")
+	} else if tools, err := (Options{HostImage: ref, Root: root}).ensureToolsImage(ctx, cli); err != nil {
+		r.addCheck("containers", Broken, err.Error(), "or use a cluster that needs no sidecars: --nodes-at")
+	} else if r.checkKernel(ctx, cli, tools) {
+		r.checkPowerLossSupport(ctx, cli, tools)
+		r.checkClockSkewSupport(ctx, cli, tools)
 	}
 
 	r.checkLeftovers(ctx, cli)
@@ -183,8 +182,8 @@ func (r *Report) checkHostImage(ctx context.Context, cli *client.Client) (bool, 
 
 // checkKernel probes the packet filter, traffic shaping and ptrace in a container. It reports
 // whether that container started.
-func (r *Report) checkKernel(ctx context.Context, cli *client.Client, ref, root string) bool {
-	switch k, err := probeKernel(ctx, cli, ref, root, nil); {
+func (r *Report) checkKernel(ctx context.Context, cli *client.Client, toolsImage string) bool {
+	switch k, err := probeKernel(ctx, cli, toolsImage); {
 	case err == nil:
 		r.addFaultSupport(k)
 	case k.started:

@@ -51,28 +51,12 @@ func ensureStoreImage(ctx context.Context, b Build) (string, error) {
 		return "", err
 	}
 	defer func() { _ = cli.Close() }()
-	return ensureBinaryImage(ctx, cli, b, "store", "cartwheeld", buildContextFile{name: "data/", mode: 0o755})
-}
 
-// ensureShaperImage builds the image of the packet shaper.
-func ensureShaperImage(ctx context.Context, cli *client.Client, root string, log *slog.Logger) (string, error) {
-	ref, err := ensureBinaryImage(ctx, cli, Build{
-		Root: root, Package: "./harness/cmd/shaper",
-		Logger: log,
-	}, "shaper", "shaper")
-	return ref, wrapError(err, "shaper image")
-}
-
-// ensureBinaryImage builds an image from docker/KIND.Dockerfile. The build context holds the binary
-// under the given name, and the files in more.
-func ensureBinaryImage(
-	ctx context.Context, cli *client.Client, b Build, kind, name string, more ...buildContextFile,
-) (string, error) {
 	if b.Logger == nil {
 		b.Logger = slog.New(slog.DiscardHandler)
 	}
 
-	recipe, err := recipes.Recipes.ReadFile(kind + ".Dockerfile")
+	recipe, err := recipes.Recipes.ReadFile("store.Dockerfile")
 	if err != nil {
 		return "", err
 	}
@@ -87,14 +71,14 @@ func ensureBinaryImage(
 		return "", err
 	}
 
-	ref := "cartwheel-" + kind + ":" + digest(recipe, binary)
+	ref := "cartwheel-store:" + digest(recipe, binary)
 	err = ensureImage(ctx, cli, ref, func() error {
 		b.Logger.Info("building image", "image", ref)
-		files := append([]buildContextFile{
+		return buildImage(ctx, cli, ref, "store", []buildContextFile{
 			{name: "Dockerfile", mode: 0o644, data: recipe},
-			{name: name, mode: 0o755, data: binary},
-		}, more...)
-		return buildImage(ctx, cli, ref, kind, files)
+			{name: "cartwheeld", mode: 0o755, data: binary},
+			{name: "data/", mode: 0o755},
+		})
 	})
 	return ref, err
 }

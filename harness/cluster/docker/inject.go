@@ -2,7 +2,6 @@ package docker
 
 import (
 	"context"
-	"log/slog"
 
 	"cartwheel/internal/fault/inject"
 )
@@ -32,12 +31,3 @@ func NewNetwork(ctx context.Context, o NetworkOptions) (*Network, error) {
 
 // RemoveRulesScript returns a bash script that removes our rules from its network namespace.
 func RemoveRulesScript() string { return inject.RemoveRulesScript() }
-
-// ToolsImage builds the host image with the shaper in it, and returns its name.
-func ToolsImage(ctx context.Context, log *slog.Logger) (string, error) {
-	host, err := HostImage(ctx, "", log)
-	if err != nil {
-		return "", err
-	}
-	return ProgramImage(ctx, host, Build{Package: "./harness/cmd/shaper"})
-}

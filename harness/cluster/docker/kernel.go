@@ -3,7 +3,6 @@ package docker
 import (
 	"context"
 	"errors"
-	"log/slog"
 	"sync"
 	"time"
 
@@ -18,10 +17,9 @@ const detectTimeout = 3 * time.Minute
 // A kernelSupport says which faults the engine's machine supports.
 type kernelSupport struct {
 	inject.KernelSupport
-	started     bool   // a container could be started to try it
-	canTrace    bool   // ptrace is allowed, so system calls can fail and threads be held
-	traceErr    error  // why ptrace is not allowed
-	shaperImage string // the shaper's image, if it was built
+	started  bool  // a container could be started to try it
+	canTrace bool  // ptrace is allowed, so system calls can fail and threads be held
+	traceErr error // why ptrace is not allowed
 }
 
 // An engineProbeKey is a test of what an engine allows.
@@ -32,8 +30,8 @@ type engineProbeKey struct{ what, engine, image string }
 var passedProbes sync.Map
 
 // Shapes lists the supported packet faults: loss by the packet filter, and all others by a shaper
-// if the kernel has packet queues. The first call tries them on the engine, which takes a second,
-// and builds the shaper. What fails is logged and left out.
+// if the kernel has packet queues. The first call tries them on the engine, which takes a second.
+// What fails is logged and left out.
 func (c *Cluster) Shapes() []string { return c.kernel().Shapes() }
 
 // detectKernelSupport is called once, through Cluster.kernel.
@@ -57,20 +55,16 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 	}
 	defer func() { _ = cli.Close() }()
 
-	host := c.opts.HostImage
-	if host == "" {
-		if host, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
-			return k, err
-		}
-	}
-
-	key := engineProbeKey{what: "kernel", engine: cli.DaemonHost(), image: host}
-	if known, ok := passedProbes.Load(key); ok {
-		k = known.(kernelSupport)
-		k.shaperImage, err = ensureShaperImage(ctx, cli, c.opts.Root, c.opts.Logger) // it may be gone
+	tools, err := c.opts.ensureToolsImage(ctx, cli)
+	if err != nil {
 		return k, err
 	}
-	if k, err = probeKernel(ctx, cli, host, c.opts.Root, c.opts.Logger); err != nil {
+
+	key := engineProbeKey{what: "kernel", engine: cli.DaemonHost(), image: tools}
+	if known, ok := passedProbes.Load(key); ok {
+		return known.(kernelSupport), nil
+	}
+	if k, err = probeKernel(ctx, cli, tools); err != nil {
 		return kernelSupport{}, err
 	}
 	if k.canTrace && k.QueueErr == nil {
@@ -79,30 +73,24 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 	return k, nil
 }
 
-// probeKernel tries the rules, a shaper and a tracer on a single host container. The log may be
-// nil.
-func probeKernel(
-	ctx context.Context, cli *client.Client, ref, root string, log *slog.Logger,
-) (k kernelSupport, err error) {
-	err = withTemporaryRun(ctx, cli, ref, "doctor", func(p *podFactory) error {
+// probeKernel tries the rules, a shaper and a tracer on a single host container.
+func probeKernel(ctx context.Context, cli *client.Client, toolsImage string) (k kernelSupport, err error) {
+	err = withTemporaryRun(ctx, cli, toolsImage, "doctor", func(p *podFactory) error {
 		id, err := p.startIdleHost(ctx)
 		if err != nil {
 			return err
 		}
 
 		k.started = true
-		var buildErr error
-		k.shaperImage, buildErr = ensureShaperImage(ctx, cli, root, log)
-		k.KernelSupport, err = inject.DetectKernelSupport(ctx, containerRunFunc(cli, id), func() error {
-			if buildErr != nil {
-				return buildErr
-			}
-			return p.probeNetfilterQueue(ctx, k.shaperImage, id)
+		shell := newShell(cli, id)
+		defer shell.Close()
+		k.KernelSupport, err = inject.DetectKernelSupport(ctx, shell.Run, func() error {
+			_, err := shell.Run(ctx, "", "/shaper", "probe")
+			return err
 		})
 
-		k.Reset = inject.CanResetConnections(ctx, containerRunFunc(cli, id))
-		if k.traceErr = buildErr; err == nil && buildErr == nil {
-			k.traceErr = probeTracer(ctx, p, k.shaperImage, id)
+		if k.Reset = inject.CanResetConnections(ctx, shell.Run); err == nil {
+			k.traceErr = probeTracer(ctx, p, id)
 			k.canTrace = k.traceErr == nil
 		}
 		return err

@@ -31,7 +31,7 @@ func (c *Cluster) CheckListening(ctx context.Context, n harness.NodeID) error {
 		return err
 	}
 
-	open, err := listOpenPorts(ctx, p.Shell.Run)
+	open, err := listOpenPorts(ctx, p.Inspector)
 	if err == nil && !slices.Contains(open, p.port()) {
 		err = fmt.Errorf("it does not listen on port %d", p.port())
 	}

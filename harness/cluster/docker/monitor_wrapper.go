@@ -3,14 +3,11 @@ package docker
 import (
 	"context"
 	"errors"
-	"fmt"
 	"slices"
 	"strconv"
-	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/inject"
 )
 
 // withWrapperRestarts adds the restarts that the engine does not see, because a script or a
@@ -18,10 +15,7 @@ import (
 func (c *Cluster) withWrapperRestarts(s monitor.Sources) monitor.Sources {
 	watches := map[harness.NodeID]*wrapperRestartCounter{}
 	for _, n := range c.nodes {
-		if r, p, err := c.pod(n); err == nil {
-			// a separate shell, so that faults never wait for it
-			watches[n] = &wrapperRestartCounter{shell: newShell(r.cli, p.host)}
-		}
+		watches[n] = new(wrapperRestartCounter)
 	}
 
 	s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
@@ -33,12 +27,6 @@ func (c *Cluster) withWrapperRestarts(s monitor.Sources) monitor.Sources {
 		err = w.poll(ctx, r, p)
 		return monitor.Process{IDs: []string{strconv.Itoa(w.restarts)}}, err
 	}
-
-	s.Close = func() {
-		for _, w := range watches {
-			w.shell.Close()
-		}
-	}
 	return s
 }
 
@@ -46,7 +34,6 @@ func (c *Cluster) withWrapperRestarts(s monitor.Sources) monitor.Sources {
 // restarted if a new socket listens on its port, and a process was replaced by one with the same
 // command. Either alone is not enough: stores reopen sockets, and replace workers.
 type wrapperRestartCounter struct {
-	shell    inject.Shell
 	restarts int
 
 	sockets  []string          // inodes of the listening sockets that were last seen
@@ -54,19 +41,8 @@ type wrapperRestartCounter struct {
 	commands map[string]string // the commands of its processes at that check, by PID
 }
 
-// listenerInodesScript prints the inodes of the sockets that listen at a port. The kernel lists
-// such sockets first (Documentation/networking/proc_net_tcp.rst).
-const listenerInodesScript = `for table in /proc/net/tcp /proc/net/tcp6; do
-	[ -r $table ] || continue
-	while read -r _ at _ state _ _ _ _ _ inode _; do
-		[[ $state = 0A || $state = st ]] || break
-		[[ $at != *:$1 ]] || echo "$inode"
-	done <$table
-done`
-
 func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *pod) error {
-	out, err := w.shell.Script(ctx, listenerInodesScript, fmt.Sprintf("%04X", p.port()))
-	sockets := strings.Fields(out)
+	sockets, err := p.clientPortSockets(ctx)
 	known := func(inode string) bool { return slices.Contains(w.sockets, inode) }
 	if err == nil && len(sockets) == 0 {
 		// Do not count this as a successful check: a restart may have begun at any time since a

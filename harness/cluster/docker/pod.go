@@ -15,7 +15,6 @@ import (
 	"strings"
 	"sync"
 	"sync/atomic"
-	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
@@ -32,7 +31,7 @@ import (
 
 // A pod is one node: its containers' ids and where it is reached.
 type pod struct {
-	inject.Node      // its shell runs in the host container
+	inject.Node      // its shell and inspector run in the host container
 	host             string
 	storeID          atomic.Value // string; changes after a wipe
 	captureContainer string       // the tcpdump container; empty without capture
@@ -59,6 +58,12 @@ type pod struct {
 }
 
 func (p *pod) storeContainer() string { return p.storeID.Load().(string) }
+
+// connect gives the pod a shell and an inspector in its host container.
+func (p *pod) connect(cli *client.Client) *inject.Node {
+	p.Shell, p.Inspector = newShell(cli, p.host), inject.NewInspector(containerOpener(cli, p.host))
+	return &p.Node
+}
 
 // port returns the port on which the store serves clients.
 func (p *pod) port() int { return p.Location.Load().Clients.Port }
@@ -152,14 +157,14 @@ func (p *podFactory) startEachPeer(
 	}
 
 	if err := eg.Wait(); err != nil {
-		closeShells(pods)
+		disconnectPods(pods)
 		return nil, "", err
 	}
 
 	// All pods share one kernel, so they should detect the same backend. A difference means a
 	// transient failure, and mixing backends in one cluster is not supported.
 	if len(backends) != 1 {
-		closeShells(pods)
+		disconnectPods(pods)
 		return nil, "", errors.New("the pods detected different iptables backends")
 	}
 
@@ -169,10 +174,10 @@ func (p *podFactory) startEachPeer(
 	return nil, "", errors.New("no nodes")
 }
 
-// closeShells closes the shells of pods that were never handed over to [inject.Links].
-func closeShells(pods map[harness.NodeID]*pod) {
+// disconnectPods ends the shells and inspectors of pods that were never handed over to [inject.Links].
+func disconnectPods(pods map[harness.NodeID]*pod) {
 	for _, p := range pods {
-		p.Shell.Close()
+		p.Disconnect()
 	}
 }
 
@@ -188,11 +193,10 @@ func (p *podFactory) startPod(
 		return nil, "", err
 	}
 
-	inside := newShell(p.cli, nodePod.host)
-	nodePod.Shell = inside
+	node := nodePod.connect(p.cli)
 	defer func() {
 		if err != nil {
-			inside.Close()
+			node.Disconnect()
 		}
 	}()
 
@@ -239,49 +243,6 @@ func (p *podFactory) installRulesAndCapture(
 		return "", err
 	}
 	return backend, p.startCapture(ctx, self, nodePod)
-}
-
-// listenTimeout limits the wait for a store to listen. A slower start is not an error: callers keep
-// waiting.
-const listenTimeout = 5 * time.Second
-
-// awaitListenerScript exits once a process listens on a port, or soon after listenTimeout. It
-// sleeps with a builtin, because on a busy machine starting a process costs more than the check.
-const awaitListenerScript = `printf -v port %04X "$1"
-exec 9<> <(:) # a pipe to which nobody writes
-for ((i = 0; i < 125; i++)); do
-	grep -qsE "^ *[0-9]+: [0-9A-F]+:$port [0-9A-F:]+ 0A" /proc/net/tcp /proc/net/tcp6 && exit
-	read -rt 0.04 -u 9
-done`
-
-// awaitListening waits until a newly started store listens or exits. If it exits, the error says
-// why.
-func (p *podFactory) awaitListening(ctx context.Context, nodePod *pod) error {
-	brief, enough := context.WithTimeout(ctx, listenTimeout)
-	defer enough()
-
-	ended, broken := p.cli.ContainerWait(brief, nodePod.storeContainer(), container.WaitConditionNotRunning)
-	listens, asked := context.WithCancel(brief)
-	var asking sync.WaitGroup
-	asking.Go(func() {
-		defer asked()
-		// Ignore the result: the container's state is checked below.
-		_, _ = nodePod.Shell.Run(brief, "", "bash", "-c", awaitListenerScript, "listen", strconv.Itoa(nodePod.port()))
-	})
-
-	select {
-	case <-ended:
-	case err := <-broken:
-		p.opts.Logger.Debug("stopped waiting for the store to exit", "err", err)
-	case <-listens.Done():
-	}
-
-	enough()
-	asking.Wait()
-	if err := ctx.Err(); err != nil {
-		return err
-	}
-	return checkStillRunning(ctx, p.cli, nodePod.storeContainer())
 }
 
 // startSidecar adds a container to a pod. If that fails nothing stays behind, so that it can

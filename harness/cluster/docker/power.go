@@ -88,18 +88,16 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 		}
 	}
 
-	host := c.opts.HostImage
-	if host == "" {
-		if host, err = ensureHostImage(ctx, cli, c.opts.Logger); err != nil {
-			return err
-		}
+	tools, err := c.opts.ensureToolsImage(ctx, cli)
+	if err != nil {
+		return err
 	}
 
-	key := engineProbeKey{what: "power", engine: cli.DaemonHost(), image: host}
+	key := engineProbeKey{what: "power", engine: cli.DaemonHost(), image: tools}
 	if _, ok := passedProbes.Load(key); ok {
 		return nil
 	}
-	if err := probePowerLoss(ctx, cli, host); err != nil {
+	if err := probePowerLoss(ctx, cli, tools); err != nil {
 		return fmt.Errorf("%w; %s", err, powerRemedy)
 	}
 	passedProbes.Store(key, nil)

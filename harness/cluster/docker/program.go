@@ -77,7 +77,7 @@ func (b Build) mainPackage() string { return cmp.Or(b.Package, "./store/cmd/cart
 // ShaperProgram returns the program that disturbs packets and skews clocks, for Linux on an
 // architecture such as amd64. It needs no engine.
 func ShaperProgram(ctx context.Context, arch string) ([]byte, error) {
-	return Build{Package: "./harness/cmd/shaper"}.staticBinary(ctx, arch)
+	return Build{Package: shaperPackage}.staticBinary(ctx, arch)
 }
 
 // staticBinary returns the static binary for the given architecture.

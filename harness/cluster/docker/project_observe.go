@@ -8,7 +8,6 @@ import (
 	"path"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -146,36 +145,15 @@ func classifyProcesses(processes [][]string) processActivity {
 
 // reachablePorts returns the TCP ports on which others can reach a service.
 func (p *podFactory) reachablePorts(ctx context.Context, s *startingService) ([]int, error) {
-	run := containerRunFunc(p.cli, s.host)
 	if s.pod != nil {
-		run = s.pod.Shell.Run
+		return listOpenPorts(ctx, s.pod.Inspector)
 	} else if s.host == "" {
 		return nil, nil
 	}
-	return listOpenPorts(ctx, run)
-}
 
-// listOpenPorts is [podFactory.reachablePorts] for the network namespace in which run executes
-// commands.
-func listOpenPorts(ctx context.Context, run inject.RunFunc) ([]int, error) {
-	table, err := run(ctx, "", "sh", "-c", "cat /proc/net/tcp*")
-	return listeningPorts(table), wrapError(err, "list its ports")
-}
-
-// The kernel prints an address as little-endian words, and 0A for a socket that listens.
-var (
-	listeningSocketPattern = regexp.MustCompile(`(?m)^ *\d+: (\w+):([0-9A-F]{4}) \S+ 0A `)
-	loopbackHexPattern     = regexp.MustCompile(`^((0{16}FFFF0000)?\w{6}7F|0{24}01000000)$`)
-)
-
-func listeningPorts(table string) (ports []int) {
-	for _, m := range listeningSocketPattern.FindAllStringSubmatch(table, -1) {
-		if port, _ := strconv.ParseUint(m[2], 16, 16); !loopbackHexPattern.MatchString(m[1]) {
-			ports = append(ports, int(port))
-		}
-	}
-	slices.Sort(ports)
-	return slices.Compact(ports)
+	inspector := inject.NewInspector(containerOpener(p.cli, s.host))
+	defer inspector.Close()
+	return listOpenPorts(ctx, inspector)
 }
 
 // recordTrialObservation stores what a trial has shown of a service.

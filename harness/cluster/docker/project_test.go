@@ -7,14 +7,12 @@ import (
 	"io/fs"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"strconv"
 	"strings"
 	"testing"
 	"time"
 
 	"github.com/docker/docker/client"
-	"pgregory.net/rapid"
 
 	"cartwheel/harness"
 )
@@ -41,25 +39,6 @@ func TestOnlyProcessesWithoutFurtherStepsAreEndless(t *testing.T) {
 		if got := classifyProcesses(processes); got != want {
 			t.Errorf("%s: got %d, want %d", chain, got, want)
 		}
-	}
-}
-
-func TestPortsOnLoopbackAddressesDoNotCount(t *testing.T) {
-	const public = 3
-	addresses := []string{
-		"00000000", "7F00D50A", strings.Repeat("0", 32),
-		"0B00007F", "00000000000000000000000001000000", "0000000000000000FFFF00000100007F",
-	}
-
-	for i, address := range addresses {
-		rapid.Check(t, func(t *rapid.T) {
-			port := rapid.IntRange(1, 65535).Draw(t, "port")
-			state := rapid.SampledFrom([]string{"01", "0A"}).Draw(t, "state")
-			got := listeningPorts(fmt.Sprintf("  sl\n   0: %s:%04X 00000000:0000 %s 0", address, port, state))
-			if slices.Equal(got, []int{port}) != (i < public && state == "0A") {
-				t.Fatalf("%s: got %v, want only a listening port on a public address", address, got)
-			}
-		})
 	}
 }
 

@@ -19,8 +19,6 @@ const traceRemedy = "use an amd64 or arm64 engine on Linux 5.3 or later that gra
 // tracerSidecars are the sidecars that trace the nodes of a cluster. Each starts when it is first
 // used.
 type tracerSidecars struct {
-	image func() string
-
 	mu        sync.Mutex // guards the fields below
 	byNode    map[harness.NodeID]*inject.Tracer
 	sightings map[harness.NodeID]*harness.Sighting // the last sighting of each node with an aim
@@ -38,7 +36,7 @@ func (all *tracerSidecars) sendRequest(
 	if all.byNode[n] == nil {
 		// The node's own PID namespace ends with each kill, and a start must be traced from its
 		// first instruction. The tracer finds the node by the id of its container.
-		all.byNode[n] = inject.NewTracer(p.tracerOpener(n, all.image, "host"))
+		all.byNode[n] = inject.NewTracer(p.tracerOpener(n, "host"), "/shaper")
 	}
 
 	t := all.byNode[n]
@@ -62,10 +60,10 @@ func (all *tracerSidecars) close() {
 }
 
 // tracerOpener returns a function that starts a node's tracer, replacing the previous one.
-func (p *podFactory) tracerOpener(n harness.NodeID, image func() string, pids container.PidMode) inject.Opener {
+func (p *podFactory) tracerOpener(n harness.NodeID, pids container.PidMode) inject.Opener {
 	return func(ctx context.Context, command ...string) (io.ReadWriteCloser, error) {
 		removeContainer(ctx, p.cli, p.containerName(peer{node: n}, "tracer"))
-		id, err := p.createContainer(ctx, peer{node: n}, "tracer", processSidecarSpec(image(), pids, command))
+		id, err := p.createContainer(ctx, peer{node: n}, "tracer", processSidecarSpec(p.hostImage, pids, command))
 		if err != nil {
 			return nil, err
 		}
@@ -77,7 +75,7 @@ func (p *podFactory) tracerOpener(n harness.NodeID, image func() string, pids co
 func processSidecarSpec(image string, pids container.PidMode, command []string) containerSpec {
 	s := containerSpec{
 		config: &container.Config{
-			Image: image, User: "0:0", Cmd: command,
+			Image: image, User: "0:0", Entrypoint: []string{}, Cmd: command,
 			AttachStdin: true, OpenStdin: true, StdinOnce: true,
 			NetworkDisabled: true, // see [podFactory.toolboxSpec]
 		},
@@ -102,8 +100,8 @@ func processSidecarSpec(image string, pids container.PidMode, command []string) 
 // probeTracer returns nil if the engine allows the tracing of a running container. A tracer has the
 // power of root on the machine, so its two rights are tried apart: one container may trace but sees
 // only that container, and one sees all processes but has no rights.
-func probeTracer(ctx context.Context, p *podFactory, image, containerID string) error {
-	t := inject.NewTracer(p.tracerOpener("n1", func() string { return image }, pidNamespaceOf(containerID)))
+func probeTracer(ctx context.Context, p *podFactory, containerID string) error {
+	t := inject.NewTracer(p.tracerOpener("n1", pidNamespaceOf(containerID)), "/shaper")
 	defer t.Close()
 
 	if _, err := t.SendRequest(ctx, tracer.Request{

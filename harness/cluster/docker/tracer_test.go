@@ -25,7 +25,7 @@ func TestOnlyAFaultStartsATracerThatSeesAllProcesses(t *testing.T) {
 		return count
 	}
 
-	mustSucceed(t, probeTracer(t.Context(), r.factory, c.kernel().shaperImage, node.storeContainer()))
+	mustSucceed(t, probeTracer(t.Context(), r.factory, node.storeContainer()))
 	if n := powerful(); n != 0 {
 		t.Errorf("%d such containers before any fault, want none", n)
 	}

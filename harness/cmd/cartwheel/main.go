@@ -5,11 +5,16 @@ package main
 import (
 	"os"
 
+	"cartwheel/internal/fault/sidecar"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/resource"
 )
 
 func main() {
+	if sidecar.HasShaperName() {
+		os.Exit(sidecar.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr))
+	}
+
 	resource.LimitHeap()
 
 	ctx, stop := interrupt.OnSignals()

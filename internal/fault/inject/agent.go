@@ -3,9 +3,14 @@ package inject
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
+	"strings"
+	"time"
+
+	"cartwheel/internal/fault/requests"
 
 	"golang.org/x/sync/semaphore"
 )
@@ -77,4 +82,39 @@ func (p *agentProcess) close() {
 	_ = p.lock.Acquire(context.Background(), 1) // cannot fail without a deadline
 	defer p.lock.Release(1)
 	p.disconnect()
+}
+
+// exchangeJSON sends a request to the shaper and reads its reply, each as a line of JSON.
+func (p *agentProcess) exchangeJSON(ctx context.Context, q, reply any) error {
+	request, err := json.Marshal(q)
+	if err != nil {
+		return err
+	}
+	return p.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
+		line, err := output.ReadString('\n')
+		if err == nil && json.Unmarshal([]byte(line), reply) != nil {
+			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
+		}
+		return err
+	})
+}
+
+// requestTimeout is the timeout of one request, including the shaper's start.
+const requestTimeout = time.Minute
+
+// askServer sends a request to a shaper that runs [requests.Serve]. Once it has begun it ignores the
+// end of ctx, which would close the connection.
+func askServer[Reply any](ctx context.Context, p *agentProcess, q any) (Reply, error) {
+	var result requests.Result[Reply]
+	if err := ctx.Err(); err != nil {
+		return result.Reply, err
+	}
+
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
+	defer cancel()
+	err := p.exchangeJSON(ctx, q, &result)
+	if err == nil && result.Error != "" {
+		err = errors.New(result.Error)
+	}
+	return result.Reply, err
 }

@@ -240,7 +240,7 @@ func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr, ente
 			l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 		}
 
-		old.Shell.Close()
+		old.Disconnect()
 		old.stopShaper(ctx) // the shaper runs in the old namespace
 		moved, err := enter()
 		if err != nil {

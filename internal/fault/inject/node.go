@@ -11,8 +11,11 @@ import (
 
 // A Node is the network namespace of one node of a store.
 type Node struct {
-	Shell    Shell // runs in the namespace
-	Location atomic.Pointer[Location]
+	Shell Shell // runs in the namespace
+	// Inspector reads the counters, unless it is nil or iptables has the legacy backend. The shell
+	// does that too, but starts processes for it.
+	Inspector *Inspector
+	Location  atomic.Pointer[Location]
 
 	// Guarded by the lock of Links.
 	shaper       *agentProcess         // nil until a fault needs one
@@ -51,9 +54,16 @@ func (n *Node) markNamespaceLost() {
 	n.Location.Store(&at)
 }
 
-// close ends the node's shell and the dialogue with its shaper.
-func (n *Node) close() {
+// Disconnect ends the processes of the node's shell and inspector. Their next request starts them
+// again.
+func (n *Node) Disconnect() {
 	n.Shell.Close()
+	n.Inspector.Close()
+}
+
+// close disconnects from the node, and ends the dialogue with its shaper.
+func (n *Node) close() {
+	n.Disconnect()
 	if n.shaper != nil {
 		n.shaper.close()
 	}

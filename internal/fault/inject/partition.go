@@ -129,7 +129,13 @@ func (s *nodeSet) readCounters(ctx context.Context, ids []harness.NodeID) (ruleC
 	read := make([]map[string]uint64, len(ids))
 	err := forEachNode(ids, func(i int, id harness.NodeID) (err error) {
 		defer annotateError(&err, "counters of %s", id)
-		saved, err := s.node(id).Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
+		n := s.node(id)
+		if n.Inspector != nil && s.backend == "nft" {
+			read[i], err = n.Inspector.readCounters(ctx)
+			return err
+		}
+
+		saved, err := n.Shell.Run(ctx, "", rulesCommand("save", s.backend)...)
 		if err == nil {
 			read[i], err = parseCounters(saved)
 		}

@@ -20,7 +20,10 @@ const (
 	chainOut   = "CARTWHEEL-OUT"
 	chainQueue = "CARTWHEEL-QUEUE" // rules.sh says where each chain is hooked in
 	probePort  = 9                 // the discard port; our rules drop probes after counting them
+
+	markPrefix = "cartwheel/"
 	adminMark  = "cartwheel/admin"
+	jumpMark   = "cartwheel/jump" // of the rule that enters chainIn, see rules.sh
 )
 
 //go:embed rules.sh
@@ -201,7 +204,7 @@ func parseCounters(saved string) (map[string]uint64, error) {
 			continue
 		}
 		mark := strings.Trim(fields[i+1], `"`)
-		if !strings.HasPrefix(mark, "cartwheel/") {
+		if !strings.HasPrefix(mark, markPrefix) {
 			continue
 		}
 		packets, _, ok := strings.Cut(strings.Trim(fields[0], "[]"), ":")

@@ -1,23 +1,16 @@
 package inject
 
 import (
-	"bufio"
 	"context"
-	"encoding/json"
 	"errors"
 	"maps"
 	"math/rand/v2"
 	"slices"
-	"strings"
 	"sync"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/tracer"
 )
-
-// traceTimeout is the timeout of one request, including the shaper's start.
-const traceTimeout = time.Minute
 
 // A Tracer injects faults into the processes of one node through the shaper, see package tracer.
 // The shaper starts with the first request, and ends all faults when its connection closes.
@@ -33,27 +26,12 @@ func (t *Tracer) Close() { t.agent.close() }
 
 // SendRequest sends a request. It ignores the end of ctx, which would close the connection.
 func (t *Tracer) SendRequest(ctx context.Context, q tracer.Request) (reply tracer.Reply, err error) {
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), traceTimeout)
+	ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), requestTimeout)
 	defer cancel()
 	if err = t.agent.exchangeJSON(ctx, q, &reply); err == nil && reply.Error != "" {
 		err = errors.New(reply.Error)
 	}
 	return reply, err
-}
-
-// exchangeJSON sends a request to the shaper and reads its reply, each as a line of JSON.
-func (p *agentProcess) exchangeJSON(ctx context.Context, q, reply any) error {
-	request, err := json.Marshal(q)
-	if err != nil {
-		return err
-	}
-	return p.call(ctx, string(request)+"\n", func(output *bufio.Reader) error {
-		line, err := output.ReadString('\n')
-		if err == nil && json.Unmarshal([]byte(line), reply) != nil {
-			return errors.New(strings.TrimSpace(line)) // not JSON, so the shaper's fatal error
-		}
-		return err
-	})
 }
 
 // HoldCounts counts how often threads of a cluster were held at each point, so that all points get

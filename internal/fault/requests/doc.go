@@ -1,2 +1,2 @@
-// Package requests reads what the harness sends to a server in a node's sidecar.
+// Package requests reads and answers what the harness sends to a server in a node's sidecar.
 package requests

@@ -1,0 +1,45 @@
+package netns
+
+import (
+	"context"
+	"fmt"
+	"io"
+
+	"cartwheel/internal/fault/requests"
+)
+
+// The operations of a [Request].
+const (
+	ReadCounters  = "counters"
+	ListListeners = "listeners"
+)
+
+// A Request is a line of JSON for [Serve].
+type Request struct {
+	Op string `json:"op"`
+}
+
+// A Reply answers a [Request].
+type Reply struct {
+	// Counters has the packet counts of the rules in the IPv4 mangle table, by their comments.
+	Counters  map[string]uint64 `json:"counters,omitempty"`
+	Listeners []Listener        `json:"listeners,omitempty"`
+}
+
+// Serve answers each [Request] on in with a [Reply] on out, until in is closed or ctx ends.
+func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
+	var counters counterReader
+	defer counters.close()
+
+	return requests.Serve(ctx, in, out, func(q Request) (r Reply, err error) {
+		switch q.Op {
+		case ReadCounters:
+			r.Counters, err = counters.read()
+		case ListListeners:
+			r.Listeners, err = listListeners()
+		default:
+			err = fmt.Errorf("no operation %q", q.Op)
+		}
+		return r, err
+	})
+}
