@@ -47,6 +47,11 @@ func Pods(o Options) (harness.Cluster, error) {
 		steps: len(o.Custom.Once), run: custom.runSetupCommand, listening: custom.allNodesListen,
 		busy: make(chan struct{}, 1),
 	}
+
+	custom.children = map[harness.NodeID]*childWatcher{}
+	for _, n := range c.nodes {
+		custom.children[n] = &childWatcher{busy: make(chan struct{}, 1)}
+	}
 	return custom, nil
 }
 
@@ -54,8 +59,9 @@ func Pods(o Options) (harness.Cluster, error) {
 type thirdPartyCluster struct {
 	thirdPartyCapabilities
 	thirdPartyDisks
-	cluster *Cluster
-	once    setupRunner
+	cluster  *Cluster
+	once     setupRunner
+	children map[harness.NodeID]*childWatcher // of the initial nodes
 }
 
 // ErrEnded means that a node that should be serving has exited, and will not be restarted.
@@ -88,7 +94,14 @@ func (c *thirdPartyCluster) Ready(ctx context.Context, n harness.NodeID) error {
 // Stop removes everything that Start made.
 func (c *thirdPartyCluster) Stop(ctx context.Context) error {
 	c.once.close()
-	return c.thirdPartyCapabilities.Stop(ctx)
+	if err := c.thirdPartyCapabilities.Stop(ctx); err != nil {
+		return err
+	}
+
+	for _, w := range c.children {
+		w.close()
+	}
+	return nil
 }
 
 // checkServing checks that a node's container is running and that its readiness command succeeds.

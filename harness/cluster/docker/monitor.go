@@ -38,7 +38,7 @@ func (c *Cluster) Monitor() monitor.Sources {
 
 func (c *thirdPartyCluster) Monitor() monitor.Sources {
 	s := c.cluster.withWrapperRestarts(c.cluster.Monitor())
-	s.Children = c.cluster.watchChildExits
+	s.Children = c.watchChildExits
 	return s
 }
 

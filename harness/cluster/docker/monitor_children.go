@@ -3,70 +3,159 @@ package docker
 import (
 	"bufio"
 	"context"
+	"encoding/json"
 	"errors"
-	"fmt"
 	"io"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/fault/exits"
 )
 
-// watchChildExits implements [monitor.Sources.Children] with a sidecar in the node's PID namespace.
-func (c *Cluster) watchChildExits(ctx context.Context, n harness.NodeID, report func(monitor.Event)) error {
-	r, p, err := c.pod(n)
-	if err != nil {
+// bufferedReportsMax is how many reports wait for the next run. The sidecar then has to wait.
+const bufferedReportsMax = 1000
+
+// A childWatcher is the sidecar that reports the failures of a node's child processes, see package
+// exits. It keeps watching between the runs on a cluster.
+type childWatcher struct {
+	busy         chan struct{} // a lock on the fields below; held while a monitor reads the reports
+	container    string
+	outlivesNode bool
+	input        io.WriteCloser
+	reports      chan timedReport // closed after the last; nil without a sidecar
+	reading      sync.WaitGroup
+	watching     bool // the last request has not ended
+}
+
+type timedReport struct {
+	exits.Report
+	time time.Time
+	last bool // the sidecar has exited
+}
+
+// watchChildExits implements [monitor.Sources.Children].
+func (c *thirdPartyCluster) watchChildExits(ctx context.Context, n harness.NodeID, report func(monitor.Event)) error {
+	w := c.children[n]
+	r, p, err := c.cluster.pod(n)
+	if err != nil || lock(ctx, w.busy) != nil {
 		return err
 	}
+	defer unlock(w.busy)
 
-	switch state, err := r.cli.ContainerInspect(ctx, p.storeContainer()); {
+	forward := func(next timedReport) {
+		switch next.Kind {
+		case exits.Watching:
+			report(monitor.Event{Type: crash.ChildrenWatched, Time: next.time})
+		case exits.Failed:
+			report(monitor.Event{Type: crash.ChildExit, Time: next.time, Name: next.Name, Status: next.Status})
+		default:
+			if w.watching = false; next.Error != "" {
+				err = errors.New(next.Error)
+			}
+		}
+
+		if next.last || !w.watching && !w.outlivesNode {
+			w.disconnect()
+			removeContainer(ctx, r.cli, w.container)
+		}
+	}
+
+	for len(w.reports) > 0 { // from the time since the last call
+		forward(<-w.reports)
+	}
+	if w.watching {
+		report(monitor.Event{Type: crash.ChildrenWatched, Time: time.Now()})
+	} else {
+		err = c.requestChildWatch(ctx, r, n, p)
+	}
+
+	for w.watching {
+		select {
+		case next := <-w.reports:
+			forward(next)
+		case <-ctx.Done():
+			return nil
+		}
+	}
+	return err
+}
+
+// requestChildWatch makes the node's sidecar watch the present processes, if there are any.
+//
+// Each start of a node has a new PID namespace. Only a sidecar with the power of root on the
+// engine's machine can enter that by itself, which saves starting a container after each restart.
+// So it gets that power only in a cluster whose disk keepers have it anyway.
+func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningCluster, n harness.NodeID, p *pod) error {
+	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
+	switch {
 	case err != nil || !state.State.Running:
 		return err
 	case state.HostConfig.PidMode != "":
 		return errors.New("it shares its processes with others")
 	}
 
+	var request exits.Request
 	sidecar := r.factory.toolboxSpec("none")
-	sidecar.config.Cmd = inject.WatchExitsCommand()
-	sidecar.config.AttachStdin, sidecar.config.OpenStdin = true, true
-	sidecar.config.StdinOnce = true
-	sidecar.host.PidMode, sidecar.host.Init = pidNamespaceOf(p.storeContainer()), nil
-	sidecar.host.CapAdd = []string{"SYS_PACCT"}
-	id, err := r.factory.createContainer(ctx, peer{node: n}, "exits", sidecar)
-	if err != nil {
-		return err
-	}
-	defer removeContainer(ctx, r.cli, id)
-
-	conn, err := startWithStdio(ctx, r.cli, id)
-	if err != nil {
-		return err
+	sidecar.host.PidMode, sidecar.host.CapAdd = pidNamespaceOf(state.ID), []string{"SYS_PACCT"}
+	if r.factory.usesLoopDevices && c.cluster.kernel().canTrace {
+		request.Container = state.ID
+		sidecar.host.PidMode, sidecar.host.UsernsMode = "host", "host"
+		sidecar.host.CapAdd = append(sidecar.host.CapAdd, "SYS_PTRACE", "SYS_ADMIN")
+		sidecar.host.SecurityOpt = append(sidecar.host.SecurityOpt, unconfined...)
 	}
 
-	disconnect := func() { _ = conn.Close() }
-	defer disconnect()
-	defer context.AfterFunc(ctx, disconnect)()
-	return readExits(conn, report)
+	w := c.children[n]
+	if w.reports == nil {
+		conn, id, err := r.factory.startServer(ctx, n, "exits", sidecar, "exits")
+		if err != nil {
+			return err
+		}
+
+		reports := make(chan timedReport, bufferedReportsMax)
+		w.container, w.outlivesNode, w.input, w.reports = id, request.Container != "", conn, reports
+		w.reading.Go(func() { readExitReports(conn, reports) })
+	}
+
+	w.watching = true
+	_ = json.NewEncoder(w.input).Encode(request) // if the sidecar has exited, its last report says why
+	return nil
 }
 
-// readExits reports the output of [inject.WatchExitsCommand].
-func readExits(output io.Reader, report func(monitor.Event)) error {
-	lines := bufio.NewScanner(output)
-	for lines.Scan() {
-		e := monitor.Event{Type: crash.ChildrenWatched, Time: time.Now()}
-		if lines.Text() != "ready" {
-			var status, age int
-			if _, err := fmt.Sscan(lines.Text(), &status, &age, &e.Name); err != nil {
-				return errors.New(lines.Text())
-			}
-			e.Type = crash.ChildExit
-			if e.Status = crash.ChildFailureStatus(status, time.Duration(age)*time.Second/100); e.Status == "" {
-				continue
-			}
+// readExitReports sends the output of a sidecar to a channel, and closes that.
+func readExitReports(output io.Reader, reports chan<- timedReport) {
+	defer close(reports)
+
+	end, lines := exits.Report{Kind: exits.Ended}, bufio.NewScanner(output)
+	for end.Error == "" && lines.Scan() {
+		next := timedReport{time: time.Now()}
+		if json.Unmarshal(lines.Bytes(), &next.Report) == nil {
+			reports <- next
+		} else {
+			end.Error = lines.Text() // not JSON, so the shaper's fatal error
 		}
-		report(e)
 	}
-	return lines.Err()
+	reports <- timedReport{Report: end, last: true}
+}
+
+// disconnect makes the sidecar exit, and drops its unread reports. The caller holds the lock.
+func (w *childWatcher) disconnect() {
+	if w.reports == nil {
+		return
+	}
+
+	_ = w.input.Close()
+	for range w.reports { // its reader may be waiting to send
+	}
+	w.reading.Wait()
+	w.reports, w.watching = nil, false
+}
+
+// close is disconnect for a watcher whose sidecar has been removed, which ends any use of it.
+func (w *childWatcher) close() {
+	w.busy <- struct{}{}
+	defer unlock(w.busy)
+	w.disconnect()
 }

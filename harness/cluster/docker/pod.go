@@ -264,6 +264,23 @@ func (p *podFactory) startSidecar(
 	return id, nil
 }
 
+// startServer is like startSidecar for a container that runs a command of the shaper. It also
+// returns the command's standard input and output, see [startWithStdio].
+func (p *podFactory) startServer(
+	ctx context.Context, n harness.NodeID, role string, s containerSpec, command string,
+) (conn io.ReadWriteCloser, id string, err error) {
+	s.config.Cmd, s.host.Init = []string{"/shaper", command}, nil
+	s.config.AttachStdin, s.config.OpenStdin, s.config.StdinOnce = true, true, true
+	if id, err = p.createContainer(ctx, peer{node: n}, role, s); err != nil {
+		return nil, "", err
+	}
+
+	if conn, err = startWithStdio(ctx, p.cli, id); err != nil {
+		removeContainer(ctx, p.cli, id)
+	}
+	return conn, id, err
+}
+
 // removeContainer removes a container. If that fails, the container is removed with the run.
 func removeContainer(ctx context.Context, cli *client.Client, id string) {
 	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)

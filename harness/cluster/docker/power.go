@@ -203,8 +203,7 @@ func (p *podFactory) ensureLoopVolume(ctx context.Context, self peer) error {
 func (p *podFactory) diskKeeperSpec(n harness.NodeID) containerSpec {
 	s := p.toolboxSpec("none")
 	s.host.CapAdd = []string{"SYS_ADMIN", "MKNOD", "DAC_OVERRIDE", "FOWNER"}
-	// The default profiles of AppArmor and SELinux forbid mounting.
-	s.host.SecurityOpt = append(s.host.SecurityOpt, "apparmor=unconfined", "label=disable")
+	s.host.SecurityOpt = append(s.host.SecurityOpt, unconfined...)
 	s.host.DeviceCgroupRules = []string{"b 7:* rwm"}
 	s.host.Devices = []container.DeviceMapping{{
 		PathOnHost: "/dev/loop-control", PathInContainer: "/dev/loop-control",

@@ -71,6 +71,10 @@ func (p *podFactory) tracerOpener(n harness.NodeID, pids container.PidMode) inje
 	}
 }
 
+// unconfined lifts the default profiles of AppArmor and SELinux. They forbid mounting, and access to
+// processes with another label.
+var unconfined = []string{"apparmor=unconfined", "label=disable"}
+
 // processSidecarSpec describes a shaper that may change the processes of a PID namespace.
 func processSidecarSpec(image string, pids container.PidMode, command []string) containerSpec {
 	s := containerSpec{
@@ -84,10 +88,9 @@ func processSidecarSpec(image string, pids container.PidMode, command []string) 
 			PidMode:        pids,
 			ReadonlyRootfs: true,
 			// DAC_OVERRIDE gives access to the memory of other users' processes.
-			CapDrop: []string{"ALL"},
-			CapAdd:  []string{"SYS_PTRACE", "DAC_OVERRIDE"},
-			// By default AppArmor and SELinux allow only processes with the same label.
-			SecurityOpt: []string{"no-new-privileges", "apparmor=unconfined", "label=disable"},
+			CapDrop:     []string{"ALL"},
+			CapAdd:      []string{"SYS_PTRACE", "DAC_OVERRIDE"},
+			SecurityOpt: append([]string{"no-new-privileges"}, unconfined...),
 			LogConfig:   container.LogConfig{Type: "none"},
 		},
 	}

@@ -8,6 +8,8 @@
 //	shaper witness   prints the offset of its own clock, for "clock"
 //	shaper trace     injects disk faults and holds threads as standard input requests
 //	shaper inspect   reads packet counters and listening sockets as standard input requests
+//	shaper exits     reports the processes of containers that fail, as standard input requests
+//	shaper account FILE   turns on process accounting for its PID namespace, for "exits"
 package main
 
 import (

@@ -54,6 +54,23 @@ func FilterByContainer(pids []int, id string) []int {
 	})
 }
 
+// FindContainerInit returns the process that is in a container's cgroup and has the PID 1 there, or
+// 0. The commands of "docker exec" are in the cgroup too, but are not its descendants.
+func FindContainerInit(pids []int, container string) int {
+	for _, pid := range FilterByContainer(pids, container) {
+		if strings.HasSuffix(StatusField(pid, "NSpid"), "\t1") {
+			return pid
+		}
+	}
+	return 0
+}
+
+// IsExiting reports whether the main thread of a process has begun to exit, or is gone.
+func IsExiting(pid int) bool {
+	const flagsField, exiting = 9, 0x4 // PF_EXITING in the kernel's sched.h
+	return StatField(pid, flagsField)&exiting != 0 || StatusField(pid, "Pid") == ""
+}
+
 // RootsAndDescendants lists the roots and all their descendants, except the calling process.
 func RootsAndDescendants(roots []int) (all []int) {
 	children := map[int][]int{}

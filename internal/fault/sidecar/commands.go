@@ -14,6 +14,7 @@ import (
 	"syscall"
 
 	"cartwheel/harness/cluster/docker/shaper"
+	"cartwheel/internal/fault/exits"
 	"cartwheel/internal/fault/netns"
 	"cartwheel/internal/fault/tracer"
 	"cartwheel/internal/fault/vdso"
@@ -55,13 +56,17 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		return tracer.Serve(ctx, in, out)
 	case len(args) == 1 && args[0] == "inspect":
 		return netns.Serve(ctx, in, out)
+	case len(args) == 1 && args[0] == "exits":
+		return exits.Serve(ctx, []string{"/proc/self/exe", "account"}, in, out)
+	case len(args) == 2 && args[0] == "account":
+		return exits.EnableAccounting(args[1])
 	case len(args) == 1 && args[0] == "witness":
 		return vdso.ServeClockProbe(in, out)
 	case len(args) == 1 && args[0] == "--version":
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err
 	}
-	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect")
+	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect|exits|account")
 }
 
 // forwardControlRequests sends requests to the server until standard input ends. Each request and

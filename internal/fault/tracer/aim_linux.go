@@ -123,7 +123,7 @@ func (s *server) attachIfStarted() {
 		_, old := slices.BinarySearch(w.earlierPIDs, pid)
 		return old
 	})
-	if root := findContainerInit(fresh, w.Container); s.attach(root) == nil {
+	if root := procfs.FindContainerInit(fresh, w.Container); s.attach(root) == nil {
 		w.earlierPIDs, w.inContainerRuntime = nil, procfs.StatField(root, flagsField)&forkedNotExecuted != 0
 	}
 }

@@ -37,18 +37,7 @@ func (q Request) rootPID() int {
 	if q.Container == "" {
 		return q.Root
 	}
-	return findContainerInit(procfs.ListIDs("/proc"), q.Container)
-}
-
-// findContainerInit returns the process that is in a container's cgroup and has the PID 1 there, or
-// 0. The commands of "docker exec" are in the cgroup too, but are not its descendants.
-func findContainerInit(pids []int, container string) int {
-	for _, pid := range procfs.FilterByContainer(pids, container) {
-		if strings.HasSuffix(procfs.StatusField(pid, "NSpid"), "\t1") {
-			return pid
-		}
-	}
-	return 0
+	return procfs.FindContainerInit(procfs.ListIDs("/proc"), q.Container)
 }
 
 // seizeTimeout is how long attach waits for another tracer, such as the one that skews clocks.

@@ -1,0 +1,96 @@
+package docker
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"testing"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/clustertest"
+	"cartwheel/internal/checker/crash"
+	"cartwheel/internal/cluster/monitor"
+)
+
+// forkingStore runs each line that it reads from a pipe as a grandchild. Another child listens, and
+// is killed with it.
+const forkingStore = `rm -f /tmp/jobs; mkfifo /tmp/jobs
+perl -MIO::Socket::INET -e 'my $socket = IO::Socket::INET->new(LocalPort => 7000, Listen => 1); sleep' &
+while :; do read -r job </tmp/jobs && (bash -c "$job"; true); done`
+
+func startForkingStore(t *testing.T, hasDiskKeepers bool) *thirdPartyCluster {
+	t.Helper()
+	image, err := ToolsImage(t.Context(), logger(t))
+	mustSucceed(t, err)
+
+	type members = map[harness.NodeID]string
+	pods, err := Pods(Options{
+		Run: runName(t), Nodes: 1, Image: image, Port: 7000, Logger: logger(t),
+		Command: func(harness.NodeID, members) []string { return []string{"sh", "-c", forkingStore} },
+		Custom: &Custom{
+			Env:   func(harness.NodeID, members) []string { return nil },
+			Files: func(harness.NodeID, members) map[string]string { return nil },
+		},
+	})
+	mustSucceed(t, err)
+
+	c := pods.(*thirdPartyCluster)
+	c.cluster.loop.wanted.Store(hasDiskKeepers)
+	mustSucceed(t, c.Start(t.Context()))
+	t.Cleanup(func() { mustSucceed(t, c.Stop(context.Background())) })
+	return c
+}
+
+func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepers(t *testing.T) {
+	needEngine(t)
+	t.Parallel()
+	t.Run("without", func(t *testing.T) { testChildExits(t, false) })
+	t.Run("with", func(t *testing.T) { testChildExits(t, true) })
+}
+
+func testChildExits(t *testing.T, hasDiskKeepers bool) {
+	c := startForkingStore(t, hasDiskKeepers)
+	shell := func(script string) {
+		t.Helper()
+		_, _, err := c.Exec(t.Context(), "n1", []string{"sh", "-c", script})
+		mustSucceed(t, err)
+	}
+
+	// expectFailure lets a child of a hook fail, and then one of the store. It returns the sidecar.
+	expectFailure := func(when, job, want string, thenKill bool) string {
+		t.Helper()
+		ctx, cancel := context.WithTimeout(t.Context(), clustertest.Patience)
+		defer cancel()
+
+		var got []string
+		var killing sync.WaitGroup
+		defer killing.Wait()
+		err := c.watchChildExits(ctx, "n1", func(e monitor.Event) {
+			if e.Type == crash.ChildrenWatched {
+				shell(`sh -c 'exit 9'; echo '` + job + `' >/tmp/jobs`)
+			} else if got = append(got, e.Name+" "+e.Status); thenKill {
+				killing.Go(func() { _ = c.Kill(ctx, "n1") }) // otherwise the watch does not end
+			} else {
+				cancel()
+			}
+		})
+		if err != nil || !slices.Equal(got, []string{want}) || thenKill && ctx.Err() != nil {
+			t.Fatalf("%s: got %q, %v, %v; want only %q", when, got, err, ctx.Err(), want)
+		}
+		return c.children["n1"].container
+	}
+
+	first := expectFailure("first run", "exit 3", "bash status 3", false)
+	state, err := c.cluster.running.cli.ContainerInspect(t.Context(), first)
+	if err != nil || state.HostConfig.PidMode.IsHost() != hasDiskKeepers {
+		t.Fatalf("got %+v, %v; want a sidecar that sees all processes only beside disk keepers", state.HostConfig, err)
+	}
+	if expectFailure("second run", "kill -KILL $$", "bash SIGKILL", true) != first {
+		t.Error("the second run has another sidecar, want the same")
+	}
+
+	mustSucceed(t, c.Restart(t.Context(), "n1"))
+	if same := expectFailure("restarted", "exit 4", "bash status 4", false) == first; same != hasDiskKeepers {
+		t.Errorf("the sidecar has outlived the restart: got %t, want %t", same, hasDiskKeepers)
+	}
+}
