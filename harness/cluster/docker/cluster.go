@@ -190,12 +190,15 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 	if err != nil {
 		return nil, err
 	}
+
+	disks := new(loopDisks)
 	defer func() {
 		if err != nil {
 			// Clean up even if ctx was canceled.
 			cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 			defer cancel()
 			err = errors.Join(err, removeRun(cleanupCtx, cli, c.opts.Run))
+			disks.close()
 			held.release()
 		}
 	}()
@@ -210,7 +213,7 @@ func (c *Cluster) launch(ctx context.Context, cli *client.Client) (r *runningClu
 		since: time.Now(),
 	}.labels(c.opts.Run)}
 
-	plan.usesLoopDevices = c.loop.wanted.Load()
+	plan.usesLoopDevices, plan.disks = c.loop.wanted.Load(), disks
 	if plan.hostImage, err = c.opts.ensureToolsImage(ctx, cli); err != nil {
 		return nil, err
 	}
@@ -288,6 +291,7 @@ func (c *Cluster) Stop(ctx context.Context) error {
 	c.running = nil
 	c.mu.Unlock()
 
+	r.factory.disks.close()
 	r.lease.release()
 	if err := c.links.Stop(ctx); err != nil {
 		return fmt.Errorf("stop: %w", err)

@@ -241,6 +241,7 @@ func withTemporaryRun(
 		// The subnet is reserved for documentation (RFC 5737), so it is not in use.
 		cli:       cli,
 		hostImage: image,
+		disks:     new(loopDisks),
 		network:   "bridge",
 		subnet:    netip.MustParsePrefix("192.0.2.0/24"),
 		opts:      Options{Run: run, Port: 1}.withDefaults(),
@@ -250,6 +251,7 @@ func withTemporaryRun(
 		cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), runRemovalTimeout)
 		defer cancel()
 		err = errors.Join(err, removeRun(cleanupCtx, cli, run))
+		p.disks.close()
 	}()
 	return try(p)
 }

@@ -27,17 +27,19 @@ const (
 // rules. Killing a dead node is not an error.
 func (c *Cluster) Kill(ctx context.Context, n harness.NodeID) error {
 	return c.withNodeLock(ctx, "kill", n, func(r *runningCluster, p *pod) error {
-		kill := func(paused bool) error {
-			err := r.cli.ContainerKill(ctx, p.storeContainer(), "SIGKILL")
-			if err != nil && paused {
-				// Engines differ in whether they kill what is paused.
-				err = errors.Join(err, p.thaw(ctx, r.cli))
-			}
-			return err
-		}
-		status, err := p.repeatUntilExited(ctx, r.cli, killTimeout, kill)
+		status, err := p.kill(ctx, r.cli)
 		if err == nil {
 			c.opts.Logger.Info("node killed", "node", n, "status", status)
+		}
+		return err
+	})
+}
+
+func (p *pod) kill(ctx context.Context, cli *client.Client) (status int, err error) {
+	return p.repeatUntilExited(ctx, cli, killTimeout, func(paused bool) error {
+		err := cli.ContainerKill(ctx, p.storeContainer(), "SIGKILL")
+		if err != nil && paused { // engines differ in whether they kill what is paused
+			err = errors.Join(err, p.thaw(ctx, cli))
 		}
 		return err
 	})

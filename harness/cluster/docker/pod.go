@@ -83,7 +83,8 @@ type podFactory struct {
 	leaveStoreStopped      bool                // startPod leaves the store's container stopped
 	clientsConnectDirectly bool                // clients use the nodes' own addresses
 	usesLoopDevices        bool                // data volumes are on loop devices, see power.go
-	unrunnableHealthChecks []string            // services whose health check cannot run
+	disks                  *loopDisks
+	unrunnableHealthChecks []string // services whose health check cannot run
 }
 
 // A peer is a node and its address on the plan's network.

@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/fault/powerloss"
 	"cartwheel/internal/fault/tracer"
 )
 
@@ -174,17 +175,7 @@ func (p *podFactory) ensureLoopVolume(ctx context.Context, self peer) error {
 		return err
 	}
 
-	step := "clear" // a wiped node reuses its device
-	_, err := p.cli.ContainerInspect(ctx, p.containerName(self, diskKeeperRole))
-	if errdefs.IsNotFound(err) {
-		step = "attach"
-		_, err = p.startSidecar(ctx, self.node, diskKeeperRole, p.diskKeeperSpec(self.node))
-	}
-	if err != nil {
-		return err
-	}
-
-	device, err := p.runPowerCommand(ctx, self.node, step)
+	device, err := p.prepareEmptyDisk(ctx, self.node)
 	if err != nil {
 		return err
 	}
@@ -196,6 +187,26 @@ func (p *podFactory) ensureLoopVolume(ctx context.Context, self peer) error {
 		})
 		return wrapError(err, "create a volume on %s", device)
 	})
+}
+
+// prepareEmptyDisk returns the device of a node's disk. A wiped node reuses its device.
+func (p *podFactory) prepareEmptyDisk(ctx context.Context, n harness.NodeID) (device string, err error) {
+	if disk := p.disks.of(n); disk != nil {
+		_, err = disk.SendRequest(ctx, powerloss.Request{Op: powerloss.Clear})
+		return disk.Device, err
+	}
+
+	conn, _, err := p.startServer(ctx, n, diskKeeperRole, p.diskKeeperSpec(n), "disk")
+	if err != nil {
+		return "", err
+	}
+
+	disk, err := inject.AttachLoopDisk(ctx, conn)
+	if err != nil {
+		return "", err
+	}
+	p.disks.byNode.Store(n, disk)
+	return disk.Device, nil
 }
 
 // diskKeeperSpec describes the container that keeps a node's loop device. It is not privileged: of
@@ -213,11 +224,34 @@ func (p *podFactory) diskKeeperSpec(n harness.NodeID) containerSpec {
 	return s
 }
 
-// runPowerCommand runs a command of [inject.PowerLossCommand] for a node's disk.
-func (p *podFactory) runPowerCommand(ctx context.Context, n harness.NodeID, args ...string) (string, error) {
-	out, err := execInContainer(ctx, p.cli, p.containerName(peer{node: n}, diskKeeperRole),
-		"", inject.PowerLossCommand(args...)...)
-	return strings.TrimSpace(out), wrapError(err, "loop device: %s", args[0])
+// loopDisks are the connections to the disk keepers of a run.
+type loopDisks struct{ byNode sync.Map }
+
+// of returns the disk of a node, or nil.
+func (all *loopDisks) of(n harness.NodeID) *inject.LoopDisk {
+	found, _ := all.byNode.Load(n)
+	disk, _ := found.(*inject.LoopDisk)
+	return disk
+}
+
+func (all *loopDisks) sendRequest(ctx context.Context, n harness.NodeID, q powerloss.Request) (powerloss.Reply, error) {
+	if disk := all.of(n); disk != nil {
+		return disk.SendRequest(ctx, q)
+	}
+	return powerloss.Reply{}, errors.New("it has no disk")
+}
+
+// forget disconnects from a node's keeper, if it has one.
+func (all *loopDisks) forget(n harness.NodeID) {
+	if disk, ok := all.byNode.LoadAndDelete(n); ok {
+		disk.(*inject.LoopDisk).Close()
+	}
+}
+
+func (all *loopDisks) close() {
+	for n := range all.byNode.Range {
+		all.forget(n.(harness.NodeID))
+	}
 }
 
 // checkDiskAttached returns an error if a node's loop device may have been detached. Its volume
@@ -246,7 +280,7 @@ func (c *Cluster) syncDiskAfterSetup(ctx context.Context, n harness.NodeID) erro
 	if _, done := c.loop.flushed.Load(n); done {
 		return nil
 	}
-	if _, err = r.factory.runPowerCommand(ctx, n, "flush"); err == nil {
+	if _, err = r.factory.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Flush}); err == nil {
 		c.loop.flushed.Store(n, true)
 	}
 	return err
@@ -315,7 +349,7 @@ func (p *podFactory) cutPower(
 }
 
 // powerOff freezes the store first, or it would see I/O errors. It shuts the file system down
-// before the kill, or the unmount would write everything out. For tear, see [inject.PowerCutArgs].
+// before the kill, or the unmount would write everything out. For tear, see [powerloss.Request].
 func (p *podFactory) powerOff(
 	ctx context.Context, n harness.NodeID, pod *pod, tear uint32,
 ) (cut harness.PowerCut, err error) {
@@ -324,47 +358,28 @@ func (p *podFactory) powerOff(
 	}
 
 	since, _ := pod.readyAt.Load().(time.Time)
-	before, err := p.runPowerCommand(ctx, n, inject.PowerCutArgs(since, tear)...)
-	var device string
-	var unflushed bool
-	if err == nil {
-		_, err = fmt.Sscan(before, &device, &cut.Unwritten, &unflushed, &cut.FilesBefore,
-			&cut.BytesBefore, &cut.UnsyncedBytes, &cut.TornBytes)
-		err = wrapError(err, "read the state of the disk from %q", before)
-	}
-
+	before, err := p.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Cut, Since: since, Tear: tear})
 	if err == nil && pod.undroppable == nil && !since.IsZero() {
-		if w, err := p.findUndroppableWrites(ctx, n, pod, since, device); err != nil { // it may be dead
+		if w, err := p.findUndroppableWrites(ctx, n, pod, since, before.DeviceNumber); err != nil { // it may be dead
 			p.opts.Logger.Warn("writes beyond the disk were not inspected", "node", n, "err", err)
-		} else if !cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
+		} else if !before.Cut.Unwritten || w.outside != "" { // otherwise it has had no load yet
 			pod.undroppable = &w
 		}
 	}
 
-	if w := pod.undroppable; w != nil {
-		cut.Outside, cut.Direct = w.outside, w.direct
-	}
-	if unflushed && cut.Direct == "" { // by sync_file_range, or to files that it has closed
-		cut.Direct = strconv.Quote(p.opts.forNode(n).Data)
-	}
-
-	_, killErr := pod.repeatUntilExited(ctx, p.cli, killTimeout, func(paused bool) error {
-		err := p.cli.ContainerKill(ctx, pod.storeContainer(), "SIGKILL")
-		if err != nil && paused { // engines differ in whether they kill what is paused
-			err = errors.Join(err, pod.thaw(ctx, p.cli))
-		}
-		return err
-	})
+	_, killErr := pod.kill(ctx, p.cli)
 	if err := errors.Join(err, killErr); err != nil {
 		return cut, err
 	}
 
-	after, err := p.runPowerCommand(ctx, n, "recover")
-	if err != nil {
-		return cut, err
+	after, err := p.disks.sendRequest(ctx, n, powerloss.Request{Op: powerloss.Recover})
+	if cut = after.Cut; pod.undroppable != nil {
+		cut.Outside, cut.Direct = pod.undroppable.outside, pod.undroppable.direct
 	}
-	_, err = fmt.Sscan(after, &cut.FilesAfter, &cut.BytesAfter, &cut.UnsyncedKept, &cut.SyncedKept)
-	return cut, wrapError(err, "read the state of the disk from %q", after)
+	if before.Unflushed && cut.Direct == "" { // by sync_file_range, or to files that it has closed
+		cut.Direct = strconv.Quote(p.opts.forNode(n).Data)
+	}
+	return cut, err
 }
 
 // freezeAll freezes all processes of a store, unless it is frozen or dead. It reports whether it

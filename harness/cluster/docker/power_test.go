@@ -12,6 +12,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/fault/powerloss"
 )
 
 // loopPod is an idle pod with its data on a loop device.
@@ -33,12 +34,12 @@ func withLoopPods(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod
 	}
 	defer func() { _ = cli.Close() }()
 
-	host, err := ensureHostImage(ctx, cli, logger(t))
+	tools, err := ToolsImage(ctx, logger(t))
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	if err := withTemporaryRun(ctx, cli, host, runName(t), func(p *podFactory) error {
+	if err := withTemporaryRun(ctx, cli, tools, runName(t), func(p *podFactory) error {
 		var pods []loopPod
 		for _, n := range nodes {
 			idle, err := p.startIdlePodOnLoopDevice(ctx, n)
@@ -46,7 +47,7 @@ func withLoopPods(t *testing.T, nodes []harness.NodeID, test func(pods []loopPod
 				return err
 			}
 			pod := loopPod{pod: idle, factory: p, node: n}
-			pod.device = pod.inKeeper(t, "cat /tmp/device")
+			pod.device = p.disks.of(n).Device
 			pods = append(pods, pod)
 		}
 		test(pods)
@@ -81,18 +82,18 @@ func TestOnlyTheRunsOwnLoopDeviceIsShutDown(t *testing.T) {
 	withLoopPods(t, []harness.NodeID{"other", "own"}, func(pods []loopPod) {
 		other, own := pods[0], pods[1]
 		own.inKeeper(t, "mkdir /tmp/other; mount -t ext4 "+other.device+" /tmp/other")
-		refuses := func(when, want string, args ...string) {
+		refuses := func(when, want, op string) {
 			t.Helper()
-			_, err := own.factory.runPowerCommand(t.Context(), own.node, args...)
+			_, err := own.factory.disks.sendRequest(t.Context(), own.node, powerloss.Request{Op: op, Dir: "/tmp/other"})
 			if err == nil || !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: got %v, want %q", when, err, want)
 			}
 			other.inStore(t, "echo alive >/data/file; sync /data/file")
 		}
-		refuses("another device", "refused to shut down", "shutdown", "/tmp/other")
-		own.inKeeper(t, "echo "+other.device+" >/tmp/device")
-		refuses("its number names another disk", "refused to shut down", "shutdown", "/tmp/other")
-		refuses("its number names another disk", "no longer holds this run's disk", "cut")
+		refuses("another device", "refused to shut down", powerloss.Shutdown)
+		own.factory.disks.of(own.node).Device = other.device
+		refuses("its number names another disk", "refused to shut down", powerloss.Shutdown)
+		refuses("its number names another disk", "no longer holds this run's disk", powerloss.Cut)
 	})
 }
 
@@ -197,6 +198,14 @@ func TestRemovingAPodDetachesItsLoopDeviceAndNoOther(t *testing.T) {
 		if !attached() {
 			t.Fatalf("%s is not attached to inode %s", gone.device, image)
 		}
+
+		gone.factory.disks.forget(gone.node) // as if the harness had exited
+		mustSucceed(t, gone.factory.cli.ContainerKill(t.Context(), gone.storeContainer(), "SIGKILL"))
+		mustSucceed(t, gone.factory.checkDiskAttached(t.Context(), gone.node))
+		if !attached() {
+			t.Fatalf("%s was detached without the harness and the store, want its keeper to hold it", gone.device)
+		}
+
 		r := &runningCluster{cli: gone.factory.cli, factory: gone.factory}
 		if err := r.removeNodeObjects(t.Context(), gone.node); err != nil {
 			t.Fatal(err)

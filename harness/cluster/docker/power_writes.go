@@ -20,7 +20,7 @@ type undroppableWrites struct{ outside, direct string }
 // findUndroppableWrites inspects a frozen store. device is the number of its disk. The sidecar may
 // read the store's files and descriptors, and sees no other container.
 func (p *podFactory) findUndroppableWrites(
-	ctx context.Context, n harness.NodeID, pod *pod, since time.Time, device string,
+	ctx context.Context, n harness.NodeID, pod *pod, since time.Time, device uint64,
 ) (undroppableWrites, error) {
 	id, err := p.startSidecar(ctx, n,
 		"writes", processSidecarSpec(p.hostImage, pidNamespaceOf(pod.storeContainer()), []string{"sleep", "infinity"}))

@@ -154,6 +154,8 @@ func (c *Cluster) removedNodeLogs(n harness.NodeID) ([]byte, bool) {
 
 // removeNodeObjects removes all objects that are labeled with the node.
 func (r *runningCluster) removeNodeObjects(ctx context.Context, n harness.NodeID) error {
+	r.factory.disks.forget(n)
+
 	filter := runFilter(r.factory.opts.Run)
 	filter.Add("label", labelNode+"="+string(n))
 	left, err := listObjects(ctx, r.cli, filter)

@@ -59,7 +59,7 @@ func (p *agentProcess) exchange(ctx context.Context, request string, read func(*
 		if err != nil {
 			return fmt.Errorf("exec: %w", err)
 		}
-		p.conn, p.output = conn, bufio.NewReader(conn)
+		p.use(conn)
 	}
 	conn := p.conn
 	defer context.AfterFunc(ctx, func() { _ = conn.Close() })() // the stream ignores contexts
@@ -68,6 +68,8 @@ func (p *agentProcess) exchange(ctx context.Context, request string, read func(*
 	}
 	return read(p.output)
 }
+
+func (p *agentProcess) use(conn io.ReadWriteCloser) { p.conn, p.output = conn, bufio.NewReader(conn) }
 
 // disconnect ends the process by closing its input. The caller holds the lock.
 func (p *agentProcess) disconnect() {
@@ -99,8 +101,8 @@ func (p *agentProcess) exchangeJSON(ctx context.Context, q, reply any) error {
 	})
 }
 
-// requestTimeout is the timeout of one request, including the shaper's start.
-const requestTimeout = time.Minute
+// requestTimeout is the timeout of one request, including the shaper's start or a sync of a disk.
+const requestTimeout = 2 * time.Minute
 
 // askServer sends a request to a shaper that runs [requests.Serve]. Once it has begun it ignores the
 // end of ctx, which would close the connection.

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness/cluster/docker/shaper"
 	"cartwheel/internal/fault/exits"
 	"cartwheel/internal/fault/netns"
+	"cartwheel/internal/fault/powerloss"
 	"cartwheel/internal/fault/tracer"
 	"cartwheel/internal/fault/vdso"
 	"cartwheel/store/build"
@@ -60,13 +61,16 @@ func run(ctx context.Context, args []string, in io.Reader, out io.Writer) error 
 		return exits.Serve(ctx, []string{"/proc/self/exe", "account"}, in, out)
 	case len(args) == 2 && args[0] == "account":
 		return exits.EnableAccounting(args[1])
+	case len(args) == 1 && args[0] == "disk":
+		signal.Ignore(syscall.SIGHUP, syscall.SIGPIPE) // it must live to keep its device
+		return powerloss.Serve(ctx, in, out)
 	case len(args) == 1 && args[0] == "witness":
 		return vdso.ServeClockProbe(in, out)
 	case len(args) == 1 && args[0] == "--version":
 		_, err := fmt.Fprintln(out, "shaper", build.Version())
 		return err
 	}
-	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect|exits|account")
+	return fmt.Errorf("usage: shaper serve|probe|control|clock|witness|trace|inspect|exits|account|disk")
 }
 
 // forwardControlRequests sends requests to the server until standard input ends. Each request and
