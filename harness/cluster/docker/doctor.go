@@ -256,13 +256,14 @@ func withTemporaryRun(
 	return try(p)
 }
 
-// startIdleHost starts a host container without a network.
+// startIdleHost starts a container like a pod's host, but without a network.
 func (p *podFactory) startIdleHost(ctx context.Context) (id string, err error) {
-	self := peer{node: "n1"}
-	recipe := p.hostSpec(self)
-	recipe.net, recipe.host.NetworkMode = nil, "none" // probing the kernel needs no network
-	recipe.host.PortBindings = nil
-	if id, err = p.createContainer(ctx, self, "host", recipe); err != nil {
+	s := p.toolboxSpec("none")
+	if s.host.ExtraHosts = p.captureHostEntries(); len(s.host.ExtraHosts) > 0 {
+		s.config.NetworkDisabled = false // or the engine writes no /etc/hosts
+	}
+
+	if id, err = p.createContainer(ctx, peer{node: "n1"}, "host", s); err != nil {
 		return "", err
 	}
 	return id, p.startContainer(ctx, id)

@@ -38,7 +38,8 @@ type wrapperRestartCounter struct {
 
 	sockets  []string          // inodes of the listening sockets that were last seen
 	started  string            // the container's start time at that check
-	commands map[string]string // the commands of its processes at that check, by PID
+	commands map[string]string // the commands of its processes at that check, by PID; nil if not listed
+	alone    string            // the id of a container that had only one process when they were last listed
 }
 
 func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *pod) error {
@@ -57,6 +58,13 @@ func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *
 	before, err := r.cli.ContainerInspect(ctx, id)
 	if err != nil {
 		return err
+	}
+
+	// Listing processes costs a third of a restart. A store that was its container's only process has
+	// no wrapper after a restart of that container either.
+	if id == w.alone && before.State.StartedAt != w.started {
+		w.sockets, w.started, w.commands = sockets, before.State.StartedAt, nil
+		return nil
 	}
 
 	top, err := r.cli.ContainerTop(ctx, id, nil)
@@ -79,7 +87,10 @@ func (w *wrapperRestartCounter) poll(ctx context.Context, r *runningCluster, p *
 	if after.State.StartedAt == w.started && wasProcessReplaced(w.commands, commands) {
 		w.restarts++
 	}
-	w.sockets, w.started, w.commands = sockets, after.State.StartedAt, commands
+	w.sockets, w.started, w.commands, w.alone = sockets, after.State.StartedAt, commands, ""
+	if len(commands) == 1 {
+		w.alone = id
+	}
 	return nil
 }
 

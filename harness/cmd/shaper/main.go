@@ -7,7 +7,7 @@
 //	shaper clock [CONTAINER]   skews clocks as standard input requests, until that ends
 //	shaper witness   prints the offset of its own clock, for "clock"
 //	shaper trace     injects disk faults and holds threads as standard input requests
-//	shaper inspect   reads packet counters and listening sockets as standard input requests
+//	shaper inspect   sends probes, reads packet counters and lists sockets as standard input requests
 //	shaper exits     reports the processes of containers that fail, as standard input requests
 //	shaper account FILE   turns on process accounting for its PID namespace, for "exits"
 //	shaper disk      keeps a disk on a loop device, and cuts its power as standard input requests

@@ -17,7 +17,8 @@ import (
 	"cartwheel/internal/fault/requests"
 )
 
-const pollInterval = 20 * time.Millisecond
+// A server that ends with the container loses the records that it has not read, so it polls often.
+const pollIntervalInside, pollIntervalOutside = 20 * time.Millisecond, 100 * time.Millisecond
 
 // Serve watches the container of each [Request] on in, one after another, and writes a [Report] on
 // out for what happens. It returns when in is closed or ctx ends. account is a command that passes
@@ -50,8 +51,9 @@ type watch struct {
 }
 
 func watchContainer(ctx context.Context, q Request, account []string, reports *json.Encoder) (err error) {
-	w := watch{init: 1}
+	w, pollInterval := watch{init: 1}, pollIntervalInside
 	if q.Container != "" {
+		pollInterval = pollIntervalOutside
 		if w.init = procfs.FindContainerInit(procfs.ListIDs("/proc"), q.Container); w.init == 0 {
 			return errors.New("the node has no process")
 		}

@@ -11,7 +11,8 @@
 // passed to package shaper. On real hosts faults apply to IPv4 and IPv6. In containers they apply
 // to IPv4, and link-local IPv6 is blocked from the start.
 //
-// An [Inspector] reads those counters and the listening sockets without starting a process.
+// An [Inspector] sends probes, and reads those counters and the listening sockets, without starting
+// a process.
 //
 // A [Network] is all that a backend needs if each node has one address and the shaper can run
 // through the node's shell, as on Kubernetes. Docker and SSH use Links directly.

@@ -2,12 +2,13 @@ package inject
 
 import (
 	"context"
+	"net/netip"
 	"strings"
 
 	"cartwheel/internal/fault/netns"
 )
 
-// An Inspector reads the state of a node's network namespace through the shaper, see package netns.
+// An Inspector probes and reads a node's network namespace through the shaper, see package netns.
 // Unlike a [Shell] it starts no process for a request.
 type Inspector struct{ agent *agentProcess }
 
@@ -26,13 +27,13 @@ func (in *Inspector) Close() {
 
 // Listeners lists the TCP sockets that listen.
 func (in *Inspector) Listeners(ctx context.Context) ([]netns.Listener, error) {
-	reply, err := in.sendRequest(ctx, netns.ListListeners)
+	reply, err := in.sendRequest(ctx, netns.Request{Op: netns.ListListeners})
 	return reply.Listeners, err
 }
 
 // readCounters returns what [parseCounters] returns for the rules of IPv4.
 func (in *Inspector) readCounters(ctx context.Context) (map[string]uint64, error) {
-	reply, err := in.sendRequest(ctx, netns.ReadCounters)
+	reply, err := in.sendRequest(ctx, netns.Request{Op: netns.ReadCounters})
 	if err != nil {
 		return nil, err
 	}
@@ -49,10 +50,19 @@ func (in *Inspector) readCounters(ctx context.Context) (map[string]uint64, error
 	return counts, nil
 }
 
-func (in *Inspector) sendRequest(ctx context.Context, op string) (netns.Reply, error) {
-	reply, err := askServer[netns.Reply](ctx, in.agent, netns.Request{Op: op})
+func (in *Inspector) sendProbes(ctx context.Context, to []netip.Addr) error {
+	q := netns.Request{Op: netns.SendProbes}
+	for _, a := range to {
+		q.To = append(q.To, netip.AddrPortFrom(a, probePort))
+	}
+	_, err := in.sendRequest(ctx, q)
+	return err
+}
+
+func (in *Inspector) sendRequest(ctx context.Context, q netns.Request) (netns.Reply, error) {
+	reply, err := askServer[netns.Reply](ctx, in.agent, q)
 	if err != nil { // the process may have ended with its container, which runs again
-		reply, err = askServer[netns.Reply](ctx, in.agent, netns.Request{Op: op})
+		reply, err = askServer[netns.Reply](ctx, in.agent, q)
 	}
 	return reply, err
 }

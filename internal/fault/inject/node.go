@@ -12,8 +12,8 @@ import (
 // A Node is the network namespace of one node of a store.
 type Node struct {
 	Shell Shell // runs in the namespace
-	// Inspector reads the counters, unless it is nil or iptables has the legacy backend. The shell
-	// does that too, but starts processes for it.
+	// Inspector sends probes, and reads the counters unless iptables has the legacy backend. If it is
+	// nil the shell does both, but starts processes for that.
 	Inspector *Inspector
 	Location  atomic.Pointer[Location]
 
@@ -79,12 +79,12 @@ func (at *Location) peers(id harness.NodeID) (all []peer) {
 
 // reachableAddresses lists the addresses of another node that are on a network of this one. It
 // omits link-local IPv6 addresses, which cannot be probed without naming an interface.
-func (at *Location) reachableAddresses(other *Location) (all []string) {
+func (at *Location) reachableAddresses(other *Location) (all []netip.Addr) {
 	for _, to := range other.Addresses {
 		shared := func(a Address) bool { return a.Network == to.Network }
 		needsZone := to.IP.Is6() && to.IP.IsLinkLocalUnicast()
 		if slices.ContainsFunc(at.Addresses, shared) && !needsZone {
-			all = append(all, to.IP.String())
+			all = append(all, to.IP)
 		}
 	}
 	return all

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"maps"
 	"net"
+	"net/netip"
 	"slices"
 	"strconv"
 	"sync"
@@ -125,7 +126,7 @@ func NodesOf(links []harness.Link) []harness.NodeID {
 
 // sendProbes sends one probe over each link, from all senders concurrently.
 func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link) error {
-	targets := map[harness.NodeID][]string{}
+	targets := map[harness.NodeID][]netip.Addr{}
 	var dials sync.WaitGroup
 	defer dials.Wait()
 
@@ -135,9 +136,7 @@ func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link
 		case from:
 			dials.Go(func() { l.opts.Dial(ctx, s.locate(to).Endpoint) })
 		case to:
-			for _, g := range s.locate(from).Clients.SourceAddrs {
-				targets[from] = append(targets[from], g.String())
-			}
+			targets[from] = append(targets[from], s.locate(from).Clients.SourceAddrs...)
 		default:
 			targets[from] = append(targets[from], s.locate(from).reachableAddresses(s.locate(to))...)
 		}
@@ -145,8 +144,16 @@ func (l *Links) sendProbes(ctx context.Context, s *nodeSet, links []harness.Link
 
 	return forEachNode(slices.Sorted(maps.Keys(targets)), func(_ int, from harness.NodeID) (err error) {
 		defer annotateError(&err, "send from %s", from)
-		args := append([]string{strconv.Itoa(probePort)}, targets[from]...)
-		_, err = s.node(from).Shell.Run(ctx, "", bashCommand(sendProbesScript, "send", args...)...)
+		n := s.node(from)
+		if n.Inspector != nil {
+			return n.Inspector.sendProbes(ctx, targets[from])
+		}
+
+		args := []string{strconv.Itoa(probePort)}
+		for _, a := range targets[from] {
+			args = append(args, a.String())
+		}
+		_, err = n.Shell.Run(ctx, "", bashCommand(sendProbesScript, "send", args...)...)
 		return err
 	})
 }

@@ -4,6 +4,8 @@ import (
 	"context"
 	"fmt"
 	"io"
+	"net"
+	"net/netip"
 
 	"cartwheel/internal/fault/requests"
 )
@@ -12,11 +14,13 @@ import (
 const (
 	ReadCounters  = "counters"
 	ListListeners = "listeners"
+	SendProbes    = "probe"
 )
 
 // A Request is a line of JSON for [Serve].
 type Request struct {
-	Op string `json:"op"`
+	Op string           `json:"op"`
+	To []netip.AddrPort `json:"to,omitempty"` // each gets a datagram from SendProbes
 }
 
 // A Reply answers a [Request].
@@ -37,9 +41,21 @@ func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
 			r.Counters, err = counters.read()
 		case ListListeners:
 			r.Listeners, err = listListeners()
+		case SendProbes:
+			sendProbes(q.To)
 		default:
 			err = fmt.Errorf("no operation %q", q.Op)
 		}
 		return r, err
 	})
+}
+
+// sendProbes ignores a closed port or a missing route: the receiver's counters show what arrived.
+func sendProbes(to []netip.AddrPort) {
+	for _, address := range to {
+		if conn, err := net.DialUDP("udp", nil, net.UDPAddrFromAddrPort(address)); err == nil {
+			_, _ = conn.Write([]byte("probe\n"))
+			_ = conn.Close()
+		}
+	}
 }

@@ -2,6 +2,7 @@ package docker
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"sync"
 	"testing"
@@ -12,21 +13,26 @@ import (
 	"cartwheel/internal/cluster/monitor"
 )
 
+// perlListener listens at port 7000. SIGHUP makes it open the port again, and SIGUSR1 makes it exit.
+const perlListener = `perl -MIO::Socket::INET -e '$SIG{HUP} = sub {}; $SIG{USR1} = sub { exit };
+	while (1) { my $socket = IO::Socket::INET->new(LocalPort => 7000, Listen => 1); sleep }'`
+
 // forkingStore runs each line that it reads from a pipe as a grandchild. Another child listens, and
 // is killed with it.
 const forkingStore = `rm -f /tmp/jobs; mkfifo /tmp/jobs
-perl -MIO::Socket::INET -e 'my $socket = IO::Socket::INET->new(LocalPort => 7000, Listen => 1); sleep' &
+` + perlListener + ` &
 while :; do read -r job </tmp/jobs && (bash -c "$job"; true); done`
 
-func startForkingStore(t *testing.T, hasDiskKeepers bool) *thirdPartyCluster {
+// startScriptedStore starts a node for each shell script.
+func startScriptedStore(t *testing.T, hasDiskKeepers bool, scripts map[harness.NodeID]string) *thirdPartyCluster {
 	t.Helper()
 	image, err := ToolsImage(t.Context(), logger(t))
 	mustSucceed(t, err)
 
 	type members = map[harness.NodeID]string
 	pods, err := Pods(Options{
-		Run: runName(t), Nodes: 1, Image: image, Port: 7000, Logger: logger(t),
-		Command: func(harness.NodeID, members) []string { return []string{"sh", "-c", forkingStore} },
+		Run: runName(t), Nodes: len(scripts), Image: image, Port: 7000, Logger: logger(t),
+		Command: func(n harness.NodeID, _ members) []string { return []string{"sh", "-c", scripts[n]} },
 		Custom: &Custom{
 			Env:   func(harness.NodeID, members) []string { return nil },
 			Files: func(harness.NodeID, members) map[string]string { return nil },
@@ -49,7 +55,7 @@ func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepers(t *testing.T) {
 }
 
 func testChildExits(t *testing.T, hasDiskKeepers bool) {
-	c := startForkingStore(t, hasDiskKeepers)
+	c := startScriptedStore(t, hasDiskKeepers, map[harness.NodeID]string{"n1": forkingStore})
 	shell := func(script string) {
 		t.Helper()
 		_, _, err := c.Exec(t.Context(), "n1", []string{"sh", "-c", script})
@@ -92,5 +98,41 @@ func testChildExits(t *testing.T, hasDiskKeepers bool) {
 	mustSucceed(t, c.Restart(t.Context(), "n1"))
 	if same := expectFailure("restarted", "exit 4", "bash status 4", false) == first; same != hasDiskKeepers {
 		t.Errorf("the sidecar has outlived the restart: got %t, want %t", same, hasDiskKeepers)
+	}
+}
+
+func TestOnlyARestartByAWrapperIsCounted(t *testing.T) {
+	needEngine(t)
+	t.Parallel()
+	ctx := t.Context()
+	c := startScriptedStore(t, false, map[harness.NodeID]string{
+		"n1": "while :; do " + perlListener + "; done", "n2": "exec " + perlListener,
+	})
+
+	for n, tt := range map[harness.NodeID]struct {
+		signal string
+		want   int
+	}{"n1": {"USR1", 1}, "n2": {"HUP", 0}} {
+		r, p, err := c.cluster.pod(n)
+		mustSucceed(t, err)
+
+		var counter wrapperRestartCounter
+		awaitNewSocket := func() {
+			old := counter.sockets
+			eventually(t, "a new socket listens", func() (bool, string) {
+				err := counter.poll(ctx, r, p)
+				return !slices.Equal(counter.sockets, old), fmt.Sprint(err)
+			})
+		}
+
+		awaitNewSocket()
+		mustSucceed(t, c.Kill(ctx, n), c.Restart(ctx, n))
+		awaitNewSocket()
+		_, _, err = c.Exec(ctx, n, []string{"sh", "-c",
+			`kill -$0 $(grep -lx perl /proc/[0-9]*/comm | cut -d/ -f3)`, tt.signal})
+		mustSucceed(t, err)
+		if awaitNewSocket(); counter.restarts != tt.want {
+			t.Errorf("%s after SIG%s: got %d restarts, want %d", n, tt.signal, counter.restarts, tt.want)
+		}
 	}
 }
