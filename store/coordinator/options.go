@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/clock"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
@@ -114,33 +115,20 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	orElse := func(d *time.Duration, def time.Duration) {
-		if *d == 0 {
-			*d = def
-		}
-	}
-	orElse(&o.ReplicaTimeout, time.Second)
-	orElse(&o.FallbackAfter, 250*time.Millisecond)
-	orElse(&o.HedgeAfter, 25*time.Millisecond)
-	orElse(&o.StragglerWait, 100*time.Millisecond)
+	o.ReplicaTimeout = cmp.Or(o.ReplicaTimeout, time.Second)
+	o.FallbackAfter = cmp.Or(o.FallbackAfter, 250*time.Millisecond)
+	o.HedgeAfter = cmp.Or(o.HedgeAfter, 25*time.Millisecond)
+	o.StragglerWait = cmp.Or(o.StragglerWait, 100*time.Millisecond)
+	o.InFlight = cmp.Or(o.InFlight, 1024)
 
-	if o.InFlight == 0 {
-		o.InFlight = 1024
-	}
 	if o.Clock == nil {
 		o.Clock = clock.System
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.R == 0 {
-		o.R = min(2, o.Replicas)
-	}
+	o.Logger = option.Logger(o.Logger)
 
+	o.R = cmp.Or(o.R, min(2, o.Replicas))
+	o.W = cmp.Or(o.W, min(2, o.Replicas))
 	o.Durability = cmp.Or(o.Durability, store.DurabilityAll)
-	if o.W == 0 {
-		o.W = min(2, o.Replicas)
-	}
 	return o
 }
 

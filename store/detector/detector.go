@@ -1,9 +1,8 @@
 package detector
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"hash/fnv"
 	"log/slog"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 )
 
 // Options of a detector.
@@ -37,41 +37,26 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Failures == 0 {
-		o.Failures = 2
-	}
-	if o.ProbeInterval == 0 {
-		o.ProbeInterval = 500 * time.Millisecond
-	}
-	if o.ProbeTimeout == 0 {
-		o.ProbeTimeout = 400 * time.Millisecond
-	}
+	o.Failures = cmp.Or(o.Failures, 2)
+	o.ProbeInterval = cmp.Or(o.ProbeInterval, 500*time.Millisecond)
+	o.ProbeTimeout = cmp.Or(o.ProbeTimeout, 400*time.Millisecond)
+	o.IdleInterval = cmp.Or(o.IdleInterval, 2*time.Second)
 
-	if o.IdleInterval == 0 {
-		o.IdleInterval = 2 * time.Second
-	}
 	if o.OnUp == nil {
 		o.OnUp = func(store.NodeID) {}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 
 func (o Options) validate() error {
-	var errs []error
-	rejectIf := func(bad bool, text string) {
-		if bad {
-			errs = append(errs, fmt.Errorf("detector: %s: %w", text, store.ErrInvalid))
-		}
-	}
-	rejectIf(o.Ping == nil, "no Ping")
-	rejectIf(o.Now == nil, "no Now")
-	rejectIf(o.Rand == nil, "no Rand")
-	rejectIf(o.Failures < 1, "want Failures of at least 1")
-	rejectIf(o.ProbeInterval < 0 || o.ProbeTimeout < 0 || o.IdleInterval < 0, "want no negative durations")
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "detector"}
+	v.RejectIf(o.Ping == nil, "no Ping")
+	v.RejectIf(o.Now == nil, "no Now")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Failures < 1, "want Failures of at least 1")
+	v.RejectIf(o.ProbeInterval < 0 || o.ProbeTimeout < 0 || o.IdleInterval < 0, "want no negative durations")
+	return v.Err()
 }
 
 // A Detector watches the peers of one node.

@@ -1,15 +1,15 @@
 package gossip
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring/transition"
 )
 
@@ -55,39 +55,24 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Interval == 0 {
-		o.Interval = time.Second
-	}
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
+	o.Interval = cmp.Or(o.Interval, time.Second)
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Fanout = cmp.Or(o.Fanout, 3)
+	o.SeedEvery = cmp.Or(o.SeedEvery, 10)
 
-	if o.Fanout == 0 {
-		o.Fanout = 3
-	}
-	if o.SeedEvery == 0 {
-		o.SeedEvery = 10
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 
 func (o Options) validate() error {
-	var errs []error
-	rejectIf := func(bad bool, text string) {
-		if bad {
-			errs = append(errs, fmt.Errorf("gossip: %s: %w", text, store.ErrInvalid))
-		}
-	}
-	rejectIf(o.Self.ID == "", "no Self")
-	rejectIf(o.Keeper == nil, "no Keeper")
-	rejectIf(o.Peers == nil, "no Peers")
-	rejectIf(o.Rand == nil, "no Rand")
-	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	rejectIf(o.Fanout < 0 || o.SeedEvery < 0, "want no negative Fanout or SeedEvery")
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "gossip"}
+	v.RejectIf(o.Self.ID == "", "no Self")
+	v.RejectIf(o.Keeper == nil, "no Keeper")
+	v.RejectIf(o.Peers == nil, "no Peers")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	v.RejectIf(o.Fanout < 0 || o.SeedEvery < 0, "want no negative Fanout or SeedEvery")
+	return v.Err()
 }
 
 // kickQueueSize limits the queue of Kick. Beyond it, calls have no effect.

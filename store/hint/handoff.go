@@ -1,8 +1,8 @@
 package hint
 
 import (
+	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"log/slog"
 	"slices"
@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
@@ -80,48 +81,28 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Interval == 0 {
-		o.Interval = 500 * time.Millisecond
-	}
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
-	if o.Batch == 0 {
-		o.Batch = 64
-	}
-	if o.Concurrency == 0 {
-		o.Concurrency = 4
-	}
+	o.Interval = cmp.Or(o.Interval, 500*time.Millisecond)
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Batch = cmp.Or(o.Batch, 64)
+	o.Concurrency = cmp.Or(o.Concurrency, 4)
+	o.Rate = cmp.Or(o.Rate, 10<<20)
 
-	if o.Rate == 0 {
-		o.Rate = 10 << 20
-	}
-	if o.Admit == nil {
-		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Admit = option.Admit(o.Admit)
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 
 func (o Options) validate() error {
-	var errs []error
-	rejectIf := func(bad bool, text string) {
-		if bad {
-			errs = append(errs, fmt.Errorf("hinted handoff: %s: %w", text, store.ErrInvalid))
-		}
-	}
-
-	rejectIf(o.Hints == nil, "no Hints")
-	rejectIf(o.Peers == nil, "no Peers")
-	rejectIf(o.Detector == nil, "no Detector")
-	rejectIf(o.Rand == nil, "no Rand")
-	rejectIf(o.Placement == nil, "no Placement")
-	rejectIf(o.Now == nil, "no Now")
-	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	rejectIf(o.Batch < 1 || o.Concurrency < 1 || o.Rate < 1, "want Batch, Concurrency and Rate of at least 1")
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "hinted handoff"}
+	v.RejectIf(o.Hints == nil, "no Hints")
+	v.RejectIf(o.Peers == nil, "no Peers")
+	v.RejectIf(o.Detector == nil, "no Detector")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Placement == nil, "no Placement")
+	v.RejectIf(o.Now == nil, "no Now")
+	v.RejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	v.RejectIf(o.Batch < 1 || o.Concurrency < 1 || o.Rate < 1, "want Batch, Concurrency and Rate of at least 1")
+	return v.Err()
 }
 
 // A Handoff delivers the hints of one node.

@@ -1,6 +1,7 @@
 package membership
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring/transition"
 )
 
@@ -30,12 +32,9 @@ type DriverOptions struct {
 }
 
 func (o DriverOptions) withDefaults() DriverOptions {
-	if o.Retry == 0 {
-		o.Retry = time.Second
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Retry = cmp.Or(o.Retry, time.Second)
+
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 

@@ -1,6 +1,7 @@
 package reap
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/clock"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -98,25 +100,17 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Poll == 0 {
-		o.Poll = time.Second
-	}
+	o.Poll = cmp.Or(o.Poll, time.Second)
+
 	if o.Clock == nil {
 		o.Clock = clock.System
 	}
-	if o.Admit == nil {
-		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
+	o.Admit = option.Admit(o.Admit)
 
-	if o.Page == 0 {
-		o.Page = 256
-	}
-	if o.KeysMax == 0 {
-		o.KeysMax = 1 << 16
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Page = cmp.Or(o.Page, 256)
+	o.KeysMax = cmp.Or(o.KeysMax, 1<<16)
+
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 

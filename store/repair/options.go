@@ -1,13 +1,13 @@
 package repair
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -110,46 +110,26 @@ type Options struct {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Interval == 0 {
-		o.Interval = 2 * time.Second
-	}
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
-	if o.Page == 0 {
-		o.Page = 1024
-	}
-	if o.Keys == 0 {
-		o.Keys = min(1024, PagesPerRound*o.Page)
-	}
+	o.Interval = cmp.Or(o.Interval, 2*time.Second)
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Page = cmp.Or(o.Page, 1024)
+	o.Keys = cmp.Or(o.Keys, min(1024, PagesPerRound*o.Page))
+	o.CheckInterval = cmp.Or(o.CheckInterval, 7*24*time.Hour)
 
-	if o.CheckInterval == 0 {
-		o.CheckInterval = 7 * 24 * time.Hour
-	}
-	if o.Admit == nil {
-		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Admit = option.Admit(o.Admit)
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 
 func (o Options) validate() error {
-	var errs []error
-	rejectIf := func(bad bool, text string) {
-		if bad {
-			errs = append(errs, fmt.Errorf("anti-entropy: %s: %w", text, store.ErrInvalid))
-		}
-	}
-
-	rejectIf(o.Placement == nil, "no Placement")
-	rejectIf(o.Local == nil, "no Local")
-	rejectIf(o.Peers == nil, "no Peers")
-	rejectIf(o.Detector == nil, "no Detector")
-	rejectIf(o.Rand == nil, "no Rand")
-	rejectIf(o.Now == nil, "no Now")
-	rejectIf(o.Interval < 0 || o.Timeout < 0 || o.CheckInterval < 0, "want no negative durations")
-	rejectIf(o.Page < 1 || o.Keys < 1, "want Page and Keys of at least 1")
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "anti-entropy"}
+	v.RejectIf(o.Placement == nil, "no Placement")
+	v.RejectIf(o.Local == nil, "no Local")
+	v.RejectIf(o.Peers == nil, "no Peers")
+	v.RejectIf(o.Detector == nil, "no Detector")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Now == nil, "no Now")
+	v.RejectIf(o.Interval < 0 || o.Timeout < 0 || o.CheckInterval < 0, "want no negative durations")
+	v.RejectIf(o.Page < 1 || o.Keys < 1, "want Page and Keys of at least 1")
+	return v.Err()
 }

@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -11,6 +12,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/clock"
+	"cartwheel/store/internal/option"
 )
 
 // Options of a replica.
@@ -79,23 +81,13 @@ func (o Options) withDefaults() Options {
 	if o.Expiry == nil {
 		o.Expiry = localClock{o.Clock}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
-	if o.HintSizeBytesMax == 0 {
-		o.HintSizeBytesMax = 1 << 30
-	}
 
-	if o.HintTargetSizeBytesMax == 0 {
-		o.HintTargetSizeBytesMax = o.HintSizeBytesMax / 2
-	}
-	if o.FlushAfter == 0 {
-		o.FlushAfter = 100 * time.Millisecond
-	}
-	if o.Admit == nil {
-		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
+	o.HintSizeBytesMax = cmp.Or(o.HintSizeBytesMax, 1<<30)
+	o.HintTargetSizeBytesMax = cmp.Or(o.HintTargetSizeBytesMax, o.HintSizeBytesMax/2)
+	o.FlushAfter = cmp.Or(o.FlushAfter, 100*time.Millisecond)
 
+	o.Admit = option.Admit(o.Admit)
+	o.Logger = option.Logger(o.Logger)
 	if o.OnStall == nil {
 		o.OnStall = func(bool) {}
 	}

@@ -1,13 +1,13 @@
 package transfer
 
 import (
+	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
 	"cartwheel/store/repair"
 	"cartwheel/store/ring"
@@ -95,45 +95,25 @@ func (o Options) withDefaults() Options {
 	if o.BatchBytes <= 0 {
 		o.BatchBytes = messageSizeBytesMax
 	}
-	if o.Interval == 0 {
-		o.Interval = 5 * time.Second
-	}
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
-	if o.Page == 0 {
-		o.Page = 1024
-	}
-	if o.Batch == 0 {
-		o.Batch = 256
-	}
+	o.Interval = cmp.Or(o.Interval, 5*time.Second)
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.Page = cmp.Or(o.Page, 1024)
+	o.Batch = cmp.Or(o.Batch, 256)
+	o.RateBytes = cmp.Or(o.RateBytes, 32<<20)
 
-	if o.RateBytes == 0 {
-		o.RateBytes = 32 << 20
-	}
-	if o.Admit == nil {
-		o.Admit = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.Admit = option.Admit(o.Admit)
+	o.Logger = option.Logger(o.Logger)
 	return o
 }
 
 func (o Options) validate() error {
-	var errs []error
-	rejectIf := func(bad bool, text string) {
-		if bad {
-			errs = append(errs, fmt.Errorf("transfer: %s: %w", text, store.ErrInvalid))
-		}
-	}
-
-	rejectIf(o.Self == "", "no Self")
-	rejectIf(o.Placement == nil, "no Placement")
-	rejectIf(o.Local == nil, "no Local")
-	rejectIf(o.Peers == nil, "no Peers")
-	rejectIf(o.Rand == nil, "no Rand")
-	rejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
-	rejectIf(o.Page < 1 || o.Batch < 1 || o.RateBytes < 1, "want Page, Batch and RateBytes of at least 1")
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "transfer"}
+	v.RejectIf(o.Self == "", "no Self")
+	v.RejectIf(o.Placement == nil, "no Placement")
+	v.RejectIf(o.Local == nil, "no Local")
+	v.RejectIf(o.Peers == nil, "no Peers")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Interval < 0 || o.Timeout < 0, "want no negative durations")
+	v.RejectIf(o.Page < 1 || o.Batch < 1 || o.RateBytes < 1, "want Page, Batch and RateBytes of at least 1")
+	return v.Err()
 }
