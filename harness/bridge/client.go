@@ -8,12 +8,15 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/doer"
 )
 
 // A Client is a [harness.Doer] that passes each operation to a client program. Programs do not get
 // the options of reads and writes. They learn how to use the store from [Options].Settings, before
 // the first operation.
 type Client struct {
+	basicMethods
+
 	options   Options
 	hello     Hello
 	abilities Able
@@ -21,11 +24,13 @@ type Client struct {
 	closed    bool
 }
 
+// basicMethods keeps the embedded field unexported.
+type basicMethods = doer.Basic
+
 var _ harness.Doer = (*Client)(nil)
 
 var (
 	errClosed  = errors.New("the client was closed")
-	errFloor   = errors.New("client programs do not support reads with a floor")
 	errNoText  = errors.New("client programs support only keys and values in UTF-8")
 	errOverdue = errors.New("the deadline had already passed")
 )
@@ -35,28 +40,6 @@ func (c *Client) Able() Able { return c.abilities }
 
 // Ended reports whether the process has ended, so that the next operation would start a new one.
 func (c *Client) Ended() bool { return c.process == nil }
-
-// Get reads a key.
-func (c *Client) Get(ctx context.Context, key string, o harness.ReadOptions) (harness.Reading, error) {
-	if o.Floor != "" {
-		return harness.Reading{}, harness.NotDone(errFloor)
-	}
-	return c.Do(ctx, harness.Op{F: harness.Get, Key: key})
-}
-
-// Put writes a value.
-func (c *Client) Put(
-	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
-}
-
-// Delete removes a key.
-func (c *Client) Delete(
-	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
-}
 
 // Do sends an operation to the program, even if the program did not list its function. If the
 // program receives the operation but does not answer correctly, the outcome is indeterminate, and

@@ -76,7 +76,10 @@ func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
 	if err != nil {
 		return nil, err
 	}
-	return &Client{options: o, hello: h, abilities: able, process: p}, nil
+
+	c := &Client{options: o, hello: h, abilities: able, process: p}
+	c.basicMethods = c.Do
+	return c, nil
 }
 
 // startAndReadGreeting starts a process and reads its greeting. All errors are definite, because no

@@ -9,6 +9,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/internal/target/doer"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/protoschema"
 	"cartwheel/internal/text/yamlfile"
@@ -59,6 +60,7 @@ func (api *API) Abilities() harness.Abilities { return api.description.abilities
 // Open returns a client of the node at host:port. It connects with the first request.
 func (api *API) Open(address string, l login.Login, settings map[string]string) *Client {
 	c := &Client{api: api, settings: settings}
+	c.Basic = c.Do
 	if api.options.Protocol == GRPC {
 		c.transport = &grpcTransport{api: api, address: address, login: l}
 	} else {
@@ -83,6 +85,7 @@ type exchange struct {
 
 // A Client is a connection to one node.
 type Client struct {
+	doer.Basic
 	transport
 	api      *API
 	settings map[string]string
@@ -91,25 +94,6 @@ type Client struct {
 
 // SetTrace makes the client report each request that gets an answer.
 func (c *Client) SetTrace(trace func(request, answer string)) { c.trace = trace }
-
-// Get reads a key.
-func (c *Client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
-	return c.Do(ctx, harness.Op{F: harness.Get, Key: key})
-}
-
-// Put writes a value.
-func (c *Client) Put(
-	ctx context.Context, key, value string, token []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return c.Do(ctx, harness.Op{F: harness.Put, Key: key, Value: value, Context: token})
-}
-
-// Delete removes a key.
-func (c *Client) Delete(
-	ctx context.Context, key string, token []byte, _ harness.WriteOptions,
-) (harness.Reading, error) {
-	return c.Do(ctx, harness.Op{F: harness.Delete, Key: key, Context: token})
-}
 
 // Do performs any function of the description.
 func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {

@@ -231,3 +231,10 @@ func TestCheckMissingKeyRefusesAnAnswerThatSeemsToBeAValue(t *testing.T) {
 		}
 	}
 }
+
+func TestReadWithAFloorIsRefusedAndNotSent(t *testing.T) {
+	c := serveHTTP(t, plainGet+plainPut, func(http.ResponseWriter, *http.Request) { t.Error("the read was sent") })
+	if _, err := c.Get(t.Context(), "k", harness.ReadOptions{Floor: "c1"}); !harness.Definite(err) {
+		t.Errorf("got %v, want a definite failure", err)
+	}
+}
