@@ -2,6 +2,7 @@ package nodestate
 
 import (
 	"cmp"
+	"iter"
 	"maps"
 	"slices"
 	"time"
@@ -51,6 +52,9 @@ func isAcknowledged(r batch.Request) bool { return r.Done.Kind == harness.OK }
 // Nodes returns the nodes that were sent a write, sorted.
 func (w WriteOutcomes) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(w.last)) }
 
+// All returns the writes of all nodes.
+func (w WriteOutcomes) All() iter.Seq[batch.Request] { return w.writes.All() }
+
 // WritesThrough returns the writes that were sent to a node.
 func (w WriteOutcomes) WritesThrough(n harness.NodeID) batch.Requests {
 	return w.writes.Where(func(r batch.Request) bool { return r.Inv.Node == n })
@@ -67,8 +71,13 @@ func (w WriteOutcomes) FailedSinceLastAck(n harness.NodeID) batch.Requests {
 	if !w.HasAcknowledgedWrite(n) {
 		return w.WritesThrough(n)
 	}
-	last := w.lastAcked[n].Inv
-	return w.WritesThrough(n).Since(last.Time).Where(func(r batch.Request) bool { return r.Inv.Index > last.Index })
+	return w.WritesThrough(n).Since(w.lastAcked[n].Inv.Time).Where(w.IsAfterLastAck)
+}
+
+// IsAfterLastAck takes a write through a node that has acknowledged some write, and reports whether
+// it began after the last of those.
+func (w WriteOutcomes) IsAfterLastAck(r batch.Request) bool {
+	return r.Inv.Index > w.lastAcked[r.Inv.Node].Inv.Index
 }
 
 // LastAcknowledged returns the invocation of each node's last acknowledged write.

@@ -1,6 +1,7 @@
 package property
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -181,34 +182,53 @@ const trailingFailuresMin = 8
 // warnOfFunctionsThatStopped warns of nodes that stopped taking one kind of write, such as deletes,
 // while they still take other kinds.
 func (rc *recoveryCheck) warnOfFunctionsThatStopped() {
-	for _, n := range rc.writers.Nodes() {
-		failures := make(map[string]int)     // by function that has succeeded: its failures since then
-		lastError := make(map[string]string) // by function
-		for r := range rc.writers.WritesThrough(n).All() {
-			switch _, hasSucceeded := failures[r.Inv.Function]; {
-			case r.Done.Kind == harness.OK:
-				failures[r.Inv.Function] = 0
-			case hasSucceeded && rc.writers.IsOutsideFaults(r):
-				failures[r.Inv.Function]++
-				lastError[r.Inv.Function] = r.Done.Error
-			}
-		}
-
-		for _, function := range slices.Sorted(maps.Keys(lastError)) {
-			if failures[function] < trailingFailuresMin {
-				continue
-			}
-			// If these are most of the failures, the node may have stopped taking all writes.
-			sinceAnyAck := rc.writers.FailedSinceLastAck(n).Where(func(r batch.Request) bool {
-				return r.Inv.Function == function
-			})
-			if sinceAnyAck.Count() < failures[function]/2 {
-				rc.warnings = append(rc.warnings, fmt.Sprintf("the last %d calls of %s through %s failed (%q), "+
-					"although that node took other writes: look at its log",
-					failures[function], function, n, plaintext.Truncate(lastError[function], quotedErrorLenMax)))
-			}
+	byFunction := rc.countTrailingFailures()
+	compare := func(a, b nodeFunction) int { return cmp.Or(cmp.Compare(a.node, b.node), cmp.Compare(a.name, b.name)) }
+	for _, function := range slices.SortedFunc(maps.Keys(byFunction), compare) {
+		// If most failures came after the node's last acknowledgement, it may take no writes at all.
+		if failed := byFunction[function]; failed.count >= trailingFailuresMin && failed.sinceAnyAck < failed.count/2 {
+			rc.warnings = append(rc.warnings, fmt.Sprintf("the last %d calls of %s through %s failed (%q), "+
+				"although that node took other writes: look at its log",
+				failed.count, function.name, function.node, plaintext.Truncate(failed.lastError, quotedErrorLenMax)))
 		}
 	}
+}
+
+type nodeFunction struct {
+	node harness.NodeID
+	name string
+}
+
+// trailingFailures are the failed calls of a function through a node since its last success.
+type trailingFailures struct {
+	count       int // outside faults
+	sinceAnyAck int // since the node has last acknowledged a write of any function
+	lastError   string
+}
+
+// countTrailingFailures has an entry for each kind of write that has succeeded through a node.
+func (rc *recoveryCheck) countTrailingFailures() map[nodeFunction]trailingFailures {
+	byFunction := make(map[nodeFunction]trailingFailures)
+	for r := range rc.writers.All() {
+		function := nodeFunction{r.Inv.Node, r.Inv.Function}
+		if r.Done.Kind == harness.OK {
+			byFunction[function] = trailingFailures{}
+			continue
+		}
+
+		failed, hasSucceeded := byFunction[function]
+		if !hasSucceeded {
+			continue
+		}
+		if rc.writers.IsOutsideFaults(r) {
+			failed.count, failed.lastError = failed.count+1, r.Done.Error
+		}
+		if rc.writers.IsAfterLastAck(r) {
+			failed.sinceAnyAck++
+		}
+		byFunction[function] = failed
+	}
+	return byFunction
 }
 
 // failedCallsMin is how many calls of a function must fail outside faults to cause a warning.
