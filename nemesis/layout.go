@@ -39,9 +39,10 @@ func adaptToRoles(m schedule.Maker, layout harness.Layout) (adapted schedule.Mak
 
 	takesAll := len(sample.Nodes) == len(placeholderNodes) && !IsSequence(m.Kind, m.Name)
 	isolates := faultName{m.Kind, m.Name} == isolateOne
+	isTarget := func(n harness.NodeID) bool { return canAffect(layout, n, sample) }
 	var candidates []harness.NodeID
 	for _, role := range layout.Roles {
-		if roleSupports(layout, role, sample) && (len(role.Nodes) >= m.Nodes || isolates) {
+		if slices.ContainsFunc(role.Nodes, isTarget) && (len(role.Nodes) >= m.Nodes || isolates) {
 			candidates = append(candidates, role.Nodes...)
 		}
 	}
@@ -65,13 +66,13 @@ func adaptToRoles(m schedule.Maker, layout harness.Layout) (adapted schedule.Mak
 	return adapted, len(candidates) > 0
 }
 
-// roleSupports reports whether a fault has anything to affect on the nodes of a role.
-func roleSupports(layout harness.Layout, role harness.ServiceRole, f harness.Fault) bool {
+// canAffect reports whether a fault has anything to affect on a node.
+func canAffect(layout harness.Layout, n harness.NodeID, f harness.Fault) bool {
 	switch {
 	case f.OfClients() || f.Does(harness.RunsTask):
-		return role.ServesClients
+		return !layout.IsBackend(n)
 	case f.Does(harness.DisturbsDisk|harness.DropsUnsynced) || f.Point != nil && f.Point.Call != "":
-		return role.HasData || len(layout.DataRoles()) == 0 // then any role may write files
+		return !layout.HoldsNoData(n)
 	}
 	return true
 }

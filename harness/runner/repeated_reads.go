@@ -41,19 +41,17 @@ func (a *roundAnswers) countOutcome(done harness.Op, took time.Duration) (succee
 	case done.Kind == harness.OK:
 		a.failures[done.Node] = 0
 	case nodestate.TimedOut(done, took): // further timeouts would use up the time of the final reads
-		a.failures[done.Node] = repeatFailuresMax
+		a.failures[done.Node] = persistentFailuresMin
 	default:
 		a.failures[done.Node]++
 	}
 	return done.Kind == harness.OK
 }
 
-// repeatFailuresMax is how many repeated reads in a row a node may fail before it gets no further
-// ones in the round. Such failures are not recorded, because the key has already been read.
-const repeatFailuresMax = 8
-
+// takesRepeatedReads is false for the rest of a round once a node has failed persistently. Such
+// failures are not recorded, because the key has already been read.
 func (f *finalReader) takesRepeatedReads(n harness.NodeID) bool {
-	return f.answers.failures[n] < repeatFailuresMax && !f.isDamaged(n) && !f.isUnresponsive(n)
+	return f.answers.failures[n] < persistentFailuresMin && !f.isDamaged(n) && !f.isUnresponsive(n)
 }
 
 // repeatAndCheckReads reads keys once more, and returns those that turn out not to have converged.

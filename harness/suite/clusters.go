@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/cluster/ssh"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/runname"
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/internal/text/secret"
 )
@@ -151,7 +152,7 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 	}
 
 	pods := p.store.Pods.Options(p.Session)
-	pods.Run, pods.Nodes, pods.Image = uniqueRunName(), k.Nodes, image
+	pods.Run, pods.Nodes, pods.Image = runname.Unique(), k.Nodes, image
 	pods.Capture, pods.Logger = k.Capture, h.Logger
 	if pods.Project != nil {
 		pods.Project.Note = p.printMaskedNote

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/runname"
 	"cartwheel/internal/text/secret"
 )
 
@@ -86,7 +87,7 @@ func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, 
 	}
 
 	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
-		o.Run, o.Logger, o.Project.Note = uniqueRunName(), h.Logger, p.printMaskedNote
+		o.Run, o.Logger, o.Project.Note = runname.Unique(), h.Logger, p.printMaskedNote
 	})
 	if err != nil {
 		return p, secret.Error(err, p.Env.Secrets.Mask)

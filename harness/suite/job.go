@@ -7,13 +7,10 @@ import (
 	"fmt"
 	"log/slog"
 	"net"
-	"os"
 	"path/filepath"
 	"slices"
 	"strconv"
 	"strings"
-	"sync/atomic"
-	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
@@ -21,6 +18,7 @@ import (
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/runname"
 	"cartwheel/internal/target/reference"
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/internal/text/secret"
@@ -167,7 +165,7 @@ func (j job) attachCluster(ctx context.Context, s target.Store, log *slog.Logger
 		err = errNoKubernetes
 	case len(j.Attach) > 0:
 		c, err = docker.Attach(ctx, docker.Attachment{
-			Run: uniqueRunName(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
+			Run: runname.Unique(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
 			Logger: log, AllowDamage: j.AllowDamage, Damage: s.Damage, Roles: s.Roles,
 		})
 	case j.NodesAt != "":
@@ -202,13 +200,4 @@ func parseNodeAddresses(list string) (harness.Cluster, error) {
 		at[harness.NodeID(name)] = address
 	}
 	return fixed.New(at), nil
-}
-
-// runsNamed counts the calls of uniqueRunName. Two replays can begin in the same microsecond.
-var runsNamed atomic.Int64
-
-// uniqueRunName returns a name that is unique among live runs on this machine: a timestamp, the
-// process ID and a serial number.
-func uniqueRunName() string {
-	return fmt.Sprintf("%s-%d-%d", time.Now().UTC().Format("20060102T150405.000000"), os.Getpid(), runsNamed.Add(1))
 }

@@ -3,11 +3,13 @@ package suite
 import (
 	"testing"
 	"testing/synctest"
+
+	"cartwheel/internal/runname"
 )
 
 func TestUniqueRunNameDiffersAtTheSameTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // time stands still
-		if first, second := uniqueRunName(), uniqueRunName(); first == second {
+		if first, second := runname.Unique(), runname.Unique(); first == second {
 			t.Errorf("got %s twice, want two names", first)
 		}
 	})

@@ -7,12 +7,12 @@ import (
 	"net/netip"
 	"os/exec"
 	"strings"
-	"sync/atomic"
 	"time"
 
 	"github.com/docker/docker/client"
 
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/runname"
 )
 
 // A Check is the result of one test by [Examine].
@@ -222,15 +222,12 @@ func (r *Report) addFaultSupport(k kernelSupport) {
 		"use a kernel with xt_statistic and nfnetlink_queue, or the simulated cluster for the others")
 }
 
-// temporaryRuns counts the calls of withTemporaryRun, because two of them can read the same time.
-var temporaryRuns atomic.Int64
-
 // withTemporaryRun calls try with the plan of a temporary run that has no nodes, and then removes
 // everything that try created.
 func withTemporaryRun(
 	ctx context.Context, cli *client.Client, image, what string, try func(*podFactory) error,
 ) (err error) {
-	run := fmt.Sprintf("%s-%d-%d", what, time.Now().UnixNano(), temporaryRuns.Add(1))
+	run := what + "-" + runname.Unique()
 	l, err := acquireLease("run-" + run)
 	if err != nil {
 		return err
