@@ -4,7 +4,6 @@ import (
 	"encoding/json"
 	"io"
 	"net/http"
-	"net/http/httptest"
 	"path"
 	"slices"
 	"sync"
@@ -25,7 +24,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 	}
 
 	var mu sync.Mutex
-	engine := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	return newFakeEngine(t, func(w http.ResponseWriter, r *http.Request) {
 		mu.Lock()
 		defer mu.Unlock()
 		switch name := path.Base(r.URL.Path); {
@@ -42,15 +41,7 @@ func engineWithNetworks(t *testing.T, ids ...string) *client.Client {
 		default:
 			_, _ = io.WriteString(w, answers[name])
 		}
-	}))
-	t.Cleanup(engine.Close)
-
-	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + engine.Listener.Addr().String()))
-	if err != nil {
-		t.Fatal(err)
-	}
-	t.Cleanup(func() { _ = cli.Close() })
-	return cli
+	})
 }
 
 func TestLeakedNetworkDoesNotFailItsRun(t *testing.T) {

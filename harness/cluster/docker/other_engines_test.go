@@ -13,12 +13,16 @@ import (
 	"github.com/docker/docker/client"
 )
 
-// newScriptedEngine returns a client of a server that answers each request with some JSON.
+// newScriptedEngine returns a client of a fake engine that answers each request with some JSON.
 func newScriptedEngine(t *testing.T, answer func(*http.Request) string) *client.Client {
 	t.Helper()
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		_, _ = io.WriteString(w, answer(r))
-	}))
+	return newFakeEngine(t, func(w http.ResponseWriter, r *http.Request) { _, _ = io.WriteString(w, answer(r)) })
+}
+
+// newFakeEngine returns a client of a server that passes each request to serve.
+func newFakeEngine(t *testing.T, serve http.HandlerFunc) *client.Client {
+	t.Helper()
+	server := httptest.NewServer(serve)
 	t.Cleanup(server.Close)
 
 	cli, err := client.NewClientWithOpts(client.WithHost("tcp://" + server.Listener.Addr().String()))

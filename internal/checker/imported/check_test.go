@@ -2,7 +2,6 @@ package imported
 
 import (
 	"flag"
-	"fmt"
 	"os"
 	"path/filepath"
 	"strconv"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/imported/importedtest"
 	"cartwheel/internal/report"
 )
 
@@ -80,23 +80,4 @@ func expectOutcome(t *testing.T, text, args string, want harness.Verdict, says s
 	}
 }
 
-// formatEDN formats operations such as "0 invoke write 1" as Jepsen's EDN.
-func formatEDN(ops ...string) string {
-	var b strings.Builder
-	for _, op := range ops {
-		f := strings.SplitN(op, " ", 4)
-		b.WriteString("{:process " + f[0] + ", :type :" + f[1] + ", :f :" + f[2] + ", :value " + f[3] + "}\n")
-	}
-	return b.String()
-}
-
-// jsonLines writes a history in our format: `5 0 invoke put "value":"a"` is a line at 5 s.
-func jsonLines(ops ...string) string {
-	var b strings.Builder
-	for i, op := range ops {
-		f := strings.SplitN(op, " ", 5)
-		fmt.Fprintf(&b, `{"index":%d,"time":%s000000000,"process":%s,"kind":%q,"f":%q%s}`+"\n",
-			i, f[0], f[1], f[2], f[3], strings.Join(append([]string{""}, f[4:]...), ","))
-	}
-	return b.String()
-}
+var formatEDN, jsonLines = importedtest.EDN, importedtest.JSONLines

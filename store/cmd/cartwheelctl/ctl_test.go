@@ -196,9 +196,11 @@ func TestValueHasATimeToLive(t *testing.T) {
 	}
 }
 
-func TestCommandsFromPutToDelete(t *testing.T) {
-	at := startCluster(t)
-	do := func(args ...string) string {
+// startSession starts a cluster. do runs a command on it, which must succeed, and expect looks for
+// texts in an output.
+func startSession(t *testing.T) (at []string, do func(...string) string, expect func(string, ...string)) {
+	at = startCluster(t)
+	do = func(args ...string) string {
 		t.Helper()
 		out, _, err := runCtl(t, append(args, at...)...)
 		if err != nil {
@@ -206,7 +208,8 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 		}
 		return out
 	}
-	expect := func(out string, wants ...string) {
+
+	expect = func(out string, wants ...string) {
 		t.Helper()
 		for _, want := range wants {
 			if !strings.Contains(out, want) {
@@ -214,6 +217,11 @@ func TestCommandsFromPutToDelete(t *testing.T) {
 			}
 		}
 	}
+	return at, do, expect
+}
+
+func TestCommandsFromPutToDelete(t *testing.T) {
+	at, do, expect := startSession(t)
 	expect(do("put", "cart:1", "milk"), "milk", "context", "ok")
 	expect(do("put", "cart:1", "bread"), "milk", "bread")
 	expect(do("siblings", "cart:1", "-r", "3", "--strict"), "milk", "bread", "n1", "n2", "n3")

@@ -8,24 +8,7 @@ import (
 
 // A membership change from staging to abort, as an operator sees it.
 func TestMembershipCommandsFromStageToAbort(t *testing.T) {
-	at := startCluster(t)
-	do := func(args ...string) string {
-		t.Helper()
-		out, _, err := runCtl(t, append(args, at...)...)
-		if err != nil {
-			t.Fatalf("%q: %v", args, err)
-		}
-		return out
-	}
-
-	expect := func(out string, wants ...string) {
-		t.Helper()
-		for _, want := range wants {
-			if !strings.Contains(out, want) {
-				t.Errorf("%q is missing in:\n%s", want, out)
-			}
-		}
-	}
+	at, do, expect := startSession(t)
 
 	expect(do("members"), "n1", "member", "version 1 of the layout, settled")
 	expect(do("join", "n4=n4.invalid:7070", "--zone", "b", "--capacity", "2"),
