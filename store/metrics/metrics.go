@@ -192,13 +192,15 @@ func (e emitter) emitCounters(counters map[string]uint64) {
 			versions[rest[0]-'0'] = n
 			continue
 		}
-		outdated := ""
-		if what, ok := strings.CutSuffix(name, "_microseconds"); ok {
+
+		what, isTime := strings.CutSuffix(name, "_microseconds")
+		help := helpFor(what)
+		if isTime {
 			// Prometheus wants seconds: https://prometheus.io/docs/practices/naming/
-			successor := e.emitCounter(what+"_seconds", "", float64(n)/1e6)
-			outdated = "Outdated: use " + successor + ". "
+			successor := e.emitCounter(what+"_seconds", help, float64(n)/1e6)
+			help = "Outdated: use " + successor + ". " + help
 		}
-		e.emitCounter(name, outdated, float64(n))
+		e.emitCounter(name, help, float64(n))
 	}
 
 	buckets, all, sum := map[float64]uint64{}, uint64(0), 0.0
@@ -215,12 +217,12 @@ func (e emitter) emitCounters(counters map[string]uint64) {
 
 // emitCounter exports one of the node's counts and returns its full name. The help text begins with
 // note.
-func (e emitter) emitCounter(name, note string, value float64) string {
+func (e emitter) emitCounter(name, help string, value float64) string {
 	if strings.HasSuffix(name, "_held") || gaugeNames[name] {
-		e.emitGauge(name, note+"See docs/store/OPERATIONS.md.", value)
+		e.emitGauge(name, help, value)
 	} else {
 		name += "_total"
-		e.emit(prometheus.CounterValue, name, note+"Since start; see docs/store/OPERATIONS.md.", value)
+		e.emit(prometheus.CounterValue, name, help, value)
 	}
 	return namespace + name
 }

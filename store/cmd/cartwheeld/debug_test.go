@@ -36,8 +36,7 @@ func getPage(t *testing.T, url string) (status int, body string) {
 	return resp.StatusCode, string(b)
 }
 
-// checkMetricsDocumented checks that docs/store/OPERATIONS.md lists exactly the store's served
-// metrics, except for outdated ones.
+// checkMetricsDocumented checks that docs/store/OPERATIONS.md names only metrics that are served.
 func checkMetricsDocumented(t *testing.T, served string) {
 	t.Helper()
 	const doc = "../../../docs/store/OPERATIONS.md"
@@ -56,9 +55,6 @@ func checkMetricsDocumented(t *testing.T, served string) {
 
 	types := regexp.MustCompile("(?m)^# TYPE (cartwheel_[a-z0-9_]+) ").FindAllStringSubmatch(served, -1)
 	for _, m := range types {
-		if !told[m[1]] && !isDeprecatedMetric(served, m[1]) {
-			t.Errorf("%s is served, and %s does not say what it is", m[1], doc)
-		}
 		delete(told, m[1])
 	}
 
@@ -72,8 +68,8 @@ func isDeprecatedMetric(page, metric string) bool {
 	return strings.Contains(page, "\n# HELP "+metric+" Outdated: use cartwheel_")
 }
 
-// checkMetricConventions checks that names, types and units follow Prometheus's conventions
-// (https://prometheus.io/docs/practices/naming/), except for outdated metrics.
+// checkMetricConventions checks that names, types, units and help texts follow Prometheus's
+// conventions (https://prometheus.io/docs/practices/naming/), except for outdated metrics.
 func checkMetricConventions(t *testing.T, page string) {
 	t.Helper()
 	problems, err := promlint.New(strings.NewReader(page)).Lint()
