@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -10,6 +11,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/nemesis"
 )
+
+var rewriteDocs = flag.Bool("rewrite", false, "regenerate the table in docs/dev/FAULTS.md")
 
 const faultsFile = "../../docs/dev/FAULTS.md"
 

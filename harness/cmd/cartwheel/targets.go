@@ -108,7 +108,7 @@ func describeStore(b *strings.Builder, s target.Store, name string) {
 	describeTimes(b, s)
 	if s.Name == target.OwnName {
 		fmt.Fprintf(b, "\nSettings, for --set NAME=VALUE\n%s", formatColumns(cartwheelstore.SettingNames()))
-		fmt.Fprintf(b, "\nWorkloads, which docs/store/WORKLOADS.md explains\n%s", formatColumns(suite.Workloads()))
+		describeReferenceWorkloads(b)
 	}
 	if len(s.Published) > 0 {
 		b.WriteString("\nPublished\n")
