@@ -292,7 +292,11 @@ func (r *runState) provisionalResult() harness.Result {
 func (r *runState) runPhases(ctx context.Context) (err error) {
 	defer func() { err = errors.Join(err, r.journal.Close()) }()
 
-	r.progress.enterPhase(Starting, r.opts.StartLimit, "starting "+r.recording.Plan.World)
+	note := "starting " + r.recording.Plan.World
+	if r.recording.Plan.World == "elsewhere" { // the nodes of package fixed already run
+		note = "waiting for the nodes at the given addresses"
+	}
+	r.progress.enterPhase(Starting, r.opts.StartLimit, note)
 	r.warnOfShortage(ctx)
 	startErr := startPhase{r}.startCluster(ctx)
 	r.clusterStarted.Store(true)

@@ -174,7 +174,7 @@ func writeSummarySection(w io.Writer, title, verdict, body, details string) erro
 func runTitle(res harness.Result) string {
 	name := cmp.Or(res.Plan.Suite, "history")
 	if res.Plan.World != "" {
-		name += " on " + res.Plan.World
+		name += " on " + describeBackend(res.Plan.World)
 	}
 	return plaintext.Line(name)
 }

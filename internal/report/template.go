@@ -60,6 +60,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"join":      strings.Join,
 		"clip":      plaintext.Truncate,
 		"word":      classLabel,
+		"backend":   describeBackend,
 		"checker":   label.Checker,
 		"kind":      label.AnomalyKind,
 

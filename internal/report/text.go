@@ -57,18 +57,18 @@ func isTerminal(w io.Writer) bool {
 }
 
 // describeBackend names what the nodes of a run are on.
-func describeBackend(p harness.Plan) string {
-	if p.World == fixed.World {
+func describeBackend(world string) string {
+	if world == fixed.World {
 		return "the given addresses"
 	}
-	return p.World
+	return world
 }
 
 // WritePlan prints what a run is about to do.
 func WritePlan(w io.Writer, p harness.Plan) error {
 	t := &textWriter{w: bufio.NewWriter(w)}
 	t.line("%s: workload %s, nemesis %s, seed %d, testing %s on %s, %s, %s, load %v, %s",
-		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p),
+		p.Suite, p.Workload, p.Nemesis, p.Seed, storeNameWithVersion(p), describeBackend(p.World),
 		formatCount(len(p.Nodes), "node", "nodes"),
 		formatCount(p.Concurrency, "client", "clients"), p.Time, storeOptions(p))
 	for _, f := range p.Schedule {
@@ -181,7 +181,7 @@ func (t *textWriter) writeVerdict(res harness.Result) {
 		t.line("the plan is not known; the history shows %s, %s, load %v",
 			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"), p.Time)
 	default:
-		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p), p.Seed,
+		t.line("suite %s on %s, seed %d, %s, %s, load %v, %s", p.Suite, describeBackend(p.World), p.Seed,
 			formatCount(len(p.Nodes), "node", "nodes"), formatCount(p.Concurrency, "client", "clients"),
 			p.Time, storeOptions(p))
 	}
