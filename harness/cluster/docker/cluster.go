@@ -104,9 +104,7 @@ func newCluster(o Options, layout harness.Layout) *Cluster {
 	}
 	c.nodes = layout.NodesOr(c.nodes)
 	c.kernel = sync.OnceValue(c.detectKernelSupport)
-	c.links = inject.NewLinks(inject.Options{
-		Members: c.nodes, Shapes: c.Shapes, StartShaper: c.startShaper, Logger: o.Logger,
-	})
+	c.links = inject.NewLinks(inject.Options{Members: c.nodes, Shapes: c.Shapes, Logger: o.Logger})
 	c.linkFaults = c.links
 	return c
 }

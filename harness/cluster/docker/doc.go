@@ -5,7 +5,8 @@
 // the published port and the packet filter rules, and idles until the cluster stops. The store
 // container joins that namespace and runs only the store, as an ordinary user on a read-only root.
 // So addresses and rules survive a restart of the store, and any image can be tested unmodified. A
-// pod gets further containers on demand: a shaper, a packet recorder, and a tracer for disk faults.
+// pod gets further containers on demand: a packet recorder, a keeper for a disk that can lose power,
+// and sidecars that trace the store's processes, skew their clocks or report their failures.
 //
 // An [Attached] cluster consists of third-party containers. A sidecar container joins the network
 // namespace of each, in place of the host container. A sidecar also marks its node as needing

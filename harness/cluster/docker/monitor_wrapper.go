@@ -13,18 +13,15 @@ import (
 // withWrapperRestarts adds the restarts that the engine does not see, because a script or a
 // supervisor in the container makes them.
 func (c *Cluster) withWrapperRestarts(s monitor.Sources) monitor.Sources {
-	watches := map[harness.NodeID]*wrapperRestartCounter{}
-	for _, n := range c.nodes {
-		watches[n] = new(wrapperRestartCounter)
-	}
-
 	s.Process = func(ctx context.Context, n harness.NodeID) (monitor.Process, error) {
 		r, p, err := c.pod(n)
 		if err != nil {
 			return monitor.Process{}, err
 		}
-		w := watches[n]
+
+		w, _ := p.wrapperRestarts.Load().(wrapperRestartCounter)
 		err = w.poll(ctx, r, p)
+		p.wrapperRestarts.Store(w)
 		return monitor.Process{IDs: []string{strconv.Itoa(w.restarts)}}, err
 	}
 	return s

@@ -43,6 +43,8 @@ type pod struct {
 	stopSignal     string      // the store's stop signal; default SIGTERM
 	wipeCount      int         // how often the store's volume was recreated; guarded by busy
 
+	wrapperRestarts atomic.Value // wrapperRestartCounter; the next run on the cluster goes on with it
+
 	// The state of disk faults, guarded by busy.
 	diskFault harness.DiskFault // the active fault, which persists across restarts
 	traced    bool              // the tracer has that fault

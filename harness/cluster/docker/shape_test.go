@@ -232,7 +232,8 @@ func TestShapesCombineWithEachOtherAndPartitions(t *testing.T) {
 	// If the shaper dies, packets pass and Shaped returns an error.
 	r, err := c.runningState()
 	must(err)
-	must(r.cli.ContainerKill(ctx, r.factory.containerName(peer{node: "n2"}, "shaper"), "SIGKILL"))
+	_, err = r.pod("n2").Shell.Script(ctx, `kill -9 $(grep -slzxE 'serve|control' /proc/[0-9]*/cmdline | cut -d/ -f3)`)
+	must(err)
 	if got, err := c.Shaped(ctx, "f2"); err == nil {
 		t.Errorf("a dead shaper's counts: %v; want an error", got)
 	}

@@ -30,12 +30,8 @@ type Options struct {
 
 	// Dial attempts a connection to host:port from the clients' location, with a short timeout.
 	// Default: from this process.
-	Dial func(ctx context.Context, address string)
-	// StartShaper starts "/shaper serve" in a node's namespace. It returns an Opener for the
-	// shaper's container, and a function that removes the shaper. Default: through the node's
-	// shell.
-	StartShaper func(context.Context, harness.NodeID) (Opener, func(context.Context), error)
-	Logger      *slog.Logger // default discards
+	Dial   func(ctx context.Context, address string)
+	Logger *slog.Logger // default discards
 }
 
 // Links partitions, shapes and probes the links between nodes, and between nodes and clients. It
@@ -240,8 +236,7 @@ func (l *Links) Move(ctx context.Context, id harness.NodeID, to netip.Addr, ente
 			l.opts.Logger.Warn("packet counters of a node were lost", "node", id, "err", err)
 		}
 
-		old.Disconnect()
-		old.stopShaper(ctx) // the shaper runs in the old namespace
+		old.close() // its processes run in the old namespace
 		moved, err := enter()
 		if err != nil {
 			return err

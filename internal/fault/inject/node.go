@@ -1,7 +1,6 @@
 package inject
 
 import (
-	"context"
 	"net/netip"
 	"slices"
 	"sync/atomic"
@@ -17,9 +16,7 @@ type Node struct {
 	Inspector *Inspector
 	Location  atomic.Pointer[Location]
 
-	// Guarded by the lock of Links.
-	shaper       *agentProcess         // nil until a fault needs one
-	removeShaper func(context.Context) // nil if closing the dialogue ends the shaper
+	shaper *agentProcess // nil until a fault needs one; guarded by the lock of Links
 }
 
 // A Location is where a node is on the network. It is immutable: a node that moves gets a new one.
@@ -61,12 +58,10 @@ func (n *Node) Disconnect() {
 	n.Inspector.Close()
 }
 
-// close disconnects from the node, and ends the dialogue with its shaper.
+// close disconnects from the node, and ends its shaper.
 func (n *Node) close() {
 	n.Disconnect()
-	if n.shaper != nil {
-		n.shaper.close()
-	}
+	n.stopShaper()
 }
 
 // peers returns one peer for each of the node's addresses.

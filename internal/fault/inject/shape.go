@@ -56,8 +56,8 @@ func (sh packetFault) nodes() []harness.NodeID { return filteringNodes(maps.Keys
 // Shapes lists the supported packet faults.
 func (l *Links) Shapes() []string { return l.opts.Shapes() }
 
-// Shape injects a packet fault at the receivers of the links. A node's first shaper takes about
-// half a second to start. After an error some links may be shaped until Unshape.
+// Shape injects a packet fault at the receivers of the links. After an error some links may be
+// shaped until Unshape.
 func (l *Links) Shape(ctx context.Context, fault string, links []harness.Link, shape harness.Shape) (err error) {
 	defer annotateError(&err, "shape %s", fault)
 
@@ -172,15 +172,9 @@ func (l *Links) callShaper(
 	case n.shaper != nil:
 	case req.Links == nil:
 		return reply, errors.New("it is not running")
-	case l.opts.StartShaper == nil:
+	default:
 		n.shaper = newAgentProcess(n.Shell.bash.open, "bash",
 			"-c", `s=${CARTWHEEL_SHAPER:-/shaper}; "$s" serve >&2 & trap "kill $!" EXIT; "$s" control`)
-	default:
-		open, remove, err := l.opts.StartShaper(ctx, id)
-		if err != nil {
-			return reply, err
-		}
-		n.shaper, n.removeShaper = newAgentProcess(open, "/shaper", "control"), remove
 	}
 
 	text, err := json.Marshal(req)
@@ -199,20 +193,17 @@ func (l *Links) callShaper(
 		return err
 	})
 	if err != nil {
-		n.stopShaper(ctx) // the rules let packets pass until the next request starts another
+		n.stopShaper() // the rules let packets pass until the next request starts another
 	}
 	return reply, err
 }
 
-// stopShaper removes the node's shaper, if it has one. The caller holds the lock of Links.
-func (n *Node) stopShaper(ctx context.Context) {
+// stopShaper ends the node's shaper, if it has one. The caller holds the lock of Links.
+func (n *Node) stopShaper() {
 	if n.shaper != nil {
 		n.shaper.close()
+		n.shaper = nil
 	}
-	if n.removeShaper != nil {
-		n.removeShaper(ctx)
-	}
-	n.shaper, n.removeShaper = nil, nil
 }
 
 // Shaped counts the packets that the fault has dropped, changed or delayed, and the sockets that it
