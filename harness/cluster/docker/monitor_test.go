@@ -128,8 +128,10 @@ func TestOnlyARestartByAWrapperIsCounted(t *testing.T) {
 		awaitNewSocket()
 		mustSucceed(t, c.Kill(ctx, n), c.Restart(ctx, n))
 		awaitNewSocket()
-		_, _, err = c.Exec(ctx, n, []string{"sh", "-c",
-			`kill -$0 $(grep -lx perl /proc/[0-9]*/comm | cut -d/ -f3)`, tt.signal})
+		_, _, err = c.Exec(ctx, n, []string{
+			"sh", "-c",
+			`kill -$0 $(grep -lx perl /proc/[0-9]*/comm | cut -d/ -f3)`, tt.signal,
+		})
 		mustSucceed(t, err)
 		if awaitNewSocket(); counter.restarts != tt.want {
 			t.Errorf("%s after SIG%s: got %d restarts, want %d", n, tt.signal, counter.restarts, tt.want)
