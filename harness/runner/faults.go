@@ -120,7 +120,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	r.delayHealForOverlap(ctx, f)
 	proven()
 	if restart != nil {
-		defer r.throttleOnLongRecovery()()
+		defer r.throttleOnLongRecovery(delay)()
 	}
 
 	r.runAndRecordFaultAction(f, Heal, &evidence, func() error {

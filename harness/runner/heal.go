@@ -17,8 +17,6 @@ const (
 	// example until its old lease has expired. The store's time limits can raise or lower this
 	// time, see [loadPhase.recoveryLimit].
 	restartExitTolerance = 45 * time.Second
-	// throttleAfterRecoveryMin is the least time that a recovery takes before clients slow down.
-	throttleAfterRecoveryMin = 30 * time.Second
 )
 
 // healFault undoes a fault, even if the run was interrupted. If a node cannot be started, the run
@@ -122,10 +120,11 @@ func (r *loadPhase) recoveryLimit() time.Duration {
 	return min(r.opts.StartLimit, max(restartExitTolerance, r.opts.ConvergeLimit)+r.opts.Workload.Terms.Pace.Notice)
 }
 
-// throttleOnLongRecovery slows the clients down once a recovery has taken longer than the planned
-// load, until done is called. Otherwise the wait would make up most of the history.
-func (r *loadPhase) throttleOnLongRecovery() (done func()) {
-	timer := time.AfterFunc(max(throttleAfterRecoveryMin, r.opts.Time), func() { r.recoveries.longRecoveries.Add(1) })
+// throttleOnLongRecovery slows the clients down, until done is called, once recoveries have doubled
+// the planned length of the load. Otherwise the waits would make up most of the history, and of the
+// keys that must be read at the end. delay is the time that earlier recoveries have added.
+func (r *loadPhase) throttleOnLongRecovery(delay time.Duration) (done func()) {
+	timer := time.AfterFunc(r.opts.Time-delay, func() { r.recoveries.longRecoveries.Add(1) })
 	return func() {
 		if !timer.Stop() {
 			r.recoveries.longRecoveries.Add(-1)

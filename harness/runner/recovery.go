@@ -112,10 +112,16 @@ func (r *loadPhase) awaitClientOpsSucceed(ctx context.Context, over <-chan struc
 			s.lastMissedRecovery.Store(int64(r.now()))
 			return
 		}
-		if !r.sleepUntil(ctx, r.now()+loadEndPollEvery, over) {
+		if !r.sleepUntil(ctx, r.now()+pollPause(r.now()-healed, loadEndPollEvery), over) {
 			return
 		}
 	}
+}
+
+// pollPause returns the pause before the next check of a wait. It grows with the time that has been
+// waited, so that polling adds only a small share to a short wait.
+func pollPause(waited, most time.Duration) time.Duration {
+	return min(max(waited/10, 10*time.Millisecond), most)
 }
 
 // forFault returns the restart of a fault, or nil.
@@ -185,7 +191,7 @@ func (s *recoveryTracker) loadEndAfterSkippedFaults() (end time.Duration, cut bo
 }
 
 const (
-	readinessPollEvery = 250 * time.Millisecond // interval between readiness checks of a restarted node
+	readinessPollEvery = 250 * time.Millisecond // longest pause between readiness checks of a restarted node
 	notReadyNoteAfter  = 5 * time.Second        // after this, the progress shows why the node is not ready
 )
 
@@ -229,9 +235,9 @@ const DefaultStartup = 5 * time.Minute
 func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
 	_, overdue := r.recoveries.overdueNodes.Load(n)
-	startup, pause := r.opts.StartLimit, readinessPollEvery
+	startup, pauseMax := r.opts.StartLimit, readinessPollEvery
 	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
-		pause = crashReadPollEvery
+		pauseMax = crashReadPollEvery
 	}
 	if r.isDamaged(n) { // a damaged node may never serve again
 		startup = min(startup, r.opts.ConvergeLimit)
@@ -254,7 +260,8 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 			deadline = min(deadline, r.now()+r.recoveryLimit())
 		}
 		if err == nil || overdue || r.recoveries.givenUp.Load() || r.now() >= deadline || noActiveFault &&
-			errors.Is(err, harness.ErrEnded) || r.allNodesFailPermanently(ctx, began) || !ctxtime.Sleep(ctx, pause) {
+			errors.Is(err, harness.ErrEnded) || r.allNodesFailPermanently(ctx, began) ||
+			!ctxtime.Sleep(ctx, pollPause(r.now()-began, pauseMax)) {
 			return err
 		}
 		if !noted && r.now() >= began+notReadyNoteAfter {

@@ -137,3 +137,36 @@ func TestRunGoesOnWithoutANodeThatNeverServes(t *testing.T) {
 		}
 	})
 }
+
+func TestSlowRestartsAddFewOperations(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		const takes, rate, load = 15 * time.Second, 200, 10 * time.Second
+
+		fx := newFixture(storeBugs{}, 1)
+		c := &slowRestartCluster{
+			Cluster: fx.cluster, up: make(map[harness.NodeID]time.Time),
+			takes: func(harness.NodeID) time.Duration { return takes },
+		}
+
+		o := &fx.options
+		o.Cluster, o.Target = c, struct{ harness.Target }{slowRestartStore{fx.store, c}}
+		o.Nemesis, o.Time, o.Rate, o.ConvergeLimit = new(nemesis.Kill), load, rate, time.Nanosecond
+		for i, n := range c.Nodes()[:4] {
+			start := time.Duration(1+2*i) * time.Second
+			o.Schedule = append(o.Schedule, harness.Fault{
+				ID: string(n), Kind: "kill", Nodes: []harness.NodeID{n}, Start: start, Stop: start + time.Second,
+			})
+		}
+
+		res, _, err := fx.run(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		// The planned load, as much again during the first restart, and 20 a second for the other 50 s.
+		const planned = rate * int(load/time.Second)
+		if got := res.Stats.OK + res.Stats.Fail + res.Stats.Info; got < planned || got > 2*planned+1200 {
+			t.Errorf("got %d operations, want %d to %d", got, planned, 2*planned+1200)
+		}
+	})
+}

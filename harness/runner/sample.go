@@ -17,7 +17,10 @@ const (
 	// the least time between two sampled writes, with and without a claim about replication
 	sampleEvery, sampleEveryWithoutClaim = 100 * time.Millisecond, 500 * time.Millisecond
 
-	keysResampledAfterFault = 30 // sampled keys that are read again after a fault
+	keysResampledAfterFault = 30 // most sampled keys that are read again after a fault
+	// Around a fault, a run reads the keys that were written during the previous fault or later, and
+	// so many older keys. Otherwise rapid faults would each read the same hundred keys.
+	olderKeysPerFault = 4
 	// After a failed read, the sampling of a node pauses for sampleFailureBackoff. The pause
 	// doubles with each further failure, and is reset when a read succeeds or a fault is healed.
 	sampleFailureBackoff = time.Second
@@ -42,6 +45,8 @@ type copySampler struct {
 	rand            *rand.Rand
 	due             time.Duration          // of the next sample
 	keys            []string               // of the sampled writes, oldest first
+	keysAtLastHeal  int                    // the length of keys when a fault was last healed
+	lineAtLastHeal  int                    // the length of the history then
 	writes          []keyWrite             // the latest acknowledged writes, oldest first
 	readBeforeCrash map[nodeCrash][]string // the keys that were read before a crash, newest first
 }
@@ -140,19 +145,29 @@ func (r *loadPhase) sampleWrite(op harness.Op) {
 	}
 }
 
-// resampleRecentKeys reads the most recently sampled keys again.
+// resampleRecentKeys reads the most recently sampled keys again, after a fault has been healed.
 func (r *loadPhase) resampleRecentKeys() {
 	s := &r.sampler
 	s.heals.Add(1)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	recent := s.keys[max(0, s.keysAtLastHeal-olderKeysPerFault):]
+	s.keysAtLastHeal = len(s.keys)
+
 	var keys []string
-	for _, key := range slices.Backward(s.keys) {
+	for _, key := range slices.Backward(recent) {
 		if len(keys) < keysResampledAfterFault && !slices.Contains(keys, key) {
 			keys = append(keys, key)
 			r.enqueueSample(key)
 		}
 	}
+
+	since := slices.IndexFunc(s.writes, func(w keyWrite) bool { return w.index >= s.lineAtLastHeal })
+	if since < 0 {
+		since = len(s.writes)
+	}
+	s.writes, s.lineAtLastHeal = s.writes[max(0, since-olderKeysPerFault):], r.journal.Len()
 }
 
 // enqueueSample has all members read their copies of a key. One member is also asked for the key's

@@ -60,6 +60,10 @@ const (
 	slowRate     = 100 // also the rate after [Options.OpsUntil]
 )
 
+// throttledOpGap is the least time between two operations during a long recovery, see
+// [loadPhase.throttleOnLongRecovery].
+const throttledOpGap = 50 * time.Millisecond
+
 // setBackoff decides how long a thread rests after an operation.
 func (s *scheduler) setBackoff(th *clientThread, op harness.Op) {
 	th.failures++
@@ -72,7 +76,7 @@ func (s *scheduler) setBackoff(th *clientThread, op harness.Op) {
 	}
 
 	switch most := time.Duration(len(s.threads)) * time.Second / slowRate; {
-	case s.hasReachedOpsLimit(), s.recoveries.longRecoveries.Load() > 0:
+	case s.hasReachedOpsLimit():
 		th.backoffUntil = op.Time + most
 	case th.failures > 1 && s.opts.Recovery == Observed:
 		th.backoffUntil = op.Time + min(backoffFirst<<min(th.failures-2, 16), most)
@@ -133,10 +137,13 @@ func (s *scheduler) loadEnd() time.Duration {
 
 // startNextOp asks the generator for one operation, and starts it or waits.
 func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
-	now := s.now()
 	// Operations begin at different instants, so that their deadlines are different, too.
-	if now <= s.lastInvocation {
-		s.awaitResult(ctx, s.lastInvocation+1)
+	now, earliest := s.now(), s.lastInvocation+1
+	if s.recoveries.longRecoveries.Load() > 0 {
+		earliest = s.lastInvocation + throttledOpGap
+	}
+	if now < earliest {
+		s.awaitResult(ctx, earliest)
 		return false
 	}
 

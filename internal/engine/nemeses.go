@@ -135,6 +135,9 @@ func (t Test) faultTiming(terms harness.Terms) schedule.Timing {
 		mean := max(t.GapTime, faultAndGapTimeMin)
 		timing.GapMin, timing.GapMax = mean*2/3, mean*4/3
 		timing.Head = min(max(mean, time.Second), 2*time.Second)
+		if t.RunsFaultKindsInSequence() { // each turn has a head and a tail, and the load has its own
+			timing.Head = min(timing.Head, mean)
+		}
 		timing.Tail = timing.Head
 	}
 	return timing
