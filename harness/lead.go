@@ -10,6 +10,8 @@ type Lead struct {
 	// what tells it from other leads of its kind, such as the place of an error; optional
 	Site string        `json:"site,omitempty"`
 	At   time.Duration `json:"at,omitempty"` // since the load began; 0 if it is not known
+	// the id of the fault that has caused it; optional
+	Fault string `json:"fault,omitempty"`
 }
 
 // Kinds of leads.

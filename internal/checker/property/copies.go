@@ -46,6 +46,8 @@ type replicasCheck struct {
 	examples  map[string]*finding.Collector // by workload, see [sampledKey.workload]
 	losses    []copyLoss
 	unclaimed map[string]int // by kind: anomalies that no claim forbids
+	// the first crash of each kind of fault in which a copy has lost a write
+	lossyCrashes []harness.Fault
 
 	durabilityDoubts []string // why the claim of durable replicas could not be decided
 
@@ -106,6 +108,18 @@ func (c *replicasCheck) report(k *sampledKey, kind string, rank int, explain fun
 	}
 	c.examples[k.workload()].Add(kind, rank, explain)
 	c.found.Add(kind, rank, explain)
+}
+
+// leadsOf returns the leads of one kind. Each kind of crash loses writes for its own reasons.
+func (c *replicasCheck) leadsOf(kind, text string) (leads []harness.Lead) {
+	if kind != harness.LeadLostCopy {
+		return []harness.Lead{{Kind: kind, Text: text}}
+	}
+
+	for _, f := range c.lossyCrashes {
+		leads = append(leads, harness.Lead{Kind: kind, Text: text, Fault: f.ID})
+	}
+	return leads
 }
 
 func (c *replicasCheck) reportIfClaimed(
@@ -242,7 +256,7 @@ func (c *replicasCheck) buildFinding() harness.Finding {
 				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
 			}
 			if kind := copyLeads[a.kind]; kind != "" && c.hasUserClaims() {
-				f.Leads = append(f.Leads, harness.Lead{Kind: kind, Text: text})
+				f.Leads = append(f.Leads, c.leadsOf(kind, text)...)
 			}
 		}
 	}

@@ -2,6 +2,7 @@ package property_test
 
 import (
 	"context"
+	"fmt"
 	"slices"
 	"strings"
 	"sync"
@@ -14,6 +15,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/noisetest"
+	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
 
@@ -49,7 +51,7 @@ cart         siblings      w,converges,owners  .    W     B     DM    D
 var replicaMarks = strings.NewReplacer("under-replicated-write", "W", "copy-went-back", "B",
 	"forgotten-write", "F", "missing-replica", "M", "divergent", "D")
 
-const replicaLoad = 3 * s
+const replicaLoad, forgetsAt = 3 * s, 2500 * time.Millisecond
 
 // replicaLog keeps every state of every key, from which the copies are derived.
 type replicaLog struct {
@@ -73,6 +75,10 @@ func (l *replicaLog) copyOn(n harness.NodeID, key string) (r harness.Reading) {
 		now -= 8 * s
 	case l.defect == "misses", l.defect == "drops" && now/s == 1:
 		return r
+	case l.defect == "forgets" && now > forgetsAt: // its latest writes
+		states = slices.DeleteFunc(slices.Clone(states), func(state harness.Op) bool {
+			return forgetsAt-300*time.Millisecond < state.Time && state.Time < forgetsAt
+		})
 	case l.defect == "stuck":
 		states = states[:min(1, len(states))]
 	}
@@ -146,7 +152,7 @@ func addClaims(terms harness.Terms, words string) harness.Terms {
 	return terms
 }
 
-func runReplicated(t *testing.T, row []string, defect string) harness.Result {
+func runReplicated(t *testing.T, row []string, defect string, kills ...harness.Fault) harness.Result {
 	store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))
 	w, err := kv.New(store.workload, addClaims(terms, row[2]))
 	if err != nil {
@@ -162,10 +168,15 @@ func runReplicated(t *testing.T, row []string, defect string) harness.Result {
 			return replicatedClient{directClient{store: store, node: h.Node}, log}, nil
 		})}
 
-	res, err := noisetest.Run(t, runner.Options{
+	options := runner.Options{
 		Seed: 7, Workload: w, Rate: 40, Time: replicaLoad, ConvergeLimit: 10 * s, Cluster: fake.New(4),
 		Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
-	})
+	}
+	if len(kills) > 0 {
+		options.Nemesis, options.Schedule = new(nemesis.Kill), kills
+	}
+
+	res, err := noisetest.Run(t, options)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -192,5 +203,33 @@ func TestReplicaMatrix(t *testing.T) {
 				})
 			})
 		}
+	}
+}
+
+func TestLostCopyAmongRapidKillsLeadsToItsOwnKill(t *testing.T) {
+	var kills []harness.Fault
+	for i := range 6 { // the last but one ends at forgetsAt
+		stop := forgetsAt + time.Duration(i-4)*400*time.Millisecond
+		kills = append(kills, harness.Fault{
+			ID: fmt.Sprint("f", i+1), Kind: "kill", Name: "one", Nodes: []harness.NodeID{"n3"},
+			Start: stop - 50*time.Millisecond, Stop: stop,
+		})
+	}
+
+	for defect, want := range map[string][]string{"none": nil, "forgets": {"f5"}} {
+		synctest.Test(t, func(t *testing.T) {
+			var got []string
+			for _, f := range runReplicated(t, []string{"unique", "eventual", "n,owners"}, defect, kills...).Findings {
+				for _, lead := range f.Leads {
+					if lead.Kind == harness.LeadLostCopy {
+						got = append(got, lead.Fault)
+					}
+				}
+			}
+
+			if !slices.Equal(got, want) {
+				t.Errorf("%s: copies were lost in the faults %q, want %q", defect, got, want)
+			}
+		})
 	}
 }

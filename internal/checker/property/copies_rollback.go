@@ -114,6 +114,9 @@ func (c *replicasCheck) reportLosses() {
 		case !c.mayLossHaveOtherCause(l):
 			c.durabilityCases.Violate()
 			c.reportIfClaimed(l.key, ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
+			if !slices.ContainsFunc(c.lossyCrashes, func(f harness.Fault) bool { return f.Kind == l.restart.Kind }) {
+				c.lossyCrashes = append(c.lossyCrashes, l.restart.Fault)
+			}
 		case c.terms.DurableReplicas:
 			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
 				"crash, but the store also undoes writes of that key without a crash"}
