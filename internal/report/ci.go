@@ -117,35 +117,39 @@ func WriteMarkdownSummary(w io.Writer, results []harness.Result) error {
 	return nil
 }
 
-// WriteHuntMarkdown is [WriteMarkdownSummary] for many seeds.
+// WriteHuntMarkdown is [WriteMarkdownSummary] for many seeds. For real nodes it has what the terminal
+// shows, and folds the details of the first failure.
 func WriteHuntMarkdown(w io.Writer, r hunt.Result) error {
 	p := huntPage{r}
-	answer := slices.Concat([]string{p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
-	body := markdownList(answer)
-	if grid := p.Grid(); grid != nil {
-		body += "\n" + grid.markdown() + "\n"
-	}
+	answer := slices.Concat([]string{p.Label() + ": " + p.Headline(), story.With("next: ", p.Next())}, p.Scope(), p.Warnings())
 
-	var reasons []string
-	for _, f := range append(p.Failures(), p.UnseenFailures()...) {
-		if p.needsOneLine(f) {
-			reasons = append(reasons, f.summaryLine())
-		} else {
-			reasons = append(reasons, f.Message())
-		}
+	var failures []string
+	details := p.AcceptAllEntries()
+	if urgent := p.UrgentFailures(); len(urgent) > 0 {
+		failures, details = []string{urgent[0].Message()}, p.failureText(urgent[0])+details
 	}
+	failures = append(failures, p.otherFailureLines()...)
 
 	for _, g := range p.UnnamedGroups() {
 		line := fmt.Sprintf("%s in %s", g.Kind, p.Frequency(g))
 		if g.End == string(harness.Unknown) && g.Checker != "" {
 			line += ": " + g.Says
 		}
-		reasons = append(reasons, line)
+		failures = append(failures, line)
 	}
 
-	reasons = append(reasons, p.Remarks()...)
-	return writeSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Label()),
-		body+markdownList(reasons), HuntText(r)+"\n")
+	body := markdownList(append(answer, failures...))
+	if grid := p.Grid(); grid != nil {
+		body += "\n" + grid.markdown() + "\n"
+	}
+
+	if r.Plan.Target == "" {
+		body, details = body+markdownList(p.Remarks()), HuntText(r)+"\n"
+	} else {
+		body += markdownList(append([]string{p.effortSummary()}, p.briefRemarks()...))
+		details += p.unnamedFailuresText() + p.CoverageSummary() + "\n" + prefixLines("", loggedEventsText(r.Tally.Logged))
+	}
+	return writeSummarySection(w, cmp.Or(r.Plan.Target, huntTitle), strings.ToLower(p.Label()), body, details)
 }
 
 // markdownList returns the texts that are not empty as a Markdown list.

@@ -12,7 +12,10 @@ import (
 )
 
 // A huntCommand is a shell command that a report offers for a failure.
-type huntCommand struct{ Purpose, Line string }
+type huntCommand struct {
+	Purpose, Line string
+	isDetail      bool // the terminal leaves it to the page
+}
 
 // Command returns a command for a path in the hunt's folder, as typed where the hunt was started.
 func (p huntPage) Command(words, path string) string {
@@ -28,7 +31,7 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 	if run == "" {
 		return nil
 	}
-	commands := []huntCommand{{"repeat", p.Command("replay", run)}}
+	commands := []huntCommand{{Purpose: "repeat", Line: p.Command("replay", run)}}
 	if f.group.Checker == "" && !failure.IsDegradation(f.Name) { // only a control run has shown the failure
 		return commands
 	}
@@ -42,9 +45,9 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 	}
 
 	save := p.Command(regress+" --save", run)
-	commands = append(commands, huntCommand{"keep as a test", save})
+	commands = append(commands, huntCommand{Purpose: "keep as a test", Line: save})
 	if !failure.IsDegradation(f.Name) {
-		commands = append(commands, huntCommand{"bug report", p.Command("export --issue", run)})
+		commands = append(commands, huntCommand{"bug report", p.Command("export --issue", run), true})
 	}
 	if f.Status != statusRegression || p.Plan.Baseline.Commit == "" {
 		return commands
@@ -62,7 +65,7 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 		"git bisect run " + step,
 		reset,
 	} {
-		commands = append(commands, huntCommand{fmt.Sprint("bisect, step ", i+1), line})
+		commands = append(commands, huntCommand{Purpose: fmt.Sprint("bisect, step ", i+1), Line: line})
 	}
 	return commands
 }

@@ -15,19 +15,30 @@ import (
 
 // CoverageSummary summarizes which workloads and faults a hunt on real nodes has covered.
 func (p huntPage) CoverageSummary() string {
-	if p.Tally.Seeds == 0 && p.Tally.Operations == 0 { // a control run and its replays may have decided it
-		return "finished no run of the search"
-	}
-
 	var tried []string
 	for _, row := range p.Rows() {
 		if row.Runs > 0 && !strings.Contains(row.Name, "=") {
 			tried = append(tried, fmt.Sprintf("%s (%s)", row.Name, formatCount(row.Runs, "run", "runs")))
 		}
 	}
-	return fmt.Sprintf("tried %s under %s", formatCount(p.Tally.Operations, "successful operation",
-		"successful operations"), formatCount(p.Tally.Faults, "verified fault", "verified faults")) +
-		story.With(": ", strings.Join(tried, ", ")) + story.With("; ", p.Tally.Points.String()) + p.coverageClause()
+	return p.effortSummary() + story.With(": ", strings.Join(tried, ", ")) +
+		story.With("; ", p.Tally.Points.String()) + p.coverageClause()
+}
+
+// effortSummary counts the operations and the faults of the search.
+func (p huntPage) effortSummary() string {
+	t := p.Tally
+	if t.Seeds == 0 && t.Operations == 0 { // a control run and its replays may have decided the hunt
+		return "finished no run of the search"
+	}
+
+	text := fmt.Sprintf("tried %s under %s", formatCount(t.Operations, "successful operation", "successful operations"),
+		formatCount(t.Faults, "verified fault", "verified faults"))
+	if t.ShortFaults > 0 {
+		text += fmt.Sprintf(" (%s long, %s shorter than %v)",
+			groupDigits(t.Faults-t.ShortFaults), groupDigits(t.ShortFaults), hunt.ShortFaultTime)
+	}
+	return text
 }
 
 // untestedLines returns lines with the workloads and faults that have not run.

@@ -64,22 +64,26 @@ func (f namedFailure) FailsHunt() bool { return failsHunt(f.Status) }
 // needsAction reports whether the failure keeps the hunt from passing.
 func (f namedFailure) needsAction() bool { return f.FailsHunt() || f.Status == statusSuspected }
 
-// needsOneLine reports whether a failure needs only one line outside of the page: it is old, or it
-// is undecided beside a proven regression, whose effect it often is.
-func (p huntPage) needsOneLine(f namedFailure) bool {
-	return f.Status == statusInBaseline || f.Status == statusUndecided && p.Verdict == harness.Invalid
-}
-
-// summaryLine returns the one line of such a failure.
+// summaryLine returns the title of a failure, with what the reader cannot do without. An old failure
+// needs no example, unless its name does not say what went wrong.
 func (f namedFailure) summaryLine() string {
 	line := f.Title()
 	if len(f.Related) > 0 {
 		line += ", and " + formatCount(len(f.Related), "similar name", "similar names")
 	}
-	if failure.IsDegradation(f.Name) { // its name does not say what went wrong
-		line += ": " + strings.Join(f.Example, " ")
+
+	var details []string
+	switch {
+	case f.Status == statusKnown:
+		details = slices.Concat(f.Example, f.Notes)
+	case f.needsAction() && f.group.Harm != "":
+		details = []string{f.group.Harm}
+	case f.needsAction(), failure.IsDegradation(f.Name):
+		details = f.Example
+	case f.Status == statusUndecided:
+		details = []string{f.Evidence}
 	}
-	return line
+	return line + story.With(": ", strings.Join(details, " "))
 }
 
 // Title returns the status and the name.
@@ -96,14 +100,19 @@ func (f namedFailure) Title() string {
 
 // Message returns the title, what happened and how often, in one line.
 func (f namedFailure) Message() string {
-	var related []string
-	for _, r := range f.Related {
-		related = append(related, r.Name)
-	}
 	sentences := slices.Concat([]string{f.Title() + "."}, f.Example, []string{
-		f.Evidence, f.Frequency, asSentence(story.With("also seen as: ", strings.Join(related, "; "))),
+		f.Evidence, f.Frequency, asSentence(story.With("also seen as: ", f.relatedNames())),
 	})
 	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
+}
+
+// relatedNames lists the first of the other names of a failure.
+func (f namedFailure) relatedNames() string {
+	var names []string
+	for _, r := range f.Related {
+		names = append(names, r.Name)
+	}
+	return strings.Join(firstLines(names, relatedNamesMax, "further names"), "; ")
 }
 
 // Class returns the CSS class.

@@ -89,11 +89,22 @@ func huntReports(t *testing.T, r hunt.Result) []string {
 func expectInOrder(t *testing.T, r hunt.Result, wants ...string) {
 	t.Helper()
 	for _, report := range huntReports(t, r) {
-		rest, found := html.UnescapeString(report), false
-		for _, want := range wants {
-			if _, rest, found = strings.Cut(rest, want); !found {
-				t.Fatalf("%q is missing or out of order in\n%s", want, report)
-			}
+		expectInReport(t, report, wants...)
+	}
+}
+
+// expectOnPage is for the details that the terminal and the summary leave out.
+func expectOnPage(t *testing.T, r hunt.Result, wants ...string) {
+	t.Helper()
+	expectInReport(t, huntReports(t, r)[0], wants...)
+}
+
+func expectInReport(t *testing.T, report string, wants ...string) {
+	t.Helper()
+	rest, found := html.UnescapeString(report), false
+	for _, want := range wants {
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or out of order in\n%s", want, report)
 		}
 	}
 }
@@ -109,11 +120,13 @@ func expectNowhere(t *testing.T, r hunt.Result, texts ...string) {
 	}
 }
 
-func TestHuntBeginsWithItsAnswerItsGridAndLostData(t *testing.T) {
+func TestHuntBeginsWithItsAnswerAndLostData(t *testing.T) {
 	r := huntOf("", runsWithOldBugs()...)
-	expectInOrder(t, r, "lost-write under kill and 2 other failures are new", "no faults", "whole cluster",
-		"lost-write under kill", "likely cause, since 1 run without faults passed", "lost-write under partition",
-		"stale-read under kill", "on the same key", "duplicate-sibling under", "stale-set under")
+	expectInOrder(t, r, "lost-write under kill and 2 other failures are new",
+		"lost-write under kill", "lost-write under partition", "stale-read under kill",
+		"duplicate-sibling under", "stale-set under", "no faults", "whole cluster")
+	expectInOrder(t, r, "likely cause, since 1 run without faults passed")
+	expectOnPage(t, r, "stale-read under kill", "on the same key")
 
 	const want = `workload       no faults  kill  partition  power
 cart           ok         ok    NEW        -
@@ -171,8 +184,9 @@ func TestGreenHuntHidesNothing(t *testing.T) {
 		r.Plan.Earlier[g.Name] = hunt.Seen{Last: "2026-01-02"}
 	}
 	expectInOrder(t, r, "NO REGRESSION", "4 failures (1 undecided, 3 already in the baseline); 1 was found",
-		"not tried: fault power", "whole cluster", "crash in f", "Carried over from an earlier hunt",
+		"not tried: fault power", "crash in f",
 		"stale-set under kill in set", "found for the first time", "lost-write under kill in register")
+	expectOnPage(t, r, "crash in f", "Carried over from an earlier hunt")
 	expectNowhere(t, r, "VALID", "<failure", "<error", "git bisect", "To accept", "out/index.html", ".//")
 }
 
@@ -182,8 +196,10 @@ func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 	r.Verdict, r.Tally.Extra = harness.Invalid, 4
 	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Regression, Evidence: "it recurred"}
 	expectInOrder(t, r, "REGRESSION", name+" is new or far more frequent since commit abc", "It recurred.",
-		"1 of 7 runs", "regress --anomaly '"+name+"' --save out/runs/1 "+test, "git bisect start HEAD abc",
-		"git bisect run cartwheel regress --bisect "+test, `- failure: "`+name, "lost-write under kill in register")
+		"lost-write under kill in register")
+	expectInOrder(t, r, "regress --anomaly '"+name+"' --save out/runs/1 "+test, "git bisect start HEAD abc",
+		"git bisect run cartwheel regress --bisect "+test)
+	expectOnPage(t, r, "1 of 7 runs", "export --issue", `- failure: "`+name)
 	r.Plan.Baseline.Rebuild = "make"
 	expectInOrder(t, r, "git bisect run sh -c 'make || exit 125; cartwheel regress --bisect "+test,
 		"git bisect reset && make")
@@ -288,22 +304,98 @@ func TestRunWithoutFaultsDoesNotNameCause(t *testing.T) {
 	expectNowhere(t, r, "is the likely cause")
 }
 
-func TestRegressionBeginsWithItsHarmAndShortensUndecidedFailures(t *testing.T) {
-	r := hunt.Result{Verdict: harness.Invalid, Plan: hunt.Plan{Target: "kv"}}
-	r.Plan.Baseline.Name = "main"
-	for kind, answer := range map[string]hunt.Comparison{"lost-write": {Answer: hunt.Regression}, "phantom": {}} {
-		res := harness.Result{Findings: []harness.Finding{{
-			Checker: "lasting", Verdict: harness.Invalid, Summary: "11 of 24 keys were lost", Counts: map[string]int{kind: 11},
-			Anomalies: []harness.Anomaly{{Kind: kind, Story: []string{"The story of " + kind + "."}}},
-		}}}
-		g := hunt.GroupOf(new(failure.Triage).Classify(failure.InstancesInRun(res, nil))[0], hunt.Example{})
-		g.Count, g.Comparison = 1, answer
-		r.Groups = append(r.Groups, g)
+// noisyHunt returns a hunt in which one regression has two symptoms, and shows under two kinds of fault
+// in five workloads. Twenty other failures are old or undecided.
+func noisyHunt() hunt.Result {
+	var killed, powered []string
+	for workload := range strings.SplitSeq("cart delete register set unique", " ") {
+		killed = append(killed, workload+" lost-write a"+workload, workload+" forgotten-write b"+workload)
+		powered = append(powered, workload+" lost-write c")
 	}
 
-	text := HuntText(r)
-	if !strings.HasSuffix(strings.Split(text, "\n")[1], ": 11 of 24 keys were lost.") ||
-		!strings.Contains(text, "undecided: phantom") || strings.Contains(text, "story of phantom") {
-		t.Errorf("want the harm in the second line, and only the name of the phantom:\n%s", text)
+	var old []string
+	for i := range 20 {
+		old = append(old, fmt.Sprintf("cart old-anomaly-%d k%d", i, i))
 	}
+
+	r := huntOf("abc", runUnder(""), runUnder("kill", killed...), runUnder("power", powered...),
+		runUnder("pause", old...))
+	r.Verdict, r.Tally.Extra, r.Tally.Valid = harness.Invalid, 13, 1
+	for i := range 9 {
+		r.Tally.Limits = append(r.Tally.Limits, fmt.Sprint("limit ", i))
+	}
+
+	const proven = "forgotten-write under kill in unique"
+	for i, g := range r.Groups {
+		c := &r.Groups[i].Comparison
+		switch {
+		case g.Name == proven:
+			*c = hunt.Comparison{Answer: hunt.Regression}
+		case g.Name == "lost-write under kill in unique":
+			*c = hunt.Comparison{Answer: hunt.Regression, Harm: "1110 of 2422 writes were lost", SameAs: proven}
+		case !strings.HasPrefix(g.Name, "old"):
+			*c = hunt.Comparison{Answer: hunt.Undecided, SameAs: proven}
+		case i%2 == 0:
+			*c = hunt.Comparison{Answer: hunt.Undecided, Evidence: "no replay has checked it yet"}
+		}
+	}
+	return r
+}
+
+func TestRegressionBeginsWithItsHarmOnBothBuilds(t *testing.T) {
+	r := noisyHunt()
+	expectInOrder(t, r, "REGRESSION",
+		"1110 of 2422 writes were lost, against none with commit abc (lost-write under kill in unique)",
+		"17 runs in 10m0s: 4 of the search (1 valid, 3 failed), and 13 control runs or replays")
+	expectNowhere(t, r, "other failure is new", "other failures are new")
+
+	for i := range r.Groups {
+		r.Groups[i].Comparison.BaselineSize = 6
+	}
+	expectInOrder(t, r, "1110 of 2422 writes were lost, against at most 6 with commit abc")
+}
+
+func TestNewFailureBeginsWithItsHarm(t *testing.T) {
+	res := harness.Result{Findings: []harness.Finding{{
+		Checker: "lasting", Verdict: harness.Invalid, Summary: "11 of 24 keys were lost",
+		Counts: map[string]int{"lost-write": 11}, Anomalies: []harness.Anomaly{{Kind: "lost-write"}},
+	}}}
+
+	expectInOrder(t, huntOf("", res), "INVALID", "11 of 24 keys were lost (lost-write without faults)")
+}
+
+func TestResultWithManyFailuresFitsOnOneScreen(t *testing.T) {
+	r := noisyHunt()
+	if urgent := (huntPage{r}).UrgentFailures(); len(urgent) != 1 || len(urgent[0].Related) != 14 {
+		t.Errorf("got %d cards, want one with all 15 names of the bug", len(urgent))
+	}
+
+	reports := huntReports(t, r)
+	unfolded, _, _ := strings.Cut(reports[2], "<details>")
+	for _, text := range []string{reports[1], unfolded} {
+		if lines := strings.Count(text, "\n") + 1; lines > 45 {
+			t.Errorf("got %d lines, want at most 45:\n%s", lines, text)
+		}
+		expectInReport(t, text, "15 further failures are on the page", "further remarks are on the page")
+	}
+	expectOnPage(t, r, "old-anomaly-19")
+	expectOnPage(t, r, "limit 8")
+}
+
+func TestGridSaysNewOnlyWhereReplaysProvedIt(t *testing.T) {
+	expectInReport(t, HuntText(noisyHunt()),
+		"workload       no faults  kill  pause  power",
+		"cart           ok         NEW?  fail   NEW?",
+		"unique         ok         NEW   ok     NEW?")
+}
+
+func TestShortFaultsAreCountedApart(t *testing.T) {
+	res := runUnder("pause")
+	long := res.Faults[0]
+	long.Fault.Stop = 3 * time.Second
+	res.Faults = append(res.Faults, res.Faults[0], long)
+
+	r, f := huntOf("", res), hunt.FindingOfRealRun(res)
+	r.Tally.Faults, r.Tally.ShortFaults = f.Faults, f.ShortFaults
+	expectInOrder(t, r, "3 verified faults (1 long, 2 shorter than 1s)")
 }

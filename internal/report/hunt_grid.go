@@ -33,11 +33,12 @@ type gridCell struct {
 type gridMark struct{ Label, Class, Meaning string }
 
 var (
-	markNew     = gridMark{"NEW", "new", "a new failure or a regression"}
-	markFailed  = gridMark{"fail", "failed", "an old or undecided failure"}
-	markPassed  = gridMark{"ok", "passed", "passed"}
-	markUnclear = gridMark{"?", "unclear", "not fully checked, or failed under another fault"}
-	markUntried = gridMark{"-", "untried", "not tried"}
+	markNew       = gridMark{"NEW", "new", "a new failure or a regression"}
+	markSuspected = gridMark{"NEW?", "suspected", "probably a regression, but not proven here"}
+	markFailed    = gridMark{"fail", "failed", "an old or undecided failure"}
+	markPassed    = gridMark{"ok", "passed", "passed"}
+	markUnclear   = gridMark{"?", "unclear", "not fully checked, or failed under another fault"}
+	markUntried   = gridMark{"-", "untried", "not tried"}
 )
 
 // Grid returns nil for a simulation, and for parts that an earlier release has written.
@@ -84,15 +85,20 @@ func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 		Counts: fmt.Sprintf("%s: %d passed, %d failed", formatCount(c.Runs, "run", "runs"), c.Passed, c.Failed),
 	}
 	inCell := func(f namedFailure) bool { return slices.Contains(c.Failures, f.Name) }
+	isProven := false
 	for _, f := range failures {
-		if inCell(f) || slices.ContainsFunc(f.Related, inCell) {
+		names := slices.DeleteFunc(append([]namedFailure{f}, f.Related...), func(f namedFailure) bool { return !inCell(f) })
+		if len(names) > 0 {
 			cell.Failures = append(cell.Failures, f)
+			isProven = isProven || slices.ContainsFunc(names, namedFailure.FailsHunt)
 		}
 	}
 
 	switch {
-	case slices.ContainsFunc(cell.Failures, namedFailure.FailsHunt):
+	case isProven:
 		cell.gridMark = markNew
+	case slices.ContainsFunc(cell.Failures, namedFailure.needsAction):
+		cell.gridMark = markSuspected
 	case c.Failed > 0:
 		cell.gridMark = markFailed
 	case c.Passed > 0 && c.Suspicious == 0:
@@ -114,7 +120,7 @@ func (g *huntGrid) Legend() string {
 		}
 	}
 	var parts []string
-	for _, m := range []gridMark{markNew, markFailed, markPassed, markUnclear, markUntried} {
+	for _, m := range []gridMark{markNew, markSuspected, markFailed, markPassed, markUnclear, markUntried} {
 		if used[m] {
 			parts = append(parts, fmt.Sprintf("%q: %s.", m.Label, m.Meaning))
 		}

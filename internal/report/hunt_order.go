@@ -41,6 +41,16 @@ func (p huntPage) Failures() (all []namedFailure) {
 	return all
 }
 
+// UrgentFailures returns the failures that keep the hunt from passing.
+func (p huntPage) UrgentFailures() []namedFailure {
+	return slices.DeleteFunc(p.Failures(), func(f namedFailure) bool { return !f.needsAction() })
+}
+
+// OtherFailures returns the known, old and undecided failures.
+func (p huntPage) OtherFailures() []namedFailure {
+	return slices.DeleteFunc(p.Failures(), namedFailure.needsAction)
+}
+
 // describeRelation says why another name is shown as a part of this failure, or returns "". A name
 // never hides below one with another status, except below the regression that explains it. Known
 // failures stay as the user's list has grouped them.
@@ -48,10 +58,12 @@ func (f namedFailure) describeRelation(other namedFailure) string {
 	tied := func(member namedFailure) bool {
 		return member.group.Beside == other.Name || other.group.Beside == member.Name
 	}
-	explains := func(member namedFailure) bool { return member.Name == other.group.Comparison.SameAs }
+	isSameBug := func(member namedFailure) bool {
+		return member.Name == other.group.Comparison.SameAs || member.group.Comparison.SameAs == other.Name
+	}
 
 	switch {
-	case other.group.Comparison.SameAs != "" && slices.ContainsFunc(append([]namedFailure{f}, f.Related...), explains):
+	case isSameBug(f) || slices.ContainsFunc(f.Related, isSameBug):
 		return "probably the same bug"
 	case f.Status != other.Status, f.urgency() != other.urgency(), f.Status == statusKnown:
 	case haveSameSymptom(f.Name, other.Name):

@@ -1,6 +1,7 @@
 package report
 
 import (
+	"cmp"
 	"fmt"
 	"path/filepath"
 	"slices"
@@ -12,8 +13,17 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
+// Limits that keep the result of a hunt on one screen. The page has everything.
+const (
+	failureLinesMax = 6 // for the failures other than the first
+	remarkLinesMax  = 4
+	acceptLinesMax  = 10 // for the entries that accept the new failures
+	relatedNamesMax = 4
+)
+
 // HuntText returns the result of a hunt as plain text. For real nodes it has the order of the page,
-// and repeats the verdict at the end, where a terminal leaves the reader.
+// but only the first failure in detail. It repeats the verdict at the end, where a terminal leaves the
+// reader.
 func HuntText(r hunt.Result) string {
 	p := huntPage{r}
 	verdict := p.Label() + ": " + p.Headline() + "\n"
@@ -25,27 +35,53 @@ func HuntText(r hunt.Result) string {
 	}
 
 	blocks := []string{verdict + prefixLines("  ", append(p.Scope(), p.Warnings()...)...)}
+	if urgent := p.UrgentFailures(); len(urgent) > 0 {
+		blocks = append(blocks, urgent[0].Title()+"\n"+p.briefFailureText(urgent[0]))
+	}
+	blocks = append(blocks, prefixLines("", p.otherFailureLines()...))
+
+	if entries := p.AcceptAllEntries(); strings.Count(entries, "\n") <= acceptLinesMax {
+		blocks = append(blocks, entries)
+	} else {
+		blocks = append(blocks, "The page has the lines that accept these failures until they are fixed.\n")
+	}
+
+	blocks = append(blocks, p.unnamedFailuresText())
 	if grid := p.Grid(); grid != nil {
 		blocks = append(blocks, grid.text())
 	}
 
-	old, unseen := "", ""
-	for _, f := range p.Failures() {
-		if p.needsOneLine(f) {
-			old += f.summaryLine() + "\n"
-		} else {
-			blocks = append(blocks, f.Title()+"\n"+p.failureText(f))
+	blocks = append(blocks,
+		p.effortSummary()+p.coverageClause()+"\n"+prefixLines("  ", p.briefRemarks()...)+prefixLines("", logged),
+		verdict+prefixLines("", next))
+	return strings.TrimRight(prefixLines("", blocks...), "\n")
+}
+
+// otherFailureLines returns a line for each failure except the first urgent one.
+func (p huntPage) otherFailureLines() (lines []string) {
+	for i, f := range p.Failures() {
+		if i > 0 || !f.needsAction() {
+			lines = append(lines, f.summaryLine())
 		}
 	}
 
 	for _, f := range p.UnseenFailures() {
-		unseen += f.Message() + "\n"
+		lines = append(lines, f.Message())
 	}
+	return firstLines(lines, failureLinesMax, "further failures")
+}
 
-	blocks = append(blocks, old, p.AcceptAllEntries(), p.unnamedFailuresText(), unseen,
-		prefixLines("", p.CoverageSummary())+prefixLines("  ", p.Remarks()...)+prefixLines("", logged),
-		verdict+prefixLines("", next))
-	return strings.TrimRight(prefixLines("", blocks...), "\n")
+// briefRemarks returns the first of the hunt's remarks.
+func (p huntPage) briefRemarks() []string {
+	return firstLines(p.Remarks(), remarkLinesMax, "further remarks")
+}
+
+// firstLines returns at most so many lines. If some are left out, the last line counts them.
+func firstLines(lines []string, most int, plural string) []string {
+	if len(lines) <= most {
+		return lines
+	}
+	return append(lines[:most-1:most-1], fmt.Sprintf("%d %s are on the page", len(lines)-most+1, plural))
 }
 
 // prefixLines returns each text that is not empty, between a prefix and a line break.
@@ -67,7 +103,22 @@ func (p huntPage) reportPath(run string) string {
 	return filepath.Join(p.Folder, run, IndexFile)
 }
 
-// failureText returns the lines below the title of a failure.
+// briefFailureText returns the example and the evidence of a failure, and the commands that lead to its
+// cause.
+func (p huntPage) briefFailureText(f namedFailure) string {
+	lines := slices.Concat(f.Example, []string{cmp.Or(f.Evidence, f.Frequency)}, f.Notes, []string{
+		story.With("also seen as: ", f.relatedNames()),
+		story.With("report: ", p.reportPath(f.Run)), story.With("smallest run: ", p.reportPath(f.Shrunk)),
+	})
+	for _, c := range f.Commands {
+		if !c.isDetail {
+			lines = append(lines, c.Purpose+": "+c.Line)
+		}
+	}
+	return prefixLines("  ", lines...)
+}
+
+// failureText returns all lines below the title of a failure.
 func (p huntPage) failureText(f namedFailure) string {
 	lines := slices.Concat(f.Example, []string{f.Evidence, f.Frequency}, f.Notes, []string{
 		story.With("report: ", p.reportPath(f.Run)), story.With("smallest run: ", p.reportPath(f.Shrunk)),

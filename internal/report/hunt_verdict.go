@@ -51,19 +51,42 @@ func firstLineOf(text string) string {
 	return line
 }
 
+// whyInvalid begins with the harm of the worst failure, if its checker has counted that.
 func (p huntPage) whyInvalid() string {
 	failing := slices.DeleteFunc(p.Failures(), func(f namedFailure) bool { return !f.FailsHunt() })
 	if len(failing) == 0 {
 		return formatCount(p.Tally.Failures, "run", "runs") + " failed"
 	}
-	subject := failing[0].Name + " is"
-	if others := len(failing) - 1; others > 0 {
-		subject = failing[0].Name + " and " + formatCount(others, "other failure", "other failures") + " are"
-	}
+
+	name, status, others := failing[0].Name, "new", len(failing)-1
 	if p.hasBaseline() {
-		return subject + " new or far more frequent since " + p.Plan.Baseline.Name
+		status = "new or far more frequent since " + p.Plan.Baseline.Name
 	}
-	return subject + " new"
+
+	switch harm := p.describeHarm(failing[0].group); {
+	case harm != "" && others > 0:
+		return fmt.Sprintf("%s (%s); %s %s", harm, name, formatCount(others, "other failure is", "other failures are"), status)
+	case harm != "":
+		return fmt.Sprintf("%s (%s)", harm, name)
+	case others > 0:
+		return fmt.Sprintf("%s and %s are %s", name, formatCount(others, "other failure", "other failures"), status)
+	}
+	return name + " is " + status
+}
+
+// describeHarm says what a failure has done in its worst run, or returns "". For a regression it
+// compares the worst replays of one test on both builds.
+func (p huntPage) describeHarm(g hunt.Group) string {
+	switch c := g.Comparison; {
+	case !p.hasBaseline():
+		return g.Harm
+	case c.Harm == "":
+		return ""
+	case c.BaselineSize == 0:
+		return c.Harm + ", against none with " + p.Plan.Baseline.Name
+	default:
+		return fmt.Sprintf("%s, against at most %s with %s", c.Harm, groupDigits(c.BaselineSize), p.Plan.Baseline.Name)
+	}
 }
 
 func (p huntPage) whyValid() string {
@@ -150,14 +173,14 @@ func (p huntPage) Next() string {
 // totalRuns returns the number of runs, including control runs and replays.
 func (p huntPage) totalRuns() int { return p.Tally.Seeds + p.Tally.Extra }
 
-// Scope returns lines that say how bad the main failure of a hunt on real nodes is, how much the
-// hunt has tested, and against which baseline.
+// Scope returns lines that say how much a hunt on real nodes has tested, and against which baseline.
+// The first has the harm of the main failure, if the headline lacks it.
 func (p huntPage) Scope() (lines []string) {
 	if p.Plan.Target == "" {
 		return nil
 	}
-	if failures := p.Failures(); len(failures) > 0 && failures[0].needsAction() && failures[0].group.Harm != "" {
-		lines = append(lines, "In the worst run with "+failures[0].Name+": "+failures[0].group.Harm+".")
+	if urgent := p.UrgentFailures(); len(urgent) > 0 && urgent[0].group.Harm != "" && p.describeHarm(urgent[0].group) == "" {
+		lines = append(lines, "In the worst run with "+urgent[0].Name+": "+urgent[0].group.Harm+".")
 	}
 	if b := p.Plan.Baseline; b.SamePrograms {
 		lines = append(lines, "Warning: the code has changed since "+b.Name+", but the nodes of both builds "+
@@ -205,25 +228,33 @@ func (p huntPage) lastGoodCommitLines() (lines []string) {
 	}
 }
 
+// runCounts counts the verdicts only for the search. The others are mostly replays, which are meant to
+// pass on one build and to fail on the other.
 func (p huntPage) runCounts() string {
 	t := p.Tally
-	counts, rest := []string{fmt.Sprint(t.Valid, " valid")}, p.totalRuns()-t.Valid
+	var verdicts []string
 	add := func(n int, what string) {
 		if n > 0 {
-			counts, rest = append(counts, fmt.Sprint(n, " ", what)), rest-n
+			verdicts = append(verdicts, fmt.Sprint(n, " ", what))
 		}
 	}
 
-	add(t.Failures, "failed")
+	add(t.Valid, "valid")
+	add(t.Seeds-t.Valid-t.Known-t.Unknown-t.Cut, "failed")
 	add(t.Known, "with known failures")
 	add(t.Unknown-t.Thin, "unknown")
 	add(t.Thin, "only partly checked")
 	add(t.Cut, "cut off")
-	if rest > 0 {
-		counts = append(counts, formatCount(rest, "other control run or replay", "other control runs or replays"))
+
+	text := fmt.Sprintf("%s, %s in %v: %d of the search",
+		p.Plan.Target, story.Count(p.totalRuns(), "run", "runs"), p.Took.Round(time.Second), t.Seeds)
+	if len(verdicts) > 0 {
+		text += " (" + strings.Join(verdicts, ", ") + ")"
 	}
-	return fmt.Sprintf("%s, %s in %v: %s",
-		p.Plan.Target, story.Count(p.totalRuns(), "run", "runs"), p.Took.Round(time.Second), strings.Join(counts, ", "))
+	if t.Extra > 0 {
+		text += ", and " + formatCount(t.Extra, "control run or replay", "control runs or replays")
+	}
+	return text
 }
 
 // Warnings returns what a reader must know before trusting the verdict, apart from the headline.

@@ -30,7 +30,7 @@ hunt() {
 		# In a shared folder, a hunt would resume an unfinished hunt that had the same flags.
 		"$cartwheel" hunt "${@:4}" --budget "${TIME:-10m}" --first "$first" --fail-fast --shrink 0 \
 			--results "${log%.log}" >"$log" 2>&1 || code=$?
-		all=$(awk '$1 == "new:" { print $2 } /^  also new: / { print $3 }' "$log" | sort -u)
+		all=$(awk '/^  seed [0-9]+: .*, new$/ { print $3 }' "$log" | sort -u)
 		own=$(grep -xE "${3//,/|}" <<<"$all" | xargs) || true
 		case $code,$3,$own in
 		0,none,*) result=valid ;;
@@ -43,7 +43,7 @@ hunt() {
 		esac
 		[ "$3" = none ] || printf '%s %s\t%d\n' "$1" "$2" $((code == 1 && ${#own} > 0)) >>"$outcomes"
 		echo "| $1 | $2 | $first | $result |" \
-			"$(sed -n 's/^  .*, \([0-9][0-9]*\) runs* in \([0-9hms]*\): [0-9]* valid.*/\2 | \1/p' "$log") |"
+			"$(sed -n 's/^  .*, \([0-9][0-9]*\) runs* in \([0-9hms]*\): [0-9]* of the search.*/\2 | \1/p' "$log") |"
 	done
 }
 

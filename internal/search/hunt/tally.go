@@ -38,10 +38,11 @@ type Tally struct {
 	Seen    map[string]int `json:"seen,omitempty"`    // by required event: seeds with it
 
 	// Real nodes only: runs by workload and fault, successful operations, and verified faults.
-	Tried      map[string]Row `json:"tried,omitempty"`
-	Operations int            `json:"operations,omitempty"`
-	Faults     int            `json:"faults,omitempty"`
-	Claims     []ClaimRow     `json:"claims,omitempty"`
+	Tried       map[string]Row `json:"tried,omitempty"`
+	Operations  int            `json:"operations,omitempty"`
+	Faults      int            `json:"faults,omitempty"`
+	ShortFaults int            `json:"short_faults,omitempty"` // see Finding
+	Claims      []ClaimRow     `json:"claims,omitempty"`
 
 	Logged []harness.LoggedEvent `json:"logged,omitempty"` // of all runs together
 	Points Points                `json:"points,omitzero"`

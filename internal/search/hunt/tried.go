@@ -5,6 +5,7 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
@@ -35,6 +36,18 @@ func WorkloadRowNames(name string) (rows []string) {
 // FaultRowName names the row of a kind of fault, or of a fault as in "partition=halves".
 func FaultRowName(name string) string { return "fault " + name }
 
+// AsRapidFaultRows renames the rows of faults for a run of rapid faults. They are counted apart, because
+// a store may survive them and still fail once it has detected a fault.
+func AsRapidFaultRows(rows []string) (renamed []string) {
+	for _, row := range rows {
+		if strings.HasPrefix(row, FaultRowName("")) {
+			row = "rapid " + row
+		}
+		renamed = append(renamed, row)
+	}
+	return renamed
+}
+
 // faultRowNames names the rows of a fault and its kind. Each script is a kind of its own.
 func faultRowNames(f harness.Fault) []string {
 	if f.Kind == "script" {
@@ -42,6 +55,10 @@ func faultRowNames(f harness.Fault) []string {
 	}
 	return []string{FaultRowName(f.Kind), FaultRowName(f.Kind + "=" + f.Name)}
 }
+
+// ShortFaultTime divides short faults from long ones. A store does not detect a short fault, so it
+// neither fails over nor stores hints.
+const ShortFaultTime = time.Second
 
 // FindingOfRealRun summarizes a run on real nodes, including its workload and its verified faults.
 func FindingOfRealRun(res harness.Result) Finding {
@@ -57,6 +74,9 @@ func FindingOfRealRun(res harness.Result) Finding {
 		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
 			f.Points.addEvidence(r.Evidence)
 			f.Faults++
+			if r.Fault.Stop-r.Fault.Start < ShortFaultTime {
+				f.ShortFaults++
+			}
 			f.Tried = append(f.Tried, faultRowNames(r.Fault)...)
 		}
 	}
@@ -69,8 +89,8 @@ func FindingOfRealRun(res harness.Result) Finding {
 func (t *Tally) addRunToRows(f Finding) {
 	row := Row{Runs: 1}
 	run := Tally{
-		Operations: f.Operations, Faults: f.Faults, Logged: f.Logged, Points: f.Points,
-		Limits: f.Limits, Record: f.Record,
+		Operations: f.Operations, Faults: f.Faults, ShortFaults: f.ShortFaults,
+		Logged: f.Logged, Points: f.Points, Limits: f.Limits, Record: f.Record,
 	}
 
 	if f.Verdict == harness.Invalid {
@@ -93,6 +113,7 @@ func (t *Tally) addRunToRows(f Finding) {
 func (t *Tally) mergeCoverage(u Tally) {
 	t.Operations += u.Operations
 	t.Faults += u.Faults
+	t.ShortFaults += u.ShortFaults
 	t.Logged = mergeLoggedEvents(t.Logged, u.Logged)
 	t.Points.merge(u.Points)
 	t.Record.Add(u.Record)
