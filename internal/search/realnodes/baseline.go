@@ -132,10 +132,12 @@ func (p *planner) addComparisonToEntry(
 
 	for i, g := range e.failures() {
 		if p.isNewFailure(g) {
-			e.Suspects = append(e.Suspects, suspect{
+			s := suspect{
 				Group: g, Sighting: newObservedAnomaly(failures[i].Instance),
-				Run: repro.Run{Test: r.Test, Faults: r.Faults}, ClosestFault: failures[i].ClosestFault(),
-			})
+				Run: repro.Run{Test: r.Test, Faults: r.Faults},
+			}
+			s.setClosestFault(a.Result, failures[i].ClosestFault())
+			e.Suspects = append(e.Suspects, s)
 		}
 	}
 	if !isConfigRefusal(a.err) {

@@ -15,8 +15,6 @@ const (
 	runEndTime = 15 * time.Second
 	// faultTimeBeyondNotice is about how much longer than the store's notice a fault takes.
 	faultTimeBeyondNotice = 10 * time.Second
-	// seedsMin is the number of seeds that a hunt runs however long its replays take.
-	seedsMin = 2
 	// defaultSettleTimeout is the runner's limit for a store that states none.
 	defaultSettleTimeout = 30 * time.Second
 )
@@ -63,11 +61,20 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	return len(p.running) == 0 && (p.part.Tally.Seeds == p.part.Tally.Cut || p.replaysDisplacedSearch())
+	return len(p.running) == 0 && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
-// replaysDisplacedSearch reports whether replays have taken the time of the first few seeds. Those
-// seeds may then use a fifth of the overtime, or old failures could keep new ones from being found.
+// completedSeeds counts the seeds that were not cut off, without those of rapid faults.
+func (p *planner) completedSeeds() int {
+	rapid := filter(p.log, func(e *logEntry) bool {
+		return e.Round.Purpose == forRapidFaults && !e.Extra && !e.Finding.Cut
+	})
+	return p.part.Tally.Seeds - p.part.Tally.Cut - len(rapid)
+}
+
+// replaysDisplacedSearch reports whether replays have taken the time of the first few seeds, up to the
+// one with every kind of fault. Those seeds may then use a fifth of the overtime, or old failures could
+// keep new ones from being found.
 func (p *planner) replaysDisplacedSearch() bool {
 	if p.usableOvertime() == 0 || min(p.timeLeft()+p.overtime/5, p.loadTimeBeforeDeadline()) <= 0 {
 		return false
@@ -75,17 +82,11 @@ func (p *planner) replaysDisplacedSearch() bool {
 
 	var searched time.Duration
 	for _, e := range p.log {
-		if e.Round.Purpose != forComparison {
+		if e.Round.Purpose != forComparison && e.Round.Purpose != forRapidFaults {
 			searched += e.Took
 		}
 	}
-
-	if p.awaitsRoundWithEveryKind() {
-		return searched < p.part.Plan.Budget*2/3
-	}
-
-	tooFew := p.part.Tally.Seeds-p.part.Tally.Cut < seedsMin || p.part.Tally.Faults == 0
-	return tooFew && searched < p.part.Plan.Budget/2
+	return searched < p.part.Plan.Budget*2/3 && p.awaitsRoundWithEveryKind()
 }
 
 // awaitsRoundWithEveryKind reports whether the round that follows the first patterns, and tries the
@@ -98,7 +99,7 @@ func (p *planner) awaitsRoundWithEveryKind() bool {
 // searchHasPriority reports whether replays must wait until each kind of fault has been tried. A
 // build that does not sync would pass if old failures took the time of the first power loss.
 func (p *planner) searchHasPriority() bool {
-	return p.elapsed >= p.part.Plan.Budget/2 && p.awaitsRoundWithEveryKind() && p.replaysDisplacedSearch()
+	return p.elapsed >= p.part.Plan.Budget/2 && p.replaysDisplacedSearch()
 }
 
 // endsWithBudget reports whether the load of a round that begins now ends with the budget. A round
@@ -137,7 +138,7 @@ func (p *planner) usableOvertime() time.Duration {
 func (p *planner) medianRunTimeAndOverhead() (length, overhead time.Duration) {
 	var lengths, overheads []time.Duration
 	for _, e := range p.log {
-		if e.Finding != nil && !e.Extra && !e.Finding.Cut {
+		if e.Finding != nil && !e.Extra && !e.Finding.Cut && e.Round.Purpose != forRapidFaults {
 			lengths = append(lengths, e.Took)
 			overheads = append(overheads, e.Took-e.Finding.Record.Spent[hunt.LoadActivity])
 		}

@@ -28,25 +28,36 @@ type clusterCountLimiter struct {
 	extraClusters  int // than one
 	last           monitor.MachineUsage
 	measuredAt     time.Time
-	growthCooldown int  // see growthCooldownSamples
-	busy           bool // at the last measurement, see idleShareToOverlap
+	growthCooldown int     // see growthCooldownSamples
+	busyShare      float64 // of the processors' time, at the last measurement
 	// Nodes have been starting since then. They mostly wait, so that time hides what they will use.
 	starting bool
 }
 
-// clusterLimit returns the present number. It measures the machine when that is due.
+// clusterLimit returns the present number.
 func (c *clusterCountLimiter) clusterLimit() int {
+	c.measure()
+	return 1 + c.extraClusters
+}
+
+// measure measures the machine, if that is due.
+func (c *clusterCountLimiter) measure() {
 	if time.Since(c.measuredAt) >= capacityPollInterval {
 		c.measuredAt = time.Now()
 		c.adjust(monitor.MeasureMachine(), min(runtime.GOMAXPROCS(0)+1, clustersMax))
 	}
-	return 1 + c.extraClusters
 }
 
 // hasMemoryForCluster reports whether another cluster fitted at the last measurement, if there was
 // one.
 func (c *clusterCountLimiter) hasMemoryForCluster() bool {
 	return c.last.Total == 0 || c.last.AvailableBytes >= memoryRoom
+}
+
+// hasIdleShare reports whether the processors were idle for at least a share of the time, and another
+// cluster fitted into memory, at the last measurement.
+func (c *clusterCountLimiter) hasIdleShare(share float64) bool {
+	return 1-c.busyShare >= share && c.hasMemoryForCluster()
 }
 
 func (c *clusterCountLimiter) adjust(now monitor.MachineUsage, most int) {
@@ -63,7 +74,7 @@ func (c *clusterCountLimiter) adjust(now monitor.MachineUsage, most int) {
 		c.extraClusters = max(0, c.extraClusters-1)
 	}
 
-	c.busy = short || idle < idleShareToOverlap
+	c.busyShare = 1 - idle
 	switch {
 	case idle < idleShareToGrow*(1-idle)/float64(1+c.extraClusters) || now.AvailableBytes < memoryRoom:
 		c.growthCooldown = growthCooldownSamples

@@ -22,6 +22,9 @@ const (
 	// its disks fill.
 	roundsPerClusterMax = 50
 	clusterBytes        = 400 << 20
+	// controlBytesMax is the same for a control run, whose values would slow every later restart and
+	// test nothing more.
+	controlBytesMax = 16 << 20
 	// stuckAfter is how much longer than its load a round may take until it no longer counts as
 	// using the machine. It then mostly waits for a node, and another cluster starts beside it,
 	// unless the machine is busy.
@@ -114,27 +117,29 @@ func (all *clusterPool) hasRoom(running int) bool {
 	}
 
 	limit := all.limit()
-	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 && !all.capacity.busy {
+	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 && all.capacity.hasIdleShare(idleShareToOverlap) {
 		running--
 	}
 	return running < limit
 }
 
-// isLightReplay reports whether a round is a replay that leaves room on the machine for another.
-func (all *clusterPool) isLightReplay(r round) bool {
-	return r.Purpose == forComparison && !r.isHeavy() && (len(r.workloads()) == 1 || !all.capacity.busy)
+// isLightReplay reports whether the round is a replay that may leave room on the machine for another.
+func (r round) isLightReplay() bool {
+	return r.Purpose == forComparison && !r.isHeavy()
 }
 
-// replaysAtOnce returns how many light replays may run at a time. A regression needs at least seven
-// replays, which mostly wait for nodes and faults, so even a small machine runs two.
+// replaysAtOnce returns how many light replays may run at a time. Replays that mostly wait for faults
+// can run in pairs even on a small machine. Those that wait for processors would only slow each other.
 func (all *clusterPool) replaysAtOnce() int {
 	if !all.offer.Own {
 		return 1
 	}
-	if limit := all.limit(); all.fixedClusterCount > 0 || limit > 1 || !all.capacity.hasMemoryForCluster() {
-		return limit
+
+	limit := all.limit()
+	if all.fixedClusterCount == 0 && all.capacity.hasIdleShare(idleShareToOverlap) {
+		return max(limit, 2)
 	}
-	return 2
+	return limit
 }
 
 // acquire returns the oldest cluster that suits a round, or one that has not been started. The
@@ -232,7 +237,8 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 	hadLastingFault := slices.ContainsFunc(res.Faults, func(f harness.FaultRecord) bool {
 		return f.Fault.Does(lastingEffects)
 	})
-	return passed && !hadLastingFault && c.Reusable() && r.UpgradeFrom == "" &&
+	slowsRestarts := r.Purpose == forControl && res.Stats.OK*r.valueBytes() > controlBytesMax
+	return passed && !hadLastingFault && !slowsRestarts && c.Reusable() && r.UpgradeFrom == "" &&
 		len(c.seeds) < roundsPerClusterMax && c.bytes < clusterBytes
 }
 

@@ -98,7 +98,7 @@ func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
 func TestRoundBeginsBesideOneThatOnlyWaitsEvenOnABusyMachine(t *testing.T) {
 	seen := newHistoryObserver(round{})
 	all := clusterPool{offer: testOffer(true), concurrentRoundsMax: 1, busy: []*pooledCluster{{observer: seen}}}
-	all.capacity = clusterCountLimiter{busy: true, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
+	all.capacity = clusterCountLimiter{busyShare: 1, last: monitor.MachineUsage{Total: 1, AvailableBytes: memoryRoom}}
 	before := all.hasRoom(1)
 	seen.waiting.Store(true)
 	if before || !all.hasRoom(1) || all.hasRoom(2) {

@@ -44,7 +44,8 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 		c.addEvidence(e)
 	}
 	for _, s := range e.Suspects {
-		covers := func(old *suspect) bool { return old.covers(s, replayID) }
+		s.setFaultKinds()
+		covers := func(old *suspect) bool { return c.covers(old, s, replayID) }
 		if e.Round.canStartComparison(s.Sighting) && !slices.ContainsFunc(c.suspects, covers) {
 			s.foundByReplay = replayID != ""
 			c.addSuspect(p, s)
@@ -59,6 +60,7 @@ func (c *baselineComparison) applyEntry(p *planner, e logEntry) {
 	c.ended = e.End
 	for _, s := range c.suspects {
 		if !s.settled {
+			c.dropFailedShortcut(s)
 			c.decide(s, allHits)
 		}
 	}
@@ -83,12 +85,36 @@ func (c *baselineComparison) addSuspect(p *planner, s suspect) {
 	maps.Copy(operations, s.Operations)
 	s.Replays, s.Operations = replays, operations
 
+	s.setFaultKinds()
 	s.tests, s.entryIndex = p.replayTests(s), len(p.log)-1
 	if s.Sighting.isDegradation() { // a known violation never becomes a suspect
 		s.acceptedAs = s.knownName(p.known)
 		s.settled = s.acceptedAs != ""
 	}
 	c.suspects = append(c.suspects, &s)
+}
+
+// covers reports whether a later sighting is of a suspect's failure, and offers no better test for it.
+// replayID identifies the test of the later run, if that run was a replay.
+func (c *baselineComparison) covers(s *suspect, later suspect, replayID string) bool {
+	switch {
+	case !s.Sighting.resembles(later.Sighting):
+		return false
+	case s.Group.Name != later.Group.Name: // in its own replay, another fault may get the blame
+		return s.testWithID(replayID) != nil
+	case s.answer() == hunt.Regression:
+		return true
+	case s.needsSpontaneousCrash() && !later.needsSpontaneousCrash():
+		return false
+	case replayID != "":
+		return true
+	}
+
+	size := s.Sighting.Size
+	if s.answer() == hunt.InBaseline && s.settled && !c.identical { // only as much as the baseline has shown is old
+		size = c.evidenceFor(s, "").largestInBaseline
+	}
+	return s.Hunts == 0 && size >= later.Sighting.minComparableSize()
 }
 
 // addEvidence counts the run of an entry for each suspect whose test it has replayed.
@@ -98,7 +124,7 @@ func (c *baselineComparison) addEvidence(e logEntry) {
 		c.baseline = append(c.baseline, o)
 	}
 
-	recurred := map[string]bool{} // by kind of anomaly; those of one write or key count as one
+	recurred := map[string]bool{} // see [suspect.bugName]
 	for _, s := range c.suspects {
 		switch test := s.testWithID(o.Test); {
 		case e.Round.countsAsSeedRun() && o.violationCount(s.Sighting) >= s.Sighting.minComparableSize():
@@ -108,7 +134,7 @@ func (c *baselineComparison) addEvidence(e logEntry) {
 			s.baselineRechecked = true
 		case s.isTestedBy(o):
 			if c.addReplay(s, test, e) {
-				recurred[failure.AnomalyKind(cmp.Or(s.Group.Beside, s.Group.Name))] = true
+				recurred[s.bugName()] = true
 			}
 		case o.Cut:
 		case onBaseline:
@@ -134,6 +160,10 @@ func (c *baselineComparison) addReplay(s *suspect, test *replayTest, e logEntry)
 	s.recurred, s.inconclusiveReplays = true, 0
 	s.Operations[test.id] = min(o.Operations, cmp.Or(s.Operations[test.id], o.Operations))
 	test.failingClusters = append(test.failingClusters, o.Cluster)
+	for _, symptom := range o.symptoms() {
+		test.symptoms[symptom]++
+	}
+
 	for _, shown := range e.Suspects {
 		if shown.Sighting.resembles(s.Sighting) && (test.example == nil || shown.Group.Size > test.example.Size) {
 			test.example = &shown.Group
@@ -165,13 +195,14 @@ func (c *baselineComparison) decide(s *suspect, allHits int) {
 		now.Answer = hunt.InBaseline
 		now.Evidence = fmt.Sprintf("it occurred in %d of %s of the baseline with the same faults",
 			countAtLeast(recorded.baseline, similarSize), story.Count(len(recorded.baseline), "run", "runs"))
+	case now.Answer == hunt.Undecided && c.workloadWithSameOldBug(s) != "":
+		s.Group.Comparison = hunt.Comparison{Answer: hunt.InBaseline, Evidence: "the baseline has shown the same " +
+			"anomaly under the same conditions in the workload " + c.workloadWithSameOldBug(s)}
+		return // a further sighting may reopen it
 	case now.Answer == hunt.Undecided && countAtLeast(e.baseline, similarSize) == 0 && c.baselineHasShown(s):
 		now.Evidence += "; another run of the baseline has shown it"
 	case now.Answer == hunt.Undecided:
 		now.Evidence += story.With("; ", s.baselineObstacle)
-		if countAtLeast(e.baseline, 1) == 0 && c.resemblesOldFailure(s) {
-			now.Evidence += "; the baseline has shown the same anomaly in another test"
-		}
 	}
 
 	if s.hasEarlierReplays && len(e.current) > 0 {
@@ -207,12 +238,12 @@ func (s *suspect) recheckRegression(e replayEvidence) {
 // is known, or if the result leaves it out.
 func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 	g := s.Group
-	switch {
+	switch sameBug := c.explainingRegression(s); {
 	case s.acceptedAs != "":
 		g.Name = s.acceptedAs
+	case sameBug != nil:
+		g.Comparison.SameAs = sameBug.Group.Name
 	case s.answer() != hunt.Undecided:
-	case c.explainingRegression(s) != nil:
-		g.Comparison.SameAs = c.explainingRegression(s).Group.Name
 	case c.blocksPassWhileUndecided(s):
 		g.Comparison.Answer = hunt.Suspected
 	case s.Sighting.isDegradation(): // correct stores have those now and then
@@ -226,6 +257,9 @@ func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 	}
 	if example := c.bestTest(s).example; example != nil && hunt.IsMoreUrgent(g.Comparison.Answer, hunt.Undecided) {
 		g.First, g.Says, g.Caveat, g.Unsure = example.First, example.Says, example.Caveat, example.Unsure
+		if s.answer() == hunt.Regression {
+			g.Comparison.Harm = example.Harm
+		}
 	}
 	return g
 }
@@ -265,30 +299,21 @@ func (c *baselineComparison) isRegression(name string) bool {
 	return slices.ContainsFunc(c.regressions(), func(s *suspect) bool { return s.Group.Name == name })
 }
 
-// explainingRegression returns a confirmed regression that is probably the same bug as an undecided
-// suspect, or nil. Such a suspect needs no proof of its own.
+// explainingRegression returns an earlier regression that is probably the same bug as a suspect, or nil.
+// An undecided suspect then needs no proof of its own.
 func (c *baselineComparison) explainingRegression(s *suspect) *suspect {
-	regressions := c.regressions()
-	if len(regressions) == 0 || s.answer() != hunt.Undecided || c.baselineHasShown(s) {
+	if s.answer() == hunt.InBaseline {
 		return nil
 	}
 
-	for _, regression := range regressions {
-		if s.isProbablySameBug(regression) || c.recursInProofOf(s, regression) {
+	for _, regression := range c.regressions() {
+		if regression == s {
+			break
+		}
+		if s.isProbablySameBug(regression, c.bestTest(regression)) &&
+			(s.answer() == hunt.Regression && s.settled || s.answer() == hunt.Undecided && !c.baselineHasShown(s)) {
 			return regression
 		}
 	}
 	return nil
-}
-
-// recursInProofOf reports whether most of the replays that have proved a regression show a suspect
-// too.
-func (c *baselineComparison) recursInProofOf(s, regression *suspect) bool {
-	test := s.testWithID(c.bestTest(regression).id)
-	if test == nil {
-		return false
-	}
-
-	shown, missed := c.countRecurrences(s, test)
-	return shown >= 2 && shown > missed
 }

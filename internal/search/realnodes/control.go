@@ -38,28 +38,32 @@ func (c controlRunSource) next(p *planner) (round, bool) {
 	}
 
 	r.EndsAtHang = p.comparison != nil && p.comparison.baselineHasSymptom(isHang)
-	due, large := coming.workloads(), true
+	due := coming.workloads()
 	if !p.offer.Own { // there will be no other nodes that have never had a fault
 		due = p.offer.Workloads
 	} else if slices.Contains(p.offer.Workloads, coming.Workload) { // perhaps the user's own mix
 		due = []string{coming.Workload}
 	}
 
-	for _, done := range p.roundsFor(forControl) {
-		due = without(due, append(done.workloads(), done.Workload))
-		large = large && done.Form != largeValues
-	}
-
-	switch {
+	switch due = p.workloadsWithoutControl(due); {
 	case len(due) == 0:
+		hadLarge := slices.ContainsFunc(p.roundsFor(forControl), func(r *round) bool { return r.Form == largeValues })
 		r, possible := p.withLargestValues(r)
-		return r, large && possible
+		return r, possible && !hadLarge
 	case slices.Contains(p.mixableWorkloads(), due[0]):
 		r.Workload = joinWorkloads(p.mixableWorkloads())
 	default:
 		r.Workload = due[0]
 	}
 	return r, true
+}
+
+// workloadsWithoutControl returns those of some workloads that have had no control run.
+func (p *planner) workloadsWithoutControl(workloads []string) []string {
+	for _, done := range p.roundsFor(forControl) {
+		workloads = without(workloads, append(done.workloads(), done.Workload))
+	}
+	return workloads
 }
 
 // faultFreeRound returns a round that has the user's choices, except for those about faults.

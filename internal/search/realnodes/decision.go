@@ -15,8 +15,10 @@ const (
 	// A run with farMoreViolationsFactor times as many violations as another run shows another
 	// failure.
 	farMoreViolationsFactor = 10
+	// A failure with manyViolations would also show in a much slower build, and is worth a proof at once.
+	manyViolations = 40
 	// A difference between the builds counts if its chance is at most significanceLevel, divided by
-	// the number of times that any failure has recurred in the hunt's replays. So a store with many
+	// the number of times that any bug has recurred in the hunt's replays. So a store with many
 	// old bugs gets hardly more false regressions than a store with few.
 	significanceLevel  = 0.06
 	failingReplaysMin  = 3 // replays of the current build that must fail
@@ -87,8 +89,7 @@ func (e replayEvidence) minOccurrenceSize() int {
 	return max(e.scale.smallest, min(e.farWorseThreshold(), e.scale.minComparableSize(e.sizeAtDiscovery)))
 }
 
-// decide compares the builds. allHits is the number of times that any failure has recurred in
-// replays.
+// decide compares the builds. allHits is the number of times that any bug has recurred in replays.
 func (e replayEvidence) decide(allHits int) hunt.Comparison {
 	// The current build may have violations in more runs than the baseline, or far more of them.
 	// Most runs have some errors, so those are compared only by their number.
@@ -100,13 +101,12 @@ func (e replayEvidence) decide(allHits int) hunt.Comparison {
 		if e.isSignificantlyWorse(least, allHits) {
 			return hunt.Comparison{
 				Answer: hunt.Regression, Evidence: e.describe(least), AtLeast: e.separatingSize(least),
+				BaselineSize: slices.Max(e.baseline),
 			}
 		}
 	}
 
-	wasBurst := len(e.current) > 0 && countAtLeast(e.current, e.minOccurrenceSize()) == 0
-	if e.baselineFailsAsOften(e.scale.minComparableSize(e.sizeAtDiscovery)) ||
-		wasBurst && e.baselineFailsAsOften(e.scale.smallest) {
+	if e.baselineFailsAsOften(e.scale.minComparableSize(e.sizeAtDiscovery)) {
 		return hunt.Comparison{Answer: hunt.InBaseline, Evidence: e.describe(1)}
 	}
 	return hunt.Comparison{Answer: hunt.Undecided, Evidence: e.describe(e.minOccurrenceSize())}

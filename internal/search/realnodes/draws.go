@@ -164,9 +164,13 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 			s = s.withFault(f)
 		}
 	}
-	// Checks of availability and expiry exempt the rest of a run after some lasting faults.
+	// Slow restarts may use up the time of brief faults, so they follow those. Checks of availability
+	// and expiry exempt the rest of a run after some lasting faults.
 	s.faults = shuffledCopy(p.rand, s.faults)
 	sortRank := func(f namedFault) int {
+		if s.brief && f.hasEffect(harness.KillsNodes) {
+			return 0
+		}
 		return slices.IndexFunc([]harness.Effect{harness.ChangesMembers, lastingEffects}, f.hasEffect)
 	}
 	slices.SortStableFunc(s.faults, func(a, b namedFault) int { return sortRank(a) - sortRank(b) })
@@ -177,6 +181,10 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 // replica of every key, and restarts and final reads cost less. Only the usual cluster has fallback
 // nodes.
 func (p *planner) choosesSmallestCluster(s faultSelection) bool {
+	if s.faultPattern == rapidFaultsPattern { // no store turns to its fallback nodes so quickly
+		return p.offer.Smallest > 0
+	}
+
 	return s.prefersSmallCluster && p.offer.Smallest > 0 &&
 		chooseLeastTried(p, []bool{true, false}, func(small bool) (float64, []string) {
 			if small {

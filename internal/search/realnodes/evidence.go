@@ -11,13 +11,17 @@ import (
 
 // relevantBaselineRuns returns the runs of the baseline that say something about a failure. The
 // same anomaly on a cluster of another size may have another cause, such as the fallback nodes that
-// only a large cluster has. A crash is identified by its place instead.
+// only a large cluster has. A crash is identified by its place instead. A shortcut speaks only for
+// the suspects that still have it.
 func (c *baselineComparison) relevantBaselineRuns(s *suspect) []runObservation {
-	hasOtherSize := func(o runObservation) bool { return o.Nodes != s.wholeRunTest().Nodes }
-	if failure.KeepsNodesFromServing(s.Group.Name) || !slices.ContainsFunc(c.baseline, hasOtherSize) {
+	isIrrelevant := func(o runObservation) bool {
+		return o.IsShortcut && s.testWithID(o.Test) == nil ||
+			o.Nodes != s.wholeRunTest().Nodes && !failure.KeepsNodesFromServing(s.Group.Name)
+	}
+	if !slices.ContainsFunc(c.baseline, isIrrelevant) {
 		return c.baseline
 	}
-	return slices.DeleteFunc(slices.Clone(c.baseline), hasOtherSize)
+	return slices.DeleteFunc(slices.Clone(c.baseline), isIrrelevant)
 }
 
 // evidenceFor returns the evidence of one test.
@@ -36,7 +40,7 @@ func (c *baselineComparison) evidenceFor(s *suspect, testID string) replayEviden
 // faults, or that has shown the failure. If a failure names no workload, as a crash does, any
 // workload of its run may be the cause. A run that passed then counts only if it had them all.
 func (c *baselineComparison) sizesInBaselineRuns(s *suspect) (sizes []int) {
-	had, needed := failure.Union(failure.FaultKinds(s.Run.Faults), s.Sighting.Possible), s.neededFaultKinds()
+	had, needed := slices.Concat(s.injectedKinds, s.Sighting.Possible), s.neededKinds
 	mayHaveSameCause := func(old observedAnomaly) bool {
 		if len(intersection(old.Causes, needed)) > 0 {
 			return true
@@ -69,18 +73,30 @@ func (c *baselineComparison) baselineHasShown(s *suspect) bool {
 	return countAtLeast(c.sizesInBaselineRuns(s), s.Sighting.minComparableSize()) > 0
 }
 
-// resemblesOldFailure reports whether a failure has only a few violations, and the baseline has
-// shown the same anomaly in some workload. One old bug usually affects several workloads, and
-// replays of each would use up the overtime.
-func (c *baselineComparison) resemblesOldFailure(s *suspect) bool {
-	return s.Sighting.Size < farMoreViolationsFactor && !s.Sighting.isDegradation() &&
-		c.baselineHasShownInAnyWorkload(s)
-}
+// workloadWithSameOldBug returns another workload in which the baseline has shown a failure's anomaly,
+// in a comparable size and for the same cause, or "". One old bug usually affects several workloads, and
+// a comparison for each would use up the overtime. But the failure may be another bug if it has occurred
+// again, or if it is large and that run of the baseline has passed its workload.
+func (c *baselineComparison) workloadWithSameOldBug(s *suspect) string {
+	own := s.Sighting
+	if shown, _ := c.totalRecurrences(s); shown+s.foundAgain > 0 || own.isDegradation() {
+		return ""
+	}
 
-// baselineHasShownInAnyWorkload reports whether a run of the baseline had the failure's anomaly,
-// possibly in another workload.
-func (c *baselineComparison) baselineHasShownInAnyWorkload(s *suspect) bool {
-	return slices.ContainsFunc(c.relevantBaselineRuns(s), s.hasSymptomIn)
+	for _, o := range c.relevantBaselineRuns(s) {
+		if own.Size >= farMoreViolationsFactor && slices.Contains(o.Workloads, own.Workload) {
+			continue
+		}
+
+		for _, old := range o.Sightings {
+			hasSameCause := len(old.Possible) == 0 || len(intersection(old.Causes, own.Causes)) > 0
+			if old.Symptom == own.Symptom && old.Workload != own.Workload && hasSameCause &&
+				old.Size >= own.minComparableSize() {
+				return old.Workload
+			}
+		}
+	}
+	return ""
 }
 
 // baselineHasSymptom reports whether any run of the baseline has shown a matching symptom.
@@ -104,11 +120,8 @@ func (c *baselineComparison) bestTest(s *suspect) (best *replayTest) {
 	for _, test := range s.tests {
 		shown, missed := c.countRecurrences(s, test)
 		score := float64(shown+1) / float64(shown+missed+2) // Laplace's rule of succession
-		switch {
-		case s.answer() == hunt.Regression: // it is fixed when the test that has shown it passes
+		if s.answer() == hunt.Regression {                  // it is fixed when the test that has shown it passes
 			score = float64(shown)
-		case test == s.tests[0] && shown+missed == 0: // it is worth a try, even if a wider test has failed once
-			score = 2.0 / 3
 		}
 
 		if score > bestScore {
@@ -142,86 +155,53 @@ func (c *baselineComparison) totalRecurrences(s *suspect) (shown, missed int) {
 }
 
 // keepsRecurring reports whether most replays of the current build have shown a failure, at least
-// so many times, and no replay of the baseline has.
-func (c *baselineComparison) keepsRecurring(s *suspect, times int) bool {
+// twice, and no replay of the baseline has.
+func (c *baselineComparison) keepsRecurring(s *suspect) bool {
 	return slices.ContainsFunc(s.tests, func(test *replayTest) bool {
 		e := c.evidenceFor(s, test.id)
 		shown := countAtLeast(e.current, e.farWorseThreshold())
-		return shown >= times && 2*shown > len(e.current)
+		return shown >= 2 && 2*shown > len(e.current)
 	})
 }
 
 // deservesOvertime reports whether a failure is replayed even after the end of the budget.
 func (c *baselineComparison) deservesOvertime(s *suspect) bool {
-	switch {
-	case s.answer() == hunt.Regression, c.keepsRecurring(s, 2):
-		return true
-	case c.baselineHasShown(s), c.rarelyRecursInReplays(s):
-		return false
-	case c.resemblesOldFailure(s):
-		shown, missed := c.totalRecurrences(s)
-		return shown >= missed
-	}
-	return true
+	return s.answer() == hunt.Regression || c.keepsRecurring(s) ||
+		s.answer() == hunt.Undecided && !c.baselineHasShown(s) && !c.rarelyRecursInReplays(s)
 }
 
-// blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That
-// is so if it keeps recurring, or if it needs a replay and the time has ended before one missed it.
+// blocksPassWhileUndecided reports whether an undecided failure keeps the hunt from passing. That is so
+// if it keeps recurring, or if the search has found it, the baseline has never shown it, and the time
+// has ended before a replay missed it.
 func (c *baselineComparison) blocksPassWhileUndecided(s *suspect) bool {
-	if c.baselineHasShown(s) {
-		return c.keepsRecurring(s, failingReplaysMin+1)
-	}
-
 	_, missed := c.totalRecurrences(s)
 	ranOutOfTime := c.ended && len(c.regressions()) == 0 // a proven regression ends the hunt on purpose
-	return c.keepsRecurring(s, 2) || ranOutOfTime && c.needsReplayToPass(s) && missed == 0
+	return c.keepsRecurring(s) || ranOutOfTime && missed == 0 && !s.foundByReplay && !c.baselineHasShown(s)
 }
 
-// needsReplayToPass reports whether the run that has discovered a failure is reason enough to
-// suspect a regression. A failure that a replay has found by chance, or that resembles an old
-// failure, must first recur.
-func (c *baselineComparison) needsReplayToPass(s *suspect) bool {
-	return !s.foundByReplay && !c.resemblesOldFailure(s)
-}
-
-// suspicionScore grows with each run of the current build that shows a failure. It falls with each
-// replay that does not, and if the baseline has ever shown the failure. It falls less if the
-// baseline has shown the same anomaly only in another workload, if the failure followed a crash, if
-// only a replay has found it, or if correct stores have it too.
+// suspicionScore grows with each run of the current build that shows a failure, and falls with each
+// replay that does not. From 0 on, the failure is replayed before any further search. It begins below
+// that if there is a likely explanation other than a regression.
 func (c *baselineComparison) suspicionScore(s *suspect) int {
 	if s.answer() == hunt.Regression {
 		return replaysMax
 	}
 
 	shown, missed := c.totalRecurrences(s)
-	n := shown - missed
-
-	switch {
-	case c.baselineHasShown(s):
-		return n - 2
-	case s.needsSpontaneousCrash(), s.foundByReplay, s.Sighting.isUsualInCorrectStores(),
-		c.baselineHasShownInAnyWorkload(s):
-		n--
+	score := shown - missed + s.foundAgain
+	if s.answer() == hunt.InBaseline || c.baselineHasShown(s) || s.foundByReplay || s.needsSpontaneousCrash() ||
+		s.Sighting.isUsualInCorrectStores() {
+		score--
 	}
-	return n + s.foundAgain
+	return score
 }
 
-// hasSymptomIn reports whether any workload of a run has shown the failure's anomaly, in a
-// comparable size and possibly for the same reason. Errors differ too much between workloads.
-func (s *suspect) hasSymptomIn(o runObservation) bool {
-	return s.Sighting.scale() != errorScale && slices.ContainsFunc(o.Sightings, func(old observedAnomaly) bool {
-		return old.Symptom == s.Sighting.Symptom && old.Size >= s.Sighting.minComparableSize() &&
-			(len(old.Possible) == 0 || len(intersection(old.Possible, s.Sighting.Possible)) > 0)
-	})
-}
-
-// isLikelyRegression reports whether a failure is worth replaying before any further search. A
-// failure with many violations gets a second chance, because a narrow test may lack a fault that it
-// needs.
-func (c *baselineComparison) isLikelyRegression(s *suspect) bool {
-	suspicion := c.suspicionScore(s)
-	return suspicion >= 0 ||
-		suspicion == -1 && s.Sighting.Size >= farMoreViolationsFactor && !s.Sighting.isDegradation()
+// isGrossAndNew reports whether a failure has many violations, has not been missed more often than
+// shown, and runs of the baseline with its faults have passed.
+func (c *baselineComparison) isGrossAndNew(s *suspect) bool {
+	shown, missed := c.totalRecurrences(s)
+	return s.Sighting.Size >= manyViolations && shown >= missed &&
+		len(c.sizesInBaselineRuns(s)) > 0 && !c.baselineHasShown(s)
 }
 
 // needsNewCluster reports whether the replays of one build have shared too few clusters to prove a

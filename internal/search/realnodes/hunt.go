@@ -60,6 +60,7 @@ type Hunt struct {
 	log               *hunt.Log[logEntry]
 	planner           *planner
 	clusters          clusterPool
+	rapidClusters     clusterPool // see rapid.go
 	running           []*attempt
 	workers           sync.WaitGroup // of those runs
 	loopCalls         chan func()    // see [Hunt.callInLoop]

@@ -67,9 +67,9 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	if e.Extra {
 		e.Finding = new(hunt.OnlyFailures(*e.Finding, "control runs and replays"))
 	}
-	if r.isPartOfSearch() && !a.cutOff && !e.Finding.Cut {
+	if r.isPartOfSearch() && !a.cutOff && !e.Finding.Cut && r.Pattern != rapidFaultsPattern.name {
 		e.Finding.Record.AddGrid(a.Result, failures)
-	} else if len(e.Finding.Failures) > 0 { // a replay or a part of a run passes no cell, but can fail one
+	} else if len(e.Finding.Failures) > 0 { // any other run passes no cell, but can fail one
 		e.Finding.Record.AddGrid(harness.Result{Plan: a.Plan}, failures)
 	}
 	if r.Purpose == forStuckChange {
@@ -88,6 +88,10 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	}
 
 	f.Run, f.Record, f.After = relativeRunPath(a.Dir), a.observer.summary(), cmp.Or(a.failedAfter, h.elapsed())
+	if r.Pattern == rapidFaultsPattern.name {
+		f.Tried = hunt.AsRapidFaultRows(f.Tried)
+	}
+
 	f.Claims = append(f.Claims, h.claimsOfSkippedWorkloads(e, a.Plan.Terms)...)
 	if n := len(a.earlierSeeds); n > 0 && a.Verdict != harness.Valid {
 		f.Reasons = append(slices.Clone(f.Reasons),

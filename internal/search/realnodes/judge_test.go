@@ -138,7 +138,7 @@ func TestNextHuntGoesOnShrinkingAFailureThatWasAccepted(t *testing.T) {
 			s.drops = func(string) bool { return s.restarts.Swap(0) > 0 }
 			h.StateFile, h.First, h.Shrink = file, uint64(100*night), 1
 			h.Budget = []time.Duration{70 * time.Second, time.Hour, time.Hour}[night]
-			r, out := s.hunt(t, h, "kill=one,pause=one", 2)
+			r, out := s.hunt(t, h, "kill=one", 2)
 			state, _ := readState(file, "fake")
 			sizes = append(sizes, len(state.Failures[name].Faults))
 			if (r.Verdict == harness.Valid) != (night > 0) || strings.Contains(out, "shrunk") != (night < 2) {

@@ -11,6 +11,7 @@ import (
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/nemesis"
+	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
 )
 
@@ -20,10 +21,16 @@ type lead struct {
 	hunt.Lead
 	Kind     string `json:"kind"`
 	Workload string `json:"workload"`
-	// The last fault before the lead.
+	// The fault that has caused the lead, or the last one before it.
 	FaultKind string `json:"fault_kind,omitempty"`
 	FaultName string `json:"fault_name,omitempty"`
-	Day       string `json:"day,omitempty"` // on which the state has taken it
+	// Of a lost copy: that fault on all nodes, the time without faults before it, and the size of its
+	// cluster, see [engine.Test].
+	OnAllNodes *harness.Fault `json:"on_all_nodes,omitempty"`
+	Gap        time.Duration  `json:"gap,omitempty"`
+	Nodes      int            `json:"nodes,omitempty"`
+
+	Day string `json:"day,omitempty"` // on which the state has taken it
 }
 
 // followUpCountKey is the name under which the planner counts the lead's follow-ups.
@@ -91,12 +98,20 @@ func newLead(found harness.Lead, r round, res harness.Result) lead {
 	l := lead{Kind: found.Kind, Workload: r.Workload, Lead: hunt.Lead{
 		Name: found.Kind + " " + found.Site, Text: found.Text, Seed: r.Seed, Run: relativeRunPath(res.Dir),
 	}}
+
+	var lastHeal time.Duration
 	for _, f := range res.Faults {
-		if 0 < f.Evidence.Injected && f.Evidence.Began() <= found.At {
-			l.FaultKind, l.FaultName = f.Fault.Kind, f.Fault.Name
+		began := f.Evidence.Began()
+		if f.Fault.ID == found.Fault && found.Fault != "" || 0 < f.Evidence.Injected && began <= found.At {
+			l.FaultKind, l.FaultName, l.Gap = f.Fault.Kind, f.Fault.Name, began-lastHeal
 		}
+		lastHeal = max(lastHeal, f.Evidence.Healed)
 	}
-	if l.needsLongerFault() {
+
+	if l.Kind == harness.LeadLostCopy {
+		l.OnAllNodes, l.Nodes = faultOnAllNodes(res, found.Fault), r.Nodes
+	}
+	if l.needsLongerFault() || l.OnAllNodes != nil {
 		l.Name += " under " + l.FaultKind
 	}
 	return l
@@ -112,11 +127,12 @@ func (p *planner) faultsForLead(l lead) faultSelection {
 	wanted := func(f namedFault) bool {
 		return f.kind == l.FaultKind && (f.name == l.FaultName || f.name == "")
 	}
-	switch powerAll := (namedFault{nemesis.PowerKind, "all"}); l.Kind {
+
+	switch l.Kind {
 	case harness.LeadLostCopy: // no replica is left to hide the loss
-		wanted = func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) && f.name == "all" }
-		if slices.Contains(offered, powerAll) {
-			offered = []namedFault{powerAll}
+		wanted = func(f namedFault) bool { return f == namedFault{nemesis.KillKind, "all"} }
+		if f := l.OnAllNodes; f != nil {
+			wanted = func(other namedFault) bool { return other == namedFault{f.Kind, f.Name} }
 		}
 		if p.offer.Own {
 			s.faultPattern = rapidRestartsPattern
@@ -149,7 +165,29 @@ func (p *planner) followUpRound(l lead, s faultSelection) round {
 	}
 
 	p.fillRound(&r, s, r.workloads())
+	if l.OnAllNodes != nil {
+		r.repeatOnAllNodes(l)
+		if p.userChoices.Nodes == 0 {
+			r.useClusterSize(l.Nodes, p.offer)
+		}
+	}
 	return r
+}
+
+// repeatOnAllNodes fills the round with the fault of a lead. Each repeat comes as long after a restart
+// as the lead's fault did, because a store may be at risk only while its log is new, or only later.
+func (r *round) repeatOnAllNodes(l lead) {
+	const repeatsMin, gapMin, gapMax = 4, 500 * time.Millisecond, 10 * time.Second
+
+	f, gap := *l.OnAllNodes, min(max(l.Gap, gapMin), gapMax).Round(time.Millisecond)
+	for f.Stop = 0; len(r.Faults) < repeatsMin || f.Stop+gap < r.Time; {
+		f.Start = f.Stop + gap
+		f.Stop = f.Start + briefOutage
+		r.Faults = append(r.Faults, f)
+	}
+
+	r.Faults, r.Time = schedule.Merge(r.Faults), f.Stop+time.Second
+	r.FaultsUntil = max(r.FaultsUntil, 2*r.Time)
 }
 
 // slowRecoveryLeads returns a lead for the slowest restart of a run, if it missed the startup limit

@@ -22,11 +22,13 @@ const (
 )
 
 const (
+	lightRate            = 50  // for rapid faults
 	usualRate            = 200 // about the default of a workload
 	heavyRate            = 500
 	saturatingRate       = 20_000 // more than the clients of one round can reach
 	roundTime            = 20 * time.Second
 	shortestLoad         = 10 * time.Second
+	rapidFaultsLoad      = 15 * time.Second // which restarts and verification stretch to about a minute
 	loadTimeBeyondNotice = 15 * time.Second // a load is this much longer than the store's --notice
 	// mixedExpiryLoadMax is the longest load that one workload of a mixed round can ask for.
 	mixedExpiryLoadMax = time.Minute
@@ -136,11 +138,16 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.GapTime, usualGap)
 	}
 
+	if pt == rapidFaultsPattern { // its faults are over before any value could expire
+		setDefault(&r.Time, length)
+	}
+
 	// By default, a workload that runs alone gets the time for its tombstones to expire.
 	if rest := p.loadTimeForExpiry(*r); rest == 0 || len(r.workloads()) > 1 {
 		setDefault(&r.Time, max(length, min(rest, mixedExpiryLoadMax)))
 	}
-	if p.offer.Own && r.UpgradeFrom == "" && r.Time > 0 {
+	// However slow restarts are, every kind of fault must have its turn.
+	if p.offer.Own && r.UpgradeFrom == "" && r.Time > 0 && pt != everyKindPattern {
 		r.FaultsUntil = max(2*r.Time, r.Time+restartTimeAllowance)
 	}
 }
@@ -170,6 +177,18 @@ func (p *planner) drawWriteHeavyTraffic(r *round) {
 		setDefault(&r.Writes, 80+p.rand.IntN(16))
 	}
 	p.drawRateClientsAndKeys(r, p.oneIn(2))
+}
+
+// drawLightTraffic spends few operations on each fault. So few cannot show an outage, and the faults
+// leave no time for one.
+func (p *planner) drawLightTraffic(r *round) {
+	if p.allWorkloadsAccept(harness.AdjustWrites, *r) {
+		setDefault(&r.Writes, 80)
+	}
+
+	setDefault(&r.Rate, lightRate)
+	setDefault(&r.Availability, "none")
+	r.FaultsUntil = max(r.FaultsUntil, 4*r.Time)
 }
 
 // drawHotKeyTraffic uses three to five clients, because up to five share a key.

@@ -41,7 +41,7 @@ func (h *Hunt) loop(ctx context.Context) error {
 	}
 
 	h.workers.Wait()
-	err := stopClusters(ctx, h.clusters.idle)
+	err := stopClusters(ctx, slices.Concat(h.clusters.idle, h.rapidClusters.idle))
 	h.appendEntry(logEntry{Entry: hunt.Entry{End: interruption(ctx) == nil}})
 	return errors.Join(interruption(ctx), err, h.cleanUpErr)
 }
@@ -66,43 +66,57 @@ func (h *Hunt) callInLoop(call func()) {
 
 func (h *Hunt) beginRounds(ctx context.Context) {
 	for ctx.Err() == nil && h.hasRoom() {
-		var running []round
-		for _, a := range h.running {
-			running = append(running, a.round)
+		r, ok := h.planner.next(h.elapsed(), roundsOf(h.running))
+		if !ok || h.runsOnlyLightReplays() && !r.isLightReplay() {
+			break
 		}
-		switch r, ok := h.planner.next(h.elapsed(), running); {
-		case !ok, h.runsOnlyLightReplays() && !h.clusters.isLightReplay(r):
-			return
-		case r.Purpose == forShrinking:
+
+		if r.Purpose == forShrinking {
 			h.shrinkFailure(ctx, r)
-		default:
+		} else {
 			h.startRound(ctx, r)
 		}
 	}
+
+	h.scheduleRapidFaults(ctx)
+}
+
+func roundsOf(attempts []*attempt) (rounds []round) {
+	for _, a := range attempts {
+		rounds = append(rounds, a.round)
+	}
+	return rounds
+}
+
+// mainAttempts returns the running attempts, except for that of rapid faults.
+func (h *Hunt) mainAttempts() []*attempt {
+	return filter(h.running, func(a *attempt) bool { return a.round.Purpose != forRapidFaults })
 }
 
 // hasRoom reports whether a round may begin beside those that are running. None does while a run
 // that has been judged stops or returns its cluster.
 func (h *Hunt) hasRoom() bool {
+	running := h.mainAttempts()
 	if h.runsOnlyLightReplays() {
-		return len(h.running) < h.clusters.replaysAtOnce()
+		return len(running) < h.clusters.replaysAtOnce()
 	}
+
 	blocks := func(a *attempt) bool { return a.judged || !a.round.countsAsSeedRun() }
-	heavy := len(filter(h.running, func(a *attempt) bool { return a.round.isHeavy() }))
-	return len(h.running) == 0 || !slices.ContainsFunc(h.running, blocks) &&
-		h.clusters.hasRoom(len(h.running)) &&
+	heavy := len(filter(running, func(a *attempt) bool { return a.round.isHeavy() }))
+	return len(running) == 0 || !slices.ContainsFunc(running, blocks) && h.clusters.hasRoom(len(running)) &&
 		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
 }
 
 // runsOnlyLightReplays reports whether light replays are running, and no other round.
 func (h *Hunt) runsOnlyLightReplays() bool {
-	isOther := func(a *attempt) bool { return !h.clusters.isLightReplay(a.round) }
-	return len(h.running) > 0 && !slices.ContainsFunc(h.running, isOther)
+	isOther := func(a *attempt) bool { return !a.round.isLightReplay() }
+	running := h.mainAttempts()
+	return len(running) > 0 && !slices.ContainsFunc(running, isOther)
 }
 
 func (h *Hunt) stopIdleClusters(ctx context.Context) {
-	h.handleCleanUpError(stopClusters(ctx, h.clusters.idle))
-	h.clusters.idle = nil
+	h.handleCleanUpError(stopClusters(ctx, slices.Concat(h.clusters.idle, h.rapidClusters.idle)))
+	h.clusters.idle, h.rapidClusters.idle = nil, nil
 }
 
 // handleCleanUpError ends the hunt if the error says that the user must repair the nodes first.

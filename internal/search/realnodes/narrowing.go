@@ -12,8 +12,8 @@ import (
 // narrowLoadMargin is the load before the first fault of a narrow test, and after the last.
 const narrowLoadMargin = 3 * time.Second
 
-// replayTests returns the distinct tests of a suspect, the cheapest first: its workload with the
-// faults around the violation, its workload with all faults of its kind, and the whole run.
+// replayTests returns the distinct tests of a suspect, the cheapest first: its workload with one fault
+// on all nodes, with the faults around the violation, or with all faults of its kind, and the whole run.
 func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 	wholeRun := round{Test: s.Run.Test, Faults: append([]harness.Fault{}, s.Run.Faults...)}
 	if s.Hunts > 0 {
@@ -35,9 +35,13 @@ func (p *planner) replayTests(s suspect) (tests []*replayTest) {
 		rounds = slices.Insert(rounds, 0, gentle)
 	}
 
+	if shortcut, ok := p.shortcutRound(s, rounds[0]); ok {
+		rounds = slices.Insert(rounds, 0, shortcut)
+	}
+
 	for _, r := range rounds {
 		r.IsNarrow = r.testID() != wholeRun.testID()
-		tests = append(tests, &replayTest{round: r, id: r.testID()})
+		tests = append(tests, &replayTest{round: r, id: r.testID(), symptoms: map[string]int{}})
 	}
 	return slices.CompactFunc(tests, func(a, b *replayTest) bool { return a.id == b.id })
 }
@@ -48,12 +52,12 @@ func (p *planner) narrowRounds(s suspect, r round) []round {
 	}
 
 	isAimed := func(f harness.Fault) bool { return f.On != nil || f.Upgrade }
-	namesNoCause := len(s.neededFaultKinds()) == 0 && len(s.Sighting.Possible) > 0 // as for a crash
-	if namesNoCause || len(s.neededFaultKinds()) > 0 && slices.ContainsFunc(r.Faults, isAimed) {
+	namesNoCause := len(s.neededKinds) == 0 && len(s.Sighting.Possible) > 0 // as for a crash
+	if namesNoCause || len(s.neededKinds) > 0 && slices.ContainsFunc(r.Faults, isAimed) {
 		return []round{r}
 	}
 
-	faults := s.Run.WithOnlyKinds(s.neededFaultKinds()).Faults
+	faults := s.Run.WithOnlyKinds(s.neededKinds).Faults
 	if s.Sighting.isDegradation() && len(faults) > 0 { // it may show only between the faults
 		r.Faults, r.Nemesis = faults, nemesisFlagFor(faults)
 		return []round{r}

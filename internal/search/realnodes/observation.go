@@ -88,6 +88,7 @@ type runObservation struct {
 	Cluster     string `json:"cluster,omitempty"`      // empty for nodes that the hunt cannot replace
 	MissedPoint string `json:"missed_point,omitempty"` // see [repro.WhyCrashPointsMissed]
 	Cut         bool   `json:"cut,omitempty"`          // the hunt had no time to finish the run
+	IsShortcut  bool   `json:"is_shortcut,omitempty"`  // see [planner.shortcutRound]
 }
 
 // testID identifies the test and the schedule of a round.
@@ -114,7 +115,7 @@ func newRunObservation(a *attempt, instances []failure.Instance) *runObservation
 		Checks:     a.decidedChecks(),
 	}
 	if a.round.Purpose == forComparison {
-		o.Test, o.Cluster = a.round.testID(), a.clusterName
+		o.Test, o.Cluster, o.IsShortcut = a.round.testID(), a.clusterName, a.round.IsShortcut
 		o.MissedPoint = repro.WhyCrashPointsMissed(a.Result)
 		o.Cut = a.wasShortened() && !a.endedAtHang.Load() && !a.observer.memberChangeStuck.Load()
 	}
@@ -190,6 +191,14 @@ func (o runObservation) violationCount(like observedAnomaly) (size int) {
 		}
 	}
 	return size
+}
+
+// symptoms returns the distinct symptoms of the run.
+func (o runObservation) symptoms() (all []string) {
+	for _, a := range o.Sightings {
+		all = append(all, a.Symptom)
+	}
+	return failure.Union(all)
 }
 
 func (o runObservation) hasSymptom(matches func(symptom string) bool) bool {

@@ -107,10 +107,8 @@ func (r *round) copyLoadFrom(t engine.Test, offer suite.Offer) {
 	setDefault(&r.GapTime, t.GapTime)
 	r.FaultsUntil, r.OpsUntil = t.FaultsUntil, t.OpsUntil
 
-	if slices.Contains(offer.Sizes, t.Nodes) {
-		setDefault(&r.Nodes, t.Nodes)
-	} else if offer.Smallest > 0 && t.Nodes == offer.Smallest {
-		r.useSmallestCluster(offer)
+	if r.Nodes == 0 {
+		r.useClusterSize(t.Nodes, offer)
 	}
 
 	r.Settings = filter(t.Settings, func(setting string) bool {

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -44,40 +45,72 @@ func (h *Hunt) printRun(a *attempt, e logEntry, before []hunt.Group) {
 		earlier[g.Name] = g
 	}
 
+	h.printFailures(e, earlier)
+	if e.Repeat == nil || a.Stats.OK > 0 {
+		h.Progressf("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
+			a.outcomeLabel(), a.took.Round(time.Second), a.faultCountSuffix())
+	}
+	h.printAnswers(earlier)
+
+	for _, l := range h.log.Part.Tally.Leads {
+		if slices.Contains(e.Finding.Record.Followed, l.Name) {
+			h.Progressf("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
+		}
+	}
+}
+
+// printFailures prints the failures of a run. Only a failure that fails the hunt gets its details. With
+// a baseline, the comparison will tell whether they matter.
+func (h *Hunt) printFailures(e logEntry, earlier map[string]hunt.Group) {
+	var first, again, known []string
 	for _, g := range e.failures() {
-		switch {
+		switch seenBefore := earlier[g.Name].Checker != ""; {
 		case !h.planner.isNewFailure(g):
-			h.Progressf("  seed %d: %s, known", e.Seed, g.Name)
-		case e.Round.Purpose == forComparison && g.Name != e.Round.About && earlier[g.Name].Checker != "":
-		case earlier[g.Name].Checker != "":
-			h.Progressf("  seed %d: %s, again", e.Seed, g.Name)
-		case h.baseline != nil: // the comparison will tell whether its details matter
-			h.Progressf("  seed %d: %s", e.Seed, g.Name)
+			known = append(known, g.Name)
+		case seenBefore && e.Round.Purpose == forComparison: // the line of the replay has its verdict
+		case seenBefore:
+			again = append(again, g.Name)
+		case h.baseline != nil:
+			first = append(first, g.Name)
 		default:
 			h.Progressf("  seed %d: %s, new\n    %s\n    report: %s", e.Seed, g.Name,
 				strings.ReplaceAll(g.Says, "\n", "\n    "), filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 		}
 	}
 
-	if e.Repeat == nil || a.Stats.OK > 0 {
-		h.Progressf("  seed %d, %s: %s in %v%s", e.Seed, a.round.describe(cmp.Or(a.Plan.Suite, "no run")),
-			a.outcomeLabel(), a.took.Round(time.Second), a.faultCountSuffix())
-	}
+	seed := fmt.Sprintf("seed %d: ", e.Seed)
+	h.printNames(seed, first, "")
+	h.printNames(seed, again, ", again")
+	h.printNames(seed, known, ", known")
+}
 
+// printAnswers prints the answers of the comparison that have changed.
+func (h *Hunt) printAnswers(earlier map[string]hunt.Group) {
+	var old []string
 	for _, g := range h.log.Part.Groups {
-		c := g.Comparison
-		if c.Answer != earlier[g.Name].Comparison.Answer && c.Answer != hunt.Undecided {
+		switch c := g.Comparison; {
+		case c.Answer == earlier[g.Name].Comparison.Answer, c.Answer == hunt.Undecided, c.SameAs != "":
+		case c.Answer == hunt.InBaseline:
+			old = append(old, g.Name)
+		default:
 			h.Progressf("  %s: %s: %s", g.Name, c.Answer, c.Evidence)
-			if c.Answer != hunt.InBaseline && g.First.Run != "" {
+			if g.First.Run != "" {
 				h.Progressf("    report: %s", filepath.Join(h.Folder, g.First.Run, report.IndexFile))
 			}
 		}
 	}
+	h.printNames("", old, ": "+string(hunt.InBaseline))
+}
 
-	for _, l := range h.log.Part.Tally.Leads {
-		if slices.Contains(e.Finding.Record.Followed, l.Name) {
-			h.Progressf("  the lead of seed %d was followed up: %s", l.Seed, l.Outcome)
-		}
+// printNames prints one line for some failures, if there are any. One bug often has many names.
+func (h *Hunt) printNames(prefix string, names []string, suffix string) {
+	const listedMax = 2
+
+	switch {
+	case len(names) > listedMax:
+		h.Progressf("  %s%s and %d other failures%s", prefix, names[0], len(names)-1, suffix)
+	case len(names) > 0:
+		h.Progressf("  %s%s%s", prefix, strings.Join(names, " and "), suffix)
 	}
 }
 
@@ -102,17 +135,27 @@ func (a *attempt) outcomeLabel() string {
 	return a.Word()
 }
 
-// faultCountSuffix continues the line of a run with the number of its verified faults.
+// faultCountSuffix continues the line of a run with the number of its verified faults, and with the
+// kinds that it should have had.
 func (a *attempt) faultCountSuffix() string {
 	if a.cutOff || !a.round.countsAsSeedRun() {
 		return ""
 	}
-	text := ", " + story.Count(hunt.FindingOfRealRun(a.Result).Faults, "fault", "faults")
+
+	f := hunt.FindingOfRealRun(a.Result)
+	text := ", " + story.Count(f.Faults, "fault", "faults")
 	aimed := len(filter(a.Faults, func(f harness.FaultRecord) bool {
 		return f.Evidence.TriggeredBy != "" && f.Evidence.Proven()
 	}))
 	if aimed > 0 {
 		text += fmt.Sprintf(", %d of them during a change, hook or event", aimed)
 	}
-	return text
+
+	var unverified []string
+	for _, kind := range without(a.round.faultKinds(), []string{engine.NoNemesis, engine.AllNemeses}) {
+		if !slices.Contains(f.Tried, hunt.FaultRowName(kind)) {
+			unverified = append(unverified, kind)
+		}
+	}
+	return text + story.With("; no verified ", strings.Join(unverified, " or "))
 }

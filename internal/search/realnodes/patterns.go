@@ -110,8 +110,7 @@ var (
 	shortFaultsPattern = &faultPattern{
 		name: "short faults",
 		accepts: func(f namedFault) bool {
-			repeats := f.isSequence() || f.name == "stutter" || f.name == "flapping"
-			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes) && !repeats || f.kind == nemesis.StallKind
+			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes) && !f.repeats() || f.kind == nemesis.StallKind
 		},
 		kindsMax:      3,
 		namesMax:      3,
@@ -120,6 +119,25 @@ var (
 		brief:         true,
 		faultMillis:   intRange{600, 1200},
 		gapMillis:     intRange{100, 100},
+	}
+	// What counts is the number of instants at which something fails. So faults and gaps are as short
+	// as they can be, and the load is light. See rapid.go.
+	rapidFaultsPattern = &faultPattern{
+		name: "rapid faults",
+		accepts: func(f namedFault) bool {
+			waitsLong := f == namedFault{nemesis.CrashKind, "cleanup"}
+			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) && !f.repeats() && !waitsLong
+		},
+		kindsMax:      math.MaxInt,
+		namesMax:      3,
+		overlap:       engine.OverlapNone,
+		needsOwnNodes: true,
+		brief:         true,
+		faultMillis:   intRange{60, 120},
+		gapMillis:     intRange{60, 120},
+		load:          rapidFaultsLoad,
+		dataForms:     []string{plainData},
+		drawTraffic:   (*planner).drawLightTraffic,
 	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenancePattern = &faultPattern{
@@ -162,7 +180,7 @@ var (
 
 	patterns = []*faultPattern{
 		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern,
-		maintenancePattern, overlapping, damagedFilesPattern, contentionPattern,
+		maintenancePattern, overlapping, damagedFilesPattern, contentionPattern, rapidFaultsPattern,
 	}
 
 	// everyKindPattern is only for [untriedKindSource]: one fault of each kind, in turn.
@@ -217,6 +235,11 @@ func (f namedFault) hasEffect(effects harness.Effect) bool {
 
 func (f namedFault) isSequence() bool   { return nemesis.IsSequence(f.kind, f.name) }
 func (f namedFault) damagesFiles() bool { return nemesis.DamagesFiles(f.kind, f.name) }
+
+// repeats reports whether the fault consists of several, which need their time.
+func (f namedFault) repeats() bool {
+	return f.isSequence() || f.name == "stutter" || f.name == "flapping"
+}
 
 // A faultSelection says which faults a round has, and how they are arranged.
 type faultSelection struct {

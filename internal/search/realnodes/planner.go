@@ -76,6 +76,10 @@ func (p *planner) applyEntry(e logEntry) {
 
 // next returns the round to begin after some time of the hunt, beside those that are running.
 func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
+	return p.nextFrom(allSources, elapsed, running)
+}
+
+func (p *planner) nextFrom(sources orderedSources, elapsed time.Duration, running []round) (round, bool) {
 	p.elapsed, p.running, p.hasSeed = elapsed, running, false
 	for seed := range hunt.UncountedSeeds(*p.part) {
 		if !slices.ContainsFunc(running, func(r round) bool { return r.Seed == seed }) {
@@ -87,7 +91,7 @@ func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 	if p.part.Problem != "" {
 		return round{}, false
 	}
-	return allSources.next(p)
+	return sources.next(p)
 }
 
 // resetChoiceState makes a source's proposal independent of the sources that were asked before it.
@@ -209,6 +213,10 @@ func without(list, unwanted []string) []string {
 	return filter(list, func(item string) bool { return !slices.Contains(unwanted, item) })
 }
 
-func intersection(a, b []string) []string { return without(a, without(a, b)) }
+func intersection(a, b []string) []string {
+	return filter(a, func(item string) bool { return slices.Contains(b, item) })
+}
 
-func containsAll(list, wanted []string) bool { return len(without(wanted, list)) == 0 }
+func containsAll(list, wanted []string) bool {
+	return !slices.ContainsFunc(wanted, func(item string) bool { return !slices.Contains(list, item) })
+}

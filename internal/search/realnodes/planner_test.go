@@ -243,7 +243,8 @@ func TestRoundsKeepWhatTheUserGave(t *testing.T) {
 	}
 	for _, r := range drawRounds(testOffer(true), k) {
 		if r.Rate != k.Rate || r.Concurrency != 4 || r.Time != k.Time || r.Nodes != 4 || r.FaultTime != k.FaultTime ||
-			r.GapTime != k.GapTime || r.ValueSize != k.ValueSize || r.Writes != 10 || r.FaultsUntil < k.Time {
+			r.GapTime != k.GapTime || r.ValueSize != k.ValueSize || r.Writes != 10 ||
+			0 < r.FaultsUntil && r.FaultsUntil < k.Time {
 			t.Fatalf("seed %d: %+v, want the user's choices", r.Seed, r)
 		}
 	}
@@ -280,7 +281,11 @@ func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 
 	for _, pt := range patterns {
 		got := sizes[pt.name]
-		if pt.prefersSmallCluster != slices.Contains(got, 3) ||
+		if pt == rapidFaultsPattern {
+			if slices.Contains(got, 0) {
+				t.Errorf("%s has the sizes %v, want only 3", pt.name, got)
+			}
+		} else if pt.prefersSmallCluster != slices.Contains(got, 3) ||
 			pt.prefersSmallCluster && !slices.Equal(got[:2], []int{3, 0}) {
 			t.Errorf("%s has the sizes %v; want 3 and then 0 if it prefers a small cluster, and otherwise no 3",
 				pt.name, got)

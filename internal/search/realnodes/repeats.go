@@ -39,7 +39,11 @@ func (repeatSource) next(p *planner) (round, bool) {
 // entry. It returns what to tell the user, if anything.
 func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 	r := a.round
-	r.Choices = nil // the first run has counted them
+	r.Choices = nil                  // the first run has counted them
+	if r.Purpose == forRapidFaults { // a repeat runs alone
+		r.Purpose = forSearch
+	}
+
 	switch {
 	case a.lacksFunction:
 		others := without(p.offer.Workloads, e.Unsupported)

@@ -21,7 +21,7 @@ const (
 
 // replaySource is the source of the rounds that compare a failure with the baseline.
 type replaySource struct {
-	onlyLikely bool // see [baselineComparison.isLikelyRegression]
+	onlyLikely bool // see [baselineComparison.suspicionScore]
 }
 
 func (source replaySource) next(p *planner) (round, bool) {
@@ -32,7 +32,7 @@ func (source replaySource) next(p *planner) (round, bool) {
 
 	open, searchFirst := c.openSuspects(), p.searchHasPriority()
 	for _, s := range open {
-		if source.onlyLikely && !c.isLikelyRegression(s) || searchFirst && !c.keepsRecurring(s, 2) {
+		if source.onlyLikely && c.suspicionScore(s) < 0 || searchFirst && !c.isGrossAndNew(s) {
 			continue
 		}
 		if s.inconclusiveReplays > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
@@ -51,34 +51,34 @@ func (source replaySource) next(p *planner) (round, bool) {
 
 func isHang(symptom string) bool { return symptom == property.Hang }
 
-// openSuspects returns the suspects that further replays may decide, the most urgent first.
+// openSuspects returns the suspects that further replays may decide, the most urgent first. A failure
+// that only another workload has cleared gets one replay, if the budget has time left for it.
 func (c *baselineComparison) openSuspects() []*suspect {
 	open := filter(c.suspects, func(s *suspect) bool {
-		return !s.settled && !s.isTooRare() && s.inconclusiveReplays < inconclusiveReplaysMax &&
-			c.explainingRegression(s) == nil
+		return !s.settled && (s.answer() != hunt.InBaseline || len(s.Replays) == 0) && !s.isTooRare() &&
+			s.inconclusiveReplays < inconclusiveReplaysMax && c.explainingRegression(s) == nil
 	})
 
-	urgency := map[*suspect]int{}
+	scores := map[*suspect]int{}
 	for _, s := range open {
-		urgency[s] = c.suspicionScore(s)
-		switch {
-		case !c.deservesOvertime(s):
-		case !c.needsReplayToPass(s) && !c.keepsRecurring(s, 2):
-			urgency[s] += replaysMax
-		default: // it could make the hunt unknown, so the other failures must not take its time
-			urgency[s] += 2 * replaysMax
-		}
+		scores[s] = c.suspicionScore(s)
 	}
 	slices.SortStableFunc(open, func(a, b *suspect) int {
-		return cmp.Or(urgency[b]-urgency[a], b.Sighting.Size-a.Sighting.Size)
+		return cmp.Or(scores[b]-scores[a], b.Sighting.Size-a.Sighting.Size)
 	})
 	return open
 }
 
+// needsReplay reports whether a replay can still help to decide any failure.
+func (c *baselineComparison) needsReplay(r round) bool {
+	id := r.testID()
+	return slices.ContainsFunc(c.openSuspects(), func(s *suspect) bool { return s.testWithID(id) != nil })
+}
+
 // nextReplay chooses the test and the build. One replay of a whole run on the baseline can clear
-// many failures, so it comes first if there are several. Then the builds alternate, but the baseline
-// needs further replays only as long as the failure recurs on the current build. A replay that
-// is running counts for its build.
+// many failures, so it comes first if there are several, unless a shortcut is quicker.
+// Then the builds alternate, but the baseline needs further replays only as long as the failure recurs
+// on the current build. A replay that is running counts for its build.
 func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []round) round {
 	wholeRun, test := s.wholeRunTest(), c.bestTest(s)
 	narrowTests := map[string]bool{}
@@ -105,14 +105,15 @@ func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []r
 	switch {
 	case s.answer() == hunt.Regression:
 		r.OnBaseline = s.recurred
-	case len(narrowTests) > 1 && !screened:
+	case s.answer() == hunt.InBaseline: // only a recurrence could change that
+	case len(narrowTests) > 1 && !screened && !test.IsShortcut:
 		r = wholeRun.round
 		r.OnBaseline = true
 	case len(e.current) == 0:
 		r.OnBaseline = baseline == 0 && s.inconclusiveReplays == 0 && (current > 0 || !screened && test == s.tests[0])
 	default:
-		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && baseline < current+baselineReplaysAhead &&
-			s.recurred
+		r.OnBaseline = countAtLeast(e.current, e.scale.smallest) > 0 && s.recurred &&
+			baseline < current+baselineReplaysAhead
 	}
 
 	r.NeedsNewCluster = c.needsNewCluster(s, test, r.OnBaseline)

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -32,30 +34,19 @@ func TestTwoReplaysAtOnceTestBothBuilds(t *testing.T) {
 	first, _ := replaySource{}.next(p)
 	p.running = []round{first}
 	second, _ := replaySource{}.next(p)
-	if !new(clusterPool).isLightReplay(first) || first.testID() != second.testID() ||
+	if !first.isLightReplay() || first.testID() != second.testID() ||
 		first.OnBaseline == second.OnBaseline {
 		t.Errorf("got %+v and %+v, want light replays of one test on both builds", first, second)
 	}
 }
 
-func TestFailuresWithAnOldExplanationWaitForTheSearch(t *testing.T) {
-	for _, c := range []struct {
-		injected, oldFault string
-		size               int
-		likely             bool
-	}{
-		{"kill", "pause", 3, true},
-		{"kill", "kill", 3, false},
-		{"kill", "kill", 20, true},
-		{"pause", "pause", 3, false}, // a node has crashed by itself
-	} {
-		seen, old := staleSet, staleSet
-		seen.Size, old.Workload, old.Possible = c.size, "unique", []string{c.oldFault}
-		p, s := plannerWithSuspect("stale-read under kill",
-			seen, c.injected, runObservation{Sightings: []observedAnomaly{old}})
-		if _, due := (replaySource{}).next(p); !due || p.comparison.isLikelyRegression(s) != c.likely {
-			t.Errorf("%+v: the suspicion is %d; want a replay due, and likely a regression: %t",
-				c, p.comparison.suspicionScore(s), c.likely)
+func TestFailureAfterASpontaneousCrashWaitsForTheSearch(t *testing.T) {
+	for injected, want := range map[string]bool{"kill": true, "pause": false} {
+		p, _ := plannerWithSuspect("stale-read under kill", staleSet, injected)
+
+		_, due := replaySource{}.next(p)
+		if _, first := (replaySource{onlyLikely: true}).next(p); !due || first != want {
+			t.Errorf("after a %s: a replay is due: %t, before the search: %t; want true, %t", injected, due, first, want)
 		}
 	}
 }
@@ -72,28 +63,32 @@ func TestFailureOfTheSearchIsReplayedBeforeOneThatOnlyAReplayFound(t *testing.T)
 	}
 }
 
-func TestFailureThatResemblesAnOldOneMustRecurToBeSuspected(t *testing.T) {
+func TestOldBugIsClearedOnceForAllWorkloads(t *testing.T) {
 	for name, c := range map[string]struct {
-		size                 int
+		size, oldSize        int
 		oldSymptom, oldFault string
+		oldWorkloads         []string // of that run of the baseline
 		replays              []int
 		want                 hunt.Answer
 		getsOvertime         bool
 	}{
-		"not replayed":    {3, "stale-read", "kill", nil, hunt.Undecided, true},
-		"missed once":     {3, "stale-read", "kill", []int{0}, hunt.Undecided, false},
-		"recurred once":   {3, "stale-read", "kill", []int{2}, hunt.Undecided, true},
-		"recurred twice":  {3, "stale-read", "kill", []int{2, 4}, hunt.Suspected, true},
-		"many violations": {20, "stale-read", "kill", nil, hunt.Suspected, true},
-		"another anomaly": {3, "lost-write", "kill", nil, hunt.Suspected, true},
-		"another fault":   {3, "stale-read", "pause", nil, hunt.Suspected, true},
+		"few violations":        {3, 3, "stale-read", "kill", []string{"set", "ttl"}, nil, hunt.InBaseline, false},
+		"many violations":       {50, 40, "stale-read", "kill", []string{"ttl"}, nil, hunt.InBaseline, false},
+		"recurred once":         {3, 3, "stale-read", "kill", nil, []int{2}, hunt.Suspected, true},
+		"passed this workload":  {50, 40, "stale-read", "kill", []string{"set", "ttl"}, nil, hunt.Suspected, true},
+		"far more violations":   {50, 3, "stale-read", "kill", nil, nil, hunt.Suspected, true},
+		"another anomaly":       {3, 3, "lost-write", "kill", nil, nil, hunt.Suspected, true},
+		"another kind of fault": {3, 3, "stale-read", "pause", nil, nil, hunt.Suspected, true},
 	} {
 		seen := staleSet
-		seen.Size = c.size
-		old := observedAnomaly{Symptom: c.oldSymptom, Workload: "ttl", Possible: []string{c.oldFault}, Size: c.size}
-		baseline := runObservation{Sightings: []observedAnomaly{old}}
+		seen.Size, seen.Causes = c.size, []string{"kill"}
+		old := observedAnomaly{
+			Symptom: c.oldSymptom, Workload: "ttl", Size: c.oldSize,
+			Possible: []string{"kill", "pause"}, Causes: []string{c.oldFault},
+		}
 
-		p, s := plannerWithSuspect("stale-read under kill in set", seen, "kill", baseline)
+		p, s := plannerWithSuspect("stale-read under kill in set", seen, "kill",
+			runObservation{Workloads: c.oldWorkloads, Sightings: []observedAnomaly{old}})
 		s.Replays[s.tests[0].id] = c.replays
 		p.applyEntry(logEntry{Entry: hunt.Entry{End: true}})
 
@@ -101,8 +96,47 @@ func TestFailureThatResemblesAnOldOneMustRecurToBeSuspected(t *testing.T) {
 		if got.Answer != c.want || getsOvertime != c.getsOvertime {
 			t.Errorf("%s: got %+v, overtime: %t; want %s, %t", name, got, getsOvertime, c.want, c.getsOvertime)
 		}
-		if got.Answer == hunt.Undecided && (!got.KeepsLastGood || !strings.Contains(got.Evidence, "same anomaly")) {
-			t.Errorf("%s: got %+v, want the reason, and the same baseline for the next hunt", name, got)
+		if got.Answer == hunt.InBaseline && !strings.Contains(got.Evidence, "in the workload ttl") {
+			t.Errorf("%s: got %q, want the workload that has cleared it", name, got.Evidence)
+		}
+	}
+}
+
+func TestOldFailureIsComparedAgainWhenItOutgrowsTheBaseline(t *testing.T) {
+	for size, want := range map[int]hunt.Answer{35: hunt.InBaseline, 77: hunt.Undecided} {
+		seen, old := staleSet, staleSet
+		seen.Size, old.Size = 30, 6
+		p, first := plannerWithSuspect("stale-read under kill", seen, "kill",
+			runObservation{Sightings: []observedAnomaly{old}})
+
+		later := suspect{Group: hunt.Group{Kind: first.Group.Kind}, Sighting: seen, Run: first.Run}
+		later.Sighting.Size = size
+		p.applyEntry(logEntry{Round: round{Purpose: forSearch}, Suspects: []suspect{later}})
+
+		if got := p.comparison.groups()[0].Comparison; first.answer() != hunt.InBaseline || got.Answer != want {
+			t.Errorf("with 30 and then %d violations against 6: got %+v, want %s", size, got, want)
+		}
+	}
+}
+
+func TestGrossLossThatTheBaselinePassedGoesBeforeTheSearch(t *testing.T) {
+	passed := runObservation{Checks: []string{anyCheck}, Kinds: []string{"kill"}}
+	for name, c := range map[string]struct {
+		size     int
+		baseline []runObservation
+		want     bool
+	}{
+		"gross":                   {82, []runObservation{passed}, true},
+		"small":                   {3, []runObservation{passed}, false},
+		"baseline has not run it": {82, nil, false},
+	} {
+		seen := staleSet
+		seen.Size = c.size
+		p, _ := plannerWithSuspect("stale-read under kill", seen, "kill", c.baseline...)
+		p.part.Plan.Budget, p.overtime, p.elapsed, p.hasSeed = 10*time.Minute, time.Hour, 6*time.Minute, true
+
+		if _, got := (replaySource{onlyLikely: true}).next(p); got != c.want || !p.searchHasPriority() {
+			t.Errorf("%s: it is replayed before the kinds that were not tried: %t, want %t", name, got, c.want)
 		}
 	}
 }
@@ -176,32 +210,50 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 	}
 }
 
-func TestFailureThatRecursInTheProofOfARegressionNeedsNoProof(t *testing.T) {
-	lostSet := staleSet
-	lostSet.Symptom = "lost-write"
-	for replaysWithLoss, want := range map[int]string{1: "", 2: "stale-read under kill"} {
-		p, stale := plannerWithSuspect("stale-read under kill", staleSet, "kill")
-		other := suspect{Sighting: lostSet, Run: stale.Run}
-		other.Group.Name = "lost-write under kill"
-		p.comparison.applyEntry(p, logEntry{Suspects: []suspect{other}})
+// replayUntilDecided runs all replays, and returns them. shown returns the anomalies of each.
+func (p *planner) replayUntilDecided(shown func(round) []observedAnomaly) (all []round) {
+	for r, ok := (replaySource{}).next(p); ok; r, ok = (replaySource{}).next(p) {
+		all = append(all, r)
+		p.applyEntry(logEntry{Round: r, Observed: &runObservation{
+			Test: r.testID(), IsShortcut: r.IsShortcut, Sightings: shown(r),
+			Checks: []string{anyCheck}, Kinds: failure.FaultKinds(r.Faults),
+		}})
+	}
+	return all
+}
 
-		// Three replays fail on this build, and seven pass on the baseline.
-		for i := range 10 {
-			r := stale.tests[0].round
-			o := runObservation{Test: r.testID(), Checks: []string{anyCheck}, Kinds: []string{"kill"}}
-			if r.OnBaseline = i >= 3; !r.OnBaseline {
-				o.Sightings = []observedAnomaly{staleSet}
-			}
-			if i < replaysWithLoss {
-				o.Sightings = append(o.Sightings, lostSet)
-			}
-			p.applyEntry(logEntry{Round: r, Observed: &o})
+func TestSymptomsOfOneBugHaveOneProof(t *testing.T) {
+	const proven = "stale-read under kill in set"
+	p, first := plannerWithSuspect(proven, staleSet, "kill")
+
+	lost := staleSet
+	lost.Symptom = "lost-write"
+	wantSameAs := map[string]string{
+		proven: "", "lost-write under kill in set": proven, "lost-write under power in ttl": proven,
+		"phantom under kill in ttl": "", "lost-write under pause in ttl": "",
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(wantSameAs)) {
+		parts := failure.Parse(name)
+		s := suspect{Run: first.Run, Group: hunt.Group{Kind: hunt.Kind{Name: name}}}
+		s.Sighting = observedAnomaly{Symptom: parts.Symptom, Workload: parts.Workload, Possible: parts.Kinds, Size: 1}
+		s.Run.Faults = []harness.Fault{{Kind: parts.Kinds[0]}}
+		p.applyEntry(logEntry{Suspects: []suspect{s}})
+	}
+
+	replays := p.replayUntilDecided(func(r round) []observedAnomaly {
+		if r.OnBaseline || r.Workload != "set" {
+			return nil
 		}
+		return []observedAnomaly{staleSet, lost}
+	})
 
-		got := p.comparison.groupFor(p.comparison.suspects[1]).Comparison
-		if stale.answer() != hunt.Regression || got.Answer != hunt.Undecided || got.SameAs != want {
-			t.Errorf("with %d losses: got %s and %+v, want a regression, and the loss undecided with SameAs = %q",
-				replaysWithLoss, stale.answer(), got, want)
+	if n := len(filter(replays, func(r round) bool { return r.Workload == "set" })); n != 8 {
+		t.Errorf("the proof has taken %d replays, want the 8 of a bug with one symptom", n)
+	}
+	for _, g := range p.comparison.groups() {
+		if g.Comparison.SameAs != wantSameAs[g.Name] {
+			t.Errorf("%s is the same bug as %q, want %q", g.Name, g.Comparison.SameAs, wantSameAs[g.Name])
 		}
 	}
 }
@@ -214,6 +266,8 @@ func TestReplayTestsBeginWithFaultAroundViolation(t *testing.T) {
 		s.Run.Faults = append(s.Run.Faults,
 			harness.Fault{ID: fmt.Sprint("f", i+1), Kind: kind, Start: start, Stop: start + time.Second})
 	}
+
+	s.setFaultKinds()
 
 	var got []string
 	for _, test := range newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{}).replayTests(s) {

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"cartwheel/harness"
@@ -17,9 +18,10 @@ import (
 type roundPurpose string
 
 const (
-	forSearch     roundPurpose = "search"
-	forOldFailure roundPurpose = "old failure"
-	forLead       roundPurpose = "lead"
+	forSearch      roundPurpose = "search"
+	forOldFailure  roundPurpose = "old failure"
+	forLead        roundPurpose = "lead"
+	forRapidFaults roundPurpose = "rapid faults" // beside the other rounds, see rapid.go
 
 	forControl     roundPurpose = "control run without faults"
 	forStuckChange roundPurpose = "the same membership change without data or other faults"
@@ -46,6 +48,8 @@ type round struct {
 	// IsNarrow is set for a replay of less than a whole run. Its cluster is prepared only for its own
 	// faults, because disks for power loss, for example, take seconds to set up.
 	IsNarrow bool `json:"is_narrow,omitempty"`
+	// IsShortcut is set for a replay with a harsher fault than its run had, see [planner.shortcutRound].
+	IsShortcut bool `json:"is_shortcut,omitempty"`
 
 	Purpose roundPurpose `json:"purpose,omitempty"`
 	About   string       `json:"about,omitempty"`   // the name of its failure or lead
@@ -82,7 +86,7 @@ func setDefault[T comparable](field *T, value T) {
 // countsAsSeedRun reports whether the round counts as the run of its seed. Of any other round only
 // the failures count, and no seed begins while it runs, because its result decides what comes next.
 func (r round) countsAsSeedRun() bool {
-	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead
+	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead || r.Purpose == forRapidFaults
 }
 
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
@@ -100,6 +104,14 @@ func (r round) workloads() []string {
 // joinWorkloads is the inverse of [round.workloads].
 func joinWorkloads(workloads []string) string { return strings.Join(workloads, together.Separator) }
 
+// faultKinds returns the kinds in the round's list of faults.
+func (r round) faultKinds() (kinds []string) {
+	for kind := range engine.ParseNemesisList(r.Nemesis) {
+		kinds = append(kinds, kind)
+	}
+	return kinds
+}
+
 func (r round) valueBytes() int {
 	size, _ := engine.ParseSize(r.ValueSize) // the survey has checked the user's size
 	return int(size)
@@ -112,6 +124,16 @@ func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 func (r *round) useSmallestCluster(o suite.Offer) {
 	r.Nodes = o.Smallest
 	setDefault(&r.Availability, "none")
+}
+
+// useClusterSize moves the round to a cluster of the size that an earlier run had, if the hunt may
+// choose that size.
+func (r *round) useClusterSize(nodes int, o suite.Offer) {
+	if slices.Contains(o.Sizes, nodes) {
+		r.Nodes = nodes
+	} else if o.Smallest > 0 && nodes == o.Smallest {
+		r.useSmallestCluster(o)
+	}
 }
 
 // isHeavy reports whether the load may saturate the store and the machine.
@@ -147,6 +169,8 @@ func (r round) describe(workload string) string {
 	text := workload + " under " + r.Nemesis
 	switch r.Purpose {
 	case forSearch:
+	case forRapidFaults:
+		text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
 	case forLead:
 		text += ", for a lead"
 	case forOldFailure:

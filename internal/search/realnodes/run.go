@@ -93,8 +93,13 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		r.FaultsUntil = p.faultDeadline(r)
 	}
 
+	pool := &h.clusters
+	if r.Purpose == forRapidFaults {
+		pool = &h.rapidClusters
+	}
+
 	a := &attempt{round: r, observer: newHistoryObserver(r)}
-	c, surplus := h.clusters.acquire(r, a.observer)
+	c, surplus := pool.acquire(r, a.observer)
 	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
 	for _, other := range h.running {
 		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
@@ -114,7 +119,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		}
 		h.callInLoop(func() {
 			h.handleCleanUpError(errors.Join(a.err, err))
-			h.clusters.release(c, a.Result, keep)
+			pool.release(c, a.Result, keep)
 			h.running = filter(h.running, func(other *attempt) bool { return other != a })
 		})
 	})
@@ -237,8 +242,9 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 		_ = removeRunFolder(a.Dir) // as above
 	}
 
-	if p.stoppedByFailFast() && len(e.failures()) > 0 {
-		for _, other := range h.running {
+	for _, other := range h.running {
+		isNeedless := other.round.Purpose == forComparison && !other.judged && !p.comparison.needsReplay(other.round)
+		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
 			other.stop()
 		}
 	}

@@ -5,33 +5,47 @@
 package realnodes
 
 import (
-	"cmp"
 	"fmt"
-	"math"
 	"math/rand/v2"
-	"strings"
+	"slices"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 )
 
-// A simulatedBug shows in a run of its workload with some probability.
-type simulatedBug struct {
-	observedAnomaly
-	current, baseline float64
-}
-
-// A simulatedHunt applies the rules for the budget, the replays and the decision to a store with
-// simulated bugs. All runs take the same time, the state is empty, and the machine is busy.
+// A simulatedHunt applies the rules for the budget, the replays and the decision to a simulated
+// store. The state of earlier hunts is empty.
 type simulatedHunt struct {
 	*planner
-	random  *rand.Rand
-	bugs    []simulatedBug
-	runTime time.Duration
+	store  simulatedStore
+	random *rand.Rand
+
+	names        []string       // of the failures so far
+	clusters     map[string]int // by shape: how many clusters have been started
+	idleClusters map[bool]string
+	// When a run first showed the new bug, and when the first regression was proven.
+	foundAt, provedAt time.Duration
+}
+
+func newSimulatedHunt(store simulatedStore, budget time.Duration, random *rand.Rand) *simulatedHunt {
+	offer := suite.Offer{Own: true, Repairs: true, Nodes: len(simulatedNodes), Workloads: simulatedWorkloads}
+	for _, kind := range simulatedKinds {
+		offer.Faults = append(offer.Faults, suite.FaultChoice{Kind: kind, Names: []string{"one", "all"}})
+	}
+
+	h := &simulatedHunt{
+		planner: newTestPlanner(offer, engine.Test{}, 0, persistentState{}), store: store, random: random,
+		clusters: map[string]int{}, idleClusters: map[bool]string{},
+	}
+	h.comparison, h.hasSeed = new(baselineComparison), true
+	h.part.Plan.Budget, h.overtime = budget, 15*time.Minute
+	return h
 }
 
 func (h *simulatedHunt) nextRound() (round, bool) {
@@ -39,59 +53,193 @@ func (h *simulatedHunt) nextRound() (round, bool) {
 		return r, true
 	}
 	if h.mayStartSeed(h.replayAndShrinkReserve()) {
-		test := engine.Test{Seed: uint64(len(h.log)), Workload: "w0+w1+w2+w3+w4", Time: h.runTime / 2}
-		return round{Purpose: forSearch, Test: test}, true
+		return h.nextSearch(), true
 	}
 	return replaySource{}.next(h.planner)
 }
 
-func (h *simulatedHunt) runRound(r round) {
-	o := &runObservation{Checks: []string{anyCheck}}
-	e := logEntry{Round: r, Observed: o, Took: h.runTime}
-	if r.countsAsSeedRun() {
-		e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: r.Time}}}
-		h.part.Tally.Seeds++
-		h.part.Tally.Faults++
-	} else {
-		o.Test = r.testID()
+// nextSearch returns a run of all workloads. The first two have two kinds of fault, and the third has
+// all kinds. The first has sequences of faults.
+func (h *simulatedHunt) nextSearch() round {
+	r := round{Purpose: forSearch}
+	r.Seed, r.Workload, r.Time = uint64(len(h.log)), joinWorkloads(simulatedWorkloads), h.store.runTime/2
+	if h.store.runTime > 0 {
+		return r
 	}
 
-	for _, bug := range h.bugs {
-		rate := bug.current
-		if r.OnBaseline {
-			rate = bug.baseline
+	kinds := shuffledCopy(h.random, simulatedKinds)
+	switch drawn := h.drawnRoundCount(); {
+	case drawn == 0:
+		kinds = []string{"kill", "partition"}
+	case drawn == 1:
+		kinds = without(kinds, []string{"power"})[:2]
+	case drawn > 2:
+		kinds = kinds[:3]
+	}
+
+	r.Faults = drawFaults(h.random, kinds, h.drawnRoundCount() == 0)
+	r.Nemesis, r.Time = nemesisFlagFor(r.Faults), r.Faults[len(r.Faults)-1].Stop+3*time.Second
+	return r
+}
+
+// clusterFor returns the name of a round's cluster. Each build keeps the cluster of its last round.
+func (h *simulatedHunt) clusterFor(r round) (name string, isNew bool) {
+	shape := fmt.Sprint(r.clusterShape())
+	if isNew = r.NeedsNewCluster || r.countsAsSeedRun() || h.idleClusters[r.OnBaseline] != shape; isNew {
+		h.clusters[shape]++
+	}
+
+	h.idleClusters[r.OnBaseline] = shape
+	return fmt.Sprint(shape, h.clusters[shape]), isNew
+}
+
+func (h *simulatedHunt) runRound(r round) (e logEntry) {
+	cluster, isNew := h.clusterFor(r)
+	e = logEntry{Round: r, Observed: &runObservation{
+		Workloads: r.workloads(), Checks: []string{anyCheck}, Kinds: failure.FaultKinds(r.Faults),
+	}}
+	if r.Purpose == forComparison {
+		e.Observed.Test, e.Observed.IsShortcut = r.testID(), r.IsShortcut
+	}
+	if h.store.runTime == 0 {
+		e.Observed.Cluster = cluster
+	}
+
+	var anomalies []suspect
+	for _, bug := range h.store.bugs {
+		if h.random.Float64() < bug.chanceIn(r) {
+			anomalies = append(anomalies, h.drawAnomalies(r, bug)...)
 		}
-		if !strings.Contains(r.Workload, bug.Workload) || h.random.Float64() >= rate {
+	}
+	h.addAnomalies(&e, anomalies)
+
+	e.Took = h.store.timeOf(r, isNew, len(anomalies) > 0)
+	return e
+}
+
+// drawAnomalies returns the anomalies that a bug causes in a round. A few violations may be blamed on
+// the wrong fault.
+func (h *simulatedHunt) drawAnomalies(r round, bug simulatedBug) (all []suspect) {
+	for _, workload := range intersection(r.workloads(), bug.workloads) {
+		if len(r.workloads()) > 1 && bug.size > 0 && h.random.IntN(5) == 0 { // it has only a part of the load
 			continue
 		}
 
-		bug.Size = int(math.Pow(30, h.random.Float64())) // violations come in bursts
-		o.Sightings = append(o.Sightings, bug.observedAnomaly)
-		if g := (hunt.Group{Kind: hunt.Kind{Name: bug.Symptom}}); !r.OnBaseline {
-			e.Suspects = append(e.Suspects, suspect{
-				Group: g, Sighting: bug.observedAnomaly, Run: repro.Run{Test: r.Test},
-			})
+		s := suspect{Run: repro.Run{Test: r.Test, Faults: r.Faults}}
+		s.Sighting = observedAnomaly{
+			Workload: workload, Possible: failure.FaultKinds(r.Faults), Size: bug.drawSize(h.random),
+		}
+
+		if bug.kind != "" {
+			candidates := bug.triggers(r)
+			if s.Sighting.Size < farMoreViolationsFactor && h.random.IntN(5) == 0 {
+				candidates = r.Faults
+			}
+			closest := candidates[h.random.IntN(len(candidates))]
+			s.Sighting.Causes = []string{closest.Kind}
+			s.setClosestFault(harness.Result{
+				Plan: harness.Plan{Nodes: simulatedNodes}, Faults: []harness.FaultRecord{{Fault: closest}},
+			}, closest.ID)
+		}
+
+		for _, s.Sighting.Symptom = range bug.symptoms {
+			all = append(all, s)
+		}
+		if bug.isNew {
+			setDefault(&h.foundAt, max(h.elapsed, 1))
 		}
 	}
-	h.applyEntry(e)
+	return all
+}
+
+// addAnomalies adds the anomalies of a run to its entry. If two bugs cause the same anomaly in one
+// workload, a checker counts their violations together, and takes its example from the larger.
+func (h *simulatedHunt) addAnomalies(e *logEntry, anomalies []suspect) {
+	slices.SortStableFunc(anomalies, func(a, b suspect) int { return b.Sighting.Size - a.Sighting.Size })
+
+	var merged []suspect
+	for _, s := range anomalies {
+		if i := slices.IndexFunc(merged, func(m suspect) bool { return m.Sighting.resembles(s.Sighting) }); i >= 0 {
+			merged[i].Sighting.Size += s.Sighting.Size
+		} else {
+			merged = append(merged, s)
+		}
+	}
+
+	for _, s := range merged {
+		e.Observed.addSighting(s.Sighting)
+		if !e.Round.OnBaseline {
+			s.Group.Name, s.Group.Size = h.nameOf(s.Sighting), s.Sighting.Size
+			e.Suspects = append(e.Suspects, s)
+		}
+	}
+}
+
+// nameOf returns the name of an earlier failure that matches an anomaly, or else a new name. That is
+// what [failure.Triage] does.
+func (h *simulatedHunt) nameOf(seen observedAnomaly) string {
+	own := failure.Signature{Symptom: seen.Symptom, Kinds: seen.Causes, Workload: seen.Workload}
+	if slices.Contains(h.names, own.String()) {
+		return own.String()
+	}
+
+	for _, kind := range seen.Possible {
+		other := failure.Signature{Symptom: seen.Symptom, Kinds: []string{kind}, Workload: seen.Workload}
+		if slices.Contains(h.names, other.String()) {
+			return other.String()
+		}
+	}
+
+	h.names = append(h.names, own.String())
+	return own.String()
+}
+
+// runTogether runs one round, or two at once.
+func (h *simulatedHunt) runTogether(rounds []round, limits []time.Duration) {
+	var entries []logEntry
+	var longest time.Duration
+	for _, r := range rounds {
+		e := h.runRound(r)
+		entries, longest = append(entries, e), max(longest, e.Took)
+	}
+
+	h.elapsed += min(longest, slices.Max(limits))
+	for i, e := range entries {
+		if e.Took > limits[i] && (h.store.runTime > 0 || e.Round.Time > limits[i]) {
+			continue
+		}
+		if e.Round.countsAsSeedRun() {
+			h.countSearch(&e)
+		}
+		h.applyEntry(e)
+	}
+
+	if h.provedAt == 0 && len(h.comparison.regressions()) > 0 {
+		h.provedAt = h.elapsed
+	}
+}
+
+func (h *simulatedHunt) countSearch(e *logEntry) {
+	e.Finding = &hunt.Finding{Record: hunt.Record{Spent: map[string]time.Duration{hunt.LoadActivity: e.Round.Time}}}
+	h.part.Tally.Seeds++
+	h.part.Tally.Faults++
+	for _, kind := range e.Observed.Kinds {
+		h.part.Tally.Tried[hunt.FaultRowName(kind)] = hunt.Row{Runs: 1}
+	}
 }
 
 func (h *simulatedHunt) run() harness.Verdict {
-	machine := clusterPool{capacity: clusterCountLimiter{busy: true}}
 	for first, ok := h.nextRound(); ok; first, ok = h.nextRound() {
 		rounds, limits := []round{first}, []time.Duration{h.timeLimit(first)}
 		h.running = rounds
-		if second, ok := h.nextRound(); ok && machine.isLightReplay(first) && machine.isLightReplay(second) {
-			rounds, limits = append(rounds, second), append(limits, h.timeLimit(second))
+		if !h.store.isSlow() && first.isLightReplay() && len(first.workloads()) == 1 {
+			if second, ok := h.nextRound(); ok && second.isLightReplay() && len(second.workloads()) == 1 {
+				rounds, limits = append(rounds, second), append(limits, h.timeLimit(second))
+			}
 		}
 
 		h.running = nil
-		h.elapsed += min(h.runTime, max(limits[0], limits[len(limits)-1]))
-		for i, r := range rounds {
-			if h.runTime <= limits[i] {
-				h.runRound(r)
-			}
-		}
+		h.runTogether(rounds, limits)
 	}
 	h.applyEntry(logEntry{Entry: hunt.Entry{End: true}})
 
@@ -107,10 +255,59 @@ func (h *simulatedHunt) run() harness.Verdict {
 	return verdict
 }
 
-func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
+// simulateHunts hunts many stores. It fails the test if too many hunts have the wrong verdict, or
+// pass before they have tried each kind of fault. It leaves out the hunts in which no run has triggered
+// the new bug, because they say nothing about the comparison.
+func simulateHunts(
+	t *testing.T, hunts int, budget time.Duration, wrongPercentMax int, drawStore func(*rand.Rand) simulatedStore,
+) {
+	t.Helper()
+	verdicts := map[harness.Verdict]int{}
+	var proofs []time.Duration
+	var total time.Duration
+	wrong, incomplete := 0, 0
+
+	for seed, counted := uint64(0), 0; counted < hunts; seed++ {
+		random := rand.New(rand.NewPCG(seed, 2))
+		h := newSimulatedHunt(drawStore(random), budget, random)
+		verdict := h.run()
+
+		hasNewBug := slices.ContainsFunc(h.store.bugs, func(b simulatedBug) bool { return b.isNew && b.rate > 0 })
+		if hasNewBug && h.foundAt == 0 {
+			continue
+		}
+
+		counted++
+		verdicts[verdict]++
+		total += h.elapsed
+		if hasNewBug == (verdict == harness.Valid) {
+			wrong++
+		}
+		if verdict == harness.Valid && h.awaitsRoundWithEveryKind() {
+			incomplete++
+		}
+		if hasNewBug && verdict == harness.Invalid {
+			proofs = append(proofs, h.provedAt-h.foundAt)
+		}
+	}
+
+	t.Logf("valid: %d, unknown: %d, invalid: %d; mean length: %v; median time to a proof: %v; incomplete: %d",
+		verdicts[harness.Valid], verdicts[harness.Unknown], verdicts[harness.Invalid],
+		(total / time.Duration(hunts)).Round(time.Second), median(proofs).Round(time.Second), incomplete)
+
+	if 20*incomplete >= hunts {
+		t.Errorf("%d of %d hunts passed before they had tried each kind of fault, want fewer than 1 in 20",
+			incomplete, hunts)
+	}
+	if 100*wrong >= wrongPercentMax*hunts {
+		t.Errorf("%d of %d hunts have the wrong verdict, want fewer than %d%%", wrong, hunts, wrongPercentMax)
+	}
+}
+
+func TestSimulatedHuntsOfDistinctBugs(t *testing.T) {
 	for _, c := range []struct {
 		budget, runTime time.Duration
-		old, new        float64 // the rates of ten old bugs, where 0 is random, and of a new bug
+		old, new        float64 // the rates of the bugs, see [distinctBugs]
 	}{
 		{10 * time.Minute, 40 * time.Second, 0, 0},
 		{10 * time.Minute, 40 * time.Second, 0.5, 0},
@@ -135,42 +332,33 @@ func TestSimulatedHuntsPassOnlyHarmlessCommits(t *testing.T) {
 				hunts = 200
 			}
 
-			random, verdicts := rand.New(rand.NewPCG(1, 2)), map[harness.Verdict]int{}
-			var lengths []time.Duration
-			incomplete := 0
-			for range hunts {
-				bugs := []simulatedBug{{observedAnomaly{Symptom: "new", Workload: "w0"}, c.new, 0}}
-				for i := range 10 {
-					rate := cmp.Or(c.old, random.Float64())
-					old := observedAnomaly{Symptom: fmt.Sprint(i), Workload: fmt.Sprint("w", i%5)}
-					bugs = append(bugs, simulatedBug{old, rate, rate})
-				}
-
-				p := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{})
-				h := simulatedHunt{p, random, shuffledCopy(random, bugs), c.runTime}
-				h.comparison, h.hasSeed, h.offer.Repairs = new(baselineComparison), true, true
-				h.part.Plan.Budget, h.overtime = c.budget, 15*time.Minute
-				verdict := h.run()
-				if verdict == harness.Valid && h.awaitsRoundWithEveryKind() {
-					incomplete++
-				}
-				verdicts[verdict]++
-				lengths = append(lengths, h.elapsed)
-			}
-			t.Logf("verdicts: %v; median length: %v", verdicts, median(lengths))
-
-			if 20*incomplete >= hunts {
-				t.Errorf("%d of %d hunts passed before they had tried each kind of fault, want fewer than 1 in 20",
-					incomplete, hunts)
-			}
-
-			wrong := verdicts[harness.Valid]
-			if c.new == 0 {
-				wrong = hunts - wrong
-			}
-			if 20*wrong >= hunts {
-				t.Errorf("%d of %d hunts have the wrong verdict, want fewer than 1 in 20", wrong, hunts)
-			}
+			simulateHunts(t, hunts, c.budget, 5, func(r *rand.Rand) simulatedStore {
+				return simulatedStore{bugs: distinctBugs(r, c.old, c.new), runTime: c.runTime}
+			})
 		})
+	}
+}
+
+func TestSimulatedHuntsOfBugsThatShareAnomalies(t *testing.T) {
+	for _, startCPU := range []time.Duration{500 * time.Millisecond, 5 * time.Second} {
+		for _, c := range []struct {
+			commit          newBugKind
+			wrongPercentMax int
+		}{
+			{noNewBug, 5}, {ownAnomaly, 5}, {farLarger, 8},
+			// The old bug's name often fits the new one, too.
+			{otherFault, 20}, {otherWorkload, 25},
+		} {
+			t.Run(fmt.Sprintf("start=%v,%s", startCPU, c.commit), func(t *testing.T) {
+				hunts := 1000
+				if testing.Short() {
+					hunts = 200
+				}
+
+				simulateHunts(t, hunts, 10*time.Minute, c.wrongPercentMax, func(r *rand.Rand) simulatedStore {
+					return simulatedStore{bugs: overlappingBugs(r, c.commit), startCPU: startCPU}
+				})
+			})
+		}
 	}
 }

@@ -1,12 +1,15 @@
 package realnodes
 
 import (
+	"cmp"
 	"slices"
+	"strings"
 
 	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
+	"cartwheel/nemesis"
 )
 
 // A suspect is a failure of the current build that may be a regression. Its exported
@@ -17,11 +20,16 @@ type suspect struct {
 	Run      repro.Run       `json:"run"` // that discovered the failure; it is no evidence itself
 	// The ID of the fault of that run that has most likely caused the example, if any.
 	ClosestFault string `json:"closest_fault,omitempty"`
+	// That fault on all nodes, for [planner.shortcutRound]; optional.
+	OnAllNodes *harness.Fault `json:"on_all_nodes,omitempty"`
 	// By test: the violations in each replay of the current build, and the fewest successful
 	// operations of a replay that had the failure.
 	Replays    map[string][]int `json:"replays,omitempty"`
 	Operations map[string]int   `json:"operations,omitempty"`
 	Hunts      int              `json:"hunts,omitempty"` // that have passed it on
+
+	// The kinds of fault that the failure probably needs, and those that its run has injected.
+	neededKinds, injectedKinds []string
 
 	tests             []*replayTest // from the narrowest to the whole run
 	entryIndex        int           // of the run that discovered the failure
@@ -44,9 +52,10 @@ type replayTest struct {
 	round
 	id string // see [round.testID]
 
-	inconclusiveReplays int         // replays that could not have shown the failure
-	failingClusters     []string    // of each replay that has shown it
-	example             *hunt.Group // from the worst of those replays
+	inconclusiveReplays int            // replays that could not have shown the failure
+	failingClusters     []string       // of each replay that has shown it
+	example             *hunt.Group    // from the worst of those replays
+	symptoms            map[string]int // how many of those replays have shown each symptom
 }
 
 func (s *suspect) answer() hunt.Answer { return s.Group.Comparison.Answer }
@@ -63,13 +72,15 @@ func (s *suspect) testWithID(id string) *replayTest {
 	return nil
 }
 
-// neededFaultKinds returns the kinds of fault that the failure probably needs.
-func (s *suspect) neededFaultKinds() []string { return failure.Parse(s.Group.Name).Kinds }
+// setFaultKinds derives the kinds of fault from the suspect's name and run.
+func (s *suspect) setFaultKinds() {
+	s.neededKinds, s.injectedKinds = failure.Parse(s.Group.Name).Kinds, failure.FaultKinds(s.Run.Faults)
+}
 
 // needsSpontaneousCrash reports whether the failure needs a fault that was not injected, because a
 // node has crashed by itself.
 func (s *suspect) needsSpontaneousCrash() bool {
-	return !containsAll(failure.FaultKinds(s.Run.Faults), s.neededFaultKinds())
+	return !containsAll(s.injectedKinds, s.neededKinds)
 }
 
 // knownName returns the name of the known failure that accepts the suspect, or "".
@@ -79,35 +90,30 @@ func (s *suspect) knownName(known failure.Known) string {
 	return known.EntryOf(in.Among(known.Names()))
 }
 
-// covers reports whether a later sighting is of the same failure, and offers no better test for it.
-// replayID identifies the test of the later run, if that run was a replay.
-func (s *suspect) covers(later suspect, replayID string) bool {
-	switch {
-	case !s.Sighting.resembles(later.Sighting):
-		return false
-	case s.Group.Name != later.Group.Name: // in its own replay, another fault may get the blame
-		return s.testWithID(replayID) != nil
-	case s.answer() == hunt.Regression:
-		return true
-	case s.needsSpontaneousCrash() && !later.needsSpontaneousCrash():
-		return false
-	}
-	return replayID != "" || s.Hunts == 0 && s.Sighting.Size >= later.Sighting.minComparableSize()
+// bugName is the same for the suspects that may well be symptoms of one bug, if one replay shows them:
+// those that need the same faults, or else those of one anomaly or key.
+func (s *suspect) bugName() string {
+	return cmp.Or(strings.Join(s.neededKinds, ","), failure.AnomalyKind(cmp.Or(s.Group.Beside, s.Group.Name)))
 }
 
-// isProbablySameBug reports whether a suspect is another symptom of a regression, or the same
-// symptom in another workload.
-func (s *suspect) isProbablySameBug(regression *suspect) bool {
+// isProbablySameBug reports whether a suspect has the faults of a regression, and a symptom that most
+// of the replays of its proof have shown.
+func (s *suspect) isProbablySameBug(regression *suspect, proof *replayTest) bool {
 	own, other := s.Sighting, regression.Sighting
+	possible := own.Possible
+	if slices.ContainsFunc(possible, func(kind string) bool { return namedFault{kind: kind}.hasEffect(harness.KillsNodes) }) {
+		possible = append(slices.Clip(possible), nemesis.KillKind) // a power loss or a crash is also a kill
+	}
+
 	switch {
 	case s.Group.Beside == regression.Group.Name, regression.Group.Beside == s.Group.Name:
 		return true
-	case !containsAll(own.Possible, regression.neededFaultKinds()):
+	case !containsAll(possible, regression.neededKinds):
 		return false
 	case own.isDegradation():
 		return own.anomalyKind() == other.anomalyKind() || other.Workload == "" || own.Workload == other.Workload
 	}
-	return own.Symptom == other.Symptom
+	return own.Symptom == other.Symptom || 2*proof.symptoms[own.Symptom] > len(proof.failingClusters)
 }
 
 // isTestedBy reports whether a run has shown the failure, or could have.
@@ -121,14 +127,12 @@ func (s *suspect) isTestedBy(o runObservation) bool {
 		return false
 	}
 
-	injected := intersection(s.neededFaultKinds(), failure.FaultKinds(s.Run.Faults))
+	injected := intersection(s.neededKinds, s.injectedKinds)
 	return containsAll(o.Kinds, injected) && o.Operations >= s.operationsNeeded(o.Test)
 }
 
-// operationsNeeded returns the successful operations with which a replay could show the failure. A
-// failure with many violations would also show in a much slower build.
+// operationsNeeded returns the successful operations with which a replay could show the failure.
 func (s *suspect) operationsNeeded(testID string) int {
-	const manyViolations = 40
 	if slices.ContainsFunc(s.Replays[testID], func(size int) bool { return size >= manyViolations }) {
 		return s.Operations[testID] / 8
 	}
@@ -137,7 +141,7 @@ func (s *suspect) operationsNeeded(testID string) int {
 
 // mayNeedCrashPoint reports whether a fault that may have caused the failure was aimed at a point.
 func (s *suspect) mayNeedCrashPoint() bool {
-	kinds := s.neededFaultKinds()
+	kinds := s.neededKinds
 	if len(kinds) == 0 {
 		kinds = s.Sighting.Possible
 	}

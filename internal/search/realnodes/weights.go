@@ -91,6 +91,7 @@ var formWeights = map[string]float64{plainData: 4, unusualKeys: 2.5, largeValues
 // patternWeightOverrides overrides the weight of a workload or a form of data within one pattern.
 var patternWeightOverrides = map[*faultPattern]map[string]float64{
 	rapidRestartsPattern: {kv.Unique: 16},  // this workload shows every write that a crash loses
+	rapidFaultsPattern:   {kv.Unique: 24},  // its runs also end sooner, because no key has to settle
 	movingDataPattern:    {unusualKeys: 8}, // transfers encode keys in their own way
 }
 

@@ -1,0 +1,79 @@
+package realnodes
+
+import (
+	"context"
+	"errors"
+	"slices"
+)
+
+// A round of long faults mostly waits: for the store to detect a fault, to recover, and to settle. A
+// cluster of its own uses that time for rounds of [rapidFaultsPattern], so these take nothing from the
+// other patterns. If a hunt may have only one cluster, they are drawn like any other pattern.
+
+// idleShareForRapidFaults is the idle share of the processors' time that a round of rapid faults needs
+// to begin. The measurement includes the previous such round, so a machine that it has filled gets a
+// pause.
+const idleShareForRapidFaults = 0.1
+
+var errNeedsMachine = errors.New("another run of the hunt needed the machine")
+
+// scheduleRapidFaults begins a round of rapid faults if the other rounds leave room for one, and ends
+// its load if they no longer do.
+func (h *Hunt) scheduleRapidFaults(ctx context.Context) {
+	others := roundsOf(h.mainAttempts())
+	i := slices.IndexFunc(h.running, func(a *attempt) bool { return a.round.Purpose == forRapidFaults })
+
+	switch {
+	case slices.ContainsFunc(others, round.needsWholeMachine):
+		if i >= 0 {
+			h.running[i].control.EndLoad(errNeedsMachine)
+		}
+	case i < 0 && ctx.Err() == nil && h.clusters.hasRoomForRapidFaults():
+		if r, ok := h.planner.nextFrom(orderedSources{rapidFaultSource{}}, h.elapsed(), others); ok {
+			h.startRound(ctx, r)
+		}
+	}
+}
+
+// needsWholeMachine reports whether another cluster could change the result of the round, or delay a
+// proof.
+func (r round) needsWholeMachine() bool {
+	return r.isHeavy() || r.Limit != "" || !r.isPartOfSearch()
+}
+
+func (all *clusterPool) hasRoomForRapidFaults() bool {
+	if all.fixedClusterCount > 0 {
+		return false
+	}
+
+	all.capacity.measure()
+	return all.capacity.hasIdleShare(idleShareForRapidFaults)
+}
+
+// rapidFaultSource is the source of the rounds that run beside a seed of the search. It leaves out the
+// faults under which the store is known to fail, because each failure costs a new cluster.
+type rapidFaultSource struct{}
+
+func (rapidFaultSource) next(p *planner) (round, bool) {
+	user := p.userChoices
+	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
+		!slices.ContainsFunc(p.running, round.countsAsSeedRun) || !p.mayStartSeed(p.replayAndShrinkReserve()) {
+		return round{}, false
+	}
+
+	var failing []string
+	for _, needs := range p.neededKindsBySymptom() {
+		failing = append(failing, slices.Concat(needs...)...)
+	}
+
+	_, choices := splitFaultChoices(p.offer.Faults, failing...)
+	offered := expandFaultChoices(choices)
+	if len(p.supportedPatterns([]*faultPattern{rapidFaultsPattern}, offered)) == 0 {
+		return round{}, false
+	}
+
+	r := p.drawRound(p.selectFaults(rapidFaultsPattern, offered, p.loadTimeLeft(0)), offered)
+	r.Purpose = forRapidFaults
+	delete(r.Choices, drawCountKey)
+	return r, len(p.workloadsWithoutControl(r.workloads())) == 0
+}

@@ -1,0 +1,101 @@
+package realnodes
+
+import (
+	"slices"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/search/hunt"
+)
+
+// plannerInFirstSeed returns a planner that has had its control runs, and the seed that follows them.
+func plannerInFirstSeed(user engine.Test) (*planner, round) {
+	p := newTestPlanner(sampleStores()["ring"], user, 0, persistentState{})
+	p.part.Plan.Budget = 10 * time.Minute
+	for {
+		r, _ := p.next(p.elapsed, nil)
+		if r.countsAsSeedRun() {
+			return p, r
+		}
+		p.recordValidRound(r, 0)
+	}
+}
+
+func (p *planner) nextRapidRound(running ...round) (round, bool) {
+	return p.nextFrom(orderedSources{rapidFaultSource{}}, p.elapsed, running)
+}
+
+func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
+	p, seed := plannerInFirstSeed(engine.Test{})
+	if _, ok := p.nextRapidRound(); ok {
+		t.Error("rapid faults begin alone, want the other patterns first")
+	}
+
+	r, ok := p.nextRapidRound(seed)
+	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate || r.needsWholeMachine() {
+		t.Errorf("got %+v, want a light load with faults of about 100 ms, under a seed of its own", r.Test)
+	}
+
+	restarts := func(f namedFault) bool { return f.hasEffect(harness.KillsNodes) }
+	faults := parseFaultList(r.Nemesis)
+	if first := slices.IndexFunc(faults, restarts); first < 1 || len(filter(faults, restarts)) != len(faults)-first {
+		t.Errorf("got %s, want the restarts after the other faults", r.Nemesis)
+	}
+
+	p, seed = plannerInFirstSeed(engine.Test{FaultTime: time.Second})
+	if _, ok := p.nextRapidRound(seed); ok {
+		t.Error("rapid faults begin although the user has chosen the length of faults")
+	}
+}
+
+func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
+	p, seed := plannerInFirstSeed(engine.Test{})
+	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
+
+	for range 10 {
+		r, ok := p.nextRapidRound(seed)
+		if !ok || r.MayHaveEffect(harness.DropsUnsynced) || !r.MayHaveEffect(harness.KillsNodes) {
+			t.Fatalf("got %q, want kills without power loss", r.Nemesis)
+		}
+		p.applyEntry(logEntry{Round: r, Entry: hunt.Entry{Extra: true}})
+	}
+}
+
+func TestRapidFaultsDoNotCountAsLongOnes(t *testing.T) {
+	h := newHuntWithLog(t, engine.Test{})
+	r := searchRoundWith("pause=one")
+	r.Purpose, r.Pattern, r.Choices = forRapidFaults, rapidFaultsPattern.name, map[string]int{}
+
+	a := endedAttempt(r, harness.Valid)
+	a.Findings = []harness.Finding{{Checker: "lasting", Verdict: harness.Valid}}
+	a.Faults = []harness.FaultRecord{{
+		Fault:    harness.Fault{Kind: "pause", Name: "one", Stop: 100 * time.Millisecond},
+		Evidence: harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}},
+	}}
+	h.finishAttempt(t.Context(), a)
+
+	tally := h.log.Part.Tally
+	if tally.ShortFaults != 1 || tally.Tried["rapid fault pause"].Runs != 1 {
+		t.Errorf("got %d short faults and the rows %v, want one rapid pause", tally.ShortFaults, tally.Tried)
+	}
+	if tally.Tried["fault pause"].Runs > 0 || len(tally.Grid) > 0 || h.planner.completedSeeds() > 0 {
+		t.Errorf("got the rows %v and the grid %v, want pauses still untried", tally.Tried, tally.Grid)
+	}
+}
+
+func TestSecondClusterNeedsIdleProcessors(t *testing.T) {
+	for idle, want := range map[uint64]struct {
+		rapid   bool
+		replays int
+	}{5: {false, 1}, 30: {true, 1}, 60: {true, 2}} {
+		all := clusterPool{offer: testOffer(true)}
+		all.capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
+		all.capacity.adjust(machineSample(idle, 200, memoryRoom), 1)
+
+		if rapid, replays := all.hasRoomForRapidFaults(), all.replaysAtOnce(); rapid != want.rapid || replays != want.replays {
+			t.Errorf("%d %% idle: room for rapid faults: %t, and for %d replays; want %+v", idle, rapid, replays, want)
+		}
+	}
+}
