@@ -235,8 +235,9 @@ paper: build ## repeat experiments of the Dynamo paper, and compare with its res
 daemon = "$(CURDIR)/bin/cartwheeld"
 
 .PHONY: bench-harness
-bench-harness: go ## measure the time to start a cluster, and to inject and verify a fault
+bench-harness: build ## time single faults in Docker; compare a hunt's faults and proofs with RELEASE
 	CARTWHEEL_DOCKER=1 go test -count=1 -run '^$$' -bench . -benchtime 3x ./harness/cluster/docker
+	@harness/lab/bench/hunts.sh bin/cartwheel $(or $(RELEASE),977197a) $(ROUNDS)
 
 .PHONY: bench-sim
 bench-sim: build ## measure simulated runs per minute, over SEEDS seeds with the faults NEMESIS

@@ -6,22 +6,19 @@
 # against Porcupine. OPS is then the number of operations of a whole run (default 1000000).
 . internal/make/common.sh
 need /usr/bin/time time
+. harness/lab/bench/compare.sh
 export LC_ALL=C
-new=$(cd "$(dirname "$1")" && pwd)/$(basename "$1") revision=$2 rounds=${3:-3}
+revision=$2 rounds=${3:-3}
 dir=$(mktemp -d)
 store=
 trap '[ -z "$store" ] || kill "$store"; rm -rf "$dir"' EXIT
 
-mkdir "$dir/src"
-git archive "$revision" | tar -x -C "$dir/src"
-(cd "$dir/src" && CGO_ENABLED=0 go build -trimpath -gcflags=all=-dwarf=false -buildvcs=false \
-	-o "$dir/old" ./harness/cmd/cartwheel) || exit
+build_programs "$1" "$revision" "$dir"
 if [ "${4:-}" = long ]; then
 	go build -o "$dir/" ./harness/lab/bench/testdata/{porcupine,memstore}
 	go test -c -o "$dir/soak" ./internal/checker/batch
 fi
 cd "$dir"
-ln -s "$new" new
 
 # history FORMAT OPERATIONS writes a valid history of one key, with five clients at a time. The
 # format "keys" is "json" with a new key after every 1,000 operations.
@@ -75,8 +72,6 @@ measure() {
 }
 
 operations() { sed -n 's/^operations: \([0-9]*\),.*/\1/p' "$1"; }
-
-median() { sort -n | awk '{ all[NR] = $1 } END { print all[int((NR + 1) / 2)] }'; }
 
 # compare TITLE A B prints a row: the CPU time and peak memory of two command lines, and the ratios
 # of B's to A's. Memory is that of the largest process.
