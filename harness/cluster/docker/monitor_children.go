@@ -87,7 +87,7 @@ func (c *thirdPartyCluster) watchChildExits(ctx context.Context, n harness.NodeI
 //
 // Each start of a node has a new PID namespace. Only a sidecar with the power of root on the
 // engine's machine can enter that by itself, which saves starting a container after each restart.
-// So it gets that power only in a cluster whose disk keepers have it anyway.
+// So it gets that power only in a cluster whose disk keepers or tracers have it anyway.
 func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningCluster, n harness.NodeID, p *pod) error {
 	state, err := r.cli.ContainerInspect(ctx, p.storeContainer())
 	switch {
@@ -100,7 +100,7 @@ func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningClu
 	var request exits.Request
 	sidecar := r.factory.toolboxSpec("none")
 	sidecar.host.PidMode, sidecar.host.CapAdd = pidNamespaceOf(state.ID), []string{"SYS_PACCT"}
-	if r.factory.usesLoopDevices && c.cluster.kernel().canTrace {
+	if (r.factory.usesLoopDevices || r.tracers.haveStarted()) && c.cluster.kernel().canTrace {
 		request.Container = state.ID
 		sidecar.host.PidMode, sidecar.host.UsernsMode = "host", "host"
 		sidecar.host.CapAdd = append(sidecar.host.CapAdd, "SYS_PTRACE", "SYS_ADMIN")

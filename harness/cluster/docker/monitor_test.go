@@ -47,7 +47,7 @@ func startScriptedStore(t *testing.T, hasDiskKeepers bool, scripts map[harness.N
 	return c
 }
 
-func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepers(t *testing.T) {
+func TestChildExitsAreWatchedByRootOnlyBesideDiskKeepersOrTracers(t *testing.T) {
 	needEngine(t)
 	t.Parallel()
 	t.Run("without", func(t *testing.T) { testChildExits(t, false) })
@@ -86,18 +86,31 @@ func testChildExits(t *testing.T, hasDiskKeepers bool) {
 		return c.children["n1"].container
 	}
 
-	first := expectFailure("first run", "exit 3", "bash status 3", false)
-	state, err := c.cluster.running.cli.ContainerInspect(t.Context(), first)
-	if err != nil || state.HostConfig.PidMode.IsHost() != hasDiskKeepers {
-		t.Fatalf("got %+v, %v; want a sidecar that sees all processes only beside disk keepers", state.HostConfig, err)
+	expectRoot := func(when, sidecar string, want bool) {
+		t.Helper()
+		state, err := c.cluster.running.cli.ContainerInspect(t.Context(), sidecar)
+		mustSucceed(t, err)
+		if got := state.HostConfig.PidMode.IsHost(); got != want {
+			t.Errorf("%s: the sidecar sees all processes: got %t, want %t", when, got, want)
+		}
 	}
+
+	first := expectFailure("first run", "exit 3", "bash status 3", false)
+	expectRoot("first run", first, hasDiskKeepers)
 	if expectFailure("second run", "kill -KILL $$", "bash SIGKILL", true) != first {
 		t.Error("the second run has another sidecar, want the same")
 	}
 
 	mustSucceed(t, c.Restart(t.Context(), "n1"))
-	if same := expectFailure("restarted", "exit 4", "bash status 4", false) == first; same != hasDiskKeepers {
+	last := expectFailure("restarted", "exit 4", "bash status 4", !hasDiskKeepers)
+	if same := last == first; same != hasDiskKeepers {
 		t.Errorf("the sidecar has outlived the restart: got %t, want %t", same, hasDiskKeepers)
+	}
+
+	if !hasDiskKeepers {
+		mustSucceed(t, c.Restart(t.Context(), "n1"), c.Aim(t.Context(), "n1", harness.Point{Call: harness.AnyPoint}),
+			c.Release(t.Context(), "n1"))
+		expectRoot("traced", expectFailure("traced", "exit 5", "bash status 5", false), true)
 	}
 }
 

@@ -48,6 +48,13 @@ func (all *tracerSidecars) sendRequest(
 	return t.SendRequest(ctx, q)
 }
 
+// haveStarted reports whether a fault has needed a tracer.
+func (all *tracerSidecars) haveStarted() bool {
+	all.mu.Lock()
+	defer all.mu.Unlock()
+	return len(all.byNode) > 0
+}
+
 // close makes all sidecars end their faults and exit.
 func (all *tracerSidecars) close() {
 	all.mu.Lock()
