@@ -28,9 +28,11 @@
 //	replaySource       the failures that are still undecided                     replays.go
 //	shrinkSource       a smaller run for each new failure                        shrink.go
 //
+// Beside these, a cluster of its own gets rounds of rapid faults (rapid.go).
+//
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
-// degradations.go). Its tests (narrowing.go) are replayed on both builds, until the comparison has
-// an answer (comparison.go, evidence.go, decision.go).
+// degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the
+// comparison has an answer (comparison.go, evidence.go, decision.go).
 //
 // To add a source, write a type with the method of [roundSource] in a file of its own, give its
 // rounds a [roundPurpose], and insert it into the list in sources.go. A source keeps no state. It
