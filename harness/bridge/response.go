@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // A clientResponse is a client's parsed response to an operation.
@@ -133,7 +133,7 @@ func (c clientResponse) checkFieldsFor(op harness.Op) error {
 	var kind harness.ErrorKind
 	switch r := c.reading; {
 	case r.Result != nil && !op.IsCustom():
-		field, kind = `a "result", which only custom functions have`, storeerror.UnexpectedResult
+		field, kind = `a "result", which only custom functions have`, errorkind.UnexpectedResult
 	case r.Siblings != nil && (op.Page != nil || op.Fields != nil):
 		field = `"siblings"`
 	case r.Listing != nil && op.Page == nil:
@@ -302,7 +302,7 @@ func asViolation(err error, text, rule string) error {
 		b.Rule = Prints
 	}
 	if e.kind != "" {
-		b.cause = storeerror.Mark(e.kind, e)
+		b.cause = errorkind.Mark(e.kind, e)
 	}
 
 	switch {

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // A store may serve most keys, and fail others for good, for example those of a broken shard. The
@@ -100,7 +100,7 @@ func (f finalWriteProber) retryRefusedWrites(
 	return map[harness.NodeID]nodestate.Report{
 		workers[0].node: {
 			RefusedKey: refused[0].Key, RefusesSeveralKeys: several,
-			Error: refusal.Error(), ErrorKind: storeerror.KindOf(refusal),
+			Error: refusal.Error(), ErrorKind: errorkind.Of(refusal),
 		},
 	}
 }
@@ -257,5 +257,5 @@ func (f finalWriteProber) writeWithFreshContext(w *worker, op harness.Op) (refus
 	}
 
 	done, _ := w.sendUnrecorded(op)
-	return storeerror.Of(done)
+	return errorkind.FromOp(done)
 }

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
@@ -153,18 +153,18 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 // errors in a row. Otherwise it returns nil.
 func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) error {
 	notSent := func(kind harness.ErrorKind, failures int, why string) error {
-		return storeerror.Mark(kind, fmt.Errorf("not sent after %d failures: %s", failures, why))
+		return errorkind.Mark(kind, fmt.Errorf("not sent after %d failures: %s", failures, why))
 	}
 
 	switch {
 	case f.isUnresponsive(n):
-		return notSent(storeerror.NotSent, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
+		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
 	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
-		return notSent(storeerror.NotSent, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
+		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
 	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
-		return notSent(storeerror.FrequentTimeouts, f.timeoutsSinceSettle(n), "many reads time out")
+		return notSent(errorkind.FrequentTimeouts, f.timeoutsSinceSettle(n), "many reads time out")
 	case len(errs) >= consecutiveFailuresMax:
-		return notSent(storeerror.NotSent, len(errs), errs[len(errs)-1])
+		return notSent(errorkind.NotSent, len(errs), errs[len(errs)-1])
 	}
 	return nil
 }

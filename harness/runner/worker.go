@@ -7,7 +7,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // A worker does the operations of one thread, one at a time, with its own client.
@@ -96,7 +96,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 		w.startClient(w.ctx)
 	}
 	if w.startErr != nil {
-		op.Kind, op.Error, op.ErrorKind = harness.Fail, w.startErr.Error(), storeerror.KindOf(w.startErr)
+		op.Kind, op.Error, op.ErrorKind = harness.Fail, w.startErr.Error(), errorkind.Of(w.startErr)
 		op.GivenUp = w.ctx.Err() != nil || errors.Is(w.startErr, context.DeadlineExceeded)
 		w.startErr = nil
 		return workerResult{worker: w, op: op}
@@ -107,7 +107,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 
 	if w.client == nil {
 		if err := w.openClient(ctx); err != nil {
-			op.Kind, op.Error, op.ErrorKind = harness.Fail, err.Error(), storeerror.KindOf(err) // nothing was sent
+			op.Kind, op.Error, op.ErrorKind = harness.Fail, err.Error(), errorkind.Of(err) // nothing was sent
 			op.GivenUp = w.ctx.Err() != nil
 			return workerResult{worker: w, op: op}
 		}

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/text/storeerror"
 )
 
@@ -38,13 +39,13 @@ func upgradeError(text string) (string, harness.ErrorKind) {
 
 	switch notSent := strings.HasPrefix(text, "not sent after "); {
 	case notSent && strings.HasSuffix(text, "many reads time out"):
-		return text, storeerror.FrequentTimeouts
+		return text, errorkind.FrequentTimeouts
 	case notSent:
-		return text, storeerror.NotSent
+		return text, errorkind.NotSent
 	case strings.Contains(text, "the client program did not start"):
-		return text, storeerror.NoClient
+		return text, errorkind.NoClient
 	case strings.Contains(text, "is not the name or address of one of the nodes"):
-		return text, storeerror.UnknownNode
+		return text, errorkind.UnknownNode
 	}
 	return text, ""
 }

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 func readLine(t *testing.T, fields string) harness.Op {
@@ -26,11 +26,11 @@ func TestReadingGivesOldErrorsTheirKinds(t *testing.T) {
 	for text, want := range map[string]harness.ErrorKind{
 		"no leader":                                      "",
 		"open client of db-a: no leader":                 "",
-		"not sent after 3 failures: no leader":           storeerror.NotSent,
-		"not sent after 4 failures: many reads time out": storeerror.FrequentTimeouts,
+		"not sent after 3 failures: no leader":           errorkind.NotSent,
+		"not sent after 4 failures: many reads time out": errorkind.FrequentTimeouts,
 
-		"open client of db-a: the client program did not start: exit status 1": storeerror.NoClient,
-		`the owner "x" is not the name or address of one of the nodes [n1]`:    storeerror.UnknownNode,
+		"open client of db-a: the client program did not start: exit status 1": errorkind.NoClient,
+		`the owner "x" is not the name or address of one of the nodes [n1]`:    errorkind.UnknownNode,
 	} {
 		op := readLine(t, fmt.Sprintf(`"f":"replica-read","error":%q`, text))
 

@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/target/thirdparty"
-	"cartwheel/internal/text/storeerror"
 )
 
 // optionalRules returns the rules of the optional functions. They are shown only for a client that
@@ -42,7 +42,7 @@ func (t *clientTester) tryOptionalFunction(ctx context.Context, op harness.Op) (
 	}
 
 	var b *bridge.Broken
-	if errors.As(err, &b) && b.Rule == bridge.Words && storeerror.KindOf(err) != storeerror.UnexpectedResult {
+	if errors.As(err, &b) && b.Rule == bridge.Words && errorkind.Of(err) != errorkind.UnexpectedResult {
 		return got, err
 	}
 	if err == nil && got.Result != nil {

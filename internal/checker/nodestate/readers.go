@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // FinalReadSummary describes which keys the nodes could read at the end of a run.
@@ -39,7 +39,7 @@ func SummarizeFinalReads(h *batch.History) (reads FinalReadSummary) {
 	failures := make(map[string]map[harness.NodeID]*harness.Op) // that no success has followed
 	for op := range h.Lines() {
 		switch {
-		case !isFinalReadCompletion(op), !storeerror.WasSent(*op):
+		case !isFinalReadCompletion(op), !errorkind.WasSent(*op):
 		case op.Kind != harness.OK:
 			if failures[op.Key] == nil {
 				failures[op.Key] = make(map[harness.NodeID]*harness.Op)

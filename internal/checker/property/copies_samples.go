@@ -16,7 +16,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/nodestate"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // copySamples are the reads of local copies in a history, with all that is needed to interpret
@@ -272,7 +272,7 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 func (s *copySamples) addOwnerList(k *sampledKey, o *operation) {
 	named := slices.Compact(slices.Sorted(slices.Values(o.done.Owners)))
 	switch {
-	case o.done.ErrorKind == storeerror.UnknownNode && len(s.rebalancesBetween(0, o.done.Time)) == 0:
+	case o.done.ErrorKind == errorkind.UnknownNode && len(s.rebalancesBetween(0, o.done.Time)) == 0:
 		// The store names its nodes differently than the run does. No answer can be trusted then,
 		// because names that match ours may match by accident. This does not follow after a change
 		// of members, when the unknown node may just be a former member.

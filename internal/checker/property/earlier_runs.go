@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 // EarlierRunsChecker checks the reads of keys that earlier runs left in the store, see
@@ -139,7 +139,7 @@ func ControlReadResult(succeeded bool) json.RawMessage {
 
 // isFailureOfKey reports whether a read has failed although its node and its client worked.
 func isFailureOfKey(read harness.Op) bool {
-	return read.ErrorKind != storeerror.NoClient && bytes.Equal(read.Result, ControlReadResult(true))
+	return read.ErrorKind != errorkind.NoClient && bytes.Equal(read.Result, ControlReadResult(true))
 }
 
 // classify returns the kind of anomaly in the answers about a key, if any, and the answers that

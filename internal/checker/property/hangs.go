@@ -12,6 +12,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/text/storeerror"
 )
 
@@ -90,7 +91,7 @@ func (rc *recoveryCheck) doubtAboutKeys(
 	switch {
 	case !areAllFaultsHealed(rc.outline):
 		return "a fault may not have been healed"
-	case kind == storeerror.NoClient:
+	case kind == errorkind.NoClient:
 		return "the last request was never sent"
 	case storeerror.CommonPermanentError(failure) != "" || storeerror.IsReadOnly(failure):
 		return "" // the store does not say that it is waiting for anything

@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/errorkind"
 )
 
 func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
@@ -33,10 +33,10 @@ func TestTimeWithoutRequestsIsNoOutage(t *testing.T) {
 }
 
 func TestNodeWithoutAClientIsNotBlamed(t *testing.T) {
-	for kind, want := range map[harness.ErrorKind]int{"": 1, storeerror.NoClient: 0} {
+	for kind, want := range map[harness.ErrorKind]int{"": 1, errorkind.NoClient: 0} {
 		h := []harness.Op{
 			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "a", Error: "no", ErrorKind: kind},
-			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "b", Error: "no", ErrorKind: storeerror.NotSent},
+			{F: harness.ReplicaRead, Kind: harness.Fail, Node: "n1", Key: "b", Error: "no", ErrorKind: errorkind.NotSent},
 		}
 		c := livenessChecker{}.newRecoveryCheck(batch.Of(h), batch.Requests{}, []injectedFault{{healVerified: true}})
 		if summary := c.check(); c.found.Total() != want || len(c.doubts) != 1-want {

@@ -14,6 +14,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/storeerror"
 )
@@ -113,12 +114,12 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 			continue
 		}
 
-		sent := storeerror.WasSent(*op) || op.Key == rc.nodes[op.Node].Key
+		sent := errorkind.WasSent(*op) || op.Key == rc.nodes[op.Node].Key
 		wasSent[op.Node][op.Key] = wasSent[op.Node][op.Key] || sent
 		if op.Index >= rc.lastFailedRead[op.Node].Index {
 			rc.lastFailedRead[op.Node] = *op
 		}
-		if storeerror.WasSent(*op) && op.Index >= rc.lastSentFailure[op.Node].Index {
+		if errorkind.WasSent(*op) && op.Index >= rc.lastSentFailure[op.Node].Index {
 			rc.lastSentFailure[op.Node] = *op
 		}
 	}
@@ -141,7 +142,7 @@ func (rc *recoveryCheck) addFinalReads(lines []harness.Op) {
 // lastReadError returns the error that made a node's last final read fail. If that read was skipped,
 // this is the error of an earlier request.
 func (rc *recoveryCheck) lastReadError(n harness.NodeID) (text string, kind harness.ErrorKind) {
-	if state := rc.nodes[n]; state.TimesOut == nodestate.Reads && !storeerror.WasSent(rc.lastFailedRead[n]) {
+	if state := rc.nodes[n]; state.TimesOut == nodestate.Reads && !errorkind.WasSent(rc.lastFailedRead[n]) {
 		return state.Error, state.ErrorKind
 	}
 	return rc.lastSentFailure[n].Error, rc.lastSentFailure[n].ErrorKind
@@ -191,7 +192,7 @@ func (rc *recoveryCheck) isUnrecovered(n harness.NodeID) bool {
 	_, kind := rc.lastReadError(n)
 	return len(rc.faults) > 0 && !rc.downBeforeFaults && !rc.servedSinceHeal[n] &&
 		!slices.ContainsFunc(rc.faults, func(f injectedFault) bool { return !f.healVerified }) &&
-		kind != storeerror.NoClient
+		kind != errorkind.NoClient
 }
 
 // checkRecovery records an anomaly for each failing node that never recovered from the faults, and

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/storeerror"
 )
@@ -59,7 +60,7 @@ func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 		switch excuse, doubt := rc.excuseForRefusedWrites(g), rc.doubtAboutNode(g); {
 		case excuse != "":
 			rc.warnings = append(rc.warnings, what+excuse)
-		case g.ErrorKind == storeerror.NoClient:
+		case g.ErrorKind == errorkind.NoClient:
 			rc.doubts = append(rc.doubts, what+"the last write was never sent")
 		case doubt != "":
 			rc.doubts = append(rc.doubts, what+doubt)

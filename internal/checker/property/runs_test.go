@@ -15,8 +15,8 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/noisetest"
-	"cartwheel/internal/text/storeerror"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -232,7 +232,7 @@ func TestRunInWhichTheStoreWasDownIsNotValid(t *testing.T) {
 	})
 }
 
-var errNoClient = storeerror.Mark(storeerror.NoClient, errors.New("no such program"))
+var errNoClient = errorkind.Mark(errorkind.NoClient, errors.New("no such program"))
 
 func TestOnlyTheStoresOwnErrorsCountAgainstIt(t *testing.T) {
 	three := []time.Duration{2 * s, 12 * s, 22 * s}

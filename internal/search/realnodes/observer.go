@@ -13,8 +13,8 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/errorkind"
 	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/text/storeerror"
 	"cartwheel/workloads/together"
 )
 
@@ -153,7 +153,7 @@ func (o *historyObserver) readLine(line []byte) {
 	if op.Process >= 0 && keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
 	}
-	if op.ErrorKind == storeerror.FrequentTimeouts {
+	if op.ErrorKind == errorkind.FrequentTimeouts {
 		o.timedOut.Store(true)
 	}
 	if slices.ContainsFunc(op.Evidence.Changes, neverEnded) {

@@ -3,5 +3,5 @@
 // Clients pass on only text, so the classes are guesses. They decide how long a run waits and how a
 // finding is worded, and may excuse a store, but never accuse one.
 //
-// An error of the harness itself needs no guess: it gets a [harness.ErrorKind] where it arises.
+// An error of the harness itself needs no guess: package errorkind marks it where it arises.
 package storeerror

@@ -1,8 +1,7 @@
-package storeerror
+package errorkind
 
 import (
 	"errors"
-	"strings"
 
 	"cartwheel/harness"
 )
@@ -39,35 +38,13 @@ func (e markedError) ErrorKind() harness.ErrorKind { return e.kind }
 // Mark gives an error a kind, which [harness.Complete] records. It keeps the error's text.
 func Mark(kind harness.ErrorKind, err error) error { return markedError{err, kind} }
 
-// KindOf returns the kind of an error, or "" if it has none.
-func KindOf(err error) harness.ErrorKind { return harness.Complete(harness.Op{}, err).ErrorKind }
+// Of returns the kind of an error, or "" if it has none.
+func Of(err error) harness.ErrorKind { return harness.Complete(harness.Op{}, err).ErrorKind }
 
-// Of returns the error of a completion, with its kind, or nil if it has none.
-func Of(done harness.Op) error {
+// FromOp returns the error of a completion, with its kind, or nil if it has none.
+func FromOp(done harness.Op) error {
 	if done.Error == "" {
 		return nil
 	}
 	return Mark(done.ErrorKind, errors.New(done.Error))
-}
-
-type prefixedError struct {
-	prefix string
-	err    error
-}
-
-func (e prefixedError) Error() string { return e.prefix + e.err.Error() }
-func (e prefixedError) Unwrap() error { return e.err }
-
-// WithPrefix puts words of the harness before the error of a store.
-func WithPrefix(prefix string, err error) error { return prefixedError{prefix, err} }
-
-// OwnWords returns the text of an error without the words of [WithPrefix], which must not influence
-// its class.
-func OwnWords(err error) string {
-	var prefixed prefixedError
-	if errors.As(err, &prefixed) {
-		// The wrapped error's own text may have secrets, which an outer error masks.
-		return strings.TrimPrefix(err.Error(), prefixed.prefix)
-	}
-	return err.Error()
 }
