@@ -39,7 +39,7 @@ func TestLogOfAnInterruptedHuntIsNotOverwritten(t *testing.T) {
 func TestStateWithARegressionIsContinued(t *testing.T) {
 	eachShopIn(t, "baselines.tar.gz", nil, func(s shop) {
 		s.expect(huntOfBuilds+"--state regression-state.json --seeds 1 --set defect=garbles --baseline defect=none",
-			1, "REGRESSION: phantom without faults")
+			1, "REGRESSION: ", "regression: phantom without faults")
 
 		if _, err := os.Stat(filepath.Join(s.dir, "regression-state.json.old")); err == nil {
 			s.Error("the state was set aside, want it to be read")

@@ -132,7 +132,7 @@ func TestHuntReadsItsStateAndTheKnownFailures(t *testing.T) {
 		// The release exited with 0, although the garbled copies leave the claim of W unchecked.
 		s.expect("hunt STORE --workload register --time 1s --seeds 1 --shrink 0 "+
 			"--known known.yaml --state state.json", 2, "https://example.org/issues/12",
-			"0 valid, 1 with known failures", "not checked in any run: W = 2")
+			"(1 with known failures)", "not checked in any run: W = 2")
 		// A hunt that cannot read the state counts from 0.
 		if state := s.read("state.json"); !strings.Contains(state, `"rounds":2`) {
 			s.Errorf("the state does not count the runs of both hunts:\n%s", state)

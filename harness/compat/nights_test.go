@@ -17,7 +17,7 @@ func TestPartsOfHuntsOnRealNodesAreMerged(t *testing.T) {
 		"valid":      {"2 runs"},
 		"unfinished": {"missing part numbers: 0"},
 		"garbled":    {"phantom without faults", "2 of 2 runs", "which no client wrote"},
-		"etcd":       {"2 runs", "partition", "cartwheel replay etcd/runs/"},
+		"etcd":       {"2 of the search", "partition", "cartwheel replay etcd/runs/"},
 	}
 	eachShopIn(t, "nights.tar.gz", nil, func(s shop) {
 		for name, code := range exitCodes(s.T, s.dir) {

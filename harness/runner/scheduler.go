@@ -25,6 +25,7 @@ type scheduler struct {
 	threads        []clientThread
 	results        chan workerResult
 	lastInvocation time.Duration // when the last operation began
+	lastGenerated  time.Duration // the same, without rereads
 	workers        sync.WaitGroup
 	err            error // the first error, which ends the load
 
@@ -60,7 +61,7 @@ const (
 	slowRate     = 100 // also the rate after [Options.OpsUntil]
 )
 
-// throttledOpGap is the least time between two operations during a long recovery, see
+// throttledOpGap is the least time before the generator's next operation during a long recovery, see
 // [loadPhase.throttleOnLongRecovery].
 const throttledOpGap = 50 * time.Millisecond
 
@@ -137,13 +138,10 @@ func (s *scheduler) loadEnd() time.Duration {
 
 // startNextOp asks the generator for one operation, and starts it or waits.
 func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
+	now := s.now()
 	// Operations begin at different instants, so that their deadlines are different, too.
-	now, earliest := s.now(), s.lastInvocation+1
-	if s.recoveries.longRecoveries.Load() > 0 {
-		earliest = s.lastInvocation + throttledOpGap
-	}
-	if now < earliest {
-		s.awaitResult(ctx, earliest)
+	if now <= s.lastInvocation {
+		s.awaitResult(ctx, s.lastInvocation+1)
 		return false
 	}
 
@@ -155,6 +153,10 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 		return false
 	}
 	if s.rereadAfterFailure(c) || s.rereadIfDue(c) {
+		return false
+	}
+	if due := s.lastGenerated + throttledOpGap; now < due && s.recoveries.longRecoveries.Load() > 0 {
+		s.awaitResult(ctx, due)
 		return false
 	}
 
@@ -182,6 +184,7 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 	default:
 		s.gen = next
 		s.beginOp(d.Op)
+		s.lastGenerated = s.lastInvocation
 	}
 	return false
 }

@@ -60,7 +60,7 @@ func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, 
 	for _, name := range []string{
 		"path/go", "path/git", "path/protoc", "path/etcd", "bin/cartwheel", "bin/cartwheel-race",
 		"bin/tools/tell", "bin/tools/prepare", "harness/lab/bench/release.sh",
-		"harness/lab/bench/search.sh", "internal/make/vm.sh",
+		"harness/lab/bench/search.sh", "harness/lab/bench/hunts.sh", "internal/make/vm.sh",
 		"path/golangci-lint", "path/shellcheck", "path/flake8", "path/mypy",
 	} {
 		write(name, fakeProgram)

@@ -84,11 +84,10 @@ func gridCellOf(c hunt.Cell, failures []namedFailure) gridCell {
 	cell := gridCell{
 		Counts: fmt.Sprintf("%s: %d passed, %d failed", formatCount(c.Runs, "run", "runs"), c.Passed, c.Failed),
 	}
-	inCell := func(f namedFailure) bool { return slices.Contains(c.Failures, f.Name) }
+	isElsewhere := func(f namedFailure) bool { return !slices.Contains(c.Failures, f.Name) }
 	isProven := false
 	for _, f := range failures {
-		names := slices.DeleteFunc(append([]namedFailure{f}, f.Related...), func(f namedFailure) bool { return !inCell(f) })
-		if len(names) > 0 {
+		if names := slices.DeleteFunc(append([]namedFailure{f}, f.Related...), isElsewhere); len(names) > 0 {
 			cell.Failures = append(cell.Failures, f)
 			isProven = isProven || slices.ContainsFunc(names, namedFailure.FailsHunt)
 		}

@@ -117,7 +117,8 @@ func (all *clusterPool) hasRoom(running int) bool {
 	}
 
 	limit := all.limit()
-	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 && all.capacity.hasIdleShare(idleShareToOverlap) {
+	if slices.ContainsFunc(all.busy, waits) && all.fixedClusterCount == 0 &&
+		all.capacity.hasIdleShare(idleShareToOverlap) {
 		running--
 	}
 	return running < limit

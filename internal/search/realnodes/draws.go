@@ -56,7 +56,7 @@ func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []name
 		hasKind := func(r *round) bool { return engine.ListsFaultKind(r.Nemesis, f.kind) }
 		return f.kind != engine.NoNemesis && f.kind != engine.AllNemeses &&
 			p.part.Tally.Tried[hunt.FaultRowName(f.kind)].Runs == 0 && len(filter(drawn, hasKind)) <= tries &&
-			!slices.ContainsFunc(p.running, func(r round) bool { return hasKind(&r) })
+			!slices.ContainsFunc(p.running, func(r round) bool { return r.Purpose != forRapidFaults && hasKind(&r) })
 	})
 }
 

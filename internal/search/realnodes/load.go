@@ -28,7 +28,7 @@ const (
 	saturatingRate       = 20_000 // more than the clients of one round can reach
 	roundTime            = 20 * time.Second
 	shortestLoad         = 10 * time.Second
-	rapidFaultsLoad      = 15 * time.Second // which restarts and verification stretch to about a minute
+	rapidFaultsLoad      = 10 * time.Second // which restarts and verification stretch to about a minute
 	loadTimeBeyondNotice = 15 * time.Second // a load is this much longer than the store's --notice
 	// mixedExpiryLoadMax is the longest load that one workload of a mixed round can ask for.
 	mixedExpiryLoadMax = time.Minute
@@ -188,7 +188,7 @@ func (p *planner) drawLightTraffic(r *round) {
 
 	setDefault(&r.Rate, lightRate)
 	setDefault(&r.Availability, "none")
-	r.FaultsUntil = max(r.FaultsUntil, 4*r.Time)
+	r.FaultsUntil = max(r.FaultsUntil, 8*r.Time)
 }
 
 // drawHotKeyTraffic uses three to five clients, because up to five share a key.

@@ -70,7 +70,9 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers, faultsByCrashPoint: map[string]int{}}
 	addCounts(h.clusters.faultsByCrashPoint, p.earlier.Points)
 	addCounts(h.clusters.faultsByCrashPoint, h.log.Part.Tally.Points.Calls)
-	h.rapidClusters = clusterPool{offer: h.offer, fixedClusterCount: 1, faultsByCrashPoint: h.clusters.faultsByCrashPoint}
+	h.rapidClusters = clusterPool{
+		offer: h.offer, fixedClusterCount: 1, faultsByCrashPoint: h.clusters.faultsByCrashPoint,
+	}
 	return nil
 }
 

@@ -126,7 +126,8 @@ var (
 		name: "rapid faults",
 		accepts: func(f namedFault) bool {
 			waitsLong := f == namedFault{nemesis.CrashKind, "cleanup"}
-			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) && !f.repeats() && !waitsLong
+			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) &&
+				!f.repeats() && !waitsLong
 		},
 		kindsMax:      math.MaxInt,
 		namesMax:      3,

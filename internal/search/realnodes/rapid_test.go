@@ -34,7 +34,8 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 	}
 
 	r, ok := p.nextRapidRound(seed)
-	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate || r.needsWholeMachine() {
+	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate ||
+		r.needsWholeMachine() {
 		t.Errorf("got %+v, want a light load with faults of about 100 ms, under a seed of its own", r.Test)
 	}
 
@@ -42,6 +43,11 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 	faults := parseFaultList(r.Nemesis)
 	if first := slices.IndexFunc(faults, restarts); first < 1 || len(filter(faults, restarts)) != len(faults)-first {
 		t.Errorf("got %s, want the restarts after the other faults", r.Nemesis)
+	}
+
+	p.recordValidRound(seed, 0)
+	if next, _ := p.next(p.elapsed, []round{r}); !engine.ListsFaultKind(next.Nemesis, "power") {
+		t.Errorf("beside rapid faults, the round with every kind has only %s", next.Nemesis)
 	}
 
 	p, seed = plannerInFirstSeed(engine.Test{FaultTime: time.Second})
@@ -94,7 +100,8 @@ func TestSecondClusterNeedsIdleProcessors(t *testing.T) {
 		all.capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
 		all.capacity.adjust(machineSample(idle, 200, memoryRoom), 1)
 
-		if rapid, replays := all.hasRoomForRapidFaults(), all.replaysAtOnce(); rapid != want.rapid || replays != want.replays {
+		rapid, replays := all.hasRoomForRapidFaults(), all.replaysAtOnce()
+		if rapid != want.rapid || replays != want.replays {
 			t.Errorf("%d %% idle: room for rapid faults: %t, and for %d replays; want %+v", idle, rapid, replays, want)
 		}
 	}

@@ -58,7 +58,8 @@ func distinctBugs(r *rand.Rand, oldRate, newRate float64) []simulatedBug {
 	bugs := []simulatedBug{{symptoms: []string{"new"}, workloads: simulatedWorkloads[:1], rate: newRate, isNew: true}}
 	for i := range 10 {
 		bugs = append(bugs, simulatedBug{
-			symptoms: []string{fmt.Sprint(i)}, workloads: simulatedWorkloads[i%5:][:1], rate: cmp.Or(oldRate, r.Float64()),
+			symptoms: []string{fmt.Sprint(i)}, workloads: simulatedWorkloads[i%5:][:1],
+			rate: cmp.Or(oldRate, r.Float64()),
 		})
 	}
 	return shuffledCopy(r, bugs)

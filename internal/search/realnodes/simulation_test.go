@@ -345,9 +345,12 @@ func TestSimulatedHuntsOfBugsThatShareAnomalies(t *testing.T) {
 			commit          newBugKind
 			wrongPercentMax int
 		}{
-			{noNewBug, 5}, {ownAnomaly, 5}, {farLarger, 8},
+			{noNewBug, 5},
+			{ownAnomaly, 5},
+			{farLarger, 8},
 			// The old bug's name often fits the new one, too.
-			{otherFault, 20}, {otherWorkload, 25},
+			{otherFault, 20},
+			{otherWorkload, 25},
 		} {
 			t.Run(fmt.Sprintf("start=%v,%s", startCPU, c.commit), func(t *testing.T) {
 				hunts := 1000

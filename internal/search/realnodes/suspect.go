@@ -101,7 +101,8 @@ func (s *suspect) bugName() string {
 func (s *suspect) isProbablySameBug(regression *suspect, proof *replayTest) bool {
 	own, other := s.Sighting, regression.Sighting
 	possible := own.Possible
-	if slices.ContainsFunc(possible, func(kind string) bool { return namedFault{kind: kind}.hasEffect(harness.KillsNodes) }) {
+	kills := func(kind string) bool { return harness.Fault{Kind: kind}.Does(harness.KillsNodes) }
+	if slices.ContainsFunc(possible, kills) {
 		possible = append(slices.Clip(possible), nemesis.KillKind) // a power loss or a crash is also a kill
 	}
 
