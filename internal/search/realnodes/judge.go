@@ -40,6 +40,10 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 		e.Round.Faults = append([]harness.Fault{}, a.Plan.Schedule...)
 	}
 
+	if _, took := restartsOf(a.Result); len(took) > 0 {
+		e.RestartTime = max(median(took), 1)
+	}
+
 	e.Round.Choices = nil
 	if r.isPartOfSearch() && !a.cutOff {
 		e.Round.Choices = choicesMade(r, a.Result)

@@ -193,25 +193,13 @@ func (r *round) repeatOnAllNodes(l lead) {
 // slowRecoveryLeads returns a lead for the slowest restart of a run, if it missed the startup limit
 // or took much longer than is usual there.
 func slowRecoveryLeads(res harness.Result) []harness.Lead {
-	var took []time.Duration
-	var slowest harness.FaultRecord
-	for _, f := range res.Faults {
-		e := f.Evidence
-		i := slices.IndexFunc(e.Probes, func(p harness.Probe) bool { return p.When == "after" })
-		if i < 0 || !f.Fault.Does(harness.KillsNodes) {
-			continue
-		}
-		d := e.Healed - e.Probes[i].Time
-		if took = append(took, d); d == slices.Max(took) {
-			slowest = f
-		}
-	}
-
+	restarts, took := restartsOf(res)
 	if len(took) == 0 {
 		return nil
 	}
 
 	longest, pace := slices.Max(took), res.Plan.Terms.Pace
+	slowest := restarts[slices.Index(took, longest)]
 	slow := len(took) > 2 && longest > max(5*median(took), uptime.AllowedRecoveryTime(pace))
 	text := "the nodes of %s (%v) took %v to serve again"
 	if slices.ContainsFunc(slowest.Evidence.Probes, failedAfterHeal) {
@@ -225,6 +213,19 @@ func slowRecoveryLeads(res harness.Result) []harness.Lead {
 	f, at := slowest.Fault, slowest.Evidence.Injected
 	text = fmt.Sprintf(text, f.ID, namedFault{f.Kind, f.Name}, longest.Round(time.Second))
 	return []harness.Lead{{Kind: harness.LeadSlowRecovery, At: at, Text: text}}
+}
+
+// restartsOf returns the faults of a run that have restarted nodes, and how long the nodes of each then
+// took to serve.
+func restartsOf(res harness.Result) (restarts []harness.FaultRecord, took []time.Duration) {
+	for _, f := range res.Faults {
+		e := f.Evidence
+		i := slices.IndexFunc(e.Probes, func(p harness.Probe) bool { return p.When == "after" })
+		if i >= 0 && f.Fault.Does(harness.KillsNodes) {
+			restarts, took = append(restarts, f), append(took, e.Healed-e.Probes[i].Time)
+		}
+	}
+	return restarts, took
 }
 
 func failedAfterHeal(p harness.Probe) bool { return p.When == "after" && p.Got != p.Want }

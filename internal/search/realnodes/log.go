@@ -23,10 +23,11 @@ type logEntry struct {
 	Stuck  *stuckMembershipChange `json:"stuck,omitempty"`
 
 	// What the run has shown about the limits of the store and its client.
-	ValueMax    int      `json:"value_max,omitempty"`
-	RateMax     float64  `json:"rate_max,omitempty"`
-	Supported   []string `json:"supported,omitempty"` // see [Hunt.recordFunctionSupport]
-	Unsupported []string `json:"unsupported,omitempty"`
+	ValueMax    int           `json:"value_max,omitempty"`
+	RateMax     float64       `json:"rate_max,omitempty"`
+	RestartTime time.Duration `json:"restart_time,omitempty"` // the median, see [restartsOf]
+	Supported   []string      `json:"supported,omitempty"`    // see [Hunt.recordFunctionSupport]
+	Unsupported []string      `json:"unsupported,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
 	Observed *runObservation `json:"observed,omitempty"`

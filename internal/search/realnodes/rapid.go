@@ -4,6 +4,9 @@ import (
 	"context"
 	"errors"
 	"slices"
+	"time"
+
+	"cartwheel/harness"
 )
 
 // A round of long faults mostly waits: for the store to detect a fault, to recover, and to settle. A
@@ -14,6 +17,10 @@ import (
 // to begin. The measurement includes the previous such round, so a machine that it has filled gets a
 // pause.
 const idleShareForRapidFaults = 0.1
+
+// quickRestartMax is the longest time that nodes may need to serve again after a rapid fault. Slower
+// restarts, such as those of a JVM, would take the processors from the other rounds.
+const quickRestartMax = 3 * time.Second
 
 var errNeedsMachine = errors.New("another run of the hunt needed the machine")
 
@@ -68,6 +75,9 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 
 	_, choices := splitFaultChoices(p.offer.Faults, failing...)
 	offered := expandFaultChoices(choices)
+	if !p.restartsQuickly() {
+		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) })
+	}
 	if len(p.supportedPatterns([]*faultPattern{rapidFaultsPattern}, offered)) == 0 {
 		return round{}, false
 	}
@@ -76,4 +86,15 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 	r.Purpose = forRapidFaults
 	delete(r.Choices, drawCountKey)
 	return r, len(p.workloadsWithoutControl(r.workloads())) == 0
+}
+
+// restartsQuickly reports whether runs have shown that restarts are quick.
+func (p *planner) restartsQuickly() bool {
+	var times []time.Duration
+	for _, e := range p.log {
+		if e.RestartTime > 0 {
+			times = append(times, e.RestartTime)
+		}
+	}
+	return len(times) > 0 && median(times) <= quickRestartMax
 }

@@ -11,12 +11,13 @@ import (
 )
 
 // plannerInFirstSeed returns a planner that has had its control runs, and the seed that follows them.
-func plannerInFirstSeed(user engine.Test) (*planner, round) {
+func plannerInFirstSeed(user engine.Test, restartTime time.Duration) (*planner, round) {
 	p := newTestPlanner(sampleStores()["ring"], user, 0, persistentState{})
 	p.part.Plan.Budget = 10 * time.Minute
 	for {
 		r, _ := p.next(p.elapsed, nil)
 		if r.countsAsSeedRun() {
+			p.applyEntry(logEntry{RestartTime: restartTime})
 			return p, r
 		}
 		p.recordValidRound(r, 0)
@@ -28,7 +29,7 @@ func (p *planner) nextRapidRound(running ...round) (round, bool) {
 }
 
 func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
-	p, seed := plannerInFirstSeed(engine.Test{})
+	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	if _, ok := p.nextRapidRound(); ok {
 		t.Error("rapid faults begin alone, want the other patterns first")
 	}
@@ -50,14 +51,14 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 		t.Errorf("beside rapid faults, the round with every kind has only %s", next.Nemesis)
 	}
 
-	p, seed = plannerInFirstSeed(engine.Test{FaultTime: time.Second})
+	p, seed = plannerInFirstSeed(engine.Test{FaultTime: time.Second}, time.Second)
 	if _, ok := p.nextRapidRound(seed); ok {
 		t.Error("rapid faults begin although the user has chosen the length of faults")
 	}
 }
 
 func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
-	p, seed := plannerInFirstSeed(engine.Test{})
+	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
 
 	for range 10 {
@@ -66,6 +67,15 @@ func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 			t.Fatalf("got %q, want kills without power loss", r.Nemesis)
 		}
 		p.applyEntry(logEntry{Round: r, Entry: hunt.Entry{Extra: true}})
+	}
+}
+
+func TestRapidFaultsRestartOnlyNodesThatAreKnownToStartQuickly(t *testing.T) {
+	for restartTime, want := range map[time.Duration]bool{0: false, time.Second: true, 8 * time.Second: false} {
+		p, seed := plannerInFirstSeed(engine.Test{}, restartTime)
+		if r, ok := p.nextRapidRound(seed); !ok || r.MayHaveEffect(harness.KillsNodes) != want {
+			t.Errorf("after restarts of %v: got %q, want restarts: %t", restartTime, r.Nemesis, want)
+		}
 	}
 }
 
