@@ -126,8 +126,9 @@ var (
 		name: "rapid faults",
 		accepts: func(f namedFault) bool {
 			waitsLong := f == namedFault{nemesis.CrashKind, "cleanup"}
+			needsFallbackNodes := f == namedFault{nemesis.PartitionKind, harness.PreferenceList}
 			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) &&
-				!f.repeats() && !waitsLong
+				!f.repeats() && !waitsLong && !needsFallbackNodes
 		},
 		kindsMax:      math.MaxInt,
 		namesMax:      3,

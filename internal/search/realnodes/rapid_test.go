@@ -6,8 +6,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/hunt"
+	"cartwheel/nemesis"
 )
 
 // plannerInFirstSeed returns a planner that has had its control runs, and the seed that follows them.
@@ -67,6 +69,18 @@ func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 			t.Fatalf("got %q, want kills without power loss", r.Nemesis)
 		}
 		p.applyEntry(logEntry{Round: r, Entry: hunt.Entry{Extra: true}})
+	}
+}
+
+// On the smallest cluster every node is in each preference list, so the run would be refused.
+func TestRapidFaultsDoNotCutOffAPreferenceList(t *testing.T) {
+	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
+	p.offer.Faults = []suite.FaultChoice{
+		{Kind: nemesis.PartitionKind, Names: []string{"isolate", harness.PreferenceList}},
+	}
+
+	if r, _ := p.nextRapidRound(seed); r.Nemesis != "partition=isolate" || r.Nodes != p.offer.Smallest {
+		t.Errorf("got %q on %d nodes, want partition=isolate on the smallest cluster", r.Nemesis, r.Nodes)
 	}
 }
 
