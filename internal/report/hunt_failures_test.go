@@ -208,6 +208,16 @@ func TestRegressionComesFirstWithItsCommands(t *testing.T) {
 	expectNowhere(t, r, "regress --", "export --")
 }
 
+func TestSuspicionWithReplaysComesBeforeAMoreSevereOneWithout(t *testing.T) {
+	r := huntOf("abc", runsWithOldBugs()...)
+	r.Verdict, r.Groups = harness.Unknown, r.Groups[1:3]
+	r.Groups[0].Comparison = hunt.Comparison{Answer: hunt.Suspected, Evidence: "it recurred", HasRecurred: true}
+	r.Groups[1].Comparison = hunt.Comparison{Answer: hunt.Suspected, Evidence: "no replay has checked it yet"}
+
+	expectInOrder(t, r, "UNKNOWN", "stale-read under kill in register may be a regression",
+		"lost-write under kill in register")
+}
+
 func TestKnownFailureThatHasGrownGetsAWarning(t *testing.T) {
 	const name = "lost-write under power in unique"
 	r := huntOf("", runUnder("power", "unique lost-write k"))

@@ -34,7 +34,7 @@ type gridMark struct{ Label, Class, Meaning string }
 
 var (
 	markNew       = gridMark{"NEW", "new", "a new failure or a regression"}
-	markSuspected = gridMark{"NEW?", "suspected", "probably a regression, but not proven here"}
+	markSuspected = gridMark{"NEW?", "suspected", "may be a regression, but not proven here"}
 	markFailed    = gridMark{"fail", "failed", "an old or undecided failure"}
 	markPassed    = gridMark{"ok", "passed", "passed"}
 	markUnclear   = gridMark{"?", "unclear", "not fully checked, or failed under another fault"}

@@ -89,7 +89,7 @@ func (f namedFailure) hasSameConditions(other namedFailure) bool {
 func (f namedFailure) urgency() int {
 	order := []string{statusRegression, statusNew, statusSuspected, statusUndecided, statusInBaseline, statusKnown}
 	rank := 2 * slices.Index(order, f.Status)
-	if f.FirstTime {
+	if f.FirstTime || f.group.Comparison.HasRecurred {
 		rank--
 	}
 	return rank

@@ -130,7 +130,8 @@ func (p huntPage) whyUnknown() (cause, next string) {
 
 	switch {
 	case len(failures) > 0 && failures[0].Status == statusSuspected:
-		return failures[0].group.Suspicion(), "read that failure's report, or hunt again with a longer --overtime"
+		return failures[0].group.Suspicion(),
+			"read that failure's report, or hunt again with a longer --overtime, and --deadline if it has one"
 	case p.BaselineProblem != "":
 		return p.BaselineProblem, "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:

@@ -71,6 +71,8 @@ type Comparison struct {
 	BaselineSize int    `json:"baseline_size,omitempty"`
 	// The name of a regression that is probably the same bug.
 	SameAs string `json:"same_as,omitempty"`
+	// Of a suspected regression: it has recurred in replays. Otherwise the time has ended before them.
+	HasRecurred bool `json:"has_recurred,omitempty"`
 	// Of an undecided failure: the next hunt must compare it with the same baseline.
 	KeepsLastGood bool `json:"keeps_last_good,omitempty"`
 }

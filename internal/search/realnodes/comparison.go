@@ -245,7 +245,7 @@ func (c *baselineComparison) groupFor(s *suspect) hunt.Group {
 		g.Comparison.SameAs = sameBug.Group.Name
 	case s.answer() != hunt.Undecided:
 	case c.blocksPassWhileUndecided(s):
-		g.Comparison.Answer = hunt.Suspected
+		g.Comparison.Answer, g.Comparison.HasRecurred = hunt.Suspected, c.keepsRecurring(s)
 	case s.Sighting.isDegradation(): // correct stores have those now and then
 		g.Comparison = hunt.Comparison{}
 	default:

@@ -87,6 +87,9 @@ func (p *planner) recordLeads(e *logEntry, res harness.Result) {
 		case l.Kind == harness.LeadLoggedError && p.earlier.Planned[l.followUpCountKey()] > 0:
 		case len(same) == 0:
 			e.Leads = append(e.Leads, l)
+			if f := l.OnAllNodes; f != nil && !hasFollowUp(l) {
+				l.Text += fmt.Sprintf("; to follow it up, let the hunt inject %v", namedFault{f.Kind, f.Name})
+			}
 			e.Finding.Record.Leads = append(e.Finding.Record.Leads, l.Lead)
 		case hasFollowUp(l) && !slices.ContainsFunc(same, hasFollowUp):
 			e.Leads = append(e.Leads, l)

@@ -99,6 +99,22 @@ func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
 	}
 }
 
+func TestOpenLeadNamesTheFaultThatItNeeds(t *testing.T) {
+	o := testOffer(true)
+	o.Faults = []suite.FaultChoice{{Kind: "kill", Names: []string{"terminate"}, Only: true}}
+	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
+
+	shutdown := harness.Fault{ID: "f1", Kind: "kill", Name: "terminate", Nodes: []harness.NodeID{"n1"}}
+	noted := p.withLeadsOf(harness.Result{
+		Faults:   []harness.FaultRecord{{Fault: shutdown}},
+		Findings: []harness.Finding{{Leads: []harness.Lead{{Kind: harness.LeadLostCopy, Fault: "f1", Text: "lost"}}}},
+	})
+
+	if want := "lost; to follow it up, let the hunt inject kill=all"; len(noted) != 1 || noted[0].Text != want {
+		t.Errorf("got %+v, want one lead with the text %q", noted, want)
+	}
+}
+
 func TestRestartThatMissesStartupIsALead(t *testing.T) {
 	for restarting, want := range map[time.Duration]int{time.Second: 0, 12 * time.Second: 1} {
 		synctest.Test(t, func(t *testing.T) {
