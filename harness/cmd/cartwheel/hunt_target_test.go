@@ -37,7 +37,7 @@ func TestHuntOnRealNodesResumesAndGroups(t *testing.T) {
 		t.Fatalf("a hunt that is interrupted after a failure exits with %d", code)
 	}
 	out := expectOutput(t, hunt, exitInvalid, "resuming after 1 seed", "new: lost-message without faults",
-		"2 of 2 runs, first seed 0", "no fault to remove", "./message_queue.py (2 runs)")
+		"2 of 2 runs, first seed 0", "no fault to remove", "2 of the search (2 failed)")
 	pages, _ := filepath.Glob("results/hunt-*/hunt.html")
 	if len(pages) != 1 {
 		t.Fatalf("pages: %q, want one", pages)
