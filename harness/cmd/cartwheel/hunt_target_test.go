@@ -44,6 +44,10 @@ func TestHuntOnRealNodesResumesAndGroups(t *testing.T) {
 	}
 	folder := filepath.Dir(pages[0])
 	page, _ := os.ReadFile("results/latest/index.html")
+	if row := "<td>workload ./message_queue.py</td><td>2</td>"; !strings.Contains(string(page), row) {
+		t.Errorf("the page lacks %s", row)
+	}
+
 	part, _ := os.ReadFile(filepath.Join(folder, "part-0.json"))
 	log, _ := os.ReadFile(filepath.Join(folder, "part-0.log"))
 	_, link, _ := strings.Cut(string(page), `<a href="`)

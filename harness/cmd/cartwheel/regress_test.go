@@ -19,7 +19,8 @@ func TestPrintedLinesMakeAFailureKnownAndARegressionTest(t *testing.T) {
 	flags := inQueueProject(t, true)
 	hunt := append([]string{"hunt", "--seeds", "1", "--state", "state.json"}, flags...)
 	write("cartwheel-known.yaml", "- {failure: lost-message under power, reason: another bug}")
-	out := expectOutput(t, hunt, exitInvalid, "were lost ("+name+")", "not seen: lost-message under power")
+	out := expectOutput(t, hunt, exitInvalid, "INVALID: at least ", "were lost ("+name+")",
+		"not seen: lost-message under power")
 	write("cartwheel-known.yaml", regexp.MustCompile(`- failure: .*\n.*\n`).FindString(out))
 	expectOutput(t, hunt, exitValid, "which repeats "+name, "known: "+name, "NO NEW FAILURE")
 

@@ -126,7 +126,7 @@ func TestSearchLeavesReportsAndResultsForCI(t *testing.T) {
 
 	for file, want := range map[string]string{
 		"junit.xml":            `name="found: lost-writes: lost-write"`,
-		"job.md":               ": 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 expected failures",
+		"job.md":               "- EXPECTED FAILURE: 2 of 2 seeds tried: 0 valid, 0 unknown, 0 failures, 2 expected failures",
 		"latest/index.html":    "lost-write",
 		"latest/schedule.json": "[]",
 	} {
