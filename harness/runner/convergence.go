@@ -32,6 +32,9 @@ const (
 	sampleInterval = 400 * time.Millisecond
 	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
 	convergenceTrendWaitMin = 5 * time.Second
+	// Keys may converge in the first readRepairRounds rounds only because the reads have repaired
+	// them. That does not show that the store is working on the other keys.
+	readRepairRounds = 4
 )
 
 // A keyFilter returns some of the keys in a new list.
@@ -49,13 +52,15 @@ type convergenceCheck struct {
 
 // rereadUntilConverged reads the keys, and then those that have not converged, until none is left
 // or the deadline has passed. It returns the keys that are left, and whether their number still
-// fell in the last third of the wait.
+// fell in the last third of the wait. If it fell too early to show a trend, the wait goes on until
+// the number falls again, or has not fallen for a third of the wait.
 func (f *finalReader) rereadUntilConverged(
 	ctx context.Context, deadline time.Duration, keys []string, check convergenceCheck,
 ) (left []string, progressing bool, err error) {
 	// first is the time of the first round, and progress that of the last round in which a key
 	// converged.
 	var first, progress time.Duration
+	showsTrend := false
 	for round := 1; ; round++ {
 		wrong, err := check.readRound(ctx, keys)
 		now := f.now()
@@ -69,14 +74,18 @@ func (f *finalReader) rereadUntilConverged(
 			deadline = max(deadline, f.now()+least)
 		} else if len(wrong) < len(keys) {
 			progress = now
+			showsTrend = round > readRepairRounds
 		}
+		progressing = progress > now-(now-first)/3
 
 		if keys = wrong; err == nil && check.stillWait != nil {
 			keys, err = check.stillWait(ctx, keys)
 		}
 		switch {
-		case err != nil || len(keys) == 0 || ctx.Err() != nil:
+		case err != nil || len(keys) == 0:
 			return keys, false, err
+		case ctx.Err() != nil:
+			return keys, progressing, nil
 		case f.hasUnresponsiveNode() || f.hasNodeExitedForGood(ctx):
 			return keys, true, nil
 		case f.allNodesFailPermanently(ctx, first):
@@ -84,8 +93,7 @@ func (f *finalReader) rereadUntilConverged(
 		}
 
 		if now >= deadline {
-			progressing = progress > now-(now-first)/3
-			if !progressing || f.opts.Recovery == Reported || now-first >= convergenceTrendWaitMin {
+			if !progressing || f.opts.Recovery == Reported || showsTrend && now-first >= convergenceTrendWaitMin {
 				return keys, progressing, nil
 			}
 			deadline = now + rereadPause

@@ -24,12 +24,13 @@ import (
 
 var convergenceSeeds = flag.Uint64("convergence-seeds", 500, "runs of TestVerdictMatchesTrueFinalState")
 
-// A convergenceCase is a run of a [replicatedStore]: 6 s of load, and 30 s to converge.
+// A convergenceCase is a run of a [replicatedStore]: 6 s of load, and time to converge.
 type convergenceCase struct {
 	replicaDesign
 	seed     uint64
 	workload string
 	model    harness.ConsistencyModel
+	settle   time.Duration // 0: 30 s
 	// When a first signal ends the load, and when a second one stops the run; 0: never.
 	endLoadAt, stopAt time.Duration
 }
@@ -91,7 +92,7 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 		described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities, store.open)}
 
 		o := runner.Options{
-			Seed: c.seed, Workload: w, Rate: 50, Concurrency: 6, Time: 6 * s, ConvergeLimit: 30 * s,
+			Seed: c.seed, Workload: w, Rate: 50, Concurrency: 6, Time: 6 * s, ConvergeLimit: cmp.Or(c.settle, 30*s),
 			Cluster: fake.New(replicaCount), Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 			Nemesis: new(nemesis.Pause), Schedule: []harness.Fault{{
 				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
@@ -207,6 +208,27 @@ func TestRepairAtTheDeadlineIsStillConverging(t *testing.T) {
 	c.repair, c.repairTime = hintedHandoff, 2*time.Minute
 	if res, _ := c.run(t); res.Verdict != harness.Unknown || !doubt.Has(res, doubt.StillConverging) {
 		t.Errorf("got %s: %q, want unknown, because keys still converge", res.Verdict, res.Reasons)
+	}
+}
+
+// With slow reads, the settle time ends after the first rounds of final reads. Keys converge in
+// those rounds because the reads repair them, which says nothing about the keys that are left.
+func TestSlowRoundsTellReadRepairFromSlowRepair(t *testing.T) {
+	for _, slowdown := range []time.Duration{0, s / 200, s / 100, s / 50} {
+		for _, reads := range []readPolicy{ownReplica, randomReplica, twoReplicas} {
+			c := unrepairedCase()
+			c.slowdown, c.reads, c.settle = slowdown, reads, 5*s
+
+			c.repair, c.dropShare = readRepair, 0.25
+			if res, _ := c.run(t); !slices.Equal(kindsOf(res), []string{"lost-write"}) {
+				t.Errorf("%+v:\ngot %s with %v, want lost writes: %q", c, res.Verdict, kindsOf(res), res.Reasons)
+			}
+
+			c.repair, c.dropShare, c.repairTime = hintedHandoff, 0, 25*s
+			if res, _ := c.run(t); res.Verdict == harness.Invalid {
+				t.Errorf("%+v:\ngot %v, want no violation, because keys still converge: %q", c, kindsOf(res), res.Reasons)
+			}
+		}
 	}
 }
 

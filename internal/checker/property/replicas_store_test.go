@@ -51,6 +51,7 @@ type replicaDesign struct {
 	repair         repairPolicy
 	gateway        bool          // clients reach only one node, which holds no data
 	delay          time.Duration // the longest that a message takes
+	slowdown       time.Duration // what each request takes beyond a millisecond
 	repairTime     time.Duration // from the end of the outage
 	rotationPeriod time.Duration
 	outageStart    time.Duration
@@ -99,7 +100,7 @@ func (r *replicatedStore) open(_ context.Context, h target.Hello) (harness.Clien
 }
 
 func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.Reading, err error) {
-	time.Sleep(time.Millisecond) // virtual time, so that final reads overlap repairs
+	time.Sleep(time.Millisecond + r.slowdown) // virtual time, so that final reads overlap repairs
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
