@@ -138,6 +138,11 @@ B siblings n         put:a n1=a put:b n1=b
 . siblings n         put:a n1=a put:b n1=a,b
 B eventual n         OWNERS put:a n1=a delete n1= n1=a
 . eventual n,collects OWNERS put:a n1=a delete n1= n1=a
+B eventual n,durable OWNERS put:a n1=a delete n1= +power:n1 -power:n1 n1= n1=a
+. eventual n         OWNERS put:a n1=a delete n1= +power:n1 -power:n1 n1= n1=a
+. eventual n         OWNERS put:a n1=a delete +power:n1 -power:n1 n1= n1=a
+. lww      n         put:a put:b n1=b +power:n1 -power:n1 n1=a n1=b
+B eventual n         OWNERS put:a +power:n1 -power:n1 n1=a delete n1= n1=a
 B eventual n         OWNERS put:a n1=a +membership/join:n4 owners:n1,n2,n4 n1=
 . eventual n         OWNERS put:a n3=a +membership/join:n4 owners:n1,n2,n4 n3=
 . eventual n         OWNERS put:a n3=a +membership/join:n4 -membership/join:n4 OWNERS n3=

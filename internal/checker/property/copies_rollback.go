@@ -82,7 +82,10 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 	case k.showsAckedWrite(held):
 		count.Pass()
 	}
-	return w == nil
+
+	// A crash may have taken a tombstone, or a write that no read has shown. A repair may then bring
+	// back what that had replaced.
+	return w == nil && (restart == nil || c.terms.DurableReplicas)
 }
 
 // showsAckedWrite reports whether a copy shows an acknowledged write, and so has something to lose.
