@@ -31,7 +31,7 @@ type Plan struct {
 	FailFast bool `json:"fail_fast,omitempty"`
 
 	// The other fields are for a hunt on real nodes.
-	// Names of the workloads and faults available, see Row.
+	// Names of the workloads, faults and settings available, see Row.
 	Offered []string `json:"offered,omitempty"`
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
 	// Names of the workloads and kinds of fault that the client, the target or the machine lacks.

@@ -11,7 +11,7 @@ import (
 	"cartwheel/internal/search/failure"
 )
 
-// A Row counts the runs of a hunt on real nodes that used one workload, fault kind or fault.
+// A Row counts the runs of a hunt on real nodes that used one workload, fault kind, fault or setting.
 type Row struct {
 	Name    string `json:"-"`
 	Runs    int    `json:"runs"`
@@ -35,6 +35,9 @@ func WorkloadRowNames(name string) (rows []string) {
 
 // FaultRowName names the row of a kind of fault, or of a fault as in "partition=halves".
 func FaultRowName(name string) string { return "fault " + name }
+
+// SettingRowName names the row of a value that a hunt varies, as in "quorum=strict" or "nodes=5".
+func SettingRowName(setting string) string { return "setting " + setting }
 
 // AsRapidFaultRows renames the rows of faults for a run of rapid faults. They are counted apart, because
 // a store may survive them and still fail once it has detected a fault.
@@ -139,8 +142,8 @@ func (t *Tally) mergeCoverage(u Tally) {
 	}
 }
 
-// Rows returns a row for each workload and fault, sorted by name. It includes those that were
-// available but never ran.
+// Rows returns a row for each workload, fault and setting, sorted by name. It includes those that
+// were available but never ran.
 func (r Result) Rows() (rows []Row) {
 	names := slices.AppendSeq(slices.Clone(r.Plan.Offered), maps.Keys(r.Tally.Tried))
 	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {

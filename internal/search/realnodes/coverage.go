@@ -1,6 +1,8 @@
 package realnodes
 
 import (
+	"fmt"
+	"maps"
 	"slices"
 
 	"cartwheel/harness"
@@ -73,6 +75,33 @@ func coveredCombinations(possible []string, a *attempt) (all []string) {
 	}
 	return slices.Compact(slices.Sorted(slices.Values(all)))
 }
+
+// variedSettingRows returns the rows of all values among which the hunt chooses.
+func (h *Hunt) variedSettingRows() (rows []string) {
+	for _, nodes := range h.offer.Sizes {
+		if h.userTest.Nodes == 0 {
+			rows = append(rows, clusterSizeRow(nodes))
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(h.offer.Values)) {
+		for _, value := range h.offer.Values[name] {
+			rows = append(rows, hunt.SettingRowName(name+"="+value))
+		}
+	}
+	return rows
+}
+
+// settingRows returns the rows of a round's size and settings, whoever has chosen them.
+func (r round) settingRows() []string {
+	rows := []string{clusterSizeRow(r.Nodes)}
+	for _, setting := range r.Settings {
+		rows = append(rows, hunt.SettingRowName(setting))
+	}
+	return rows
+}
+
+func clusterSizeRow(nodes int) string { return hunt.SettingRowName(fmt.Sprint("nodes=", nodes)) }
 
 // keyEventTracker follows what happens to the keys of a run while its faults are active.
 type keyEventTracker struct {

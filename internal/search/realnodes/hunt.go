@@ -196,7 +196,8 @@ func (h *Hunt) printNoteOnce(text string) {
 	}
 }
 
-// recordAndPrintOffer adds the available workloads and faults to the plan, and prints them.
+// recordAndPrintOffer adds the available workloads, faults and settings to the plan, and prints
+// the faults.
 func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	o := h.offer
 	h.combinations = newPlanner(o, h.userTest, nil).combinations()
@@ -228,6 +229,8 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 			p.Offered = append(p.Offered, hunt.WorkloadRowNames(w)...)
 		}
 	}
+
+	p.Offered = append(p.Offered, h.variedSettingRows()...)
 
 	for _, w := range o.Unfit {
 		p.Unavailable = append(p.Unavailable, hunt.WorkloadRowName(w))

@@ -94,6 +94,8 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 	f.Run, f.Record, f.After = relativeRunPath(a.Dir), a.observer.summary(), cmp.Or(a.failedAfter, h.elapsed())
 	if r.Pattern == rapidFaultsPattern.name {
 		f.Tried = hunt.AsRapidFaultRows(f.Tried)
+	} else {
+		f.Tried = append(f.Tried, intersection(h.variedSettingRows(), r.settingRows())...)
 	}
 
 	f.Claims = append(f.Claims, h.claimsOfSkippedWorkloads(e, a.Plan.Terms)...)

@@ -14,7 +14,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/noisetest"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -84,6 +86,64 @@ func TestGridShowsFailureThatOnlyAReplayHasFound(t *testing.T) {
 		if got := e.Finding.Record.Grid; !reflect.DeepEqual(got, want) {
 			t.Errorf("on the baseline: %v: got %+v, want %+v", onBaseline, got, want)
 		}
+	}
+}
+
+func TestRunCountsOnlyForTheVariedSettingsThatItHad(t *testing.T) {
+	offer := testOffer(true)
+	offer.Sizes, offer.Values = []int{3, 5}, map[string][]string{"quorum": {"sloppy", "strict"}}
+	h := &Hunt{offer: offer, planner: newTestPlanner(offer, engine.Test{}, 0, persistentState{})}
+	h.Progressf = t.Logf
+
+	var result hunt.Result
+	h.recordAndPrintOffer(&result.Plan)
+	for pattern, want := range map[*faultPattern][]string{
+		inTurn:             {"setting nodes=3", "setting quorum=strict"},
+		rapidFaultsPattern: {"setting nodes=3", "setting nodes=5", "setting quorum=sloppy", "setting quorum=strict"},
+	} {
+		r := round{Purpose: forSearch, Pattern: pattern.name}
+		r.Nodes, r.Settings = 5, []string{"token=secret", "quorum=sloppy"}
+		e, _ := h.evaluateAttempt(endedAttempt(r, harness.Valid))
+
+		isSetting := func(row string) bool { return strings.HasPrefix(row, hunt.SettingRowName("")) }
+		untried := filter(without(result.Plan.Offered, e.Finding.Tried), isSetting)
+		if !slices.Equal(untried, want) || !containsAll(result.Plan.Offered, e.Finding.Tried) {
+			t.Errorf("%s: got %q tried and %q not tried, want %q not tried", pattern.name, e.Finding.Tried, untried, want)
+		}
+	}
+}
+
+func TestSentencesOfARunDecideNothingInItsEntry(t *testing.T) {
+	for name, addBug := range map[string]func(*fakeStore){
+		"lost writes":    func(s *fakeStore) { s.drops = func(string) bool { return s.restarts.Swap(0) > 0 } },
+		"undone deletes": func(s *fakeStore) { s.undeletes = "delete" },
+		"hang":           func(s *fakeStore) { s.hangsAt = time.Now().Add(40 * time.Second) },
+		"slow restart":   func(s *fakeStore) { s.restarting = time.Hour },
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{}
+			addBug(s)
+			s.hunt(t, h, "kill=one", 2)
+
+			kept := filter(h.planner.log, func(e *logEntry) bool {
+				return e.Finding != nil && e.Finding.Run != "" && e.Finding.Verdict != harness.Valid
+			})
+			if len(kept) == 0 {
+				t.Fatalf("%s: got only valid runs, want one to judge again", name)
+			}
+
+			for _, e := range kept {
+				res, err := runner.Stored(filepath.Join(h.Folder, e.Finding.Run))
+				if err != nil {
+					t.Fatal(err)
+				}
+
+				noisetest.ExpectSame(t, res, func(res harness.Result) logEntry {
+					again, _ := h.evaluateAttempt(&attempt{Result: res, round: e.Round, observer: newHistoryObserver(e.Round)})
+					return again
+				})
+			}
+		})
 	}
 }
 
