@@ -41,7 +41,7 @@ func (p huntPage) effortSummary() string {
 	return text
 }
 
-// untestedLines returns lines with the workloads and faults that have not run.
+// untestedLines returns lines with the workloads, faults and settings that have not run.
 func (p huntPage) untestedLines() (lines []string) {
 	var untried []string
 	for _, row := range p.Rows() {
@@ -59,10 +59,13 @@ func (p huntPage) untestedLines() (lines []string) {
 }
 
 // Remarks returns what the hunt has left out, the store's limits that it has met, and its leads.
-func (p huntPage) Remarks() (remarks []string) {
+// Open leads come first, because the terminal shows only a few remarks.
+func (p huntPage) Remarks() []string {
+	remarks, followed := p.leadLines()
 	if p.Verdict != harness.Valid { // otherwise Scope has these lines
-		remarks = p.untestedLines()
+		remarks = append(remarks, p.untestedLines()...)
 	}
+
 	remarks = append(remarks, p.uncheckedClaims(false)...)
 	for _, warning := range p.Tally.Warnings {
 		remarks = append(remarks, "warning: "+warning)
@@ -70,7 +73,7 @@ func (p huntPage) Remarks() (remarks []string) {
 	for _, limit := range p.Tally.Limits {
 		remarks = append(remarks, "limit: "+limit)
 	}
-	return append(remarks, p.leadLines()...)
+	return append(remarks, followed...)
 }
 
 // joinRowNames joins names such as "fault clock", without repeating their first word.
@@ -104,21 +107,33 @@ func (p huntPage) coverageClause() string {
 	return fmt.Sprintf("; covered %d of %d combinations (%d%%)", covered, all, 100*covered/all)
 }
 
-// leadLines returns a line for each lead, the open ones first.
-func (p huntPage) leadLines() (lines []string) {
-	var followed []string
+// leadLines returns a line for each lead.
+func (p huntPage) leadLines() (open, followed []string) {
 	for _, l := range p.Tally.Leads {
 		if l.Run != "" {
 			l.Text += " (" + l.Run + ")"
 		}
-		if l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name) {
+		if p.isFollowedUp(l) {
 			l.Text += story.With("; result: ", l.Outcome)
 			followed = append(followed, fmt.Sprintf("lead of seed %d, followed up: %s", l.Seed, l.Text))
 		} else {
-			lines = append(lines, fmt.Sprintf("open lead of seed %d: %s", l.Seed, l.Text))
+			open = append(open, fmt.Sprintf("open lead of seed %d: %s", l.Seed, l.Text))
 		}
 	}
-	return append(lines, followed...)
+	return open, followed
+}
+
+func (p huntPage) isFollowedUp(l hunt.Lead) bool {
+	return l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name)
+}
+
+// openLeadsClause continues a sentence with the number of leads that no run has followed up.
+func (p huntPage) openLeadsClause() string {
+	open := slices.DeleteFunc(slices.Clone(p.Tally.Leads), p.isFollowedUp)
+	if len(open) == 0 {
+		return ""
+	}
+	return "; " + formatCount(len(open), "lead is", "leads are") + " still open"
 }
 
 // A huntTimeRow is a row of the table of a hunt's time.

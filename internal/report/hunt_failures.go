@@ -182,7 +182,7 @@ func (p huntPage) describeFrequency(g hunt.Group, before hunt.Seen) string {
 
 	text := fmt.Sprintf("Seen in %s, first seed %d after %v", p.Frequency(g), g.First.Seed, g.After.Round(time.Second))
 	if g.Size > 1 {
-		text += ", with up to " + groupDigits(g.Size) + " violations in a run"
+		text += ", with up to " + groupDigits(g.Size) + " violations in one run of a workload"
 	}
 	if !slices.Equal(g.Workloads, []string{failure.Parse(g.Name).Workload}) {
 		text += story.With(". Workloads: ", strings.TrimPrefix(strings.Join(g.Workloads, ", "), ", "))

@@ -94,6 +94,19 @@ func TestHuntSaysWhatItLeftOut(t *testing.T) {
 		"limit: 1 MB", "followed up: n1 was slow; result: seed 7 was valid")
 }
 
+func TestValidHuntNamesItsOpenLeads(t *testing.T) {
+	r := hunt.Result{Verdict: harness.Valid}
+	r.Plan.Target, r.Tally.Seeds, r.Tally.Valid = "db", 2, 2
+	r.Tally.Limits = []string{"a", "b", "c", "d", "e"}
+	r.Tally.Leads = []hunt.Lead{{Name: "slow", Text: "n1 was slow"}, {Name: "lost", Text: "n2 lost a write"}}
+
+	r.Tally.Followed = []string{"slow"}
+	expectInOrder(t, r, "no failure was found in 2 runs; 1 lead is still open", "open lead of seed 0: n2 lost a write")
+
+	r.Tally.Followed = []string{"slow", "lost"}
+	expectNowhere(t, r, "still open")
+}
+
 func TestHuntWithoutRunsOfTheSearchDoesNotCountOperations(t *testing.T) {
 	var r hunt.Result
 	r.Plan.Target = "db"

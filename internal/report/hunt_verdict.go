@@ -40,7 +40,7 @@ func (p huntPage) Headline() string {
 	case p.Verdict == harness.Invalid:
 		return p.whyInvalid()
 	case p.Verdict == harness.Valid:
-		return p.whyValid()
+		return p.whyValid() + p.openLeadsClause()
 	}
 	cause, _ := p.whyUnknown()
 	return firstLineOf(cause)
