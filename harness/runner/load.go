@@ -146,8 +146,12 @@ func (r *loadPhase) endLoadEarly(kind harness.DoubtKind, cause string) {
 	}
 
 	delay, _ := r.recoveries.scheduleDelay()
-	reason := fmt.Sprintf("the load ended after %v of %v, because %s",
-		now.Round(time.Second), max(now, r.opts.Time+delay).Round(time.Second), cause)
+	length := now.Round(time.Second).String()
+	if planned := (r.opts.Time + delay).Round(time.Second); planned > now.Round(time.Second) {
+		length += " of " + planned.String()
+	}
+
+	reason := fmt.Sprintf("the load ended after %s, because %s", length, cause)
 	r.progress.addNote(reason)
 	r.recordProblem(kind, "%s", reason)
 	r.endFaults()
