@@ -139,7 +139,8 @@ func TestSentencesOfARunDecideNothingInItsEntry(t *testing.T) {
 				}
 
 				noisetest.ExpectSame(t, res, func(res harness.Result) logEntry {
-					again, _ := h.evaluateAttempt(&attempt{Result: res, round: e.Round, observer: newHistoryObserver(e.Round)})
+					a := &attempt{Result: res, round: e.Round, observer: newHistoryObserver(e.Round)}
+					again, _ := h.evaluateAttempt(a)
 					return again
 				})
 			}
