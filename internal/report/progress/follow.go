@@ -48,14 +48,15 @@ func NewCallback(
 
 func formatProgress(p runner.Progress, faults []string) (line string, block []string) {
 	const cells = 30
-	total, totalLabel := p.Elapsed+p.Remaining, "of at most"
+	total, clock := p.Elapsed+p.Remaining, p.Elapsed.Round(time.Second).String()
 	if p.Phase == harness.Load {
-		totalLabel = "of"
+		clock += " of " + total.Round(time.Second).String()
+	} else if p.Remaining > 0 { // slow reads can outlast the limit of their phase
+		clock += " of at most " + total.Round(time.Second).String()
 	}
 
 	full := min(cells, int(cells*p.Elapsed/max(total, 1)))
 	bar := strings.Repeat("█", full) + strings.Repeat("░", cells-full)
-	clock := fmt.Sprintf("%v %s %v", p.Elapsed.Round(time.Second), totalLabel, total.Round(time.Second))
 	ops := fmt.Sprintf("%.0f operations/s, %d ok, %d failed, %d unknown", p.OpsPerSecond, p.OK, p.Fail, p.Info)
 	line = fmt.Sprintf("%s %s, %s", p.Phase, clock, ops)
 	block = []string{fmt.Sprintf(" %-7s %s %s", p.Phase, bar, clock), " ops     " + ops}

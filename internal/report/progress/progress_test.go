@@ -46,11 +46,14 @@ func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	show(p)
 	p.Phase, p.Active, p.Note, p.SoFar = harness.Settle, nil, "", "key \x1b[2J"
 	show(p)
+	p.Phase, p.Elapsed, p.Remaining, p.SoFar = harness.Final, 46*time.Second, 0, ""
+	show(p)
 
 	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
 settle 20s of at most 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u001b[2J
+final 46s, 114 operations/s, 90 ok, 8 failed, 2 unknown
 `
 	if buf.String() != want {
 		t.Errorf("got:\n%s\nwant:\n%s", &buf, want)
