@@ -97,16 +97,17 @@ changed)
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"
 	if [ -n "${SHORT:-}" ]; then
-		plain="$slow ./harness/mutation"
+		limit=15m plain="$slow ./harness/mutation"
 		packages=$(all_except $no_race $slow_race $plain)
 		packages="-short $(concurrent $packages)"
 	else
-		plain=$long packages=$(all_except $no_race)
+		# The limit is for tests that hang. On two busy cores the slowest package needs over 15 minutes.
+		limit=45m plain=$long packages=$(all_except $no_race)
 	fi
 	status=0
 	use_image_flags
-	CGO_ENABLED=${2:+1} go test ${2:-} -vet=off -timeout 15m $packages || status=$?
-	go test -vet=off -timeout 15m $plain || status=$?
+	CGO_ENABLED=${2:+1} go test ${2:-} -vet=off -timeout $limit $packages || status=$?
+	go test -vet=off -timeout $limit $plain || status=$?
 	if [ -z "${SHORT:-}" ]; then
 		# The simulated hunts are not built with the race detector.
 		go test -vet=off -run TestSimulatedHunts ./internal/search/realnodes || status=$?
