@@ -17,10 +17,12 @@ import (
 
 // leakyClient prints its arguments, its greeting and the file "encoded". It acknowledges puts and
 // stores nothing, so its runs are invalid. With the setting "quit" it exits before the handshake.
+// It only appends to the file "received", because a run may kill its last client at any point.
 const leakyClient = `#!/bin/sh
 read -r hello
-printf '%s\n' "$hello" "$@" >received
-cat encoded received >&2
+printf '%s\n' "$hello" "$@" >>received
+cat encoded >&2
+printf '%s\n' "$hello" "$@" >&2
 case $hello in *'"quit"'*) printf '%s\n' "$hello" >&2; exit 1 ;; esac
 echo '{"protocol":1,"can":["get","put"]}'
 while read -r line; do echo '{"kind":"ok"}'; done
@@ -139,7 +141,7 @@ func TestNoCommandShowsAPartOfASecret(t *testing.T) {
 
 func TestClientCheckResolvesReferences(t *testing.T) {
 	t.Chdir(t.TempDir())
-	writeFile(t, "client", "read -r hello; echo \"$hello $1\" | tee received >&2")
+	writeFile(t, "client", "read -r hello; echo \"$hello $1\" | tee -a received >&2")
 	args := []string{
 		"client", "check", "sh client '${CARTWHEEL_SECRET_A}'", "--at", "n1=127.0.0.1:1",
 		"--set", "login=${CARTWHEEL_SECRET_A}",

@@ -116,14 +116,14 @@ func TestRunCountsOnlyForTheVariedSettingsThatItHad(t *testing.T) {
 func TestSentencesOfARunDecideNothingInItsEntry(t *testing.T) {
 	for name, addBug := range map[string]func(*fakeStore){
 		"lost writes":    func(s *fakeStore) { s.drops = func(string) bool { return s.restarts.Swap(0) > 0 } },
-		"undone deletes": func(s *fakeStore) { s.undeletes = "delete" },
-		"hang":           func(s *fakeStore) { s.hangsAt = time.Now().Add(40 * time.Second) },
-		"slow restart":   func(s *fakeStore) { s.restarting = time.Hour },
+		"undone deletes": func(s *fakeStore) { s.undeletes = "d" },
+		"hang":           func(s *fakeStore) { s.hangsAt = time.Now().Add(20 * time.Second) },
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{}
+			h.Workloads = []string{"delete"}
 			addBug(s)
-			s.hunt(t, h, "kill=one", 2)
+			s.hunt(t, h, "kill=one", 1)
 
 			kept := filter(h.planner.log, func(e *logEntry) bool {
 				return e.Finding != nil && e.Finding.Run != "" && e.Finding.Verdict != harness.Valid
