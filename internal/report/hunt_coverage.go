@@ -113,7 +113,7 @@ func (p huntPage) leadLines() (open, followed []string) {
 		if l.Run != "" {
 			l.Text += " (" + l.Run + ")"
 		}
-		if p.isFollowedUp(l) {
+		if l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name) {
 			l.Text += story.With("; result: ", l.Outcome)
 			followed = append(followed, fmt.Sprintf("lead of seed %d, followed up: %s", l.Seed, l.Text))
 		} else {
@@ -123,13 +123,9 @@ func (p huntPage) leadLines() (open, followed []string) {
 	return open, followed
 }
 
-func (p huntPage) isFollowedUp(l hunt.Lead) bool {
-	return l.Outcome != "" || slices.Contains(p.Tally.Followed, l.Name)
-}
-
 // openLeadsClause continues a sentence with the number of leads that no run has followed up.
 func (p huntPage) openLeadsClause() string {
-	open := slices.DeleteFunc(slices.Clone(p.Tally.Leads), p.isFollowedUp)
+	open, _ := p.leadLines()
 	if len(open) == 0 {
 		return ""
 	}

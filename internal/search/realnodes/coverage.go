@@ -78,8 +78,8 @@ func coveredCombinations(possible []string, a *attempt) (all []string) {
 
 // variedSettingRows returns the rows of all values among which the hunt chooses.
 func (h *Hunt) variedSettingRows() (rows []string) {
-	for _, nodes := range h.offer.Sizes {
-		if h.userTest.Nodes == 0 {
+	if h.userTest.Nodes == 0 {
+		for _, nodes := range h.offer.Sizes {
 			rows = append(rows, clusterSizeRow(nodes))
 		}
 	}
