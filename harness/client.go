@@ -89,6 +89,7 @@ type Reading struct {
 	Listing   *Listing // [Scan] only
 	Owners    []NodeID // [Owners] only
 	StoredKey string   // set by the harness, see [Op]
+	Answer    *Answer  // optional, and also set after an error
 
 	Fields map[string]string // the answer to a read with [Fields], without those that are empty
 }

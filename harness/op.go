@@ -116,6 +116,8 @@ type Op struct {
 	Blamed bool `json:"blamed,omitempty"`
 	// it was pending when the run was interrupted, so its failure says nothing about the store
 	GivenUp bool `json:"given_up,omitempty"`
+	// the store's own answer, if the client reports it
+	Answer *Answer `json:"answer,omitempty"`
 
 	Fault    *Fault    `json:"fault,omitempty"`    // lines of faults
 	Evidence *Evidence `json:"evidence,omitempty"` // lines of faults, on completion

@@ -77,6 +77,9 @@ type Finding struct {
 	Counts    map[string]int     `json:"counts,omitempty"` // anomalies found, by kind
 	Figures   map[string]float64 `json:"figures,omitempty"`
 	Picture   []byte             `json:"-"` // an HTML page, if the checker draws one
+	// Presumed is the invalid finding that results if all doubtful answers mean what the client has
+	// guessed. It is set only if some of its violations depend on that; see [AnswerDoubt].
+	Presumed *Finding `json:"presumed,omitempty"`
 }
 
 // An Anomaly is one violation of a guarantee, with a small piece of evidence.
@@ -113,6 +116,10 @@ type Anomaly struct {
 	AllRunning bool `json:"all_running,omitempty"`
 	// the transactions that must each precede the next, if the anomaly is such a cycle
 	Cycle []Dependency `json:"cycle,omitempty"`
+	// the store's own answers to Ops, in a line for each form
+	Answers []string `json:"answers,omitempty"`
+	// if the anomaly is only presumed: the answers on which it depends and what to do, in lines
+	Question []string `json:"question,omitempty"`
 }
 
 // An Event is something that must occur in a run, or its verdict is unknown. This keeps a run from

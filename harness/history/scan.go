@@ -47,6 +47,10 @@ func (p *lineParser) parseFastPath(line []byte, op *harness.Op) bool {
 	}
 	op.State = s.optionalText(`,"state":"`)
 	op.Error = s.optionalText(`,"error":"`)
+	if s.skipLiteral(`,"answer":{"form":"`) {
+		op.Answer = &harness.Answer{Form: s.text()}
+		s.expect("}")
+	}
 
 	return !s.expect("}").failed && s.offset == len(line)
 }

@@ -29,6 +29,8 @@ type Writer struct {
 	next   int
 	last   time.Duration
 	err    error // the first failed write; nothing is written after it
+
+	samples answerSamples
 }
 
 // NewWriter writes to w. The caller closes w. now returns the time since the load began; it is
@@ -37,7 +39,7 @@ func NewWriter(w io.Writer, now func() time.Duration) *Writer {
 	out := bufio.NewWriter(w)
 	enc := json.NewEncoder(out)
 	enc.SetEscapeHTML(false)
-	return &Writer{now: now, out: out, enc: enc, sync: func() error { return nil }}
+	return &Writer{now: now, out: out, enc: enc, sync: func() error { return nil }, samples: answerSamples{}}
 }
 
 // Create writes to a new file, which Close syncs and closes. An existing file is an error. If also
@@ -58,7 +60,7 @@ func Create(path string, also io.Writer, now func() time.Duration) (*Writer, err
 
 // Append gives op the next index and the current time, writes it and passes it to the operating
 // system. It returns op as written. Times never decrease. After a failed write every Append fails,
-// because checkers would misjudge a history with a gap.
+// because checkers would misjudge a history with a gap. Of most answers it writes only the form.
 func (w *Writer) Append(op harness.Op) (harness.Op, error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -69,6 +71,7 @@ func (w *Writer) Append(op harness.Op) (harness.Op, error) {
 
 	op.Index, op.Line = w.next, w.next+1
 	op.Time = max(w.now(), w.last)
+	op.Answer = w.samples.reduce(&op)
 	err := w.enc.Encode(op)
 	if err == nil {
 		err = w.out.Flush()

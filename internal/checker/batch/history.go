@@ -91,9 +91,9 @@ func (h *History) Shared() []harness.Op {
 }
 
 // Outline returns at least the shared lines, the first line that names each node, and the first and
-// last line of each type: of each function and action, by node, outcome and phase. The lines are in
-// order, but invocations may lack their completions. Use it to find out whether something has
-// happened at all, and when it first or last did.
+// last line of each type: of each function and action, by node, outcome, phase and doubt about the
+// answer. The lines are in order, but invocations may lack their completions. Use it to find out
+// whether something has happened at all, and when it first or last did.
 func (h *History) Outline() []harness.Op {
 	switch {
 	case h.InMemory():

@@ -16,6 +16,7 @@ type lineTypeFields struct {
 	f, action string
 	node      harness.NodeID
 	phase     harness.Phase
+	doubt     harness.AnswerDoubt
 
 	ofClient, readOnly, hasKey, hasPage, hasTTL, isNegative bool
 }
@@ -48,6 +49,7 @@ func (all *lineTypes) add(op *harness.Op) *lineType {
 		action:     op.Action,
 		node:       op.Node,
 		phase:      op.Phase,
+		doubt:      op.AnswerDoubt(),
 		ofClient:   op.Process >= 0,
 		readOnly:   op.ReadOnly,
 		hasKey:     op.Key != "" || len(op.Keys) > 0,

@@ -128,7 +128,8 @@ func (l encodedLine) decode(op *harness.Op, types []*lineType) error {
 // hasNestedFields reports whether a line has one of the lists and structs that are frequent in some
 // workloads.
 func hasNestedFields(op *harness.Op) bool {
-	return op.Keys != nil || op.Owners != nil || op.Page != nil || op.Listing != nil || op.Meta != nil
+	return op.Keys != nil || op.Owners != nil || op.Page != nil || op.Listing != nil || op.Meta != nil ||
+		op.Answer != nil
 }
 
 func appendNestedFields(out []byte, op *harness.Op) []byte {
@@ -138,6 +139,12 @@ func appendNestedFields(out []byte, op *harness.Op) []byte {
 	}
 	if out = appendBool(out, op.Listing != nil); op.Listing != nil {
 		out = appendText(appendTexts(out, op.Listing.Keys), op.Listing.Next)
+	}
+
+	a := op.Answer
+	if out = appendBool(out, a != nil); a != nil {
+		out = appendText(appendText(out, a.Form), a.Doubt)
+		out = appendTexts(appendText(appendText(out, a.Request), a.Text), a.Advice)
 	}
 
 	m := op.Meta
@@ -160,6 +167,12 @@ func decodeNestedFields(in *decoder, op *harness.Op) {
 	}
 	if in.bool() {
 		op.Listing = &harness.Listing{Keys: decodeTexts[string](in), Next: in.text()}
+	}
+	if in.bool() {
+		op.Answer = &harness.Answer{
+			Form: in.text(), Doubt: harness.AnswerDoubt(in.text()),
+			Request: in.text(), Text: in.text(), Advice: decodeTexts[string](in),
+		}
 	}
 	if !in.bool() {
 		return
