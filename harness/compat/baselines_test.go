@@ -12,7 +12,7 @@ const huntOfBuilds = "hunt STORE --target ./builds.yaml --workload register --ti
 
 func TestLogsOfHuntsWithABaselineAreMerged(t *testing.T) {
 	texts := map[string][]string{
-		"regression":  {"REGRESSION: phantom without faults", "defect=none"},
+		"regression":  {"REGRESSION: ", "regression: phantom without faults", "defect=none"},
 		"old-failure": {"NO REGRESSION", "already in the baseline", "phantom without faults"},
 		"interrupted": {"did not finish"},
 		"resumed":     {"NO REGRESSION", "6 valid"},

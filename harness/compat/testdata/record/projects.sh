@@ -14,6 +14,7 @@ for kind in compose dockerfile module binary; do
 	mkdir $kind/.git # or the workflow goes to the root of this repository
 	"$programs/cartwheel" init $kind
 	rmdir $kind/.git
+	sed -i /^todo:/d $kind/cartwheel.yaml # as its user does, after finishing the file
 done
 for file in built.yaml composed.yaml ./*/cartwheel.yaml; do
 	"$programs/cartwheel" targets "./$file"
