@@ -9,6 +9,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 )
 
 // initialClientNodes returns the initial nodes that clients call.
@@ -26,7 +27,7 @@ func (r *finalPhase) findNonServingBackends(ctx context.Context) map[harness.Nod
 	return examineConcurrently(backends, func(n harness.NodeID) nodestate.Report {
 		for {
 			attempt, cancel := context.WithTimeout(ctx, r.opts.StopLimit)
-			err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
+			err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 			cancel()
 			if err == nil {
 				return nodestate.Report{}

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -13,7 +14,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/legacy"
+	"cartwheel/internal/panics"
+	"cartwheel/internal/verdict"
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx
@@ -21,12 +25,12 @@ import (
 func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, error) {
 	o = o.withDefaults()
 	budget := o.CheckBudget
-	checking, release := withGracePeriod(ctx)
+	checking, release := interrupt.WithGracePeriod(ctx)
 	defer release()
 
 	h := cmp.Or(rec.batches, batch.Of(rec.History))
 	if o.Progress != nil {
-		s := countCompletions(h)
+		s := verdict.CountCompletions(h)
 		show := func(note string) {
 			o.Progress(Progress{Phase: Judging, Remaining: budget, Note: note, OK: s.OK, Fail: s.Fail, Info: s.Info})
 		}
@@ -36,12 +40,12 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 
 	a := assessRun(checking, rec.Plan, o.Workload, h, budget)
 	a.Started, a.Dir = rec.Started, rec.Dir
-	a.keepAnnounced(rec.announced.all(), h)
+	a.KeepAnnounced(rec.announced.All(), h)
 	if rec.Trouble != nil {
-		a.addTrouble(troubleKind(ctx, rec.Trouble, h), rec.Trouble.Error())
+		a.AddTrouble(troubleKind(ctx, rec.Trouble, h), rec.Trouble.Error())
 	}
 
-	res := a.decide()
+	res := a.Decide()
 	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
 		o.Series.rememberWrites(rec.Plan, o.Workload, h)
 	}
@@ -50,8 +54,8 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.saveDataAndStop != nil {
 		_ = saveVerdict(res) // in case the process is killed meanwhile; it is saved again below
 		if stopErr = rec.saveDataAndStop(ctx, res); stopErr != nil {
-			a.addTrouble(troubleKind(ctx, stopErr, h), stopErr.Error())
-			res = a.decide()
+			a.AddTrouble(troubleKind(ctx, stopErr, h), stopErr.Error())
+			res = a.Decide()
 		}
 	}
 	if rec.Dir == "" {
@@ -60,9 +64,9 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 
 	errs := []error{stopErr, saveVerdict(res)}
 	if rec.Attach != nil {
-		errs = append(errs, catchPanic(func() error { return rec.Attach(res, rec.History) }))
+		errs = append(errs, panics.Catch(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if err := catchPanic(func() error { return writeReports(ctx, o, res, h) }); err != nil {
+	if err := panics.Catch(func() error { return writeReports(ctx, o, res, h) }); err != nil {
 		errs = append(errs, fmt.Errorf("write report: %w", err))
 	}
 	return res, errors.Join(errs...)
@@ -94,14 +98,14 @@ func writeReports(ctx context.Context, o Options, res harness.Result, h *batch.H
 func Check(
 	ctx context.Context, p harness.Plan, w harness.Workload, h []harness.Op, budget time.Duration,
 ) harness.Result {
-	return assessRun(ctx, p, w, batch.Of(h), budget).decide()
+	return assessRun(ctx, p, w, batch.Of(h), budget).Decide()
 }
 
 // assessRun checks the history of a whole run.
 func assessRun(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History, budget time.Duration,
-) *assessment {
-	return assessHistory(ctx, p, w, h, h.Validate(true), budget, true)
+) *verdict.Assessment {
+	return verdict.Assess(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
 // CheckModel checks a history from any source with the given checkers. It needs no plan: the only
@@ -117,11 +121,11 @@ func CheckModel(
 func CheckModelBatches(
 	ctx context.Context, name string, checkers []harness.Checker, unique bool, h *batch.History, budget time.Duration,
 ) harness.Result {
-	p := inferPlan(h)
+	p := verdict.InferPlan(h)
 	p.Suite, p.Workload = name, name
 	// faults are shown in the report, but need no verification
 	p.Nemesis, p.Schedule = "none", []harness.Fault{}
-	return assessHistory(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false).decide()
+	return verdict.Assess(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false).Decide()
 }
 
 // CheckDir checks a stored run again, given its folder or a history file. find returns the workload
@@ -163,7 +167,7 @@ func CheckDirBatches(
 	isWholeRun := err == nil
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		stored.Plan = inferPlan(h)
+		stored.Plan = verdict.InferPlan(h)
 	case err != nil:
 		return harness.Result{}, h, err
 	}
@@ -173,13 +177,13 @@ func CheckDirBatches(
 		return harness.Result{}, h, fmt.Errorf("find workload: %w", err)
 	}
 
-	a := assessHistory(ctx, stored.Plan, w, h, h.Validate(true), budget, isWholeRun)
+	a := verdict.Assess(ctx, stored.Plan, w, h, h.Validate(true), budget, isWholeRun)
 	a.Started, a.Dir = stored.Started, dir
 	if stored.Trouble != "" { // the history does not record this
-		a.addTrouble(doubt.Of(stored)[0].Kind, stored.Trouble)
+		a.AddTrouble(doubt.Of(stored)[0].Kind, stored.Trouble)
 	}
-	a.remarks = append(a.remarks, notes...)
-	return a.decide(), h, nil
+	a.AddRemarks(notes...)
+	return a.Decide(), h, nil
 }
 
 // ErrStored marks a stored run that cannot be read.
@@ -198,4 +202,33 @@ func Stored(dir string) (harness.Result, error) {
 	}
 	res.Dir = dir
 	return res, nil
+}
+
+// troubleKind returns the kind of doubt about a run that has ended with an error.
+func troubleKind(ctx context.Context, err error, h *batch.History) harness.DoubtKind {
+	switch {
+	case errors.Is(err, ErrNotCleanedUp):
+		return doubt.NotCleanedUp
+	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
+		return doubt.Unfinished
+	case h.Len() == 0:
+		return doubt.NotStarted
+	}
+	return doubt.Other
+}
+
+// A Streamer checks a history line by line without keeping it in memory, as checker.Stream does.
+// Judge may read the history a second time to explain anomalies.
+type Streamer interface {
+	Add(op harness.Op)
+	Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding
+}
+
+// CheckStream is [CheckModel] for histories that do not fit into memory. Each call of lines reads
+// the history from its beginning; a read error ends the check. budget is the time for all checkers
+// together. The result has no faults and no small counterexamples.
+func CheckStream(
+	ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op, error], budget time.Duration,
+) (harness.Result, error) {
+	return verdict.CheckStream(ctx, name, s, lines, budget)
 }

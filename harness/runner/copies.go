@@ -196,13 +196,3 @@ func (f *finalReader) readCopiesOf(
 	}
 	return errs
 }
-
-// withCopiesChecker adds the check of local copies, if the run has sampled them or a claim needs
-// that.
-func withCopiesChecker(w harness.Workload, p harness.Plan, h []harness.Op) []harness.Checker {
-	claimed := p.ThirdParty() && property.ReplicationRequirement.IsStated(p.Terms)
-	if !claimed && !w.CrashReads && !property.HasCopySamples(h) {
-		return w.Checkers
-	}
-	return append(slices.Clip(w.Checkers), property.ReplicasChecker(p.Terms))
-}

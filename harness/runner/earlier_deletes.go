@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/panics"
 )
 
 // earlierKeyDeletesPerRun is how many keys of an earlier run each later run deletes, until half are
@@ -28,7 +29,7 @@ func (r *finalPhase) deleteSomeEarlierRunKeys(
 	if err != nil {
 		return
 	}
-	defer func() { _ = catchPanic(client.Close) }() // a failure to close does not affect the run
+	defer func() { _ = panics.Catch(client.Close) }() // a failure to close does not affect the run
 
 	do := func(op harness.Op) harness.Op {
 		ctx, cancel := context.WithTimeout(ctx, r.opts.OpTimeout)

@@ -15,6 +15,7 @@ import (
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/errorkind"
+	"cartwheel/internal/panics"
 )
 
 const (
@@ -98,7 +99,7 @@ func (r *finalPhase) readEarlierRun(
 ) {
 	target := r.opts.Connect(e.plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = catchPanic(c.Close) }() // a failure to close does not affect the run
+		defer func() { _ = panics.Catch(c.Close) }() // a failure to close does not affect the run
 	}
 
 	reader, ok := target.(harness.ReplicaReader)
@@ -176,12 +177,4 @@ func (r *finalPhase) readEarlierKeysViaNode(
 func (r *finalPhase) readsKeyOfThisRun(ctx context.Context, n harness.NodeID) bool {
 	reader, ok := r.opts.Target.(harness.ReplicaReader)
 	return ok && len(r.keys) > 0 && r.readThroughNode(ctx, reader, n, r.keys[0]).err == nil
-}
-
-// withEarlierRunsChecker adds the checker of earlier runs' keys, if the history has reads of them.
-func withEarlierRunsChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
-	if !slices.ContainsFunc(h, func(op harness.Op) bool { return op.F == harness.EarlierRead }) {
-		return checkers
-	}
-	return append(slices.Clip(checkers), property.EarlierRunsChecker())
 }

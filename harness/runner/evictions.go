@@ -15,6 +15,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 )
 
 // evictionPollEvery is the interval between checks for an evicted pod, and for its return.
@@ -146,5 +147,5 @@ func (w *evictionWatch) recordAndAwaitRecovery(
 func (w *evictionWatch) isServing(ctx context.Context, n harness.NodeID) bool {
 	ctx, cancel := context.WithTimeout(ctx, w.opts.ReadyLimit)
 	defer cancel()
-	return catchPanic(func() error { return w.opts.Target.Ready(ctx, w.opts.Cluster, n) }) == nil
+	return panics.Catch(func() error { return w.opts.Target.Ready(ctx, w.opts.Cluster, n) }) == nil
 }

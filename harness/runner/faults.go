@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 )
 
 // lateFaultMinDurationCap caps the minimum duration of a fault that was injected late.
@@ -88,7 +89,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
 		defer cancel()
-		return catchPanic(func() (err error) {
+		return panics.Catch(func() (err error) {
 			evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
 			if f.On != nil && len(evidence.Probes) > 0 {
 				noteTrigger(&evidence, *f.On, triggeredBy, f.Start+delay)

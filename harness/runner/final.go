@@ -3,6 +3,7 @@ package runner
 import (
 	"cmp"
 	"context"
+	"encoding/json"
 	"fmt"
 	"maps"
 	"strings"
@@ -11,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/panics"
 )
 
 // A finalPhase is a run after its load.
@@ -110,7 +112,7 @@ func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) er
 		if _, err := r.journal.Append(op); err != nil {
 			return err
 		}
-		err := catchPanic(func() (err error) {
+		err := panics.Catch(func() (err error) {
 			attempt, cancel := context.WithTimeout(ctx, auditTimeoutFactor*r.opts.OpTimeout)
 			defer cancel()
 			op.Flaws, err = auditor.Audit(attempt, r.opts.Cluster, n)
@@ -121,4 +123,24 @@ func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) er
 		}
 	}
 	return nil
+}
+
+// A claimSource is a target that knows the results of some claims, such as the forms of keys that
+// it has used. The last line of the history records them.
+type claimSource interface {
+	Claims() []harness.ClaimResult
+}
+
+// targetClaims returns the Result of the line that ends the history.
+func targetClaims(t harness.Target) json.RawMessage {
+	source, ok := t.(claimSource)
+	if !ok {
+		return nil
+	}
+	claims := source.Claims()
+	if len(claims) == 0 {
+		return nil
+	}
+	data, _ := json.Marshal(claims) // strings and numbers always marshal
+	return data
 }

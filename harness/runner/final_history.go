@@ -9,6 +9,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/panics"
 )
 
 // historyOfKeys returns the shared lines and the lines about the keys, without the final reads of
@@ -78,7 +79,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 
 	unsettled := make(map[string]bool)
 	for lines := range selected.Batches() {
-		if err := catchPanic(func() error {
+		if err := panics.Catch(func() error {
 			for _, key := range w.Unsettled(ctx, lines) {
 				unsettled[strings.Clone(key)] = true
 			}

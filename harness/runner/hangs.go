@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/panics"
 )
 
 // A node that hangs costs a whole timeout for each request. So the run asks all such nodes at the
@@ -124,7 +125,7 @@ func (r *finalPhase) cyclingReads(keys []string) func(try int) harness.Op {
 		op := harness.Op{F: harness.Get, Key: keys[try%len(keys)]}
 		if custom := r.opts.Workload.FinalRead; custom != nil {
 			// A panic is ignored here, because readReplica reports it.
-			_ = catchPanic(func() error { op = custom(op.Key); return nil })
+			_ = panics.Catch(func() error { op = custom(op.Key); return nil })
 		}
 		return op
 	}

@@ -10,6 +10,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 	retry "cartwheel/internal/fault/restart"
+	"cartwheel/internal/panics"
 )
 
 const (
@@ -42,7 +43,7 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 
 	healing, cancel := context.WithTimeout(healing, limit)
 	defer cancel()
-	return catchPanic(func() error { return r.opts.Nemesis.Heal(healing, r.opts.Cluster, f, e, r.now) })
+	return panics.Catch(func() error { return r.opts.Nemesis.Heal(healing, r.opts.Cluster, f, e, r.now) })
 }
 
 // endEarly skips the remaining faults and waits of a run that cannot be valid any more.
@@ -75,7 +76,7 @@ func (r *runState) hasNodeExitedForGood(ctx context.Context) bool {
 		for _, n := range r.nodes {
 			if alive, err := k.Alive(ctx, n); err == nil && !alive {
 				ready := func() error { return r.opts.Target.Ready(ctx, r.opts.Cluster, n) }
-				r.endEarlyIfExitedForGood(n, catchPanic(ready))
+				r.endEarlyIfExitedForGood(n, panics.Catch(ready))
 			}
 		}
 	}
@@ -141,7 +142,7 @@ func (f *finalReader) awaitSkippedNodes(ctx context.Context, deadline time.Durat
 	defer cancel()
 	for _, n := range f.nodes {
 		for len(f.errorsByNode[n]) >= consecutiveFailuresMax && !f.isDamaged(n) &&
-			catchPanic(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
+			panics.Catch(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
 			if f.hasNodeExitedForGood(ctx) || f.allNodesFailPermanently(ctx, began) ||
 				!ctxtime.Sleep(ctx, rereadPause) {
 				return

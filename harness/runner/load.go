@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/panics"
 )
 
 // A loadPhase is a run under its load and its faults.
@@ -67,7 +68,7 @@ func runLoadPhase(ctx context.Context, shared *runState) (loadSummary, error) {
 // in the journal, and every fault was healed.
 func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	var gen harness.Generator
-	if err := catchPanic(func() error {
+	if err := panics.Catch(func() error {
 		gen = r.opts.Workload.Generator(r.workloadSetup())
 		return nil
 	}); err != nil {
@@ -116,7 +117,7 @@ func (r *loadPhase) runClientsAndFaults(ctx context.Context) error {
 	r.keys = s.usedKeys.list()
 
 	if c, ok := gen.(io.Closer); ok { // a user's generator program reports its failure here
-		if err := catchPanic(c.Close); err != nil {
+		if err := panics.Catch(c.Close); err != nil {
 			r.recordProblem(doubt.Other, "%v", err)
 		}
 	}

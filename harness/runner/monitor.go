@@ -9,9 +9,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/interrupt"
 )
 
 // logAndDataFetchTimeout is how long it may take to fetch all logs, and to fetch all data.
@@ -57,7 +57,7 @@ func (r *runState) saveLogsAndRecordCrashes(ctx context.Context, phase harness.P
 		s.observedUntil = time.Now()
 	}
 
-	graceful, release := withGracePeriod(ctx)
+	graceful, release := interrupt.WithGracePeriod(ctx)
 	defer release()
 	ctx, cancel := context.WithTimeout(graceful, logAndDataFetchTimeout)
 	defer cancel()
@@ -108,19 +108,6 @@ func (r *runState) historyTime() time.Duration {
 		return time.Duration(at)
 	}
 	return r.now()
-}
-
-// withCrashChecker adds the crash checker if the nodes were monitored. It comes before the liveness
-// checker, because a crash is the better headline for a node that has not recovered.
-func withCrashChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
-	if !crash.WasMonitored(h) {
-		return checkers
-	}
-	at := slices.IndexFunc(checkers, func(c harness.Checker) bool { return c.Name() == "liveness" })
-	if at < 0 {
-		at = len(checkers)
-	}
-	return slices.Insert(slices.Clone(checkers), at, crash.Checker())
 }
 
 // keepsClusterUntilVerdict reports whether the cluster must keep running until the verdict is

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/panics"
 )
 
 // A faultLog has the history lines of the faults so far, so that a run can tell at any time which
@@ -64,7 +65,7 @@ func (r *finalPhase) findNonServingMembers(ctx context.Context) map[harness.Node
 		case r.isDamaged(n):
 			attempt, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+2*r.opts.OpTimeout)
 			defer cancel()
-			err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
+			err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 			if err != nil {
 				report.Error = err.Error()
 			}
@@ -139,18 +140,6 @@ func (r *finalPhase) recordReportsWithDumps(ctx context.Context, reports map[har
 			// One refused key does not impair the series, because the next run uses other keys.
 			r.opts.Series.impaired = true
 		}
-	}
-}
-
-// addRefusingNodesReason adds to a result's reasons the damaged nodes that refuse to serve. In a
-// valid run, they are named in the headline.
-func addRefusingNodesReason(res *harness.Result, h []harness.Op) {
-	switch remark := nodestate.FromHistory(h).DescribeDamagedAndDown(); {
-	case remark == "":
-	case res.Verdict == harness.Valid:
-		res.Reasons[0] += "; " + remark
-	default:
-		res.Reasons = append(res.Reasons, remark+", which is allowed")
 	}
 }
 

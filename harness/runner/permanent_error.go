@@ -5,6 +5,7 @@ import (
 	"sync"
 	"time"
 
+	"cartwheel/internal/panics"
 	"cartwheel/internal/text/storeerror"
 )
 
@@ -61,7 +62,7 @@ func (r *runState) sharedPermanentError(ctx context.Context) string {
 	var texts []string
 	for _, n := range r.initialClientNodes() {
 		attempt, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+2*r.opts.OpTimeout)
-		err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
+		err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 		cancel()
 		if err == nil {
 			return ""

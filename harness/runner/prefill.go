@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/panics"
 )
 
 // A store with few keys finishes moving them to a new owner before a fault that is aimed at the
@@ -47,7 +48,7 @@ func (r startPhase) writeFillerKeys(ctx context.Context) {
 	plan.Terms.Traffic.ValueBytes = prefillValueBytes
 	target := r.opts.Connect(plan)
 	if c, ok := target.(io.Closer); ok {
-		defer func() { _ = catchPanic(c.Close) }() // a failure to close does not affect the run
+		defer func() { _ = panics.Catch(c.Close) }() // a failure to close does not affect the run
 	}
 
 	deadline := r.now() + min(prefillTimeLimit, r.opts.StartLimit)
@@ -55,7 +56,7 @@ func (r startPhase) writeFillerKeys(ctx context.Context) {
 	var writing sync.WaitGroup
 	for _, n := range slices.Repeat(r.initialClientNodes(), prefillWritersPerNode) {
 		writing.Go(func() {
-			_ = catchPanic(func() error { // the load will show what is wrong
+			_ = panics.Catch(func() error { // the load will show what is wrong
 				return r.prefillThroughNode(ctx, target, n, &written, func() (int64, bool) {
 					i := begun.Add(1)
 					return i, filled+i <= prefillKeyCount && r.now() < deadline

@@ -19,7 +19,9 @@ import (
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/verdict"
 )
 
 const (
@@ -92,7 +94,7 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 			}
 		}
 		if h.Err() == nil {
-			r.recording.announced.add(f, slices.Clone(certain[before:]))
+			r.recording.announced.Add(f, slices.Clone(certain[before:]))
 		}
 	}
 	if err := h.Err(); err != nil {
@@ -118,14 +120,14 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	default:
 		return nil // not all checkers have finished
 	}
-	res.SoFar += story.With("; checked only after the load, to save memory: ", joinFirstNames(skipped))
+	res.SoFar += story.With("; checked only after the load, to save memory: ", verdict.JoinFirstNames(skipped))
 
 	r.progress.update(func() { r.progress.previewSummary = res.SoFar })
 	err = saveVerdict(res)
 	if report := batch.RunOptionsFrom(ctx).Report; report != nil && res.Verdict == harness.Invalid && !state.hasReport {
 		// A CI service may kill the process long before the run has ended.
 		state.hasReport = true
-		err = errors.Join(err, catchPanic(func() error { return report(res.Dir, withHistorySummary(res, h), h) }))
+		err = errors.Join(err, panics.Catch(func() error { return report(res.Dir, verdict.WithHistorySummary(res, h), h) }))
 	}
 
 	for _, a := range certain {
@@ -142,8 +144,8 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 func (r *loadPhase) previewCheckers(ctx context.Context) (checkers []harness.Checker, skipped []string) {
 	size, inMemory := r.historySize()
 	fits := inMemory || size.EstimatedMemory() <= min(r.parsed.options.MemoryLimit()/4, 2<<30)
-	for _, c := range passPlanToCheckers(r.opts.Workload.Checkers, r.recording.Plan) {
-		if fits || !needsWholeHistoryFunc(ctx)(c) {
+	for _, c := range verdict.PassPlanToCheckers(r.opts.Workload.Checkers, r.recording.Plan) {
+		if fits || !verdict.NeedsWholeHistoryFunc(ctx)(c) {
 			checkers = append(checkers, c)
 		} else {
 			skipped = append(skipped, label.Finding(batch.NamedFinding(c)))
@@ -172,7 +174,7 @@ func (r *loadPhase) announceFirstCrashes(ctx context.Context, exits monitor.Snap
 			r.announceViolation(a)
 			found.Anomalies[i].Ops = nil // the history does not have these lines yet
 		}
-		r.recording.announced.add(found, found.Anomalies)
+		r.recording.announced.Add(found, found.Anomalies)
 	}
 	return r.crashed.Load()
 }
@@ -226,7 +228,7 @@ func findProvisionalViolations(
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.
-		_ = catchPanic(func() error { f = batch.Check(ctx, c, h); return nil })
+		_ = panics.Catch(func() error { f = batch.Check(ctx, c, h); return nil })
 		if f.Verdict == harness.Invalid {
 			f.Checker = cmp.Or(f.Checker, c.Name())
 			invalid = append(invalid, f)

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/verdict"
 )
 
 // progressTracker collects what Progress shows. The callback runs in one goroutine, which does not
@@ -141,7 +142,7 @@ func (t *progressTracker) extendPhase(limit time.Duration) {
 func (t *progressTracker) countCompletion(k harness.Kind) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	addToStats(&t.counts, k)
+	verdict.AddToStats(&t.counts, k)
 }
 
 func (t *progressTracker) addActiveFault(f harness.Fault) {
@@ -173,15 +174,4 @@ func (m *rateMeter) rate(p Progress) float64 {
 	}
 	m.at, m.count = now, count
 	return m.last
-}
-
-func addToStats(s *harness.Stats, k harness.Kind) {
-	switch k {
-	case harness.OK:
-		s.OK++
-	case harness.Fail:
-		s.Fail++
-	case harness.Info:
-		s.Info++
-	}
 }

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/internal/panics"
 )
 
 // readAheadKeys is how many keys are read concurrently before their lines are written. A round with
@@ -27,7 +28,7 @@ func (r *finalPhase) readThroughNode(
 ) (f finalReadResult) {
 	ctx, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+r.opts.OpTimeout)
 	defer cancel()
-	f.err = catchPanic(func() (err error) {
+	f.err = panics.Catch(func() (err error) {
 		f.Reading, err = reader.ReadReplica(ctx, r.opts.Cluster, n, key)
 		return err
 	})

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 )
 
 // recoveryTracker stretch a schedule by the time that a store takes to serve again after a fault. A
@@ -247,7 +248,7 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 		noActiveFault := r.recoveries.activeFaults.Load() == 0
 		limit := min(r.opts.ReadyLimit, max(deadline-r.now(), r.opts.OpTimeout))
 		attempt, cancel := context.WithTimeout(ctx, limit)
-		err := catchPanic(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
+		err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
 		cancel()
 		if !noActiveFault {
 			deadline = r.now() + startup

@@ -11,6 +11,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/errorkind"
+	"cartwheel/internal/panics"
 )
 
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
@@ -41,7 +42,7 @@ func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (r
 // replicasOf returns the nodes through which a key is read. If they are not known, it records that
 // as a problem of the run.
 func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harness.NodeID) {
-	if err := catchPanic(func() (err error) {
+	if err := panics.Catch(func() (err error) {
 		attempt, cancel := context.WithTimeout(ctx, f.opts.OpTimeout)
 		defer cancel()
 		nodes, err = f.reader.Replicas(attempt, f.opts.Cluster, key)
@@ -65,7 +66,7 @@ func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom har
 	}
 
 	if read := f.opts.Workload.FinalRead; read != nil {
-		if err := catchPanic(func() error { custom = read(key); return nil }); err != nil {
+		if err := panics.Catch(func() error { custom = read(key); return nil }); err != nil {
 			return op, custom, fmt.Errorf("workload %s: %w", f.opts.Workload.Name, err)
 		}
 		op.Action, op.Keys, op.Args = custom.F, custom.Keys, custom.Args

@@ -14,6 +14,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/resource"
+	"cartwheel/internal/verdict"
 )
 
 // Estimates of what a run needs, in bytes.
@@ -59,8 +60,8 @@ func (r *runState) estimateDemand(load batch.Size, keys int, needsAll bool) reso
 // returns "".
 func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 	w := r.opts.Workload
-	checkers := passPlanToCheckers(withCopiesChecker(w, r.recording.Plan, nil), r.recording.Plan)
-	if i := slices.IndexFunc(checkers, needsWholeHistoryFunc(ctx)); i >= 0 {
+	checkers := verdict.PassPlanToCheckers(verdict.WithCopiesChecker(w, r.recording.Plan, nil), r.recording.Plan)
+	if i := slices.IndexFunc(checkers, verdict.NeedsWholeHistoryFunc(ctx)); i >= 0 {
 		return fmt.Sprintf("the checker %q", checkers[i].Name())
 	}
 

@@ -19,8 +19,11 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/interrupt"
+	"cartwheel/internal/panics"
 	"cartwheel/internal/resource"
 	"cartwheel/internal/text/secret"
+	"cartwheel/internal/verdict"
 )
 
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in
@@ -28,10 +31,10 @@ import (
 const (
 	// SettleOp waits for the cluster to become quiescent. If that times out, it is an Info with the
 	// reason.
-	SettleOp = "settle"
+	SettleOp = verdict.SettleOp
 	// EndOp is the last operation of a complete run. It is an Info if something was wrong with the
 	// run itself. A history without it was cut short.
-	EndOp = "end"
+	EndOp = verdict.EndOp
 )
 
 // Actions in the history lines of the nemesis.
@@ -54,7 +57,7 @@ type Recording struct {
 	// batches replaces History within [Run], where a long history need not be in memory.
 	batches *batch.History
 	// announced has the violations that were certain during the load.
-	announced *announcedFindings
+	announced *verdict.Announced
 	// saveDataAndStop saves the data of a failed run and stops the cluster. It is set only if the
 	// cluster has been left running until the verdict is known.
 	saveDataAndStop func(context.Context, harness.Result) error
@@ -100,7 +103,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 
 	r := &runState{
 		opts:               o,
-		recording:          &Recording{Started: o.Started, Plan: buildPlan(o), announced: new(announcedFindings)},
+		recording:          &Recording{Started: o.Started, Plan: buildPlan(o), announced: new(verdict.Announced)},
 		nodes:              o.Cluster.Nodes(),
 		callerWillConclude: concludes,
 	}
@@ -280,12 +283,10 @@ func (r *runState) createRunFiles() error {
 
 // provisionalResult returns the result that is stored until the run is checked.
 func (r *runState) provisionalResult() harness.Result {
-	a := assessment{Result: harness.Result{
+	return verdict.OfUnfinishedRun(harness.Result{
 		Plan: r.recording.Plan, Started: r.recording.Started, Dir: r.recording.Dir,
-		Findings: r.recording.announced.all(),
-	}}
-	a.doubts.Add(doubt.Unfinished, "the run has not finished")
-	return a.decide()
+		Findings: r.recording.announced.All(),
+	})
 }
 
 // runPhases goes through all phases. It always saves the cluster's logs and stops the cluster.
@@ -325,7 +326,7 @@ var ErrNotCleanedUp = errors.New("the cluster was not cleaned up")
 // have ended.
 func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 	interrupted := ctx.Err() != nil
-	graceful, release := withGracePeriod(ctx)
+	graceful, release := interrupt.WithGracePeriod(ctx)
 	defer release()
 
 	r.saveLogsAndRecordCrashes(ctx, "")
@@ -341,7 +342,7 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 	}
 
 	if c, ok := r.opts.Target.(io.Closer); ok { // the target may have clients of its own
-		if err := catchPanic(c.Close); err != nil {
+		if err := panics.Catch(c.Close); err != nil {
 			r.opts.Logger.Warn("target was not closed", "err", err)
 		}
 	}
@@ -357,15 +358,4 @@ func (r *runState) saveLogsAndStop(ctx context.Context, running bool) error {
 		return secret.Error(r.stopCluster(ctx, running), r.opts.Mask)
 	}
 	return nil
-}
-
-// catchPanic turns a panic in f into an error. A bug in a workload, a target or a checker must not
-// prevent the harness from healing and stopping the cluster.
-func catchPanic(f func() error) (err error) {
-	defer func() {
-		if p := recover(); p != nil {
-			err = fmt.Errorf("panic: %v", p)
-		}
-	}()
-	return f()
 }

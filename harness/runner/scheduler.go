@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/panics"
 )
 
 // scheduler asks the generator for operations and writes the clients' lines of the journal. Only
@@ -162,7 +163,7 @@ func (s *scheduler) startNextOp(ctx context.Context) (done bool) {
 
 	var d harness.Draw
 	var next harness.Generator
-	err := catchPanic(func() error {
+	err := panics.Catch(func() error {
 		d, next = s.gen.Next(c)
 		return generator.Check(c, d)
 	})
@@ -352,7 +353,7 @@ func (s *scheduler) updateGenerator(th *clientThread, op harness.Op) {
 	if th.rereading {
 		return
 	}
-	err := catchPanic(func() error {
+	err := panics.Catch(func() error {
 		s.gen = s.gen.Update(s.generatorContext(s.now()), op)
 		return nil
 	})

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/script"
+	"cartwheel/internal/panics"
 )
 
 // A Script takes the place of a run's generator and its schedule of faults. It returns the names of
@@ -48,7 +49,7 @@ func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 	r.progress.enterPhase(harness.Load, r.opts.Time, "script began")
 	stopSampling := r.startCopySampling(ctx)
 	var outcome script.Outcome
-	panicErr := catchPanic(func() error {
+	panicErr := panics.Catch(func() error {
 		var failure error
 		if outcome.Steps, failure = r.opts.Script(d); failure != nil {
 			outcome.Failure = failure.Error()
@@ -152,7 +153,7 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 
 	var e harness.Evidence
 	act := func(action string, do func() error) {
-		r.runAndRecordFaultAction(f, action, &e, func() error { return catchPanic(do) })
+		r.runAndRecordFaultAction(f, action, &e, func() error { return panics.Catch(do) })
 		if len(e.Problems) > 0 {
 			_ = d.Abortf("fault %s (%s) was not verified: %s", f.ID, f.Kind, e.Problems[0])
 		}

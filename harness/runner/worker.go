@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/errorkind"
+	"cartwheel/internal/panics"
 )
 
 // A worker does the operations of one thread, one at a time, with its own client.
@@ -114,7 +115,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 	}
 
 	out := workerResult{worker: w}
-	if err := catchPanic(func() error {
+	if err := panics.Catch(func() error {
 		out.op = w.run.opts.Workload.Invoke(ctx, w.client, op)
 		return nil
 	}); err != nil {
@@ -131,7 +132,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 }
 
 func (w *worker) openClient(ctx context.Context) error {
-	return catchPanic(func() error {
+	return panics.Catch(func() error {
 		client, err := w.run.opts.Target.Open(ctx, w.run.opts.Cluster, w.node)
 		if err != nil {
 			return err
@@ -148,7 +149,7 @@ func (w *worker) closeClient() {
 	if w.client == nil {
 		return
 	}
-	if err := catchPanic(w.client.Close); err != nil {
+	if err := panics.Catch(w.client.Close); err != nil {
 		w.run.opts.Logger.Warn("client was not closed", "node", w.node, "err", err)
 	}
 	w.client = nil

@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"cmp"
@@ -14,26 +14,6 @@ import (
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/workload/field"
 )
-
-// A claimSource is a target that knows the results of some claims, such as the forms of keys that
-// it has used. The last line of the history records them.
-type claimSource interface {
-	Claims() []harness.ClaimResult
-}
-
-// targetClaims returns the Result of the line that ends the history.
-func targetClaims(t harness.Target) json.RawMessage {
-	source, ok := t.(claimSource)
-	if !ok {
-		return nil
-	}
-	claims := source.Claims()
-	if len(claims) == 0 {
-		return nil
-	}
-	data, _ := json.Marshal(claims) // strings and numbers always marshal
-	return data
-}
 
 // collectClaims returns the claims of a run: those of its findings, and those that its target
 // recorded. No claim holds without a count of the cases that could have violated it.

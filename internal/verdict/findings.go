@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"context"
@@ -16,10 +16,12 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/interrupt"
+	"cartwheel/internal/panics"
 )
 
-// passPlanToCheckers passes the plan to the checkers that implement [harness.PlanAware].
-func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Checker {
+// PassPlanToCheckers passes the plan to the checkers that implement [harness.PlanAware].
+func PassPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Checker {
 	out := slices.Clone(checkers)
 	for i, c := range out {
 		if b, ok := c.(harness.PlanAware); ok {
@@ -29,11 +31,11 @@ func passPlanToCheckers(checkers []harness.Checker, p harness.Plan) []harness.Ch
 	return out
 }
 
-// needsWholeHistoryFunc returns a predicate for the checkers that need the whole history at once.
-func needsWholeHistoryFunc(ctx context.Context) func(harness.Checker) bool {
+// NeedsWholeHistoryFunc returns a predicate for the checkers that need the whole history at once.
+func NeedsWholeHistoryFunc(ctx context.Context) func(harness.Checker) bool {
 	return func(c harness.Checker) bool {
 		needs := true
-		_ = catchPanic(func() error { // the check reports a panic
+		_ = panics.Catch(func() error { // the check reports a panic
 			needs = batch.NeedsWholeHistory(ctx, c)
 			return nil
 		})
@@ -48,7 +50,7 @@ const linesPerBudget = 2_000_000
 func runCheckers(
 	ctx context.Context, checkers []harness.Checker, h *batch.History, budget time.Duration,
 ) []harness.Finding {
-	if !h.InMemory() && slices.ContainsFunc(checkers, needsWholeHistoryFunc(ctx)) {
+	if !h.InMemory() && slices.ContainsFunc(checkers, NeedsWholeHistoryFunc(ctx)) {
 		// The history has to be loaded anyway, and checkers can then share their indexes.
 		if lines, err := h.All(); err == nil {
 			h = batch.Of(lines)
@@ -142,7 +144,7 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 	var wg sync.WaitGroup
 	wg.Go(func() {
 		var f harness.Finding
-		if err := catchPanic(func() error {
+		if err := panics.Catch(func() error {
 			f = batch.Check(ctx, c, h)
 			minimizeCounterexamples(ctx, c, h, &f)
 			return nil
@@ -155,7 +157,7 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 		result <- f
 	})
 
-	late, release := withGracePeriod(ctx)
+	late, release := interrupt.WithGracePeriod(ctx)
 	defer release()
 
 	select {

@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"fmt"
@@ -45,13 +45,13 @@ func TestPartitionsMustDropPackets(t *testing.T) {
 }
 
 func TestFailedCleanUpIsTheFirstReason(t *testing.T) {
-	why := ErrNotCleanedUp.Error() + ": n1 is down"
+	const why = "the cluster was not cleaned up: n1 is down"
 	for verdict, want := range map[harness.Verdict]harness.Verdict{
 		harness.Valid: harness.Unknown, harness.Invalid: harness.Invalid,
 	} {
-		a := assessment{Result: harness.Result{Findings: []harness.Finding{{Verdict: verdict, Summary: "checked"}}}}
-		a.addTrouble(doubt.NotCleanedUp, why)
-		res := a.decide()
+		a := Assessment{Result: harness.Result{Findings: []harness.Finding{{Verdict: verdict, Summary: "checked"}}}}
+		a.AddTrouble(doubt.NotCleanedUp, why)
+		res := a.Decide()
 		if res.Verdict != want || res.Reasons[0] != why ||
 			verdict == harness.Invalid && !strings.HasSuffix(res.Reasons[1], "checked") {
 			t.Errorf("%s: got %s, %q; want %s, %q", verdict, res.Verdict, res.Reasons, want, why)

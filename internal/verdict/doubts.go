@@ -1,16 +1,19 @@
-package runner
+package verdict
 
 import (
-	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
+)
+
+// Functions of the lines that show whether a run was complete; see package runner.
+const (
+	SettleOp = "settle"
+	EndOp    = "end"
 )
 
 // incompleteRunDoubts returns the reasons why a history is not that of a complete run.
@@ -117,17 +120,4 @@ func unreachedPointDoubts(records []harness.FaultRecord) []string {
 	}
 	return []string{"no node came to a crash point: if the store writes files, set \"data\" in " +
 		"the target file to their directory"}
-}
-
-// troubleKind returns the kind of doubt about a run that has ended with an error.
-func troubleKind(ctx context.Context, err error, h *batch.History) harness.DoubtKind {
-	switch {
-	case errors.Is(err, ErrNotCleanedUp):
-		return doubt.NotCleanedUp
-	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
-		return doubt.Unfinished
-	case h.Len() == 0:
-		return doubt.NotStarted
-	}
-	return doubt.Other
 }

@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"cmp"
@@ -10,14 +10,15 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/panics"
 )
 
-// countCompletions counts completions of client operations.
-func countCompletions(h *batch.History) harness.Stats {
+// CountCompletions counts completions of client operations.
+func CountCompletions(h *batch.History) harness.Stats {
 	var s harness.Stats
 	for r := range h.Requests().All() {
 		if r.Completed() {
-			addToStats(&s, r.Done.Kind)
+			AddToStats(&s, r.Done.Kind)
 		}
 	}
 	return s
@@ -83,8 +84,8 @@ func faultRecords(h *batch.History) []harness.FaultRecord {
 	return records
 }
 
-// inferPlan derives a plan from a history whose plan is missing.
-func inferPlan(h *batch.History) harness.Plan {
+// InferPlan derives a plan from a history whose plan is missing.
+func InferPlan(h *batch.History) harness.Plan {
 	p := harness.Plan{Nemesis: "none", Schedule: []harness.Fault{}}
 	for _, f := range faultRecords(h) {
 		p.Schedule = append(p.Schedule, f.Fault)
@@ -135,7 +136,7 @@ func countRequiredEvents(
 	for _, e := range events {
 		var n int
 		needed := true
-		err := catchPanic(func() error {
+		err := panics.Catch(func() error {
 			needed = e.Needs == nil || e.Needs(p)
 			if e.PerKey {
 				for lines := range h.Batches() {
@@ -163,4 +164,15 @@ func countRequiredEvents(
 		}
 	}
 	return records, missing, doubts
+}
+
+func AddToStats(s *harness.Stats, k harness.Kind) {
+	switch k {
+	case harness.OK:
+		s.OK++
+	case harness.Fail:
+		s.Fail++
+	case harness.Info:
+		s.Info++
+	}
 }

@@ -1,4 +1,4 @@
-package runner
+package interrupt
 
 import (
 	"context"
@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/interrupt"
 )
 
 // How long a run may go on collecting logs, or checking, after it was cancelled.
@@ -18,12 +17,12 @@ const (
 	graceAfterEarlyEnd = 10 * time.Second
 )
 
-// withGracePeriod returns a context that ends some time after ctx has ended.
-func withGracePeriod(ctx context.Context) (context.Context, context.CancelFunc) {
+// WithGracePeriod returns a context that ends some time after ctx has ended.
+func WithGracePeriod(ctx context.Context) (context.Context, context.CancelFunc) {
 	later, cancel := context.WithCancelCause(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		grace := graceAfterEarlyEnd
-		if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) || errors.Is(cause, interrupt.ErrDeadline) {
+		if cause := context.Cause(ctx); errors.Is(cause, context.Canceled) || errors.Is(cause, ErrDeadline) {
 			grace = graceAfterInterrupt
 		}
 		ctxtime.Sleep(later, grace)

@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"slices"
@@ -10,15 +10,15 @@ import (
 	"cartwheel/internal/report/label"
 )
 
-// announcedFindings has the violations that were certain before the run had ended. They stand even
+// Announced has the violations that were certain before the run had ended. They stand even
 // if the run is stopped, or its last check does not finish. It is safe for concurrent use.
-type announcedFindings struct {
+type Announced struct {
 	mu       sync.Mutex
 	findings []harness.Finding // the first of each checker
 }
 
-// add keeps some anomalies of an invalid finding, if they are the checker's first.
-func (s *announcedFindings) add(f harness.Finding, certain []harness.Anomaly) {
+// Add keeps some anomalies of an invalid finding, if they are the checker's first.
+func (s *Announced) Add(f harness.Finding, certain []harness.Anomaly) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 
@@ -38,8 +38,8 @@ func (s *announcedFindings) add(f harness.Finding, certain []harness.Anomaly) {
 	s.findings = append(s.findings, f)
 }
 
-// all may be called on nil.
-func (s *announcedFindings) all() []harness.Finding {
+// All may be called on nil.
+func (s *Announced) All() []harness.Finding {
 	if s == nil {
 		return nil
 	}
@@ -53,8 +53,8 @@ func indexOfChecker(findings []harness.Finding, checker string) int {
 	return slices.IndexFunc(findings, func(f harness.Finding) bool { return f.Checker == checker })
 }
 
-// keepAnnounced puts announced findings in the place of those that are undecided.
-func (a *assessment) keepAnnounced(announced []harness.Finding, h *batch.History) {
+// KeepAnnounced puts announced findings in the place of those that are undecided.
+func (a *Assessment) KeepAnnounced(announced []harness.Finding, h *batch.History) {
 	for _, f := range announced {
 		i := indexOfChecker(a.Findings, f.Checker)
 		if i < 0 || a.Findings[i].Verdict != harness.Unknown {

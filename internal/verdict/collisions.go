@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"context"
@@ -31,7 +31,7 @@ func separateClockCollisions(
 	findings := slices.Clone(res.Findings)
 	for i := range findings {
 		if objects(findings[i]) {
-			findings[i] = runCheckers(ctx, passPlanToCheckers(checkers[i:i+1], res.Plan), rest, budget)[0]
+			findings[i] = runCheckers(ctx, PassPlanToCheckers(checkers[i:i+1], res.Plan), rest, budget)[0]
 		}
 	}
 	return slices.Insert(findings, 0, collisions)

@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"strings"
@@ -24,7 +24,7 @@ func TestHeadlineSaysIfNoFaultReachedData(t *testing.T) {
 		{withRoles, "storage", false},
 	} {
 		fault := harness.Fault{
-			Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: linksBothWays("gateway", "storage"),
+			Kind: "partition", Nodes: []harness.NodeID{c.isolated}, Links: []harness.Link{{From: "gateway", To: "storage"}, {From: "storage", To: "gateway"}},
 		}
 		verified := harness.Evidence{Injected: 1, Healed: 2, Probes: []harness.Probe{{}}}
 		res := harness.Result{

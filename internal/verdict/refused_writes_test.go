@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"strings"
@@ -23,7 +23,7 @@ func TestOnlyAWorkloadWithoutAcceptedWritesIsCalledRefused(t *testing.T) {
 		}
 	}
 
-	res := harness.Result{Verdict: harness.Unknown, Stats: countCompletions(batch.Of(h))}
+	res := harness.Result{Verdict: harness.Unknown, Stats: CountCompletions(batch.Of(h))}
 	res.Plan.Terms.Traffic.ValueBytes = 4096
 	const want = `the store refused or failed 5 of 5 writes of the workload fields, most often with ` +
 		`"HTTP 413"; if values of 4096 bytes are too large`

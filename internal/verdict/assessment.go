@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"cmp"
@@ -14,9 +14,9 @@ import (
 	"cartwheel/internal/checker/script"
 )
 
-// An assessment has the facts about a run. [assessment.decide] derives the verdict from them, and
+// An Assessment has the facts about a run. [Assessment.Decide] derives the verdict from them, and
 // can be called again after a finding or a doubt has been added.
-type assessment struct {
+type Assessment struct {
 	harness.Result // without the verdict and its reasons
 
 	troubles      doubt.List // why the run did not finish normally
@@ -27,25 +27,25 @@ type assessment struct {
 	outline       []harness.Op
 }
 
-// assessHistory checks a history. Only that of a whole run must have all phases.
-func assessHistory(
+// Assess checks a history. Only that of a whole run must have all phases.
+func Assess(
 	ctx context.Context, p harness.Plan, w harness.Workload, h *batch.History,
 	malformedErr error, budget time.Duration, isWholeRun bool,
-) *assessment {
+) *Assessment {
 	p.Terms.Says = cmp.Or(w.Terms.Says, p.Terms.Says) // a stored run may have older wording
-	a := &assessment{Result: withHistorySummary(harness.Result{Plan: p, Findings: []harness.Finding{}}, h)}
+	a := &Assessment{Result: WithHistorySummary(harness.Result{Plan: p, Findings: []harness.Finding{}}, h)}
 
 	h = withoutUnfinishedFinalReads(h)
 	a.outline = h.Outline()
 	if isWholeRun && len(w.Checkers) > 0 {
-		w.Checkers = withEarlierRunsChecker(withCrashChecker(withCopiesChecker(w, p, a.outline), a.outline), a.outline)
+		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
 		w.Checkers = script.WithChecker(w.Checkers, a.outline)
 	}
 
 	if malformedErr != nil { // checkers would report nonsense
 		a.doubts.Add(doubt.MalformedHistory, fmt.Sprintf("the history is malformed: %v", malformedErr))
 	} else {
-		a.Findings = runCheckers(ctx, passPlanToCheckers(w.Checkers, p), h, budget)
+		a.Findings = runCheckers(ctx, PassPlanToCheckers(w.Checkers, p), h, budget)
 		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
 		addLikelyTriggers(a.Result, h.Excerpt(a.Findings...))
 		a.Claims = collectClaims(a.Result, h)
@@ -58,21 +58,21 @@ func assessHistory(
 		a.doubts = append(a.doubts, incompleteRunDoubts(a.outline)...)
 	}
 	a.assessCoverage(w.Events, h)
-	preliminary := a.decide()
+	preliminary := a.Decide()
 	a.refusedWrites, a.unconnected = refusedWriteReasons(preliminary, h), unconnectedReasons(preliminary, h)
 
 	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
-		a = &assessment{Result: a.Result}
+		a = &Assessment{Result: a.Result}
 		a.Findings, a.Claims, a.Missing = []harness.Finding{}, nil, nil
 		a.doubts.Add(doubt.Other, "the history was not checked: "+err.Error())
 	}
 	return a
 }
 
-// withHistorySummary adds to a result what needs no checker.
-func withHistorySummary(res harness.Result, h *batch.History) harness.Result {
+// WithHistorySummary adds to a result what needs no checker.
+func WithHistorySummary(res harness.Result, h *batch.History) harness.Result {
 	outline := h.Outline()
-	res.Stats, res.Latency = countCompletions(h), latencyPercentiles(h)
+	res.Stats, res.Latency = CountCompletions(h), latencyPercentiles(h)
 	res.Phases, res.Faults = phaseRecords(outline), faultRecords(h)
 	res.Logged, res.NeverSucceeded = crash.LoggedEvents(outline), functionSuccessesOf(outline).neverSucceeded()
 	return res
@@ -94,7 +94,7 @@ func withoutUnfinishedFinalReads(h *batch.History) *batch.History {
 }
 
 // assessCoverage adds a doubt for everything that the run was meant to test, and has not tested.
-func (a *assessment) assessCoverage(events []harness.Event, h *batch.History) {
+func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.doubts = slices.Concat(a.doubts, noSuccessDoubts(a.Stats), unverifiedFaultDoubts(a.Plan, a.Faults))
 	a.doubts.Add(doubt.FaultBypassed, bypassedPartitionDoubts(a.Result)...)
 
@@ -115,8 +115,18 @@ func (a *assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.remarks = slices.Concat(mixed, untested, lowRateRemarks(a.Result))
 }
 
-// addTrouble adds a reason why the run did not finish normally.
-func (a *assessment) addTrouble(kind harness.DoubtKind, text string) {
+// AddTrouble adds a reason why the run did not finish normally.
+func (a *Assessment) AddTrouble(kind harness.DoubtKind, text string) {
 	a.Trouble = text
 	a.troubles = slices.Insert(a.troubles, 0, harness.Doubt{Kind: kind, Text: text})
+}
+
+// AddRemarks adds sentences that do not affect the verdict.
+func (a *Assessment) AddRemarks(remarks ...string) { a.remarks = append(a.remarks, remarks...) }
+
+// OfUnfinishedRun returns the verdict for the findings of a run that is still going on.
+func OfUnfinishedRun(res harness.Result) harness.Result {
+	a := Assessment{Result: res}
+	a.doubts.Add(doubt.Unfinished, "the run has not finished")
+	return a.Decide()
 }

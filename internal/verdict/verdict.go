@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"fmt"
@@ -8,13 +8,14 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/report/label"
 )
 
-// decide returns the result with its verdict: invalid if a checker has found a violation, and
+// Decide returns the result with its verdict: invalid if a checker has found a violation, and
 // otherwise unknown if there is any doubt. It reads no text.
-func (a *assessment) decide() harness.Result {
+func (a *Assessment) Decide() harness.Result {
 	res := a.Result
 	violations, undecided := violationReasons(res), doubt.OfFindings(res.Findings)
 
@@ -52,7 +53,7 @@ func (a *assessment) decide() harness.Result {
 }
 
 // invalidRunReasons begins with the violations, unless the user must first clean up.
-func (a *assessment) invalidRunReasons(violations []string, undecided doubt.List) []string {
+func (a *Assessment) invalidRunReasons(violations []string, undecided doubt.List) []string {
 	reasons := slices.Concat(violations, a.doubts.Texts(), undecided.Texts())
 	if len(a.troubles) > 0 && a.troubles[0].Kind == doubt.NotCleanedUp {
 		return append(a.troubles.Texts(), reasons...)
@@ -136,7 +137,7 @@ func validRunReasons(res harness.Result) []string {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
 	}
 	if len(res.NeverSucceeded) > 0 {
-		why += "; not tested, because no call succeeded: " + joinFirstNames(res.NeverSucceeded)
+		why += "; not tested, because no call succeeded: " + JoinFirstNames(res.NeverSucceeded)
 	}
 
 	reasons := []string{why}
@@ -144,13 +145,13 @@ func validRunReasons(res harness.Result) []string {
 		reasons = append(reasons, "held: "+strings.Join(named, ", "))
 	}
 	if len(unchecked) > 0 {
-		reasons = append(reasons, "not checked: "+joinFirstNames(unchecked))
+		reasons = append(reasons, "not checked: "+JoinFirstNames(unchecked))
 	}
 	return reasons
 }
 
-// joinFirstNames joins the first few names, to keep a summary short.
-func joinFirstNames(names []string) string {
+// JoinFirstNames joins the first few names, to keep a summary short.
+func JoinFirstNames(names []string) string {
 	const most = 4
 	if len(names) > most {
 		return fmt.Sprintf("%s and %d more", strings.Join(names[:most-1], ", "), len(names)-most+1)
@@ -167,4 +168,16 @@ func storeName(p harness.Plan) string {
 		return strings.TrimSpace("the reference store " + p.Terms.Version)
 	}
 	return strings.TrimSpace(p.Target + " " + p.Terms.Version)
+}
+
+// addRefusingNodesReason adds to a result's reasons the damaged nodes that refuse to serve. In a
+// valid run, they are named in the headline.
+func addRefusingNodesReason(res *harness.Result, h []harness.Op) {
+	switch remark := nodestate.FromHistory(h).DescribeDamagedAndDown(); {
+	case remark == "":
+	case res.Verdict == harness.Valid:
+		res.Reasons[0] += "; " + remark
+	default:
+		res.Reasons = append(res.Reasons, remark+", which is allowed")
+	}
 }

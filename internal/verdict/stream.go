@@ -1,4 +1,4 @@
-package runner
+package verdict
 
 import (
 	"context"
@@ -12,16 +12,13 @@ import (
 	"cartwheel/internal/checker/doubt"
 )
 
-// A Streamer checks a history line by line without keeping it in memory, as checker.Stream does.
-// Judge may read the history a second time to explain anomalies.
+// A Streamer checks a history line by line.
 type Streamer interface {
 	Add(op harness.Op)
 	Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding
 }
 
-// CheckStream is [CheckModel] for histories that do not fit into memory. Each call of lines reads
-// the history from its beginning; a read error ends the check. budget is the time for all checkers
-// together. The result has no faults and no small counterexamples.
+// CheckStream checks a history with a [Streamer]. Each call of lines reads it from its beginning.
 func CheckStream(
 	ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op, error], budget time.Duration,
 ) (harness.Result, error) {
@@ -49,7 +46,7 @@ func CheckStream(
 		s.Add(op)
 		successes.add(&op)
 		if op.Process >= 0 {
-			addToStats(&res.Stats, op.Kind)
+			AddToStats(&res.Stats, op.Kind)
 			threads[op.Process] = true
 			res.Plan.Time = op.Time
 		}
@@ -76,6 +73,6 @@ func CheckStream(
 		})
 	}
 
-	a := assessment{Result: res, doubts: append(doubts, noSuccessDoubts(res.Stats)...)}
-	return a.decide(), nil
+	a := Assessment{Result: res, doubts: append(doubts, noSuccessDoubts(res.Stats)...)}
+	return a.Decide(), nil
 }
