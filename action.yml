@@ -3,10 +3,12 @@ name: cartwheel
 description: Test a store in containers under faults, and keep the report
 inputs:
   arguments:
-    description: flags of "cartwheel test", such as --client ./client.py --nemesis partition,pause
+    description: flags of "cartwheel test" or "hunt", such as --client ./client.py --nemesis partition,pause
     required: true
   budget:
-    description: search for this long, such as 1h, with all workloads and faults ("cartwheel hunt")
+    description: >-
+      search for this long, such as 1h, with all workloads and faults ("cartwheel hunt");
+      without a budget, the action runs a single test
     default: ""
   deadline:
     description: with a budget, have the verdict written after this time; keep it below the job's timeout
@@ -14,10 +16,13 @@ inputs:
   baseline:
     description: >-
       with a budget, fail only for a regression against this build: "last-good" for a nightly job,
-      "pull-request" for the base of a pull request, or any other value of "hunt --baseline"
+      "pull-request" for the base of a pull request, or any other value of "hunt --baseline";
+      without a baseline, every failure that is not listed as known fails the job
     default: ""
   state-from:
-    description: the ID of another job, whose state this search reads and does not change
+    description: >-
+      the ID of another job, whose state this search reads and does not change; both jobs must have
+      the same artifact
     default: ""
   start:
     description: >-
@@ -25,19 +30,23 @@ inputs:
       uses the compose file unless the arguments have --target or --compose
     default: compose
   compose-file:
-    description: where the nodes are described, if not in the files that Compose finds by itself
+    description: the compose file, unless the arguments name a target file or Compose finds it by itself
     default: ""
   service:
     description: the service whose containers are the nodes, if others are no nodes
     default: ""
   setup:
-    description: services that run once and must have succeeded before the test, separated by spaces
+    description: >-
+      with "start: compose", services that run once and must have succeeded before the test,
+      separated by spaces
     default: ""
   artifact:
-    description: name under which the report and the state of a search are kept; one for each store
+    description: >-
+      name under which the report and the state of a search are kept; give each store, and each job
+      of a matrix, its own name
     default: cartwheel
   retention-days:
-    description: how long the report is kept
+    description: for how many days the report is kept
     default: "14"
 runs:
   using: composite

@@ -6,7 +6,7 @@ mkdir -p "$1"
 folder=$(cd "$1" && pwd)
 cd "$(dirname "$0")/../.."
 
-for path in README.md CONTRIBUTING.md docs docker/README.md docker/compose.yaml docker/kubernetes \
+for path in README.md CONTRIBUTING.md action.yml docs docker/README.md docker/compose.yaml docker/kubernetes \
 	harness/mutation/catalogue/README.md harness/target/builtin store/storepb/kv.proto store/crdt/doc.go; do
 	mkdir -p "$folder/$(dirname "$path")"
 	cp -R "$path" "$folder/$(dirname "$path")"

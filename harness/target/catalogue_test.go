@@ -1,7 +1,6 @@
 package target
 
 import (
-	"flag"
 	"fmt"
 	"os"
 	"os/exec"
@@ -12,17 +11,12 @@ import (
 	"cartwheel/harness"
 )
 
-var rewrite = flag.Bool("rewrite", false, "update the tables of built-in stores in the docs")
-
-// TestGoldenBuiltinStores compares the tables in the docs with the files; -rewrite updates them.
-func TestGoldenBuiltinStores(t *testing.T) {
+func TestBuiltinStoresStateVersionsAndTimes(t *testing.T) {
 	all, err := Builtin()
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	tried := "| `--target` | what we have tested |\n| --- | --- |\n"
-	experimental := "| experimental " + tried[2:]
 	for _, s := range all[1:] {
 		if s.Tried == "" || s.Pace == nil {
 			t.Fatalf("%s lacks the field tried, or its time limits", s.Name)
@@ -33,38 +27,6 @@ func TestGoldenBuiltinStores(t *testing.T) {
 				t.Fatal(err)
 			}
 		}
-
-		row := fmt.Sprintf("| `%s` | %s |\n", s.Name, s.Tried)
-		if s.Untried {
-			experimental += row
-		} else {
-			tried += row
-		}
-	}
-
-	for _, table := range []string{tried, experimental} {
-		checkTable(t, "../../docs/reference/STORES.md", table)
-	}
-}
-
-// checkTable finds a table in a page by its first line, and compares the rest.
-func checkTable(t *testing.T, page, want string) {
-	t.Helper()
-	text, err := os.ReadFile(page)
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	head, _, _ := strings.Cut(want, "\n")
-	before, rest, found := strings.Cut(string(text), head)
-	rows, after, _ := strings.Cut(rest, "\n\n")
-	switch {
-	case found && *rewrite:
-		if err := os.WriteFile(page, []byte(before+want+"\n"+after), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	case head+rows+"\n" != want:
-		t.Errorf("%s: want this table, which \"make golden\" writes:\n%s", page, want)
 	}
 }
 

@@ -1,7 +1,8 @@
 package target_test
 
 import (
-	"fmt"
+	"flag"
+	"os"
 	"slices"
 	"strings"
 	"testing"
@@ -10,6 +11,8 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/search/findings"
 )
+
+var rewrite = flag.Bool("rewrite", false, "update the tables of findings in the docs")
 
 // inReadme are the findings that README.md shows.
 var inReadme = []string{"cassandra/counter", "weaviate/quorum", "minio/lost-write"}
@@ -27,8 +30,8 @@ func TestGoldenFindings(t *testing.T) {
 		t.Errorf("%d findings have %d records: %v; want one each", len(all), len(rows), err)
 	}
 
-	defects := "| finding | version | defect | what the test found | source | reproduced in | " +
-		"the test passes with |\n| --- | --- | --- | --- | --- | --- | --- |\n"
+	defects := "| finding | version | defect | anomaly | source | the test passes with |\n" +
+		"| --- | --- | --- | --- | --- | --- |\n"
 
 	best := make([]string, len(inReadme))
 	for _, f := range all {
@@ -48,22 +51,18 @@ func TestGoldenFindings(t *testing.T) {
 			if f.Fixed != "" {
 				passes = "version " + f.Fixed
 			}
-			passes += fmt.Sprintf(" (valid in %d of %d runs)", row.Control.Expected, row.Control.Runs)
 		}
 
-		reproduced := fmt.Sprintf("%d of %d runs; a run takes %.0f s",
-			row.Test.Expected, row.Test.Runs, row.Test.MedianRunTime().Seconds())
-		found := "the anomaly `" + f.Anomaly + "`, in a check of " + row.Test.Guarantee
-		defects += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, found,
-			"["+f.By+"]("+f.Source+")", reproduced, passes)
+		defects += tableRow("`"+f.Name()+"`", row.Test.Version, f.What, "`"+f.Anomaly+"`",
+			"["+f.By+"]("+f.Source+")", passes)
 		if i := slices.Index(inReadme, f.Name()); i >= 0 {
 			store, _, _ := strings.Cut(f.Name(), "/")
 			best[i] = tableRow(store+" "+row.Test.Version, f.What, "`cartwheel findings "+f.Name()+"`")
 		}
 	}
 
-	target.CheckTable(t, "../../docs/reference/FINDINGS.md", defects)
-	target.CheckTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
+	checkTable(t, "../../docs/reference/FINDINGS.md", defects)
+	checkTable(t, "../../README.md", "| store | what happens | reproduce it |\n"+
 		"| --- | --- | --- |\n"+strings.Join(best, ""))
 }
 
@@ -82,6 +81,27 @@ func TestReproduceNamesTheAffectedVersion(t *testing.T) {
 		if got := s.Reproduce("nats:2.15", p); got != want {
 			t.Errorf("got %s, want %s", got, want)
 		}
+	}
+}
+
+// checkTable finds a table in a page by its first line, and compares the rest.
+func checkTable(t *testing.T, page, want string) {
+	t.Helper()
+	text, err := os.ReadFile(page)
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	head, _, _ := strings.Cut(want, "\n")
+	before, rest, found := strings.Cut(string(text), head)
+	rows, after, _ := strings.Cut(rest, "\n\n")
+	switch {
+	case found && *rewrite:
+		if err := os.WriteFile(page, []byte(before+want+"\n"+after), 0o644); err != nil {
+			t.Fatal(err)
+		}
+	case head+rows+"\n" != want:
+		t.Errorf("%s: want this table, which \"make golden\" writes:\n%s", page, want)
 	}
 }
 

@@ -40,13 +40,10 @@ func TestLinksResolveInTheInstalledManual(t *testing.T) {
 // Other tests load or run the example files, so the guides must show exactly those files.
 func TestGuidesQuoteTheExampleFiles(t *testing.T) {
 	for example, guide := range map[string]string{
-		"targets/raft.yaml":            "GUARANTEES.md",
-		"targets/quorum.yaml":          "GUARANTEES.md",
-		"targets/vector-clocks.yaml":   "GUARANTEES.md",
-		"targets/last-write-wins.yaml": "GUARANTEES.md",
-		"targets/zones.yaml":           "RECIPES.md",
-		"written_once.py":              "EXTEND.md",
-		"fault.sh":                     "EXTEND.md",
+		"targets/quorum.yaml": "GUARANTEES.md",
+		"targets/zones.yaml":  "RECIPES.md",
+		"written_once.py":     "EXTEND.md",
+		"fault.sh":            "EXTEND.md",
 	} {
 		if !strings.Contains(readText(t, "docs/guides/"+guide), readText(t, "docs/examples/"+example)) {
 			t.Errorf("%s does not show the present text of %s", guide, example)
@@ -89,7 +86,7 @@ func TestDocsThatCodeNamesExist(t *testing.T) {
 
 func TestEveryFieldOfTargetFilesIsDocumented(t *testing.T) {
 	const page = "docs/reference/TARGET-FILES.md"
-	text, fields := readText(t, page), 0
+	text, fields := readText(t, page)+readText(t, "docs/dev/BUILT-IN-STORES.md"), 0
 	for _, name := range filesEndingIn(t, ".go") {
 		if path.Dir(name) != "harness/target" || strings.HasSuffix(name, "_test.go") {
 			continue

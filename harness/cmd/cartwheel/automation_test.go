@@ -9,11 +9,11 @@ import (
 	"github.com/mattn/go-shellwords"
 )
 
-// The commands in action.yml and docs/guides/CI.md are not run here, but their flags must parse.
+// The commands for CI systems are not run here, but their flags must parse.
 func TestCommandsForCIParse(t *testing.T) {
 	command := regexp.MustCompile(`(?m)^[ -]*(?:exec )?(cartwheel (?:.*\\\n)*.*)$`)
-	for _, file := range []string{"../../../action.yml", "../../../docs/guides/CI.md"} {
-		text, err := os.ReadFile(file)
+	for _, file := range []string{"action.yml", "docs/guides/CI.md", "docs/examples/gitlab-ci.yml"} {
+		text, err := os.ReadFile("../../../" + file)
 		if err != nil {
 			t.Fatal(err)
 		}

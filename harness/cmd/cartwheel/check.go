@@ -41,7 +41,7 @@ Models:
 ` + modelHelp() + `
 Maelstrom's workloads broadcast, g-set, g-counter, pn-counter and lin-kv are accepted as models.
 list-append also takes Elle's transactions of several micro-operations; see
-docs/reference/CHECKS.md.
+docs/reference/TRANSACTIONS.md.
 
 Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict counts.`,
 		Example: `  cartwheel check results/latest
@@ -124,7 +124,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 		"quorum, quorum+lww or quorum+siblings for single keys; or, with --model, "+
 			"the isolation of transactions: strict-serializable (default), "+
 			"serializable, snapshot-isolation, repeatable-read, read-committed, read-uncommitted, "+
-			"or a strong- or strong-session- variant; see docs/reference/CHECKS.md#isolation-models")
+			"or a strong- or strong-session- variant; see docs/reference/TRANSACTIONS.md#isolation-models")
 
 	c.Flags().Int64Var(&total, "total", 0,
 		"with --model bank: the sum of all balances (default: that of the first read)")

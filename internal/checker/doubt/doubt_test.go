@@ -15,7 +15,7 @@ import (
 var rewrite = flag.Bool("rewrite", false, "update the table of kinds in the manual")
 
 func TestGoldenTableOfKinds(t *testing.T) {
-	const page, header = "../../../docs/guides/UNKNOWN.md", "| kind | class | next step |\n"
+	const page, header = "../../../docs/reference/RUN-FILES.md", "| kind | class | next step |\n"
 	text, err := os.ReadFile(page)
 	if err != nil {
 		t.Fatal(err)

@@ -8,12 +8,17 @@ import (
 )
 
 func TestManualListsEveryAnomaly(t *testing.T) {
-	const page = "docs/reference/ANOMALIES.md"
+	var tables string
+	table := regexp.MustCompile(`(?m)^\| anomaly \| name \| meaning \|\n(\|.*\n)+`)
+	for _, page := range []string{"ANOMALIES", "AVAILABILITY", "CHECKS", "REPLICAS", "TRANSACTIONS"} {
+		tables += strings.Join(table.FindAllString(readPage(t, "docs/reference/"+page+".md"), -1), "")
+	}
+
 	listed := map[string]string{}
 	row := regexp.MustCompile("(?m)^\\| `(.+?)` \\| (.+?) \\|")
-	for _, m := range row.FindAllStringSubmatch(readPage(t, page), -1) {
+	for _, m := range row.FindAllStringSubmatch(tables, -1) {
 		if _, twice := listed[m[1]]; twice || kindNames[m[1]] == "" {
-			t.Errorf("%s lists %s twice, or no such kind exists", page, m[1])
+			t.Errorf("the manual lists %s twice, or no such kind exists", m[1])
 		}
 		listed[m[1]] = m[2]
 	}
@@ -26,7 +31,7 @@ func TestManualListsEveryAnomaly(t *testing.T) {
 			continue
 		}
 		if listed[id] != AnomalyKind(id) {
-			t.Errorf("%s needs a row that begins with: | `%s` | %s |", page, id, AnomalyKind(id))
+			t.Errorf("a table of anomalies needs a row that begins with: | `%s` | %s |", id, AnomalyKind(id))
 		}
 	}
 }
