@@ -24,15 +24,15 @@ const targetUsage = `your target file, which "cartwheel init" writes, or a store
 const promisesUsage = "the consistency model, such as eventual, quorum, siblings or " +
 	"linearizable; see docs/guides/GUARANTEES.md (default: the target's)"
 
-const defaultTargetNote = `
+const targetNote = `
 
-Name your store with --target, --compose or --attach. Otherwise the command tests cartwheel's
-reference store, even if this folder has a cartwheel.yaml.`
+Name your store with --target cartwheel.yaml, the file that "cartwheel init" writes, or with
+--compose or --attach. To leave out the flag, set CARTWHEEL_TARGET=cartwheel.yaml.`
 
 var shortHelps = map[string]shortHelp{
 	"test": {
 		text: `Starts a store, runs concurrent clients against it while it injects faults, and checks the
-history against the store's consistency model. The report is results/latest/index.html.` + defaultTargetNote,
+history against the store's consistency model. The report is results/latest/index.html.` + targetNote,
 		examples: `  cartwheel test --target cartwheel.yaml
   cartwheel test --target cartwheel.yaml --workload unique --nemesis partition,power
   cartwheel test --target etcd --nemesis kill`,
@@ -49,15 +49,17 @@ history against the store's consistency model. The report is results/latest/inde
 	"hunt": {
 		text: `Tests a store with all workloads and faults that it supports, until the budget is used up. It
 names each failure, shrinks the new ones, and writes one page. Known failures do not fail it.
-If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.` + defaultTargetNote,
+If it is interrupted, the same command resumes it. See docs/guides/HUNTS.md.` + targetNote,
 		examples: `  cartwheel hunt --target cartwheel.yaml --budget 10m
+  cartwheel hunt --target cartwheel.yaml --baseline main --budget 10m --deadline 40m
   cartwheel hunt --target cartwheel.yaml --nemesis all,-clock --state hunt.json`,
-		flags: "target compose attach client promises budget workload nemesis baseline known state " +
-			"fail-fast workers junit summary results",
+		flags: "target compose attach client promises budget deadline workload nemesis baseline known " +
+			"state fail-fast workers junit results",
 		flagUsageOverrides: map[string]string{
 			"target":    targetUsage,
 			"promises":  promisesUsage,
 			"budget":    "time for searching and shrinking (default: 30m)",
+			"deadline":  "hard limit, by which the report is written and the nodes are removed",
 			"workload":  "only these: " + strings.Join(kv.Names(), ", ") + " (default: all that fit)",
 			"known":     knownUsage,
 			"state":     "file that keeps what was tried and what failed, for the next hunt",

@@ -81,8 +81,8 @@ leaves these files in a new folder of the results:
   corpus.txt   the commands of the runs that reached something new
   rest.txt     with --unit-tests: what only those reach, each with its reason
   cover.out    for "go tool cover -html"`,
-		Example: `  cartwheel hunt --target redis --budget 30m
-  cartwheel hunt --target cartwheel.yaml --budget 10m --baseline main
+		Example: `  cartwheel hunt --target cartwheel.yaml --budget 10m --baseline main
+  cartwheel hunt --target redis --budget 30m
   cartwheel hunt --attach my-compose-project --client ./client.py --budget 2h
   cartwheel hunt --seeds 1000
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts

@@ -115,20 +115,15 @@ func (a *app) rootCommand() *cobra.Command {
 while it injects faults, records every operation, and checks the history against the store's
 consistency model.
 
-To test your store, run "cartwheel init" in its repository; each step prints the next. Without
-Docker, "cartwheel test --cluster sim" tests the reference store in deterministic simulation.
+To test your store, run these commands in its repository. Each prints the next step.
 
-Which command answers which question:
-  COMMAND          STORE      RUNS                    QUESTION
-  test             any        one, real or simulated  does the store meet its guarantees?
-  hunt --target    any        many, on real nodes     does any workload or fault break it?
-  regress          any        your saved failures     are they still fixed?
-  findings         any        known failing tests     do known bugs still reproduce?
-  sim              reference  many simulated seeds    does any seed fail? Stops at the first
-  hunt             reference  as sim, all workloads   which failures are there, and how often?
-  mutants          reference  with seeded bugs        do the checkers detect known bugs?
-  hunt --coverage  reference  as hunt                 which lines of the store does no run execute?
-  coverage         any        none; reads results     which faults were tested with which workloads?
+  cartwheel init                                        # writes cartwheel.yaml; review it
+  cartwheel client check --target cartwheel.yaml        # checks that requests reach your store
+  cartwheel test --target cartwheel.yaml                # one run, under partitions
+  cartwheel hunt --target cartwheel.yaml --budget 10m   # many runs, with all kinds of fault
+
+To try cartwheel without a store or Docker, run "cartwheel test --cluster sim". It tests the
+included reference store in deterministic simulation.
 
 Exit codes: 0 valid, 1 invalid (the store violated a guarantee), 2 unknown (the run is inconclusive),
 254 wrong usage, 255 the harness itself failed.

@@ -39,8 +39,8 @@ func (a *app) testCommand() *cobra.Command {
 faults. Then it heals all faults, reads the final state from every node, and checks the recorded
 history against the store's consistency model. The report is written to results/latest.
 
---target chooses the store: one that "cartwheel targets" lists, or your own, described in a YAML
-file (docs/reference/TARGET-FILES.md). The default is the reference store, a Dynamo-style store that
+--target chooses the store: your own, described in a YAML file (docs/reference/TARGET-FILES.md), or
+one that "cartwheel targets" lists. The default is the reference store, a Dynamo-style store that
 is part of this project.
 
 ` + workloadsHelp() + `
@@ -48,8 +48,8 @@ is part of this project.
 Press Ctrl-C once to end the load early: the run heals its faults, waits for the store, reads the
 final state and checks it. Press it again to skip the final reads. A third Ctrl-C quits at once;
 "cartwheel clean" then removes what is left.`,
-		Example: `  cartwheel test --target etcd --workload register --nemesis partition,kill
-  cartwheel test --target ./my-store.yaml --workload set            # a store described in a file
+		Example: `  cartwheel test --target cartwheel.yaml --workload set
+  cartwheel test --target etcd --workload register --nemesis partition,kill
   cartwheel test --compose compose.yaml --client ./client.py --nemesis partition,power
   cartwheel test --attach my-compose-project --client ./client.py --nemesis partition,pause
   cartwheel test --attach k8s:shop/statefulset/etcd --target etcd --nemesis partition,kill
