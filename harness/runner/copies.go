@@ -71,7 +71,7 @@ func (c *localCopyReader) sendAndRecord(op harness.Op, send func(harness.Op) har
 	_, _ = c.run.journal.Append(op)
 	got := send(harness.Op{F: op.F, Key: op.Key, Node: c.node, ReadOnly: true})
 	op.Kind, op.Error, op.ErrorKind = got.Kind, got.Error, got.ErrorKind
-	op.Siblings, op.Owners = got.Siblings, got.Owners
+	op.Siblings, op.Owners, op.Answer = got.Siblings, got.Owners, got.Answer
 	done, _ := c.run.journal.Append(op)
 	return done
 }

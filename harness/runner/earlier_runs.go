@@ -160,7 +160,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 
 		_, _ = r.journal.Append(op)
 		f := r.readThroughNode(ctx, reader, n, put.Key)
-		if op.Kind, op.Siblings = harness.OK, f.Siblings; f.err != nil {
+		if op.Kind, op.Siblings, op.Answer = harness.OK, f.Siblings, f.Answer; f.err != nil {
 			op.Kind, op.Error, op.ErrorKind = harness.Fail, f.err.Error(), errorkind.Of(f.err)
 			op.Result = property.ControlReadResult(r.readsKeyOfThisRun(ctx, n))
 			failures++

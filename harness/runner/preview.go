@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
@@ -228,7 +229,10 @@ func findProvisionalViolations(
 	for _, c := range checkers {
 		var f harness.Finding
 		// A checker that panics does so again at the end, where it is reported.
-		_ = panics.Catch(func() error { f = batch.Check(ctx, c, h); return nil })
+		_ = panics.Catch(func() error {
+			f = answers.Review(h, func(h *batch.History) harness.Finding { return batch.Check(ctx, c, h) })
+			return nil
+		})
 		if f.Verdict == harness.Invalid {
 			f.Checker = cmp.Or(f.Checker, c.Name())
 			invalid = append(invalid, f)

@@ -79,7 +79,7 @@ func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) 
 	if f.opts.Workload.FinalRead != nil {
 		done := f.invoke(ctx, op.Node, custom)
 		op.Kind, op.Error, op.ErrorKind = done.Kind, done.Error, done.ErrorKind
-		op.Siblings, op.Result = done.Siblings, done.Result
+		op.Siblings, op.Result, op.Answer = done.Siblings, done.Result, done.Answer
 		return op
 	}
 
@@ -87,7 +87,7 @@ func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) 
 	if !ok {
 		got = f.readThroughNode(ctx, f.reader, op.Node, op.Key)
 	}
-	op.Siblings, op.Token, op.State, op.Meta = got.Siblings, got.Token, got.State, got.Meta
+	op.Siblings, op.Token, op.State, op.Meta, op.Answer = got.Siblings, got.Token, got.State, got.Meta, got.Answer
 	return harness.Complete(op, got.err)
 }
 

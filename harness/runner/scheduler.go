@@ -329,6 +329,10 @@ func (s *scheduler) recordCompletion(invocation, op harness.Op) harness.Op {
 	if err != nil && s.err == nil {
 		s.err = err
 	}
+	if op.AnswerDoubt() == harness.AnswerUnreadable {
+		s.endLoadEarly(doubt.LoadEndedEarly, "the client cannot read an answer")
+	}
+
 	s.noteLastReadTimeout(invocation, op)
 	s.progress.countCompletion(op.Kind)
 	s.recoveries.noteClientCompletion(op)

@@ -15,9 +15,12 @@ import (
 )
 
 // describedProtocol is a gRPC or HTTP API that the field api describes.
-type describedProtocol struct{ *securableProtocol }
+type describedProtocol struct {
+	*securableProtocol
+	api *apiclient.API
+}
 
-var _ thirdparty.Initializer = describedProtocol{}
+var _ thirdparty.DescribedProtocol = describedProtocol{}
 
 // parseAPI returns the protocol of a file with the field api.
 func (f *targetFile) parseAPI(dir string) (Protocol, error) {
@@ -30,17 +33,34 @@ func (f *targetFile) parseAPI(dir string) (Protocol, error) {
 	}
 
 	open := func(h Hello, l login.Login) (harness.Client, error) { return api.Open(h.Address, l, h.Settings), nil }
-	return describedProtocol{newSecurableProtocol(api.Abilities(), open, credentials...)}, nil
+	return describedProtocol{newSecurableProtocol(api.Abilities(), open, credentials...), api}, nil
 }
 
 // Initialize makes sure that the description recognizes a missing key.
 func (p describedProtocol) Initialize(ctx context.Context, h Hello) error {
-	c, err := p.Open(ctx, h)
+	c, err := p.openClient(ctx, h)
 	if err != nil {
 		return err
 	}
-	return errors.Join(c.(*apiclient.Client).CheckMissingKey(ctx), c.Close())
+	return errors.Join(c.CheckMissingKey(ctx), c.Close())
 }
 
-// Described marks the protocol for [thirdparty.IsDescribed].
-func (describedProtocol) Described() {}
+// Warnings implements [thirdparty.DescribedProtocol].
+func (p describedProtocol) Warnings() []error { return p.api.Warnings() }
+
+// LearnUsualAnswers implements [thirdparty.DescribedProtocol].
+func (p describedProtocol) LearnUsualAnswers(ctx context.Context, keyPrefix string, nodes []Hello) error {
+	var openers []func() (*apiclient.Client, error)
+	for _, h := range nodes {
+		openers = append(openers, func() (*apiclient.Client, error) { return p.openClient(ctx, h) })
+	}
+	return p.api.LearnUsualAnswers(ctx, keyPrefix, openers)
+}
+
+func (p describedProtocol) openClient(ctx context.Context, h Hello) (*apiclient.Client, error) {
+	c, err := p.Open(ctx, h)
+	if err != nil {
+		return nil, err
+	}
+	return c.(*apiclient.Client), nil
+}

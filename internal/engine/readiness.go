@@ -75,7 +75,8 @@ func (w *readinessWaiter) isSetupWrong(e *NotReady) bool {
 	w.mismatches.observe(e.Node, storeerror.IsMismatch(e))
 	w.missingPeers.observe(e.Node, storeerror.IsLackOfPeers(e.Error()))
 
-	return !w.startupStated && len(w.setupCommands) == 0 &&
+	isPatient := w.startupStated && !errors.Is(e, storeerror.ErrRedirect) // a node that redirects has started
+	return !isPatient && len(w.setupCommands) == 0 &&
 		(w.mismatches.lasted > mismatchGrace || w.checksClient && w.missingPeers.lasted > missingPeersGrace)
 }
 
@@ -140,7 +141,7 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 		text += "\nThe node answers, but seems to lack its peers, so the cluster's set-up is the likely cause. " +
 			"Check the addresses that the nodes have of each other."
 	}
-	if w.gaveUp && w.mismatches.lasted+w.missingPeers.lasted > 0 {
+	if w.gaveUp && !w.startupStated && w.mismatches.lasted+w.missingPeers.lasted > 0 {
 		text += " If the node answers like this while it starts, pass --startup 10m."
 	}
 

@@ -19,7 +19,7 @@ import (
 // sentenceFields are the fields that hold text for people, by their name or as Type.Name.
 var sentenceFields = strings.Fields(`
 	Summary Story Reasons Warnings Detail Text Trouble Doubts SoFar Says Harm Why Limits
-	Problem Problems BaselineProblem Idle Untested Probe.What Flaw.What Comparison.Evidence`)
+	Answers Question Advice Problem Problems BaselineProblem Idle Untested Probe.What Flaw.What Comparison.Evidence`)
 
 // Scramble returns a deep copy of v with noise for each sentence. Equal sentences get equal noise.
 func Scramble[T any](v T) T {

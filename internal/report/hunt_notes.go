@@ -24,6 +24,9 @@ func (p huntPage) failureNotes(g hunt.Group) []string {
 		notes = []string{
 			g.Caveat, otherCausesNote(g), p.unprovenFaultNote(g), p.similarFailureNote(g), p.regressionNote(g),
 		}
+		if g.Question != nil {
+			notes = slices.Concat([]string{"This depends on what an answer of the store means."}, g.Question, notes)
+		}
 	}
 
 	for _, s := range g.Shapes() {

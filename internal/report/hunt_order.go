@@ -88,9 +88,12 @@ func (f namedFailure) hasSameConditions(other namedFailure) bool {
 // urgency ranks a failure by what the reader has to do about it. Lower comes first.
 func (f namedFailure) urgency() int {
 	order := []string{statusRegression, statusNew, statusSuspected, statusUndecided, statusInBaseline, statusKnown}
-	rank := 2 * slices.Index(order, f.Status)
+	rank := 3 * slices.Index(order, f.Status)
 	if f.FirstTime || f.group.Comparison.HasRecurred {
 		rank--
+	}
+	if f.needsAction() && f.group.Question != nil { // a proven failure gives the headline
+		rank++
 	}
 	return rank
 }

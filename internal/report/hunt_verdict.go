@@ -132,6 +132,9 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	case len(failures) > 0 && failures[0].Status == statusSuspected:
 		return failures[0].group.Suspicion(),
 			"read that failure's report, or hunt again with a longer --overtime, and --deadline if it has one"
+	case p.HasOnlyPresumedFailures():
+		return "a possible failure (" + failures[0].Name + ") depends on what an answer of the store means",
+			"look up in the store's source or manual what that answer means, and follow the failure's advice"
 	case p.BaselineProblem != "":
 		return p.BaselineProblem, "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:

@@ -235,6 +235,10 @@ func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 
 // writeEvidence prints the lines of the history that show an anomaly, and names its core.
 func (t *textWriter) writeEvidence(res harness.Result, an *harness.Anomaly, core int) {
+	for _, answer := range an.Answers {
+		t.line("     %s", answer)
+	}
+
 	ops := strings.Trim(fmt.Sprint(an.Ops[:min(len(an.Ops), counterexampleLinesMax)]), "[]")
 	if len(an.Ops) > counterexampleLinesMax {
 		ops += fmt.Sprintf(" and %d more", len(an.Ops)-counterexampleLinesMax)

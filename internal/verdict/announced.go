@@ -62,7 +62,7 @@ func (a *Assessment) KeepAnnounced(announced []harness.Finding, h *batch.History
 		}
 
 		a.Findings[i] = f
-		addLikelyTriggers(harness.Result{Plan: a.Plan, Faults: a.Faults, Findings: a.Findings[i : i+1]}, h.Excerpt(f))
+		a.explainFindings(a.Findings[i:i+1], h)
 		a.Claims = collectClaims(a.Result, h)
 	}
 }

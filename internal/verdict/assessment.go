@@ -8,6 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
@@ -21,6 +22,7 @@ type Assessment struct {
 
 	troubles      doubt.List // why the run did not finish normally
 	doubts        doubt.List // what else the history shows against the run, apart from its findings
+	questions     doubt.List // about the answers of the store
 	refusedWrites []string   // if the run is unknown, the likely cause of its other doubts
 	unconnected   []string   // if the run is not valid, why its set-up may be to blame
 	remarks       []string   // they do not affect the verdict
@@ -47,8 +49,8 @@ func Assess(
 	} else {
 		a.Findings = runCheckers(ctx, PassPlanToCheckers(w.Checkers, p), h, budget)
 		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
-		addLikelyTriggers(a.Result, h.Excerpt(a.Findings...))
-		a.Claims = collectClaims(a.Result, h)
+		a.explainFindings(a.Findings, h)
+		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)
 	}
 
 	if len(w.Checkers) == 0 {
@@ -59,7 +61,9 @@ func Assess(
 	}
 	a.assessCoverage(w.Events, h)
 	preliminary := a.Decide()
-	a.refusedWrites, a.unconnected = refusedWriteReasons(preliminary, h), unconnectedReasons(preliminary, h)
+	if a.refusedWrites = refusedWriteReasons(preliminary, h); len(a.questions) == 0 {
+		a.unconnected = unconnectedReasons(preliminary, h)
+	}
 
 	if err := h.Err(); err != nil { // checkers may have seen only a part of the history
 		a = &Assessment{Result: a.Result}
@@ -67,6 +71,17 @@ func Assess(
 		a.doubts.Add(doubt.Other, "the history was not checked: "+err.Error())
 	}
 	return a
+}
+
+// explainFindings adds the likely causes to the anomalies of some findings, also to the presumed ones.
+func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.History) {
+	all := harness.Result{Plan: a.Plan, Faults: a.Faults, Findings: slices.Clip(findings)}
+	for _, f := range findings {
+		if f.Presumed != nil {
+			all.Findings = append(all.Findings, *f.Presumed)
+		}
+	}
+	addLikelyTriggers(all, h.Excerpt(all.Findings...))
 }
 
 // WithHistorySummary adds to a result what needs no checker.

@@ -1,11 +1,13 @@
 package verdict
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/collision"
 	"cartwheel/workloads/together"
@@ -23,8 +25,13 @@ func separateClockCollisions(
 		return res.Findings
 	}
 
-	collisions, rest := collision.Separate(ctx, h, res.Plan.Terms, together.Owner)
-	if rest == nil {
+	var rest *batch.History // of the first check, which trusts all answers
+	collisions := answers.Review(h, func(h *batch.History) harness.Finding {
+		f, unexplained := collision.Separate(ctx, h, res.Plan.Terms, together.Owner)
+		rest = cmp.Or(rest, unexplained)
+		return f
+	})
+	if collisions.Verdict != harness.Invalid {
 		return res.Findings
 	}
 

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/counterexample"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
@@ -145,8 +146,11 @@ func runChecker(ctx context.Context, c harness.Checker, h *batch.History, budget
 	wg.Go(func() {
 		var f harness.Finding
 		if err := panics.Catch(func() error {
-			f = batch.Check(ctx, c, h)
-			minimizeCounterexamples(ctx, c, h, &f)
+			f = answers.Review(h, func(h *batch.History) harness.Finding {
+				found := batch.Check(ctx, c, h)
+				minimizeCounterexamples(ctx, c, h, &found)
+				return found
+			})
 			return nil
 		}); err != nil {
 			f = unknown(fmt.Sprintf("the checker failed: %v", err))

@@ -20,7 +20,7 @@ func (a *Assessment) Decide() harness.Result {
 	violations, undecided := violationReasons(res), doubt.OfFindings(res.Findings)
 
 	// A problem with the run is often why a checker is undecided, so it comes first.
-	res.AllDoubts = slices.Concat(a.troubles, a.doubts, undecided)
+	res.AllDoubts = slices.Concat(a.troubles, a.questions, a.doubts, undecided)
 	lacksOnlyCoverage := len(a.doubts.Except(doubt.Coverage)) == 0
 	if len(violations)+len(undecided) > 0 && !lacksOnlyCoverage {
 		res.Doubts = a.doubts.Texts()
@@ -36,11 +36,11 @@ func (a *Assessment) Decide() harness.Result {
 		res.Reasons = append(a.troubles.Texts(), "the run was cut short before any client ran an operation")
 		return res
 	default:
-		res.Verdict, res.Thin = harness.Unknown, lacksOnlyCoverage && len(a.troubles)+len(undecided) == 0
+		res.Verdict, res.Thin = harness.Unknown, lacksOnlyCoverage && len(a.troubles)+len(a.questions)+len(undecided) == 0
 
 		var refusals doubt.List
 		refusals.Add(doubt.WritesRefused, a.refusedWrites...)
-		res.AllDoubts = slices.Insert(res.AllDoubts, len(a.troubles), refusals...)
+		res.AllDoubts = slices.Insert(res.AllDoubts, len(a.troubles)+len(a.questions), refusals...)
 		res.Reasons = doubt.Of(res).Texts()
 	}
 
@@ -54,7 +54,7 @@ func (a *Assessment) Decide() harness.Result {
 
 // invalidRunReasons begins with the violations, unless the user must first clean up.
 func (a *Assessment) invalidRunReasons(violations []string, undecided doubt.List) []string {
-	reasons := slices.Concat(violations, a.doubts.Texts(), undecided.Texts())
+	reasons := slices.Concat(violations, a.questions.Texts(), a.doubts.Texts(), undecided.Texts())
 	if len(a.troubles) > 0 && a.troubles[0].Kind == doubt.NotCleanedUp {
 		return append(a.troubles.Texts(), reasons...)
 	}

@@ -238,6 +238,23 @@ func (h *History) Map(transform func([]harness.Op) []harness.Op) *History {
 	return &mapped
 }
 
+// MapOutcomes returns the history after change has edited a copy of each line. The Requests of a long
+// history keep their outcomes, because new ones would need the whole history in memory.
+func (h *History) MapOutcomes(change func(*harness.Op)) *History {
+	mapped := h.Map(func(lines []harness.Op) []harness.Op {
+		lines = slices.Clone(lines)
+		for i := range lines {
+			change(&lines[i])
+		}
+		return lines
+	})
+
+	if !h.InMemory() {
+		mapped.requests = h.Requests
+	}
+	return mapped
+}
+
 // Select returns the shared lines, and the other lines for which keep is true. keep must not retain
 // its argument.
 func (h *History) Select(keep func(*harness.Op) bool) *History {

@@ -52,6 +52,8 @@ const (
 	NotCleanedUp     harness.DoubtKind = "not-cleaned-up"
 	FaultNotVerified harness.DoubtKind = "fault-not-verified"
 	MalformedHistory harness.DoubtKind = "malformed-history"
+	DoubtfulAnswer   harness.DoubtKind = "doubtful-answer"
+	UnreadableAnswer harness.DoubtKind = "unreadable-answer"
 	Other            harness.DoubtKind = "other"
 )
 
@@ -62,6 +64,8 @@ type kindInfo struct {
 
 const checkClient = "read the errors in the report, and run 'cartwheel client " +
 	"check' with the same flags for the store and its nodes"
+
+const describeAnswer = "look up in the store's source or manual what the answer means, and follow the advice above"
 
 var kinds = map[harness.DoubtKind]kindInfo{
 	LoadEndedEarly:     {Coverage, "let the load run to its end, or lower --time"},
@@ -93,6 +97,8 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	FaultNotVerified: {Harness, "find the fault in the report, and leave its kind out of " +
 		"--nemesis if it cannot work on these nodes"},
 	MalformedHistory: {Harness, "fix the program that wrote the history"},
+	DoubtfulAnswer:   {Harness, describeAnswer},
+	UnreadableAnswer: {Harness, describeAnswer},
 	Other:            {Harness, "remove the cause above, and repeat the run or the check"},
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/report/label"
 	"cartwheel/workloads/together"
 )
@@ -40,11 +41,12 @@ type Instance struct {
 	faults []harness.Fault // the run's faults that had begun when the anomaly was proved, in order
 }
 
-// InstancesInRun returns the anomalies of a run. earlier has the kinds of fault that the run's
-// nodes had in earlier runs. The nodes passed the checks of those runs, so an earlier fault is a
-// possible cause in only two cases: the key was written in an earlier run, or no other fault is
-// possible.
+// InstancesInRun returns the anomalies of a run, also the presumed ones. earlier has the kinds of
+// fault that the run's nodes had in earlier runs. The nodes passed the checks of those runs, so an
+// earlier fault is a possible cause in only two cases: the key was written in an earlier run, or no
+// other fault is possible.
 func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
+	res = answers.Presume(res)
 	for _, f := range res.Findings {
 		for _, s := range exampleSymptoms(f) {
 			in := Instance{Symptom: s, Workload: workloadOf(res.Plan, f, s.Key), CheckerWorkload: f.Workload}

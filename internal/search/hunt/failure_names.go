@@ -23,10 +23,15 @@ func GroupOf(f failure.Failure, first Example) Group {
 		Size:    f.Size,
 		Harm:    truncateUTF8(f.Harm, descriptionBytesMax),
 		Aliases: f.Aliases,
+
+		Question: f.Question,
 	}
 
 	for _, in := range f.Instances() {
 		g.Workloads = append(g.Workloads, in.Scope())
+		if in.Question == nil {
+			g.Question = nil
+		}
 	}
 	g.Workloads = failure.Union(g.Workloads)
 	return g

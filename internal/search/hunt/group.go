@@ -73,6 +73,8 @@ type Group struct {
 	Size int `json:"size,omitempty"`
 	// What that run has suffered, see [failure.Instance].
 	Harm string `json:"harm,omitempty"`
+	// Set if the failure was only presumed in all its runs, see [harness.Anomaly].
+	Question []string `json:"question,omitempty"`
 	// In a hunt with a baseline, every failure that is not known has a comparison.
 	Comparison Comparison `json:"comparison,omitzero"`
 }
@@ -170,6 +172,9 @@ func (g *Group) merge(more Group) {
 	}
 	g.Unsure = g.Unsure && (more.Unsure || more.Count == 0)
 	g.Beside = cmp.Or(g.Beside, more.Beside)
+	if more.Count > 0 && more.Question == nil {
+		g.Question = nil
+	}
 	g.Count += more.Count
 	if more.Size > g.Size {
 		g.Size, g.Harm = more.Size, more.Harm

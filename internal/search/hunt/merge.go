@@ -169,10 +169,24 @@ func (r *Result) setVerdict(rules Rules) {
 	}
 
 	r.Verdict = t.Verdict(rules, len(r.Problems) == 0)
+	if r.Verdict == harness.Invalid && r.HasOnlyPresumedFailures() {
+		r.Verdict = harness.Unknown
+	}
+
 	rank := map[string]int{"found": 1, "unknown": 2}
 	slices.SortStableFunc(r.Groups, func(a, b Group) int {
 		return cmp.Or(rank[a.End]-rank[b.End], b.Count-a.Count)
 	})
+}
+
+// HasOnlyPresumedFailures reports whether a hunt without a baseline has new failures, all of which
+// depend on doubtful answers. A regression counts even then: the build has changed for the worse,
+// whatever its answers mean.
+func (r Result) HasOnlyPresumedFailures() bool {
+	isOld := func(g Group) bool { return g.Name == "" || g.Count == 0 || r.Plan.Known[g.Name] != "" }
+	failures := slices.DeleteFunc(slices.Clone(r.Groups), isOld)
+	return r.Plan.Baseline.Name == "" && len(failures) > 0 &&
+		!slices.ContainsFunc(failures, func(g Group) bool { return g.Question == nil })
 }
 
 // requireTestedStore adds a problem if a hunt has not tested the store. It applies only if all

@@ -129,8 +129,8 @@ func (a *attempt) outcomeLabel() string {
 		return "no anomaly"
 	case a.Thin:
 		return a.Word() + " (no anomaly, but " + a.Reasons[0] + ")"
-	case a.Verdict == harness.Unknown && len(a.Reasons) > 0:
-		return a.Word() + " (" + a.Reasons[0] + ")"
+	case a.Verdict == harness.Unknown && len(a.Reasons) > 0, a.isPresumed:
+		return string(harness.Unknown) + " (" + a.Reasons[0] + ")"
 	}
 	return a.Word()
 }

@@ -16,6 +16,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
@@ -46,6 +47,7 @@ type attempt struct {
 	missedDeadline bool // the deadline was the reason for that
 	cutOff         bool // see [attempt.saysNothing]
 	lacksFunction  bool // see [Hunt.recordFunctionSupport]
+	isPresumed     bool // only doubtful answers make the result invalid
 	judged         bool
 	endedAtHang    atomic.Bool // see round.EndsAtHang
 }
@@ -147,6 +149,8 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
 		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	})
+	presumed := answers.Presume(a.Result)
+	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil
 	a.missedDeadline = isPastDeadline(ctx)

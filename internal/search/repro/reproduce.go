@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
@@ -175,6 +176,7 @@ func RemoveRunFolder(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 func (run Runner) RunUntilConclusive(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
 	for n := 1; ctx.Err() == nil; n++ {
 		res, err = run(ctx, c)
+		res = answers.Presume(res)
 		shows = c.isShownBy(res)
 		switch {
 		case errors.Is(err, engine.ErrInvalid), errors.Is(err, runner.ErrRefused),

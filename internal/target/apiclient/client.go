@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"regexp"
+	"sync"
 	"sync/atomic"
 
 	"cartwheel/harness"
@@ -28,6 +29,9 @@ type API struct {
 	options     Options
 	description *description
 	schema      atomic.Pointer[schema] // of gRPC; with reflection it is nil until a node has answered
+
+	mu    sync.Mutex
+	usual map[answerKind]usualAnswers
 }
 
 // Parse reads the field api of a target file, and the .proto files that it names. Errors have
@@ -37,7 +41,7 @@ func Parse(n *yamlfile.Node, o Options) (*API, error) {
 	if err != nil {
 		return nil, err
 	}
-	api := &API{source: n, options: o, description: d}
+	api := &API{source: n, options: o, description: d, usual: map[answerKind]usualAnswers{}}
 	if len(d.protoFiles) == 0 {
 		return api, nil
 	}
@@ -56,6 +60,21 @@ func Parse(n *yamlfile.Node, o Options) (*API, error) {
 
 // Abilities returns what the API's clients can do.
 func (api *API) Abilities() harness.Abilities { return api.description.abilities }
+
+// Warnings returns an error for each condition that can never hold. With reflection they are known
+// only once a node has answered.
+func (api *API) Warnings() []error {
+	if s := api.schema.Load(); s != nil {
+		return s.warnings
+	}
+	return nil
+}
+
+func (api *API) usualAnswersOf(kind answerKind) usualAnswers {
+	api.mu.Lock()
+	defer api.mu.Unlock()
+	return api.usual[kind]
+}
 
 // Open returns a client of the node at host:port. It connects with the first request.
 func (api *API) Open(address string, l login.Login, settings map[string]string) *Client {
@@ -76,13 +95,6 @@ type transport interface {
 	Close() error
 }
 
-// An exchange is a request and its answer.
-type exchange struct {
-	function *function // says how to read the answer
-	request  string    // for the user
-	answer   *answer
-}
-
 // A Client is a connection to one node.
 type Client struct {
 	doer.Basic
@@ -98,13 +110,12 @@ func (c *Client) SetTrace(trace func(request, answer string)) { c.trace = trace 
 // Do performs any function of the description.
 func (c *Client) Do(ctx context.Context, op harness.Op) (harness.Reading, error) {
 	e, err := c.perform(ctx, op)
-	switch {
-	case err != nil:
+	if err != nil {
 		return harness.Reading{}, err
-	case isRead(op.F):
-		return e.function.reading(e.answer)
 	}
-	return harness.Reading{}, e.function.failure(e.answer)
+
+	e.reading.Answer = c.api.describeAnswer(e)
+	return e.reading, e.err
 }
 
 // notFoundPattern matches errors that probably mean a missing key, so that waiting is of no use.
@@ -119,33 +130,36 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 	}
 
 	const advice = "if that is the answer for a missing key, describe it in api.get.not-found"
-	r, err := e.function.reading(e.answer)
+	r, err, request := e.reading, e.err, shorten(e.request, quotedBytesMax)
 	switch {
+	case e.answer.meaning == statusRedirect, e.answer.decodeErr != nil:
+		return err
 	case err != nil && notFoundPattern.MatchString(e.answer.body):
-		return mismatchf("%s: %w; %s", e.request, err, advice)
+		return mismatchf("%s: %w; %s", request, err, advice)
 	case err != nil:
-		return fmt.Errorf("%s: %w; %s", e.request, err, advice)
+		return fmt.Errorf("%s: %w; %s", request, err, advice)
 	case len(r.Siblings) > 0 && !r.Siblings[0].Tombstone:
-		return mismatchf("%s: a key that was never written seems to have a value: %v; %s", e.request, e.answer, advice)
+		return mismatchf("%s: a key that was never written seems to have a value: %v; %s", request, e.answer, advice)
 	}
 	return nil
 }
 
-func (c *Client) perform(ctx context.Context, op harness.Op) (exchange, error) {
+func (c *Client) perform(ctx context.Context, op harness.Op) (*exchange, error) {
 	if c.api.description.functions[op.F] == nil {
-		return exchange{}, harness.NotDone(errors.New("the target file's api does not describe " + op.F))
+		return nil, harness.NotDone(errors.New("the target file's api does not describe " + op.F))
 	}
 
 	e, err := c.send(ctx, op.F, c.variablesFor(op))
 	if err != nil {
-		return e, err
+		return nil, err
 	}
 
-	e.answer.key = op.Key
+	e.answer.key, e.answer.value = op.Key, op.Value
+	e.interpret()
 	if c.trace != nil {
-		c.trace(e.request, e.answer.String())
+		c.trace(shorten(e.request, quotedBytesMax), e.answer.String())
 	}
-	return e, nil
+	return &e, nil
 }
 
 func (c *Client) variablesFor(op harness.Op) variables {

@@ -27,13 +27,14 @@ type description struct {
 
 // A function says how to send one kind of operation, and how to read its answer.
 type function struct {
+	name    string
 	line    int
 	method  string // of HTTP or of gRPC
 	url     urlTemplate
 	headers map[string]textTemplate
 	body    *bodyTemplate // may be nil
 
-	ok, notFound, failed, rejected conditions
+	ok, notFound, ambiguous, failed, rejected conditions
 
 	// Only reads have these. With siblings, value, tombstone and clock start at each sibling.
 	siblings                         []*path // the first one that exists counts
@@ -47,7 +48,7 @@ var (
 	commonFields  = []string{"call", "body", "headers", "ok", "failed"}
 	writeFields   = slices.Concat(commonFields, []string{"rejected"})
 	readFields    = slices.Concat(commonFields,
-		[]string{"not-found", "value", "siblings", "tombstone", "context", "clock", "separator"})
+		[]string{"not-found", "ambiguous", "value", "siblings", "tombstone", "context", "clock", "separator"})
 )
 
 func isRead(function string) bool { return function == harness.Get || function == harness.GetLocal }
@@ -126,8 +127,9 @@ func (p *parser) parseFunction(name string, n *yamlfile.Node, hasContexts bool) 
 		}
 	}
 
-	f.ok, f.failed = p.parseConditions(n.Values["ok"]), p.parseConditions(n.Values["failed"])
-	f.notFound, f.rejected = p.parseConditions(n.Values["not-found"]), p.parseConditions(n.Values["rejected"])
+	f.name = name
+	f.ok, f.failed, f.rejected = p.parseConditions(n, "ok"), p.parseConditions(n, "failed"), p.parseConditions(n, "rejected")
+	f.notFound, f.ambiguous = p.parseConditions(n, "not-found"), p.parseConditions(n, "ambiguous")
 	if isRead(name) {
 		p.parseReadPaths(f, n)
 	}

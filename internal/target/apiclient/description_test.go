@@ -49,7 +49,13 @@ func FuzzDescriptionAndAnswer(f *testing.F) {
 
 		a := &answer{status: "200", meaning: statusSuccess, body: body}
 		a.message, a.hasMessage = decodeJSON([]byte(body))
-		r, _ := api.description.functions["get"].reading(a)
+		e := &exchange{function: api.description.functions["get"], answer: a}
+		e.interpret()
+		if got := api.describeAnswer(e); (got.Doubt == "") != (got.Advice == nil) {
+			t.Errorf("got %+v, want advice for exactly the doubtful answers", got)
+		}
+
+		r := e.reading
 		if _, valid := decodeJSON(r.Token); r.Token != nil && !valid {
 			t.Errorf("got the token %q, want JSON", r.Token)
 		}

@@ -3,10 +3,8 @@ package apiclient
 import (
 	"context"
 	"errors"
-	"fmt"
 	"io"
 	"maps"
-	"net/http"
 	"slices"
 
 	"google.golang.org/genproto/googleapis/rpc/code"
@@ -55,9 +53,10 @@ func (t *grpcTransport) send(ctx context.Context, name string, v variables) (exc
 	if err != nil {
 		return exchange{}, harness.NotDone(mismatchf("the body of %s: %w", name, err))
 	}
-	e := exchange{function: f, request: shorten(protoschema.Name(method) + " " + text)}
+	e := exchange{function: f, request: protoschema.Name(method) + " " + text}
 
 	// Unlike Invoke, a stream tells whether an error came before the request was sent.
+	ctx, hasTrailers := watchTrailers(ctx)
 	stream, err := t.conn.NewStream(ctx, &grpc.StreamDesc{}, "/"+protoschema.Name(method))
 	if err != nil {
 		return e, t.failUnsent(err)
@@ -66,7 +65,7 @@ func (t *grpcTransport) send(ctx context.Context, name string, v variables) (exc
 		return e, err
 	}
 
-	e.answer, err = receiveGRPCAnswer(stream, method.Output())
+	e.answer, err = receiveGRPCAnswer(stream, method.Output(), hasTrailers)
 	if ctx.Err() != nil && (err != nil || e.answer.meaning != statusSuccess) {
 		// After a partition, TCP would take long to retransmit on this connection.
 		return e, errors.Join(ctx.Err(), t.Close())
@@ -107,7 +106,7 @@ func (t *grpcTransport) connect(ctx context.Context) (_ *schema, err error) {
 			security = credentials.NewTLS(config)
 		}
 		t.conn, err = grpc.NewClient("passthrough:///"+t.address, grpc.WithTransportCredentials(security),
-			grpc.WithDisableRetry(), grpc.WithNoProxy(),
+			grpc.WithDisableRetry(), grpc.WithNoProxy(), grpc.WithStatsHandler(trailerWatcher{}),
 			grpc.WithDefaultCallOptions(grpc.MaxCallRecvMsgSize(answerBytesMax)))
 	}
 	if s := t.api.schema.Load(); s != nil || err != nil {
@@ -138,34 +137,4 @@ func (f *function) buildMessage(
 	body, _ := f.body.fill(v)
 	encoded := encodeJSON(body)
 	return message, string(encoded), protojson.Unmarshal(encoded, message)
-}
-
-func receiveGRPCAnswer(stream grpc.ClientStream, output protoreflect.MessageDescriptor) (*answer, error) {
-	reply := dynamicpb.NewMessage(output)
-	err := stream.RecvMsg(reply)
-	if isLoginRefusal(err) {
-		return nil, harness.NotDone(login.MarkRefused(err))
-	}
-
-	result := status.Convert(err)
-	a := &answer{status: code.Code(result.Code()).String(), body: result.Message(), header: http.Header{}}
-	header, _ := stream.Header() // RecvMsg has returned its error
-	for name, values := range metadata.Join(header, stream.Trailer()) {
-		a.header[http.CanonicalHeaderKey(name)] = values
-	}
-
-	switch result.Code() {
-	case codes.NotFound:
-		a.meaning = statusNotFound
-	case codes.Unimplemented, codes.InvalidArgument:
-		a.meaning = statusNotUnderstood
-	case codes.OK:
-		text, err := protojson.MarshalOptions{UseProtoNames: true, EmitUnpopulated: true}.Marshal(reply)
-		if err != nil {
-			return nil, fmt.Errorf("read the answer: %w", err)
-		}
-		a.meaning, a.body, a.hasSchema = statusSuccess, string(text), true
-		a.message, a.hasMessage = decodeJSON(text)
-	}
-	return a, nil
 }

@@ -5,8 +5,10 @@ import (
 	"net"
 	"net/http/httptest"
 	"strings"
+	"sync/atomic"
 	"testing"
 
+	"golang.org/x/net/http2"
 	"google.golang.org/grpc"
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/metadata"
@@ -15,6 +17,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/types/known/emptypb"
+	"google.golang.org/protobuf/types/known/wrapperspb"
 
 	"cartwheel/harness"
 	"cartwheel/internal/target/login"
@@ -129,5 +132,46 @@ func TestGRPCClientLogsInOverTLS(t *testing.T) {
 			t.Errorf("the %s token: got %v, want %v", token, err, want)
 		}
 		_ = client.Close()
+	}
+}
+
+func TestBrokenConnectionIsNoAnswerOfTheStore(t *testing.T) {
+	var server *grpc.Server
+	var hasAnswered atomic.Bool
+	server = grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		if hasAnswered.Swap(true) {
+			go server.Stop()
+			<-stream.Context().Done()
+		}
+		return status.Error(codes.Unavailable, "too few replicas")
+	}))
+	client := serveGRPC(t, grpcDescription+"  rejected: UNAVAILABLE", server)
+
+	for _, want := range []harness.Kind{harness.Fail, harness.Info} {
+		if _, err := client.Do(t.Context(), put); harness.Complete(put, err).Kind != want {
+			t.Errorf("got %v, want %v", err, want)
+		}
+	}
+}
+
+func TestMessageOfAnotherTypeIsUnreadable(t *testing.T) {
+	server := grpc.NewServer(grpc.UnknownServiceHandler(func(_ any, stream grpc.ServerStream) error {
+		return stream.SendMsg(wrapperspb.Bytes([]byte{0xff}))
+	}))
+
+	r, err := serveGRPC(t, grpcDescription, server).Get(t.Context(), "k", harness.ReadOptions{})
+	if err == nil || r.Answer.Doubt != harness.AnswerUnreadable {
+		t.Errorf("got %+v and %v, want an unreadable answer", r.Answer, err)
+	}
+}
+
+func TestHTTPClientSuggestsGRPC(t *testing.T) {
+	client, server := net.Pipe()
+	defer client.Close()
+	go func() { _ = http2.NewFramer(server, nil).WriteSettings() }()
+
+	_, err := (&http1Conn{Conn: client}).Read(make([]byte, 100))
+	if !storeerror.IsMismatch(err) || !strings.Contains(err.Error(), "protocol: grpc") {
+		t.Errorf("got %v, want a mismatch that suggests gRPC", err)
 	}
 }

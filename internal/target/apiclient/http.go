@@ -4,13 +4,10 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"fmt"
-	"io"
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
 	"regexp"
-	"strconv"
 	"strings"
 
 	"cartwheel/harness"
@@ -68,6 +65,7 @@ type httpTransport struct {
 
 func newHTTPTransport(d *description, address string, l login.Login) *httpTransport {
 	base := l.Transport()
+	base.DialContext = refuseHTTP2(base.DialContext)
 	for name, f := range d.functions {
 		// An [http.Transport] repeats such requests if a connection breaks that it has used before.
 		seemsIdempotent := f.method == http.MethodGet ||
@@ -79,7 +77,7 @@ func newHTTPTransport(d *description, address string, l login.Login) *httpTransp
 			l.User, l.Password, l.Token = "", "", ""
 		}
 	}
-	return &httpTransport{d.functions, address, login.NoRedirectClient(l.HTTP(base, login.Scheme{}))}
+	return &httpTransport{d.functions, address, login.NoRedirectClient(l.HTTP(base, login.Scheme{ReturnsRefusals: true}))}
 }
 
 func (t *httpTransport) Close() error {
@@ -94,7 +92,7 @@ func (t *httpTransport) send(ctx context.Context, name string, v variables) (exc
 		value, _ := f.body.fill(v)
 		body, headers["content-type"] = encodeHTTPBody(value, headers["content-type"])
 	}
-	e := exchange{function: f, request: shorten(f.method + " " + target + " " + body)}
+	e := exchange{function: f, request: f.method + " " + target + " " + body}
 
 	connected := false
 	ctx = httptrace.WithClientTrace(ctx, &httptrace.ClientTrace{
@@ -116,7 +114,7 @@ func (t *httpTransport) send(ctx context.Context, name string, v variables) (exc
 		return e, withoutURL(err)
 	}
 
-	e.answer, err = readHTTPAnswer(response)
+	e.answer, err = readHTTPAnswer(response, isRead(name))
 	return e, err
 }
 
@@ -143,30 +141,4 @@ func encodeHTTPBody(value any, statedType string) (body, contentType string) {
 		return text, cmp.Or(statedType, "text/plain; charset=utf-8")
 	}
 	return string(encodeJSON(value)), cmp.Or(statedType, "application/json")
-}
-
-func readHTTPAnswer(response *http.Response) (*answer, error) {
-	body, err := io.ReadAll(io.LimitReader(response.Body, answerBytesMax+1))
-	if err = errors.Join(err, response.Body.Close()); err != nil {
-		return nil, err
-	}
-	if len(body) > answerBytesMax {
-		return nil, fmt.Errorf("the answer is longer than %d bytes", answerBytesMax)
-	}
-
-	a := &answer{status: strconv.Itoa(response.StatusCode), header: response.Header, body: string(body)}
-	a.message, a.hasMessage = decodeJSON(body)
-	switch response.StatusCode {
-	case http.StatusNotFound:
-		a.meaning = statusNotFound
-	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusUnsupportedMediaType,
-		http.StatusUnprocessableEntity, http.StatusNotImplemented,
-		http.StatusMovedPermanently, http.StatusPermanentRedirect:
-		a.meaning = statusNotUnderstood
-	default:
-		if response.StatusCode/100 == 2 {
-			a.meaning = statusSuccess
-		}
-	}
-	return a, nil
 }

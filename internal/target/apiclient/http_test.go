@@ -1,6 +1,7 @@
 package apiclient
 
 import (
+	"compress/gzip"
 	"encoding/json"
 	"fmt"
 	"io"
@@ -236,5 +237,24 @@ func TestReadWithAFloorIsRefusedAndNotSent(t *testing.T) {
 	c := serveHTTP(t, plainGet+plainPut, func(http.ResponseWriter, *http.Request) { t.Error("the read was sent") })
 	if _, err := c.Get(t.Context(), "k", harness.ReadOptions{Floor: "c1"}); !harness.Definite(err) {
 		t.Errorf("got %v, want a definite failure", err)
+	}
+}
+
+func TestGetDecodesOnlyWhatItKnows(t *testing.T) {
+	for header, want := range map[[2]string]string{
+		{"Content-Encoding", "gzip"}:        "[a]",
+		{"Content-Encoding", "br"}:          "mismatch",
+		{"Content-Type", "multipart/mixed"}: "mismatch",
+	} {
+		client := serveHTTP(t, plainGet+plainPut, func(w http.ResponseWriter, _ *http.Request) {
+			w.Header().Set(header[0], header[1])
+			body := gzip.NewWriter(w)
+			_, _ = io.WriteString(body, "a")
+			_ = body.Close()
+		})
+
+		if got := summarize(client.Get(t.Context(), "k", harness.ReadOptions{})); got != want {
+			t.Errorf("%s: got %s, want %s", header, got, want)
+		}
 	}
 }

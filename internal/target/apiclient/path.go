@@ -28,6 +28,8 @@ type path struct {
 	inBase64 bool
 }
 
+func newPath(steps ...string) *path { return &path{text: strings.Join(steps, "."), steps: steps} }
+
 func (p *parser) parsePath(line int, text string) *path {
 	parsed := &path{line: line, text: text}
 	if inner, ok := strings.CutPrefix(text, "base64("); ok && strings.HasSuffix(inner, ")") {
@@ -73,7 +75,7 @@ func (a *answer) lookUp(p *path, start any) (any, bool) {
 	}
 
 	value, exists := a.descend(start, p.steps)
-	return value, exists || a.hasSchema
+	return value, exists || a.typed != nil
 }
 
 // descend follows steps from a value. Everything inside null is null.
@@ -112,7 +114,7 @@ func (a *answer) descendEach(items []any, steps []string) (any, bool) {
 	values := []any{}
 	for _, item := range items {
 		value, exists := a.descend(item, steps)
-		if !exists && !a.hasSchema {
+		if !exists && a.typed == nil {
 			return nil, false
 		}
 		values = append(values, value)

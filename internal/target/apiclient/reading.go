@@ -10,16 +10,10 @@ import (
 
 // reading returns the siblings and the context in the answer to a read. The token is the context
 // as JSON, so that reports can show it.
-func (f *function) reading(a *answer) (r harness.Reading, err error) {
+func (f *function) reading(a *answer, notFound bool) (r harness.Reading, err error) {
 	var context any
 	if f.context != nil {
 		context, _ = a.lookUp(f.context, a.message)
-	}
-
-	err = f.failure(a)
-	notFound := f.isNotFound(a, err != nil)
-	if err != nil && !notFound {
-		return r, err
 	}
 
 	// The answer for a deleted key may still have tombstones and their clocks.

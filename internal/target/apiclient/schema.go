@@ -19,6 +19,7 @@ import (
 type schema struct {
 	functions map[string]*function
 	methods   map[string]protoreflect.MethodDescriptor
+	warnings  problems // conditions that can never hold
 }
 
 // bindSchema sets the API's schema, if all methods and fields of the description exist.
@@ -29,7 +30,7 @@ func (api *API) bindSchema(all protoschema.Methods) error {
 	}
 
 	var b binder
-	s := &schema{d.functions, map[string]protoreflect.MethodDescriptor{}}
+	s := &schema{functions: d.functions, methods: map[string]protoreflect.MethodDescriptor{}}
 	for _, name := range d.abilities.Can {
 		f := d.functions[name]
 		if s.methods[name], err = all.Find(f.method); err != nil {
@@ -47,6 +48,7 @@ func (api *API) bindSchema(all protoschema.Methods) error {
 	}
 
 	if len(b.problems) == 0 {
+		s.warnings = b.warnings
 		api.schema.Store(s)
 	}
 	return errors.Join(b.problems...)
@@ -75,7 +77,8 @@ func typeOfField(field protoreflect.FieldDescriptor) *valueType {
 // inJSON returns the type as JSON shows it. Google's well-known types have forms of their own.
 func (t *valueType) inJSON() *valueType {
 	switch {
-	case t == nil || t.message == nil || t.message.ParentFile().Package() != "google.protobuf":
+	case t == nil || t.message == nil || t.message.ParentFile().Package() != "google.protobuf",
+		t.message.Name() == "Empty":
 		return t
 	case t.message.ParentFile().Path() == "google/protobuf/wrappers.proto":
 		return typeOfField(t.message.Fields().Get(0))
@@ -116,7 +119,8 @@ func (t *valueType) String() string {
 // A binder checks the templates and paths of a description against types.
 type binder struct {
 	problems
-	context *valueType // of the context that get returns
+	warnings problems
+	context  *valueType // of the context that get returns
 }
 
 // findField returns the type of a part of t, and the part's name in answers.
@@ -167,10 +171,8 @@ func (b *binder) bindBody(body *bodyTemplate, t *valueType) {
 
 // bindAnswer binds the paths of a function, and returns the type of its context.
 func (b *binder) bindAnswer(f *function, output *valueType) *valueType {
-	for _, c := range slices.Concat(slices.Concat(f.ok, f.notFound, f.failed, f.rejected)...) {
-		if t := b.bindPath(c.path, output); t != nil && t.enum != nil {
-			b.requireEnumValue(c, t.enum)
-		}
+	for _, c := range slices.Concat(f.ok, f.notFound, f.ambiguous, f.failed, f.rejected) {
+		b.bindCondition(c, output)
 	}
 
 	version := output
@@ -209,14 +211,4 @@ func (b *binder) bindPath(p *path, t *valueType) *valueType {
 	}
 	p.inBase64 = p.inBase64 || t.kind == protoreflect.BytesKind
 	return t
-}
-
-func (b *binder) requireEnumValue(c comparison, enum protoreflect.EnumDescriptor) {
-	var names []string
-	for i := range enum.Values().Len() {
-		names = append(names, string(enum.Values().Get(i).Name()))
-	}
-	if !slices.ContainsFunc(names, c.pattern.MatchString) {
-		b.addf(c.path.line, "%s is never %.80q: choose from %s", c.path.text, c.want, strings.Join(names, ", "))
-	}
 }

@@ -23,9 +23,26 @@ func (l Login) Transport() *http.Transport {
 // NoRedirectClient returns a client that follows no redirect. A redirect would take credentials to
 // another host, and the history would name a node that did not serve the request.
 func NoRedirectClient(t http.RoundTripper) *http.Client {
-	return &http.Client{Transport: t, CheckRedirect: func(*http.Request, []*http.Request) error {
+	return &http.Client{Transport: dialCanceler{t}, CheckRedirect: func(*http.Request, []*http.Request) error {
 		return http.ErrUseLastResponse
 	}}
+}
+
+// A dialCanceler ends the dial of a request that has failed. An [http.Transport] would let it go on,
+// with ever longer pauses between its SYNs. Later requests would wait behind that dial, long after a
+// partition has healed.
+type dialCanceler struct{ base http.RoundTripper }
+
+func (d dialCanceler) RoundTrip(r *http.Request) (*http.Response, error) {
+	response, err := d.base.RoundTrip(r)
+	if err != nil {
+		d.CloseIdleConnections() // this also cancels the dials for which no request waits
+	}
+	return response, err
+}
+
+func (d dialCanceler) CloseIdleConnections() {
+	(&http.Client{Transport: d.base}).CloseIdleConnections()
 }
 
 // A Scheme says how a store takes credentials over HTTP.
@@ -35,6 +52,8 @@ type Scheme struct {
 	Add func(r *http.Request, token string) error
 	// Open logs in with user and password, and returns the token of a session; optional.
 	Open func(ctx context.Context, c *http.Client) (token string, err error)
+	// ReturnsRefusals leaves the statuses 401 and 403 to the caller. It requires that Open is nil.
+	ReturnsRefusals bool
 }
 
 // HTTP returns a transport that adds the credentials to each request and sends it through base, by
@@ -70,6 +89,9 @@ type authTransport struct {
 }
 
 func (t *authTransport) RoundTrip(r *http.Request) (*http.Response, error) {
+	if t.scheme.ReturnsRefusals {
+		return t.send(r, t.login.Token)
+	}
 	if t.scheme.Open == nil {
 		return failIfUnauthorized(t.send(r, t.login.Token))
 	}

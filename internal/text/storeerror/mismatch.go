@@ -11,6 +11,9 @@ var mismatchPattern = regexp.MustCompile(`(?i)malformed HTTP|BadStatusLine|HTTP/
 	`an http1\.x server|unimplemented|unknown (service|method|command)|JSONDecodeError|` +
 	`looking for beginning of value|\b(HTTP|status)( error| code)?:? (40[05]|415|422|50[15])\b`)
 
+// ErrRedirect is the mismatch of a node that refers the client to another address.
+var ErrRedirect = errors.New("redirects need a client program")
+
 type mismatchError struct{ error }
 
 func (e mismatchError) Unwrap() error { return e.error }
