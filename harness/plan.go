@@ -167,6 +167,8 @@ type Abilities struct {
 	Decrements bool `json:"decrements,omitempty"`
 	// [Add] and [Append] read the whole value and write it back, so last-write-wins may lose them
 	Rewrites bool `json:"rewrites,omitempty"`
+	// despite Contexts, a delete sends none, and removes whatever the key holds when it arrives
+	BlindDeletes bool `json:"blind_deletes,omitempty"`
 }
 
 // A Skip is a group of faults that was skipped because the cluster or the target does not support

@@ -95,7 +95,7 @@ var cartWorkload = workload.Definition{
 		}
 
 		carts := cart.Workload()
-		if !t.Has(harness.Delete) {
+		if !t.Has(harness.Delete) || t.BlindDeletes { // such a delete may rightly remove a concurrent add
 			carts.Generator = cart.WithoutDeletes
 		}
 		return partsWithSiblings(t, carts, checker.Elements())

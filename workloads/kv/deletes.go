@@ -105,6 +105,10 @@ type deleteGenerator struct {
 	waiting      []keyLifecycle // sorted by due time
 	threads      []threadState  // by thread
 	keys, values int            // how many were generated so far
+
+	// A delete without a context whose outcome is unknown may still remove a later put, which the
+	// checkers of siblings would report as lost. So such a key is not written again.
+	endsAtUnknownDelete bool
 }
 
 // A keyLifecycle is the progress of one key through its plan.
@@ -151,7 +155,10 @@ func newDeleteGenerator(t harness.Terms, s harness.Setup, name func(int) string)
 	if t.Promise.Base() == harness.SiblingsKept {
 		plans = slices.DeleteFunc(slices.Clone(plans), func(p []pauseKind) bool { return len(p) > 2 })
 	}
-	return deleteGenerator{keyName: name, plans: plans, pace: t.Pace, loadDuration: s.Time}
+	return deleteGenerator{
+		keyName: name, plans: plans, pace: t.Pace, loadDuration: s.Time,
+		endsAtUnknownDelete: t.BlindDeletes && t.Promise.Base() == harness.SiblingsKept,
+	}
 }
 
 func (g deleteGenerator) keyCount() int { return g.keys }
@@ -221,6 +228,8 @@ func (g deleteGenerator) Update(c harness.GenContext, op harness.Op) harness.Gen
 		s.step, s.writes, s.attempts, s.value = stepReadAfter, s.writes+1, 0, ""
 		if !failed {
 			s.value = op.Value
+		} else if op.F == harness.Delete && g.endsAtUnknownDelete {
+			s.plan = nil
 		}
 		return g
 	}

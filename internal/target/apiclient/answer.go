@@ -67,6 +67,8 @@ func (a *answer) outcomeHeaders() []string {
 	})
 }
 
+var lineBreaks = strings.NewReplacer("\r\n", " ", "\n", " ")
+
 // shorten returns a text in one line. It leaves out only whole words, because a part of a secret
 // would not be masked.
 func shorten(text string, bytesMax int) string {
@@ -89,5 +91,5 @@ func shorten(text string, bytesMax int) string {
 		}
 		short.WriteString(word)
 	}
-	return strings.ToValidUTF8(strings.TrimSpace(strings.ReplaceAll(short.String(), "\n", " ")), "?")
+	return strings.ToValidUTF8(strings.TrimSpace(lineBreaks.Replace(short.String())), "?")
 }

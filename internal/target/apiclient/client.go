@@ -13,6 +13,7 @@ import (
 	"cartwheel/internal/target/doer"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/protoschema"
+	"cartwheel/internal/text/storeerror"
 	"cartwheel/internal/text/yamlfile"
 )
 
@@ -129,17 +130,17 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 		return err
 	}
 
-	const advice = "if that is the answer for a missing key, describe it in api.get.not-found"
+	advice := storeerror.ErrMayBeMissingKey
 	r, err, request := e.reading, e.err, shorten(e.request, quotedBytesMax)
 	switch {
 	case e.answer.meaning == statusRedirect, e.answer.decodeErr != nil:
 		return err
 	case err != nil && notFoundPattern.MatchString(e.answer.body):
-		return mismatchf("%s: %w; %s", request, err, advice)
+		return mismatchf("%s: %w; %w", request, err, advice)
 	case err != nil:
-		return fmt.Errorf("%s: %w; %s", request, err, advice)
+		return fmt.Errorf("%s: %w; %w", request, err, advice)
 	case len(r.Siblings) > 0 && !r.Siblings[0].Tombstone:
-		return mismatchf("%s: a key that was never written seems to have a value: %v; %s", request, e.answer, advice)
+		return mismatchf("%s: a key that was never written seems to have a value: %v; %w", request, e.answer, advice)
 	}
 	return nil
 }

@@ -93,6 +93,9 @@ func parseDescription(n *yamlfile.Node, o Options) (*description, error) {
 		if described := n.Values[name]; described != nil {
 			d.functions[name] = p.parseFunction(name, described, d.abilities.Contexts)
 			d.abilities.Can = append(d.abilities.Can, name)
+			if name == harness.Delete {
+				d.abilities.BlindDeletes = d.abilities.Contexts && !p.variables[contextVariable]
+			}
 		} else if name == harness.Get || name == harness.Put {
 			p.addf(n.Line, "%s is missing", name)
 		}
@@ -122,7 +125,7 @@ func (p *parser) parseFunction(name string, n *yamlfile.Node, hasContexts bool) 
 
 	f := p.parseRequest(n, required)
 	for _, variable := range required {
-		if !p.variables[variable] {
+		if isOptional := name == harness.Delete && variable == contextVariable; !isOptional && !p.variables[variable] {
 			p.addf(n.Line, "%s must send $%s, in its call, body or headers", name, variable)
 		}
 	}

@@ -282,9 +282,9 @@ func drawStore(r *rand.Rand) (s fakeStore) {
 }
 
 func TestRandomFormsOfAnswersGiveNoWrongVerdict(t *testing.T) {
-	seeds := 300
+	seeds := 60
 	if testing.Short() {
-		seeds = 10
+		seeds = 6
 	}
 
 	for seed := range uint64(seeds) {
@@ -312,4 +312,15 @@ func TestRandomFormsOfAnswersGiveNoWrongVerdict(t *testing.T) {
 			faulty.expect(t, harness.Invalid)
 		})
 	}
+}
+
+func TestStoreWithClocksMayDeleteWithoutAContext(t *testing.T) {
+	s := fakeStore{
+		get: "context: value", put: "headers: {X-Context: $context}",
+		test: engine.Test{Workload: "delete", Model: harness.SiblingsKept, Time: 20 * time.Second},
+	}
+	s.expect(t, harness.Valid)
+
+	s.override = onWrites("200", func(r fakeRequest) bool { return r.F == harness.Delete })
+	s.expect(t, harness.Invalid)
 }

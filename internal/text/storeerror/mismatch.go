@@ -14,6 +14,9 @@ var mismatchPattern = regexp.MustCompile(`(?i)malformed HTTP|BadStatusLine|HTTP/
 // ErrRedirect is the mismatch of a node that refers the client to another address.
 var ErrRedirect = errors.New("redirects need a client program")
 
+// ErrMayBeMissingKey marks the error of a read of a key that was never written.
+var ErrMayBeMissingKey = errors.New("if that is the answer for a missing key, describe it in api.get.not-found")
+
 type mismatchError struct{ error }
 
 func (e mismatchError) Unwrap() error { return e.error }
@@ -24,8 +27,11 @@ func MarkMismatch(err error) error { return mismatchError{err} }
 // IsMismatch reports whether an error says that a node answered, but that the client and the node
 // do not understand each other.
 func IsMismatch(err error) bool {
-	return errors.As(err, new(mismatchError)) || err != nil && mismatchPattern.MatchString(err.Error())
+	return IsMarkedMismatch(err) || err != nil && mismatchPattern.MatchString(err.Error())
 }
+
+// IsMarkedMismatch is [IsMismatch] without any guess from the text.
+func IsMarkedMismatch(err error) bool { return errors.As(err, new(mismatchError)) }
 
 var hangUpPattern = regexp.MustCompile(`(?i)\bEOF\b|reset|broken pipe|closed|hang up|empty reply|server preface`)
 
