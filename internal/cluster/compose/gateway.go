@@ -90,8 +90,12 @@ func (f *File) looksLikeGatewayOf(gateway, other types.ServiceConfig) bool {
 }
 
 // possibleGatewayNotes advises stating the roles if one of the nodes without roles looks like a
-// gateway.
+// gateway, or if the stated nodes leave out a service with data.
 func (f *File) possibleGatewayNotes() []string {
+	if others := f.registeringServices(f.nodes, f.roles); len(others) > 0 {
+		return []string{"no fault hits " + strings.Join(others, ", ") + ", which may hold the store's data: " +
+			"state roles for all its services in the target file, see docs/reference/ROLES.md"}
+	}
 	if len(f.roles) > 0 {
 		return nil
 	}

@@ -3,6 +3,8 @@ package compose
 import (
 	"context"
 	"maps"
+	"regexp"
+	"slices"
 
 	"cartwheel/internal/text/secret"
 )
@@ -14,6 +16,8 @@ type NodeSummary struct {
 	Image string // of the first node, if the project does not build it
 	// Roles is a proposal for that field of a target file, or empty. Ports are then the gateway's.
 	Roles string
+	// Monitoring has the services, such as Grafana, that only observe the store.
+	Monitoring []string
 
 	ServicePorts map[string][]int  // of all services, by their names
 	Environment  map[string]string // the variables of all nodes; their values may be secrets
@@ -42,6 +46,7 @@ func ReadNodeSummary(ctx context.Context, name string) (NodeSummary, error) {
 		o.Roles, o.Ports, o.Nodes = roles.YAML(), ports, max(o.Nodes, len(roles.Services()))
 	}
 
+	o.Monitoring = f.monitoringServices()
 	o.ServicePorts, o.Environment = map[string][]int{}, map[string]string{}
 	for name, service := range f.project.Services {
 		o.ServicePorts[name] = servicePorts(service)
@@ -50,4 +55,19 @@ func ReadNodeSummary(ctx context.Context, name string) (NodeSummary, error) {
 		maps.Copy(o.Environment, f.project.Services[name].Environment.ToMapping())
 	}
 	return o, nil
+}
+
+var monitoringImage = regexp.MustCompile(`(^|/)(prometheus|grafana(-oss)?|alertmanager|cadvisor|[\w-]+exporter)(:|@|$)`)
+
+// monitoringServices returns the services for monitoring that no other kind of service needs.
+func (f *File) monitoringServices() []string {
+	return slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
+		s := f.project.Services[name]
+		for _, other := range f.project.Services {
+			if reliesOn(other, s) && !monitoringImage.MatchString(other.Image) {
+				return true
+			}
+		}
+		return !monitoringImage.MatchString(s.Image) || slices.Contains(f.nodes, name)
+	})
 }

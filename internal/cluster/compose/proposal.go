@@ -18,6 +18,7 @@ import (
 
 var (
 	gatewayName = regexp.MustCompile(`(?i)gateway|coordinator|router`)
+	storageName = regexp.MustCompile(`(?i)stor(e|age)|volume|data|shard|chunk|blob|tablet`)
 	// auxiliaryName matches the names and images of services that are no part of a store itself.
 	auxiliaryName = regexp.MustCompile(`(?i)nginx|haproxy|traefik|envoy|caddy|balancer|prometheus|grafana|` +
 		`exporter|jaeger|zipkin|otel|monitor|dashboard|console|client|bench|etcd|zookeeper|consul|(\b|_)(lb|ui)\b`)
@@ -36,16 +37,60 @@ func (f *File) proposeRoles() (roles layout.Roles, ports []int) {
 	}
 
 	gateways = slices.DeleteFunc(gateways, func(name string) bool { return slices.Contains(backends, name) })
-	if len(gateways) == 0 {
-		return nil, nil
+	if len(f.roles) > 0 || len(gateways) == 0 {
+		if len(f.registeringServices(f.nodes, f.roles)) == 0 {
+			return nil, nil
+		}
+		gateways, backends = f.clientServices(), f.nodes
 	}
-	return f.rolesAround(gateways, backends), servicePorts(f.project.Services[gateways[0]])
+
+	roles = f.rolesAround(gateways, backends)
+	roles = f.rolesAround(gateways, slices.Concat(backends, f.registeringServices(roles.Services(), roles)))
+	return roles, servicePorts(f.project.Services[gateways[0]])
 }
+
+// clientServices returns the nodes that clients call.
+func (f *File) clientServices() []string {
+	return slices.DeleteFunc(slices.Clone(f.nodes), func(name string) bool {
+		return len(f.roles) > 0 && !f.roles.Of(name).Clients
+	})
+}
+
+// registeringServices returns the servers beside the nodes that seem to hold the store's data, and to
+// register themselves with an index. No node needs to name such a server. roles may be empty.
+func (f *File) registeringServices(nodes []string, roles layout.Roles) []string {
+	isNamedByNode := func(s types.ServiceConfig) bool {
+		return slices.ContainsFunc(nodes, func(n string) bool { return knows(f.project.Services[n], s) })
+	}
+
+	registersWith := func(s, index types.ServiceConfig) bool {
+		hasData := len(f.dataMountCandidates(s))+len(f.dataFilesFromTrial(s)) > 0
+		switch {
+		case s.Name == index.Name || !knows(s, index) || !f.mayBeNode(index):
+			return false
+		case !slices.Contains(nodes, index.Name):
+			return isNamedByNode(index) && (hasData || storageName.MatchString(s.Name))
+		case len(roles) > 0 && !roles.Of(index.Name).Clients:
+			return hasData || storageName.MatchString(s.Name) || f.countInstances(s) > 1
+		}
+		return hasData && storageName.MatchString(s.Name) // an application, too, calls a node and may have a volume
+	}
+
+	return slices.DeleteFunc(f.project.ServiceNames(), func(name string) bool {
+		s := f.project.Services[name]
+		return slices.Contains(nodes, name) || !f.mayBeNode(s) || isAuxiliary(s) ||
+			!slices.ContainsFunc(f.project.ServiceNames(), func(index string) bool {
+				return registersWith(s, f.project.Services[index])
+			})
+	})
+}
+
+func knows(s, other types.ServiceConfig) bool { return reliesOn(s, other) || namesHost(s, other) }
 
 // seemsToForward reports whether front seems to be a gateway of back, and one of them is a node.
 func (f *File) seemsToForward(front, back types.ServiceConfig) bool {
 	calls := namesHost(front, back) || reliesOn(front, back) && gatewayName.MatchString(front.Name)
-	if !calls || reliesOn(back, front) || namesHost(back, front) || len(declaredPorts(front)) == 0 ||
+	if !calls || knows(back, front) || len(declaredPorts(front)) == 0 ||
 		!f.mayBeNode(front) || !f.mayBeNode(back) || layout.HasOtherInstance(front.Name, []string{back.Name}) {
 		return false
 	}
@@ -96,9 +141,10 @@ func (f *File) namesAnyServer(s types.ServiceConfig) bool {
 // namesHost reports whether a service's settings have another one's host, with or without a port.
 func namesHost(s, other types.ServiceConfig) bool { return mentionsHost(s, other, `($|[\s,;:"'])`) }
 
-// requireStatedRoles returns an error if the final choice of nodes has no roles, but may need some.
+// requireStatedRoles returns an error if the final choice of nodes has no stated roles, but may need
+// some.
 func (f *File) requireStatedRoles() error {
-	if len(f.roles)+len(f.opts.Services) > 0 || f.NeedsTrialStart() {
+	if len(f.opts.Roles)+len(f.opts.Services) > 0 || f.NeedsTrialStart() {
 		return nil
 	}
 	return f.askForRoles()
@@ -111,8 +157,8 @@ func (f *File) askForRoles() error {
 		return nil
 	}
 
-	if slices.Contains(ports, f.opts.Port) {
-		ports = []int{f.opts.Port}
+	if len(ports) == 0 || slices.Contains(ports, f.opts.Port) {
+		ports = []int{cmp.Or(f.opts.Port, f.opts.UsualPort)}
 	}
 	return fmt.Errorf("the store seems to have a gateway, and a wrong guess would give a wrong verdict. "+
 		"If clients call only %s, state that in the target file (docs/reference/ROLES.md):\n"+

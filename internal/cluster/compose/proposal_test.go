@@ -47,3 +47,25 @@ func TestRolesMustBeStatedIfTheyAreInDoubt(t *testing.T) {
 		})
 	}
 }
+
+func TestStorageThatOnlyRegistersItselfNeedsARole(t *testing.T) {
+	const (
+		front = "gw: {image: g, ports: [80], command: 'index:7'}, index: {image: g, expose: [7], volumes: [/data]}, "
+		other = "disk: {image: s, expose: [9], volumes: [/data], command: 'index:7'}"
+	)
+
+	for services, wantsRole := range map[string]bool{
+		front + other: true,
+		strings.Replace(front, "image: g, expose", "image: etcd, expose", 1) + other: true,
+		front + strings.Replace(other, "index:7", "gw:80", 1):                        false,
+		front + strings.Replace(other, "image: s", "image: prometheus", 1):           false,
+	} {
+		opts := Options{Port: 80, Files: composeFolder(t, "services: {"+services+"}")}
+		got := layoutAfterTrial(t, opts, observations{
+			"gw": servingObservation(80), "index": servingObservation(7), "disk": servingObservation(9),
+		})
+		if strings.Contains(got, "disk: {services: [disk]}") != wantsRole {
+			t.Errorf("%s: got %s, want a proposed role for disk: %t", services, got, wantsRole)
+		}
+	}
+}
