@@ -18,7 +18,7 @@ var (
 	requestIDName = regexp.MustCompile(`(?i)^(write|request|req|op)_?id$`)
 	tombstoneName = regexp.MustCompile(`(?i)^(is_?)?(tombstone|deleted)$`)
 	foundName     = regexp.MustCompile(`(?i)^(is_?)?(found|exists|present)$`)
-	outcomeName   = regexp.MustCompile(`(?i)^(status|result|code|status_?code|succ|succeeded|ack|acknowledged|stored)$`)
+	outcomeName   = regexp.MustCompile(`(?i)^(status|state|result|code|status_?code|succ|succeeded|ack|acknowledged|stored)$`)
 	successValue  = regexp.MustCompile(`(?i)(^|_)(ok|success)$`)
 	notFoundValue = regexp.MustCompile(`(?i)not_?found`)
 )
@@ -175,73 +175,17 @@ func describeFailure(answer protoreflect.MessageDescriptor) []targetField {
 	switch outcome := findOutcome(answer); {
 	case outcome == nil:
 		return nil
+	case outcome.last().ContainingMessage().FullName() == "google.rpc.Status":
+		return []targetField{statedField(name, "{"+outcome.String()+": {not: 0}}", "")}
 	case outcome.last().Kind() == protoreflect.BoolKind:
 		return []targetField{statedField(name, "{"+outcome.String()+": false}", "")}
 	case enumValue(outcome, successValue) != "":
 		return []targetField{statedField(name, "{"+outcome.String()+": {not: "+enumValue(outcome, successValue)+"}}", "")}
-	default:
+	case outcome.last().Name() == "state", outcome.last().Enum() != nil:
+		return nil
+	case outcome.last().Kind() == protoreflect.StringKind:
 		return []targetField{guessedField(name, "{"+outcome.String()+": {not: OK}}", "write the value for success")}
+	default:
+		return []targetField{guessedField(name, "{"+outcome.String()+": {not: 0}}", "write the value for success")}
 	}
-}
-
-// describeCall returns a function with its request. context is nil if the request has none.
-func describeCall(function string, m protoreflect.MethodDescriptor, context *contextUse) []targetField {
-	variables := []placedVariable{{findTextField(m.Input(), keyName), "$key"}}
-	if function == "put" {
-		variables = append(variables, placedVariable{findTextField(m.Input(), valueName), "$value"})
-	}
-	if context != nil {
-		variables = append(variables,
-			placedVariable{slices.Concat(findContextField(m.Input()), context.counters), "$context"})
-	}
-	if id := findTextField(m.Input(), requestIDName); id != nil {
-		variables = append(variables, placedVariable{id, "$id"})
-	}
-
-	body := statedField("    body", formatBody(variables), "")
-	var unset []string
-	for _, field := range protoschema.Fields(m.Input()) {
-		if !slices.ContainsFunc(variables, func(v placedVariable) bool { return v.path[0] == field }) {
-			unset = append(unset, string(field.Name()))
-			body.comment = "not set: " + strings.Join(unset, ", ")
-		}
-	}
-
-	call := []targetField{statedField("  "+function, "", ""), statedField("    call", protoschema.Name(m), ""), body}
-	return append(call, describeFailure(m.Output())...)
-}
-
-// A placedVariable is a variable, and the field of a request that it fills.
-type placedVariable struct {
-	path fieldPath
-	name string
-}
-
-// formatBody returns the YAML of a message that has the variables.
-func formatBody(variables []placedVariable) string {
-	if len(variables[0].path) == 0 {
-		return variables[0].name
-	}
-
-	var order fieldPath
-	inside := map[protoreflect.FieldDescriptor][]placedVariable{}
-	for _, v := range variables {
-		if len(v.path) == 0 {
-			continue
-		}
-		if inside[v.path[0]] == nil {
-			order = append(order, v.path[0])
-		}
-		inside[v.path[0]] = append(inside[v.path[0]], placedVariable{v.path[1:], v.name})
-	}
-
-	var parts []string
-	for _, field := range order {
-		value := formatBody(inside[field])
-		if field.IsList() && value != "$context" {
-			value = "[" + value + "]"
-		}
-		parts = append(parts, string(field.Name())+": "+value)
-	}
-	return "{" + strings.Join(parts, ", ") + "}"
 }

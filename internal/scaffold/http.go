@@ -3,12 +3,16 @@ package scaffold
 import (
 	"cmp"
 	"regexp"
+	"strings"
 )
 
 const apiManual = "see docs/reference/API.md"
 
 // keyRoute matches a route such as "GET /kv/{key}" in a README, also across the cells of a table.
 var keyRoute = regexp.MustCompile("\\b(GET|PUT|POST|DELETE)[ `|*]+(/[\\w/.?=-]*)(?i:\\{key\\}|<key>|:key)[\\s`|*]")
+
+// jsonValueExample matches the body of a curl command that sends a value in JSON.
+var jsonValueExample = regexp.MustCompile(`\s(?:-d|--data(?:-raw)?|--json) +['"]\{[^{}]*?\\?"((?i:v|val|value|data))\\?" *:`)
 
 // httpClientFields returns a description of an HTTP API for the user to correct. It has the routes
 // that the README lists.
@@ -20,16 +24,29 @@ func (p *project) httpClientFields() []targetField {
 		}
 	}
 
+	// A method that the README does not list probably has the same path as the others.
+	route := " /kv/$key"
+	if _, path, isListed := strings.Cut(cmp.Or(calls["GET"], calls["PUT"]), " "); isListed {
+		route = " " + path
+	}
+
+	value := statedField("    value", "$body", "the whole answer; or a field of JSON, such as data.value")
+	body := statedField("    body", "$value", "plain text; or JSON, such as {value: $value}")
+	if m := jsonValueExample.FindStringSubmatch(p.readFile("README.md")); m != nil {
+		value = guessedField(value.name, m[1], "a field of JSON, as in a put; or $body for the whole answer")
+		body = statedField(body.name, "{"+m[1]+": $value}", "as in the README's example")
+	}
+
 	return []targetField{
 		statedField("protocol", "http", "or grpc; for other protocols see docs/guides/CLIENTS.md"),
 		guessedField("api", "", "write your store's requests and answers below it; "+apiManual),
 		statedField("  get", "", ""),
-		statedField("    call", cmp.Or(calls["GET"], "GET /kv/$key"), ""),
-		statedField("    value", "$body", "the whole answer; or a field of JSON, such as data.value"),
+		statedField("    call", cmp.Or(calls["GET"], "GET"+route), ""),
+		value,
 		statedField("  put", "", ""),
-		statedField("    call", cmp.Or(calls["PUT"], calls["POST"], "PUT /kv/$key"), ""),
-		statedField("    body", "$value", "plain text; or JSON, such as {value: $value}"),
+		statedField("    call", cmp.Or(calls["PUT"], calls["POST"], "PUT"+route), ""),
+		body,
 		statedField("  delete", "", "remove it if the store has none"),
-		statedField("    call", cmp.Or(calls["DELETE"], "DELETE /kv/$key"), ""),
+		statedField("    call", cmp.Or(calls["DELETE"], "DELETE"+route), ""),
 	}
 }

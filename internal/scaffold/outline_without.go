@@ -13,6 +13,8 @@ type composeOutline struct {
 	Image string
 	Roles string
 
+	Monitoring []string
+
 	ServicePorts map[string][]int
 	Environment  map[string]string
 }

@@ -95,13 +95,16 @@ func (p *project) builtInClientFields(ctx context.Context) []targetField {
 		return fields
 	}
 
-	// If the README lists routes, gRPC is probably spoken only among the nodes.
-	if !keyRoute.MatchString(p.readFile("README.md")) {
-		if fields := p.grpcClientFields(); fields != nil {
-			return fields
-		}
+	services, skipped := p.keyValueServices()
+	if len(services) > 0 && !keyRoute.MatchString(p.readFile("README.md")) {
+		return append(p.grpcClientFields(services), skipped...)
 	}
-	return p.httpClientFields()
+
+	if len(services) > 0 {
+		skipped = append(skipped, guessedField("  # proto", yamlScalar(services[0].file),
+			"skipped: the README lists HTTP routes, so probably only the nodes speak gRPC"))
+	}
+	return append(p.httpClientFields(), skipped...)
 }
 
 // chooseFileName returns the usual path, unless a file that is not ours has it. It then tries

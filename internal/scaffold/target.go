@@ -87,6 +87,9 @@ func (p *project) fieldsFromCompose(ctx context.Context) (fields []targetField, 
 	} else if len(clusters) > 0 {
 		file = fieldFromCandidates("compose", file.value, "it has several nodes", clusters)
 	}
+	if len(o.Monitoring) > 0 {
+		file.value = "{files: [" + file.value + "], without: " + yamlCommand(o.Monitoring) + "}"
+	}
 	if o.Image != "" {
 		file.comment += "; runs do not build its image " + o.Image
 	}

@@ -7,6 +7,9 @@ import (
 	"io/fs"
 	"os"
 	"path/filepath"
+	"regexp"
+	"strings"
+	"sync"
 
 	"github.com/bufbuild/protocompile/options"
 	"github.com/bufbuild/protocompile/parser"
@@ -15,7 +18,7 @@ import (
 )
 
 // ReadFiles returns the methods that .proto files declare. It looks for imports in the folder of
-// each file, and in the folders above it.
+// each file, in the folders above it, and then anywhere in its project.
 func ReadFiles(paths ...string) (all Methods, err error) {
 	for _, path := range paths {
 		file, err := parseFile(path, path)
@@ -33,6 +36,7 @@ func ReadFiles(paths ...string) (all Methods, err error) {
 }
 
 func importerNear(paths []string) importer {
+	projectFiles := sync.OnceValue(func() []string { return listProtoFiles(projectRoot(paths[0])) })
 	return func(name string) (*descriptorpb.FileDescriptorProto, error) {
 		for _, path := range paths {
 			for ; path != filepath.Dir(path); path = filepath.Dir(path) {
@@ -40,6 +44,12 @@ func importerNear(paths []string) importer {
 				if !errors.As(err, new(*fs.PathError)) {
 					return file, err
 				}
+			}
+		}
+
+		for _, path := range projectFiles() {
+			if strings.HasSuffix(filepath.ToSlash(path), "/"+name) {
+				return parseFile(path, name)
 			}
 		}
 		return nil, fs.ErrNotExist
@@ -53,6 +63,7 @@ func parseFile(path, name string) (*descriptorpb.FileDescriptorProto, error) {
 		return nil, err
 	}
 
+	text = withEdition2023(text)
 	handler := reporter.NewHandler(nil)
 	tree, err := parser.Parse(name, bytes.NewReader(text), handler)
 	if err != nil {
@@ -65,4 +76,19 @@ func parseFile(path, name string) (*descriptorpb.FileDescriptorProto, error) {
 
 	_, err = options.InterpretUnlinkedOptions(parsed)
 	return parsed.FileDescriptorProto(), err
+}
+
+var (
+	edition2024Pattern = regexp.MustCompile(`(?m)^(\s*edition\s*=\s*["'])2024`)
+	newKeywordPattern  = regexp.MustCompile(`\b(?:export|local)[ \t]+(message|enum)\b|\b(import)[ \t]+option\b`)
+)
+
+// withEdition2023 rewrites a file of edition 2024, which protocompile 0.14 refuses. That edition
+// changes only generated code, the visibility of names, and imports of options: see the defaults of
+// FeatureSet in google/protobuf/descriptor.proto.
+func withEdition2023(text []byte) []byte {
+	if !edition2024Pattern.Match(text) {
+		return text
+	}
+	return newKeywordPattern.ReplaceAll(edition2024Pattern.ReplaceAll(text, []byte("${1}2023")), []byte("$1$2"))
 }

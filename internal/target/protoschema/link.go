@@ -3,8 +3,11 @@ package protoschema
 import (
 	"errors"
 	"io/fs"
+	"strings"
 
 	"github.com/bufbuild/protocompile"
+	_ "google.golang.org/genproto/googleapis/rpc/code"   // registers google/rpc/code.proto
+	_ "google.golang.org/genproto/googleapis/rpc/status" // registers google/rpc/status.proto
 	"google.golang.org/protobuf/reflect/protodesc"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
@@ -47,6 +50,11 @@ func (l *linker) addImport(name string) error {
 	}
 
 	file, err := l.load(name)
+	if errors.Is(err, fs.ErrNotExist) && strings.HasPrefix(name, "google/rpc/") {
+		if builtIn, _ := protoregistry.GlobalFiles.FindFileByPath(name); builtIn != nil {
+			file, err = protodesc.ToFileDescriptorProto(builtIn), nil
+		}
+	}
 	if err != nil {
 		return err
 	}

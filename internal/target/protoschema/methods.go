@@ -74,7 +74,8 @@ func requireDefinedTypes(method protoreflect.MethodDescriptor) error {
 	messages := []protoreflect.MessageDescriptor{method.Input(), method.Output()}
 	for i := 0; i < len(messages); i++ {
 		if messages[i].IsPlaceholder() {
-			return fmt.Errorf("%s needs the type %s, which no imported file defines", Name(method), messages[i].Name())
+			return fmt.Errorf("%s needs the type %s, which no imported file defines%s",
+				Name(method), messages[i].Name(), describeMissingImports(method.ParentFile()))
 		}
 		for _, field := range Fields(messages[i]) {
 			if field.Message() != nil && !slices.Contains(messages, field.Message()) {
@@ -83,4 +84,25 @@ func requireDefinedTypes(method protoreflect.MethodDescriptor) error {
 		}
 	}
 	return nil
+}
+
+// describeMissingImports continues a message with the imports of a file that were not found, if any.
+func describeMissingImports(file protoreflect.FileDescriptor) string {
+	var missing []string
+	files := []protoreflect.FileDescriptor{file}
+	for i := 0; i < len(files); i++ {
+		if files[i].IsPlaceholder() {
+			missing = append(missing, files[i].Path())
+		}
+		for j := range files[i].Imports().Len() {
+			if imported := files[i].Imports().Get(j).FileDescriptor; !slices.Contains(files, imported) {
+				files = append(files, imported)
+			}
+		}
+	}
+
+	if missing == nil {
+		return ""
+	}
+	return "; not found: " + strings.Join(missing, ", ") + ". Copy the missing file into the project under that path"
 }

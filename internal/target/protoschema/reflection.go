@@ -66,7 +66,9 @@ func (r reflectionClient) listMethods(ctx context.Context) (all Methods, err err
 				MessageRequest: &pb.ServerReflectionRequest_FileByFilename{FileByFilename: name},
 			})
 		})
-		if err != nil {
+		if errors.Is(err, proto.Error) { // protobuf.js 7 misnames the entries of maps
+			return nil, fmt.Errorf("%w that can be used (service %s: %w)", ErrNoReflection, name, err)
+		} else if err != nil {
 			return nil, fmt.Errorf("service %s: %w", name, err)
 		}
 		all = all.withFile(linked)
