@@ -2,7 +2,9 @@ package runner
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"io/fs"
 	"path/filepath"
 	"slices"
 	"sync"
@@ -136,7 +138,7 @@ func (r *runState) saveDataDirsIfFailed(ctx context.Context, res harness.Result)
 		saving.Go(func() {
 			err := r.monitor.Load().ArchiveDataDir(ctx, n, filepath.Join(r.recording.Dir, dataDir),
 				r.opts.Monitor.KeepData)
-			if err != nil {
+			if err != nil && !errors.Is(err, fs.ErrNotExist) { // a store in memory has no directory
 				r.opts.Logger.Warn("data was not kept", "node", n, "err", err)
 			}
 		})

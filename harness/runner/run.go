@@ -10,6 +10,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -226,7 +227,8 @@ func (r *runState) resetEpoch() {
 func (r *runState) recordProblem(kind harness.DoubtKind, format string, args ...any) {
 	text := fmt.Sprintf(format, args...)
 	if kind != doubt.LoadEndedEarly {
-		r.opts.Logger.Error("run went wrong", "problem", text)
+		firstLine, _, _ := strings.Cut(text, "\n") // the rest may quote a log, and is in the verdict
+		r.opts.Logger.Error("run went wrong", "problem", firstLine)
 	}
 
 	r.mu.Lock()

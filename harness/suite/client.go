@@ -52,9 +52,9 @@ func WithClient(
 		if thirdparty.IsProgram(p.store.Protocol) {
 			options = thirdparty.ProgramOptions(p.store.Protocol, p.Session)
 		} else {
-			claims.BuiltIn = &rules.BuiltIn{
-				Abilities: p.Session.Terms.Abilities, Open: p.openBuiltInClient,
-				Described: thirdparty.IsDescribed(p.store.Protocol),
+			claims.BuiltIn = &rules.BuiltIn{Abilities: p.Session.Terms.Abilities, Open: p.openBuiltInClient}
+			if described, ok := p.store.Protocol.(thirdparty.DescribedProtocol); ok {
+				claims.BuiltIn.Described, claims.BuiltIn.Warnings = true, described.Warnings()
 			}
 			claims.DiscardsSiblings = p.Session.Terms.Promise.Base() != harness.SiblingsKept
 		}

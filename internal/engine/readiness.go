@@ -45,6 +45,7 @@ type readinessWaiter struct {
 	startupStated bool // the store has a startup limit of its own, so it may be slow
 
 	mismatches, missingPeers recurringError
+	mayBeMissingKey          bool // the last error may be how the store answers for a missing key
 
 	schemaMissingSince  time.Time // since when nodes have reported a missing schema
 	nextNoteAt          time.Time // when to print the next message
@@ -72,6 +73,7 @@ func (r *recurringError) observe(n harness.NodeID, occurred bool) {
 // isSetupWrong reports whether a node has answered for too long in a way that suggests a mistake in
 // the client or in the cluster. A stated startup limit asks for patience.
 func (w *readinessWaiter) isSetupWrong(e *NotReady) bool {
+	w.mayBeMissingKey = errors.Is(e, storeerror.ErrMayBeMissingKey)
 	w.mismatches.observe(e.Node, storeerror.IsMismatch(e))
 	w.missingPeers.observe(e.Node, storeerror.IsLackOfPeers(e.Error()))
 
@@ -137,6 +139,10 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 	case w.mismatches.lasted > 0:
 		text += "\nThe node answers, but it and the client do not understand each other, so the client is the " +
 			"likely cause. Check its protocol, its requests and the port: see docs/guides/CLIENTS.md."
+	case w.missingPeers.lasted > 0 && w.mayBeMissingKey:
+		text += "\nThe node fails to read a key that was never written. If the store always answers like this " +
+			"for a missing key, describe the answer in api.get.not-found. Otherwise check the addresses that " +
+			"the nodes have of each other."
 	case w.missingPeers.lasted > 0:
 		text += "\nThe node answers, but seems to lack its peers, so the cluster's set-up is the likely cause. " +
 			"Check the addresses that the nodes have of each other."

@@ -73,7 +73,7 @@ func checkTwoClients(ctx context.Context, t *clientTester) error {
 	}
 
 	_, err = t.awaitValues(ctx, key, "b")
-	return err
+	return t.explainDroppedWrite("lost-write", err)
 }
 
 // checkConnectionRefused tries every standard function at an address where nothing listens.

@@ -18,6 +18,8 @@ type BuiltIn struct {
 	// Described is set if the target file describes the requests, so that the user can correct them.
 	Described bool
 	Open      func(context.Context, bridge.Hello) (harness.Client, error)
+	// Warnings has the conditions of the description that can never hold.
+	Warnings []error
 }
 
 func (t *clientTester) isDescribed() bool {

@@ -2,7 +2,10 @@ package rules
 
 import (
 	"errors"
+	"regexp"
+	"slices"
 
+	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/internal/text/storeerror"
 )
@@ -47,4 +50,13 @@ func causeOfFailedOp(err error) Cause {
 		return CauseClusterOrStore
 	}
 	return CauseClientOrStore
+}
+
+var digits = regexp.MustCompile(`\d+`)
+
+// explains reports whether an earlier broken rule has the same cause as the result of rule r.
+func explains(earlier Result, r rule, res Result) bool {
+	readsBack := slices.Contains(r.requiredFunctions, harness.Get) && slices.Contains(r.requiredFunctions, harness.Put)
+	return earlier.Rule == putRule && readsBack && res.Cause == earlier.Cause ||
+		digits.ReplaceAllString(earlier.Problem, "") == digits.ReplaceAllString(res.Problem, "")
 }

@@ -31,6 +31,8 @@ type Result struct {
 	Failure string
 	// If the Failure is known: the reason that the list gives. OK is then set.
 	Accepted string
+	// Repeats is set if the rule is broken for the same reason as an earlier one.
+	Repeats bool
 }
 
 // Claims are what a store does by design, as in its target file. Without them it would count as
@@ -78,6 +80,9 @@ type rule struct {
 // others.
 const withheldResponseRule = "answers info if a write's response is late"
 
+// putRule names the rule on which all rules with a put and a get depend.
+const putRule = "returns the value that was put"
+
 // allRules returns the rules in the order of their checks. Simple rules come first, because others
 // rely on them.
 func allRules() []rule {
@@ -85,7 +90,7 @@ func allRules() []rule {
 	return []rule{
 		{bridge.Ends, nil, checkExit},
 		{"returns no value for a missing key", []string{get}, checkMissingKey},
-		{"returns the value that was put", []string{get, put}, checkPut},
+		{putRule, []string{get, put}, checkPut},
 		{"overwrites a value with a put", []string{get, put}, checkOverwrite},
 		{"removes a key with a delete", []string{get, put, harness.Delete}, checkDelete},
 		{"applies a cas if the value matches", []string{get, put, cas}, checkCASMatch},
@@ -139,6 +144,9 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 	if t.abilities.Contexts && !t.claims.DiscardsSiblings {
 		all = append(all, rule{blindPutRule, []string{harness.Get, harness.Put}, checkBlindPutKeepsSibling})
 	}
+	if t.isDescribed() {
+		all = t.withDescriptionRules(all)
+	}
 	if t.abilities.Decrements {
 		all = append(all, rule{decrementRule, []string{harness.Get, harness.Add}, checkNegativeCounter})
 	}
@@ -153,6 +161,7 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 		}
 	}
 
+	var broken []Result
 	for _, r := range all {
 		if ctx.Err() != nil {
 			break
@@ -178,6 +187,10 @@ func (t *clientTester) checkRules(ctx context.Context, all []rule, report func(R
 		t.knownFailure = nil
 		if text := t.transcript.drain(); !res.OK {
 			res.Transcript = text
+		}
+		if !res.OK && !res.Skipped {
+			res.Repeats = slices.ContainsFunc(broken, func(earlier Result) bool { return explains(earlier, r, res) })
+			broken = append(broken, res)
 		}
 		if ctx.Err() == nil {
 			report(res)

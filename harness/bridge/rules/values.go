@@ -49,7 +49,24 @@ func checkOverwrite(ctx context.Context, t *clientTester) error {
 	if err == nil {
 		_, err = t.awaitValues(ctx, key, "b")
 	}
-	return err
+	return t.explainDroppedWrite("lost-write", err)
+}
+
+// explainDroppedWrite takes the error of a read after the second write of a key. If the read still
+// shows the first value, the client can write and read, and the store has dropped the write.
+func (t *clientTester) explainDroppedWrite(anomaly string, err error) error {
+	if wrong, _ := errors.AsType[wrongValuesError](err); !slices.Equal(wrong.values, []string{"a"}) {
+		return err
+	}
+
+	if t.claims.BuiltIn != nil {
+		remedy := "fix the store"
+		if t.isDescribed() {
+			remedy = `unless its answer below is a refusal, or it needs a context that "api" does not send, fix the store`
+		}
+		err = blamedError{violationf(remedy, "the store acknowledged a write, and dropped it: %s", problemText(err)), CauseStore}
+	}
+	return t.excuseIfKnown(anomaly, err)
 }
 
 const blindPutRule = "keeps a value that a put has not seen"
@@ -106,7 +123,7 @@ func checkDelete(ctx context.Context, t *clientTester) error {
 	if err == nil {
 		_, err = t.awaitValues(ctx, key)
 	}
-	return err
+	return t.explainDroppedWrite("resurrected", err)
 }
 
 // newCollectionCheck returns a check that adds or appends elements and reads them back.

@@ -48,6 +48,10 @@ func (p *rulePrinter) printResult(r rules.Result) {
 	case r.OK:
 		p.passed++
 		p.print("ok       %s", r.Rule)
+	case r.Repeats:
+		p.broken++
+		p.print("BROKEN   %s (for a reason above)", r.Rule)
+		return
 	default:
 		p.broken++
 		p.firstCause = cmp.Or(p.firstCause, r.Cause)

@@ -24,6 +24,7 @@ import (
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
+	"cartwheel/internal/text/storeerror"
 	"cartwheel/internal/workload/custom"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
@@ -79,7 +80,9 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitInvalid
 	case skip:
 		return exitBisectSkip
-	case errors.Is(err, errUsage), errors.Is(err, suite.ErrConfig),
+	case storeerror.IsMarkedMismatch(err) && a.verdict == harness.Unknown:
+		return exitUnknown // the client cannot read the store's answers
+	case errors.Is(err, errUsage), errors.Is(err, suite.ErrConfig), storeerror.IsMarkedMismatch(err),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
 			a.progressf("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +

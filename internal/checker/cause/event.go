@@ -36,6 +36,8 @@ func describeEffect(f harness.Fault) string {
 		return nodesWasOrWere(f.Nodes) + " cut off"
 	case f.Does(harness.DropsUnsynced):
 		return story.Nodes(f.Nodes) + " lost power"
+	case f.Name == harness.OwnCrash:
+		return story.Nodes(f.Nodes) + " crashed"
 	case f.Upgrade:
 		return nodesWasOrWere(f.Nodes) + " stopped for an upgrade"
 	case f.Signal == "TERM":
