@@ -106,11 +106,17 @@ func (f namedFailure) Message() string {
 	return strings.Join(slices.DeleteFunc(sentences, func(s string) bool { return s == "" }), " ")
 }
 
-// relatedNames lists the first of the other names of a failure.
+// relatedNames lists the first of the other names of a failure. It leaves out the failure's own
+// name without the workload, which would tell the reader nothing new.
 func (f namedFailure) relatedNames() string {
+	own := failure.Parse(f.Name)
+	own.Workload = ""
+
 	var names []string
 	for _, r := range f.Related {
-		names = append(names, r.Name)
+		if r.Name != own.String() {
+			names = append(names, r.Name)
+		}
 	}
 	return strings.Join(firstLines(names, relatedNamesMax, "further names"), "; ")
 }

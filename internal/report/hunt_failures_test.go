@@ -409,3 +409,14 @@ func TestShortFaultsAreCountedApart(t *testing.T) {
 	r.Tally.Faults, r.Tally.ShortFaults = f.Faults, f.ShortFaults
 	expectInOrder(t, r, "3 verified faults (1 long, 2 shorter than 1s)")
 }
+
+func TestFailureIsNotAlsoSeenAsItself(t *testing.T) {
+	f := namedFailure{Name: "lost-write under power in unique", Related: []namedFailure{
+		{Name: "lost-write under power"}, {Name: "lost-write under power in set"}, {Name: "lost-write under kill"},
+	}}
+
+	const want = "lost-write under power in set; lost-write under kill"
+	if got := f.relatedNames(); got != want {
+		t.Errorf("got %q, want %q", got, want)
+	}
+}

@@ -228,7 +228,7 @@ func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 	}
 	if !p.isLive() {
 		tiles = append(tiles, summaryTile{
-			groupDigits(anomalies), "anomalies", colour(anomalies == 0 || a.res.Found()),
+			groupDigits(anomalies), "violations", colour(anomalies == 0 || a.res.Found()),
 		})
 	}
 

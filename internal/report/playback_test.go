@@ -89,8 +89,8 @@ func TestRunInProgressHasLiveView(t *testing.T) {
 	if strings.Contains(w.Body.String(), "<b>0</b><span>operations") {
 		t.Error("no operation is counted")
 	}
-	if strings.Contains(w.Body.String(), "<span>anomalies") {
-		t.Error("anomalies are counted before the run is judged")
+	if strings.Contains(w.Body.String(), "<span>violations") {
+		t.Error("violations are counted before the run is judged")
 	}
 	if p := playbackOf(t, w.Body.String()); !p.Live || len(p.Calls) < 200 {
 		t.Errorf("live %v, %d calls; want live with at least 200", p.Live, len(p.Calls))

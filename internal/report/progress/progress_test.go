@@ -52,7 +52,7 @@ func TestLogGetsALineEveryFiveSeconds(t *testing.T) {
 	const want = `load 10s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 load 15s of 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; partition halves [n1 n2]; pause one [n4]
 f2 injected: pause one [n4]
-settle 20s of at most 30s, 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u001b[2J
+settle 20s (usually at most 30s), 114 operations/s, 90 ok, 8 failed, 2 unknown; key \u001b[2J
 final 46s, 114 operations/s, 90 ok, 8 failed, 2 unknown
 `
 	if buf.String() != want {

@@ -104,8 +104,8 @@ func (run Runner) VerifyFixed(ctx context.Context, c Case, runs int, known failu
 			"from a checkout that has the bug"), nil
 	}
 
-	why += fmt.Sprintf("; the bug showed in %d of %d, so it would pass with a chance of about %.0f%%",
-		c.Shown, c.Tries, math.Ceil(100*c.missChance(runs)))
+	why += fmt.Sprintf("; the bug had shown in %d of %d, so an unfixed store would pass "+
+		"with a chance of about %.0f%%", c.Shown, c.Tries, math.Ceil(100*c.missChance(runs)))
 	return v.conclude(harness.Valid, why), nil
 }
 
