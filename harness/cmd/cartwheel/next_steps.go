@@ -26,7 +26,7 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 		return
 	}
 	if res.Verdict == harness.Unknown {
-		a.progressf("next: look up the reason in docs/guides/UNKNOWN.md, and run the test again")
+		a.progressf("next: remove the cause, and run the test again; docs/guides/UNKNOWN.md has further advice")
 		return
 	}
 	if res.Plan.World == "k8s" || strings.HasPrefix(strings.Join(t.Attach, ","), "k8s:") {

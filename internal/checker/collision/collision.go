@@ -18,7 +18,7 @@ const (
 
 	// Explanation tells the author of a store about the cause.
 	Explanation = "A store that computes a put's vector clock as its context plus one gives both puts the " +
-		`same clock, and keeps only one: see "Clocks that collide" in docs/guides/GUARANTEES.md.`
+		`same clock, and keeps only one: see "Clocks that collide" in docs/reference/ANOMALIES.md.`
 
 	checkerName = "clocks"
 )

@@ -178,6 +178,8 @@ func (c *availabilityCheck) verifyClaim() harness.Finding {
 		}
 	}
 
+	// Brief interruptions are an outage if they occur under at least two faults, and under at least
+	// a third of the faults during which the claim was checked.
 	recurs := brief >= 2 && 3*brief >= clean
 	found := finding.Collect(finding.Terms{}, Outage, SlowRequest)
 	var doubts, warnings, unexplained []string

@@ -6,5 +6,5 @@
 //	[["r","x",null],["append","y",5],["w","z",7]]
 //
 // Its result is the same list, with the value that each read returned. See
-// docs/reference/CHECKS.md.
+// docs/reference/TRANSACTIONS.md.
 package txn
