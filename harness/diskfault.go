@@ -21,7 +21,22 @@ const (
 	DiskBadRecords  = "bad-records"
 	DiskOld         = "old"
 	DiskEmpty       = "empty"
+	DiskBackup      = "backup"
+	DiskNoDatabase  = "no-database"
+	DiskBadManifest = "bad-manifest"
 )
+
+// Names of the disk faults that are not called like their effect.
+const (
+	DiskRollback = "rollback" // DiskOld, with the copy of a paused or a stopped node
+	DiskWipe     = "wipe"     // DiskEmpty
+	DiskDisaster = "disaster" // DiskBackup on the first node, and DiskEmpty on the second
+	DiskFullAll  = "full-all" // DiskFull on all nodes
+)
+
+// ErrNothingToLose means that a fault would not change a node's files, because there are none or
+// they still equal their copy.
+var ErrNothingToLose = errors.New("the disk has nothing to lose")
 
 // A DiskFault describes the behaviour of a faulty disk. The zero DiskFault is a healthy disk.
 // Probabilities are from 0 to 1 and apply to each operation independently.
@@ -58,6 +73,15 @@ type DiskFault struct {
 	// Stays leaves the damage in place when the fault is healed, unless the node has refused to
 	// start with it. The node is then no longer required to serve.
 	Stays bool `json:"stays,omitempty"`
+
+	// Stopped shuts the node down while Old takes its copy. Otherwise the node is only paused.
+	Stopped bool `json:"stopped,omitempty"`
+	// Backup is like Old, but the store restores the copy with its own procedure, on an empty disk.
+	Backup bool `json:"backup,omitempty"`
+	// NoDatabase deletes the databases of a dead node, and leaves the files beside them.
+	NoDatabase bool `json:"no_database,omitempty"`
+	// BadManifest corrupts the manifest of a dead node's database, permanently.
+	BadManifest bool `json:"bad_manifest,omitempty"`
 }
 
 // effects returns an entry for each possible effect on a disk.
@@ -77,22 +101,35 @@ func (f DiskFault) effects() possibleEffects {
 	}
 }
 
-// DiskFaultNames lists the Disk constants, except [DiskOld] and [DiskEmpty]: a store need not
-// survive those.
+// DiskFaultNames lists the effects, except those for which [DiskFault.ReplacesData] is true: a
+// store need not survive those.
 func DiskFaultNames() []string { return DiskFault{}.effects().effectNames(true) }
 
 // Does lists the fault's effects, as Disk constants.
 func (f DiskFault) Does() []string {
-	return append(f.effects(), possibleEffects{{DiskOld, f.Old, nil}, {DiskEmpty, f.Empty, nil}}...).
-		effectNames(false)
+	return append(f.effects(), possibleEffects{
+		{DiskOld, f.Old, nil},
+		{DiskEmpty, f.Empty, nil},
+		{DiskBackup, f.Backup, nil},
+		{DiskNoDatabase, f.NoDatabase, nil},
+		{DiskBadManifest, f.BadManifest, nil},
+	}...).effectNames(false)
 }
 
+// RestoresCopy reports whether the fault copies a node's data, and puts it back when it is healed.
+func (f DiskFault) RestoresCopy() bool { return f.Old || f.Backup }
+
+func (f DiskFault) erasesData() bool { return f.Empty || f.NoDatabase || f.BadManifest }
+
+// ReplacesData reports whether the node continues with older data or none. Nothing undoes that.
+func (f DiskFault) ReplacesData() bool { return f.RestoresCopy() || f.erasesData() }
+
 // AtRest reports whether the fault corrupts files of a stopped node.
-func (f DiskFault) AtRest() bool { return f.Rotten != 0 || f.Truncated != 0 || f.Empty }
+func (f DiskFault) AtRest() bool { return f.Rotten != 0 || f.Truncated != 0 || f.erasesData() }
 
 // HarmsFile reports whether the fault corrupts a file once. Such a fault can be healed only while
 // the node is stopped.
-func (f DiskFault) HarmsFile() bool { return f.AtRest() || f.Rotting != 0 || f.Old }
+func (f DiskFault) HarmsFile() bool { return f.AtRest() || f.Rotting != 0 || f.RestoresCopy() }
 
 // Damages reports whether the fault changes stored or returned data.
 func (f DiskFault) Damages() bool {
@@ -109,8 +146,11 @@ func (f DiskFault) Valid() error {
 	if len(f.Does()) == 0 {
 		errs = append(errs, errors.New("a disk fault that does nothing"))
 	}
-	if f.Stays && !f.HarmsFile() || !f.Stays && (f.Old || f.Empty) {
-		errs = append(errs, errors.New(`"stays" is for damage to files; "old" and "empty" need it`))
+	if f.Stays && !f.HarmsFile() {
+		errs = append(errs, errors.New(`"stays" is for damage to files`))
+	}
+	if f.Stopped && !f.Old {
+		errs = append(errs, errors.New(`"stopped" needs "old"`))
 	}
 	if f.HarmsFile() && len(f.Does()) > 1 {
 		errs = append(errs, fmt.Errorf("%v at once: damage to files is a fault of its own", f.Does()))

@@ -31,7 +31,8 @@ func (f Fault) DiskLoss() DiskLoss {
 	return NoDiskLoss
 }
 
-// RewindsDisk reports whether the fault lets a node run on an old copy of its disk.
+// RewindsDisk reports whether the fault lets a node run on an earlier state of its disk, which may
+// be the empty one, without a sign of that on the disk.
 func (f Fault) RewindsDisk() bool { return f.Does(rewindsDisk) }
 
 // FailsDiskIO reports whether the fault makes reads or writes of a disk return errors.

@@ -25,7 +25,7 @@ const (
 	failsIO         // reads or writes of a disk return errors
 	losesDisk       // a member's disk is gone once the fault is injected
 	losesDiskOnHeal // a member's disk is gone once the fault is healed
-	rewindsDisk     // a member runs on an old copy of its disk
+	rewindsDisk     // a member runs on an earlier state of its disk, and nothing there shows it
 )
 
 // OwnCrash is the name of a kill that no nemesis has injected: its nodes have crashed by
@@ -61,6 +61,10 @@ var faultEffects = map[string]Effect{
 	"disk=" + DiskWriteErrors: failsIO,
 	"disk=" + DiskFull:        failsIO,
 	"disk=" + DiskReadOnly:    failsIO,
+	"disk=" + DiskFullAll:     failsIO,
+	"disk=" + DiskRollback:    rewindsDisk,
+	"disk=" + DiskWipe:        rewindsDisk,
+	"disk=" + DiskDisaster:    rewindsDisk,
 	"disk=" + DiskOld:         NeedsRealNodes,
 	"disk=" + DiskEmpty:       NeedsRealNodes,
 

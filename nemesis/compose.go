@@ -79,10 +79,13 @@ func (s *supportedNemeses) Check(cl harness.Cluster) error {
 	return nil
 }
 
+// An optInCluster says why a kind, or a fault KIND=NAME, is injected only if the user names it.
+type optInCluster interface{ OnlyByName(kind string) error }
+
 // checkImplicitNemesis checks a nemesis that the user did not name explicitly. A cluster may allow
 // some kinds only by name.
 func checkImplicitNemesis(n harness.Nemesis, cl harness.Cluster) error {
-	if c, ok := cl.(interface{ OnlyByName(kind string) error }); ok {
+	if c, ok := cl.(optInCluster); ok {
 		if refusalErr := c.OnlyByName(n.Name()); refusalErr != nil {
 			return refusalErr
 		}

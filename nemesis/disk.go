@@ -27,8 +27,8 @@ const DiskKind = "disk"
 // which other replicas must repair. With bit-flips, reads return corruption that the storage
 // engine's checksums missed, which a store need not tolerate.
 //
-// Damage to the files of a third-party store is permanent, see [ThirdPartyDisks]. Only such a
-// store has the faults old, which restores an earlier copy of the data directory, and empty.
+// Damage to the files of a third-party store is permanent, see [ThirdPartyDisks]. So are rollback,
+// wipe and the other faults that replace a node's data, on every store (disk_permanent.go).
 type Disk struct {
 	Names  []string        // default all
 	Timing schedule.Timing // fault durations and gaps
@@ -55,12 +55,8 @@ var diskFaults = Kind{
 		targetMinorityOrOne.faultMaker(harness.DiskReadErrors, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 			return harness.DiskFault{ReadErrors: randomFloat(r, 0.1, 0.5)}
 		})),
-		targetMinorityOrOne.faultMaker(harness.DiskFull, withDiskFault(func(*rand.Rand) harness.DiskFault {
-			return harness.DiskFault{Full: true}
-		})),
-		targetMinorityOrOne.faultMaker(harness.DiskReadOnly, withDiskFault(func(*rand.Rand) harness.DiskFault {
-			return harness.DiskFault{ReadOnly: true}
-		})),
+		targetMinorityOrOne.faultMaker(harness.DiskFull, withFixedDiskFault(harness.DiskFault{Full: true})),
+		targetMinorityOrOne.faultMaker(harness.DiskReadOnly, withFixedDiskFault(harness.DiskFault{ReadOnly: true})),
 		targetOne.faultMaker(harness.DiskRotten, withDiskFault(randomOfflineBitFlip)),
 		targetOne.faultMaker(harness.DiskRotting, withDiskFault(randomOnlineBitFlip)),
 		asOptIn("a node restarts with a truncated file",
@@ -77,14 +73,26 @@ var diskFaults = Kind{
 			targetOne.faultMaker(harness.DiskBadRecords, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BadRecords: randomFloat(r, 0.03, 0.06)}
 			}))),
+		asOptIn("`rollback` of a paused node, if the target file allows it",
+			targetOne.faultMaker(harness.DiskOld, withFixedDiskFault(harness.DiskFault{Old: true, Stays: true}))),
+		asOptIn("`wipe`, if the target file allows it",
+			targetOne.faultMaker(harness.DiskEmpty, withFixedDiskFault(harness.DiskFault{Empty: true, Stays: true}))),
 		asOptIn("a node restarts on an earlier copy of its data",
-			targetOne.faultMaker(harness.DiskOld, withDiskFault(func(*rand.Rand) harness.DiskFault {
-				return harness.DiskFault{Old: true, Stays: true}
+			targetOne.faultMaker(harness.DiskRollback, withDiskFault(func(r *rand.Rand) harness.DiskFault {
+				return harness.DiskFault{Old: true, Stopped: r.IntN(2) == 0}
 			}))),
 		asOptIn("a node restarts without its data",
-			targetOne.faultMaker(harness.DiskEmpty, withDiskFault(func(*rand.Rand) harness.DiskFault {
-				return harness.DiskFault{Empty: true, Stays: true}
-			}))),
+			targetOne.faultMaker(harness.DiskWipe, withFixedDiskFault(harness.DiskFault{Empty: true}))),
+		asOptIn("simulated only: a node is restored from a backup",
+			targetOne.faultMaker(harness.DiskBackup, withFixedDiskFault(harness.DiskFault{Backup: true}))),
+		asOptIn("simulated only: a node loses its databases, and keeps its other files",
+			targetOne.faultMaker(harness.DiskNoDatabase, withFixedDiskFault(harness.DiskFault{NoDatabase: true}))),
+		asOptIn("simulated only: a node cannot open its database",
+			targetOne.faultMaker(harness.DiskBadManifest, withFixedDiskFault(harness.DiskFault{BadManifest: true}))),
+		asOptIn("simulated only: a restored and a wiped node meet before they reach the others",
+			targetTwo.faultMaker(harness.DiskDisaster, withFixedDiskFault(harness.DiskFault{Backup: true}))),
+		asOptIn("reference store only: all disks are full",
+			targetAll.faultMaker(harness.DiskFullAll, withFixedDiskFault(harness.DiskFault{Full: true}))),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Disk{Names: names, Timing: t}
@@ -97,16 +105,16 @@ var diskFaults = Kind{
 	whyUnsupported: "disk faults need nodes in Docker, or the reference store",
 }
 
-func replacesDisk(m schedule.Maker) bool {
-	return m.Name == harness.DiskOld || m.Name == harness.DiskEmpty
-}
-
 // withDiskFault returns a function that gives a fault a random DiskFault.
 func withDiskFault(draw func(*rand.Rand) harness.DiskFault) func(*rand.Rand, *harness.Fault) {
 	return func(r *rand.Rand, f *harness.Fault) {
 		d := draw(r)
 		f.Disk = &d
 	}
+}
+
+func withFixedDiskFault(d harness.DiskFault) func(*rand.Rand, *harness.Fault) {
+	return withDiskFault(func(*rand.Rand) harness.DiskFault { return d })
 }
 
 // Name returns "disk", followed by the selected fault names, if any.
@@ -126,6 +134,10 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 		d.faultSupport, err = thirdPartyDiskSupport(thirdParty, d.Names)
 		return err
 	}
+
+	if slices.Contains(d.Names, harness.DiskOld) || slices.Contains(d.Names, harness.DiskEmpty) {
+		return fmt.Errorf("nemesis %s: old and empty need a target file: use rollback and wipe", DiskKind)
+	}
 	d.faultSupport, err = diskFaults.supportOn(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
 		func(f harness.Fault) []string { return f.Disk.Does() })
 	return err
@@ -135,6 +147,7 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 // bad-hints faults last longer and leave time after the last one. Between two bad-records faults
 // the other owners need time to repair the records. All of these affect the same node: corruption
 // stays until it is read, and a record that is corrupted on two owners cannot be restored.
+// Likewise, only one node has its data replaced, because a write may be on just two.
 func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []harness.Fault {
 	t := d.Timing
 	if slices.Contains(d.Names, harness.DiskBadHints) {
@@ -144,6 +157,13 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	if slices.Contains(d.Names, harness.DiskBadRecords) {
 		t.GapMin, t.GapMax = cmp.Or(t.GapMin, 12*time.Second), cmp.Or(t.GapMax, 18*time.Second)
 	}
+	if slices.Contains(d.Names, harness.DiskFullAll) { // time for all nodes to notice
+		t.FaultMin, t.FaultMax = cmp.Or(t.FaultMin, 5*time.Second), cmp.Or(t.FaultMax, 8*time.Second)
+	}
+	if slices.Contains(d.Names, harness.DiskDisaster) { // time to collect tombstones, and to recover
+		t.FaultMin, t.FaultMax = cmp.Or(t.FaultMin, 20*time.Second), cmp.Or(t.FaultMax, 30*time.Second)
+		t.Head, t.GapMin = cmp.Or(t.Head, 10*time.Second), cmp.Or(t.GapMin, 30*time.Second)
+	}
 
 	faults := diskFaults.forLayout(d.layout).planFaults(r, nodes, span, t, d.requestedOrSupported(d.Names))
 	if d.damagedNodes > 0 {
@@ -151,13 +171,13 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 		return d.avoidPossiblyExitedNodes(faults, nodes)
 	}
 
-	var corrupting []harness.NodeID
+	var victim []harness.NodeID
 	for i, f := range faults {
-		if f.Name == harness.DiskBadRecords {
-			if corrupting == nil {
-				corrupting = f.Nodes
+		if f.Name == harness.DiskBadRecords || f.Disk.ReplacesData() && f.Name != harness.DiskDisaster {
+			if victim == nil {
+				victim = f.Nodes
 			}
-			faults[i].Nodes = slices.Clone(corrupting)
+			faults[i].Nodes = slices.Clone(victim)
 		}
 	}
 	return faults
@@ -182,7 +202,7 @@ func (d *Disk) Inject(
 	}
 	defer reg.release()
 
-	if f.Disk.Stays {
+	if isPermanentDamage(f) {
 		err := d.damagePermanently(ctx, e, c, f)
 		return *e.Evidence, err
 	}
@@ -244,7 +264,10 @@ func (d *Disk) Heal(
 	}
 	defer d.endFault()
 
-	if f.Disk.Stays {
+	if f.Name == harness.DiskDisaster {
+		return d.recoverInIsolation(ctx, pr, c, f)
+	}
+	if isPermanentDamage(f) {
 		return d.endPermanentDamageFault(ctx, pr, c, f)
 	}
 	if f.Disk.HarmsFile() {

@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"math/rand/v2"
@@ -21,22 +20,24 @@ type ThirdPartyDisks interface {
 	DamagedNodes() int
 }
 
-// A permanentDamager can inject permanent damage.
-type permanentDamager interface {
-	harness.DiskFaulter
-	// LeaveDamage ends the node's fault like Undisturb, but restores no file.
-	LeaveDamage(ctx context.Context, n harness.NodeID) error
-}
-
 // errRarelyRead is why read-errors is not a default fault for a third-party store.
 var errRarelyRead = errors.New("most stores serve a test's few keys from memory, " +
 	"so it is injected only by name")
 
 // thirdPartyDiskSupport returns the disk faults that the cluster allows. It returns an error if the
-// cluster refuses a named fault, or all faults.
+// cluster refuses a named fault, or all faults. The default includes rollback and wipe if the store
+// claims to survive them.
 func thirdPartyDiskSupport(c ThirdPartyDisks, names []string) (s faultSupport, err error) {
 	var errs []error
-	for _, m := range diskFaults.selectMakers(names) {
+	makers := diskFaults.selectMakers(names)
+	for _, name := range []string{harness.DiskRollback, harness.DiskWipe} {
+		optIn, ok := c.(optInCluster)
+		if ok && len(names) == 0 && optIn.OnlyByName(DiskKind+"="+name) == nil {
+			makers = append(makers, diskFaults.selectMakers([]string{name})...)
+		}
+	}
+
+	for _, m := range makers {
 		refusalErr := c.RefusesDisk(m.Name)
 		if refusalErr == nil && len(names) == 0 && m.Name == harness.DiskReadErrors {
 			refusalErr = errRarelyRead
@@ -102,120 +103,4 @@ func (d *Disk) avoidPossiblyExitedNodes(faults []harness.Fault, nodes []harness.
 		plan = append(plan, f)
 	}
 	return plan
-}
-
-// damagePermanently injects permanent damage. The nodes may be dead or paused, because the damage
-// must not move to other nodes.
-func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault) error {
-	cl, k, err := diskAndKiller(c)
-	if err != nil || !hasCapability[permanentDamager](c) {
-		e.addProblem("damage can stay only in Docker containers")
-		return fmt.Errorf("inject %s: the cluster cannot leave damage in place", f.ID)
-	}
-
-	reg := d.registry()
-	var errs []error
-	for _, n := range f.Nodes {
-		reg.tolerateExit(n, exitCauseDamagedFiles, k)
-		disturb := func() error { return e.damageFiles(ctx, c, n, f) }
-		if f.Disk.AtRest() {
-			err = d.changeFilesWhileDead(ctx, e, phaseDuring, k, n, f, disturb)
-		} else {
-			err = disturb()
-		}
-		if err != nil {
-			e.addProblem("no file of %s was damaged: %v", n, err)
-			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
-			continue
-		}
-		e.recordDamagedFileCount(ctx, cl, n)
-		e.Injected = e.now()
-	}
-	return errors.Join(errs...)
-}
-
-// endPermanentDamageFault heals a fault whose damage is permanent. For the fault "old", this is
-// when the old copy is restored. A node that has refused to run gets its file back, as it would
-// from an operator, so that later faults find it alive.
-func (d *Disk) endPermanentDamageFault(
-	ctx context.Context, e evidenceRecorder, c harness.Cluster, f harness.Fault,
-) error {
-	cl, ok := c.(permanentDamager)
-	k, able := c.(harness.Killer)
-	if !ok || !able {
-		return nil // nothing was injected
-	}
-
-	var errs []error
-	for _, n := range f.Nodes {
-		hit, err := cl.Disturbed(ctx, n)
-		refused := slices.Contains(d.registry().dead[n], exitCauseDamagedFiles)
-		if refused {
-			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on a damaged disk", n), true, true)
-		}
-		if hit > 0 && (f.Disk.Old || refused && !f.Disk.Empty) {
-			err = d.changeFilesWhileDead(ctx, e, phaseAfter, k, n, f, func() error {
-				return e.applyAndRecordDamage(ctx, c, phaseAfter, n, func() error { return cl.Undisturb(ctx, n) })
-			})
-		}
-		if err = errors.Join(err, cl.LeaveDamage(ctx, n)); err != nil {
-			e.addProblem("the fault did not end on %s: %v", n, err)
-			errs = append(errs, fmt.Errorf("end the damage of %s: %w", n, err))
-		}
-	}
-
-	if len(errs) == 0 {
-		e.Healed = e.now()
-	}
-	return errors.Join(errs...)
-}
-
-// changeFilesWhileDead kills a node, changes its files, and starts it again unless another fault
-// keeps it dead. The node may refuse to start.
-func (d *Disk) changeFilesWhileDead(
-	ctx context.Context,
-	e evidenceRecorder,
-	when string,
-	k harness.Killer,
-	n harness.NodeID,
-	f harness.Fault,
-	change func() error,
-) error {
-	reg := d.registry()
-	reg.markDead(n, f.ID)
-	removeFaultMark(reg.dead, n, exitCauseDamagedFiles) // it may start this time
-	err := k.Kill(ctx, n)
-	if err == nil {
-		err = change()
-	}
-	err = errors.Join(err, restartDeadNode(ctx, reg, k, n, f.ID))
-	if err == nil && !reg.isDead(n) {
-		e.addProbe(when, fmt.Sprintf("%s was started on these files", n), true, true)
-	}
-	return err
-}
-
-// applyAndRecordDamage runs change and records how it altered the node's files, if the cluster logs
-// that.
-func (e evidenceRecorder) applyAndRecordDamage(
-	ctx context.Context, c harness.Cluster, when string, n harness.NodeID, change func() error,
-) error {
-	logger, ok := c.(harness.DamageLogger)
-	if !ok {
-		return change()
-	}
-
-	earlier, err := logger.DamageLog(ctx, n)
-	if err == nil {
-		err = change()
-	}
-	if err != nil {
-		return err
-	}
-
-	log, err := logger.DamageLog(ctx, n)
-	for _, line := range log[min(len(earlier), len(log)):] {
-		e.addProbe(when, fmt.Sprintf("%s: %s", n, line), true, true)
-	}
-	return err
 }

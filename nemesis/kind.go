@@ -60,8 +60,9 @@ func SimulatedKinds() []Kind {
 					IsSequence(k.Name, m.Name)
 			})
 		}
-		if k.Name == DiskKind {
-			simulated[i].Faults = slices.DeleteFunc(slices.Clone(k.Faults), replacesDisk)
+		if k.Name == DiskKind { // the later ones would change what stored seeds select
+			end := slices.IndexFunc(k.Faults, func(m schedule.Maker) bool { return m.Name == harness.DiskOld })
+			simulated[i].Faults = slices.Clone(k.Faults[:end])
 		}
 	}
 	return simulated

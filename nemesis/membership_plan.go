@@ -127,6 +127,9 @@ func planMembershipTour(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 // dropDamageBeforeChanges drops permanent file damage that is planned before the last membership
 // change ends. A damaged node may never run again, so a change could not complete. And a disk that
 // the change wipes would be one more loss than the store has to survive.
+//
+// A store that must recover from replaced data keeps those faults, except on a node that a change
+// is removing.
 func dropDamageBeforeChanges(plan []harness.Fault) []harness.Fault {
 	var over time.Duration
 	for _, f := range plan {
@@ -134,5 +137,12 @@ func dropDamageBeforeChanges(plan []harness.Fault) []harness.Fault {
 			over = max(over, f.Stop)
 		}
 	}
-	return slices.DeleteFunc(plan, func(f harness.Fault) bool { return f.LeavesDamage() && f.Start < over })
+
+	return slices.DeleteFunc(slices.Clone(plan), func(f harness.Fault) bool {
+		changesItsNode := func(m harness.Fault) bool {
+			return m.Kind == MembershipKind && m.Start < f.Stop && f.Start < m.Stop+quietTimeAfterChange &&
+				slices.ContainsFunc(m.Nodes, func(n harness.NodeID) bool { return slices.Contains(f.Nodes, n) })
+		}
+		return f.LeavesDamage() && f.Start < over || isPermanentDamage(f) && slices.ContainsFunc(plan, changesItsNode)
+	})
 }

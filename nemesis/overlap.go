@@ -268,7 +268,7 @@ func avoidDeadNodesIf(
 	var plan []harness.Fault
 	for _, f := range faults {
 		if f.EndsProcesses() || f.Kind == MembershipKind || len(f.Links) > 0 ||
-			len(f.Nodes) == 0 || f.LeavesDamage() || !applies(f) {
+			len(f.Nodes) == 0 || isPermanentDamage(f) || !applies(f) {
 			plan = append(plan, f)
 			continue
 		}

@@ -19,6 +19,7 @@ type nodeSelector struct {
 var (
 	targetNone     = nodeSelector{1, func(*rand.Rand, int) int { return 0 }}
 	targetOne      = nodeSelector{1, func(*rand.Rand, int) int { return 1 }}
+	targetTwo      = nodeSelector{3, func(*rand.Rand, int) int { return 2 }}
 	targetMinority = nodeSelector{3, func(_ *rand.Rand, n int) int { return (n - 1) / 2 }}
 	targetMajority = nodeSelector{3, func(_ *rand.Rand, n int) int { return n/2 + 1 }}
 	targetSome     = nodeSelector{1, func(r *rand.Rand, n int) int { return 1 + r.IntN(max(1, (n-1)/2)) }}

@@ -81,12 +81,9 @@ var supportRows = []supportRow{
 		},
 	},
 	{
-		kind: nemesis.DiskKind, title: "`disk=old`, `disk=empty`",
+		kind: nemesis.DiskKind, title: "[`disk=rollback`, `disk=wipe`](../reference/FAULTS.md#restored-and-wiped-disks)",
 		proof: "hashes of the directory; the number of files deleted",
-		notes: notes{
-			"as `membership=rewind`, `rebuild`", "as `membership=rebuild`", "with `damage.survives`",
-			"the same, " + onRequest, "as `membership=rebuild`",
-		},
+		notes: notes{"a simulated disk", "a container that shares the volume", withData, onRequest, no},
 	},
 	{
 		kind: nemesis.MembershipKind, title: "[`membership`](../reference/FAULTS.md#membership-changes)",

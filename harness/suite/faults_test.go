@@ -46,7 +46,8 @@ var roleFaults = []string{harness.Coordinator, harness.PreferenceList, harness.R
 
 func isForReferenceStore(kind, doc string, onlyByName bool) bool {
 	return kind == nemesis.OperatorKind || kind == nemesis.MembershipKind && onlyByName ||
-		strings.HasPrefix(doc, "simulated only")
+		strings.HasPrefix(doc, "simulated only") ||
+		strings.HasPrefix(doc, "reference store only")
 }
 
 func faultTables(t *testing.T) string {

@@ -292,7 +292,11 @@ func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 // that the run did not start, it omits opt-in faults, except those that merely target a role or a
 // zone.
 func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
+	optIn, hasOptIn := c.(interface{ OnlyByName(kind string) error })
 	for _, m := range k.Faults {
+		if hasOptIn && optIn.OnlyByName(k.Name+"="+m.Name) != nil {
+			continue
+		}
 		if s.check(k.New([]string{m.Name}, schedule.Timing{}), c) != nil {
 			continue
 		}

@@ -35,8 +35,10 @@ func (f *targetFile) checkDamage(all *fieldProblems) {
 	page, err := url.Parse(f.Damage.ManualRepair)
 	all.require(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
 		"%q: want the URL of the page on which the store documents the repair", f.Damage.ManualRepair)
+
+	survivable := []string{harness.DiskRollback, harness.DiskWipe, harness.DiskOld, harness.DiskEmpty}
 	for i, name := range f.Damage.Survives {
-		all.require(name == harness.DiskOld || name == harness.DiskEmpty, fmt.Sprintf("damage.survives[%d]", i),
-			"%q: want %s or %s", name, harness.DiskOld, harness.DiskEmpty)
+		all.require(slices.Contains(survivable, name), fmt.Sprintf("damage.survives[%d]", i),
+			"%q: want %s or %s", name, harness.DiskRollback, harness.DiskWipe)
 	}
 }

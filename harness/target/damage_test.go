@@ -24,7 +24,7 @@ func TestDamageFieldIsParsedAndValidated(t *testing.T) {
 		`{files: ["[a"]}`:      "syntax error in pattern",
 		`{files: [""]}`:        "damage.files[0]",
 		`{nodes: -1}`:          "damage.nodes",
-		`{survives: [fire]}`:   `"fire": want old or empty`,
+		`{survives: [fire]}`:   `"fire": want rollback or wipe`,
 		`{file: [a]}`:          "file",
 	} {
 		if _, err := read(field); err == nil || !strings.Contains(err.Error(), want) {

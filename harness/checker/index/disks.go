@@ -35,7 +35,7 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		if during, loses := destructiveActionByLoss[op.Fault.DiskLoss()]; !loses || op.Action != during {
 			continue
 		}
-		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile()
+		damaged := op.Fault.Disk != nil && op.Fault.Disk.HarmsFile() && !op.Fault.Disk.ReplacesData()
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
 				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,

@@ -42,6 +42,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			doubts = append(doubts, fmt.Sprintf("%s was not audited: %s", op.Node, op.Error))
 		}
 		for _, flaw := range op.Flaws {
+			if flaw.Kind == harness.Amnesia && wasRolledBack(x.Faults, op.Node) {
+				continue // the node is right
+			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
 				doubts = append(doubts,
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
@@ -109,4 +112,11 @@ func corruptedNodes(faults []timeline.Window) (out []harness.NodeID) {
 		}
 	}
 	return out
+}
+
+// wasRolledBack reports whether a fault has put a node on an old copy of its data directory.
+func wasRolledBack(faults []timeline.Window, n harness.NodeID) bool {
+	return slices.ContainsFunc(faults, func(w timeline.Window) bool {
+		return w.Fault.Disk != nil && w.Fault.Disk.Old && slices.Contains(w.Fault.Nodes, n)
+	})
 }

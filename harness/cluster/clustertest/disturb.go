@@ -210,6 +210,11 @@ var diskFaultByName = map[string]harness.DiskFault{
 	harness.DiskBadHints:    {BadHints: 0.5},
 	harness.DiskBadRecords:  {BadRecords: 0.5},
 	harness.DiskTruncated:   {Truncated: 0.5},
+	harness.DiskOld:         {Old: true},
+	harness.DiskEmpty:       {Empty: true},
+	harness.DiskBackup:      {Backup: true},
+	harness.DiskNoDatabase:  {NoDatabase: true},
+	harness.DiskBadManifest: {BadManifest: true},
 }
 
 // testDiskFaultAPI tests only the disk fault API, not the faults' effects, because the nodes need

@@ -97,7 +97,11 @@ func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command fu
 
 	output, err := execInContainer(ctx, r.cli, id, "", command(path.Join(data.Target, below))...)
 	if failed := (*inject.ExitError)(nil); errors.As(err, &failed) {
-		return fmt.Errorf("%s: %s", r.factory.opts.forNode(n).Data, strings.TrimSpace(failed.Stderr))
+		err = fmt.Errorf("%s: %s", r.factory.opts.forNode(n).Data, strings.TrimSpace(failed.Stderr))
+		if failed.Status == inject.StatusUnchanged {
+			return fmt.Errorf("%w: %w", harness.ErrNothingToLose, err)
+		}
+		return err
 	}
 	if output = strings.TrimSpace(output); output != "" {
 		p.files.log = append(p.files.log, output)

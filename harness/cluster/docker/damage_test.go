@@ -51,12 +51,23 @@ func TestUnsurvivableDamageIsRefused(t *testing.T) {
 		{4, Damage{Nodes: 2}, harness.DiskRotting, "use 5 nodes or more"},
 		{3, Damage{Survives: []string{"empty"}}, harness.DiskEmpty, ""},
 		{3, Damage{Survives: []string{"empty"}}, harness.DiskOld, "survives: [old]"},
+		{3, Damage{}, harness.DiskRollback, ""},
+		{2, Damage{}, harness.DiskWipe, "use 3 nodes or more"},
 		{3, Damage{}, harness.DiskBadHints, "only a simulation"},
 	} {
 		d := disksOfStartedNodes(newCluster(Options{Nodes: tt.nodes, Damage: tt.damage}, harness.Layout{}), "/data")
 		if err := d.RefusesDisk(tt.name); (err == nil) != (tt.want == "") ||
 			!strings.Contains(fmt.Sprint(err), tt.want) {
 			t.Errorf("%+v: got %v, want %q", tt, err, tt.want)
+		}
+	}
+}
+
+func TestRollbackAndWipeAreDefaultFaultsOnlyIfClaimed(t *testing.T) {
+	for claim, want := range map[string]bool{"wipe": true, "rollback": false, "empty": false} {
+		c := newCluster(Options{Nodes: 3, Damage: Damage{Survives: []string{claim}}}, harness.Layout{})
+		if err := disksOfStartedNodes(c, "/data").OnlyByName("disk=wipe"); (err == nil) != want {
+			t.Errorf("survives %s: got %v, want a default wipe: %t", claim, err, want)
 		}
 	}
 }

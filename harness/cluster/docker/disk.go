@@ -14,7 +14,7 @@ import (
 // DiskFaults lists the supported disk faults. If the engine forbids ptrace, these are only the
 // ones that damage files. The first call probes the engine, like [Cluster.Shapes].
 func (c *Cluster) DiskFaults() []string {
-	return inject.SupportedDiskFaults(c.kernel().canTrace)
+	return append(inject.SupportedDiskFaults(c.kernel().canTrace), harness.DiskOld, harness.DiskEmpty)
 }
 
 // Disturb injects a disk fault into the node's store. It stays active across restarts.

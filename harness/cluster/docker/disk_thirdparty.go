@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"path"
 	"slices"
+	"strings"
 
 	"github.com/docker/docker/client"
 
@@ -22,8 +23,9 @@ type Damage struct {
 	// Nodes is how many nodes have damage in a run. It must be a minority of the replicas of every
 	// key. Default: 1.
 	Nodes int
-	// Survives lists which of [harness.DiskOld] and [harness.DiskEmpty] the store promises to
-	// survive.
+	// Survives lists which of [harness.DiskRollback] and [harness.DiskWipe] the store promises to
+	// survive, which makes them default faults. [harness.DiskOld] and [harness.DiskEmpty] only
+	// allow the faults of those names.
 	Survives []string
 	// ManualRepair is the address of the page on which the store documents that it needs a manual
 	// repair after a torn write. Power losses then tear none.
@@ -106,8 +108,12 @@ func attachedDisks(
 	return d, nil
 }
 
-// OnlyByName says why a kind of fault is injected only if it is named, or returns nil.
+// OnlyByName says why a kind, or a fault KIND=NAME, is injected only if it is named, or returns nil.
 func (d thirdPartyDisks) OnlyByName(kind string) error {
+	name := strings.TrimPrefix(kind, "disk=")
+	if isRollbackOrWipe(name) && !slices.Contains(d.cluster.opts.Damage.Survives, name) {
+		return errors.New("the target file does not claim that the store survives it")
+	}
 	if (kind == "crash" || kind == "stall") && d.attached {
 		return errors.New("it changes the code of running processes, so attached containers get " +
 			"it only by name")
@@ -123,16 +129,31 @@ func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damag
 
 // RefusesDisk says why the named fault cannot be injected, or returns nil.
 func (d thirdPartyDisks) RefusesDisk(name string) error {
-	replacesDisk := name == harness.DiskOld || name == harness.DiskEmpty
+	if err := d.refusesEffect(name); err != nil {
+		return err
+	}
+	if isOldOrEmpty(name) && !slices.Contains(d.cluster.opts.Damage.Survives, name) {
+		return fmt.Errorf("many correct stores, such as those on Raft, do not survive an %s disk: "+
+			"if this one promises to, add \"damage: {survives: [%[1]s]}\" to its target file", name)
+	}
+	return nil
+}
+
+func isRollbackOrWipe(name string) bool {
+	return name == harness.DiskRollback || name == harness.DiskWipe
+}
+
+func isOldOrEmpty(name string) bool { return name == harness.DiskOld || name == harness.DiskEmpty }
+
+// refusesEffect is RefusesDisk without regard to the store's claims.
+func (d thirdPartyDisks) refusesEffect(name string) error {
+	replacesDisk := isRollbackOrWipe(name) || isOldOrEmpty(name)
 	files := replacesDisk || slices.Contains(inject.SupportedDiskFaults(false), name)
 	switch nodes := d.cluster.largestDataRoleSize(); {
 	case !replacesDisk && !slices.Contains(inject.SupportedDiskFaults(true), name):
 		return errors.New("only a simulation supports it")
 	case name != harness.DiskSlow && d.delaysOnlyReason != nil:
 		return d.delaysOnlyReason
-	case replacesDisk && !slices.Contains(d.cluster.opts.Damage.Survives, name):
-		return fmt.Errorf("many correct stores, such as those on Raft, do not survive an %s disk: "+
-			"if this one promises to, add \"damage: {survives: [%[1]s]}\" to its target file", name)
 	case files && 2*d.DamagedNodes() >= nodes:
 		return fmt.Errorf("damage to %d of %d nodes leaves no intact majority, so a loss would "+
 			"prove nothing: use %d nodes or more", d.DamagedNodes(), nodes, 2*d.DamagedNodes()+1)
@@ -146,10 +167,10 @@ func (d thirdPartyDisks) RefusesDisk(name string) error {
 	return nil
 }
 
-// DiskFaults lists the faults that are not refused.
+// DiskFaults lists the effects that are not refused.
 func (d thirdPartyDisks) DiskFaults() []string {
 	return slices.DeleteFunc(append(inject.SupportedDiskFaults(true), harness.DiskOld, harness.DiskEmpty),
-		func(name string) bool { return d.RefusesDisk(name) != nil })
+		func(name string) bool { return d.refusesEffect(name) != nil })
 }
 
 // Disturb injects a disk fault, unless it is refused.
@@ -158,7 +179,7 @@ func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harnes
 		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
 	}
 	for _, name := range f.Does() {
-		if err := d.RefusesDisk(name); err != nil {
+		if err := d.refusesEffect(name); err != nil {
 			return fmt.Errorf("disturb the disk of %s: %s: %w", n, name, err)
 		}
 	}

@@ -95,9 +95,12 @@ func (c *Cluster) Offset(ctx context.Context, n harness.NodeID) (ahead time.Dura
 }
 
 // DiskFaults returns all kinds of disk faults, since the simulation supports every one.
-func (c *Cluster) DiskFaults() []string { return harness.DiskFaultNames() }
+func (c *Cluster) DiskFaults() []string {
+	return append(harness.DiskFaultNames(),
+		harness.DiskOld, harness.DiskEmpty, harness.DiskBackup, harness.DiskNoDatabase, harness.DiskBadManifest)
+}
 
-// Disturb makes the node's disk slow or failing.
+// Disturb makes the node's disk slow or failing, or changes its files.
 func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskFault) error {
 	return c.withMachine(ctx, "disturb the disk of", n, func(_ *wire.Net, v *machine) error {
 		if err := f.Valid(); err != nil {
@@ -106,6 +109,11 @@ func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskF
 		if f.AtRest() && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
 		}
+		if f.ReplacesData() {
+			c.recordEvent(trace.Disturb, n, "its disk: "+f.Does()[0])
+			return v.disk.Replace(f, dataDir)
+		}
+
 		damaged, err := v.disk.Disturb(f)
 		if err != nil {
 			return err
@@ -115,16 +123,30 @@ func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskF
 	})
 }
 
-// Undisturb heals the node's disk.
+// Undisturb heals the node's disk, or restores the copy that its fault has taken.
 func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 	return c.withMachine(ctx, "heal the disk of", n, func(_ *wire.Net, v *machine) error {
-		if v.disk.Damaged() && v.currentProcess() != nil {
+		if (v.disk.Damaged() || v.disk.HasCopy()) && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
 		}
+		if v.disk.HasCopy() {
+			defer v.disk.LeaveDamage()
+			c.recordEvent(trace.Disturb, n, "its disk: as it was when it was copied")
+			return v.disk.RestoreCopy(dataDir)
+		}
+
 		if _, err := v.disk.Disturb(harness.DiskFault{}); err != nil {
 			return err
 		}
 		c.recordEvent(trace.Disturb, n, "its disk: well again")
+		return nil
+	})
+}
+
+// LeaveDamage ends the node's disk fault, and leaves its files as they are.
+func (c *Cluster) LeaveDamage(ctx context.Context, n harness.NodeID) error {
+	return c.withMachine(ctx, "leave the damage of", n, func(_ *wire.Net, v *machine) error {
+		v.disk.LeaveDamage()
 		return nil
 	})
 }

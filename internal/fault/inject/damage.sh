@@ -5,6 +5,7 @@
 #   damage.sh old DIR     takes a copy of the directory
 #   damage.sh empty DIR   deletes everything in it
 #   damage.sh mend DIR    restores that copy, or the damaged file if it has not changed since
+# The exit status is 3 if the directory still equals its copy.
 # shellcheck shell=bash
 set -euo pipefail
 export LC_ALL=C
@@ -12,8 +13,8 @@ keep=${KEEP:-/tmp}/damage
 cd "$2"
 
 fail() {
-	echo "$*" >&2
-	exit 1
+	echo "$1" >&2
+	exit "${2:-1}"
 }
 
 checksum() { sha256sum | cut -c1-12; }
@@ -62,7 +63,7 @@ choose() {
 if [ "$1" = mend ]; then
 	if [ -d "$keep/copy" ]; then
 		new=$(tree_checksum) old=$(cd "$keep/copy" && tree_checksum)
-		[ "$new" != "$old" ] || fail "the data directory has not changed since it was copied"
+		[ "$new" != "$old" ] || fail "the data directory has not changed since it was copied" 3
 		find . -mindepth 1 -delete
 		cp -a "$keep/copy/." .
 		[ "$(tree_checksum)" = "$old" ] || fail "the data directory differs from its copy"

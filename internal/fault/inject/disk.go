@@ -35,6 +35,9 @@ func DamageCommand(dir string, f harness.DiskFault, patterns ...string) []string
 		millionths(f.File), millionths(max(f.Rotten, f.Rotting, f.Truncated))), patterns...)
 }
 
+// StatusUnchanged is the exit status of [UndoDamageCommand] if a directory still equals its copy.
+const StatusUnchanged = 3
+
 // UndoDamageCommand returns the command that undoes the last damage, unless the file has changed.
 func UndoDamageCommand(dir string) []string {
 	return bashCommand(damageScript, "damage.sh", "mend", dir)

@@ -21,6 +21,9 @@ func sampleStores() map[string]suite.Offer {
 	for _, kind := range nemesis.Kinds() {
 		choice := suite.FaultChoice{Kind: kind.Name}
 		for _, f := range kind.Faults {
+			if f.Name == harness.DiskRollback { // typical stores offer no disk fault from here on
+				break
+			}
 			choice.Names = append(choice.Names, f.Name)
 		}
 		raft.Faults = append(raft.Faults, choice)

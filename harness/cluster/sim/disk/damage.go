@@ -120,14 +120,7 @@ func writeFileDurably(fs vfs.FS, file string, b []byte) error {
 		return fmt.Errorf("write %q: %w", file, err)
 	}
 
-	dir, err := fs.OpenDir(path.Dir(file))
-	if err != nil {
-		return fmt.Errorf("open the folder of %q: %w", file, err)
-	}
-	if err = errors.Join(dir.Sync(), dir.Close()); err != nil {
-		return fmt.Errorf("sync the folder of %q: %w", file, err)
-	}
-	return nil
+	return syncDir(fs, path.Dir(file))
 }
 
 // writeByteDurably durably replaces one byte in place, so that open handles see the change too.

@@ -61,6 +61,9 @@ type Disk struct {
 	corruption  *fileCorruption
 	harm        Harm // the worst permanent harm so far
 
+	copied          *vfs.MemFS // see Replace
+	writesSinceCopy int
+
 	crashes int
 }
 
@@ -119,6 +122,12 @@ func (m *Mount) countAffectedOp(affected bool) {
 	if m.disk.mount == m {
 		m.disk.affectedOps++
 	}
+}
+
+func (m *Mount) countWrite() {
+	m.disk.mu.Lock()
+	defer m.disk.mu.Unlock()
+	m.disk.writesSinceCopy++
 }
 
 // Mount attaches the disk to a new process. The previous process must have ended, by Crash or by
@@ -193,11 +202,7 @@ func (f durableDeleteFS) Remove(name string) error {
 	if err := f.MemFS.Remove(name); err != nil {
 		return err
 	}
-	dir, err := f.OpenDir(f.PathDir(name))
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
+	return syncDir(f, f.PathDir(name))
 }
 
 // Wrap adds the disk's latency and faults to an engine.
@@ -276,6 +281,7 @@ func (v *faultyKV) Apply(b *storage.Batch, sync bool) error {
 	if err := v.kv.Apply(b, sync); err != nil {
 		return err
 	}
+	v.mount.countWrite()
 	if early {
 		if err := v.mount.sleep(d - before); err != nil {
 			return err

@@ -17,6 +17,8 @@ const (
 
 func harmCausedBy(f harness.DiskFault) Harm {
 	switch {
+	case f.RestoresCopy(): // until the copy is restored
+		return Well
 	case f.Truncated > 0:
 		return Rewound
 	case f.Damages():

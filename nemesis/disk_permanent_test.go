@@ -1,0 +1,27 @@
+package nemesis
+
+import (
+	"math/rand/v2"
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/fake"
+)
+
+func TestDiskReplacesTheDataOfOneNode(t *testing.T) {
+	names := []string{harness.DiskRollback, harness.DiskWipe, harness.DiskBackup}
+	for seed := range uint64(50) {
+		hit := map[harness.NodeID]bool{}
+		n := Compose(&Disk{Names: names}, &Kill{}, &Partition{})
+		for _, f := range n.Plan(rand.New(rand.NewPCG(seed, 1)), fake.New(5).Nodes(), 2*time.Minute) {
+			if f.Disk != nil {
+				hit[f.Nodes[0]] = true
+			}
+		}
+
+		if len(hit) != 1 {
+			t.Errorf("seed %d replaces the data of %v, want one node", seed, hit)
+		}
+	}
+}
