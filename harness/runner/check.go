@@ -47,7 +47,7 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 
 	res := a.Decide()
 	if o.Series != nil && (res.Verdict == harness.Valid || res.Thin) {
-		o.Series.rememberWrites(rec.Plan, o.Workload, h)
+		o.Series.earlierRuns.Remember(rec.Plan, o.Workload, o.Series.WriteOnce, h)
 	}
 
 	var stopErr error

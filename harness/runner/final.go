@@ -1,146 +1,130 @@
 package runner
 
 import (
-	"cmp"
 	"context"
-	"encoding/json"
-	"fmt"
-	"maps"
-	"strings"
+	"math/rand/v2"
+	"slices"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
-	"cartwheel/internal/panics"
+	"cartwheel/internal/final"
 )
 
-// A finalPhase is a run after its load.
-type finalPhase struct {
-	*runState
-	loadSummary
-	loadEnd           time.Duration                       // when all operations and faults had ended
-	quiescent         bool                                // the store has reported that it is quiescent
-	unresponsiveNodes map[harness.NodeID]nodestate.Report // see [finalReader.awaitPossiblyHungNodes]
-	nodesWithStuckKey map[harness.NodeID]nodestate.Report // see [finalReader.diagnoseReadTimeout]
-}
-
 // runFinalPhase lets the store settle, and reads its final state.
-func runFinalPhase(ctx context.Context, shared *runState, load loadSummary) error {
-	r := &finalPhase{
-		runState:          shared,
-		loadSummary:       load,
-		unresponsiveNodes: map[harness.NodeID]nodestate.Report{},
-		nodesWithStuckKey: map[harness.NodeID]nodestate.Report{},
-	}
+func runFinalPhase(ctx context.Context, r *runState, load loadSummary) error {
+	defer r.closeCopyReaders()
 	r.noteImpairedNodes()
-	if err := r.settle(ctx); err != nil {
-		return err
-	}
-	return r.readFinalState(ctx)
-}
 
-// readFinalState reads every key on every replica, audits the nodes and writes the end of the
-// history.
-func (r *finalPhase) readFinalState(ctx context.Context) error {
-	r.progress.enterPhase(harness.Final, cmp.Or(r.opts.ConvergeLimit, r.opts.FinalLimit)+r.extraTimeForKeys(),
-		fmt.Sprintf("reading %d keys on their replicas", len(r.keys)))
-	end := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: EndOp, Phase: harness.Final}
-	if _, err := r.journal.Append(end); err != nil {
-		return err
+	o, run := r.finalOptions(), finalRun{r}
+	o.Plan = r.recording.Plan
+	isImpaired, err := final.Run(ctx, o, final.Env{Journal: run, Progress: run, Nodes: run}, final.Load{
+		Keys: load.keys, HadScans: load.hadScans, LastReadTimedOut: load.lastReadTimedOut,
+		Overload: load.overload.toJSON(), EndedEarly: r.recoveries.outage.Load(),
+	})
+	if isImpaired && r.opts.Series != nil {
+		r.opts.Series.impaired = true
 	}
-
-	if reader, ok := r.opts.Target.(harness.ReplicaReader); ok {
-		var err error
-		if end.Flaws, err = r.readUntilConverged(ctx, reader); err == nil {
-			r.readEarlierRuns(ctx, reader)
-		}
-		if ctx.Err() != nil {
-			return fmt.Errorf("final phase was interrupted: %w", context.Cause(ctx))
-		}
-		if err != nil {
-			return err
-		}
-	}
-
-	if auditor, ok := r.opts.Target.(harness.Auditor); ok {
-		err := r.auditNodes(ctx, auditor)
-		if ctx.Err() != nil {
-			return fmt.Errorf("final phase was interrupted: %w", context.Cause(ctx))
-		}
-		if err != nil {
-			return err
-		}
-	}
-
-	reports := r.findNonServingBackends(ctx)
-	maps.Copy(reports, r.findNonServingMembers(ctx))
-	if ctx.Err() != nil { // requests that were cancelled say nothing about the nodes
-		clear(reports)
-		r.recordProblem(doubt.Unfinished, "the run was interrupted before it had seen all nodes serve again")
-	}
-
-	r.saveLogsAndRecordCrashes(ctx, harness.Final)
-	r.recordReportsWithDumps(ctx, reports)
-	end.Kind = harness.OK
-	end.Result = targetClaims(r.opts.Target)
-
-	r.mu.Lock()
-	if len(r.problems) > 0 {
-		end.Kind, end.Error = harness.Info, strings.Join(r.problems.Texts(), "; ")
-	}
-	for _, problem := range r.problems {
-		end.Flaws = append(end.Flaws, harness.Flaw{Kind: string(problem.Kind), Count: 1, What: problem.Text})
-	}
-	r.mu.Unlock()
-
-	_, err := r.journal.Append(end)
 	return err
 }
 
-// auditTimeoutFactor is the timeout of an audit, in multiples of the operation timeout. An audit
-// makes many requests.
-const auditTimeoutFactor = 10
+// finalOptions returns the options of the final phase without the plan, which the load may change.
+func (r *runState) finalOptions() final.Options {
+	o := r.opts
+	options := final.Options{
+		Workload: o.Workload, Target: o.Target, Cluster: o.Cluster, Connect: o.Connect,
+		Stream:   func(name string) *rand.Rand { return Stream(o.Seed, name) },
+		Observed: o.Recovery == Observed,
 
-// auditNodes asks every node to check its own invariants. It returns only journal errors.
-func (r *finalPhase) auditNodes(ctx context.Context, auditor harness.Auditor) error {
-	for _, n := range r.nodes {
-		op := harness.Op{
-			Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.Audit,
-			Node: n, Phase: harness.Final,
-		}
-		if _, err := r.journal.Append(op); err != nil {
-			return err
-		}
-		err := panics.Catch(func() (err error) {
-			attempt, cancel := context.WithTimeout(ctx, auditTimeoutFactor*r.opts.OpTimeout)
-			defer cancel()
-			op.Flaws, err = auditor.Audit(attempt, r.opts.Cluster, n)
-			return err
-		})
-		if _, err := r.journal.Append(harness.Complete(op, err)); err != nil {
-			return err
-		}
+		OpTimeout: o.OpTimeout, ClientStartLimit: r.clientStartTimeout(), StopLimit: o.StopLimit,
+		SettleLimit: o.SettleLimit, FinalLimit: o.FinalLimit, EqualLimit: o.EqualLimit, ConvergeLimit: o.ConvergeLimit,
+		TimePerKey: finalTimeoutPerOp,
 	}
-	return nil
+
+	_, options.ReadsAreLocal = o.Target.(localCopySource)
+	if o.Series != nil {
+		options.Earlier = &o.Series.earlierRuns
+	}
+	return options
 }
 
-// A claimSource is a target that knows the results of some claims, such as the forms of keys that
-// it has used. The last line of the history records them.
-type claimSource interface {
-	Claims() []harness.ClaimResult
+// A finalRun implements the interfaces of [final.Env].
+type finalRun struct{ *runState }
+
+func (r finalRun) Now() time.Duration                       { return r.now() }
+func (r finalRun) Append(op harness.Op) (harness.Op, error) { return r.journal.Append(op) }
+func (r finalRun) Len() int                                 { return r.journal.Len() }
+func (r finalRun) History() (*batch.History, error)         { return r.readHistory() }
+
+func (r finalRun) AddProblem(kind harness.DoubtKind, format string, args ...any) {
+	r.recordProblem(kind, format, args...)
 }
 
-// targetClaims returns the Result of the line that ends the history.
-func targetClaims(t harness.Target) json.RawMessage {
-	source, ok := t.(claimSource)
-	if !ok {
-		return nil
+func (r finalRun) Problems() doubt.List {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return slices.Clone(r.problems)
+}
+
+func (r finalRun) Note(text string) { r.progress.addNote(text) }
+func (r finalRun) CountStep()       { r.parsed.steps.Add(1) }
+
+func (r finalRun) NoteWait(text string, wait time.Duration) {
+	r.progress.addUndroppableNote(func(p *Progress) { p.Note, p.Waits = text, wait })
+}
+
+func (r finalRun) EnterPhase(p harness.Phase, limit time.Duration, note string) {
+	r.progress.enterPhase(p, limit, note)
+}
+
+func (r finalRun) Members() []harness.NodeID    { return r.members() }
+func (r finalRun) NodeStates() nodestate.States { return r.nodeStates() }
+func (r finalRun) HasGivenUp() bool             { return r.recoveries.givenUp.Load() }
+
+func (r finalRun) HasNodeExitedForGood(ctx context.Context) bool { return r.hasNodeExitedForGood(ctx) }
+
+func (r finalRun) AllNodesFailPermanently(ctx context.Context, waitingSince time.Duration) bool {
+	return r.allNodesFailPermanently(ctx, waitingSince)
+}
+
+func (r finalRun) RecordCrashes(ctx context.Context) { r.saveLogsAndRecordCrashes(ctx, harness.Final) }
+
+func (r finalRun) WatchOverload(ctx context.Context) (stop func() bool) {
+	began, stopMeasuring := r.now(), r.measureOverload(ctx)
+	return func() bool { return stopMeasuring().severeDuration() > (r.now()-began)/2 }
+}
+
+func (r finalRun) OpenClient(ctx context.Context, n harness.NodeID) final.Client {
+	return finalClient{&worker{run: r.runState, ctx: ctx, node: n}}
+}
+
+func (r finalRun) OpenCopyReader(ctx context.Context, n harness.NodeID) (read final.CopyReader, done func()) {
+	c, done := r.lockCopyReader(ctx, n)
+	c.ownersFailures = 0
+	return c.read, done
+}
+
+type finalClient struct{ *worker }
+
+func (c finalClient) Node() harness.NodeID { return c.node }
+func (c finalClient) Close()               { c.closeClient() }
+
+func (c finalClient) Start() {
+	if c.needsClientStart() {
+		c.startClient(c.ctx)
 	}
-	claims := source.Claims()
-	if len(claims) == 0 {
-		return nil
+}
+
+func (c finalClient) Send(op harness.Op) harness.Op {
+	op.Node = c.node
+	out := c.execute(op)
+	if out.problem != "" {
+		c.run.recordProblem(doubt.Other, "%s", out.problem)
 	}
-	data, _ := json.Marshal(claims) // strings and numbers always marshal
-	return data
+	if out.op.Kind != harness.OK {
+		c.closeClient()
+	}
+	return out.op
 }

@@ -8,7 +8,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/ctxtime"
 	retry "cartwheel/internal/fault/restart"
 	"cartwheel/internal/panics"
 )
@@ -129,24 +128,6 @@ func (r *loadPhase) throttleOnLongRecovery(delay time.Duration) (done func()) {
 	return func() {
 		if !timer.Stop() {
 			r.recoveries.longRecoveries.Add(-1)
-		}
-	}
-}
-
-// awaitSkippedNodes waits until the nodes that the last round of final reads skipped serve again,
-// or until the deadline. No key can converge without those nodes, so further rounds would only fill
-// the history with reads of every key.
-func (f *finalReader) awaitSkippedNodes(ctx context.Context, deadline time.Duration) {
-	began := f.now()
-	ctx, cancel := context.WithTimeout(ctx, deadline-began)
-	defer cancel()
-	for _, n := range f.nodes {
-		for len(f.errorsByNode[n]) >= consecutiveFailuresMax && !f.isDamaged(n) &&
-			panics.Catch(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
-			if f.hasNodeExitedForGood(ctx) || f.allNodesFailPermanently(ctx, began) ||
-				!ctxtime.Sleep(ctx, rereadPause) {
-				return
-			}
 		}
 	}
 }

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/panics"
 )
@@ -162,5 +163,18 @@ func (r *loadPhase) workloadSetup() harness.Setup {
 	return harness.Setup{
 		Nodes: r.initialClientNodes(), Concurrency: r.opts.Concurrency,
 		Time: r.opts.Time, Rate: r.opts.Rate, Seed: Stream(r.opts.Seed, "setup").Uint64(),
+	}
+}
+
+// noteLastReadTimeout records whether the latest read of the load through a node has timed out.
+// done is the completion of op.
+func (s *scheduler) noteLastReadTimeout(op, done harness.Op) {
+	switch {
+	case op.Changes():
+	case nodestate.TimedOut(done, done.Time-op.Time):
+		// Count at most one timeout, because earlier timeouts may all have been of the same key.
+		s.lastReadTimedOut[op.Node] = 1
+	default:
+		s.lastReadTimedOut[op.Node] = 0
 	}
 }

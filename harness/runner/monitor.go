@@ -159,3 +159,28 @@ func (r *runState) stopCluster(ctx context.Context, running bool) error {
 	}
 	return nil
 }
+
+// threadDumpTimeout is how long a dump of a node's threads may take.
+const threadDumpTimeout = 20 * time.Second
+
+// SaveThreadDump saves a dump of a node's threads, and returns its path in the run's folder, or "".
+// It takes no dump if the cluster is to keep running, because a Go program exits after its dump.
+func (r finalRun) SaveThreadDump(ctx context.Context, n harness.NodeID) string {
+	m := r.monitor.Load()
+	if m == nil || m.Threads == nil || r.recording.Dir == "" || r.opts.Keep {
+		return ""
+	}
+	ctx, cancel := context.WithTimeout(ctx, threadDumpTimeout)
+	defer cancel()
+
+	path := filepath.Join(logsDir, sanitizeFileName(string(n))+".threads.txt")
+	dump, err := m.DumpThreads(ctx, n)
+	if err == nil {
+		err = saveFile(filepath.Join(r.recording.Dir, path), []byte(dump))
+	}
+	if err != nil {
+		r.progress.addNote(fmt.Sprintf("no dump of the threads of %s: %v", n, err))
+		return ""
+	}
+	return path
+}

@@ -60,3 +60,16 @@ func (r *runState) allClientNodes() []harness.NodeID {
 	}
 	return nodes
 }
+
+// initialClientNodes returns the initial nodes that clients call.
+func (r *runState) initialClientNodes() []harness.NodeID {
+	return r.recording.Plan.Layout.ClientNodes(r.nodes)
+}
+
+// members returns the nodes that may have copies now.
+func (r *runState) members() []harness.NodeID {
+	if roster, ok := r.opts.Target.(harness.Roster); ok {
+		return roster.Members(r.opts.Cluster)
+	}
+	return r.initialClientNodes()
+}

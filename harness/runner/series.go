@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/final"
 )
 
 // A Series is consecutive runs on the same nodes, each on its own keys. Later runs read some keys
@@ -21,7 +22,7 @@ type Series struct {
 
 	cluster       harness.Cluster
 	observedUntil time.Time // up to when the nodes' logs and processes have been checked
-	earlierRuns   []*earlierRunKeys
+	earlierRuns   final.EarlierRuns
 	impaired      bool
 	prefilledKeys int64 // keys, see [startPhase.writeFillerKeys]
 
@@ -65,7 +66,7 @@ func (s *Series) Cluster() harness.Cluster {
 func (s *Series) Impaired() bool { return s.impaired }
 
 // noteImpairedNodes tells the series about the nodes that the run has done without.
-func (r *finalPhase) noteImpairedNodes() {
+func (r *runState) noteImpairedNodes() {
 	for _, n := range r.nodes {
 		_, overdue := r.recoveries.overdueNodes.Load(n)
 		if r.opts.Series != nil && (overdue || r.isDamaged(n)) {

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/final"
 )
 
 // ErrStalled reports that a run was aborted because it made no progress, or because it exceeded the
@@ -137,7 +138,7 @@ func (r watchdog) stallLimit(p harness.Phase) time.Duration {
 		return r.opts.SettleLimit
 	}
 	// The final phase may be silent between two responses, and while the cluster stops.
-	return max(auditTimeoutFactor*r.opts.OpTimeout+time.Second, 2*r.opts.StopLimit, r.opts.ConvergeLimit)
+	return max(final.AuditTimeoutFactor*r.opts.OpTimeout+time.Second, 2*r.opts.StopLimit, r.opts.ConvergeLimit)
 }
 
 // maxOperationGap returns a generous bound on the gap between two operations, at the configured
@@ -154,9 +155,9 @@ func (r watchdog) maxRunTime() time.Duration {
 	o := r.opts
 	// A restart may wait for other faults to be healed, and then for its nodes.
 	o.Time += time.Duration(len(r.recoveries.all)) * (o.Time + o.FaultLimit + o.StartLimit + o.ConvergeLimit)
-	audits := time.Duration(len(r.nodes)) * auditTimeoutFactor * o.OpTimeout
+	audits := time.Duration(len(r.nodes)) * final.AuditTimeoutFactor * o.OpTimeout
 	return 2*o.StartLimit + o.Time + 2*o.Overtime + o.OpTimeout + o.Grace + o.FaultLimit +
-		o.SettleLimit + r.finalReadsTimeLimit() + o.EqualLimit + r.earlierRunReadsLimit() + audits + 3*o.StopLimit
+		o.SettleLimit + r.finalOptions().ReadsLimit(int(r.keyCount.Load())) + audits + 3*o.StopLimit
 }
 
 // saveStacks saves the stacks of all goroutines of the harness.

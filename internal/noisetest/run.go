@@ -16,6 +16,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/batch/batchtest"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )
@@ -26,7 +27,8 @@ var allNoise = flag.Bool("all-noise", false, "check every history of noisetest.R
 const recheckedOneIn = 16
 
 // Run is [batchtest.RunAndSpotCheckBatches], followed by [ExpectSameConclusions]. It also checks some
-// histories again with noise, among them all in which the harness has recorded an error of its own.
+// histories again with noise, among them all in which the harness has recorded an error or a
+// conclusion of its own. That check has to do without the conclusions.
 func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	t.Helper()
 	var journal bytes.Buffer
@@ -43,18 +45,27 @@ func Run(t testing.TB, o runner.Options) (harness.Result, error) {
 	ExpectSameConclusions(t, res)
 
 	isSampled := crc32.ChecksumIEEE([]byte(t.Name()))%recheckedOneIn == 0
-	if *allNoise || isSampled || hasOwnError(journal.Bytes()) {
+	if *allNoise || isSampled || hasOwnWords(journal.Bytes()) {
 		lines, _, err := history.Read(&journal)
 		if err != nil {
 			t.Fatal(err)
 		}
-		expectSameCheck(t, res, o.Workload, lines)
+		expectSameCheck(t, res, o.Workload, withoutConclusions(lines))
 	}
 	return res, nil
 }
 
-func hasOwnError(journal []byte) bool {
-	return slices.ContainsFunc([]string{`"error_kind":`, `"flaws":`, `"problems":`}, func(field string) bool {
+// withoutConclusions removes what a run has concluded from its probes, so that the check must find the
+// proof in the requests. The reports of exits and of damaged nodes stay.
+func withoutConclusions(lines []harness.Op) []harness.Op {
+	states := nodestate.FromHistory(lines)
+	return slices.DeleteFunc(lines, func(op harness.Op) bool {
+		return op.F == nodestate.ReportOp && states[op.Node].RestsOnProbes()
+	})
+}
+
+func hasOwnWords(journal []byte) bool {
+	return slices.ContainsFunc([]string{`"error_kind":`, `"flaws":`, `"problems":`, nodestate.ReportOp}, func(field string) bool {
 		return bytes.Contains(journal, []byte(field))
 	})
 }

@@ -30,7 +30,7 @@ func collectEvidence(h *batch.History, findings ...harness.Finding) *evidence {
 
 	lines := h.Excerpt(findings...)
 	for _, pair := range history.Pairs(lines) {
-		if pair.Completion >= 0 && lines[pair.Completion].Key != "" {
+		if pair.Completion >= 0 && lines[pair.Completion].Answer != nil {
 			done := &lines[pair.Completion]
 			e.byLine[lines[pair.Invoke].Index], e.byLine[done.Index] = done, done
 			e.byKey[done.Key] = append(e.byKey[done.Key], done)

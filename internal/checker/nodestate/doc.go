@@ -4,8 +4,8 @@
 // down only if a fault has damaged its files for good. A full or failing disk excuses nothing once
 // it is healed.
 //
-// The runner examines the nodes after the final reads, and adds a [Report] to the history for each
-// node that has exited, does not answer, takes no writes, or refuses to serve from its damaged
-// files. [WriteOutcomes] decides which nodes must take writes, and [FinalReadSummary] lists the
-// keys that no node could read.
+// After the load, a run probes the nodes and the keys that seem to fail for good, and records each
+// attempt. [Judge] decides a probe, and [FromProbes] derives a [Report] for each node from all of them.
+// [WriteOutcomes] decides which nodes must take writes, and [FinalReadSummary] lists the keys that no
+// node could read.
 package nodestate

@@ -40,7 +40,20 @@ type Report struct {
 	ErrorKind harness.ErrorKind `json:"error_kind,omitempty"`
 
 	// The following fields are set only with TimesOut or RefusesWrites.
-	Key        string `json:"key,omitempty"`        // the key whose requests time out; "": all keys
+	Key string `json:"key,omitempty"` // the key whose requests time out; "": all keys
+	Process
+}
+
+// RestsOnProbes reports whether the report is about requests that fail for good.
+func (r Report) RestsOnProbes() bool {
+	return r.TimesOut != "" || r.RefusesWrites || r.RefusedKey != "" || r.UnreadableKey != ""
+}
+
+// ProcessOp is the function of the history lines whose result is a [Process].
+const ProcessOp = "process-state"
+
+// Process is what a run has seen of a failing node, apart from its answers.
+type Process struct {
 	Running    bool   `json:"running,omitempty"`    // the node's process was seen to run
 	Overloaded bool   `json:"overloaded,omitempty"` // the machine was severely short of CPU
 	Threads    string `json:"threads,omitempty"`    // the thread dump's file in the run's folder
@@ -54,13 +67,20 @@ const (
 
 // HistoryLines returns the history lines of a report, without indices and times.
 func HistoryLines(n harness.NodeID, r Report) []harness.Op {
+	if r.Process == (Process{}) {
+		return linesWithResult(n, ReportOp, r)
+	}
+	return append(linesWithResult(n, ProcessOp, r.Process), linesWithResult(n, ReportOp, r)...)
+}
+
+func linesWithResult(n harness.NodeID, function string, result any) []harness.Op {
 	op := harness.Op{
-		Process: harness.FinalProcess, Kind: harness.Invoke, F: ReportOp, Node: n,
+		Process: harness.FinalProcess, Kind: harness.Invoke, F: function, Node: n,
 		Phase: harness.Final,
 	}
 	done := op
 	done.Kind = harness.OK
-	done.Result, _ = json.Marshal(r) // cannot fail: a report has only strings and booleans
+	done.Result, _ = json.Marshal(result) // cannot fail: a report has only strings and booleans
 	return []harness.Op{op, done}
 }
 
@@ -83,7 +103,9 @@ func RequestTimedOut(r batch.Request) bool {
 // A State is what a history says about a node.
 type State struct {
 	Report
-	Line int // the index of the report in the history, or 0 if there is none
+	Line int // the index of the line on which the report rests, or 0 if there is no report
+	// The lines that show the report's UnreadableKey, and those that show the rest of it.
+	UnreadableProof, Proof []int
 
 	DamagedBy string // the first fault that has permanently damaged the node's files, if any
 	Refuses   bool   // the node is damaged, and does not serve
@@ -120,7 +142,7 @@ func FromHistory(h []harness.Op) States {
 		}
 		s := all[op.Node]
 		if op.F == ReportOp && json.Unmarshal(op.Result, &s.Report) == nil {
-			s.Line = op.Index
+			s.Line, s.Proof = op.Index, []int{op.Index}
 			all[op.Node] = s
 		}
 	}

@@ -29,7 +29,7 @@ type hangingNode struct {
 // describeRequests names the requests that time out, as in "reads of key k1".
 func (g hangingNode) describeRequests() string { return g.TimesOut + story.With(" of key ", g.Key) }
 
-// hangingNodes returns the nodes that must serve, and that the runner has found to time out.
+// hangingNodes returns the nodes that must serve, and that probes have found to time out.
 func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
 		g := hangingNode{node: n, State: rc.nodes[n], since: endOfLoad(rc.outline)}
@@ -187,7 +187,7 @@ func (rc *recoveryCheck) explainFailures(g hangingNode, opening string) harness.
 	active := rc.faultsAround(g.since)
 	a := harness.Anomaly{
 		Key: g.Key,
-		Ops: []int{g.Line},
+		Ops: slices.Clone(g.Proof),
 		Story: []string{
 			opening,
 			fmt.Sprintf("%s after the load and all faults had ended, one still failed with %q.",

@@ -65,7 +65,6 @@ func (l livenessChecker) newRecoveryCheck(
 		outline:           h.Outline(),
 		requests:          requests,
 		faults:            faults,
-		nodes:             nodestate.FromHistory(h.Outline()),
 		writers:           nodestate.NewWriteOutcomes(h),
 		recovery:          uptime.AllowedRecoveryTime(l.pace),
 		servedSinceHeal:   make(map[harness.NodeID]bool),
@@ -76,7 +75,7 @@ func (l livenessChecker) newRecoveryCheck(
 
 		found: finding.Collect(finding.Terms{}, PermanentError, UnreadableKey, Unrecovered, Hang, StuckChange),
 	}
-	c.unusualWrites = l.unusualWrites
+	c.nodes, c.unusualWrites = nodestate.FromProbes(c.outline, c.writers), l.unusualWrites
 	if down := c.nodes.UnavailableDamagedNodes(); len(down) > 0 { // a run damages the nodes of only one role
 		c.toleratesDamaged = l.claim.ToleratesDown(len(l.layout.InRoleOf(down[0], l.nodes)), len(down))
 	}

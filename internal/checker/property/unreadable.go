@@ -97,6 +97,10 @@ func (rc *recoveryCheck) explainUnreadable(key nodestate.UnreadableKey) harness.
 
 	a := harness.Anomaly{Key: key.Key}
 	a.Ops = slices.Compact([]int{write.Index, firstFailure.Index, key.LastFailure.Index})
+	if probed := rc.nodes[key.LastFailure.Node]; probed.UnreadableKey == key.Key {
+		a.Ops = append(a.Ops, probed.UnreadableProof...)
+	}
+
 	a.Story = []string{
 		fmt.Sprintf("%s of key %s was acknowledged at %s, but at the end no node can read the key.",
 			story.Subject(*write), key.Key, story.Time(loss.Acked)),

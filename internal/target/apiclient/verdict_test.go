@@ -324,3 +324,15 @@ func TestStoreWithClocksMayDeleteWithoutAContext(t *testing.T) {
 	s.override = onWrites("200", func(r fakeRequest) bool { return r.F == harness.Delete })
 	s.expect(t, harness.Invalid)
 }
+
+func TestFinalReadsKeepWithinARateLimit(t *testing.T) {
+	requests := map[string]int{} // by node and second
+	s := fakeStore{test: engine.Test{Time: 15 * time.Second}, override: func(r fakeRequest) string {
+		window := fmt.Sprint(r.Node, time.Now().Unix())
+		if requests[window]++; requests[window] > 30 {
+			return "429 too many requests"
+		}
+		return ""
+	}}
+	s.expect(t, harness.Valid)
+}

@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -16,7 +16,7 @@ import (
 
 // readAndCompareReplicas reads a key on all its replicas. It reports whether no reread is needed:
 // the replicas are equal, or the store has reported quiescence.
-func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
+func (f *keyReader) readAndCompareReplicas(ctx context.Context, key string) (replicasAgree bool, err error) {
 	distinctAnswers, failed := 0, false
 	for _, n := range f.sortDamagedLast(f.replicasOf(ctx, key)) {
 		op, err := f.readReplica(ctx, n, key)
@@ -41,7 +41,7 @@ func (f *finalReader) readAndCompareReplicas(ctx context.Context, key string) (r
 
 // replicasOf returns the nodes through which a key is read. If they are not known, it records that
 // as a problem of the run.
-func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harness.NodeID) {
+func (f *keyReader) replicasOf(ctx context.Context, key string) (nodes []harness.NodeID) {
 	if err := panics.Catch(func() (err error) {
 		attempt, cancel := context.WithTimeout(ctx, f.opts.OpTimeout)
 		defer cancel()
@@ -51,7 +51,7 @@ func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harne
 		}
 		return err
 	}); err != nil {
-		f.recordProblem(doubt.Other, "replicas of key %q are not known: %v", key, err)
+		f.AddProblem(doubt.Other, "replicas of key %q are not known: %v", key, err)
 		return nil
 	}
 	return nodes
@@ -59,7 +59,7 @@ func (f *finalReader) replicasOf(ctx context.Context, key string) (nodes []harne
 
 // newFinalRead returns the invocation of a final read, and the workload's own operation for it, if
 // the workload has one.
-func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom harness.Op, err error) {
+func (f *keyReader) newFinalRead(n harness.NodeID, key string) (op, custom harness.Op, err error) {
 	op = harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.ReplicaRead,
 		Key: key, Node: n, Phase: harness.Final,
@@ -74,8 +74,8 @@ func (f *finalReader) newFinalRead(n harness.NodeID, key string) (op, custom har
 	return op, custom, nil
 }
 
-// sendFinalRead takes the results of [finalReader.newFinalRead], and returns the completion.
-func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) harness.Op {
+// sendFinalRead takes the results of [keyReader.newFinalRead], and returns the completion.
+func (f *keyReader) sendFinalRead(ctx context.Context, op, custom harness.Op) harness.Op {
 	if f.opts.Workload.FinalRead != nil {
 		done := f.invoke(ctx, op.Node, custom)
 		op.Kind, op.Error, op.ErrorKind = done.Kind, done.Error, done.ErrorKind
@@ -94,32 +94,34 @@ func (f *finalReader) sendFinalRead(ctx context.Context, op, custom harness.Op) 
 // sendWithRetries repeats a final read that fails, because a store that refuses a share of its reads
 // would otherwise never seem to converge. It does not retry after a timeout, or on a node where
 // retries have mostly been futile. took is the duration of the last try.
-func (f *finalReader) sendWithRetries(
+func (f *keyReader) sendWithRetries(
 	ctx context.Context, op, custom harness.Op,
 ) (done harness.Op, took time.Duration) {
 	const retriesMax, futileRetriesMax = 5, 2
 
-	mayRetry := f.opts.Recovery == Observed && len(f.errorsByNode[op.Node]) == 0 && !f.isDamaged(op.Node) &&
-		f.futileRetries[op.Node] < futileRetriesMax
+	mayRetry := f.opts.Observed && len(f.node(op.Node).errors) == 0 && !f.isDamaged(op.Node) &&
+		f.node(op.Node).futileRetries < futileRetriesMax
 	for retries := 0; ; retries++ {
-		sent := f.now()
+		sent := f.Now()
 		done = f.sendFinalRead(ctx, op, custom)
-		took = f.now() - sent
+		took = f.Now() - sent
+		f.slowDownIfThrottled(ctx, done)
 
 		switch {
 		case done.Kind == harness.OK:
-			f.futileRetries[op.Node] -= min(retries, 1)
+			f.node(op.Node).futileRetries -= min(retries, 1)
 			return done, took
 		case !mayRetry || nodestate.TimedOut(done, took):
 			return done, took
 		case retries == retriesMax:
-			f.futileRetries[op.Node]++
+			f.node(op.Node).futileRetries++
 			return done, took
 		}
+		f.recordSideRequest(done)
 	}
 }
 
-func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op, error) {
+func (f *keyReader) readReplica(ctx context.Context, n harness.NodeID, key string) (harness.Op, error) {
 	op, custom, err := f.newFinalRead(n, key)
 	if err != nil {
 		return op, err
@@ -128,23 +130,23 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 	if _, err := f.record(op); err != nil {
 		return op, err
 	}
-	if err := f.skipReason(n, key, f.errorsByNode[n]); err != nil && f.opts.Recovery == Observed {
+	if err := f.skipReason(n, key, f.node(n).errors); err != nil && f.opts.Observed {
 		return f.record(harness.Complete(op, err))
 	}
 
 	op, took := f.sendWithRetries(ctx, op, custom)
 	if op.Kind == harness.OK {
-		delete(f.errorsByNode, n)
+		f.node(n).errors = nil
 	} else {
-		f.errorsByNode[n] = append(f.errorsByNode[n], op.Error)
+		f.node(n).errors = append(f.node(n).errors, op.Error)
 	}
 
 	timedOut := f.countAnswerOrTimeout(op, took)
 	op, err = f.record(op)
-	if timedOut && (len(f.errorsByNode[n]) == 1 || f.hasStuckKey(n)) {
+	if timedOut && (len(f.node(n).errors) == 1 || f.hasStuckKey(n)) {
 		f.diagnoseReadTimeout(ctx, n, key)
 		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node
-			delete(f.errorsByNode, n)
+			f.node(n).errors = nil
 		}
 	}
 	return op, err
@@ -152,16 +154,16 @@ func (f *finalReader) readReplica(ctx context.Context, n harness.NodeID, key str
 
 // skipReason returns the error of a final read that is not worth sending, given the node's latest
 // errors in a row. Otherwise it returns nil.
-func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) error {
+func (f *keyReader) skipReason(n harness.NodeID, key string, errs []string) error {
 	notSent := func(kind harness.ErrorKind, failures int, why string) error {
 		return errorkind.Mark(kind, fmt.Errorf("not sent after %d failures: %s", failures, why))
 	}
 
 	switch {
 	case f.isUnresponsive(n):
-		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.unresponsiveNodes[n].Error)
+		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.node(n).hangError)
 	case f.hasStuckKey(n) && slices.Contains(f.stuckKeys, key):
-		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.nodesWithStuckKey[n].Error)
+		return notSent(errorkind.NotSent, consecutiveFailuresMax, f.node(n).keyHangError)
 	case f.timeoutsSinceSettle(n) > consecutiveFailuresMax:
 		return notSent(errorkind.FrequentTimeouts, f.timeoutsSinceSettle(n), "many reads time out")
 	case len(errs) >= consecutiveFailuresMax:
@@ -171,28 +173,45 @@ func (f *finalReader) skipReason(n harness.NodeID, key string, errs []string) er
 }
 
 // invoke does an operation of the workload through a node, and returns its completion.
-func (f *finalReader) invoke(ctx context.Context, n harness.NodeID, op harness.Op) harness.Op {
-	w := f.workers[n]
-	if w == nil {
-		w = &worker{run: f.runState, ctx: ctx, node: n}
-		f.workers[n] = w
+func (f *keyReader) invoke(ctx context.Context, n harness.NodeID, op harness.Op) harness.Op {
+	if f.clients[n] == nil {
+		f.clients[n] = f.OpenClient(ctx, n)
 	}
-
-	op.Node = n
-	out := w.execute(op)
-	if out.problem != "" {
-		f.recordProblem(doubt.Other, "%s", out.problem)
-	}
-	if out.op.Kind != harness.OK {
-		w.closeClient()
-	}
-	return out.op
+	return f.clients[n].Send(op)
 }
 
 // record writes a line of a final read.
-func (f *finalReader) record(op harness.Op) (harness.Op, error) {
+func (f *keyReader) record(op harness.Op) (harness.Op, error) {
 	if f.isDamaged(op.Node) {
 		return f.recordIfSucceeded(op)
 	}
-	return f.journal.Append(op)
+	return f.Append(op)
+}
+
+// sortDamagedLast moves damaged nodes to the end of a round of final reads. Checkers detect a new
+// round when a node is read again, so a node whose read may be omitted must not come first.
+func (r *phase) sortDamagedLast(nodes []harness.NodeID) []harness.NodeID {
+	intact := func(n harness.NodeID) bool { return !r.isDamaged(n) }
+	return append(slices.DeleteFunc(slices.Clone(nodes), r.isDamaged),
+		slices.DeleteFunc(slices.Clone(nodes), intact)...)
+}
+
+// recordIfSucceeded records a final read of a damaged node only if it succeeds.
+func (f *keyReader) recordIfSucceeded(op harness.Op) (harness.Op, error) {
+	switch op.Kind {
+	case harness.Invoke:
+		f.heldInvocation = op
+	case harness.OK:
+		return op, f.appendLines(f.heldInvocation, op)
+	default:
+		if errorkind.WasSent(op) {
+			f.recordSideRequest(op)
+		}
+		if record := f.node(op.Node); !record.isExcused {
+			record.isExcused = true
+			f.Note(string(op.Node) + " has damaged files, and is left out of the final " +
+				"reads that it refuses: " + op.Error)
+		}
+	}
+	return op, nil
 }

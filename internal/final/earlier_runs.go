@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -19,8 +19,8 @@ import (
 )
 
 const (
-	rememberedKeysPerRun = 100 // how many keys of each run a [Series] remembers
-	rememberedRunsMax    = 16  // how many runs a Series remembers: the first run, and the latest ones
+	rememberedKeysPerRun = 100 // how many keys of each run a series remembers
+	rememberedRunsMax    = 16  // how many runs a series remembers: the first run, and the latest ones
 )
 
 // An earlierRunKeys has keys that were written once, and that every node showed at the end of that
@@ -31,10 +31,14 @@ type earlierRunKeys struct {
 	deleted []harness.Op // the keys that later runs have deleted
 }
 
-// rememberWrites keeps a sample of a valid run's acknowledged writes.
-func (s *Series) rememberWrites(p harness.Plan, w harness.Workload, h *batch.History) {
+// EarlierRuns has some keys of the earlier runs on the same nodes. The zero value has none.
+type EarlierRuns struct{ runs []*earlierRunKeys }
+
+// Remember keeps a sample of a valid run's acknowledged writes. Keys with the optional prefix are
+// written at most once in any workload.
+func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string, h *batch.History) {
 	acked := h.Requests().Where(func(r batch.Request) bool {
-		writeOnce := w.WriteOnce || s.WriteOnce != "" && strings.HasPrefix(r.Inv.Key, s.WriteOnce)
+		writeOnce := w.WriteOnce || prefix != "" && strings.HasPrefix(r.Inv.Key, prefix)
 		return writeOnce && r.Inv.F == harness.Put && r.Done.Kind == harness.OK
 	})
 	total := acked.Count()
@@ -53,40 +57,35 @@ func (s *Series) rememberWrites(p harness.Plan, w harness.Workload, h *batch.His
 		position++
 	}
 
-	s.earlierRuns = append(s.earlierRuns, e)
-	if len(s.earlierRuns) > rememberedRunsMax {
-		s.earlierRuns = slices.Delete(s.earlierRuns, 1, 2)
+	s.runs = append(s.runs, e)
+	if len(s.runs) > rememberedRunsMax {
+		s.runs = slices.Delete(s.runs, 1, 2)
 	}
-}
-
-// earlierRunReadsLimit is how long the reads of earlier runs' keys may take.
-func (r *runState) earlierRunReadsLimit() time.Duration {
-	return r.opts.FinalLimit + 2*r.opts.ConvergeLimit
 }
 
 // readEarlierRuns rereads the keys of the series' first run, and the keys of one other earlier run,
 // chosen at random. By now, compaction and snapshots have had time to affect these keys.
-func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.ReplicaReader) {
-	s := r.opts.Series
-	if s == nil || len(s.earlierRuns) == 0 || r.opts.Connect == nil || r.hasUnresponsiveNode() {
+func (r *phase) readEarlierRuns(ctx context.Context, current harness.ReplicaReader) {
+	s := r.opts.Earlier
+	if s == nil || len(s.runs) == 0 || r.opts.Connect == nil || r.hasUnresponsiveNode() {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, r.earlierRunReadsLimit())
+	ctx, cancel := context.WithTimeout(ctx, r.opts.earlierRunReadsLimit())
 	defer cancel()
 
 	// Ask the current run's reader for the nodes, because it knows of membership changes.
 	nodes, err := current.Replicas(ctx, r.opts.Cluster, "")
 	if err != nil {
-		r.recordProblem(doubt.Other, "the nodes that hold the keys of earlier runs are not known: %v", err)
+		r.AddProblem(doubt.Other, "the nodes that hold the keys of earlier runs are not known: %v", err)
 		return
 	}
 
-	runs := s.earlierRuns[:1:1]
-	if others := s.earlierRuns[1:]; len(others) > 0 {
-		runs = append(runs, others[Stream(r.opts.Seed, "earlier").IntN(len(others))])
+	runs := s.runs[:1:1]
+	if others := s.runs[1:]; len(others) > 0 {
+		runs = append(runs, others[r.opts.Stream("earlier").IntN(len(others))])
 	}
 
-	deadline := r.now() + r.opts.ConvergeLimit
+	deadline := r.Now() + r.opts.ConvergeLimit
 	for _, e := range runs {
 		r.readEarlierRun(ctx, e, nodes, deadline)
 	}
@@ -94,7 +93,7 @@ func (r *finalPhase) readEarlierRuns(ctx context.Context, current harness.Replic
 
 // readEarlierRun reads the keys of an earlier run through every node. Until the deadline, it
 // rereads each key for which no node has given the expected answer.
-func (r *finalPhase) readEarlierRun(
+func (r *phase) readEarlierRun(
 	ctx context.Context, e *earlierRunKeys, nodes []harness.NodeID, deadline time.Duration,
 ) {
 	target := r.opts.Connect(e.plan)
@@ -121,7 +120,7 @@ func (r *finalPhase) readEarlierRun(
 			_, ok := shown.Load(put.Key)
 			return ok
 		})
-		ok = len(left) > 0 && r.now() < deadline && ctxtime.Sleep(ctx, r.opts.ConvergeLimit/6)
+		ok = len(left) > 0 && r.Now() < deadline && ctxtime.Sleep(ctx, r.opts.ConvergeLimit/6)
 	}
 
 	if reader != nil && len(left) == 0 {
@@ -130,9 +129,8 @@ func (r *finalPhase) readEarlierRun(
 }
 
 // readEarlierKeysViaNode reads keys of an earlier run through one node, and adds each key with the
-// expected answer to shown. It ignores journal errors, because the journal returns them again for
-// the next line.
-func (r *finalPhase) readEarlierKeysViaNode(
+// expected answer to shown.
+func (r *phase) readEarlierKeysViaNode(
 	ctx context.Context,
 	reader harness.ReplicaReader,
 	n harness.NodeID,
@@ -158,7 +156,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 			Element: put.Element,
 		}
 
-		_, _ = r.journal.Append(op)
+		r.appendLine(op)
 		f := r.readThroughNode(ctx, reader, n, put.Key)
 		if op.Kind, op.Siblings, op.Answer = harness.OK, f.Siblings, f.Answer; f.err != nil {
 			op.Kind, op.Error, op.ErrorKind = harness.Fail, f.err.Error(), errorkind.Of(f.err)
@@ -166,7 +164,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 			failures++
 		}
 
-		_, _ = r.journal.Append(op)
+		r.slowDownIfThrottled(ctx, r.appendLine(op))
 		if property.ShowsEarlierRunValue(op) {
 			shown.Store(put.Key, true)
 		}
@@ -174,7 +172,7 @@ func (r *finalPhase) readEarlierKeysViaNode(
 }
 
 // readsKeyOfThisRun tells a node that cannot read one key from a node that reads nothing.
-func (r *finalPhase) readsKeyOfThisRun(ctx context.Context, n harness.NodeID) bool {
+func (r *phase) readsKeyOfThisRun(ctx context.Context, n harness.NodeID) bool {
 	reader, ok := r.opts.Target.(harness.ReplicaReader)
-	return ok && len(r.keys) > 0 && r.readThroughNode(ctx, reader, n, r.keys[0]).err == nil
+	return ok && len(r.load.Keys) > 0 && r.readAside(ctx, reader, n, r.load.Keys[0]).Kind == harness.OK
 }

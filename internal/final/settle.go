@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -8,34 +8,35 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/verdict"
 )
 
 // settle waits until the store is quiescent, if the target can report that.
-func (r *finalPhase) settle(ctx context.Context) error {
+func (r *phase) settle(ctx context.Context) error {
 	note := "load finished, all faults healed"
-	if r.recoveries.givenUp.Load() {
+	if r.HasGivenUp() {
 		note = "load finished, but a node does not run"
 	}
 
-	r.progress.enterPhase(harness.Settle, r.opts.SettleLimit, note)
-	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: SettleOp, Phase: harness.Settle}
-	if _, asks := r.opts.Target.(harness.Quiescer); asks && r.opts.Recovery == Observed {
+	r.EnterPhase(harness.Settle, r.opts.SettleLimit, note)
+	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: verdict.SettleOp, Phase: harness.Settle}
+	if _, asks := r.opts.Target.(harness.Quiescer); asks && r.opts.Observed {
 		op.Action = harness.AskQuiescent
 	}
-	if _, err := r.journal.Append(op); err != nil {
+	if _, err := r.Append(op); err != nil {
 		return err
 	}
 
-	r.loadEnd = r.now()
-	op.Kind, op.Result = harness.OK, r.overload.toJSON()
+	r.loadEnd = r.Now()
+	op.Kind, op.Result = harness.OK, r.load.Overload
 	r.scrubCorruptedNodes(ctx)
 	reason, reported := r.awaitQuiescence(ctx)
 
 	// Trust quiescence to mean that replicas no longer change only in a simulation, because a real
 	// network may deliver a write late. Even there, some stores change replicas while quiescent.
 	busy, ok := r.opts.Target.(interface{ NeverRests() bool })
-	r.quiescent = reported && reason == "" && harness.Simulated(r.recording.Plan.World) && !(ok && busy.NeverRests())
-	if reason != "" && op.Action == harness.AskQuiescent && !r.recoveries.shouldEndLoad() {
+	r.quiescent = reported && reason == "" && harness.Simulated(r.opts.Plan.World) && !(ok && busy.NeverRests())
+	if reason != "" && op.Action == harness.AskQuiescent && !r.HasGivenUp() && !r.load.EndedEarly {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.opts.SettleLimit)
 	}
 
@@ -44,27 +45,27 @@ func (r *finalPhase) settle(ctx context.Context) error {
 		if reported {
 			op.Flaws = []harness.Flaw{{Kind: harness.Unfinished, Count: 1, What: reason}}
 		}
-		r.progress.addNote("not quiescent: " + reason)
+		r.Note("not quiescent: " + reason)
 	}
 
 	if ctx.Err() != nil {
 		return fmt.Errorf("settling was interrupted: %w", context.Cause(ctx))
 	}
-	_, err := r.journal.Append(op)
+	_, err := r.Append(op)
 	return err
 }
 
 // scrubCorruptedNodes makes the nodes that wrote corrupted records scan for them. Otherwise the
 // final reads would be the first to find some, too late for the store to repair them.
-func (r *finalPhase) scrubCorruptedNodes(ctx context.Context) {
+func (r *phase) scrubCorruptedNodes(ctx context.Context) {
 	s, able := r.opts.Target.(harness.Scrubber)
-	for _, f := range r.recording.Plan.Schedule {
+	for _, f := range r.opts.Plan.Schedule {
 		if !able || f.Disk == nil || f.Disk.BadRecords == 0 {
 			continue
 		}
 		for _, n := range f.Nodes {
 			if err := s.Scrub(ctx, r.opts.Cluster, n); err != nil {
-				r.progress.addNote("not scrubbed: " + err.Error())
+				r.Note("not scrubbed: " + err.Error())
 			}
 		}
 	}
@@ -76,7 +77,7 @@ const quiescencePollEvery = 500 * time.Millisecond
 
 // awaitQuiescence waits until the store is quiescent. On timeout it returns the last reason why it
 // was not. reported is true if the last response came from the store, and was not an error.
-func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported bool) {
+func (r *phase) awaitQuiescence(ctx context.Context) (last string, reported bool) {
 	q, ok := r.opts.Target.(harness.Quiescer)
 	if !ok {
 		return "", false
@@ -88,7 +89,7 @@ func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported
 	for {
 		// A command of a third-party store may be slow.
 		attempt, cancel := context.WithTimeout(ctx, max(5*time.Second, r.opts.ConvergeLimit))
-		reason, err := q.Quiet(nodestate.NewContext(attempt, r.nodeStates()), r.opts.Cluster)
+		reason, err := q.Quiet(nodestate.NewContext(attempt, r.NodeStates()), r.opts.Cluster)
 		cancel()
 		switch {
 		case err == nil && reason == "":
@@ -99,10 +100,10 @@ func (r *finalPhase) awaitQuiescence(ctx context.Context) (last string, reported
 			last, reported = err.Error(), false
 		}
 
-		if r.hasNodeExitedForGood(ctx) {
+		if r.HasNodeExitedForGood(ctx) {
 			return last, false // the wait ended early, so the store is not to blame
 		}
-		if r.allNodesFailPermanently(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quiescencePollEvery) {
+		if r.AllNodesFailPermanently(ctx, r.loadEnd) || !ctxtime.Sleep(ctx, quiescencePollEvery) {
 			return last, reported
 		}
 	}

@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"cmp"
@@ -12,15 +12,15 @@ import (
 	"cartwheel/internal/checker/property"
 )
 
-// A finalLister lists the prefixes of the load through every node.
-type finalLister struct {
-	*finalReader
+// A lister lists the prefixes of the load through every node.
+type lister struct {
+	*keyReader
 	scans map[string][]harness.Op // by prefix: the first scan of its listing through each node
 }
 
 // awaitListingsConverged waits until the listings agree with the final reads. If they do not, a late
 // write may have outdated those reads, so converged values are read again for a second comparison.
-func (f *finalReader) awaitListingsConverged(
+func (f *keyReader) awaitListingsConverged(
 	ctx context.Context, deadline time.Duration, valuesConverged bool,
 ) (left int, progressing bool, err error) {
 	left, progressing, err = f.listUntilConverged(ctx, deadline, false)
@@ -35,9 +35,9 @@ func (f *finalReader) awaitListingsConverged(
 	return f.listUntilConverged(ctx, deadline, true)
 }
 
-// listUntilConverged is [finalReader.rereadUntilConverged] for listings, which must agree with the
+// listUntilConverged is [keyReader.rereadUntilConverged] for listings, which must agree with the
 // final reads. It counts prefixes instead of keys.
-func (f *finalReader) listUntilConverged(
+func (f *keyReader) listUntilConverged(
 	ctx context.Context, deadline time.Duration, haveDisagreed bool,
 ) (left int, progressing bool, err error) {
 	scans, err := f.unconvergedScans()
@@ -45,15 +45,15 @@ func (f *finalReader) listUntilConverged(
 		return 0, false, err
 	}
 
-	l := finalLister{f, scans}
+	l := lister{f, scans}
 	prefixes, progressing, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
 		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings, haveDisagreed: haveDisagreed})
 	return len(prefixes), progressing, err
 }
 
 // unconvergedScans returns [property.FinalScansToRepeat], by prefix.
-func (f *finalReader) unconvergedScans() (map[string][]harness.Op, error) {
-	h, err := f.readHistory()
+func (f *keyReader) unconvergedScans() (map[string][]harness.Op, error) {
+	h, err := f.History()
 	if err != nil {
 		return nil, err
 	}
@@ -66,14 +66,14 @@ func (f *finalReader) unconvergedScans() (map[string][]harness.Op, error) {
 }
 
 // listRound lists prefixes, and returns those that have not converged.
-func (l finalLister) listRound(ctx context.Context, prefixes []string) (wrong []string, err error) {
+func (l lister) listRound(ctx context.Context, prefixes []string) (wrong []string, err error) {
 	// A listing that was right is not recorded again, because it might fail this time.
 	scans, err := l.unconvergedScans()
 	if err != nil {
 		return nil, err
 	}
 
-	l.answers = newRoundAnswers()
+	l.forgetAnswers()
 	failures := make(map[harness.NodeID]int)
 	for _, prefix := range prefixes {
 		for _, scan := range scans[prefix] {
@@ -96,7 +96,7 @@ func (l finalLister) listRound(ctx context.Context, prefixes []string) (wrong []
 }
 
 // repeatListings lists prefixes once more, and returns those that turn out not to have converged.
-func (l finalLister) repeatListings(ctx context.Context, prefixes []string) (wrong []string, err error) {
+func (l lister) repeatListings(ctx context.Context, prefixes []string) (wrong []string, err error) {
 	var changed []string
 	for _, prefix := range sampleKeys(l.rand, prefixes, len(prefixes)) {
 		for _, scan := range l.scans[prefix] {
@@ -105,9 +105,9 @@ func (l finalLister) repeatListings(ctx context.Context, prefixes []string) (wro
 			}
 
 			var lines []harness.Op
-			sent := l.now()
+			sent := l.Now()
 			keys, last := l.readListing(ctx, scan, func(line harness.Op) { lines = append(lines, line) })
-			if l.answers.countOutcome(last, l.now()-sent) && endsListing(last) && l.answers.add(prefix, keys) {
+			if l.countOutcome(last, l.Now()-sent) && endsListing(last) && l.answers.add(prefix, keys) {
 				changed = append(changed, prefix)
 				if err := l.appendLines(lines...); err != nil {
 					return nil, err
@@ -118,7 +118,7 @@ func (l finalLister) repeatListings(ctx context.Context, prefixes []string) (wro
 	return l.unconvergedPrefixes(slices.Compact(changed))
 }
 
-func (l finalLister) unconvergedPrefixes(prefixes []string) ([]string, error) {
+func (l lister) unconvergedPrefixes(prefixes []string) ([]string, error) {
 	if len(prefixes) == 0 {
 		return nil, nil
 	}
@@ -129,7 +129,7 @@ func (l finalLister) unconvergedPrefixes(prefixes []string) ([]string, error) {
 
 // readListing reads the pages of one listing, and passes their lines to record. It returns a text
 // that identifies the listed keys, and the completion of the last page.
-func (l finalLister) readListing(
+func (l lister) readListing(
 	ctx context.Context, scan harness.Op, record func(harness.Op),
 ) (keys string, last harness.Op) {
 	scan.Process, scan.Kind, scan.Phase = harness.FinalProcess, harness.Invoke, harness.Final
@@ -142,7 +142,7 @@ func (l finalLister) readListing(
 		last = l.invoke(ctx, scan.Node, scan)
 		record(last)
 
-		l.parsed.steps.Add(1)
+		l.CountStep()
 		if last.Listing != nil {
 			listed = append(listed, last.Listing.Keys...)
 		}

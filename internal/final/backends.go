@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -12,16 +12,11 @@ import (
 	"cartwheel/internal/panics"
 )
 
-// initialClientNodes returns the initial nodes that clients call.
-func (r *runState) initialClientNodes() []harness.NodeID {
-	return r.recording.Plan.Layout.ClientNodes(r.nodes)
-}
-
 // findNonServingBackends returns a report for each backend that does not serve at the end. No final
 // read shows such a node, because a gateway may answer without it.
-func (r *finalPhase) findNonServingBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
-	backends := slices.DeleteFunc(slices.Clone(r.nodes), func(n harness.NodeID) bool {
-		return !r.recording.Plan.Layout.IsBackend(n)
+func (r *phase) findNonServingBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
+	backends := slices.DeleteFunc(slices.Clone(r.opts.Plan.Nodes), func(n harness.NodeID) bool {
+		return !r.opts.Plan.Layout.IsBackend(n)
 	})
 
 	return examineConcurrently(backends, func(n harness.NodeID) nodestate.Report {
@@ -40,7 +35,7 @@ func (r *finalPhase) findNonServingBackends(ctx context.Context) map[harness.Nod
 			}
 			if report.Exited || r.isPastSettleTime() || !ctxtime.Sleep(ctx, rereadPause) {
 				reason, _, _ := strings.Cut(report.Error, "\n")
-				r.recordProblem(doubt.NotServing, "%s did not serve other nodes at the end of the run: %s", n, reason)
+				r.AddProblem(doubt.NotServing, "%s did not serve other nodes at the end of the run: %s", n, reason)
 				return report
 			}
 		}

@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -14,17 +14,17 @@ import (
 // only if their answer is new, so they do not lengthen the history of a store that has converged.
 type roundAnswers struct {
 	seed       maphash.Seed
-	hashes     map[uint64]struct{}    // of each key with one of its answers
-	failedKeys map[string]bool        // no node has answered, so their reads are not repeated
-	failures   map[harness.NodeID]int // consecutive failures of repeated reads
+	hashes     map[uint64]struct{} // of each key with one of its answers
+	failedKeys map[string]bool     // no node has answered, so their reads are not repeated
 }
 
-func newRoundAnswers() *roundAnswers {
-	return &roundAnswers{
-		seed:       maphash.MakeSeed(),
-		hashes:     make(map[uint64]struct{}),
-		failedKeys: make(map[string]bool),
-		failures:   make(map[harness.NodeID]int),
+// forgetAnswers begins a round.
+func (f *keyReader) forgetAnswers() {
+	f.answers = &roundAnswers{
+		seed: maphash.MakeSeed(), hashes: make(map[uint64]struct{}), failedKeys: make(map[string]bool),
+	}
+	for _, record := range f.allNodes {
+		record.repeatFailures = 0
 	}
 }
 
@@ -36,26 +36,25 @@ func (a *roundAnswers) add(key, answer string) (isNew bool) {
 }
 
 // countOutcome notes the completion of a repeated read, and reports whether it has succeeded.
-func (a *roundAnswers) countOutcome(done harness.Op, took time.Duration) (succeeded bool) {
+func (f *keyReader) countOutcome(done harness.Op, took time.Duration) (succeeded bool) {
 	switch {
 	case done.Kind == harness.OK:
-		a.failures[done.Node] = 0
+		f.node(done.Node).repeatFailures = 0
 	case nodestate.TimedOut(done, took): // further timeouts would use up the time of the final reads
-		a.failures[done.Node] = persistentFailuresMin
+		f.node(done.Node).repeatFailures = nodestate.PersistentErrorsMin
 	default:
-		a.failures[done.Node]++
+		f.node(done.Node).repeatFailures++
 	}
 	return done.Kind == harness.OK
 }
 
-// takesRepeatedReads is false for the rest of a round once a node has failed persistently. Such
-// failures are not recorded, because the key has already been read.
-func (f *finalReader) takesRepeatedReads(n harness.NodeID) bool {
-	return f.answers.failures[n] < persistentFailuresMin && !f.isDamaged(n) && !f.isUnresponsive(n)
+// takesRepeatedReads is false for the rest of a round once a node has failed persistently.
+func (f *keyReader) takesRepeatedReads(n harness.NodeID) bool {
+	return f.node(n).repeatFailures < nodestate.PersistentErrorsMin && !f.isDamaged(n) && !f.isUnresponsive(n)
 }
 
 // repeatAndCheckReads reads keys once more, and returns those that turn out not to have converged.
-func (f *finalReader) repeatAndCheckReads(ctx context.Context, keys []string) (wrong []string, err error) {
+func (f *keyReader) repeatAndCheckReads(ctx context.Context, keys []string) (wrong []string, err error) {
 	changed, err := f.repeatReads(ctx, keys)
 	if err != nil || len(changed) == 0 || f.opts.Workload.Unsettled == nil {
 		return changed, err
@@ -64,7 +63,7 @@ func (f *finalReader) repeatAndCheckReads(ctx context.Context, keys []string) (w
 }
 
 // repeatReads reads keys once more through every node, and returns those with a new answer.
-func (f *finalReader) repeatReads(ctx context.Context, keys []string) (changed []string, err error) {
+func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []string, err error) {
 	// A load balancer may tie each connection to one replica.
 	if target, able := f.reader.(interface{ RenewConnections() }); able {
 		target.RenewConnections()
@@ -81,7 +80,7 @@ func (f *finalReader) repeatReads(ctx context.Context, keys []string) (changed [
 		}
 
 		for _, key := range chunk {
-			f.parsed.steps.Add(1)
+			f.CountStep()
 			hasNewAnswer, err := f.repeatReadsOfKey(ctx, key)
 			if hasNewAnswer {
 				changed = append(changed, key)
@@ -94,7 +93,7 @@ func (f *finalReader) repeatReads(ctx context.Context, keys []string) (changed [
 	return changed, nil
 }
 
-func (f *finalReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewAnswer bool, err error) {
+func (f *keyReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewAnswer bool, err error) {
 	nodes := f.replicasOf(ctx, key)
 	for _, n := range nodes {
 		if !f.takesRepeatedReads(n) {
@@ -106,9 +105,12 @@ func (f *finalReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewA
 		}
 
 		op.Element = harness.RepeatedRead
-		sent := f.now()
+		sent := f.Now()
 		done := f.sendFinalRead(ctx, op, custom)
-		if !f.answers.countOutcome(done, f.now()-sent) {
+		succeeded := f.countOutcome(done, f.Now()-sent)
+		f.slowDownIfThrottled(ctx, done)
+		if !succeeded {
+			f.recordSideRequest(done) // the key has already been read
 			continue
 		}
 
@@ -128,9 +130,9 @@ func (f *finalReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewA
 
 // appendLines records reads that have ended. No clients are running, so writing an invocation late
 // does not reorder any operations.
-func (f *finalReader) appendLines(lines ...harness.Op) error {
+func (f *keyReader) appendLines(lines ...harness.Op) error {
 	for _, line := range lines {
-		if _, err := f.journal.Append(line); err != nil {
+		if _, err := f.Append(line); err != nil {
 			return err
 		}
 	}
@@ -139,9 +141,9 @@ func (f *finalReader) appendLines(lines ...harness.Op) error {
 
 // triggerReadRepair reads the last few unconverged keys many times, because a store may repair a
 // key in only a small share of its reads.
-func (f *finalReader) triggerReadRepair(ctx context.Context, keys []string) error {
+func (f *keyReader) triggerReadRepair(ctx context.Context, keys []string) error {
 	reads := min(agreeingReadsPerGroup/len(keys), agreeingReadsMax)
-	for range reads / max(1, len(f.members())) {
+	for range reads / max(1, len(f.Members())) {
 		if _, err := f.repeatReads(ctx, keys); err != nil {
 			return err
 		}
@@ -152,14 +154,14 @@ func (f *finalReader) triggerReadRepair(ctx context.Context, keys []string) erro
 // collectAllAnswers repeats the reads of unconverged keys until they bring no new answer. A write
 // is then reported as lost only if no read shows it, and not because all reads of the round
 // happened to reach a stale replica. It returns the keys that had a new answer.
-func (f *finalReader) collectAllAnswers(ctx context.Context, keys []string) (changed []string, err error) {
+func (f *keyReader) collectAllAnswers(ctx context.Context, keys []string) (changed []string, err error) {
 	// A checker of the whole history, such as a user's, may look only at each node's last answer.
 	if len(keys) == 0 || !f.opts.Workload.UnsettledPerKey {
 		return nil, nil
 	}
 
 	if f.longestBrokenAgreement > 0 { // the store may change its replicas only from time to time
-		if changed, err = f.sampleUntil(ctx, f.now()+f.agreementTime(), f.repeatReads, keys); err != nil {
+		if changed, err = f.sampleUntil(ctx, f.Now()+f.agreementTime(), f.repeatReads, keys); err != nil {
 			return nil, err
 		}
 	}

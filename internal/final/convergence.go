@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"cmp"
@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/panics"
 )
 
 // A store may answer each read from other replicas, so the nodes can agree once by chance. A key
@@ -24,7 +25,7 @@ const (
 )
 
 const (
-	// usualAgreementTime is how long the reads of a group must agree, see [finalReader.agreementTime].
+	// usualAgreementTime is how long the reads of a group must agree, see [keyReader.agreementTime].
 	usualAgreementTime = 4 * time.Second
 	// While the reader waits, it reads sampledKeys keys every sampleInterval, because a store may ask
 	// its stale replica only from time to time.
@@ -54,7 +55,7 @@ type convergenceCheck struct {
 // or the deadline has passed. It returns the keys that are left, and whether their number still
 // fell in the last third of the wait. If it fell too early to show a trend, the wait goes on until
 // the number falls again, or has not fallen for a third of the wait.
-func (f *finalReader) rereadUntilConverged(
+func (f *keyReader) rereadUntilConverged(
 	ctx context.Context, deadline time.Duration, keys []string, check convergenceCheck,
 ) (left []string, progressing bool, err error) {
 	// first is the time of the first round, and progress that of the last round in which a key
@@ -63,7 +64,7 @@ func (f *finalReader) rereadUntilConverged(
 	showsTrend := false
 	for round := 1; ; round++ {
 		wrong, err := check.readRound(ctx, keys)
-		now := f.now()
+		now := f.Now()
 		if err == nil {
 			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, round > 1 || check.haveDisagreed)
 		}
@@ -71,7 +72,7 @@ func (f *finalReader) rereadUntilConverged(
 		if round == 1 { // the first round may have used up the deadline
 			first = now
 			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
-			deadline = max(deadline, f.now()+least)
+			deadline = max(deadline, f.Now()+least)
 		} else if len(wrong) < len(keys) {
 			progress = now
 			showsTrend = round > readRepairRounds
@@ -86,54 +87,54 @@ func (f *finalReader) rereadUntilConverged(
 			return keys, false, err
 		case ctx.Err() != nil:
 			return keys, progressing, nil
-		case f.hasUnresponsiveNode() || f.hasNodeExitedForGood(ctx):
+		case f.hasUnresponsiveNode() || f.HasNodeExitedForGood(ctx):
 			return keys, true, nil
-		case f.allNodesFailPermanently(ctx, first):
+		case f.AllNodesFailPermanently(ctx, first):
 			return keys, false, nil
 		}
 
 		if now >= deadline {
-			if !progressing || f.opts.Recovery == Reported || showsTrend && now-first >= convergenceTrendWaitMin {
+			if !progressing || !f.opts.Observed || showsTrend && now-first >= convergenceTrendWaitMin {
 				return keys, progressing, nil
 			}
 			deadline = now + rereadPause
 		}
 
-		if len(keys) > consecutiveFailuresMax && f.opts.Recovery == Observed {
+		if len(keys) > consecutiveFailuresMax && f.opts.Observed {
 			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
 			keys = slices.Concat(keys[consecutiveFailuresMax:], keys[:consecutiveFailuresMax])
 		}
 
-		f.progress.addNote(story.Count(len(keys), "key", "keys") + " not converged yet")
+		f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
 		f.awaitNextRound(ctx, first, now, deadline)
 	}
 }
 
 // awaitNextRound pauses between two rounds. It takes the times of the first and the last round.
-func (f *finalReader) awaitNextRound(ctx context.Context, first, last, deadline time.Duration) {
-	if f.opts.Recovery == Reported {
+func (f *keyReader) awaitNextRound(ctx context.Context, first, last, deadline time.Duration) {
+	if !f.opts.Observed {
 		ctxtime.Sleep(ctx, rereadPause)
 		return
 	}
 
 	// Growing pauses keep the history of a long wait short.
 	pause := max(rereadPause, min((last-first)/4, f.opts.ConvergeLimit/12))
-	if f.sleepUntil(ctx, min(last+pause, deadline), nil) {
+	if f.sleepUntil(ctx, min(last+pause, deadline)) {
 		f.awaitSkippedNodes(ctx, deadline)
 	}
 }
 
 // addUnsteadyKeys repeats the reads of those keys of a round that are not wrong. It returns the
 // wrong keys, together with those whose agreement did not last.
-func (f *finalReader) addUnsteadyKeys(
+func (f *keyReader) addUnsteadyKeys(
 	ctx context.Context, repeat keyFilter, keys, wrong []string, disagreedBefore bool,
 ) ([]string, error) {
-	if repeat == nil || f.opts.Recovery == Reported { // such reads always reach the same replica
+	if repeat == nil || !f.opts.Observed { // such reads always reach the same replica
 		return wrong, nil
 	}
 
 	agreeing := withoutKeys(keys, wrong)
-	f.agreeingSince = f.now()
+	f.agreeingSince = f.Now()
 	for passes := 1; len(agreeing) > 0; passes++ {
 		needed, pause := f.passesFor(agreeingReadsAtFirst), time.Duration(0)
 		if disagreedBefore {
@@ -144,7 +145,7 @@ func (f *finalReader) addUnsteadyKeys(
 			break
 		}
 
-		unsteady, err := f.sampleUntil(ctx, f.now()+pause, repeat, agreeing)
+		unsteady, err := f.sampleUntil(ctx, f.Now()+pause, repeat, agreeing)
 		if err == nil && len(unsteady) == 0 {
 			unsteady, err = repeat(ctx, agreeing)
 		}
@@ -167,10 +168,10 @@ func (f *finalReader) addUnsteadyKeys(
 
 // sampleUntil keeps passing a few of the keys to a filter, until a time. Once the filter returns any,
 // sampleUntil passes it the other keys too, and returns all its results.
-func (f *finalReader) sampleUntil(
+func (f *keyReader) sampleUntil(
 	ctx context.Context, end time.Duration, filter keyFilter, keys []string,
 ) ([]string, error) {
-	for f.sleepUntil(ctx, min(f.now()+sampleInterval, end), nil) && f.now() < end {
+	for f.sleepUntil(ctx, min(f.Now()+sampleInterval, end)) && f.Now() < end {
 		found, err := filter(ctx, sampleKeys(f.rand, keys, sampledKeys))
 		if err != nil {
 			return nil, err
@@ -184,14 +185,14 @@ func (f *finalReader) sampleUntil(
 }
 
 // noteBrokenAgreement records that reads have just disagreed again.
-func (f *finalReader) noteBrokenAgreement() {
-	f.longestBrokenAgreement = max(f.longestBrokenAgreement, f.now()-f.agreeingSince)
-	f.agreeingSince = f.now()
+func (f *keyReader) noteBrokenAgreement() {
+	f.longestBrokenAgreement = max(f.longestBrokenAgreement, f.Now()-f.agreeingSince)
+	f.agreeingSince = f.Now()
 }
 
 // agreementTime returns how long the reads of keys that have disagreed must agree. If an agreement
 // has not lasted, the next one must last much longer.
-func (f *finalReader) agreementTime() time.Duration {
+func (f *keyReader) agreementTime() time.Duration {
 	usual := min(f.opts.ConvergeLimit/8, usualAgreementTime)
 	return max(usual, min(3*f.longestBrokenAgreement, f.opts.ConvergeLimit/2))
 }
@@ -203,7 +204,25 @@ func agreeingReadsFor(group []string) int {
 
 // passesFor returns how often a key must be read through each node to get a number of reads. That
 // is at least twice.
-func (f *finalReader) passesFor(reads int) int {
-	nodes := max(1, len(f.members()))
+func (f *keyReader) passesFor(reads int) int {
+	nodes := max(1, len(f.Members()))
 	return max(2, (reads+nodes-1)/nodes)
+}
+
+// awaitSkippedNodes waits until the nodes that the last round of final reads skipped serve again,
+// or until the deadline. No key can converge without those nodes, so further rounds would only fill
+// the history with reads of every key.
+func (f *keyReader) awaitSkippedNodes(ctx context.Context, deadline time.Duration) {
+	began := f.Now()
+	ctx, cancel := context.WithTimeout(ctx, deadline-began)
+	defer cancel()
+	for _, n := range f.opts.Plan.Nodes {
+		for len(f.node(n).errors) >= consecutiveFailuresMax && !f.isDamaged(n) &&
+			panics.Catch(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
+			if f.HasNodeExitedForGood(ctx) || f.AllNodesFailPermanently(ctx, began) ||
+				!ctxtime.Sleep(ctx, rereadPause) {
+				return
+			}
+		}
+	}
 }

@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -14,7 +14,7 @@ import (
 
 // historyOfKeys returns the shared lines and the lines about the keys, without the final reads of
 // earlier rounds.
-func (f *finalReader) historyOfKeys(keys []string) (*batch.History, error) {
+func (f *keyReader) historyOfKeys(keys []string) (*batch.History, error) {
 	h, isAboutKeys, err := f.narrowHistory(keys, true)
 	if err != nil {
 		return nil, err
@@ -24,15 +24,15 @@ func (f *finalReader) historyOfKeys(keys []string) (*batch.History, error) {
 
 // narrowHistory returns a history with at least the lines about the keys, and a predicate for those
 // lines. Without perKey, it allows for operations on several keys.
-func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History, func(*harness.Op) bool, error) {
-	h, err := f.readHistory()
+func (f *keyReader) narrowHistory(keys []string, perKey bool) (*batch.History, func(*harness.Op) bool, error) {
+	h, err := f.History()
 	if err != nil {
 		return nil, nil, err
 	}
 
 	hasEmptyKey := slices.Contains(keys, "")
 	isWanted := func(key string) bool { return key != "" || hasEmptyKey }
-	if len(keys) < len(f.keys) {
+	if len(keys) < len(f.load.Keys) {
 		wanted := make(map[string]bool, len(keys))
 		for _, key := range keys {
 			wanted[key] = true
@@ -53,7 +53,7 @@ func (f *finalReader) narrowHistory(keys []string, perKey bool) (*batch.History,
 }
 
 // unconvergedKeys returns the keys that have not converged according to the workload.
-func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
+func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]string, error) {
 	w := f.opts.Workload
 	h, isAboutKeys, err := f.narrowHistory(keys, w.UnsettledPerKey)
 	if err != nil {
@@ -85,7 +85,7 @@ func (f *finalReader) unconvergedKeys(ctx context.Context, keys []string) ([]str
 			}
 			return nil
 		}); err != nil {
-			f.recordProblem(doubt.Other, "workload %s: %v", w.Name, err)
+			f.AddProblem(doubt.Other, "workload %s: %v", w.Name, err)
 		}
 	}
 	return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()

@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -18,7 +18,7 @@ const earlierKeyDeletesPerRun = 10
 // keys may have moved to other nodes since they were written, and later runs check that they stay
 // deleted. The series stops tracking a key unless its delete is acknowledged and shows on every
 // node.
-func (r *finalPhase) deleteSomeEarlierRunKeys(
+func (r *phase) deleteSomeEarlierRunKeys(
 	ctx context.Context, e *earlierRunKeys, target harness.Target, reader harness.ReplicaReader, nodes []harness.NodeID,
 ) {
 	if !e.plan.Terms.Has(harness.Delete) || len(nodes) == 0 {
@@ -34,7 +34,9 @@ func (r *finalPhase) deleteSomeEarlierRunKeys(
 	do := func(op harness.Op) harness.Op {
 		ctx, cancel := context.WithTimeout(ctx, r.opts.OpTimeout)
 		defer cancel()
-		return r.opts.Workload.Perform(ctx, client, op)
+
+		op.Node = nodes[0]
+		return r.recordSideRequest(r.opts.Workload.Perform(ctx, client, op))
 	}
 
 	for i := 0; i < earlierKeyDeletesPerRun && len(e.puts) > len(e.deleted)+1; i++ {
@@ -49,11 +51,11 @@ func (r *finalPhase) deleteSomeEarlierRunKeys(
 			return
 		}
 
-		key.Action, key.Element = harness.Delete, fmt.Sprint(r.opts.Seed)
+		key.Action, key.Element = harness.Delete, fmt.Sprint(r.opts.Plan.Seed)
 		if slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
-			f, read := r.readThroughNode(ctx, reader, n, key.Key), key
-			read.Siblings = f.Siblings
-			return !property.ShowsEarlierRunValue(harness.Complete(read, f.err))
+			read := r.readAside(ctx, reader, n, key.Key)
+			read.Action = harness.Delete
+			return !property.ShowsEarlierRunValue(read)
 		}) {
 			return
 		}

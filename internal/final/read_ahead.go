@@ -1,4 +1,4 @@
-package runner
+package final
 
 import (
 	"context"
@@ -23,10 +23,10 @@ type finalReadResult struct {
 	err error
 }
 
-func (r *finalPhase) readThroughNode(
+func (r *phase) readThroughNode(
 	ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
 ) (f finalReadResult) {
-	ctx, cancel := context.WithTimeout(ctx, r.clientStartTimeout()+r.opts.OpTimeout)
+	ctx, cancel := context.WithTimeout(ctx, r.opts.ClientStartLimit+r.opts.OpTimeout)
 	defer cancel()
 	f.err = panics.Catch(func() (err error) {
 		f.Reading, err = reader.ReadReplica(ctx, r.opts.Cluster, n, key)
@@ -36,10 +36,10 @@ func (r *finalPhase) readThroughNode(
 }
 
 // readAhead reads keys concurrently, if the target allows that, and keeps the answers for
-// [finalReader.readReplica]. The history lines of these reads are then written late. That is sound:
+// [keyReader.readReplica]. The history lines of these reads are then written late. That is sound:
 // all clients have ended, and the reads of each key keep their order. The first failure ends the
 // reading ahead, and readReplica repeats the failed read when it gets to that key.
-func (f *finalReader) readAhead(ctx context.Context, keys []string) {
+func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 	f.prefetched = nil
 	target, able := f.reader.(interface{ ConcurrentReads() int })
 	if !able || f.opts.Workload.FinalRead != nil {
@@ -56,7 +56,7 @@ func (f *finalReader) readAhead(ctx context.Context, keys []string) {
 			if f.isDamaged(n) {
 				break
 			}
-			if f.skipReason(n, key, f.errorsByNode[n]) != nil || !f.takesRepeatedReads(n) {
+			if f.skipReason(n, key, f.node(n).errors) != nil || !f.takesRepeatedReads(n) {
 				continue
 			}
 			r := f.readThroughNode(ctx, f.reader, n, key)
