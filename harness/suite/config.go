@@ -88,6 +88,10 @@ type Config struct {
 	// Flags has the values of flags that have no field here, in the syntax of a URL's query:
 	// "NAME=VALUE&NAME=VALUE".
 	Flags string
+
+	// Test is for cartwheel's own searches. It replaces all fields but Store, There, Built, Results,
+	// Keep and Program.
+	Test *engine.OpaqueTest `json:"-"`
 }
 
 // CaptureAll asks for the packets between nodes, and those of clients.
@@ -99,8 +103,13 @@ var ErrConfig = engine.ErrInvalid
 // toJob converts the settings to a job.
 func (k Config) toJob() job {
 	j := job{Made: Made{k.Store, k.There}}
-	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
+	if k.Test != nil {
+		j.Test = engine.UnwrapTest(k.Test)
+		return j
+	}
+
+	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
 	j.flagsErr = option.CopyConfigToTest(&j.Test, &k)
 	for _, o := range option.Table {
 		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {

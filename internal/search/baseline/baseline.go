@@ -35,17 +35,16 @@ type Build struct {
 	// not made from its own code.
 	SamePrograms bool
 
-	configChanges []func(*suite.Config) // turn a run of the build under test into a run of the baseline
-	tempDir       string                // the temporary directory of a revision
+	testChanges []func(*engine.Test) // turn a run of the build under test into a run of the baseline
+	tempDir     string               // the temporary directory of a revision
 }
 
-// ApplyToConfig takes the settings of a run of the build under test, and returns the settings of
-// the same run on the baseline.
-func (b *Build) ApplyToConfig(k suite.Config) suite.Config {
-	for _, change := range b.configChanges {
-		change(&k)
+// Apply takes a test of the build under test, and returns the same test of the baseline.
+func (b *Build) Apply(t engine.Test) engine.Test {
+	for _, change := range b.testChanges {
+		change(&t)
 	}
-	return k
+	return t
 }
 
 // Close removes the files of a revision. Its image stays until "cartwheel clean" removes it.
@@ -75,18 +74,26 @@ func AncestorCommits(ctx context.Context, n int) (commits []string) {
 	return commits
 }
 
-// Prepare builds the store that k describes, and the baseline that old names. old is a Git
+// Options are the optional arguments of [Prepare].
+type Options struct {
+	suite.Made
+	Results string       // the folder for results, which is no part of a build
+	Note    func(string) // reports the steps
+}
+
+// Prepare builds the store that t describes, and the baseline that old names. old is a Git
 // revision, an image with its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is
 // empty, the store is its own baseline. The error for a bad argument is [engine.ErrInvalid]. The
 // error for a baseline that does not build is not.
-func Prepare(ctx context.Context, old string, k suite.Config, note func(string)) (*Build, error) {
-	if note == nil {
-		note = func(string) {}
+func Prepare(ctx context.Context, old string, t engine.Test, o Options) (*Build, error) {
+	if o.Note == nil {
+		o.Note = func(string) {}
 	}
+
 	// In a hunt, these fields list the choices for all runs. Such lists are not valid settings for
 	// a single run, so clear the fields.
-	k.Workload, k.Nemesis, k.UpgradeFrom = "", engine.NoNemesis, ""
-	p := preparation{Build: &Build{Name: "this build"}, current: k, note: note, builder: buildStore}
+	t.Workload, t.Nemesis, t.UpgradeFrom = "", engine.NoNemesis, ""
+	p := preparation{Build: &Build{Name: "this build"}, current: t, Options: o, builder: buildStore}
 	if err := p.prepare(ctx, old); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -96,27 +103,27 @@ func Prepare(ctx context.Context, old string, k suite.Config, note func(string))
 // A preparation is one call of [Prepare].
 type preparation struct {
 	*Build
-	current  suite.Config
+	Options
+	current  engine.Test
 	checkout *checkout // nil unless the baseline is a revision of a user's project
-	note     func(string)
-	builder  func(context.Context, suite.Config, func(string)) (builtStore, error)
+	builder  func(context.Context, engine.Test, func(string)) (builtStore, error)
 }
 
-func (p *preparation) addConfigChange(f func(*suite.Config)) {
-	p.configChanges = append(p.configChanges, f)
+func (p *preparation) addTestChange(f func(*engine.Test)) {
+	p.testChanges = append(p.testChanges, f)
 }
 
 func (p *preparation) prepare(ctx context.Context, old string) error {
-	if err := p.resolveBaseline(ctx, old); err != nil || !startsNodes(p.current) {
+	if err := p.resolveBaseline(ctx, old); err != nil || !p.startsNodes() {
 		return err
 	}
 
-	current, err := p.builder(ctx, p.current, p.note)
+	current, err := p.builder(ctx, p.current, p.Note)
 	if err != nil {
 		return err
 	}
 
-	tree, err := readWorkingTree(ctx, p.current)
+	tree, err := readWorkingTree(ctx, p.current.Dir, p.Results)
 	if err != nil {
 		return err
 	}
@@ -127,12 +134,12 @@ func (p *preparation) prepare(ctx context.Context, old string) error {
 		return nil
 	}
 
-	p.note("building the baseline, " + p.Name)
+	p.Note("building the baseline, " + p.Name)
 	if p.checkout != nil {
 		return p.buildRevision(ctx, current, tree)
 	}
 
-	baseline, err := p.builder(ctx, p.ApplyToConfig(p.current), p.note)
+	baseline, err := p.builder(ctx, p.Apply(p.current), p.Note)
 	p.ID = baseline.id(tree)
 	return p.buildError(err)
 }
@@ -154,9 +161,10 @@ func (p *preparation) buildError(err error) error {
 }
 
 // startsNodes reports whether runs start containers from a description that this package can read.
-func startsNodes(k suite.Config) bool {
-	return k.Attach+k.NodesAt+k.SSH == "" && k.There == nil && k.Store == nil &&
-		cmp.Or(k.Cluster, "docker") == "docker"
+func (p *preparation) startsNodes() bool {
+	t := p.current
+	return len(t.Attach) == 0 && t.NodesAt+t.SSH == "" && p.There == nil && p.Store == nil &&
+		cmp.Or(t.Cluster, "docker") == "docker"
 }
 
 // resolveBaseline decides which kind of baseline old names.
@@ -166,7 +174,7 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 		return nil
 	case strings.Contains(old, "="):
 		return p.useSettings(old)
-	case !startsNodes(p.current):
+	case !p.startsNodes():
 		return engine.Invalidf("--baseline %s needs nodes that the hunt starts in Docker, from a "+
 			"target file or a compose file; for other nodes, name settings as NAME=VALUE", old)
 	}

@@ -5,10 +5,11 @@ import (
 	"errors"
 	"os"
 	"path/filepath"
+	"reflect"
 	"strings"
 	"testing"
 
-	"cartwheel/harness/suite"
+	"cartwheel/harness"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/git"
@@ -19,19 +20,23 @@ type files = gittest.Files
 
 const shop = "name: shop\npromises: eventual\nport: 7\ncommand: [shop]\nclient: ./client\n"
 
-var shopKnobs = suite.Config{Target: "cartwheel.yaml"}
+var shopTest = testOf("cartwheel.yaml")
+
+func testOf(target string, settings ...string) engine.Test {
+	return engine.Test{Where: harness.Where{Target: target}, Settings: settings}
+}
 
 // describeOnly is [buildStore] without Docker. The image of a Dockerfile depends on the directory
 // of its build, as if the build were not reproducible.
-func describeOnly(ctx context.Context, k suite.Config, _ func(string)) (s builtStore, err error) {
-	store, err := target.Named(k.Target)
+func describeOnly(ctx context.Context, test engine.Test, _ func(string)) (s builtStore, err error) {
+	store, err := target.Named(test.Target)
 	if err != nil {
 		return s, engine.Invalidf("%w", err)
 	}
-	if s.sources, err = readSources(k); err != nil {
+	if s.sources, err = readSources(test); err != nil {
 		return s, err
 	}
-	s.fingerprintConfig(k, store)
+	s.fingerprintConfig(test, store)
 	s.programIDs = []string{hashFiles(s.sources.binary)}
 	if s.prebuiltImage = s.sources.image; len(s.sources.codePaths()) > 0 {
 		err = s.fingerprintCode(ctx, store, s.sources.context)
@@ -39,8 +44,8 @@ func describeOnly(ctx context.Context, k suite.Config, _ func(string)) (s builtS
 	return s, err
 }
 
-func tryPrepare(t *testing.T, old string, k suite.Config) (*Build, error) {
-	p := preparation{Build: &Build{}, current: k, note: func(string) {}, builder: describeOnly}
+func tryPrepare(t *testing.T, old string, test engine.Test) (*Build, error) {
+	p := preparation{Build: &Build{}, current: test, Options: Options{Note: func(string) {}}, builder: describeOnly}
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil || exists(p.tempDir) {
 			t.Errorf("the checkout was not removed: %v", err)
@@ -49,9 +54,9 @@ func tryPrepare(t *testing.T, old string, k suite.Config) (*Build, error) {
 	return p.Build, p.prepare(t.Context(), old)
 }
 
-func mustPrepare(t *testing.T, old string, k suite.Config) *Build {
+func mustPrepare(t *testing.T, old string, test engine.Test) *Build {
 	t.Helper()
-	b, err := tryPrepare(t, old, k)
+	b, err := tryPrepare(t, old, test)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -71,14 +76,24 @@ func TestRevisionRunsWithItsOwnFiles(t *testing.T) {
 	}
 
 	t.Chdir(link)
-	k := suite.Config{Target: "cartwheel.yaml", Client: "sh client", Settings: "added=a,w=2", Seed: 7}
-	b := mustPrepare(t, "HEAD~1", k)
-	got := b.ApplyToConfig(k)
+	test := testOf("cartwheel.yaml", "added=a", "w=2")
+	test.Client, test.Seed = "sh client", 7
+	b := mustPrepare(t, "HEAD~1", test)
+	got := b.Apply(test)
 	dir := filepath.Dir(got.Target)
 	gittest.ExpectFiles(t, filepath.Dir(dir), own)
-	want := suite.Config{Target: got.Target, Client: "sh " + dir + "/client", Settings: "w=2", Seed: 7}
-	if got != want || b.Commit != old || b.Name != "commit "+old[:7] {
+	want := testOf(got.Target, "w=2")
+	want.Client, want.Seed = "sh "+dir+"/client", 7
+	if !reflect.DeepEqual(got, want) || b.Commit != old || b.Name != "commit "+old[:7] {
 		t.Errorf("got %+v with the run %+v, want commit %s with %+v", b, got, old, want)
+	}
+
+	test.Compose = []string{"compose.yaml"}
+	if got := b.Apply(test); got.Compose[0] != dir+"/compose.yaml" {
+		t.Errorf("got the compose files %v, want that of the checkout", got.Compose)
+	}
+	if test.Compose[0] != "compose.yaml" || test.Settings[0] != "added=a" {
+		t.Errorf("Apply has changed its argument to %+v", test)
 	}
 }
 
@@ -88,8 +103,8 @@ func TestRevisionBorrowsEverythingButTheStore(t *testing.T) {
 	text := shop + "binary: ./shop\nrebuild: cp source shop"
 	gittest.Commit(t, files{"source": "new", "added": "new", "cartwheel.yaml": text})
 	gittest.WriteExecutables(t, files{"shop": "new", "client": "compiled", "node_modules/driver": "installed"})
-	b := mustPrepare(t, old, shopKnobs)
-	gittest.ExpectFiles(t, filepath.Dir(b.ApplyToConfig(shopKnobs).Target), files{
+	b := mustPrepare(t, old, shopTest)
+	gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopTest).Target), files{
 		"shop": "old", "added": "", "cartwheel.yaml": text, "client": "compiled",
 		"node_modules/driver": "installed",
 	})
@@ -109,12 +124,12 @@ func TestRebuildHasItsOwnCargoDirectories(t *testing.T) {
 	const script = "mkdir -p $CARGO_TARGET_DIR/release $CARGO_BUILD_BUILD_DIR/deps; cp source shop"
 	old := gittest.Commit(t, files{"source": "old", "cartwheel.yaml": shop + "binary: ./shop\nrebuild: " + script})
 	gittest.WriteExecutables(t, files{"shop": "new"})
-	b := mustPrepare(t, old, shopKnobs)
+	b := mustPrepare(t, old, shopTest)
 
 	if written, err := os.ReadDir(shared); err != nil || len(written) > 0 {
 		t.Errorf("got %v and %v in the user's directory, want nothing", written, err)
 	}
-	if name := git.BaselineOf(b.ApplyToConfig(shopKnobs).Target); !strings.Contains(name, old[:7]) {
+	if name := git.BaselineOf(b.Apply(shopTest).Target); !strings.Contains(name, old[:7]) {
 		t.Errorf("got %q as the name of the cache mounts, want the commit %s in it", name, old)
 	}
 }
@@ -135,7 +150,7 @@ func TestRevisionNeverRunsTheNewCode(t *testing.T) {
 		"build: test":        "shop:ci, because test/Dockerfile adds no files",
 		"image: shop:latest": "would run the same image",
 	} {
-		_, err := tryPrepare(t, gittest.Commit(t, files{"cartwheel.yaml": shop + field}), shopKnobs)
+		_, err := tryPrepare(t, gittest.Commit(t, files{"cartwheel.yaml": shop + field}), shopTest)
 		if !errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", field, err, want)
 		}
@@ -151,7 +166,7 @@ func TestBrokenRevisionIsNotABadArgument(t *testing.T) {
 	} {
 		old := gittest.Commit(t, files{"cartwheel.yaml": shop + fields})
 		gittest.Commit(t, files{"cartwheel.yaml": shop + "build: ."})
-		_, err := tryPrepare(t, old, shopKnobs)
+		_, err := tryPrepare(t, old, shopTest)
 		if err == nil || errors.Is(err, engine.ErrInvalid) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%s: got %v, want %q", fields, err, want)
 		}
@@ -163,10 +178,10 @@ func TestCommitKeepsItsIDInANewClone(t *testing.T) {
 		origin := gittest.InitAndChdir(t)
 		old := gittest.Commit(t, files{"cartwheel.yaml": shop + field, "main.go": "package main"})
 		gittest.WriteExecutables(t, files{"results/index.html": "an earlier hunt"})
-		lastNight := mustPrepare(t, "", shopKnobs)
+		lastNight := mustPrepare(t, "", shopTest)
 		gittest.Commit(t, files{"main.go": "package main // changed"})
 		gittest.ShallowClone(t, origin)
-		tonight := mustPrepare(t, old, shopKnobs)
+		tonight := mustPrepare(t, old, shopTest)
 		if tonight.ID != lastNight.CurrentID || tonight.ID == tonight.CurrentID {
 			t.Errorf("%s: last night %+v, tonight %+v; want last night's store as tonight's baseline",
 				field, lastNight, tonight)
@@ -194,7 +209,7 @@ func TestIDsAreEqualOnlyForTheSameBuild(t *testing.T) {
 		})
 		modified := exists(c.written)
 		gittest.WriteExecutables(t, files{c.written: "package main // changed"})
-		if b := mustPrepare(t, "HEAD", shopKnobs); (b.ID == b.CurrentID) != c.same {
+		if b := mustPrepare(t, "HEAD", shopTest); (b.ID == b.CurrentID) != c.same {
 			t.Errorf("%+v: got %+v, want equal IDs: %t", c, b, c.same)
 		}
 		if got := CleanHeadCommit(t.Context()); modified && got != "" || !modified && got != head {
@@ -211,45 +226,45 @@ func TestSameProgramsNeedsChangedCodeAndAnUnchangedStore(t *testing.T) {
 		})
 		gittest.Commit(t, files{changed: "new"})
 
-		if got := mustPrepare(t, old, shopKnobs).SamePrograms; got != want {
+		if got := mustPrepare(t, old, shopTest).SamePrograms; got != want {
 			t.Errorf("after a change of %s: got %v, want %v", changed, got, want)
 		}
 	}
 }
 
 func TestImagesVersionsAndSettings(t *testing.T) {
-	k := suite.Config{Target: "etcd:3.5", Settings: "reads=linearizable"}
-	for old, want := range map[string]suite.Config{
-		"3.4":                {Target: "etcd:3.4", Settings: k.Settings},
-		"etcd:3.4":           {Target: "etcd:3.4", Settings: k.Settings},
-		"example.org/etcd:1": {Target: k.Target, Settings: k.Settings, Image: "example.org/etcd:1"},
-		"reads=serializable": {Target: k.Target, Settings: "reads=serializable"},
+	test := testOf("etcd:3.5", "reads=linearizable")
+	for old, want := range map[string]engine.Test{
+		"3.4":                testOf("etcd:3.4", test.Settings...),
+		"etcd:3.4":           testOf("etcd:3.4", test.Settings...),
+		"example.org/etcd:1": {Where: test.Where, Settings: test.Settings, Image: "example.org/etcd:1"},
+		"reads=serializable": testOf(test.Target, "reads=serializable"),
 	} {
-		if got := mustPrepare(t, old, k).ApplyToConfig(k); got != want {
+		if got := mustPrepare(t, old, test).Apply(test); !reflect.DeepEqual(got, want) {
 			t.Errorf("%s: got %+v, want %+v", old, got, want)
 		}
 	}
 
 	for old, same := range map[string]bool{"reads=linearizable": true, "reads=serializable": false} {
-		if b := mustPrepare(t, old, suite.Config{Target: "etcd"}); (b.ID == b.CurrentID) != same {
+		if b := mustPrepare(t, old, testOf("etcd")); (b.ID == b.CurrentID) != same {
 			t.Errorf("%s: got %+v, want equal IDs: %t", old, b, same)
 		}
 	}
 
 	for _, old := range []string{"HEAD", "HEAD~1", "reads=fast", "typo=1", "a=1,b", "=1", "A B:1"} {
-		if _, err := tryPrepare(t, old, k); !errors.Is(err, engine.ErrInvalid) {
+		if _, err := tryPrepare(t, old, test); !errors.Is(err, engine.ErrInvalid) {
 			t.Errorf("%s: got %v, want ErrInvalid", old, err)
 		}
 	}
 }
 
 func TestRunningNodesTakeOnlySettings(t *testing.T) {
-	k := suite.Config{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}
-	b, err := Prepare(t.Context(), "user=ann,password=opensesame", k, nil)
+	test := engine.Test{Where: harness.Where{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}}
+	b, err := Prepare(t.Context(), "user=ann,password=opensesame", test, Options{})
 	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
 		t.Errorf("got %+v, %v; want a name with a masked password, and no IDs", b, err)
 	}
-	if _, err := Prepare(t.Context(), "3.4", k, nil); !errors.Is(err, engine.ErrInvalid) {
+	if _, err := Prepare(t.Context(), "3.4", test, Options{}); !errors.Is(err, engine.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 }

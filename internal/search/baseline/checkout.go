@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -18,6 +17,7 @@ import (
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/git"
 )
 
@@ -48,27 +48,26 @@ func (c *checkout) mapPath(current string) string {
 // displayPath returns a path of the checkout as Git would print it.
 func (c *checkout) displayPath(path string) string { return strings.TrimPrefix(path, c.root+"/") }
 
-// redirectConfig makes a run use the target file, the compose files and the client of the checkout.
-func (c *checkout) redirectConfig(k *suite.Config) {
-	k.Image = ""
-	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
-		k.Target = c.mapPath(absolutePath(k.Dir, name)) + strings.TrimPrefix(k.Target, name)
-	}
-	if flags, err := url.ParseQuery(k.Flags); err == nil {
-		for i, name := range flags["compose"] {
-			flags["compose"][i] = c.mapPath(absolutePath(k.Dir, name))
-		}
-		k.Flags = flags.Encode()
+// redirectTest makes a run use the target file, the compose files and the client of the checkout.
+func (c *checkout) redirectTest(t *engine.Test) {
+	t.Image = ""
+	if name, _ := target.Split(t.Target); name != "" && !target.IsBuiltin(name) {
+		t.Target = c.mapPath(absolutePath(t.Dir, name)) + strings.TrimPrefix(t.Target, name)
 	}
 
-	if words, err := bridge.Split(k.Client); err == nil {
+	t.Compose = slices.Clone(t.Compose)
+	for i, name := range t.Compose {
+		t.Compose[i] = c.mapPath(absolutePath(t.Dir, name))
+	}
+
+	if words, err := bridge.Split(t.Client); err == nil {
 		for i, word := range words {
-			if own := c.mapPath(absolutePath(k.Dir, word)); isFile(own) {
+			if own := c.mapPath(absolutePath(t.Dir, word)); isFile(own) {
 				word = own
 			}
 			words[i] = suite.Quoted(word)
 		}
-		k.Client = strings.Join(words, " ")
+		t.Client = strings.Join(words, " ")
 	}
 }
 

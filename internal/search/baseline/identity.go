@@ -9,7 +9,6 @@ import (
 	"path/filepath"
 	"slices"
 
-	"cartwheel/harness/suite"
 	"cartwheel/internal/git"
 )
 
@@ -20,10 +19,10 @@ type workingTree struct {
 	untracked           []string // absolute paths, also of ignored files
 }
 
-// readWorkingTree returns the state of the repository that contains k.Dir. The results folder does
+// readWorkingTree returns the state of the repository that contains dir. The results folder does
 // not count as untracked, because no build reads that folder.
-func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
-	repository, err := git.Open(ctx, k.Dir)
+func readWorkingTree(ctx context.Context, dir, results string) (workingTree, error) {
+	repository, err := git.Open(ctx, dir)
 	if err != nil {
 		return workingTree{}, ctx.Err()
 	}
@@ -33,7 +32,7 @@ func readWorkingTree(ctx context.Context, k suite.Config) (workingTree, error) {
 		return workingTree{}, ctx.Err()
 	}
 
-	results := resolveSymlinks(absolutePath("", cmp.Or(k.Results, "results")))
+	results = resolveSymlinks(absolutePath("", cmp.Or(results, "results")))
 	list := func(withIgnored bool) (paths []string, err error) {
 		names, err := repository.UntrackedFiles(ctx, withIgnored)
 		for _, name := range names {

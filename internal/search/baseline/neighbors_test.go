@@ -38,8 +38,8 @@ func TestRevisionFindsItsGoModules(t *testing.T) {
 				"wal/version": "new", "added/go.mod": "module added", "shop": "new", c.workFile: work,
 			})
 
-			b := mustPrepare(t, old, shopKnobs)
-			gittest.ExpectFiles(t, filepath.Dir(b.ApplyToConfig(shopKnobs).Target), files{"shop": c.want})
+			b := mustPrepare(t, old, shopTest)
+			gittest.ExpectFiles(t, filepath.Dir(b.Apply(shopTest).Target), files{"shop": c.want})
 		})
 	}
 }
@@ -52,7 +52,7 @@ func TestRevisionLeavesTheDirectoriesAroundTheRepositoryIntact(t *testing.T) {
 		"cartwheel.yaml": shop + "build: .\nrebuild: mkdir ../build; cp ../lib/CMakeLists.txt ../build/shop",
 	})
 
-	if err := mustPrepare(t, old, shopKnobs).Close(); err != nil {
+	if err := mustPrepare(t, old, shopTest).Close(); err != nil {
 		t.Fatal(err)
 	}
 	gittest.ExpectFiles(t, ".", outside)

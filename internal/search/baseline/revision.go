@@ -11,7 +11,6 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/git"
@@ -39,7 +38,7 @@ func (p *preparation) useReferenceStoreRevision(ctx context.Context, revision st
 		return err
 	}
 	image, err := target.RevisionImage(ctx, p.Commit)
-	p.addConfigChange(func(k *suite.Config) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addTestChange(func(t *engine.Test) { t.Image, t.Overlay, t.Mutant = image, "", "" })
 	return p.buildError(err)
 }
 
@@ -67,7 +66,7 @@ func (p *preparation) useRevision(ctx context.Context, revision string, s storeS
 		}
 	}
 
-	p.addConfigChange(p.checkout.redirectConfig)
+	p.addTestChange(p.checkout.redirectTest)
 	p.checkout.emptySubmodules, err = repository.CheckOutInto(ctx, p.Commit, p.checkout.root)
 	return err
 }
@@ -83,7 +82,7 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 		return err
 	}
 
-	baseline, err := p.builder(ctx, p.ApplyToConfig(p.current), p.note)
+	baseline, err := p.builder(ctx, p.Apply(p.current), p.Note)
 	if err != nil {
 		return fmt.Errorf("%w\nIf the build needs a file that Git does not track, %s", p.buildError(err), rebuildAdvice)
 	}
@@ -96,13 +95,13 @@ func (p *preparation) buildRevision(ctx context.Context, current builtStore, tre
 	added := slices.DeleteFunc(slices.Clone(current.settingNames), func(name string) bool {
 		return slices.Contains(baseline.settingNames, name)
 	})
-	p.addConfigChange(func(k *suite.Config) { dropSettings(k, added) })
+	p.addTestChange(func(t *engine.Test) { dropSettings(t, added) })
 	if len(c.borrowed) > 0 {
-		p.note(fmt.Sprintf("the baseline uses these files of the working tree, because %s lacks "+
+		p.Note(fmt.Sprintf("the baseline uses these files of the working tree, because %s lacks "+
 			"them: %s", p.Name, strings.Join(c.borrowed, ", ")))
 	}
 	if own.text != current.sources.text {
-		p.note("the target file has changed; the baseline runs with its own target file and claims")
+		p.Note("the target file has changed; the baseline runs with its own target file and claims")
 	}
 
 	files, err := c.repository.TreeHash(ctx, p.Commit)
@@ -127,7 +126,7 @@ func (p *preparation) supplyMissingFiles(
 	if err := errors.Join(c.linkExternalProjects(), c.copyUntrackedGoWorkFiles(tree.untracked)); err != nil {
 		return own, err
 	}
-	if own, err = readSources(p.ApplyToConfig(p.current)); err != nil {
+	if own, err = readSources(p.Apply(p.current)); err != nil {
 		return own, err
 	}
 

@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"fmt"
 	"go/build"
-	"net/url"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -12,8 +11,8 @@ import (
 	"strings"
 
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/text/yamlfile"
 )
 
@@ -51,24 +50,23 @@ func (s storeSources) passThroughBaseImage() string {
 	return stages[0][1]
 }
 
-// readSources returns the files that a run's flags and its target file name.
-func readSources(k suite.Config) (s storeSources, err error) {
-	if name, _ := target.Split(k.Target); name != "" && !target.IsBuiltin(name) {
-		if s, err = readTargetFile(absolutePath(k.Dir, name)); err != nil {
+// readSources returns the files that a test and its target file name.
+func readSources(t engine.Test) (s storeSources, err error) {
+	if name, _ := target.Split(t.Target); name != "" && !target.IsBuiltin(name) {
+		if s, err = readTargetFile(absolutePath(t.Dir, name)); err != nil {
 			return s, err
 		}
 	}
 
-	flags, err := url.ParseQuery(k.Flags)
-	if flags.Has("compose") || k.Image != "" { // these flags replace the image of the target file
+	if len(t.Compose) > 0 || t.Image != "" { // these flags replace the image of the target file
 		s = storeSources{targetFile: s.targetFile, text: s.text, client: s.client, rebuild: s.rebuild}
-		s.image = k.Image
+		s.image = t.Image
 	}
 
-	for _, name := range flags["compose"] {
-		s.compose = append(s.compose, absolutePath(k.Dir, name))
+	for _, name := range t.Compose {
+		s.compose = append(s.compose, absolutePath(t.Dir, name))
 	}
-	return s, err
+	return s, nil
 }
 
 func readTargetFile(path string) (storeSources, error) {

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine/option"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/text/secret"
 )
 
@@ -34,20 +34,20 @@ type builtStore struct {
 	programIDs []string
 }
 
-// buildStore builds the images of the store that k describes.
-func buildStore(ctx context.Context, k suite.Config, note func(string)) (s builtStore, err error) {
-	store, image, err := suite.BuildStore(ctx, k, suite.Hooks{Note: note})
+// buildStore builds the images of the store that t describes.
+func buildStore(ctx context.Context, t engine.Test, note func(string)) (s builtStore, err error) {
+	store, image, err := suite.BuildStore(ctx, suite.Config{Test: engine.WrapTest(t)}, suite.Hooks{Note: note})
 	if err != nil {
 		return s, err
 	}
-	if s.sources, err = readSources(k); err != nil {
+	if s.sources, err = readSources(t); err != nil {
 		return s, err
 	}
 
 	secrets, _ := store.Secrets() // BuildStore has checked them
 	s.secrets = secret.Set{}
 	s.secrets.AddForMasking(secrets...)
-	if project := s.fingerprintConfig(k, store).Project; project != nil {
+	if project := s.fingerprintConfig(t, store).Project; project != nil {
 		err = s.fingerprintCompose(ctx, project)
 	} else {
 		err = errors.Join(s.fingerprintCode(ctx, store, image), s.fingerprintImageContents(ctx, image))
@@ -60,23 +60,17 @@ func (s *builtStore) addInput(parts ...any) {
 }
 
 // fingerprintConfig records the settings and how nodes start. It returns the nodes' options.
-func (s *builtStore) fingerprintConfig(k suite.Config, store target.Store) docker.Options {
+func (s *builtStore) fingerprintConfig(t engine.Test, store target.Store) docker.Options {
 	settings := map[string]string{}
 	maps.Copy(settings, target.Defaults(store.Settings))
 	s.settingNames = slices.Collect(maps.Keys(settings))
-	for setting := range strings.SplitSeq(k.Settings, ",") {
+	for _, setting := range t.Settings {
 		if name, value, ok := strings.Cut(setting, "="); ok {
 			settings[name] = value
 		}
 	}
 
-	for _, flag := range option.Table {
-		if flag.Setting && !flag.FieldInConfig(&k).IsZero() {
-			settings[flag.Name] = fmt.Sprint(flag.FieldInConfig(&k))
-		}
-	}
-
-	s.addInput(s.sources.text, settings, k.Promises, k.Ready, k.Quiescent, fmt.Sprint(k.Nodes))
+	s.addInput(s.sources.text, settings, string(t.Model), t.Ready, t.Quiescent, fmt.Sprint(t.Nodes))
 	o := store.Pods.Options(target.Run{Terms: harness.Terms{Settings: settings}})
 	if o.Custom != nil { // these fields may take values from the environment
 		s.addInput(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))

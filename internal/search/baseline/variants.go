@@ -10,7 +10,6 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/option"
 	"cartwheel/internal/text/secret"
 )
 
@@ -25,7 +24,7 @@ func (p *preparation) useImage(image string, s storeSources) error {
 		return engine.Invalidf("--baseline %q is not the name of an image: %w", image, err)
 	}
 	p.Name = "image " + image
-	p.addConfigChange(func(k *suite.Config) { k.Image, k.Overlay, k.Mutant = image, "", "" })
+	p.addTestChange(func(t *engine.Test) { t.Image, t.Overlay, t.Mutant = image, "", "" })
 	return nil
 }
 
@@ -42,8 +41,8 @@ func (p *preparation) useVersion(name, version string) error {
 			"version such as 3.4, an image such as my-store:1.0, or settings", version, name)
 	}
 	p.Name = "version " + version
-	p.addConfigChange(func(k *suite.Config) { k.Target, k.Image = versioned, "" })
-	return p.validateBaselineConfig()
+	p.addTestChange(func(t *engine.Test) { t.Target, t.Image = versioned, "" })
+	return p.validateBaselineTest()
 }
 
 func (p *preparation) useSettings(list string) error {
@@ -58,33 +57,29 @@ func (p *preparation) useSettings(list string) error {
 	}
 
 	p.Name = "settings " + strings.Join(shown, ",")
-	p.addConfigChange(func(k *suite.Config) {
-		dropSettings(k, names)
-		k.Settings = strings.TrimPrefix(k.Settings+","+list, ",")
+	p.addTestChange(func(t *engine.Test) {
+		dropSettings(t, names)
+		t.Settings = append(t.Settings, strings.Split(list, ",")...)
 	})
-	return p.validateBaselineConfig()
+	return p.validateBaselineTest()
 }
 
-// validateBaselineConfig returns an error if a run is valid for the build under test, but not for
+// validateBaselineTest returns an error if a run is valid for the build under test, but not for
 // the baseline.
-func (p *preparation) validateBaselineConfig() error {
-	if err := suite.Check(p.ApplyToConfig(p.current)); err != nil && suite.Check(p.current) == nil {
+func (p *preparation) validateBaselineTest() error {
+	check := func(t engine.Test) error {
+		return suite.Check(suite.Config{Test: engine.WrapTest(t), Store: p.Store, There: p.There})
+	}
+	if err := check(p.Apply(p.current)); err != nil && check(p.current) == nil {
 		return err
 	}
 	return nil
 }
 
 // dropSettings removes the named settings from a run.
-func dropSettings(k *suite.Config, names []string) {
-	kept := slices.DeleteFunc(strings.Split(k.Settings, ","), func(setting string) bool {
+func dropSettings(t *engine.Test, names []string) {
+	t.Settings = slices.DeleteFunc(slices.Clone(t.Settings), func(setting string) bool {
 		name, _, _ := strings.Cut(setting, "=")
 		return slices.Contains(names, name)
 	})
-	k.Settings = strings.Join(kept, ",")
-	for _, name := range names {
-		if flag, _ := option.Lookup(name); flag.Setting {
-			// A setting of the reference store may also have been given as a flag of its own.
-			flag.FieldInConfig(k).SetZero()
-		}
-	}
 }

@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/baseline"
 	"cartwheel/internal/search/failure"
@@ -43,10 +44,12 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 		return nil
 	}
 
-	k := h.Config
-	k.Results = cmp.Or(h.Folder, h.Results) // which is no part of the build
+	options := baseline.Options{
+		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
+		Results: cmp.Or(h.Folder, h.Results), Note: h.printNoteOnce,
+	}
 	prepare := func(old string) (err error) {
-		h.baseline, err = baseline.Prepare(ctx, old, k, h.printNoteOnce)
+		h.baseline, err = baseline.Prepare(ctx, old, h.userTest, options)
 		return err
 	}
 

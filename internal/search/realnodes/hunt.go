@@ -141,6 +141,8 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 	if err := h.readKnownFailures(); err != nil {
 		return err
 	}
+
+	h.userTest.Dir = h.Config.Dir
 	if err := option.CopyConfigToTest(&h.userTest, &h.Config); err != nil {
 		return err
 	}

@@ -19,7 +19,6 @@ import (
 	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/option"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis/schedule"
@@ -163,7 +162,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	}
 }
 
-// prepareRunConfig returns the flags of a round's run. If the round has a schedule, it writes that
+// prepareRunConfig returns the test of a round's run. If the round has a schedule, it writes that
 // to a file.
 func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 	t := withChoices(h.userTest, r.Test)
@@ -181,15 +180,13 @@ func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 		}
 	}
 
-	k := suite.Config{
-		Store: h.Config.Store, There: h.Config.There, Dir: h.Config.Dir, Program: h.Config.Program,
-		Results: filepath.Join(h.Folder, runsFolder),
-	}
-	option.CopyTestToConfig(&k, t)
 	if r.OnBaseline {
-		return h.baseline.ApplyToConfig(k), nil
+		t = h.baseline.Apply(t)
 	}
-	return k, nil
+	return suite.Config{
+		Test: engine.WrapTest(t), Store: h.Config.Store, There: h.Config.There, Program: h.Config.Program,
+		Results: filepath.Join(h.Folder, runsFolder),
+	}, nil
 }
 
 // onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
