@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/script"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/legacy"
 	"cartwheel/internal/panics"
@@ -211,6 +212,8 @@ func troubleKind(ctx context.Context, err error, h *batch.History) harness.Doubt
 		return doubt.NotCleanedUp
 	case ctx.Err() != nil && errors.Is(err, context.Cause(ctx)):
 		return doubt.Unfinished
+	case errors.Is(err, script.ErrMistake):
+		return doubt.ScriptMistake
 	case h.Len() == 0:
 		return doubt.NotStarted
 	}

@@ -6,13 +6,17 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"maps"
+	"math/rand/v2"
 	"path/filepath"
 	"slices"
 	"strings"
 	"sync"
+	"time"
 	"unicode/utf8"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/script"
 	"cartwheel/internal/panics"
@@ -24,109 +28,119 @@ import (
 type Script func(*Driver) (steps []string, err error)
 
 // A Driver sends the requests of a [Script], injects its faults, and records both in the history. It
-// is not safe for concurrent use.
+// is safe for concurrent use until the script returns.
 type Driver struct {
-	load *loadPhase
-	ctx  context.Context // the run's context, as for a worker
+	load     *loadPhase
+	ctx      context.Context // the run's context, as for a worker
+	planning chan struct{}   // the lock of rand and of the [faultPlanner]
+	rand     *rand.Rand
 
-	clients  map[harness.NodeID]*clientThread
-	usedKeys keySet
-	lastOp   int // see [script.Outcome]
-
-	faults []harness.Fault
-	heals  []func()
-	err    error
+	mu        sync.Mutex
+	idle      map[harness.NodeID][]*clientThread
+	processes int // how many process numbers are taken
+	usedKeys  keySet
+	outcome   script.Outcome
+	faults    []harness.Fault
+	heals     map[string]func() // by the id of each active fault
+	err       error
 }
 
 // runScript is the load phase of a run with a script.
 func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
-	d := &Driver{load: r, ctx: ctx, clients: make(map[harness.NodeID]*clientThread), lastOp: -1}
-	for i, n := range r.initialClientNodes() {
-		d.clients[n] = &clientThread{process: i}
-		d.clients[n].worker = &worker{run: r.runState, ctx: ctx, node: n}
+	d := &Driver{
+		load: r, ctx: ctx, planning: make(chan struct{}, 1), rand: Stream(r.opts.Seed, "schedule"),
+		idle: make(map[harness.NodeID][]*clientThread), heals: make(map[string]func()),
+		outcome: script.Outcome{LastOp: -1},
 	}
 
 	r.progress.enterPhase(harness.Load, r.opts.Time, "script began")
 	stopSampling := r.startCopySampling(ctx)
-	var outcome script.Outcome
-	panicErr := panics.Catch(func() error {
-		var failure error
-		if outcome.Steps, failure = r.opts.Script(d); failure != nil {
-			outcome.Failure = failure.Error()
+	if err := panics.Catch(func() error {
+		steps, failure := r.opts.Script(d)
+		if d.outcome.Steps = steps; failure != nil {
+			d.outcome.Failure = failure.Error()
 		}
 		return nil
-	})
-
-	for _, heal := range d.heals {
-		heal()
+	}); err != nil {
+		_ = d.Abortf("%w", err)
 	}
+
+	d.healAll()
 	stopSampling()
-	for _, n := range r.initialClientNodes() {
-		d.clients[n].worker.closeClient()
+	for _, n := range slices.Sorted(maps.Keys(d.idle)) {
+		for _, th := range d.idle[n] {
+			th.worker.closeClient()
+		}
 	}
 
-	r.keys, outcome.LastOp = d.usedKeys.list(), d.lastOp
-	if err := errors.Join(panicErr, d.Err(), d.recordPlan()); err != nil {
-		return r.loadSummary, fmt.Errorf("run the script: %w", err)
-	}
-	return r.loadSummary, d.recordOutcome(outcome)
+	r.keys = d.usedKeys.list()
+	d.recordOutcome()
+	return r.loadSummary, errors.Join(d.Err(), d.recordPlan())
 }
 
-// Err returns why the script cannot go on: the run was interrupted, or the harness has failed. The
-// store is then not blamed for an expectation that it did not meet.
-func (d *Driver) Err() error { return cmp.Or(d.err, context.Cause(d.ctx)) }
+// Err returns why the script cannot go on: it has a mistake, the run was interrupted, or the harness
+// has failed. The store is then not blamed for an expectation that it did not meet.
+func (d *Driver) Err() error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return cmp.Or(d.err, context.Cause(d.ctx))
+}
+
+// MarkStep records when the next of the script's steps began, for the report.
+func (d *Driver) MarkStep(began time.Time) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.outcome.Began = append(d.outcome.Began, began.Sub(*d.load.epoch.Load()))
+}
 
 // Plan returns the plan of the run, which has no faults yet.
 func (d *Driver) Plan() harness.Plan { return d.load.recording.Plan }
 
-// Find returns the nodes that have a role now.
-func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
-	o := d.load.opts
-	finder, ok := o.Target.(harness.RoleFinder)
-	if named, limited := o.Target.(interface{ Roles() []string }); limited {
-		ok = ok && slices.Contains(named.Roles(), role.Name)
-	}
-	if !ok {
-		return nil, d.Abortf("%s has no role %q", o.Target.Name(), role.Name)
-	}
-
-	ctx, cancel := context.WithTimeout(d.ctx, leaderQueryTimeout)
-	defer cancel()
-	return finder.Find(ctx, o.Cluster, role)
-}
-
 // Do sends a request to op.Node, and returns its completion. A [harness.GetLocal] reads that node's
 // own copy of the key.
 func (d *Driver) Do(op harness.Op) harness.Op {
-	th := d.clients[op.Node]
-	if th == nil {
-		return harness.Complete(op, d.Abortf("there is no node %q that serves clients", op.Node))
+	if err := d.checkRequest(op); err != nil {
+		return harness.Complete(op, d.Abortf("%w", err))
 	}
 
-	if op.Key == "" || !utf8.ValidString(op.Key) || !utf8.ValidString(op.Value) {
-		return harness.Complete(op,
-			d.Abortf("key %q, value %q: a history needs UTF-8, and a key that is not empty", op.Key, op.Value))
-	}
-
-	_, readsCopies := d.load.opts.Target.(localCopySource)
-	if op.F == harness.GetLocal && !readsCopies && !d.Plan().Terms.Has(harness.GetLocal) {
-		return harness.Complete(op, d.Abortf("the store's client cannot do %s", op.F))
-	}
-
-	d.usedKeys.add(op.Key)
 	if op.Phase = harness.Load; op.F == harness.GetLocal {
 		reader, unlock := d.load.lockCopyReader(d.ctx, op.Node)
-		defer unlock()
 		op = reader.read(op, false)
+		unlock()
 	} else {
-		op = d.sendAsClient(th, op)
+		op = d.sendAsClient(op)
 	}
 
-	d.lastOp = op.Index
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if op.Key != "" {
+		d.usedKeys.add(op.Key)
+	}
+	d.outcome.LastOp, d.load.hadScans = op.Index, d.load.hadScans || op.Page != nil
 	return op
 }
 
-func (d *Driver) sendAsClient(th *clientThread, op harness.Op) harness.Op {
+func (d *Driver) checkRequest(op harness.Op) error {
+	p := d.Plan()
+	function := calls.Call{Inv: &op}.Function()
+	_, readsCopies := d.load.opts.Target.(localCopySource)
+	supported := p.Terms.Has(function) || function == harness.GetLocal && readsCopies ||
+		!p.ThirdParty() && !harness.Optional.Of(function)
+
+	switch nodes := p.Layout.ClientNodes(d.Nodes()); {
+	case !slices.Contains(nodes, op.Node):
+		return fmt.Errorf("there is no node %q that serves clients, only %v", op.Node, nodes)
+	case op.Key == "" && op.Page == nil || !utf8.ValidString(op.KeyOrPrefix()) || !utf8.ValidString(op.Value):
+		return fmt.Errorf("key %q, value %.80q: a history needs UTF-8, and a key that is not empty",
+			op.KeyOrPrefix(), op.Value)
+	case !supported && (harness.Basic | harness.Optional).Of(function):
+		return fmt.Errorf("the store's client cannot do %s", function)
+	}
+	return nil
+}
+
+func (d *Driver) sendAsClient(op harness.Op) harness.Op {
+	th := d.takeClient(op.Node)
 	op.Process, op.Kind = th.process, harness.Invoke
 	out := th.worker.execute(d.appendLine(op))
 	if out.problem != "" {
@@ -134,63 +148,52 @@ func (d *Driver) sendAsClient(th *clientThread, op harness.Op) harness.Op {
 	}
 
 	op = d.appendLine(out.op)
-	if op.Kind == harness.Info {
-		th.process += len(d.clients)
-		th.worker.closeClient()
-	}
-
 	d.load.progress.countCompletion(op.Kind)
 	d.load.sampleWrite(op)
+	if op.Kind == harness.Info { // its process ends here
+		th.worker.closeClient()
+		return op
+	}
+
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.idle[op.Node] = append(d.idle[op.Node], th)
 	return op
 }
 
-// Inject injects and verifies a fault, which needs no id and no times. The fault lasts until heal is
-// called or the script ends.
-func (d *Driver) Inject(f harness.Fault) (heal func()) {
-	r, i := d.load, len(d.faults)
-	f.ID, f.Start, f.Stop = fmt.Sprint("f", i+1), r.now(), r.now()
-	d.faults = append(d.faults, f)
-
-	var e harness.Evidence
-	act := func(action string, do func() error) {
-		r.runAndRecordFaultAction(f, action, &e, func() error { return panics.Catch(do) })
-		if len(e.Problems) > 0 {
-			_ = d.Abortf("fault %s (%s) was not verified: %s", f.ID, f.Kind, e.Problems[0])
-		}
+// takeClient returns an idle client of a node, or else a new one.
+func (d *Driver) takeClient(n harness.NodeID) *clientThread {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	if idle := d.idle[n]; len(idle) > 0 {
+		d.idle[n] = idle[:len(idle)-1]
+		return idle[len(idle)-1]
 	}
 
-	act(Inject, func() (err error) {
-		ctx, cancel := context.WithTimeout(d.ctx, r.opts.FaultLimit)
-		defer cancel()
-		e, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
-		return err
-	})
-	r.progress.addActiveFault(f)
-
-	heal = sync.OnceFunc(func() {
-		d.faults[i].Stop = r.now()
-		act(Heal, func() error {
-			err := r.healFault(d.ctx, f, &e, 0)
-			if err == nil && restartsNodes(f) {
-				r.awaitRestartedNodes(d.ctx, f, &e)
-			}
-			return err
-		})
-		r.reportHealAndResample(f, e)
-	})
-	d.heals = append(d.heals, heal)
-	return heal
+	th := &clientThread{process: d.processes}
+	th.worker = &worker{run: d.load.runState, ctx: d.ctx, node: n}
+	d.processes++
+	return th
 }
 
-// Abortf records why the script cannot go on, see [Driver.Err]. It returns the first such reason.
+// Abortf records a mistake in the script, see [Driver.Err]. It returns the first reason why the
+// script cannot go on.
 func (d *Driver) Abortf(format string, args ...any) error {
-	d.err = cmp.Or(d.err, fmt.Errorf(format, args...))
+	return d.abort(fmt.Errorf("%w: %w", script.ErrMistake, fmt.Errorf(format, args...)))
+}
+
+func (d *Driver) abort(err error) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.err = cmp.Or(d.err, err)
 	return d.err
 }
 
 func (d *Driver) appendLine(op harness.Op) harness.Op {
 	op, err := d.load.journal.Append(op)
-	d.err = cmp.Or(d.err, err)
+	if err != nil {
+		_ = d.abort(err)
+	}
 	return op
 }
 
@@ -205,19 +208,22 @@ func (d *Driver) recordPlan() error {
 
 	rec := d.load.recording
 	rec.Plan.Schedule, rec.Plan.Nemesis = faultsOrEmpty(d.faults), cmp.Or(strings.Join(kinds, ","), "none")
-	rec.Plan.Time, rec.Plan.Concurrency = d.load.now(), len(d.clients)
+	rec.Plan.Time, rec.Plan.Concurrency = d.load.now(), max(1, d.processes)
 	if rec.Dir == "" {
 		return nil
 	}
 	return saveJSON(filepath.Join(rec.Dir, scheduleFile), rec.Plan.Schedule)
 }
 
-func (d *Driver) recordOutcome(o script.Outcome) error {
+func (d *Driver) recordOutcome() {
+	if d.outcome.Aborted = d.Err() != nil; d.outcome.Aborted {
+		d.outcome.Failure = ""
+	}
+
 	op := d.appendLine(harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: script.Function, Phase: harness.Load,
 	})
 	op.Kind = harness.OK
-	op.Result, _ = json.Marshal(o) // strings and numbers always marshal
+	op.Result, _ = json.Marshal(d.outcome) // strings and numbers always marshal
 	d.appendLine(op)
-	return d.err
 }

@@ -144,6 +144,9 @@ func (r watchdog) stallLimit(p harness.Phase) time.Duration {
 // maxOperationGap returns a generous bound on the gap between two operations, at the configured
 // rate.
 func (r watchdog) maxOperationGap() time.Duration {
+	if r.opts.Script != nil { // it may sleep
+		return r.opts.Time
+	}
 	if r.opts.Rate == 0 {
 		return 0
 	}

@@ -19,11 +19,11 @@ func TestScriptDecidesTheVerdictUnlessTheHarnessFails(t *testing.T) {
 		want    harness.Verdict
 		says    string
 	}{
-		"met":              {"cart", "n2", nil, harness.Valid, "under 1 verified fault"},
-		"not met":          {"cart", "n2", errors.New("no milk"), harness.Invalid, "1 failed step"},
-		"unverified fault": {"cart", "n9", errors.New("no milk"), harness.Unknown, "was not verified"},
-		"binary key":       {"\xff", "n2", errors.New("no milk"), harness.Unknown, "needs UTF-8"},
-		"empty key":        {"", "n2", errors.New("no milk"), harness.Unknown, "not empty"},
+		"met":          {"cart", "n2", nil, harness.Valid, "under 1 verified fault"},
+		"not met":      {"cart", "n2", errors.New("no milk"), harness.Invalid, "1 failed step"},
+		"unknown node": {"cart", "n9", errors.New("no milk"), harness.Unknown, "mistake in the script"},
+		"binary key":   {"\xff", "n2", errors.New("no milk"), harness.Unknown, "needs UTF-8"},
+		"empty key":    {"", "n2", errors.New("no milk"), harness.Unknown, "not empty"},
 	} {
 		script := func(d *runner.Driver) ([]string, error) {
 			d.Do(harness.Op{F: harness.Put, Node: "n1", Key: c.key, Value: "milk"})

@@ -1,6 +1,7 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -67,6 +68,11 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		info.Nodes, info.Layout = len(nodes), harness.LayoutOf(env.ExternalCluster)
 	}
 
+	workloads := []string{cmp.Or(t.Workload, info.Workload)} // the first that the store supports is used
+	if t.Scripted && t.Workload == "" {
+		workloads = info.ScriptWorkloads
+	}
+
 	t = t.WithDefaults(info)
 	validationErr := t.validate(info, len(nodes))
 	if env.ExternalCluster == nil {
@@ -80,9 +86,13 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		}
 	}
 
-	w, workloadErr := env.Store.Workload(ctx, t, addresses)
-	if workloadErr == nil {
-		workloadErr = t.checkTrafficFlags(w)
+	var w harness.Workload
+	var workloadErr error
+	for _, t.Workload = range workloads {
+		if w, workloadErr = env.Store.Workload(ctx, t, addresses); workloadErr == nil {
+			workloadErr = t.checkTrafficFlags(w)
+			break
+		}
 	}
 
 	faults, pace := env.Faults, w.Terms.Pace
@@ -120,6 +130,11 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	}
 	if err := checkFaultRoles(env.Store, w.Terms, t.Nemesis, faults, len(nodes)); err != nil {
 		return nil, err
+	}
+
+	if t.Scripted {
+		// Preparing for a power loss takes time and privileges. A simulation offers one for free.
+		nemesis = newOnDemandNemesis(t, nemesis, !info.CanSimulate)
 	}
 
 	t.Control, w.Terms.Where = t.Control || w.Control, t.Where
@@ -170,7 +185,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Journal:       env.Journal,
 		Logger:        env.Logger,
 	}
-	if t.MayHaveEffect(harness.RunsTask | harness.ChangesMembers) {
+	if t.Scripted || t.MayHaveEffect(harness.RunsTask|harness.ChangesMembers) {
 		r.Options.FaultLimit = hookAndMembershipTimeout(pace)
 	}
 	if env.Command != nil {

@@ -38,6 +38,8 @@ type StoreInfo struct {
 	ClientsMin func(workload string) int
 	// Workloads returns the names of the workloads that a search tries.
 	Workloads func() []string
+	// ScriptWorkloads can check the requests of a script. Those that check more come first.
+	ScriptWorkloads []string
 
 	LoginSettings []string // the settings that may explain a refused login
 

@@ -39,6 +39,7 @@ func Assess(
 
 	h = withoutUnfinishedFinalReads(h)
 	a.outline = h.Outline()
+	_, scripted := script.OutcomeOf(a.outline)
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
 		w.Checkers = script.WithChecker(w.Checkers, a.outline)
@@ -49,6 +50,9 @@ func Assess(
 	} else {
 		a.Findings = runCheckers(ctx, PassPlanToCheckers(w.Checkers, p), h, budget)
 		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
+		if scripted {
+			excuseIdleCheckers(a.Findings)
+		}
 		a.explainFindings(a.Findings, h)
 		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)
 	}
@@ -60,6 +64,9 @@ func Assess(
 		a.doubts = append(a.doubts, incompleteRunDoubts(a.outline)...)
 	}
 	a.assessCoverage(w.Events, h)
+	if scripted {
+		a.excuseUnexercised()
+	}
 	preliminary := a.Decide()
 	if a.refusedWrites = refusedWriteReasons(preliminary, h); len(a.questions) == 0 {
 		a.unconnected = unconnectedReasons(preliminary, h)

@@ -7,6 +7,7 @@ import (
 	. "github.com/onsi/gomega"
 
 	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec"
 	"cartwheel/workloads/spec/scenario"
 )
 
@@ -16,6 +17,7 @@ var _ = Describe("a scenario with a target file,", Label("stores"), func() {
 	}
 
 	It("etcd-scenario: only the majority of etcd accepts a write", limit, func(ctx SpecContext) {
+		spec.Needs("CLUSTER=docker", spec.Current(os.LookupEnv).Cluster == "docker")
 		scenario.Run(ctx, os.LookupEnv, suite.Config{Suite: "etcd-scenario", Target: ownEtcd}, func(c *scenario.Cluster) {
 			minority, majority := c.Client("n1", "cart"), c.Client("n2", "cart")
 

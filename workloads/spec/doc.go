@@ -5,7 +5,7 @@
 //	SEED     of operations and faults; default: 1 if nothing was chosen, else Ginkgo's own
 //	TIME     length of the load; default: 10s if nothing was chosen, else 30s
 //	N, R, W  replicas and quorums of the reference store; default: 3, and majorities
-//	RESULTS  folder for results; default: that of the repository
+//	RESULTS  folder for results; default: "results" in the root of the suite's module
 //
 // So a plain "go test" simulates all specs, in virtual time and with the same result each time. It
 // writes no results, because it prints a command that repeats each run. "make test-kill" runs the

@@ -19,8 +19,16 @@ import (
 func ExpectValid(res harness.Result) {
 	ginkgo.GinkgoHelper()
 	if res.Verdict != harness.Valid {
-		ginkgo.Fail(Where(res))
+		failWithVerdict(Where(res))
 	}
+}
+
+// failWithVerdict fails the spec. Ginkgo keeps only its first failure, which may be a step of a
+// script, so [Tell] gets the explanation separately.
+func failWithVerdict(explanation string) {
+	ginkgo.GinkgoHelper()
+	addHiddenEntry("explanation", explanation)
+	ginkgo.Fail(explanation)
 }
 
 // ExpectAnomalies fails the spec unless a control has shown each of these kinds of anomaly, and no

@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"context"
+	"errors"
 	"path/filepath"
 	"slices"
 	"strconv"
@@ -14,9 +15,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
-	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/target/reference"
+	"cartwheel/internal/checker/script"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -46,21 +46,6 @@ func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 		}
 	}
 	return runUntilConclusive(k, seeds, run, runTest, kinds...)
-}
-
-// RunScript is [Play] for a run that a script drives; see package scenario.
-func RunScript(
-	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script runner.Script,
-) harness.Result {
-	ginkgo.GinkgoHelper()
-	Needs("Docker or the simulation", Current(lookup).Cluster != suite.WorldKubernetes)
-	if isReferenceStore(k) {
-		k.Workload = cmp.Or(k.Workload, reference.ScenarioWorkload)
-	}
-
-	k, hooks, run := prepare(ctx, lookup, k)
-	hooks.Script = script
-	return runAndPrint(ctx, k, hooks, run)
 }
 
 // Current returns the settings of the running spec, and fails the spec if they are invalid.
@@ -240,7 +225,11 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
 		addHiddenEntry("cause", strconv.Quote(err.Error()))
-		ginkgo.Fail("the harness failed, so the run has no verdict: " + err.Error() + "\nrepeat: " + hooks.Repeat)
+		why := err.Error()
+		if !errors.Is(err, script.ErrMistake) && !errors.Is(err, suite.ErrConfig) {
+			why = "the harness failed, so the run has no verdict: " + why
+		}
+		failWithVerdict(why + "\nrepeat: " + hooks.Repeat)
 	}
 	return res
 }

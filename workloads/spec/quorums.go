@@ -3,6 +3,7 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"net/url"
 	"strconv"
 	"strings"
 
@@ -67,4 +68,7 @@ func (q Quorums) applyTo(k suite.Config) (_ suite.Config, needs string) {
 	return k, ""
 }
 
-func isReferenceStore(k suite.Config) bool { return k.Target == "" && k.Store == nil && k.Client == "" }
+func isReferenceStore(k suite.Config) bool {
+	flags, _ := url.ParseQuery(k.Flags) // the run reports errors
+	return k.Target == "" && k.Store == nil && k.Client == "" && !flags.Has("compose")
+}

@@ -16,16 +16,7 @@ import (
 // repeatCommand returns a command that runs the current spec again. Unlike a call of bin/cartwheel,
 // it builds the store from today's source.
 func repeatCommand(lookup func(string) (string, bool), s Settings, run string) string {
-	variables := fmt.Sprint("SEED=", s.Seed)
-	if !s.isPlainTest() {
-		variables += " CLUSTER=" + s.Cluster
-	}
-	for _, name := range []string{"N", "R", "W", "TIME", "STORES"} {
-		if value, _ := lookup(name); value != "" {
-			variables += " " + name + "=" + suite.Quoted(value)
-		}
-	}
-
+	variables := repeatVariables(lookup, s)
 	current := ginkgo.CurrentSpecReport()
 	focus := current.FullText()
 	if target, _ := lookup(mark.MakeTarget); target != "" {
@@ -42,4 +33,17 @@ func repeatCommand(lookup func(string) (string, bool), s Settings, run string) s
 		command += " -ginkgo.label-filter=" + suite.Quoted(labels)
 	}
 	return command
+}
+
+func repeatVariables(lookup func(string) (string, bool), s Settings) string {
+	variables := fmt.Sprint("SEED=", s.Seed)
+	if !s.isPlainTest() {
+		variables += " CLUSTER=" + s.Cluster
+	}
+	for _, name := range []string{"N", "R", "W", "TIME", "STORES"} {
+		if value, _ := lookup(name); value != "" {
+			variables += " " + name + "=" + suite.Quoted(value)
+		}
+	}
+	return variables
 }

@@ -3,9 +3,13 @@ package spec
 import (
 	"errors"
 	"fmt"
+	"os"
 	"path/filepath"
 	"strconv"
+	"strings"
 	"time"
+
+	"golang.org/x/mod/modfile"
 
 	"cartwheel/harness/runner"
 )
@@ -23,9 +27,10 @@ type Settings struct {
 // as unset, because make exports all its variables. random is Ginkgo's seed. labels is Ginkgo's
 // label filter; it shows whether specs were chosen.
 func Read(lookup func(string) (string, bool), random int64, labels string) (Settings, error) {
+	root, _ := findModule()
 	s := Settings{
 		Cluster: "docker", Seed: uint64(random), Time: 30 * time.Second,
-		Results: filepath.Join("..", "..", "results"),
+		Results: filepath.Join(root, "results"),
 	}
 
 	var errs []error
@@ -60,6 +65,20 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 		return err
 	})
 	return s, errors.Join(errs...)
+}
+
+// findModule returns the relative path of the Go module that has the working directory, or "." if
+// there is none. own reports whether that module is cartwheel itself.
+func findModule() (root string, own bool) {
+	dir, _ := os.Getwd() // if it is unknown, only "." is searched
+	root = "."
+	for range strings.Count(dir, string(filepath.Separator)) + 1 {
+		if data, err := os.ReadFile(filepath.Join(root, "go.mod")); err == nil {
+			return root, modfile.ModulePath(data) == "cartwheel"
+		}
+		root = filepath.Join(root, "..")
+	}
+	return ".", false
 }
 
 // isPlainTest reports whether neither specs nor a cluster were chosen, as in a plain "go test".

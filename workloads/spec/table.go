@@ -43,6 +43,9 @@ func formatRuns(r ginkgo.Report) string {
 			actual = strings.TrimSpace("FAILED " + actual)
 			fmt.Fprintf(&notes, "%s\n%s FAILED: %s\n", mark.Failed, mark.Failed, s.FullText())
 			why, _, _ := strings.Cut(s.FailureMessage(), "\nExpected\n    <harness.Verdict>")
+			if explanation := entries["explanation"]; explanation != "" && explanation != why {
+				why = fmt.Sprintf("%s\nthe failed step is at %s", explanation, s.FailureLocation())
+			}
 			for line := range strings.Lines(strings.TrimSpace(why)) {
 				fmt.Fprintf(&notes, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
 			}

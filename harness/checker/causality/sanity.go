@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/doubt"
 )
 
 // Kinds of anomalies that [Sanity] finds.
@@ -51,7 +52,7 @@ func checkSiblingSanity(ctx context.Context, x *index.Index) harness.Finding {
 	}
 
 	if answers == 0 {
-		return finding.Unknown("no response to check")
+		return doubt.IfUnknown(finding.Unknown("no response to check"), doubt.NothingToCheck)
 	}
 
 	checked := story.Count(

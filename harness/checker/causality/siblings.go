@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/doubt"
 )
 
 // TooManySiblings is the kind of anomaly that [Siblings] finds: a response has more siblings than
@@ -62,7 +63,7 @@ func checkSiblingCounts(ctx context.Context, x *index.Index) harness.Finding {
 	}
 
 	if reads == 0 {
-		return finding.Unknown("no get succeeded")
+		return doubt.IfUnknown(finding.Unknown("no get succeeded"), doubt.NothingToCheck)
 	}
 
 	mean := float64(shown) / float64(reads)

@@ -3,6 +3,7 @@ package causality
 import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/checker/doubt"
 )
 
 func forbidsAnomaly(t finding.Terms, kind string) bool { return t.Promised == nil || t.Promised(kind) }
@@ -13,5 +14,5 @@ func uncheckedFinding(t finding.Terms, kind, why string) harness.Finding {
 	if t.ThroughNodes && !forbidsAnomaly(t, kind) {
 		return harness.Finding{Verdict: harness.Valid, Unchecked: true, Summary: why}
 	}
-	return finding.Unknown("%s", why)
+	return doubt.IfUnknown(finding.Unknown("%s", why), doubt.NothingToCheck)
 }

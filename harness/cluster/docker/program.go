@@ -10,6 +10,7 @@ import (
 	"path"
 	"path/filepath"
 	"runtime"
+	"strings"
 )
 
 // errNoProgram means that the binary for an image can be neither found nor built.
@@ -39,7 +40,24 @@ func (b Build) findBinarySource(arch string) (binarySource, error) {
 	if target, err := filepath.EvalSymlinks(self); err == nil {
 		self = target
 	}
-	return b.findBinarySourceFrom(self, arch)
+
+	from, err := b.findBinarySourceFrom(self, arch)
+	if !errors.Is(err, errNoProgram) {
+		return from, err
+	}
+
+	// This may be a user's test, whose module imports cartwheel or who has installed it.
+	if dir, err := exec.Command("go", "list", "-m", "-f", "{{.Dir}}", "cartwheel").Output(); err == nil {
+		if root, err := findCheckoutRoot(strings.TrimSpace(string(dir))); err == nil {
+			return binarySource{root: root}, nil
+		}
+	}
+	if command, err := exec.LookPath("cartwheel"); err == nil {
+		if installed, err := filepath.EvalSymlinks(command); err == nil {
+			return b.findBinarySourceFrom(installed, arch)
+		}
+	}
+	return from, err
 }
 
 // findBinarySourceFrom locates the program, given the path of the running executable. The current

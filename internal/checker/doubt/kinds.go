@@ -54,6 +54,8 @@ const (
 	MalformedHistory harness.DoubtKind = "malformed-history"
 	DoubtfulAnswer   harness.DoubtKind = "doubtful-answer"
 	UnreadableAnswer harness.DoubtKind = "unreadable-answer"
+	ScriptMistake    harness.DoubtKind = "script-mistake"
+	NothingToCheck   harness.DoubtKind = "nothing-to-check"
 	Other            harness.DoubtKind = "other"
 )
 
@@ -99,6 +101,8 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	MalformedHistory: {Harness, "fix the program that wrote the history"},
 	DoubtfulAnswer:   {Harness, describeAnswer},
 	UnreadableAnswer: {Harness, describeAnswer},
+	ScriptMistake:    {Harness, "correct the scenario at the line that its test names"},
+	NothingToCheck:   {Harness, "read the errors of the requests in the report, or raise --time"},
 	Other:            {Harness, "remove the cause above, and repeat the run or the check"},
 }
 

@@ -199,6 +199,9 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	f := c.found.Among(n.all).Finding(fmt.Sprintf("%s, %d of them with several pages",
 		story.Count(n.all, "listing", "listings"), n.paged), doubts,
 		map[string]float64{"listings": float64(n.all), "stale_listings": float64(n.stale)})
+	if n.all == 0 && c.lastFailure.Error == "" {
+		f = doubt.IfUnknown(f, doubt.NothingToCheck)
+	}
 	if n.stale > 0 {
 		f.Summary += fmt.Sprintf("; %d stale, which `listings: {promises: quorum}` forbids", n.stale)
 	}

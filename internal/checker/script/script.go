@@ -3,9 +3,11 @@ package script
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -18,11 +20,27 @@ const Function = "scenario"
 // FailedStep is the kind of anomaly of a script whose expectation was not met.
 const FailedStep = "failed-step"
 
+// ErrMistake marks the end of a script for which its author is to blame, and not the store.
+var ErrMistake = errors.New("mistake in the script")
+
 // An Outcome says how a script has ended.
 type Outcome struct {
 	Steps   []string `json:"steps,omitempty"`   // those that it has begun
 	Failure string   `json:"failure,omitempty"` // the expectation that the last step did not meet
 	LastOp  int      `json:"last_op"`           // the index of its last completed request, or -1
+
+	Began   []time.Duration `json:"began,omitempty"`   // of each step, if that is known
+	Aborted bool            `json:"aborted,omitempty"` // it has ended early, and the store is not to blame
+}
+
+// OutcomeOf returns the outcome in a history. ok is false unless a script has driven the run.
+func OutcomeOf(h []harness.Op) (o Outcome, ok bool) {
+	i := slices.IndexFunc(h, isOutcome)
+	ok = i >= 0 && json.Unmarshal(h[i].Result, &o) == nil
+	if len(o.Steps) == 0 {
+		o.Steps = []string{"running the script"}
+	}
+	return o, ok
 }
 
 // WithChecker puts the checker of scripts first, if the history has an outcome.
@@ -45,13 +63,12 @@ func (checker) Name() string { return Function }
 func (checker) ExplainsMinimally() {}
 
 func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
-	var o Outcome
-	if i := slices.IndexFunc(h, isOutcome); i < 0 || json.Unmarshal(h[i].Result, &o) != nil {
+	o, ok := OutcomeOf(h)
+	switch {
+	case !ok:
 		return finding.Unknown("the outcome of the script cannot be read")
-	}
-
-	if len(o.Steps) == 0 {
-		o.Steps = []string{"running the script"}
+	case o.Aborted:
+		return finding.Unknown("the script did not get beyond the step %q", o.Steps[len(o.Steps)-1])
 	}
 
 	found := finding.Collect(finding.Terms{}, FailedStep)
@@ -70,7 +87,7 @@ func explain(o Outcome, h []harness.Op) harness.Anomaly {
 		last := h[i]
 		a.Key, a.Ops = last.Key, []int{last.Index}
 		a.Story = append(a.Story, fmt.Sprintf("The last request was a %s of key %s at %s, which ended at %s.",
-			last.F, last.Key, last.Node, story.Time(last.Time)))
+			last.F, last.KeyOrPrefix(), last.Node, story.Time(last.Time)))
 	}
 	return a
 }

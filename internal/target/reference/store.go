@@ -33,16 +33,17 @@ type Store struct {
 // Info describes the store.
 func (s Store) Info() engine.StoreInfo {
 	return engine.StoreInfo{
-		Name:         s.Name,
-		Workload:     DefaultWorkload,
-		Nodes:        s.Nodes,
-		NodesMin:     s.NodesMin,
-		Replicas:     s.Replicas,
-		Workloads:    func() []string { return PassingWorkloadNames(false) },
-		Recovery:     runner.Reported,
-		CanSimulate:  true,
-		FromSource:   true,
-		SettingFlags: true,
+		ScriptWorkloads: []string{ScenarioWorkload},
+		Name:            s.Name,
+		Workload:        DefaultWorkload,
+		Nodes:           s.Nodes,
+		NodesMin:        s.NodesMin,
+		Replicas:        s.Replicas,
+		Workloads:       func() []string { return PassingWorkloadNames(false) },
+		Recovery:        runner.Reported,
+		CanSimulate:     true,
+		FromSource:      true,
+		SettingFlags:    true,
 	}
 }
 

@@ -1,61 +1,75 @@
 package scenario
 
 import (
-	"cmp"
-	"errors"
+	"fmt"
+	"os"
 	"regexp"
-	"strings"
+	"testing"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
 	"github.com/onsi/ginkgo/v2/types"
-	"github.com/onsi/gomega"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec"
 )
 
-// The defaults of Eventually. The timeout is generous, because a busy machine must not fail a spec.
-const (
-	eventuallyTimeout = time.Minute
-	pollingInterval   = 200 * time.Millisecond
-)
+// A Cluster is the store under test. Its faults are verified, and last until the function that they
+// return is called, or until the script ends.
+type Cluster = scenario.Cluster
 
-// scriptTimeLimit is the default of Config.Time, which only limits a script.
-const scriptTimeLimit = 5 * time.Minute
+// A Client uses one key through one node. Each write carries the context of the client's last
+// successful request, and so supersedes what the client has seen.
+type Client = scenario.Client
 
 // Run starts a cluster, runs the script on it, and fails the spec unless the run is valid. k names
 // the run, and may name a target file. lookup is os.LookupEnv; see package spec for the variables.
-// Run changes Gomega's default timeout and polling interval.
+// Within the script, Eventually waits for a minute by default.
 func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script func(*Cluster)) {
 	ginkgo.GinkgoHelper()
-	gomega.SetDefaultEventuallyTimeout(eventuallyTimeout)
-	gomega.SetDefaultEventuallyPollingInterval(pollingInterval)
+	earlier := len(stepsSoFar())
 
-	k.Nemesis, k.Time = cmp.Or(k.Nemesis, "partition,pause,kill"), cmp.Or(k.Time, scriptTimeLimit)
-	spec.ExpectValid(spec.RunScript(ctx, lookup, k, func(d *runner.Driver) ([]string, error) {
-		c := &Cluster{driver: d, puts: make(map[string]int), stopped: make(map[harness.NodeID]bool)}
-		failure := gomega.InterceptGomegaFailure(func() { script(c) })
-		return stepsSoFar(), asOneLine(failure)
+	spec.ExpectValid(spec.RunScript(ctx, lookup, k, func(d *runner.Driver) (steps []string, failure error) {
+		failure = runWithGomega(d, script, func(message string, skip int) {
+			defer func() { _ = recover() }() // Ginkgo has recorded the failure, and the run must go on
+			ginkgo.Fail(message, skip+1)
+		})
+
+		for _, step := range stepsSoFar()[earlier:] {
+			steps = append(steps, step.Message)
+			d.MarkStep(step.TimelineLocation.Time)
+		}
+		return steps, failure
 	}))
 }
 
-// stepsSoFar returns the texts of the spec's calls of By.
-func stepsSoFar() (steps []string) {
-	for _, e := range ginkgo.CurrentSpecReport().SpecEvents.WithType(types.SpecEventByStart) {
-		steps = append(steps, e.Message)
-	}
-	return steps
+// stepsSoFar returns the spec's calls of By.
+func stepsSoFar() types.SpecEvents {
+	return ginkgo.CurrentSpecReport().SpecEvents.WithType(types.SpecEventByStart)
 }
 
-// goTypePattern matches the type that Gomega prints before each value.
-var goTypePattern = regexp.MustCompile(`(?m)^\s+<[^>]+>: `)
-
-func asOneLine(failure error) error {
-	if failure == nil {
-		return nil
+// Test is [Run] for a test without a Ginkgo suite. The script may use Gomega, but neither By nor the
+// methods of t.
+func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
+	t.Helper()
+	k, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().Unix(), k)
+	if err != nil {
+		t.Fatal(err)
 	}
-	return errors.New(strings.Join(strings.Fields(goTypePattern.ReplaceAllString(failure.Error(), "")), " "))
+
+	res, err := suite.Run(t.Context(), k, suite.Hooks{
+		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, suite.Quoted("^"+regexp.QuoteMeta(t.Name())+"$")),
+		Script: func(d *runner.Driver) ([]string, error) {
+			return nil, runWithGomega(d, script, func(message string, skip int) {
+				fmt.Fprintf(t.Output(), "%s: %s\n", types.NewCodeLocation(skip+1), message)
+			})
+		},
+	})
+	if err != nil || res.Verdict != harness.Valid {
+		t.Fatal(spec.Where(res))
+	}
+	t.Log(spec.Where(res))
 }

@@ -1,0 +1,41 @@
+package verdict
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/doubt"
+)
+
+// A script tests what its author has chosen. Whatever else the store claims is listed as not
+// checked, and does not make the run unknown.
+
+const notInScript = "the script does not exercise it"
+
+// excuseIdleCheckers marks the findings that are unknown only for a lack of requests as unchecked.
+func excuseIdleCheckers(findings []harness.Finding) {
+	for i, f := range findings {
+		if f.Verdict == harness.Unknown && (f.Doubt == doubt.NothingToCheck || f.Doubt == doubt.TooFewOperations) {
+			f.Verdict, f.Doubt, f.Unchecked, f.Summary = harness.Valid, "", true, notInScript
+			findings[i] = f
+		}
+	}
+}
+
+// excuseUnexercised lists the missed claims and the missing events as unexercised. A checker that
+// is undecided still makes the run unknown.
+func (a *Assessment) excuseUnexercised() {
+	for i, c := range a.Claims {
+		a.Claims[i].Unexercised = c.Outcome == harness.ClaimNotChecked
+	}
+	for _, event := range a.Missing {
+		a.Claims = append(a.Claims, claim.NotExercised(event, notInScript))
+	}
+
+	a.Missing = nil
+	a.Events = slices.DeleteFunc(a.Events, func(e harness.EventRecord) bool { return e.Count == 0 })
+	a.doubts = slices.DeleteFunc(a.doubts, func(d harness.Doubt) bool {
+		return d.Kind == doubt.MissingEvent || d.Kind == doubt.UncheckedClaim
+	})
+}
