@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"slices"
@@ -153,7 +154,8 @@ func (p preparedJob) runInDocker(ctx context.Context) (harness.Result, error) {
 
 	pods := p.store.Pods.Options(p.Session)
 	pods.Run, pods.Nodes, pods.Image = runname.Unique(), k.Nodes, image
-	pods.Capture, pods.Logger = k.Capture, h.Logger
+	p.Test.Placement = cmp.Or(k.Placement, engine.Placement(p.Session.Terms.Prefix))
+	pods.Capture, pods.Logger, pods.Network = k.Capture, h.Logger, p.Test.Placement.Network()
 	if pods.Project != nil {
 		pods.Project.Note = p.printMaskedNote
 		for _, note := range pods.Project.Notes {

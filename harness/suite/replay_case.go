@@ -105,6 +105,7 @@ func (j job) runCaseSequence(
 
 	for i, r := range all {
 		repro.RemoveRunFolder(res)
+		r.Test.Placement = rounds.unlessUsed(r.Test.Placement)
 		p, err := prepare(r)
 		if err != nil {
 			return engine.NotStartedResult(err)

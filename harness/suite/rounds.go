@@ -3,6 +3,7 @@ package suite
 import (
 	"context"
 	"fmt"
+	"slices"
 	"sync"
 	"time"
 
@@ -24,8 +25,9 @@ type Rounds struct {
 	Points map[string]int
 
 	series       runner.Series
-	version      string // of the store in the running cluster
-	alwaysReport bool   // see Round.AlwaysReport
+	version      string             // of the store in the running cluster
+	placements   []engine.Placement // of the runs on the running cluster
+	alwaysReport bool               // see Round.AlwaysReport
 }
 
 // A Round limits one run of [Rounds], see [runner.Options].
@@ -57,6 +59,7 @@ func (r *Rounds) Run(ctx context.Context, k Config, limits Round, h Hooks) (harn
 	}
 
 	ctx = engine.WithStoreProbeCache(ctx, memoForStore(ctx, j.Test))
+	j.Placement = r.unlessUsed(j.Placement)
 	p, err := j.resolveAfterTrialStart(ctx, h)
 	if err != nil {
 		return engine.NotStartedResult(err)
@@ -82,11 +85,24 @@ func (r *Rounds) run(ctx context.Context, p preparedJob) (harness.Result, error)
 	r.series.WriteOnce = together.Prefix(kv.Unique)
 	p.SkipsValidReport = !r.alwaysReport
 
+	defer func() { r.placements = append(r.placements, p.Test.Placement) }()
 	if c := r.series.Cluster(); c != nil {
 		o.Workload.Terms.Version = r.version
+		p.Test.Placement = engine.NewPlacement(o.Workload.Terms.Prefix, r.placements[0].Network())
 		return p.runOnCluster(ctx, c, nil)
 	}
+
+	r.placements = nil
 	return p.execute(ctx)
+}
+
+// unlessUsed returns the placement, or none if the running cluster has keys with its prefix.
+func (r *Rounds) unlessUsed(p engine.Placement) engine.Placement {
+	samePrefix := func(earlier engine.Placement) bool { return earlier.Prefix() == p.Prefix() }
+	if r.series.Cluster() != nil && slices.ContainsFunc(r.placements, samePrefix) {
+		return ""
+	}
+	return p
 }
 
 // prepareForLaterFaults prepares a cluster that has not been started for the faults of later

@@ -63,6 +63,8 @@ type Test struct {
 	OpsUntil    int           `json:"ops_until,omitempty"`
 
 	Seed uint64 `json:"seed"`
+	// set once a run has started its own nodes, so that a replay puts each key on the same ones
+	Placement Placement `json:"placement,omitempty"`
 	// of the load; default 30s, or more for a store that notices faults late
 	Time time.Duration      `json:"time,omitempty"`
 	Pace harness.TimeLimits `json:"pace,omitzero"` // overrides the store's times
@@ -146,6 +148,10 @@ func (t Test) validate(s StoreInfo, running int) error {
 		p.Require(*f.Value >= 0, "%s %v: must be positive", f.Name, *f.Value)
 	}
 
+	p.Require(placementSyntax.MatchString(string(t.Placement)),
+		"--placement %q: copy it from the test.json of a run", t.Placement)
+	p.Require(t.Placement == "" || running == 0 && !s.CanSimulate,
+		"--placement is for a third-party store whose nodes the run starts")
 	p.Require(t.Concurrency > 0, "concurrency %d: must be positive", t.Concurrency)
 	p.Require(t.Rate >= 0 && !math.IsInf(t.Rate, 0), "rate %v: must be a finite number, 0 or more", t.Rate)
 	p.Require(t.Capture == "" || !harness.Simulated(t.Cluster),

@@ -39,7 +39,7 @@ func newAttachFixture(t *testing.T) attachFixture {
 	}
 
 	f := attachFixture{t, "landlord-" + runName(t), &podFactory{cli: cli, labels: map[string]string{}}}
-	f.factory.network, f.factory.subnet, err = createNetwork(t.Context(), cli, f.name, nil, netip.Prefix{})
+	f.factory.network, f.factory.subnet, err = createNetwork(t.Context(), cli, f.name, "", nil, netip.Prefix{})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -233,7 +233,7 @@ func (c *Cluster) startOwnPods(
 	if _, err := p.cli.ImageInspect(ctx, c.opts.Image); err != nil {
 		return nil, "", fmt.Errorf("image %s: %w", c.opts.Image, err)
 	}
-	p.network, p.subnet, err = createNetwork(ctx, p.cli, c.opts.Run, p.labels, c.opts.Project.subnet())
+	p.network, p.subnet, err = createNetwork(ctx, p.cli, c.opts.Run, c.opts.Network, p.labels, c.opts.Project.subnet())
 	if err != nil {
 		return nil, "", err
 	}

@@ -22,7 +22,7 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	defer func() { _ = cli.Close() }()
 
 	mustSucceed(t, withTemporaryRun(ctx, cli, image, "sites", func(p *podFactory) (err error) {
-		p.network, p.subnet, err = createNetwork(ctx, cli, p.opts.Run, p.labels, netip.Prefix{})
+		p.network, p.subnet, err = createNetwork(ctx, cli, p.opts.Run, "", p.labels, netip.Prefix{})
 		mustSucceed(t, err)
 		var sites []Site
 		for i, n := range []harness.NodeID{"a", "b", "c"} {

@@ -1,6 +1,7 @@
 package docker
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,11 +34,11 @@ func hostAddress(s netip.Prefix, i int) netip.Addr {
 	return netip.AddrFrom4(a)
 }
 
-// freeSubnets returns the subnets that overlap none in use. The order depends on the run's name, so
+// freeSubnets returns the subnets that overlap none in use. The order depends on the seed, so
 // that concurrent runs rarely choose the same subnet.
-func freeSubnets(run string, used []netip.Prefix) []netip.Prefix {
+func freeSubnets(seed string, used []netip.Prefix) []netip.Prefix {
 	h := fnv.New32a()
-	_, _ = h.Write([]byte(run)) // a hash never fails
+	_, _ = h.Write([]byte(seed)) // a hash never fails
 	start := int(h.Sum32() % 256)
 	var free []netip.Prefix
 next:
@@ -56,8 +57,9 @@ next:
 // createNetwork creates the run's network and returns its ID and subnet. Another run may take a
 // subnet after we list them, and the engine's error for that varies by version. So after any error
 // it lists the subnets again and tries the next. If a fixed subnet is given, it takes only that.
+// seed is [Options.Network].
 func createNetwork(
-	ctx context.Context, cli *client.Client, run string, labels map[string]string, fixed netip.Prefix,
+	ctx context.Context, cli *client.Client, run, seed string, labels map[string]string, fixed netip.Prefix,
 ) (string, netip.Prefix, error) {
 	var refusals []error
 	for attempt := range subnetAttemptsMax {
@@ -66,7 +68,7 @@ func createNetwork(
 			return "", netip.Prefix{}, fmt.Errorf("network: %w", err)
 		}
 
-		free := freeSubnets(run, used)
+		free := freeSubnets(cmp.Or(seed, run), used)
 		if fixed.IsValid() {
 			if slices.ContainsFunc(used, fixed.Overlaps) {
 				return "", fixed, fmt.Errorf("network: the fixed addresses need %s, which is in use: "+

@@ -88,7 +88,8 @@ func TestSearchAcceptsOrExplainsEveryTestFlag(t *testing.T) {
 		"compose", "service", "without", "data",
 		"attach", "capture", "client", "image", "keep", "nodes-at", "port", "promises", "target",
 		"quiescent", "ready", "crash-exit", "crash-ignore", "crash-pattern", "keep-data", "log-file",
-		"fault-time", "gap-time", "writes", "keys", "value-size", "faults-until", "ops-until",
+		"fault-time", "gap-time", "writes", "keys", "value-size", "placement",
+		"faults-until", "ops-until",
 		"unusual-keys", "overlap", "zones", "atomic-conditions",
 	}
 	new(app).testCommand().Flags().VisitAll(func(f *pflag.Flag) {

@@ -72,6 +72,10 @@ var Table = []Option{
 		Usage: "after so many operations begin no further fault, and slow down to 100 a second",
 	},
 	{
+		Name: "placement", TestField: "Placement", Group: LoadGroup, CommandLineOnly: true,
+		Usage: "reuse the keys' prefix and the nodes' addresses of a run; its test.json has the value",
+	},
+	{
 		Name: "cluster", TestField: "Cluster", Group: StoreGroup, In: Compare, Default: "docker",
 		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
 			"store can be simulated",

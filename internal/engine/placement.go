@@ -1,0 +1,30 @@
+package engine
+
+import (
+	"regexp"
+	"strings"
+)
+
+// A Placement has what decides on which nodes a hash ring puts the keys of a run, as PREFIX or
+// PREFIX@NETWORK. PREFIX begins every key. NETWORK selects the nodes' addresses, and is the prefix of
+// the run that has started them.
+type Placement string
+
+var placementSyntax = regexp.MustCompile(`^(cw[0-9a-z]+-(@cw[0-9a-z]+-)?)?$`)
+
+// NewPlacement returns the placement of a run.
+func NewPlacement(prefix, network string) Placement {
+	if network == prefix {
+		return Placement(prefix)
+	}
+	return Placement(prefix + "@" + network)
+}
+
+// Prefix returns the prefix of the keys, or "" if the run must choose a new one.
+func (p Placement) Prefix() string {
+	prefix, _, _ := strings.Cut(string(p), "@")
+	return prefix
+}
+
+// Network returns the text that selects the nodes' addresses.
+func (p Placement) Network() string { return string(p)[strings.Index(string(p), "@")+1:] }
