@@ -39,6 +39,7 @@ type runPage struct {
 	Data       []namedValue // archives of the nodes' data, with their sizes
 	Started    string
 	Tiles      []summaryTile
+	Steps      []stepView // of a scenario
 	Findings   []findingView
 	Pictures   []checkerPicture
 	Timeline   *renderedPlot // the first plot, which comes before the findings
@@ -160,7 +161,7 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 	p.Matrix = a.newFinalStateMatrix()
 	p.Findings, p.Warnings = a.findingViews(), warningViews(res)
 	p.Pictures = checkerPictures(res)
-	p.Faults = a.faultRows()
+	p.Faults, p.Steps = a.faultRows(), a.stepViews()
 	p.Ops, p.OpsCut = a.opRows()
 	linked := make(map[int]bool, len(p.Ops))
 	for _, row := range p.Ops {
