@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/script"
 )
 
 // Kinds of anomalies that only [ReplicasChecker] finds.
@@ -166,7 +167,9 @@ func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) h
 		return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
 	}
 
-	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() {
+	// A script does not announce its crashes, so the run cannot read copies ahead of them.
+	_, scripted := script.OutcomeOf(s.outline)
+	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() && !scripted {
 		c.durabilityDoubts = []string{"no copy could be read both before a crash and after it"}
 	}
 	return c.buildFinding()
