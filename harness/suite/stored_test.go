@@ -49,3 +49,24 @@ func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
 			o.FaultsUntil, o.OpsUntil, o.Repeat)
 	}
 }
+
+func TestReplayHasThePrefixOfItsRun(t *testing.T) {
+	p, dir := storeTestRun(t, Config{Target: "etcd", Flags: "placement=cw2-@cw1-"})
+	j, err := loadStoredJob(dir, p, Made{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	again, err := j.resolve(t.Context(), Hooks{})
+	if err != nil {
+		t.Fatal(err)
+	}
+	if prefix, network := again.Session.Terms.Prefix, again.Test.Placement.Network(); prefix != "cw2-" || network != "cw1-" {
+		t.Errorf("got the prefix %q and the network %q; want cw2- and cw1-", prefix, network)
+	}
+
+	// Running nodes may still have the earlier keys.
+	j.NodesAt, j.Nodes = "n1=127.0.0.1:1", 1
+	if _, err := j.resolve(t.Context(), Hooks{}); err == nil || !strings.Contains(err.Error(), "--placement") {
+		t.Errorf("got %v on running nodes; want --placement to be refused", err)
+	}
+}

@@ -39,6 +39,7 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 		{valid, "VALID: dynamo satisfied eventual consistency"},
 		{invalid, "but at the end no node shows it"},
 		{valid, "saved cartwheel-regressions/lost-write-under-power.json"},
+		{valid, "the scenario failed in 3 of 3 runs"},
 		{valid, "FIXED"},
 		{invalid, "REGRESSION"},
 	}

@@ -46,6 +46,10 @@ func (p huntPage) commands(f namedFailure) []huntCommand {
 
 	save := p.Command(regress+" --save", run)
 	commands = append(commands, huntCommand{Purpose: "keep as a test", Line: save})
+	if !failure.IsDegradation(f.Name) && p.Plan.Target != "" {
+		export := p.Command("export --anomaly "+plaintext.ShellWord(anomaly)+" --scenario", run)
+		commands = append(commands, huntCommand{Purpose: "write a Go test", Line: export})
+	}
 	if !failure.IsDegradation(f.Name) {
 		commands = append(commands, huntCommand{"bug report", p.Command("export --issue", run), true})
 	}

@@ -112,19 +112,16 @@ const repeatPause = 10 * time.Millisecond
 func (c *Cluster) During(action func(), repeated ...func()) {
 	var over atomic.Bool
 	var running sync.WaitGroup
-	var firstPanic atomic.Pointer[any]
+	var failed atomic.Bool
 
 	for i, f := range repeated {
 		running.Go(func() {
-			defer func() {
-				if p := recover(); p != nil {
-					firstPanic.CompareAndSwap(nil, &p)
-				}
-			}()
-
 			time.Sleep(time.Duration(i + 1)) // so that equal calls have an order
 			for again := true; again; again = !over.Load() {
-				f()
+				if !c.session.completes(f) {
+					failed.Store(true)
+					return
+				}
 				time.Sleep(repeatPause)
 			}
 		})
@@ -133,9 +130,12 @@ func (c *Cluster) During(action func(), repeated ...func()) {
 	defer func() {
 		over.Store(true)
 		running.Wait()
-		if p := firstPanic.Load(); p != nil {
-			panic(*p)
+		if failed.Load() {
+			panic(ErrStopped)
 		}
 	}()
 	action()
 }
+
+// Repeat runs a function again and again for some time.
+func (c *Cluster) Repeat(length time.Duration, f func()) { c.During(func() { time.Sleep(length) }, f) }

@@ -3,6 +3,7 @@ package scenario
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -89,11 +90,16 @@ func (c *Cluster) Partition(side ...harness.NodeID) (heal func()) {
 	return c.InjectFault(harness.Fault{Kind: nemesis.PartitionKind, Nodes: side})
 }
 
-// Cut drops the packets from one node to the others, but not those in the other direction.
-func (c *Cluster) Cut(from harness.NodeID, to ...harness.NodeID) (heal func()) {
+// Links lead from each node to some others.
+type Links map[harness.NodeID][]harness.NodeID
+
+// Cut drops the packets on the links, but not those in the opposite direction.
+func (c *Cluster) Cut(links Links) (heal func()) {
 	f := harness.Fault{Kind: nemesis.PartitionKind}
-	for _, n := range to {
-		f.Links = append(f.Links, harness.Link{From: from, To: n})
+	for _, from := range slices.Sorted(maps.Keys(links)) {
+		for _, to := range links[from] {
+			f.Links = append(f.Links, harness.Link{From: from, To: to})
+		}
 	}
 	return c.InjectFault(f)
 }

@@ -6,6 +6,7 @@ import (
 	"fmt"
 	"hash/crc32"
 	"runtime"
+	"runtime/debug"
 	"slices"
 	"strings"
 	"sync"
@@ -26,6 +27,9 @@ const (
 
 // A Session is one run of a script.
 type Session struct {
+	// OnPanic may end the script because of a test framework's panic. Any other panic is a mistake.
+	OnPanic func(p any, stack string)
+
 	driver *runner.Driver
 	report func(message string)
 	calls  sync.WaitGroup
@@ -52,15 +56,28 @@ var ErrStopped = errors.New(`a step of the scenario has failed; begin its gorout
 
 // Run runs a script, and returns the expectation that the store did not meet, if any.
 func (s *Session) Run(script func(*Cluster)) (failure error) {
+	s.completes(func() { script(&Cluster{s}) })
+	return s.end()
+}
+
+// completes runs a part of a script, and reports whether it has reached its end.
+func (s *Session) completes(part func()) bool {
+	defer func() { _ = recover() }() // ErrStopped, from the next function
 	defer func() {
 		p := recover()
-		if failure = s.end(); p != nil && p != ErrStopped {
-			panic(p)
+		if p == nil || p == ErrStopped {
+			return
 		}
+
+		stack := string(debug.Stack())
+		if s.OnPanic != nil {
+			s.OnPanic(p, stack)
+		}
+		s.Refusef("panic: %v%s", p, stack[max(0, strings.LastIndex(stack, "\npanic(")):])
 	}()
 
-	script(&Cluster{s})
-	return nil
+	part()
+	return true
 }
 
 // end waits for the calls that are under way, and looks for what the script has left undone.

@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"regexp"
 	"runtime"
-	"runtime/debug"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -41,24 +40,18 @@ func runWithGomega(d *runner.Driver, script func(*Cluster), report func(message 
 	gomega.SetDefaultEventuallyTimeout(scenario.WaitLimit)
 	gomega.SetDefaultEventuallyPollingInterval(scenario.PollInterval)
 
-	return s.Run(func(c *Cluster) {
-		defer func() {
-			if p := recover(); p != nil && p != scenario.ErrStopped {
-				failAfterPanic(s, p, string(debug.Stack()))
-			}
-		}()
-		script(c)
-	})
+	s.OnPanic = func(p any, stack string) { endIfGinkgoPanicked(s, p, stack) }
+	return s.Run(script)
 }
 
 // gomegaInUse is set while a script has replaced the default Gomega.
 var gomegaInUse atomic.Bool
 
-func failAfterPanic(s *scenario.Session, p any, stack string) {
+// endIfGinkgoPanicked ends a script that has called Fail or Skip.
+func endIfGinkgoPanicked(s *scenario.Session, p any, stack string) {
 	ended, byGinkgo := p.(types.GinkgoError)
 	switch {
 	case !byGinkgo:
-		s.Refusef("panic: %v\n%s", p, stack[max(0, strings.LastIndex(stack, "\npanic(")):])
 	case strings.Contains(stack, "ginkgo/v2.Skip("):
 		s.Refusef("it has called Skip, which belongs before Run")
 	default:

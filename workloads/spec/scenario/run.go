@@ -25,6 +25,9 @@ type Cluster = scenario.Cluster
 // successful request, and so supersedes what the client has seen.
 type Client = scenario.Client
 
+// Links lead from each node to some others.
+type Links = scenario.Links
+
 // Run starts a cluster, runs the script on it, and fails the spec unless the run is valid. k names
 // the run, and may name a target file. lookup is os.LookupEnv; see package spec for the variables.
 // Within the script, Eventually waits for a minute by default.

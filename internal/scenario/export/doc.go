@@ -1,0 +1,7 @@
+// Package export writes the failure of a stored run as a scenario: a short Go test with the requests
+// that prove an anomaly, the faults around them, and the waits in between. The test asserts no
+// recorded answers, because the checkers judge each of its runs.
+//
+// steps.go derives the steps from a history. Each step can be printed as Go (source.go) and be run
+// without a compiler (play.go), to measure how often the scenario fails.
+package export

@@ -1,0 +1,110 @@
+package export
+
+import (
+	"fmt"
+	"os"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/engine"
+)
+
+const exampleKey = `a "key"`
+
+// exampleDraft is about a delete that a killed owner has missed.
+func exampleDraft(t *testing.T) draft {
+	var all []calls.Call
+	a := harness.Anomaly{Key: exampleKey}
+	add := func(beganMillis, endedMillis time.Duration, op harness.Op) {
+		done := op
+		op.Index, op.Time = 2*len(all), beganMillis*time.Millisecond
+		done.Index, done.Time, done.Kind = op.Index+1, endedMillis*time.Millisecond, harness.OK
+		all = append(all, calls.Call{Inv: &op, Done: &done})
+	}
+	evidence := func(at time.Duration, f string, n harness.NodeID, context string) {
+		a.Ops = append(a.Ops, 2*len(all))
+		add(at, at+10, harness.Op{F: f, Node: n, Key: exampleKey, Context: []byte(context)})
+	}
+	fault := func(injected, healed time.Duration, f harness.Fault) {
+		f.ID = fmt.Sprint(injected)
+		add(injected, injected+200, harness.Op{Process: harness.NemesisProcess, Action: "inject", Fault: &f})
+		add(healed, healed+500, harness.Op{Process: harness.NemesisProcess, Action: "heal", Fault: &f})
+	}
+
+	n3 := []harness.NodeID{"n3"}
+	fault(1000, 2000, harness.Fault{Kind: "pause", Nodes: n3}) // too early
+	evidence(5000, harness.Put, "n1", "")
+	add(5500, 5510, harness.Op{F: harness.Get, Node: "n2", Key: exampleKey, Token: []byte("t")})
+	fault(6000, 9000, harness.Fault{Kind: "kill", Nodes: n3, Signal: "TERM"})
+	fault(6200, 20000, harness.Fault{Kind: "partition", Links: []harness.Link{{From: "n1", To: "n2"}}})
+	add(6900, 6910, harness.Op{F: harness.Get, Node: "n1", Key: exampleKey, Token: []byte("t")})
+	evidence(7000, harness.Delete, "n4", "t")
+	evidence(9200, harness.Get, "n2", "")
+	evidence(9800, harness.Get, "n3", "")
+	fault(21000, 22000, harness.Fault{Kind: "pause", Nodes: n3}) // too late
+	add(30000, 30000, harness.Op{Key: exampleKey, Owners: []harness.NodeID{"n4", "n2", "n3"}})
+
+	d, err := newDraft(harness.Plan{Nodes: engine.NodeNames(4)}, a, all)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return d
+}
+
+// The tests of the public package scenario compile and run the expected file.
+func TestSourceHasTheEvidenceAndItsFaults(t *testing.T) {
+	got, err := exampleDraft(t).source("scenarios_test", suite.Config{Suite: "exported", Nodes: 4}, engine.NodeNames(4))
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	want, err := os.ReadFile("testdata/exported_test.go")
+	if diff := cmp.Diff(string(want), string(got)); diff != "" {
+		t.Errorf("source (-want +got), %v:\n%s", err, diff)
+	}
+}
+
+func TestTrialRunIsValidOnACorrectStore(t *testing.T) {
+	c := candidate{draft: exampleDraft(t), config: suite.Config{Cluster: "sim", Nodes: 4}}
+	res, err := c.run(t.Context())
+	if res.Verdict != harness.Valid || len(res.Faults) != 2*c.rounds {
+		t.Errorf("got %q and %d faults, %v; want a valid run with %d", res.Reasons, len(res.Faults), err, 2*c.rounds)
+	}
+}
+
+func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
+	for _, c := range []struct {
+		runs, key string // x: a violation; s: a failed step; -: valid
+		verdict   harness.Verdict
+	}{
+		{"xxx", "first", harness.Valid},
+		{"x-xxx", "second", harness.Valid},
+		{"xx--x-", "first", harness.Unknown},
+		{"ssss", "first", harness.Unknown},
+	} {
+		var printed strings.Builder
+		o := Options{Budget: time.Hour, Progressf: func(f string, args ...any) { fmt.Fprintf(&printed, f, args...) }}
+		left := c.runs
+		all := []candidate{{draft: draft{key: "first"}}, {draft: draft{key: "second"}}}
+
+		best, err := o.chooseByTrials(all, func(candidate) (harness.Result, error) {
+			f := map[byte]harness.Finding{
+				'x': {Verdict: harness.Invalid}, 's': {Verdict: harness.Invalid, Checker: "scenario"},
+			}[left[0]]
+			left = left[1:]
+			return harness.Result{Findings: []harness.Finding{f}}, nil
+		})
+		if got := o.conclude(best); err != nil || best.key != c.key || got != c.verdict || left != "" {
+			t.Errorf("%s: got %s, %s, runs left %q, %v; want %s, %s", c.runs, best.key, got, left, err, c.key, c.verdict)
+		}
+		if strings.Contains(printed.String(), "regress --save") != (c.verdict == harness.Unknown) {
+			t.Errorf("%s: only an unreliable scenario must point to regress:\n%s", c.runs, &printed)
+		}
+	}
+}

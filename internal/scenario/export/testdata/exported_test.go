@@ -1,0 +1,37 @@
+package scenarios_test
+
+import (
+	"testing"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec/scenario"
+)
+
+// The checkers judge the answers to these requests.
+func TestExported(t *testing.T) {
+	k := suite.Config{Suite: "exported", Nodes: 4}
+	scenario.Test(t, k, func(c *scenario.Cluster) {
+		const key = "a \"key\""
+		owners, others := c.Owners(key)
+		for round := range 4 {
+			c.Client(others[0], key).Put("v1")
+			time.Sleep(500 * time.Millisecond)
+			client1 := c.Client(owners[0], key)
+			client1.Get()
+			time.Sleep(500 * time.Millisecond)
+			restart := c.InjectFault(harness.Fault{Kind: "kill", Nodes: []harness.NodeID{owners[1]}, Signal: "TERM"})
+			heal := c.Cut(scenario.Links{others[0]: {owners[0]}})
+			time.Sleep(600 * time.Millisecond)
+			client1.Via(owners[2]).TryDelete()
+			time.Sleep(2*time.Second + time.Duration(round)*2*time.Second)
+			c.During(restart, func() { c.Client(owners[0], key).Get() })
+			time.Sleep(300 * time.Millisecond)
+			c.Repeat(3*time.Second, func() { c.Client(owners[1], key).Get() })
+			time.Sleep(1 * time.Second)
+			heal()
+			time.Sleep(1 * time.Second)
+		}
+	})
+}

@@ -1,0 +1,137 @@
+package scenario_test
+
+import (
+	"fmt"
+	"os"
+	"path/filepath"
+	"sync"
+	"testing"
+	"time"
+
+	. "github.com/onsi/gomega"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec/scenario"
+)
+
+// simulate runs a script whatever the variables of make say, and returns its history.
+func simulate(t *testing.T, k suite.Config, script func(*scenario.Cluster)) string {
+	t.Helper()
+	for _, name := range []string{"CLUSTER", "SEED", "N", "R", "W"} {
+		t.Setenv(name, "")
+	}
+
+	k.Results = t.TempDir()
+	scenario.Test(t, k, script)
+	history, err := os.ReadFile(filepath.Join(k.Results, "latest", "history.jsonl"))
+	if err != nil {
+		t.Fatal(err)
+	}
+	return string(history)
+}
+
+func TestInjectTakesTheWordsOfNemesis(t *testing.T) {
+	for fault, recorded := range map[string]string{
+		"power=all": "all", "kill=coordinator": "coordinator", "pause=n2": "n2", "partition=bridge": "bridge",
+		"packet=slow": "slow", "clock=drift": "drift", "disk=slow": "slow", "membership=replace": "replace",
+	} {
+		t.Run(fault, func(t *testing.T) {
+			history := simulate(t, suite.Config{Nodes: 4}, func(c *scenario.Cluster) {
+				c.Client("n1", "k").Put("milk")
+				heal := c.Inject(fault)
+				for _, n := range c.Nodes() {
+					_ = c.Client(n, string(n)).TryPut("eggs") // something for the fault to affect
+				}
+
+				heal()
+				Eventually(c.Client("n2", "k").Get).Should(ConsistOf("milk"))
+			})
+			NewWithT(t).Expect(history).To(ContainSubstring(`"name":%q`, recorded))
+		})
+	}
+}
+
+func TestJoinAndLeaveMoveAKey(t *testing.T) {
+	simulate(t, suite.Config{Nodes: 4}, func(c *scenario.Cluster) {
+		c.Client("n1", "k").Put("milk")
+		added, undo := c.Join()
+		Eventually(c.Settled).Should(Succeed())
+		Eventually(c.Client(added, "k").Get).Should(ConsistOf("milk"))
+		undo()
+
+		owners, others := c.Owners("k")
+		c.Leave(owners[0])
+		Eventually(c.Settled).Should(Succeed())
+		Expect(c.Client(others[0], "k").Copy()).To(ConsistOf("milk"))
+	})
+}
+
+func TestWipeEmptiesANode(t *testing.T) {
+	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		alice := c.Client("n1", "k")
+		alice.WithQuorum(3).Put("milk")
+		c.Wipe("n1")
+
+		c.Client("n1", "k").Put("eggs")
+		Eventually(alice.Copy).Should(ConsistOf("milk", "eggs"))
+	})
+}
+
+func TestQuorumAppliesToOneRequest(t *testing.T) {
+	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		alice := c.Client("n1", "k")
+		alice.WithQuorum(3).Put("milk")
+
+		c.Cut(scenario.Links{"n1": {"n2"}})
+		Expect(alice.WithQuorum(3).Get()).Error().To(HaveOccurred())
+		Expect(alice.Get()).To(ConsistOf("milk"))
+	})
+}
+
+func TestScriptWithoutReadsIsValid(t *testing.T) {
+	history := simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		c.Skew(time.Minute, "n1")
+		c.Client("n1", "k").Put("milk")
+		c.RunHook("backup", "n2")
+		c.Kill("n1") // the end of the script must restart it before it resets its clock
+	})
+	NewWithT(t).Expect(history).To(And(ContainSubstring(`"name":"backup"`), ContainSubstring(`"kind":"clock"`)))
+}
+
+func TestWatchWaitsForALoggedEvent(t *testing.T) {
+	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		awaitNoticed := c.Watch("peer went down", "n1")
+		c.Partition("n2")
+		awaitNoticed()
+
+		alice := c.Client("n1", "k")
+		alice.Put("milk")
+		Expect(alice.Meta().Replies).To(ContainElement(harness.Reply{Node: "n2", State: "skipped"}))
+	})
+}
+
+func TestConcurrentStepsRepeatExactly(t *testing.T) {
+	script := func(c *scenario.Cluster) {
+		var writers sync.WaitGroup
+		for _, n := range c.Nodes() {
+			writers.Go(func() {
+				client := c.Client(n, "k")
+				for i := range 5 {
+					client.Put(fmt.Sprint(i))
+				}
+			})
+		}
+		writers.Wait()
+
+		read := func() { _, _ = c.Client("n1", "k").Get() }
+		c.During(c.Kill("n1"), read, read)
+	}
+
+	first := simulate(t, suite.Config{Nodes: 3}, script)
+	for range 3 {
+		if diff := suite.Difference([]byte(first), []byte(simulate(t, suite.Config{Nodes: 3}, script))); diff != "" {
+			t.Fatalf("two runs of one seed differ in %s", diff)
+		}
+	}
+}
