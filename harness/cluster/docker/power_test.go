@@ -143,6 +143,26 @@ func TestPowerLossThatIsCanceledLeavesNoFrozenStore(t *testing.T) {
 	})
 }
 
+func TestLargeAlignedWriteTearsBetweenItsPages(t *testing.T) {
+	withLoopPods(t, []harness.NodeID{"n1"}, func(pods []loopPod) {
+		p, ctx := pods[0], t.Context()
+		p.inStore(t, `cd /data
+			for f in {0..9}; do
+				printf '%65536s' x | dd of=$f bs=64K iflag=fullblock status=none
+			done`)
+
+		cut, err := p.factory.cutPower(ctx, p.node, p.pod, 1)
+		if err := errors.Join(err, p.factory.startContainer(ctx, p.storeContainer())); err != nil {
+			t.Fatal(err)
+		}
+
+		kept := p.inStore(t, `cat /data/* | tr -d '\0' | wc -c`)
+		if kept != fmt.Sprint(cut.TornBytes) || cut.TornBytes == 0 || cut.TornBytes >= cut.UnsyncedBytes {
+			t.Errorf("the disk has kept %s bytes, want the part that was reported: %+v", kept, cut)
+		}
+	})
+}
+
 // Each line of a file fills a sector, and has its file's number, its own number and its age.
 func TestTornWriteKeepsSomeUnsyncedSectorsAndAllSyncedOnes(t *testing.T) {
 	withLoopPods(t, []harness.NodeID{"n1"}, func(pods []loopPod) {

@@ -33,7 +33,11 @@ func createAndMountDisk() (*os.File, error) {
 		os.Truncate(imagePath, diskBytes)); err != nil {
 		return nil, err
 	}
-	if err := runProgram("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-J", "size=64",
+
+	// Since Linux 6.16, ext4 caches a file in large folios and writes each of them whole, so a large
+	// write could not tear between its pages. The feature "encrypt" turns large folios off, and encrypts
+	// nothing by itself. See ext4_should_enable_large_folio in the kernel's fs/ext4/inode.c.
+	if err := runProgram("mkfs.ext4", "-q", "-b", "4096", "-m", "0", "-J", "size=64", "-O", "encrypt",
 		"-E", "lazy_itable_init=1,lazy_journal_init=1", imagePath); err != nil {
 		return nil, err
 	}
