@@ -17,8 +17,11 @@ workflow:
     # Each pipeline gets a different seed, and therefore tries different tests.
     CARTWHEEL_FIRST: ${CI_PIPELINE_IID}00000
   script:
+    # The runner starts a job through su, and its signal for a cancelled job does not reach the
+    # script. With setpriv, from util-linux, the hunt ends when its parent does.
     - |
-      cartwheel hunt --target cartwheel.yaml --baseline "$BASELINE" --state results/state.json \
+      exec setpriv --pdeathsig TERM \
+        cartwheel hunt --target cartwheel.yaml --baseline "$BASELINE" --state results/state.json \
         --folder results --junit results/junit.xml
   artifacts:
     when: always
