@@ -211,6 +211,13 @@ func (r *Report) addFaultSupport(k kernelSupport) {
 		r.addCheck("crash points", Lacking, "ptrace is not allowed, so there is no crash and no stall", traceRemedy)
 	}
 
+	if k.accountingErr == nil {
+		r.addCheck("child exits", Fine, "process accounting shows the failures of a node's child processes", "")
+	} else {
+		r.addCheck("child exits", Lacking,
+			fmt.Sprintf("only the exit of a node's first process is seen: %v", k.accountingErr), accountingRemedy)
+	}
+
 	if k.Loss && k.Queue {
 		r.addCheck("packet shaping", Fine, shapes, "")
 		return
@@ -254,8 +261,9 @@ func withTemporaryRun(
 }
 
 // startIdleHost starts a container like a pod's host, but without a network.
-func (p *podFactory) startIdleHost(ctx context.Context) (id string, err error) {
+func (p *podFactory) startIdleHost(ctx context.Context, extraCapabilities ...string) (id string, err error) {
 	s := p.toolboxSpec("none")
+	s.host.CapAdd = append(s.host.CapAdd, extraCapabilities...)
 	if s.host.ExtraHosts = p.captureHostEntries(); len(s.host.ExtraHosts) > 0 {
 		s.config.NetworkDisabled = false // or the engine writes no /etc/hosts
 	}

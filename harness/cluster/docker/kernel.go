@@ -20,6 +20,8 @@ type kernelSupport struct {
 	started  bool  // a container could be started to try it
 	canTrace bool  // ptrace is allowed, so system calls can fail and threads be held
 	traceErr error // why ptrace is not allowed
+
+	accountingErr error // why the failures of child processes cannot be seen, see package exits
 }
 
 // An engineProbeKey is a test of what an engine allows.
@@ -73,10 +75,10 @@ func (c *Cluster) probeKernel(ctx context.Context) (k kernelSupport, err error) 
 	return k, nil
 }
 
-// probeKernel tries the rules, a shaper and a tracer on a single host container.
+// probeKernel tries the rules, a shaper, a tracer and process accounting on a single host container.
 func probeKernel(ctx context.Context, cli *client.Client, toolsImage string) (k kernelSupport, err error) {
 	err = withTemporaryRun(ctx, cli, toolsImage, "doctor", func(p *podFactory) error {
-		id, err := p.startIdleHost(ctx)
+		id, err := p.startIdleHost(ctx, "SYS_PACCT")
 		if err != nil {
 			return err
 		}
@@ -92,6 +94,9 @@ func probeKernel(ctx context.Context, cli *client.Client, toolsImage string) (k 
 		if k.Reset = inject.CanResetConnections(ctx, shell.Run); err == nil {
 			k.traceErr = probeTracer(ctx, p, id)
 			k.canTrace = k.traceErr == nil
+
+			// Accounting is limited to the container's PID namespace, and ends with it.
+			_, k.accountingErr = shell.Run(ctx, "", "sh", "-c", ": >/tmp/exits && /shaper account /tmp/exits")
 		}
 		return err
 	})

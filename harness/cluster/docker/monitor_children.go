@@ -5,6 +5,7 @@ import (
 	"context"
 	"encoding/json"
 	"errors"
+	"fmt"
 	"io"
 	"sync"
 	"time"
@@ -18,6 +19,11 @@ import (
 // bufferedReportsMax is how many reports wait for the next run. The sidecar then has to wait.
 const bufferedReportsMax = 1000
 
+// accountingRemedy names the usual cause: acct(2) needs its capability in the machine's own user
+// namespace, see the kernel's kernel/acct.c.
+const accountingRemedy = "use an engine that is not rootless and has no userns-remap, " +
+	"on a kernel with CONFIG_BSD_PROCESS_ACCT_V3"
+
 // A childWatcher is the sidecar that reports the failures of a node's child processes, see package
 // exits. It keeps watching between the runs on a cluster.
 type childWatcher struct {
@@ -28,6 +34,7 @@ type childWatcher struct {
 	reports      chan timedReport // closed after the last; nil without a sidecar
 	reading      sync.WaitGroup
 	watching     bool // the last request has not ended
+	hasFailed    bool // a request has ended with an error
 }
 
 type timedReport struct {
@@ -53,7 +60,7 @@ func (c *thirdPartyCluster) watchChildExits(ctx context.Context, n harness.NodeI
 			report(monitor.Event{Type: crash.ChildExit, Time: next.time, Name: next.Name, Status: next.Status})
 		default:
 			if w.watching = false; next.Error != "" {
-				err = errors.New(next.Error)
+				err, w.hasFailed = errors.New(next.Error), true
 			}
 		}
 
@@ -107,7 +114,15 @@ func (c *thirdPartyCluster) requestChildWatch(ctx context.Context, r *runningClu
 		sidecar.host.SecurityOpt = append(sidecar.host.SecurityOpt, unconfined...)
 	}
 
+	// The probe of the engine takes a second, so only a failure calls for it. It says nothing about
+	// a sidecar in the machine's user namespace.
 	w := c.children[n]
+	if w.hasFailed && request.Container == "" {
+		if err := c.cluster.kernel().accountingErr; err != nil {
+			return fmt.Errorf("%w; %s", err, accountingRemedy)
+		}
+	}
+
 	if w.reports == nil {
 		conn, id, err := r.factory.startServer(ctx, n, "exits", sidecar, "exits")
 		if err != nil {
