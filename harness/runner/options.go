@@ -150,6 +150,8 @@ type Progress struct {
 	Violation *harness.Anomaly
 	// Waits is set if Note announces a wait of this length, in which the run sends few requests.
 	Waits time.Duration
+	// NotServing is set if Note says that this node has not served for a long time after a restart.
+	NotServing harness.NodeID
 }
 
 // These scale the default timeouts of the final phases and of membership changes. These steps take

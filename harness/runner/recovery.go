@@ -194,6 +194,7 @@ func (s *recoveryTracker) loadEndAfterSkippedFaults() (end time.Duration, cut bo
 const (
 	readinessPollEvery = 250 * time.Millisecond // longest pause between readiness checks of a restarted node
 	notReadyNoteAfter  = 5 * time.Second        // after this, the progress shows why the node is not ready
+	notReadyNoteEvery  = 30 * time.Second       // see [Progress.NotServing]
 )
 
 // awaitRestartedNodes waits until the nodes of a kill serve again, and records that as the heal
@@ -235,6 +236,7 @@ const DefaultStartup = 5 * time.Minute
 // limit before, or has exited.
 func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) error {
 	began, noted := r.now(), false
+	nextReminder := began + notReadyNoteEvery
 	_, overdue := r.recoveries.overdueNodes.Load(n)
 	startup, pauseMax := r.opts.StartLimit, readinessPollEvery
 	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
@@ -268,6 +270,12 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 		if !noted && r.now() >= began+notReadyNoteAfter {
 			noted = true
 			r.progress.addNote(fmt.Sprintf("waiting for %s to serve again: %v", n, err))
+		}
+		if now := r.now(); noActiveFault && now >= nextReminder {
+			nextReminder = now + notReadyNoteEvery
+			note := fmt.Sprintf("%s has not served for %v after its restart (--startup is %v): %v",
+				n, (now - began).Round(time.Second), r.opts.StartLimit, err)
+			r.progress.addUndroppableNote(func(p *Progress) { p.NotServing, p.Note = n, note })
 		}
 	}
 }

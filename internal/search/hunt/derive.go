@@ -108,7 +108,7 @@ func (p *Part) applyRun(e Entry, f Finding) {
 		names = append(names, g.Kind.String())
 	}
 
-	if f.Verdict == harness.Unknown && names == nil && !e.Extra && !f.Thin {
+	if f.Verdict == harness.Unknown && names == nil && (!e.Extra || e.Provisional) && !f.Thin {
 		mergeIntoGroups(&p.Groups, Group{
 			Kind:  Kind{End: string(f.Verdict), What: normalizeMessage(strings.Join(f.Reasons, "\n"))},
 			Count: 1,

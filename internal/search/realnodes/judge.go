@@ -19,7 +19,7 @@ import (
 func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	p, r := h.planner, a.round
 	e = logEntry{Round: r, Took: a.took}
-	e.Seed, e.Replaces = r.Seed, a.provisionalEntries
+	e.Seed, e.Replaces = r.Seed, slices.Concat(a.provisionalEntries, p.waitEntries(r))
 	e.Extra = !r.countsAsSeedRun() && !(r.Purpose == forControl && a.hadInfrastructureError())
 	if r.isPartOfSearch() {
 		h.recordFunctionSupport(&e, a)

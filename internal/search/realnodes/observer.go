@@ -21,15 +21,16 @@ import (
 // A historyObserver reads the history of a round as it is written.
 type historyObserver struct {
 	mu           sync.Mutex
-	partialLine  []byte                  // the beginning of a line
-	failing      map[harness.NodeID]bool // the nodes whose last request has failed
-	scans, calls map[string]bool         // see [historyObserver.optionalCallSuccess]
-	mixed        bool                    // the keys name their workloads
+	partialLine  []byte                    // the beginning of a line
+	failing      map[harness.NodeID]string // the errors of the nodes whose last request has failed
+	scans, calls map[string]bool           // see [historyObserver.optionalCallSuccess]
+	mixed        bool                      // the keys name their workloads
 	// by node: the key of the first request that has failed since it last served one
 	firstFailedKeyByNode map[harness.NodeID]string
 	crashesByWorkload    map[string]int // by workload: the crashes before which such a request was its own
 	events               keyEventTracker
 	writes               int
+	lastSetupNote        string
 	marks                []activityStart
 	loadEnded            atomic.Bool // the load has ended
 	waiting              atomic.Bool // little but a long wait is left
@@ -169,7 +170,7 @@ func (o *historyObserver) readLine(line []byte) {
 		o.beginActivity("checking and stopping")
 	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
 		o.crashesByWorkload[together.Owner(o.firstFailedKeyByNode[op.Fault.Nodes[0]])]++
-	case op.Process >= 0 && op.Error != "" && !o.failing[op.Node] && o.mixed:
+	case op.Process >= 0 && op.Error != "" && o.failing[op.Node] == "" && o.mixed:
 		o.firstFailedKeyByNode[op.Node] = op.Key
 	case op.Fault != nil:
 		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
@@ -205,9 +206,9 @@ func (o *historyObserver) readLine(line []byte) {
 	case op.Error == "":
 		delete(o.failing, op.Node)
 	case o.failing == nil:
-		o.failing = map[harness.NodeID]bool{op.Node: true}
+		o.failing = map[harness.NodeID]string{op.Node: op.Error}
 	default:
-		o.failing[op.Node] = true
+		o.failing[op.Node] = op.Error
 	}
 }
 

@@ -62,7 +62,7 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 		{"500KB", large, ""},
 		{"", func(a *attempt) { large(a); a.Verdict = harness.Invalid }, ""},
 		{"", func(*attempt) {}, ""},
-		{"", func(a *attempt) { overloaded(a); a.observer.failing = map[harness.NodeID]bool{"n1": true} }, ""},
+		{"", func(a *attempt) { overloaded(a); a.observer.failing = map[harness.NodeID]string{"n1": "refused"} }, ""},
 		{"", overloaded, "overloaded"},
 		{"", func(a *attempt) { overloaded(a); a.ranBesideOtherCluster = true }, "own clusters"},
 		{"", func(a *attempt) { a.Faults = append(a.Faults, refusedJoin) }, "membership change"},

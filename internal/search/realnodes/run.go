@@ -26,10 +26,11 @@ import (
 
 // An attempt is the run of a round.
 type attempt struct {
-	round     round
-	observer  *historyObserver
-	control   *interrupt.Control
-	endLoadAt time.Time
+	round       round
+	observer    *historyObserver
+	control     *interrupt.Control
+	endLoadAt   time.Time
+	silentUntil time.Time // see [Hunt.reportWait]
 
 	earlierSeeds          []uint64      // that its cluster had run
 	earlierKinds          []string      // of the faults that its cluster had
@@ -99,7 +100,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		pool = &h.rapidClusters
 	}
 
-	a := &attempt{round: r, observer: newHistoryObserver(r)}
+	a := &attempt{round: r, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax)}
 	c, surplus := pool.acquire(r, a.observer)
 	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
 	for _, other := range h.running {
@@ -145,6 +146,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	}
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
 		Journal:  a.observer,
+		Note:     a.observer.noteSetupStep,
 		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
 		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	})
@@ -191,6 +193,8 @@ func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 
 // onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.
 func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
+	h.reportWait(a, p)
+
 	if p.Phase == harness.Load && p.Elapsed >= shortestLoad && time.Now().After(a.endLoadAt) {
 		a.control.EndLoad(errBudget)
 	}
@@ -228,7 +232,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	p, before := h.planner, slices.Clone(h.log.Part.Groups)
 	e, message := h.evaluateAttempt(a)
 	if interruption(ctx) != nil && !slices.ContainsFunc(e.failures(), p.isNewFailure) {
-		if len(a.provisionalEntries) == 0 {
+		if len(a.provisionalEntries)+len(p.waitEntries(a.round)) == 0 {
 			_ = removeRunFolder(a.Dir) // a folder that stays does no harm
 		}
 		return
