@@ -1,6 +1,7 @@
 package nemesis
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -22,6 +24,9 @@ const (
 	AtFunction = "function"
 )
 
+// Names of the faults that go through the points of a store, see package crashpoint.
+const eachCallName, eachRecoveryCallName = "each", "recovery"
+
 // A Crash holds one thread of a node at a [harness.Point] while the other threads run, and then
 // kills the node or cuts its power. It heals by restarting the node. The zero value injects call,
 // function, start and all.
@@ -30,7 +35,8 @@ type Crash struct {
 	Timing schedule.Timing // fault durations and gaps
 
 	registryHolder
-	layout harness.Layout // set by Check
+	layout harness.Layout    // set by Check
+	points *crashpoint.Queue // set by the first Inject
 }
 
 var crashFaults = Kind{
@@ -38,15 +44,14 @@ var crashFaults = Kind{
 	Faults: []schedule.Maker{
 		withDescription("one node, at a call on a data file", targetOne.faultMaker(AtCall, aimAtCall)),
 		withDescription("one, at a random function", targetOne.faultMaker(AtFunction, aimAtFunction)),
-		withDescription("one, at a call while it starts",
-			targetOne.faultMaker("start", func(r *rand.Rand, f *harness.Fault) {
-				aimAtCall(r, f)
-				f.Point.Starting = true
-			})),
+		withDescription("one, at a call while it starts", targetOne.faultMaker("start", aimAtCallOfStart)),
 		withDescription("all, at the same call", targetAll.faultMaker("all", aimAtCall)),
 		asOptIn("one loses power at a call", targetOne.faultMaker("power", aimAtCallWithTornWrite)),
 		asOptIn("all lose power at the same call", targetAll.faultMaker("power-all", aimAtCallWithTornWrite)),
 		asOptIn("all, after they rename, truncate or remove a file", targetAll.faultMaker("cleanup", aimAfterCleanup)),
+		asOptIn("all, at each call in turn", targetAll.faultMaker(eachCallName, aimAtCall)),
+		asOptIn("all, and again at each call of their start in turn",
+			targetAll.faultMaker(eachRecoveryCallName, aimAtCallOfStart)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Crash{Names: names, Timing: t}
@@ -69,6 +74,11 @@ func aimAtCall(r *rand.Rand, f *harness.Fault) {
 	if r.IntN(3) == 0 {
 		f.Point.Hold = randomDuration(r, threadHoldMin, threadHoldMax)
 	}
+}
+
+func aimAtCallOfStart(r *rand.Rand, f *harness.Fault) {
+	aimAtCall(r, f)
+	f.Point.Starting = true
 }
 
 func aimAfterCleanup(r *rand.Rand, f *harness.Fault) {
@@ -148,7 +158,17 @@ func (x *Crash) Inject(
 	if f.Point.Starting {
 		t.restart = cl
 	}
-	if t.holdThreads(ctx, running, *f.Point); e.Reached != nil {
+
+	point, queue := *f.Point, x.pointQueue(ctx)
+	t.enumerates = f.Name == eachCallName || f.Name == eachRecoveryCallName
+	if t.enumerates && point.Call == harness.AnyPoint { // a replay names its point
+		point = queue.Next(point.Starting)
+		point.Hold = f.Point.Hold
+	}
+
+	t.holdThreads(ctx, running, point)
+	queue.AddSeen(e.Passed)
+	if e.Reached != nil {
 		ctxtime.Sleep(ctx, f.Point.Hold)
 	}
 
@@ -163,6 +183,13 @@ func (x *Crash) Inject(
 		err = errors.Join(err, t.holder.Release(ctx, n))
 	}
 	return *e.Evidence, err
+}
+
+func (x *Crash) pointQueue(ctx context.Context) *crashpoint.Queue {
+	if x.points == nil {
+		x.points = cmp.Or(crashpoint.FromContext(ctx), new(crashpoint.Queue))
+	}
+	return x.points
 }
 
 // Heal restarts the nodes, as [Kill.Heal] does.

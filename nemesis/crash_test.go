@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/internal/fault/crashpoint"
 )
 
 // threadHoldingCluster is a fake cluster whose nodes come to scripted files.
@@ -20,16 +21,18 @@ type threadHoldingCluster struct {
 	*fake.Cluster
 	files   map[harness.NodeID][]string // that each node writes, the first one first
 	failure error
-	escapes bool // a held thread goes on by itself
+	escapes bool                             // a held thread goes on by itself
+	delays  map[harness.NodeID]time.Duration // from an aim to the first call
 
-	mu   sync.Mutex
-	aims map[harness.NodeID]harness.Point
+	mu        sync.Mutex
+	aims      map[harness.NodeID]harness.Point
+	idleUntil map[harness.NodeID]time.Time
 }
 
 func (c *threadHoldingCluster) Aim(_ context.Context, n harness.NodeID, p harness.Point) error {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.aims[n] = p
+	c.aims[n], c.idleUntil[n] = p, time.Now().Add(c.delays[n])
 	return c.failure
 }
 
@@ -39,6 +42,13 @@ func (c *threadHoldingCluster) Aimed(_ context.Context, n harness.NodeID) (s har
 	p, files := c.aims[n], c.files[n]
 	if p.Call == harness.AnyPoint && len(files) > 0 {
 		p.Call, p.File = harness.CallWrite, files[0]
+	}
+	if time.Now().Before(c.idleUntil[n]) {
+		return s, nil
+	}
+
+	for _, file := range files {
+		s.Passed = append(s.Passed, harness.Point{Call: harness.CallWrite, File: file, Starting: p.Starting}.String())
 	}
 	if slices.Contains(files, p.File) {
 		s.Reached, s.Held = &p, !c.escapes
@@ -59,7 +69,8 @@ func (c *threadHoldingCluster) injectAndHeal(t *testing.T, n harness.Nemesis, f 
 		var now func() time.Duration
 		c.Cluster, now = startFakeCluster(t)
 		c.aims, f.ID, f.Kind = map[harness.NodeID]harness.Point{}, "f1", n.Name()
-		f.Point = &harness.Point{Call: harness.AnyPoint, Starting: f.Name == "start"}
+		f.Point = &harness.Point{Call: harness.AnyPoint, Starting: f.Name == "start" || f.Name == "recovery"}
+		c.idleUntil = map[harness.NodeID]time.Time{}
 		e, _ = n.Inject(t.Context(), c, f, now)
 		if alive, _ := c.Alive(t.Context(), "n1"); alive == f.EndsProcesses() {
 			t.Errorf("n1 is alive: %v; want the opposite", alive)
@@ -103,6 +114,29 @@ func TestAllNodesCrashAtTheSamePoint(t *testing.T) {
 	held := slices.DeleteFunc(slices.Clone(e.Probes), func(p harness.Probe) bool { return p.Held == "" })
 	if strings.Count(probesOf(e), "was held "+e.Reached.String()) != 2 || len(held) != 2 {
 		t.Errorf("got %s, want two nodes held at the same point", probesOf(e))
+	}
+}
+
+func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
+	for _, name := range []string{"each", "recovery"} {
+		c := &threadHoldingCluster{
+			files:  map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"wal", "db"}},
+			delays: map[harness.NodeID]time.Duration{"n2": 5 * time.Second},
+		}
+		f, queue := harness.Fault{Name: name, Nodes: []harness.NodeID{"n1", "n2"}}, new(crashpoint.Queue)
+
+		if e := c.injectAndHeal(t, &Crash{points: queue}, f); !e.Proven() || e.Reached != nil {
+			t.Errorf("%s: got %s%s, want a first fault that only watches", name, probesOf(e), joinProblems(e))
+		}
+		for _, file := range []string{"db", "wal", "db"} {
+			e := c.injectAndHeal(t, &Crash{points: queue}, f)
+			if !e.Proven() || strings.Count(probesOf(e), "was held before writing "+file) != 2 {
+				t.Errorf("%s: got %s%s, want both nodes held at %s", name, probesOf(e), joinProblems(e), file)
+			}
+			if strings.Contains(probesOf(e), "second kill") {
+				t.Errorf("%s: got %s, want no kill during the heal", name, probesOf(e))
+			}
+		}
 	}
 }
 

@@ -303,7 +303,7 @@ func (k *Kill) Heal(
 	}
 
 	for _, n := range f.Nodes {
-		if f.Name == recoverySequenceName && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
+		if f.Does(harness.KillsAgain) && e.Injected > 0 && len(reg.dead[n]) == 1 && !reg.mayExit(n) {
 			killWhileStarting(ctx, pr, cl, n, f)
 		}
 	}

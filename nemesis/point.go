@@ -22,23 +22,24 @@ const (
 	othersReachPointTimeout = 400 * time.Millisecond
 )
 
+// threadHoldInjector holds threads for one fault, and records that.
+type threadHoldInjector struct {
+	holder     harness.ThreadHolder
+	restart    harness.Killer // set if the nodes are restarted to reach the point
+	enumerates bool           // the fault goes through all points, of which any may be rare
+	evidenceRecorder
+}
+
 // extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
-func extraTimeToReachPoint(p harness.Point) time.Duration {
-	if tracer.DiscardsFileContents(p) && !p.Starting {
+func (t threadHoldInjector) extraTimeToReachPoint(p harness.Point) time.Duration {
+	if (t.enumerates || tracer.DiscardsFileContents(p)) && !p.Starting {
 		return tracer.CleanupSkipPeriod
 	}
 	return 0
 }
 
-// threadHoldInjector holds threads for one fault, and records that.
-type threadHoldInjector struct {
-	holder  harness.ThreadHolder
-	restart harness.Killer // set if the nodes are restarted to reach the point
-	evidenceRecorder
-}
-
 // holdThreads holds a thread of each node. The first node to reach a point chooses it for the
-// others.
+// others, unless they restart or the fault enumerates points. Each node then gets its full time.
 func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
 	sightings, errs := make([]harness.Sighting, len(nodes)), make([]error, len(nodes))
 	choosing, chosen := context.WithCancel(ctx)
@@ -51,11 +52,13 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 			s, err := t.aimAndAwaitHold(choosing, n, p)
 			if s.Reached != nil {
 				first.Do(func() { t.Reached = s.Reached })
-				chosen()
+				if t.restart == nil && !t.enumerates {
+					chosen()
+				}
 			}
-			if err == nil && choosing.Err() != nil && ctx.Err() == nil && t.restart == nil &&
+			if err == nil && choosing.Err() != nil && ctx.Err() == nil &&
 				(s.Reached == nil || s.Reached.String() != t.Reached.String()) {
-				brief, cancel := context.WithTimeout(ctx, othersReachPointTimeout+extraTimeToReachPoint(*t.Reached))
+				brief, cancel := context.WithTimeout(ctx, othersReachPointTimeout+t.extraTimeToReachPoint(*t.Reached))
 				defer cancel()
 				passed := s.Passed
 				s, err = t.aimAndAwaitHold(brief, n, *t.Reached)
@@ -95,7 +98,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 func (t threadHoldInjector) aimAndAwaitHold(
 	ctx context.Context, n harness.NodeID, p harness.Point,
 ) (s harness.Sighting, err error) {
-	calls, limit := context.WithoutCancel(ctx), reachPointTimeout+extraTimeToReachPoint(p)
+	calls, limit := context.WithoutCancel(ctx), reachPointTimeout+t.extraTimeToReachPoint(p)
 	if t.restart != nil {
 		err, limit = t.restart.Kill(ctx, n), firstFileCallTimeout
 	}
@@ -126,7 +129,7 @@ func (t threadHoldInjector) aimAndAwaitHold(
 			return s, err
 		}
 		if len(s.Passed) > 0 {
-			deadline = min(deadline, t.now()+reachPointTimeout+extraTimeToReachPoint(p))
+			deadline = min(deadline, t.now()+reachPointTimeout+t.extraTimeToReachPoint(p))
 		}
 	}
 }

@@ -29,14 +29,16 @@ const loggingStore = `services:
             if log.write(line) < len(line):
                 if mode != "keeps-partial-record": log.truncate(end)
                 raise OSError("short write")
+        def snapshot():
+            with open("/link/new", "w") as f: json.dump(values, f)
+            if mode.startswith("empties"): log.truncate(0)
+            os.rename("/link/new", "/link/snapshot")
+            log.truncate(0)
+        if "recovery" in mode: snapshot()
         def snapshots():
             while "snapshot" in mode:
                 time.sleep(3)
-                with store["lock"]:
-                    with open("/link/new", "w") as f: json.dump(values, f)
-                    if mode == "empties-before-snapshot": log.truncate(0)
-                    os.rename("/link/new", "/link/snapshot")
-                    log.truncate(0)
+                with store["lock"]: snapshot()
         store["save"] = save
         threading.Thread(target=snapshots, daemon=True).start()
         store["server"].serve_forever()
@@ -55,6 +57,8 @@ func TestFullDisksAndCleanupPointsTellFaultyLogsFromCorrectOnes(t *testing.T) {
 		{"keeps-partial-record", "disk=full", invalid, "at the end no node shows it"},
 		{"snapshot", "crash=cleanup", valid, ""},
 		{"empties-before-snapshot", "crash=cleanup", invalid, "after truncating log"},
+		{"recovery", "crash=recovery --time 5s", valid, ""},
+		{"empties-in-recovery", "crash=recovery --time 5s", invalid, "after truncating log at start-up"},
 	} {
 		t.Run(c.mode, func(t *testing.T) {
 			p := newProject(t, map[string]string{"compose.yaml": loggingStore})
