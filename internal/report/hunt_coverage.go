@@ -22,7 +22,7 @@ func (p huntPage) CoverageSummary() string {
 		}
 	}
 	return p.effortSummary() + story.With(": ", strings.Join(tried, ", ")) +
-		story.With("; ", p.Tally.Points.String()) + p.coverageClause()
+		story.With("; ", p.Tally.Points.String())
 }
 
 // effortSummary counts the operations and the faults of the search.
@@ -45,7 +45,7 @@ func (p huntPage) effortSummary() string {
 func (p huntPage) untestedLines() (lines []string) {
 	var untried []string
 	for _, row := range p.Rows() {
-		if row.Runs == 0 {
+		if row.Runs == 0 && !strings.HasPrefix(row.Name, hunt.SituationRowName("")) {
 			untried = append(untried, row.Name)
 		}
 	}
@@ -56,6 +56,47 @@ func (p huntPage) untestedLines() (lines []string) {
 		lines = append(lines, "not possible here: "+joinRowNames(p.Plan.Unavailable))
 	}
 	return lines
+}
+
+// gapLines says what a hunt has left out although its grid may show no gap.
+func (p huntPage) gapLines() (lines []string) {
+	var situations []string
+	for _, row := range p.Rows() {
+		if name, ok := strings.CutPrefix(row.Name, hunt.SituationRowName("")); ok && row.Runs == 0 {
+			situations = append(situations, name)
+		}
+	}
+
+	if len(situations) > 0 {
+		lines = append(lines, "no run had "+strings.Join(situations, ", or "))
+	}
+	if points := p.Tally.Points; len(points.UntriedTogether()) > 0 {
+		lines = append(lines, fmt.Sprintf("%d of %d crash points not tried on all nodes at once: "+
+			"--nemesis crash=each+recovery", len(points.UntriedTogether()), len(points.Together)))
+	}
+	if faults := p.untriedFaults(); faults != "" {
+		lines = append(lines, "not tried within the kinds that ran: --nemesis "+faults)
+	}
+	return lines
+}
+
+// untriedFaults returns the single faults that no run has verified, as --nemesis takes them. It leaves
+// out the kinds that have not run at all.
+func (p huntPage) untriedFaults() string {
+	hasRun := func(fault string) bool { return p.Tally.Tried[hunt.FaultRowName(fault)].Runs > 0 }
+
+	namesByKind := map[string][]string{}
+	for _, fault := range p.Plan.Faults {
+		if kind, name, _ := strings.Cut(fault, "="); hasRun(kind) && !hasRun(fault) {
+			namesByKind[kind] = append(namesByKind[kind], name)
+		}
+	}
+
+	var list []string
+	for _, kind := range slices.Sorted(maps.Keys(namesByKind)) {
+		list = append(list, kind+"="+strings.Join(namesByKind[kind], "+"))
+	}
+	return strings.Join(list, ",")
 }
 
 // Remarks returns what the hunt has left out, the store's limits that it has met, and its leads.
@@ -96,15 +137,6 @@ func joinRowNames(names []string) string {
 		parts = append(parts, kind+" "+strings.Join(list, ", "))
 	}
 	return strings.Join(parts, " and ")
-}
-
-// coverageClause continues a sentence with the share of the combinations that the hunt has had.
-func (p huntPage) coverageClause() string {
-	all, covered := p.Plan.Combinations, len(p.Tally.Covered)
-	if all == 0 || p.Tally.Faults == 0 { // every combination has a fault
-		return ""
-	}
-	return fmt.Sprintf("; covered %d of %d combinations (%d%%)", covered, all, 100*covered/all)
 }
 
 // leadLines returns a line for each lead.

@@ -52,7 +52,7 @@ func HuntText(r hunt.Result) string {
 	}
 
 	blocks = append(blocks,
-		p.effortSummary()+p.coverageClause()+"\n"+prefixLines("  ", p.briefRemarks()...)+prefixLines("", logged),
+		p.effortSummary()+"\n"+prefixLines("  ", p.briefRemarks()...)+prefixLines("", logged),
 		verdict+prefixLines("", next))
 	return strings.TrimRight(prefixLines("", blocks...), "\n")
 }

@@ -205,7 +205,7 @@ func (p huntPage) Scope() (lines []string) {
 
 	lines = append(lines, p.lastGoodCommitLines()...)
 	if p.Verdict == harness.Valid { // a pass is worth only as much as was tried
-		lines = append(lines, p.untestedLines()...)
+		lines = slices.Concat(lines, p.untestedLines(), p.gapLines())
 	}
 	return lines
 }

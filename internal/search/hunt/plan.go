@@ -36,7 +36,9 @@ type Plan struct {
 	Skipped []string `json:"skipped,omitempty"` // why other faults are impossible
 	// Names of the workloads and kinds of fault that the client, the target or the machine lacks.
 	Unavailable []string `json:"unavailable,omitempty"`
-	// The number of combinations that the hunt can cover, see Record.
+	// The single faults that are available, as in "crash=cleanup".
+	Faults []string `json:"faults,omitempty"`
+	// The number of combinations that a hunt of an earlier release could cover, see Record.
 	Combinations int `json:"combinations,omitempty"`
 	// The reasons of known failures, by Kind.Name, and the file that lists them.
 	Known     map[string]string `json:"known,omitempty"`

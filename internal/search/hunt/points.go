@@ -16,11 +16,15 @@ type Points struct {
 	// a thread.
 	Calls     map[string]int `json:"calls,omitempty"`
 	Functions map[string]int `json:"functions,omitempty"`
+	// Together has the points of Calls, but counts only the faults that crashed the nodes together.
+	// After any other fault, the remaining replicas can hide a loss. Earlier releases leave it empty.
+	Together map[string]int `json:"together,omitempty"`
 }
 
-func (p *Points) addEvidence(e harness.Evidence) {
+func (p *Points) addEvidence(e harness.Evidence, crashedTogether bool) {
 	for _, name := range e.Passed {
 		increment(&p.Calls, name, 0)
+		increment(&p.Together, name, 0)
 	}
 	switch at := e.Reached; {
 	case at == nil || at.Function == harness.AnyPoint:
@@ -28,12 +32,18 @@ func (p *Points) addEvidence(e harness.Evidence) {
 		increment(&p.Functions, at.Function, 1)
 	default:
 		increment(&p.Calls, at.String(), 1)
+		if crashedTogether {
+			increment(&p.Together, at.String(), 1)
+		}
 	}
 }
 
 func (p *Points) merge(more Points) {
 	for name, n := range more.Calls {
 		increment(&p.Calls, name, n)
+	}
+	for name, n := range more.Together {
+		increment(&p.Together, name, n)
 	}
 	for name, n := range more.Functions {
 		increment(&p.Functions, name, n)
@@ -42,10 +52,13 @@ func (p *Points) merge(more Points) {
 
 // Untried lists the points at system calls that the store has reached, but at which no fault has
 // held a thread.
-func (p Points) Untried() []string {
-	return slices.DeleteFunc(slices.Sorted(maps.Keys(p.Calls)), func(name string) bool {
-		return p.Calls[name] > 0
-	})
+func (p Points) Untried() []string { return namesWithoutCount(p.Calls) }
+
+// UntriedTogether lists the points at which no fault has crashed the nodes together.
+func (p Points) UntriedTogether() []string { return namesWithoutCount(p.Together) }
+
+func namesWithoutCount(counts map[string]int) []string {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(counts)), func(name string) bool { return counts[name] > 0 })
 }
 
 // String summarizes the points: "31 of 34 crash points tried, and 12 functions". It is empty if

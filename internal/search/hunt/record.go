@@ -8,7 +8,7 @@ import (
 // A Record says what runs on real nodes have covered, and what that cost.
 type Record struct {
 	// The combinations of a verified fault with a workload, a form of data or a pattern of faults,
-	// sorted. See [Plan.Combinations].
+	// sorted. Only earlier releases have recorded them.
 	Covered []string `json:"covered,omitempty"`
 	Grid    Grid     `json:"grid,omitempty"` // empty in parts of earlier releases
 	// Keys by what happened to them, as in "deleted while a node was unreachable".

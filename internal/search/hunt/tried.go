@@ -39,6 +39,9 @@ func FaultRowName(name string) string { return "fault " + name }
 // SettingRowName names the row of a value that a hunt varies, as in "quorum=strict" or "nodes=5".
 func SettingRowName(setting string) string { return "setting " + setting }
 
+// SituationRowName names the row of a situation that every hunt should bring about.
+func SituationRowName(name string) string { return "situation " + name }
+
 // AsRapidFaultRows renames the rows of faults for a run of rapid faults. They are counted apart, because
 // a store may survive them and still fail once it has detected a fault.
 func AsRapidFaultRows(rows []string) (renamed []string) {
@@ -75,7 +78,8 @@ func FindingOfRealRun(res harness.Result) Finding {
 
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
-			f.Points.addEvidence(r.Evidence)
+			together := len(r.Fault.Nodes) > 1 || len(res.Plan.Nodes) == 1
+			f.Points.addEvidence(r.Evidence, together && r.Fault.Does(harness.KillsNodes))
 			f.Faults++
 			if r.Fault.Stop-r.Fault.Start < ShortFaultTime {
 				f.ShortFaults++

@@ -23,12 +23,14 @@
 //	controlRunSource   workloads that have not run without faults yet            control.go
 //	oldFailureSource   the smallest runs of earlier hunts' failures              old_failures.go
 //	untriedKindSource  every kind of fault once, before any depth                draws.go
+//	situationSource    the basic situations that no run has had                  situations.go
 //	followUpSource     a follow-up of something that a checker had to allow      leads.go
 //	newRoundSource     the pattern and the faults that were tried least          draws.go
 //	replaySource       the failures that are still undecided                     replays.go
 //	shrinkSource       a smaller run for each new failure                        shrink.go
 //
-// Beside these, a cluster of its own gets rounds of rapid faults (rapid.go).
+// Beside these, a cluster of its own gets those situations, the untried crash points, and then
+// rounds of rapid faults (rapid.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the

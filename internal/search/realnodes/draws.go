@@ -100,6 +100,9 @@ func (p *planner) supportedPatterns(all []*faultPattern, faults []namedFault) []
 }
 
 func (p *planner) patternAccepts(pt *faultPattern, f namedFault) bool {
+	if p.offer.Own && f.enumeratesPoints() { // a few such faults would only find the points
+		return pt == crashPointsPattern
+	}
 	return pt.accepts(f) && !(p.offer.Own && slices.Contains(pt.kindsLeftToRapidRestarts, f.kind))
 }
 
@@ -181,7 +184,8 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 // replica of every key, and restarts and final reads cost less. Only the usual cluster has fallback
 // nodes.
 func (p *planner) choosesSmallestCluster(s faultSelection) bool {
-	if s.faultPattern == rapidFaultsPattern { // no store turns to its fallback nodes so quickly
+	// No store turns to its fallback nodes so quickly.
+	if s.faultPattern == rapidFaultsPattern || s.faultPattern == crashPointsPattern {
 		return p.offer.Smallest > 0
 	}
 

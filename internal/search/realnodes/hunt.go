@@ -17,6 +17,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/baseline"
@@ -53,7 +54,6 @@ type Hunt struct {
 	known                  failure.Known
 	baseline               *baseline.Build
 	ancestors              []string // of the commit that may become [LastGood]
-	combinations           []string // see [planner.combinations]
 	printedNotes           sync.Map // see [Hunt.printNoteOnce]
 
 	// Only the goroutine of [Hunt.loop] uses the fields below.
@@ -61,6 +61,7 @@ type Hunt struct {
 	planner           *planner
 	clusters          clusterPool
 	rapidClusters     clusterPool // see rapid.go
+	crashPoints       *crashpoint.Queue
 	running           []*attempt
 	workers           sync.WaitGroup // of those runs
 	loopCalls         chan func()    // see [Hunt.callInLoop]
@@ -202,8 +203,6 @@ func (h *Hunt) printNoteOnce(text string) {
 // the faults.
 func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	o := h.offer
-	h.combinations = newPlanner(o, h.userTest, nil).combinations()
-	p.Combinations = len(h.combinations)
 	p.Known, p.Also, p.KnownFile = h.known.Failures, h.known.Also, h.KnownFile
 	p.Target, p.Skipped = cmp.Or(o.Store, "the store"), o.Skipped
 
@@ -233,6 +232,14 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	}
 
 	p.Offered = append(p.Offered, h.variedSettingRows()...)
+
+	faults := expandFaultChoices(o.Faults)
+	for _, f := range faults {
+		p.Faults = append(p.Faults, f.String())
+	}
+	for _, s := range newPlanner(o, h.userTest, nil).possibleSituations(faults) {
+		p.Offered = append(p.Offered, hunt.SituationRowName(s.name))
+	}
 
 	for _, w := range o.Unfit {
 		p.Unavailable = append(p.Unavailable, hunt.WorkloadRowName(w))

@@ -18,8 +18,7 @@ func TestFewRoundsTryEverythingAndACorrectStorePasses(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		r, out := newFakeStore().hunt(t, &Hunt{}, "partition=isolate+rotating,kill,pause", 3)
 		if r.Tally.Valid != 3 || r.Tally.Tried["fault partition=rotating"].Runs == 0 ||
-			!slices.Contains(r.Tally.Covered, "partition=rotating with workload delete") ||
-			len(r.Tally.Covered) >= r.Plan.Combinations || r.Tally.Spent[hunt.LoadActivity] < time.Minute ||
+			!slices.Contains(r.Plan.Faults, "kill=all") || r.Tally.Spent[hunt.LoadActivity] < time.Minute ||
 			r.Tally.Keys["deleted while a node was unreachable"] == 0 ||
 			slices.ContainsFunc(r.Rows(), func(row hunt.Row) bool { return row.Runs == 0 }) ||
 			!slices.Contains(r.Plan.Unavailable, "workload counter") {

@@ -114,7 +114,7 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 		f.Limits = []string{r.Limit}
 	}
 	if a.Verdict != harness.Unknown || a.Thin { // a run without a verdict has only cost time
-		f.Record.Covered = coveredCombinations(h.combinations, a)
+		f.Tried = append(f.Tried, situationRows(a)...)
 		if r.Purpose == forLead {
 			f.Record.Followed = []string{r.About}
 		}

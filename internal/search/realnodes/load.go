@@ -138,7 +138,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.GapTime, usualGap)
 	}
 
-	if pt == rapidFaultsPattern { // its faults are over before any value could expire
+	if pt == rapidFaultsPattern || pt == crashPointsPattern { // their faults are over before a value could expire
 		setDefault(&r.Time, length)
 	}
 
@@ -189,6 +189,14 @@ func (p *planner) drawLightTraffic(r *round) {
 	setDefault(&r.Rate, lightRate)
 	setDefault(&r.Availability, "none")
 	r.FaultsUntil = max(r.FaultsUntil, 8*r.Time)
+}
+
+// drawBulkTraffic writes as many keys as a load can that is not heavy.
+func (p *planner) drawBulkTraffic(r *round) {
+	setDefault(&r.Writes, 95)
+	setDefault(&r.Rate, min(heavyRate, p.rateMax, float64(valueByteRateMax/max(r.valueBytes(), 1)+1)))
+	setDefault(&r.Concurrency, 4*cmp.Or(r.Nodes, p.offer.Nodes))
+	setDefault(&r.Availability, "none")
 }
 
 // drawHotKeyTraffic uses three to five clients, because up to five share a key.

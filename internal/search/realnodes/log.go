@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -74,6 +75,10 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 	h.rapidClusters = clusterPool{
 		offer: h.offer, fixedClusterCount: 1, faultsByCrashPoint: h.clusters.faultsByCrashPoint,
 	}
+
+	h.crashPoints = new(crashpoint.Queue)
+	h.crashPoints.AddEarlier(p.earlier.Together)
+	h.crashPoints.AddEarlier(h.log.Part.Tally.Points.Together)
 	return nil
 }
 

@@ -102,14 +102,6 @@ func (o *historyObserver) crashingWorkload() string {
 	return ""
 }
 
-// workloadsDuringFault returns those that had a successful operation during a fault, or before the
-// next.
-func (o *historyObserver) workloadsDuringFault(fault string) []string {
-	o.mu.Lock()
-	defer o.mu.Unlock()
-	return o.events.workloads[fault]
-}
-
 func (o *historyObserver) Write(p []byte) (int, error) {
 	o.nodesStarted.Store(true)
 	o.mu.Lock()
@@ -174,14 +166,11 @@ func (o *historyObserver) readLine(line []byte) {
 		o.firstFailedKeyByNode[op.Node] = op.Key
 	case op.Fault != nil:
 		o.events.noteFault(*op.Fault, op.Action == runner.Inject && op.Kind == harness.OK)
-	case op.Process >= 0 && op.Kind == harness.OK && op.Page != nil:
-		o.events.noteSuccess(op.Page.Prefix, "", o.mixed)
-	case op.Process >= 0 && op.Kind == harness.OK:
-		change := keyChangeOf(harness.Op{F: op.F, TTL: op.TTL})
-		if change != "" {
+	case op.Process >= 0 && op.Kind == harness.OK && op.Page == nil:
+		if change := keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}); change != "" {
 			o.writes++
+			o.events.noteChange(op.Key, change)
 		}
-		o.events.noteSuccess(op.Key, change, o.mixed)
 	}
 
 	switch {

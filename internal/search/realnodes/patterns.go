@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis"
+	"cartwheel/workloads/kv"
 )
 
 // lastingEffects are the effects after which a later round on the same nodes could be blamed for
@@ -52,8 +53,11 @@ type faultPattern struct {
 type intRange struct{ low, high int }
 
 var (
-	killOne = namedFault{nemesis.KillKind, "one"}
-	isolate = namedFault{nemesis.PartitionKind, "isolate"}
+	killOne       = namedFault{nemesis.KillKind, "one"}
+	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
+	killAbsent    = namedFault{nemesis.KillKind, "absent"}
+	crashEach     = namedFault{nemesis.CrashKind, "each"}
+	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}
 
 	inTurn = &faultPattern{
 		name: "one fault at a time",
@@ -141,6 +145,34 @@ var (
 		dataForms:     []string{plainData},
 		drawTraffic:   (*planner).drawLightTraffic,
 	}
+	// All nodes crash at one point after another. The gap lets a few writes into the store's log.
+	crashPointsPattern = &faultPattern{
+		name:          "crash points",
+		accepts:       namedFault.enumeratesPoints,
+		kindsMax:      1,
+		namesMax:      2,
+		needsOwnNodes: true,
+		faultMillis:   intRange{60, 120},
+		gapMillis:     intRange{400, 600},
+		load:          rapidFaultsLoad,
+		dataForms:     []string{plainData},
+		drawTraffic:   (*planner).drawLightTraffic,
+	}
+	// A replica misses more keys than fit into a batch of repair, and the holders of its hints restart.
+	farBehindPattern = &faultPattern{
+		name:                "far behind",
+		accepts:             func(f namedFault) bool { return f == killAbsent },
+		kindsMax:            1,
+		namesMax:            1,
+		needsOwnNodes:       true,
+		prefersSmallCluster: true,
+		faultMillis:         intRange{30_000, 30_000},
+		gapMillis:           intRange{1000, 1000},
+		load:                35 * time.Second,
+		workloads:           []string{kv.Unique},
+		dataForms:           []string{plainData},
+		drawTraffic:         (*planner).drawBulkTraffic,
+	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenancePattern = &faultPattern{
 		name:       "maintenance",
@@ -183,6 +215,7 @@ var (
 	patterns = []*faultPattern{
 		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern,
 		maintenancePattern, overlapping, damagedFilesPattern, contentionPattern, rapidFaultsPattern,
+		crashPointsPattern, farBehindPattern,
 	}
 
 	// everyKindPattern is only for [untriedKindSource]: one fault of each kind, in turn.
@@ -237,6 +270,8 @@ func (f namedFault) hasEffect(effects harness.Effect) bool {
 
 func (f namedFault) isSequence() bool   { return nemesis.IsSequence(f.kind, f.name) }
 func (f namedFault) damagesFiles() bool { return nemesis.DamagesFiles(f.kind, f.name) }
+
+func (f namedFault) enumeratesPoints() bool { return f == crashEach || f == crashRecovery }
 
 // repeats reports whether the fault consists of several, which need their time.
 func (f namedFault) repeats() bool {

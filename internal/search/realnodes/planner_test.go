@@ -152,7 +152,7 @@ func TestEnoughRoundsHaveEveryCombination(t *testing.T) {
 	for range 1200 {
 		r := p.passSeed()
 		for _, f := range parseFaultList(r.Nemesis) {
-			for _, condition := range append(r.coverageConditions(), hunt.WorkloadRowNames(r.Workload)...) {
+			for _, condition := range append([]string{r.Form, r.Pattern}, hunt.WorkloadRowNames(r.Workload)...) {
 				seen[combinationName(f, condition)] = true
 			}
 		}
@@ -271,6 +271,7 @@ func TestContentionIsForOneKey(t *testing.T) {
 func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 	o := testOffer(true)
 	o.Nodes, o.Smallest, o.Sizes = 5, 3, nil
+	o.Faults = sampleStores()["ring"].Faults
 	sizes := map[string][]int{}
 	for _, r := range drawRounds(o, engine.Test{}) {
 		sizes[r.Pattern] = append(sizes[r.Pattern], r.Nodes)
@@ -281,7 +282,7 @@ func TestSomePatternsTakeTurnsOnTheSmallestCluster(t *testing.T) {
 
 	for _, pt := range patterns {
 		got := sizes[pt.name]
-		if pt == rapidFaultsPattern {
+		if pt == rapidFaultsPattern || pt == crashPointsPattern {
 			if slices.Contains(got, 0) {
 				t.Errorf("%s has the sizes %v, want only 3", pt.name, got)
 			}
@@ -307,4 +308,26 @@ func TestControlRunsComeBeforeAnyFault(t *testing.T) {
 			t.Errorf("own nodes: %t: got %q, want %q", own, got, want)
 		}
 	}
+}
+
+// combinations returns all that the planner can draw.
+func (p *planner) combinations() (all []string) {
+	faults := expandFaultChoices(p.offer.Faults)
+	for _, f := range faults {
+		var conditions []string
+		for _, pt := range p.supportedPatterns(patterns, faults) {
+			if p.patternAccepts(pt, f) {
+				conditions = append(conditions, pt.name)
+				alone := faultSelection{pt, []namedFault{f}}
+				conditions = append(conditions, p.dataForms(alone, p.offer.Workloads)...)
+			}
+		}
+		for _, name := range p.offer.Workloads {
+			conditions = append(conditions, hunt.WorkloadRowNames(name)...)
+		}
+		for _, condition := range slices.Compact(slices.Sorted(slices.Values(conditions))) {
+			all = append(all, combinationName(f, condition))
+		}
+	}
+	return all
 }

@@ -10,8 +10,8 @@ import (
 )
 
 // A round of long faults mostly waits: for the store to detect a fault, to recover, and to settle. A
-// cluster of its own uses that time for rounds of [rapidFaultsPattern], so these take nothing from the
-// other patterns. If a hunt may have only one cluster, they are drawn like any other pattern.
+// cluster of its own uses that time for the rounds of [planner.selectSpareTimeFaults], so these take
+// nothing from the other patterns. If a hunt may have only one cluster, they are drawn like any other.
 
 // idleShareForRapidFaults is the idle share of the processors' time that a round of rapid faults needs
 // to begin. The measurement includes the previous such round, so a machine that it has filled gets a
@@ -78,14 +78,48 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 	if !p.restartsQuickly() {
 		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) })
 	}
-	if len(p.supportedPatterns([]*faultPattern{rapidFaultsPattern}, offered)) == 0 {
+
+	selection, ok := p.selectSpareTimeFaults(offered)
+	if !ok {
 		return round{}, false
 	}
 
-	r := p.drawRound(p.selectFaults(rapidFaultsPattern, offered, p.loadTimeLeft(0)), offered)
+	r := p.drawRound(selection, offered)
 	r.Purpose = forRapidFaults
 	delete(r.Choices, drawCountKey)
 	return r, len(p.workloadsWithoutControl(r.workloads())) == 0
+}
+
+// selectSpareTimeFaults returns what the hunt has not tried, and rapid faults only if nothing is left.
+func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, bool) {
+	if s, ok := p.nextSituation(offered); ok {
+		return s, true
+	}
+
+	order := []*faultPattern{rapidFaultsPattern}
+	if p.hasCrashPointsLeft() {
+		order = []*faultPattern{crashPointsPattern, rapidFaultsPattern}
+	}
+	if order = p.supportedPatterns(order, offered); len(order) == 0 {
+		return faultSelection{}, false
+	}
+	return p.selectFaults(order[0], offered, p.loadTimeLeft(0)), true
+}
+
+// hasCrashPointsLeft reports whether a further round may reach a point that has not been tried. A store
+// may never return to some points, so the last round must have reached a new one.
+func (p *planner) hasCrashPointsLeft() bool {
+	done, points := p.finishedEntriesOf(crashPointsPattern), p.part.Tally.Points
+	if len(done) < 2 { // the first round has only the points of recovery
+		return len(points.Together) > 0
+	}
+
+	for name, crashes := range done[len(done)-1].Finding.Points.Together {
+		if crashes > 0 && crashes == points.Together[name] {
+			return len(points.UntriedTogether()) > 0
+		}
+	}
+	return false
 }
 
 // restartsQuickly reports whether runs have shown that restarts are quick.

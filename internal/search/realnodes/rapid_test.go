@@ -36,6 +36,7 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 		t.Error("rapid faults begin alone, want the other patterns first")
 	}
 
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=each", "crash=recovery", "kill=absent")
 	r, ok := p.nextRapidRound(seed)
 	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate ||
 		r.needsWholeMachine() {
@@ -62,6 +63,7 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=each", "crash=recovery", "kill=absent")
 
 	for range 10 {
 		r, ok := p.nextRapidRound(seed)

@@ -170,7 +170,9 @@ func (r round) describe(workload string) string {
 	switch r.Purpose {
 	case forSearch:
 	case forRapidFaults:
-		text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
+		if r.Pattern == rapidFaultsPattern.name {
+			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
+		}
 	case forLead:
 		text += ", for a lead"
 	case forOldFailure:

@@ -19,6 +19,7 @@ import (
 	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
 	"cartwheel/nemesis/schedule"
@@ -144,6 +145,10 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	if r.Purpose == forComparison && len(r.Faults) == 0 { // it may be about the probe, so repeat that
 		ctx = engine.WithStoreProbeCache(ctx, new(sync.Map))
 	}
+	if r.isPartOfSearch() {
+		ctx = crashpoint.NewContext(ctx, h.crashPoints)
+	}
+
 	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
 		Journal:  a.observer,
 		Note:     a.observer.noteSetupStep,

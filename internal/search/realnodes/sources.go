@@ -23,6 +23,7 @@ var allSources = orderedSources{
 var searchSources = orderedSources{
 	oldFailureSource{limit: time.Minute},
 	untriedKindSource{},
+	situationSource{},
 	oldFailureSource{},
 	followUpSource{},
 	newRoundSource{},

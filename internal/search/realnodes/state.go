@@ -32,9 +32,10 @@ type persistentState struct {
 	Store    string                `json:"store"`           // without its version
 	Image    string                `json:"image,omitempty"` // of the last finished hunt, see hunt.Plan
 	Rounds   uint64                `json:"rounds"`
-	Tried    map[string]int        `json:"tried"`             // runs, see hunt.Row
-	Planned  map[string]int        `json:"planned,omitempty"` // see [planner]
-	Points   map[string]int        `json:"points"`            // faults, by crash point
+	Tried    map[string]int        `json:"tried"`              // runs, see hunt.Row
+	Planned  map[string]int        `json:"planned,omitempty"`  // see [planner]
+	Points   map[string]int        `json:"points"`             // faults, by crash point
+	Together map[string]int        `json:"together,omitempty"` // see hunt.Points
 	Failures map[string]oldFailure `json:"failures"`
 	Leads    []lead                `json:"leads,omitempty"` // that are open
 	baselineState
@@ -54,6 +55,7 @@ func readState(file, store string) (persistentState, error) {
 		Store:    store,
 		Tried:    map[string]int{},
 		Points:   map[string]int{},
+		Together: map[string]int{},
 		Planned:  map[string]int{},
 		Failures: map[string]oldFailure{},
 	}
@@ -80,6 +82,7 @@ func readState(file, store string) (persistentState, error) {
 	s.Leads, s.baselineState = read.Leads, read.baselineState
 	maps.Copy(s.Tried, read.Tried)
 	maps.Copy(s.Points, read.Points)
+	maps.Copy(s.Together, read.Together)
 	maps.Copy(s.Planned, read.Planned)
 	for name, f := range read.Failures { // crashes were once named "crash in f without faults"
 		if parsed := failure.Parse(name); parsed.Symptom != "" {
@@ -168,6 +171,7 @@ func (s *persistentState) addRun(e logEntry, today string) {
 	}
 
 	addCounts(s.Points, e.Finding.Points.Calls)
+	addCounts(s.Together, e.Finding.Points.Together)
 	s.Leads = filter(s.Leads, func(l lead) bool {
 		return !slices.Contains(e.Finding.Record.Followed, l.Name)
 	})

@@ -32,7 +32,7 @@ var (
 		openingWithBaseline: []*faultPattern{staleReplicasPattern, inTurn},
 		weights: map[*faultPattern]float64{
 			inTurn: 4, movingDataPattern: 4, staleReplicasPattern: 4, rapidRestartsPattern: 4, lastingFaults: 4,
-			damagedFilesPattern: 1,
+			damagedFilesPattern: 1, farBehindPattern: 1,
 		},
 	}
 	// nonRepairingStoreStrategy is for all other stores, whose bugs are mostly in the recovery from
@@ -43,7 +43,7 @@ var (
 		},
 		openingWithBaseline: []*faultPattern{rapidRestartsPattern},
 		weights: map[*faultPattern]float64{
-			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1,
+			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1, farBehindPattern: 1,
 		},
 	}
 )
@@ -92,6 +92,7 @@ var formWeights = map[string]float64{plainData: 4, unusualKeys: 2.5, largeValues
 var patternWeightOverrides = map[*faultPattern]map[string]float64{
 	rapidRestartsPattern: {kv.Unique: 16},  // this workload shows every write that a crash loses
 	rapidFaultsPattern:   {kv.Unique: 24},  // its runs also end sooner, because no key has to settle
+	crashPointsPattern:   {kv.Unique: 24},  // likewise
 	movingDataPattern:    {unusualKeys: 8}, // transfers encode keys in their own way
 }
 
