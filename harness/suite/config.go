@@ -91,8 +91,11 @@ type Config struct {
 
 	// Test is for cartwheel's own searches. It replaces all fields but Store, There, Built, Results,
 	// Keep and Program.
-	Test *engine.OpaqueTest `json:"-"`
+	Test *OpaqueTest `json:"-"`
 }
+
+// An OpaqueTest is the value of Config.Test. It has no exported fields or methods.
+type OpaqueTest = engine.OpaqueTest
 
 // CaptureAll asks for the packets between nodes, and those of clients.
 const CaptureAll = docker.CaptureAll
