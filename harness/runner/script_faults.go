@@ -76,7 +76,8 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 }
 
 // exclusiveEffects are those of the kinds whose nemesis waits for the end of its previous fault.
-const exclusiveEffects = harness.SkewsClocks | harness.DisturbsDisk | harness.ChangesMembers | harness.RunsTask
+const exclusiveEffects = harness.SkewsClocks | harness.DisturbsDisk | harness.ChangesMembers | harness.RunsTask |
+	harness.RunsUserCode
 
 func (d *Driver) checkFault(f harness.Fault) error {
 	f.ID, f.Start, f.Stop = cmp.Or(f.Kind, "without a kind"), 0, 1

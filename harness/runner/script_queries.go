@@ -83,7 +83,8 @@ func (d *Driver) eventPattern(event string) (*regexp.Regexp, error) {
 		return regexp.Compile(regexp.QuoteMeta(event))
 	}
 	if m.Rules.Events[event] == "" {
-		return nil, fmt.Errorf("the target file has no event %q, only %q", event, slices.Sorted(maps.Keys(m.Rules.Events)))
+		return nil, fmt.Errorf("the target file has no event %q, only %q",
+			event, slices.Sorted(maps.Keys(m.Rules.Events)))
 	}
 	return regexp.Compile(m.Rules.Events[event])
 }

@@ -60,7 +60,8 @@ func TestReplayHasThePrefixOfItsRun(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if prefix, network := again.Session.Terms.Prefix, again.Test.Placement.Network(); prefix != "cw2-" || network != "cw1-" {
+	prefix, network := again.Session.Terms.Prefix, again.Test.Placement.Network()
+	if prefix != "cw2-" || network != "cw1-" {
 		t.Errorf("got the prefix %q and the network %q; want cw2- and cw1-", prefix, network)
 	}
 

@@ -3,6 +3,7 @@ package engine
 import (
 	"errors"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -18,6 +19,7 @@ import (
 type onDemandNemesis struct {
 	harness.Nemesis // the composition of byKind
 	byKind          map[string]harness.Nemesis
+	programs        map[string][]string // the user's programs that the script has named as faults
 
 	test       Test
 	listed     harness.Nemesis // the test's own list, for which the cluster is prepared
@@ -29,14 +31,17 @@ type onDemandNemesis struct {
 
 func newOnDemandNemesis(t Test, listed harness.Nemesis, triesPower bool) *onDemandNemesis {
 	n := &onDemandNemesis{
-		test: t, listed: listed, triesPower: triesPower,
+		test: t, listed: listed, triesPower: triesPower, programs: make(map[string][]string),
 		byKind: make(map[string]harness.Nemesis), checked: make(map[string]bool),
 	}
 
-	parts := []harness.Nemesis{&nemesis.Script{Dir: t.Dir}}
+	parts := []harness.Nemesis{&nemesis.Script{Programs: n.programs, Dir: t.Dir}}
 	for _, k := range nemesis.Kinds() {
 		n.byKind[k.Name] = k.New(nil, schedule.Timing{})
 		parts = append(parts, n.byKind[k.Name])
+	}
+	if named := ScriptNemesis(t.Nemesis, t.Dir); named != nil {
+		maps.Copy(n.programs, named.Programs)
 	}
 	n.Nemesis = nemesis.Compose(parts...)
 	return n
@@ -109,6 +114,9 @@ func (n *onDemandNemesis) Draw(c harness.Cluster, r *rand.Rand, words string) (f
 	plan := planner.Plan(r, c.Nodes(), oneFaultSpan)
 	if len(plan) != 1 {
 		return f, fmt.Errorf("it is a sequence of %d faults: inject them one by one", len(plan))
+	}
+	if plan[0].Kind == nemesis.ScriptKind {
+		n.programs[plan[0].Name] = nil
 	}
 	return plan[0], nil
 }

@@ -52,7 +52,8 @@ const defaultReplicas = 3
 func (c *Client) WithQuorum(replicas int) *Client {
 	p := c.session.driver.Plan()
 	if p.ThirdParty() {
-		c.session.Refusef("the client of %s has no quorum for each request: choose one for the run in Settings", p.Target)
+		c.session.Refusef("the client of %s has no quorum for each request: choose one for the run in Settings",
+			p.Target)
 	}
 	if most := cmp.Or(p.Store.Replicas, defaultReplicas); replicas < 1 || replicas > most {
 		c.session.Refusef("a quorum must be from 1 to the %d replicas of a key, not %d", most, replicas)

@@ -47,6 +47,6 @@ func Configure(k suite.Config) (suite.Config, error) {
 	if k.Nemesis == nemesis.PowerKind && suite.Simulated(k.Cluster) {
 		k.Nemesis = nemesis.KillKind // see [Cluster.kindOnCluster]
 	}
-	k.Suite, k.Nemesis, k.Time = cmp.Or(k.Suite, "scenario"), cmp.Or(k.Nemesis, engine.NoNemesis), cmp.Or(k.Time, timeLimit)
+	k.Nemesis, k.Time = cmp.Or(k.Nemesis, engine.NoNemesis), cmp.Or(k.Time, timeLimit)
 	return k, p.Err()
 }

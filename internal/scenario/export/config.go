@@ -15,7 +15,8 @@ import (
 // random load. Paths are relative to the working directory.
 func (d draft) config(t engine.Test, symptom string) suite.Config {
 	t = t.WithRelativePaths(t.Dir)
-	for _, name := range append([]string{"nemesis", "time", "seed", "cluster", "capture"}, scenario.RandomLoadFlags...) {
+	ofThatRun := []string{"nemesis", "time", "seed", "cluster", "capture"}
+	for _, name := range append(ofThatRun, scenario.RandomLoadFlags...) {
 		o, _ := option.Lookup(name)
 		o.FieldInTest(&t).SetZero()
 	}

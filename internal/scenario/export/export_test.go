@@ -21,10 +21,10 @@ const exampleKey = `a "key"`
 func exampleDraft(t *testing.T) draft {
 	var all []calls.Call
 	a := harness.Anomaly{Key: exampleKey}
-	add := func(beganMillis, endedMillis time.Duration, op harness.Op) {
+	add := func(began, ended time.Duration, op harness.Op) { // in milliseconds
 		done := op
-		op.Index, op.Time = 2*len(all), beganMillis*time.Millisecond
-		done.Index, done.Time, done.Kind = op.Index+1, endedMillis*time.Millisecond, harness.OK
+		op.Index, op.Time = 2*len(all), began*time.Millisecond
+		done.Index, done.Time, done.Kind = op.Index+1, ended*time.Millisecond, harness.OK
 		all = append(all, calls.Call{Inv: &op, Done: &done})
 	}
 	evidence := func(at time.Duration, f string, n harness.NodeID, context string) {
@@ -101,7 +101,8 @@ func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 			return harness.Result{Findings: []harness.Finding{f}}, nil
 		})
 		if got := o.conclude(best); err != nil || best.key != c.key || got != c.verdict || left != "" {
-			t.Errorf("%s: got %s, %s, runs left %q, %v; want %s, %s", c.runs, best.key, got, left, err, c.key, c.verdict)
+			t.Errorf("%s: got %s, %s, runs left %q, %v; want %s, %s",
+				c.runs, best.key, got, left, err, c.key, c.verdict)
 		}
 		if strings.Contains(printed.String(), "regress --save") != (c.verdict == harness.Unknown) {
 			t.Errorf("%s: only an unreliable scenario must point to regress:\n%s", c.runs, &printed)

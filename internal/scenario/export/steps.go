@@ -107,7 +107,8 @@ func requestSteps(key string, evidence, all []calls.Call) (steps []step, err err
 			clients++
 			r.client = clients
 			steps = slices.DeleteFunc(steps, func(s step) bool { // the new read takes its place
-				return s.ended == source.Time && s.requests[0] == request{f: harness.Get, node: source.Node, insists: true}
+				return s.ended == source.Time &&
+					s.requests[0] == request{f: harness.Get, node: source.Node, insists: true}
 			})
 			read := request{f: harness.Get, node: source.Node, client: clients}
 			steps = append(steps, step{began: source.Time, ended: source.Time, requests: []request{read}})
@@ -165,7 +166,9 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 		if f == nil || inject.Inv.Action != runner.Inject || f.Name == harness.OwnCrash {
 			continue
 		}
-		j := slices.IndexFunc(all[i+1:], func(c calls.Call) bool { return c.Done.Fault != nil && c.Done.Fault.ID == f.ID })
+		j := slices.IndexFunc(all[i+1:], func(c calls.Call) bool {
+			return c.Done.Fault != nil && c.Done.Fault.ID == f.ID
+		})
 		if j < 0 || all[i+1+j].Done.Time < from {
 			continue
 		}
@@ -174,8 +177,8 @@ func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence [
 		switch {
 		case isLater && (!needsLaterFault || !slices.Contains(a.Faults, f.ID)):
 			continue
-		case f.Upgrade:
-			return nil, errors.New("a scenario cannot upgrade nodes")
+		case f.Upgrade || f.Does(harness.RunsUserCode):
+			return nil, errors.New("it needs an upgrade or a fault of your own")
 		case isLater:
 			needsLaterFault = false
 		}
