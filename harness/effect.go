@@ -21,6 +21,8 @@ const (
 	NeedsRealNodes                    // no simulation can repeat the fault
 	RunsUserCode                      // the user's code may do anything to any node
 	KillsAgain                        // healing kills a node once more while it starts
+	TracesCalls                       // a tracer stops a node at a system call or in a function
+	HoldsThread                       // one thread of a node waits, while its other threads run
 
 	failsIO         // reads or writes of a disk return errors
 	losesDisk       // a member's disk is gone once the fault is injected
@@ -42,8 +44,8 @@ var faultEffects = map[string]Effect{
 	"clock":      SkewsClocks,
 	"kill":       KillsNodes | MayRestart,
 	"power":      KillsNodes | MayRestart | DropsUnsynced | NeedsRealNodes,
-	"crash":      KillsNodes | MayRestart | NeedsRealNodes,
-	"stall":      NeedsRealNodes,
+	"crash":      KillsNodes | MayRestart | TracesCalls | NeedsRealNodes,
+	"stall":      HoldsThread | TracesCalls | NeedsRealNodes,
 	"disk":       DisturbsDisk | MayRestart,
 	"membership": ChangesMembers | MayRestart,
 	"operator":   RunsTask,

@@ -35,14 +35,14 @@ const tombstoneLifetimeMax = 20 * time.Second
 // Timing returns the times that the nemesis of a kind should have.
 func (t Turns) Timing(kind string) schedule.Timing {
 	least, spread, gap := t.Pace.Notice+2*time.Second, time.Second, time.Second
-	switch kind {
-	case CrashKind, PowerKind: // what counts is the instant, not the absence
-		least, spread, gap = 100*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond
-	case ClockKind, DiskKind: // no failure detector needs to notice them
-		least, spread = 1500*time.Millisecond, 1500*time.Millisecond
-	case OperatorKind, StallKind:
+	switch f := (harness.Fault{Kind: kind}); {
+	case f.Does(harness.RunsTask | harness.HoldsThread):
 		least, spread = time.Second, time.Second
-	case MembershipKind: // keys are deleted and collected before they move back
+	case f.Does(harness.DropsUnsynced | harness.TracesCalls): // what counts is the instant, not the absence
+		least, spread, gap = 100*time.Millisecond, 200*time.Millisecond, 500*time.Millisecond
+	case f.Does(harness.SkewsClocks | harness.DisturbsDisk): // no failure detector needs to notice them
+		least, spread = 1500*time.Millisecond, 1500*time.Millisecond
+	case f.Does(harness.ChangesMembers): // keys are deleted and collected before they move back
 		least += 3 * time.Second
 		if t.Pace.Tombstones <= tombstoneLifetimeMax {
 			least += t.Pace.Tombstones

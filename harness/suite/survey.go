@@ -279,10 +279,10 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 	return errSurveyed
 }
 
-// whyOptIn says why a kind that holds threads is left out unless the user names it.
+// whyOptIn says why a kind that traces processes is left out unless the user names it.
 func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 	optIn, ok := c.(interface{ OnlyByName(kind string) error })
-	if holds := kind == nemesis.CrashKind || kind == nemesis.StallKind; !ok || !holds || s.Test.Nemesis != AllNemeses {
+	if !ok || !(harness.Fault{Kind: kind}).Does(harness.TracesCalls) || s.Test.Nemesis != AllNemeses {
 		return nil
 	}
 	return optIn.OnlyByName(kind)

@@ -25,6 +25,7 @@ type attachedCluster struct {
 	commonNetwork     string           // ID of a network that all nodes are on
 	sharedNetworks    map[string]bool  // IDs of the networks that at least two nodes are on
 	unsupportedFaults map[string]error // unsupported kinds of fault, with the reasons
+	untracedReason    error            // why the nodes' processes must not be traced
 
 	forceRelay bool   // use a relay even if clients could connect directly
 	relay      *relay // nil if there is none; only Start writes it
@@ -35,8 +36,14 @@ func (c *attachedCluster) Refuses(kind string) error {
 	if err := c.unsupportedFaults[kind]; err != nil {
 		return err
 	}
-	if err := c.unsupportedFaults["kill"]; err != nil && kind == "crash" {
-		return err
+
+	if f := (harness.Fault{Kind: kind}); f.Does(harness.TracesCalls) {
+		if c.untracedReason != nil {
+			return c.untracedReason
+		}
+		if err := c.unsupportedFaults["kill"]; err != nil && f.Does(harness.KillsNodes) {
+			return err
+		}
 	}
 	return c.Cluster.Refuses(kind)
 }

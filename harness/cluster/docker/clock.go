@@ -57,10 +57,10 @@ func (k *nodeClocks) close() {
 // Refuses returns the reason why the engine's machine cannot inject a kind of fault, or nil. The
 // first call for clock faults tries a skew on a temporary container.
 func (c *Cluster) Refuses(kind string) error {
-	switch kind {
-	case "clock":
+	switch f := (harness.Fault{Kind: kind}); {
+	case f.Does(harness.SkewsClocks):
 		return c.detectClockSkewSupport()
-	case "crash", "stall":
+	case f.Does(harness.TracesCalls):
 		return c.checkTracingAllowed()
 	}
 	return nil

@@ -87,7 +87,7 @@ func attachedDisks(
 		if mode := c.HostConfig.PidMode; mode != "" {
 			d.untracedReason = fmt.Errorf("%s shares its processes with others (--pid %s), "+
 				"which the fault would hit too: start it without", node.name, mode)
-			ac.unsupportedFaults["crash"], ac.unsupportedFaults["stall"] = d.untracedReason, d.untracedReason
+			ac.untracedReason = d.untracedReason
 		}
 		if a.AllowDamage == "" || ac.layout.HoldsNoData(ac.nodes[i]) {
 			continue
@@ -114,7 +114,7 @@ func (d thirdPartyDisks) OnlyByName(kind string) error {
 	if isRollbackOrWipe(name) && !slices.Contains(d.cluster.opts.Damage.Survives, name) {
 		return errors.New("the target file does not claim that the store survives it")
 	}
-	if (kind == "crash" || kind == "stall") && d.attached {
+	if d.attached && (harness.Fault{Kind: kind}).Does(harness.TracesCalls) {
 		return errors.New("it changes the code of running processes, so attached containers get " +
 			"it only by name")
 	}

@@ -114,7 +114,7 @@ var (
 	shortFaultsPattern = &faultPattern{
 		name: "short faults",
 		accepts: func(f namedFault) bool {
-			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes) && !f.repeats() || f.kind == nemesis.StallKind
+			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.HoldsThread) && !f.repeats()
 		},
 		kindsMax:      3,
 		namesMax:      3,
