@@ -20,9 +20,14 @@ type ServiceRole struct {
 	HasData       bool     `json:"has_data,omitempty"` // each node has a known data directory
 }
 
-// LayoutOf returns the result of a cluster's method Layout, or the zero Layout if it has none.
+// A LayoutDescriber is a cluster whose nodes have roles.
+type LayoutDescriber interface {
+	Layout() Layout
+}
+
+// LayoutOf returns the layout of a [LayoutDescriber], and the zero Layout for any other cluster.
 func LayoutOf(c Cluster) Layout {
-	if described, ok := c.(interface{ Layout() Layout }); ok {
+	if described, ok := c.(LayoutDescriber); ok {
 		return described.Layout()
 	}
 	return Layout{}

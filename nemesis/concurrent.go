@@ -4,6 +4,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 )
 
 // forEachNode calls do for all nodes, concurrently or in their order, and returns the error of
@@ -25,6 +26,6 @@ func forEachNode(nodes []harness.NodeID, concurrently bool, do func(harness.Node
 
 // startsInAnyOrder reports whether the cluster knows that its nodes may start concurrently.
 func startsInAnyOrder(c harness.Killer) bool {
-	starter, ok := c.(interface{ StartsInAnyOrder() bool })
+	starter, ok := c.(optional.ConcurrentStarter)
 	return ok && starter.StartsInAnyOrder()
 }

@@ -18,6 +18,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -263,7 +264,7 @@ func (s scriptCall) environment() []string {
 	var addresses, containers, cluster []string
 	for _, n := range s.fault.Nodes {
 		addresses = append(addresses, s.cluster.Address(n))
-		if c, ok := s.cluster.(interface{ ContainerID(harness.NodeID) string }); ok {
+		if c, ok := s.cluster.(optional.ContainerNamer); ok {
 			containers = append(containers, c.ContainerID(n))
 		}
 	}

@@ -7,6 +7,12 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ optional.CommandWatcher = (*composedNemesis)(nil)
+	_ optional.CommandWatcher = (*supportedNemeses)(nil)
 )
 
 // A window is a time in which a store moves data: while a node joins or leaves, while a hook runs,

@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis/grudge"
 	"cartwheel/nemesis/schedule"
 )
@@ -24,7 +25,7 @@ type zonePlanner struct{ zones harness.Zones }
 
 // Meet asks the target for the zones of its nodes.
 func (z *zonePlanner) Meet(t harness.Target) {
-	if zoned, ok := t.(interface{ Zones() harness.Zones }); ok {
+	if zoned, ok := t.(optional.ZoneLister); ok {
 		z.zones = zoned.Zones()
 	}
 }

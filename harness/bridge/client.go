@@ -8,8 +8,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/doer"
 )
+
+var _ optional.ProcessClient = (*Client)(nil)
 
 // A Client is a [harness.Doer] that passes each operation to a client program. Programs do not get
 // the options of reads and writes. They learn how to use the store from [Options].Settings, before

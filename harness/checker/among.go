@@ -6,6 +6,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ optional.IndexSharer     = filteredChecker{}
+	_ optional.WorkloadChecker = filteredChecker{}
 )
 
 // Among restricts a checker to some of the keys, and renames it.
@@ -104,7 +110,7 @@ func (a planAwareFilteredChecker) Brief(p harness.Plan) harness.Checker {
 // withOwnIndex makes a checker build its own index. Use it for a filtered history: no other checker
 // would ask for that index, so it would never be released.
 func withOwnIndex(c harness.Checker) harness.Checker {
-	if member, ok := c.(interface{ Alone() harness.Checker }); ok {
+	if member, ok := c.(optional.IndexSharer); ok {
 		return member.Alone()
 	}
 	return c

@@ -3,6 +3,7 @@ package checker
 import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/index"
 )
 
 // A Mode is the quorum and conflict resolution configuration that clients use with a store of N
@@ -93,6 +94,8 @@ func Under(c Claims, checkers ...harness.Checker) []harness.Checker {
 type termsAware interface {
 	Under(finding.Terms) harness.Checker
 }
+
+var _ termsAware = (*index.Checker)(nil)
 
 func (c Claims) terms() finding.Terms {
 	return finding.Terms{

@@ -8,7 +8,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.IndexSharer = lostDiskExemptChecker{}
 
 // Outliving wraps a checker of responses so that it skips keys for which all replicas of an
 // acknowledged write were lost with their disks. Reads cannot return such a write, and no store

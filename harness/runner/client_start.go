@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/optional"
 )
 
 // A client program may take longer to start than an operation may take, and is started again after
@@ -16,7 +17,7 @@ import (
 // clientStartTimeout returns how long a client may take to start. If it is 0, opening a client is a
 // part of its first operation.
 func (r *runState) clientStartTimeout() time.Duration {
-	if t, ok := r.opts.Target.(interface{ ClientStartLimit() time.Duration }); ok {
+	if t, ok := r.opts.Target.(optional.ClientStarter); ok {
 		return t.ClientStartLimit()
 	}
 	return 0

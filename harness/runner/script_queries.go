@@ -9,6 +9,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 )
 
 // Nodes returns the initial nodes, and those that active faults have added.
@@ -23,7 +24,7 @@ func (d *Driver) Nodes() []harness.NodeID {
 func (d *Driver) Find(role harness.Role) ([]harness.NodeID, error) {
 	o := d.load.opts
 	finder, ok := o.Target.(harness.RoleFinder)
-	if named, limited := o.Target.(interface{ Roles() []string }); limited {
+	if named, limited := o.Target.(optional.RoleLister); limited {
 		ok = ok && slices.Contains(named.Roles(), role.Name)
 	}
 	if !ok {

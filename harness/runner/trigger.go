@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/optional"
 )
 
 const (
@@ -78,7 +79,7 @@ func (r *loadPhase) isUpcoming(f harness.Fault) bool {
 // nodeRunningFaultCommand returns the node on which a command of a kind of fault is under way, or
 // "".
 func (r *loadPhase) nodeRunningFaultCommand(kind string) harness.NodeID {
-	if n, ok := r.opts.Nemesis.(interface{ Running(string) harness.NodeID }); ok {
+	if n, ok := r.opts.Nemesis.(optional.CommandWatcher); ok {
 		return n.Running(kind)
 	}
 	return ""

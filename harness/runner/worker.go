@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/errorkind"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/panics"
 )
 
@@ -124,7 +125,7 @@ func (w *worker) execute(op harness.Op) workerResult {
 		out.problem = fmt.Sprintf("workload %s: %v", w.run.opts.Workload.Name, err)
 	}
 
-	if c, ok := w.client.(interface{ Ended() bool }); ok && c.Ended() {
+	if c, ok := w.client.(optional.ProcessClient); ok && c.Ended() {
 		w.closeClient()
 	}
 	out.op.GivenUp = out.op.Kind != harness.OK && w.ctx.Err() != nil

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis/schedule"
 	"cartwheel/workloads/kv"
 	"cartwheel/workloads/together"
@@ -113,7 +114,7 @@ func (r *Rounds) prepareForLaterFaults(p preparedJob, c harness.Cluster) {
 	}
 
 	r.version = p.Options.Workload.Terms.Version
-	if tracer, ok := c.(interface{ TriedBefore(map[string]int) }); ok {
+	if tracer, ok := c.(optional.PointCounter); ok {
 		tracer.TriedBefore(r.Points)
 	}
 

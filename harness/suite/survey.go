@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
@@ -281,7 +282,7 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 
 // whyOptIn says why a kind that traces processes is left out unless the user names it.
 func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
-	optIn, ok := c.(interface{ OnlyByName(kind string) error })
+	optIn, ok := c.(optional.FaultLimiter)
 	if !ok || !(harness.Fault{Kind: kind}).Does(harness.TracesCalls) || s.Test.Nemesis != AllNemeses {
 		return nil
 	}
@@ -292,7 +293,7 @@ func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 // that the run did not start, it omits opt-in faults, except those that merely target a role or a
 // zone.
 func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (names []string) {
-	optIn, hasOptIn := c.(interface{ OnlyByName(kind string) error })
+	optIn, hasOptIn := c.(optional.FaultLimiter)
 	for _, m := range k.Faults {
 		if hasOptIn && optIn.OnlyByName(k.Name+"="+m.Name) != nil {
 			continue

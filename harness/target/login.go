@@ -11,6 +11,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/thirdparty"
 )
@@ -97,7 +98,5 @@ func (l leaderAwareProtocol) Leads(ctx context.Context, h Hello) (leads bool, er
 		return false, err
 	}
 	defer func() { err = errors.Join(err, c.Close()) }()
-	return c.(interface {
-		Leads(context.Context) (bool, error)
-	}).Leads(ctx)
+	return c.(optional.LeaderAwareClient).Leads(ctx)
 }

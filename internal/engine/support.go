@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis"
 )
 
@@ -34,7 +35,7 @@ func checkFaultRoles(s Store, terms harness.Terms, list string, schedule []harne
 
 	known, replicas := all, max(s.Info().Replicas, terms.Replication.N)
 	switch t := s.Connect(Session{Terms: terms}).(type) {
-	case interface{ Roles() []string }:
+	case optional.RoleLister:
 		known = t.Roles()
 	case harness.RoleFinder:
 	default:

@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/panics"
 )
 
@@ -41,7 +42,7 @@ func (r *phase) readThroughNode(
 // reading ahead, and readReplica repeats the failed read when it gets to that key.
 func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 	f.prefetched = nil
-	target, able := f.reader.(interface{ ConcurrentReads() int })
+	target, able := f.reader.(optional.ConcurrentReader)
 	if !able || f.opts.Workload.FinalRead != nil {
 		return
 	}

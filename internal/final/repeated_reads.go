@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/optional"
 )
 
 // roundAnswers has what the reads of one round have returned. Repeated reads go into the history
@@ -65,7 +66,7 @@ func (f *keyReader) repeatAndCheckReads(ctx context.Context, keys []string) (wro
 // repeatReads reads keys once more through every node, and returns those with a new answer.
 func (f *keyReader) repeatReads(ctx context.Context, keys []string) (changed []string, err error) {
 	// A load balancer may tie each connection to one replica.
-	if target, able := f.reader.(interface{ RenewConnections() }); able {
+	if target, able := f.reader.(optional.ConnectionRenewer); able {
 		target.RenewConnections()
 	}
 

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/verdict"
 )
 
@@ -34,7 +35,7 @@ func (r *phase) settle(ctx context.Context) error {
 
 	// Trust quiescence to mean that replicas no longer change only in a simulation, because a real
 	// network may deliver a write late. Even there, some stores change replicas while quiescent.
-	busy, ok := r.opts.Target.(interface{ NeverRests() bool })
+	busy, ok := r.opts.Target.(optional.BackgroundWriter)
 	r.quiescent = reported && reason == "" && harness.Simulated(r.opts.Plan.World) && !(ok && busy.NeverRests())
 	if reason != "" && op.Action == harness.AskQuiescent && !r.HasGivenUp() && !r.load.EndedEarly {
 		reason += fmt.Sprintf(" (after %v: raise --settle to wait longer)", r.opts.SettleLimit)

@@ -18,6 +18,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/panics"
 )
 
@@ -108,10 +109,10 @@ func minimizeCounterexamples(ctx context.Context, c harness.Checker, h *batch.Hi
 	if _, ok := c.(harness.PlanAware); ok {
 		return
 	}
-	if member, ok := c.(interface{ Alone() harness.Checker }); ok {
+	if member, ok := c.(optional.IndexSharer); ok {
 		c = member.Alone()
 	}
-	if _, ok := c.(interface{ ExplainsMinimally() }); ok {
+	if _, ok := c.(optional.MinimalExplainer); ok {
 		return
 	}
 

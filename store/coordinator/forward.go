@@ -12,7 +12,7 @@ import (
 // acceptsWrites reports whether a node may coordinate a write. While the local disk rejects writes,
 // this node counts as down and forwards them. Other nodes check their own disks.
 func (c *Coordinator) acceptsWrites(n store.NodeID) bool {
-	if disk, ok := c.opts.Local.(interface{ Healthy() error }); ok && n == c.opts.Self && disk.Healthy() != nil {
+	if disk, ok := c.opts.Local.(store.HealthReporter); ok && n == c.opts.Self && disk.Healthy() != nil {
 		return false
 	}
 	return c.isUp(n)

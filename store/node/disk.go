@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/merkle"
+	"cartwheel/store/repair"
 	"cartwheel/store/ring"
 	"cartwheel/store/storage"
 	"cartwheel/store/version"
@@ -20,6 +21,11 @@ type changeTrackingDisk struct {
 	changedAt atomic.Int64  // time of the last change
 	changes   atomic.Uint64 // number of changes
 }
+
+var (
+	_ store.HealthReporter    = (*changeTrackingDisk)(nil)
+	_ repair.QuarantineLister = (*changeTrackingDisk)(nil)
+)
 
 func newChangeTrackingDisk(r *storage.Replica, now func() time.Duration) *changeTrackingDisk {
 	d := &changeTrackingDisk{Replica: r, now: now}

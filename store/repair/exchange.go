@@ -214,7 +214,7 @@ func (x *treeExchange) repairKey(ctx context.Context, p ring.Partition, d merkle
 
 // isQuarantined reports whether this node's own record of a key is in quarantine.
 func (x *treeExchange) isQuarantined(p ring.Partition, key store.Key) bool {
-	local, ok := x.opts.Local.(interface{ Unreadable() []storage.Unreadable })
+	local, ok := x.opts.Local.(QuarantineLister)
 	return ok && slices.Contains(local.Unreadable(), storage.Unreadable{Partition: p, Key: key})
 }
 

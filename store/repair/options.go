@@ -42,6 +42,11 @@ type Restorer interface {
 	) (version.Set, error)
 }
 
+// A QuarantineLister is a Local that lists its damaged records.
+type QuarantineLister interface {
+	Unreadable() []storage.Unreadable
+}
+
 // A Loser is a Local that can mark a partition as lost, and then refuses reads of it.
 //
 // Deprecated: Anti-entropy marks no partitions. See [storage.Replica.BeginRefill].

@@ -147,7 +147,7 @@ func (p peerServer) ReplicaMerge(
 // Ping fails if the node accepts no more writes, so that others use a fallback node.
 func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
 	return handlePeerCall(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
-		if disk, ok := p.s.Local.(interface{ Healthy() error }); ok && disk.Healthy() != nil {
+		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {
 			return nil, disk.Healthy()
 		}
 		reply := &storepb.PingReply{

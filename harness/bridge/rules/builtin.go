@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/optional"
 )
 
 // A BuiltIn is a client that runs in this process. The rules then show whether the store and the
@@ -101,7 +102,7 @@ func (c *builtInClient) connectionFor(ctx context.Context, op harness.Op) (harne
 		if err != nil {
 			return nil, err
 		}
-		if traced, ok := connection.(interface{ SetTrace(func(string, string)) }); ok {
+		if traced, ok := connection.(optional.TracedClient); ok {
 			traced.SetTrace(c.trace)
 		}
 		c.connections[hello.Workload] = connection

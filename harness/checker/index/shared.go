@@ -5,7 +5,10 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.IndexSharer = (*Checker)(nil)
 
 // Share returns the checkers, with the index-based ones changed to share one index per history. An
 // index is released once all of them have used it.

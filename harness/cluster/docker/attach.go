@@ -18,6 +18,12 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ optional.PeerAddresser = (*Attached)(nil)
+	_ optional.HostNamer     = (*Attached)(nil)
 )
 
 // An Attachment selects the running containers that are the nodes of a cluster.

@@ -10,6 +10,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ optional.PeerAddresser = (*thirdPartyCluster)(nil)
+	_ optional.HostNamer     = (*thirdPartyCluster)(nil)
 )
 
 // Custom configures a third-party image. Its store runs as the image specifies, with a writable

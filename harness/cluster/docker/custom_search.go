@@ -8,7 +8,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.PointCounter = (*thirdPartyCluster)(nil)
 
 // FollowLog copies the lines that a node logs from now on, until its container or ctx ends.
 func (c *thirdPartyCluster) FollowLog(ctx context.Context, n harness.NodeID, w io.Writer) error {

@@ -12,7 +12,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.FaultLimiter = thirdPartyDisks{}
 
 // Damage says how the files of a third-party store may be damaged.
 type Damage struct {

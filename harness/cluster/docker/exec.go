@@ -16,6 +16,13 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ optional.ContainerNamer = (*Cluster)(nil)
+	_ optional.ContainerNamer = (*Attached)(nil)
+	_ optional.ContainerNamer = (*thirdPartyCluster)(nil)
 )
 
 // execInContainer runs a command in a container with stdin as its input, and returns its standard

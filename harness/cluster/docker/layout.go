@@ -6,6 +6,14 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
+)
+
+var (
+	_ harness.LayoutDescriber    = (*Cluster)(nil)
+	_ optional.ConcurrentStarter = (*Cluster)(nil)
+	_ optional.ConcurrentStarter = (*thirdPartyCluster)(nil)
+	_ optional.PortChecker       = (*Cluster)(nil)
 )
 
 // Layout returns the roles of the nodes, if they differ.

@@ -11,7 +11,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
 	"cartwheel/internal/fault/tracer"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.PointCounter = (*Cluster)(nil)
 
 const traceRemedy = "use an amd64 or arm64 engine on Linux 5.3 or later that grants SYS_PTRACE " +
 	"and --pid host; or choose other faults"

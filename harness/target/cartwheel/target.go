@@ -14,11 +14,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/cartwheel/model"
+	"cartwheel/internal/optional"
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
 )
+
+var _ optional.BackgroundWriter = (*Target)(nil)
 
 // Replicas is the default number of owners of each key (N). A cluster needs at least as many nodes.
 const Replicas = ring.DefaultReplicas

@@ -13,9 +13,12 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/workload/txn"
 )
+
+var _ optional.LeaderAwareClient = (*client)(nil)
 
 // Abilities returns what clients can do.
 func Abilities() harness.Abilities {

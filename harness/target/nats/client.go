@@ -11,8 +11,11 @@ import (
 	"github.com/nats-io/nats.go/jetstream"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
 )
+
+var _ optional.LeaderAwareClient = (*client)(nil)
 
 // The stream and the subjectPrefix prefix that NATS derives from the bucket name "cartwheel".
 // Each run prefixes its keys, so one bucket is enough.

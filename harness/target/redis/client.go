@@ -10,8 +10,11 @@ import (
 	"github.com/gomodule/redigo/redis"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
 )
+
+var _ optional.LeaderAwareClient = (*client)(nil)
 
 // New returns a client of the server at an address. The workload decides the type of all keys:
 // "set", "counter" and "list-append" have their own, all others use strings.

@@ -6,8 +6,11 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
 )
+
+var _ optional.LeaderAwareClient = (*clusterClient)(nil)
 
 // NewMember returns a client of one node of a Redis Cluster. If that node does not own a key, the
 // client follows its MOVED redirection once. nodes has the addresses of all nodes; they need not be

@@ -5,6 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/optional"
 )
 
 // A Checker can check a history that is not in memory. Its verdict, counts and claims must not
@@ -83,7 +84,7 @@ func (c funcChecker) CheckBatches(ctx context.Context, h *History) harness.Findi
 // NamedFinding returns a finding that has only the name and the workload of a checker.
 func NamedFinding(c harness.Checker) harness.Finding {
 	f := harness.Finding{Checker: c.Name()}
-	if limited, ok := c.(interface{ Workload() string }); ok {
+	if limited, ok := c.(optional.WorkloadChecker); ok {
 		f.Workload = limited.Workload()
 	}
 	return f

@@ -12,7 +12,10 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/nodestate"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.MinimalExplainer = checker{}
 
 // Name is the name of the checker.
 const Name = "crashes"

@@ -8,7 +8,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.MinimalExplainer = alreadyMinimalChecker{}
 
 // Options say what a history holds and what it must satisfy.
 type Options struct {

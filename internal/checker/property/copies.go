@@ -15,7 +15,10 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/script"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.MinimalExplainer = replicasChecker{}
 
 // Kinds of anomalies that only [ReplicasChecker] finds.
 const (

@@ -8,7 +8,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/isolation"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.IndexSharer = Check{}
 
 // A Property is one guarantee of a consistency model. Its text appears in verdicts.
 type Property string
@@ -117,7 +120,7 @@ func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Findi
 // Alone returns the checker to use when minimizing a counterexample. That checker shares no index
 // with other checkers, and ignores how long the run waited for convergence.
 func (c Check) Alone() harness.Checker {
-	if shared, ok := c.Checker.(interface{ Alone() harness.Checker }); ok {
+	if shared, ok := c.Checker.(optional.IndexSharer); ok {
 		return shared.Alone()
 	}
 	return c.Checker

@@ -12,7 +12,10 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.MinimalExplainer = checker{}
 
 // Function names the history line whose Result is an [Outcome].
 const Function = "scenario"

@@ -18,7 +18,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
+	"cartwheel/internal/optional"
 )
+
+var _ optional.PeerAddresser = (*Cluster)(nil)
 
 // BackendName names this backend.
 const BackendName = "ssh"

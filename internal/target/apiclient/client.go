@@ -10,12 +10,15 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/target/doer"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/protoschema"
 	"cartwheel/internal/text/storeerror"
 	"cartwheel/internal/text/yamlfile"
 )
+
+var _ optional.TracedClient = (*Client)(nil)
 
 // Options are what a description needs from the rest of its target file.
 type Options struct {

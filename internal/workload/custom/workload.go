@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"io"
 	"maps"
 	"slices"
 
@@ -79,7 +80,7 @@ type closableGenerator struct {
 }
 
 func (g closableGenerator) Close() error {
-	if c, ok := g.own.(interface{ Close() error }); ok {
+	if c, ok := g.own.(io.Closer); ok {
 		return c.Close()
 	}
 	return nil

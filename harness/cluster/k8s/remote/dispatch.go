@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target/cartwheel"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis"
 )
 
@@ -84,7 +85,7 @@ func dispatchCall(ctx context.Context, c Cluster, q Call) (a Answer, err error) 
 		"Restart":   func() { err = c.Restart(ctx, q.Node) },
 		"Alive":     func() { a.Yes, err = c.Alive(ctx, q.Node) },
 		"Restore": func() {
-			if c, ok := c.(interface{ Restore(context.Context) error }); ok {
+			if c, ok := c.(optional.Restorer); ok {
 				err = c.Restore(ctx)
 			}
 		},
