@@ -103,7 +103,8 @@ type Anomaly struct {
 	Near []string `json:"near,omitempty"`
 	// ids of the faults that cannot be the cause, because they began after the anomaly was proved
 	Later []string `json:"later,omitempty"`
-	// the probable cause, if the history shows more than the times of faults: "clock-skew"
+	// the probable cause, if the history shows more than the times of faults: "clock-skew" or
+	// "other-key"
 	Cause string `json:"cause,omitempty"`
 	// of an invariant violation: the invariant's name, and when a monitor saw it, if one did
 	Invariant string        `json:"invariant,omitempty"`

@@ -54,7 +54,7 @@ func TestFullDisksAndCleanupPointsTellFaultyLogsFromCorrectOnes(t *testing.T) {
 		phrase        string
 	}{
 		{"log", "disk=full", valid, ""},
-		{"keeps-partial-record", "disk=full", invalid, "at the end no node shows it"},
+		{"keeps-partial-record", "disk=full", invalid, "but at the end no read through"},
 		{"snapshot", "crash=cleanup", valid, ""},
 		{"empties-before-snapshot", "crash=cleanup", invalid, "after truncating log"},
 		{"recovery", "crash=recovery --time 5s", valid, ""},

@@ -37,7 +37,7 @@ func TestTutorialWorksAsPrinted(t *testing.T) {
 		{valid, "wrote cartwheel.yaml"},
 		{valid, "The check passed"},
 		{valid, "VALID: dynamo satisfied eventual consistency"},
-		{invalid, "but at the end no node shows it"},
+		{invalid, "but at the end no read through n1, n2, n3 shows it"},
 		{valid, "saved cartwheel-regressions/lost-write-under-power.json"},
 		{valid, "the scenario failed in 3 of 3 runs"},
 		{valid, "FIXED"},

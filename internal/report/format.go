@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -193,52 +194,14 @@ func faultNodes(f harness.Fault) string {
 // formatPartitionSides shows links that block everything between two sets of nodes: "n1 n2 ⇹ n3 n4
 // n5", or "n1 n2 ⇸ n3" if it is one way only. It is empty if the links are anything else.
 func formatPartitionSides(ls []harness.Link) string {
-	have := make(map[harness.Link]bool, len(ls))
-	out := make(map[harness.NodeID][]harness.NodeID)
-	var froms []harness.NodeID
-	for _, l := range ls {
-		if have[l] {
-			continue
-		}
-		have[l] = true
-		if out[l.From] == nil {
-			froms = append(froms, l.From)
-		}
-		out[l.From] = append(out[l.From], l.To)
-	}
-
-	if len(froms) == 0 {
+	switch sides, ok := cause.SidesOf(ls); {
+	case !ok:
 		return ""
+	case sides.OneWay:
+		return nodeList(sides.From) + " ⇸ " + nodeList(sides.To)
+	default:
+		return nodeList(sides.From) + " ⇹ " + nodeList(sides.To)
 	}
-
-	right := out[froms[0]]
-	var left []harness.NodeID
-	for _, n := range froms {
-		if !slices.Contains(right, n) {
-			left = append(left, n)
-		}
-	}
-
-	there, back := 0, 0
-	for _, l := range left {
-		for _, r := range right {
-			if have[harness.Link{From: l, To: r}] {
-				there++
-			}
-			if have[harness.Link{From: r, To: l}] {
-				back++
-			}
-		}
-	}
-
-	all := len(left) * len(right)
-	switch {
-	case there == all && back == all && len(have) == 2*all:
-		return nodeList(left) + " ⇹ " + nodeList(right)
-	case there == all && back == 0 && len(have) == all:
-		return nodeList(left) + " ⇸ " + nodeList(right)
-	}
-	return ""
 }
 
 func nodeList(nodes []harness.NodeID) string {

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/script"
@@ -89,6 +90,10 @@ func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.Histor
 		}
 	}
 	addLikelyTriggers(all, h.Excerpt(all.Findings...))
+
+	for i := range findings {
+		cause.AttributeToOtherKeys(&findings[i], h)
+	}
 }
 
 // WithHistorySummary adds to a result what needs no checker.

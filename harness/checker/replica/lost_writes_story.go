@@ -31,7 +31,7 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 
 	last := k.FinalReads()
 	words := wordingFor(x)
-	where := words.describeLacking(len(l.Absent), last)
+	where := words.describeLacking(l.Absent, last)
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(
@@ -196,7 +196,9 @@ func findDisappearance(k *index.Key, l Loss) (seen, missed *index.Answer) {
 // their times.
 func explainLastSeen(k *index.Key, a *harness.Anomaly, l Loss, seen, missed *index.Answer) cause.LostWriteTimes {
 	w := &k.Writes[l.Write]
-	loss := cause.LostWriteTimes{Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time}
+	loss := cause.LostWriteTimes{
+		Sent: k.Lines[w.Inv].Time, Acked: k.Lines[w.Done].Time, Coordinator: k.Lines[w.Inv].Node,
+	}
 
 	write := "the lost " + k.Lines[w.Inv].F
 	text := "No response to a client contained " + write + "."

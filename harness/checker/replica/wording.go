@@ -4,7 +4,9 @@ import (
 	"fmt"
 	"slices"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/story"
 )
 
 // finalReadWording name the final reads. Those of a third-party store are ordinary reads through
@@ -15,6 +17,7 @@ type finalReadWording struct {
 	onEvery, onSeveral string // where a key was read
 	shows              string // format, of a node and its siblings
 	differ             string // format, of the number of answers, the key and the number of states
+	throughNodes       bool
 }
 
 func wordingFor(x *index.Index) finalReadWording {
@@ -28,6 +31,8 @@ func wordingFor(x *index.Index) finalReadWording {
 			onSeveral: "through every node",
 			shows:     "The final read through %s returned %s",
 			differ:    "After everything was healed, %d reads of key %s got %d different answers.",
+
+			throughNodes: true,
 		}
 	}
 	return finalReadWording{
@@ -42,17 +47,29 @@ func wordingFor(x *index.Index) finalReadWording {
 	}
 }
 
-// describeLacking says how many final reads lack a write. Those that failed count neither way.
-func (w finalReadWording) describeLacking(absent int, reads []index.CopyRead) string {
-	n := len(successfulReads(reads))
+// describeLacking says which final reads lack a write. Those that failed count neither way.
+func (w finalReadWording) describeLacking(lacking, reads []index.CopyRead) string {
+	if w.throughNodes {
+		var nodes []harness.NodeID
+		for _, r := range lacking {
+			if !slices.Contains(nodes, r.Node) {
+				nodes = append(nodes, r.Node)
+			}
+		}
+
+		if len(lacking) < len(successfulReads(reads)) {
+			return "reads through " + story.Nodes(nodes) + " do not show it"
+		}
+		return "no read through " + story.Nodes(nodes) + " shows it"
+	}
+
+	absent, n := len(lacking), len(successfulReads(reads))
 	which := ""
 	if n < len(reads) {
 		which = " that answered"
 	}
-	throughOtherNode := func(r index.CopyRead) bool { return r.Node != reads[0].Node }
+
 	switch {
-	case n > 1 && absent == n && !slices.ContainsFunc(reads, throughOtherNode):
-		return fmt.Sprintf("no read through %s shows it", reads[0].Node)
 	case n == 1:
 		return fmt.Sprintf("the one %s%s does not show it", w.source, which)
 	case absent == n:

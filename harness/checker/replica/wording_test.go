@@ -34,11 +34,11 @@ func TestLossCountsOnlyTheNodesThatAnswered(t *testing.T) {
 		checker     harness.Checker
 		reads, want string
 	}{
-		{replica.LostWrites(), "final n2 x; final n3 x", "none of the 3 nodes shows it"},
-		{replica.LostWrites(), "final n2 x; final n3 x fail", "none of the 2 nodes that answered"},
-		{replica.LostWrites(), "final n2 x fail; final n3 x fail", "the one node that answered"},
-		{registers, "final n2 x; final n3 x", "no node shows it"},
-		{registers, "final n2 x; final n3 x fail", "no node that answered shows it"},
+		{replica.LostWrites(), "final n2 x; final n3 x", "no read through n1, n2, n3 shows it"},
+		{replica.LostWrites(), "final n2 x; final n3 x fail", "no read through n1, n2 shows it"},
+		{replica.LostWrites(), "final n2 x fail; final n3 x fail", "no read through n1 shows it"},
+		{registers, "final n2 x; final n3 x", "no read through n1, n2, n3 shows it"},
+		{registers, "final n2 x; final n3 x fail", "no read through n1, n2 shows it"},
 		{registers, "final n2 x fail; final n3 x fail", "n2, n3 did not answer"},
 	} {
 		got, text := checkThroughNodes(t, c.checker, "0 put x a ok; final n1 x; "+c.reads)

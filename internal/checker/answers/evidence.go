@@ -98,7 +98,7 @@ func quoteFor(index int, done, sample *harness.Op) string {
 	if sample == done {
 		return fmt.Sprintf("Op %d: %s", index, quote(sample))
 	}
-	return fmt.Sprintf("Op %d had an answer of this form: %s", index, quote(sample))
+	return fmt.Sprintf("Op %d was answered in the same form as this other request: %s", index, quote(sample))
 }
 
 func quote(sample *harness.Op) string {

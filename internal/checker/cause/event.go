@@ -30,7 +30,7 @@ func DescribeFault(w timeline.Window) string {
 func describeEffect(f harness.Fault) string {
 	switch {
 	case f.Does(harness.BlocksLinks) && len(f.Links) > 0:
-		return "a partition cut " + plaintext.Truncate(story.Links(f.Links), linkListCharsMax)
+		return "a partition cut " + plaintext.Truncate(describeLinks(f.Links), linkListCharsMax)
 	case len(f.Nodes) == 0:
 	case f.Does(harness.BlocksLinks):
 		return nodesWasOrWere(f.Nodes) + " cut off"
@@ -50,6 +50,17 @@ func describeEffect(f harness.Fault) string {
 		return fmt.Sprintf("%s=%s was injected on %s, followed by a restart", f.Kind, f.Name, story.Nodes(f.Nodes))
 	}
 	return f.Kind + story.With("=", f.Name) + " was injected" + story.With(" on ", story.Nodes(f.Nodes))
+}
+
+func describeLinks(links []harness.Link) string {
+	switch sides, ok := SidesOf(links); {
+	case !ok:
+		return "the links " + story.Links(links)
+	case sides.OneWay:
+		return "the links from " + story.Nodes(sides.From) + " to " + story.Nodes(sides.To)
+	default:
+		return story.Nodes(sides.From) + " off from " + story.Nodes(sides.To)
+	}
 }
 
 func nodesWasOrWere(nodes []harness.NodeID) string {

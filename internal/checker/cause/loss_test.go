@@ -1,6 +1,7 @@
 package cause
 
 import (
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -51,6 +52,52 @@ func TestOnlyFaultsBeforeTheLossAreNamed(t *testing.T) {
 		LostWriteTimes{Sent: 9 * s, Acked: 10 * s, LastSeenAt: c.seen, MissedAt: 20 * s}.AttributeToFaults(&a, c.faults)
 		if a.Faults == nil || strings.Join(a.Faults, ",") != c.ids || !strings.Contains(a.Story[1], c.says) {
 			t.Errorf("got %v and %q, want %s and %q", a.Faults, a.Story, c.ids, c.says)
+		}
+	}
+}
+
+func TestOnlyFaultsThatCanLoseAWriteAreNamed(t *testing.T) {
+	partition := func(id string, from time.Duration, a, b harness.NodeID) timeline.Window {
+		w := faultWindow(id, "partition", from)
+		w.Fault.Links = []harness.Link{{From: a, To: b}, {From: b, To: a}}
+		return w
+	}
+
+	type all = []timeline.Window
+	for name, c := range map[string]struct {
+		faults    all
+		seen      time.Duration
+		ids, says string
+	}{
+		"soon after the write": {all{partition("f1", 11*s, "n1", "n2")}, 0, "f1", "cut n1 off from n2 (f1)"},
+		"long after it": {
+			all{partition("f1", 13*s, "n1", "n2"), faultWindow("f2", "pause", 16*s)}, 0, "", "only held up messages",
+		},
+		"a kill long after it": {
+			all{partition("f1", 13*s, "n1", "n2"), faultWindow("f2", "kill", 16*s)}, 0, "f2", "were killed (f2)",
+		},
+		"soon after a read showed it": {all{partition("f1", 16*s, "n1", "n2")}, 15 * s, "f1", "(f1)"},
+		"while a read missed it":      {all{partition("f1", 19*s, "n1", "n2")}, 0, "f1", "(f1)"},
+		"soon after its coordinator was reachable again": {
+			all{partition("f1", 10*s, "n1", "n2"), partition("f2", 13*s, "n1", "n3")}, 0, "f1,f2", "(f2)",
+		},
+		"between other nodes": {
+			all{partition("f1", 10*s, "n2", "n3"), partition("f2", 13*s, "n1", "n3")},
+			0, "f1",
+			"The links of n1, which got it, stayed open.",
+		},
+	} {
+		a := harness.Anomaly{Story: []string{"first"}}
+		loss := LostWriteTimes{Sent: 9 * s, Acked: 10 * s, LastSeenAt: c.seen, MissedAt: 20 * s, Coordinator: "n1"}
+		loss.AttributeToFaults(&a, c.faults)
+		if strings.Join(a.Faults, ",") != c.ids || !strings.Contains(a.Story[1], c.says) {
+			t.Errorf("%s: got %v and %q, want %s and %q", name, a.Faults, a.Story, c.ids, c.says)
+		}
+
+		for _, w := range c.faults {
+			if !slices.Contains(slices.Concat(a.Faults, a.Near), w.Fault.ID) {
+				t.Errorf("%s: %s is no longer a possible cause for hunts", name, w.Fault.ID)
+			}
 		}
 	}
 }

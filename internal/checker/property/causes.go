@@ -41,7 +41,7 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 		return
 	}
 
-	loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end}
+	loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: missed.end, Coordinator: w.inv.Node}
 	loss.Replicas = cause.ReplicasOf(k.history, k.name, w.inv.Node, missed.inv.Node)
 	text := fmt.Sprintf("The first read that missed the %s was %s.", w.inv.F, describeReadTime(missed))
 	if seen != nil {
@@ -86,7 +86,7 @@ func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
 	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
 	var plain harness.Anomaly
 	if fr := f.classifyLastRound(k); len(fr.lost) > 0 && named(fr.lost[0]) {
-		plain = k.explainFinalReads(fr.lost[0], fr, "no node shows it")
+		plain = k.explainLostWrite(fr.lost[0], fr)
 		f.addLossTimeline(&plain, k, fr.lost[0], faults)
 	}
 
@@ -101,7 +101,7 @@ func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
 			w := k.acked[i]
 			plain.Story = []string{fmt.Sprintf("%s of key %s was acknowledged at %s, but %s showed %s.",
 				story.Subject(*w.inv), k.name, story.Time(w.end), describeReadTime(r), k.describeRead(r))}
-			loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: r.end}
+			loss := cause.LostWriteTimes{Sent: w.inv.Time, Acked: w.end, MissedAt: r.end, Coordinator: w.inv.Node}
 			loss.Replicas = cause.ReplicasOf(h, k.name, w.inv.Node, r.inv.Node)
 			loss.AttributeToFaults(&plain, faults)
 		}
@@ -109,9 +109,11 @@ func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
 	a.Story, a.Faults = append(plain.Story, a.Story...), plain.Faults
 }
 
-func describeReadTime(r *operation) string {
-	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1) + " at " + story.Time(r.end)
+func nameRead(r *operation) string {
+	return strings.Replace(story.Op(*r.inv), harness.ReplicaRead, "a final read", 1)
 }
+
+func describeReadTime(r *operation) string { return nameRead(r) + " at " + story.Time(r.end) }
 
 // addLowCountTimeline is addLossTimeline for a counter, whose reads do not show which add is
 // missing.

@@ -96,7 +96,7 @@ func TestNonLinearizableKeyLeadsWithTheMissedWrite(t *testing.T) {
 	const start = "0 put x a ok; fault f1 inject power all nodes=n1; fault f1 heal; 0 get x ok; " +
 		"fault f2 inject kill all nodes=n1; fault f2 heal; "
 	for end, want := range map[string]string{
-		"final n1 x": "no node shows it", "final n1 x sees=a": "showed nothing",
+		"final n1 x": "no read through n1 shows it", "final n1 x sees=a": "showed nothing",
 	} {
 		a := harness.Anomaly{Kind: "not-linearizable", Key: "x", Ops: []int{0, 6}, Story: []string{""}}
 		property.PrependMissedWriteStory(&a, historyOf(t, start+end))

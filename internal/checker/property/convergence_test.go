@@ -197,7 +197,7 @@ func TestUnsteadyKeysExcuseNoLostWrite(t *testing.T) {
 		if want := []string{"lost-write", "stale-replica"}; !slices.Equal(kindsOf(res), want) {
 			t.Errorf("gateway %t: got %v, want %v: %q", c.gateway, kindsOf(res), want, res.Reasons)
 		}
-		if strings.Contains(res.Reasons[0], "on all nodes") == c.gateway {
+		if strings.Contains(res.Reasons[0], "through every node") == c.gateway {
 			t.Errorf("gateway %t: got %q, want all nodes named only if they were read", c.gateway, res.Reasons[0])
 		}
 	}

@@ -95,7 +95,8 @@ func (f FinalState) explainResurrected(
 		return !slices.Contains(r.shown, put.value)
 	})
 	a.Element, a.Ops = put.value, append(a.Ops, lineIndices(put, del)...)
-	a.Story[0] = fmt.Sprintf("%s of key %s was acknowledged at %s and removed %s, but at the end it is there on %s.",
+	a.Story[0] = fmt.Sprintf(
+		"%s of key %s was acknowledged at %s and removed %s, but at the end reads through %s show that value.",
 		story.Subject(*del.inv), k.name, story.Time(del.end), story.Op(*put.inv), story.Nodes(nodesOf(showing)))
 
 	for _, w := range faults {
@@ -110,7 +111,7 @@ func (f FinalState) explainResurrected(
 }
 
 func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRoundOutcome) harness.Anomaly {
-	a := k.explainFinalReads(w, r, "the key is deleted on all nodes")
+	a := k.explainFinalReads(w, r, "reads through "+story.Nodes(nodesOf(r.reads))+" show the key as deleted")
 	a.Ops = append(a.Ops, lineIndices(del)...)
 	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("Its last delete is older: %s ended %s before the put began.",
 		story.Op(*del.inv), formatSeconds(w.inv.Time-del.end)))

@@ -181,7 +181,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 			}
 			found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
 				w := f.missingWrites(k, r.staleReads[0])[0]
-				fate := "it is missing on " + story.Nodes(nodes)
+				fate := "reads through " + story.Nodes(nodes) + " do not show it"
 				if k.hasAlternatingAnswers() {
 					fate = "only some reads show it"
 				}
@@ -319,7 +319,7 @@ func (k *keyHistory) explainFinalReads(w *operation, f finalRoundOutcome, fate s
 			return !showSameValue(r, first)
 		})
 		left = slices.DeleteFunc(left, func(r *operation) bool { return showSameValue(r, first) })
-		a.Story = append(a.Story, fmt.Sprintf("%s: %s (op %d at %s).",
+		a.Story = append(a.Story, fmt.Sprintf("Final reads through %s showed %s (op %d at %s).",
 			story.Nodes(nodesOf(equal)), k.describeRead(first), first.inv.Index, story.Time(first.end)))
 	}
 

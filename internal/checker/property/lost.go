@@ -17,8 +17,8 @@ import (
 	"cartwheel/internal/checker/doubt"
 )
 
-// LostWritesChecker checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no node shows it.
-// A deleted value is resurrected if any node shows it.
+// LostWritesChecker checks [NoLostWrites] or [NoLostKeys]. A put is lost only if no final read
+// shows it. A deleted value is resurrected if any final read shows it.
 func (f FinalState) LostWritesChecker() harness.Checker {
 	name := map[Type]string{Register: "lasting", Set: "set", List: "list-append", Counter: "tally"}
 	return newPerKeyChecker(name[f.Type], f.Type, f.checkLost)
@@ -73,13 +73,7 @@ func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
 		}
 
 		l.add(l.kind, k, w, earlier, func() harness.Anomaly {
-			if !r.allAnswered {
-				return k.explainFinalReads(w, r, "no node that answered shows it")
-			}
-			if len(nodesOf(r.reads)) == 1 {
-				return k.explainFinalReads(w, r, "no read shows it")
-			}
-			return k.explainFinalReads(w, r, "no node shows it")
+			return k.explainLostWrite(w, r)
 		})
 	}
 }
@@ -153,8 +147,13 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 	return result
 }
 
-// whereLost ends a sentence about lost writes. Reads through a single gateway do not tell what the
-// nodes behind it hold.
+// whereLost ends a sentence about lost writes. Final reads go through nodes, and do not tell what
+// each node holds.
 func whereLost(outline []harness.Op) string {
-	return cmp.Or(story.With(", as read through ", string(onlyNodeRead(outline))), " on all nodes")
+	return ", as read through " + cmp.Or(string(onlyNodeRead(outline)), "every node")
+}
+
+// explainLostWrite explains a write that no final read shows.
+func (k *keyHistory) explainLostWrite(w *operation, r finalRoundOutcome) harness.Anomaly {
+	return k.explainFinalReads(w, r, "no read through "+story.Nodes(nodesOf(r.reads))+" shows it")
 }

@@ -86,7 +86,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 			found.AddAt(kind, len(r.shown), r.done.Index, func() harness.Anomaly {
 				a := harness.Anomaly{Key: k.name, Element: value, Ops: lineIndices(r), Story: []string{
 					fmt.Sprintf("%s of key %s showed %s at %s, %s.",
-						story.Subject(*r.inv), k.name, story.Value(value), story.Time(r.end), why),
+						story.Capital(nameRead(r)), k.name, story.Value(value), story.Time(r.end), why),
 				}}
 				if w := k.byValue[value]; w != nil && k.typ != Counter {
 					a.Ops = append(a.Ops, lineIndices(w)...)
@@ -104,7 +104,7 @@ func (p phantomCheck) check(_ context.Context, keys iter.Seq[*keyHistory], _ *ba
 	all := story.Count(reads, "read", "reads")
 	of := "of " + all + " showed "
 	return buildFinding(found.Among(reads), all, doubts, map[string]float64{"answers": float64(reads)},
-		summaryClause{p.unwritten, of + "something that was never written"},
+		summaryClause{p.unwritten, of + "something that was never written to their key"},
 		summaryClause{causality.FailedVisible, of + "a write that had failed"},
 		summaryClause{p.future, of + "a write that had not begun"},
 		summaryClause{IgnoredCondition, "of the conditional writes took effect against their condition"},
@@ -139,7 +139,7 @@ func (p phantomCheck) findPhantom(k *keyHistory, read *operation) (kind, value, 
 		}
 		switch {
 		case w == nil || v == "" && !k.emptyPut:
-			return p.unwritten, v, "which no client wrote"
+			return p.unwritten, v, "which no client wrote to this key"
 		case w.outcome == harness.Fail:
 			return p.failed, v, fmt.Sprintf("although %s had failed", story.Op(*w.inv))
 		case w.inv.Time > read.end:
