@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // A call is an operation of a client or a final read: an invocation with its completion.
@@ -48,6 +49,7 @@ type analysis struct {
 	calls          []call // client operations, in invocation order
 	finalReads     []call // replica reads of the final phase
 	localCopyReads []call // reads of local copies and owners; shown only as part of anomalies
+	finalRequests  []call // probes and listings of the final phase; likewise
 	callByLine     map[int]*call
 	windows        []faultWindow
 	loadBounds     [2]time.Duration // start and end of the load
@@ -99,11 +101,14 @@ func newAnalysis(res harness.Result, h *batch.History) *analysis {
 			a.localCopyReads = append(a.localCopyReads, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
+		case c.inv.F == nodestate.ProbeOp || c.inv.Page != nil:
+			a.finalRequests = append(a.finalRequests, c)
 		}
 	}
 	a.indexCalls(a.calls)
 	a.indexCalls(a.finalReads)
 	a.indexCalls(a.localCopyReads)
+	a.indexCalls(a.finalRequests)
 	a.findLoadBounds()
 	a.hasSiblingsOrContexts = res.Plan.Terms.Contexts || slices.ContainsFunc(outline, func(op harness.Op) bool {
 		return len(op.Siblings) > 1 || len(op.Context) > 0 && !res.Plan.ThirdParty()

@@ -297,7 +297,15 @@ func curvePath(x1, y1, x2, y2 float64) string {
 	return fmt.Sprintf("C%.1f,%.1f %.1f,%.1f %.1f,%.1f", mid, y1, mid, y2, x2, y2)
 }
 
-// drawFinalStates draws the last column: the final states of the replicas, and the lost write.
+// finalStateTitle names what final reads show. Those of a third-party store may ask a quorum.
+func finalStateTitle(p harness.Plan) string {
+	if p.ThirdParty() {
+		return "final reads through each node"
+	}
+	return "final state of the replicas"
+}
+
+// drawFinalStates draws the last column: the final reads, and the lost write.
 func (g *causalGraph) drawFinalStates(x float64) (bottom float64) {
 	y := 26.0
 	heading := "writes, in causal order"
@@ -306,7 +314,7 @@ func (g *causalGraph) drawFinalStates(x float64) (bottom float64) {
 	}
 
 	g.d.text(8, 14, `class="small soft"`, heading)
-	g.d.text(x, 14, `class="small soft"`, "final state of the replicas")
+	g.d.text(x, 14, `class="small soft"`, finalStateTitle(g.a.res.Plan))
 	if len(g.copies) == 0 {
 		g.d.text(x, y+16, `class="small"`, "(no final reads)")
 	}

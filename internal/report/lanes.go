@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -54,9 +55,8 @@ func (a *analysis) drawLaneDiagram(an harness.Anomaly) template.HTML {
 	l := &laneDiagram{a: a, anomaly: an, lost: a.lostWrite(an), x: make(map[time.Duration]float64)}
 	l.selectItemsToDraw()
 
-	// The picture of the copies shows a single write with its samples.
-	sampled := func(i int) bool { return a.callByLine[i] != nil && a.callByLine[i].inv.IsSample() }
-	if len(l.calls) == 0 || len(l.calls)+len(l.finals) == 1 && slices.ContainsFunc(an.Ops, sampled) {
+	// A single operation needs no picture.
+	if len(l.calls) == 0 || len(l.calls)+len(l.finals) == 1 {
 		return ""
 	}
 
@@ -82,13 +82,17 @@ func (a *analysis) drawLaneDiagram(an harness.Anomaly) template.HTML {
 	return l.d.finish(l.width, height, "lanes", label)
 }
 
-// lostWrite returns the first write in the evidence of an anomaly about a loss, or nil.
+// lostWrite returns the write that an anomaly about a loss has lost, or nil. The evidence may also
+// have the writes that took its place.
 func (a *analysis) lostWrite(an harness.Anomaly) *call {
 	if !strings.Contains(an.Kind, "lost") {
 		return nil
 	}
+
 	for _, i := range an.Ops {
-		if c := a.callByLine[i]; c != nil && c.inv.IsWrite() {
+		c := a.callByLine[i]
+		if c != nil && c.inv.Process >= 0 && c.inv.IsWrite() && c.outcome() == harness.OK &&
+			(story.Element(*c.inv) == an.Element || c.inv.Value == an.Element) {
 			return c
 		}
 	}
@@ -102,7 +106,7 @@ func (l *laneDiagram) selectItemsToDraw() {
 	nodes := make(map[harness.NodeID]bool)
 	for _, i := range l.anomaly.Ops {
 		c := l.a.callByLine[i]
-		if c == nil || seen[c.inv.Index] || c.inv.IsSample() {
+		if c == nil || seen[c.inv.Index] || c.inv.Process < 0 && !isFinalRead(c.inv) {
 			continue
 		}
 		seen[c.inv.Index] = true

@@ -34,7 +34,9 @@ const logExcerptMargin = time.Second
 
 // addLogExcerpts shows beside the first example of each kind of anomaly what the nodes have logged
 // about its key, and their errors and restarts, from its first operation to its last.
-func (p *runPage) addLogExcerpts(dir string, res harness.Result, h []harness.Op) error {
+func (p *runPage) addLogExcerpts(dir string, a *analysis) error {
+	res, h := a.res, a.ops
+
 	var views []*anomalyView
 	var excerpts []*logs.Excerpt
 	for _, f := range p.Findings {
@@ -45,8 +47,12 @@ func (p *runPage) addLogExcerpts(dir string, res harness.Result, h []harness.Op)
 			view := &g.Examples[0]
 			if ops := evidenceLines(view.Anomaly, h); len(ops) > 0 {
 				views = append(views, view)
+				focus := ops[0].Time
+				if lost := a.lostWrite(view.Anomaly); lost != nil {
+					focus = lost.inv.Time
+				}
 				excerpts = append(excerpts, &logs.Excerpt{
-					Key:  res.Plan.Terms.Prefix + view.Key,
+					Key: res.Plan.Terms.Prefix + view.Key, Focus: focus,
 					From: ops[0].Time - logExcerptMargin, To: ops[len(ops)-1].Time + logExcerptMargin,
 				})
 			}

@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/trace"
 	"cartwheel/internal/report/label"
 )
@@ -33,7 +34,8 @@ type runPage struct {
 	Class      string // CSS class of the page and its verdict, see [verdictClass]
 	Headline   string
 	Lead       []string
-	Reasons    []string // the reasons after the headline
+	Proof      *proofView // nil unless the run has a violation
+	Reasons    []string   // the reasons after the headline
 	Warnings   []warningView
 	Logs       bool         // the folder has a page of the logs
 	Data       []namedValue // archives of the nodes' data, with their sizes
@@ -42,7 +44,7 @@ type runPage struct {
 	Steps      []stepView // of a scenario
 	Findings   []findingView
 	Pictures   []checkerPicture
-	Timeline   *renderedPlot // the first plot, which comes before the findings
+	Timeline   *renderedPlot // the first plot
 	Figures    []renderedPlot
 	Versioned  bool // see analysis.hasSiblingsOrContexts
 	Latency    []latencyRow
@@ -73,6 +75,7 @@ type findingView struct {
 	ID      string
 	Figures []namedValue
 	Groups  []anomalyGroupView
+	Page    *runPage
 }
 
 // An anomalyGroupView shows the anomalies of one kind: the first example in full, the others
@@ -160,9 +163,14 @@ func newPage(a *analysis, lines []trace.Line) (*runPage, error) {
 
 	p.Matrix = a.newFinalStateMatrix()
 	p.Findings, p.Warnings = a.findingViews(), warningViews(res)
+	for i := range p.Findings {
+		p.Findings[i].Page = p
+	}
+
 	p.Pictures = checkerPictures(res)
 	p.Faults, p.Steps = a.faultRows(), a.stepViews()
-	p.Ops, p.OpsCut = a.opRows()
+	p.Proof = a.newProofView()
+	p.Ops, p.OpsCut = a.opRows(p.Proof)
 	linked := make(map[int]bool, len(p.Ops))
 	for _, row := range p.Ops {
 		linked[row.Index] = true
@@ -248,6 +256,28 @@ func (a *analysis) summaryTiles(p *runPage) []summaryTile {
 	}
 	return tiles
 }
+
+// MainFindings returns the findings that decide the verdict.
+func (p *runPage) MainFindings() []findingView {
+	return slices.DeleteFunc(slices.Clone(p.Findings), p.isAside)
+}
+
+// OtherFindings returns the findings that the page folds away.
+func (p *runPage) OtherFindings() []findingView {
+	return slices.DeleteFunc(slices.Clone(p.Findings), func(v findingView) bool { return !p.isAside(v) })
+}
+
+// isAside holds for measurements, and on a failing page for every check that has passed.
+func (p *runPage) isAside(v findingView) bool {
+	return v.Verdict == harness.Valid && (p.Proof != nil || v.Informational || v.Unsatisfied)
+}
+
+// FoldsStatistics reports whether the reader has come for a violation or for the steps of a scenario,
+// and not for the run's figures.
+func (p *runPage) FoldsStatistics() bool { return p.Proof != nil || p.Steps != nil }
+
+// FinalStateTitle names the matrix of the final reads.
+func (p *runPage) FinalStateTitle() string { return story.Capital(finalStateTitle(p.Res.Plan)) }
 
 // Claims returns the claims that the list of checks does not already show.
 func (p *runPage) Claims() []harness.ClaimResult { return label.ClaimsBeyondSummaries(p.Res) }

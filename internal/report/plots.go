@@ -125,7 +125,34 @@ func (a *analysis) latencyPlot() unrenderedPlot {
 		label := fmt.Sprintf("%s %s", kind, groupDigits(clouds[kind].count))
 		s.legend = append(s.legend, legendEntry{marks[kind], outcomeColorRole(kind).name, label})
 	}
+
+	if rings := a.violationRings(); len(rings) > 0 {
+		p.Add(rings)
+		s.legend = append(s.legend, legendEntry{"◯", roleLost.name, "violation"})
+		s.caption += " A ring marks each violation that is explained above; for a lost write it marks the write."
+	}
 	return s
+}
+
+// violationRings returns the point of one client operation for each violation that the page explains.
+func (a *analysis) violationRings() (points rings) {
+	for _, f := range a.res.Findings {
+		if f.Verdict != harness.Invalid {
+			continue
+		}
+
+		for _, an := range f.Anomalies[:min(len(f.Anomalies), anomaliesMax)] {
+			c := a.lostWrite(an)
+			if op, ok := opThatDatesAnomaly(an, a.ops); c == nil && ok && op.Process >= 0 {
+				c = a.callByLine[op.Index]
+			}
+			if c != nil {
+				latency := max(c.latency(), time.Microsecond)
+				points = append(points, plotter.XY{X: c.inv.Time.Seconds(), Y: latency.Seconds()})
+			}
+		}
+	}
+	return points
 }
 
 func (a *analysis) throughputPlot() unrenderedPlot {

@@ -113,6 +113,22 @@ func (gridLines) Plot(c draw.Canvas, p *plot.Plot) {
 	}
 }
 
+// rings draws a ring around each point.
+type rings plotter.XYs
+
+func (points rings) Plot(c draw.Canvas, p *plot.Plot) {
+	const radius = 6
+
+	x, y := p.Transforms(&c)
+	c.SetLineStyle(draw.LineStyle{Color: roleLost.color, Width: 1.8})
+	for _, pt := range points {
+		var ring vg.Path
+		ring.Move(vg.Point{X: x(pt.X) + radius, Y: y(pt.Y)})
+		ring.Arc(vg.Point{X: x(pt.X), Y: y(pt.Y)}, radius, 0, 2*math.Pi)
+		c.Stroke(ring)
+	}
+}
+
 // marksMax limits the marks of one outcome, and so the size of the page. That many already fill
 // the plot.
 const marksMax = 12_000

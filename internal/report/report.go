@@ -66,7 +66,7 @@ func WriteFromBatchedHistory(dir string, res harness.Result, h *batch.History) e
 
 	var logsErr error
 	p.Logs, logsErr = writeLogsPage(dir, res, a.ops)
-	logsErr = errors.Join(logsErr, p.addLogExcerpts(dir, res, a.ops))
+	logsErr = errors.Join(logsErr, p.addLogExcerpts(dir, a))
 	p.Data = dataArchives(dir)
 	page, err := renderTemplate("page.html", p)
 	if err != nil {

@@ -228,7 +228,7 @@ func TestExplanationAppearsOnce(t *testing.T) {
 	}
 }
 
-func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
+func TestFindingsPrecedeTheTimelineAndAreGrouped(t *testing.T) {
 	f := newFixture()
 	res := f.result()
 	stale := func(key string, faults ...string) harness.Anomaly {
@@ -258,9 +258,9 @@ func TestFindingsFollowTheTimelineAndAreGrouped(t *testing.T) {
 			"A read of b was stale.\n     faults at that time: none",
 		},
 		html: {
-			`id="timeline"`, `id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
+			`id="findings"`, "<h4>7 stale reads", `<details class="example" open>`,
 			"time: f3 (partition one-way", `<details class="example">`,
-			"time: none", "5 more of this kind",
+			"time: none", "5 more of this kind", `id="timeline"`,
 		},
 	} {
 		for _, want := range wants {

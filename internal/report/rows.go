@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/nodestate"
 )
 
 // A faultRow is a line of the fault table with its evidence.
@@ -228,7 +229,7 @@ type opRow struct {
 
 // opRows lists the operations that are evidence of anomalies and, as far as there is room, the
 // others on the same keys.
-func (a *analysis) opRows() (rows []opRow, cut bool) {
+func (a *analysis) opRows(first *proofView) (rows []opRow, cut bool) {
 	proof, keys := make(map[int]bool), make(map[string]bool)
 	for _, f := range a.res.Findings {
 		for i, an := range f.Anomalies {
@@ -241,6 +242,21 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 					proof[c.inv.Index] = true
 				}
 			}
+		}
+	}
+
+	// The proof links to its rows, which may come from a core.
+	if first != nil {
+		for _, row := range first.Rows {
+			if row.Fault == "" {
+				proof[row.Index] = true
+			}
+		}
+	}
+
+	for _, c := range slices.Concat(a.localCopyReads, a.finalRequests) {
+		if proof[c.inv.Index] {
+			rows = append(rows, opRowOf(c, true))
 		}
 	}
 
@@ -267,6 +283,12 @@ func (a *analysis) opRows() (rows []opRow, cut bool) {
 }
 
 func opRowOf(c call, proof bool) opRow {
+	if request, ok := nodestate.ProbeRequestOf(c.inv); ok {
+		sent := *c.inv
+		sent.F, sent.Action, sent.Key, sent.Args = sent.Action, "", request.Key, request.Args
+		c.inv = &sent
+	}
+
 	row := opRow{
 		Index:   c.inv.Index,
 		Done:    c.done.Index,
@@ -286,6 +308,9 @@ func opRowOf(c call, proof bool) opRow {
 		row.Process = "final"
 	}
 
+	if isFinalRead(c.inv) && c.inv.Action == "" {
+		row.What = "final read"
+	}
 	if c.done.Index == 0 {
 		row.Done = c.inv.Index // it never completed
 	}

@@ -66,7 +66,7 @@ func parseTemplate(name string) (*template.Template, error) {
 
 		"loggedEventRows": loggedEventRows,
 		"claimClass":      claimClass,
-	}).ParseFS(templateFiles, name, "logged.html", "claims.html")
+	}).ParseFS(templateFiles, name, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html")
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}

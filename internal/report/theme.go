@@ -30,6 +30,7 @@ var (
 	roleFail   = colorRole{"fail", color.RGBA{220, 90, 20, 255}}
 	roleInfo   = colorRole{"info", color.RGBA{150, 60, 170, 255}}
 	roleMean   = colorRole{"mean", color.RGBA{10, 130, 110, 255}}
+	roleLost   = colorRole{"lost", color.RGBA{210, 25, 40, 255}}
 	roleCut    = colorRole{"band-partition", color.RGBA{250, 200, 100, 255}}
 	rolePause  = colorRole{"band-pause", color.RGBA{170, 180, 250, 255}}
 	roleKill   = colorRole{"band-kill", color.RGBA{245, 160, 165, 255}}
@@ -39,7 +40,7 @@ var (
 
 func allColorRoles() []colorRole {
 	return []colorRole{
-		roleInk, roleSoft, roleGrid, roleOK, roleFail, roleInfo, roleMean, roleCut,
+		roleInk, roleSoft, roleGrid, roleOK, roleFail, roleInfo, roleMean, roleLost, roleCut,
 		rolePause, roleKill, roleOther, roleBorder,
 	}
 }
