@@ -13,8 +13,20 @@ import (
 	"cartwheel/internal/report/label"
 )
 
-// Decide returns the result with its verdict: invalid if a checker has found a violation, and
-// otherwise unknown if there is any doubt. It reads no text.
+// Of derives the verdict of a run from its Findings and AllDoubts: invalid if a checker has found a
+// violation, and otherwise unknown if there is any doubt. Code that learns more about a decided run
+// changes those facts, and asks again.
+func Of(res harness.Result) harness.Verdict {
+	switch {
+	case slices.ContainsFunc(res.Findings, func(f harness.Finding) bool { return f.Verdict == harness.Invalid }):
+		return harness.Invalid
+	case len(res.AllDoubts) > 0:
+		return harness.Unknown
+	}
+	return harness.Valid
+}
+
+// Decide returns the result with its verdict and the reasons for it. It reads no text.
 func (a *Assessment) Decide() harness.Result {
 	res := a.Result
 	violations, undecided := violationReasons(res), doubt.OfFindings(res.Findings)
@@ -26,17 +38,16 @@ func (a *Assessment) Decide() harness.Result {
 		res.Doubts = a.doubts.Texts()
 	}
 
-	switch {
-	case len(violations) > 0:
-		res.Verdict, res.Reasons = harness.Invalid, a.invalidRunReasons(violations, undecided)
-	case len(res.AllDoubts) == 0:
-		res.Verdict, res.Reasons = harness.Valid, validRunReasons(res)
+	switch res.Verdict = Of(res); {
+	case res.Verdict == harness.Invalid:
+		res.Reasons = a.invalidRunReasons(violations, undecided)
+	case res.Verdict == harness.Valid:
+		res.Reasons = validRunReasons(res)
 	case len(a.troubles) > 0 && res.Stats == harness.Stats{}:
-		res.Verdict = harness.Unknown
 		res.Reasons = append(a.troubles.Texts(), "the run was cut short before any client ran an operation")
 		return res
 	default:
-		res.Verdict, res.Thin = harness.Unknown, lacksOnlyCoverage && len(a.troubles)+len(a.questions)+len(undecided) == 0
+		res.Thin = lacksOnlyCoverage && len(a.troubles)+len(a.questions)+len(undecided) == 0
 
 		var refusals doubt.List
 		refusals.Add(doubt.WritesRefused, a.refusedWrites...)

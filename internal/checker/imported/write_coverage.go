@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/verdict"
 )
 
 // A readBackCoverage finds out, line by line, whether a history tests its writes at all. Every
@@ -175,7 +176,7 @@ func (b *readBackCoverage) downgradeIfUntested(res *harness.Result) {
 		why = "no read succeeded"
 	}
 
-	res.Verdict = harness.Unknown
 	res.Reasons[0] = "the history tests no write: " + why
 	res.AllDoubts = []harness.Doubt{{Kind: doubt.Other, Text: res.Reasons[0]}}
+	res.Verdict = verdict.Of(*res)
 }

@@ -6,8 +6,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/report/label"
+	"cartwheel/internal/verdict"
 	"cartwheel/workloads/together"
 )
 
@@ -46,7 +46,7 @@ type Instance struct {
 // earlier fault is a possible cause in only two cases: the key was written in an earlier run, or no
 // other fault is possible.
 func InstancesInRun(res harness.Result, earlier []string) (all []Instance) {
-	res = answers.Presume(res)
+	res = verdict.Presume(res)
 	for _, f := range res.Findings {
 		for _, s := range exampleSymptoms(f) {
 			in := Instance{Symptom: s, Workload: workloadOf(res.Plan, f, s.Key), CheckerWorkload: f.Workload}

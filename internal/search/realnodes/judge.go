@@ -12,6 +12,7 @@ import (
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
+	"cartwheel/internal/verdict"
 )
 
 // evaluateAttempt returns the entry of a run that has ended, and what to tell the user about a
@@ -149,11 +150,12 @@ func (h *Hunt) blameTimeoutOnKnownHang(res harness.Result) harness.Result {
 	if i < 0 || nodesFailed(res) || h.known.EntryOf(failure.Name(property.Hang, nil)) == "" {
 		return res
 	}
+
 	res.Findings = slices.Clone(res.Findings)
 	f := &res.Findings[i]
 	f.Anomalies = []harness.Anomaly{{Kind: property.Hang, Story: []string{f.Summary}}}
 	f.Verdict = harness.Invalid
-	res.Verdict = harness.Invalid
+	res.Verdict = verdict.Of(res)
 	return res
 }
 

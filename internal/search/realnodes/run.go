@@ -16,12 +16,12 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/verdict"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -155,7 +155,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
 		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	})
-	presumed := answers.Presume(a.Result)
+	presumed := verdict.Presume(a.Result)
 	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
 	a.took, a.interrupted = time.Since(began), ctx.Err() != nil

@@ -12,11 +12,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/verdict"
 	"cartwheel/workloads/together"
 )
 
@@ -176,7 +176,7 @@ func RemoveRunFolder(res harness.Result) { _ = os.RemoveAll(res.Dir) }
 func (run Runner) RunUntilConclusive(ctx context.Context, c Case) (res harness.Result, shows bool, err error) {
 	for n := 1; ctx.Err() == nil; n++ {
 		res, err = run(ctx, c)
-		res = answers.Presume(res)
+		res = verdict.Presume(res)
 		shows = c.isShownBy(res)
 		switch {
 		case errors.Is(err, engine.ErrInvalid), errors.Is(err, runner.ErrRefused),

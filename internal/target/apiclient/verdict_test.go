@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/answers"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/text/secret"
+	"cartwheel/internal/verdict"
 )
 
 const (
@@ -194,7 +194,7 @@ func TestUnreadableAnswerEndsTheLoad(t *testing.T) {
 	for _, answer := range []string{`200 {"v":"$value"}`, `300 ["$value"]`, "200 <html>"} {
 		s := fakeStore{override: forSomeKeys(answer), test: engine.Test{Time: time.Minute}}
 		res := s.expect(t, harness.Unknown, "the client cannot read", answer[:6])
-		if end := res.Phases[0].End; end > 10*time.Second || answers.Presume(res).Verdict != harness.Unknown {
+		if end := res.Phases[0].End; end > 10*time.Second || verdict.Presume(res).Verdict != harness.Unknown {
 			t.Errorf("%s: the load ended after %v, want an early end without a presumed failure", answer, end)
 		}
 	}
@@ -217,7 +217,7 @@ func TestSearchesCountAPresumedViolation(t *testing.T) {
 	if len(all) == 0 || all[0].Kind != "lost-write" || all[0].Size < 5 || all[0].Question == nil {
 		t.Errorf("got %+v, want several lost writes with a question", all)
 	}
-	if doubts := doubt.Of(answers.Presume(res)); len(doubts) > 0 {
+	if doubts := doubt.Of(verdict.Presume(res)); len(doubts) > 0 {
 		t.Errorf("got %v, which would fail a hunt that accepts the failure", doubts)
 	}
 }
