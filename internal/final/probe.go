@@ -102,7 +102,5 @@ func (r *phase) recordSideRequest(done harness.Op) harness.Op {
 
 // readAside reads a key as a side request.
 func (r *phase) readAside(ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string) harness.Op {
-	got := r.readThroughNode(ctx, reader, n, key)
-	read := harness.Op{F: harness.Get, Key: key, Node: n, Siblings: got.Siblings, Answer: got.Answer}
-	return r.recordSideRequest(harness.Complete(read, got.err))
+	return r.recordSideRequest(r.readThroughNode(ctx, reader, n, key).asGet(n, key))
 }

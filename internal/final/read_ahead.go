@@ -24,6 +24,11 @@ type finalReadResult struct {
 	err error
 }
 
+// asGet returns the result as the completion of a get.
+func (r finalReadResult) asGet(n harness.NodeID, key string) harness.Op {
+	return harness.Complete(harness.Op{F: harness.Get, Key: key, Node: n, Siblings: r.Siblings, Answer: r.Answer}, r.err)
+}
+
 func (r *phase) readThroughNode(
 	ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
 ) (f finalReadResult) {
@@ -48,7 +53,8 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 	}
 
 	f.prefetched = make(map[keyOnNode]finalReadResult)
-	var mu sync.Mutex // guards f.prefetched
+	var failures []harness.Op
+	var mu sync.Mutex // guards f.prefetched and failures
 	var next atomic.Int64
 	var reading sync.WaitGroup
 	read := func(key string) bool {
@@ -61,12 +67,18 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 				continue
 			}
 			r := f.readThroughNode(ctx, f.reader, n, key)
+
+			mu.Lock()
+			if r.err == nil {
+				f.prefetched[keyOnNode{key, n}] = r
+			} else {
+				failures = append(failures, r.asGet(n, key))
+			}
+			mu.Unlock()
+
 			if r.err != nil {
 				return false
 			}
-			mu.Lock()
-			f.prefetched[keyOnNode{key, n}] = r
-			mu.Unlock()
 		}
 		return err == nil
 	}
@@ -81,4 +93,8 @@ func (f *keyReader) readAhead(ctx context.Context, keys []string) {
 		})
 	}
 	reading.Wait()
+
+	for _, done := range failures {
+		f.recordSideRequest(done)
+	}
 }
