@@ -6,7 +6,7 @@ import (
 	"fmt"
 	"path/filepath"
 	"strings"
-	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -64,17 +64,8 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		return
 	}
 
-	r.recoveries.activeFaults.Add(1)
-	undone := sync.OnceFunc(func() { r.recoveries.activeFaults.Add(-1) })
-	defer undone()
-
-	r.recoveries.underway.Add(1)
-	ended := sync.OnceFunc(func() { r.recoveries.underway.Add(-1) })
-	defer ended()
-
-	r.pendingFaults.Add(1)
-	proven := sync.OnceFunc(func() { r.pendingFaults.Add(-1) })
-	defer proven()
+	stage := r.beginFault()
+	defer stage.advanceTo(faultOver)
 
 	var evidence harness.Evidence
 	if err := r.resolveRole(ctx, &f, f.Stop+delay, over); err != nil {
@@ -83,16 +74,53 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		return
 	}
 
-	r.extendLinksToAddedNodes(&f)
-	r.runAndRecordFaultAction(f, Inject, &evidence, func() error {
-		defer r.rereads.trackFaultAction(f, Inject, r.now)()
+	r.injectFault(ctx, &f, &evidence, triggeredBy, delay)
+	r.progress.addActiveFault(f)
+
+	stop := r.healTimeAfterMemberChange(ctx, f, r.healTime(f, evidence, delay))
+	if !r.sleepUntil(ctx, stop+own, over) {
+		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
+	}
+
+	r.delayHealForOverlap(ctx, f)
+	stage.advanceTo(faultHealing)
+	if restart != nil {
+		defer r.throttleOnLongRecovery(delay)()
+	}
+
+	r.runAndRecordFaultAction(f, Heal, &evidence, func() error {
+		defer r.rereads.trackFaultAction(f, Heal, r.now)()
+		err := r.healFault(ctx, f, &evidence, delay)
+		stage.advanceTo(faultRecovering)
+		if err == nil && restart != nil && restartsNodes(f) {
+			r.awaitRestartedNodes(ctx, f, &evidence)
+		}
+		return err
+	})
+
+	stage.advanceTo(faultOver)
+	r.reportHealAndResample(f, evidence)
+	if restart != nil {
+		restart.healed.Store(true)
+		r.awaitClientOpsSucceed(ctx, over)
+	}
+}
+
+// injectFault injects and records a fault. It completes f with the links and the point that the
+// fault turns out to have.
+func (r *loadPhase) injectFault(
+	ctx context.Context, f *harness.Fault, evidence *harness.Evidence, triggeredBy harness.NodeID, delay time.Duration,
+) {
+	r.extendLinksToAddedNodes(f)
+	r.runAndRecordFaultAction(*f, Inject, evidence, func() error {
+		defer r.rereads.trackFaultAction(*f, Inject, r.now)()
 		// On a busy machine an earlier membership change may still be running, so allow overtime.
 		ctx, cancel := context.WithTimeout(ctx, r.opts.FaultLimit+r.opts.Overtime)
 		defer cancel()
 		return panics.Catch(func() (err error) {
-			evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, f, r.now)
+			*evidence, err = r.opts.Nemesis.Inject(ctx, r.opts.Cluster, *f, r.now)
 			if f.On != nil && len(evidence.Probes) > 0 {
-				noteTrigger(&evidence, *f.On, triggeredBy, f.Start+delay)
+				noteTrigger(evidence, *f.On, triggeredBy, f.Start+delay)
 			}
 			return err
 		})
@@ -102,43 +130,54 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 		f.Point = evidence.Reached
 		r.reachedPoints.Store(f.ID, f.Point)
 	}
+}
 
-	r.progress.addActiveFault(f)
+// healTime returns when a fault is due to be healed. One that began late is extended.
+func (r *loadPhase) healTime(f harness.Fault, evidence harness.Evidence, delay time.Duration) time.Duration {
 	stop := f.Stop + delay
-	if evidence.Injected > 0 {
-		stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMinDurationCap))
-		if f.On != nil {
-			stop = max(stop, evidence.Injected+f.On.Lasts)
-		}
-		stop = r.revertTimeAfterTombstones(f, stop)
+	if evidence.Injected <= 0 {
+		return stop
 	}
 
-	stop = r.healTimeAfterMemberChange(ctx, f, stop)
-	if !r.sleepUntil(ctx, stop+own, over) {
-		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
+	stop = max(stop, evidence.Injected+min((f.Stop-f.Start)/2, lateFaultMinDurationCap))
+	if f.On != nil {
+		stop = max(stop, evidence.Injected+f.On.Lasts)
 	}
+	return r.revertTimeAfterTombstones(f, stop)
+}
 
-	r.delayHealForOverlap(ctx, f)
-	proven()
-	if restart != nil {
-		defer r.throttleOnLongRecovery(delay)()
+// The stages of a fault that has begun. Other parts of the run ask how many faults have not yet left
+// each of them.
+const (
+	faultLasting    = iota // it has not been active for long enough
+	faultHealing           // it is being undone
+	faultRecovering        // its nodes are restarting
+	faultOver
+)
+
+// A faultStage keeps one fault in the counters of the stages that it has not left.
+type faultStage struct {
+	current  int
+	counters [faultOver]*atomic.Int32
+}
+
+func (r *loadPhase) beginFault() *faultStage {
+	s := &faultStage{counters: [...]*atomic.Int32{
+		faultLasting:    &r.pendingFaults,
+		faultHealing:    &r.recoveries.activeFaults,
+		faultRecovering: &r.recoveries.underway,
+	}}
+
+	for _, counter := range s.counters {
+		counter.Add(1)
 	}
+	return s
+}
 
-	r.runAndRecordFaultAction(f, Heal, &evidence, func() error {
-		defer r.rereads.trackFaultAction(f, Heal, r.now)()
-		err := r.healFault(ctx, f, &evidence, delay)
-		undone()
-		if err == nil && restart != nil && restartsNodes(f) {
-			r.awaitRestartedNodes(ctx, f, &evidence)
-		}
-		return err
-	})
-
-	ended()
-	r.reportHealAndResample(f, evidence)
-	if restart != nil {
-		restart.healed.Store(true)
-		r.awaitClientOpsSucceed(ctx, over)
+// advanceTo leaves all earlier stages. It does nothing if the fault has come that far.
+func (s *faultStage) advanceTo(stage int) {
+	for ; s.current < stage; s.current++ {
+		s.counters[s.current].Add(-1)
 	}
 }
 

@@ -51,17 +51,35 @@ type convergenceCheck struct {
 	haveDisagreed bool // the keys are known to have disagreed before the first round
 }
 
+// A convergenceTrend has the times of a wait for keys to converge.
+type convergenceTrend struct {
+	firstRound   time.Duration
+	lastProgress time.Duration // the last round after the first in which a key converged
+	// isBeyondReadRepair is set if that round came too late to be explained by the reads themselves.
+	isBeyondReadRepair bool
+}
+
+// isFalling reports whether a key has converged in the last third of the wait.
+func (t convergenceTrend) isFalling(now time.Duration) bool {
+	lastThird := now - (now-t.firstRound)/3
+	return t.lastProgress > lastThird
+}
+
+// isEstablished reports whether the wait is long enough to show that the store repairs keys.
+func (t convergenceTrend) isEstablished(now time.Duration) bool {
+	return t.isBeyondReadRepair && now-t.firstRound >= convergenceTrendWaitMin
+}
+
 // rereadUntilConverged reads the keys, and then those that have not converged, until none is left
-// or the deadline has passed. It returns the keys that are left, and whether their number still
-// fell in the last third of the wait. If it fell too early to show a trend, the wait goes on until
+// or the deadline has passed. If their number fell too early to show a trend, the wait goes on until
 // the number falls again, or has not fallen for a third of the wait.
+//
+// It returns the keys that are left. mayConverge says that they prove nothing: their number was
+// still falling, or a node that they need has stopped answering.
 func (f *keyReader) rereadUntilConverged(
 	ctx context.Context, deadline time.Duration, keys []string, check convergenceCheck,
-) (left []string, progressing bool, err error) {
-	// first is the time of the first round, and progress that of the last round in which a key
-	// converged.
-	var first, progress time.Duration
-	showsTrend := false
+) (left []string, mayConverge bool, err error) {
+	var trend convergenceTrend
 	for round := 1; ; round++ {
 		wrong, err := check.readRound(ctx, keys)
 		now := f.Now()
@@ -70,14 +88,12 @@ func (f *keyReader) rereadUntilConverged(
 		}
 
 		if round == 1 { // the first round may have used up the deadline
-			first = now
+			trend.firstRound = now
 			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
 			deadline = max(deadline, f.Now()+least)
 		} else if len(wrong) < len(keys) {
-			progress = now
-			showsTrend = round > readRepairRounds
+			trend.lastProgress, trend.isBeyondReadRepair = now, round > readRepairRounds
 		}
-		progressing = progress > now-(now-first)/3
 
 		if keys = wrong; err == nil && check.stillWait != nil {
 			keys, err = check.stillWait(ctx, keys)
@@ -86,16 +102,16 @@ func (f *keyReader) rereadUntilConverged(
 		case err != nil || len(keys) == 0:
 			return keys, false, err
 		case ctx.Err() != nil:
-			return keys, progressing, nil
+			return keys, trend.isFalling(now), nil
 		case f.hasUnresponsiveNode() || f.HasNodeExitedForGood(ctx):
 			return keys, true, nil
-		case f.AllNodesFailPermanently(ctx, first):
+		case f.AllNodesFailPermanently(ctx, trend.firstRound):
 			return keys, false, nil
 		}
 
 		if now >= deadline {
-			if !progressing || !f.opts.Observed || showsTrend && now-first >= convergenceTrendWaitMin {
-				return keys, progressing, nil
+			if !trend.isFalling(now) || !f.opts.Observed || trend.isEstablished(now) {
+				return keys, trend.isFalling(now), nil
 			}
 			deadline = now + rereadPause
 		}
@@ -106,7 +122,7 @@ func (f *keyReader) rereadUntilConverged(
 		}
 
 		f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
-		f.awaitNextRound(ctx, first, now, deadline)
+		f.awaitNextRound(ctx, trend.firstRound, now, deadline)
 	}
 }
 

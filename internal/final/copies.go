@@ -21,7 +21,7 @@ const diagnosticCopyKeysMax = 1000
 // awaitCopiesConverged waits until enough keys have that many.
 func (f *keyReader) awaitCopiesConverged(
 	ctx context.Context, deadline time.Duration,
-) (left int, progressing bool, err error) {
+) (left int, mayConverge bool, err error) {
 	w, keys := f.opts.Workload, f.load.Keys
 	if f.opts.ReadsAreLocal || !w.CrashReads && !w.LocalReads {
 		return 0, false, nil
@@ -42,8 +42,8 @@ func (f *keyReader) awaitCopiesConverged(
 
 	switch claimed := w.Terms.Replication; {
 	case claimed.Converges, claimed.N > 0:
-		keys, progressing, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
-		return len(keys), progressing && claimed.Converges, err
+		keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
+		return len(keys), mayConverge && claimed.Converges, err
 	case !w.LocalReads && claimed == harness.Replication{}:
 		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)
 	}

@@ -22,15 +22,15 @@ type lister struct {
 // write may have outdated those reads, so converged values are read again for a second comparison.
 func (f *keyReader) awaitListingsConverged(
 	ctx context.Context, deadline time.Duration, valuesConverged bool,
-) (left int, progressing bool, err error) {
-	left, progressing, err = f.listUntilConverged(ctx, deadline, false)
-	if err != nil || left == 0 || progressing || !valuesConverged || ctx.Err() != nil {
-		return left, progressing, err
+) (left int, mayConverge bool, err error) {
+	left, mayConverge, err = f.listUntilConverged(ctx, deadline, false)
+	if err != nil || left == 0 || mayConverge || !valuesConverged || ctx.Err() != nil {
+		return left, mayConverge, err
 	}
 
-	left, progressing, err = f.awaitValuesConverged(ctx, deadline, nil)
-	if err != nil || progressing {
-		return left, progressing, err
+	left, mayConverge, err = f.awaitValuesConverged(ctx, deadline, nil)
+	if err != nil || mayConverge {
+		return left, mayConverge, err
 	}
 	return f.listUntilConverged(ctx, deadline, true)
 }
@@ -39,16 +39,16 @@ func (f *keyReader) awaitListingsConverged(
 // final reads. It counts prefixes instead of keys.
 func (f *keyReader) listUntilConverged(
 	ctx context.Context, deadline time.Duration, haveDisagreed bool,
-) (left int, progressing bool, err error) {
+) (left int, mayConverge bool, err error) {
 	scans, err := f.unconvergedScans()
 	if err != nil {
 		return 0, false, err
 	}
 
 	l := lister{f, scans}
-	prefixes, progressing, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
+	prefixes, mayConverge, err := f.rereadUntilConverged(ctx, deadline, slices.Sorted(maps.Keys(scans)),
 		convergenceCheck{readRound: l.listRound, repeat: l.repeatListings, haveDisagreed: haveDisagreed})
-	return len(prefixes), progressing, err
+	return len(prefixes), mayConverge, err
 }
 
 // unconvergedScans returns [property.FinalScansToRepeat], by prefix.

@@ -73,18 +73,18 @@ func (r *phase) readUntilConverged(ctx context.Context, reader harness.ReplicaRe
 		return nil, err
 	}
 
-	left, progressing, err := f.awaitValuesConverged(ctx, deadline, nil)
+	left, mayConverge, err := f.awaitValuesConverged(ctx, deadline, nil)
 	if err == nil && left+f.lostKeys == 0 && r.Now() < deadline && f.mayRegress() {
-		left, progressing, err = f.watchUntilDeadline(ctx, deadline)
+		left, mayConverge, err = f.watchUntilDeadline(ctx, deadline)
 	}
 
 	if copiesProgressing {
-		left, progressing = max(left, copiesLeft), true
+		left, mayConverge = max(left, copiesLeft), true
 	}
-	if err == nil && !progressing && r.load.HadScans {
-		left, progressing, err = f.awaitListingsConverged(ctx, deadline, left+f.lostKeys == 0)
+	if err == nil && !mayConverge && r.load.HadScans {
+		left, mayConverge, err = f.awaitListingsConverged(ctx, deadline, left+f.lostKeys == 0)
 	}
-	if !progressing || !r.opts.Observed {
+	if !mayConverge || !r.opts.Observed {
 		return nil, err
 	}
 
@@ -113,7 +113,7 @@ func (f *keyReader) mayRegress() bool {
 // watchUntilDeadline samples the converged keys until the deadline, and then reads them all again.
 func (f *keyReader) watchUntilDeadline(
 	ctx context.Context, deadline time.Duration,
-) (left int, progressing bool, err error) {
+) (left int, mayConverge bool, err error) {
 	f.NoteWait("all keys have converged; reading them again when --settle has passed", deadline-f.Now())
 
 	for {
@@ -125,9 +125,9 @@ func (f *keyReader) watchUntilDeadline(
 			f.noteBrokenAgreement()
 		}
 
-		left, progressing, err = f.awaitValuesConverged(ctx, deadline, unsteady)
+		left, mayConverge, err = f.awaitValuesConverged(ctx, deadline, unsteady)
 		if err != nil || left+f.lostKeys > 0 || len(unsteady) == 0 {
-			return left, progressing, err
+			return left, mayConverge, err
 		}
 	}
 }
@@ -136,20 +136,20 @@ func (f *keyReader) watchUntilDeadline(
 // just disagreed. If there are none, it reads all keys.
 func (f *keyReader) awaitValuesConverged(
 	ctx context.Context, deadline time.Duration, unsteady []string,
-) (left int, progressing bool, err error) {
+) (left int, mayConverge bool, err error) {
 	keys := unsteady
 	if len(keys) == 0 {
 		keys = f.load.Keys
 	}
 
-	keys, progressing, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{
+	keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{
 		readRound: f.readRound, repeat: f.repeatAndCheckReads, stillWait: f.withoutHopelessKeys,
 		haveDisagreed: len(unsteady) > 0,
 	})
-	if err == nil && !progressing && f.opts.Observed {
+	if err == nil && !mayConverge && f.opts.Observed {
 		_, err = f.collectAllAnswers(ctx, keys)
 	}
-	return len(keys), progressing, err
+	return len(keys), mayConverge, err
 }
 
 func (f *keyReader) recordUnreadKeys(count int) {

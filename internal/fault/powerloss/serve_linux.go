@@ -108,6 +108,16 @@ func (d *disk) flush(device loopDevice) error {
 	return err
 }
 
+// uncommittedJournalOneIn is the share of torn power losses in which the journal is not committed.
+const uncommittedJournalOneIn = 8
+
+// tears reports whether a part of the unsynced data survives the power loss.
+func (q Request) tears() bool { return q.Tear != 0 }
+
+// commitsJournal reports whether the names and sizes of files survive too. They do in most torn
+// power losses, because ext4 commits its journal every 5 s by default.
+func (q Request) commitsJournal() bool { return q.tears() && q.Tear%uncommittedJournalOneIn != 0 }
+
 func (d *disk) cutPower(device loopDevice, q Request) (r Reply, err error) {
 	var root unix.Stat_t
 	files, listErr := listFiles()
@@ -125,12 +135,10 @@ func (d *disk) cutPower(device loopDevice, q Request) (r Reply, err error) {
 		r.Cut.Unwritten = r.Cut.Unwritten && (f.size == 0 || !f.changed.After(q.Since))
 	}
 
-	if q.Tear != 0 {
+	if q.tears() {
 		r.Cut.UnsyncedBytes, r.Cut.TornBytes, err = tearWrites(files, q.Tear)
 	}
-	// Mostly the journal is committed too, as ext4 does every 5 s by default: names and sizes then
-	// survive.
-	if err == nil && q.Tear%8 != 0 {
+	if err == nil && q.commitsJournal() {
 		err = d.writeSyncedCanary()
 	}
 	if err == nil {
