@@ -17,6 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/report/junit"
 )
 
 // Files in a run's folder. docs/reference/RUN-FILES.md explains them.
@@ -182,3 +183,8 @@ func saveNodeOutput(
 	defer func() { err = errors.Join(err, f.Close()) }()
 	return write(ctx, n, f)
 }
+
+// JUnit writes a result as JUnit XML for CI systems. Each checker is a test case, and so is the
+// run as a whole. Invalid is a failure and unknown an error, so neither counts as a pass. The
+// expected failure of a control run passes.
+func JUnit(w io.Writer, res harness.Result) error { return junit.WriteRun(w, res) }

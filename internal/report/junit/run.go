@@ -1,4 +1,4 @@
-package runner
+package junit
 
 import (
 	"cmp"
@@ -8,16 +8,13 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/report/junit"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
 
-// JUnit writes a result as JUnit XML for CI systems. Each checker is a test case, and so is the
-// run as a whole. Invalid is a failure and unknown an error, so neither counts as a pass. The
-// expected failure of a control run passes.
-func JUnit(w io.Writer, res harness.Result) error {
-	s := junit.ForRun(res.Plan.Suite, res)
+// WriteRun writes a test case for each checker of a run, and one for the run as a whole.
+func WriteRun(w io.Writer, res harness.Result) error {
+	s := ForRun(res.Plan.Suite, res)
 	s.Class, s.Timestamp = "cartwheel."+res.Plan.Suite, res.Started.UTC().Format("2006-01-02T15:04:05")
 	add := func(name string, v harness.Verdict, message string, details []string) {
 		if v == harness.Invalid && res.Found() {
