@@ -99,6 +99,32 @@ func TestKeysThatAReplicaMissedAreReadThroughANewMember(t *testing.T) {
 	})
 }
 
+func TestThreadThatMovesToANewMemberIsANewProcess(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		fx := newJoinFixture(t)
+		fx.options.Workload = newFixture(storeBugs{}, 1).options.Workload // it uses all threads
+		_, h, err := fx.run(t)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		nodeOf, hasMoved := map[int]harness.NodeID{}, false
+		for _, op := range h {
+			if op.Process < 0 {
+				continue
+			}
+			if n, seen := nodeOf[op.Process]; seen && n != op.Node {
+				t.Fatalf("process %d called %s and then %s, want one node for a session", op.Process, n, op.Node)
+			}
+			nodeOf[op.Process], hasMoved = op.Node, hasMoved || op.Node == "n5"
+		}
+
+		if !hasMoved {
+			t.Error("no thread moved to the new member")
+		}
+	})
+}
+
 func TestClusterIsFilledOnceForFaultsThatAreAimedAtATransfer(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		series, filled := &runner.Series{}, newStore(storeBugs{})
