@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/cause"
 )
 
 // Kinds of anomalies that [LostWrites] finds.
@@ -43,14 +44,17 @@ func (l Loss) isStillOnSomeNode(k *index.Key) bool {
 	return len(l.Absent) < len(successfulReads(k.FinalReads())) && l.Returned == index.None
 }
 
-// isHiddenByDelete reports whether the write is a put after an acknowledged delete, and the key
-// ends empty.
-func (l Loss) isHiddenByDelete(k *index.Key) bool {
+// isBuried applies [cause.LostPut.IsBuried].
+func (l Loss) isBuried(k *index.Key, faults []timeline.Window) bool {
 	w := &k.Writes[l.Write]
-	shows := func(r index.CopyRead) bool { return len(index.Live(r.Siblings)) > 0 }
-	return !w.Tombstone && !slices.ContainsFunc(l.Absent, shows) && slices.ContainsFunc(k.Deletes, func(d int32) bool {
-		return k.Writes[d].Acked() && k.Writes[d].Done < w.Inv
-	})
+	showsValue := func(r index.CopyRead) bool { return len(index.Live(r.Siblings)) > 0 }
+	isEarlier := func(del int32) bool { return k.Writes[del].Acked() && k.Writes[del].Done < w.Inv }
+
+	return !w.Tombstone && cause.LostPut{
+		Sent:          k.Times[w.Inv],
+		FollowsDelete: slices.ContainsFunc(k.Deletes, isEarlier),
+		EndsEmpty:     !slices.ContainsFunc(l.Absent, showsValue),
+	}.IsBuried(faults)
 }
 
 // Unsettled returns the keys whose last final reads failed, differ, or lack an acknowledged write.
@@ -95,8 +99,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			kind, rank := LostWrite, 0
 			if l.Returned != index.None {
 				kind = Resurrected
-			} else if x.Terms.ThroughNodes && l.isHiddenByDelete(k) &&
-				!timeline.MayLose(x.Faults, k.Times[k.Writes[l.Write].Inv]) {
+			} else if x.Terms.ThroughNodes && l.isBuried(k, x.Faults) {
 				kind = BuriedWrite
 			}
 			if k.Writes[l.Write].In(older) {

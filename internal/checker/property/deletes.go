@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/cause"
 )
 
 // RequiredDeleteEvents returns the events that must occur for a run to have tested deletes.
@@ -78,13 +79,21 @@ func (k *keyHistory) findResurrectedPut(reads []*operation) (put, del *operation
 	return nil, nil
 }
 
-// deleteHidingPut returns the delete before the lost put w, if all final reads show the key as
-// deleted. Otherwise it returns nil.
-func (k *keyHistory) deleteHidingPut(w *operation, f finalRoundOutcome) *operation {
-	if slices.ContainsFunc(f.reads, func(r *operation) bool { return len(r.shown) > 0 }) {
+// deleteBuryingPut returns the delete that has buried the lost put w, or nil. See
+// [cause.LostPut.IsBuried].
+func (k *keyHistory) deleteBuryingPut(w *operation, f finalRoundOutcome, faults []timeline.Window) *operation {
+	del := k.deleteBefore(w)
+	put := cause.LostPut{
+		Sent:          w.inv.Time,
+		FollowsDelete: del != nil,
+		EndsEmpty:     !slices.ContainsFunc(f.reads, func(r *operation) bool { return len(r.shown) > 0 }),
+		SkewExplains:  explainBySkew(del, w, faults) != "",
+	}
+
+	if !put.IsBuried(faults) {
 		return nil
 	}
-	return k.deleteBefore(w)
+	return del
 }
 
 func (f FinalState) explainResurrected(

@@ -58,9 +58,7 @@ func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
 		return
 	}
 	for _, w := range r.lost {
-		// After a crash, the older delete may simply be the last write that reached the disk.
-		del := k.deleteHidingPut(w, r)
-		if del != nil && (!timeline.MayLose(l.faults, w.inv.Time) || explainBySkew(del, w, l.faults) != "") {
+		if del := k.deleteBuryingPut(w, r, l.faults); del != nil {
 			l.add(replica.BuriedWrite, k, w, del, func() harness.Anomaly {
 				return k.explainHiddenPut(w, del, r)
 			})
