@@ -49,7 +49,7 @@ type analysis struct {
 	calls          []call // client operations, in invocation order
 	finalReads     []call // replica reads of the final phase
 	localCopyReads []call // reads of local copies and owners; shown only as part of anomalies
-	finalRequests  []call // probes and listings of the final phase; likewise
+	finalRequests  []call // the other requests of the final phase, such as probes; likewise
 	callByLine     map[int]*call
 	windows        []faultWindow
 	loadBounds     [2]time.Duration // start and end of the load
@@ -101,7 +101,7 @@ func newAnalysis(res harness.Result, h *batch.History) *analysis {
 			a.localCopyReads = append(a.localCopyReads, c)
 		case c.inv.Process >= 0:
 			a.calls = append(a.calls, c)
-		case c.inv.F == nodestate.ProbeOp || c.inv.Page != nil:
+		case c.inv.F == nodestate.ProbeOp, c.inv.F == harness.EarlierRead, c.inv.Page != nil:
 			a.finalRequests = append(a.finalRequests, c)
 		}
 	}

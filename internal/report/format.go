@@ -254,6 +254,8 @@ func formatLinks(ls []harness.Link) string {
 // opLabel returns a short label for an operation, using the workload's action if it has one.
 func opLabel(op harness.Op) string {
 	switch {
+	case op.F == harness.EarlierRead:
+		return "read of an earlier run's key"
 	case op.Action != "" && op.Element != "":
 		return op.Action + " " + op.Element
 	case op.F == harness.CAS && op.Action == harness.PutIfAbsent:
@@ -307,11 +309,21 @@ func formatSiblings(sibs []harness.Sibling) string {
 
 // formatResponse shows the result of a custom function, or else the siblings of an answer.
 func formatResponse(done harness.Op) string {
-	if len(done.Result) > 0 {
+	switch {
+	case len(done.Result) > 0:
 		return valueLabel(string(done.Result))
+	case done.Listing != nil:
+		return "[" + strings.Join(done.Listing.Keys, ", ") + "]"
+	case len(done.Owners) > 0:
+		return nodeList(done.Owners)
 	}
 	return formatSiblings(done.Siblings)
 }
 
-// keysLabel lists the keys of an operation.
-func keysLabel(op harness.Op) string { return strings.Join(op.AllKeys(), ", ") }
+// keysLabel lists the keys of an operation, or gives the prefix of a scan.
+func keysLabel(op harness.Op) string {
+	if op.Page != nil {
+		return op.Page.Prefix + "…"
+	}
+	return strings.Join(op.AllKeys(), ", ")
+}

@@ -51,12 +51,16 @@ type causalGraph struct {
 }
 
 // drawCausalGraph returns the causal graph of an anomaly's key and its caption, or nothing if the
-// key has no writes.
+// anomaly is about neither the key's writes nor its final state.
 func (a *analysis) drawCausalGraph(an harness.Anomaly) (template.HTML, string) {
 	g := &causalGraph{a: a, an: an}
 	all := g.buildNodes()
 	g.total = len(all)
-	if g.total == 0 {
+	isInGraph := func(index int) bool {
+		c := a.callByLine[index]
+		return c != nil && c.inv.Key == an.Key && (c.inv.IsWrite() || isFinalRead(c.inv))
+	}
+	if g.total == 0 || !slices.ContainsFunc(an.Ops, isInGraph) {
 		return "", ""
 	}
 

@@ -98,6 +98,16 @@ func TestProofShowsTheRequestsOfProbes(t *testing.T) {
 	}
 }
 
+func TestRowOfAScanShowsItsListing(t *testing.T) {
+	row := opRowOf(call{
+		inv:  &harness.Op{F: harness.Scan, Page: &harness.Page{Prefix: "p0-"}},
+		done: &harness.Op{Kind: harness.OK, Listing: &harness.Listing{Keys: []string{"p0-7", "p0-21"}}},
+	}, true)
+	if row.Key != "p0-…" || row.Saw != "[p0-7, p0-21]" {
+		t.Errorf("got the key %q and the result %q, want the prefix and the listed keys", row.Key, row.Saw)
+	}
+}
+
 func TestFinalReadsOfThirdPartyStoresAreNotCalledReplicas(t *testing.T) {
 	f := newFixture()
 	res := f.result()
