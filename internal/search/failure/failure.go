@@ -114,7 +114,12 @@ func (f Failure) sharesCauseWith(other Failure) bool {
 	return f.Kind == unrecovered && !f.AllRunning && other.Checker == "crashes"
 }
 
+// sharesKey is false for a value of another key, which says nothing about the key that showed it.
 func (in Instance) sharesKey(other Instance) bool {
+	if in.Anomaly.Cause == cause.OtherKey || other.Anomaly.Cause == cause.OtherKey {
+		return false
+	}
+
 	aboutData := !IsClusterChecker(in.Checker) || in.Checker == earlierKeysChecker
 	return aboutData && in.Key != "" && in.Key == other.Key && in.Workload == other.Workload
 }

@@ -171,6 +171,20 @@ func TestOnlyTheSameKeyOrAnExitTiesFailuresTogether(t *testing.T) {
 	}
 }
 
+func TestValueOfAnotherKeyIsAFailureOfItsOwn(t *testing.T) {
+	phantom := findingWithAnomaly("sanity", "phantom", "kill", "")
+	lost := findingWithAnomaly("lasting", "lost-write", "kill", "")
+	phantom.Anomalies[0].Key, lost.Anomalies[0].Key = "k", "k"
+
+	for why, isTied := range map[string]bool{"": true, cause.OtherKey: false} {
+		phantom.Anomalies[0].Cause = why
+		got := new(Triage).Classify(InstancesInRun(failedRun("kill", lost, phantom), nil))
+		if len(got) != 2 || (got[1].Beside != "") != isTied {
+			t.Errorf("cause %q: got %+v, want two failures; tied together: %t", why, got, isTied)
+		}
+	}
+}
+
 // lostWriteFinding returns a finding with a lost write, whose explanation names the given faults.
 func lostWriteFinding(key, faults string) harness.Finding {
 	f := findingWithAnomaly("unique lasting", "lost-write", faults, "")
