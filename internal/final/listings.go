@@ -107,7 +107,12 @@ func (l lister) repeatListings(ctx context.Context, prefixes []string) (wrong []
 			var lines []harness.Op
 			sent := l.Now()
 			keys, last := l.readListing(ctx, scan, func(line harness.Op) { lines = append(lines, line) })
-			if l.countOutcome(last, l.Now()-sent) && endsListing(last) && l.answers.add(prefix, keys) {
+			if !l.countOutcome(last, l.Now()-sent) {
+				l.recordSideRequest(last) // the prefix has already been listed
+				continue
+			}
+
+			if endsListing(last) && l.answers.add(prefix, keys) {
 				changed = append(changed, prefix)
 				if err := l.appendLines(lines...); err != nil {
 					return nil, err

@@ -76,7 +76,7 @@ func probeLine(request nodestate.ProbeRequest, op harness.Op) harness.Op {
 		Node: op.Node, Action: op.F, Value: op.Value, Element: op.Element, Context: op.Context,
 	}
 
-	request.Key, request.Args = op.Key, op.Args
+	request.Key, request.Args = op.KeyOrPrefix(), op.Args
 	line.Args, _ = json.Marshal(request) // the history has already accepted op.Args
 	return line
 }
