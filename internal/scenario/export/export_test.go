@@ -70,6 +70,36 @@ func TestSourceHasTheEvidenceAndItsFaults(t *testing.T) {
 	}
 }
 
+func TestDeleteThatMeetsAFaultFollowsItsPutAndGetsTime(t *testing.T) {
+	faultAt := func(second time.Duration, f *harness.Fault, heals bool) step {
+		return step{began: second * time.Second, ended: (second + 1) * time.Second, fault: f, heals: heals}
+	}
+	requestAt := func(millisecond time.Duration, f string) step {
+		at := millisecond * time.Millisecond
+		return step{began: at, ended: at, requests: []request{{f: f}}}
+	}
+
+	kill, partition := new(harness.Fault), new(harness.Fault)
+	steps := interleave(
+		[]step{faultAt(0, kill, false), faultAt(2, partition, false), faultAt(4, kill, true), faultAt(6, partition, true)},
+		[]step{requestAt(4100, harness.Put), requestAt(4500, harness.Delete), requestAt(9000, harness.Get)},
+		false)
+	prolongOutage(steps)
+
+	var got []string
+	for _, s := range steps {
+		text := fmt.Sprint(s.waitGrowth)
+		for _, r := range s.requests {
+			text += " " + r.f
+		}
+		got = append(got, text)
+	}
+
+	if diff := cmp.Diff([]string{"0s", "0s", "0s put", "0s delete", "2s", "0s get"}, got); diff != "" {
+		t.Errorf("the growth and the requests of each step (-want +got):\n%s", diff)
+	}
+}
+
 func TestTrialRunIsValidOnACorrectStore(t *testing.T) {
 	c := candidate{draft: exampleDraft(t), config: suite.Config{Cluster: "sim", Nodes: 4}}
 	res, err := c.run(t.Context())

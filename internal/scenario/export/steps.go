@@ -47,6 +47,12 @@ type request struct {
 	insists bool
 }
 
+// undoes reports whether one request is a put and the other a delete. If both were repeated side by
+// side, chance would decide whether the key has a value afterwards.
+func (r request) undoes(other request) bool {
+	return r.f != other.f && harness.Mutates.Of(r.f) && harness.Mutates.Of(other.f)
+}
+
 const (
 	waitUnit = 100 * time.Millisecond
 	// recoveryTime is how long a store is taken to be affected by a fault that has been healed.
@@ -208,11 +214,11 @@ func interleave(faults, requests []step, hasContexts bool) (steps []step) {
 	}
 
 	for i, s := range requests {
-		for len(faults) > 0 && faults[0].ended < s.began {
+		r := &s.requests[0]
+		for len(faults) > 0 && (faults[0].ended < s.began || slices.ContainsFunc(faults[0].requests, r.undoes)) {
 			takeFault()
 		}
 
-		r := &s.requests[0]
 		meetsFault := len(faults) > 0 && faults[0].began <= s.began
 		r.insists = r.insists && active == 0 && !meetsFault
 		repeatable := !hasContexts || r.f == harness.Get && r.client == 0
@@ -246,19 +252,21 @@ func interleave(faults, requests []step, hasContexts bool) (steps []step) {
 // outageGrowth is of the order of the timers that tests configure in stores.
 const outageGrowth = 2 * time.Second
 
-// prolongOutage lets the time between a write under a fault and the next heal grow with each round,
-// if further requests follow. The bug may need a flush or an expiry in that time.
+// prolongOutage lets the time between the last write under a fault and the next heal grow with each
+// round, if further requests follow. The bug may need a flush or an expiry in that time.
 func prolongOutage(steps []step) {
 	isWriteUnderFault := func(r request) bool { return !r.insists && harness.Mutates.Of(r.f) }
 	hasRequests := func(s step) bool { return len(s.requests) > 0 }
 
-	written := false
-	for i, s := range steps {
-		if written && s.heals && slices.ContainsFunc(steps[i:], hasRequests) {
-			steps[i].waitGrowth = outageGrowth
+	var nextHeal *step
+	for i, s := range slices.Backward(steps) {
+		if nextHeal != nil && slices.ContainsFunc(s.requests, isWriteUnderFault) {
+			nextHeal.waitGrowth = outageGrowth
 			return
 		}
-		written = written || slices.ContainsFunc(s.requests, isWriteUnderFault)
+		if s.heals && slices.ContainsFunc(steps[i:], hasRequests) {
+			nextHeal = &steps[i]
+		}
 	}
 }
 
