@@ -8,6 +8,7 @@ import (
 	"io"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 
@@ -116,7 +117,7 @@ func maskSecretsInFile(path string, set secret.Set) error {
 }
 
 // nodeLogTail says what a node had printed in the end, by the log that the run in that folder has
-// kept.
+// kept. It leaves out a line that repeats the one before it.
 func nodeLogTail(dir string, n harness.NodeID) string {
 	path := filepath.Join(dir, "logs", string(n)+".log")
 	f, err := os.Open(path)
@@ -137,7 +138,7 @@ func nodeLogTail(dir string, n harness.NodeID) string {
 		return fmt.Sprintf("%s has printed nothing", n)
 	}
 
-	lines := strings.Split(string(text), "\n")
+	lines := slices.Compact(strings.Split(string(text), "\n"))
 	lines = lines[max(0, len(lines)-logTailLines):]
 	return fmt.Sprintf("%s had printed, see %s:\n  %s", n, path, strings.Join(lines, "\n  "))
 }

@@ -69,10 +69,11 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 }
 
 func TestNodeLogTailIsTheEndOfTheLog(t *testing.T) {
-	long := strings.Repeat("line\n", 2000)
+	long := strings.Repeat("ping\npong\n", 1000)
 	for _, c := range []struct{ name, log, want string }{
 		{"some lines", "one\ntwo\n", ":\n  one\n  two"},
-		{"many lines", long + "no licence\n", strings.Repeat("\n  line", logTailLines-1) + "\n  no licence"},
+		{"many lines", long + "no licence\n", strings.Repeat("\n  ping\n  pong", logTailLines/2-1) + "\n  no licence"},
+		{"one line many times", "started\n" + strings.Repeat("no quorum\n", 50), ":\n  started\n  no quorum"},
 		{"nothing", "\n", "n1 has printed nothing"},
 	} {
 		t.Run(c.name, func(t *testing.T) {

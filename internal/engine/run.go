@@ -16,6 +16,7 @@ import (
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
+	"cartwheel/internal/text/storeerror"
 )
 
 // Env holds the parts of a run that cannot be serialized in a [Test]. Only Store is required.
@@ -301,6 +302,9 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 		}
 		if ctx.Err() == nil {
 			err = fmt.Errorf("%w%s", err, waiter.timeoutAdvice(o.StartLimit))
+		}
+		if waiter.mayBeMissingKey { // the target file or the store is at fault, and not the harness
+			err = storeerror.MarkMismatch(err)
 		}
 	}
 	return res, err
