@@ -31,7 +31,7 @@ type overloadPeriods []uptime.OverloadPeriod
 // measureOverload samples the machine's load until stop is called. stop may be called twice.
 // measureOverload does nothing in virtual time.
 func (r *runState) measureOverload(ctx context.Context) (stop func() overloadPeriods) {
-	if r.opts.StallAfter == 0 || r.opts.Recovery != Observed {
+	if r.opts.StallAfter == 0 || r.opts.Recovery != Observed || monitor.IsTimeVirtual() {
 		return func() overloadPeriods { return nil }
 	}
 
