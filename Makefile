@@ -158,7 +158,7 @@ test-chaos: go ## test the reference store under all kinds of faults at once
 	@$(coverage)
 
 .PHONY: nightly
-nightly: build ## run the scheduled CI job: two suites, and a hunt of the reference store for TIME (default 20m)
+nightly: build ## run the scheduled CI job: exhaustive tests, two suites, and a hunt for TIME (default 20m)
 	@$(scripts)/nightly.sh
 
 .PHONY: test-stores

@@ -90,6 +90,10 @@ func fakeCheckout(t *testing.T) func(fail int, args ...string) (calls []string, 
 }
 
 func TestMakeFailsIfAnyStepFails(t *testing.T) {
+	if testing.Short() {
+		t.Skip(`it runs make hundreds of times, so it is left to "make lint"`)
+	}
+
 	text, err := os.ReadFile("Makefile")
 	if err != nil {
 		t.Fatal(err)

@@ -1,6 +1,7 @@
 #!/usr/bin/env bash
 # Usage: make nightly [SEED=n] [TIME=20m]
-# Runs the partition suite, one other suite, and a hunt of the reference store, all in containers.
+# Runs the exhaustive tests. Then it runs the partition suite, one other suite, and a hunt of the
+# reference store, all in containers.
 # SEED also selects the other suite, and TIME is the hunt's budget. A failure skips no later step.
 . internal/make/common.sh
 
@@ -8,6 +9,8 @@ suites=(pause kill packet clock disk membership chaos soak)
 night=${SEED:-1}
 [[ $night =~ ^[1-9][0-9]{0,8}$ ]] || die "SEED=$night: want a number from 1 to 999999999"
 status=0
+
+internal/make/test.sh exhaustive || status=1
 
 for suite in partition "${suites[night % ${#suites[@]}]}"; do
 	make "test-$suite" CLUSTER=docker SEED="$night" TIME= || status=1

@@ -1,5 +1,5 @@
 #!/usr/bin/env bash
-# Usage: test.sh unit | sim | changed REVISION | race [-race] | golden | fuzz TIME |
+# Usage: test.sh unit | sim | changed REVISION | exhaustive | race [-race] | golden | fuzz TIME |
 #                image-flags ARGUMENTS OF GO TEST
 # Chooses the packages of a Make target, and runs "go test" on them.
 . internal/make/common.sh
@@ -26,8 +26,9 @@ slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
 	./harness/lab/... ./harness/mutation/... ./harness/target/columntest ./harness/target/dynamotest"
 
-# Tests of hundreds of whole runs, which "make test-changed" leaves out.
-exhaustive='Matrix|Mask|SimulatedHunts'
+# Tests of hundreds of whole runs. "make test-changed" leaves them out, and "make test" samples them.
+exhaustive='Matrix|Mask|SimulatedHunts|RandomFormsOfAnswers'
+exhaustive_packages="./internal/checker/property ./internal/search/realnodes ./internal/target/apiclient"
 
 # changed_packages REVISION prints the packages with a file that differs from the revision.
 changed_packages() {
@@ -93,6 +94,10 @@ changed)
 		echo "no package with tests differs from $2"
 	fi
 	go test -short -vet=off -run '^TestScheduleIsReplayed$' ./harness/suite # whole runs, in simulation
+	;;
+exhaustive)
+	use_image_flags
+	go test -vet=off -timeout 30m -run "$exhaustive" $exhaustive_packages
 	;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"

@@ -20,6 +20,9 @@ run_test() {
 	case $1 in
 	doctor) cartwheel doctor ;;
 	cart) cartwheel test --seed 1 --rate 10 --workload cart --nemesis partition ;;
+	disk=rollback | disk=wipe) # etcd does not promise to survive these
+		cartwheel test --seed 1 --rate 10 --workload cart --nemesis "$1"
+		;;
 	compose)
 		cartwheel init store &&
 			run --target store/cartwheel.yaml --workload unique --concurrency 3 --nemesis power=all \
@@ -36,7 +39,7 @@ run_test() {
 
 tests=$(cat /mnt/tests) passed=0 failed=0
 for name in ${tests:-doctor cart compose packet pause kill clock power torn crash=call crash=function \
-	stall disk=slow disk=full disk=rotten operator membership=join}; do
+	stall disk=slow disk=full disk=rotten disk=rollback disk=wipe operator membership=join}; do
 	began=$SECONDS status=0
 	run_test "$name" || status=$?
 	echo "== $name: exit $status after $((SECONDS - began)) s"

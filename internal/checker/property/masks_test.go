@@ -207,13 +207,16 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 	}
 }
 
+// With -short, each defect runs without a mask and with a quarter of the masks.
 func TestNoMaskHidesADefect(t *testing.T) {
-	for _, d := range ringDefects {
+	for i, d := range ringDefects {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
 			checkMasked(t, 1, d)
-			for _, m := range masks {
-				t.Run(m.name, func(t *testing.T) { checkMasked(t, 1, d, m.name) })
+			for j, m := range masks {
+				if !testing.Short() || (i+j)%4 == 0 {
+					t.Run(m.name, func(t *testing.T) { checkMasked(t, 1, d, m.name) })
+				}
 			}
 		})
 	}
