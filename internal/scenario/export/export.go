@@ -71,7 +71,7 @@ func Write(ctx context.Context, w io.Writer, o Options) (harness.Verdict, error)
 	return o.conclude(best), nil
 }
 
-// candidates returns a scenario for each example of the anomaly, the shortest first.
+// candidates returns the scenarios for each example of the anomaly, the shortest first.
 func (o Options) candidates(ctx context.Context, res harness.Result) (all []candidate, err error) {
 	if res.Verdict != harness.Invalid {
 		return nil, fmt.Errorf("the run is %s, so it has no failure to export", res.Verdict)
@@ -99,9 +99,11 @@ func (o Options) candidates(ctx context.Context, res harness.Result) (all []cand
 	var whyNot error
 	history := calls.FromHistory(h.Excerpt(res.Findings...))
 	for _, a := range examplesOf(symptom, res.Findings) {
-		d, err := newDraft(res.Plan, a, history)
-		if whyNot = err; err == nil {
-			all = append(all, candidate{draft: d, config: d.config(t, symptom.String())})
+		for _, evidence := range evidenceSets(a, history, hasContexts(res.Plan)) {
+			d, err := newDraft(res.Plan, a, evidence, history)
+			if whyNot = err; err == nil {
+				all = append(all, candidate{draft: d, config: d.config(t, symptom.String())})
+			}
 		}
 	}
 	if len(all) == 0 {

@@ -3,6 +3,7 @@ package export
 import (
 	"fmt"
 	"os"
+	"reflect"
 	"strings"
 	"testing"
 	"time"
@@ -50,7 +51,7 @@ func exampleDraft(t *testing.T) draft {
 	fault(21000, 22000, harness.Fault{Kind: "pause", Nodes: n3}) // too late
 	add(30000, 30000, harness.Op{Key: exampleKey, Owners: []harness.NodeID{"n4", "n2", "n3"}})
 
-	d, err := newDraft(harness.Plan{Nodes: engine.NodeNames(4)}, a, all)
+	d, err := newDraft(harness.Plan{Nodes: engine.NodeNames(4)}, a, evidenceSets(a, all, true)[0], all)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -97,6 +98,22 @@ func TestDeleteThatMeetsAFaultFollowsItsPutAndGetsTime(t *testing.T) {
 
 	if diff := cmp.Diff([]string{"0s", "0s", "0s put", "0s delete", "2s", "0s get"}, got); diff != "" {
 		t.Errorf("the growth and the requests of each step (-want +got):\n%s", diff)
+	}
+}
+
+func TestStoreWithContextsIsFirstTriedWithoutAncestors(t *testing.T) {
+	var all []calls.Call // an ancestor, a write with an unknown outcome, the lost write, and another write
+	for i, kind := range []harness.Kind{harness.OK, harness.Info, harness.OK, harness.OK} {
+		all = append(all, calls.Call{
+			Inv: &harness.Op{Index: 2 * i, F: harness.Put}, Done: &harness.Op{Index: 2*i + 1, F: harness.Put, Kind: kind},
+		})
+	}
+	a := harness.Anomaly{Ops: []int{2, 5}, Core: []int{0, 1, 4, 5}}
+
+	for hasContexts, want := range map[bool][][]calls.Call{true: {all[2:3], all[:3]}, false: {all[:3]}} {
+		if got := evidenceSets(a, all, hasContexts); !reflect.DeepEqual(got, want) {
+			t.Errorf("with contexts %t: got %v, want %v", hasContexts, got, want)
+		}
 	}
 }
 

@@ -81,11 +81,17 @@ func (p *printer) printf(format string, args ...any) {
 }
 
 func (p *printer) printSleep(d, growth time.Duration) {
+	var terms []string
+	if d > 0 {
+		terms = append(terms, duration(d))
+	}
 	if growth > 0 {
 		p.roundClause = "round := "
-		p.printf("time.Sleep(%s + time.Duration(round)*%s)", duration(d), duration(growth))
-	} else if d > 0 {
-		p.printf("time.Sleep(%s)", duration(d))
+		terms = append(terms, "time.Duration(round) * "+duration(growth))
+	}
+
+	if terms != nil {
+		p.printf("time.Sleep(%s)", strings.Join(terms, " + "))
 	}
 }
 

@@ -65,15 +65,36 @@ const (
 	// Many bugs depend on the store's timers, so the steps are repeated for about so long.
 	roundsTime           = 30 * time.Second
 	roundsMin, roundsMax = 3, 6
+	// If an outage grows with each round, the first rounds may be too short to show the bug.
+	growingRoundsMin = 5
 )
 
+// evidenceSets returns the sets of calls that a scenario for an anomaly may repeat. The last has all
+// that the proof needs. In a store with contexts, that includes every ancestor of a write, and all
+// writes whose outcome is unknown. So a set without those comes first.
+func evidenceSets(a harness.Anomaly, all []calls.Call, hasContexts bool) [][]calls.Call {
+	var cited, proof []calls.Call
+	for _, c := range all {
+		isCited := slices.Contains(a.Ops, c.Inv.Index) || slices.Contains(a.Ops, c.Done.Index)
+		if isCited && (!c.Inv.IsWrite() || c.Done.Kind == harness.OK) {
+			cited = append(cited, c)
+		}
+		if isCited || slices.Contains(a.Core, c.Inv.Index) {
+			proof = append(proof, c)
+		}
+	}
+
+	if !hasContexts || len(cited) == len(proof) {
+		return [][]calls.Call{proof}
+	}
+	return [][]calls.Call{cited, proof}
+}
+
+func hasContexts(p harness.Plan) bool { return p.Terms.Contexts || !p.ThirdParty() }
+
 // newDraft derives the scenario for an anomaly. all has the calls of its key and of the nemesis.
-func newDraft(p harness.Plan, a harness.Anomaly, all []calls.Call) (draft, error) {
+func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (draft, error) {
 	d := draft{key: a.Key, rest: max(p.Terms.Pace.Notice, recoveryTime)}
-	evidence := slices.DeleteFunc(slices.Clone(all), func(c calls.Call) bool {
-		return !slices.Contains(a.Ops, c.Inv.Index) && !slices.Contains(a.Ops, c.Done.Index) &&
-			!slices.Contains(a.Core, c.Inv.Index)
-	})
 
 	requests, err := requestSteps(a.Key, evidence, all)
 	if err != nil {
@@ -84,9 +105,9 @@ func newDraft(p harness.Plan, a harness.Anomaly, all []calls.Call) (draft, error
 		return d, err
 	}
 
-	d.steps = interleave(faults, requests, p.Terms.Contexts || !p.ThirdParty())
-	d.rounds = roundsFor(d)
+	d.steps = interleave(faults, requests, hasContexts(p))
 	prolongOutage(d.steps)
+	d.rounds = roundsFor(d)
 	d.owners, d.others = ownersOf(a.Key, p.Nodes, all)
 	return d, nil
 }
@@ -271,14 +292,17 @@ func prolongOutage(steps []step) {
 }
 
 func roundsFor(d draft) int {
-	length := d.rest
+	length, least := d.rest, roundsMin
 	for _, s := range d.steps {
 		if s.fault != nil && (s.fault.Does(harness.ChangesMembers) || s.fault.LeavesDamage()) {
 			return 1
 		}
+		if s.waitGrowth > 0 {
+			least = growingRoundsMin
+		}
 		length += s.wait + s.ended - s.began
 	}
-	return min(max(int(roundsTime/length), roundsMin), roundsMax)
+	return min(max(int(roundsTime/length), least), roundsMax)
 }
 
 // ownersOf returns what Cluster.Owners would have returned for a key at the end of the stored run.

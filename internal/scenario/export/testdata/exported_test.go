@@ -15,7 +15,7 @@ func TestExported(t *testing.T) {
 	scenario.Test(t, k, func(c *scenario.Cluster) {
 		const key = "a \"key\""
 		owners, others := c.Owners(key)
-		for round := range 4 {
+		for round := range 5 {
 			c.Client(others[0], key).Put("v1")
 			time.Sleep(500 * time.Millisecond)
 			client1 := c.Client(owners[0], key)
