@@ -27,6 +27,12 @@ import (
 	"cartwheel/internal/text/secret"
 )
 
+// identifyOwnBinary hashes this program once, however many hunts it runs.
+var identifyOwnBinary = sync.OnceValues(func() (string, error) {
+	_, name, err := search.IdentifyBinary("")
+	return name, err
+})
+
 // runsFolder is the subfolder of a hunt that keeps the runs that were not valid, or had a new lead.
 const runsFolder = "runs"
 
@@ -116,7 +122,7 @@ func (h *Hunt) RunPart(ctx context.Context) (p hunt.Part, err error) {
 	if h.baseline != nil {
 		defer func() { err = errors.Join(err, h.baseline.Close()) }()
 	}
-	if _, p.Build, err = search.IdentifyBinary(""); err != nil {
+	if p.Build, err = identifyOwnBinary(); err != nil {
 		return p, fmt.Errorf("read this program: %w", err)
 	}
 
