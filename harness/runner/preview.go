@@ -128,7 +128,9 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	if report := batch.RunOptionsFrom(ctx).Report; report != nil && res.Verdict == harness.Invalid && !state.hasReport {
 		// A CI service may kill the process long before the run has ended.
 		state.hasReport = true
-		err = errors.Join(err, panics.Catch(func() error { return report(res.Dir, verdict.WithHistorySummary(res, h), h) }))
+		err = errors.Join(err, panics.Catch(func() error {
+			return report(res.Dir, verdict.WithHistorySummary(res, h), h)
+		}))
 	}
 
 	for _, a := range certain {

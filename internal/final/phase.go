@@ -57,8 +57,9 @@ func (r *phase) appendLine(op harness.Op) harness.Op {
 // readFinalState reads every key on every replica, audits the nodes and writes the end of the
 // history.
 func (r *phase) readFinalState(ctx context.Context) error {
-	r.EnterPhase(harness.Final, cmp.Or(r.opts.ConvergeLimit, r.opts.FinalLimit)+r.opts.extraTimeForKeys(len(r.load.Keys)),
-		fmt.Sprintf("reading %d keys on their replicas", len(r.load.Keys)))
+	limit := cmp.Or(r.opts.ConvergeLimit, r.opts.FinalLimit) + r.opts.extraTimeForKeys(len(r.load.Keys))
+	r.EnterPhase(harness.Final, limit, fmt.Sprintf("reading %d keys on their replicas", len(r.load.Keys)))
+
 	end := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: verdict.EndOp, Phase: harness.Final}
 	if _, err := r.Append(end); err != nil {
 		return err

@@ -66,7 +66,8 @@ func (p *probe) send(c Client, role nodestate.Role, op harness.Op) harness.Op {
 	line, err := p.phase.Append(withOutcome(invocation, done))
 	line.GivenUp = line.GivenUp || err != nil // without a history, the probe is of no use
 
-	p.attempts = append(p.attempts, nodestate.Attempt{ProbeRequest: request, Done: &line, Took: line.Time - invocation.Time})
+	took := line.Time - invocation.Time
+	p.attempts = append(p.attempts, nodestate.Attempt{ProbeRequest: request, Done: &line, Took: took})
 	return done
 }
 

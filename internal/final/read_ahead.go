@@ -26,7 +26,8 @@ type finalReadResult struct {
 
 // asGet returns the result as the completion of a get.
 func (r finalReadResult) asGet(n harness.NodeID, key string) harness.Op {
-	return harness.Complete(harness.Op{F: harness.Get, Key: key, Node: n, Siblings: r.Siblings, Answer: r.Answer}, r.err)
+	get := harness.Op{F: harness.Get, Key: key, Node: n, Siblings: r.Siblings, Answer: r.Answer}
+	return harness.Complete(get, r.err)
 }
 
 func (r *phase) readThroughNode(

@@ -133,7 +133,9 @@ func TestOnlyChecksThatDecideTheVerdictAreUnfolded(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if got := p.MainFindings(); len(got) != 1 || got[0].Checker != want || len(p.OtherFindings()) != len(findings)-1 {
+
+		got := p.MainFindings()
+		if len(got) != 1 || got[0].Checker != want || len(p.OtherFindings()) != len(findings)-1 {
 			t.Errorf("got %d unfolded checks, want only %q", len(got), want)
 		}
 	}

@@ -166,6 +166,7 @@ func countRequiredEvents(
 	return records, missing, doubts
 }
 
+// AddToStats counts one completion of a kind.
 func AddToStats(s *harness.Stats, k harness.Kind) {
 	switch k {
 	case harness.OK:
