@@ -162,6 +162,9 @@ func (d *Disk) changeFilesWhileDead(
 	if err == nil {
 		err = change()
 	}
+	if err == nil && f.Disk.ReplacesData() {
+		reg.replacedDisks++
+	}
 
 	if startErr := restartDeadNode(ctx, reg, k, n, f.ID); startErr != nil {
 		return startErr

@@ -58,7 +58,15 @@ type Membership struct {
 	active []harness.Fault // active changes; guarded by the registry's lock
 	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
 	wipedNodeByFault map[string]harness.NodeID
+	lastRequest      acceptedRequest // guarded by the registry's lock
 	registryHolder
+}
+
+// An acceptedRequest is a membership request that a node has accepted. Until gossip has spread it,
+// it is only on that node's disk.
+type acceptedRequest struct {
+	repeat        func(context.Context) error // does nothing if the store knows of the change
+	replacedDisks int                         // the registry's count before it was sent
 }
 
 var membershipFaults = Kind{
@@ -154,9 +162,10 @@ type membershipChange struct {
 	cluster harness.Cluster
 	harness.Resizer
 	harness.Killer
-	store     harness.MemberChanger
-	active    []harness.Fault // the other active changes
-	wipedNode harness.NodeID  // rebuild only: the node that lost its disk
+	store       harness.MemberChanger
+	active      []harness.Fault // the other active changes
+	wipedNode   harness.NodeID  // rebuild only: the node that lost its disk
+	lastRequest *acceptedRequest
 }
 
 var errNoMembership = errors.New(
@@ -169,7 +178,7 @@ func (m *Membership) newChange(
 ) (membershipChange, error) {
 	machines, canResize := c.(harness.Resizer)
 	kills, canKill := c.(harness.Killer)
-	ch := membershipChange{evidenceRecorder{e, now}, m.registry(), f, c, machines, kills, m.store, nil, ""}
+	ch := membershipChange{evidenceRecorder{e, now}, m.registry(), f, c, machines, kills, m.store, nil, "", &m.lastRequest}
 	sort := membershipOperation(f)
 	known := slices.Contains([]string{
 		"join", "leave", "replace", evictName, rebuildName, rewindName, weighName, zombieName,
@@ -275,7 +284,7 @@ func (ch membershipChange) apply(ctx context.Context) error {
 		return ch.increaseCapacity(ctx)
 	}
 
-	return ch.requestUntilAccepted(ctx, func() error {
+	return ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 		switch membershipOperation(f) {
 		case "join":
 			return ch.store.Join(ctx, ch.cluster, f.Spare)
@@ -288,8 +297,31 @@ func (ch membershipChange) apply(ctx context.Context) error {
 
 // requestUntilAccepted retries a request until the store accepts it, because other faults may have
 // stopped or partitioned the node that receives it.
-func (ch membershipChange) requestUntilAccepted(ctx context.Context, do func() error) error {
-	return ch.reg.retryWithPause(ctx, changeRetryInterval, func() error { return ch.reg.withoutLock(ctx, do) })
+func (ch membershipChange) requestUntilAccepted(ctx context.Context, do func(context.Context) error) error {
+	return ch.reg.retryWithPause(ctx, changeRetryInterval, func() error { return ch.request(ctx, do) })
+}
+
+// requestOnce is like requestUntilAccepted, for a request that must not be repeated afterwards.
+func (ch membershipChange) requestOnce(ctx context.Context, do func() error) error {
+	defer func() { *ch.lastRequest = acceptedRequest{} }()
+	return ch.requestUntilAccepted(ctx, func(context.Context) error { return do() })
+}
+
+func (ch membershipChange) request(ctx context.Context, do func(context.Context) error) error {
+	replacedDisks := ch.reg.replacedDisks
+	err := ch.reg.withoutLock(ctx, func() error { return do(ctx) })
+	if err == nil {
+		*ch.lastRequest = acceptedRequest{do, replacedDisks}
+	}
+	return err
+}
+
+// repeatLostRequest repeats the last request if a disk has been replaced since, as an operator would
+// who finds the change gone. After a refusal, the next call tries again.
+func (ch membershipChange) repeatLostRequest(ctx context.Context) {
+	if last := *ch.lastRequest; last.repeat != nil && last.replacedDisks != ch.reg.replacedDisks {
+		_ = ch.request(ctx, last.repeat)
+	}
 }
 
 // killAndWipe kills a node and wipes its disk. Heal restarts the node even if this fails.
@@ -414,7 +446,7 @@ func (ch membershipChange) undo(ctx context.Context) error {
 	half := slices.Contains([]string{"replace", evictName, zombieName}, membershipOperation(f)) &&
 		ch.Injected == 0 && slices.Contains(ch.reg.dead[f.Nodes[0]], f.ID)
 	if half {
-		if err := ch.requestUntilAccepted(ctx, func() error {
+		if err := ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 			return ch.store.Replace(ctx, ch.cluster, f.Nodes[0], f.Spare)
 		}); err != nil {
 			return err
@@ -443,7 +475,7 @@ func (ch membershipChange) undo(ctx context.Context) error {
 		}
 	}
 
-	err := ch.requestUntilAccepted(ctx, func() error {
+	err := ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 		for _, n := range f.Nodes {
 			if err := ch.store.Join(ctx, ch.cluster, n); err != nil {
 				return err
@@ -473,7 +505,11 @@ func (ch membershipChange) awaitAllSettled(
 		if err != nil {
 			return err
 		}
-		return ch.reg.withoutLock(ctx, func() error { return ch.checkAgreement(ctx, nodes, members) })
+
+		if err = ch.reg.withoutLock(ctx, func() error { return ch.checkAgreement(ctx, nodes, members) }); err != nil {
+			ch.repeatLostRequest(ctx)
+		}
+		return err
 	})
 }
 
@@ -542,6 +578,7 @@ func (ch membershipChange) expectMajorityKnows(ctx context.Context) {
 			return nil
 		})
 		if 2*len(knows) <= len(nodes) {
+			ch.repeatLostRequest(ctx)
 			return fmt.Errorf("only %v know that the members are %v", knows, want)
 		}
 		return nil

@@ -125,6 +125,28 @@ func TestMembershipChangeFailuresAreDetected(t *testing.T) {
 	}
 }
 
+// Only the node that accepted the change knew of it, and that node has lost its disk.
+func TestMembershipChangeIsRepeatedAfterDiskLoss(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c, now := startFakeCluster(t)
+		s := &fake.Store{Idle: true}
+		m := membershipFor(s)
+		e, err := m.Inject(t.Context(), c, leaveOne, now)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		s.Idle = false
+		m.registry().replacedDisks++
+
+		ctx, cancel := context.WithTimeout(t.Context(), 40*time.Second)
+		defer cancel()
+		if err := m.Heal(ctx, c, leaveOne, &e, now); err != nil || !e.Proven() {
+			t.Errorf("heal: %v, problems %q; want a verified change", err, joinProblems(e))
+		}
+	})
+}
+
 // A replacement changes the members while it is active, and is probed before, during and after.
 func TestReplacementPutsAMachineInThePlaceOfAnother(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

@@ -14,17 +14,17 @@ func (ch membershipChange) increaseCapacity(ctx context.Context) error {
 		return errNoMembership
 	}
 	if ch.fault.Name == rivalsName {
-		return ch.requestUntilAccepted(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
+		return ch.requestOnce(ctx, func() error { return r.WeighTwice(ctx, ch.cluster, ch.fault.Nodes[0]) })
 	}
 	if err := ch.setZoneAndCapacity(ctx, "apart", 2); err != nil || ch.fault.Name != abortName {
 		return err
 	}
-	return ch.requestUntilAccepted(ctx, func() error { return r.Abort(ctx, ch.cluster) })
+	return ch.requestOnce(ctx, func() error { return r.Abort(ctx, ch.cluster) })
 }
 
 // setZoneAndCapacity gives the fault's member a zone and a capacity.
 func (ch membershipChange) setZoneAndCapacity(ctx context.Context, zone string, capacity int) error {
-	return ch.requestUntilAccepted(ctx, func() error {
+	return ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 		w, able := ch.store.(harness.Weigher)
 		if !able {
 			return errNoMembership
@@ -41,5 +41,5 @@ func (ch membershipChange) runAddressChangeStep(
 	if !able {
 		return errNoMembership
 	}
-	return ch.requestUntilAccepted(ctx, func() error { return step(m, ctx, ch.cluster, ch.fault.Nodes[0]) })
+	return ch.requestOnce(ctx, func() error { return step(m, ctx, ch.cluster, ch.fault.Nodes[0]) })
 }

@@ -18,12 +18,13 @@ import (
 // nemesis probes or changes a node.
 type faultRegistry struct {
 	contextLock
-	dead        map[harness.NodeID][]string // faults that keep the node dead
-	paused      map[harness.NodeID][]string // faults that keep it paused
-	kills       map[harness.NodeID]int      // how often each node was killed
-	killsBefore map[string]int              // by custom fault: kills of its nodes before it began
-	endedPauses map[string][]harness.NodeID // by pause fault: its nodes that were killed meanwhile
-	exits       toleratedExits
+	dead          map[harness.NodeID][]string // faults that keep the node dead
+	paused        map[harness.NodeID][]string // faults that keep it paused
+	kills         map[harness.NodeID]int      // how often each node was killed
+	killsBefore   map[string]int              // by custom fault: kills of its nodes before it began
+	endedPauses   map[string][]harness.NodeID // by pause fault: its nodes that were killed meanwhile
+	exits         toleratedExits
+	replacedDisks int // how often a node's data was replaced by older data or none
 
 	running sync.Map // by kind, without the lock: see [composedNemesis.Running]
 }

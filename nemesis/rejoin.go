@@ -37,7 +37,9 @@ func (ch membershipChange) wipeAndReplace(ctx context.Context) error {
 	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
-	return ch.requestUntilAccepted(ctx, func() error { return ch.store.Replace(ctx, ch.cluster, n, n) })
+	return ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
+		return ch.store.Replace(ctx, ch.cluster, n, n)
+	})
 }
 
 // finishRebuild waits until the new node has its data. If the replacement was never accepted, it
@@ -51,7 +53,7 @@ func (ch membershipChange) finishRebuild(ctx context.Context) error {
 	}
 
 	if ch.Injected == 0 {
-		if err := ch.requestUntilAccepted(ctx, func() error {
+		if err := ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 			return ch.store.Replace(ctx, ch.cluster, n, n)
 		}); err != nil {
 			return err
@@ -71,7 +73,7 @@ func (ch membershipChange) replaceThenReviveOld(ctx context.Context) error {
 		return err
 	}
 
-	if err := ch.requestUntilAccepted(ctx, func() error {
+	if err := ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
 		return ch.store.Replace(ctx, ch.cluster, n, f.Spare)
 	}); err != nil {
 		return err
