@@ -92,6 +92,12 @@ func (c *Coordinator) releaseRequest() {
 // isUp reports whether the failure detector considers a node reachable. This node is always up.
 func (c *Coordinator) isUp(n store.NodeID) bool { return n == c.opts.Self || c.opts.Detector.Up(n) }
 
+// isReadable is isUp for reads, which a node also answers when its disk accepts no writes.
+func (c *Coordinator) isReadable(n store.NodeID) bool {
+	d, ok := c.opts.Detector.(interface{ Readable(n store.NodeID) bool })
+	return c.isUp(n) || ok && d.Readable(n)
+}
+
 // checkSelfIsMember returns an error if this node is not a member. Layout changes wait only for
 // requests that members coordinate, so a non-member's write could miss the new owners.
 func (c *Coordinator) checkSelfIsMember(h transition.History) error {

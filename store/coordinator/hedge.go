@@ -41,7 +41,7 @@ func (r *readRequest) splitOwnersForHedging(n uint64) (first, deferred []store.N
 		switch {
 		case o == r.c.opts.Self:
 			return 0
-		case r.c.isUp(o):
+		case r.isUp(o):
 			return 1
 		}
 		return 2

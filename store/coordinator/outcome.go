@@ -86,7 +86,7 @@ func (r *quorumRequest) tooFewNodesError(s quorumShortfall) error {
 // markDownOwnersSkipped adds the owners that are considered down to the report, as skipped.
 func (r *quorumRequest) markDownOwnersSkipped() {
 	for _, o := range r.report.place.owners() {
-		if !r.c.isUp(o) {
+		if !r.isUp(o) {
 			r.report.addSkipped(o)
 		}
 	}

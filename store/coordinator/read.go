@@ -79,6 +79,7 @@ type readRequest struct {
 	floorRetries int               // number of retries made to reach the floor
 	successes    []replicaResponse // successful answers, one per request, in order of arrival
 	merged       version.Set       // the result: the merge of successes at the last call of mergeResponses
+	incomplete   []store.NodeID    // nodes that have answered although they may have lost the key
 	repair       readRepair
 }
 
@@ -119,6 +120,9 @@ func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, e
 	}
 
 	r.stopFallbacks()
+	if err == nil {
+		err = r.checkAbsenceConfirmed()
+	}
 	if err == nil && r.options.Repair == store.RepairBlocking {
 		err = r.runBlockingRepair(caller)
 	}
@@ -159,7 +163,8 @@ func (r *readRequest) handleResponse(resp replicaResponse) {
 		r.handleRepairResponse(resp)
 		return
 	}
-	if resp.err == nil {
+
+	if resp = r.acceptRefillingNode(resp); resp.err == nil {
 		resp.uncountedNotFound = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts
 		r.recordResponse(resp)
 	}

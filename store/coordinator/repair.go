@@ -51,11 +51,11 @@ func (r *readRequest) holdsResult(n store.NodeID) bool {
 // unreachableQuorum returns a quorum condition that the read cannot meet with the nodes that are
 // up.
 func (r *readRequest) unreachableQuorum() quorumShortfall {
-	shortfall := firstUnmetCondition(readConditions(r.options), r.report.place, r.options.Mode, r.c.isUp)
+	shortfall := firstUnmetCondition(readConditions(r.options), r.report.place, r.options.Mode, r.isUp)
 	if shortfall.need > 0 || r.options.Repair != store.RepairBlocking {
 		return shortfall
 	}
-	return r.holderShortfall(func(n store.NodeID) bool { return r.holdsResult(n) || r.c.isUp(n) })
+	return r.holderShortfall(func(n store.NodeID) bool { return r.holdsResult(n) || r.isUp(n) })
 }
 
 // holderShortfall returns the shortfall of the first layout version in which too few owners satisfy

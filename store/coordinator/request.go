@@ -33,6 +33,7 @@ type replicaResponse struct {
 	buffered          bool        // writes: the data may not be on disk yet
 	set               version.Set // reads: the node's state of the key
 	uncountedNotFound bool        // reads: "not found", in a mode where that does not count toward R
+	lastResort        bool        // reads: it counts toward R only if too few other nodes answer
 	repair            bool        // answers a read-repair write, which counts toward no quorum
 }
 
@@ -44,8 +45,9 @@ type quorumRequest struct {
 	c                    *Coordinator
 	key                  store.Key
 	partition            ring.Partition
-	id                   string           // identifies the client's request in the logs of all nodes
-	stamp                transition.Stamp // the layout that the request began with
+	id                   string                  // identifies the client's request in the logs of all nodes
+	stamp                transition.Stamp        // the layout that the request began with
+	isUp                 func(store.NodeID) bool // whether a node is believed to serve this kind of request
 	plan                 fallbackPlan
 	pending              pendingRequests
 	responses            chan replicaResponse
@@ -77,7 +79,13 @@ func newQuorumRequest(
 	mode store.Mode,
 	self store.NodeID,
 ) quorumRequest {
+	isUp := c.isUp
+	if self == "" {
+		isUp = c.isReadable
+	}
+
 	return quorumRequest{
+		isUp:      isUp,
 		c:         c,
 		key:       key,
 		partition: ring.Partition(rep.meta.Partition),
@@ -85,7 +93,7 @@ func newQuorumRequest(
 		report:    rep,
 		votes:     quorum.NewGroup(want, mode, rep.place.ownersByVersion),
 		plan: fallbackPlan{
-			place: rep.place, mode: mode, self: self, isUp: c.isUp,
+			place: rep.place, mode: mode, self: self, isUp: isUp,
 			steps: make([]planStep, 0, rep.place.ownerCount),
 		},
 		pending: pendingRequests{
@@ -149,6 +157,10 @@ func (r *quorumRequest) countResponse(resp replicaResponse, state store.ReplicaS
 	switch {
 	case resp.err != nil:
 		r.votes.Failed(resp.node, resp.owner)
+		r.replaceNode(resp.replicaRequest)
+		return
+	case resp.lastResort:
+		r.votes.Absent(resp.node, resp.owner)
 		r.replaceNode(resp.replicaRequest)
 		return
 	case resp.uncountedNotFound:

@@ -46,7 +46,7 @@ func (r *readRequest) awaitSessionFloor(caller context.Context) error {
 func (r *readRequest) rereadReplicas() {
 	r.floorRetries++
 	for _, req := range requestsToAllHolders(r.report.place, r.options.Mode, r.successes) {
-		if _, open := r.pending.findByNode(req.node); !open && r.c.isUp(req.node) {
+		if _, open := r.pending.findByNode(req.node); !open && r.isUp(req.node) {
 			r.dispatch(req)
 		}
 	}

@@ -3,6 +3,7 @@ package detector
 import (
 	"cmp"
 	"context"
+	"errors"
 	"hash/fnv"
 	"log/slog"
 	"sync"
@@ -107,6 +108,17 @@ func (d *Detector) Up(n store.NodeID) bool {
 	return d.t.isUp(n)
 }
 
+// Readable reports whether n is believed to answer reads: it is up, or it is down only because its
+// disk accepts no writes.
+func (d *Detector) Readable(n store.NodeID) bool {
+	if n == d.opts.Self {
+		return true
+	}
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.t.isReadable(n)
+}
+
 // Watch replaces the set of peers. Self is ignored. New peers are believed to be up.
 func (d *Detector) Watch(nodes []store.NodeID) {
 	now := d.opts.Now()
@@ -129,9 +141,16 @@ func (d *Detector) Succeeded(n store.NodeID) {
 }
 
 // Failed notes that a peer did not answer a request of this node.
-func (d *Detector) Failed(n store.NodeID) {
+func (d *Detector) Failed(n store.NodeID) { d.recordFailure(n, false) }
+
+// ReadOnly notes that a peer has answered that it accepts no writes. That counts as a failure, but
+// the peer stays [Detector.Readable].
+func (d *Detector) ReadOnly(n store.NodeID) { d.recordFailure(n, true) }
+
+func (d *Detector) recordFailure(n store.NodeID, readOnly bool) {
 	now := d.opts.Now()
 	d.mu.Lock()
+	d.t.setReadOnly(n, readOnly)
 	wentDown := d.t.recordFailure(n, now)
 	d.mu.Unlock()
 	if wentDown {
@@ -173,6 +192,8 @@ func (d *Detector) ping(ctx context.Context, n store.NodeID) {
 	switch {
 	case err == nil:
 		d.Succeeded(n)
+	case errors.Is(err, store.ErrReadOnly):
+		d.ReadOnly(n)
 	case ctx.Err() == nil: // the failure was not caused by Close
 		d.Failed(n)
 	}

@@ -26,7 +26,8 @@ type peerTracker struct {
 // A peerState is what this node believes about another.
 type peerState struct {
 	down      bool
-	failures  int // in a row
+	readOnly  bool // its last failure was an answer: its disk accepts no writes
+	failures  int  // in a row
 	nextProbe time.Duration
 	probing   bool          // a probe is under way
 	attempt   uint64        // probes sent so far
@@ -126,6 +127,19 @@ func (t *peerTracker) endProbe(n store.NodeID) {
 	if p := t.peers[n]; p != nil {
 		p.probing = false
 	}
+}
+
+// setReadOnly notes whether a peer's last failure was only that it accepts no writes.
+func (t *peerTracker) setReadOnly(n store.NodeID, readOnly bool) {
+	if p := t.peers[n]; p != nil {
+		p.readOnly = readOnly
+	}
+}
+
+// isReadable reports whether the peer is up, or is down only because it accepts no writes.
+func (t *peerTracker) isReadable(n store.NodeID) bool {
+	p := t.peers[n]
+	return p != nil && (!p.down || p.readOnly)
 }
 
 // isUp reports whether the peer is believed to be up. It is false for nodes that are not peers.

@@ -201,6 +201,13 @@ func (g *Gossip) loop(ctx context.Context) {
 	}
 }
 
+// Exchange synchronizes this node's history with a member's, and returns when that is done.
+func (g *Gossip) Exchange(ctx context.Context, m store.Member) error {
+	err := g.exchange(ctx, m, false)
+	g.recordExchange(ctx, m, err)
+	return err
+}
+
 // exchangeWithMember starts an exchange with a member.
 func (g *Gossip) exchangeWithMember(ctx context.Context, n store.NodeID) {
 	if m, ok := findMember(g.opts.Keeper.Now(), n); ok {

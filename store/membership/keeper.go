@@ -5,6 +5,7 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
+	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
@@ -131,6 +132,10 @@ type Guard struct {
 	// called each time a rollback is detected; from then on the node must not return or send any
 	// of its data
 	Fence func(err error)
+	// called after Fence with the current history, encoded, for the node's next start without its
+	// data. With its old history it could be fenced again, as soon as it has received a write;
+	// default none
+	Keep func(ctx context.Context, history []byte) error
 }
 
 // Watch sets the guard. Call it before the first Merge.
@@ -147,6 +152,9 @@ func (k *Keeper) Merge(ctx context.Context, other transition.History) (transitio
 		if g.Holds != nil && h.Outdated(g.Self, swept) && !other.Fenced(g.Self) && g.Holds() {
 			err := fmt.Errorf("this node has noted sweep %d, but its disk knows only version %d: the disk was rolled back, replace the node: %w", swept, h.Notes(g.Self).Acked, transition.ErrOutdated)
 			g.Fence(err)
+			if current, forked := transition.Merge(h, other); forked == nil && g.Keep != nil {
+				err = errors.Join(err, g.Keep(ctx, current.Encode()))
+			}
 			return h, err
 		}
 		return transition.Merge(h, other)

@@ -147,7 +147,7 @@ func boolToFloat(b bool) float64 {
 
 func (e emitter) emitStatus(st transport.Status) {
 	e.emitGauge("incarnation",
-		"Incarnation of the node; it rises when the node may have forgotten events.", float64(st.Incarnation))
+		"Incarnation of the node; it rises at every start, and after a rollback.", float64(st.Incarnation))
 	e.emitGauge("ring_version", "Number of the newest layout.", float64(st.Version.Number))
 	e.emitGauge("ring_layouts_live",
 		"Layouts that writes go to: 1 unless a change is pending, 0 before the node has joined.", float64(st.Live))

@@ -45,6 +45,7 @@ func (n *Node) openDisk() (err error) {
 		BatchBytes:        c.BatchBytes,
 		Admit:             n.admission.Of(admission.Rebuild),
 		OnStall:           n.admission.Stalled,
+		HasPeers:          true,
 		OnDamage:          c.OnDamage,
 	})
 	if err != nil {

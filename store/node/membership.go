@@ -11,7 +11,6 @@ import (
 	"cartwheel/store/admission"
 	"cartwheel/store/gossip"
 	"cartwheel/store/membership"
-	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/transfer"
 	"cartwheel/store/transport"
@@ -51,9 +50,9 @@ func (n *Node) openMembership() error {
 	}
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
-	// Only data that is on the disk at startup can come from a rolled-back disk.
-	holds := n.disk.HintsHeld() > 0 || len(n.disk.Trees(func(ring.Partition) bool { return true })) > 0
-	keeper.Watch(membership.Guard{Self: n.config.ID, Fence: n.disk.Fence, Holds: func() bool { return holds }})
+	keeper.Watch(membership.Guard{
+		Self: n.config.ID, Holds: n.disk.HoldsEarlierWrites, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence,
+	})
 	n.members.self, _ = n.config.selfMember()
 
 	// Start gossip now, because the parts that start next may call startGossipWith.
@@ -81,19 +80,20 @@ func sameMembers(a, b []store.Member) bool {
 func (n *Node) startMembership() (err error) {
 	c, m := n.config, &n.members
 	if m.transfers, err = transfer.Start(transfer.Options{
-		Self:       c.ID,
-		Placement:  n.placement,
-		Local:      n.disk,
-		Peers:      n.peers,
-		Rand:       c.Rand,
-		Interval:   c.DropInterval,
-		Timeout:    c.ReplicaTimeout,
-		RateBytes:  c.TransferRateBytes,
-		Page:       c.BatchKeys,
-		Batch:      c.BatchKeys,
-		BatchBytes: c.BatchBytes,
-		Admit:      n.admission.Of(admission.Transfer),
-		Logger:     c.Logger,
+		Self:          c.ID,
+		Placement:     n.placement,
+		Local:         n.disk,
+		Peers:         n.peers,
+		Rand:          c.Rand,
+		Interval:      c.DropInterval,
+		Timeout:       c.ReplicaTimeout,
+		RateBytes:     c.TransferRateBytes,
+		Page:          c.BatchKeys,
+		Batch:         c.BatchKeys,
+		BatchBytes:    c.BatchBytes,
+		Admit:         n.admission.Of(admission.Transfer),
+		ConfirmLayout: n.gossipWithMajority,
+		Logger:        c.Logger,
 	}); err != nil {
 		return err
 	}
@@ -136,6 +136,28 @@ func (n *Node) closeMembership() error {
 
 // startGossipWith starts a gossip exchange with a node that seems to know a newer layout.
 func (n *Node) startGossipWith(peer store.NodeID) { n.gossip.Kick(peer) }
+
+// gossipWithMajority exchanges histories with members that are up, until they and this node are a
+// majority.
+func (n *Node) gossipWithMajority(ctx context.Context) error {
+	heard := map[store.NodeID]bool{n.config.ID: true}
+	missing := func() int { // an exchange may change the members
+		members := memberIDs(n.placement.Now())
+		need := len(members)/2 + 1
+		return need - len(slices.DeleteFunc(members, func(id store.NodeID) bool { return !heard[id] }))
+	}
+
+	for _, m := range n.placement.Now().Members() {
+		if missing() > 0 && !heard[m.ID] && n.detector.Readable(m.ID) {
+			heard[m.ID] = n.gossip.Exchange(ctx, m) == nil
+		}
+	}
+
+	if count := missing(); count > 0 {
+		return fmt.Errorf("%d more members must confirm the layout: %w", count, store.ErrDown)
+	}
+	return nil
+}
 
 // logLayout logs the layout at the start.
 func (n *Node) logLayout() {

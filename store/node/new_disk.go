@@ -30,7 +30,8 @@ func (w diskWitness) CompareDisks(ctx context.Context, peer store.NodeID, ofPeer
 		return
 	}
 
-	switch begun, err := n.disk.BeginRefill(ctx, n.ownedPartitions()); {
+	// A new disk may not know the current layout yet, and so not which partitions it owns.
+	switch begun, err := n.disk.BeginRefill(ctx, n.allPartitions()); {
 	case err != nil:
 		n.log.Warn("could not record that the disk is new", "err", err)
 	case begun:
@@ -38,13 +39,9 @@ func (w diskWitness) CompareDisks(ctx context.Context, peer store.NodeID, ofPeer
 	}
 }
 
-// ownedPartitions returns the partitions that the node owns in any live version of the layout.
-func (n *Node) ownedPartitions() (owned []ring.Partition) {
-	h := n.placement.Now()
-	for p := range ring.Partition(h.Newest().Layout.Partitions()) {
-		if h.Owns(n.config.ID, p) {
-			owned = append(owned, p)
-		}
+func (n *Node) allPartitions() (all []ring.Partition) {
+	for p := range ring.Partition(n.placement.Now().Newest().Layout.Partitions()) {
+		all = append(all, p)
 	}
-	return owned
+	return all
 }

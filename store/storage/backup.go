@@ -120,7 +120,7 @@ func (k *pebbleKV) checkpoint(dir string, opts ...pebble.CheckpointOption) (err 
 // RestoreBackup copies a backup to a directory that has no data yet. The node that opens it gets a
 // new node number: the old number has been used for events that the backup does not know, and an
 // event number that is used twice loses writes. The node lacks all writes since the backup until
-// anti-entropy has compared it with the other owners.
+// the other owners have refilled it.
 func RestoreBackup(fs vfs.FS, from, to string) error {
 	if _, err := fs.Stat(path.Join(to, "data")); err == nil {
 		return fmt.Errorf("restore %s to %s: the directory has data already: %w", from, to, store.ErrInvalid)
@@ -132,8 +132,10 @@ func RestoreBackup(fs vfs.FS, from, to string) error {
 	// The data is renamed into place last, so that an interrupted restore can be repeated.
 	partial := path.Join(to, "restoring")
 
+	// Notes of damage are about the former databases, and must not set the restored ones aside.
+	err := errors.Join(fs.RemoveAll(partial), fs.RemoveAll(path.Join(to, damageNotesFile)))
+
 	// Hints that are left without their data may be the only copies of their writes.
-	err := fs.RemoveAll(partial)
 	if _, statErr := fs.Stat(path.Join(to, "hints")); err == nil && statErr == nil {
 		err = fs.Rename(path.Join(to, "hints"), newDamagedDirPath(fs, to, "hints"))
 	}

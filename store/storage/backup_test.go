@@ -80,8 +80,8 @@ func TestRestoredBackupGetsNewNodeNumber(t *testing.T) {
 	closeReplica(t, r)
 	r = open(8)
 	defer closeReplica(t, r)
-	if r.Identity() != after {
-		t.Errorf("identity %+v after a clean restart, want %+v still", r.Identity(), after)
+	if r.Identity().Node != after.Node {
+		t.Errorf("identity %+v after a clean restart, want the node number of %+v still", r.Identity(), after)
 	}
 }
 
@@ -106,8 +106,8 @@ func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	}
 
 	n1, n2 := open("n1", "n1", 2), open("n2", "n2", 3)
-	if n1.Identity() != first {
-		t.Errorf("n1 is %+v, want %+v still", n1.Identity(), first)
+	if n1.Identity().Node != first.Node {
+		t.Errorf("n1 is %+v, want the node number of %+v still", n1.Identity(), first)
 	}
 	second := n2.Identity()
 	if second.Node == first.Node {
@@ -124,8 +124,8 @@ func TestCopiedDirectoryGetsNewNodeNumber(t *testing.T) {
 	}
 	n2 = open("n2", "n2", 4)
 	defer closeReplica(t, n2)
-	if n2.Identity() != second {
-		t.Errorf("n2 is %+v after a restart, want %+v still", n2.Identity(), second)
+	if n2.Identity().Node != second.Node {
+		t.Errorf("n2 is %+v after a restart, want the node number of %+v still", n2.Identity(), second)
 	}
 }
 

@@ -63,7 +63,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		}
 
 		rec := held.own
-		if err := r.detectAmnesia(ctx, s.Key, rec, s.Set.Vector); err != nil {
+		if err := r.inspectIncoming(ctx, s.Key, rec, s.Set); err != nil {
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
 

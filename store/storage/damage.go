@@ -17,6 +17,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 )
 
@@ -30,15 +31,17 @@ const (
 	// Format 2 adds a flag and a list of damaged directories that release 7997d1e may delete. Both
 	// are now written empty, and skipped when read.
 	damageFormat = 2
+	// Format 3 is format 2 for partitions that are only stale.
+	damageFormatStale = 3
 )
 
 // damageNotes list the damaged tables and the lost partitions.
 //
 // The engine finds damaged tables while it reads. They are removed at the next start
 // ([Replica.openAndRepair]), and whatever they held is lost here. The node does not know which
-// records these were. So all reads of a lost partition fail, until this node has copied the
-// partition from all other owners: it then has every write that reached a quorum with it. Writes
-// are accepted.
+// records these were. So reads of a lost partition are limited (see package trust), until this node
+// has copied the partition from all other owners: it then has every write that reached a quorum
+// with it. Writes are accepted.
 type damageNotes struct {
 	fs       vfs.FS
 	dir      string
@@ -50,6 +53,7 @@ type damageNotes struct {
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
 	lost   [ring.PartitionsMax]bool
+	reads  trust.Reads // those that lost partitions may answer
 }
 
 // openDamageNotes reads the notes. If they are damaged themselves, everything counts as lost.
@@ -96,9 +100,19 @@ func (d *damageNotes) removeTables(tables []string) {
 	maps.DeleteFunc(d.tables, func(t string, _ bool) bool { return slices.Contains(tables, t) })
 }
 
+// markLost marks partitions whose files were damaged.
 func (d *damageNotes) markLost(partitions ...ring.Partition) {
+	d.limitReads(trust.Decide(trust.Evidence{Damaged: true}).Reads, partitions...)
+}
+
+// limitReads marks partitions as lost. All lost partitions share the lowest limit.
+func (d *damageNotes) limitReads(reads trust.Reads, partitions ...ring.Partition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
+
+	if d.lostCount.Load() == 0 || reads < d.reads {
+		d.reads = reads
+	}
 	for _, p := range partitions {
 		if !d.lost[p] {
 			d.lost[p] = true
@@ -107,14 +121,20 @@ func (d *damageNotes) markLost(partitions ...ring.Partition) {
 	}
 }
 
-func (d *damageNotes) isLost(p ring.Partition) bool {
+func (d *damageNotes) allowedReads(p ring.Partition) trust.Reads {
 	if d.lostCount.Load() == 0 {
-		return false
+		return trust.AllReads
 	}
+
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.lost[p]
+	if int(p) < len(d.lost) && d.lost[p] {
+		return d.reads
+	}
+	return trust.AllReads
 }
+
+func (d *damageNotes) isLost(p ring.Partition) bool { return d.allowedReads(p) != trust.AllReads }
 
 func (d *damageNotes) lostPartitions() (lost []ring.Partition) {
 	d.mu.Lock()
@@ -145,6 +165,10 @@ func (d *damageNotes) encode() []byte {
 	defer d.mu.Unlock()
 	b := make([]byte, 1+len(d.lost)/8)
 	b[0] = damageFormat
+	if d.lostCount.Load() > 0 && d.reads == trust.SloppyReads {
+		b[0] = damageFormatStale
+	}
+
 	for p, isLost := range d.lost {
 		if isLost {
 			b[1+p/8] |= 1 << (p % 8)
@@ -157,13 +181,13 @@ func (d *damageNotes) encode() []byte {
 
 func (d *damageNotes) decode(b []byte) error {
 	head := 1 + len(d.lost)/8
-	if len(b) < head+4 || b[0] != damageFormat && b[0] != damageFormatFirst ||
+	if len(b) < head+4 || b[0] < damageFormatFirst || b[0] > damageFormatStale ||
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return fmt.Errorf("damage notes of %d bytes: %w", len(b), store.ErrCorrupt)
 	}
 
 	tables := string(b[head : len(b)-4])
-	if b[0] == damageFormat {
+	if b[0] != damageFormatFirst {
 		_, rest, ok := strings.Cut(tables[min(1, len(tables)):], "\x00")
 		if !ok {
 			return fmt.Errorf("damage notes without their lists: %w", store.ErrCorrupt)
@@ -171,9 +195,14 @@ func (d *damageNotes) decode(b []byte) error {
 		tables = rest
 	}
 
+	reads := trust.SloppyIfFound
+	if b[0] == damageFormatStale {
+		reads = trust.SloppyReads
+	}
+
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {
-			d.markLost(ring.Partition(p))
+			d.limitReads(reads, ring.Partition(p))
 		}
 	}
 
@@ -181,12 +210,6 @@ func (d *damageNotes) decode(b []byte) error {
 		d.addTable(t)
 	}
 	return nil
-}
-
-// lostPartitionError is the error of reads of a partition that may lack records.
-func lostPartitionError(p ring.Partition) error {
-	return fmt.Errorf("files of partition %d were damaged or replaced, and other owners have not restored it yet: %w",
-		p, store.ErrCorrupt)
 }
 
 // Damage describes the damaged tables and the lost partitions. It is empty if there are none.
@@ -216,21 +239,19 @@ func (r *Replica) DamageAmong(partitions int) (text string, lost int) {
 	return strings.Join(parts, "; "), lost
 }
 
-// Lost returns the partitions of which records may be missing because files were damaged. Reads of
-// their keys fail until Recovered is called.
+// Lost returns the partitions of which records may be missing because files were damaged or
+// replaced. Reads of their keys fail with a *RefillError until Recovered is called.
 func (r *Replica) Lost() []ring.Partition {
 	return r.damage.lostPartitions()
 }
 
 // Lose marks a partition as lost: any of its records may be missing.
-func (r *Replica) Lose(ctx context.Context, p ring.Partition) error { return r.losePartitions(ctx, p) }
-
-func (r *Replica) losePartitions(ctx context.Context, partitions ...ring.Partition) error {
+func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
 	if !r.gate.enter() {
 		return closedError()
 	}
 	defer r.gate.leave()
 
-	r.damage.markLost(partitions...)
+	r.damage.markLost(p)
 	return r.damage.save(ctx)
 }

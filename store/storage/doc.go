@@ -11,6 +11,8 @@
 // in quarantine until other owners have restored it ([Replica.Restore]). After the first write
 // error of the engine the replica accepts no more writes and serves only reads.
 //
+// Open decides how far the disk can be trusted, by the table in package trust (rights.go).
+//
 // A Replica is safe for concurrent use. Operations on one key run one after the other, those on
 // different keys in parallel.
 //

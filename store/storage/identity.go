@@ -3,12 +3,13 @@ package storage
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"hash/fnv"
+	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/version"
 )
 
@@ -17,8 +18,9 @@ const (
 	// countersPerLease is how many counter values one write to disk reserves. A crash wastes at
 	// most that many of 2^64.
 	countersPerLease = 10_000
-	// incarnationGapMax limits the counters that a node skips after an unclean shutdown.
-	incarnationGapMax = 1 << 24
+	// incarnationGapMax limits the counters that a node skips before each incarnation. Two starts
+	// from one snapshot begin the same actor for a key with a chance of one in this many.
+	incarnationGapMax = 1 << 40
 	// peerCounterMax is the highest counter that is accepted from other nodes. Without it, a forged
 	// counter could use up all numbers of this node.
 	peerCounterMax = 1 << 62
@@ -27,7 +29,7 @@ const (
 // Identity identifies the node in version vectors.
 type Identity struct {
 	Node        uint64 // random; chosen when the disk was first used
-	Incarnation uint64 // starts at 1; raised whenever events may have been forgotten
+	Incarnation uint64 // starts at 1; raised at each start, and when events turn out to be forgotten
 }
 
 // A counterLease is the identity and a range of reserved counters. Numbers from next to end-1 may
@@ -35,102 +37,48 @@ type Identity struct {
 type counterLease struct {
 	Identity
 	next, end uint64
+	// The gap before this incarnation. The disk knows of no event with these numbers. Not stored.
+	gapFrom, gapTo uint64
 }
 
 // A counterIssuer issues counters from the lease. The lease is in the channel while nobody uses it,
 // so that a user can wait for the disk without holding a mutex.
 type counterIssuer struct {
-	node     uint64 // the lease's node number, which never changes
-	slot     chan counterLease
-	write    func(*Batch) error
-	saveCopy func(counterLease) error // called before the lease is written to the engine
+	node  uint64 // the lease's node number, which never changes
+	first uint64 // the first number of this run
+	opts  Options
+	slot  chan counterLease
+	save  func(counterLease) error // returns when the lease is on disk
 }
 
-// openIdentity reads the identity, or creates one, and writes it for this run before anything is
-// served. It raises the incarnation unless the last shutdown was clean, and removes the mark of
-// that shutdown in the same write.
-//
-// A directory that another node has used is a copy: of a backup, or made by hand. Both nodes would
-// issue the same numbers for different writes, and replicas would take one write for the other. So
-// the node draws a number of its own.
-//
-// A copy of the lease is kept in a file outside of the engine. If the engine's lease is missing or
-// older than the copy, the engine has lost writes. The node then goes on from the copy with a new
-// incarnation.
-func openIdentity(kv KV, o Options, write func(*Batch) error, keep func(counterLease) error) (*counterIssuer, error) {
-	l, found, err := readIdentity(kv)
-	if err != nil {
-		return nil, err
-	}
-
-	_, clean, err := kv.Get(cleanShutdownKey)
-	if err != nil {
-		return nil, fmt.Errorf("read the shutdown mark: %w", err)
-	}
-
-	_, restored, err := kv.Get(restoredFromBackupKey)
-	if err != nil {
-		return nil, fmt.Errorf("read the mark of a restore: %w", err)
-	}
-
-	owner, owned, err := kv.Get(dirOwnerKey) // the earliest releases did not write it
-	if err != nil {
-		return nil, fmt.Errorf("read the name of the directory's node: %w", err)
-	}
-	if owned && o.Self != "" && store.NodeID(owner) != o.Self {
-		o.Logger.Warn("directory is a copy of another node's, took a new node number",
-			"of", string(owner), "node", o.Self)
-		restored = true
-	}
-
-	kept, remembered, err := readIdentityFile(o.FS, o.Dir)
-	if err != nil && !errors.Is(err, store.ErrCorrupt) {
-		return nil, err
-	}
-
-	lost := err != nil // the file is damaged: treat it like an unclean shutdown
-	if restored {      // events issued after the backup are unknown here, so use a new node number
-		l.Node = randomNodeNumber(o)
-	}
-
-	if remembered && !restored && (!found || l.isOlderThan(kept)) {
-		if found && l.Node != kept.Node { // they belong to different nodes
-			kept.Node = randomNodeNumber(o)
-		}
-		l, found, lost = kept, true, true
-	}
-	if !found {
-		l = counterLease{Identity: Identity{Node: randomNodeNumber(o)}, end: 1} // epochs and counters are never 0
-	}
-
-	clean = clean && !lost
-	if !found || !clean {
-		l.Incarnation++
-		if found {
-			// A disk that was rolled back starts from this lease a second time. Without a random
-			// gap, the node could give a new write the actor and the counter of a forgotten one.
-			l.end += o.Rand.Named("storage: gap before a new incarnation") % incarnationGapMax
-		}
-	}
-
-	l.next = l.end // the rest of the old lease may have been issued
-	var b Batch
-	b.Delete(cleanShutdownKey)
-	if restored {
-		b.Delete(restoredFromBackupKey)
-	}
-
-	b.Set(identityKey, l.encode())
-	if o.Self != "" {
-		b.Set(dirOwnerKey, []byte(o.Self))
-	}
-	if err := errors.Join(keep(l), write(&b)); err != nil {
-		return nil, fmt.Errorf("begin incarnation %d: %w", l.Incarnation, err)
-	}
-
-	s := &counterIssuer{node: l.Node, slot: make(chan counterLease, 1), write: write, saveCopy: keep}
+func newCounterIssuer(o Options, l counterLease, save func(counterLease) error) *counterIssuer {
+	s := &counterIssuer{node: l.Node, first: l.next, opts: o, slot: make(chan counterLease, 1), save: save}
 	s.slot <- l
-	return s, nil
+	return s
+}
+
+// nextIncarnation returns the lease that follows l, with no numbers reserved yet.
+func (l counterLease) nextIncarnation(o Options, dots trust.Dots) counterLease {
+	switch {
+	case l.end == 0 || l.end > peerCounterMax/2: // there is no lease yet, or gaps have used up the counters
+		l.Node, l.end = randomNodeNumber(o), 1 // epochs and counters are never 0
+	case dots == trust.NewNumber:
+		l.Node = randomNodeNumber(o)
+	default:
+		l.gapFrom = l.end
+		l.end += l.randomGap(o)
+		l.gapTo = l.end
+	}
+
+	l.Incarnation++
+	l.next = l.end // the rest of the old lease may have been issued
+	return l
+}
+
+// randomGap returns how many counters to skip after l. A disk that was rolled back continues from l
+// a second time. Without the gap, it could give a new write the dot of a forgotten one.
+func (l counterLease) randomGap(o Options) uint64 {
+	return o.Rand.Named("storage: gap before a new incarnation", l.Incarnation) % incarnationGapMax
 }
 
 func randomNodeNumber(o Options) uint64 {
@@ -201,7 +149,7 @@ func (s *counterIssuer) issue(ctx context.Context) (Identity, uint64, error) {
 	if l.next >= l.end {
 		longer := l
 		longer.end = l.next + countersPerLease
-		if err := s.saveLease(longer); err != nil {
+		if err := s.save(longer); err != nil {
 			return Identity{}, 0, fmt.Errorf("lease counters to %d: %w", longer.end, err)
 		}
 		l = longer
@@ -218,10 +166,15 @@ func (s *counterIssuer) identity() Identity {
 	return l.Identity
 }
 
+// isOfThisRun reports whether a dot has this node's number and is not from before its start.
+func (s *counterIssuer) isOfThisRun(d version.Dot) bool {
+	return d.Node == s.node && d.Counter >= s.first
+}
+
 // detectAmnesia checks a vector from another node, which is about to be merged into rec, for
 // events of this node that it does not remember. There are two proofs that the disk was rolled
-// back: an event that was never issued, or an event that rec must contain by its tenure but does
-// not.
+// back: an event that was never issued, because it is in the gap or beyond the last number, or an
+// event that rec must contain by its tenure but does not.
 //
 // In these cases detectAmnesia reserves new numbers above the event and raises the incarnation,
 // which makes all tenures invalid, before the vector is used. It then returns true.
@@ -248,26 +201,19 @@ func (s *counterIssuer) detectAmnesia(ctx context.Context, rec record, v version
 
 	actor := version.Actor{Node: rec.tenure.node, Epoch: rec.tenure.epoch}
 	forgotten := rec.tenure.isValidFor(l.Identity) && v.At(actor) > rec.set.Vector.At(actor)
-	if highest < l.next && !forgotten {
+	skipped := slices.ContainsFunc(v, func(d version.Dot) bool {
+		return d.Node == s.node && l.gapFrom <= d.Counter && d.Counter < l.gapTo
+	})
+	if highest < l.next && !skipped && !forgotten {
 		return false, nil
 	}
 
-	later := l
+	later := counterLease{Identity: l.Identity, next: max(l.end, highest+1) + l.randomGap(s.opts)}
 	later.Incarnation++
-	later.next = max(l.end, highest+1)
 	later.end = later.next + countersPerLease
-	if err := s.saveLease(later); err != nil {
+	if err := s.save(later); err != nil {
 		return true, fmt.Errorf("begin incarnation %d after amnesia: %w", later.Incarnation, err)
 	}
 	l = later
 	return true, nil
-}
-
-func (s *counterIssuer) saveLease(l counterLease) error {
-	var b Batch
-	b.Set(identityKey, l.encode())
-	if err := s.saveCopy(l); err != nil {
-		return err
-	}
-	return s.write(&b)
 }

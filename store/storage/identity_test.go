@@ -12,7 +12,7 @@ import (
 	"cartwheel/store/version"
 )
 
-func TestIncarnationRisesUnlessTheShutdownWasClean(t *testing.T) {
+func TestIncarnationRisesAtEveryStart(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
 	first := r.Identity()
@@ -25,11 +25,9 @@ func TestIncarnationRisesUnlessTheShutdownWasClean(t *testing.T) {
 		end  func(tb, *Replica)
 		want uint64
 	}{
-		{"clean", closeReplica, 1},
-		{"crash", d.crash, 2},
-		{"clean after a crash", closeReplica, 2},
+		{"clean", closeReplica, 2},
 		{"crash", d.crash, 3},
-		{"second crash", d.crash, 4}, // an earlier clean shutdown does not count
+		{"clean after a crash", closeReplica, 4},
 	} {
 		step.end(t, r)
 		r = d.open(t)
@@ -145,8 +143,7 @@ func TestRolledBackDiskIsDetected(t *testing.T) {
 }
 
 // The end of the engine's log is lost, including the latest leases. The identity file shows how
-// far they went, without help from peers. If that file is damaged too, the node at least ignores
-// the mark of a clean shutdown.
+// far they went, without help from peers. If only that file is damaged, the node keeps its number.
 func TestTruncatedLogDoesNotReuseCounters(t *testing.T) {
 	d := newDisk("a")
 	r := d.open(t)
@@ -227,13 +224,20 @@ func TestTenure(t *testing.T) {
 	}
 
 	t.Run("a record of one's own is continued", func(t *testing.T) {
+		r := openReplica(t, newDisk("a"))
+		first := mustPut(t, r, "k", "", 1, nil)
+		if got := mustPut(t, r, "k", "", 2, nil); !slices.Equal(actors(got), actors(first)) {
+			t.Errorf("actors %v, want %v", actors(got), actors(first))
+		}
+	})
+
+	t.Run("a clean restart ends it", func(t *testing.T) {
 		d := newDisk("a")
 		r := d.open(t)
-		first := mustPut(t, r, "k", "", 1, nil)
+		mustPut(t, r, "k", "", 1, nil)
 		closeReplica(t, r)
-		r = openReplica(t, d)
-		if got := mustPut(t, r, "k", "", 2, nil); !slices.Equal(actors(got), actors(first)) {
-			t.Errorf("after a clean restart: actors %v, want %v", actors(got), actors(first))
+		if got := mustPut(t, openReplica(t, d), "k", "", 2, nil); len(actors(got)) != 2 {
+			t.Errorf("actors %v, want 2", actors(got))
 		}
 	})
 
@@ -292,5 +296,36 @@ func TestTwoStartsFromOneSnapshotIssueDifferentCounters(t *testing.T) {
 	b, second, errB := open(fs.CrashClone(vfs.CrashCloneCfg{}), 3).ids.issue(t.Context())
 	if errA != nil || errB != nil || a != b || first == second {
 		t.Errorf("got %d of %v and %d of %v (%v, %v); want different counters of one node", first, a, second, b, errA, errB)
+	}
+}
+
+// Two starts from one snapshot skip different gaps. The second one must recognize the events of the
+// first, whether they are beyond its own numbers or in its gap, and then stay clear of them.
+func TestForgottenIncarnationIsDetected(t *testing.T) {
+	for _, gaps := range [][2]uint64{{1e6, 2e6}, {2e6, 1e6}} {
+		open := func(fs vfs.FS, random uint64) *Replica {
+			r, err := Open(Options{FS: fs, Dir: "data", HasPeers: true, Rand: func(...uint64) uint64 { return random }})
+			if err != nil {
+				t.Fatal(err)
+			}
+			t.Cleanup(func() { closeReplica(t, r) })
+			return r
+		}
+
+		fs := vfs.NewCrashableMem()
+		open(fs, 1)
+		first := open(fs.CrashClone(vfs.CrashCloneCfg{}), gaps[0])
+		second := open(fs.CrashClone(vfs.CrashCloneCfg{}), gaps[1])
+
+		mustMerge(t, second, "k", "", mustPut(t, first, "k", "", 1, nil))
+		if second.Stats().Amnesia != 1 || len(second.Lost()) == 0 {
+			t.Errorf("gaps %v: %d alarms, %d partitions to refill; want an alarm and a refill",
+				gaps, second.Stats().Amnesia, len(second.Lost()))
+		}
+
+		forgotten, next := mustPut(t, first, "other", "", 2, nil), mustPut(t, second, "other", "", 3, nil)
+		if forgotten.Vector.Covers(next.Versions[0].Dot) {
+			t.Errorf("gaps %v: issued %v twice", gaps, next.Versions[0].Dot)
+		}
 	}
 }

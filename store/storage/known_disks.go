@@ -12,6 +12,7 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 )
 
@@ -71,10 +72,8 @@ func (r *Replica) BeginRefill(ctx context.Context, owned []ring.Partition) (begu
 		return false, nil
 	}
 
-	if err := r.losePartitions(ctx, owned...); err != nil {
-		return false, err
-	}
-	return true, r.saveKnownDisk(ctx, r.opts.Self, own)
+	err = r.recordRefill(ctx, own, trust.Decide(trust.Evidence{Replaced: true}).Reads, owned)
+	return err == nil, err
 }
 
 func (r *Replica) saveKnownDisk(ctx context.Context, n store.NodeID, number uint64) error {

@@ -1,11 +1,12 @@
 package storage
 
 import (
+	"bytes"
 	"context"
-	"errors"
 	"fmt"
 
 	"cartwheel/store"
+	"cartwheel/store/ring/transition"
 )
 
 // History returns the bytes that KeepHistory stored last, or nil. Do not change them.
@@ -35,12 +36,58 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
+
 	var batch Batch
 	batch.Set(historyKey, b)
-
-	// The file is for a node that can no longer read the engine's copy.
-	if err := errors.Join(r.write(r.data, &batch), replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)); err != nil {
+	err := r.write(r.data, &batch)
+	if err == nil {
+		err = replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)
+	}
+	if err != nil {
 		return fmt.Errorf("keep the history of layouts: %w", err)
 	}
 	return nil
+}
+
+// KeepHistoryAfterFence stores the history with which a fenced replica starts, once its data is set
+// aside. Do not call it concurrently with KeepHistory.
+func (r *Replica) KeepHistoryAfterFence(ctx context.Context, b []byte) error {
+	if !r.gate.enter() {
+		return closedError()
+	}
+	defer r.gate.leave()
+
+	if r.checkNotFenced() == nil {
+		return fmt.Errorf("keep a history for a replica that is not fenced: %w", store.ErrInvalid)
+	}
+
+	// The old data must never be opened with the new history.
+	if err := r.damage.save(ctx); err != nil {
+		return err
+	}
+	return replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)
+}
+
+// reconcileHistory makes the two copies of the history equal at the start. The engine's copy wins,
+// because it shows which sweeps its records have taken part in. If the engine has none, it takes
+// the file's, unless that is damaged.
+func (r *Replica) reconcileHistory() error {
+	stored, found, err := r.data.Get(historyKey)
+	if err != nil {
+		return fmt.Errorf("read the history of layouts: %w", err)
+	}
+
+	kept, err := readSmallFile(r.opts.FS, r.opts.Dir, historyFile)
+	switch {
+	case err != nil || bytes.Equal(stored, kept):
+		return err
+	case found:
+		return replaceFile(r.opts.FS, r.opts.Dir, historyFile, stored)
+	}
+
+	if _, err := transition.Decode(kept); err != nil {
+		r.log.Warn("could not read the copy of the history of layouts", "err", err)
+		return nil
+	}
+	return r.KeepHistory(context.Background(), kept)
 }

@@ -80,8 +80,8 @@ func (r *Replica) scanListIndex(ctx context.Context, want KeyRange) (page KeyPag
 	}
 	defer r.gate.leave()
 
-	if err := r.fenceErr.Load(); err != nil {
-		return page, nil, fmt.Errorf("%w: %w", ErrStopped, *err)
+	if err := r.checkNotFenced(); err != nil {
+		return page, nil, err
 	}
 
 	wanted := make(map[ring.Partition]bool, len(want.Partitions))

@@ -151,9 +151,7 @@ func (c *cluster) restart(t *rapid.T, crash bool) {
 	c.nodes[at] = c.disks[at].open(t)
 	after := c.nodes[at].Identity()
 	want := before
-	if crash {
-		want.Incarnation++
-	}
+	want.Incarnation++
 	if after != want {
 		t.Fatalf("%s: identity after restart is %+v, want %+v", c.disks[at].name, after, want)
 	}

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	iofs "io/fs"
 	"path"
 	"slices"
 
@@ -27,6 +28,10 @@ const openRepairAttemptsMax = 100
 // Nothing else runs yet, so nobody sees a half-repaired state.
 func (r *Replica) openAndRepair() (err error) {
 	if r.damage, err = openDamageNotes(r.opts, r.log); err != nil {
+		return err
+	}
+
+	if err := r.loadKnownDisks(); err != nil {
 		return err
 	}
 
@@ -83,19 +88,21 @@ func (r *Replica) openAndLoad() error {
 		r.data = r.wrapEngine(cachedEngine{r.writeCache, kv})
 	}
 
-	_, clean, err := r.data.Get(cleanShutdownKey) // openIdentity deletes it
+	_, clean, err := r.data.Get(cleanShutdownKey) // beginRun deletes it
 	if err != nil {
 		return fmt.Errorf("read the shutdown mark: %w", err)
 	}
 
-	write := func(b *Batch) error { return r.write(r.data, b) }
-	if r.ids, err = openIdentity(r.data, r.opts, write, r.saveIdentityCopy); err != nil {
+	if err := r.beginRun(); err != nil {
 		return err
 	}
 	if err := r.loadQuarantine(); err != nil {
 		return err
 	}
 	if err := r.loadTrees(clean); err != nil {
+		return err
+	}
+	if err := r.reconcileHistory(); err != nil {
 		return err
 	}
 	return r.countHints()
@@ -217,7 +224,11 @@ func (r *Replica) setDatabaseAside(name string, cause error) error {
 
 	fs := r.opts.FS
 	aside := newDamagedDirPath(fs, r.opts.Dir, name)
-	if err := errors.Join(fs.Rename(path.Join(r.opts.Dir, name), aside), syncDir(fs, r.opts.Dir)); err != nil {
+	err := fs.Rename(path.Join(r.opts.Dir, name), aside)
+	if errors.Is(err, iofs.ErrNotExist) { // an interrupted start has renamed it, or an operator has deleted it
+		err = nil
+	}
+	if err = errors.Join(err, syncDir(fs, r.opts.Dir)); err != nil {
 		return fmt.Errorf("set aside the database %s, which is damaged: %w", name, errors.Join(err, cause))
 	}
 

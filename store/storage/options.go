@@ -26,6 +26,10 @@ type Options struct {
 	Logger *slog.Logger // default discards
 	Wrap   func(KV) KV  // wraps each of the two databases; default none
 
+	// HasPeers says that the caller refills [Replica.Lost] from other owners. Without it, a backup or
+	// a snapshot is the best copy that there is, and all reads may use it.
+	HasPeers bool
+
 	Expiry ClusterClock // decides when values expire; default Clock
 
 	// MemtableSizeBytes and CacheSizeBytes apply to each of the two databases, see

@@ -26,7 +26,7 @@ var castagnoli = crc32.MakeTable(crc32.Castagnoli)
 // n. If a copy has the entry but not the version, the version was superseded, and Merge drops it
 // from other copies. So a node may continue an actor only in a record that contains all earlier
 // events of that actor. It cannot know that if it has dropped the record (after delivering a
-// hint), if Merge created the record, or if a crash may have lost the last writes.
+// hint), if Merge created the record, or if it has restarted, perhaps on an older disk.
 //
 // Therefore each record stores its own epoch. The epoch is never taken from another record or from
 // the network, and it is deleted with the record. It becomes invalid when the node number or the

@@ -278,3 +278,32 @@ func TestDamageCountsOnlyPartitionsThatExist(t *testing.T) {
 		}
 	}
 }
+
+// The notes of a fenced node say that its database must be set aside. By the next start, an operator
+// has deleted it, and perhaps restored a backup in its place.
+func TestFencedDatabaseIsReplacedByHand(t *testing.T) {
+	for _, restore := range []bool{false, true} {
+		d := newDisk("a")
+		r := d.open(t)
+		mustPut(t, r, "k", "", 1, nil)
+		backup, err := r.Backup(t.Context(), "monday")
+		if err != nil {
+			t.Fatal(err)
+		}
+		r.Fence(errors.New("rolled back"))
+		closeReplica(t, r)
+
+		err = d.fs.RemoveAll("node/data")
+		if err == nil && restore {
+			err = RestoreBackup(d.fs, backup.Dir, "node")
+		}
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got, err := openReplica(t, d).Get(t.Context(), partitionOf("k"), "k")
+		if _, refills := errors.AsType[*RefillError](err); refills == restore || got.HasWrite(writeID(1)) != restore {
+			t.Errorf("restore is %t: got %v, %v; want the backup's write, or else a refill", restore, got, err)
+		}
+	}
+}

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"path"
 	"slices"
 	"strings"
 	"sync/atomic"
@@ -13,6 +12,7 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
 )
@@ -50,8 +50,9 @@ type Replica struct {
 	open       atomic.Bool // Open has succeeded
 	pageKeys   int         // page size when all keys are read
 
-	writeErr atomic.Pointer[error] // the first write error
-	fenceErr atomic.Pointer[error] // set by Fence: the disk was rolled back
+	writeErr      atomic.Pointer[error] // the first write error
+	fenceErr      atomic.Pointer[error] // set by Fence: the disk was rolled back
+	earlierWrites atomic.Bool           // see HoldsEarlierWrites
 	// result of the first Close; later calls read it after shutdownGate.closeAndWait
 	closeErr error
 	closed   chan struct{}
@@ -71,10 +72,11 @@ func Open(o Options) (*Replica, error) {
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
 		closed: make(chan struct{}),
 	}
-	if err := errors.Join(r.openAndRepair(), r.loadKnownDisks()); err != nil {
+	if err := r.openAndRepair(); err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
 	}
 
+	r.earlierWrites.Store(r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0)
 	r.open.Store(true)
 	r.startFlusher()
 	id := r.ids.identity()
@@ -86,27 +88,8 @@ func Open(o Options) (*Replica, error) {
 	return r, nil
 }
 
-// saveIdentityCopy writes the copy of the lease. Like any other write error, a failure is final.
-func (r *Replica) saveIdentityCopy(l counterLease) error {
-	if err := r.Healthy(); err != nil {
-		return err
-	}
-	if err := writeIdentityFile(r.opts.FS, r.opts.Dir, l); err != nil {
-		return r.recordWriteError(err)
-	}
-	return nil
-}
-
 // Identity returns the node's identity in version vectors.
 func (r *Replica) Identity() Identity { return r.ids.identity() }
-
-// Healthy returns nil, or the error after which no more writes are accepted.
-func (r *Replica) Healthy() error {
-	if err := r.writeErr.Load(); err != nil {
-		return fmt.Errorf("%w: %w", ErrStopped, *err)
-	}
-	return nil
-}
 
 // Stats are counts since Open, and the current number of hints.
 type Stats struct {
@@ -158,7 +141,7 @@ func (r *Replica) Close() error {
 	}
 
 	// The mark is the last write, after the hints are closed. If anything fails before it, the
-	// next start finds no mark and raises the incarnation, which does no harm.
+	// next start finds no mark and rebuilds the hash trees, which does no harm.
 	r.stopFlusher()
 	err := r.flush(r.hints) // writing the mark flushes the data
 	if len(r.damage.damagedTables("")) > 0 {
@@ -211,16 +194,6 @@ func (r *Replica) recordWriteError(err error) error {
 	return &WriteError{Err: err}
 }
 
-// Fence ends all service of this replica, reads included. Use it if the disk was rolled back to an
-// old state. The next start sets the data aside, and the other owners restore them.
-func (r *Replica) Fence(err error) {
-	if r.fenceErr.CompareAndSwap(nil, &err) {
-		r.writeErr.CompareAndSwap(nil, &err)
-		r.log.Error("this disk was rolled back and may hold values that were deleted", "err", err)
-		r.reportDamagedTable(path.Join("data", wholeDatabaseMarker))
-	}
-}
-
 func closedError() error { return fmt.Errorf("storage: %w", store.ErrClosed) }
 
 // lockKey starts an operation on a key and waits until no other one uses the key.
@@ -236,9 +209,9 @@ func (r *Replica) lockKey(
 	if !r.gate.enter() {
 		return nil, closedError()
 	}
-	if err := r.fenceErr.Load(); err != nil {
+	if err := r.checkNotFenced(); err != nil {
 		r.gate.leave()
-		return nil, fmt.Errorf("storage: %w: %w", ErrStopped, *err)
+		return nil, fmt.Errorf("storage: %w", err)
 	}
 
 	unlockKey, err := r.locks.lock(ctx, partitionKey{p, key})
@@ -269,25 +242,33 @@ type storedHint struct {
 }
 
 // Get returns what this node knows about a key: its own record merged with all hints for the key.
-// So a fallback node also returns the writes that it holds for owners.
+// So a fallback node also returns the writes that it holds for owners. Until the partition is
+// refilled, the error is a *RefillError.
 func (r *Replica) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
-	c, err := r.get(ctx, p, key)
-	return c.merged(), err
+	return r.get(ctx, p, key, false)
 }
 
 // Recall is Get for sessions whose floor may contain pruned actors: it returns the set with the
 // pruned entries in its vector.
 func (r *Replica) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
-	c, err := r.get(ctx, p, key)
-	c.own.set = c.own.setWithPruned()
-	return c.merged(), err
+	return r.get(ctx, p, key, true)
 }
 
-func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key) (keyCopies, error) {
-	if r.damage.isLost(p) {
-		return keyCopies{}, fmt.Errorf("get %q: %w", key, lostPartitionError(p))
+func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key, withPruned bool) (version.Set, error) {
+	reads := r.damage.allowedReads(p) // first, because the refill may end during the read
+	c, err := r.lockAndLoad(ctx, "get", p, key, r.loadRecordAndHints)
+	if err != nil {
+		return version.Set{}, err
 	}
-	return r.lockAndLoad(ctx, "get", p, key, r.loadRecordAndHints)
+
+	if withPruned {
+		c.own.set = c.own.setWithPruned()
+	}
+	if reads != trust.AllReads {
+		refill := &RefillError{Partition: p, Set: c.merged(), Stale: reads == trust.SloppyReads}
+		return version.Set{}, fmt.Errorf("get %q: %w", key, refill)
+	}
+	return c.merged(), nil
 }
 
 // lockAndLoad locks and loads a key. It fails if the record is damaged.

@@ -7,18 +7,26 @@ import (
 	"io"
 	iofs "io/fs"
 	"path"
+	"slices"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
 )
 
-// identityFile has a copy of the lease. It is outside of the engine's files and written before
-// them. An engine whose log has lost its end opens without an error and has an old lease. It would
-// issue some numbers a second time, and that loses writes.
+// identityFile has a copy of the lease. It is outside of the engine's files. An engine whose log
+// has lost its end, or whose directory is gone, opens without an error. Only this file shows it.
 const identityFile = "identity"
 
-// historyFile has a copy of the history of layouts. Without it a node that cannot read the engine's
-// copy would have to set all of its data aside.
+// historyFile has a copy of the history of layouts. A node that has lost the engine's copy would
+// otherwise go back to the cluster's first layout.
 const historyFile = "history"
+
+// hasSmallFiles reports whether a node has left files beside its databases.
+func hasSmallFiles(fs vfs.FS, dir string) bool {
+	return slices.ContainsFunc([]string{identityFile, historyFile, knownDisksFile}, func(name string) bool {
+		_, err := fs.Stat(path.Join(dir, name))
+		return err == nil
+	})
+}
 
 // writeIdentityFile writes the identity file. It returns when the file is on disk.
 func writeIdentityFile(fs vfs.FS, dir string, l counterLease) error {

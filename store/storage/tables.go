@@ -72,13 +72,8 @@ func (r *Replica) deleteSpanKeepingMetadata(kv *pebbleKV, s keySpan) error {
 			continue
 		}
 		value, ok, err := kv.Get(at)
-		switch {
-		case err != nil && bytes.Equal(at, historyKey):
-			if value, err = readSmallFile(r.opts.FS, r.opts.Dir, historyFile); err != nil {
-				return err
-			}
-			ok = value != nil
-		case err != nil: // treat the node as restored from a backup, so that it gets a new number
+		if err != nil && !bytes.Equal(at, historyKey) { // the history has a copy in a file
+			// Treat the node as restored from a backup, so that it gets a new number.
 			at, value, ok = restoredFromBackupKey, nil, true
 		}
 		if ok {

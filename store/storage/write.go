@@ -226,7 +226,7 @@ func (r *Replica) merge(
 	}
 
 	rec, size := held.recordFor(hintFor)
-	if err := r.detectAmnesia(ctx, key, rec, s.Vector); err != nil {
+	if err := r.inspectIncoming(ctx, key, rec, s); err != nil {
 		return false, err
 	}
 
@@ -244,18 +244,6 @@ func (r *Replica) merge(
 	}
 	r.warnSiblingsOrSize(key, before, rec.set)
 	return true, nil
-}
-
-// detectAmnesia logs an error if a vector from another node, which is about to be merged into rec,
-// shows that this node has forgotten events.
-func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, v version.Vector) error {
-	amnesia, err := r.ids.detectAmnesia(ctx, rec, v)
-	if amnesia {
-		r.amnesia.Add(1)
-		r.log.Error("received events of this node that it does not know: was its disk rolled back?",
-			"key", string(key), "vector", v.String())
-	}
-	return err
 }
 
 // syncUnlessBuffered syncs all buffered writes, unless the caller allows buffering. It is for a

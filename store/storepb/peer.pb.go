@@ -77,7 +77,7 @@ func (x ReapRequest_Step) Number() protoreflect.EnumNumber {
 
 // Deprecated: Use ReapRequest_Step.Descriptor instead.
 func (ReapRequest_Step) EnumDescriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21, 0}
 }
 
 // A Stamp identifies the caller, and the newest layout version that it knew when its request
@@ -244,7 +244,8 @@ type ReplicaGetRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
 	Stamp         *Stamp                 `protobuf:"bytes,2,opt,name=stamp,proto3" json:"stamp,omitempty"`
-	Recall        bool                   `protobuf:"varint,3,opt,name=recall,proto3" json:"recall,omitempty"` // include the pruned entries in the vector
+	Recall        bool                   `protobuf:"varint,3,opt,name=recall,proto3" json:"recall,omitempty"`                                    // include the pruned entries in the vector
+	AcceptsRefill bool                   `protobuf:"varint,4,opt,name=accepts_refill,json=acceptsRefill,proto3" json:"accepts_refill,omitempty"` // the caller knows the reply's refill; otherwise such a read fails
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -300,9 +301,17 @@ func (x *ReplicaGetRequest) GetRecall() bool {
 	return false
 }
 
+func (x *ReplicaGetRequest) GetAcceptsRefill() bool {
+	if x != nil {
+		return x.AcceptsRefill
+	}
+	return false
+}
+
 type ReplicaGetReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"` // empty: the node has nothing for the key
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`   // empty: the node has nothing for the key
+	Refill        *Refill                `protobuf:"bytes,2,opt,name=refill,proto3" json:"refill,omitempty"` // set if the state may lack writes that the node has acknowledged
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -344,6 +353,66 @@ func (x *ReplicaGetReply) GetState() []byte {
 	return nil
 }
 
+func (x *ReplicaGetReply) GetRefill() *Refill {
+	if x != nil {
+		return x.Refill
+	}
+	return nil
+}
+
+// A Refill says that a node has yet to copy a partition from its other owners.
+type Refill struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
+	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"` // it has all records up to some time; otherwise any may be missing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Refill) Reset() {
+	*x = Refill{}
+	mi := &file_store_storepb_peer_proto_msgTypes[4]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Refill) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Refill) ProtoMessage() {}
+
+func (x *Refill) ProtoReflect() protoreflect.Message {
+	mi := &file_store_storepb_peer_proto_msgTypes[4]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Refill.ProtoReflect.Descriptor instead.
+func (*Refill) Descriptor() ([]byte, []int) {
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{4}
+}
+
+func (x *Refill) GetPartition() uint32 {
+	if x != nil {
+		return x.Partition
+	}
+	return 0
+}
+
+func (x *Refill) GetStale() bool {
+	if x != nil {
+		return x.Stale
+	}
+	return false
+}
+
 type ReplicaMergeRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Key           []byte                 `protobuf:"bytes,1,opt,name=key,proto3" json:"key,omitempty"`
@@ -357,7 +426,7 @@ type ReplicaMergeRequest struct {
 
 func (x *ReplicaMergeRequest) Reset() {
 	*x = ReplicaMergeRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[4]
+	mi := &file_store_storepb_peer_proto_msgTypes[5]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -369,7 +438,7 @@ func (x *ReplicaMergeRequest) String() string {
 func (*ReplicaMergeRequest) ProtoMessage() {}
 
 func (x *ReplicaMergeRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[4]
+	mi := &file_store_storepb_peer_proto_msgTypes[5]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -382,7 +451,7 @@ func (x *ReplicaMergeRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaMergeRequest.ProtoReflect.Descriptor instead.
 func (*ReplicaMergeRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{4}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{5}
 }
 
 func (x *ReplicaMergeRequest) GetKey() []byte {
@@ -428,7 +497,7 @@ type ReplicaMergeReply struct {
 
 func (x *ReplicaMergeReply) Reset() {
 	*x = ReplicaMergeReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[5]
+	mi := &file_store_storepb_peer_proto_msgTypes[6]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -440,7 +509,7 @@ func (x *ReplicaMergeReply) String() string {
 func (*ReplicaMergeReply) ProtoMessage() {}
 
 func (x *ReplicaMergeReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[5]
+	mi := &file_store_storepb_peer_proto_msgTypes[6]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -453,7 +522,7 @@ func (x *ReplicaMergeReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaMergeReply.ProtoReflect.Descriptor instead.
 func (*ReplicaMergeReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{5}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{6}
 }
 
 // Sums are 16 bytes each. A call whose format is not the receiver's is refused: sums of
@@ -470,7 +539,7 @@ type TreeRootsRequest struct {
 
 func (x *TreeRootsRequest) Reset() {
 	*x = TreeRootsRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[6]
+	mi := &file_store_storepb_peer_proto_msgTypes[7]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -482,7 +551,7 @@ func (x *TreeRootsRequest) String() string {
 func (*TreeRootsRequest) ProtoMessage() {}
 
 func (x *TreeRootsRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[6]
+	mi := &file_store_storepb_peer_proto_msgTypes[7]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -495,7 +564,7 @@ func (x *TreeRootsRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRootsRequest.ProtoReflect.Descriptor instead.
 func (*TreeRootsRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{6}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{7}
 }
 
 func (x *TreeRootsRequest) GetFormat() uint32 {
@@ -538,7 +607,7 @@ type Disks struct {
 
 func (x *Disks) Reset() {
 	*x = Disks{}
-	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	mi := &file_store_storepb_peer_proto_msgTypes[8]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -550,7 +619,7 @@ func (x *Disks) String() string {
 func (*Disks) ProtoMessage() {}
 
 func (x *Disks) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[7]
+	mi := &file_store_storepb_peer_proto_msgTypes[8]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -563,7 +632,7 @@ func (x *Disks) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Disks.ProtoReflect.Descriptor instead.
 func (*Disks) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{7}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8}
 }
 
 func (x *Disks) GetSender() uint64 {
@@ -591,7 +660,7 @@ type TreeRootsReply struct {
 
 func (x *TreeRootsReply) Reset() {
 	*x = TreeRootsReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[8]
+	mi := &file_store_storepb_peer_proto_msgTypes[9]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -603,7 +672,7 @@ func (x *TreeRootsReply) String() string {
 func (*TreeRootsReply) ProtoMessage() {}
 
 func (x *TreeRootsReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[8]
+	mi := &file_store_storepb_peer_proto_msgTypes[9]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -616,7 +685,7 @@ func (x *TreeRootsReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRootsReply.ProtoReflect.Descriptor instead.
 func (*TreeRootsReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{9}
 }
 
 func (x *TreeRootsReply) GetEqual() bool {
@@ -652,7 +721,7 @@ type TreeNodesRequest struct {
 
 func (x *TreeNodesRequest) Reset() {
 	*x = TreeNodesRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[9]
+	mi := &file_store_storepb_peer_proto_msgTypes[10]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -664,7 +733,7 @@ func (x *TreeNodesRequest) String() string {
 func (*TreeNodesRequest) ProtoMessage() {}
 
 func (x *TreeNodesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[9]
+	mi := &file_store_storepb_peer_proto_msgTypes[10]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -677,7 +746,7 @@ func (x *TreeNodesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeNodesRequest.ProtoReflect.Descriptor instead.
 func (*TreeNodesRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{9}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{10}
 }
 
 func (x *TreeNodesRequest) GetFormat() uint32 {
@@ -717,7 +786,7 @@ type TreeNodesReply struct {
 
 func (x *TreeNodesReply) Reset() {
 	*x = TreeNodesReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[10]
+	mi := &file_store_storepb_peer_proto_msgTypes[11]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -729,7 +798,7 @@ func (x *TreeNodesReply) String() string {
 func (*TreeNodesReply) ProtoMessage() {}
 
 func (x *TreeNodesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[10]
+	mi := &file_store_storepb_peer_proto_msgTypes[11]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -742,7 +811,7 @@ func (x *TreeNodesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeNodesReply.ProtoReflect.Descriptor instead.
 func (*TreeNodesReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{10}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{11}
 }
 
 func (x *TreeNodesReply) GetSums() []byte {
@@ -766,7 +835,7 @@ type TreeLeavesRequest struct {
 
 func (x *TreeLeavesRequest) Reset() {
 	*x = TreeLeavesRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[11]
+	mi := &file_store_storepb_peer_proto_msgTypes[12]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -778,7 +847,7 @@ func (x *TreeLeavesRequest) String() string {
 func (*TreeLeavesRequest) ProtoMessage() {}
 
 func (x *TreeLeavesRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[11]
+	mi := &file_store_storepb_peer_proto_msgTypes[12]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -791,7 +860,7 @@ func (x *TreeLeavesRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesRequest.ProtoReflect.Descriptor instead.
 func (*TreeLeavesRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{11}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12}
 }
 
 func (x *TreeLeavesRequest) GetFormat() uint32 {
@@ -846,7 +915,7 @@ type TreeLeavesReply struct {
 
 func (x *TreeLeavesReply) Reset() {
 	*x = TreeLeavesReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[12]
+	mi := &file_store_storepb_peer_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -858,7 +927,7 @@ func (x *TreeLeavesReply) String() string {
 func (*TreeLeavesReply) ProtoMessage() {}
 
 func (x *TreeLeavesReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[12]
+	mi := &file_store_storepb_peer_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -871,7 +940,7 @@ func (x *TreeLeavesReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesReply.ProtoReflect.Descriptor instead.
 func (*TreeLeavesReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *TreeLeavesReply) GetLeaves() []*TreeLeavesReply_Leaf {
@@ -898,7 +967,7 @@ type PingRequest struct {
 
 func (x *PingRequest) Reset() {
 	*x = PingRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[13]
+	mi := &file_store_storepb_peer_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -910,7 +979,7 @@ func (x *PingRequest) String() string {
 func (*PingRequest) ProtoMessage() {}
 
 func (x *PingRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[13]
+	mi := &file_store_storepb_peer_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -923,7 +992,7 @@ func (x *PingRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingRequest.ProtoReflect.Descriptor instead.
 func (*PingRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{13}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *PingRequest) GetFrom() string {
@@ -952,7 +1021,7 @@ type PingReply struct {
 
 func (x *PingReply) Reset() {
 	*x = PingReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[14]
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -964,7 +1033,7 @@ func (x *PingReply) String() string {
 func (*PingReply) ProtoMessage() {}
 
 func (x *PingReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[14]
+	mi := &file_store_storepb_peer_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -977,7 +1046,7 @@ func (x *PingReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PingReply.ProtoReflect.Descriptor instead.
 func (*PingReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{14}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *PingReply) GetId() string {
@@ -1019,7 +1088,7 @@ type FetchRequest struct {
 
 func (x *FetchRequest) Reset() {
 	*x = FetchRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1031,7 +1100,7 @@ func (x *FetchRequest) String() string {
 func (*FetchRequest) ProtoMessage() {}
 
 func (x *FetchRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[15]
+	mi := &file_store_storepb_peer_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1044,7 +1113,7 @@ func (x *FetchRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchRequest.ProtoReflect.Descriptor instead.
 func (*FetchRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{15}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *FetchRequest) GetPartition() uint32 {
@@ -1081,7 +1150,7 @@ type FetchReply struct {
 
 func (x *FetchReply) Reset() {
 	*x = FetchReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1093,7 +1162,7 @@ func (x *FetchReply) String() string {
 func (*FetchReply) ProtoMessage() {}
 
 func (x *FetchReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[16]
+	mi := &file_store_storepb_peer_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1106,7 +1175,7 @@ func (x *FetchReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FetchReply.ProtoReflect.Descriptor instead.
 func (*FetchReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{16}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *FetchReply) GetStates() [][]byte {
@@ -1141,7 +1210,7 @@ type KeyState struct {
 
 func (x *KeyState) Reset() {
 	*x = KeyState{}
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1153,7 +1222,7 @@ func (x *KeyState) String() string {
 func (*KeyState) ProtoMessage() {}
 
 func (x *KeyState) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[17]
+	mi := &file_store_storepb_peer_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1166,7 +1235,7 @@ func (x *KeyState) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use KeyState.ProtoReflect.Descriptor instead.
 func (*KeyState) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{17}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *KeyState) GetKey() []byte {
@@ -1201,7 +1270,7 @@ type HandOverRequest struct {
 
 func (x *HandOverRequest) Reset() {
 	*x = HandOverRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1213,7 +1282,7 @@ func (x *HandOverRequest) String() string {
 func (*HandOverRequest) ProtoMessage() {}
 
 func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[18]
+	mi := &file_store_storepb_peer_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1226,7 +1295,7 @@ func (x *HandOverRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverRequest.ProtoReflect.Descriptor instead.
 func (*HandOverRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{18}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *HandOverRequest) GetFrom() string {
@@ -1258,7 +1327,7 @@ type HandOverReply struct {
 
 func (x *HandOverReply) Reset() {
 	*x = HandOverReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1270,7 +1339,7 @@ func (x *HandOverReply) String() string {
 func (*HandOverReply) ProtoMessage() {}
 
 func (x *HandOverReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[19]
+	mi := &file_store_storepb_peer_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1283,7 +1352,7 @@ func (x *HandOverReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use HandOverReply.ProtoReflect.Descriptor instead.
 func (*HandOverReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{19}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
 }
 
 type ReapRequest struct {
@@ -1300,7 +1369,7 @@ type ReapRequest struct {
 
 func (x *ReapRequest) Reset() {
 	*x = ReapRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1312,7 +1381,7 @@ func (x *ReapRequest) String() string {
 func (*ReapRequest) ProtoMessage() {}
 
 func (x *ReapRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[20]
+	mi := &file_store_storepb_peer_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1325,7 +1394,7 @@ func (x *ReapRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest.ProtoReflect.Descriptor instead.
 func (*ReapRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *ReapRequest) GetStamp() *Stamp {
@@ -1381,7 +1450,7 @@ type Retired struct {
 
 func (x *Retired) Reset() {
 	*x = Retired{}
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1393,7 +1462,7 @@ func (x *Retired) String() string {
 func (*Retired) ProtoMessage() {}
 
 func (x *Retired) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[21]
+	mi := &file_store_storepb_peer_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1406,7 +1475,7 @@ func (x *Retired) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Retired.ProtoReflect.Descriptor instead.
 func (*Retired) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Retired) GetKey() []byte {
@@ -1435,7 +1504,7 @@ type ReapReply struct {
 
 func (x *ReapReply) Reset() {
 	*x = ReapReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1447,7 +1516,7 @@ func (x *ReapReply) String() string {
 func (*ReapReply) ProtoMessage() {}
 
 func (x *ReapReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[22]
+	mi := &file_store_storepb_peer_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1460,7 +1529,7 @@ func (x *ReapReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapReply.ProtoReflect.Descriptor instead.
 func (*ReapReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{22}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *ReapReply) GetEqual() []uint32 {
@@ -1502,7 +1571,7 @@ type GossipRequest struct {
 
 func (x *GossipRequest) Reset() {
 	*x = GossipRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1514,7 +1583,7 @@ func (x *GossipRequest) String() string {
 func (*GossipRequest) ProtoMessage() {}
 
 func (x *GossipRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[23]
+	mi := &file_store_storepb_peer_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1527,7 +1596,7 @@ func (x *GossipRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipRequest.ProtoReflect.Descriptor instead.
 func (*GossipRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{23}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *GossipRequest) GetFrom() *Member {
@@ -1562,7 +1631,7 @@ type GossipReply struct {
 
 func (x *GossipReply) Reset() {
 	*x = GossipReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1574,7 +1643,7 @@ func (x *GossipReply) String() string {
 func (*GossipReply) ProtoMessage() {}
 
 func (x *GossipReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[24]
+	mi := &file_store_storepb_peer_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1587,7 +1656,7 @@ func (x *GossipReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use GossipReply.ProtoReflect.Descriptor instead.
 func (*GossipReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{24}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *GossipReply) GetFrom() *Member {
@@ -1624,7 +1693,7 @@ type ReplicaListRequest struct {
 
 func (x *ReplicaListRequest) Reset() {
 	*x = ReplicaListRequest{}
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1636,7 +1705,7 @@ func (x *ReplicaListRequest) String() string {
 func (*ReplicaListRequest) ProtoMessage() {}
 
 func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[25]
+	mi := &file_store_storepb_peer_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1649,7 +1718,7 @@ func (x *ReplicaListRequest) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListRequest.ProtoReflect.Descriptor instead.
 func (*ReplicaListRequest) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{25}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *ReplicaListRequest) GetStamp() *Stamp {
@@ -1698,7 +1767,7 @@ type ReplicaListReply struct {
 
 func (x *ReplicaListReply) Reset() {
 	*x = ReplicaListReply{}
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1710,7 +1779,7 @@ func (x *ReplicaListReply) String() string {
 func (*ReplicaListReply) ProtoMessage() {}
 
 func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[26]
+	mi := &file_store_storepb_peer_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1723,7 +1792,7 @@ func (x *ReplicaListReply) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReplicaListReply.ProtoReflect.Descriptor instead.
 func (*ReplicaListReply) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{26}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *ReplicaListReply) GetStates() []*KeyState {
@@ -1757,7 +1826,7 @@ type TreeRootsReply_Root struct {
 
 func (x *TreeRootsReply_Root) Reset() {
 	*x = TreeRootsReply_Root{}
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1769,7 +1838,7 @@ func (x *TreeRootsReply_Root) String() string {
 func (*TreeRootsReply_Root) ProtoMessage() {}
 
 func (x *TreeRootsReply_Root) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[27]
+	mi := &file_store_storepb_peer_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1782,7 +1851,7 @@ func (x *TreeRootsReply_Root) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeRootsReply_Root.ProtoReflect.Descriptor instead.
 func (*TreeRootsReply_Root) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{8, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{9, 0}
 }
 
 func (x *TreeRootsReply_Root) GetPartition() uint32 {
@@ -1809,7 +1878,7 @@ type TreeLeavesReply_Leaf struct {
 
 func (x *TreeLeavesReply_Leaf) Reset() {
 	*x = TreeLeavesReply_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1821,7 +1890,7 @@ func (x *TreeLeavesReply_Leaf) String() string {
 func (*TreeLeavesReply_Leaf) ProtoMessage() {}
 
 func (x *TreeLeavesReply_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[28]
+	mi := &file_store_storepb_peer_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1834,7 +1903,7 @@ func (x *TreeLeavesReply_Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use TreeLeavesReply_Leaf.ProtoReflect.Descriptor instead.
 func (*TreeLeavesReply_Leaf) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{12, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{13, 0}
 }
 
 func (x *TreeLeavesReply_Leaf) GetKey() []byte {
@@ -1861,7 +1930,7 @@ type ReapRequest_Leaf struct {
 
 func (x *ReapRequest_Leaf) Reset() {
 	*x = ReapRequest_Leaf{}
-	mi := &file_store_storepb_peer_proto_msgTypes[29]
+	mi := &file_store_storepb_peer_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -1873,7 +1942,7 @@ func (x *ReapRequest_Leaf) String() string {
 func (*ReapRequest_Leaf) ProtoMessage() {}
 
 func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
-	mi := &file_store_storepb_peer_proto_msgTypes[29]
+	mi := &file_store_storepb_peer_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -1886,7 +1955,7 @@ func (x *ReapRequest_Leaf) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReapRequest_Leaf.ProtoReflect.Descriptor instead.
 func (*ReapRequest_Leaf) Descriptor() ([]byte, []int) {
-	return file_store_storepb_peer_proto_rawDescGZIP(), []int{20, 0}
+	return file_store_storepb_peer_proto_rawDescGZIP(), []int{21, 0}
 }
 
 func (x *ReapRequest_Leaf) GetKey() []byte {
@@ -1917,13 +1986,18 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x03put\x18\x02 \x01(\v2\x1e.cartwheel.store.v1.PutRequestH\x00R\x03put\x12;\n" +
 	"\x06delete\x18\x03 \x01(\v2!.cartwheel.store.v1.DeleteRequestH\x00R\x06delete\x12/\n" +
 	"\x05stamp\x18\x04 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stampB\a\n" +
-	"\x05write\"n\n" +
+	"\x05write\"\x95\x01\n" +
 	"\x11ReplicaGetRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12\x16\n" +
-	"\x06recall\x18\x03 \x01(\bR\x06recall\"'\n" +
+	"\x06recall\x18\x03 \x01(\bR\x06recall\x12%\n" +
+	"\x0eaccepts_refill\x18\x04 \x01(\bR\racceptsRefill\"[\n" +
 	"\x0fReplicaGetReply\x12\x14\n" +
-	"\x05state\x18\x01 \x01(\fR\x05state\"\xa5\x01\n" +
+	"\x05state\x18\x01 \x01(\fR\x05state\x122\n" +
+	"\x06refill\x18\x02 \x01(\v2\x1a.cartwheel.store.v1.RefillR\x06refill\"<\n" +
+	"\x06Refill\x12\x1c\n" +
+	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
+	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xa5\x01\n" +
 	"\x13ReplicaMergeRequest\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12\x14\n" +
 	"\x05state\x18\x02 \x01(\fR\x05state\x12\x19\n" +
@@ -2071,100 +2145,102 @@ func file_store_storepb_peer_proto_rawDescGZIP() []byte {
 
 var (
 	file_store_storepb_peer_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 30)
+	file_store_storepb_peer_proto_msgTypes  = make([]protoimpl.MessageInfo, 31)
 	file_store_storepb_peer_proto_goTypes   = []any{
 		ReapRequest_Step(0),          // 0: cartwheel.store.v1.ReapRequest.Step
 		(*Stamp)(nil),                // 1: cartwheel.store.v1.Stamp
 		(*ForwardRequest)(nil),       // 2: cartwheel.store.v1.ForwardRequest
 		(*ReplicaGetRequest)(nil),    // 3: cartwheel.store.v1.ReplicaGetRequest
 		(*ReplicaGetReply)(nil),      // 4: cartwheel.store.v1.ReplicaGetReply
-		(*ReplicaMergeRequest)(nil),  // 5: cartwheel.store.v1.ReplicaMergeRequest
-		(*ReplicaMergeReply)(nil),    // 6: cartwheel.store.v1.ReplicaMergeReply
-		(*TreeRootsRequest)(nil),     // 7: cartwheel.store.v1.TreeRootsRequest
-		(*Disks)(nil),                // 8: cartwheel.store.v1.Disks
-		(*TreeRootsReply)(nil),       // 9: cartwheel.store.v1.TreeRootsReply
-		(*TreeNodesRequest)(nil),     // 10: cartwheel.store.v1.TreeNodesRequest
-		(*TreeNodesReply)(nil),       // 11: cartwheel.store.v1.TreeNodesReply
-		(*TreeLeavesRequest)(nil),    // 12: cartwheel.store.v1.TreeLeavesRequest
-		(*TreeLeavesReply)(nil),      // 13: cartwheel.store.v1.TreeLeavesReply
-		(*PingRequest)(nil),          // 14: cartwheel.store.v1.PingRequest
-		(*PingReply)(nil),            // 15: cartwheel.store.v1.PingReply
-		(*FetchRequest)(nil),         // 16: cartwheel.store.v1.FetchRequest
-		(*FetchReply)(nil),           // 17: cartwheel.store.v1.FetchReply
-		(*KeyState)(nil),             // 18: cartwheel.store.v1.KeyState
-		(*HandOverRequest)(nil),      // 19: cartwheel.store.v1.HandOverRequest
-		(*HandOverReply)(nil),        // 20: cartwheel.store.v1.HandOverReply
-		(*ReapRequest)(nil),          // 21: cartwheel.store.v1.ReapRequest
-		(*Retired)(nil),              // 22: cartwheel.store.v1.Retired
-		(*ReapReply)(nil),            // 23: cartwheel.store.v1.ReapReply
-		(*GossipRequest)(nil),        // 24: cartwheel.store.v1.GossipRequest
-		(*GossipReply)(nil),          // 25: cartwheel.store.v1.GossipReply
-		(*ReplicaListRequest)(nil),   // 26: cartwheel.store.v1.ReplicaListRequest
-		(*ReplicaListReply)(nil),     // 27: cartwheel.store.v1.ReplicaListReply
-		(*TreeRootsReply_Root)(nil),  // 28: cartwheel.store.v1.TreeRootsReply.Root
-		(*TreeLeavesReply_Leaf)(nil), // 29: cartwheel.store.v1.TreeLeavesReply.Leaf
-		(*ReapRequest_Leaf)(nil),     // 30: cartwheel.store.v1.ReapRequest.Leaf
-		(*PutRequest)(nil),           // 31: cartwheel.store.v1.PutRequest
-		(*DeleteRequest)(nil),        // 32: cartwheel.store.v1.DeleteRequest
-		(*Member)(nil),               // 33: cartwheel.store.v1.Member
-		(*PutReply)(nil),             // 34: cartwheel.store.v1.PutReply
+		(*Refill)(nil),               // 5: cartwheel.store.v1.Refill
+		(*ReplicaMergeRequest)(nil),  // 6: cartwheel.store.v1.ReplicaMergeRequest
+		(*ReplicaMergeReply)(nil),    // 7: cartwheel.store.v1.ReplicaMergeReply
+		(*TreeRootsRequest)(nil),     // 8: cartwheel.store.v1.TreeRootsRequest
+		(*Disks)(nil),                // 9: cartwheel.store.v1.Disks
+		(*TreeRootsReply)(nil),       // 10: cartwheel.store.v1.TreeRootsReply
+		(*TreeNodesRequest)(nil),     // 11: cartwheel.store.v1.TreeNodesRequest
+		(*TreeNodesReply)(nil),       // 12: cartwheel.store.v1.TreeNodesReply
+		(*TreeLeavesRequest)(nil),    // 13: cartwheel.store.v1.TreeLeavesRequest
+		(*TreeLeavesReply)(nil),      // 14: cartwheel.store.v1.TreeLeavesReply
+		(*PingRequest)(nil),          // 15: cartwheel.store.v1.PingRequest
+		(*PingReply)(nil),            // 16: cartwheel.store.v1.PingReply
+		(*FetchRequest)(nil),         // 17: cartwheel.store.v1.FetchRequest
+		(*FetchReply)(nil),           // 18: cartwheel.store.v1.FetchReply
+		(*KeyState)(nil),             // 19: cartwheel.store.v1.KeyState
+		(*HandOverRequest)(nil),      // 20: cartwheel.store.v1.HandOverRequest
+		(*HandOverReply)(nil),        // 21: cartwheel.store.v1.HandOverReply
+		(*ReapRequest)(nil),          // 22: cartwheel.store.v1.ReapRequest
+		(*Retired)(nil),              // 23: cartwheel.store.v1.Retired
+		(*ReapReply)(nil),            // 24: cartwheel.store.v1.ReapReply
+		(*GossipRequest)(nil),        // 25: cartwheel.store.v1.GossipRequest
+		(*GossipReply)(nil),          // 26: cartwheel.store.v1.GossipReply
+		(*ReplicaListRequest)(nil),   // 27: cartwheel.store.v1.ReplicaListRequest
+		(*ReplicaListReply)(nil),     // 28: cartwheel.store.v1.ReplicaListReply
+		(*TreeRootsReply_Root)(nil),  // 29: cartwheel.store.v1.TreeRootsReply.Root
+		(*TreeLeavesReply_Leaf)(nil), // 30: cartwheel.store.v1.TreeLeavesReply.Leaf
+		(*ReapRequest_Leaf)(nil),     // 31: cartwheel.store.v1.ReapRequest.Leaf
+		(*PutRequest)(nil),           // 32: cartwheel.store.v1.PutRequest
+		(*DeleteRequest)(nil),        // 33: cartwheel.store.v1.DeleteRequest
+		(*Member)(nil),               // 34: cartwheel.store.v1.Member
+		(*PutReply)(nil),             // 35: cartwheel.store.v1.PutReply
 	}
 )
 
 var file_store_storepb_peer_proto_depIdxs = []int32{
-	31, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
-	32, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
+	32, // 0: cartwheel.store.v1.ForwardRequest.put:type_name -> cartwheel.store.v1.PutRequest
+	33, // 1: cartwheel.store.v1.ForwardRequest.delete:type_name -> cartwheel.store.v1.DeleteRequest
 	1,  // 2: cartwheel.store.v1.ForwardRequest.stamp:type_name -> cartwheel.store.v1.Stamp
 	1,  // 3: cartwheel.store.v1.ReplicaGetRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	1,  // 4: cartwheel.store.v1.ReplicaMergeRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	1,  // 5: cartwheel.store.v1.TreeRootsRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	8,  // 6: cartwheel.store.v1.TreeRootsRequest.disks:type_name -> cartwheel.store.v1.Disks
-	28, // 7: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
-	8,  // 8: cartwheel.store.v1.TreeRootsReply.disks:type_name -> cartwheel.store.v1.Disks
-	1,  // 9: cartwheel.store.v1.TreeNodesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	1,  // 10: cartwheel.store.v1.TreeLeavesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	29, // 11: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
-	1,  // 12: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	22, // 13: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
-	18, // 14: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
-	1,  // 15: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	0,  // 16: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
-	30, // 17: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
-	22, // 18: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
-	22, // 19: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
-	33, // 20: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
-	33, // 21: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
-	1,  // 22: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
-	18, // 23: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
-	2,  // 24: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
-	3,  // 25: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
-	5,  // 26: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
-	7,  // 27: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
-	10, // 28: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
-	12, // 29: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
-	16, // 30: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
-	19, // 31: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
-	21, // 32: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
-	24, // 33: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
-	14, // 34: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
-	26, // 35: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
-	34, // 36: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
-	4,  // 37: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
-	6,  // 38: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
-	9,  // 39: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
-	11, // 40: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
-	13, // 41: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
-	17, // 42: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
-	20, // 43: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
-	23, // 44: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
-	25, // 45: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
-	15, // 46: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
-	27, // 47: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
-	36, // [36:48] is the sub-list for method output_type
-	24, // [24:36] is the sub-list for method input_type
-	24, // [24:24] is the sub-list for extension type_name
-	24, // [24:24] is the sub-list for extension extendee
-	0,  // [0:24] is the sub-list for field type_name
+	5,  // 4: cartwheel.store.v1.ReplicaGetReply.refill:type_name -> cartwheel.store.v1.Refill
+	1,  // 5: cartwheel.store.v1.ReplicaMergeRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	1,  // 6: cartwheel.store.v1.TreeRootsRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	9,  // 7: cartwheel.store.v1.TreeRootsRequest.disks:type_name -> cartwheel.store.v1.Disks
+	29, // 8: cartwheel.store.v1.TreeRootsReply.roots:type_name -> cartwheel.store.v1.TreeRootsReply.Root
+	9,  // 9: cartwheel.store.v1.TreeRootsReply.disks:type_name -> cartwheel.store.v1.Disks
+	1,  // 10: cartwheel.store.v1.TreeNodesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	1,  // 11: cartwheel.store.v1.TreeLeavesRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	30, // 12: cartwheel.store.v1.TreeLeavesReply.leaves:type_name -> cartwheel.store.v1.TreeLeavesReply.Leaf
+	1,  // 13: cartwheel.store.v1.FetchRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	23, // 14: cartwheel.store.v1.FetchReply.pruned:type_name -> cartwheel.store.v1.Retired
+	19, // 15: cartwheel.store.v1.HandOverRequest.states:type_name -> cartwheel.store.v1.KeyState
+	1,  // 16: cartwheel.store.v1.ReapRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	0,  // 17: cartwheel.store.v1.ReapRequest.step:type_name -> cartwheel.store.v1.ReapRequest.Step
+	31, // 18: cartwheel.store.v1.ReapRequest.leaves:type_name -> cartwheel.store.v1.ReapRequest.Leaf
+	23, // 19: cartwheel.store.v1.ReapRequest.retired:type_name -> cartwheel.store.v1.Retired
+	23, // 20: cartwheel.store.v1.ReapReply.retired:type_name -> cartwheel.store.v1.Retired
+	34, // 21: cartwheel.store.v1.GossipRequest.from:type_name -> cartwheel.store.v1.Member
+	34, // 22: cartwheel.store.v1.GossipReply.from:type_name -> cartwheel.store.v1.Member
+	1,  // 23: cartwheel.store.v1.ReplicaListRequest.stamp:type_name -> cartwheel.store.v1.Stamp
+	19, // 24: cartwheel.store.v1.ReplicaListReply.states:type_name -> cartwheel.store.v1.KeyState
+	2,  // 25: cartwheel.store.v1.Peer.Forward:input_type -> cartwheel.store.v1.ForwardRequest
+	3,  // 26: cartwheel.store.v1.Peer.ReplicaGet:input_type -> cartwheel.store.v1.ReplicaGetRequest
+	6,  // 27: cartwheel.store.v1.Peer.ReplicaMerge:input_type -> cartwheel.store.v1.ReplicaMergeRequest
+	8,  // 28: cartwheel.store.v1.Peer.TreeRoots:input_type -> cartwheel.store.v1.TreeRootsRequest
+	11, // 29: cartwheel.store.v1.Peer.TreeNodes:input_type -> cartwheel.store.v1.TreeNodesRequest
+	13, // 30: cartwheel.store.v1.Peer.TreeLeaves:input_type -> cartwheel.store.v1.TreeLeavesRequest
+	17, // 31: cartwheel.store.v1.Peer.Fetch:input_type -> cartwheel.store.v1.FetchRequest
+	20, // 32: cartwheel.store.v1.Peer.HandOver:input_type -> cartwheel.store.v1.HandOverRequest
+	22, // 33: cartwheel.store.v1.Peer.Reap:input_type -> cartwheel.store.v1.ReapRequest
+	25, // 34: cartwheel.store.v1.Peer.Gossip:input_type -> cartwheel.store.v1.GossipRequest
+	15, // 35: cartwheel.store.v1.Peer.Ping:input_type -> cartwheel.store.v1.PingRequest
+	27, // 36: cartwheel.store.v1.PeerKeys.ReplicaList:input_type -> cartwheel.store.v1.ReplicaListRequest
+	35, // 37: cartwheel.store.v1.Peer.Forward:output_type -> cartwheel.store.v1.PutReply
+	4,  // 38: cartwheel.store.v1.Peer.ReplicaGet:output_type -> cartwheel.store.v1.ReplicaGetReply
+	7,  // 39: cartwheel.store.v1.Peer.ReplicaMerge:output_type -> cartwheel.store.v1.ReplicaMergeReply
+	10, // 40: cartwheel.store.v1.Peer.TreeRoots:output_type -> cartwheel.store.v1.TreeRootsReply
+	12, // 41: cartwheel.store.v1.Peer.TreeNodes:output_type -> cartwheel.store.v1.TreeNodesReply
+	14, // 42: cartwheel.store.v1.Peer.TreeLeaves:output_type -> cartwheel.store.v1.TreeLeavesReply
+	18, // 43: cartwheel.store.v1.Peer.Fetch:output_type -> cartwheel.store.v1.FetchReply
+	21, // 44: cartwheel.store.v1.Peer.HandOver:output_type -> cartwheel.store.v1.HandOverReply
+	24, // 45: cartwheel.store.v1.Peer.Reap:output_type -> cartwheel.store.v1.ReapReply
+	26, // 46: cartwheel.store.v1.Peer.Gossip:output_type -> cartwheel.store.v1.GossipReply
+	16, // 47: cartwheel.store.v1.Peer.Ping:output_type -> cartwheel.store.v1.PingReply
+	28, // 48: cartwheel.store.v1.PeerKeys.ReplicaList:output_type -> cartwheel.store.v1.ReplicaListReply
+	37, // [37:49] is the sub-list for method output_type
+	25, // [25:37] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_store_storepb_peer_proto_init() }
@@ -2177,14 +2253,14 @@ func file_store_storepb_peer_proto_init() {
 		(*ForwardRequest_Put)(nil),
 		(*ForwardRequest_Delete)(nil),
 	}
-	file_store_storepb_peer_proto_msgTypes[14].OneofWrappers = []any{}
+	file_store_storepb_peer_proto_msgTypes[15].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_storepb_peer_proto_rawDesc), len(file_store_storepb_peer_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   30,
+			NumMessages:   31,
 			NumExtensions: 0,
 			NumServices:   2,
 		},

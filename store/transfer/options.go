@@ -89,6 +89,9 @@ type Options struct {
 	Admit      func(ctx context.Context, sizeBytes int) error
 	BatchBytes int          // size at which a message of a handover is full; default 1 MiB
 	Logger     *slog.Logger // default discards
+	// ConfirmLayout brings Placement up to date with other nodes, and returns an error if too few
+	// of them answer. Refills call it, because a replaced disk may have an old layout; default none.
+	ConfirmLayout func(ctx context.Context) error
 }
 
 func (o Options) withDefaults() Options {
@@ -100,6 +103,10 @@ func (o Options) withDefaults() Options {
 	o.Page = cmp.Or(o.Page, 1024)
 	o.Batch = cmp.Or(o.Batch, 256)
 	o.RateBytes = cmp.Or(o.RateBytes, 32<<20)
+
+	if o.ConfirmLayout == nil {
+		o.ConfirmLayout = func(context.Context) error { return nil }
+	}
 
 	o.Admit = option.Admit(o.Admit)
 	o.Logger = option.Logger(o.Logger)

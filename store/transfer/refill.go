@@ -11,19 +11,22 @@ import (
 	"cartwheel/store/ring/transition"
 )
 
-// refillLostPartitions copies the partitions that this node has lost to damaged files from all
-// their other owners. Until then, reads of them fail on this node. If an owner is unreachable, the
-// next round tries again, and copies only what the hash trees show to be missing.
+// refillLostPartitions copies the partitions that this node has lost from all their other
+// owners. If an owner is unreachable, the next round tries again, and copies only what the hash
+// trees show to be missing. A partition that the node does not own needs no copy, but only a
+// confirmed layout shows which these are.
 func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	local, ok := t.opts.Local.(Recoverer)
 	if !ok {
 		return nil
 	}
 
-	h, lost := t.opts.Placement.Now(), local.Lost()
-	if len(lost) == 0 || !h.Joined() {
+	lost := local.Lost()
+	if len(lost) == 0 || !t.opts.Placement.Now().Joined() {
 		return nil
 	}
+
+	unconfirmed := t.opts.ConfirmLayout(ctx)
 	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
@@ -31,8 +34,13 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	defer func() { t.endWork(err) }()
 
 	var errs []error
+	h := t.opts.Placement.Now()
 	existing, _ := slices.BinarySearch(lost, ring.Partition(h.Newest().Layout.Partitions()))
 	for i, p := range lost {
+		if unconfirmed != nil && i < existing && !h.Owns(t.opts.Self, p) {
+			continue
+		}
+
 		var err error
 		for _, from := range t.otherOwners(h, p) {
 			t.setWork(Work{
@@ -53,7 +61,7 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 		}
 		errs = append(errs, err)
 	}
-	return errors.Join(errs...)
+	return errors.Join(append(errs, unconfirmed)...)
 }
 
 // Copy fetches the records of a partition that another node has and this node lacks.

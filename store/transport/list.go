@@ -61,7 +61,7 @@ func (p *Peers) Keys(
 		r.Partitions = append(r.Partitions, uint32(part))
 	}
 
-	err = p.callAndNotifyDetector(ctx, peer, p.opts.Timeout, func(
+	err = p.callAndNotifyDetector(ctx, peer, onlyReads, p.opts.Timeout, func(
 		ctx context.Context, conn grpc.ClientConnInterface,
 	) error {
 		reply, err := storepb.NewPeerKeysClient(conn).ReplicaList(ctx, r)

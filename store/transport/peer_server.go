@@ -2,12 +2,14 @@ package transport
 
 import (
 	"context"
+	"errors"
 	"fmt"
 
 	"cartwheel/store"
 	"cartwheel/store/coordinator"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/rpc"
+	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -76,6 +78,10 @@ func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest
 			get = p.s.Local.Recall
 		}
 		set, err := get(ctx, h.Newest().Layout.Partition(key), key)
+		if e, ok := errors.AsType[*storage.RefillError](err); ok && r.GetAcceptsRefill() {
+			refill := &storepb.Refill{Partition: uint32(e.Partition), Stale: e.Stale}
+			return &storepb.ReplicaGetReply{State: stateToProto(e.Set), Refill: refill}, nil
+		}
 		if err != nil {
 			return nil, err
 		}
@@ -144,7 +150,7 @@ func (p peerServer) ReplicaMerge(
 	})
 }
 
-// Ping fails if the node accepts no more writes, so that others use a fallback node.
+// Ping fails if the node accepts no more writes, so that others send them to a fallback node.
 func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.PingReply, error) {
 	return handlePeerCall(ctx, p.s, "ping", func(ctx context.Context) (*storepb.PingReply, error) {
 		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {

@@ -10,8 +10,10 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/coordinator"
+	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/rpc"
+	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -22,6 +24,21 @@ type Detector interface {
 	Succeeded(n store.NodeID) // the peer answered, even with an error
 	Failed(n store.NodeID)    // the peer did not answer
 }
+
+// A readOnlyDetector is a [Detector] that knows which of the peers that are down still answer
+// reads, because only their disks have failed.
+type readOnlyDetector interface {
+	ReadOnly(n store.NodeID) // the peer answered that it accepts no writes
+	Readable(n store.NodeID) bool
+}
+
+// A callKind says what a call needs of its receiver's disk.
+type callKind bool
+
+const (
+	mayWrite  callKind = false
+	onlyReads callKind = true
+)
 
 // A Dialer returns the connection to a node, always the same one for a node, or nil if there is no
 // such node. It does not block: a connection connects when it is first used.
@@ -64,7 +81,8 @@ var Frequent = []string{
 }
 
 // Peers sends requests to other nodes. It sends none to nodes that are down or were removed; the
-// error then wraps store.ErrDown. It also ignores the answer of a node that was removed meanwhile.
+// error then wraps store.ErrDown. Reads also go to nodes that only accept no writes. Peers ignores
+// the answer of a node that was removed meanwhile.
 type Peers struct {
 	opts PeersOptions
 }
@@ -83,7 +101,8 @@ func NewPeers(o PeersOptions) *Peers {
 	return &Peers{opts: o}
 }
 
-// Get returns what a node knows about a key, including the hints that it holds.
+// Get returns what a node knows about a key, including the hints that it holds. If the node is
+// refilling the key's partition, the error is a *storage.RefillError.
 func (p *Peers) Get(ctx context.Context, at transition.Stamp, to store.NodeID, key store.Key) (version.Set, error) {
 	return p.get(ctx, at, to, &storepb.ReplicaGetRequest{Key: []byte(key)})
 }
@@ -96,15 +115,23 @@ func (p *Peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID
 func (p *Peers) get(
 	ctx context.Context, at transition.Stamp, to store.NodeID, r *storepb.ReplicaGetRequest,
 ) (set version.Set, err error) {
-	r.Stamp = p.stampToProto(at)
-	err = p.call(ctx, to, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
+	var refill *storepb.Refill
+	r.Stamp, r.AcceptsRefill = p.stampToProto(at), true
+	err = p.read(ctx, to, func(ctx context.Context, c storepb.PeerClient) error {
 		reply, err := c.ReplicaGet(ctx, r)
 		if err != nil {
 			return err
 		}
+		refill = reply.GetRefill()
 		set, err = version.DecodeSet(reply.GetState())
 		return err
 	})
+
+	if err == nil && refill != nil {
+		return version.Set{}, fmt.Errorf("%s: %w", to, &storage.RefillError{
+			Partition: ring.Partition(refill.GetPartition()), Set: set, Stale: refill.GetStale(),
+		})
+	}
 	return set, err
 }
 
@@ -181,20 +208,34 @@ func (p *Peers) stampToProto(at transition.Stamp) *storepb.Stamp {
 func (p *Peers) call(
 	ctx context.Context, to store.NodeID, timeout time.Duration, f func(context.Context, storepb.PeerClient) error,
 ) error {
-	return p.callAndNotifyDetector(ctx, to, timeout, func(ctx context.Context, conn grpc.ClientConnInterface) error {
+	return p.callAndNotifyDetector(ctx, to, mayWrite, timeout, withPeerClient(f))
+}
+
+// read is call for a method that only reads.
+func (p *Peers) read(ctx context.Context, to store.NodeID, f func(context.Context, storepb.PeerClient) error) error {
+	return p.callAndNotifyDetector(ctx, to, onlyReads, p.opts.Timeout, withPeerClient(f))
+}
+
+func withPeerClient(
+	f func(context.Context, storepb.PeerClient) error,
+) func(context.Context, grpc.ClientConnInterface) error {
+	return func(ctx context.Context, conn grpc.ClientConnInterface) error {
 		return f(ctx, storepb.NewPeerClient(conn))
-	})
+	}
 }
 
 // callAndNotifyDetector makes one call and reports its result to the detector.
 func (p *Peers) callAndNotifyDetector(
 	ctx context.Context,
 	to store.NodeID,
+	kind callKind,
 	timeout time.Duration,
 	f func(context.Context, grpc.ClientConnInterface) error,
 ) error {
-	conn := p.opts.Dial(to)
-	if conn == nil || p.opts.Placement.Now().Fenced(to) || !p.opts.Detector.Up(to) {
+	conn, up := p.opts.Dial(to), p.opts.Detector.Up(to)
+	disks, knowsDisks := p.opts.Detector.(readOnlyDetector)
+	usable := up || kind == onlyReads && knowsDisks && disks.Readable(to)
+	if conn == nil || p.opts.Placement.Now().Fenced(to) || !usable {
 		return fmt.Errorf("%s: %w", to, store.ErrDown)
 	}
 
@@ -205,14 +246,21 @@ func (p *Peers) callAndNotifyDetector(
 		defer cancel()
 	}
 
-	p.opts.Silence.beginCall(to)
+	if up {
+		p.opts.Silence.beginCall(to)
+	}
+
 	err := f(ctx, conn)
 	switch {
 	case rpc.Canceled(err): // canceled by this side before the peer could answer
 	case rpc.Unanswered(err), isUnusableReplicaError(err):
-		p.opts.Detector.Failed(to)
+		if knowsDisks && errors.Is(rpc.Decode(err), store.ErrReadOnly) {
+			disks.ReadOnly(to)
+		} else {
+			p.opts.Detector.Failed(to)
+		}
 		p.opts.Silence.Ended(to, false)
-	default:
+	case up: // a read does not show that a peer accepts writes again
 		p.opts.Detector.Succeeded(to)
 		p.opts.Silence.Ended(to, true)
 	}

@@ -35,7 +35,7 @@ type Bulk interface {
 func (p *Peers) Fetch(
 	ctx context.Context, from store.NodeID, part ring.Partition, keys []store.Key,
 ) (out []transfer.Fetched, err error) {
-	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
+	err = p.read(ctx, from, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.FetchRequest{Partition: uint32(part), Stamp: p.currentStamp()}
 		for _, k := range keys[:min(len(keys), fetchKeysMax)] {
 			r.Keys = append(r.Keys, []byte(k))

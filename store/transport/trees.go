@@ -58,7 +58,7 @@ func (p *Peers) TreeRoots(
 func (p *Peers) TreeNodes(
 	ctx context.Context, from store.NodeID, part ring.Partition, groups []int,
 ) (sums []merkle.Sums, err error) {
-	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
+	err = p.read(ctx, from, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.TreeNodesRequest{Format: merkle.Format, Partition: uint32(part), Stamp: p.currentStamp()}
 		for _, g := range groups {
 			r.Groups = append(r.Groups, uint32(g))
@@ -92,7 +92,7 @@ func (p *Peers) TreeNodes(
 func (p *Peers) TreeLeaves(
 	ctx context.Context, from store.NodeID, part ring.Partition, segments []merkle.Segment, after store.Key, limit int,
 ) (leaves []merkle.Leaf, more bool, err error) {
-	err = p.call(ctx, from, p.opts.Timeout, func(ctx context.Context, c storepb.PeerClient) error {
+	err = p.read(ctx, from, func(ctx context.Context, c storepb.PeerClient) error {
 		r := &storepb.TreeLeavesRequest{
 			Format: merkle.Format, Partition: uint32(part),
 			After: []byte(after), Limit: uint32(limit), Stamp: p.currentStamp(),

@@ -106,18 +106,19 @@ func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 	mount := v.disk.Mount()
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
 	s := Seams{
-		ID:      store.NodeID(harness.Life(v.id, v.wipes)),
-		Address: v.cluster.Address(v.id),
-		Dir:     dataDir,
-		FS:      mount.FS(),
-		Disk:    mount.Wrap,
-		Harm:    mount.Harm,
-		Over:    p.ended,
-		Clock:   v.clock,
-		Now:     func() time.Duration { return time.Since(v.cluster.begin) },
-		Rand:    func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
-		Logger:  slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
-		Again:   sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
+		ID:        store.NodeID(harness.Life(v.id, v.wipes)),
+		Address:   v.cluster.Address(v.id),
+		Dir:       dataDir,
+		FS:        mount.FS(),
+		Disk:      mount.Wrap,
+		Harm:      mount.Harm,
+		Corrupted: v.disk.Corrupted,
+		Over:      p.ended,
+		Clock:     v.clock,
+		Now:       func() time.Duration { return time.Since(v.cluster.begin) },
+		Rand:      func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
+		Logger:    slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
+		Again:     sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
 	}
 
 	for _, id := range v.cluster.ids {

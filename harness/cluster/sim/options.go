@@ -101,8 +101,9 @@ type Seams struct {
 	Again func()
 
 	// For observers such as package monitor:
-	Harm func() disk.Harm // the worst that faults have done to the disk
-	Over <-chan struct{}  // closed when the process begins to shut down
+	Harm      func() disk.Harm // the worst that faults have done to the disk
+	Corrupted func() bool      // a fault has corrupted bytes of the disk, and not only replaced files
+	Over      <-chan struct{}  // closed when the process begins to shut down
 	// Optional callbacks from the node, as in node.Config.
 	OnDrain   func(draining bool)
 	OnMembers func([]store.Member)

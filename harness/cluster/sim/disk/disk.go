@@ -60,6 +60,7 @@ type Disk struct {
 	affectedOps uint64 // number of operations that the fault has affected
 	corruption  *fileCorruption
 	harm        Harm // the worst permanent harm so far
+	corrupted   bool // see Corrupted
 
 	copied          *vfs.MemFS // see Replace
 	writesSinceCopy int
@@ -84,6 +85,7 @@ func (d *Disk) Disturb(f harness.DiskFault) (damaged string, err error) {
 
 	d.fault, d.affectedOps, d.corruption = f, 0, nil
 	d.recordHarm(harmCausedBy(f))
+	d.corrupted = d.corrupted || f.Damages()
 	if !f.HarmsFile() {
 		return "", nil
 	}

@@ -49,3 +49,11 @@ func (m *Mount) Harm() Harm {
 	defer m.disk.mu.Unlock()
 	return max(m.harm, m.disk.harm)
 }
+
+// Corrupted reports whether a fault has ever corrupted bytes that the node may read. Faults that
+// replace its data do not count.
+func (d *Disk) Corrupted() bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	return d.corrupted
+}

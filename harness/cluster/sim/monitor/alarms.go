@@ -43,6 +43,7 @@ func (ps *processState) checkLoggedWarning(line slog.Record) {
 	}
 
 	alarm := line.Level >= slog.LevelError
+	ps.raisedAlarm = ps.raisedAlarm || alarm
 	ps.loggedError = ps.loggedError || alarm && ps.damaged
 	if ps.isHealthy() && !ps.anyDiskDamaged &&
 		(alarm || errors.Is(cause, store.ErrCorrupt) || errors.Is(cause, store.ErrInvalid)) {

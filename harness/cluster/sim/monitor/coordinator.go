@@ -112,6 +112,7 @@ func (ps *processState) checkQuorumFailureCause(v *servedCall, m store.Meta) {
 		return
 	}
 
+	ps.checkRefillAllowsSloppyRead(v, m)
 	owners, nodes := ps.countResponsiveOwners(v, m.N), ps.countResponsiveOwners(v, ring.MembersMax)
 	needed := r.requiredOwners
 	if r.strict {

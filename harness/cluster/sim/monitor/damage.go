@@ -1,6 +1,7 @@
 package monitor
 
 import (
+	"errors"
 	"slices"
 	"time"
 
@@ -8,7 +9,9 @@ import (
 	"cartwheel/store"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
+	"cartwheel/store/rpc"
 	"cartwheel/store/storage"
+	"cartwheel/store/storepb"
 )
 
 // An unreadableGap is a record or a partition that a node has reported as unreadable.
@@ -40,6 +43,11 @@ func (ps *processState) trackUnreadable() {
 // checkGapClosed verifies that the node consulted all other owners before it closed a gap, since a
 // write may be on only one of them.
 func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
+	if known, now := ps.settledLayout, ps.layouts(); u.Key == "" && now.Stamp().Number < known.Stamp().Number &&
+		known.Owns(ps.ID, u.Partition) && !now.Owns(ps.ID, u.Partition) {
+		ps.recordViolation(damageIsRepaired, "it has forgotten that it owns partition %d, and does not refill it",
+			u.Partition)
+	}
 	if !ps.isInStableLayout(g.under) || !g.under.Owns(ps.ID, u.Partition) {
 		return
 	}
@@ -71,6 +79,20 @@ func (ps *processState) checkGapsSurviveRestart(last *processState) {
 	}
 }
 
+// checkDamageAdmitted verifies that a node answers a read from incomplete data only if it says so,
+// and if the caller understands that.
+func (ps *processState) checkDamageAdmitted(v *servedCall, q *storepb.ReplicaGetRequest, a *storepb.ReplicaGetReply) {
+	if a.GetRefill() != nil && q.GetAcceptsRefill() {
+		return
+	}
+
+	key := store.Key(q.GetKey())
+	if v.layoutsAtStart.Joined() {
+		ps.checkUnreadableNotServed(v, v.layoutsAtStart.Newest().Layout.Partition(key), key)
+	}
+	ps.checkLostRecordRecovered(key, a.GetState())
+}
+
 // checkUnreadableNotServed verifies that a node does not answer from data that was unreadable
 // throughout the call.
 func (ps *processState) checkUnreadableNotServed(v *servedCall, p ring.Partition, key store.Key) {
@@ -79,5 +101,54 @@ func (ps *processState) checkUnreadableNotServed(v *servedCall, p ring.Partition
 		return ok && g.since < v.began
 	}) {
 		ps.recordViolation(answersMatchDisk, "its answer to %s hides damage in partition %d", v.method, p)
+	}
+}
+
+// isRefillRefusal reports whether a peer has refused a read, or qualified its answer, only because
+// it is refilling the key's partition.
+func (ps *processState) isRefillRefusal(c *peerCall, err error) bool {
+	if errors.Is(err, errRefilling) {
+		return true
+	}
+
+	q, isRead := c.req.(*storepb.ReplicaGetRequest)
+	peer, h := ps.processes[c.to], ps.layouts()
+	if !isRead || err == nil || peer == nil || !h.Joined() || !errors.Is(rpc.Decode(err), store.ErrCorrupt) {
+		return false
+	}
+
+	p := h.Newest().Layout.Partition(store.Key(q.GetKey()))
+	_, refills := peer.gaps[storage.Unreadable{Partition: p}]
+	return refills && !peer.Corrupted()
+}
+
+// checkRefillAllowsSloppyRead verifies that a sloppy read has not failed for want of a node that is
+// being refilled. Such a read promises no recency, so it only needs some node to have the key.
+func (ps *processState) checkRefillAllowsSloppyRead(v *servedCall, m store.Meta) {
+	r := v.request
+	if r.write != nil || r.strict || r.requiredOwners > 0 || r.repair == store.RepairBlocking {
+		return
+	}
+
+	own := ps.copies[r.key][""]
+	found, answered := own.mustExist() && own.since < v.began, map[store.NodeID]bool{}
+	for _, a := range m.Replies {
+		if a.State < store.ReplicaFailed {
+			answered[a.Node] = true
+		}
+	}
+
+	refilling := store.NodeID("")
+	for _, c := range r.calls {
+		if a, ok := c.answer.(*storepb.ReplicaGetReply); ok && len(a.GetState()) > 0 {
+			found = true
+		}
+		if c.refilling {
+			answered[c.to], refilling = true, c.to
+		}
+	}
+
+	if refilling != "" && found && len(answered) >= max(m.Need, r.requiredNodes) {
+		ps.recordViolation(availableWhenReachable, "%v is sloppy, and failed because %s is being refilled", r, refilling)
 	}
 }

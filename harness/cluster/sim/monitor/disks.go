@@ -41,6 +41,8 @@ func (ps *processState) checkDiskWrite(c *storedCopy) {
 	was, h, owner := ps.copies[c.Key][c.Target], ps.historyOf(c.Key), cmp.Or(c.Target, ps.ID)
 	c.priorDurableVector = was.versionVector(true)
 	ps.setCopy(c)
+	ps.checkDots(c)
+	ps.checkRollbackReported(c)
 	for _, n := range slices.Compact([]store.NodeID{owner, ps.ID}) {
 		h.everStoredByNode[n] = h.everStoredByNode[n].Join(c.Set.Vector)
 	}

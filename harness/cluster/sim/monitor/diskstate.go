@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
 	"cartwheel/store/version"
 )
@@ -16,8 +17,9 @@ type diskState struct {
 	copies map[store.Key]keyCopies
 	hints  int
 
-	lastWriteAt  time.Duration // when the node last wrote a record
-	newestLayout uint64        // the newest layout version under which it has served
+	lastWriteAt   time.Duration      // when the node last wrote a record
+	newestLayout  uint64             // the newest layout version under which it has served
+	settledLayout transition.History // the newest settled layout that it has known, even if it forgets it
 
 	damaged     bool                      // the disk was corrupted, so any data may be missing
 	loggedError bool                      // the node has logged an error since the corruption
@@ -67,7 +69,8 @@ func (c *storedCopy) versionVector(durable bool) version.Vector {
 
 // A keyHistory is the history of one key across all nodes.
 type keyHistory struct {
-	dots map[store.WriteID]version.Vector // a retried write may have several dots
+	dots       map[store.WriteID]version.Vector // a retried write may have several dots
+	writeByDot map[version.Dot]store.WriteID
 	// For each node, all events that were ever stored on it or in a hint for it.
 	everStoredByNode map[store.NodeID]version.Vector
 	// Events that nodes may forget, because they were superseded and their tombstones collected.
@@ -78,6 +81,7 @@ func (m *Monitor) historyOf(key store.Key) *keyHistory {
 	if m.keys[key] == nil {
 		m.keys[key] = &keyHistory{
 			dots: map[store.WriteID]version.Vector{}, everStoredByNode: map[store.NodeID]version.Vector{},
+			writeByDot: map[version.Dot]store.WriteID{},
 		}
 	}
 	return m.keys[key]

@@ -20,6 +20,8 @@ var (
 	backupsRestore = invariant{"backups-restore", harness.LostCopy}
 	// A tombstone is kept as long as the deleted value could reappear.
 	tombstonesOutliveValues = invariant{"tombstones-outlive-values", harness.LostCopy}
+	// No two writes of a key have the same dot, whatever disk their coordinator has started on.
+	dotsAreUnique = invariant{"dots-are-unique", harness.LostCopy}
 	// Pruned version vector entries are transferred together with their records.
 	prunedEntriesSurvive = invariant{"pruned-entries-survive", harness.LostCopy}
 	// A node never forgets its newest layout, and never overwrites an operator's change.
@@ -74,6 +76,8 @@ var (
 	processIsNotified = invariant{"process-is-notified", harness.Neglected}
 	// After a crash, a node uses new actor IDs in version vectors.
 	newActorsAfterCrash = invariant{"crashes-end-actors", harness.Neglected}
+	// A node logs an error when it receives writes of its own that a rollback has made it forget.
+	rollbacksAreReported = invariant{"rollbacks-are-reported", harness.Neglected}
 )
 
 // Invariants against needless failures, delays and work.
@@ -84,7 +88,7 @@ var (
 	responsiveOwnersAreUsed = invariant{"no-detours", harness.Needless}
 	// Equal copies are not repaired.
 	repairsNeedDifferences = invariant{"repairs-need-differences", harness.Needless}
-	// A clean restart keeps the identity, so that vectors stay short.
+	// A restart on the same disk keeps the node number, by which peers know the disk.
 	stableIdentity = invariant{"stable-identity", harness.Needless}
 	// A node logs an error only if there is a cause.
 	noFalseAlarms = invariant{"no-false-alarms", harness.Needless}

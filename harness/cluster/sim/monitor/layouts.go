@@ -25,6 +25,10 @@ func (ps *processState) checkLayouts() {
 		return
 	}
 
+	if h.Settled() && h.Stamp().Number > ps.settledLayout.Stamp().Number {
+		ps.settledLayout = h
+	}
+
 	v := h.Newest()
 	if was := ps.layoutAtLastCall; v.Kind == transition.Sweep && was.Kind != v.Kind && was.Number == v.Number {
 		ps.recordViolation(layoutsOnlyAdvance, "a sweep has replaced an operator's version %d", v.Number)

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/ring"
+	"cartwheel/store/rpc"
 	"cartwheel/store/storepb"
 )
 
@@ -26,6 +27,7 @@ type peerCallHistory struct {
 	treeComparedAt   map[ring.Partition]time.Duration
 	reapReadyVersion uint64 // first layout version under which the peer agreed to collect tombstones
 	handoff          handoff
+	readOnly         bool // the peer has reported a failed disk, and has accepted no probe or write since
 }
 
 // A peerCall is an RPC from one node to another.
@@ -33,6 +35,7 @@ type peerCall struct {
 	to           store.NodeID
 	req, answer  any           // answer is nil while the call is open, or if it failed or was slow
 	began, ended time.Duration // ended is 0 while the call is open
+	refilling    bool          // the peer has promptly said that it is refilling the partition of a read
 }
 
 func (ps *processState) callHistoryFor(to store.NodeID) *peerCallHistory {
@@ -63,8 +66,11 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 	})
 
 	return func(answer any, err error) {
-		if p, ok := answer.(*storepb.PingReply); ok && p.GetId() != string(to) {
+		if p, ok := answer.(*storepb.PingReply); ok && err == nil && p.GetId() != string(to) {
 			err = store.ErrElsewhere
+		}
+		if a, ok := answer.(*storepb.ReplicaGetReply); ok && a.GetRefill() != nil && err == nil {
+			err = errRefilling
 		}
 		ps.runLockedIfAlive(func() {
 			k.open = slices.DeleteFunc(k.open, func(o *peerCall) bool { return o == c })
@@ -72,7 +78,9 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 			if err == nil {
 				ps.recordReply(req, answer, k)
 			}
-			if err != nil || ps.now-c.began >= promptLatency {
+			k.trackReadOnly(req, err)
+			c.refilling = ps.now-c.began < promptLatency && ps.isRefillRefusal(c, err)
+			if err != nil || k.readOnly || ps.now-c.began >= promptLatency {
 				k.healthySince = 0
 				return
 			}
@@ -80,6 +88,22 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 		})
 	}
 }
+
+// trackReadOnly records whether the peer accepts writes. One that does not may be avoided, although
+// it answers reads.
+func (k *peerCallHistory) trackReadOnly(req any, err error) {
+	switch req.(type) {
+	case *storepb.PingRequest, *storepb.ReplicaMergeRequest:
+		k.readOnly = k.readOnly && err != nil
+	}
+	if err != nil && errors.Is(rpc.Decode(err), store.ErrReadOnly) {
+		k.readOnly = true
+	}
+}
+
+// errRefilling marks the answer of a node that is being refilled. The caller may look for a better
+// one.
+var errRefilling = errors.New("refilling")
 
 // errRetryAsUnary marks a call that the stream did not handle. It is retried as a unary call.
 var errRetryAsUnary = errors.New("no stream")

@@ -16,6 +16,7 @@ import (
 	"cartwheel/store/node"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
+	"cartwheel/store/version"
 )
 
 // A Monitor watches the nodes of one cluster.
@@ -48,7 +49,10 @@ type processState struct {
 	pause             rateLimitPause
 	gaps              map[storage.Unreadable]unreadableGap
 	identity          storage.Identity
-	inheritsDisk      bool // it is the first process that the monitor sees on this disk
+	issuedActors      map[version.Actor]bool // the actors that this process has begun
+	forgottenActors   map[version.Actor]bool // those of the last process, if a rollback has undone it
+	raisedAlarm       bool                   // it has logged an error
+	inheritsDisk      bool                   // it is the first process that the monitor sees on this disk
 	draining          bool
 	notified          callbackState
 	layoutAtLastCall  transition.Version // the newest layout version when it last served a call
@@ -110,6 +114,8 @@ func (m *Monitor) beginProcess(s sim.Seams) (p, last *processState) {
 		links:     map[store.NodeID]*peerCallHistory{},
 		requests:  map[string]*clientRequest{},
 		gossip:    gossipState{ended: s.Now()},
+
+		issuedActors: map[version.Actor]bool{},
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()

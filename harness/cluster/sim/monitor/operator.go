@@ -4,12 +4,10 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/store"
 	"cartwheel/store/admin"
 	"cartwheel/store/admission"
 	"cartwheel/store/ring"
-	"cartwheel/store/storage"
 )
 
 // A callbackState is the state that a node last reported to its process through callbacks. The
@@ -96,29 +94,5 @@ func (ps *processState) checkPartitionCounts(v *servedCall, m admin.Members) {
 		if n.Owns != owns(h.Oldest().Layout, n.ID) || n.WillOwn != owns(h.Newest().Layout, n.ID) {
 			ps.recordViolation(truthfulStatus, "%s does not go from %d to %d partitions", n.ID, n.Owns, n.WillOwn)
 		}
-	}
-}
-
-// checkIdentityAfterRestart compares a new process's identity with that of the previous one. After
-// a crash, a node must use a new incarnation. After a clean shutdown it must keep the old one, or
-// version vectors would grow.
-func (ps *processState) checkIdentityAfterRestart(last *processState, st admin.Status) {
-	ps.identity = storage.Identity{Node: st.NodeNumber, Incarnation: st.Incarnation}
-	if last != nil {
-		ps.checkGapsSurviveRestart(last)
-	}
-	if last == nil || last.node == nil || ps.anyDiskDamaged {
-		return
-	}
-
-	raised := ps.identity.Incarnation > last.identity.Incarnation
-	switch step := ps.identity.Incarnation - last.identity.Incarnation; {
-	case step > 100: // also catches a decrease, which wraps around
-		ps.recordViolation(truthfulStatus, "its incarnation has jumped from %d to %d",
-			last.identity.Incarnation, ps.identity.Incarnation)
-	case last.Harm() == disk.Off && !last.closedCleanly && !raised:
-		ps.recordViolation(newActorsAfterCrash, "it has crashed, and goes on with the same incarnation")
-	case last.Harm() == disk.Well && last.closedCleanly && raised, ps.identity.Node != last.identity.Node:
-		ps.recordViolation(stableIdentity, "it has taken a new identity")
 	}
 }

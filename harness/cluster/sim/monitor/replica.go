@@ -78,11 +78,8 @@ func (ps *processState) checkSuccessfulReply(v *servedCall) {
 			ps.checkAckedVersionsOnDisk(s.GetKey(), "", s.GetState(), true)
 		}
 	case *storepb.ReplicaGetRequest:
-		if key := store.Key(q.GetKey()); v.layoutsAtStart.Joined() {
-			ps.checkUnreadableNotServed(v, v.layoutsAtStart.Newest().Layout.Partition(key), key)
-		}
+		ps.checkDamageAdmitted(v, q, v.answer.(*storepb.ReplicaGetReply))
 		ps.checkPrunedEntriesInRead(v, q, v.answer.(*storepb.ReplicaGetReply).GetState())
-		ps.checkLostRecordRecovered(store.Key(q.GetKey()), v.answer.(*storepb.ReplicaGetReply).GetState())
 		for _, c := range ps.copies[store.Key(q.GetKey())] {
 			if c.Target == "" || ps.isHealthy() { // after a disk fault, the node may ignore a hint
 				ps.checkAnswerIncludes(v, c, v.answer.(*storepb.ReplicaGetReply).GetState())

@@ -1,0 +1,203 @@
+package storage
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path"
+
+	"cartwheel/store"
+	"cartwheel/store/internal/trust"
+	"cartwheel/store/ring"
+	"cartwheel/store/version"
+)
+
+// inspectDisk gathers what the disk shows about itself at the start. It also returns the newest
+// lease that was found.
+func inspectDisk(kv KV, o Options) (e trust.Evidence, last counterLease, err error) {
+	last, inDatabase, err := readIdentity(kv)
+	if err != nil {
+		return e, last, err
+	}
+
+	_, restored, restoredErr := kv.Get(restoredFromBackupKey)
+	_, hasHistory, historyErr := kv.Get(historyKey)
+	owner, owned, ownerErr := kv.Get(dirOwnerKey) // the earliest releases did not write it
+	if err := errors.Join(restoredErr, historyErr, ownerErr); err != nil {
+		return e, last, fmt.Errorf("read the origin of the directory: %w", err)
+	}
+
+	kept, inFile, err := readIdentityFile(o.FS, o.Dir)
+	fileDamaged := errors.Is(err, store.ErrCorrupt)
+	if err != nil && !fileDamaged {
+		return e, last, err
+	}
+
+	// A backup that was copied into place has no mark, but it lacks the files beside the database.
+	e.Restored = restored || owned && hasHistory && !inFile && !fileDamaged
+	e.OtherOwner = owned && o.Self != "" && store.NodeID(owner) != o.Self
+	e.NoIdentity = !inDatabase && !inFile
+
+	switch {
+	case e.Restored || e.OtherOwner: // the files may belong to another database
+	case !inDatabase:
+		e.DatabaseBehind, last = hasSmallFiles(o.FS, o.Dir), kept
+	case inFile && last.isOlderThan(kept):
+		e.DatabaseBehind, e.OtherOwner, last = true, last.Node != kept.Node, kept
+	}
+	return e, last, nil
+}
+
+// beginRun decides what the node may do with its disk, and writes its identity for this run. The
+// need for a refill is recorded first, because the new identity replaces the evidence for it.
+func (r *Replica) beginRun() error {
+	e, last, err := inspectDisk(r.data, r.opts)
+	if err != nil {
+		return err
+	}
+
+	rights := trust.Decide(e)
+	lease := last.nextIncarnation(r.opts, rights.Dots)
+	if rights.NeedsRefill() && (r.opts.HasPeers || e.DatabaseBehind) {
+		if e.DatabaseBehind {
+			r.log.Error("database is missing or has lost writes, other owners restore them")
+		} else {
+			r.log.Warn("directory is a backup or another node's copy, other owners bring it up to date")
+		}
+
+		if err := r.recordRefill(context.Background(), lease.Node, rights.Reads, allPartitions()); err != nil {
+			return err
+		}
+	}
+
+	var b Batch
+	b.Delete(cleanShutdownKey)
+	b.Delete(restoredFromBackupKey)
+	if r.opts.Self != "" {
+		b.Set(dirOwnerKey, []byte(r.opts.Self))
+	}
+	if err := r.saveLease(lease, &b); err != nil {
+		return fmt.Errorf("begin incarnation %d: %w", lease.Incarnation, err)
+	}
+
+	r.ids = newCounterIssuer(r.opts, lease, func(l counterLease) error { return r.saveLease(l, new(Batch)) })
+	return nil
+}
+
+// saveLease writes a lease with a batch, and then its copy. In this order, a database that is
+// behind the copy must have lost writes. Like any other write error, a failure is final.
+func (r *Replica) saveLease(l counterLease, b *Batch) error {
+	b.Set(identityKey, l.encode())
+	if err := r.write(r.data, b); err != nil {
+		return err
+	}
+	if err := writeIdentityFile(r.opts.FS, r.opts.Dir, l); err != nil {
+		return r.recordWriteError(err)
+	}
+	return nil
+}
+
+// recordRefill limits the reads of partitions until they are refilled. It also notes the number of
+// the disk, so that a peer's report of an earlier disk does not begin the refill again.
+func (r *Replica) recordRefill(ctx context.Context, disk uint64, reads trust.Reads, partitions []ring.Partition) error {
+	if !r.gate.enter() {
+		return closedError()
+	}
+	defer r.gate.leave()
+
+	r.damage.limitReads(reads, partitions...)
+	if err := r.damage.save(ctx); err != nil {
+		return err
+	}
+	return r.saveKnownDisk(ctx, r.opts.Self, disk)
+}
+
+// rights returns what the node may do now with partitions that need no refill.
+func (r *Replica) rights() trust.Rights {
+	return trust.Decide(trust.Evidence{MissedSweep: r.fenceErr.Load() != nil, WriteFailed: r.writeErr.Load() != nil})
+}
+
+// Healthy returns nil, or the error after which no more writes are accepted.
+func (r *Replica) Healthy() error {
+	if r.rights().Dots == trust.NoDots {
+		return r.stoppedError()
+	}
+	return nil
+}
+
+// checkNotFenced returns an error if no record may leave this node.
+func (r *Replica) checkNotFenced() error {
+	if !r.rights().Source {
+		return r.stoppedError()
+	}
+	return nil
+}
+
+// stoppedError explains why a fence or a write error has stopped the replica.
+func (r *Replica) stoppedError() error {
+	cause := r.fenceErr.Load()
+	if cause == nil {
+		cause = r.writeErr.Load()
+	}
+	return fmt.Errorf("%w: %w", ErrStopped, *cause)
+}
+
+// Fence ends all service of this replica, reads included. Use it if the disk was rolled back to an
+// old state. The next start sets the data aside, and the other owners restore them.
+func (r *Replica) Fence(err error) {
+	if r.fenceErr.CompareAndSwap(nil, &err) {
+		r.log.Error("this disk was rolled back and may hold values that were deleted", "err", err)
+		r.reportDamagedTable(path.Join("data", wholeDatabaseMarker))
+	}
+}
+
+// HoldsEarlierWrites reports whether the replica may have versions that it has not issued since
+// Open. Only those can be values that other nodes have deleted and forgotten. A disk that was empty
+// at the start can have received them from a node that runs on an old disk.
+func (r *Replica) HoldsEarlierWrites() bool { return r.earlierWrites.Load() }
+
+// inspectIncoming examines a set from another node, which is about to be merged into rec.
+func (r *Replica) inspectIncoming(ctx context.Context, key store.Key, rec record, s version.Set) error {
+	for _, v := range s.Versions {
+		if !r.earlierWrites.Load() && !r.ids.isOfThisRun(v.Dot) {
+			r.earlierWrites.Store(true)
+		}
+	}
+	return r.detectAmnesia(ctx, key, rec, s.Vector)
+}
+
+// detectAmnesia logs an error if a vector from another node, which is about to be merged into rec,
+// shows that this node has forgotten events. The first time, it begins a refill.
+func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, v version.Vector) error {
+	amnesia, err := r.ids.detectAmnesia(ctx, rec, v)
+	if !amnesia {
+		return err
+	}
+
+	r.log.Error("received events of this node that it does not know: was its disk rolled back?",
+		"key", string(key), "vector", v.String())
+	if first := r.amnesia.Add(1) == 1; err != nil || !first || !r.opts.HasPeers {
+		return err
+	}
+
+	reads := trust.Decide(trust.Evidence{ForgottenEvents: true}).Reads
+	return r.recordRefill(context.WithoutCancel(ctx), r.ids.node, reads, allPartitions())
+}
+
+// A RefillError is the error of a read from a partition that has yet to be refilled. It has what
+// the node holds so far, which a sloppy read may use. It wraps store.ErrCorrupt.
+type RefillError struct {
+	Partition ring.Partition
+	Set       version.Set
+	// Stale means that the node has all records up to some time. Otherwise any may be missing.
+	Stale bool
+}
+
+// Error says that the partition is not restored yet.
+func (e *RefillError) Error() string {
+	return fmt.Sprintf("files of partition %d were damaged or replaced, and other owners have not restored it yet: %v",
+		e.Partition, store.ErrCorrupt)
+}
+
+// Unwrap returns store.ErrCorrupt.
+func (e *RefillError) Unwrap() error { return store.ErrCorrupt }
