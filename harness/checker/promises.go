@@ -65,8 +65,8 @@ var guaranteeTable = []guarantee{
 		kinds:    []string{LostWrite}, modes: siblingModes,
 		note: "while at most W-1 disks are lost. A write is exempt if the replicas that " +
 			"acknowledged it later lost all their disks, or all but one disk and a file on that " +
-			"one, or a file each while other faults hindered repair. Also, last-write-wins " +
-			"discards other writes by design",
+			"one, or a file each while other faults hindered repair. An old or wiped disk " +
+			"counts as lost until its node has reached its peers. Also, last-write-wins discards other writes by design",
 	},
 	{
 		property: "a value removed by an acknowledged delete does not reappear, even after its " +
@@ -191,7 +191,8 @@ var guaranteeTable = []guarantee{
 		property: "recency: a read sees every write acknowledged before it began",
 		checker:  "recency",
 		kinds:    []string{Stale}, modes: strictModes,
-		note: "only if every read quorum intersects every write quorum, and no node runs on an old copy of its disk",
+		note: "only if every read quorum intersects every write quorum. It holds if a node is restored from a backup " +
+			"or loses its database, but not on a snapshot or a wiped disk, which a node may notice late or never",
 	},
 	{
 		property: "read your writes: a session sees its own acknowledged writes",

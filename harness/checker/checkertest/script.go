@@ -320,6 +320,8 @@ func (p *parser) parseFault(words []string, options map[string]string) error {
 		f.Disk = &harness.DiskFault{Slow: time.Second}
 	case "rotten":
 		f.Disk = &harness.DiskFault{Rotten: 1}
+	case "backup":
+		f.Disk = &harness.DiskFault{Backup: true}
 	}
 
 	op := harness.Op{Process: harness.NemesisProcess, Kind: harness.Invoke, F: f.Kind, Action: words[2], Fault: f}

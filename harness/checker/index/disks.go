@@ -15,6 +15,9 @@ type lostDisk struct {
 	until time.Duration // latest time at which the data was lost
 	// partial is set if only some files were damaged. The other owners can restore their contents.
 	partial bool
+	// mayBeFenced is set if the node went on with an old or an empty disk. It discards that disk,
+	// with the writes since the fault, if it learns that it may hold deleted values.
+	mayBeFenced bool
 	// repairBlockedFrom is the earliest time at which another kind of fault may have prevented that
 	// repair.
 	repairBlockedFrom time.Duration
@@ -39,7 +42,8 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
 				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,
-				until: timeline.Forever, repairBlockedFrom: timeline.Forever,
+				mayBeFenced: op.Fault.Disk != nil && (op.Fault.Disk.RestoresCopy() || op.Fault.Disk.Empty),
+				until:       timeline.Forever, repairBlockedFrom: timeline.Forever,
 			})
 		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
 			return d.fault == op.Fault.ID
@@ -52,7 +56,14 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		return nil
 	}
 
-	for _, w := range timeline.Windows(h) {
+	windows := timeline.Windows(h)
+	for i, d := range out {
+		if d.mayBeFenced {
+			out[i].until = latestFence(d.until, windows)
+		}
+	}
+
+	for _, w := range windows {
 		for i, d := range out {
 			if !w.Fault.Does(harness.DisturbsDisk|harness.SkewsClocks) && d.until <= w.To {
 				out[i].repairBlockedFrom = min(d.repairBlockedFrom, w.Begun)
@@ -60,6 +71,21 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		}
 	}
 	return out
+}
+
+// fenceDelayMax is how long a node that reaches its peers may take to learn that its disk is old.
+const fenceDelayMax = 3 * time.Second
+
+// latestFence returns the time by which a node that has restarted on an old disk has heard from its
+// peers. Each fault that is active by then may delay that.
+func latestFence(restarted time.Duration, faults []timeline.Window) time.Duration {
+	undisturbedFrom := restarted
+	for _, w := range faults {
+		if w.Begun-fenceDelayMax <= undisturbedFrom && !w.Fault.Does(harness.SkewsClocks) {
+			undisturbedFrom = max(undisturbedFrom, w.To)
+		}
+	}
+	return min(undisturbedFrom, timeline.Forever-fenceDelayMax) + fenceDelayMax
 }
 
 // DisksLost returns the number of nodes that lost a disk or had files damaged.

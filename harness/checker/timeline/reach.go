@@ -117,11 +117,7 @@ func (r *Reach) MustServe(n harness.NodeID, need int, write bool) bool {
 		return false
 	}
 	if !write {
-		others := r.writableNodes(r.HeardBy(n)) // other nodes treat a node that cannot write as down
-		if !slices.Contains(others, n) {
-			others = append(others, n)
-		}
-		return len(others) >= need
+		return len(r.HeardBy(n)) >= need // a node that cannot write still serves reads
 	}
 
 	coordinators := r.writableNodes(r.HeardBy(n))
