@@ -56,6 +56,25 @@ var _ = DescribeTable("under random faults,",
 	Entry("bulk: no key of a bulk load is lost", simulated, limit, "bulk", "partition=isolate+minority"),
 	Entry("anything: all options work on hot and cold keys", simulated, limit, "anything",
 		"partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter"),
+	Entry("cart-deleted: deleted carts stay deleted through crashes", simulated, limit, "cart-deleted",
+		"partition,kill"),
+	Entry("listed: a listing has every key while members change", simulated, limit, "listed",
+		"partition,membership"),
+	Entry("expiring: an expired value stays expired", simulated, limit, "expiring", "partition,kill=terminate"),
+)
+
+var _ = DescribeTable("under random faults,",
+	func(ctx SpecContext, k suite.Config) {
+		k.Flags, k.Time, k.Rate = quickFaults, 30*time.Second, 40
+		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, k))
+	},
+	Entry("grpc: connections and streams recover", simulated, limit, suite.Config{
+		Suite: "grpc", Workload: "cart", Cluster: "sim-grpc", Nemesis: "partition,kill",
+	}),
+	Entry("old-disks: a restored, wiped or full disk loses no write", simulated, limit, suite.Config{
+		Suite: "old-disks", Workload: "cart", Settings: "partitions=16",
+		Nemesis: "partition,disk=rollback+wipe+backup+no-database+full",
+	}),
 )
 
 var control = Label(mark.Control)

@@ -100,7 +100,10 @@ func prepare(
 		k.Image, _ = lookup(mark.StoreImage)
 	}
 
-	k.Cluster, k.Seed, k.Time = s.Cluster, s.seedFor(k.Suite), max(s.Time, k.Time)
+	if s.Cluster != "sim" || !suite.Simulated(k.Cluster) { // a spec may choose the kind of simulation
+		k.Cluster = s.Cluster
+	}
+	k.Seed, k.Time = s.seedFor(k.Suite), max(s.Time, k.Time)
 	k.Results = cmp.Or(k.Results, s.Results)
 
 	run := runEventPrinter{ginkgo.GinkgoWriter, k.Suite}

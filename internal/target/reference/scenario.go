@@ -11,11 +11,12 @@ const ScenarioWorkload = "scenario"
 
 func scenarioWorkload() harness.Workload {
 	w := harness.Workload{
-		Name:     ScenarioWorkload,
-		Doc:      "a script sends the requests and injects the faults",
-		Read:     harness.ReadOptions{R: 2},
-		Write:    harness.WriteOptions{W: 2},
-		Checkers: anything.Bulk().Checkers,
+		Name:        ScenarioWorkload,
+		Doc:         "a script sends the requests and injects the faults",
+		Read:        harness.ReadOptions{R: 2},
+		Write:       harness.WriteOptions{W: 2},
+		Checkers:    anything.Bulk().Checkers,
+		IfCollected: anything.Bulk().IfCollected,
 	}
 	w.Invoke = w.Perform
 	return w

@@ -81,7 +81,12 @@ const (
 func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]string) (harness.Workload, error) {
 	w, lookupErr := Workload(t.Workload)
 	var p engine.Problems
+	keptTombstones := w.Store.TombstoneInterval == 0
 	a, varied := s.applySettings(t.Settings, &w.Store, &p)
+	if keptTombstones && w.Store.TombstoneInterval > 0 && w.IfCollected != nil {
+		w.Checkers = w.IfCollected
+	}
+
 	p.Require(t.Model == "", "--promises is for third-party stores: each workload of %s knows what "+
 		"it guarantees, see docs/store/GUARANTEES.md", s.Name)
 	p.Require(t.Availability+t.DurableReplicas+t.AtomicConditions == "",

@@ -1,0 +1,99 @@
+package partition_test
+
+import (
+	"fmt"
+	"os"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"cartwheel/harness"
+	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec"
+	"cartwheel/workloads/spec/scenario"
+)
+
+const (
+	// longOutage is long enough for a backoff to grow, and for a short limit on age to pass.
+	longOutage = 5 * time.Minute
+	// recoveryLimit is a few rounds of probes, handoff and anti-entropy.
+	recoveryLimit = 10 * time.Second
+)
+
+// These specs need many restarts or much time, which only the simulation has to spare.
+var _ = Describe("step by step,", simulated, func() {
+	var q spec.Quorums
+	BeforeEach(func() {
+		q = spec.CurrentQuorums(os.LookupEnv)
+		spec.Needs("R < N and W < N", q.N > 2 && max(q.R, q.W) < q.N)
+	})
+
+	It("long-outage: hints outlast a long partition, and arrive soon after it", limit, func(ctx SpecContext) {
+		k := suite.Config{Suite: "long-outage", Nodes: q.N + 1, NoAntiEntropy: true, Repair: "none"}
+		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
+			owners, _ := c.Owners("cart")
+			alice, absent := c.Client(owners[0], "cart"), owners[1]
+
+			By("writing at the start of a long partition")
+			heal := c.Partition(absent)
+			awaitBelievedDown(alice, absent)
+			alice.Put("milk")
+			time.Sleep(longOutage)
+
+			By("finding the write on the owner soon after healing")
+			heal()
+			Eventually(c.Client(absent, "cart").Copy, recoveryLimit).Should(ConsistOf("milk"))
+			Eventually(c.Client(absent, "cart").WithQuorum(q.N).Get, recoveryLimit).Should(ConsistOf("milk"))
+		})
+	})
+
+	It("tombstones: a delete outlasts an owner's long absence, and is then collected", limit, func(ctx SpecContext) {
+		k := suite.Config{
+			Suite: "tombstones", Nodes: q.N, Repair: "none", HintBytes: noHints,
+			Settings: "partitions=4,tombstone-interval=2s",
+		}
+		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
+			alice := c.Client("n1", "cart")
+			alice.WithQuorum(q.N).Put("milk")
+
+			By("deleting a cart while an owner is dead for long")
+			restart := c.Kill("n2")
+			alice.Delete()
+			time.Sleep(longOutage)
+
+			By("finding it deleted there soon after the restart")
+			restart()
+			Eventually(c.Client("n2", "cart").Copy, recoveryLimit).Should(BeEmpty())
+
+			By("writing it again after the tombstone is collected")
+			time.Sleep(30 * time.Second)
+			bob := c.Client("n2", "cart").WithQuorum(q.N)
+			Expect(bob.Get()).To(BeEmpty())
+			c.Client("n1", "cart").Put("eggs")
+			Eventually(bob.Get).Should(ConsistOf("eggs"))
+		})
+	})
+
+	It("long-vector: a value stays superseded after many other actors have written", limit, func(ctx SpecContext) {
+		k := suite.Config{Suite: "long-vector", Nodes: q.N, HintBytes: noHints, Settings: "partitions=4"}
+		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
+			const actors = 70
+			alice, writers := c.Client("n1", "cart"), []harness.NodeID{"n1", "n3"}
+			alice.WithQuorum(q.N).Put("old")
+
+			By("overwriting it after each of many restarts, while an owner is cut off")
+			heal := c.Partition("n2")
+			for i := range actors {
+				writer := writers[i%len(writers)]
+				c.Kill(writer)()
+				Eventually(alice.Via(writer).Get).ShouldNot(BeEmpty())
+				alice.Via(writer).Put(fmt.Sprint("v", i))
+			}
+
+			By("finding only the last value on that owner after healing")
+			heal()
+			Eventually(c.Client("n2", "cart").Copy).Should(ConsistOf(fmt.Sprint("v", actors-1)))
+		})
+	})
+})
