@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/trace"
+	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/report/label"
 )
 
@@ -212,7 +213,9 @@ func headline(res harness.Result) (string, []string) {
 // examples.
 func withoutExample(reason string, findings []harness.Finding) string {
 	for _, f := range findings {
-		reason = label.WithoutExample(reason, f)
+		if f.Doubt != doubt.DoubtfulAnswer { // the page has no other proof of such a violation at its top
+			reason = label.WithoutExample(reason, f)
+		}
 	}
 	return reason
 }

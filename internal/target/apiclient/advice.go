@@ -3,6 +3,7 @@ package apiclient
 import (
 	"cmp"
 	"fmt"
+	"regexp"
 	"slices"
 	"strconv"
 	"strings"
@@ -122,9 +123,10 @@ func (e *exchange) distinguishingCondition(usual usualAnswers, others []*exchang
 		return n
 	}
 
-	// A store has many answers with these statuses, even if it has not shown them yet.
-	needsField := e.answer.hasGeneralStatus() || e.mayBeOutage()
-	for _, candidate := range e.candidateComparisons(usual) {
+	// A store and its proxies have many answers with these statuses, even if they have not shown them yet.
+	a := e.answer
+	needsField := a.hasGeneralStatus() || e.mayBeOutage() || a.meaning == statusSuccess && strings.TrimSpace(a.body) != ""
+	for _, candidate := range slices.Concat(e.candidateComparisons(usual), a.comparisonsByWord()) {
 		matches := countMatches(c)
 		if matches == 0 && !needsField {
 			break
@@ -171,6 +173,26 @@ func (e *exchange) candidateComparisons(usual usualAnswers) []comparison {
 	return slices.Concat(novel, lacking, inText, common)
 }
 
+var lettersPattern = regexp.MustCompile(`\pL{4,}`)
+
+// comparisonsByWord returns a comparison for each word of a body that is plain text or markup, the
+// longest word first.
+func (a *answer) comparisonsByWord() (all []comparison) {
+	if a.hasMessage {
+		return nil
+	}
+
+	text := markupPattern.ReplaceAllString(a.body[:min(len(a.body), sampleBytesMax)], " ")
+	words := lettersPattern.FindAllString(text, -1)
+	slices.SortStableFunc(words, func(x, y string) int { return len(y) - len(x) })
+	for _, word := range words {
+		if !strings.Contains(a.key, word) && !strings.Contains(a.value, word) && !a.isChangingWord(word) {
+			all = append(all, newComparison(newPath(bodyStep), "*"+word+"*"))
+		}
+	}
+	return all
+}
+
 // rank is lowest for the leaves that most likely say what an answer means.
 func (l leaf) rank() int {
 	_, isFlag := l.value.(bool)
@@ -197,10 +219,11 @@ func (a *answer) pathTo(l leaf) *path {
 	return newPath(steps...)
 }
 
-// comparisonsFor returns the comparison that holds for all leaves of a form, if there is one.
+// comparisonsFor returns the comparison that holds for all leaves of a form, if there is one. The form
+// of markup lacks its tags, so its words make no pattern.
 func (a *answer) comparisonsFor(l leaf, f form) []comparison {
 	p := a.pathTo(l)
-	if p == nil {
+	if p == nil || p.startsWith(bodyStep) && markupPattern.MatchString(a.body) {
 		return nil
 	}
 

@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"cartwheel/internal/text/secret"
 )
 
 const (
@@ -43,6 +45,7 @@ const (
 	statusNotUnderstood // the node lacks the method, or cannot read the request
 	statusRedirect
 	statusLoginRefused
+	statusForbidden
 )
 
 // hasGeneralStatus reports whether the status is one that some stores give to all their answers.
@@ -55,7 +58,7 @@ func (a *answer) quote(bytesMax int) string {
 	for _, name := range a.outcomeHeaders() {
 		text += " (" + name + ": " + a.header.Get(name) + ")"
 	}
-	return shorten(text+" "+a.body, bytesMax)
+	return secret.RedactFields(shorten(text+" "+a.body, bytesMax))
 }
 
 var outcomeHeaderPattern = regexp.MustCompile(`(?i)error|warning|fail|retry-after|(status|result)$`)

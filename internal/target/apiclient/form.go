@@ -14,8 +14,9 @@ import (
 // Limits that keep the form of a huge answer small.
 const (
 	featuresMax     = 400
-	wordsPerTextMax = 24
 	itemsPerListMax = 8
+
+	firstWordsMax, lastWordsMax = 16, 8 // of a text
 )
 
 // A feature is a fact about an answer that does not depend on the request, such as "the first word
@@ -54,6 +55,7 @@ var (
 	opaqueFieldPattern = regexp.MustCompile(`(?i)(clocks?|vector|context|token|etag|^v[cv])$|took|latency|elapsed|duration`)
 	numberPattern      = regexp.MustCompile(`^-?\d+(\.\d+)?([eE][-+]?\d+)?$`)
 	hexadecimalPattern = regexp.MustCompile(`(?i)^[a-f]{6,}$`)
+	markupPattern      = regexp.MustCompile(`<[!/]?[a-zA-Z][^<>]*>`)
 	// No workload writes a value that reads like an error message.
 	errorTextPattern = regexp.MustCompile(`(?i)\b(err|error|failed|failure|quorum|leader|timeout|timed out|` +
 		`unavailable|not found|try again|html)\b`)
@@ -168,24 +170,28 @@ func (w *leafCollector) add(steps []string, value any, tokens []string) {
 // echoes reports whether a text is the key or the value of the request.
 func (a *answer) echoes(text string) bool { return text == a.key || text == a.value }
 
-// stableWords returns the first words of a text, with one * for those in a row that change from
-// request to request.
+// stableWords returns the first and the last words of a text, without markup. One * stands for those in
+// a row that change from request to request.
 func (a *answer) stableWords(text string) (words []string) {
 	if a.echoes(text) {
 		return []string{changingToken}
+	}
+	if len(text) > 2*sampleBytesMax {
+		text = text[:sampleBytesMax] + "0" + text[len(text)-sampleBytesMax:]
 	}
 	if len(a.key) > 1 { // a key may have spaces, or lack digits
 		text = strings.ReplaceAll(text, a.key, "0")
 	}
 
-	for word := range strings.FieldsSeq(text) {
-		if len(words) == wordsPerTextMax {
-			return append(words, changingToken)
-		}
+	words = strings.Fields(markupPattern.ReplaceAllString(text, " "))
+	for i, word := range words {
 		if a.isChangingWord(word) {
-			word = changingToken
+			words[i] = changingToken
 		}
-		words = slices.Compact(append(words, word))
+	}
+
+	if words = slices.Compact(words); len(words) > firstWordsMax+lastWordsMax {
+		words = slices.Compact(slices.Replace(words, firstWordsMax, len(words)-lastWordsMax, changingToken))
 	}
 	return words
 }

@@ -58,8 +58,10 @@ func receiveGRPCAnswer(
 		a.meaning = statusNotFound
 	case codes.Unimplemented, codes.InvalidArgument:
 		a.meaning = statusNotUnderstood
-	case codes.Unauthenticated, codes.PermissionDenied:
+	case codes.Unauthenticated:
 		a.meaning = statusLoginRefused
+	case codes.PermissionDenied:
+		a.meaning = statusForbidden
 	case codes.OK:
 		a.meaning = statusSuccess
 		a.setTypedMessage(reply)

@@ -72,8 +72,10 @@ func meaningOfHTTPStatus(status int) statusMeaning {
 	switch status {
 	case http.StatusNotFound:
 		return statusNotFound
-	case http.StatusUnauthorized, http.StatusForbidden:
+	case http.StatusUnauthorized:
 		return statusLoginRefused
+	case http.StatusForbidden:
+		return statusForbidden
 	case http.StatusBadRequest, http.StatusMethodNotAllowed, http.StatusUnsupportedMediaType,
 		http.StatusUnprocessableEntity, http.StatusNotImplemented:
 		return statusNotUnderstood

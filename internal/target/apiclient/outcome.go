@@ -77,6 +77,8 @@ func (f *function) classify(a *answer) (outcome, error) {
 		return outcomeError, errors.New(a.String())
 	case a.meaning == statusLoginRefused:
 		return outcomeError, harness.NotDone(login.MarkRefused(errors.New(a.String())))
+	case a.meaning == statusForbidden: // one replica may have refused a write that others have taken
+		return outcomeError, login.MarkRefused(errors.New(a.String()))
 	case a.status == "300":
 		return outcomeUnreadable, mismatchf("if this answer has siblings, add ok: 300 to api.%s: %v", f.name, a)
 	case a.meaning == statusRedirect:
@@ -98,7 +100,8 @@ var (
 )
 
 // defaultErrorField returns the field by which an answer reports an error, or says that it is no
-// success, or "". It ignores the fields whose meaning the description states.
+// success, or "". It ignores the fields whose meaning the description states. An error beside a flag of
+// success may be only a warning, and taking it for a failure would hide the loss of that write.
 func (f *function) defaultErrorField(a *answer) string {
 	if f.value != nil && f.value.startsWith(bodyStep) {
 		return "" // the fields belong to the stored value
@@ -107,8 +110,12 @@ func (f *function) defaultErrorField(a *answer) string {
 		return ""
 	}
 
+	claimsSuccess := !isRead(f.name) && slices.ContainsFunc(a.fieldNames(), func(name string) bool {
+		return successFieldPattern.MatchString(name) && a.operandAt(newPath(name)).text == "true"
+	})
+
 	for _, name := range a.fieldNames() {
-		isError, isSuccess := errorFieldPattern.MatchString(name), successFieldPattern.MatchString(name)
+		isError, isSuccess := errorFieldPattern.MatchString(name) && !claimsSuccess, successFieldPattern.MatchString(name)
 		if !isError && !isSuccess || f.failed.mention(name) {
 			continue
 		}

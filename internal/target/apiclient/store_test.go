@@ -44,6 +44,7 @@ type fakeStore struct {
 	created, replaced, found, missing string
 	refusedWrite, refusedRead         string // of a node that is cut off
 	losesWrites                       bool   // such a node gives its usual acknowledgement
+	takesRefusedWrites                bool   // such a node stores a write, whatever it answers
 	// override may replace the answer to a request, which then has no effect.
 	override func(r fakeRequest) string
 
@@ -101,6 +102,10 @@ func (s *runningStore) apply(r fakeRequest) string {
 	}
 
 	isCutOff := r.Node == "n2" && r.sinceLoad > time.Second && r.sinceLoad < 3*time.Second
+	if isCutOff && s.takesRefusedWrites && r.F != harness.Get {
+		s.values[r.Key] = r.Value
+	}
+
 	switch {
 	case r.F == harness.Get && isCutOff:
 		return cmp.Or(s.refusedRead, "503 no quorum")

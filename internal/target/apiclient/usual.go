@@ -115,7 +115,7 @@ func (u usualAnswers) includes(f form) bool {
 // doubtAbout decides whether the outcome of an exchange is a guess. f is the form of its answer.
 func (u usualAnswers) doubtAbout(e *exchange, f form) harness.AnswerDoubt {
 	switch {
-	case e.outcome == outcomeError, e.outcome == outcomeValues && !e.mayLackValue():
+	case e.outcome == outcomeError, e.outcome == outcomeValues && !e.mayLackValue() && !u.hasNewSignOfError(e):
 		return ""
 	case e.outcome == outcomeUnreadable:
 		return harness.AnswerUnreadable
@@ -136,6 +136,22 @@ func (u usualAnswers) doubtAbout(e *exchange, f form) harness.AnswerDoubt {
 // mayLackValue reports whether the value of a read may be only a field's default, or an error.
 func (e *exchange) mayLackValue() bool {
 	return slices.Equal(e.reading.Siblings, []harness.Sibling{{}}) || e.showsErrorAsValue()
+}
+
+const partialContentStatus = "206"
+
+var errorNamePattern = regexp.MustCompile(`(?i)^err`)
+
+// hasNewSignOfError reports whether an answer seems to report an error, in a way that no usual answer
+// does. Some stores add the value that they have to a read that has failed.
+func (u usualAnswers) hasNewSignOfError(e *exchange) bool {
+	return slices.ContainsFunc(e.leaves(), func(l leaf) bool {
+		name, text := l.steps[len(l.steps)-1], textOf(l.value)
+		isSign := name == statusStep && text == partialContentStatus ||
+			errorNamePattern.MatchString(name) && !isEmpty(text) && !noErrorPattern.MatchString(text) ||
+			codeFieldPattern.MatchString(name) && errorTextPattern.MatchString(text)
+		return isSign && !u.hasAllFeatures(u.formOfLeaves(l))
+	})
 }
 
 // isStatedSuccess reports whether ok describes the answer. A mere ok: 200 does not say that a read

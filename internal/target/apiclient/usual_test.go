@@ -9,6 +9,8 @@ import (
 
 func TestDoubtAboutAnAnswer(t *testing.T) {
 	const get, put, undescribed = harness.Get, harness.Put, harness.AnswerUndescribed
+	long := "200 " + strings.Repeat("a long text ", 20)
+
 	for _, c := range []struct {
 		function, fields, usual, answer string
 		want                            harness.AnswerDoubt
@@ -26,10 +28,14 @@ func TestDoubtAboutAnAnswer(t *testing.T) {
 		{put, "", `200 {"prev":"djE="}`, `200 {"prev":"djEx"}`, ""},
 		{put, "", `200 {"a":true}|200 {"b":true}`, `200 {"a":true,"b":true}`, ""},
 		{put, "", `200 {"a":true,"b":false}|200 {"a":false,"b":true}`, `200 {"a":false,"b":false}`, undescribed},
+		{put, "", long + "stored", long + "lost", undescribed},
 		{put, "", "", `200 {"ok":true}`, ""},
 		{put, "", "", `200 {"stored":false}`, undescribed},
 
 		{get, "", "404 no key", `200 {"value":"a","degraded":true}`, ""},
+		{get, "", `200 {"value":"a"}`, `206 {"value":"a"}`, undescribed},
+		{get, "", `200 {"value":"a"}`, `200 {"value":"a","error_code":"R_NOT_MET"}`, undescribed},
+		{get, "", `200 {"value":"a","state":"leader"}`, `200 {"value":"b","state":"leader"}`, ""},
 		{get, "", "404 no key", "404 no page", undescribed},
 		{get, "not-found: 404", "404 no key", "404 no page", ""},
 		{get, `not-found: {$status: 200, value: ""}`, "200 {}", `200 {"all":["a"]}`, undescribed},

@@ -44,7 +44,15 @@ func oneofStore(put, refusedWrite, refusedRead string) fakeStore {
 
 func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
 	for line, s := range map[string]fakeStore{
-		`202`:                                 {created: `201 {"ok":true}`, refusedWrite: `202 {"ok":true}`},
+		`{$status: 202, ok: true}`:               {created: `201 {"ok":true}`, refusedWrite: `202 {"ok":true}`},
+		`{$status: 200, error: "no quorum"}`:     {created: `200 {"ok":true}`, refusedWrite: `200 {"ok":true,"error":"no quorum"}`},
+		`{$status: 200, $body: "*maintenance*"}`: {created: "200 OK", refusedWrite: "200 <h1>Down for maintenance</h1>"},
+		`{$status: 404, $body: "*nginx*"}`: {
+			missing: "404 <h1>Not Found</h1><p>No such URL.</p>", refusedRead: "404 <h1>Not Found</h1><hr>nginx/1.25.3",
+		},
+		`{$status: 200, status: timeout}`: {
+			found: `200 {"value":"$value","status":"ok"}`, refusedRead: `200 {"value":"old","status":"timeout"}`,
+		},
 		`[500, 202]`:                          {put: "failed: 500", refusedWrite: "202", spills: true},
 		`{$status: 200, status: error}`:       {created: `200 {"status":"ok"}`, refusedWrite: `200 {"status":"error"}`},
 		`{$status: 200, code: 503}`:           {created: `200 {"code":200}`, refusedWrite: `200 {"code":503}`},
@@ -90,12 +98,13 @@ func TestDescribedRefusalIsValid(t *testing.T) {
 	)
 
 	for name, s := range map[string]fakeStore{
-		"failed adds to the defaults": {put: "failed: 202", refusedWrite: `200 {"error":"no quorum"}`},
-		"an error that is OK":         {created: `200 {"err":"OK"}`, refusedWrite: `200 {"err":"ErrWrongLeader"}`},
-		"a stated field":              {put: "failed: {err: {not: done}}", created: `200 {"err":"done"}`},
-		"403 for a missing key":       {get: "not-found: 403", missing: "403 access denied"},
-		"redirects during a fault":    {refusedWrite: "307", refusedRead: "307"},
-		"any item":                    {put: `failed: {r.*.e: "*"}`, created: `200 {"r":[{"e":""}]}`, refusedWrite: `200 {"r":[{},{"e":"x"}]}`},
+		"failed adds to the defaults":    {put: "failed: 202", refusedWrite: `200 {"error":"no quorum"}`},
+		"an error that is OK":            {created: `200 {"err":"OK"}`, refusedWrite: `200 {"err":"ErrWrongLeader"}`},
+		"a stated field":                 {put: "failed: {err: {not: done}}", created: `200 {"err":"done"}`},
+		"403 for a missing key":          {get: "not-found: 403", missing: "403 access denied"},
+		"403 for a write that was taken": {refusedWrite: "403 one replica is read-only", takesRefusedWrites: true},
+		"redirects during a fault":       {refusedWrite: "307", refusedRead: "307"},
+		"any item":                       {put: `failed: {r.*.e: "*"}`, created: `200 {"r":[{"e":""}]}`, refusedWrite: `200 {"r":[{},{"e":"x"}]}`},
 		"False": {
 			get: "not-found: {found: False}", found: `200 {"found":true,"value":"$value"}`,
 			missing: `200 {"found":false}`, refusedRead: `503 {"found":false}`,
@@ -145,6 +154,12 @@ func TestLossAmongUsualAnswersIsInvalid(t *testing.T) {
 			t.Run(name+"/"+s.test.Workload, func(t *testing.T) { s.expect(t, harness.Invalid) })
 		}
 	}
+}
+
+func TestLineForOneAnswerLeavesAnotherWithItsStatusDoubtful(t *testing.T) {
+	s := fakeStore{put: "ok: {$status: 202, ok: true}", refusedWrite: "202 <p>queued; the backend is down</p>"}
+	res := s.expect(t, harness.Unknown, `failed: {$status: 202, $body: "*backend*"}`)
+	s.followAdvice(t, res, meansFailure).expect(t, harness.Valid)
 }
 
 func TestRefusalsOfAHealthyStoreAreNotUsual(t *testing.T) {
@@ -222,10 +237,19 @@ func TestSearchesCountAPresumedViolation(t *testing.T) {
 	}
 }
 
+func TestPageOfAQuestionStatesTheViolation(t *testing.T) {
+	res := fakeStore{refusedWrite: "202", dir: t.TempDir()}.expect(t, harness.Unknown)
+	page, err := os.ReadFile(filepath.Join(res.Dir, "index.html"))
+	if want := "as cartwheel has read the answers: "; err != nil || !strings.Contains(string(page), want) {
+		t.Errorf("got the error %v, want a page with %q and the violation", err, want)
+	}
+}
+
 func TestRunKeepsAnswersWithoutSecrets(t *testing.T) {
+	const body = `<b>hello swordfish {"session_token": "issued7"}`
 	for answer, want := range map[string]harness.Verdict{"200": harness.Invalid, "202": harness.Unknown} {
 		s := fakeStore{
-			created: "200 <b>hello swordfish", refusedWrite: answer + " <b>hello swordfish",
+			created: "200 " + body, refusedWrite: answer + " " + body,
 			secrets: secret.Set{"token": "swordfish"}, dir: t.TempDir(),
 		}
 
@@ -233,7 +257,8 @@ func TestRunKeepsAnswersWithoutSecrets(t *testing.T) {
 		for _, name := range []string{"history.jsonl", "verdict.json", "index.html"} {
 			data, err := os.ReadFile(filepath.Join(dir, name))
 			if text := string(data); err != nil || !strings.Contains(text, "hello ***") ||
-				strings.Contains(text, "swordfish") || name == "index.html" && strings.Contains(text, "<b>hello") {
+				strings.Contains(text, "swordfish") || strings.Contains(text, "issued7") ||
+				name == "index.html" && strings.Contains(text, "<b>hello") {
 				t.Errorf("%s of an %s run (%v): want the answer as text, with its secret masked", name, want, err)
 			}
 		}
