@@ -200,6 +200,7 @@ func (c *composedNemesis) Plan(r *rand.Rand, nodes []harness.NodeID, span time.D
 	plan = clearFaultsAfterChanges(plan)
 	plan = dropDamageBeforeChanges(plan)
 	plan = keepNodesUpInPartitions(r, plan)
+	plan = clearFaultsAfterDisasters(plan)
 	plan = avoidDeadNodes(plan, nodes, c.layout)
 	for _, n := range c.parts {
 		if d, ok := n.(*Disk); ok {

@@ -25,3 +25,25 @@ func TestDiskReplacesTheDataOfOneNode(t *testing.T) {
 		}
 	}
 }
+
+func TestDisasterEndsWithoutPartitions(t *testing.T) {
+	pairs := 0
+	for seed := range uint64(50) {
+		n := Compose(&Disk{Names: []string{harness.DiskDisaster}}, &Partition{})
+		plan := n.Plan(rand.New(rand.NewPCG(seed, 1)), fake.New(5).Nodes(), 2*time.Minute)
+		for _, d := range plan {
+			for _, p := range plan {
+				if d.Kind != DiskKind || p.Kind != PartitionKind {
+					continue
+				}
+				if pairs++; p.Start < d.Stop+runTimeOnOldDisk && d.Stop < p.Stop {
+					t.Fatalf("seed %d: a partition from %v to %v overlaps the recovery at %v", seed, p.Start, p.Stop, d.Stop)
+				}
+			}
+		}
+	}
+
+	if pairs == 0 {
+		t.Error("no plan has both a disaster and a partition")
+	}
+}

@@ -82,6 +82,18 @@ func clearFaultsAfterChanges(faults []harness.Fault) []harness.Fault {
 	return dropReplacedNodePartitions(dropTooShort(plan, faults))
 }
 
+// clearFaultsAfterDisasters keeps partitions, pauses and kills out of the recovery from a disaster.
+// That recovery blocks links itself, so a partition could not be verified meanwhile.
+func clearFaultsAfterDisasters(faults []harness.Fault) []harness.Fault {
+	plan := slices.Clone(faults)
+	for _, f := range faults {
+		if f.Kind == DiskKind && f.Name == harness.DiskDisaster {
+			trimFaultsFromInterval(plan, f.Stop-killAvoidanceMargin, f.Stop+2*runTimeOnOldDisk)
+		}
+	}
+	return dropTooShort(plan, faults)
+}
+
 // trimFaultsFromInterval shortens partitions, pauses and kills so that none is active between from
 // and to.
 func trimFaultsFromInterval(plan []harness.Fault, from, to time.Duration) {
