@@ -70,13 +70,15 @@ func TestDescribedClientGetsEachCauseOnce(t *testing.T) {
 			hello := bridge.Hello{Node: "n1", Address: address, Nodes: map[harness.NodeID]string{"n1": address, "n2": address}}
 			store := &scriptedClient{puts: map[string]siblings{}, show: c.show}
 			claims := Claims{BuiltIn: &BuiltIn{
-				Abilities: harness.Abilities{Can: []string{harness.Get, harness.Put}}, Described: true, Warnings: c.warnings,
+				Abilities: harness.Abilities{Can: []string{harness.Get, harness.Put}},
+				Described: true, Warnings: c.warnings,
 				Open: func(context.Context, bridge.Hello) (harness.Client, error) { return store, nil },
 			}}
 
 			limits, got := defaultLimits, ""
 			limits.writeVisible = 0
-			err := newClientTester(bridge.Options{}, hello, claims, limits).checkRules(t.Context(), allRules(), func(r Result) {
+			tester := newClientTester(bridge.Options{}, hello, claims, limits)
+			err := tester.checkRules(t.Context(), allRules(), func(r Result) {
 				if !r.OK && !r.Skipped && !r.Repeats {
 					got += fmt.Sprintf("%s: %s, %s", r.Rule, r.Cause, r.Failure)
 				}

@@ -67,7 +67,8 @@ func TestJudge(t *testing.T) {
 		{KeyUnwritable, 0, "| eS eS eS eS eS eS eS eeES", Confirmed},
 		{KeyUnwritable, 0, "| eS eS eS eS eS eS eS e", Cleared},
 	} {
-		if got := Judge(attemptsOf(Probe{Suspicion: c.suspicion, EarlierTimeouts: c.earlier}, c.script)); got != c.want {
+		probe := Probe{Suspicion: c.suspicion, EarlierTimeouts: c.earlier}
+		if got := Judge(attemptsOf(probe, c.script)); got != c.want {
 			t.Errorf("%+v: got %d", c, got)
 		}
 	}

@@ -80,9 +80,9 @@ func TestDeleteThatMeetsAFaultFollowsItsPutAndGetsTime(t *testing.T) {
 		return step{began: at, ended: at, requests: []request{{f: f}}}
 	}
 
-	kill, partition := new(harness.Fault), new(harness.Fault)
+	kill, pause := new(harness.Fault), new(harness.Fault)
 	steps := interleave(
-		[]step{faultAt(0, kill, false), faultAt(2, partition, false), faultAt(4, kill, true), faultAt(6, partition, true)},
+		[]step{faultAt(0, kill, false), faultAt(2, pause, false), faultAt(4, kill, true), faultAt(6, pause, true)},
 		[]step{requestAt(4100, harness.Put), requestAt(4500, harness.Delete), requestAt(9000, harness.Get)},
 		false)
 	prolongOutage(steps)
@@ -105,7 +105,8 @@ func TestStoreWithContextsIsFirstTriedWithoutAncestors(t *testing.T) {
 	var all []calls.Call // an ancestor, a write with an unknown outcome, the lost write, and another write
 	for i, kind := range []harness.Kind{harness.OK, harness.Info, harness.OK, harness.OK} {
 		all = append(all, calls.Call{
-			Inv: &harness.Op{Index: 2 * i, F: harness.Put}, Done: &harness.Op{Index: 2*i + 1, F: harness.Put, Kind: kind},
+			Inv:  &harness.Op{Index: 2 * i, F: harness.Put},
+			Done: &harness.Op{Index: 2*i + 1, F: harness.Put, Kind: kind},
 		})
 	}
 	a := harness.Anomaly{Ops: []int{2, 5}, Core: []int{0, 1, 4, 5}}

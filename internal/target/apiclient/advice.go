@@ -133,7 +133,7 @@ func (e *exchange) distinguishingCondition(usual usualAnswers, others []*exchang
 		}
 
 		longer := append(slices.Clip(c), candidate)
-		isNewPath := !slices.ContainsFunc(c, func(part comparison) bool { return part.path.text == candidate.path.text })
+		isNewPath := !slices.ContainsFunc(c, func(p comparison) bool { return p.path.text == candidate.path.text })
 		isUseful := countMatches(longer) < matches || needsField && (matches == 0 || e.mayBeOutage())
 		if isNewPath && isUseful && candidate.holdsFor(e.answer) {
 			c, needsField = longer, false

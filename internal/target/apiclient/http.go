@@ -77,7 +77,8 @@ func newHTTPTransport(d *description, address string, l login.Login) *httpTransp
 			l.User, l.Password, l.Token = "", "", ""
 		}
 	}
-	return &httpTransport{d.functions, address, login.NoRedirectClient(l.HTTP(base, login.Scheme{ReturnsRefusals: true}))}
+	withLogin := l.HTTP(base, login.Scheme{ReturnsRefusals: true})
+	return &httpTransport{d.functions, address, login.NoRedirectClient(withLogin)}
 }
 
 func (t *httpTransport) Close() error {

@@ -90,7 +90,8 @@ func (api *API) addUsualAnswers(observations []observation) {
 	for kind, all := range byKind {
 		usual := api.usual[kind].withChangingPlaces(slices.Concat(all...))
 		all = slices.DeleteFunc(all, func(o observation) bool {
-			return slices.ContainsFunc(o, func(e *exchange) bool { return !maps.Equal(usual.formOf(e), usual.formOf(o[0])) })
+			first := usual.formOf(o[0])
+			return slices.ContainsFunc(o, func(e *exchange) bool { return !maps.Equal(usual.formOf(e), first) })
 		})
 
 		// Beside another status, 202 means a write without its quorum, which a read may still show.

@@ -115,7 +115,8 @@ func (f *function) defaultErrorField(a *answer) string {
 	})
 
 	for _, name := range a.fieldNames() {
-		isError, isSuccess := errorFieldPattern.MatchString(name) && !claimsSuccess, successFieldPattern.MatchString(name)
+		isError := errorFieldPattern.MatchString(name) && !claimsSuccess
+		isSuccess := successFieldPattern.MatchString(name)
 		if !isError && !isSuccess || f.failed.mention(name) {
 			continue
 		}

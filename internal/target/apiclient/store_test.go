@@ -147,7 +147,8 @@ func (t fakeTransport) send(ctx context.Context, name string, v variables) (e ex
 	}
 	if status != "OK" {
 		code, _ := strconv.Atoi(status)
-		e.answer, err = readHTTPAnswer(&http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(body))}, true)
+		response := &http.Response{StatusCode: code, Body: io.NopCloser(strings.NewReader(body))}
+		e.answer, err = readHTTPAnswer(response, true)
 		return e, err
 	}
 
@@ -270,7 +271,8 @@ func (s fakeStore) expect(t *testing.T, want harness.Verdict, parts ...string) h
 	t.Helper()
 	res := s.run(t)
 	reasons := strings.Join(res.Reasons, "\n")
-	if res.Verdict != want || slices.ContainsFunc(parts, func(part string) bool { return !strings.Contains(reasons, part) }) {
+	isMissing := func(part string) bool { return !strings.Contains(reasons, part) }
+	if res.Verdict != want || slices.ContainsFunc(parts, isMissing) {
 		t.Fatalf("got %s, want %s with %q, for get %q and put %q:\n%s", res.Verdict, want, parts, s.get, s.put, reasons)
 	}
 	return res
