@@ -45,6 +45,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			if flaw.Kind == harness.Amnesia && wasRolledBack(x.Faults, op.Node) {
 				continue // the node is right
 			}
+			if followsDataLosses(flaw, x.Faults) {
+				continue
+			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
 				doubts = append(doubts,
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
@@ -94,6 +97,18 @@ func explainFlaw(flaw harness.Flaw, n harness.NodeID, line int, audited time.Dur
 
 	a.Story = []string{text}
 	return a
+}
+
+// followsDataLosses reports whether f is a repair that was repeated at most once for each fault that has
+// taken data from a disk. A loop would repeat it in every round of anti-entropy.
+func followsDataLosses(f harness.Flaw, faults []timeline.Window) bool {
+	losses := 0
+	for _, w := range faults {
+		if w.Fault.Disk != nil && w.Fault.Disk.HarmsFile() {
+			losses++
+		}
+	}
+	return f.Kind == harness.EndlessRepair && losses > 0 && f.Count <= 1+losses
 }
 
 // mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be

@@ -3,9 +3,11 @@ package replica
 import (
 	"strings"
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/timeline"
 )
 
 func TestAuditsReportInvariantViolations(t *testing.T) {
@@ -130,5 +132,17 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 				t.Errorf("progress is %s, want %s: %s", f.Verdict, want, f.Summary)
 			}
 		})
+	}
+}
+
+func TestRepairMayRepeatOnceForEachLostDisk(t *testing.T) {
+	lost := timeline.Window{Fault: harness.Fault{Kind: "disk", Disk: &harness.DiskFault{Empty: true}}}
+	slow := timeline.Window{Fault: harness.Fault{Kind: "disk", Disk: &harness.DiskFault{Slow: time.Second}}}
+	faults := []timeline.Window{lost, slow, lost, slow, lost}
+
+	for repairs, want := range map[int]bool{4: true, 5: false} {
+		if got := followsDataLosses(harness.Flaw{Kind: harness.EndlessRepair, Count: repairs}, faults); got != want {
+			t.Errorf("%d repairs after three losses: got %t, want %t", repairs, got, want)
+		}
 	}
 }
