@@ -24,7 +24,8 @@ func TestDecide(t *testing.T) {
 		{"full disk", Evidence{WriteFailed: true}, Rights{NoDots, AllReads, true}},
 		{"snapshot from before a sweep", Evidence{MissedSweep: true}, Rights{NoDots, NoReads, false}},
 		{
-			"lost database and identity", Evidence{NoIdentity: true, DatabaseBehind: true},
+			"lost database and identity",
+			Evidence{NoIdentity: true, DatabaseBehind: true},
 			Rights{NewNumber, SloppyIfFound, true},
 		},
 		{"corrupted backup", Evidence{Restored: true, Damaged: true}, Rights{NewNumber, SloppyIfFound, true}},
