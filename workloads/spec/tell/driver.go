@@ -134,6 +134,7 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 
 	type specReport struct {
 		ContainerHierarchyTexts, LeafNodeLabels []string
+		ContainerHierarchyLabels                [][]string
 		LeafNodeText, LeafNodeType, State       string
 		LeafNodeLocation                        struct {
 			FileName   string
@@ -158,8 +159,9 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 			s := suite
 			s.title = strings.Join(slices.Concat([]string{r.SuiteDescription},
 				listed.ContainerHierarchyTexts, []string{listed.LeafNodeText}), " ")
-			s.control = slices.Contains(listed.LeafNodeLabels, mark.Control)
-			s.onlySimulated = slices.Contains(listed.LeafNodeLabels, mark.Simulated)
+			labels := append(slices.Concat(listed.ContainerHierarchyLabels...), listed.LeafNodeLabels...)
+			s.control = slices.Contains(labels, mark.Control)
+			s.onlySimulated = slices.Contains(labels, mark.Simulated)
 			s.name, _, _ = strings.Cut(listed.LeafNodeText, ": ")
 			if listed.LeafNodeType == "It" && listed.State == "passed" && !slices.Contains(specs, s) {
 				specs = append(specs, s)

@@ -27,7 +27,7 @@ row() { echo "| $1 | $2 | $3 | $RESULTS/$1/index.html |"; mkdir -p "$RESULTS/$1"
 case $2 in
 -ginkgo.json-report=*) cat >"${2#*=}" <<END
 [{"SuiteDescription": "%[1]s", "SpecReports": [
-{"LeafNodeType": "It", "State": "passed", "LeafNodeText": "weak", "LeafNodeLabels": ["control"]},
+{"LeafNodeType": "It", "State": "passed", "LeafNodeText": "weak", "ContainerHierarchyLabels": [["control"]]},
 {"LeafNodeType": "It", "State": "passed", "LeafNodeText": "(b)", "ContainerHierarchyTexts": ["a"]},
 {"LeafNodeType": "It", "State": "skipped", "LeafNodeText": "other label"},
 {"LeafNodeType": "ReportAfterSuite", "State": "passed"}]}]
