@@ -28,13 +28,16 @@ func (c *Cluster) Owners(key string) (owners, others []harness.NodeID) {
 
 func (c *Cluster) find(role harness.Role) (nodes []harness.NodeID) {
 	s := c.session
-	s.await("the nodes with the role "+role.Name, PollInterval, func() (err error) {
+	err := retry("the nodes with the role "+role.Name, PollInterval, func() (err error) {
 		s.call(fmt.Sprint(role), func() { nodes, err = s.driver.Find(role) })
 		if err == nil && len(nodes) == 0 {
 			return errors.New("there are none")
 		}
 		return err
 	})
+	if err != nil { // no store promises that some node has a role
+		s.Refusef("%v", err)
+	}
 	return nodes
 }
 
@@ -92,6 +95,9 @@ func (c *Cluster) Watch(event string, nodes ...harness.NodeID) (wait func()) {
 			if slices.ContainsFunc(c.givenOrAll(nodes), func(n harness.NodeID) bool { return count(n) > before[n] }) {
 				return nil
 			}
+			if why := s.whyUnavailable(c.givenOrAll(nodes)[0], false); len(nodes) == 1 && why != "" {
+				s.Refusef("%s cannot log %q, because the script has %s", nodes[0], event, why)
+			}
 			return fmt.Errorf("none of %v has logged it", c.givenOrAll(nodes))
 		})
 	}
@@ -107,34 +113,50 @@ func (c *Cluster) givenOrAll(nodes []harness.NodeID) []harness.NodeID {
 // repeatPause separates the repetitions of a background function.
 const repeatPause = 10 * time.Millisecond
 
+// Concurrently runs functions side by side, and waits for all of them.
+func (c *Cluster) Concurrently(functions ...func()) {
+	var running sync.WaitGroup
+	var failed atomic.Bool
+	defer func() {
+		if running.Wait(); failed.Load() {
+			panic(ErrStopped)
+		}
+	}()
+
+	for i, f := range slices.Backward(functions) {
+		run := func() {
+			time.Sleep(time.Duration(i)) // so that equal calls have an order
+			if !c.session.completes(f) {
+				failed.Store(true)
+			}
+		}
+
+		if i > 0 {
+			running.Go(run)
+		} else {
+			run() // in the script's goroutine, so that the failure of a heal points to the script's line
+		}
+	}
+}
+
 // During runs an action, such as a heal, and meanwhile repeats each of the other functions in a
 // goroutine of its own. Each of them runs at least once.
 func (c *Cluster) During(action func(), repeated ...func()) {
 	var over atomic.Bool
-	var running sync.WaitGroup
-	var failed atomic.Bool
+	all := []func(){func() {
+		defer over.Store(true)
+		action()
+	}}
 
-	for i, f := range repeated {
-		running.Go(func() {
-			time.Sleep(time.Duration(i + 1)) // so that equal calls have an order
+	for _, f := range repeated {
+		all = append(all, func() {
 			for again := true; again; again = !over.Load() {
-				if !c.session.completes(f) {
-					failed.Store(true)
-					return
-				}
+				f()
 				time.Sleep(repeatPause)
 			}
 		})
 	}
-
-	defer func() {
-		over.Store(true)
-		running.Wait()
-		if failed.Load() {
-			panic(ErrStopped)
-		}
-	}()
-	action()
+	c.Concurrently(all...)
 }
 
 // Repeat runs a function again and again for some time.

@@ -82,7 +82,12 @@ func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 		defer s.mu.Unlock()
 		s.usedKinds[f.Kind] = true
 	})
-	return func() { s.call("heal "+what, undo) }
+
+	return func() {
+		if !s.hasEnded() { // the end of the script heals all faults, so a cleanup has nothing to do
+			s.call("heal "+what, undo)
+		}
+	}
 }
 
 // Partition separates the nodes from all others. Clients still reach every node.

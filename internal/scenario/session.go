@@ -29,6 +29,9 @@ const (
 type Session struct {
 	// OnPanic may end the script because of a test framework's panic. Any other panic is a mistake.
 	OnPanic func(p any, stack string)
+	// RefusesGoroutines is set if no test framework would notice a failure in a goroutine that the
+	// script has started itself.
+	RefusesGoroutines bool
 
 	driver *runner.Driver
 	report func(message string)
@@ -56,7 +59,17 @@ var ErrStopped = errors.New(`a step of the scenario has failed; begin its gorout
 
 // Run runs a script, and returns the expectation that the store did not meet, if any.
 func (s *Session) Run(script func(*Cluster)) (failure error) {
-	s.completes(func() { script(&Cluster{s}) })
+	hasReturned := false
+	var running sync.WaitGroup
+	running.Go(func() { // so that runtime.Goexit ends only the script
+		s.completes(func() { script(&Cluster{s}) })
+		hasReturned = true
+	})
+	running.Wait()
+
+	if !hasReturned {
+		_ = s.driver.Abortf("it has ended its goroutine, as t.Fatal and t.Skip do: use Expect")
+	}
 	return s.end()
 }
 
@@ -78,6 +91,17 @@ func (s *Session) completes(part func()) bool {
 
 	part()
 	return true
+}
+
+// isWithinCompletes reports whether [Session.completes] would catch a panic of the caller.
+func isWithinCompletes() bool {
+	return strings.Contains(string(debug.Stack()), "scenario.(*Session).completes(")
+}
+
+func (s *Session) hasEnded() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.ended
 }
 
 // end waits for the calls that are under way, and looks for what the script has left undone.
@@ -199,6 +223,11 @@ func (s *Session) call(what string, do func()) {
 		s.calls.Done()
 	}()
 
+	if s.RefusesGoroutines && !isWithinCompletes() {
+		s.report(s.driver.Abortf("without Ginkgo, a goroutine's failure would be lost: use Concurrently").Error())
+		runtime.Goexit()
+	}
+
 	if harness.Simulated(s.driver.Plan().World) {
 		time.Sleep(1 + time.Duration(crc32.ChecksumIEEE([]byte(what)))%callDelayMax)
 		if !s.claimInstant() {
@@ -221,14 +250,21 @@ func (s *Session) claimInstant() bool {
 	return s.lastCall.After(previous)
 }
 
-// await repeats an attempt until it succeeds, and fails the script after [WaitLimit].
+// await is like [retry], and fails the script instead of returning an error.
 func (s *Session) await(what string, pause time.Duration, attempt func() error) {
+	if err := retry(what, pause, attempt); err != nil {
+		s.Fail(err.Error(), err.Error())
+	}
+}
+
+// retry repeats an attempt until it succeeds, or for [WaitLimit].
+func retry(what string, pause time.Duration, attempt func() error) error {
 	deadline := time.Now().Add(WaitLimit)
 	for err := attempt(); err != nil; err = attempt() {
 		if time.Now().After(deadline) {
-			message := fmt.Sprintf("waited %v for %s: %v", WaitLimit, what, err)
-			s.Fail(message, message)
+			return fmt.Errorf("waited %v for %s: %w", WaitLimit, what, err)
 		}
 		time.Sleep(pause)
 	}
+	return nil
 }

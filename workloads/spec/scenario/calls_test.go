@@ -4,7 +4,6 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
-	"sync"
 	"testing"
 	"time"
 
@@ -99,6 +98,17 @@ func TestScriptWithoutReadsIsValid(t *testing.T) {
 	NewWithT(t).Expect(history).To(And(ContainSubstring(`"name":"backup"`), ContainSubstring(`"kind":"clock"`)))
 }
 
+func TestHealAfterTheScriptDoesNothing(t *testing.T) {
+	var restart func()
+	history := simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		c.Client("n1", "k").Put("milk")
+		restart = c.Kill("n1")
+	})
+
+	restart()
+	NewWithT(t).Expect(history).To(ContainSubstring(`"action":"heal"`))
+}
+
 func TestWatchWaitsForALoggedEvent(t *testing.T) {
 	simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
 		awaitNoticed := c.Watch("peer went down", "n1")
@@ -113,16 +123,16 @@ func TestWatchWaitsForALoggedEvent(t *testing.T) {
 
 func TestConcurrentStepsRepeatExactly(t *testing.T) {
 	script := func(c *scenario.Cluster) {
-		var writers sync.WaitGroup
+		var writers []func()
 		for _, n := range c.Nodes() {
-			writers.Go(func() {
+			writers = append(writers, func() {
 				client := c.Client(n, "k")
 				for i := range 5 {
 					client.Put(fmt.Sprint(i))
 				}
 			})
 		}
-		writers.Wait()
+		c.Concurrently(writers...)
 
 		read := func() { _, _ = c.Client("n1", "k").Get() }
 		c.During(c.Kill("n1"), read, read)

@@ -19,7 +19,9 @@ import (
 // runWithGomega runs a script with a Gomega of its own, and returns the expectation that the store
 // did not meet. It calls report for the first failure of any kind. The failed line of the script is
 // skip frames above report's caller.
-func runWithGomega(d *runner.Driver, script func(*Cluster), report func(message string, skip int)) error {
+func runWithGomega(
+	d *runner.Driver, script func(*Cluster), inGinkgo bool, report func(message string, skip int),
+) error {
 	if !gomegaInUse.CompareAndSwap(false, true) {
 		return d.Abortf("another scenario is running in this process: remove t.Parallel")
 	}
@@ -35,12 +37,16 @@ func runWithGomega(d *runner.Driver, script func(*Cluster), report func(message 
 		if listAgainstString.MatchString(message) {
 			s.Refusef("a read returns a list of values, which never equals a string: use ConsistOf\n%s", message)
 		}
+		if misusedGomega.MatchString(message) {
+			s.Refusef("%s", message)
+		}
 		s.Fail(summarize(message), message)
 	})
 	gomega.SetDefaultEventuallyTimeout(scenario.WaitLimit)
 	gomega.SetDefaultEventuallyPollingInterval(scenario.PollInterval)
 
 	s.OnPanic = func(p any, stack string) { endIfGinkgoPanicked(s, p, stack) }
+	s.RefusesGoroutines = !inGinkgo
 	return s.Run(script)
 }
 
@@ -78,7 +84,9 @@ func framesToScript() int {
 
 var (
 	// goType matches the type that Gomega prints before each value.
-	goType            = regexp.MustCompile(`(?m)^\s+<[^>]+>: `)
+	goType        = regexp.MustCompile(`(?m)^\s+<[^>]+>: `)
+	misusedGomega = regexp.MustCompile(
+		`(?m)^\s*\w+ matcher (requires|expects) |The function passed to \w+ (had an invalid|has) signature`)
 	listAgainstString = regexp.MustCompile(`(?s)Expected\s+<\[\]string .*\nto equal\s+<string>`)
 )
 

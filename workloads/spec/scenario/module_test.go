@@ -48,7 +48,11 @@ func TestUserModuleRunsTheGuideAndNamesMistakes(t *testing.T) {
 	test.Env = append(test.Environ(), "GOPROXY=off", "GOWORK=", "RESULTS=out", "CLUSTER=", "SEED=", "TIME=",
 		"N=", "R=", "W=")
 	out, _ := test.CombinedOutput() // the mistakes fail
-	g.Expect(strings.Contains(string(out), "--- PASS: TestExported")).To(BeTrue(), "%s", out)
+	for _, want := range []string{
+		"--- PASS: TestExported", "--- FAIL: TestFatal", "as t.Fatal", "--- FAIL: TestGoroutine", "use Concurrently",
+	} {
+		g.Expect(strings.Contains(string(out), want)).To(BeTrue(), "want %q in:\n%s", want, out)
+	}
 
 	var reports []types.Report
 	g.Expect(json.Unmarshal([]byte(readFile(g, dir+"/report.json")), &reports)).To(Succeed())

@@ -36,7 +36,7 @@ func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Con
 	earlier := len(stepsSoFar())
 
 	spec.ExpectValid(spec.RunScript(ctx, lookup, k, func(d *runner.Driver) (steps []string, failure error) {
-		failure = runWithGomega(d, script, func(message string, skip int) {
+		failure = runWithGomega(d, script, true, func(message string, skip int) {
 			defer func() { _ = recover() }() // Ginkgo has recorded the failure, and the run must go on
 			ginkgo.Fail(message, skip+1)
 		})
@@ -55,7 +55,7 @@ func stepsSoFar() types.SpecEvents {
 }
 
 // Test is [Run] for a test without a Ginkgo suite. The script may use Gomega, but neither By nor the
-// methods of t.
+// methods of t. It must start goroutines through the cluster, as with Concurrently.
 func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	t.Helper()
 	k, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().Unix(), k)
@@ -66,7 +66,7 @@ func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	res, err := suite.Run(t.Context(), k, suite.Hooks{
 		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, suite.Quoted("^"+regexp.QuoteMeta(t.Name())+"$")),
 		Script: func(d *runner.Driver) ([]string, error) {
-			return nil, runWithGomega(d, script, func(message string, skip int) {
+			return nil, runWithGomega(d, script, false, func(message string, skip int) {
 				fmt.Fprintf(t.Output(), "%s: %s\n", types.NewCodeLocation(skip+1), message)
 			})
 		},

@@ -3,6 +3,7 @@ package scenarios_test
 import (
 	"os"
 	"sync"
+	"testing"
 
 	. "github.com/onsi/ginkgo/v2"
 	. "github.com/onsi/gomega"
@@ -32,6 +33,10 @@ var _ = DescribeTable("script",
 	Entry("unknown: a sequence of 3", func(c *cluster) { c.Inject("kill=rolling") }),
 	Entry("unknown: heal f1 first", func(c *cluster) { c.Inject("clock=bump"); c.Inject("clock=bump") }),
 	Entry("unknown: cannot do scan", func(c *cluster) { c.Keys("n1", "k") }),
+	Entry("unknown: cannot log", func(c *cluster) { c.Kill("n2"); c.Watch("opened node", "n2")() }),
+	Entry("unknown: role hint-holder", func(c *cluster) { c.Inject("kill=hint-holder") }),
+	Entry("unknown: matcher requires", func(c *cluster) { Expect(c.Nodes()).To(ContainSubstring("n1")) }),
+	Entry("unknown: has signature", func(c *cluster) { Eventually(c.Client("n1", "k").TryPut).Should(Succeed()) }),
 	Entry("unknown: same instant", func(c *cluster) { twice(func() { c.Client("n1", "k").Get() }) }),
 )
 
@@ -45,6 +50,14 @@ var _ = DescribeTable("settings",
 	Entry(": only the reference store can be simulated", suite.Config{Target: "etcd", Cluster: "sim"}),
 	Entry("unknown: missing.yaml", suite.Config{Target: "missing.yaml"}), // and is not skipped
 )
+
+func TestFatal(t *testing.T) {
+	scenario.Test(t, suite.Config{Nodes: 3}, func(*cluster) { t.Fatal("my own check") })
+}
+
+func TestGoroutine(t *testing.T) {
+	scenario.Test(t, suite.Config{Nodes: 3}, func(c *cluster) { twice(func() { c.Client("n1", "k").Put("milk") }) })
+}
 
 type cluster = scenario.Cluster
 
