@@ -385,6 +385,8 @@ func (p *podFactory) storeSpec(self peer, host string, command []string) contain
 			SecurityOpt:    []string{"no-new-privileges"},
 			Mounts:         []mount.Mount{p.volumeMount(self.node, "data", p.opts.Data)},
 			// The logs must be readable through the API, whatever the default log driver is.
+			// With two files, the engine keeps at least the last 256 MB of the output. It counts
+			// about 70 further bytes for each line.
 			LogConfig: container.LogConfig{
 				Type:   "json-file",
 				Config: map[string]string{"max-size": "256m", "max-file": "2"},

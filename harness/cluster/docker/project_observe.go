@@ -49,6 +49,10 @@ const portsSettleTime = 5 * time.Second
 
 // awaitSteadyState waits until a service exits, listens or is idle. Until then it may be forming
 // the cluster, and a load on separate nodes would blame the store.
+//
+// A service is idle if it runs a command such as "sleep infinity" or "tail -f". A script that still
+// sleeps between its steps after the time for the start is probably an unfinished set-up, and ends
+// the run. The load does not wait any longer for a service that is doing anything else by then.
 func (p *projectStarter) awaitSteadyState(ctx context.Context, s *startingService) error {
 	var changed time.Time
 	var before processActivity

@@ -35,6 +35,10 @@ func tcpPorts[S ~string](exposed []S) (all []int) {
 
 // clientPort returns a node's port for clients. If nodes have different ports, the option names
 // that of the first node, and the others use the one at the same position.
+//
+// Without the option, a built-in store has its usual port if the nodes have that. Otherwise the
+// candidates are the first of these lists that is not empty: the service's ports, its expose, the
+// image's ports, and the ports on which the node listened in the trial. Several are an error.
 func (f *File) clientPort(s types.ServiceConfig, image container.Config) (int, error) {
 	own, first, given := servicePorts(s), servicePorts(f.project.Services[f.nodes[0]]), f.opts.Port
 	seen, observed := f.trialObservation(s)

@@ -7,7 +7,12 @@
 // affected. Forked children inherit the patch; a new program is patched within one tick.
 //
 // The kernel still compares absolute deadlines with the true time. Serve therefore ends the waits
-// whose deadline has passed on the skewed clock (waits_linux.go).
+// whose deadline has passed on the skewed clock (waits_linux.go). If the clock is behind, such a
+// wait returns early, and a program that keeps retrying it uses more CPU time. Each reading of a
+// clock is a system call during the skew, and so is slower than usual.
+//
+// Serve cannot patch a 32-bit process, or a process that a debugger traces. The fault is then not
+// verified.
 //
 // Serve needs CAP_SYS_PTRACE, and CAP_DAC_OVERRIDE for processes of other users. A new server can
 // undo the patches of a killed one, because it reads the original bytes from its own vDSO.
