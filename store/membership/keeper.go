@@ -129,6 +129,9 @@ func (k *Keeper) Change(
 type Guard struct {
 	Self  store.NodeID
 	Holds func() bool // reports whether the disk has data that other nodes may have deleted
+	// called before Holds. A disk without such data must accept none for as long as while reports
+	// true, because a copy from another old disk may still be in flight; default none
+	Refuse func(while func() bool)
 	// called each time a rollback is detected; from then on the node must not return or send any
 	// of its data
 	Fence func(err error)
@@ -147,8 +150,16 @@ func (k *Keeper) Watch(g Guard) { k.guard = g }
 // disk has no data, or if it says that this node is no longer a member.
 func (k *Keeper) Merge(ctx context.Context, other transition.History) (transition.History, error) {
 	return k.Change(ctx, func(h transition.History) (transition.History, error) {
+		if other.Cluster() != h.Cluster() { // the sweeps of another cluster prove nothing
+			return transition.Merge(h, other)
+		}
+
 		g := k.guard
 		swept := other.SweptBy(g.Self, h)
+		if g.Refuse != nil && h.Outdated(g.Self, swept) {
+			settled := max(h.Swept(), other.Swept())
+			g.Refuse(func() bool { return k.placement.PredatesSweep(settled) })
+		}
 		if g.Holds != nil && h.Outdated(g.Self, swept) && !other.Fenced(g.Self) && g.Holds() {
 			err := fmt.Errorf("this node has noted sweep %d, but its disk knows only version %d: the disk was rolled back, replace the node: %w", swept, h.Notes(g.Self).Acked, transition.ErrOutdated)
 			g.Fence(err)

@@ -479,3 +479,30 @@ func TestRolledBackDiskIsFenced(t *testing.T) {
 		})
 	}
 }
+
+// A wrong seed or address must not cost a node its data.
+func TestSweepOfAnotherClusterFencesNoNode(t *testing.T) {
+	l, err := ring.New(ring.Options{Members: members("m1", "m2", "m3"), Partitions: 4})
+	if err != nil {
+		t.Fatal(err)
+	}
+	foreign, err := transition.New(l).Sweep("m1", 2)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for range 3 {
+		for _, n := range foreign.Waits() {
+			s := foreign.Next(n)
+			foreign = foreign.Acked(n, s.Ack).Synced(n, s.Sync).SyncAcked(n, s.SyncAck)
+		}
+	}
+
+	k := open(t, &fakeDisk{}, initialHistory(t))
+	k.Watch(Guard{
+		Self: "n1", Holds: func() bool { return true },
+		Fence: func(err error) { t.Errorf("fenced: %v", err) },
+	})
+	if _, err := k.Merge(t.Context(), foreign); !errors.Is(err, transition.ErrForked) {
+		t.Errorf("got %v, want ErrForked", err)
+	}
+}

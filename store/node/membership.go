@@ -51,7 +51,8 @@ func (n *Node) openMembership() error {
 	n.placement, n.members.keeper = keeper.Placement(), keeper
 
 	keeper.Watch(membership.Guard{
-		Self: n.config.ID, Holds: n.disk.HoldsEarlierWrites, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence,
+		Self: n.config.ID, Holds: n.disk.HoldsEarlierWrites, Refuse: n.disk.RefuseEarlierWrites,
+		Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence,
 	})
 	n.members.self, _ = n.config.selfMember()
 
@@ -93,6 +94,7 @@ func (n *Node) startMembership() (err error) {
 		BatchBytes:    c.BatchBytes,
 		Admit:         n.admission.Of(admission.Transfer),
 		ConfirmLayout: n.gossipWithMajority,
+		BeginFetch:    n.placement.Join,
 		Logger:        c.Logger,
 	}); err != nil {
 		return err

@@ -1,6 +1,7 @@
 package node_test
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -9,11 +10,15 @@ import (
 	"time"
 
 	"github.com/cockroachdb/pebble/v2/vfs"
+	"google.golang.org/grpc"
+	"google.golang.org/grpc/codes"
+	"google.golang.org/grpc/status"
 
 	"cartwheel/store"
 	"cartwheel/store/client"
 	"cartwheel/store/node"
 	"cartwheel/store/storage"
+	"cartwheel/store/storepb"
 )
 
 var (
@@ -230,6 +235,85 @@ func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 		c.waitUntilSettled()
 		c.wantRead("n3", "secret", store.ReadOptions{R: 3, Mode: store.Strict})
 	})
+}
+
+// A stallingLink holds the replies to one method until release is closed, as a process does that is
+// paused after it has received them. It refuses the other method that returns records.
+type stallingLink struct {
+	node.Connection
+	method  string
+	stalled *atomic.Bool
+	release chan struct{}
+}
+
+func (l stallingLink) Invoke(ctx context.Context, method string, args, reply any, o ...grpc.CallOption) error {
+	if method != storepb.Peer_Fetch_FullMethodName && method != storepb.Peer_ReplicaGet_FullMethodName {
+		return l.Connection.Invoke(ctx, method, args, reply, o...)
+	}
+	if method != l.method {
+		return status.Error(codes.Internal, "the test allows only "+l.method)
+	}
+
+	err := l.Connection.Invoke(ctx, method, args, reply, o...)
+	if err == nil {
+		l.stalled.Store(true)
+		<-l.release
+	}
+	return err
+}
+
+// An empty node has asked an old disk for a deleted value. It learns of the sweeps before it stores
+// the reply, and so is not fenced.
+func TestEmptyNodeRefusesCopyThatWasInFlight(t *testing.T) {
+	for name, method := range map[string]string{
+		"anti-entropy": storepb.Peer_ReplicaGet_FullMethodName, "refill": storepb.Peer_Fetch_FullMethodName,
+	} {
+		t.Run(name, func(t *testing.T) {
+			withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
+				c.put("n1", "secret", "old", toAllThree)
+				c.waitUntilSettled()
+				earlier := c.snapshot("n2")
+				c.deleteKey("n1", "secret")
+				c.waitFor("collection", func() bool { return c.isCollected("secret") })
+				for _, id := range three {
+					c.crash(id)
+				}
+
+				var stalled atomic.Bool
+				release := make(chan struct{})
+				c.configure = func(k *node.Config) {
+					enableCollection(k)
+					if dial := k.Peers; k.ID == "n1" {
+						k.Peers = func(to store.Member) node.Connection {
+							if to.ID != "n2" {
+								return dial(to)
+							}
+							return stallingLink{dial(to), method, &stalled, release}
+						}
+					} else {
+						k.RepairInterval = -1 // n2 must not send the value by itself
+					}
+				}
+				c.disks["n1"], c.disks["n2"] = nil, earlier
+				c.start("n1")
+				c.start("n2")
+				c.waitFor("n1 to ask for the value", stalled.Load)
+
+				c.configure = enableCollection
+				c.start("n3")
+				c.waitFor("n1 to learn of the sweeps", func() bool { return c.nodes["n1"].Layouts().Swept() > 0 })
+				close(release)
+				time.Sleep(time.Minute)
+				for _, id := range []store.NodeID{"n1", "n3"} {
+					if got, err := c.admin(id).ReadReplica(t.Context(), "secret"); err != nil || len(got.Siblings) > 0 {
+						t.Errorf("%s has %q, %v; want no value", id, values(got.Siblings), err)
+					}
+				}
+
+				c.put("n3", "cart", "milk", store.WriteOptions{W: 2, Mode: store.Strict}) // needs n1
+			})
+		})
+	}
 }
 
 // After a leave, n2 owns partitions that it did not own in the first layout. It loses its database,

@@ -173,6 +173,22 @@ func (p *Placement) JoinsEnded(ctx context.Context, v transition.Version) error 
 	return p.waitForRequests(ctx, v, p.joins, func(u *versionRequests) bool { return u.version.Number >= v.Number })
 }
 
+// PredatesSweep reports whether the current history, or that of a request in progress, does not
+// know that the sweep with this number has settled. Once it reports false, it always does.
+func (p *Placement) PredatesSweep(number uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+
+	for _, all := range []requestsByVersion{p.writes, p.reads, p.joins} {
+		for _, u := range all {
+			if u.history.Swept() < number {
+				return true
+			}
+		}
+	}
+	return p.current.Swept() < number
+}
+
 func (p *Placement) waitForRequests(
 	ctx context.Context, v transition.Version, all requestsByVersion, canIgnore func(*versionRequests) bool,
 ) error {

@@ -56,6 +56,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 	var b Batch
 	var leaves []leafUpdate
 	var begun []func()
+	var replaced []keyCopies // in the order of leaves
 	for _, s := range states {
 		held, err := r.loadOwnRecord(p, s.Key)
 		if err != nil {
@@ -85,7 +86,7 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 			return 0, fmt.Errorf("%q: %w", s.Key, err)
 		}
 
-		begun = append(begun, begin)
+		begun, replaced = append(begun, begin), append(replaced, held)
 		leaves = append(leaves, leafUpdate{key: s.Key, sum: leafSum(s.Key, rec)})
 		r.warnSiblingsOrSize(s.Key, before, rec.set)
 	}
@@ -94,6 +95,9 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		return 0, r.syncUnlessBuffered(false) // data that was held already may not be synced yet
 	}
 	if err := r.writeWithLeaves(&b, p, leaves); err != nil {
+		for i, l := range leaves {
+			r.hideFailedWrite(err, p, l.key, "", replaced[i])
+		}
 		return 0, err
 	}
 

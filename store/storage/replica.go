@@ -7,6 +7,7 @@ import (
 	"log/slog"
 	"slices"
 	"strings"
+	"sync"
 	"sync/atomic"
 
 	"github.com/cockroachdb/pebble/v2"
@@ -53,6 +54,9 @@ type Replica struct {
 	writeErr      atomic.Pointer[error] // the first write error
 	fenceErr      atomic.Pointer[error] // set by Fence: the disk was rolled back
 	earlierWrites atomic.Bool           // see HoldsEarlierWrites
+	refusal       earlierWritesRefusal
+	// the savedCopy of each partitionKey whose write has failed
+	beforeFailedWrite sync.Map
 	// result of the first Close; later calls read it after shutdownGate.closeAndWait
 	closeErr error
 	closed   chan struct{}
@@ -291,7 +295,7 @@ func (r *Replica) lockAndLoad(
 	if err != nil {
 		return keyCopies{}, fmt.Errorf("%s %q: %w", what, key, err)
 	}
-	return c, nil
+	return r.withoutFailedWrite(p, key, c), nil
 }
 
 // Record returns the node's own record of a key, without hints.

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path"
+	"sync"
 
 	"cartwheel/store"
 	"cartwheel/store/internal/trust"
@@ -156,11 +157,42 @@ func (r *Replica) Fence(err error) {
 // at the start can have received them from a node that runs on an old disk.
 func (r *Replica) HoldsEarlierWrites() bool { return r.earlierWrites.Load() }
 
+// An earlierWritesRefusal is the state of RefuseEarlierWrites.
+type earlierWritesRefusal struct {
+	mu      sync.Mutex  // orders changes of applies with the first earlier write; never held during a wait
+	applies func() bool // nil: never
+}
+
+// RefuseEarlierWrites keeps a replica without earlier writes in that state for as long as while
+// reports true: a merge that has such a write fails with store.ErrWrongRing. It does not affect a
+// replica that holds them already, so call HoldsEarlierWrites afterwards. while must not block.
+func (r *Replica) RefuseEarlierWrites(while func() bool) {
+	r.refusal.mu.Lock()
+	defer r.refusal.mu.Unlock()
+	r.refusal.applies = while
+}
+
+// admitEarlierWrites records that the replica is about to store its first earlier write, unless it
+// must refuse that.
+func (r *Replica) admitEarlierWrites() error {
+	r.refusal.mu.Lock()
+	defer r.refusal.mu.Unlock()
+
+	if r.refusal.applies != nil && r.refusal.applies() {
+		return fmt.Errorf("this node has missed a sweep, and copies from before it may still arrive: %w",
+			store.ErrWrongRing)
+	}
+	r.earlierWrites.Store(true)
+	return nil
+}
+
 // inspectIncoming examines a set from another node, which is about to be merged into rec.
 func (r *Replica) inspectIncoming(ctx context.Context, key store.Key, rec record, s version.Set) error {
 	for _, v := range s.Versions {
 		if !r.earlierWrites.Load() && !r.ids.isOfThisRun(v.Dot) {
-			r.earlierWrites.Store(true)
+			if err := r.admitEarlierWrites(); err != nil {
+				return err
+			}
 		}
 	}
 	return r.detectAmnesia(ctx, key, rec, s.Vector)

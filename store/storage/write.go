@@ -125,6 +125,7 @@ func (r *Replica) put(
 	if err := r.saveRecord(p, key, hintFor, rec, size, Batch{buffered: w.Buffered, committing: func() {
 		notifyMade(shown)
 	}}); err != nil {
+		r.hideFailedWrite(err, p, key, hintFor, held)
 		return version.Set{}, err
 	}
 
@@ -240,6 +241,7 @@ func (r *Replica) merge(
 	}
 
 	if err := r.saveRecord(p, key, hintFor, rec, size, Batch{buffered: buffered}); err != nil {
+		r.hideFailedWrite(err, p, key, hintFor, held)
 		return false, err
 	}
 	r.warnSiblingsOrSize(key, before, rec.set)

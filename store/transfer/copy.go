@@ -121,43 +121,59 @@ func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partit
 // fetchAndMerge fetches the records of some keys from the job's peer, and merges them.
 func (t *Transfers) fetchAndMerge(ctx context.Context, j partitionJob, keys []store.Key) (changed int, err error) {
 	for len(keys) > 0 {
-		rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
-		fetched, err := t.opts.Peers.Fetch(rctx, j.peer, j.partition, keys)
-		cancel()
-		if err != nil {
-			return changed, fmt.Errorf("fetch from %s: %w", j.peer, err)
-		}
-		if len(fetched) < 1 || len(fetched) > len(keys) {
-			return changed, fmt.Errorf("%s answers for %d keys of %d: %w",
-				j.peer, len(fetched), len(keys), store.ErrInvalid)
-		}
-
-		var states []storage.State
-		size := 0
-		for i, f := range fetched {
-			if f.Damaged {
-				t.damaged.Add(1)
-				t.log.Error(
-					"a record cannot be copied because its owner cannot read it; the other owners are asked, too",
-					"key", string(keys[i]), "peer", j.peer)
-			}
-			if size += f.SizeBytes; !f.Set.IsZero() {
-				states = append(states, storage.State{Key: keys[i], Set: f.Set, Pruned: f.Pruned})
-			}
-		}
-
-		n, err := t.opts.Local.MergeAll(ctx, j.partition, states)
+		b, err := t.fetchAndMergeBatch(ctx, j, keys)
 		if err != nil {
 			return changed, err
 		}
 
-		changed += n
-		t.copied.Add(uint64(n))
-		t.copiedBytes.Add(uint64(size))
-		keys = keys[len(fetched):]
-		if err := t.throttle(ctx, size); err != nil {
+		changed += b.changed
+		t.copied.Add(uint64(b.changed))
+		t.copiedBytes.Add(uint64(b.sizeBytes))
+		keys = keys[b.keys:]
+		if err := t.throttle(ctx, b.sizeBytes); err != nil {
 			return changed, err
 		}
 	}
 	return changed, nil
+}
+
+// A mergedBatch describes the records of one reply.
+type mergedBatch struct {
+	keys      int // keys that the reply covers
+	changed   int // records that have changed here
+	sizeBytes int
+}
+
+// fetchAndMergeBatch is fetchAndMerge for as many of the keys as fit into one reply.
+func (t *Transfers) fetchAndMergeBatch(ctx context.Context, j partitionJob, keys []store.Key) (mergedBatch, error) {
+	_, end := t.opts.BeginFetch()
+	defer end()
+
+	rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
+	fetched, err := t.opts.Peers.Fetch(rctx, j.peer, j.partition, keys)
+	cancel()
+	if err != nil {
+		return mergedBatch{}, fmt.Errorf("fetch from %s: %w", j.peer, err)
+	}
+	if len(fetched) < 1 || len(fetched) > len(keys) {
+		return mergedBatch{}, fmt.Errorf("%s answers for %d keys of %d: %w",
+			j.peer, len(fetched), len(keys), store.ErrInvalid)
+	}
+
+	var states []storage.State
+	b := mergedBatch{keys: len(fetched)}
+	for i, f := range fetched {
+		if f.Damaged {
+			t.damaged.Add(1)
+			t.log.Error(
+				"a record cannot be copied because its owner cannot read it; the other owners are asked, too",
+				"key", string(keys[i]), "peer", j.peer)
+		}
+		if b.sizeBytes += f.SizeBytes; !f.Set.IsZero() {
+			states = append(states, storage.State{Key: keys[i], Set: f.Set, Pruned: f.Pruned})
+		}
+	}
+
+	b.changed, err = t.opts.Local.MergeAll(ctx, j.partition, states)
+	return b, err
 }

@@ -34,6 +34,7 @@ type storedCopy struct {
 	storage.Hint
 	sizeBytes          int
 	pruned             bool // the node has pruned entries from its version vector
+	writeFailed        bool // the node got an error for this write, and so cannot rely on it
 	since              time.Duration
 	engine             *monitoredEngine
 	batchNumber        int            // the number of the batch that wrote it
@@ -49,10 +50,10 @@ func (c *storedCopy) String() string {
 
 func (c *storedCopy) isSynced() bool { return c.batchNumber <= c.engine.synced }
 
-// mustExist reports whether the node must still have the copy: its disk is not corrupted, and the
-// copy was synced or its process is still running.
+// mustExist reports whether the node must still have the copy: its write has succeeded, its disk is
+// not corrupted, and the copy was synced or its process is still running.
 func (c *storedCopy) mustExist() bool {
-	return c != nil && !c.engine.proc.damaged && (c.isSynced() || !c.engine.proc.hasEnded())
+	return c != nil && !c.writeFailed && !c.engine.proc.damaged && (c.isSynced() || !c.engine.proc.hasEnded())
 }
 
 // versionVector returns the copy's version vector. If durable is set, it returns only the part that

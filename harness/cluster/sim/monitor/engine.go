@@ -22,7 +22,37 @@ func (ps *processState) wrapEngine(kv storage.KV) storage.KV {
 	if ps.inheritsDisk {
 		e.recordExistingData()
 	}
-	return ps.Disk(e)
+	return failureWatcher{ps.Disk(e), e}
+}
+
+// A failureWatcher sits above the simulated disk faults, so it sees which writes fail for the node.
+type failureWatcher struct {
+	storage.KV
+	engine *monitoredEngine
+}
+
+// Apply marks the copies that a failed write has stored nevertheless.
+func (w failureWatcher) Apply(b *storage.Batch, sync bool) error {
+	err := w.KV.Apply(b, sync)
+	if err == nil {
+		return nil
+	}
+
+	ps := w.engine.proc
+	ps.runLockedIfAlive(func() {
+		b.Changes(func(key, value []byte, _ bool) {
+			written := w.engine.decodeCopy(key, value)
+			if written == nil {
+				return
+			}
+			if c := ps.copies[written.Key][written.Target]; c != nil && c.Set.Equal(written.Set) {
+				marked := *c
+				marked.writeFailed = true
+				ps.setCopy(&marked)
+			}
+		})
+	})
+	return err
 }
 
 // recordExistingData records the data that an earlier release left on the disk. It ignores read
