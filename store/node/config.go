@@ -87,6 +87,9 @@ type Config struct {
 	// node's disk. Above it, background work slows down; default 50ms (paper, section 6.5);
 	// negative: background work never slows down.
 	AdmissionTarget time.Duration
+	// AdmissionNow is Now for admission control, which reads it under a mutex; default Now. Set it
+	// if Now may block, as in a simulation that pauses the node.
+	AdmissionNow func() time.Duration
 
 	// most bytes a second that this node copies or hands over when the layout changes; default 32
 	// MiB
@@ -154,6 +157,9 @@ func (c Config) withDefaults() Config {
 	}
 	if c.Clock == nil {
 		c.Clock = clock.System
+	}
+	if c.AdmissionNow == nil {
+		c.AdmissionNow = c.Now
 	}
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)

@@ -17,7 +17,7 @@ func (n *Node) openDisk() (err error) {
 	if c.AdmissionTarget > 0 {
 		if n.admission, err = admission.New(admission.Options{
 			Target: c.AdmissionTarget,
-			Now:    c.Now,
+			Now:    c.AdmissionNow,
 		}); err != nil {
 			return err
 		}
