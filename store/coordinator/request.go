@@ -210,6 +210,12 @@ func (r *quorumRequest) awaitEvent(caller <-chan struct{}) waitResult {
 	var alarm <-chan time.Time
 	if r.alarm != nil {
 		alarm = r.alarm.C
+		select { // after a pause both timers have fired, and their order must not be random
+		case <-r.pending.overdueSignal():
+			r.replaceNode(r.pending.markNextOverdue())
+			return madeProgress
+		default:
+		}
 	}
 
 	select {
