@@ -116,7 +116,7 @@ var guaranteeTable = []guarantee{
 		property: "a difference between two copies stays repaired", checker: "audits",
 		kinds: []string{harness.EndlessRepair}, modes: allModes,
 		note: "by the node's own counters since its last start; a tombstone that not all owners " +
-			"could drop is copied back, so a few repetitions are allowed, or one for each lost disk",
+			"could drop is copied back, so three repairs are allowed, and one more for each lost disk",
 	},
 	{
 		property: "every partition has N distinct owners, nodes of equal capacity own equal " +

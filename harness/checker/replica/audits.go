@@ -45,7 +45,7 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			if flaw.Kind == harness.Amnesia && wasRolledBack(x.Faults, op.Node) {
 				continue // the node is right
 			}
-			if followsDataLosses(flaw, x.Faults) {
+			if flaw.Kind == harness.EndlessRepair && flaw.Count <= repairsAllowed(x.Faults) {
 				continue
 			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
@@ -99,16 +99,21 @@ func explainFlaw(flaw harness.Flaw, n harness.NodeID, line int, audited time.Dur
 	return a
 }
 
-// followsDataLosses reports whether f is a repair that was repeated at most once for each fault that has
-// taken data from a disk. A loop would repeat it in every round of anti-entropy.
-func followsDataLosses(f harness.Flaw, faults []timeline.Window) bool {
-	losses := 0
+// repairsWithoutLossMax is how often a node may repair the same difference while all disks keep
+// their data. Once is normal. It repeats each time a fault keeps one owner from dropping a
+// tombstone that the others have dropped.
+const repairsWithoutLossMax = 3
+
+// repairsAllowed returns how often a node may repair the same difference. Each fault that takes
+// data from a disk can undo one more repair. A loop repeats it in every round of anti-entropy.
+func repairsAllowed(faults []timeline.Window) int {
+	allowed := repairsWithoutLossMax
 	for _, w := range faults {
 		if w.Fault.Disk != nil && w.Fault.Disk.HarmsFile() {
-			losses++
+			allowed++
 		}
 	}
-	return f.Kind == harness.EndlessRepair && losses > 0 && f.Count <= 1+losses
+	return allowed
 }
 
 // mayBeBeyondRepair reports whether f is a corrupted record on node n whose other copies may be

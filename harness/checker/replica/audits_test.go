@@ -1,13 +1,13 @@
 package replica
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/timeline"
 )
 
 func TestAuditsReportInvariantViolations(t *testing.T) {
@@ -16,7 +16,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 	one := []harness.Op{{Node: "n1", Kind: harness.OK, Flaws: []harness.Flaw{damaged}}}
 	endless := []harness.Op{{
 		Node: "n1", Kind: harness.OK,
-		Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: 1, What: "the same again"}},
+		Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: 4, What: "the same again"}},
 	}}
 
 	for _, c := range []struct {
@@ -96,17 +96,7 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 			}
 
 			for _, a := range c.audits {
-				a.F, a.Process, a.Phase = harness.Audit, harness.FinalProcess, harness.Final
-				for _, kind := range []harness.Kind{harness.Invoke, a.Kind} {
-					line := harness.Op{
-						Index: len(h), Process: a.Process, Kind: kind, F: a.F,
-						Node: a.Node, Phase: a.Phase,
-					}
-					if kind != harness.Invoke {
-						line.Flaws, line.Error = a.Flaws, a.Error
-					}
-					h = append(h, line)
-				}
+				h = withAudit(h, a)
 			}
 
 			f := Audits().Check(t.Context(), h)
@@ -135,14 +125,47 @@ func TestAuditsReportInvariantViolations(t *testing.T) {
 	}
 }
 
-func TestRepairMayRepeatOnceForEachLostDisk(t *testing.T) {
-	lost := timeline.Window{Fault: harness.Fault{Kind: "disk", Disk: &harness.DiskFault{Empty: true}}}
-	slow := timeline.Window{Fault: harness.Fault{Kind: "disk", Disk: &harness.DiskFault{Slow: time.Second}}}
-	faults := []timeline.Window{lost, slow, lost, slow, lost}
+// A tombstone's repeats and those after lost disks add up.
+func TestAuditsLimitRepeatedRepairs(t *testing.T) {
+	lost, slow := harness.DiskFault{Empty: true}, harness.DiskFault{Slow: time.Second}
+	for _, c := range []struct {
+		name    string
+		disks   []harness.DiskFault
+		allowed int
+	}{
+		{"no faults", nil, 3},
+		{"a slow disk", []harness.DiskFault{slow}, 3},
+		{"one lost disk", []harness.DiskFault{lost}, 4},
+		{"three lost disks", []harness.DiskFault{lost, slow, lost, lost}, 6},
+	} {
+		for repairs, want := range map[int]harness.Verdict{c.allowed: harness.Valid, c.allowed + 1: harness.Invalid} {
+			h := checkertest.History(t, "0 put x a ok")
+			for i, disk := range c.disks {
+				f := harness.Fault{ID: fmt.Sprint("f", i), Kind: "disk", Nodes: []harness.NodeID{"n2"}, Disk: &disk}
+				h = append(h, harness.Op{
+					Index: len(h), Process: harness.NemesisProcess,
+					Kind: harness.Info, Fault: &f, Evidence: &harness.Evidence{Injected: 1},
+				})
+			}
+			h = withAudit(h, harness.Op{
+				Node: "n1", Kind: harness.OK,
+				Flaws: []harness.Flaw{{Kind: harness.EndlessRepair, Count: repairs, What: "the same again"}},
+			})
 
-	for repairs, want := range map[int]bool{4: true, 5: false} {
-		if got := followsDataLosses(harness.Flaw{Kind: harness.EndlessRepair, Count: repairs}, faults); got != want {
-			t.Errorf("%d repairs after three losses: got %t, want %t", repairs, got, want)
+			if f := Audits().Check(t.Context(), h); f.Verdict != want {
+				t.Errorf("%d repairs with %s: got %s: %s, want %s", repairs, c.name, f.Verdict, f.Summary, want)
+			}
 		}
 	}
+}
+
+// withAudit appends the invocation and the completion of an audit.
+func withAudit(h []harness.Op, result harness.Op) []harness.Op {
+	result.F, result.Process, result.Phase = harness.Audit, harness.FinalProcess, harness.Final
+	h = append(h, harness.Op{
+		Index: len(h), Process: result.Process, Kind: harness.Invoke, F: result.F,
+		Node: result.Node, Phase: result.Phase,
+	})
+	result.Index = len(h)
+	return append(h, result)
 }

@@ -203,10 +203,6 @@ func statusViolations(st client.Status, report client.TreeReport) (out []harness
 	return out
 }
 
-// repeatedRepairsMax is how often a node may repair the same difference. Once is normal. It repeats
-// each time a fault keeps one owner from dropping a tombstone that the others have dropped.
-const repeatedRepairsMax = 3
-
 // metricLimitViolations compares a node's counters since startup with their limits.
 // Timing-dependent counters are checked only if exact is set, because real machines can stall a
 // node.
@@ -255,7 +251,8 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 		})
 	}
 
-	if repeats := st.Counters["repair_same"]; repeats > repeatedRepairsMax {
+	// The checker decides whether the faults of the run explain that many.
+	if repeats := st.Counters["repair_same"]; repeats > 1 {
 		out = append(out, harness.Flaw{
 			Kind:  harness.EndlessRepair,
 			Count: int(repeats),

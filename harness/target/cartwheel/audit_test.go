@@ -52,7 +52,7 @@ func TestNodeFindingsBecomeViolations(t *testing.T) {
 func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 	st := client.Status{Counters: map[string]uint64{
 		"hints_at_once": 4, "hints_at_once_limit": 4,
-		"repair_same": repeatedRepairsMax,
+		"repair_same": 1,
 	}}
 	if got := metricLimitViolations(st, true); len(got) != 0 {
 		t.Errorf("within its limits: %v; want no violations", got)
@@ -61,7 +61,7 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 	st.Hints = 5
 	st.Counters["hints_at_once"], st.Counters["peer_calls_wasted"],
 		st.Counters["admission_granted_beyond"] = 6, 3, 7
-	st.Counters["repair_same"], st.Counters["hints_astray"] = repeatedRepairsMax+1, 2
+	st.Counters["repair_same"], st.Counters["hints_astray"] = 2, 2
 
 	for _, c := range []struct {
 		exact bool
@@ -70,12 +70,12 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 		{exact: true, want: map[string]int{
 			harness.HintFlood: 2, harness.WastedCalls: 3,
 			harness.Starved: 7, harness.StuckHints: 5, harness.AstrayHints: 2,
-			harness.EndlessRepair: repeatedRepairsMax + 1,
+			harness.EndlessRepair: 2,
 		}},
 		// On a real machine, overload can explain the other counters.
 		{exact: false, want: map[string]int{
 			harness.HintFlood: 2, harness.Starved: 7,
-			harness.AstrayHints: 2, harness.EndlessRepair: repeatedRepairsMax + 1,
+			harness.AstrayHints: 2, harness.EndlessRepair: 2,
 		}},
 	} {
 		got := map[string]int{}
