@@ -305,3 +305,15 @@ func TestWriteThatViolatesTwoClaimsCountsOnce(t *testing.T) {
 		}
 	}
 }
+
+func TestForgottenWriteNamesTheLaterRestartsToo(t *testing.T) {
+	terms := addClaims(harness.Terms{Promise: harness.EventuallyOne}, "owners,durable")
+	terms.Replication = harness.Replication{N: 4}
+	h := copyHistory("put:a n1=a +power:n1 -power:n1 +kill:n2 -kill:n2 +kill/one:n1 -kill/one:n1 n1=")
+
+	const want = "1 later fault may also have restarted the node, the last being kill/one."
+	f := property.ReplicasChecker(terms).Check(t.Context(), h)
+	if len(f.Anomalies) != 1 || !strings.HasSuffix(f.Anomalies[0].Story[2], want) {
+		t.Errorf("got %+v, want one anomaly with %q", f.Anomalies, want)
+	}
+}

@@ -115,21 +115,21 @@ func (s *copySamples) mayLoseData(n harness.NodeID, from, to time.Duration) bool
 	})
 }
 
-// restartingFault returns the first fault that may have restarted a node in an interval, or nil. An
-// administrative task may restart a node, too.
-func (s *copySamples) restartingFault(n harness.NodeID, from, to time.Duration) *faultPeriod {
+// restartingFaults returns the faults that may have restarted a node in an interval. An administrative
+// task may restart a node, too.
+func (s *copySamples) restartingFaults(n harness.NodeID, from, to time.Duration) (all []*faultPeriod) {
 	for _, p := range s.restarts {
 		if p.from <= to && from <= p.to && p.affects(n) {
-			return p
+			all = append(all, p)
 		}
 	}
-	return nil
+	return all
 }
 
 // isUndisturbed reports whether no fault and no move can have taken data from a node in an
 // interval.
 func (s *copySamples) isUndisturbed(n harness.NodeID, from, to time.Duration) bool {
-	return !s.mayLoseData(n, from, to) && s.restartingFault(n, from, to) == nil &&
+	return !s.mayLoseData(n, from, to) && s.restartingFaults(n, from, to) == nil &&
 		len(s.rebalancesBetween(from, to)) == 0
 }
 

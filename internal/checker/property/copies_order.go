@@ -168,7 +168,7 @@ func (s *copySamples) winsLaterOnSameNode(k *sampledKey, read, w *operation) boo
 	}
 
 	next := reads[first+i]
-	if s.mayLoseData(n, read.inv.Time, next.end) || s.restartingFault(n, read.inv.Time, next.end) != nil ||
+	if s.mayLoseData(n, read.inv.Time, next.end) || s.restartingFaults(n, read.inv.Time, next.end) != nil ||
 		s.mayHaveExpired(k, nil, next.end) {
 		return false
 	}

@@ -50,10 +50,10 @@ func (s *copySamples) showsLastingState(read *operation) bool {
 // to keep its writes, and has kept them.
 func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation, seen map[string]*operation) bool {
 	n := now.inv.Node
-	restart := c.restartingFault(n, held.end, now.end)
-	c.readAcrossCrash = c.readAcrossCrash || restart != nil
+	restarts := c.restartingFaults(n, held.end, now.end)
+	c.readAcrossCrash = c.readAcrossCrash || restarts != nil
 	count := &c.noRollbackCases
-	if restart != nil {
+	if restarts != nil {
 		count = &c.durabilityCases
 	}
 
@@ -61,13 +61,13 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 	case c.mayLoseData(n, held.inv.Time, now.end):
 		count.Exempt("across a fault script, a change of members or damage to a disk")
 		return false
-	case !c.staysOwner(k, held, now, restart != nil):
+	case !c.staysOwner(k, held, now, restarts != nil):
 		count.Exempt("on a node that is not known to own the key")
 		return false
 	}
 
 	c.comparedReadPairs++
-	if restart != nil {
+	if restarts != nil {
 		c.pairsAcrossCrash++
 	}
 
@@ -75,8 +75,8 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 	w := c.findDroppedWrite(k, held, now, earlier != nil)
 	switch {
 	case w != nil:
-		c.losses = append(c.losses, copyLoss{k, w, held, now, earlier, restart})
-		if restart == nil {
+		c.losses = append(c.losses, copyLoss{k, w, held, now, earlier, restarts})
+		if restarts == nil {
 			k.firstRollbackAt, c.undoesWrites = min(k.firstRollbackAt, now.end), true
 		}
 	case k.showsAckedWrite(held):
@@ -85,7 +85,7 @@ func (c *replicasCheck) checkCopyKeptWrites(k *sampledKey, held, now *operation,
 
 	// A crash may have taken a tombstone, or a write that no read has shown. A repair may then bring
 	// back what that had replaced.
-	return w == nil && (restart == nil || c.terms.DurableReplicas)
+	return w == nil && (restarts == nil || c.terms.DurableReplicas)
 }
 
 // showsAckedWrite reports whether a copy shows an acknowledged write, and so has something to lose.
@@ -102,8 +102,8 @@ func (k *sampledKey) showsAckedWrite(held *operation) bool {
 type copyLoss struct {
 	key              *sampledKey
 	write, held, now *operation
-	earlier          *operation   // an earlier read of the value that has come back, or nil
-	restart          *faultPeriod // of the node between the two reads, or nil
+	earlier          *operation     // an earlier read of the value that has come back, or nil
+	restarts         []*faultPeriod // of the node between the two reads
 }
 
 // reportLosses reports what the copies of a batch have lost. All of them must have been followed
@@ -111,14 +111,15 @@ type copyLoss struct {
 func (c *replicasCheck) reportLosses() {
 	for _, l := range c.losses {
 		switch {
-		case l.restart == nil:
+		case l.restarts == nil:
 			c.noRollbackCases.Violate()
 			c.reportIfClaimed(l.key, replica.CopyWentBack, c.claimsReplication(), l.now.inv.Index, l.explain)
 		case !c.mayLossHaveOtherCause(l):
 			c.durabilityCases.Violate()
 			c.reportIfClaimed(l.key, ForgottenWrite, c.terms.DurableReplicas, l.now.inv.Index, l.explain)
-			if !slices.ContainsFunc(c.lossyCrashes, func(f harness.Fault) bool { return f.Kind == l.restart.Kind }) {
-				c.lossyCrashes = append(c.lossyCrashes, l.restart.Fault)
+			crash := l.restarts[0].Fault
+			if !slices.ContainsFunc(c.lossyCrashes, func(f harness.Fault) bool { return f.Kind == crash.Kind }) {
+				c.lossyCrashes = append(c.lossyCrashes, crash)
 			}
 		case c.terms.DurableReplicas:
 			c.durabilityDoubts = []string{"a copy of key " + l.key.name + " lacked a write after a " +
@@ -132,9 +133,14 @@ func (l copyLoss) explain() harness.Anomaly {
 	k, w := l.key, l.write
 	a := harness.Anomaly{Key: k.name, Element: w.value, Ops: lineIndices(w, l.held, l.now)}
 	cause := "No fault stopped the node or touched its disk in between."
-	if f := l.restart; f != nil {
+	if l.restarts != nil {
+		f := l.restarts[0]
 		a.Faults = []string{f.ID}
 		cause = fmt.Sprintf("In between came %s (%s %s), at %s.", f.ID, f.Kind, f.Name, story.Time(f.from))
+	}
+	if n := len(l.restarts); n > 1 {
+		cause += fmt.Sprintf(" %s may also have restarted the node, the last being %s.",
+			story.Count(n-1, "later fault", "later faults"), l.restarts[n-1].ID)
 	}
 
 	a.Story = []string{
