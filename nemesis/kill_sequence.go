@@ -25,6 +25,9 @@ const (
 const (
 	sequenceDurationMin = 15 * time.Second // leaves each step a few seconds
 	sequenceGap         = 2 * time.Second  // after a sequence
+	// restartTurnMax is the longest turn of each other node while one is absent. With two nodes down
+	// a store may take no writes, and the absent node would not fall behind.
+	restartTurnMax = 5 * time.Second
 )
 
 // IsSequence reports whether a named fault is a sequence of faults that takes many seconds.
@@ -67,8 +70,9 @@ func planKillSequence(r *rand.Rand, f harness.Fault) []harness.Fault {
 	case behindSequenceName:
 		return []harness.Fault{step(0, 60, nodes[0]), step(59, 100, nodes[1])}
 	case absentSequenceName:
-		others := splitIntoRollingFaults(step(40, 95, nodes[1:]...))
-		return append([]harness.Fault{step(0, 100, nodes[0])}, others...)
+		others := step(40, 95, nodes[1:]...)
+		others.Start = max(others.Start, others.Stop-time.Duration(len(others.Nodes))*restartTurnMax)
+		return append([]harness.Fault{step(0, 100, nodes[0])}, splitIntoRollingFaults(others)...)
 	}
 
 	half := len(nodes) / 2

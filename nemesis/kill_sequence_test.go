@@ -50,6 +50,15 @@ func TestSequencesOfKills(t *testing.T) {
 	}
 }
 
+func TestLongAbsenceLeavesMostOfItsTimeForWrites(t *testing.T) {
+	whole := harness.Fault{Name: absentSequenceName, Nodes: fake.New(3).Nodes(), Stop: 40 * time.Second}
+
+	plan := planKillSequence(rand.New(rand.NewPCG(1, 0)), whole)
+	if len(plan) != 3 || plan[1].Start != 28*time.Second || plan[2].Stop >= plan[0].Stop {
+		t.Errorf("got %v, want the kills of the two other nodes between 28s and 40s", plan)
+	}
+}
+
 func TestDamagedNodeIsPromoted(t *testing.T) {
 	nodes := fake.New(3).Nodes()
 	for seed := range uint64(20) {
