@@ -36,7 +36,14 @@ type Crash struct {
 
 	registryHolder
 	layout harness.Layout    // set by Check
+	store  maintainableStore // set by Meet; nil: the target has no hooks
 	points *crashpoint.Queue // set by the first Inject
+}
+
+// A maintainableStore can be told to do its rare work, such as a compaction, at once.
+type maintainableStore interface {
+	// RunMaintenance runs hooks on a node until ctx ends, and returns those that it has begun.
+	RunMaintenance(ctx context.Context, c harness.Cluster, n harness.NodeID) (begun []string)
 }
 
 var crashFaults = Kind{
@@ -102,6 +109,9 @@ func (x *Crash) Name() string { return crashFaults.flagValue(x.Names) }
 
 func (x *Crash) kinds() []string { return []string{CrashKind} }
 
+// Meet records the target, whose hooks lead its nodes to rare crash points.
+func (x *Crash) Meet(t harness.Target) { x.store, _ = t.(maintainableStore) }
+
 // Check requires a cluster that can hold threads and kill nodes, and for some faults one that can
 // cut the power.
 func (x *Crash) Check(c harness.Cluster) error {
@@ -164,6 +174,15 @@ func (x *Crash) Inject(
 	if t.enumerates && point.Call == harness.AnyPoint { // a replay names its point
 		point = queue.Next(point.Starting)
 		point.Hold = f.Point.Hold
+	}
+
+	if f.Name == eachCallName && x.store != nil {
+		t.runHooks = func(ctx context.Context, n harness.NodeID) []string {
+			if x.layout.IsBackend(n) {
+				return nil
+			}
+			return x.store.RunMaintenance(ctx, c, n)
+		}
 	}
 
 	t.holdThreads(ctx, running, point)

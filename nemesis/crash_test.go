@@ -140,6 +140,39 @@ func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
 	}
 }
 
+// compactingStore is a target whose hook makes a node write one more file, and then hangs.
+type compactingStore struct {
+	harness.Target
+	cluster *threadHoldingCluster
+}
+
+func (s compactingStore) RunMaintenance(ctx context.Context, _ harness.Cluster, n harness.NodeID) []string {
+	s.cluster.mu.Lock()
+	s.cluster.files[n] = append(s.cluster.files[n], "table")
+	s.cluster.mu.Unlock()
+
+	<-ctx.Done()
+	return []string{"compact"}
+}
+
+func TestOnlyCrashAtEachPointRunsHooks(t *testing.T) {
+	for name, want := range map[string]bool{"each": true, "recovery": false, "all": false} {
+		c, queue := new(threadHoldingCluster), new(crashpoint.Queue)
+		var e harness.Evidence
+		for range 2 { // the first fault only watches
+			c.files = map[harness.NodeID][]string{"n1": {"wal"}}
+			crash := &Crash{points: queue}
+			crash.Meet(compactingStore{cluster: c})
+			e = c.injectAndHeal(t, crash, harness.Fault{Name: name, Nodes: []harness.NodeID{"n1"}})
+		}
+
+		got := strings.Contains(probesOf(e), "n1 ran the hooks: compact\nn1 was held before writing table")
+		if got != want || !e.Proven() {
+			t.Errorf("%s: got %s%s, want a crash within the hook: %t", name, probesOf(e), joinProblems(e), want)
+		}
+	}
+}
+
 func TestStallIsVerifiedOnlyIfAThreadWasHeldToTheEnd(t *testing.T) {
 	writes := map[harness.NodeID][]string{"n1": {"wal"}}
 	for want, c := range map[string]*threadHoldingCluster{

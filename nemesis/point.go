@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -27,7 +28,16 @@ type threadHoldInjector struct {
 	holder     harness.ThreadHolder
 	restart    harness.Killer // set if the nodes are restarted to reach the point
 	enumerates bool           // the fault goes through all points, of which any may be rare
+	// runHooks runs hooks on a node that is being watched, and returns their names; optional.
+	runHooks func(context.Context, harness.NodeID) []string
 	evidenceRecorder
+}
+
+// A holdResult is what a fault has seen of one node.
+type holdResult struct {
+	harness.Sighting
+	hooks []string // that were begun on the node
+	err   error
 }
 
 // extraTimeToReachPoint returns how much longer a node may take to come to a point that is rare.
@@ -41,7 +51,7 @@ func (t threadHoldInjector) extraTimeToReachPoint(p harness.Point) time.Duration
 // holdThreads holds a thread of each node. The first node to reach a point chooses it for the
 // others, unless they restart or the fault enumerates points. Each node then gets its full time.
 func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
-	sightings, errs := make([]harness.Sighting, len(nodes)), make([]error, len(nodes))
+	results := make([]holdResult, len(nodes))
 	choosing, chosen := context.WithCancel(ctx)
 	defer chosen()
 
@@ -49,32 +59,36 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 	var holding sync.WaitGroup
 	for i, n := range nodes {
 		holding.Go(func() {
-			s, err := t.aimAndAwaitHold(choosing, n, p)
+			s := t.aimAndAwaitHold(choosing, n, p)
 			if s.Reached != nil {
 				first.Do(func() { t.Reached = s.Reached })
 				if t.restart == nil && !t.enumerates {
 					chosen()
 				}
 			}
-			if err == nil && choosing.Err() != nil && ctx.Err() == nil &&
+			if s.err == nil && choosing.Err() != nil && ctx.Err() == nil &&
 				(s.Reached == nil || s.Reached.String() != t.Reached.String()) {
 				brief, cancel := context.WithTimeout(ctx, othersReachPointTimeout+t.extraTimeToReachPoint(*t.Reached))
 				defer cancel()
 				passed := s.Passed
-				s, err = t.aimAndAwaitHold(brief, n, *t.Reached)
+				s = t.aimAndAwaitHold(brief, n, *t.Reached)
 				s.Passed = append(s.Passed, passed...)
 			}
-			sightings[i], errs[i] = s, err
+			results[i] = s
 		})
 	}
 
 	holding.Wait()
 	for i, n := range nodes {
-		s := sightings[i]
+		s := results[i]
+		if len(s.hooks) > 0 {
+			t.addProbe(phaseDuring, fmt.Sprintf("%s ran the hooks: %s", n, strings.Join(s.hooks, ", ")), true, true)
+		}
+
 		t.Passed = slices.Compact(slices.Sorted(slices.Values(append(t.Passed, s.Passed...))))
 		switch {
-		case errs[i] != nil:
-			t.addProblem("no thread of %s was held: %v", n, errs[i])
+		case s.err != nil:
+			t.addProblem("no thread of %s was held: %v", n, s.err)
 		case s.MissingFunction != "" && t.Reached == nil:
 			t.MissingFunction = s.MissingFunction
 			t.addProbe(phaseDuring,
@@ -87,7 +101,7 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 			t.addProbe(phaseDuring, fmt.Sprintf("%s was held %s", n, s.Reached), true, true)
 		}
 
-		if errs[i] == nil && s.Reached != nil && t.Reached != nil && s.Reached.String() == t.Reached.String() {
+		if s.err == nil && s.Reached != nil && t.Reached != nil && s.Reached.String() == t.Reached.String() {
 			t.Probes[len(t.Probes)-1].Held = n
 		}
 	}
@@ -95,27 +109,32 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 
 // aimAndAwaitHold aims at a point on a node, and waits until a thread is held there, or for a
 // limited time. The end of ctx only ends the wait.
-func (t threadHoldInjector) aimAndAwaitHold(
-	ctx context.Context, n harness.NodeID, p harness.Point,
-) (s harness.Sighting, err error) {
+func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeID, p harness.Point) (s holdResult) {
 	calls, limit := context.WithoutCancel(ctx), reachPointTimeout+t.extraTimeToReachPoint(p)
 	if t.restart != nil {
-		err, limit = t.restart.Kill(ctx, n), firstFileCallTimeout
+		s.err, limit = t.restart.Kill(ctx, n), firstFileCallTimeout
 	}
-	if err == nil {
-		err = t.holder.Aim(calls, n, p)
+	if s.err == nil {
+		s.err = t.holder.Aim(calls, n, p)
 	}
-	if err != nil {
-		return s, err
+	if s.err != nil {
+		return s
 	}
 
-	var starting sync.WaitGroup
-	defer starting.Wait()
+	var hooks []string
+	var background sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
+	defer func() {
+		cancel()
+		background.Wait()
+		s.hooks = hooks
+	}()
 
+	if t.runHooks != nil {
+		background.Go(func() { hooks = t.runHooks(ctx, n) })
+	}
 	if t.restart != nil {
-		starting.Go(func() {
+		background.Go(func() {
 			// It is cut short. The next start reports a node that cannot run.
 			if errors.Is(t.restart.Restart(ctx, n), harness.ErrEnded) {
 				cancel()
@@ -125,8 +144,8 @@ func (t threadHoldInjector) aimAndAwaitHold(
 
 	for deadline := t.now() + limit; ; {
 		more := ctxtime.Sleep(ctx, pointPollInterval) && t.now() < deadline
-		if s, err = t.holder.Aimed(calls, n); err != nil || s.Reached != nil || !more {
-			return s, err
+		if s.Sighting, s.err = t.holder.Aimed(calls, n); s.err != nil || s.Reached != nil || !more {
+			return s
 		}
 		if len(s.Passed) > 0 {
 			deadline = min(deadline, t.now()+reachPointTimeout+t.extraTimeToReachPoint(p))

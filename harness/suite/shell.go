@@ -19,7 +19,7 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 		p.Notef("%s", line)
 	}
 
-	p.Session.Shell = p.job.shell(c)
+	p.Session.Shell, p.Session.OwnsNodes = p.job.shell(c), !p.job.hasExternalNodes()
 	p.rounds.prepareForLaterFaults(p, c)
 	return p.ExecuteOn(ctx, c, prepare)
 }

@@ -71,6 +71,8 @@ type Session struct {
 	// Mask removes secrets from the errors of clients and the output of commands; optional.
 	Mask  func(text string) string
 	Shell Shell // runs the store's commands for its nodes; nil: they are not run
+	// OwnsNodes is set if cartwheel has started the nodes, so that nobody else needs their data.
+	OwnsNodes bool
 	// SkipsFirstWrite is set if the run must leave the store empty. It then does not wait for the
 	// store to take a write.
 	SkipsFirstWrite bool
