@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -13,7 +12,6 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
-	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/repro"
 )
 
@@ -82,8 +80,7 @@ type clusterPool struct {
 	capacity            clusterCountLimiter
 	concurrentRoundsMax int // rounds at a time, since one has found the machine overloaded; 0: no limit
 	idle, busy          []*pooledCluster
-	faultsByCrashPoint  map[string]int // faults by crash point, in this hunt and earlier ones
-	externalFaultKinds  []string       // of the faults of nodes that the hunt cannot replace
+	externalFaultKinds  []string // of the faults of nodes that the hunt cannot replace
 }
 
 // limit returns how many clusters may be in use.
@@ -158,7 +155,6 @@ func (all *clusterPool) acquire(r round, seen *historyObserver) (c *pooledCluste
 		}
 	}
 
-	c.Points = maps.Clone(all.faultsByCrashPoint)
 	c.pastFaultKinds = slices.Clone(all.externalFaultKinds)
 	slices.SortStableFunc(all.idle, func(a, b *pooledCluster) int { return len(b.seeds) - len(a.seeds) })
 	suits := func(idle *pooledCluster) bool { return idle.canRun(r) }
@@ -244,14 +240,13 @@ func (c *pooledCluster) isReusableAfter(r round, res harness.Result) bool {
 }
 
 // release takes back a cluster after a run. Unless keep is set, the caller has stopped it.
-func (all *clusterPool) release(c *pooledCluster, res harness.Result, keep bool) {
+func (all *clusterPool) release(c *pooledCluster, keep bool) {
 	if !all.offer.Own {
 		all.externalFaultKinds = c.pastFaultKinds
 	}
 	if c.observer.overloaded.Load() && all.fixedClusterCount == 0 { // that can keep an outage from counting
 		all.concurrentRoundsMax = max(1, len(all.busy)-1)
 	}
-	addCounts(all.faultsByCrashPoint, hunt.FindingOfRealRun(res).Points.Calls)
 	all.busy = slices.DeleteFunc(all.busy, func(o *pooledCluster) bool { return o == c })
 	if keep {
 		all.idle = append(all.idle, c)

@@ -83,13 +83,13 @@ func TestRoundBeginsWhenTheLoadOfTheLastHasEnded(t *testing.T) {
 }
 
 func TestOverloadedRunLowersTheNumberOfClusters(t *testing.T) {
-	all := clusterPool{offer: testOffer(true), faultsByCrashPoint: map[string]int{}}
+	all := clusterPool{offer: testOffer(true)}
 	all.capacity = clusterCountLimiter{extraClusters: 4, measuredAt: time.Now().Add(time.Hour)}
 	for range 3 {
 		all.busy = append(all.busy, &pooledCluster{observer: new(historyObserver)})
 	}
 	all.busy[0].observer.overloaded.Store(true)
-	all.release(all.busy[0], harness.Result{}, false)
+	all.release(all.busy[0], false)
 	if all.hasRoom(2) || !all.hasRoom(1) {
 		t.Errorf("after an overload of three rounds, %d may run", all.concurrentRoundsMax)
 	}

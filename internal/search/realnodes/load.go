@@ -24,6 +24,7 @@ const (
 const (
 	lightRate            = 50  // for rapid faults
 	usualRate            = 200 // about the default of a workload
+	bulkRate             = 300 // for a replica that falls far behind
 	heavyRate            = 500
 	saturatingRate       = 20_000 // more than the clients of one round can reach
 	roundTime            = 20 * time.Second
@@ -191,18 +192,12 @@ func (p *planner) drawLightTraffic(r *round) {
 	r.FaultsUntil = max(r.FaultsUntil, 8*r.Time)
 }
 
-// drawBulkTraffic writes as many keys as a load can that is not heavy.
+// drawBulkTraffic writes many keys, but not so many that their final reads take minutes.
 func (p *planner) drawBulkTraffic(r *round) {
 	setDefault(&r.Writes, 95)
-	setDefault(&r.Rate, min(heavyRate, p.rateMax, float64(valueByteRateMax/max(r.valueBytes(), 1)+1)))
+	setDefault(&r.Rate, min(bulkRate, p.rateMax, float64(valueByteRateMax/max(r.valueBytes(), 1)+1)))
 	setDefault(&r.Concurrency, 4*cmp.Or(r.Nodes, p.offer.Nodes))
 	setDefault(&r.Availability, "none")
-}
-
-// drawHotKeyTraffic uses three to five clients, because up to five share a key.
-func (p *planner) drawHotKeyTraffic(r *round) {
-	setDefault(&r.Rate, p.rateMax)
-	setDefault(&r.Concurrency, 3+p.rand.IntN(3))
 }
 
 // drawRateClientsAndKeys chooses the rate, the clients and the number of keys.

@@ -69,12 +69,8 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 		p.deadline = max(h.stopAt.Sub(h.began), 1)
 	}
 
-	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers, faultsByCrashPoint: map[string]int{}}
-	addCounts(h.clusters.faultsByCrashPoint, p.earlier.Points)
-	addCounts(h.clusters.faultsByCrashPoint, h.log.Part.Tally.Points.Calls)
-	h.rapidClusters = clusterPool{
-		offer: h.offer, fixedClusterCount: 1, faultsByCrashPoint: h.clusters.faultsByCrashPoint,
-	}
+	h.clusters = clusterPool{offer: h.offer, fixedClusterCount: h.Workers}
+	h.rapidClusters = clusterPool{offer: h.offer, fixedClusterCount: 1}
 
 	h.crashPoints = new(crashpoint.Queue)
 	h.crashPoints.AddEarlier(p.earlier.Together)

@@ -57,6 +57,7 @@ func newHistoryObserver(r round) *historyObserver {
 	return &historyObserver{
 		mixed: len(hunt.WorkloadRowNames(r.Workload)) > 1, marks: []activityStart{{"starting", time.Now()}},
 		firstFailedKeyByNode: map[harness.NodeID]string{}, crashesByWorkload: map[string]int{},
+		failing: map[harness.NodeID]string{}, scans: map[string]bool{}, calls: map[string]bool{},
 	}
 }
 
@@ -175,9 +176,9 @@ func (o *historyObserver) readLine(line []byte) {
 
 	switch {
 	case op.Page != nil:
-		o.scans = recordCallOutcome(o.scans, op.Page.Prefix, op.Kind)
+		recordCallOutcome(o.scans, op.Page.Prefix, op.Kind)
 	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
-		o.calls = recordCallOutcome(o.calls, op.Key, op.Kind)
+		recordCallOutcome(o.calls, op.Key, op.Kind)
 	case op.Process < 0 && op.F == runner.SettleOp:
 		var times []uptime.OverloadPeriod
 		var total time.Duration
@@ -194,8 +195,6 @@ func (o *historyObserver) readLine(line []byte) {
 	case op.Process < 0 && op.F != harness.ReplicaRead:
 	case op.Error == "":
 		delete(o.failing, op.Node)
-	case o.failing == nil:
-		o.failing = map[harness.NodeID]string{op.Node: op.Error}
 	default:
 		o.failing[op.Node] = op.Error
 	}
@@ -231,13 +230,9 @@ func (o *historyObserver) failsLateInFinalReads() bool {
 }
 
 // recordCallOutcome adds a call to those that have succeeded or not, by workload.
-func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) map[string]bool {
-	if calls == nil {
-		calls = map[string]bool{}
-	}
+func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) {
 	owner := together.Owner(key)
 	calls[owner] = calls[owner] || outcome == harness.OK
-	return calls
 }
 
 // optionalCallSuccess reports whether a scan, a put with a TTL or a call for fields has succeeded,
@@ -245,8 +240,7 @@ func recordCallOutcome(calls map[string]bool, key string, outcome harness.Kind) 
 func (o *historyObserver) optionalCallSuccess() map[string]bool {
 	o.mu.Lock()
 	defer o.mu.Unlock()
-	calls := map[string]bool{}
-	maps.Copy(calls, o.scans)
+	calls := maps.Clone(o.scans)
 	maps.Copy(calls, o.calls) // such a workload can do without its scans
 	return calls
 }

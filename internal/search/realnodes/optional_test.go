@@ -42,9 +42,11 @@ func withFailedCalls(workload string, res harness.Result, earlier persistentStat
 	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
 	h.planner, h.Progressf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
+	observer := newHistoryObserver(round{})
+	observer.calls[workload] = false
+
 	var e logEntry
-	h.recordFunctionSupport(&e,
-		&attempt{Result: res, observer: &historyObserver{calls: map[string]bool{workload: false}}})
+	h.recordFunctionSupport(&e, &attempt{Result: res, observer: observer})
 	return h.claimsOfSkippedWorkloads(e, res.Plan.Terms)
 }
 

@@ -166,9 +166,9 @@ var (
 		namesMax:            1,
 		needsOwnNodes:       true,
 		prefersSmallCluster: true,
-		faultMillis:         intRange{30_000, 30_000},
+		faultMillis:         intRange{40_000, 40_000},
 		gapMillis:           intRange{1000, 1000},
-		load:                35 * time.Second,
+		load:                45 * time.Second,
 		workloads:           []string{kv.Unique},
 		dataForms:           []string{plainData},
 		drawTraffic:         (*planner).drawBulkTraffic,
@@ -199,22 +199,10 @@ var (
 		namesMax:   1,
 		companions: []namedFault{{nemesis.KillKind, nemesis.Promote}},
 	}
-	// A few clients write one register as fast as they can, so that its writes reach the replicas
-	// in different orders. At other rates a write has mostly ended before the next one of its key.
-	contentionPattern = &faultPattern{
-		name:          "contention",
-		accepts:       func(f namedFault) bool { return f == namedFault{nemesis.PauseKind, "stutter"} },
-		kindsMax:      1,
-		namesMax:      1,
-		needsOwnNodes: true,
-		workloads:     []string{"register", "cas-register"},
-		dataForms:     []string{plainData},
-		drawTraffic:   (*planner).drawHotKeyTraffic,
-	}
 
 	patterns = []*faultPattern{
 		inTurn, movingDataPattern, staleReplicasPattern, rapidRestartsPattern, lastingFaults, shortFaultsPattern,
-		maintenancePattern, overlapping, damagedFilesPattern, contentionPattern, rapidFaultsPattern,
+		maintenancePattern, overlapping, damagedFilesPattern, rapidFaultsPattern,
 		crashPointsPattern, farBehindPattern,
 	}
 

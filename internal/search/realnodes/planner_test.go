@@ -132,7 +132,7 @@ func TestFirstRoundsHaveEveryPatternAndEveryTellingFault(t *testing.T) {
 		for _, want := range []string{
 			largeValues, unusualKeys, inTurn.name, rapidRestartsPattern.name, movingDataPattern.name,
 			lastingFaults.name,
-			overlapping.name, contentionPattern.name, "kill=all", "kill=behind", "partition=rotating",
+			overlapping.name, "kill=all", "kill=behind", "partition=rotating",
 			"pause=one", "membership=join", "membership=leave", "crash=cleanup", "clock=bump",
 		} {
 			if !seen[want] {
@@ -256,15 +256,6 @@ func TestNodesOfOthersGetNoHeavyLoadUnasked(t *testing.T) {
 			r.Overlap == engine.OverlapWindows {
 			t.Fatalf("seed %d: %+v, want the default load", r.Seed, r.Test)
 		}
-	}
-}
-
-func TestContentionIsForOneKey(t *testing.T) {
-	all := drawRounds(testOffer(true), engine.Test{})
-	r := all[slices.IndexFunc(all, func(r round) bool { return r.Pattern == contentionPattern.name })]
-	if r.Workload != "register" || r.Nemesis != "pause=stutter" || r.Rate != saturatingRate ||
-		r.Concurrency < 3 || r.Concurrency > 5 || r.Keys != 0 {
-		t.Errorf("got %+v, want 3 to 5 clients that saturate one register under pause=stutter", r.Test)
 	}
 }
 

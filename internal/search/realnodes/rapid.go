@@ -75,8 +75,8 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 
 	_, choices := splitFaultChoices(p.offer.Faults, failing...)
 	offered := expandFaultChoices(choices)
-	if !p.restartsQuickly() {
-		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) })
+	if !p.restartsQuickly() { // kill=absent restarts each node only once, and only for its situation
+		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) || f == killAbsent })
 	}
 
 	selection, ok := p.selectSpareTimeFaults(offered)
@@ -110,8 +110,8 @@ func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, b
 // may never return to some points, so the last round must have reached a new one.
 func (p *planner) hasCrashPointsLeft() bool {
 	done, points := p.finishedEntriesOf(crashPointsPattern), p.part.Tally.Points
-	if len(done) < 2 { // the first round has only the points of recovery
-		return len(points.Together) > 0
+	if len(done) == 0 {
+		return true
 	}
 
 	for name, crashes := range done[len(done)-1].Finding.Points.Together {

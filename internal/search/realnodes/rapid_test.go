@@ -89,6 +89,7 @@ func TestRapidFaultsDoNotCutOffAPreferenceList(t *testing.T) {
 func TestRapidFaultsRestartOnlyNodesThatAreKnownToStartQuickly(t *testing.T) {
 	for restartTime, want := range map[time.Duration]bool{0: false, time.Second: true, 8 * time.Second: false} {
 		p, seed := plannerInFirstSeed(engine.Test{}, restartTime)
+		p.recordValidRound(round{Purpose: forRapidFaults, Pattern: farBehindPattern.name}, 0)
 		if r, ok := p.nextRapidRound(seed); !ok || r.MayHaveEffect(harness.KillsNodes) != want {
 			t.Errorf("after restarts of %v: got %q, want restarts: %t", restartTime, r.Nemesis, want)
 		}

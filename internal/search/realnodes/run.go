@@ -103,6 +103,10 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 
 	a := &attempt{round: r, observer: newHistoryObserver(r), silentUntil: time.Now().Add(r.Time + silenceMax)}
 	c, surplus := pool.acquire(r, a.observer)
+	c.Points = map[string]int{}
+	addCounts(c.Points, p.earlier.Points)
+	addCounts(c.Points, p.part.Tally.Points.Calls)
+
 	a.earlierSeeds, a.earlierKinds = slices.Clone(c.seeds), c.pastFaultKinds
 	for _, other := range h.running {
 		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
@@ -122,7 +126,7 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		}
 		h.callInLoop(func() {
 			h.handleCleanUpError(errors.Join(a.err, err))
-			pool.release(c, a.Result, keep)
+			pool.release(c, keep)
 			h.running = filter(h.running, func(other *attempt) bool { return other != a })
 		})
 	})

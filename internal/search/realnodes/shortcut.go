@@ -55,6 +55,8 @@ func faultOnAllNodes(res harness.Result, id string) *harness.Fault {
 	}
 	if f.Kind == nemesis.CrashKind && f.Does(harness.DropsUnsynced) {
 		all.Name = "power-all"
+	} else if (namedFault{f.Kind, f.Name}) == crashEach { // its point may need the hooks
+		all.Name = f.Name
 	}
 	if f.On != nil && f.On.Event != "" { // the other triggers need a further fault
 		all.On = new(*f.On)

@@ -17,7 +17,7 @@ type situation struct {
 }
 
 // farBehindKeys is how many keys must be written while a replica is away.
-const farBehindKeys = 2000
+const farBehindKeys = 3000
 
 var situations = []situation{
 	{"a second crash during recovery", crashPointsPattern, crashRecovery, func(a *attempt) bool {
@@ -58,7 +58,7 @@ func (p *planner) nextSituation(offered []namedFault) (faultSelection, bool) {
 	for _, s := range p.possibleSituations(offered) {
 		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
 		if !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0 {
-			return faultSelection{s.pattern, []namedFault{s.fault}}, true
+			return p.selectFaults(s.pattern, offered, forever), true
 		}
 	}
 	return faultSelection{}, false

@@ -34,6 +34,13 @@ func TestSpareTimeGoesToSituationsAndCrashPointsFirst(t *testing.T) {
 	}
 }
 
+func TestReplicaFallsBehindBeforeRestartsHaveBeenMeasured(t *testing.T) {
+	p, seed := plannerInFirstSeed(engine.Test{}, 0)
+	if r, _ := p.nextRapidRound(seed); r.Pattern != farBehindPattern.name {
+		t.Errorf("got %q, want %q", r.Pattern, farBehindPattern.name)
+	}
+}
+
 func TestHuntWithOneClusterHasEachSituation(t *testing.T) {
 	for _, name := range []string{"ring", "raft", "slow"} {
 		p := newTestPlanner(sampleStores()[name], engine.Test{}, 0, persistentState{})
@@ -51,7 +58,7 @@ func TestHuntWithOneClusterHasEachSituation(t *testing.T) {
 }
 
 func TestSituationCountsOnlyIfItHasOccurred(t *testing.T) {
-	for keys, want := range map[int]int{1999: 0, 2000: 1} {
+	for keys, want := range map[int]int{2999: 0, 3000: 1} {
 		a := endedAttempt(round{Pattern: farBehindPattern.name}, harness.Valid)
 		a.observer.events.noteFault(harness.Fault{ID: "f1", Kind: "kill"}, true)
 		for key := range keys {

@@ -43,7 +43,7 @@ var (
 		},
 		openingWithBaseline: []*faultPattern{rapidRestartsPattern},
 		weights: map[*faultPattern]float64{
-			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, contentionPattern: 1, farBehindPattern: 1,
+			rapidRestartsPattern: 8, inTurn: 3, damagedFilesPattern: 1, farBehindPattern: 1,
 		},
 	}
 )
