@@ -18,5 +18,6 @@
 // is not deterministic.
 //
 // It does not model races within one instant (one event happens at a time), CPU time, or timer
-// drift. A pause only holds a node's messages; its timers keep running.
+// drift. A pause holds a node's messages, and stops each of its goroutines when that next reads a
+// clock, uses the disk or makes a call. Only gRPC's own timers keep running.
 package sim

@@ -119,8 +119,8 @@ func (c *Cluster) networkIfLinksValid(ctx context.Context, links []harness.Link)
 	return c.net, nil
 }
 
-// Pause holds back all messages from and to the node until Resume. Pausing a dead node is an
-// error.
+// Pause stops the node, and holds back all messages from and to it, until Resume. Pausing a dead
+// node is an error.
 func (c *Cluster) Pause(ctx context.Context, n harness.NodeID) error {
 	return c.withMachine(ctx, "pause", n, func(net *wire.Net, v *machine) error {
 		if v.currentProcess() == nil {

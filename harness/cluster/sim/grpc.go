@@ -31,7 +31,7 @@ type nodeTransport interface {
 // newTransport returns the kind of plug that the cluster's options select.
 func (c *Cluster) newTransport(id harness.NodeID, p *wire.Proc) nodeTransport {
 	if c.opts.GRPC {
-		return &grpcTransport{callJitter: c.newCallJitter(id), secrets: c.secrets, proc: p}
+		return &grpcTransport{callJitter: c.newCallJitter(id, p), secrets: c.secrets}
 	}
 	return directTransport{p}
 }
@@ -56,7 +56,6 @@ func (p directTransport) close() { p.proc.Close() }
 type grpcTransport struct {
 	callJitter
 	secrets *secrets
-	proc    *wire.Proc
 	server  *grpc.Server
 	serving sync.WaitGroup
 
@@ -153,7 +152,7 @@ func (c *Cluster) clientConn(n *wire.Net, l harness.Link) (*grpc.ClientConn, err
 	}
 
 	connect := func(ctx context.Context) (net.Conn, error) { return n.Connect(ctx, l.From, l.To) }
-	conn, err := dialGRPC(c.newCallJitter(l.From), c.secrets, l.To, connect)
+	conn, err := dialGRPC(c.newCallJitter(l.From, nil), c.secrets, l.To, connect)
 	if err != nil {
 		return nil, err
 	}

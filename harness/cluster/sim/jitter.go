@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/fate"
+	"cartwheel/harness/cluster/sim/wire"
 	"cartwheel/store"
 	"cartwheel/store/transport"
 	"cartwheel/store/transport/callstream"
@@ -30,12 +31,13 @@ const callHashHeader = "sim-call"
 type callJitter struct {
 	seed  uint64
 	owner harness.NodeID // the node or client that it belongs to
+	proc  *wire.Proc     // the node's process; nil for a client
 
 	calls *callRecorder // records all calls; may be nil
 }
 
-func (c *Cluster) newCallJitter(at harness.NodeID) callJitter {
-	return callJitter{seed: c.opts.Seed, owner: at, calls: c.calls}
+func (c *Cluster) newCallJitter(at harness.NodeID, p *wire.Proc) callJitter {
+	return callJitter{seed: c.opts.Seed, owner: at, proc: p, calls: c.calls}
 }
 
 // recordAndHashCall records an outgoing call and returns its hash. The hash covers the caller, the
@@ -109,4 +111,5 @@ func (j callJitter) serverInterceptor(
 
 func (j callJitter) sleep(why, name uint64) {
 	time.Sleep(fate.Between(1, jitterMax, fate.Hash(j.seed, why, name, uint64(time.Now().UnixNano()))))
+	j.proc.AwaitThaw()
 }

@@ -104,6 +104,7 @@ func (v *machine) start(ctx context.Context) error {
 // newSeams builds the simulated environment for a new process.
 func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 	mount := v.disk.Mount()
+	mount.PauseWith(p.proc.AwaitThaw)
 	life := fate.Hash(v.cluster.opts.Seed, 'r', fate.String(string(v.id)), v.starts)
 	s := Seams{
 		ID:        store.NodeID(harness.Life(v.id, v.wipes)),
@@ -119,6 +120,9 @@ func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 		Rand:      func(names ...uint64) uint64 { return fate.Hash(life, fate.Hash(names...)) },
 		Logger:    slog.New(slog.NewTextHandler(v.log, &slog.HandlerOptions{Level: v.cluster.opts.LogLevel})),
 		Again:     sync.OnceFunc(func() { v.cluster.dying.Go(func() { v.restartOnRequest(p) }) }),
+
+		AwaitResume: p.proc.AwaitThaw,
+		LastPaused:  v.lastPaused,
 	}
 
 	for _, id := range v.cluster.ids {
@@ -150,6 +154,11 @@ func (v *machine) newSeams(p *nodeProcess) (Seams, error) {
 		return conn
 	}
 	return s, nil
+}
+
+// lastPaused implements Seams.LastPaused.
+func (v *machine) lastPaused() time.Duration {
+	return max(v.net.LastFrozen(v.id).Sub(v.cluster.begin), 0)
 }
 
 // currentProcess returns the current process, or nil.

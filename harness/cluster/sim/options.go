@@ -99,11 +99,16 @@ type Seams struct {
 	Logger *slog.Logger
 	// Again asks for the process to be restarted in ten seconds. It does not block.
 	Again func()
+	// AwaitResume blocks while the process is paused, as Disk and the calls of Peers do by
+	// themselves. The caller must hold no mutex.
+	AwaitResume func()
 
 	// For observers such as package monitor:
 	Harm      func() disk.Harm // the worst that faults have done to the disk
 	Corrupted func() bool      // a fault has corrupted bytes of the disk, and not only replaced files
 	Over      <-chan struct{}  // closed when the process begins to shut down
+	// LastPaused returns the latest time of Now at which the node was paused, or 0 if it never was.
+	LastPaused func() time.Duration
 	// Optional callbacks from the node, as in node.Config.
 	OnDrain   func(draining bool)
 	OnMembers func([]store.Member)

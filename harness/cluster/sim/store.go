@@ -27,7 +27,8 @@ func Store(configure func(*node.Config)) Open {
 		memtableBytes := c.MemtableSizeBytes
 		c.Dir, c.FS, c.MemtableSizeBytes = s.Dir, s.FS, 0
 		c.Disk = func(kv storage.KV) storage.KV { return s.Disk(withAutoFlush(kv, memtableBytes)) }
-		c.Clock, c.Now = s.Clock, s.Now
+		clocks := pausingClocks{s}
+		c.Clock, c.Now, c.AdmissionNow = clocks, clocks.monotonic, s.Now
 		c.Peers = s.Peers
 		c.Logger, c.OnDamage = s.Logger, s.Again
 		c.OnDrain, c.OnMembers = s.OnDrain, s.OnMembers
@@ -38,6 +39,22 @@ func Store(configure func(*node.Config)) Open {
 		}
 		return n, nil
 	}
+}
+
+// pausingClocks are the clocks of a node, which it cannot read while it is paused. Go's timers
+// cannot be stopped, but the goroutine that one of them wakes stops as soon as it reads a clock,
+// uses the disk or makes a call.
+type pausingClocks struct{ seams Seams }
+
+// Now returns the wall time.
+func (c pausingClocks) Now() time.Time {
+	c.seams.AwaitResume()
+	return c.seams.Clock.Now()
+}
+
+func (c pausingClocks) monotonic() time.Duration {
+	c.seams.AwaitResume()
+	return c.seams.Now()
 }
 
 // delayWokenWriter delays each writer that a shared sync wakes by a different amount. The Go

@@ -261,7 +261,8 @@ func metricLimitViolations(st client.Status, exact bool) (out []harness.Flaw) {
 		})
 	}
 
-	if wasted := st.Counters["peer_calls_wasted"]; wasted > 0 && exact {
+	// After its own pause a node ignores failed calls, because they say nothing about its peers.
+	if wasted := st.Counters["peer_calls_wasted"]; wasted > 0 && exact && st.Counters["detector_stalls"] == 0 {
 		out = append(out, harness.Flaw{
 			Kind:  harness.WastedCalls,
 			Count: int(wasted),

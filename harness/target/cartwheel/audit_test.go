@@ -88,6 +88,13 @@ func TestCountersAboveTheirLimitsAreViolations(t *testing.T) {
 	}
 }
 
+func TestPausedNodeMayWasteCalls(t *testing.T) {
+	st := client.Status{Counters: map[string]uint64{"peer_calls_wasted": 3, "detector_stalls": 1}}
+	if got := metricLimitViolations(st, true); len(got) != 0 {
+		t.Errorf("got %v, want no violations", got)
+	}
+}
+
 func TestLayoutInvariants(t *testing.T) {
 	members := []store.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
 	known := func(capacity int) (m client.Members) {

@@ -137,7 +137,9 @@ func (m *Mount) countWrite() {
 func (d *Disk) Mount() *Mount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmCausedBy(d.fault)}
+	d.mount = &Mount{
+		disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmCausedBy(d.fault), awaitResume: func() {},
+	}
 	return d.mount
 }
 
@@ -186,10 +188,16 @@ type Mount struct {
 	fs   *vfs.MemFS
 	dead chan struct{} // closed when the disk crashes
 
+	awaitResume func() // see PauseWith
+
 	// Guarded by the disk's mutex.
 	harm   Harm
 	engine storage.KV // while it is open
 }
+
+// PauseWith makes every operation call awaitResume after each of its delays, so that it does not
+// proceed while the process is paused. Call it before Wrap.
+func (m *Mount) PauseWith(awaitResume func()) { m.awaitResume = awaitResume }
 
 // FS returns the file system for the engine.
 func (m *Mount) FS() vfs.FS { return durableDeleteFS{m.fs} }
@@ -391,12 +399,11 @@ func (m *Mount) planOperation(what uint64, lo, hi time.Duration) (time.Duration,
 	return fate.Between(lo, hi, name) + fault.Slow, fault, name
 }
 
-// sleep sleeps for d. It returns ErrDead as soon as the disk crashes.
+// sleep sleeps for d, and then for as long as the process is paused. It returns ErrDead as soon as
+// the disk crashes.
 func (m *Mount) sleep(d time.Duration) error {
-	select {
-	case <-m.dead:
-		return ErrDead
-	default:
+	if err := m.checkPower(); err != nil {
+		return err
 	}
 	timer := time.NewTimer(d)
 	defer timer.Stop()
@@ -404,6 +411,18 @@ func (m *Mount) sleep(d time.Duration) error {
 	case <-m.dead:
 		return ErrDead
 	case <-timer.C:
+	}
+
+	m.awaitResume()
+	return m.checkPower()
+}
+
+// checkPower returns ErrDead if the disk has crashed.
+func (m *Mount) checkPower() error {
+	select {
+	case <-m.dead:
+		return ErrDead
+	default:
 		return nil
 	}
 }

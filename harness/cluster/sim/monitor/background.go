@@ -26,7 +26,8 @@ func (ps *processState) checkPeersCalledRegularly() {
 		return !ok
 	})
 	for _, m := range h.Members() {
-		if k := ps.callHistoryFor(m.ID); m.ID != ps.ID && len(k.open) == 0 && ps.now-k.lastUsed > 2*probeAfterIdle {
+		k := ps.callHistoryFor(m.ID)
+		if m.ID != ps.ID && len(k.open) == 0 && ps.runTimeSince(k.lastUsed) > 2*probeAfterIdle {
 			ps.recordViolation(peersStayInTouch, "it has not probed %s for %v", m.ID, 2*probeAfterIdle)
 		}
 	}
@@ -36,7 +37,7 @@ func (ps *processState) checkPeersCalledRegularly() {
 func (ps *processState) checkSyncDeadline() {
 	limit := cmp.Or(ps.config.FlushAfter, flushDefault)
 	for _, e := range ps.engines {
-		if e.synced < e.writes && ps.now-e.dirtySince > limit+promptLatency {
+		if e.synced < e.writes && ps.runTimeSince(e.dirtySince) > limit+promptLatency {
 			ps.recordViolation(buffersAreSynced, "it has not synced a buffered write within %v", limit)
 		}
 	}

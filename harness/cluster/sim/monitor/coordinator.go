@@ -92,7 +92,7 @@ func (ps *processState) checkNoIdleWait(v *servedCall) {
 	for _, c := range r.calls {
 		busy = max(busy, cmp.Or(c.ended, ps.now))
 	}
-	idle := ps.now - busy
+	idle := ps.runTimeSince(busy)
 	var behind *store.SessionError
 	if errors.As(v.err, &behind) { // it may pause between rounds without making calls
 		idle -= time.Duration(behind.Meta.Rounds) * promptLatency / 2

@@ -22,7 +22,7 @@ func (ps *processState) beginGossip() (ended func()) {
 // checkGossipInterval verifies that the node gossips regularly.
 func (ps *processState) checkGossipInterval() {
 	if ps.node != nil && ps.gossip.open == 0 && len(ps.layouts().Members()) > 1 &&
-		ps.now-ps.gossip.ended > gossipIntervalMax {
+		ps.runTimeSince(ps.gossip.ended) > gossipIntervalMax {
 		ps.recordViolation(peersStayInTouch, "it has not gossiped for %v", gossipIntervalMax)
 	}
 }

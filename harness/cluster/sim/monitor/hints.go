@@ -80,7 +80,7 @@ func (ps *processState) checkHintSizeAndDelay() {
 // handoffIdleTime returns how long, after since, the node could have sent hints over a link but did
 // not. Each delivery gets a time allowance, because background work may be throttled.
 func (ps *processState) handoffIdleTime(k *peerCallHistory, since time.Duration) time.Duration {
-	since, each := max(since, k.healthySince), promptLatency/2
+	since, each := max(since, k.healthySince, ps.LastPaused()), promptLatency/2
 	if ps.config.AdmissionTarget > 0 {
 		each = handsOffWithin
 	}

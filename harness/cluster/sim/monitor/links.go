@@ -46,8 +46,12 @@ func (ps *processState) callHistoryFor(to store.NodeID) *peerCallHistory {
 }
 
 // isPeerResponsive reports whether all of the process's calls to node n have succeeded promptly
-// since before the given time. It then has no reason to avoid n.
+// since before the given time. It then has no reason to avoid n. After a pause, any node may seem
+// slow to it, even itself.
 func (ps *processState) isPeerResponsive(n store.NodeID, since time.Duration) bool {
+	if ps.wasPausedSince(since) {
+		return false
+	}
 	k := ps.links[n]
 	return n == ps.ID || k != nil && 0 < k.healthySince && k.healthySince < since &&
 		(len(k.open) == 0 || ps.now-k.open[0].began < promptLatency)

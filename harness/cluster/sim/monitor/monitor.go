@@ -60,12 +60,12 @@ type processState struct {
 	lastHintRejection time.Duration      // when it last rejected a hint for lack of space
 }
 
-// A scheduledCheck is a check that runs at a deadline, unless the process has ended or has a disk
-// fault by then.
+// A scheduledCheck is a check that runs once the process has run for some time without a pause,
+// unless it has ended or has a disk fault by then.
 type scheduledCheck struct {
-	proc     *processState
-	deadline time.Duration
-	check    func()
+	proc         *processState
+	since, delay time.Duration
+	check        func()
 }
 
 type violation struct {
@@ -201,10 +201,11 @@ func (ps *processState) runLockedIfAlive(event func()) {
 func (m *Monitor) tick() {
 	m.lastTick = m.now
 	m.scheduledChecks = slices.DeleteFunc(m.scheduledChecks, func(d scheduledCheck) bool {
-		if d.deadline <= m.now && d.proc.isHealthy() {
+		due := d.proc.runTimeSince(d.since) >= d.delay
+		if due && d.proc.isHealthy() {
 			d.check()
 		}
-		return d.deadline <= m.now
+		return due
 	})
 
 	for _, s := range m.processes {
@@ -221,7 +222,19 @@ func (m *Monitor) tick() {
 }
 
 func (ps *processState) checkAfter(d time.Duration, check func()) {
-	ps.scheduledChecks = append(ps.scheduledChecks, scheduledCheck{ps, ps.now + d, check})
+	ps.scheduledChecks = append(ps.scheduledChecks, scheduledCheck{ps, ps.now, d, check})
+}
+
+// runTimeSince returns how long the process has run since the given time, or since its last pause
+// if that is later.
+func (ps *processState) runTimeSince(t time.Duration) time.Duration {
+	return ps.now - max(t, ps.LastPaused())
+}
+
+// wasPausedSince reports whether the process was paused at the given time or later.
+func (ps *processState) wasPausedSince(t time.Duration) bool {
+	paused := ps.LastPaused()
+	return paused > 0 && paused >= t
 }
 
 func (ps *processState) hasEnded() bool {

@@ -53,7 +53,7 @@ func (ps *processState) checkTreeScanSchedule(st admin.Status) {
 	}
 	slowest := treeScanGrace + time.Duration(len(ps.copies))*time.Second/admission.ShareMin
 	if every := ps.config.CheckInterval; every > 0 && ps.config.RepairInterval == 0 &&
-		st.Uptime > every+slowest && st.Counters["repair_checks"] == 0 {
+		ps.runTimeSince(ps.now-st.Uptime) > every+slowest && st.Counters["repair_checks"] == 0 {
 		ps.recordViolation(antiEntropyRepairs, "it has not checked its hash trees in %v", st.Uptime.Round(time.Second))
 	}
 }

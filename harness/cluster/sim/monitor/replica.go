@@ -125,7 +125,7 @@ func (ps *processState) checkReplicaWrite(v *servedCall, q *storepb.ReplicaMerge
 	if to := q.GetHintFor(); to != "" && to != string(ps.ID) && !v.layoutsAtStart.Stays(ps.ID) {
 		ps.recordViolation(handoffBeforeDelete, "it takes a hint although it is leaving")
 	}
-	if v.ofClient && ps.isHealthy() && !ps.anyDiskDamaged && ps.now-v.began > promptLatency {
+	if v.ofClient && ps.isHealthy() && !ps.anyDiskDamaged && ps.runTimeSince(v.began) > promptLatency {
 		ps.recordViolation(availableWhenReachable, "it let a client's write wait for %v", ps.now-v.began)
 	}
 }

@@ -86,6 +86,7 @@ func (c *Conn) Invoke(ctx context.Context, method string, args, reply any, opts 
 		return status.Errorf(codes.Internal, "%s: request is a %T, not a protobuf message", method, args)
 	}
 
+	defer c.from.AwaitThaw()
 	_ = growStack(len(method))
 	body, err := marshal(req)
 	if err != nil {

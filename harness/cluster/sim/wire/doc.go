@@ -17,7 +17,8 @@
 //   - A blocked link drops all packets, including those in flight. As in TCP, the sender
 //     retransmits with exponential backoff, so a request may arrive after the heal, long after its
 //     caller has given up. The caller only sees its deadline expire.
-//   - A frozen process neither sends nor receives. Packets for it wait in its kernel.
+//   - A frozen process neither sends nor receives. Packets for it wait in its kernel, and its calls
+//     do not return, even if their deadlines pass.
 //   - A dead process refuses connections: callers get Unavailable after a round trip, and the
 //     calls that it was serving are reset.
 //   - A shaped link delays, drops, duplicates and reorders packets. Dropped ones are resent.

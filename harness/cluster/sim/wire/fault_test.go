@@ -151,17 +151,20 @@ func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 
 		n.Freeze("n1")
 		n.Freeze("n1")
-		var wg sync.WaitGroup
+		var wg, held sync.WaitGroup
 		for i := range 20 {
 			wg.Go(func() {
 				// To the frozen process.
 				_, _, err := fetch(n.Dial("c0", "n1"), key(i), time.Second)
 				wantCode(t, err, codes.DeadlineExceeded)
 			})
-			wg.Go(func() {
+			held.Go(func() {
 				// From the frozen process.
 				_, _, err := fetch(a.proc.Dial("n2"), key(i), time.Second)
 				wantCode(t, err, codes.DeadlineExceeded)
+				if n.Frozen("n1") {
+					t.Error("a call of a frozen process has returned")
+				}
 			})
 		}
 
@@ -170,6 +173,7 @@ func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 		}
 
 		wg.Wait()
+		time.Sleep(time.Second)
 		if got := len(a.called()) + len(b.called()); got != 0 || !n.Frozen("n1") {
 			t.Errorf("%d calls came through a freeze, frozen: %v; want 0 and true", got, n.Frozen("n1"))
 		}
@@ -177,6 +181,7 @@ func TestFrozenProcessNeitherSendsNorReceives(t *testing.T) {
 		thaw := n.now()
 		n.Thaw("n1")
 		n.Thaw("n1")
+		held.Wait()
 		time.Sleep(time.Second)
 		at := append(a.called(), b.called()...)
 		slices.Sort(at)

@@ -67,25 +67,27 @@ type Net struct {
 	opts  Options
 	epoch time.Time // the times in hashes are relative to this
 
-	mu           sync.Mutex // never held while waiting
-	procs        map[harness.NodeID]*Proc
-	cuts         map[string]*partition
-	shapes       map[string]*shaping
-	shaped       map[harness.Link][]*shaping  // shapes by link, sorted by fault
-	frozenQueues map[harness.NodeID][]*packet // the queued packets of each frozen process
-	tally        Tally
+	mu       sync.Mutex // never held while waiting
+	procs    map[harness.NodeID]*Proc
+	cuts     map[string]*partition
+	shapes   map[string]*shaping
+	shaped   map[harness.Link][]*shaping // shapes by link, sorted by fault
+	frozen   map[harness.NodeID]*freeze
+	thawedAt map[harness.NodeID]time.Time // the end of each process's last freeze
+	tally    Tally
 }
 
 // New makes a network without processes. Its clock starts now.
 func New(o Options) *Net {
 	return &Net{
-		opts:         o.withDefaults(),
-		epoch:        time.Now(),
-		procs:        map[harness.NodeID]*Proc{},
-		cuts:         map[string]*partition{},
-		shapes:       map[string]*shaping{},
-		shaped:       map[harness.Link][]*shaping{},
-		frozenQueues: map[harness.NodeID][]*packet{},
+		opts:     o.withDefaults(),
+		epoch:    time.Now(),
+		procs:    map[harness.NodeID]*Proc{},
+		cuts:     map[string]*partition{},
+		shapes:   map[string]*shaping{},
+		shaped:   map[harness.Link][]*shaping{},
+		frozen:   map[harness.NodeID]*freeze{},
+		thawedAt: map[harness.NodeID]time.Time{},
 	}
 }
 

@@ -47,11 +47,11 @@ func (n *Net) transmitUnlessFrozen(p *packet) {
 // queueIfFrozen queues a packet if the process at the given end is frozen, and reports whether it
 // did. Packets that a kernel sends or handles are never held. The caller holds n.mu.
 func (n *Net) queueIfFrozen(p *packet, at harness.NodeID) bool {
-	waiting, frozen := n.frozenQueues[at]
-	if !frozen || !p.arrived && p.owner == nil || p.arrived && p.forKernel {
+	f := n.frozen[at]
+	if f == nil || !p.arrived && p.owner == nil || p.arrived && p.forKernel {
 		return false
 	}
-	n.frozenQueues[at] = append(waiting, p)
+	f.queue = append(f.queue, p)
 	return true
 }
 
@@ -129,40 +129,4 @@ func (n *Net) deliverToProcess(p *packet) {
 	if followUp != nil {
 		followUp()
 	}
-}
-
-// Freeze stops a process from sending and receiving until Thaw. Freezing it again has no effect.
-func (n *Net) Freeze(id harness.NodeID) {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	if _, ok := n.frozenQueues[id]; !ok {
-		n.frozenQueues[id] = []*packet{}
-	}
-}
-
-// thawDelayMax is the longest delay before a thawed process handles a queued packet.
-const thawDelayMax = 3 * time.Millisecond
-
-// Thaw ends a Freeze. The queued packets are released shortly afterwards, at distinct times.
-func (n *Net) Thaw(id harness.NodeID) {
-	n.mu.Lock()
-	waiting := n.frozenQueues[id]
-	delete(n.frozenQueues, id)
-	n.mu.Unlock()
-	for _, p := range waiting {
-		d := fate.Between(1, thawDelayMax, fate.Hash(n.decisionHash(p, 't'), uint64(p.sentAt)))
-		if p.arrived {
-			time.AfterFunc(d, func() { n.deliverToProcess(p) })
-		} else {
-			time.AfterFunc(d, func() { n.transmitUnlessFrozen(p) })
-		}
-	}
-}
-
-// Frozen reports whether the process is frozen.
-func (n *Net) Frozen(id harness.NodeID) bool {
-	n.mu.Lock()
-	defer n.mu.Unlock()
-	_, ok := n.frozenQueues[id]
-	return ok
 }
