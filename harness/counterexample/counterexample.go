@@ -74,6 +74,7 @@ type minimizer struct {
 	sameKeyPairs       []int                         // pairs on the anomaly's key
 	candidatePairs     []int                         // pairs of clients and of the final phase
 	opaqueWritePairs   []int                         // pairs of writes that no response names, such as custom functions
+	markerPairs        []int                         // pairs that mark the end of the run
 	writersByValue     map[keyedValueOrContext][]int // pairs that wrote a value
 	pairByContext      map[keyedValueOrContext]int   // the first pair that received a context
 	tries              int
@@ -93,7 +94,11 @@ func newMinimizer(h []harness.Op, a harness.Anomaly) *minimizer {
 
 	for i, p := range m.pairs {
 		inv := h[p.Invoke]
-		if inv.Process == harness.NemesisProcess || m.isEndOfRunMarker(inv) {
+		if m.isEndOfRunMarker(inv) {
+			m.markerPairs = append(m.markerPairs, i)
+			continue
+		}
+		if inv.Process == harness.NemesisProcess {
 			continue
 		}
 		m.indexPair(i)
@@ -179,21 +184,16 @@ func (m *minimizer) reproduces(f harness.Finding) bool {
 
 // subHistoryWithCauses returns the chosen pairs, the pairs that explain them, and the frame.
 func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
-	keep := make(map[int]bool, 2*len(chosen))
+	keep, end := make([]bool, len(m.pairs)), -1
 	for open := slices.Clone(chosen); len(open) > 0; open = open[1:] {
 		if i := open[0]; !keep[i] {
-			keep[i] = true
+			keep[i], end = true, max(end, m.pairs[i].Completion)
 			open = append(open, m.writesSeenBy(i)...)
 		}
 	}
 
 	// Only the workload knows what a custom function wrote, so any such write may explain a later
 	// response.
-	end := -1
-	for i := range keep {
-		end = max(end, m.pairs[i].Completion)
-	}
-
 	for _, w := range m.opaqueWritePairs {
 		if m.pairs[w].Invoke < end {
 			keep[w], end = true, max(end, m.pairs[w].Completion)
@@ -204,7 +204,7 @@ func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
 		if !keep[i] {
 			continue
 		}
-		if inv := m.h[m.pairs[i].Invoke]; inv.IsWrite() {
+		if inv := &m.h[m.pairs[i].Invoke]; inv.IsWrite() {
 			from, ok := m.pairByContext[keyedValueOrContext{inv.Key, string(inv.Context)}]
 			if ok && len(inv.Context) > 0 {
 				keep[from] = true
@@ -212,9 +212,13 @@ func (m *minimizer) subHistoryWithCauses(chosen []int) []harness.Op {
 		}
 	}
 
+	for _, i := range m.markerPairs {
+		keep[i] = true
+	}
+
 	var positions []int
 	for i, p := range m.pairs {
-		if keep[i] || m.isEndOfRunMarker(m.h[p.Invoke]) {
+		if keep[i] {
 			positions = append(positions, p.Invoke)
 			if p.Completion >= 0 {
 				positions = append(positions, p.Completion)

@@ -179,7 +179,7 @@ func (e Expiry) check(_ context.Context, keys iter.Seq[*keyHistory], h *batch.Hi
 		puts.add(k)
 
 		reads := slices.Collect(k.successfulReads())
-		for _, w := range k.possiblePutsBy(timeline.Forever) {
+		for w := range k.possiblePutsBy(timeline.Forever) {
 			if first := slices.IndexFunc(reads, w.isShownBy); first >= 0 && w.inv.TTL > 0 {
 				c.shown++
 				c.countEarlyExpiryCase(k, w, reads[first:])

@@ -303,11 +303,12 @@ func keysWithPrefix(keys []*keyHistory, prefix string) []*keyHistory {
 // checkWellFormed reports the first defect of a listing that no stale replica explains.
 func (c *listingCheck) checkWellFormed(l *listing) {
 	times := make(map[string]int)
-	var previous string // the greatest key so far
+	var previous string   // the greatest key so far
+	var puts []*operation // of the current key
 	for _, name := range l.keys {
-		var puts []*operation
+		puts = puts[:0]
 		if same := keysWithPrefix(c.keys, name); len(same) > 0 && same[0].name == name {
-			puts = same[0].possiblePutsBy(l.last.Time)
+			puts = slices.AppendSeq(puts, same[0].possiblePutsBy(l.last.Time))
 		}
 
 		times[name]++
@@ -399,7 +400,7 @@ func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *lis
 	}
 
 	var shown, expired *operation
-	for _, w := range acked.possiblePutsBy(l.last.Time) {
+	for w := range acked.possiblePutsBy(l.last.Time) {
 		if t.hasExpired(w, l.period()) && !c.ShowsExpired {
 			expired = w
 		} else {
@@ -452,7 +453,7 @@ func (c *listingCheck) contradictingOps(
 	l *listing, rule listingKeyRule, count *claim.CaseCounter,
 ) (wrong []*operation) {
 	for _, k := range keysWithPrefix(c.keys, l.first.Page.Prefix) {
-		if len(k.possiblePutsBy(l.last.Time)) == 0 {
+		if !k.hasPossiblePutBy(l.last.Time) {
 			continue
 		}
 		if !l.isComplete() && !l.shows(k.name) && (!c.Ordered || l.endsBefore(k.name)) {

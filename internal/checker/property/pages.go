@@ -2,6 +2,7 @@ package property
 
 import (
 	"fmt"
+	"iter"
 	"slices"
 	"strings"
 	"time"
@@ -148,9 +149,20 @@ func (s *scanSummary) listingsOf(h []harness.Op) (all []*listing, final map[pref
 	return all, final
 }
 
-// possiblePutsBy returns the puts that may have taken effect by a time.
-func (k *keyHistory) possiblePutsBy(by time.Duration) []*operation {
-	return slices.DeleteFunc(slices.Clone(k.ops), func(w *operation) bool {
-		return w.inv.F != harness.Put || w.outcome == harness.Fail || w.inv.Time > by
-	})
+// possiblePutsBy yields the puts that may have taken effect by a time.
+func (k *keyHistory) possiblePutsBy(by time.Duration) iter.Seq[*operation] {
+	return func(yield func(*operation) bool) {
+		for _, w := range k.ops {
+			if w.inv.F == harness.Put && w.outcome != harness.Fail && w.inv.Time <= by && !yield(w) {
+				return
+			}
+		}
+	}
+}
+
+func (k *keyHistory) hasPossiblePutBy(by time.Duration) bool {
+	for range k.possiblePutsBy(by) {
+		return true
+	}
+	return false
 }
