@@ -26,7 +26,12 @@ type Options struct {
 }
 
 // MemoryLimit returns MemoryBytes, or the current value of its default.
-func (o Options) MemoryLimit() int64 { return cmp.Or(o.MemoryBytes, resource.MemoryLimit()) }
+func (o Options) MemoryLimit() int64 {
+	if o.MemoryBytes != 0 {
+		return o.MemoryBytes
+	}
+	return resource.MemoryLimit()
+}
 
 const defaultSpillBytes = 128 << 20
 

@@ -23,7 +23,7 @@ var (
 )
 
 func (o Options) availableMemory() int64 {
-	return min(cmp.Or(o.memoryBytes, resource.MemoryLimit()), resource.Unlimited/2)
+	return min(batch.Options{MemoryBytes: o.memoryBytes}.MemoryLimit(), resource.Unlimited/2)
 }
 
 // batchOptions says when a history goes to a temporary file, and how much of it may be loaded.

@@ -111,7 +111,8 @@ func (k historyKind) check(t *testing.T, model string, h []harness.Op) harness.F
 	if promise, ok := strings.CutPrefix(model, "check"); ok {
 		c, err := New(Options{
 			Model: k.model, Isolation: strings.TrimSpace(promise), Initial: k.initial,
-			Budget: time.Minute,
+			Budget:      time.Minute,
+			memoryBytes: 1 << 30, // reading the machine's limit takes longer than the check
 		})
 		if err != nil {
 			t.Fatal(err)
