@@ -28,7 +28,11 @@ simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/s
 
 # Tests of hundreds of whole runs. "make test-changed" leaves them out, and "make test" samples them.
 exhaustive='Matrix|Mask|SimulatedHunts|RandomFormsOfAnswers'
-exhaustive_packages="./internal/checker/property ./internal/search/realnodes ./internal/target/apiclient"
+# Packages of "make test" that sample tables or random histories with -short. The mode "exhaustive"
+# runs all of their tests in full.
+sampled="./internal/checker/property ./internal/checker/imported ./internal/search/realnodes
+	./internal/target/apiclient ./harness/checker/causality ./harness/checker/datatype
+	./harness/checker/register"
 
 # changed_packages REVISION prints the packages with a file that differs from the revision.
 changed_packages() {
@@ -97,7 +101,7 @@ changed)
 	;;
 exhaustive)
 	use_image_flags
-	go test -vet=off -timeout 30m -run "$exhaustive" $exhaustive_packages
+	go test -vet=off -timeout 30m $sampled
 	;;
 race)
 	[ -n "${2:-}" ] || echo "testing without the race detector, which needs a C compiler (gcc)"

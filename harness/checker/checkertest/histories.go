@@ -1,8 +1,10 @@
 package checkertest
 
 import (
+	"flag"
 	"fmt"
 	"strconv"
+	"testing"
 
 	"cartwheel/harness"
 )
@@ -11,10 +13,14 @@ import (
 // checkers are compared with naive implementations. make fuzz-check sets it.
 const FuzzVariable = "CARTWHEEL_FUZZ_CHECK"
 
-// FuzzRuns parses the value of [FuzzVariable]. The default is small enough for ordinary test runs.
+// FuzzRuns parses the value of [FuzzVariable]. The default is small enough for ordinary test runs,
+// and -short reduces it to a fifth.
 func FuzzRuns(variable string) int {
 	if n, err := strconv.Atoi(variable); err == nil {
 		return n
+	}
+	if testing.Testing() && flag.Parsed() && testing.Short() {
+		return 4_000
 	}
 	return 20_000
 }

@@ -155,10 +155,14 @@ func runWeak(t *testing.T, model harness.ConsistencyModel, claim string, weak we
 	return runner.Check(t.Context(), rec.Plan, w, rec.History, time.Hour), rec.History
 }
 
+// With -short it runs a third of the cells.
 func TestClaimMatrix(t *testing.T) {
-	for line := range strings.Lines(claimMatrix) {
+	for n, line := range strings.Split(claimMatrix, "\n") {
 		row := strings.Fields(line)
 		for i := 0; i < len(weaknesses) && len(row) > 0 && row[0] != "#"; i++ {
+			if !isSampled(n, i, 3) {
+				continue
+			}
 			t.Run(row[0]+"/"+string(weaknesses[i]), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					res, _ := runWeak(t, harness.Linearizable, row[0], weaknesses[i])

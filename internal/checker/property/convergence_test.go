@@ -124,7 +124,7 @@ var rareConvergenceSeeds = []uint64{999, 1616, 1733, 1887}
 func TestVerdictMatchesTrueFinalState(t *testing.T) {
 	seeds := *convergenceSeeds
 	if testing.Short() {
-		seeds /= 10
+		seeds /= 20
 	}
 
 	all := slices.Clone(rareConvergenceSeeds)

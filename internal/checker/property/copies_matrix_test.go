@@ -183,10 +183,14 @@ func runReplicated(t *testing.T, row []string, defect string, kills ...harness.F
 	return res
 }
 
+// With -short it runs a third of the cells.
 func TestReplicaMatrix(t *testing.T) {
-	for _, line := range strings.Split(strings.TrimSpace(replicaMatrix), "\n")[1:] {
+	for n, line := range strings.Split(strings.TrimSpace(replicaMatrix), "\n")[1:] {
 		row := strings.Fields(line)
 		for i, defect := range []string{"slow", "early", "drops", "misses", "stuck"} {
+			if !isSampled(n, i, 3) {
+				continue
+			}
 			t.Run(strings.Join(row[:3], " ")+"/"+defect, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					res := runReplicated(t, row, defect)

@@ -62,10 +62,14 @@ func (c crashLogCluster) Monitor() monitor.Sources {
 	}
 }
 
+// With -short it runs one cell of each row.
 func TestCrashColumnsOfTheMatrix(t *testing.T) {
 	// The consistency model makes no difference, so one row of each workload is enough.
-	for _, row := range slices.CompactFunc(matrixRows(), func(a, b []string) bool { return a[0] == b[0] }) {
-		for _, c := range crashColumns {
+	for n, row := range slices.CompactFunc(matrixRows(), func(a, b []string) bool { return a[0] == b[0] }) {
+		for i, c := range crashColumns {
+			if !isSampled(n, i, len(crashColumns)) {
+				continue
+			}
 			t.Run(row[0]+"/"+c.name, func(t *testing.T) {
 				t.Parallel()
 				store, terms := storeFor(row[0], harness.ConsistencyModel(row[1]))

@@ -100,7 +100,7 @@ func TestFormOfAnswersChangesNoCellOfTheMatrix(t *testing.T) {
 			for _, form := range forms {
 				// The other forms leave out what a store without siblings never tells.
 				applies := model.Base() == harness.SiblingsKept || form.name == "own-value"
-				if cells++; !applies || marks[mark] == "" || testing.Short() && cells%37 != 0 {
+				if cells++; !applies || marks[mark] == "" || !isSampled(0, cells, 37) {
 					continue
 				}
 				t.Run(fmt.Sprintf("%s/%s/%s/%s", row[0], model, d, form.name), func(t *testing.T) {

@@ -207,14 +207,14 @@ func checkMasked(t *testing.T, seed uint64, d ringDefect, words ...string) {
 	}
 }
 
-// With -short, each defect runs without a mask and with a quarter of the masks.
+// With -short, each defect runs without a mask and with one of the masks.
 func TestNoMaskHidesADefect(t *testing.T) {
 	for i, d := range ringDefects {
 		t.Run(d.name, func(t *testing.T) {
 			t.Parallel()
 			checkMasked(t, 1, d)
 			for j, m := range masks {
-				if !testing.Short() || (i+j)%4 == 0 {
+				if isSampled(i, j, len(masks)) {
 					t.Run(m.name, func(t *testing.T) { checkMasked(t, 1, d, m.name) })
 				}
 			}
@@ -237,11 +237,16 @@ func TestReplicasCheckerCountsEachWorkloadOfAMixedRun(t *testing.T) {
 	}
 }
 
+// With -short, each mask runs with one workload.
 func TestNoMaskBlamesACorrectStore(t *testing.T) {
-	for _, workload := range strings.Fields("unique register delete scan ttl fields") {
+	workloads := strings.Fields("unique register delete scan ttl fields")
+	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
-			for _, m := range masks {
+			for j, m := range masks {
+				if !isSampled(i, j, len(workloads)) {
+					continue
+				}
 				if res := runRing(t, 1, workload, m.name); res.Verdict != m.correct {
 					t.Errorf("%s: got %s, want %s: %q", m.name, res.Verdict, m.correct, res.Reasons)
 				}
@@ -254,7 +259,7 @@ func TestNoMaskBlamesACorrectStore(t *testing.T) {
 func TestCombinedMasks(t *testing.T) {
 	seeds := uint64(400)
 	if testing.Short() {
-		seeds = 40
+		seeds = 8
 	}
 
 	for seed := range seeds {
@@ -320,11 +325,16 @@ func TestRowsSatisfyEveryModelWithoutSiblings(t *testing.T) {
 	}
 }
 
+// With -short, each mask runs with one workload.
 func TestNoMaskBlamesACorrectStoreWithZones(t *testing.T) {
-	for _, workload := range strings.Fields("unique register delete") {
+	workloads := strings.Fields("unique register delete")
+	for i, workload := range workloads {
 		t.Run(workload, func(t *testing.T) {
 			t.Parallel()
-			for _, m := range masks {
+			for j, m := range masks {
+				if !isSampled(i, j, len(workloads)) {
+					continue
+				}
 				if res := runRing(t, 1, workload, "stale-across-zones", m.name); res.Verdict != m.correct {
 					t.Errorf("%s: got %s, want %s: %q", m.name, res.Verdict, m.correct, res.Reasons)
 				}

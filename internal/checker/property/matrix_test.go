@@ -192,7 +192,7 @@ func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 
 // Each cell is a complete run. Client processes cost ten times as much as the rest of it, so only
 // the columns that exercise the protocol have them. With -short none does, and each row runs the
-// correct store and a quarter of the defects.
+// correct store and at most one defect.
 func TestDefectMatrix(t *testing.T) {
 	var relay string
 	if !testing.Short() {
@@ -201,7 +201,7 @@ func TestDefectMatrix(t *testing.T) {
 
 	for n, row := range matrixRows() {
 		for i, d := range defects {
-			if row[2+i] == "-" || testing.Short() && d != none && (n+i)%4 != 0 {
+			if row[2+i] == "-" || d != none && !isSampled(n, i, len(defects)) {
 				continue
 			}
 			t.Run(fmt.Sprintf("%s/%s/%s", row[0], row[1], d), func(t *testing.T) {

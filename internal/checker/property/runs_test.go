@@ -120,11 +120,16 @@ func (c scenario) run(t *testing.T, model harness.ConsistencyModel) harness.Resu
 	return res
 }
 
+// With -short, each scenario runs with one model.
 func runScenarios(t *testing.T, all []scenario) {
-	for _, c := range all {
-		for _, model := range slices.Compact([]harness.ConsistencyModel{
+	for n, c := range all {
+		models := slices.Compact([]harness.ConsistencyModel{
 			cmp.Or(c.model, harness.EventuallyOne), cmp.Or(c.model, harness.SiblingsKept),
-		}) {
+		})
+		for i, model := range models {
+			if !isSampled(n, i, len(models)) {
+				continue
+			}
 			t.Run(c.name+"/"+string(model), func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					res := c.run(t, model)

@@ -158,7 +158,7 @@ func (s *fakeStore) huntUntil(
 	defer cancel()
 
 	h.Config.There, h.Config.Store = s, s.describe()
-	h.Config.Nemesis, h.Config.Rate = nemesis, 30
+	h.Config.Nemesis, h.Config.Rate = nemesis, cmp.Or(h.Config.Rate, 30)
 	var out strings.Builder
 	h.Progressf = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)

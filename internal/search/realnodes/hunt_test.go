@@ -110,7 +110,7 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 	for _, faulty := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h, began := newFakeStore(), &Hunt{}, time.Now()
-			h.Workloads = []string{"register"}
+			h.Workloads, h.Config.Rate = []string{"register"}, 10
 			s.restarting = 4 * time.Minute
 			s.drops = func(string) bool { return faulty && time.Since(began) > faultFreeTime }
 			r, out := s.hunt(t, h, "kill=one", 1)
@@ -126,7 +126,7 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{}
-		h.Workloads = []string{"register"}
+		h.Workloads, h.Config.Rate = []string{"register"}, 10
 		s.restarting = 4 * time.Minute
 		var puts atomic.Int32
 		s.drops = func(string) bool { return puts.Add(1)%2 == 0 }

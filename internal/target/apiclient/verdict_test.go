@@ -309,7 +309,7 @@ func drawStore(r *rand.Rand) (s fakeStore) {
 func TestRandomFormsOfAnswersGiveNoWrongVerdict(t *testing.T) {
 	seeds := 60
 	if testing.Short() {
-		seeds = 6
+		seeds = 3
 	}
 
 	for seed := range uint64(seeds) {
