@@ -1,6 +1,7 @@
 package checkertest
 
 import (
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -104,8 +105,12 @@ func (p *parser) parseLine(fields []string) error {
 		if op.Kind != harness.OK {
 			op.Error = "refused"
 		}
+		count, err := strconv.Atoi(cmp.Or(options["count"], "1"))
+		if err != nil {
+			return fmt.Errorf("count of flaws: %w", err)
+		}
 		for _, kind := range strings.FieldsFunc(options["flaws"], func(r rune) bool { return r == ',' }) {
-			op.Flaws = append(op.Flaws, harness.Flaw{Kind: kind, Count: 1, What: "a " + kind})
+			op.Flaws = append(op.Flaws, harness.Flaw{Kind: kind, Count: count, What: "a " + kind})
 		}
 		p.add(op)
 		return nil
