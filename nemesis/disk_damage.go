@@ -56,7 +56,7 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 				e.addProblem("no file of %s was damaged: %v", n, err)
 				errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			}
-			e.recordDamagedFileCount(ctx, cl, n)
+			e.recordDamagedFileCount(ctx, cl, n, f)
 			continue
 		}
 
@@ -67,7 +67,7 @@ func (d *Disk) injectDamage(ctx context.Context, e evidenceRecorder, c harness.C
 			continue
 		}
 
-		e.recordDamagedFileCount(ctx, cl, n)
+		e.recordDamagedFileCount(ctx, cl, n, f)
 		if refusalErr := k.Restart(ctx, n); refusalErr != nil {
 			e.addProbe(phaseDuring, fmt.Sprintf("%s refused to begin on a damaged disk", n), true, true)
 			continue
@@ -91,10 +91,19 @@ func (e evidenceRecorder) damageFiles(ctx context.Context, c harness.Cluster, n 
 
 // recordDamagedFileCount records how many files of a node were damaged. It counts now, because the
 // node may leave the cluster with its disk before the fault is healed.
-func (e evidenceRecorder) recordDamagedFileCount(ctx context.Context, cl harness.DiskFaulter, n harness.NodeID) {
+func (e evidenceRecorder) recordDamagedFileCount(
+	ctx context.Context, cl harness.DiskFaulter, n harness.NodeID, f harness.Fault,
+) {
 	hit, err := cl.Disturbed(ctx, n)
 	e.Hit += hit
-	e.addProbe(phaseDuring, fmt.Sprintf("%s: %d files were damaged", n, hit), true, err == nil && hit > 0)
+
+	what := fmt.Sprintf("%s: %d files were damaged", n, hit)
+	if f.Disk.RestoresCopy() {
+		what = fmt.Sprintf("%s has a copy of its data", n)
+	} else if f.Disk.Empty {
+		what = fmt.Sprintf("%s has lost its data", n)
+	}
+	e.addProbe(phaseDuring, what, true, err == nil && hit > 0)
 }
 
 // healDamage heals a fault that damages files: it stops the nodes, restores the files that are

@@ -54,7 +54,7 @@ func (d *Disk) damagePermanently(ctx context.Context, e evidenceRecorder, c harn
 			errs = append(errs, fmt.Errorf("damage the disk of %s: %w", n, err))
 			continue
 		}
-		e.recordDamagedFileCount(ctx, cl, n)
+		e.recordDamagedFileCount(ctx, cl, n, f)
 		e.Injected = e.now()
 	}
 	return errors.Join(errs...)
@@ -77,7 +77,7 @@ func (d *Disk) endPermanentDamageFault(
 		hit, err := cl.Disturbed(ctx, n)
 		refused := slices.Contains(d.registry().dead[n], exitCauseDamagedFiles)
 		if refused {
-			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on a damaged disk", n), true, true)
+			e.addProbe(phaseDuring, fmt.Sprintf("%s has refused to run on its files", n), true, true)
 		}
 		if err == nil && hit == 0 && e.Injected > 0 && f.Disk.RestoresCopy() {
 			e.markNothingAffected(fmt.Sprintf("%s has lost the copy of its data", n))

@@ -78,6 +78,7 @@ func (r *loadPhase) runFault(ctx context.Context, i int, f harness.Fault, over <
 	r.progress.addActiveFault(f)
 
 	stop := r.healTimeAfterMemberChange(ctx, f, r.healTime(f, evidence, delay))
+	stop = r.healTimeAfterShutdown(ctx, f, stop, over)
 	if !r.sleepUntil(ctx, stop+own, over) {
 		ctxtime.Sleep(context.WithoutCancel(ctx), own+1)
 	}

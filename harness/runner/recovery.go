@@ -212,7 +212,7 @@ func (r *loadPhase) awaitRestartedNodes(ctx context.Context, f harness.Fault, e 
 			} else if ctx.Err() == nil {
 				r.recoveries.overdueNodes.Store(n, true)
 				if !r.recoveries.givenUp.Load() {
-					r.progress.addNote(fmt.Sprintf("the run goes on without %s (see --startup): %v", n, err))
+					r.progress.addNote(r.describeAbandonedNode(n, err))
 				}
 			}
 			probes[i] = harness.Probe{
@@ -224,6 +224,57 @@ func (r *loadPhase) awaitRestartedNodes(ctx context.Context, f harness.Fault, e 
 
 	waiting.Wait()
 	e.Probes, e.Healed = append(e.Probes, probes...), r.now()
+}
+
+// describeAbandonedNode says why the run no longer waits for a restarted node.
+func (r *loadPhase) describeAbandonedNode(n harness.NodeID, err error) string {
+	if r.isDamaged(n) && errors.Is(err, harness.ErrEnded) {
+		return fmt.Sprintf("the run goes on without %s, which may refuse to run on %s: %v",
+			n, r.nodeStates()[n].Damage, err)
+	}
+	_, flag := r.restartLimit(n)
+	return fmt.Sprintf("the run goes on without %s (see %s): %v", n, flag, err)
+}
+
+// restartLimit returns how long a restarted node may take to serve, and the flag that sets this
+// limit. A node with corrupted files may never serve again, so it gets less time.
+func (r *loadPhase) restartLimit(n harness.NodeID) (limit time.Duration, flag string) {
+	if r.nodeStates().HasCorruptedFiles(n) && r.opts.ConvergeLimit < r.opts.StartLimit {
+		return r.opts.ConvergeLimit, "--settle"
+	}
+	return r.opts.StartLimit, "--startup"
+}
+
+// healTimeAfterShutdown postpones the end of a rollback that has shut its nodes down to copy their
+// data. The fault lasts its planned time from when they serve again, because a node that is still
+// starting has no new data to lose.
+func (r *loadPhase) healTimeAfterShutdown(
+	ctx context.Context, f harness.Fault, stop time.Duration, over <-chan struct{},
+) time.Duration {
+	if f.Disk == nil || !f.Disk.Stopped || r.opts.Recovery != Observed {
+		return stop
+	}
+
+	began := r.now()
+	for _, n := range f.Nodes {
+		limit, _ := r.restartLimit(n)
+		for err := r.checkReady(ctx, n, r.opts.ReadyLimit); err != nil; err = r.checkReady(ctx, n, r.opts.ReadyLimit) {
+			_, overdue := r.recoveries.overdueNodes.Load(n)
+			waited := r.now() - began
+			if overdue || errors.Is(err, harness.ErrEnded) || waited >= limit ||
+				!r.sleepUntil(ctx, r.now()+pollPause(waited, readinessPollEvery), over) {
+				return stop
+			}
+		}
+	}
+	return max(stop, r.now()+f.Stop-f.Start)
+}
+
+// checkReady asks once whether a node serves.
+func (r *loadPhase) checkReady(ctx context.Context, n harness.NodeID, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return panics.Catch(func() error { return r.opts.Target.Ready(ctx, r.opts.Cluster, n) })
 }
 
 // DefaultStartup is the startup limit of a third-party store that states none. The limit is
@@ -238,20 +289,15 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 	began, noted := r.now(), false
 	nextReminder := began + notReadyNoteEvery
 	_, overdue := r.recoveries.overdueNodes.Load(n)
-	startup, pauseMax := r.opts.StartLimit, readinessPollEvery
+	startup, flag := r.restartLimit(n)
+	pauseMax := readinessPollEvery
 	if r.opts.Workload.CrashReads { // repair may refill the node soon after it serves
 		pauseMax = crashReadPollEvery
-	}
-	if r.isDamaged(n) { // a damaged node may never serve again
-		startup = min(startup, r.opts.ConvergeLimit)
 	}
 
 	for deadline := began + startup; ; {
 		noActiveFault := r.recoveries.activeFaults.Load() == 0
-		limit := min(r.opts.ReadyLimit, max(deadline-r.now(), r.opts.OpTimeout))
-		attempt, cancel := context.WithTimeout(ctx, limit)
-		err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
-		cancel()
+		err := r.checkReady(ctx, n, min(r.opts.ReadyLimit, max(deadline-r.now(), r.opts.OpTimeout)))
 		if !noActiveFault {
 			deadline = r.now() + startup
 		} else {
@@ -273,8 +319,8 @@ func (r *loadPhase) awaitRestartedNode(ctx context.Context, n harness.NodeID) er
 		}
 		if now := r.now(); noActiveFault && now >= nextReminder {
 			nextReminder = now + notReadyNoteEvery
-			note := fmt.Sprintf("%s has not served for %v after its restart (--startup is %v): %v",
-				n, (now - began).Round(time.Second), r.opts.StartLimit, err)
+			note := fmt.Sprintf("%s has not served for %v after its restart (%s is %v): %v",
+				n, (now - began).Round(time.Second), flag, startup, err)
 			r.progress.addUndroppableNote(func(p *Progress) { p.NotServing, p.Note = n, note })
 		}
 	}

@@ -209,8 +209,8 @@ func (f *keyReader) recordIfSucceeded(op harness.Op) (harness.Op, error) {
 		}
 		if record := f.node(op.Node); !record.isExcused {
 			record.isExcused = true
-			f.Note(string(op.Node) + " has damaged files, and is left out of the final " +
-				"reads that it refuses: " + op.Error)
+			f.Note(fmt.Sprintf("%s has %s, and is left out of the final reads that it refuses: %s",
+				op.Node, f.NodeStates()[op.Node].Damage, op.Error))
 		}
 	}
 	return op, nil

@@ -1,6 +1,7 @@
 package nodestate
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"maps"
@@ -108,7 +109,41 @@ type State struct {
 	UnreadableProof, Proof []int
 
 	DamagedBy string // the first fault that has permanently damaged the node's files, if any
+	Damage    Damage // what that fault and later ones have done
 	Refuses   bool   // the node is damaged, and does not serve
+}
+
+// Damage is a set of the ways in which faults have permanently changed a node's files.
+type Damage uint8
+
+// The kinds of damage.
+const (
+	Corrupted  Damage = 1 << iota // any damage other than the following
+	RolledBack                    // by disk=rollback
+	Wiped                         // by disk=wipe
+)
+
+func damageOf(f harness.Fault) Damage {
+	switch {
+	case !f.RewindsDisk():
+		return Corrupted
+	case f.Disk.RestoresCopy():
+		return RolledBack
+	}
+	return Wiped
+}
+
+// String names what the node runs on, such as "a wiped disk".
+func (d Damage) String() string {
+	switch d {
+	case RolledBack:
+		return "a rolled-back disk"
+	case Wiped:
+		return "a wiped disk"
+	case RolledBack | Wiped:
+		return "a disk that was rolled back and wiped"
+	}
+	return "damaged files"
 }
 
 // States has an entry for each node that was damaged or has a [Report]. A node without an entry
@@ -120,8 +155,8 @@ func FromHistory(h []harness.Op) States {
 	all := States{}
 	for _, w := range timeline.Windows(h) {
 		for _, n := range w.Fault.Nodes {
-			if w.Fault.LeavesDamage() && !all.MayBeDownFromDamage(n) {
-				all[n] = State{DamagedBy: w.Fault.ID}
+			if s := all[n]; w.Fault.LeavesDamage() {
+				all[n] = State{DamagedBy: cmp.Or(s.DamagedBy, w.Fault.ID), Damage: s.Damage | damageOf(w.Fault)}
 			}
 		}
 	}
@@ -158,6 +193,10 @@ func FromHistory(h []harness.Op) States {
 // damaged its files. Any answer that such a node does give must still be correct.
 func (all States) MayBeDownFromDamage(n harness.NodeID) bool { return all[n].DamagedBy != "" }
 
+// HasCorruptedFiles reports whether a node has damage other than a rollback or a wipe. After those
+// two, a node lacks data, but has only files that the store has written.
+func (all States) HasCorruptedFiles(n harness.NodeID) bool { return all[n].Damage&Corrupted != 0 }
+
 // HasExitedForGood reports whether a node must serve, but has exited for good.
 func (all States) HasExitedForGood(n harness.NodeID) bool {
 	return all[n].Exited && !all.MayBeDownFromDamage(n)
@@ -178,7 +217,12 @@ func (all States) DescribeDamagedAndDown() string {
 	if len(down) == 0 {
 		return ""
 	}
-	return story.Nodes(down) + " refused to serve on damaged files"
+
+	var damage Damage
+	for _, n := range down {
+		damage |= all[n].Damage
+	}
+	return story.Nodes(down) + " refused to serve on " + damage.String()
 }
 
 type statesKey struct{}

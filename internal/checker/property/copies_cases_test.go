@@ -155,6 +155,10 @@ M eventual converges put:a quiet OWNERS n1=a n2=a n3= n4=a
 M eventual converges put:a quiet OWNERS n1= n2= n3= n4=a
 . eventual converges put:a quiet OWNERS n1=a n2=a n3= n4= n3=a
 . eventual converges put:a +disk:n3 -disk:n3 quiet OWNERS n1=a n2=a n3= n4=
+M eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4= lost
+. eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4= n3=a lost
+. eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4=
+. eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 +disk:n3 -disk:n3 quiet OWNERS n1=a n2=a n3= n4= lost
 D eventual converges put:a put:b quiet n1=b n2=b n3=a n4=
 ? eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a
 M eventual converges put:a quiet owners:n1 n1=a n2= n3= n4=

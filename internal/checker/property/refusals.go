@@ -31,7 +31,7 @@ func (rc *recoveryCheck) excuseForRefusedWrites(g hangingNode) string {
 	_, newKeys := nodestate.TemplateWriteForNewKeys(rc.outline)
 	switch {
 	case damaged && !rc.toleratesDamaged:
-		return "the writes may need a node whose files were damaged"
+		return "the writes may need a node whose data was damaged or lost"
 	case rc.hadFault(harness.SkewsClocks, g.since):
 		return "the store may be waiting for a clock that was skewed"
 	case storeerror.IsOutOfSpace(g.Error) && !rc.hadFault(harness.DisturbsDisk|harness.RunsUserCode, g.since):
