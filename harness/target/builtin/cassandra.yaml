@@ -213,3 +213,7 @@ published:
   - what: before 3.0.24, 3.11.10 and 4.0, a serial read could miss a write that appeared later
     by: Cassandra's developers
     source: https://issues.apache.org/jira/browse/CASSANDRA-12126
+  - what: a node that has lost its data must be started as a replacement (replace_address_first_boot); in our run of 4.0-beta4, a wiped node refused to start, and a node on an outdated copy served again without a repair
+    by: Cassandra's documentation
+    source: https://cassandra.apache.org/doc/4.0/cassandra/operating/topo_changes.html
+    test: --set level=quorum --workload unique --nemesis disk=rollback+wipe

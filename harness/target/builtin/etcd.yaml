@@ -95,3 +95,7 @@ published:
     anomaly: not-linearizable
     defect: true
     fixed: 3.5.21
+  - what: a member whose data directory is lost or outdated must be removed and added again; in our runs of 3.4.23, such a member exited at each start, and the others stayed linearizable
+    by: etcd's documentation
+    source: https://etcd.io/docs/v2.3/admin_guide/
+    test: --nemesis disk=rollback+wipe

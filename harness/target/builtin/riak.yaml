@@ -242,3 +242,7 @@ published:
     by: Kyle Kingsbury, 2013
     source: https://aphyr.com/posts/285-call-me-maybe-riak
     test: --workload set
+  - what: anti-entropy and read repair correct a node that is restored from a backup; in our runs of 3.2.3, no write was lost after a rollback or a wipe, but a wiped node, which this file joins again, stayed in the state "joining"
+    by: Riak's documentation
+    source: https://github.com/basho/basho_docs/blob/master/content/riak/kv/2.2.3/using/cluster-operations/backing-up.md
+    test: --workload register --nemesis disk=rollback+wipe
