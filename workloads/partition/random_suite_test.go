@@ -1,6 +1,7 @@
 package partition_test
 
 import (
+	"cmp"
 	"os"
 	"strings"
 	"time"
@@ -41,38 +42,52 @@ var _ = DescribeTable("under random faults,",
 
 var simulated = Label(mark.Simulated)
 
-var _ = DescribeTable("under random faults,",
-	func(ctx SpecContext, workload, nemesis string) {
-		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
-			Suite: workload, Workload: workload, Nemesis: nemesis, Flags: quickFaults, Time: 30 * time.Second,
-		}))
-	},
-	Entry("session: clients read their writes", simulated, limit, "session", "partition,pause"),
-	Entry("session-mixed: another key's context does no harm", simulated, limit, "session-mixed", "partition"),
-	Entry("session-repeated: a retried put takes effect once", simulated, limit, "session-repeated", "partition"),
-	Entry("cart-hints: hints alone make replicas converge", simulated, limit, "cart-hints", "partition,pause"),
-	Entry("cart-full: a refused hint is no acknowledgement", simulated, limit, "cart-full", "partition"),
-	Entry("register-mended: read repair alone is enough", simulated, limit, "register-mended", "partition"),
-	Entry("bulk: no key of a bulk load is lost", simulated, limit, "bulk", "partition=isolate+minority"),
-	Entry("anything: all options work on hot and cold keys", simulated, limit, "anything",
-		"partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter"),
-	Entry("cart-deleted-late: deleted carts stay deleted through crashes", simulated, limit, "cart-deleted-late",
-		"partition,kill"),
-	Entry("listed: a listing has every key while members change", simulated, limit, "listed",
-		"partition,membership"),
-	Entry("expiring: an expired value stays expired", simulated, limit, "expiring", "partition,kill=terminate"),
-)
-
+// Together, the faults and settings of these specs reach the store's rare paths, such as a transfer
+// that fails or a comparison that needs several rounds. A spec's name is also its default workload.
 var _ = DescribeTable("under random faults,",
 	func(ctx SpecContext, k suite.Config) {
-		k.Flags, k.Time, k.Rate = quickFaults, 30*time.Second, 40
+		k.Suite, _, _ = strings.Cut(CurrentSpecReport().LeafNodeText, ":")
+		k.Workload, k.Flags, k.Time = cmp.Or(k.Workload, k.Suite), quickFaults, 30*time.Second
 		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, k))
 	},
+	Entry("session: clients read their writes", simulated, limit, suite.Config{
+		Workload: "session+session-spared", Nemesis: "partition,pause",
+	}),
+	Entry("session-mixed: another key's context does no harm", simulated, limit, suite.Config{
+		Nemesis: "partition,membership=rivals+abort",
+	}),
+	Entry("session-repeated: a retried put takes effect once", simulated, limit, suite.Config{
+		Nemesis: "partition,pause=coordinator",
+	}),
+	Entry("cart-hints: hints alone make replicas converge", simulated, limit, suite.Config{
+		Nemesis: "partition,pause",
+	}),
+	Entry("cart-full: a refused hint is no acknowledgement", simulated, limit, suite.Config{
+		Nemesis: "partition", Settings: "check-interval=5s",
+	}),
+	Entry("register-mended: read repair alone is enough", simulated, limit, suite.Config{
+		Nemesis: "partition,membership=amid-leave",
+	}),
+	Entry("bulk: no key of a bulk load is lost", simulated, limit, suite.Config{
+		Nemesis: "partition=isolate+minority", Settings: "partitions=4,batch-keys=1,hint-bytes=4096",
+	}),
+	Entry("anything: all options work on hot and cold keys", simulated, limit, suite.Config{
+		Nemesis: "partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter",
+	}),
+	Entry("cart-deleted-late: deleted carts stay deleted through crashes", simulated, limit, suite.Config{
+		Nemesis: "partition,kill,membership=join",
+	}),
+	Entry("listed: a listing has every key while members change", simulated, limit, suite.Config{
+		Nemesis: "partition,membership",
+	}),
+	Entry("expiring: an expired value stays expired", simulated, limit, suite.Config{
+		Workload: "expiring+episodes", Nemesis: "partition,kill=terminate",
+	}),
 	Entry("grpc: connections and streams recover", simulated, limit, suite.Config{
-		Suite: "grpc", Workload: "cart", Cluster: "sim-grpc", Nemesis: "partition,kill",
+		Workload: "cart", Rate: 40, Cluster: "sim-grpc", Nemesis: "partition,kill",
 	}),
 	Entry("old-disks: a restored, wiped or full disk loses no write", simulated, limit, suite.Config{
-		Suite: "old-disks", Workload: "cart", Settings: "partitions=16",
+		Workload: "cart", Rate: 40, Settings: "partitions=16",
 		Nemesis: "partition,disk=rollback+wipe+backup+no-database+full",
 	}),
 )

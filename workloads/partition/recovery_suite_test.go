@@ -3,6 +3,7 @@ package partition_test
 import (
 	"fmt"
 	"os"
+	"slices"
 	"time"
 
 	. "github.com/onsi/ginkgo/v2"
@@ -32,8 +33,13 @@ var _ = Describe("step by step,", simulated, func() {
 	It("long-outage: hints outlast a long partition, and arrive soon after it", limit, func(ctx SpecContext) {
 		k := suite.Config{Suite: "long-outage", Nodes: q.N + 1, NoAntiEntropy: true, Repair: "none"}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
-			owners, _ := c.Owners("cart")
-			alice, absent := c.Client(owners[0], "cart"), owners[1]
+			owners, others := c.Owners("cart")
+			alice, absent, heir := c.Client(owners[0], "cart"), owners[1], others[0]
+
+			By("pausing the coordinator, which must still notice failures afterwards")
+			resume := c.Pause(owners[0])
+			time.Sleep(5 * time.Second)
+			resume()
 
 			By("writing at the start of a long partition")
 			heal := c.Partition(absent)
@@ -45,6 +51,21 @@ var _ = Describe("step by step,", simulated, func() {
 			heal()
 			Eventually(c.Client(absent, "cart").Copy, recoveryLimit).Should(ConsistOf("milk"))
 			Eventually(c.Client(absent, "cart").WithQuorum(q.N).Get, recoveryLimit).Should(ConsistOf("milk"))
+
+			By("writing while that owner is cut off again, and the fallback node reaches only that owner")
+			holders := slices.Delete(slices.Clone(owners), 1, 2)
+			heal = c.Cut(scenario.Links{absent: holders[:1], heir: holders})
+			awaitBelievedDown(alice, absent)
+			time.Sleep(5 * time.Second) // the coordinator must also give up on the fallback node
+			alice.Put("eggs")
+			time.Sleep(time.Second) // the monitor requires a copy only of records from before a change
+
+			By("removing that owner, which takes until the fallback node can copy the write")
+			c.Concurrently(func() { c.Leave(absent) }, func() {
+				time.Sleep(recoveryLimit)
+				heal()
+			})
+			Eventually(c.Client(heir, "cart").Copy, recoveryLimit).Should(ConsistOf("eggs"))
 		})
 	})
 
@@ -56,6 +77,8 @@ var _ = Describe("step by step,", simulated, func() {
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
 			alice := c.Client("n1", "cart")
 			alice.WithQuorum(q.N).Put("milk")
+			// This backs up n3. In the end it restores n3, and wipes n2.
+			recoverFromBackup := c.Inject("disk=disaster", "n3", "n2")
 
 			By("deleting a cart while an owner is dead for long")
 			restart := c.Kill("n2")
@@ -66,10 +89,14 @@ var _ = Describe("step by step,", simulated, func() {
 			restart()
 			Eventually(c.Client("n2", "cart").Copy, recoveryLimit).Should(BeEmpty())
 
-			By("writing it again after the tombstone is collected")
+			By("finding it still deleted when an old backup returns after the tombstone is collected")
+			time.Sleep(30 * time.Second)
+			recoverFromBackup()
 			time.Sleep(30 * time.Second)
 			bob := c.Client("n2", "cart").WithQuorum(q.N)
-			Expect(bob.Get()).To(BeEmpty())
+			Eventually(bob.Get).Should(BeEmpty())
+
+			By("writing it again")
 			c.Client("n1", "cart").Put("eggs")
 			Eventually(bob.Get).Should(ConsistOf("eggs"))
 		})
