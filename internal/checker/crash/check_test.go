@@ -143,6 +143,26 @@ func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 	}
 }
 
+func TestCrashPointExcusesNoPanicOfANodeThatStillRanFreely(t *testing.T) {
+	fault := harness.Fault{Kind: "crash", Nodes: []harness.NodeID{"n1"}, Point: new(harness.Point)}
+	for name, c := range map[string]struct {
+		panicAt float64
+		held    harness.NodeID
+		want    harness.Verdict
+	}{
+		"during the wait":    {10.2, "", harness.Invalid},
+		"with a held thread": {10.2, "n1", harness.Valid},
+		"during the kill":    {10.8, "", harness.Valid},
+	} {
+		h := historyOf(fault, incidentAt(c.panicAt, Fatal), incidentAt(c.panicAt, Exit))
+		h[1].Evidence.Probes = []harness.Probe{{When: "during", Time: 10500 * time.Millisecond, Held: c.held}}
+
+		if f := Checker().Check(t.Context(), h); f.Verdict != c.want {
+			t.Errorf("%s: got %+v, want %s", name, f, c.want)
+		}
+	}
+}
+
 func TestCrashesAreGroupedByStack(t *testing.T) {
 	first, other := incidentAt(1, Fatal), incidentAt(5, Fatal)
 	first.Text, first.Log, first.Line = []string{"panic: it broke"}, "n1.log", 7

@@ -119,7 +119,7 @@ func (t incidentContext) isFailedRecoveryAfterHeal(w timeline.Window, in Inciden
 // kill does not explain a crash after the restart.
 func (t incidentContext) killExplains(w timeline.Window, in Incident) bool {
 	f := w.Fault
-	if f.Point != nil && !f.Point.Starting && in.isByCrashSignal() {
+	if f.Point != nil && !f.Point.Starting && (in.isByCrashSignal() || isFatalBeforeHold(w, in)) {
 		return false // the process ran as usual while the fault waited for its point
 	}
 	if in.isWithin(w.Begun, healStart(w)) {
@@ -141,6 +141,16 @@ func (t incidentContext) killExplains(w timeline.Window, in Incident) bool {
 		return !t.hasIncidentOnNode(in, Exit, second)
 	}
 	return !t.hasIncidentOnNode(in, Exit, earlier) && !t.hasIncidentOnNode(in, Start, earlier)
+}
+
+// isFatalBeforeHold reports whether a node had a fatal error while a fault was still waiting for it
+// to come to its crash point. A node with a held thread may rightly give up.
+func isFatalBeforeHold(w timeline.Window, in Incident) bool {
+	probes := w.Evidence.Probes
+	waitEnd := slices.IndexFunc(probes, func(p harness.Probe) bool { return p.When == "during" })
+	wasHeld := slices.ContainsFunc(probes, func(p harness.Probe) bool { return p.Held == in.Node })
+
+	return in.Type == Fatal && waitEnd >= 0 && in.At < probes[waitEnd].Time && !wasHeld
 }
 
 const unreadLogDoubt = "but its log was not read that far"
