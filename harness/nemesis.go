@@ -84,8 +84,9 @@ type Evidence struct {
 	Passed  []string `json:"passed,omitempty"`
 	// for a fault that has not reached its Point: see [Sighting.MissingFunction]
 	MissingFunction string `json:"missing_function,omitempty"`
-	// for a power loss: why its nodes had nothing to lose, and which of their writes it cannot drop
-	Idle     string   `json:"idle,omitempty"`
+	// for a power loss: why its nodes had nothing to lose
+	Idle string `json:"idle,omitempty"`
+	// what the fault cannot test, such as writes that a power loss cannot drop
 	Untested []string `json:"untested,omitempty"`
 	// for a fault with a [Trigger]: the node that met the condition; empty if none did in time
 	TriggeredBy NodeID `json:"triggered_by,omitempty"`

@@ -42,8 +42,8 @@ type Crash struct {
 
 // A maintainableStore can be told to do its rare work, such as a compaction, at once.
 type maintainableStore interface {
-	// RunMaintenance runs hooks on a node until ctx ends, and returns those that it has begun.
-	RunMaintenance(ctx context.Context, c harness.Cluster, n harness.NodeID) (begun []string)
+	// RunMaintenance runs hooks on a node until ctx ends, and returns the result of each that it has begun.
+	RunMaintenance(ctx context.Context, c harness.Cluster, n harness.NodeID) map[string]error
 }
 
 var crashFaults = Kind{
@@ -177,7 +177,7 @@ func (x *Crash) Inject(
 	}
 
 	if f.Name == eachCallName && x.store != nil {
-		t.runHooks = func(ctx context.Context, n harness.NodeID) []string {
+		t.runHooks = func(ctx context.Context, n harness.NodeID) map[string]error {
 			if x.layout.IsBackend(n) {
 				return nil
 			}

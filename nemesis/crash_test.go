@@ -146,13 +146,13 @@ type compactingStore struct {
 	cluster *threadHoldingCluster
 }
 
-func (s compactingStore) RunMaintenance(ctx context.Context, _ harness.Cluster, n harness.NodeID) []string {
+func (s compactingStore) RunMaintenance(ctx context.Context, _ harness.Cluster, n harness.NodeID) map[string]error {
 	s.cluster.mu.Lock()
 	s.cluster.files[n] = append(s.cluster.files[n], "table")
 	s.cluster.mu.Unlock()
 
 	<-ctx.Done()
-	return []string{"compact"}
+	return map[string]error{"compact": ctx.Err()}
 }
 
 func TestOnlyCrashAtEachPointRunsHooks(t *testing.T) {
@@ -166,10 +166,36 @@ func TestOnlyCrashAtEachPointRunsHooks(t *testing.T) {
 			e = c.injectAndHeal(t, crash, harness.Fault{Name: name, Nodes: []harness.NodeID{"n1"}})
 		}
 
-		got := strings.Contains(probesOf(e), "n1 ran the hooks: compact\nn1 was held before writing table")
+		got := strings.Contains(probesOf(e), "n1 began the hooks: compact\nn1 was held before writing table")
 		if got != want || !e.Proven() {
 			t.Errorf("%s: got %s%s, want a crash within the hook: %t", name, probesOf(e), joinProblems(e), want)
 		}
+	}
+}
+
+// hookResults is a target whose hooks end at once, with the given results for each node.
+type hookResults struct {
+	harness.Target
+	byNode map[harness.NodeID]map[string]error
+}
+
+func (s hookResults) RunMaintenance(_ context.Context, _ harness.Cluster, n harness.NodeID) map[string]error {
+	return s.byNode[n]
+}
+
+func TestCrashRecordsHooksThatSucceedOnNoNode(t *testing.T) {
+	failure := errors.New("exit status 1")
+	c := &threadHoldingCluster{files: map[harness.NodeID][]string{"n1": {"wal"}, "n2": {"wal"}}}
+	crash := new(Crash)
+	crash.Meet(hookResults{byNode: map[harness.NodeID]map[string]error{
+		"n1": {"compact": failure, "flush": nil, "typo": failure},
+		"n2": {"compact": nil, "flush": failure, "typo": failure},
+	}})
+
+	e := c.injectAndHeal(t, crash, harness.Fault{Name: "each", Nodes: []harness.NodeID{"n1", "n2"}})
+	want := []string{"crash points of the hook typo may be missing, since it succeeded on no node: exit status 1"}
+	if !slices.Equal(e.Untested, want) {
+		t.Errorf("got %q, want %q", e.Untested, want)
 	}
 }
 

@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/fault/tracer"
 )
 
@@ -28,15 +30,15 @@ type threadHoldInjector struct {
 	holder     harness.ThreadHolder
 	restart    harness.Killer // set if the nodes are restarted to reach the point
 	enumerates bool           // the fault goes through all points, of which any may be rare
-	// runHooks runs hooks on a node that is being watched, and returns their names; optional.
-	runHooks func(context.Context, harness.NodeID) []string
+	// runHooks runs hooks on a node that is being watched, and returns their results; optional.
+	runHooks func(context.Context, harness.NodeID) map[string]error
 	evidenceRecorder
 }
 
 // A holdResult is what a fault has seen of one node.
 type holdResult struct {
 	harness.Sighting
-	hooks []string // that were begun on the node
+	hooks map[string]error // the results of those that were begun on the node
 	err   error
 }
 
@@ -79,10 +81,15 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 	}
 
 	holding.Wait()
+	if crashpoint.OnlyWatches(p) { // otherwise a held thread may be what has stopped a hook
+		t.recordFailedHooks(results)
+	}
+
 	for i, n := range nodes {
 		s := results[i]
 		if len(s.hooks) > 0 {
-			t.addProbe(phaseDuring, fmt.Sprintf("%s ran the hooks: %s", n, strings.Join(s.hooks, ", ")), true, true)
+			names := strings.Join(slices.Sorted(maps.Keys(s.hooks)), ", ")
+			t.addProbe(phaseDuring, fmt.Sprintf("%s began the hooks: %s", n, names), true, true)
 		}
 
 		t.Passed = slices.Compact(slices.Sorted(slices.Values(append(t.Passed, s.Passed...))))
@@ -107,6 +114,26 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 	}
 }
 
+// recordFailedHooks records the hooks that have succeeded on no node. A hook may rightly fail on some
+// nodes, because another node has done its work.
+func (t threadHoldInjector) recordFailedHooks(results []holdResult) {
+	outcomes := map[string]error{}
+	for _, r := range results {
+		for name, err := range r.hooks {
+			if _, seen := outcomes[name]; !seen || err == nil {
+				outcomes[name] = err
+			}
+		}
+	}
+
+	for _, name := range slices.Sorted(maps.Keys(outcomes)) {
+		if err := outcomes[name]; err != nil {
+			t.Untested = append(t.Untested,
+				fmt.Sprintf("crash points of the hook %s may be missing, since it succeeded on no node: %v", name, err))
+		}
+	}
+}
+
 // aimAndAwaitHold aims at a point on a node, and waits until a thread is held there, or for a
 // limited time. The end of ctx only ends the wait.
 func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeID, p harness.Point) (s holdResult) {
@@ -121,7 +148,7 @@ func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeI
 		return s
 	}
 
-	var hooks []string
+	var hooks map[string]error
 	var background sync.WaitGroup
 	ctx, cancel := context.WithCancel(ctx)
 	defer func() {

@@ -128,7 +128,9 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	mixed, unmixed := mixedVersionCoverage(a.Plan, a.Faults, h)
 	a.doubts.Add(doubt.VersionsNotMixed, unmixed...)
 
-	a.doubts.Add(doubt.DataNotReached, unreachedPointDoubts(a.Faults)...)
+	unreached, unseen := crashPointCoverageGaps(a.Faults)
+	a.doubts.Add(doubt.DataNotReached, unreached...)
+
 	unwritten, untested := powerLossCoverageGaps(a.Faults)
 	if !blamesPowerLoss(a.Result) {
 		a.doubts.Add(doubt.DataNotReached, unwritten...)
@@ -139,7 +141,7 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.doubts = append(a.doubts, eventDoubts...)
 	a.doubts.Add(doubt.UncheckedClaim, uncheckedClaimDoubts(a.Result)...)
 
-	a.remarks = slices.Concat(mixed, untested, lowRateRemarks(a.Result))
+	a.remarks = slices.Concat(mixed, unseen, untested, lowRateRemarks(a.Result))
 }
 
 // AddTrouble adds a reason why the run did not finish normally.

@@ -101,23 +101,3 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 	}
 	return doubts
 }
-
-// unreachedPointDoubts returns a doubt if faults were aimed at crash points, and no node reached
-// any of these points. A single missed point is no reason for doubt, because the node is then
-// killed at a random instant. But a function that the program lacks can never be reached.
-func unreachedPointDoubts(records []harness.FaultRecord) []string {
-	for _, r := range records {
-		if name := r.Evidence.MissingFunction; name != "" {
-			return []string{fmt.Sprintf("fault %s missed its crash point: the store's program has no function %s",
-				r.Fault.ID, name)}
-		}
-	}
-
-	crashed := func(r harness.FaultRecord) bool { return r.Fault.Point != nil && r.Evidence.Proven() }
-	reached := func(r harness.FaultRecord) bool { return r.Evidence.Reached != nil }
-	if !slices.ContainsFunc(records, crashed) || slices.ContainsFunc(records, reached) {
-		return nil
-	}
-	return []string{"no node came to a crash point: if the store writes files, set \"data\" in " +
-		"the target file to their directory"}
-}

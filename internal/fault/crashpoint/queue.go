@@ -16,6 +16,12 @@ var callsByRarity = []string{
 	harness.CallCreate, harness.CallSync, harness.CallWrite,
 }
 
+// unreachableFile is no file of any data directory.
+const unreachableFile = "/"
+
+// OnlyWatches reports whether a point of [Queue.Next] is the one that no store reaches.
+func OnlyWatches(p harness.Point) bool { return p.File == unreachableFile }
+
 // A Queue has the known points of a store. The zero value is ready for concurrent use.
 type Queue struct {
 	mu      sync.Mutex
@@ -71,7 +77,7 @@ func (q *Queue) Next(starting bool) harness.Point {
 	q.mu.Lock()
 	defer q.mu.Unlock()
 
-	unreachable := harness.Point{Call: harness.CallRename, File: "/", Starting: starting}
+	unreachable := harness.Point{Call: harness.CallRename, File: unreachableFile, Starting: starting}
 	if !slices.Contains(q.watched, starting) {
 		q.watched = append(q.watched, starting)
 		return unreachable
