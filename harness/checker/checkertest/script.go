@@ -110,7 +110,9 @@ func (p *parser) parseLine(fields []string) error {
 			return fmt.Errorf("count of flaws: %w", err)
 		}
 		for _, kind := range strings.FieldsFunc(options["flaws"], func(r rune) bool { return r == ',' }) {
-			op.Flaws = append(op.Flaws, harness.Flaw{Kind: kind, Count: count, What: "a " + kind})
+			op.Flaws = append(op.Flaws, harness.Flaw{
+				Kind: kind, Count: count, What: "a " + kind, Invariant: options["invariant"],
+			})
 		}
 		p.add(op)
 		return nil

@@ -24,6 +24,10 @@ import (
 // recurs after every repair.
 func Audits() harness.Checker { return index.NewKeyChecker("audits", checkAudits) }
 
+// EarlierValuesKept is the invariant that the owners of a key still have the values that were
+// written before the run. Like a write at W = 2, such a value survives the loss of only one disk.
+const EarlierValuesKept = "earlier-values-kept"
+
 func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 	c := x.Collect(harness.TreeDrift, harness.DamagedRecord, harness.Amnesia,
 		harness.TwiceOwner, harness.UnevenShares, harness.OtherLayout, harness.ForgottenMember,
@@ -46,6 +50,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 				continue // the node is right
 			}
 			if flaw.Kind == harness.EndlessRepair && flaw.Count <= repairsAllowed(x.Faults) {
+				continue
+			}
+			if flaw.Invariant == EarlierValuesKept && len(nodesWithLostDisks(x.Faults)) > 1 {
 				continue
 			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
@@ -132,6 +139,18 @@ func corruptedNodes(faults []timeline.Window) (out []harness.NodeID) {
 		}
 	}
 	return out
+}
+
+// nodesWithLostDisks returns the distinct nodes from whose disks a fault has taken data.
+func nodesWithLostDisks(faults []timeline.Window) (nodes []harness.NodeID) {
+	for _, w := range faults {
+		if loss := w.Fault.DiskLoss(); loss == harness.LostAtInject || loss == harness.LostAtHeal {
+			nodes = append(nodes, w.Fault.Nodes...)
+		}
+	}
+
+	slices.Sort(nodes)
+	return slices.Compact(nodes)
 }
 
 // wasRolledBack reports whether a fault has put a node on an old copy of its data directory.

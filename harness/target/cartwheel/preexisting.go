@@ -2,10 +2,12 @@ package cartwheel
 
 import (
 	"context"
+	"fmt"
 	"maps"
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/store/client"
 )
 
@@ -51,8 +53,13 @@ func (t *Target) checkPreexistingValues(ctx context.Context, c harness.Cluster, 
 		}
 		slices.Sort(got)
 		t.expectContract(n, len(held.Owners) == Replicas, "key %q has the owners %v", key, held.Owners)
-		t.expectContract(n, !held.Owner || slices.Equal(got, values[key]),
-			"it has %q of key %q, and before the run it was %q", got, key, values[key])
+
+		what := fmt.Sprintf("it has %q of key %q, and before the run it was %q", got, key, values[key])
+		if held.Owner && len(got) == 0 && len(values[key]) > 0 {
+			t.recordViolation(replica.EarlierValuesKept, n, what)
+		} else {
+			t.expectContract(n, !held.Owner || slices.Equal(got, values[key]), "%s", what)
+		}
 	}
 	return nil
 }
