@@ -20,7 +20,8 @@ func inStoreBubble(t *testing.T, f func(t *testing.T, c *Cluster, kv *client.Cli
 	for _, real := range []bool{false, true} {
 		t.Run(fmt.Sprint("gRPC ", real), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
-				c, err := NewStore(Options{Seed: 1, Nodes: 3, GRPC: real}, func(c *node.Config) { c.ObjectBuffer = true })
+				bufferWrites := func(c *node.Config) { c.ObjectBuffer = true }
+				c, err := NewStore(Options{Seed: 1, Nodes: 3, GRPC: real}, bufferWrites)
 				must(t, err)
 				must(t, c.Start(t.Context()))
 				defer func() { must(t, c.Stop(context.Background())) }()

@@ -76,7 +76,9 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 	_, choices := splitFaultChoices(p.offer.Faults, failing...)
 	offered := expandFaultChoices(choices)
 	if !p.restartsQuickly() { // kill=absent restarts each node only once, and only for its situation
-		offered = filter(offered, func(f namedFault) bool { return !f.hasEffect(harness.KillsNodes) || f == killAbsent })
+		offered = filter(offered, func(f namedFault) bool {
+			return !f.hasEffect(harness.KillsNodes) || f == killAbsent
+		})
 	}
 
 	selection, ok := p.selectSpareTimeFaults(offered)
