@@ -121,7 +121,7 @@ func (r *readRequest) run(caller context.Context, n uint64) (store.ReadResult, e
 
 	r.stopFallbacks()
 	if err == nil {
-		err = r.checkAbsenceConfirmed()
+		err = r.awaitAbsenceConfirmed(caller)
 	}
 	if err == nil && r.options.Repair == store.RepairBlocking {
 		err = r.runBlockingRepair(caller)

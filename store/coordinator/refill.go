@@ -1,6 +1,7 @@
 package coordinator
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -26,6 +27,22 @@ func (r *readRequest) acceptRefillingNode(resp replicaResponse) replicaResponse 
 	}
 	resp.set, resp.err, resp.lastResort = refill.Set, nil, true
 	return resp
+}
+
+// awaitAbsenceConfirmed waits for the outstanding answers if the read could not succeed without them.
+// A basic quorum may have been reached with the answer of a node that has lost the key.
+func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
+	for {
+		err := r.checkAbsenceConfirmed()
+		if err == nil || !r.pending.hasAny() {
+			return err
+		}
+
+		if r.awaitEvent(caller.Done()) == callerGone {
+			return r.interruptedError(caller)
+		}
+		r.mergeResponses()
+	}
 }
 
 // checkAbsenceConfirmed returns an error if no node has the key, and the quorum depends on nodes
