@@ -17,6 +17,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/story"
 )
 
@@ -74,7 +75,8 @@ func kindsOfAnomalies(t *testing.T) (kinds []string) {
 	t.Helper()
 	others := []string{
 		Increment, Decrement, // actions
-		StaleSet, // reported by FreshSet, which is not in the table
+		StaleSet,                  // reported by FreshSet, which is not in the table
+		replica.EarlierValuesKept, // an invariant, whose violations are wrong answers
 	}
 
 	files, err := filepath.Glob("*/*.go")
