@@ -24,6 +24,9 @@ var (
 // workerStartTimeout is the time that a worker has to start up and announce a job.
 const workerStartTimeout = time.Minute
 
+// stopwatchIntervalMin is the shortest time between two readings of a job's stopwatch.
+const stopwatchIntervalMin = 100 * time.Millisecond
+
 // stackDumpTimeout is the time that a hung worker has to print its stacks.
 const stackDumpTimeout = 10 * time.Second
 
@@ -87,14 +90,18 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 	if err := json.NewEncoder(w.jobs).Encode(j); err != nil {
 		return nil, errors.Join(errDied, err)
 	}
-	timer := time.NewTimer(limit + workerStartTimeout)
+
+	processDir := fmt.Sprint("/proc/", w.cmd.Process.Pid)
+	watch, allowed := startStopwatch(processDir), limit+workerStartTimeout
+	timer := time.NewTimer(allowed)
 	defer timer.Stop()
 
 	for {
 		select {
 		case m, ok := <-w.messages:
 			if m.Begin {
-				timer.Reset(limit)
+				watch, allowed = startStopwatch(processDir), limit
+				timer.Reset(allowed)
 			}
 			switch {
 			case !ok && w.protocolErr != nil:
@@ -107,7 +114,11 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 				return m.Report, nil
 			}
 		case <-timer.C:
-			return nil, errHung
+			left := allowed - watch.elapsed()
+			if left <= 0 {
+				return nil, errHung
+			}
+			timer.Reset(max(left, stopwatchIntervalMin))
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
