@@ -71,7 +71,8 @@ func (c checker) CheckBatches(ctx context.Context, h *batch.History) harness.Fin
 
 // AllowedRecoveryTime is how long after a fault a store may still reject requests: requests from
 // the time of the fault have to time out, nodes have to notice each other, and a leader has to be
-// elected.
+// elected. It is the time to detect a failure plus 5 s, or plus the timeout of operations and 2 s
+// if that is longer.
 func AllowedRecoveryTime(p harness.TimeLimits) time.Duration {
 	return max(5*time.Second, p.Timeout+2*time.Second) + p.Notice
 }
