@@ -18,7 +18,7 @@ import (
 //
 //	put:a  put?:a  ttl:a  delete   writes: acknowledged, indeterminate, with a TTL of 1 s
 //	add:2  add?:2                  adds to a counter
-//	n1=a,b  n1=                    a local copy
+//	n1=a,b  n1=  n1=?              a local copy; the last could not be read
 //	owners:n1,n2                   an answer to owners
 //	+kill/one:n1  -kill/one:n1     a fault is injected, and healed
 //	quiet                          the load ends
@@ -64,6 +64,9 @@ func copyHistory(script string) (h []harness.Op) {
 		case word[0] == 'n':
 			op.Process, op.F = harness.FinalProcess, harness.GetLocal
 			op.Node, op.Siblings = harness.NodeID(word), values
+			if argument == "?" {
+				op.Siblings, outcome = nil, harness.Fail
+			}
 		case word != "put":
 			now := time.Duration(len(h)+1) * s / 10
 			kind, name, _ := strings.Cut(word[1:], "/")
@@ -158,6 +161,9 @@ M eventual converges put:a quiet OWNERS n1= n2= n3= n4=a
 M eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4= lost
 . eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4= n3=a lost
 . eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3= n4=
+? eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3=? n4= lost
+. eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3=? n4= n3=a lost
+. eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 quiet OWNERS n1=a n2=a n3=? n4=
 . eventual converges put:a +disk/wipe:n3 -disk/wipe:n3 +disk:n3 -disk:n3 quiet OWNERS n1=a n2=a n3= n4= lost
 D eventual converges put:a put:b quiet n1=b n2=b n3=a n4=
 ? eventual converges put:a put:b quiet n1=b n2=b n3=b n4=a

@@ -90,7 +90,7 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 		switch {
 		case s.mayHaveExpired(k, last, read.done.Time):
 			return keyPlacement{owners: p.owners, exemptionReason: "that may have expired"}
-		case s.isCopyExcusedByDamage(read):
+		case s.isExcusedByDamage(n):
 			p.want--
 		case p.owners != nil && !slices.Contains(p.owners, n):
 			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
@@ -129,13 +129,11 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	return p
 }
 
-// isCopyExcusedByDamage reports whether a copy is left out because of damage to its node, which may
-// need an operator's repair. A store that claims convergence must itself refill a node that serves
-// after a rollback or a wipe.
-func (s *copySamples) isCopyExcusedByDamage(read *operation) bool {
-	n := read.inv.Node
-	mustBeRefilled := s.terms.Replication.Converges && read.outcome == harness.OK &&
-		!s.states.HasCorruptedFiles(n) && !s.states[n].Refuses
+// isExcusedByDamage reports whether a node's copies are left out because of damage, which may need an
+// operator's repair. A store that claims convergence must itself refill a node that serves after a
+// rollback or a wipe.
+func (s *copySamples) isExcusedByDamage(n harness.NodeID) bool {
+	mustBeRefilled := s.terms.Replication.Converges && !s.states.HasCorruptedFiles(n) && !s.states[n].Refuses
 	return s.states.MayBeDownFromDamage(n) && !mustBeRefilled
 }
 
