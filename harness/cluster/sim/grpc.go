@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"google.golang.org/grpc"
 
@@ -112,6 +113,8 @@ func (p *grpcTransport) listen(register func(grpc.ServiceRegistrar)) error {
 
 func (p *grpcTransport) close() {
 	p.proc.Kill()
+	time.Sleep(wire.AbortDelayMax + time.Nanosecond) // or closing would race with the sockets' errors
+
 	p.mu.Lock()
 	conns := p.conns
 	p.closed = true

@@ -1,6 +1,7 @@
 package wire
 
 import (
+	"errors"
 	"io"
 	"net"
 	"os"
@@ -15,6 +16,10 @@ import (
 // unreadBytesMax limits the bytes that one end has sent and the other has not read. HTTP/2's flow
 // control stays far below it, so a socket that exceeds it fails instead of blocking.
 const unreadBytesMax = 64 << 20
+
+// AbortDelayMax is the longest time until a reader learns that its process has been killed. The readers
+// of a process learn that at distinct times, so the scheduler does not decide which call fails first.
+const AbortDelayMax = 20 * time.Microsecond
 
 // A Socket is one end of a simulated TCP connection. Bytes arrive in order or not at all. A
 // dropped segment is retransmitted, and delays the ones after it. If the sender gives up, its end
@@ -224,6 +229,9 @@ func (s *Socket) Read(b []byte) (int, error) {
 
 		if err == nil {
 			return 0, nil // b is empty
+		}
+		if errors.Is(err, syscall.ECONNABORTED) {
+			time.Sleep(fate.Between(1, AbortDelayMax, fate.Hash(s.hash, 'a')))
 		}
 		return 0, s.opError("read", err)
 	}

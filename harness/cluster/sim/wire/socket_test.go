@@ -157,6 +157,27 @@ func TestDeadProcessResetsItsConnections(t *testing.T) {
 	})
 }
 
+func TestReadersOfKilledProcessFailAtDistinctTimes(t *testing.T) {
+	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
+		failedAt := make(chan time.Duration)
+		for range 2 {
+			near, _ := connectPair(t, n1, n2, l)
+			go func() {
+				if _, err := near.Read(make([]byte, 1)); !errors.Is(err, syscall.ECONNABORTED) {
+					t.Errorf("got %v, want %v", err, syscall.ECONNABORTED)
+				}
+				failedAt <- n.now()
+			}()
+		}
+
+		killedAt := n.now()
+		n1.Kill()
+		if first, second := <-failedAt-killedAt, <-failedAt-killedAt; first >= second || second > AbortDelayMax {
+			t.Errorf("the reads failed after %v and %v, want distinct times up to %v", first, second, AbortDelayMax)
+		}
+	})
+}
+
 func TestKillDuringPartitionIsDetectedOnNextWrite(t *testing.T) {
 	inPair(t, Options{}, func(t *testing.T, n *Net, n1, n2 *Proc, l net.Listener) {
 		near, _ := connectPair(t, n1, n2, l)
