@@ -47,3 +47,16 @@ func TestRareInterleavingsOfACorrectStorePass(t *testing.T) {
 		}
 	}
 }
+
+// In this seed, n1 accepts the replacement of n3, and returns to a backup before n3 is removed by force.
+func TestReplacementSurvivesRestoreOfNodeThatAcceptedIt(t *testing.T) {
+	res, err := Run(t.Context(), Config{
+		Cluster: "sim", Seed: 4586, Workload: "cart-deleted", Rate: 15, Time: 10 * time.Second, Vary: true,
+		Nemesis: "disk=rollback+wipe+backup+no-database+bad-manifest+full-all,partition,membership",
+	}, Hooks{})
+
+	// The run is too short for one of the workload's required events.
+	if err != nil || res.Verdict != harness.Valid && !res.Thin {
+		t.Errorf("%v, %v; want no anomaly, and only verified faults", res.Reasons, err)
+	}
+}

@@ -171,6 +171,9 @@ func (t *Target) changeMembership(
 	if err != nil {
 		return err
 	}
+	if seen := newestLayoutNumber(known); number <= seen { // its disk has just been replaced
+		return fmt.Errorf("%s no longer knows layout %d, on which the change rests", at, seen)
+	}
 
 	if err = t.commitPlan(ctx, c, at, number); err == nil && list[0].Kind == client.WishForceRemove {
 		// A forced removal cannot be aborted. Try anyway: if the node allows it, the audit finds
