@@ -137,9 +137,7 @@ func (m *Mount) countWrite() {
 func (d *Disk) Mount() *Mount {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.mount = &Mount{
-		disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmCausedBy(d.fault), awaitResume: func() {},
-	}
+	d.mount = &Mount{disk: d, fs: d.fs, dead: make(chan struct{}), harm: harmCausedBy(d.fault)}
 	return d.mount
 }
 
@@ -188,7 +186,7 @@ type Mount struct {
 	fs   *vfs.MemFS
 	dead chan struct{} // closed when the disk crashes
 
-	awaitResume func() // see PauseWith
+	awaitResume *func() // see PauseWith; a pointer keeps the type comparable
 
 	// Guarded by the disk's mutex.
 	harm   Harm
@@ -197,7 +195,7 @@ type Mount struct {
 
 // PauseWith makes every operation call awaitResume after each of its delays, so that it does not
 // proceed while the process is paused. Call it before Wrap.
-func (m *Mount) PauseWith(awaitResume func()) { m.awaitResume = awaitResume }
+func (m *Mount) PauseWith(awaitResume func()) { m.awaitResume = &awaitResume }
 
 // FS returns the file system for the engine.
 func (m *Mount) FS() vfs.FS { return durableDeleteFS{m.fs} }
@@ -413,7 +411,9 @@ func (m *Mount) sleep(d time.Duration) error {
 	case <-timer.C:
 	}
 
-	m.awaitResume()
+	if m.awaitResume != nil {
+		(*m.awaitResume)()
+	}
 	return m.checkPower()
 }
 
