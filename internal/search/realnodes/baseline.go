@@ -15,7 +15,6 @@ import (
 	"cartwheel/internal/search/baseline"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/repro"
 	"cartwheel/internal/text/secret"
 	"cartwheel/workloads/kv"
 )
@@ -95,12 +94,9 @@ func (h *Hunt) newComparison() *baselineComparison {
 	return c
 }
 
-// baselineSmokeTestSource is the source of a short run that shows whether the baseline serves at
-// all. If nodes of the current build crash or hang, which hides other errors, that build gets the
-// same run.
-type baselineSmokeTestSource struct{}
-
-func (baselineSmokeTestSource) next(p *planner) (round, bool) {
+// nextSmokeTest is the source of a short run that shows whether the baseline serves at all. If nodes
+// of the current build crash or hang, which hides other errors, that build gets the same run.
+func (p *planner) nextSmokeTest() (round, bool) {
 	if p.comparison == nil || p.comparison.identical || p.stoppedByFailFast() {
 		return round{}, false
 	}
@@ -135,17 +131,13 @@ func (p *planner) addComparisonToEntry(
 
 	for i, g := range e.failures() {
 		if p.isNewFailure(g) {
-			s := suspect{
-				Group: g, Sighting: newObservedAnomaly(failures[i].Instance),
-				Run: repro.Run{Test: r.Test, Faults: r.Faults},
-			}
+			s := suspect{Group: g, Sighting: newObservedAnomaly(failures[i].Instance), Run: r.asRun()}
 			s.setClosestFault(a.Result, failures[i].ClosestFault())
 			e.Suspects = append(e.Suspects, s)
 		}
 	}
 	if !isConfigRefusal(a.err) {
-		example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
-		p.addSevereDegradations(e, a.measurements, example)
+		p.addSevereDegradations(e, a.measurements, a.example())
 	}
 }
 

@@ -131,7 +131,7 @@ func TestUnknownRunIsComparedLikeFailure(t *testing.T) {
 		h.planner.comparison = new(baselineComparison)
 
 		r := searchRoundWith("none")
-		for ok := true; ok; r, ok = (replaySource{}).next(h.planner) {
+		for ok := true; ok; r, ok = h.planner.nextReplay() {
 			a := endedAttempt(r, harness.Unknown)
 			if r.OnBaseline {
 				a.Verdict = c.baseline

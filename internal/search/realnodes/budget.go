@@ -40,7 +40,7 @@ func (p *planner) timeLeft() time.Duration {
 
 // replayAndShrinkReserve returns the time that the search leaves for replays and shrinking.
 func (p *planner) replayAndShrinkReserve() time.Duration {
-	if _, due := (replaySource{}).next(p); due {
+	if _, due := p.nextReplay(); due {
 		return p.part.Plan.Budget / 3
 	}
 	return p.shrinkTimeLeft()

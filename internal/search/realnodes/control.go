@@ -20,13 +20,11 @@ const (
 	largeValueLoadTime, largeValueRate = 2 * time.Second, 50
 )
 
-// controlRunSource is the source of the runs without faults that precede the rounds of other
-// sources. A failure that needs no fault would otherwise be blamed on one, or pass for a known
-// failure. Final reads come after all faults, so their evidence cannot show this.
-type controlRunSource struct{ before roundSource }
-
-func (c controlRunSource) next(p *planner) (round, bool) {
-	coming, ok := c.before.next(p)
+// nextControlRun is the source of the runs without faults that precede the seeds. A failure that
+// needs no fault would otherwise be blamed on one, or pass for a known failure. Final reads come
+// after all faults, so their evidence cannot show this.
+func (p *planner) nextControlRun() (round, bool) {
+	coming, ok := p.nextSeed()
 	if !ok || p.timeLeft() <= 0 || coming.Nemesis == engine.NoNemesis && coming.UpgradeFrom == "" {
 		return round{}, false
 	}

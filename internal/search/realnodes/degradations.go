@@ -9,7 +9,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/repro"
 )
 
 // measureDegradations returns what a run could and could not do, see [failure.MeasureDegradations].
@@ -60,7 +59,7 @@ func (p *planner) addSevereDegradations(e *logEntry, measurements []failure.Meas
 		s := suspect{
 			Group:    hunt.GroupOf(failure.Failure{Instance: m.Instance, Name: m.Name()}, example),
 			Sighting: newObservedAnomaly(m.Instance),
-			Run:      repro.Run{Test: e.Round.Test, Faults: e.Round.Faults},
+			Run:      e.Round.asRun(),
 		}
 		e.Suspects = append(e.Suspects, s)
 

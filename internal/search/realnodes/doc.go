@@ -15,31 +15,16 @@
 // log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
 // own.
 //
-// The sources are, from the most urgent:
-//
-//	repeatSource       a run that the hunt itself may have spoiled, more gently  repeats.go
-//	baselineSmokeTestSource   a short run that shows whether the baseline serves        baseline.go
-//	replaySource       a likely regression, on this build and on the baseline    replays.go
-//	controlRunSource   workloads that have not run without faults yet            control.go
-//	oldFailureSource   the smallest runs of earlier hunts' failures              old_failures.go
-//	untriedKindSource  every kind of fault once, before any depth                draws.go
-//	situationSource    the basic situations that no run has had                  situations.go
-//	followUpSource     a follow-up of something that a checker had to allow      leads.go
-//	newRoundSource     the pattern and the faults that were tried least          draws.go
-//	replaySource       the failures that are still undecided                     replays.go
-//	shrinkSource       a smaller run for each new failure                        shrink.go
-//
-// Beside these, a cluster of its own gets those situations, the untried crash points, and then
-// rounds of rapid faults (rapid.go).
+// Beside the rounds of those sources, a cluster of its own gets the basic situations, the untried
+// crash points, and then rounds of rapid faults (rapid.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the
 // comparison has an answer (comparison.go, evidence.go, decision.go).
 //
-// To add a source, write a type with the method of [roundSource] in a file of its own, give its
-// rounds a [roundPurpose], and insert it into the list in sources.go. A source keeps no state. It
-// reads the log to see what it has done; if it needs a further fact about runs, add a field to
-// [logEntry].
+// To add a [roundSource], write a method of the planner in a file of its own, give its rounds a
+// [roundPurpose], and insert it into a list in sources.go. A source keeps no state. It reads the
+// log to see what it has done; if it needs a further fact about runs, add a field to [logEntry].
 //
 // A draw has a pattern, which arranges its faults (patterns.go), and a load (load.go). How often
 // each choice is made is in weights.go, and testdata/choices.txt shows the effect.

@@ -24,11 +24,9 @@ const unverifiedKindTriesMax = 2
 // Names under which the planner counts its draws, and the calls of [planner.markVariantTried].
 const drawCountKey, retiredVariantCountKey = "draws", "variants of the cluster"
 
-// untriedKindSource is the source that tries every kind of fault once in each hunt. It may use the
+// nextUntriedKind is the source that tries every kind of fault once in each hunt. It may use the
 // time that other sources leave for shrinking.
-type untriedKindSource struct{}
-
-func (untriedKindSource) next(p *planner) (round, bool) {
+func (p *planner) nextUntriedKind() (round, bool) {
 	if !p.mayStartSeed(0) {
 		return round{}, false
 	}
@@ -60,10 +58,8 @@ func (p *planner) faultsOfUnverifiedKinds(faults []namedFault, tries int) []name
 	})
 }
 
-// newRoundSource is the source of new rounds: first the opening, and then what was tried least.
-type newRoundSource struct{}
-
-func (newRoundSource) next(p *planner) (round, bool) {
+// nextDraw is the source of new rounds: first the opening, and then what was tried least.
+func (p *planner) nextDraw() (round, bool) {
 	if !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
@@ -184,8 +180,7 @@ func (p *planner) addCompanionFaults(s faultSelection, offered []namedFault) fau
 // replica of every key, and restarts and final reads cost less. Only the usual cluster has fallback
 // nodes.
 func (p *planner) choosesSmallestCluster(s faultSelection) bool {
-	// No store turns to its fallback nodes so quickly.
-	if s.faultPattern == rapidFaultsPattern || s.faultPattern == crashPointsPattern {
+	if s.countsInstants {
 		return p.offer.Smallest > 0
 	}
 

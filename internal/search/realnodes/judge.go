@@ -121,16 +121,15 @@ func (h *Hunt) summarizeRun(e logEntry, a *attempt, failures []failure.Failure) 
 		}
 	}
 
-	example := hunt.Example{Seed: r.Seed, Repeat: a.Plan.Repeat, Run: f.Run}
 	for _, named := range failures {
-		f.Failures = append(f.Failures, hunt.GroupOf(named, example))
+		f.Failures = append(f.Failures, hunt.GroupOf(named, a.example()))
 	}
 
 	f.Known = len(failures) > 0 && !slices.ContainsFunc(f.Failures, h.planner.isNewFailure)
 	if doubts := a.unknownReasons(); f.Known && len(doubts) > 0 && h.baseline == nil {
 		f.Failures = append(f.Failures, hunt.Group{
 			Kind:  hunt.Kind{End: string(harness.Unknown), What: "undecided beside a known failure"},
-			First: example, Says: strings.Join(doubts, "; "),
+			First: a.example(), Says: strings.Join(doubts, "; "),
 		})
 	}
 

@@ -36,11 +36,9 @@ type lead struct {
 // followUpCountKey is the name under which the planner counts the lead's follow-ups.
 func (l lead) followUpCountKey() string { return "lead " + l.Name }
 
-// followUpSource is the source of follow-ups. It takes the oldest lead for which the hunt has the
+// nextFollowUp is the source of follow-ups. It takes the oldest lead for which the hunt has the
 // faults.
-type followUpSource struct{}
-
-func (followUpSource) next(p *planner) (round, bool) {
+func (p *planner) nextFollowUp() (round, bool) {
 	rounds := p.roundsFor(forSearch, forLead)
 	recent := rounds[max(0, len(rounds)-followUpLeadEvery+1):]
 	if !p.mayStartSeed(p.replayAndShrinkReserve()) ||

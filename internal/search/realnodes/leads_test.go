@@ -190,7 +190,7 @@ func TestLostCopyIsFollowedUpWithItsOwnFaultOnAllNodes(t *testing.T) {
 
 		p := newTestPlanner(sampleStores()["raft"], engine.Test{}, 0, persistentState{})
 		p.withLeadsOf(res)
-		r, _ := p.nextFrom(orderedSources{followUpSource{}}, 0, nil)
+		r, _ := p.nextFrom(0, nil, (*planner).nextFollowUp)
 		if err := schedule.Validate(r.Faults, nodes, r.Time); err != nil || len(r.Faults) < 4 || r.Workload != "unique" {
 			t.Fatalf("%s: got %+v (%v), want a valid schedule that repeats the fault under unique", name, r, err)
 		}

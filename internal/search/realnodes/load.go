@@ -139,7 +139,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.GapTime, usualGap)
 	}
 
-	if pt == rapidFaultsPattern || pt == crashPointsPattern { // their faults are over before a value could expire
+	if pt.countsInstants {
 		setDefault(&r.Time, length)
 	}
 

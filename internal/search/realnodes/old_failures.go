@@ -16,22 +16,20 @@ import (
 	"cartwheel/nemesis"
 )
 
-// oldFailureSource is the source of the rounds that repeat the failures of earlier hunts: unlisted
-// ones first, then those that can be shrunk further, and then the oldest. They get about a sixth of
-// the budget, or half of the seeds. With a baseline, [replaySource] decides what is worth
-// repeating.
-type oldFailureSource struct {
-	limit time.Duration // lowers their share of the budget; optional
-}
+func (p *planner) nextEarlyOldFailure() (round, bool) { return p.nextOldFailureWithin(time.Minute) }
+func (p *planner) nextOldFailure() (round, bool)      { return p.nextOldFailureWithin(forever) }
 
-func (s oldFailureSource) next(p *planner) (round, bool) {
+// nextOldFailureWithin returns a round that repeats a failure of an earlier hunt: unlisted ones first,
+// then those that can be shrunk further, and then the oldest. They get about a sixth of the budget, but
+// at most limit, or half of the seeds. With a baseline, the replays take their place.
+func (p *planner) nextOldFailureWithin(limit time.Duration) (round, bool) {
 	plan, old, taken := p.part.Plan, p.earlier.Failures, p.roundsFor(forOldFailure)
 	var spent time.Duration
 	for _, r := range taken {
 		spent += 3 * r.Time // a failing run takes about three times its load
 	}
 
-	usedUp := plan.Budget > 0 && spent > min(plan.Budget/6, cmp.Or(s.limit, forever)) ||
+	usedUp := plan.Budget > 0 && spent > min(plan.Budget/6, limit) ||
 		2*len(taken) >= plan.Seeds/plan.Parts
 	if usedUp || p.comparison != nil || p.part.Number > 0 || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false

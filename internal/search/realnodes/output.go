@@ -29,7 +29,7 @@ func (h *Hunt) announceViolation(a *attempt, p runner.Progress) {
 	g := hunt.GroupOf(failure.Failure{
 		Instance: failure.Instance{Symptom: symptom},
 		Name:     failure.Name(symptom.String(), failure.FaultKinds(a.Plan.Schedule)),
-	}, hunt.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)})
+	}, a.example())
 
 	e := logEntry{Round: round{Test: a.round.Test, Faults: a.Plan.Schedule}}
 	e.Seed, e.Extra, e.Provisional, e.Round.Time = a.round.Seed, true, true, a.Plan.Time

@@ -35,6 +35,9 @@ type faultPattern struct {
 	// brief says that the faults are shortened to fit into one round. They do not count as tried in
 	// general, because that would put off their full turn.
 	brief bool
+	// countsInstants says that only the number of faults matters. They end before a store turns to its
+	// fallback nodes, or a value expires, so the round has the smallest cluster and keeps its short load.
+	countsInstants bool
 
 	needsOwnNodes       bool // only for nodes that the hunt starts
 	prefersSmallCluster bool // mostly on the smallest cluster, see [planner.choosesSmallestCluster]
@@ -134,29 +137,31 @@ var (
 			return f.hasEffect(harness.BlocksLinks|harness.FreezesNodes|harness.KillsNodes) &&
 				!f.repeats() && !waitsLong && !needsFallbackNodes
 		},
-		kindsMax:      math.MaxInt,
-		namesMax:      3,
-		overlap:       engine.OverlapNone,
-		needsOwnNodes: true,
-		brief:         true,
-		faultMillis:   intRange{60, 120},
-		gapMillis:     intRange{60, 120},
-		load:          rapidFaultsLoad,
-		dataForms:     []string{plainData},
-		drawTraffic:   (*planner).drawLightTraffic,
+		kindsMax:       math.MaxInt,
+		namesMax:       3,
+		overlap:        engine.OverlapNone,
+		needsOwnNodes:  true,
+		brief:          true,
+		countsInstants: true,
+		faultMillis:    intRange{60, 120},
+		gapMillis:      intRange{60, 120},
+		load:           rapidFaultsLoad,
+		dataForms:      []string{plainData},
+		drawTraffic:    (*planner).drawLightTraffic,
 	}
 	// All nodes crash at one point after another. The gap lets a few writes into the store's log.
 	crashPointsPattern = &faultPattern{
-		name:          "crash points",
-		accepts:       namedFault.enumeratesPoints,
-		kindsMax:      1,
-		namesMax:      2,
-		needsOwnNodes: true,
-		faultMillis:   intRange{60, 120},
-		gapMillis:     intRange{400, 600},
-		load:          rapidFaultsLoad,
-		dataForms:     []string{plainData},
-		drawTraffic:   (*planner).drawLightTraffic,
+		name:           "crash points",
+		accepts:        namedFault.enumeratesPoints,
+		kindsMax:       1,
+		namesMax:       2,
+		needsOwnNodes:  true,
+		countsInstants: true,
+		faultMillis:    intRange{60, 120},
+		gapMillis:      intRange{400, 600},
+		load:           rapidFaultsLoad,
+		dataForms:      []string{plainData},
+		drawTraffic:    (*planner).drawLightTraffic,
 	}
 	// A replica misses more keys than fit into a batch of repair, and the holders of its hints restart.
 	farBehindPattern = &faultPattern{
@@ -206,7 +211,7 @@ var (
 		crashPointsPattern, farBehindPattern,
 	}
 
-	// everyKindPattern is only for [untriedKindSource]: one fault of each kind, in turn.
+	// everyKindPattern is only for [planner.nextUntriedKind]: one fault of each kind, in turn.
 	everyKindPattern = &faultPattern{
 		name: "every kind of fault",
 		accepts: func(f namedFault) bool {

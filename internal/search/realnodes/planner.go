@@ -76,10 +76,10 @@ func (p *planner) applyEntry(e logEntry) {
 
 // next returns the round to begin after some time of the hunt, beside those that are running.
 func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
-	return p.nextFrom(allSources, elapsed, running)
+	return p.nextFrom(elapsed, running, allSources...)
 }
 
-func (p *planner) nextFrom(sources orderedSources, elapsed time.Duration, running []round) (round, bool) {
+func (p *planner) nextFrom(elapsed time.Duration, running []round, sources ...roundSource) (round, bool) {
 	p.elapsed, p.running, p.hasSeed = elapsed, running, false
 	for seed := range hunt.UncountedSeeds(*p.part) {
 		if !slices.ContainsFunc(running, func(r round) bool { return r.Seed == seed }) {
@@ -91,10 +91,9 @@ func (p *planner) nextFrom(sources orderedSources, elapsed time.Duration, runnin
 	if p.part.Problem != "" {
 		return round{}, false
 	}
-	return sources.next(p)
+	return p.firstProposal(sources...)
 }
 
-// resetChoiceState makes a source's proposal independent of the sources that were asked before it.
 func (p *planner) resetChoiceState() {
 	p.rand, p.chosen = rand.New(rand.NewPCG(p.seed, p.earlier.Rounds)), map[string]int{}
 }

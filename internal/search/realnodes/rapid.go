@@ -36,7 +36,7 @@ func (h *Hunt) scheduleRapidFaults(ctx context.Context) {
 			h.running[i].control.EndLoad(errNeedsMachine)
 		}
 	case i < 0 && ctx.Err() == nil && h.clusters.hasRoomForRapidFaults():
-		if r, ok := h.planner.nextFrom(orderedSources{rapidFaultSource{}}, h.elapsed(), others); ok {
+		if r, ok := h.planner.nextFrom(h.elapsed(), others, (*planner).nextSpareTimeRound); ok {
 			h.startRound(ctx, r)
 		}
 	}
@@ -57,11 +57,9 @@ func (all *clusterPool) hasRoomForRapidFaults() bool {
 	return all.capacity.hasIdleShare(idleShareForRapidFaults)
 }
 
-// rapidFaultSource is the source of the rounds that run beside a seed of the search. It leaves out the
-// faults under which the store is known to fail, because each failure costs a new cluster.
-type rapidFaultSource struct{}
-
-func (rapidFaultSource) next(p *planner) (round, bool) {
+// nextSpareTimeRound is the source of the rounds that run beside a seed of the search. It leaves out
+// the faults under which the store is known to fail, because each failure costs a new cluster.
+func (p *planner) nextSpareTimeRound() (round, bool) {
 	user := p.userChoices
 	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
 		!slices.ContainsFunc(p.running, round.countsAsSeedRun) || !p.mayStartSeed(p.replayAndShrinkReserve()) {
@@ -94,7 +92,7 @@ func (rapidFaultSource) next(p *planner) (round, bool) {
 
 // selectSpareTimeFaults returns what the hunt has not tried, and rapid faults only if nothing is left.
 func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, bool) {
-	if s, ok := p.nextSituation(offered); ok {
+	if s, ok := p.selectSituation(offered); ok {
 		return s, true
 	}
 

@@ -27,7 +27,7 @@ func plannerInFirstSeed(user engine.Test, restartTime time.Duration) (*planner, 
 }
 
 func (p *planner) nextRapidRound(running ...round) (round, bool) {
-	return p.nextFrom(orderedSources{rapidFaultSource{}}, p.elapsed, running)
+	return p.nextFrom(p.elapsed, running, (*planner).nextSpareTimeRound)
 }
 
 func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {

@@ -18,10 +18,8 @@ import (
 // machine the store gets gentleSettleFactor times as long to settle.
 const gentleRate, gentleSettleFactor = 100, 3
 
-// repeatSource is the source of the rounds that an entry has called for, see [planner.planRepeat].
-type repeatSource struct{}
-
-func (repeatSource) next(p *planner) (round, bool) {
+// nextRepeat is the source of the rounds that an entry has called for, see [planner.planRepeat].
+func (p *planner) nextRepeat() (round, bool) {
 	answered := p.handledEntries(forSearch, forOldFailure, forLead, forControl, forStuckChange)
 	for i, e := range p.log {
 		if e.Repeat == nil || answered[i] || p.stoppedByFailFast() {

@@ -71,7 +71,7 @@ func TestOnlyWhatTheHuntOrTheMachineHasSpoiledIsRepeated(t *testing.T) {
 			endedAttempt(searchRoundWith("membership,kill"), harness.Unknown)
 		c.spoil(a)
 		h.finishAttempt(t.Context(), a)
-		r, due := repeatSource{}.next(h.planner)
+		r, due := h.planner.nextRepeat()
 		if !strings.Contains(r.Limit, c.cause) || due != (c.cause != "") ||
 			due && (r.Overlap != engine.OverlapNone || r.Rate != gentleRate || r.ValueSize != "") ||
 			strings.Contains(c.cause, "values") != (h.planner.offer.ValueLimit < 500_000) {

@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"cmp"
+	"math"
 	"slices"
 
 	"cartwheel/internal/checker/property"
@@ -19,12 +20,12 @@ const (
 	baselineReplaysAhead = 3
 )
 
-// replaySource is the source of the rounds that compare a failure with the baseline.
-type replaySource struct {
-	onlyLikely bool // see [baselineComparison.suspicionScore]
-}
+func (p *planner) nextLikelyReplay() (round, bool) { return p.nextReplayFromScore(0) }
+func (p *planner) nextReplay() (round, bool)       { return p.nextReplayFromScore(math.MinInt) }
 
-func (source replaySource) next(p *planner) (round, bool) {
+// nextReplayFromScore returns a round that compares a failure with the baseline. It leaves out the
+// failures with a lower [baselineComparison.suspicionScore] than scoreMin.
+func (p *planner) nextReplayFromScore(scoreMin int) (round, bool) {
 	c := p.comparison
 	if c == nil || p.stoppedByFailFast() {
 		return round{}, false
@@ -32,14 +33,14 @@ func (source replaySource) next(p *planner) (round, bool) {
 
 	open, searchFirst := c.openSuspects(), p.searchHasPriority()
 	for _, s := range open {
-		if source.onlyLikely && c.suspicionScore(s) < 0 || searchFirst && !c.isGrossAndNew(s) {
+		if c.suspicionScore(s) < scoreMin || searchFirst && !c.isGrossAndNew(s) {
 			continue
 		}
 		if s.inconclusiveReplays > 1 && len(p.running) > 0 { // a busy machine may have spoiled its replays
 			break
 		}
 
-		r := c.nextReplay(s, open, p.running)
+		r := c.chooseReplay(s, open, p.running)
 		r.About, r.UsesOvertime = s.Group.Name, c.deservesOvertime(s)
 		r.EndsAtHang = s.Sighting.Check != "liveness" && c.baselineHasSymptom(isHang)
 		if r.Time < p.timeLimit(r) {
@@ -75,11 +76,11 @@ func (c *baselineComparison) needsReplay(r round) bool {
 	return slices.ContainsFunc(c.openSuspects(), func(s *suspect) bool { return s.testWithID(id) != nil })
 }
 
-// nextReplay chooses the test and the build. One replay of a whole run on the baseline can clear
+// chooseReplay chooses the test and the build. One replay of a whole run on the baseline can clear
 // many failures, so it comes first if there are several, unless a shortcut is quicker.
 // Then the builds alternate, but the baseline needs further replays only as long as the failure recurs
 // on the current build. A replay that is running counts for its build.
-func (c *baselineComparison) nextReplay(s *suspect, open []*suspect, running []round) round {
+func (c *baselineComparison) chooseReplay(s *suspect, open []*suspect, running []round) round {
 	wholeRun, test := s.wholeRunTest(), c.bestTest(s)
 	narrowTests := map[string]bool{}
 	for _, other := range open {

@@ -31,9 +31,9 @@ var staleSet = observedAnomaly{Symptom: "stale-read", Workload: "set", Possible:
 
 func TestTwoReplaysAtOnceTestBothBuilds(t *testing.T) {
 	p, _ := plannerWithSuspect("stale-read under kill", staleSet, "kill")
-	first, _ := replaySource{}.next(p)
+	first, _ := p.nextReplay()
 	p.running = []round{first}
-	second, _ := replaySource{}.next(p)
+	second, _ := p.nextReplay()
 	if !first.isLightReplay() || first.testID() != second.testID() ||
 		first.OnBaseline == second.OnBaseline {
 		t.Errorf("got %+v and %+v, want light replays of one test on both builds", first, second)
@@ -44,8 +44,8 @@ func TestFailureAfterASpontaneousCrashWaitsForTheSearch(t *testing.T) {
 	for injected, want := range map[string]bool{"kill": true, "pause": false} {
 		p, _ := plannerWithSuspect("stale-read under kill", staleSet, injected)
 
-		_, due := replaySource{}.next(p)
-		if _, first := (replaySource{onlyLikely: true}).next(p); !due || first != want {
+		_, due := p.nextReplay()
+		if _, first := p.nextLikelyReplay(); !due || first != want {
 			t.Errorf("after a %s: a replay is due: %t, before the search: %t; want true, %t", injected, due, first, want)
 		}
 	}
@@ -135,7 +135,7 @@ func TestGrossLossThatTheBaselinePassedGoesBeforeTheSearch(t *testing.T) {
 		p, _ := plannerWithSuspect("stale-read under kill", seen, "kill", c.baseline...)
 		p.part.Plan.Budget, p.overtime, p.elapsed, p.hasSeed = 10*time.Minute, time.Hour, 6*time.Minute, true
 
-		if _, got := (replaySource{onlyLikely: true}).next(p); got != c.want || !p.searchHasPriority() {
+		if _, got := p.nextLikelyReplay(); got != c.want || !p.searchHasPriority() {
 			t.Errorf("%s: it is replayed before the kinds that were not tried: %t, want %t", name, got, c.want)
 		}
 	}
@@ -157,7 +157,7 @@ func TestOnlyAnOldHangEndsAReplay(t *testing.T) {
 	for _, symptom := range []string{property.Hang, "crash"} {
 		p, _ := plannerWithSuspect("stale-read under kill",
 			staleSet, "kill", runObservation{Sightings: []observedAnomaly{{Symptom: symptom, Size: 1}}})
-		if r, _ := (replaySource{}).next(p); r.EndsAtHang != (symptom == property.Hang) {
+		if r, _ := p.nextReplay(); r.EndsAtHang != (symptom == property.Hang) {
 			t.Errorf("after a %s: %+v, want EndsAtHang only after a hang", symptom, r)
 		}
 	}
@@ -189,7 +189,7 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 		p, s := plannerWithSuspect("stale-read under kill", staleSet, "kill")
 
 		started := map[bool]int{} // further clusters, by build
-		for r, ok := (replaySource{}).next(p); ok; r, ok = (replaySource{}).next(p) {
+		for r, ok := p.nextReplay(); ok; r, ok = p.nextReplay() {
 			if r.NeedsNewCluster {
 				started[r.OnBaseline]++
 			}
@@ -212,7 +212,7 @@ func TestRegressionNeedsTwoClusters(t *testing.T) {
 
 // replayUntilDecided runs all replays, and returns them. shown returns the anomalies of each.
 func (p *planner) replayUntilDecided(shown func(round) []observedAnomaly) (all []round) {
-	for r, ok := (replaySource{}).next(p); ok; r, ok = (replaySource{}).next(p) {
+	for r, ok := p.nextReplay(); ok; r, ok = p.nextReplay() {
 		all = append(all, r)
 		p.applyEntry(logEntry{Round: r, Observed: &runObservation{
 			Test: r.testID(), IsShortcut: r.IsShortcut, Sightings: shown(r),

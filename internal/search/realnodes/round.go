@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/repro"
 	"cartwheel/workloads/together"
 )
 
@@ -92,6 +93,9 @@ func (r round) countsAsSeedRun() bool {
 // isPartOfSearch reports whether the round counts for the hunt's coverage. Such rounds share their
 // clusters.
 func (r round) isPartOfSearch() bool { return r.countsAsSeedRun() || r.Purpose == forControl }
+
+// asRun returns the round as package repro repeats it.
+func (r round) asRun() repro.Run { return repro.Run{Test: r.Test, Faults: r.Faults} }
 
 // workloads returns the workloads that run at once.
 func (r round) workloads() []string {

@@ -21,6 +21,7 @@ import (
 	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
+	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/verdict"
 	"cartwheel/nemesis/schedule"
 )
@@ -55,6 +56,11 @@ type attempt struct {
 
 // stop stops a run whose remainder cannot change the result of the hunt.
 func (a *attempt) stop() { a.control.Stop(errEnough) }
+
+// example returns how the result of the hunt refers to the run.
+func (a *attempt) example() hunt.Example {
+	return hunt.Example{Seed: a.round.Seed, Repeat: a.Plan.Repeat, Run: relativeRunPath(a.Dir)}
+}
 
 // wasStoppedAsUnneeded reports whether the hunt has stopped the run for another reason than time.
 func (a *attempt) wasStoppedAsUnneeded() bool { return a.interrupted && !a.missedDeadline }

@@ -25,11 +25,9 @@ const (
 	shrinkRunsMin = 5
 )
 
-// shrinkSource is the source of the rounds that make a failure smaller. Such a round is a search of
+// nextShrinking is the source of the rounds that make a failure smaller. Such a round is a search of
 // its own, with many runs (package repro). It may correct the failure's name, but not the verdict.
-type shrinkSource struct{}
-
-func (shrinkSource) next(p *planner) (round, bool) {
+func (p *planner) nextShrinking() (round, bool) {
 	open := p.roundsToShrink()
 	if len(open) == 0 || len(p.running) > 0 {
 		return round{}, false

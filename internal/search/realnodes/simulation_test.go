@@ -49,13 +49,13 @@ func newSimulatedHunt(store simulatedStore, budget time.Duration, random *rand.R
 }
 
 func (h *simulatedHunt) nextRound() (round, bool) {
-	if r, ok := (replaySource{onlyLikely: true}).next(h.planner); ok {
+	if r, ok := h.planner.nextLikelyReplay(); ok {
 		return r, true
 	}
 	if h.mayStartSeed(h.replayAndShrinkReserve()) {
 		return h.nextSearch(), true
 	}
-	return replaySource{}.next(h.planner)
+	return h.planner.nextReplay()
 }
 
 // nextSearch returns a run of all workloads. The first two have two kinds of fault, and the third has

@@ -30,18 +30,16 @@ var situations = []situation{
 	}},
 }
 
-// situationSource is the source of the situations for which the cluster of rapid faults has found no
-// time in the first half of the budget.
-type situationSource struct{}
-
-func (situationSource) next(p *planner) (round, bool) {
+// nextLateSituation is the source of the situations for which the cluster of rapid faults has found
+// no time in the first half of the budget.
+func (p *planner) nextLateSituation() (round, bool) {
 	budget := p.part.Plan.Budget
 	if budget == 0 || p.elapsed < budget/2 || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
 
 	offered := p.faultsForNextDraw()
-	if s, ok := p.nextSituation(offered); ok {
+	if s, ok := p.selectSituation(offered); ok {
 		return p.drawRound(s, offered), true
 	}
 	return round{}, false
@@ -53,8 +51,8 @@ func (p *planner) possibleSituations(offered []namedFault) []situation {
 	})
 }
 
-// nextSituation returns the faults of the first situation that has not had its round.
-func (p *planner) nextSituation(offered []namedFault) (faultSelection, bool) {
+// selectSituation returns the faults of the first situation that has not had its round.
+func (p *planner) selectSituation(offered []namedFault) (faultSelection, bool) {
 	for _, s := range p.possibleSituations(offered) {
 		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
 		if !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0 {

@@ -1,41 +1,37 @@
 package realnodes
 
-import "time"
-
 // A roundSource proposes rounds. It must depend only on what the planner knows, because the hunt
 // may ask without starting the round, and may be resumed by another process.
-type roundSource interface {
-	next(p *planner) (r round, ok bool)
-}
+type roundSource func(*planner) (r round, ok bool)
 
 // allSources is the order of a hunt: a source gets its turn only if all before it have no round.
-var allSources = orderedSources{
-	repeatSource{},
-	baselineSmokeTestSource{},
-	replaySource{onlyLikely: true},
-	controlRunSource{before: searchSources},
-	searchSources,
-	replaySource{},
-	shrinkSource{},
+var allSources = []roundSource{
+	(*planner).nextRepeat,       // a run that the hunt itself may have spoiled, more gently
+	(*planner).nextSmokeTest,    // a short run that shows whether the baseline serves
+	(*planner).nextLikelyReplay, // a likely regression, on this build and on the baseline
+	(*planner).nextControlRun,   // workloads that have not run without faults yet
+	(*planner).nextSeed,
+	(*planner).nextReplay,    // the failures that are still undecided
+	(*planner).nextShrinking, // a smaller run for each new failure
 }
 
-// searchSources are the sources whose rounds each use up a seed.
-var searchSources = orderedSources{
-	oldFailureSource{limit: time.Minute},
-	untriedKindSource{},
-	situationSource{},
-	oldFailureSource{},
-	followUpSource{},
-	newRoundSource{},
+// nextSeed is the source of the rounds that each use up a seed.
+func (p *planner) nextSeed() (round, bool) {
+	return p.firstProposal(
+		(*planner).nextEarlyOldFailure, // the smallest runs of earlier hunts' failures
+		(*planner).nextUntriedKind,     // every kind of fault once, before any depth
+		(*planner).nextLateSituation,   // the basic situations that no run has had
+		(*planner).nextOldFailure,
+		(*planner).nextFollowUp, // of something that a checker had to allow
+		(*planner).nextDraw,     // the pattern and the faults that were tried least
+	)
 }
 
-// orderedSources asks its sources in order.
-type orderedSources []roundSource
-
-func (all orderedSources) next(p *planner) (round, bool) {
-	for _, s := range all {
+// firstProposal asks sources in order. No proposal depends on the sources that were asked before.
+func (p *planner) firstProposal(sources ...roundSource) (round, bool) {
+	for _, source := range sources {
 		p.resetChoiceState()
-		if r, ok := s.next(p); ok {
+		if r, ok := source(p); ok {
 			return r, true
 		}
 	}

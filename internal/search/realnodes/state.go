@@ -188,7 +188,7 @@ func (s *persistentState) addRun(e logEntry, today string) {
 			continue
 		}
 		if f.Test.Workload == "" { // any run that the state has is at least as small as this one
-			f.Run, f.Shrinks = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}, shrinkingHuntsMax
+			f.Run, f.Shrinks = e.Round.asRun(), shrinkingHuntsMax
 		}
 		f.First, f.Last, f.Size = cmp.Or(f.First, today), today, max(f.Size, g.Size)
 		if e.Provisional {
@@ -201,7 +201,7 @@ func (s *persistentState) addRun(e logEntry, today string) {
 func (s *persistentState) addShrunk(e logEntry) {
 	f, small := s.Failures[e.Shrunk.Name], e.Shrunk.Samples[0]
 	if small.Shrunk != "" && len(e.Round.Faults) <= len(f.Faults) {
-		f.Run = repro.Run{Test: e.Round.Test, Faults: e.Round.Faults}
+		f.Run = e.Round.asRun()
 	}
 	f.NeedsFault = f.NeedsFault || small.NeedsFault
 	f.Shrinks = max(f.Shrinks-1, 0)

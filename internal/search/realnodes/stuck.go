@@ -10,7 +10,6 @@ import (
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/repro"
 )
 
 // A stuckMembershipChange is a membership change that neither ended nor was refused. The run cannot
@@ -114,7 +113,6 @@ func (p *planner) judgeStuckChange(e *logEntry, control *attempt) {
 	e.Finding.After, e.Finding.Cut = p.elapsed+control.took, false
 	e.Finding.Record.AddGrid(harness.Result{}, []failure.Failure{named})
 	if p.comparison != nil && !named.Known {
-		run := repro.Run{Test: first.Round.Test, Faults: first.Round.Faults}
-		e.Suspects = []suspect{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: run}}
+		e.Suspects = []suspect{{Group: g, Sighting: newObservedAnomaly(named.Instance), Run: first.Round.asRun()}}
 	}
 }

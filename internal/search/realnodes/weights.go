@@ -11,8 +11,8 @@ import (
 
 // A patternStrategy has the patterns for one class of stores.
 type patternStrategy struct {
-	// opening lists the first patterns, in order. [untriedKindSource] inserts rounds after the
-	// first.
+	// opening lists the first patterns, in order. [planner.nextUntriedKind] inserts rounds after
+	// the first.
 	opening []*faultPattern
 	// openingWithBaseline lists the patterns with which every hunt with a baseline begins. The
 	// replays that confirm a regression take minutes, so the patterns that find most bugs must come
