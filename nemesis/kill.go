@@ -133,7 +133,7 @@ func (k *Kill) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 			busy = plan[len(plan)-1].Stop + sequenceGap
 			continue
 		case IsSequence(KillKind, f.Name):
-			f.Stop = max(f.Stop, min(f.Start+sequenceDurationMin, span-sequenceGap))
+			f.Stop = max(f.Stop, min(f.Start+max(sequenceDurationMin, k.Timing.FaultMax), span-sequenceGap))
 			plan, busy = append(plan, planKillSequence(r, f)...), f.Stop+sequenceGap
 			continue
 		case f.Name == "rolling" || f.Name == upgradeName:

@@ -59,6 +59,18 @@ func TestLongAbsenceLeavesMostOfItsTimeForWrites(t *testing.T) {
 	}
 }
 
+func TestSequenceLastsAsLongAsTheLongestFault(t *testing.T) {
+	k := &Kill{Names: []string{absentSequenceName}}
+	k.Timing.FaultMin, k.Timing.FaultMax = 20*time.Second, 40*time.Second
+
+	for seed := range uint64(20) {
+		plan := k.Plan(rand.New(rand.NewPCG(seed, 0)), fake.New(3).Nodes(), 33*time.Second)
+		if len(plan) != 3 || plan[0].Stop < 31*time.Second {
+			t.Errorf("seed %d: got %v, want one absence until 31s of the load's 33s", seed, plan)
+		}
+	}
+}
+
 func TestDamagedNodeIsPromoted(t *testing.T) {
 	nodes := fake.New(3).Nodes()
 	for seed := range uint64(20) {
