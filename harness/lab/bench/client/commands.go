@@ -16,6 +16,9 @@ import (
 	"cartwheel/store/client"
 )
 
+// scrubTimeout is long, because a scrub yields to clients. Other commands have a limit of their own.
+const scrubTimeout = 2 * time.Minute
+
 // runNodeCommand runs one of the commands of reference.yaml on the node of this container.
 func runNodeCommand(name string, args []string) (err error) {
 	if name == "start" {
@@ -27,7 +30,7 @@ func runNodeCommand(name string, args []string) (err error) {
 		address = args[1]
 	}
 
-	admin, err := client.DialAdmin(address, client.Options{})
+	admin, err := client.DialAdmin(address, client.Options{Timeout: scrubTimeout})
 	if err != nil {
 		return err
 	}
@@ -55,7 +58,7 @@ func runNodeCommand(name string, args []string) (err error) {
 			err = fmt.Errorf("%d hints wait, or replicas have not been compared", status.Hints)
 		}
 		return err
-	case name == "scrub": // it yields to clients, so it may take long
+	case name == "scrub":
 		if _, err := admin.Trees(context.WithoutCancel(ctx), true); err != nil {
 			return err
 		}
