@@ -171,9 +171,9 @@ var (
 		namesMax:            1,
 		needsOwnNodes:       true,
 		prefersSmallCluster: true,
-		faultMillis:         intRange{30_000, 30_000},
+		faultMillis:         intRange{40_000, 40_000},
 		gapMillis:           intRange{1000, 1000},
-		load:                33 * time.Second, // the absence fills it, because each key costs final reads
+		load:                43 * time.Second, // the absence fills it, because each key costs final reads
 		workloads:           []string{kv.Unique},
 		dataForms:           []string{plainData},
 		drawTraffic:         (*planner).drawBulkTraffic,
