@@ -22,9 +22,6 @@ const (
 	// the others. So many keys need few reads each, and a rarely wrong key does not pass by luck.
 	agreeingReadsMin, agreeingReadsMax = 12, 96
 	agreeingReadsPerGroup              = 200
-	// If the copies of write-once keys agree too, it hardly matters which replicas answer. The reads
-	// of so many keys are then repeated, and those of the others only if one has disagreed.
-	repeatedKeysMax = 1000
 )
 
 const (
@@ -165,11 +162,7 @@ func (f *keyReader) addUnsteadyKeys(
 		}
 
 		unsteady, err := f.sampleUntil(ctx, f.Now()+pause, repeat, agreeing)
-		switch {
-		case err != nil || len(unsteady) > 0:
-		case f.copiesAgree && !disagreedBefore && len(wrong) == 0 && len(agreeing) > repeatedKeysMax:
-			unsteady, err = f.filterSampleFirst(ctx, repeat, agreeing, repeatedKeysMax)
-		default:
+		if err == nil && len(unsteady) == 0 {
 			unsteady, err = repeat(ctx, agreeing)
 		}
 		if err != nil {
@@ -189,31 +182,22 @@ func (f *keyReader) addUnsteadyKeys(
 	return wrong, nil
 }
 
-// sampleUntil repeats [keyReader.filterSampleFirst] with a few keys, until the filter returns any or a
-// time has come.
+// sampleUntil keeps passing a few of the keys to a filter, until a time. Once the filter returns any,
+// sampleUntil passes it the other keys too, and returns all its results.
 func (f *keyReader) sampleUntil(
 	ctx context.Context, end time.Duration, filter keyFilter, keys []string,
 ) ([]string, error) {
 	for f.sleepUntil(ctx, min(f.Now()+sampleInterval, end)) && f.Now() < end {
-		if found, err := f.filterSampleFirst(ctx, filter, keys, sampledKeys); err != nil || len(found) > 0 {
-			return found, err
+		found, err := filter(ctx, sampleKeys(f.rand, keys, sampledKeys))
+		if err != nil {
+			return nil, err
+		}
+		if len(found) > 0 {
+			more, err := filter(ctx, withoutKeys(keys, found))
+			return append(found, more...), err
 		}
 	}
 	return nil, nil
-}
-
-// filterSampleFirst passes a sample of the keys to a filter. If the filter returns any,
-// filterSampleFirst passes it the other keys too, and returns all its results.
-func (f *keyReader) filterSampleFirst(
-	ctx context.Context, filter keyFilter, keys []string, sampleSize int,
-) ([]string, error) {
-	found, err := filter(ctx, sampleKeys(f.rand, keys, sampleSize))
-	if err != nil || len(found) == 0 {
-		return nil, err
-	}
-
-	more, err := filter(ctx, withoutKeys(keys, found))
-	return append(found, more...), err
 }
 
 // noteBrokenAgreement records that reads have just disagreed again.

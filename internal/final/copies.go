@@ -43,7 +43,6 @@ func (f *keyReader) awaitCopiesConverged(
 	switch claimed := w.Terms.Replication; {
 	case claimed.Converges, claimed.N > 0:
 		keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
-		f.copiesAgree = claimed.Converges && w.WriteOnce && len(keys) == 0
 		return len(keys), mayConverge && claimed.Converges, err
 	case !w.LocalReads && claimed == harness.Replication{}:
 		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)

@@ -29,7 +29,6 @@ type keyReader struct {
 	rand           *rand.Rand    // orders repeated reads
 	rounds         int           // so far
 	copyRounds     int           // calls of [keyReader.readCopies]
-	copiesAgree    bool          // the keys are written once, and their copies have converged
 	// clients for the workload's own final reads
 	clients map[harness.NodeID]Client
 
