@@ -21,17 +21,18 @@ func readFile(g Gomega, path string) string {
 }
 
 // newUserModule returns a module outside the checkout, with the guide's example and a file of
-// mistakes. A workspace gives it our requirements and our build cache, so that it needs no network.
+// mistakes. It copies our requirements, so that it needs only the modules that this test was built
+// with. A workspace would load the go.mod files of all modules, which may not have been downloaded.
 func newUserModule(t *testing.T) string {
 	g, dir := NewWithT(t), t.TempDir()
 	root, err := filepath.Abs("../../..")
 	g.Expect(err).NotTo(HaveOccurred())
 
-	version := regexp.MustCompile(`(?m)^go .*\n`).FindString(readFile(g, root+"/go.mod"))
+	goMod := strings.Replace(readFile(g, root+"/go.mod"), "module cartwheel", "module scenarios", 1)
 	guide := readFile(g, root+"/docs/guides/SCENARIOS.md")
 	for name, text := range map[string]string{
-		"go.mod":           "module scenarios\n" + version,
-		"go.work":          fmt.Sprintf("%suse .\nuse %q\n", version, root),
+		"go.mod":           fmt.Sprintf("%s\nrequire cartwheel v0.0.0\nreplace cartwheel => %q\n", goMod, root),
+		"go.sum":           readFile(g, root+"/go.sum"),
 		"store_test.go":    regexp.MustCompile("(?s)```go\n(.*?)```").FindStringSubmatch(guide)[1],
 		"mistakes_test.go": readFile(g, "testdata/mistakes_test.go"),
 		"exported_test.go": readFile(g, root+"/internal/scenario/export/testdata/exported_test.go"),
@@ -45,7 +46,7 @@ func TestUserModuleRunsTheGuideAndNamesMistakes(t *testing.T) {
 	g, dir := NewWithT(t), newUserModule(t)
 	test := exec.CommandContext(t.Context(), "go", "test", "-v", "-ginkgo.json-report=report.json")
 	test.Dir = dir
-	test.Env = append(test.Environ(), "GOPROXY=off", "GOWORK=", "RESULTS=out", "CLUSTER=", "SEED=", "TIME=",
+	test.Env = append(test.Environ(), "GOPROXY=off", "GOWORK=off", "RESULTS=out", "CLUSTER=", "SEED=", "TIME=",
 		"N=", "R=", "W=")
 	out, _ := test.CombinedOutput() // the mistakes fail
 	for _, want := range []string{
