@@ -25,6 +25,7 @@ func scriptIn(t *testing.T, text string, mode os.FileMode) *Script {
 
 func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 	const on = `"$CARTWHEEL_FAULT_STATE/$2-$CARTWHEEL_FAULT_ADDRESSES"`
+	const cannotStart = "#!/bin/sh\r\n"
 	cases := func(start, stop, verify string) string {
 		return "#!/bin/sh\ncase $1 in start) " + start + ";; stop) touch stopped; " + stop +
 			";; verify) " + verify + ";; esac"
@@ -39,7 +40,7 @@ func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 		"stop: exit status 4":                cases("touch "+on, "exit 4", active),
 		"after: ./f.sh verify exits with 0":  cases("touch "+on, ":", active),
 		"exit status 127, not 0 or 1":        cases(":", ":", "no-such-program"),
-		"must not end with CRLF":             "#!/bin/sh\r\n",
+		"must not end with CRLF":             cannotStart,
 	} {
 		s := scriptIn(t, text, 0o755) // written before any fork, which would inherit it open
 		t.Run(want, func(t *testing.T) {
@@ -55,7 +56,7 @@ func TestScriptIsVerifiedOnlyByItsEffect(t *testing.T) {
 			if e.Proven() != (want == "") || !strings.Contains(joinProblems(e), want) {
 				t.Errorf("verified %t: %s, want the problem %q", e.Proven(), joinProblems(e), want)
 			}
-			if _, err := os.Stat(filepath.Join(s.Dir, "stopped")); err != nil && len(text) > 20 {
+			if _, err := os.Stat(filepath.Join(s.Dir, "stopped")); err != nil && text != cannotStart {
 				t.Errorf("stop was not called: %v", err)
 			}
 		})

@@ -38,7 +38,12 @@ func resultWithAnomaly(r Run, anomaly string) harness.Result {
 	return res
 }
 
-func lostIf(lost bool) string { return map[bool]string{true: "lost"}[lost] }
+func lostIf(lost bool) string {
+	if lost {
+		return "lost"
+	}
+	return ""
+}
 
 func caseUnder(kinds ...string) Case {
 	c := Case{Failure: failure.Name("lost", kinds), Run: Run{Test: engine.Test{Time: time.Second}}}
@@ -82,7 +87,12 @@ func TestRareFailureNeedsMoreRunsToCountAsFixed(t *testing.T) {
 		"": harness.Valid, "old": harness.Valid, "lost": harness.Invalid, "?": harness.Unknown,
 		"other": harness.Valid,
 	} {
-		run := fakeRunner(func(_ Case, n int) string { return map[bool]string{true: last}[n >= 5] })
+		run := fakeRunner(func(_ Case, n int) string {
+			if n < 5 {
+				return ""
+			}
+			return last
+		})
 		got, err := run.VerifyFixed(t.Context(), caseUnder("kill"), 5, known)
 		others := map[string]string{"old": "{old under kill true }", "other": "{other under kill false }"}
 		if got.Verdict != want || fmt.Sprint(got.Others) != "["+others[last]+"]" ||
