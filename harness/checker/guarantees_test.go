@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/report/label"
+	"cartwheel/internal/checker/anomalykind"
 )
 
 const guaranteesFile = "../../docs/store/GUARANTEES.md"
@@ -63,7 +63,7 @@ func TestGuaranteesGolden(t *testing.T) {
 		}
 		var anomalies []string
 		for _, kind := range g.kinds {
-			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, label.AnomalyKind(kind)))
+			anomalies = append(anomalies, fmt.Sprintf("`%s` (%s)", kind, anomalykind.Singular(kind)))
 		}
 		fmt.Fprintf(&b, " %s |\n", strings.Join(anomalies, ", "))
 	}

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/report/label"
 )
@@ -39,7 +40,7 @@ func groupAnomalies(f harness.Finding) (groups []anomalyGroup) {
 }
 
 func (g anomalyGroup) title() string {
-	return formatCount(g.count, label.AnomalyKind(g.kind), label.PluralAnomalyKind(g.kind))
+	return formatCount(g.count, anomalykind.Singular(g.kind), anomalykind.Plural(g.kind))
 }
 
 // anomalyCount is how many anomalies a checker found; it lists only a few of each kind.

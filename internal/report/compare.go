@@ -12,7 +12,7 @@ import (
 	"text/tabwriter"
 
 	"cartwheel/harness"
-	"cartwheel/internal/report/label"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -75,7 +75,7 @@ func ComparableFigures(res harness.Result) []Figure {
 	}
 	anomalies := countAnomaliesByKind(res)
 	for _, kind := range slices.Sorted(maps.Keys(anomalies)) {
-		add("anomalies", label.PluralAnomalyKind(kind), groupDigits(anomalies[kind]))
+		add("anomalies", anomalykind.Plural(kind), groupDigits(anomalies[kind]))
 	}
 	add("operations", "acknowledged", outcomeCounts(res.Stats).formatAckedShare())
 	for _, where := range outsideAndInsideFaults {

@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -44,7 +45,7 @@ func WriteConfigComparison(w io.Writer, a, b Side) error {
 	}
 
 	for _, kind := range slices.Sorted(maps.Keys(kinds)) {
-		row(label.PluralAnomalyKind(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
+		row(anomalykind.Plural(kind), func(s Side) string { return s.formatAnomalyRate(kind) })
 	}
 
 	for _, where := range outsideAndInsideFaults {

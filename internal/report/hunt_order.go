@@ -3,8 +3,8 @@ package report
 import (
 	"cmp"
 	"slices"
-	"strings"
 
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/search/failure"
 )
 
@@ -19,7 +19,11 @@ func (p huntPage) Failures() (all []namedFailure) {
 	}
 
 	slices.SortStableFunc(rest, func(a, b namedFailure) int {
-		return cmp.Or(a.urgency()-b.urgency(), a.severity()-b.severity(), b.group.Size-a.group.Size)
+		return cmp.Or(
+			compareUrgency(a, b),
+			anomalykind.CompareSeverity(a.anomalyKind(), b.anomalyKind()),
+			cmp.Compare(b.group.Size, a.group.Size),
+		)
 	})
 	for len(rest) > 0 {
 		f := rest[0]
@@ -65,7 +69,7 @@ func (f namedFailure) describeRelation(other namedFailure) string {
 	switch {
 	case isSameBug(f) || slices.ContainsFunc(f.Related, isSameBug):
 		return "probably the same bug"
-	case f.Status != other.Status, f.urgency() != other.urgency(), f.Status == statusKnown:
+	case compareUrgency(f, other) != 0, f.Status == statusKnown:
 	case haveSameSymptom(f.Name, other.Name):
 		return "the same anomaly"
 	case f.needsAction() && failure.IsDegradation(other.Name) && f.hasSameConditions(other):
@@ -85,46 +89,39 @@ func (f namedFailure) hasSameConditions(other namedFailure) bool {
 	return slices.Equal(a.Kinds, b.Kinds) && (a.Workload == "" || a.Workload == b.Workload)
 }
 
-// urgency ranks a failure by what the reader has to do about it. Lower comes first.
-func (f namedFailure) urgency() int {
-	order := []string{statusRegression, statusNew, statusSuspected, statusUndecided, statusInBaseline, statusKnown}
-	rank := 3 * slices.Index(order, f.Status)
-	if f.FirstTime || f.group.Comparison.HasRecurred {
-		rank--
-	}
-	if f.needsAction() && f.group.Question != nil { // a proven failure gives the headline
-		rank++
-	}
-	return rank
+// statusesByUrgency lists the statuses of failures, the most urgent first.
+var statusesByUrgency = []string{
+	statusRegression, statusNew, statusSuspected, statusUndecided, statusInBaseline, statusKnown,
 }
 
-// otherAnomalies stands for all anomalies that severities does not list, such as wrong values.
-const otherAnomalies = "*"
+// compareUrgency orders failures by what the reader has to do about them, the most urgent first.
+func compareUrgency(a, b namedFailure) int {
+	return cmp.Or(
+		cmp.Compare(slices.Index(statusesByUrgency, a.Status), slices.Index(statusesByUrgency, b.Status)),
+		cmp.Compare(a.placeInStatus(), b.placeInStatus()),
+	)
+}
 
-// anomaliesBySeverity lists anomalies from the most to the least harmful: lost data, deleted data
-// that returns, lost copies, crashes, wrong responses, unavailability, and staleness.
-var anomaliesBySeverity = strings.Fields(`
-	lost-write lost-element lost-count lost-update unreadable-key buried-write clock-collision
-	expired-early wrong-balance
-	resurrected returned-element uncovered-value
-	forgotten-write copy-went-back lost-copy missing-replica
-	crash oom-kill unexplained-exit sanitizer-report ` + otherAnomalies + `
-	hang unrecovered permanent-error stuck-membership-change outage
-	frequent-errors refused-keys undecided-check
-	stale-replica stale-read stale-set stale-list count-behind own-write-unread read-went-back
-	not-2-atomic slow-request`)
+// The places of a failure among those with the same status.
+const (
+	placeFirst = iota
+	placeMiddle
+	placeLast
+)
 
-// severity ranks a failure by its anomaly. Lower comes first.
-func (f namedFailure) severity() int {
-	anomaly := f.anomalyKind()
+// placeInStatus puts a failure first if it has just appeared or returned. It puts a failure last if
+// that depends on a doubtful answer, so that a proven failure gives the headline.
+func (f namedFailure) placeInStatus() int {
+	isRecent := f.FirstTime || f.group.Comparison.HasRecurred
+	isDoubtful := f.needsAction() && f.group.Question != nil
+
 	switch {
-	case slices.Contains(anomaliesBySeverity, anomaly):
-	case strings.HasPrefix(anomaly, "lost-"): // as users' own checkers may report
-		anomaly = "lost-element"
-	default:
-		anomaly = otherAnomalies
+	case isRecent && !isDoubtful:
+		return placeFirst
+	case isDoubtful && !isRecent:
+		return placeLast
 	}
-	return slices.Index(anomaliesBySeverity, anomaly)
+	return placeMiddle
 }
 
 func (f namedFailure) anomalyKind() string { return failure.AnomalyKind(f.Name) }

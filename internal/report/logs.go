@@ -12,8 +12,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/report/label"
 	"cartwheel/internal/report/logs"
 )
 
@@ -117,7 +117,7 @@ func logMarks(res harness.Result, h []harness.Op) []logs.EventMarker {
 	for _, f := range res.Findings {
 		for _, an := range f.Anomalies[:min(len(f.Anomalies), anomaliesMax)] {
 			if op, ok := opThatDatesAnomaly(an, h); ok && an.Site == "" && len(an.Story) > 0 {
-				add(op.Time, "finding", label.AnomalyKind(an.Kind)+": "+an.Story[0])
+				add(op.Time, "finding", anomalykind.Singular(an.Kind)+": "+an.Story[0])
 			}
 		}
 	}

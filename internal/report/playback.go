@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/report/label"
+	"cartwheel/internal/checker/anomalykind"
 )
 
 const (
@@ -112,7 +112,7 @@ func (a *analysis) newPlayback() *playbackData {
 			if f.Verdict == harness.Invalid && len(an.Ops) > 0 && a.callByLine[an.Ops[0]] != nil {
 				p.Anomalies = append(p.Anomalies, playbackMark{
 					at(a.callByLine[an.Ops[0]].inv.Time),
-					label.AnomalyKind(an.Kind),
+					anomalykind.Singular(an.Kind),
 				})
 			}
 		}

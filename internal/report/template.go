@@ -7,6 +7,7 @@ import (
 	"html/template"
 	"strings"
 
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
 )
@@ -62,7 +63,7 @@ func parseTemplate(name string) (*template.Template, error) {
 		"word":      classLabel,
 		"backend":   describeBackend,
 		"checker":   label.Checker,
-		"kind":      label.AnomalyKind,
+		"kind":      anomalykind.Singular,
 
 		"loggedEventRows": loggedEventRows,
 		"claimClass":      claimClass,

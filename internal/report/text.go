@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/text/plaintext"
@@ -214,7 +215,7 @@ func (t *textWriter) writeFinding(res harness.Result, f harness.Finding) {
 				about = strings.TrimPrefix(about+", value "+story.Value(an.Element), ", ")
 			}
 
-			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, label.AnomalyKind(g.kind)))
+			t.line("  %d. %s", i+1, cmp.Or(about, an.Site, anomalykind.Singular(g.kind)))
 			explanation := an.Story
 			if i > 0 {
 				explanation = explanation[:min(1, len(explanation))]

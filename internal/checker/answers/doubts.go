@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/report/label"
 )
@@ -28,7 +29,7 @@ func Doubts(findings []harness.Finding, outline []harness.Op) (doubts doubt.List
 		a := f.Anomalies[0]
 		if doubts == nil {
 			doubts.Add(doubt.DoubtfulAnswer,
-				"a possible violation ("+label.AnomalyKind(a.Kind)+") depends on what an answer of the store means",
+				"a possible violation ("+anomalykind.Singular(a.Kind)+") depends on what an answer of the store means",
 				"as cartwheel has read the answers: "+strings.Join(label.ExplanationStart(a), " "))
 		}
 

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/text/plaintext"
 )
@@ -116,7 +117,7 @@ func (e *evidence) failsOnlyByDoubtfulAnswers(f harness.Finding, kind string) bo
 		return a.Kind == kind &&
 			!slices.ContainsFunc(failed, func(done *harness.Op) bool { return done.AnswerDoubt() != "" })
 	}
-	return slices.Contains(failedRequestKinds, kind) && !slices.ContainsFunc(f.Anomalies, isProven)
+	return anomalykind.Of(kind).RestsOnFailedRequests && !slices.ContainsFunc(f.Anomalies, isProven)
 }
 
 // question returns the doubtful answers that are closest to a finding's anomalies, each followed by

@@ -6,13 +6,11 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/report/label"
 )
-
-// failedRequestKinds are the anomalies whose evidence is that requests have failed.
-var failedRequestKinds = []string{"unreadable-key", "unrecovered", "permanent-error", "outage"}
 
 // Review runs a check, and returns a finding whose violations do not depend on any guess.
 func Review(h *batch.History, check func(*batch.History) harness.Finding) harness.Finding {
@@ -56,7 +54,7 @@ func isAmbiguousBeforeEnd(op harness.Op) bool {
 // isAboutData reports whether a violation of a finding may rest on successful requests.
 func isAboutData(f harness.Finding) bool {
 	return len(f.Anomalies) == 0 || slices.ContainsFunc(f.Anomalies, func(a harness.Anomaly) bool {
-		return !slices.Contains(failedRequestKinds, a.Kind)
+		return !anomalykind.Of(a.Kind).RestsOnFailedRequests
 	})
 }
 

@@ -6,14 +6,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/batch"
 )
 
 // OtherKey is the [harness.Anomaly.Cause] of a phantom value that a client wrote to another key.
 const OtherKey = "other-key"
-
-// phantomKinds lists the anomalies whose Element no client may have written to their key.
-var phantomKinds = []string{"phantom", "phantom-element"}
 
 // AttributeToOtherKeys finds the phantom values of a finding that belong to another key. It names
 // that key and its write in each explanation, and the first such case in the summary. It reads the
@@ -58,7 +56,7 @@ func AttributeToOtherKeys(f *harness.Finding, h *batch.History) {
 }
 
 func isPhantom(a harness.Anomaly) bool {
-	return slices.Contains(phantomKinds, a.Kind) && a.Element != "" && len(a.Ops) > 0 && len(a.Story) > 0
+	return anomalykind.Of(a.Kind).IsPhantom && a.Element != "" && len(a.Ops) > 0 && len(a.Story) > 0
 }
 
 // valueWrites sums up the writes of one value.

@@ -7,6 +7,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 )
 
 // ConfidenceRunsMin is the least number of runs for which a confidence interval is worth showing.
@@ -33,18 +34,6 @@ func CheckerGuarantee(f harness.Finding) string {
 	return cmp.Or(name, f.Checker)
 }
 
-var pluralEnding = regexp.MustCompile(`\((?:(\w+)\|)?(\w+)\)`)
-
-// AnomalyKind returns the display name for one anomaly of a kind: "lost write".
-func AnomalyKind(id string) string { return inflectKind(id, "$1") }
-
-// PluralAnomalyKind returns the plural of [AnomalyKind].
-func PluralAnomalyKind(id string) string { return inflectKind(id, "$2") }
-
-func inflectKind(id, form string) string {
-	return cmp.Or(pluralEnding.ReplaceAllString(kindNames[id], form), id)
-}
-
 // kindCountPattern matches a count as checkers write it in a summary: "2 lost-write".
 var kindCountPattern = regexp.MustCompile(`\b(\d+) ([a-z][a-z0-9-]+)(,|;| in |$)`)
 
@@ -55,13 +44,13 @@ func FindingSummary(f harness.Finding) string {
 	ofUser := strings.HasSuffix(text, " in the history") // a user's checker names its own kinds
 	return kindCountPattern.ReplaceAllStringFunc(text, func(count string) string {
 		m := kindCountPattern.FindStringSubmatch(count)
-		if n := f.Counts[m[2]]; ofUser && n > 1 && kindNames[m[2]] == "" {
+		if n := f.Counts[m[2]]; ofUser && n > 1 && anomalykind.Of(m[2]).Name == "" {
 			return m[1] + " cases of " + m[2] + m[3]
 		}
 		if m[1] == "1" {
-			return "1 " + AnomalyKind(m[2]) + m[3]
+			return "1 " + anomalykind.Singular(m[2]) + m[3]
 		}
-		return m[1] + " " + PluralAnomalyKind(m[2]) + m[3]
+		return m[1] + " " + anomalykind.Plural(m[2]) + m[3]
 	})
 }
 

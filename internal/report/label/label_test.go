@@ -24,11 +24,6 @@ func TestDisplayNames(t *testing.T) {
 		{label.Finding(harness.Finding{Checker: "monotonic counter"}), "monotonic counter"},
 		{label.CheckerGuarantee(harness.Finding{Checker: "register zones", Workload: "register"}), "linearizability"},
 		{label.CheckerGuarantee(harness.Finding{Checker: "monotonic counter"}), "monotonic counter"},
-		{label.AnomalyKind(checker.FailedVisible), "read of a failed write"},
-		{label.PluralAnomalyKind(checker.FailedVisible), "reads of a failed write"},
-		{label.AnomalyKind(harness.Amnesia), "forgotten version history"},
-		{label.PluralAnomalyKind(harness.Amnesia), "forgotten version histories"},
-		{label.PluralAnomalyKind("odd(s)"), "odd(s)"},
 	} {
 		if c[0] != c[1] {
 			t.Errorf("got %q, want %q", c[0], c[1])

@@ -5,6 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/report/label"
 )
 
@@ -28,7 +29,7 @@ func AnomalyKind(name string) string {
 
 // IsDegradation reports whether a symptom or a failure's name is that of a degradation.
 func IsDegradation(name string) bool {
-	return slices.Contains([]string{FrequentErrors, UndecidedCheck, RefusedKeys}, AnomalyKind(name))
+	return anomalykind.Of(AnomalyKind(name)).IsDegradation
 }
 
 // A Measurement says how much of one degradation a run had. Its Size is 0 if the run could have

@@ -1,21 +1,14 @@
 package failure
 
-import "slices"
+import (
+	"slices"
 
-// causesOf maps a kind of anomaly, the effect, to the kinds that can cause it. If a run has both an
-// effect and its cause, the effect is taken to be the same violation as another checker sees it.
-var causesOf = map[string][]string{
-	"too-many-siblings":  {"false-sibling"},
-	"unequal-siblings":   {"false-sibling", "duplicate-sibling", "phantom", "stale-read", "clock-collision"},
-	"listed-deleted-key": {"resurrected"},
-	"listed-expired-key": {"outlived-ttl"},
-	"unlisted-key":       {"lost-write"},
-	unrecovered:          {"hang"},
-}
+	"cartwheel/internal/checker/anomalykind"
+)
 
 // withoutConsequences returns the instances of a run without those that are only an effect of
-// another instance, see [causesOf]. A cause must be in the same workload as its effect, but need
-// not have the same key, because checkers keep only a few examples of each kind.
+// another instance, see [anomalykind.Kind.Causes]. A cause must be in the same workload as its
+// effect, but need not have the same key, because checkers keep only a few examples of each kind.
 func withoutConsequences(instances []Instance) []Instance {
 	return slices.DeleteFunc(slices.Clone(instances), func(effect Instance) bool {
 		return slices.ContainsFunc(instances, func(in Instance) bool {
@@ -24,7 +17,7 @@ func withoutConsequences(instances []Instance) []Instance {
 				// recover, whichever faults the run had.
 				return !effect.AllRunning
 			}
-			return slices.Contains(causesOf[effect.Kind], in.Kind) && in.Workload == effect.Workload
+			return slices.Contains(anomalykind.Of(effect.Kind).Causes, in.Kind) && in.Workload == effect.Workload
 		})
 	})
 }

@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/text/yamlfile"
 )
 
@@ -162,7 +163,7 @@ func (k Known) Mentions(symptom string) bool { return anyMentionsSymptom(k.Names
 func anyMentionsSymptom(names []string, symptom string) bool {
 	return slices.ContainsFunc(names, func(name string) bool {
 		named := Parse(name).Symptom
-		return named == symptom || slices.Contains(causesOf[symptom], named)
+		return named == symptom || slices.Contains(anomalykind.Of(symptom).Causes, named)
 	})
 }
 

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/text/rustname"
 )
@@ -86,10 +87,7 @@ func Parse(name string) Signature {
 // a clock collision also has the less exact names that earlier releases gave it, because users'
 // files contain them.
 func (s Symptom) Names() []string {
-	names := []string{s.String()}
-	if s.Kind == "clock-collision" {
-		names = append(names, "lost-write", "lost-element", "lost-count")
-	}
+	names := append([]string{s.String()}, anomalykind.Of(s.Kind).EarlierIDs...)
 	for _, site := range s.Aliases {
 		names = append(names, Symptom{Anomaly: harness.Anomaly{Kind: s.Kind, Site: site}}.String())
 	}
@@ -127,7 +125,7 @@ func Name(symptom string, kinds []string) string {
 // KeepsNodesFromServing reports whether the failure with a name or a symptom keeps nodes from
 // serving.
 func KeepsNodesFromServing(name string) bool {
-	return slices.Contains([]string{"crash", "oom-kill", "unexplained-exit", "hang"}, AnomalyKind(name))
+	return anomalykind.Of(AnomalyKind(name)).StopsNode
 }
 
 // FaultKind returns the kind of a fault as it appears in names. Each script is a kind of its own. A

@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/internal/checker/anomalykind"
 	"cartwheel/internal/report/label"
 	"cartwheel/internal/search/failure"
 )
@@ -38,7 +39,7 @@ func (k Kind) String() string {
 	if k.Name != "" {
 		return k.Name
 	}
-	words := []string{k.End, label.Checker(k.Checker), label.AnomalyKind(k.What), k.Site}
+	words := []string{k.End, label.Checker(k.Checker), anomalykind.Singular(k.What), k.Site}
 	if k.End == "found" {
 		words[0] = harness.Plan{Control: true}.Word(harness.Invalid)
 	}

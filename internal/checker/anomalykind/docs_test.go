@@ -1,4 +1,4 @@
-package label
+package anomalykind
 
 import (
 	"os"
@@ -17,21 +17,25 @@ func TestManualListsEveryAnomaly(t *testing.T) {
 	listed := map[string]string{}
 	row := regexp.MustCompile("(?m)^\\| `(.+?)` \\| (.+?) \\|")
 	for _, m := range row.FindAllStringSubmatch(tables, -1) {
-		if _, twice := listed[m[1]]; twice || kindNames[m[1]] == "" {
+		if _, twice := listed[m[1]]; twice || Of(m[1]).Name == "" {
 			t.Errorf("the manual lists %s twice, or no such kind exists", m[1])
 		}
 		listed[m[1]] = m[2]
 	}
 
 	referenceStorePage := readPage(t, "docs/store/GUARANTEES.md")
-	for id := range kindNames {
-		// One sentence explains these variants of all cycles.
-		id = strings.TrimSuffix(strings.TrimSuffix(id, "-process"), "-realtime")
-		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+AnomalyKind(id)+")") {
+	for _, k := range allKinds {
+		if k.IsDegradation {
 			continue
 		}
-		if listed[id] != AnomalyKind(id) {
-			t.Errorf("a table of anomalies needs a row that begins with: | `%s` | %s |", id, AnomalyKind(id))
+
+		// One sentence explains these variants of all cycles.
+		id := strings.TrimSuffix(strings.TrimSuffix(k.ID, "-process"), "-realtime")
+		if listed[id] == "" && strings.Contains(referenceStorePage, "`"+id+"` ("+Singular(id)+")") {
+			continue
+		}
+		if listed[id] != Singular(id) {
+			t.Errorf("a table of anomalies needs a row that begins with: | `%s` | %s |", id, Singular(id))
 		}
 	}
 }
