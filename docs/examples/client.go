@@ -40,6 +40,9 @@ type operation struct {
 // Add the other functions of do that your store has: runs then check more.
 var can = []string{"get", "put", "delete"}
 
+// The statuses that prove that no replica has the write. Add one only if your store's source says so.
+var refusals = map[int]bool{401: true} // RFC 9110, section 15.5.2
+
 func do(store *http.Client, address string, op operation) answer {
 	f, method, path := op.F, "GET", "/kv/"+url.PathEscape(op.Key)
 	if op.Names != nil || op.Fields != nil { // rows are JSON objects
@@ -78,12 +81,14 @@ func do(store *http.Client, address string, op operation) answer {
 	defer response.Body.Close()
 	content, err := io.ReadAll(response.Body)
 	switch {
-	case err != nil || response.StatusCode >= 500: // the store may have done it all the same
-		return answer{Kind: "info", Error: fmt.Sprint(response.Status, " ", err)}
+	case err != nil:
+		return answer{Kind: "info", Error: err.Error()}
 	case response.StatusCode == 404 && (f == "get" || f == "delete"):
 		return answer{Kind: "ok"} // no siblings: the key is not there
-	case response.StatusCode >= 300: // the store refused
+	case refusals[response.StatusCode]:
 		return answer{Kind: "fail", Error: response.Status}
+	case response.StatusCode >= 300: // a replica may have the write all the same
+		return answer{Kind: "info", Error: response.Status}
 	case f == "owners" || f == "scan": // this store's JSON has the fields of an answer
 		a := answer{Kind: "ok"}
 		if err := json.Unmarshal(content, &a); err != nil {

@@ -10,6 +10,8 @@ import sys
 from urllib.parse import quote
 
 CAN = ["get", "put", "delete"]  # add the others below that your store has: runs then check more
+# The statuses that prove that no replica has the write. Add one only if your store's source says so.
+REFUSALS = [401]  # RFC 9110, section 15.5.2
 REQUESTS = {
     "get": ("GET", "/kv/{key}"),
     "put": ("PUT", "/kv/{key}"),
@@ -45,8 +47,8 @@ def do(store: http.client.HTTPConnection, op: dict) -> dict:
     content = response.read()
     if response.status == 404 and op["f"] in ("get", "get-local", "get-fields", "delete"):
         return {"kind": "ok"}  # no siblings: the key is not there
-    if response.status >= 300:  # 4xx: the store refused; 5xx: it may have done it all the same
-        kind = "fail" if response.status < 500 else "info"
+    if response.status >= 300:  # after most errors, a replica may have the write all the same
+        kind = "fail" if response.status in REFUSALS else "info"
         return {"kind": kind, "error": f"HTTP {response.status}"}
     if op["f"] in ("owners", "scan"):
         return {"kind": "ok", **json.loads(content)}

@@ -54,7 +54,8 @@ while read -r op; do
 	0:get-fields:200) jq -c '{kind: "ok", fields: .}' "$content" ;;
 	0:owners:200 | 0:scan:200) jq -c '{kind: "ok", owners, keys, next}' "$content" ;;
 	0:*:2?? | 0:get*:404 | 0:delete:404) echo '{"kind":"ok"}' ;; # no siblings: the key is not there
-	0:*:4??) tell fail "HTTP $status" ;;          # the store refused
+	# Add a status here only if your store's source says that no replica has the write then.
+	0:*:401) tell fail "HTTP $status" ;;          # RFC 9110, section 15.5.2
 	*) tell info "curl $trouble, HTTP $status" ;; # nobody knows whether it was done
 	esac
 done

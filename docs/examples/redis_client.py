@@ -34,8 +34,8 @@ for line in sys.stdin:
     try:
         redis = redis or socket.create_connection((host, port), 2.5).makefile("rw")
         answer = do(redis, json.loads(line))
-    except RuntimeError as e:  # Redis refused, for example because this node is a replica
-        answer = {"kind": "fail", "error": str(e)}
+    except RuntimeError as e:  # a replica rejects a write unexecuted (processCommand in server.c)
+        answer = {"kind": "fail" if str(e).startswith("READONLY") else "info", "error": str(e)}
     except Exception as e:  # if there was a connection, the command may have arrived
         answer, redis = {"kind": "info" if redis else "fail", "error": repr(e)}, None
     print(json.dumps(answer), flush=True)

@@ -11,6 +11,8 @@ import sys
 from urllib.parse import quote
 
 METHODS = {"get": "GET", "put": "PUT", "delete": "DELETE"}
+# The statuses that prove that no replica has the write. Add one only if your store's source says so.
+REFUSALS = [401]  # RFC 9110, section 15.5.2
 
 
 def do(store: http.client.HTTPConnection, op: dict) -> dict:
@@ -30,8 +32,8 @@ def do(store: http.client.HTTPConnection, op: dict) -> dict:
     if response.status == 404 and op["f"] != "put":
         return {"kind": "ok"}  # if the store has a version for a deleted key, add it as the token
     if response.status >= 300:
-        # 409, an obsolete version: one replica may refuse a write that another one has taken
-        kind = "fail" if response.status < 500 and response.status != 409 else "info"
+        # Even with 409, an obsolete version, one replica may refuse a write that another has taken.
+        kind = "fail" if response.status in REFUSALS else "info"
         return {"kind": kind, "error": f"HTTP {response.status}"}
     if op["f"] != "get":
         return {"kind": "ok"}  # a write needs no token

@@ -3,6 +3,7 @@ package target
 import (
 	"bufio"
 	"context"
+	"fmt"
 	"io"
 	"net"
 	"strings"
@@ -64,11 +65,11 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 	}
 
 	http := func(status, body string) string {
-		return "HTTP/1.1 " + status + "\r\nContent-Length: " + string(
-			rune('0'+len(body)/10),
-		) + string(
-			rune('0'+len(body)%10),
-		) + "\r\n\r\n" + body
+		return fmt.Sprintf("HTTP/1.1 %s\r\nContent-Length: %d\r\n\r\n%s", status, len(body), body)
+	}
+	redisError := func(text string) string { return fixedServer(t, "v\r\n", "-"+text+"\r\n") }
+	alternatorError := func(name string) string {
+		return fixedServer(t, "}}}", http("400 Bad Request", `{"__type":"com.amazonaws.dynamodb.v20120810#`+name+`"}`))
 	}
 
 	etcdAt := func(address string) harness.Client { return etcd.New(address, "register", false) }
@@ -111,11 +112,11 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		{"etcd answers", etcdAt, fixedServer(t, "}", http("200 OK", `{}`)), false, false},
 		{"Redis refuses the connection", redisAt, closed, true, true},
 		{"Redis breaks it", redisAt, fixedServer(t, "v\r\n", ""), true, false},
-		{
-			"Redis is a replica", redisAt,
-			fixedServer(t, "\r\n", "-READONLY You can't write against a read only replica.\r\n"), true,
-			true,
-		},
+		{"Redis is a replica", redisAt, redisError("READONLY You can't write against a read only replica."), true, true},
+		{"Redis wants a login", redisAt, redisError("NOAUTH Authentication required."), true, true},
+		{"a store with Redis's protocol misses its quorum", redisAt, redisError("ERR Peer: timed out"), true, false},
+		{"a proxy passes on one replica's state", redisAt, redisError("LOADING Redis is loading"), true, false},
+		{"an error only begins like a refusal", redisAt, redisError("ASKED 3 replicas, 1 answered"), true, false},
 		{
 			"the owner of a key in Redis Cluster breaks the connection",
 			moved(fixedServer(t, "v\r\n", "")), fixedServer(t, "\r\n", "-MOVED 7 n2:6379\r\n"), true, false,
@@ -125,6 +126,10 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 			fixedServer(t, "\r\n", "-MOVED 7 n9:6379\r\n"), true, true,
 		},
 		{"Alternator refuses the connection", alternatorAt, closed, true, true},
+		{"Alternator lacks the table", alternatorAt, alternatorError("ResourceNotFoundException"), true, true},
+		{"Alternator has an unlisted error", alternatorAt, alternatorError("ReplicatedWriteConflictException"), true, false},
+		{"etcd wants a login", etcdAt, fixedServer(t, "}", http("401 Unauthorized", "")), true, true},
+		{"a store with etcd's protocol forbids it", etcdAt, fixedServer(t, "}", http("403 Forbidden", "")), true, false},
 		{"Cassandra refuses the connection", cassandraAt, closed, true, true},
 		{"NATS refuses the connection", natsAt, closed, true, true},
 		{"Tarantool refuses the connection", tarantoolAt, closed, true, true},

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"regexp"
 	"strings"
 
 	"cartwheel/harness"
@@ -147,12 +148,19 @@ func (c *client) call(ctx context.Context, action string, r request, answer any)
 	var problem struct {
 		Type string `json:"__type"`
 	}
-	if json.Unmarshal(refused.Body, &problem) == nil &&
-		strings.HasSuffix(problem.Type, "#ConditionalCheckFailedException") {
+	_ = json.Unmarshal(refused.Body, &problem) // an answer without a type proves nothing
+
+	switch {
+	case strings.HasSuffix(problem.Type, "#ConditionalCheckFailedException"):
 		return harness.ErrOtherValue
+	case authErrorPattern.MatchString(problem.Type):
+		return harness.NotDone(login.MarkRefused(err))
+	case refusalPattern.MatchString(problem.Type):
+		return harness.NotDone(err)
 	}
-	if authErrorPattern.MatchString(problem.Type) {
-		err = login.MarkRefused(err)
-	}
-	return harness.NotDone(err)
+	return err
 }
+
+// refusalPattern matches the types of errors about the request itself, which is then not executed
+// (alternator/error.hh of ScyllaDB).
+var refusalPattern = regexp.MustCompile(`#(Validation|ResourceNotFound|UnknownOperation)Exception$`)

@@ -4,7 +4,6 @@
 // or a list, which the node changes by an update expression. Requests are signed if the login has
 // an access key.
 //
-// A write definitely had no effect if there was no connection, or if the node refused it with
-// status 400. Timeouts and missing replicas have status 500 (alternator/error.hh of ScyllaDB).
-// After these and all other errors the write may have been stored.
+// A write definitely had no effect if there was no connection, or after a listed refusal, such as
+// that of a missing table. After all other errors the write may have been stored.
 package alternator

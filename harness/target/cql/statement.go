@@ -54,6 +54,9 @@ func (c *client) write(ctx context.Context, statement string, values ...any) err
 	err := c.withSession(ctx, func(s *gocql.Session) error {
 		return s.Query(statement, values...).Consistency(c.level).ExecContext(ctx)
 	})
+
+	// The coordinator counts the live replicas before it sends a plain write to any of them
+	// (performWrite in service/StorageProxy.java of Cassandra).
 	var unavailable *gocql.RequestErrUnavailable
 	if errors.As(err, &unavailable) && c.column != counterColumn {
 		return harness.NotDone(err)
@@ -98,6 +101,7 @@ func (c *client) withSession(ctx context.Context, do func(*gocql.Session) error)
 		return errors.Join(err, c.Close())
 	}
 
+	// These codes reject the statement itself (section 9 of doc/native_protocol_v4.spec of Cassandra).
 	switch answer.Code() {
 	case gocql.ErrCodeSyntax, gocql.ErrCodeUnauthorized, gocql.ErrCodeInvalid:
 		return harness.NotDone(markAuthError(err))

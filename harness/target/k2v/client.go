@@ -11,6 +11,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"slices"
 	"strings"
 	"time"
 
@@ -181,10 +182,16 @@ func (c *client) call(ctx context.Context, method, key, value string, token []by
 	}
 
 	err = fmt.Errorf("status %d: %s %s", h.status, problem.Code, problem.Message)
-	if h.status >= 400 && h.status < 500 {
+	if slices.Contains(refusalCodes, problem.Code) {
 		err = harness.NotDone(err)
 	}
 	return h, err
+}
+
+// refusalCodes are the errors with which Garage rejects a request before it asks any replica to write
+// (src/api/k2v/error.rs and src/api/common/common_error.rs of Garage).
+var refusalCodes = []string{
+	"AccessDenied", "AuthorizationHeaderMalformed", "CausalityToken", "InvalidDigest", "NoSuchBucket",
 }
 
 // quotedBodyBytesMax limits how many bytes of a response that is not a K2V error are quoted.

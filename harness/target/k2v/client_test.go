@@ -71,7 +71,7 @@ func TestSiblingsAndContexts(t *testing.T) {
 	}
 }
 
-func TestOnly4xxIsADefiniteFailure(t *testing.T) {
+func TestOnlyAListedRefusalIsADefiniteFailure(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		text   string
@@ -80,6 +80,8 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 	}{
 		{503, `{"code":"ServiceUnavailable","message":"no quorum"}`, false, "no quorum"},
 		{500, "oops", false, "oops"},
+		{408, "the proxy has given up", false, "given up"},
+		{409, `{"code":"Conflict","message":"one replica differs"}`, false, "Conflict"},
 		{404, `{"code":"NoSuchBucket","message":"Bucket not found"}`, true, "NoSuchBucket"},
 		{400, `{"code":"CausalityToken","message":"Invalid"}`, true, "CausalityToken"},
 	} {

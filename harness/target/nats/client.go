@@ -204,6 +204,8 @@ func (c *client) request(ctx context.Context, m *nats.Msg) (*nats.Msg, error) {
 
 	reply, err := c.conn.RequestMsgWithContext(ctx, m)
 	if errors.Is(err, nats.ErrNoResponders) {
+		// The server has delivered the message to nobody (processInboundClientMsg in server/client.go
+		// of NATS).
 		err = harness.NotDone(err)
 	} else if err != nil && errors.Is(c.conn.LastError(), nats.ErrPermissionViolation) {
 		// It is not definite: the server may have executed the request and withheld the reply.

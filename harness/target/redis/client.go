@@ -63,6 +63,13 @@ type client struct {
 	workload string
 }
 
+// refusalPattern matches the errors with which a server declines to execute a command because of its
+// role: processCommand in src/server.c, and clusterRedirectClient in src/cluster.c of Redis.
+//
+// LOADING, OOM, MISCONF and BUSY are not among them. They tell the state of one server, and a
+// replicating proxy such as Dynomite passes them on although its other servers take the write.
+var refusalPattern = regexp.MustCompile(`^(READONLY|MASTERDOWN|NOREPLICAS|MOVED|ASK|CLUSTERDOWN)\b`)
+
 // call sends a command once. It marks errors that prove that the command was not executed.
 func (c *client) call(ctx context.Context, command string, args ...any) (any, error) {
 	conn, err := c.pool.GetContext(ctx)
@@ -71,7 +78,8 @@ func (c *client) call(ctx context.Context, command string, args ...any) (any, er
 	}
 	defer func() { _ = conn.Close() }() // it would repeat the command's error
 	reply, err := redis.DoContext(conn, ctx, command, args...)
-	if errors.As(err, new(redis.Error)) {
+	if e, ok := errors.AsType[redis.Error](err); ok &&
+		(refusalPattern.MatchString(string(e)) || authErrorPattern.MatchString(string(e))) {
 		return nil, harness.NotDone(markAuthError(err))
 	}
 	return reply, err

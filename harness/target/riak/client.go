@@ -8,6 +8,7 @@ import (
 	"net/http"
 	"net/http/httptrace"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 	"time"
@@ -195,11 +196,15 @@ func (c *client) call(ctx context.Context, method, key string, q request) (h htt
 	}
 
 	err = fmt.Errorf("status %d: %s", h.status, h.errorText())
-	if h.status == http.StatusUpgradeRequired { // security is on, and the port is not for HTTPS
-		err = login.MarkRefused(err)
-	}
-	if h.status >= 400 && h.status < 500 {
+	switch {
+	case h.status == http.StatusUpgradeRequired: // security is on, and the port is not for HTTPS
+		err = harness.NotDone(login.MarkRefused(err))
+	case refusalPattern.MatchString(err.Error()):
 		err = harness.NotDone(err)
 	}
 	return h, err
 }
+
+// refusalPattern matches the errors with which Riak rejects a request before it asks any replica to
+// write (src/riak_kv_wm_object.erl of riak_kv).
+var refusalPattern = regexp.MustCompile(`^status (400: Specified \S+ values invalid|404: Unknown bucket type)`)

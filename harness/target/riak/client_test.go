@@ -139,7 +139,7 @@ func TestKeysAreEscaped(t *testing.T) {
 	}
 }
 
-func TestOnly4xxIsADefiniteFailure(t *testing.T) {
+func TestOnlyAListedRefusalIsADefiniteFailure(t *testing.T) {
 	for _, c := range []struct {
 		status int
 		text   string
@@ -149,9 +149,11 @@ func TestOnly4xxIsADefiniteFailure(t *testing.T) {
 		{http.StatusServiceUnavailable, "PW-value unsatisfied: 1/2\n", false},
 		{http.StatusInternalServerError, "Error:\nx\n", false},
 		{http.StatusBadRequest, "Specified w/dw/pw/node_confirms values invalid", true},
-		{http.StatusForbidden, "precommit hook failed", true},
 		{http.StatusNotFound, "Unknown bucket type: siblings", true},
-		{http.StatusPreconditionFailed, "", true},
+		{http.StatusUnauthorized, "", true},
+		{http.StatusForbidden, "one replica is read-only", false},
+		{http.StatusBadRequest, "only 1 of 3 replicas answered", false},
+		{http.StatusRequestTimeout, "", false},
 	} {
 		client := clientOf(t, http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
 			w.WriteHeader(c.status)

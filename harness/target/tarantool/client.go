@@ -5,8 +5,10 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 
+	"github.com/tarantool/go-iproto"
 	"github.com/tarantool/go-tarantool/v3"
 
 	"cartwheel/harness"
@@ -126,10 +128,16 @@ func (c *client) do(ctx context.Context, r tarantool.Request) (rows [][]any, err
 		c.conn = conn
 	}
 	err = c.conn.Do(r).GetTyped(&rows)
-	if refused := (tarantool.ServerError{}); errors.As(err, &refused) {
-		err = harness.NotDone(markAuthError(err))
+	if answer, ok := errors.AsType[tarantool.ServerError](err); ok && slices.Contains(refusalCodes, answer.Code) {
+		err = harness.NotDone(err)
 	}
-	return rows, err
+	return rows, markAuthError(err)
+}
+
+// refusalCodes are the errors with which a node declines to execute a request (src/box/errcode.h of
+// Tarantool). Others, such as ER_SYNC_QUORUM_TIMEOUT, can follow a write that replicas have received.
+var refusalCodes = []iproto.Error{
+	iproto.ER_READONLY, iproto.ER_LOADING, iproto.ER_NO_SUCH_SPACE, iproto.ER_ACCESS_DENIED,
 }
 
 func (c *client) Close() error {

@@ -137,7 +137,9 @@ func failIfUnauthorized(r *http.Response, err error) (*http.Response, error) {
 	return r, err
 }
 
-// RefusalFromResponse closes a response that refuses a login, and returns it as a definite error.
+// RefusalFromResponse closes a response that refuses a login, and returns it as an error. Only the
+// status 401 says that the request "has not been applied" (RFC 9110, section 15.5.2). With 403, one
+// replica may have refused a write that others have taken.
 func RefusalFromResponse(r *http.Response) error {
 	reason, _ := io.ReadAll(io.LimitReader(r.Body, refusalBytesMax)) // the status is enough
 	_ = r.Body.Close()
@@ -146,6 +148,10 @@ func RefusalFromResponse(r *http.Response) error {
 		// the last word.
 		reason = reason[:max(0, bytes.LastIndexAny(reason, " \n\""))]
 	}
-	err := fmt.Errorf("status %d: %s", r.StatusCode, bytes.TrimSpace(reason))
-	return harness.NotDone(MarkRefused(err))
+
+	err := MarkRefused(fmt.Errorf("status %d: %s", r.StatusCode, bytes.TrimSpace(reason)))
+	if r.StatusCode == http.StatusUnauthorized {
+		return harness.NotDone(err)
+	}
+	return err
 }
