@@ -49,12 +49,14 @@ func (p describedProtocol) Initialize(ctx context.Context, h Hello) error {
 func (p describedProtocol) Warnings() []error { return p.api.Warnings() }
 
 // LearnUsualAnswers implements [thirdparty.DescribedProtocol].
-func (p describedProtocol) LearnUsualAnswers(ctx context.Context, keyPrefix string, nodes []Hello) error {
+func (p describedProtocol) LearnUsualAnswers(
+	ctx context.Context, keyPrefix string, valueEndings []string, nodes []Hello,
+) error {
 	var openers []func() (*apiclient.Client, error)
 	for _, h := range nodes {
 		openers = append(openers, func() (*apiclient.Client, error) { return p.openClient(ctx, h) })
 	}
-	return p.api.LearnUsualAnswers(ctx, keyPrefix, openers)
+	return p.api.LearnUsualAnswers(ctx, keyPrefix, valueEndings, openers)
 }
 
 func (p describedProtocol) openClient(ctx context.Context, h Hello) (*apiclient.Client, error) {

@@ -159,7 +159,7 @@ func (c *Client) perform(ctx context.Context, op harness.Op) (*exchange, error) 
 	}
 
 	e.answer.key, e.answer.value = op.Key, op.Value
-	e.interpret()
+	e.interpret(c.api.usualAnswersOf(answerKind{op.F, outcomeAcknowledged}))
 	if c.trace != nil {
 		c.trace(shorten(e.request, quotedBytesMax), e.answer.String())
 	}

@@ -53,6 +53,8 @@ var (
 
 func isRead(function string) bool { return function == harness.Get || function == harness.GetLocal }
 
+func isWrite(function string) bool { return harness.Mutates.Of(function) }
+
 // problems collects what is wrong with a description.
 type problems []error
 

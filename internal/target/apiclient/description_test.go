@@ -50,7 +50,7 @@ func FuzzDescriptionAndAnswer(f *testing.F) {
 		a := &answer{status: "200", meaning: statusSuccess, body: body}
 		a.message, a.hasMessage = decodeJSON([]byte(body))
 		e := &exchange{function: api.description.functions["get"], answer: a}
-		e.interpret()
+		e.interpret(usualAnswers{})
 		if got := api.describeAnswer(e); (got.Doubt == "") != (got.Advice == nil) {
 			t.Errorf("got %+v, want advice for exactly the doubtful answers", got)
 		}

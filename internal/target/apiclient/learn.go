@@ -24,8 +24,11 @@ const (
 
 // LearnUsualAnswers creates, overwrites, deletes and misses a few keys through every node of a
 // healthy store. From then on, the API's clients doubt the acknowledgements and the missing keys
-// whose answers look different. Each function in nodes opens a client.
-func (api *API) LearnUsualAnswers(ctx context.Context, keyPrefix string, nodes []func() (*Client, error)) (err error) {
+// whose answers look different. valueEndings are those of the run's unusual values, where "" stands for
+// the empty value. Each function in nodes opens a client.
+func (api *API) LearnUsualAnswers(
+	ctx context.Context, keyPrefix string, valueEndings []string, nodes []func() (*Client, error),
+) (err error) {
 	var trials []*keyTrial
 	for round := 0; len(nodes) > 0 && (round < trialKeysPerNodeMin || len(trials) < trialKeysMin); round++ {
 		for _, open := range nodes {
@@ -42,6 +45,9 @@ func (api *API) LearnUsualAnswers(ctx context.Context, keyPrefix string, nodes [
 	runTrials(ctx, trials, (*keyTrial).tryWrites)
 	if i := slices.IndexFunc(trials, func(t *keyTrial) bool { return t.hasValue }); i >= 0 {
 		runTrials(ctx, trials, func(t *keyTrial, ctx context.Context) bool { return t.tryMisses(ctx, trials[i].key) })
+	}
+	if len(valueEndings) > 0 {
+		runTrials(ctx, trials, func(t *keyTrial, ctx context.Context) bool { return t.tryValues(ctx, valueEndings) })
 	}
 
 	var observations []observation

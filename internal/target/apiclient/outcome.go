@@ -35,11 +35,20 @@ type exchange struct {
 	err     error
 }
 
-// interpret sets the outcome, the reading and the error.
-func (e *exchange) interpret() {
+// interpret sets the outcome, the reading and the error. acknowledgements are the usual ones of the
+// exchange's function.
+func (e *exchange) interpret(acknowledgements usualAnswers) {
 	f, a := e.function, e.answer
 	e.outcome, e.err = f.classify(a)
-	if !isRead(f.name) || e.outcome == outcomeUnreadable {
+
+	// An error beside a sign of success may be only a warning, and taking it for a failure would hide
+	// the loss of that write.
+	if field := f.defaultErrorField(a); field != "" && e.outcome == outcomeAcknowledged &&
+		!f.ok.holdFor(a, a.meaning != statusSuccess) && !e.hasSignOfSuccess(acknowledgements) {
+		e.outcome = outcomeError
+		e.err = fmt.Errorf("%v (by the default of api.%s.failed for the field %s)", a, f.name, field)
+	}
+	if isWrite(f.name) || e.outcome == outcomeUnreadable {
 		return
 	}
 
@@ -62,7 +71,7 @@ func mismatchf(format string, args ...any) error {
 	return storeerror.MarkMismatch(fmt.Errorf(format, args...))
 }
 
-// classify tells a success from an error, without looking for values.
+// classify tells a success from an error by the status and the stated conditions.
 func (f *function) classify(a *answer) (outcome, error) {
 	hasErrorStatus := a.meaning != statusSuccess
 
@@ -86,10 +95,6 @@ func (f *function) classify(a *answer) (outcome, error) {
 	case hasErrorStatus:
 		return outcomeUnexpected, mismatchf("%v", a)
 	}
-
-	if field := f.defaultErrorField(a); field != "" {
-		return outcomeError, fmt.Errorf("%v (by the default of api.%s.failed for the field %s)", a, f.name, field)
-	}
 	return outcomeAcknowledged, nil
 }
 
@@ -100,8 +105,7 @@ var (
 )
 
 // defaultErrorField returns the field by which an answer reports an error, or says that it is no
-// success, or "". It ignores the fields whose meaning the description states. An error beside a flag of
-// success may be only a warning, and taking it for a failure would hide the loss of that write.
+// success, or "". It ignores the fields whose meaning the description states.
 func (f *function) defaultErrorField(a *answer) string {
 	if f.value != nil && f.value.startsWith(bodyStep) {
 		return "" // the fields belong to the stored value
@@ -110,12 +114,8 @@ func (f *function) defaultErrorField(a *answer) string {
 		return ""
 	}
 
-	claimsSuccess := !isRead(f.name) && slices.ContainsFunc(a.fieldNames(), func(name string) bool {
-		return successFieldPattern.MatchString(name) && a.operandAt(newPath(name)).text == "true"
-	})
-
 	for _, name := range a.fieldNames() {
-		isError := errorFieldPattern.MatchString(name) && !claimsSuccess
+		isError := errorFieldPattern.MatchString(name)
 		isSuccess := successFieldPattern.MatchString(name)
 		if !isError && !isSuccess || f.failed.mention(name) {
 			continue
@@ -128,6 +128,24 @@ func (f *function) defaultErrorField(a *answer) string {
 		}
 	}
 	return ""
+}
+
+// hasSignOfSuccess reports whether the answer to a write has a flag of success, passes a test of failed
+// with a value of its own, or has the signs by which a usual answer acknowledges a write.
+func (e *exchange) hasSignOfSuccess(usual usualAnswers) bool {
+	f, a := e.function, e.answer
+	if !isWrite(f.name) {
+		return false
+	}
+
+	isTrueFlag := func(name string) bool {
+		return successFieldPattern.MatchString(name) && a.operandAt(newPath(name)).text == "true"
+	}
+	hasStatedSign := func(c comparison) bool {
+		return c.path.isField() && !c.holdsFor(a) && (c.negated || c.wantsEmpty())
+	}
+	return slices.ContainsFunc(a.fieldNames(), isTrueFlag) ||
+		slices.ContainsFunc(slices.Concat(f.failed...), hasStatedSign) || usual.sharesSignsWith(e)
 }
 
 // hasOnlyEmptyFields reports whether a text is an object such as {"code":0,"message":""}, which some

@@ -58,6 +58,7 @@ type fakeRequest struct {
 	harness.Op
 	sinceLoad time.Duration // negative before the load
 	stored    string
+	exists    bool
 	count     int
 }
 
@@ -79,7 +80,8 @@ func (s *runningStore) respond(op harness.Op) string {
 	defer s.mu.Unlock()
 
 	s.count++
-	r := fakeRequest{Op: op, sinceLoad: -1, stored: s.values[op.Key], count: s.count}
+	r := fakeRequest{Op: op, sinceLoad: -1, count: s.count}
+	r.stored, r.exists = s.values[op.Key]
 	if !s.loadBegan.IsZero() {
 		r.sinceLoad = time.Since(s.loadBegan)
 	}
@@ -90,8 +92,21 @@ func (s *runningStore) respond(op harness.Op) string {
 	}
 
 	node := map[harness.NodeID]string{"n1": "alpha", "n2": "beta", "n3": "gamma"}[op.Node]
-	return strings.NewReplacer("$key", op.Key, "$value", cmp.Or(op.Value, r.stored), "$previous", r.stored,
-		"$node", node, "$count", strconv.Itoa(s.count), "$id", string(id)).Replace(s.apply(r))
+	value := r.stored
+	if op.F == harness.Put {
+		value = op.Value
+	}
+
+	pairs := []string{
+		"$key", op.Key, "$value", value, "$previous", r.stored,
+		"$node", node, "$count", strconv.Itoa(s.count), "$id", string(id),
+	}
+	answer := s.apply(r)
+	for i := 1; i < len(pairs) && strings.Contains(answer, " {"); i += 2 {
+		quoted := encodeJSON(pairs[i])
+		pairs[i] = string(quoted[1 : len(quoted)-1])
+	}
+	return strings.NewReplacer(pairs...).Replace(answer)
 }
 
 func (s *runningStore) apply(r fakeRequest) string {
@@ -109,17 +124,19 @@ func (s *runningStore) apply(r fakeRequest) string {
 	switch {
 	case r.F == harness.Get && isCutOff:
 		return cmp.Or(s.refusedRead, "503 no quorum")
-	case r.F == harness.Get && r.stored == "":
+	case r.F == harness.Get && !r.exists:
 		return cmp.Or(s.missing, "404 no such key")
 	case r.F == harness.Get:
 		return cmp.Or(s.found, `200 {"value":"$value"}`)
 	case isCutOff && !s.losesWrites:
 		return cmp.Or(s.refusedWrite, "503 no quorum")
+	case !isCutOff && r.F == harness.Delete:
+		delete(s.values, r.Key)
 	case !isCutOff:
 		s.values[r.Key] = r.Value
 	}
 
-	if r.stored != "" && s.replaced != "" {
+	if r.exists && s.replaced != "" {
 		return s.replaced
 	}
 	return cmp.Or(s.created, "200")
@@ -177,14 +194,16 @@ func (s *runningStore) Initialize(ctx context.Context, h thirdparty.Hello) error
 	return s.openClient(h.Node).CheckMissingKey(ctx)
 }
 
-func (s *runningStore) LearnUsualAnswers(ctx context.Context, prefix string, nodes []thirdparty.Hello) error {
+func (s *runningStore) LearnUsualAnswers(
+	ctx context.Context, prefix string, valueEndings []string, nodes []thirdparty.Hello,
+) error {
 	var openers []func() (*Client, error)
 	for _, h := range nodes {
 		openers = append(openers, func() (*Client, error) { return s.openClient(h.Node), nil })
 	}
 
 	defer func() { s.loadBegan = time.Now() }()
-	return s.API.LearnUsualAnswers(ctx, prefix, openers)
+	return s.API.LearnUsualAnswers(ctx, prefix, valueEndings, openers)
 }
 
 const fakeService = `

@@ -60,6 +60,29 @@ func (t *keyTrial) tryWrites(ctx context.Context) bool {
 	return true
 }
 
+// tryValues overwrites the key with unusual values, and each of those in turn, because an
+// acknowledgement may quote the new value or the previous one. It reports whether the key had a value.
+func (t *keyTrial) tryValues(ctx context.Context, endings []string) bool {
+	if !t.hasValue {
+		return false
+	}
+
+	for _, ending := range endings {
+		op := t.nextWrite(harness.Put)
+		if op.Value += ending; ending == "" {
+			op.Value = ""
+		}
+
+		// The read is no example: a refusal may look like an empty value.
+		if written, _ := t.writeAndRead(ctx, op); written != nil {
+			t.observations = append(t.observations, observation{written})
+		}
+	}
+
+	t.write(ctx, harness.Put)
+	return true
+}
+
 // tryMisses reads a key that was never written. It first makes sure that the node serves reads,
 // with a key that has a value.
 func (t *keyTrial) tryMisses(ctx context.Context, writtenKey string) bool {
@@ -93,18 +116,35 @@ func (t *keyTrial) writeWithRetries(ctx context.Context, function string) bool {
 	return false
 }
 
-// write reports whether a put or a delete was acknowledged, and has then shown.
+// write reports whether a write was acknowledged, and has then shown.
 func (t *keyTrial) write(ctx context.Context, function string) bool {
+	written, read := t.writeAndRead(ctx, t.nextWrite(function))
+	if written == nil {
+		return false
+	}
+
+	t.observations = append(t.observations, observation{written})
+	if t.hasValue = function != harness.Delete; t.hasValue {
+		t.observations = append(t.observations, observation{read})
+	}
+	return true
+}
+
+func (t *keyTrial) nextWrite(function string) harness.Op {
 	op := harness.Op{F: function, Key: t.key, Context: t.token}
-	if function == harness.Put {
+	if function != harness.Delete {
 		t.puts++
 		op.Value = fmt.Sprint(trialValuePrefix, t.puts)
 	}
+	return op
+}
 
+// writeAndRead returns the acknowledgement of a write and the read that has shown it, or neither.
+func (t *keyTrial) writeAndRead(ctx context.Context, op harness.Op) (written, read *exchange) {
 	began := time.Now()
 	written, err := t.client.perform(ctx, op)
 	if err != nil || written.outcome != outcomeAcknowledged {
-		return false
+		return nil, nil
 	}
 
 	timeForReads := 2 * confirmingRepeats * time.Since(began)
@@ -112,9 +152,9 @@ func (t *keyTrial) write(ctx context.Context, function string) bool {
 	defer cancel()
 
 	missesInRow := 0
-	read := t.awaitRead(ctx, t.key, func(e *exchange) bool {
+	read = t.awaitRead(ctx, t.key, func(e *exchange) bool {
 		t.token = e.reading.Token
-		if function == harness.Put {
+		if op.F != harness.Delete {
 			return slices.Contains(e.reading.Siblings, harness.Sibling{Value: op.Value})
 		}
 
@@ -125,14 +165,9 @@ func (t *keyTrial) write(ctx context.Context, function string) bool {
 		return missesInRow == confirmingRepeats
 	})
 	if read == nil {
-		return false
+		return nil, nil
 	}
-
-	t.observations = append(t.observations, observation{written})
-	if t.hasValue = function == harness.Put; t.hasValue {
-		t.observations = append(t.observations, observation{read})
-	}
-	return true
+	return written, read
 }
 
 // awaitRead reads a key until an answer is as wanted, and returns it. It returns nil if ctx ends.

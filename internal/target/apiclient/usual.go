@@ -112,6 +112,32 @@ func (u usualAnswers) includes(f form) bool {
 	})
 }
 
+// sharesSignsWith reports whether an answer has all signs of success of some usual answer.
+func (u usualAnswers) sharesSignsWith(e *exchange) bool {
+	own := usualAnswers{features: u.formOf(e)}
+	return slices.ContainsFunc(u.examples, func(example *exchange) bool {
+		signs := example.signsOfSuccess()
+		return len(signs) > 0 && own.hasAllFeatures(u.formOfLeaves(signs...))
+	})
+}
+
+// signsOfSuccess returns the most telling parts of an acknowledgement, such as its codes and true flags.
+// The absence of an error is no such sign.
+func (e *exchange) signsOfSuccess() []leaf {
+	signs := slices.DeleteFunc(e.leaves(), func(l leaf) bool {
+		name := l.steps[len(l.steps)-1]
+		return name == statusStep && e.answer.hasGeneralStatus() ||
+			slices.ContainsFunc(l.steps, errorNamePattern.MatchString) ||
+			isEmpty(textOf(l.value)) && !codeFieldPattern.MatchString(name)
+	})
+	if len(signs) == 0 {
+		return nil
+	}
+
+	best := slices.MinFunc(signs, func(a, b leaf) int { return a.rank() - b.rank() }).rank()
+	return slices.DeleteFunc(signs, func(l leaf) bool { return l.rank() > best })
+}
+
 // doubtAbout decides whether the outcome of an exchange is a guess. f is the form of its answer.
 func (u usualAnswers) doubtAbout(e *exchange, f form) harness.AnswerDoubt {
 	switch {

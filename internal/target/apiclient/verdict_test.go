@@ -90,6 +90,65 @@ func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
 	}
 }
 
+func TestErrorBesideASignOfSuccessIsAskedAbout(t *testing.T) {
+	const stored = proto3 + foundReply + `enum S { STORED = 0; BUSY = 1; } message PutReply { S status = 1; string error = 2; }`
+
+	for name, s := range map[string]fakeStore{
+		"a stated sign": {
+			put: "failed: {status: {not: stored}}", created: `200 {"status":"stored","whole":true,"error":""}`,
+			refusedWrite: `200 {"status":"stored","whole":false,"error":"one replica is unreachable"}`,
+		},
+		"a usual word": {
+			created:      `200 {"result":"done","version":$count}`,
+			refusedWrite: `200 {"result":"done","err":"one replica is unreachable"}`,
+		},
+		"a usual flag":   {created: `200 {"kept":true}`, refusedWrite: `200 {"kept":true,"error":"one replica is unreachable"}`},
+		"a usual code":   {created: `200 {"code":0}`, refusedWrite: `200 {"code":0,"error":"one replica is unreachable"}`},
+		"a usual status": {created: `201`, refusedWrite: `201 {"error":"one replica is unreachable"}`},
+		"a version":      {created: `200 {"rev":$count}`, refusedWrite: `200 {"rev":$count,"error":"one replica is unreachable"}`},
+		"gRPC":           grpcStore(stored, "failed: {status: {not: STORED}}", "OK", `OK error: "one replica is unreachable"`),
+	} {
+		t.Run(name, func(t *testing.T) {
+			res := s.expect(t, harness.Unknown, "one replica is unreachable")
+			s.followAdvice(t, res, meansFailure).expect(t, harness.Valid)
+			s.followAdvice(t, res, "acknowledged").expect(t, harness.Invalid)
+
+			s.takesRefusedWrites = true
+			s.expect(t, harness.Valid)
+		})
+	}
+}
+
+func TestErrorWithoutASignOfSuccessIsAFailure(t *testing.T) {
+	for created, refused := range map[string]string{
+		`200 {"key":"$key","status":"stored"}`: `200 {"key":"$key","error":"no quorum"}`,
+		`200 {"code":0,"error":""}`:            `200 {"code":7,"error":"no quorum"}`,
+		`200 {"retry":false,"error":""}`:       `200 {"retry":false,"error":"no quorum"}`,
+		`200 {"rev":$count}`:                   `200 {"rev":0,"error":"no quorum"}`,
+		`200 {"success":true,"state":"up"}`:    `200 {"success":false,"state":"up"}`,
+	} {
+		t.Run(refused, func(t *testing.T) { fakeStore{created: created, refusedWrite: refused}.expect(t, harness.Valid) })
+	}
+}
+
+func TestQuotedUnusualValuesAreNoNewFormOfAnswer(t *testing.T) {
+	for _, replaced := range []string{
+		`200 {"previous":"$previous"}`, "200 replaced $previous just now", "200 stored $value just now",
+	} {
+		s := fakeStore{
+			created: "201 {}", replaced: replaced, losesWrites: true,
+			test: engine.Test{Workload: "register", UnusualKeys: true},
+		}
+		res := s.expect(t, harness.Invalid)
+
+		for _, f := range res.Findings {
+			if f.Presumed != nil {
+				t.Errorf("%s: %s has doubted an answer: %q %q", replaced, f.Checker, f.Summary, f.Warnings)
+			}
+		}
+	}
+}
+
 func TestDescribedRefusalIsValid(t *testing.T) {
 	const (
 		success = foundReply + `message PutReply { bool success = 1; }`
