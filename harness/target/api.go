@@ -27,6 +27,7 @@ func (f *targetFile) parseAPI(dir string) (Protocol, error) {
 	credentials := []string{login.User, login.Password, login.Token}
 	api, err := apiclient.Parse(f.API, apiclient.Options{
 		Protocol: f.Protocol, Dir: dir, Settings: slices.AppendSeq(credentials, maps.Keys(f.Settings)),
+		AllowsLongPages: f.Listings.ExceedsLimit != "",
 	})
 	if err != nil {
 		return nil, err

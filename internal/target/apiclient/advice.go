@@ -38,7 +38,7 @@ func (api *API) adviceFor(e *exchange) (lines []string) {
 	}
 
 	others := usual.examples
-	for _, o := range []outcome{outcomeMissing, outcomeAcknowledged, outcomeValues} {
+	for _, o := range []outcome{outcomeMissing, outcomeAcknowledged, outcomeValues, outcomeListed} {
 		if o != e.outcome {
 			others = slices.Concat(others, api.usualAnswersOf(answerKind{f.name, o}).examples)
 		}
@@ -61,6 +61,13 @@ func (api *API) adviceFor(e *exchange) (lines []string) {
 		lines = append(lines, "Only a client program can handle this answer: see docs/guides/CLIENTS.md.")
 	case e.outcome == outcomeUnexpected:
 		lines = append(lines, "If the request is wrong, correct it in api."+f.name+".")
+	case f.listing != nil:
+		lines = append(lines, "If the answer is complete, check the paths in api."+f.name+": see docs/reference/API.md.")
+		if e.outcome == outcomeListed {
+			offer("the page is complete, and those paths are right", "ok", f.ok)
+		} else if f.name == harness.Scan {
+			offer("there are no further keys", "not-found", f.notFound)
+		}
 	case e.outcome == outcomeUnreadable:
 		lines = append(lines, e.adviceForValues()...)
 		if e.answer.meaning == statusSuccess {

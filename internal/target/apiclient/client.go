@@ -25,6 +25,8 @@ type Options struct {
 	Protocol string   // [GRPC] or [HTTP]
 	Dir      string   // paths of .proto files are relative to it
 	Settings []string // the settings that requests may use as variables
+	// AllowsLongPages says that a page of a listing may exceed its limit.
+	AllowsLongPages bool
 }
 
 // An API is a valid description of a store's API.
@@ -149,7 +151,7 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 }
 
 func (c *Client) perform(ctx context.Context, op harness.Op) (*exchange, error) {
-	if c.api.description.functions[op.F] == nil {
+	if c.api.description.functions[op.F] == nil || op.F == harness.Scan && op.Page == nil {
 		return nil, harness.NotDone(errors.New("the target file's api does not describe " + op.F))
 	}
 
@@ -158,8 +160,11 @@ func (c *Client) perform(ctx context.Context, op harness.Op) (*exchange, error) 
 		return nil, err
 	}
 
-	e.answer.key, e.answer.value = op.Key, op.Value
+	e.answer.key, e.answer.value = op.KeyOrPrefix(), op.Value
 	e.interpret(c.api.usualAnswersOf(answerKind{op.F, outcomeAcknowledged}))
+	if e.function.listing != nil && e.outcome != outcomeUnreadable {
+		e.interpretListing(op.Page)
+	}
 	if c.trace != nil {
 		c.trace(shorten(e.request, quotedBytesMax), e.answer.String())
 	}
@@ -172,6 +177,13 @@ func (c *Client) variablesFor(op harness.Op) variables {
 		v[name] = typedLiteral(value)
 	}
 	v[keyVariable], v[valueVariable] = op.Key, op.Value
+
+	switch op.F {
+	case harness.PutTTL:
+		v[ttlVariable], v[ttlMillisVariable] = op.TTL.Seconds(), op.TTL.Milliseconds()
+	case harness.Scan:
+		c.api.description.functions[op.F].listing.addPageVariables(v, *op.Page)
+	}
 
 	if context, valid := decodeJSON(op.Context); valid {
 		v[contextVariable] = context

@@ -40,16 +40,49 @@ type function struct {
 	siblings                         []*path // the first one that exists counts
 	value, tombstone, clock, context *path
 	separator                        string
+
+	listing *listing // of scan and owners
 }
 
 var (
-	functionNames = []string{harness.Get, harness.Put, harness.Delete, harness.GetLocal}
-	apiFields     = slices.Concat(functionNames, []string{"proto", "empty-context", "doubles", "collects"})
-	commonFields  = []string{"call", "body", "headers", "ok", "failed"}
-	writeFields   = slices.Concat(commonFields, []string{"rejected"})
-	readFields    = slices.Concat(commonFields,
-		[]string{"not-found", "ambiguous", "value", "siblings", "tombstone", "context", "clock", "separator"})
+	functionNames = []string{
+		harness.Get, harness.Put, harness.Delete, harness.GetLocal, harness.Owners, harness.PutTTL, harness.Scan,
+	}
+	apiFields    = slices.Concat(functionNames, []string{"proto", "empty-context", "doubles", "collects"})
+	commonFields = []string{"call", "body", "headers", "ok", "failed"}
+	readFields   = []string{"not-found", "ambiguous", "value", "siblings", "tombstone", "context", "clock", "separator"}
 )
+
+// A signature says what the description of a function may have.
+type signature struct {
+	fields             []string // beside the common ones
+	required, optional []string // the variables that the operation provides
+}
+
+func signatureOf(function string, hasContexts bool) signature {
+	var context []string
+	if hasContexts {
+		context = []string{contextVariable}
+	}
+
+	key, keyAndValue, writeFields := []string{keyVariable}, []string{keyVariable, valueVariable}, []string{"rejected"}
+	switch function {
+	case harness.Put:
+		return signature{writeFields, append(keyAndValue, context...), nil}
+	case harness.PutTTL:
+		return signature{writeFields, append(keyAndValue, context...), []string{ttlVariable, ttlMillisVariable}}
+	case harness.Delete:
+		return signature{writeFields, key, context}
+	case harness.Owners:
+		return signature{[]string{"nodes", "separator"}, key, nil}
+	case harness.Scan:
+		return signature{
+			fields:   []string{"not-found", "keys", "separator", "next", "last-page", "start"},
+			optional: []string{prefixVariable, limitVariable, nextVariable, lastVariable},
+		}
+	}
+	return signature{readFields, key, nil}
+}
 
 func isRead(function string) bool { return function == harness.Get || function == harness.GetLocal }
 
@@ -106,18 +139,8 @@ func parseDescription(n *yamlfile.Node, o Options) (*description, error) {
 }
 
 func (p *parser) parseFunction(name string, n *yamlfile.Node, hasContexts bool) *function {
-	fields, required := readFields, []string{keyVariable}
-	if !isRead(name) {
-		fields = writeFields
-	}
-	if name == harness.Put {
-		required = append(required, valueVariable)
-	}
-	if !isRead(name) && hasContexts {
-		required = append(required, contextVariable)
-	}
-
-	if !p.requireFields(n, fields) {
+	s := signatureOf(name, hasContexts)
+	if !p.requireFields(n, slices.Concat(commonFields, s.fields)) {
 		return nil
 	}
 	if n.Values["call"] == nil {
@@ -125,18 +148,29 @@ func (p *parser) parseFunction(name string, n *yamlfile.Node, hasContexts bool) 
 		return nil
 	}
 
-	f := p.parseRequest(n, required)
-	for _, variable := range required {
-		if isOptional := name == harness.Delete && variable == contextVariable; !isOptional && !p.variables[variable] {
+	f := p.parseRequest(n, slices.Concat(s.required, s.optional))
+	for _, variable := range s.required {
+		if !p.variables[variable] {
 			p.addf(n.Line, "%s must send $%s, in its call, body or headers", name, variable)
+		}
+	}
+	for _, variable := range s.optional {
+		if variable != contextVariable && p.variables[variable] && slices.Contains(p.Settings, variable) {
+			p.addf(n.Line, "%s has its own $%s, so rename the setting %[2]s", name, variable)
 		}
 	}
 
 	f.name = name
 	f.ok, f.failed, f.rejected = p.parseConditions(n, "ok"), p.parseConditions(n, "failed"), p.parseConditions(n, "rejected")
 	f.notFound, f.ambiguous = p.parseConditions(n, "not-found"), p.parseConditions(n, "ambiguous")
-	if isRead(name) {
+
+	switch {
+	case isRead(name):
 		p.parseReadPaths(f, n)
+	case !isWrite(name):
+		f.listing = p.parseListing(name, n)
+	case name == harness.PutTTL && !p.variables[ttlVariable] && !p.variables[ttlMillisVariable]:
+		p.addf(n.Line, "%s must send $%s or $%s, in its call, body or headers", name, ttlVariable, ttlMillisVariable)
 	}
 	return f
 }
@@ -165,14 +199,8 @@ func (p *parser) parseRequest(n *yamlfile.Node, arguments []string) *function {
 }
 
 func (p *parser) parseReadPaths(f *function, n *yamlfile.Node) {
-	optionalPath := func(field string) *path {
-		if n.Values[field] == nil {
-			return nil
-		}
-		return p.parsePath(n.Values[field].Line, p.parseText(n.Values[field]))
-	}
-	f.value, f.tombstone = optionalPath("value"), optionalPath("tombstone")
-	f.context, f.clock = optionalPath("context"), optionalPath("clock")
+	f.value, f.tombstone = p.parseOptionalPath(n, "value"), p.parseOptionalPath(n, "tombstone")
+	f.context, f.clock = p.parseOptionalPath(n, "context"), p.parseOptionalPath(n, "clock")
 
 	for _, alternative := range oneOrMore(n.Values["siblings"]) {
 		f.siblings = append(f.siblings, p.parsePath(alternative.Line, p.parseText(alternative)))
@@ -189,6 +217,14 @@ func (p *parser) parseReadPaths(f *function, n *yamlfile.Node) {
 	case f.value == nil:
 		f.value = p.parsePath(n.Line, ".")
 	}
+}
+
+func (p *parser) parseOptionalPath(function *yamlfile.Node, field string) *path {
+	n := function.Values[field]
+	if n == nil {
+		return nil
+	}
+	return p.parsePath(n.Line, p.parseText(n))
 }
 
 // requireFields reports whether n is a mapping with no other names than these.

@@ -3,10 +3,17 @@ package apiclient
 import (
 	"strings"
 	"testing"
+
+	"cartwheel/harness"
 )
 
+const optionalFunctions = `put-ttl: {call: 'PUT /$key?ttl=$ttl', body: $value}
+scan: {call: 'GET /?p=$prefix&n=$limit&c=$next', keys: keys, next: cursor}
+owners: {call: GET /ring/$key, nodes: replicas}
+`
+
 func TestParseNamesTheMistake(t *testing.T) {
-	valid := map[string]string{HTTP: plainGet + plainPut, GRPC: grpcDescription}
+	valid := map[string]string{HTTP: plainGet + plainPut + optionalFunctions, GRPC: grpcDescription + grpcScan}
 	for _, c := range []struct{ protocol, right, wrong, want string }{
 		{HTTP, plainPut, "", "put is missing"},
 		{HTTP, "body: $value", "bdoy: $value", `line 2: api: unknown field "bdoy": choose from call, body`},
@@ -18,6 +25,18 @@ func TestParseNamesTheMistake(t *testing.T) {
 		{HTTP, "$body", "v, context: c", "put must send $context"},
 		{HTTP, "$body", "$.v", "is no path"},
 		{HTTP, "$body", "v, failed: error", "is no status of HTTP"},
+		{HTTP, "?ttl=$ttl", "", "put-ttl must send $ttl or $ttl_millis"},
+		{HTTP, "GET /$key", "GET /$key/$ttl", "there is no $ttl here"},
+		{HTTP, ", nodes: replicas", "", "as in nodes: FIELD"},
+		{HTTP, ", keys: keys", "", "as in keys: FIELD"},
+		{HTTP, ", next: cursor", "", "as in next: FIELD"},
+		{HTTP, "&c=$next", "", "so it must send $next"},
+		{HTTP, "&c=$next', keys: keys, next: cursor", "', keys: keys", "one page at a time"},
+		{HTTP, "$next", "$next$last", "not both"},
+		{HTTP, "&n=$limit", "", "exceeds-limit: true"},
+		{HTTP, "next: cursor", "next: cursor, start: $key", "there is no $key here"},
+		{GRPC, "items.*.key", "items", "items has the message Item {key}: name one of its fields"},
+		{GRPC, "next: token", "next: cursor", `no field "cursor" in the message ListReply`},
 		{GRPC, "kv/kv", "kv", "no such file"},
 		{GRPC, "KV/Get", "KV/Read", `line 3: api: there is no method "test.KV/Read": choose one of test.KV/Get, `},
 		{GRPC, "KV/Get", "KV/Watch", "streaming"},
@@ -40,6 +59,7 @@ func TestParseNamesTheMistake(t *testing.T) {
 func FuzzDescriptionAndAnswer(f *testing.F) {
 	f.Add("get: {call: GET /$key, siblings: [a.*, .], value: base64(v), clock: c, not-found: {e: {not: '*x'}}}\n"+
 		"put: {call: 'PUT /$key?c=$context', body: {v: [$value]}}", `{"e":"x","a":[{"v":"YQ==","c":[["x",1]]}]}`)
+	f.Add(plainGet+plainPut+optionalFunctions, `{"keys":["a"],"cursor":7}`)
 
 	f.Fuzz(func(t *testing.T, description, body string) {
 		api, err := parseAPI(HTTP, description)
@@ -53,6 +73,15 @@ func FuzzDescriptionAndAnswer(f *testing.F) {
 		e.interpret(usualAnswers{})
 		if got := api.describeAnswer(e); (got.Doubt == "") != (got.Advice == nil) {
 			t.Errorf("got %+v, want advice for exactly the doubtful answers", got)
+		}
+
+		if scan := api.description.functions["scan"]; scan != nil {
+			page := &exchange{function: scan, answer: a}
+			page.interpret(usualAnswers{})
+			page.interpretListing(&harness.Page{Prefix: "a", Limit: 1})
+			if api.describeAnswer(page); (page.reading.Listing == nil) == (page.err == nil) {
+				t.Errorf("got the page %v and the error %v, want one of them", page.reading.Listing, page.err)
+			}
 		}
 
 		r := e.reading

@@ -65,6 +65,9 @@ var (
 func (e *exchange) leaves() []leaf {
 	a := e.answer
 	w := leafCollector{answer: a}
+	if e.outcome == outcomeListed {
+		w.listing = e.function.listing
+	}
 	if e.outcome == outcomeValues && !e.showsErrorAsValue() && len(e.function.value.steps) > 0 {
 		w.valueField = e.function.value.steps[len(e.function.value.steps)-1]
 	}
@@ -94,7 +97,8 @@ func (e *exchange) showsErrorAsValue() bool {
 
 type leafCollector struct {
 	answer     *answer
-	valueField string // the name of the fields that hold stored values; may be empty
+	valueField string   // the name of the fields that hold stored values; may be empty
+	listing    *listing // whose names and token are left out; may be nil
 	leaves     []leaf
 	features   int
 }
@@ -113,6 +117,7 @@ func (w *leafCollector) collect(steps []string, value any) {
 	_, isFlag := value.(bool)
 	switch {
 	case w.features >= featuresMax:
+	case w.listing != nil && name != "" && w.listing.changesFromPageToPage(steps):
 	case name != "" && name == w.valueField, !isFlag && opaqueFieldPattern.MatchString(name):
 		w.add(steps, value, []string{changingToken})
 	case len(children) == 0:

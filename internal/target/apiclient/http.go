@@ -70,7 +70,7 @@ func newHTTPTransport(d *description, address string, l login.Login) *httpTransp
 		// An [http.Transport] repeats such requests if a connection breaks that it has used before.
 		seemsIdempotent := f.method == http.MethodGet ||
 			f.headers["idempotency-key"] != nil || f.headers["x-idempotency-key"] != nil
-		if seemsIdempotent && !isRead(name) {
+		if seemsIdempotent && isWrite(name) {
 			base.DisableKeepAlives = true
 		}
 		if f.headers["authorization"] != nil {
@@ -115,7 +115,7 @@ func (t *httpTransport) send(ctx context.Context, name string, v variables) (exc
 		return e, withoutURL(err)
 	}
 
-	e.answer, err = readHTTPAnswer(response, isRead(name))
+	e.answer, err = readHTTPAnswer(response, !isWrite(name))
 	return e, err
 }
 

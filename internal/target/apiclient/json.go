@@ -15,7 +15,7 @@ func decodeJSON(text []byte) (value any, valid bool) {
 }
 
 func encodeJSON(value any) []byte {
-	text, _ := json.Marshal(value) // values are decoded JSON, strings and integers
+	text, _ := json.Marshal(value) // values are decoded JSON, strings and finite numbers
 	return text
 }
 

@@ -8,6 +8,8 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"cartwheel/harness"
 )
 
 const (
@@ -22,8 +24,8 @@ const (
 	acceptedStatus = "202"
 )
 
-// LearnUsualAnswers creates, overwrites, deletes and misses a few keys through every node of a
-// healthy store. From then on, the API's clients doubt the acknowledgements and the missing keys
+// LearnUsualAnswers creates, overwrites, deletes, misses and lists a few keys through every node of
+// a healthy store. From then on, the API's clients doubt the acknowledgements, missing keys and pages
 // whose answers look different. valueEndings are those of the run's unusual values, where "" stands for
 // the empty value. Each function in nodes opens a client.
 func (api *API) LearnUsualAnswers(
@@ -45,6 +47,11 @@ func (api *API) LearnUsualAnswers(
 	runTrials(ctx, trials, (*keyTrial).tryWrites)
 	if i := slices.IndexFunc(trials, func(t *keyTrial) bool { return t.hasValue }); i >= 0 {
 		runTrials(ctx, trials, func(t *keyTrial, ctx context.Context) bool { return t.tryMisses(ctx, trials[i].key) })
+	}
+	if api.Abilities().Has(harness.Scan) { // the first trials have one node each
+		runTrials(ctx, trials[:len(nodes)], func(t *keyTrial, ctx context.Context) bool {
+			return t.tryListings(ctx, keyPrefix)
+		})
 	}
 	if len(valueEndings) > 0 {
 		runTrials(ctx, trials, func(t *keyTrial, ctx context.Context) bool { return t.tryValues(ctx, valueEndings) })

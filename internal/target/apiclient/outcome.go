@@ -20,6 +20,7 @@ const (
 	outcomeAcknowledged
 	outcomeValues     // of a read; also tombstones
 	outcomeMissing    // the key has no value
+	outcomeListed     // of scan or owners; also an empty list
 	outcomeUnexpected // an error that suggests a wrong request, such as a redirect
 	outcomeUnreadable
 )
@@ -35,8 +36,8 @@ type exchange struct {
 	err     error
 }
 
-// interpret sets the outcome, the reading and the error. acknowledgements are the usual ones of the
-// exchange's function.
+// interpret sets the outcome and the error, and the reading of a get. acknowledgements are the usual
+// ones of the exchange's function.
 func (e *exchange) interpret(acknowledgements usualAnswers) {
 	f, a := e.function, e.answer
 	e.outcome, e.err = f.classify(a)
@@ -48,7 +49,7 @@ func (e *exchange) interpret(acknowledgements usualAnswers) {
 		e.outcome = outcomeError
 		e.err = fmt.Errorf("%v (by the default of api.%s.failed for the field %s)", a, f.name, field)
 	}
-	if isWrite(f.name) || e.outcome == outcomeUnreadable {
+	if !isRead(f.name) || e.outcome == outcomeUnreadable {
 		return
 	}
 

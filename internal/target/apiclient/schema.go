@@ -154,6 +154,7 @@ func (b *binder) bindBody(body *bodyTemplate, t *valueType) {
 		if b.context != nil && (b.context.shape() != t.shape() || b.context.isMap != t.isMap) {
 			b.addf(line, "$context is %v, and cannot fill %v", b.context, t)
 		}
+	case body.echoesAnswer: // the token of a listing may have any type
 	case body.source.Kind != t.shape():
 		b.addf(line, "this value cannot fill %v", t)
 	case (variable == keyVariable || variable == valueVariable) && !body.isString && !body.isBytes:
@@ -175,6 +176,10 @@ func (b *binder) bindAnswer(f *function, output *valueType) *valueType {
 		b.bindCondition(c, output)
 	}
 
+	if f.listing != nil {
+		b.bindListing(f.listing, output)
+	}
+
 	version := output
 	for i, p := range f.siblings {
 		if version = b.bindPath(p, output); version.isList() {
@@ -192,6 +197,22 @@ func (b *binder) bindAnswer(f *function, output *valueType) *valueType {
 		b.addf(f.tombstone.line, "tombstone is %v: want a bool", t)
 	}
 	return cmp.Or(b.bindPath(f.context, output), b.bindPath(f.clock, version))
+}
+
+func (b *binder) bindListing(l *listing, output *valueType) {
+	for _, c := range l.lastPage {
+		b.bindCondition(c, output)
+	}
+	b.bindPath(l.next, output)
+
+	t := b.bindPath(l.names, output)
+	if t.isList() {
+		t = t.item
+	}
+	if t != nil && t.message != nil {
+		b.addf(l.names.line, "%s has %v: name one of its fields, as in items.*.name", l.names.text, t)
+	}
+	l.names.inBase64 = l.names.inBase64 || t != nil && t.kind == protoreflect.BytesKind
 }
 
 // bindPath returns the type to which an optional path leads from t.

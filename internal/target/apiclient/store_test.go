@@ -39,12 +39,15 @@ import (
 // $value, $previous, $node, $count and $id.
 type fakeStore struct {
 	get, put string // further fields of the description, one in each line
+	scan     string // its further fields; empty: the store has neither scan nor put-ttl
 	proto    string // the syntax and the messages GetReply and PutReply; empty: HTTP
 
 	created, replaced, found, missing string
 	refusedWrite, refusedRead         string // of a node that is cut off
 	losesWrites                       bool   // such a node gives its usual acknowledgement
 	takesRefusedWrites                bool   // such a node stores a write, whatever it answers
+	ignoresTTL                        bool
+	listsDeleted                      bool
 	// override may replace the answer to a request, which then has no effect.
 	override func(r fakeRequest) string
 
@@ -69,6 +72,7 @@ type runningStore struct {
 
 	mu        sync.Mutex
 	values    map[string]string
+	expiries  map[string]time.Time // of all keys that were ever written; zero: never
 	loadBegan time.Time
 	count     int
 	rand      *rand.Rand
@@ -78,6 +82,10 @@ func (s *runningStore) respond(op harness.Op) string {
 	time.Sleep(time.Millisecond)
 	s.mu.Lock()
 	defer s.mu.Unlock()
+
+	maps.DeleteFunc(s.values, func(key, _ string) bool {
+		return !s.expiries[key].IsZero() && time.Now().After(s.expiries[key]) && !s.ignoresTTL
+	})
 
 	s.count++
 	r := fakeRequest{Op: op, sinceLoad: -1, count: s.count}
@@ -122,8 +130,10 @@ func (s *runningStore) apply(r fakeRequest) string {
 	}
 
 	switch {
-	case r.F == harness.Get && isCutOff:
+	case !isWrite(r.F) && isCutOff:
 		return cmp.Or(s.refusedRead, "503 no quorum")
+	case r.F == harness.Scan:
+		return s.listKeys(*r.Page)
 	case r.F == harness.Get && !r.exists:
 		return cmp.Or(s.missing, "404 no such key")
 	case r.F == harness.Get:
@@ -133,13 +143,29 @@ func (s *runningStore) apply(r fakeRequest) string {
 	case !isCutOff && r.F == harness.Delete:
 		delete(s.values, r.Key)
 	case !isCutOff:
-		s.values[r.Key] = r.Value
+		s.values[r.Key], s.expiries[r.Key] = r.Value, time.Time{}
+		if r.TTL > 0 {
+			s.expiries[r.Key] = time.Now().Add(r.TTL)
+		}
 	}
 
 	if r.exists && s.replaced != "" {
 		return s.replaced
 	}
 	return cmp.Or(s.created, "200")
+}
+
+func (s *runningStore) listKeys(page harness.Page) string {
+	keys := slices.DeleteFunc(slices.Sorted(maps.Keys(s.expiries)), func(key string) bool {
+		_, exists := s.values[key]
+		return !exists && !s.listsDeleted || !strings.HasPrefix(key, page.Prefix) || key <= page.After
+	})
+
+	answer := map[string]any{"keys": keys, "more": len(keys) > page.Limit, "partial": false}
+	if len(keys) > page.Limit {
+		answer["keys"], answer["cursor"] = keys[:page.Limit], keys[page.Limit-1]
+	}
+	return "200 " + string(encodeJSON(answer))
 }
 
 type fakeTransport struct {
@@ -155,6 +181,13 @@ func (t fakeTransport) send(ctx context.Context, name string, v variables) (e ex
 	}
 
 	op := harness.Op{F: name, Node: t.node, Key: v[keyVariable].(string), Value: v[valueVariable].(string)}
+	switch name {
+	case harness.Scan:
+		op.Page = &harness.Page{Prefix: textOf(v[prefixVariable]), Limit: v[limitVariable].(int), After: textOf(v[nextVariable])}
+	case harness.PutTTL:
+		op.TTL = time.Duration(v[ttlMillisVariable].(int64)) * time.Millisecond
+	}
+
 	status, body, _ := strings.Cut(t.store.respond(op), " ")
 	e = exchange{function: t.store.description.functions[name], request: name + " " + op.Key}
 
@@ -225,7 +258,13 @@ func (s fakeStore) start(t *testing.T) *runningStore {
 		fields = map[string]string{"get": "call: Get\nbody: {key: $key}", "put": "call: Put\nbody: {key: $key, value: $value}"}
 	}
 
-	for function, further := range map[string]string{"get": "value: value\n" + s.get, "put": s.put} {
+	furtherFields := map[string]string{"get": "value: value\n" + s.get, "put": s.put}
+	if s.scan != "" {
+		text += "put-ttl: {call: PUT /$key/$value/$ttl_millis}\n"
+		fields["scan"], furtherFields["scan"] = "call: GET /$prefix/$limit/$next\nkeys: keys", s.scan
+	}
+
+	for function, further := range furtherFields {
 		byName := map[string]string{}
 		for line := range strings.SplitSeq(fields[function]+"\n"+further, "\n") {
 			name, _, _ := strings.Cut(line, ":")
@@ -238,7 +277,10 @@ func (s fakeStore) start(t *testing.T) *runningStore {
 	if err != nil {
 		t.Fatalf("%v, in:\n%s", err, text)
 	}
-	return &runningStore{fakeStore: s, API: api, values: map[string]string{}, rand: rand.New(rand.NewPCG(1, 2))}
+	return &runningStore{
+		fakeStore: s, API: api, values: map[string]string{}, expiries: map[string]time.Time{},
+		rand: rand.New(rand.NewPCG(1, 2)),
+	}
 }
 
 // run tests the store in virtual time.
@@ -276,7 +318,7 @@ func (s fakeStore) followAdvice(t *testing.T, res harness.Result, meaning string
 	t.Helper()
 	for _, advice := range advicePattern.FindAllStringSubmatch(strings.Join(res.Reasons, "\n"), -1) {
 		if strings.Contains(advice[1], meaning) {
-			*map[string]*string{"get": &s.get, "put": &s.put}[advice[2]] += strings.ReplaceAll(advice[3], "\n  ", "\n")
+			*map[string]*string{"get": &s.get, "put": &s.put, "scan": &s.scan}[advice[2]] += strings.ReplaceAll(advice[3], "\n  ", "\n")
 			return s
 		}
 	}

@@ -21,9 +21,18 @@ const (
 	keyVariable     = "key"
 	valueVariable   = "value"
 	contextVariable = "context"
+
+	ttlVariable       = "ttl" // in seconds
+	ttlMillisVariable = "ttl_millis"
+
+	prefixVariable = "prefix"
+	limitVariable  = "limit"
+	nextVariable   = "next" // the token of the page before
+	lastVariable   = "last" // the last key of the page before
 )
 
-// variables has the JSON values that fill templates. A write without a context lacks that variable.
+// variables has the JSON values that fill templates. A write without a context lacks that
+// variable, and the first page of a listing lacks its position.
 type variables map[string]any
 
 // generatedVariables returns the variables that are new for each request.
@@ -147,12 +156,17 @@ type bodyTemplate struct {
 	names    []textTemplate  // of a mapping
 	children []*bodyTemplate // of a mapping or a list
 
+	echoesAnswer bool // the scalar is a context or a token, which an earlier answer has had
+
 	// The type of the protobuf field that a scalar fills, which decides its form in JSON.
 	isString, isBytes bool
 }
 
 func (p *parser) parseBody(n *yamlfile.Node) *bodyTemplate {
 	b := &bodyTemplate{source: n, text: p.parseTemplate(n.Line, n.Text)}
+	variable := b.text.soleVariable()
+	b.echoesAnswer = variable == contextVariable || variable == nextVariable && !slices.Contains(p.Settings, variable)
+
 	for _, name := range n.Names {
 		b.names = append(b.names, p.parseTemplate(n.Values[name].Line, name))
 		b.children = append(b.children, p.parseBody(n.Values[name]))
@@ -196,7 +210,7 @@ func (b *bodyTemplate) fillScalar(v variables) (any, bool) {
 	text, complete := b.text.fill(v)
 	variable := b.text.soleVariable()
 	switch {
-	case variable == contextVariable && !b.isString: // it keeps the form that the answer gave it
+	case b.echoesAnswer && !b.isString: // it keeps the form that the answer gave it
 		return v[variable], complete
 	case b.isBytes:
 		return encodeBase64(text), complete

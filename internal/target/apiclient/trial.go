@@ -20,6 +20,9 @@ const (
 	confirmingRepeats = 4
 
 	trialValuePrefix = "v0trial"
+	trialTTL         = time.Hour
+
+	trialPageLimit, trialPagesMax = 2, 50
 )
 
 // A keyTrial observes the answers for one key through one node. An acknowledgement counts only if a
@@ -51,6 +54,10 @@ func (t *keyTrial) tryWrites(ctx context.Context) bool {
 		t.repeat(ctx, harness.Op{F: harness.GetLocal, Key: t.key}, outcomeMissing)
 		t.repeat(ctx, harness.Op{F: harness.Delete, Key: t.key, Context: t.token}, outcomeAcknowledged)
 		t.writeWithRetries(ctx, harness.Put)
+	}
+
+	if abilities.Has(harness.PutTTL) {
+		t.writeWithRetries(ctx, harness.PutTTL)
 	}
 
 	if abilities.Contexts {
@@ -99,6 +106,36 @@ func (t *keyTrial) tryMisses(ctx context.Context, writtenKey string) bool {
 	return true
 }
 
+// tryListings lists the keys of all trials page by page, and then a prefix without keys. The answers
+// count only if the listing had more keys than one page holds, because a wrong path in the description
+// would otherwise make the store seem to omit keys.
+func (t *keyTrial) tryListings(ctx context.Context, prefix string) bool {
+	scan := func(page harness.Page) harness.Op { return harness.Op{F: harness.Scan, Page: &page} }
+	before, keys := len(t.observations), 0
+
+	page := harness.Page{Prefix: prefix, Limit: trialPageLimit}
+	for range trialPagesMax {
+		last := t.repeat(ctx, scan(page), outcomeListed)
+		if last == nil {
+			break
+		}
+
+		keys += len(last.reading.Listing.Keys)
+		if page.After = last.reading.Listing.Next; page.After == "" {
+			break
+		}
+	}
+
+	if keys <= trialPageLimit && page.After == "" {
+		t.observations = t.observations[:before]
+		return false
+	}
+
+	t.repeat(ctx, scan(harness.Page{Prefix: prefix, Limit: trialPagesMax * trialPageLimit}), outcomeListed)
+	t.repeat(ctx, scan(harness.Page{Prefix: prefix + "-missing", Limit: trialPageLimit}), outcomeListed)
+	return true
+}
+
 // hasTrialValue also finds a value that the description overlooks.
 func hasTrialValue(e *exchange) bool {
 	return strings.Contains(e.answer.body, trialValuePrefix) ||
@@ -135,6 +172,9 @@ func (t *keyTrial) nextWrite(function string) harness.Op {
 	if function != harness.Delete {
 		t.puts++
 		op.Value = fmt.Sprint(trialValuePrefix, t.puts)
+	}
+	if function == harness.PutTTL {
+		op.TTL = trialTTL
 	}
 	return op
 }
@@ -182,21 +222,23 @@ func (t *keyTrial) awaitRead(ctx context.Context, key string, isWanted func(*exc
 	}
 }
 
-// repeat observes a request that changes nothing, if its repeats have the wanted outcome. It
-// tolerates some errors, such as those of a rate limit.
-func (t *keyTrial) repeat(ctx context.Context, op harness.Op, want outcome) {
+// repeat observes a request that changes nothing, if its repeats have the wanted outcome, and then
+// returns the last of them. It tolerates some errors, such as those of a rate limit.
+func (t *keyTrial) repeat(ctx context.Context, op harness.Op, want outcome) *exchange {
 	var answers observation
 	for errorCount := 0; len(answers) < confirmingRepeats; {
 		switch e, err := t.client.perform(ctx, op); {
 		case err != nil, errorCount > confirmingRepeats:
-			return
+			return nil
 		case e.outcome == want:
 			answers = append(answers, e)
 		case e.outcome == outcomeError && ctxtime.Sleep(ctx, visibilityPollPause):
 			errorCount++
 		default:
-			return
+			return nil
 		}
 	}
+
 	t.observations = append(t.observations, answers)
+	return answers[len(answers)-1]
 }

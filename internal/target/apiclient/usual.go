@@ -145,6 +145,8 @@ func (u usualAnswers) doubtAbout(e *exchange, f form) harness.AnswerDoubt {
 		return ""
 	case e.outcome == outcomeUnreadable:
 		return harness.AnswerUnreadable
+	case e.function.name == harness.Owners: // its names must be those of nodes, so it is no refusal
+		return ""
 	case e.outcome == outcomeUnexpected:
 		return harness.AnswerUndescribed
 	case e.function.ambiguous.holdFor(e.answer, e.answer.meaning != statusSuccess):
@@ -186,7 +188,7 @@ func (e *exchange) isStatedSuccess() bool {
 	a := e.answer
 	return slices.ContainsFunc(e.function.ok, func(c condition) bool {
 		namesOnlySuccess := len(c) == 1 && c[0].path.startsWith(statusStep) && a.hasGeneralStatus()
-		return c.holdsFor(a, a.meaning != statusSuccess) && !(namesOnlySuccess && isRead(e.function.name))
+		return c.holdsFor(a, a.meaning != statusSuccess) && !(namesOnlySuccess && !isWrite(e.function.name))
 	})
 }
 
@@ -216,7 +218,7 @@ func (e *exchange) mayBeOutage() bool {
 // isPlain reports whether an answer leaves no room for another meaning. Such answers count against
 // a store that is too broken to show its usual ones.
 func (e *exchange) isPlain() bool {
-	if isRead(e.function.name) {
+	if !isWrite(e.function.name) {
 		return e.answer.meaning == statusNotFound
 	}
 
