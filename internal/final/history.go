@@ -8,7 +8,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/property"
 	"cartwheel/internal/panics"
 )
 
@@ -61,20 +60,21 @@ func (f *keyReader) unconvergedKeys(ctx context.Context, keys []string) ([]strin
 	}
 
 	needsFaults := w.Terms.Has(harness.PutTTL)
+	// A store that has answered no get-local lacks that function, so waiting for it would not help.
+	lacksGetLocal := w.LocalReads && !slices.ContainsFunc(h.Outline(), isFinalCopy)
 	keep := func(op *harness.Op) bool {
+		if lacksGetLocal && op.F == harness.GetLocal {
+			return false
+		}
 		return isAboutKeys(op) || needsFaults && op.Process == harness.NemesisProcess
 	}
 	selected := h.Map(func(lines []harness.Op) []harness.Op { return harness.Select(lines, keep) })
-	switch {
-	case h.InMemory():
-	case !w.UnsettledPerKey:
+	if !h.InMemory() && !w.UnsettledPerKey {
 		lines, err := h.Select(keep).All()
 		if err != nil {
 			return nil, err
 		}
 		selected = batch.Of(slices.DeleteFunc(lines, func(op harness.Op) bool { return !keep(&op) }))
-	case w.LocalReads && slices.ContainsFunc(h.Outline(), isFinalCopy):
-		ctx = property.WithGetLocalSupport(ctx)
 	}
 
 	unsettled := make(map[string]bool)

@@ -28,32 +28,15 @@ func LocalCopiesChecker(terms harness.Terms) harness.Checker {
 	})
 }
 
-type readableCopiesKey struct{}
-
-// WithGetLocalSupport tells [KeysWithSuspectCopies] that the store supports get-local, which a
-// single batch of keys may not show.
-func WithGetLocalSupport(ctx context.Context) context.Context {
-	return context.WithValue(ctx, readableCopiesKey{}, true)
-}
-
 // KeysWithSuspectCopies returns the keys for which [LocalCopiesChecker] would report an anomaly or
-// a doubt.
+// a doubt. If the store does not support get-local, the caller must leave those reads out of h.
 func KeysWithSuspectCopies(ctx context.Context, terms harness.Terms, h []harness.Op) (names []string) {
 	s := collectSamples(ctx, terms, batch.Of(h))
-	supported := ctx.Value(readableCopiesKey{}) != nil
-	var unread []string
 	for k, enough := range s.keysAsRegisters() {
-		supported = supported || k.anyCopyRead()
 		leftover := enough && s.mayHaveLeftoverCopies()
-		if _, odd := k.staleCopies(); len(odd) > 0 && !leftover {
+		if _, odd := k.staleCopies(); len(odd) > 0 && !leftover || k.failedCopyRead() != nil {
 			names = append(names, k.name)
-		} else if k.failedCopyRead() != nil {
-			unread = append(unread, k.name)
 		}
-	}
-
-	if supported {
-		names = append(names, unread...)
 	}
 	return names
 }
