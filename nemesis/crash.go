@@ -1,7 +1,6 @@
 package nemesis
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,11 +32,16 @@ const eachCallName, eachRecoveryCallName = "each", "recovery"
 type Crash struct {
 	Names  []string        // the faults to inject; default all of the above
 	Timing schedule.Timing // fault durations and gaps
+	// Queue chooses the points of the faults each and recovery, and learns which points the nodes
+	// pass. Several runs may share one. Default: a queue of its own.
+	Queue interface {
+		Next(starting bool) harness.Point
+		AddSeen(names []string)
+	}
 
 	registryHolder
 	layout harness.Layout    // set by Check
 	store  maintainableStore // set by Meet; nil: the target has no hooks
-	points *crashpoint.Queue // set by the first Inject
 }
 
 // A maintainableStore can be told to do its rare work, such as a compaction, at once.
@@ -169,10 +173,14 @@ func (x *Crash) Inject(
 		t.restart = cl
 	}
 
-	point, queue := *f.Point, x.pointQueue(ctx)
+	if x.Queue == nil {
+		x.Queue = new(crashpoint.Queue)
+	}
+
+	point := *f.Point
 	t.enumerates = f.Name == eachCallName || f.Name == eachRecoveryCallName
 	if t.enumerates && point.Call == harness.AnyPoint { // a replay names its point
-		point = queue.Next(point.Starting)
+		point = x.Queue.Next(point.Starting)
 		point.Hold = f.Point.Hold
 	}
 
@@ -186,7 +194,7 @@ func (x *Crash) Inject(
 	}
 
 	t.holdThreads(ctx, running, point)
-	queue.AddSeen(e.Passed)
+	x.Queue.AddSeen(e.Passed)
 	if e.Reached != nil {
 		ctxtime.Sleep(ctx, f.Point.Hold)
 	}
@@ -202,13 +210,6 @@ func (x *Crash) Inject(
 		err = errors.Join(err, t.holder.Release(ctx, n))
 	}
 	return *e.Evidence, err
-}
-
-func (x *Crash) pointQueue(ctx context.Context) *crashpoint.Queue {
-	if x.points == nil {
-		x.points = cmp.Or(crashpoint.FromContext(ctx), new(crashpoint.Queue))
-	}
-	return x.points
 }
 
 // Heal restarts the nodes, as [Kill.Heal] does.

@@ -125,11 +125,11 @@ func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
 		}
 		f, queue := harness.Fault{Name: name, Nodes: []harness.NodeID{"n1", "n2"}}, new(crashpoint.Queue)
 
-		if e := c.injectAndHeal(t, &Crash{points: queue}, f); !e.Proven() || e.Reached != nil {
+		if e := c.injectAndHeal(t, &Crash{Queue: queue}, f); !e.Proven() || e.Reached != nil {
 			t.Errorf("%s: got %s%s, want a first fault that only watches", name, probesOf(e), joinProblems(e))
 		}
 		for _, file := range []string{"db", "wal", "db"} {
-			e := c.injectAndHeal(t, &Crash{points: queue}, f)
+			e := c.injectAndHeal(t, &Crash{Queue: queue}, f)
 			if !e.Proven() || strings.Count(probesOf(e), "was held before writing "+file) != 2 {
 				t.Errorf("%s: got %s%s, want both nodes held at %s", name, probesOf(e), joinProblems(e), file)
 			}
@@ -161,7 +161,7 @@ func TestOnlyCrashAtEachPointRunsHooks(t *testing.T) {
 		var e harness.Evidence
 		for range 2 { // the first fault only watches
 			c.files = map[harness.NodeID][]string{"n1": {"wal"}}
-			crash := &Crash{points: queue}
+			crash := &Crash{Queue: queue}
 			crash.Meet(compactingStore{cluster: c})
 			e = c.injectAndHeal(t, crash, harness.Fault{Name: name, Nodes: []harness.NodeID{"n1"}})
 		}

@@ -67,14 +67,14 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Attach != nil {
 		errs = append(errs, panics.Catch(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if err := panics.Catch(func() error { return writeReports(ctx, o, res, h) }); err != nil {
+	if err := panics.Catch(func() error { return writeReports(o, res, h) }); err != nil {
 		errs = append(errs, fmt.Errorf("write report: %w", err))
 	}
 	return res, errors.Join(errs...)
 }
 
-func writeReports(ctx context.Context, o Options, res harness.Result, h *batch.History) error {
-	if report := batch.RunOptionsFrom(ctx).Report; report != nil {
+func writeReports(o Options, res harness.Result, h *batch.History) error {
+	if report := o.Batches.Report; report != nil {
 		if err := report(res.Dir, res, h); err != nil {
 			return err
 		}

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
 )
 
@@ -110,6 +111,8 @@ type Options struct {
 	Progress func(Progress)
 	// Report writes the human-readable report into the run's folder; optional.
 	Report func(dir string, res harness.Result, h []harness.Op) error
+	// Batches is for cartwheel's own commands, whose histories need not fit into memory; optional.
+	Batches batch.RunOptions
 	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
 	Mask   func(text string) string
 	Logger *slog.Logger // default: no log

@@ -23,9 +23,9 @@ func runWithNotes(
 		o.Progress = func(p runner.Progress) { notes += p.Note + "\n" + p.SoFar + "\n" }
 		adjust(&o)
 
-		batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1, MemoryBytes: memoryBytes}}
+		o.Batches.Options = batch.Options{SpillBytes: 1, MemoryBytes: memoryBytes}
 		var err error
-		if res, err = runner.Run(batch.WithRunOptions(t.Context(), batches), o); err != nil {
+		if res, err = runner.Run(t.Context(), o); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -118,7 +118,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 
-	r.parsed.options = batch.RunOptionsFrom(ctx).Options
+	r.parsed.options = o.Batches.Options
 	r.parsed.options.Dir = cmp.Or(r.parsed.options.Dir, r.recording.Dir)
 	if !concludes { // the caller gets all lines
 		r.parsed.options.SpillBytes = resource.Unlimited

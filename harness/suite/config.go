@@ -7,7 +7,9 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/text/plaintext"
 )
 
 // A Config holds the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
@@ -89,13 +91,12 @@ type Config struct {
 	// "NAME=VALUE&NAME=VALUE".
 	Flags string
 
-	// Test is for cartwheel's own searches. It replaces all fields but Store, There, Built, Results,
-	// Keep and Program.
+	// Test, if it is not nil, resets all fields but Store, There, Built, Results, Keep and Program to
+	// their defaults.
+	//
+	// Deprecated: set the other fields instead.
 	Test *OpaqueTest `json:"-"`
 }
-
-// An OpaqueTest is the value of Config.Test. It has no exported fields or methods.
-type OpaqueTest = engine.OpaqueTest
 
 // CaptureAll asks for the packets between nodes, and those of clients.
 const CaptureAll = docker.CaptureAll
@@ -103,30 +104,51 @@ const CaptureAll = docker.CaptureAll
 // ErrConfig reports invalid settings.
 var ErrConfig = engine.ErrInvalid
 
-// toJob converts the settings to a job.
-func (k Config) toJob() job {
-	j := job{Made: Made{k.Store, k.There}}
-	j.results, j.keep, j.built, j.program = k.Results, k.Keep, k.Built, k.Program
-	if k.Test != nil {
-		j.Test = engine.UnwrapTest(k.Test)
-		return j
-	}
-
-	j.Name, j.Dir, j.Mutant, j.Control = k.Suite, k.Dir, k.Mutant, k.Control
-	j.flagsErr = option.CopyConfigToTest(&j.Test, &k)
-	for _, o := range option.Table {
-		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
-			j.referenceOnlyFlags = append(j.referenceOnlyFlags, "--"+o.Name)
-		}
-	}
-	return j
+// Command returns the command line that repeats the run from the same working directory. A run that
+// a program built from Go values has none.
+func (k Config) Command() string {
+	t, env, _ := k.toTest(Hooks{}) // [Check] reports the error
+	return launch.CommandLine(t, env)
 }
 
-// toConfig is the inverse of [Config.toJob], for [Kubernetes]. All settings are in Config.Settings.
-func (j job) toConfig() Config {
-	k := Config{Store: j.Store, There: j.There}
-	k.Suite, k.Dir, k.Mutant, k.Control = j.Name, j.Dir, j.Mutant, j.Control
-	k.Results, k.Keep, k.Built, k.Program = j.results, j.keep, j.built, j.program
-	option.CopyTestToConfig(&k, j.Test)
+// Arguments returns the command line of the run without the program's name. For brevity it omits
+// defaults and the results directory.
+func (k Config) Arguments() []string {
+	t, env, _ := k.toTest(Hooks{}) // [Check] reports the error
+	return launch.Arguments(t, env)
+}
+
+// Quoted quotes a word for a shell.
+func Quoted(s string) string { return plaintext.ShellWord(s) }
+
+// toTest converts the settings and the hooks to the arguments of [launch.Run]. An error is about
+// Config.Flags.
+func (k Config) toTest(h Hooks) (t engine.Test, env launch.Env, err error) {
+	env = launch.Env{
+		Hooks: launch.Hooks(h), Store: k.Store, There: k.There,
+		Results: k.Results, Keep: k.Keep, Built: k.Built, Program: k.Program,
+	}
+	if k.Test != nil {
+		return t, env, nil
+	}
+
+	for _, o := range option.Table {
+		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
+			env.ReferenceFlags = append(env.ReferenceFlags, "--"+o.Name)
+		}
+	}
+
+	t.Name, t.Dir, t.Mutant, t.Control = k.Suite, k.Dir, k.Mutant, k.Control
+	err = option.CopyConfigToTest(&t, &k)
+	return t, env, err
+}
+
+// configOf is the inverse of [Config.toTest], for [Kubernetes]. All settings are in Config.Settings.
+func configOf(t engine.Test, env launch.Env) Config {
+	k := Config{
+		Suite: t.Name, Dir: t.Dir, Mutant: t.Mutant, Control: t.Control, Store: env.Store, There: env.There,
+		Results: env.Results, Keep: env.Keep, Built: env.Built, Program: env.Program,
+	}
+	option.CopyTestToConfig(&k, t)
 	return k
 }

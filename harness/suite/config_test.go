@@ -2,8 +2,11 @@ package suite
 
 import (
 	"errors"
+	"fmt"
 	"strings"
 	"testing"
+
+	"cartwheel/internal/engine/option"
 )
 
 // Config must stay comparable: programs written for the first release use them as map keys.
@@ -42,5 +45,20 @@ func TestUnsupportedSettingsAreRefused(t *testing.T) {
 		if err := Check(k); !errors.Is(err, ErrConfig) || !strings.Contains(err.Error(), want) {
 			t.Errorf("%+v: got %v, want %q", k, err, want)
 		}
+	}
+}
+
+func TestTableHasTheZeroValueOfEachSetting(t *testing.T) {
+	for _, o := range option.Table {
+		if want := fmt.Sprint(o.FieldInConfig(&Config{})); o.Setting && o.Unset != want {
+			t.Errorf("--%s: got Unset %q, want %q", o.Name, o.Unset, want)
+		}
+	}
+}
+
+func TestDeprecatedTestResetsTheOtherFields(t *testing.T) {
+	got := Config{Seed: 7, Target: "etcd", Program: "cw", Test: new(OpaqueTest)}.Command()
+	if want := (Config{Program: "cw"}).Command(); got != want {
+		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -17,6 +17,11 @@ type Knobs = Config
 // Deprecated: use ErrConfig.
 var ErrKnobs = ErrConfig
 
+// An OpaqueTest is the value of Config.Test: the test in which everything has its default.
+//
+// Deprecated: use the other fields of Config.
+type OpaqueTest struct{}
+
 // Judge is the earlier name of [CheckStored].
 //
 // Deprecated: use CheckStored.

@@ -1,5 +1,5 @@
-// Package suite resolves the names of a test: built-in stores, target files, client programs, and
-// the clusters on which they run.
+// Package suite runs, replays and shrinks tests of built-in stores, target files and client
+// programs.
 //
 // The command line and the Ginkgo suites fill in the settings, [Config], and call [Run]. The
 // settings become one serialisable test, which is stored in the run's folder for [Replay] and

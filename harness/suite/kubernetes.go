@@ -1,28 +1,16 @@
 package suite
 
 import (
-	"cmp"
 	"context"
-	"errors"
-	"path/filepath"
-	"slices"
-	"strings"
-	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/engine/launch"
 )
 
 // WorldKubernetes names the cluster whose nodes are pods of Kubernetes.
-const WorldKubernetes = "k8s"
-
-// podsFaultLimit allows for Kubernetes, which waits up to five minutes before it restarts a
-// container.
-const podsFaultLimit = 6 * time.Minute
+const WorldKubernetes = launch.KubernetesCluster
 
 // Kubernetes provides the nodes of a run, and calls [RunInPod] in a pod next to them. It is
 // injected so that other programs need not link a Kubernetes client.
@@ -35,118 +23,19 @@ type Order struct {
 	Files []string       // words of the settings that may name files which the run reads
 }
 
-type kubernetesContextKey struct{}
-
 // WithKubernetes returns a context in which runs can use Kubernetes.
 func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
-	return context.WithValue(ctx, kubernetesContextKey{}, k)
+	return launch.WithKubernetes(ctx, func(ctx context.Context, o launch.Order) (harness.Result, error) {
+		return k(ctx, Order{Knobs: configOf(o.Test, o.Env), Store: o.Store, Files: o.Files}, Hooks(o.Env.Hooks))
+	})
 }
 
 // RunInPod is [Run] on the nodes that [Kubernetes] has provided for these settings.
 func RunInPod(ctx context.Context, k Config, pods harness.Cluster, h Hooks) (harness.Result, error) {
-	j := k.toJob()
-	j.pods = pods
-	return j.run(ctx, h)
-}
-
-var errNoKubernetes = errors.New(
-	"only \"cartwheel test\", \"replay\" and suites with the build tag k8s can run on Kubernetes")
-
-func (j job) attachesToPods() bool {
-	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], WorldKubernetes+":")
-}
-
-// needsKubernetesDispatch reports whether the run must still be dispatched to Kubernetes.
-func (j job) needsKubernetesDispatch() bool {
-	return j.pods == nil && (j.Cluster == WorldKubernetes || j.attachesToPods())
-}
-
-// dispatchToKubernetes hands a run to the context's [Kubernetes].
-func (j job) dispatchToKubernetes(ctx context.Context, h Hooks) (harness.Result, error) {
-	o, err := j.kubernetesOrder(ctx)
+	t, env, err := k.toTest(h)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	play, ok := ctx.Value(kubernetesContextKey{}).(Kubernetes)
-	if !ok {
-		return engine.NotStartedResult(engine.Invalidf("%w", errNoKubernetes))
-	}
-	res, err := play(ctx, o, h)
-	if err != nil && res.Verdict == "" {
-		return engine.NotStartedResult(err)
-	}
-	return res, err
-}
-
-// kubernetesOrder validates the job as far as possible outside the cluster, and returns its Order.
-func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
-	secrets, err := j.secrets()
-	if err == nil {
-		_, err = j.withSecretReferences(secrets, nil) // only validates: the pod conceals secrets itself
-	}
-	if err := errors.Join(j.flagsErr, err); err != nil {
-		return Order{}, err
-	}
-	defer func() { err = secret.Error(err, secrets.Mask) }()
-
-	j = j.withSecretValues(secrets)
-	if len(j.Settings) > 0 {
-		j.Settings = strings.Split(secrets.ExpandReferences(strings.Join(j.Settings, ",")), ",")
-	}
-
-	o := Order{Knobs: j.toConfig(), Files: []string{j.Schedule}}
-	refuse := func(why string) (Order, error) { return o, engine.Invalidf("%s", why) }
-	switch {
-	case j.Capture != "" || j.Image != "" || j.keep:
-		return refuse("--capture, --image and --keep are not for Kubernetes")
-	case j.UpgradeFrom != "" || engine.ScriptNemesis(j.Nemesis, "") != nil:
-		return refuse("--upgrade-from and fault scripts are not for Kubernetes")
-	case j.hasDefaultTarget():
-		p, err := j.resolveAfterTrialStart(ctx, Hooks{})
-		if err == nil {
-			o.Store = p.store.Pods.Options(p.Session)
-			o.Store.Nodes = p.Test.Nodes
-		}
-		return o, err
-	case !j.attachesToPods() || j.Store != nil || j.There != nil:
-		return refuse("--cluster k8s starts only cartwheel's own store: " +
-			"deploy another one, and use --attach k8s:NAMESPACE/statefulset/NAME")
-	case j.Overlay != "" || j.NodesAt != "" || Simulated(j.Cluster):
-		return refuse("running pods take no --mutant, --overlay, --nodes-at or --cluster")
-	}
-
-	store, err := j.resolveTarget()
-	if err != nil {
-		return refuse(err.Error())
-	}
-	if _, err := j.newEngineStore(store, nil); err != nil {
-		return o, err
-	}
-	if j.Ready+j.Quiescent != "" {
-		return refuse("--ready and --quiescent are not for Kubernetes")
-	}
-	o.Store.Port = cmp.Or(j.Port, store.Port)
-
-	// An absolute path in a client's command, such as an interpreter, refers to the pod's image
-	// and is not uploaded.
-	words, _ := bridge.Split(j.Client) // j.resolveTarget has reported errors
-	if j.hasWorkloadProgram() {
-		more, _ := bridge.Split(j.Workload) // the pod reports errors
-		words = append(words, more...)
-	}
-
-	words = slices.DeleteFunc(words, filepath.IsAbs)
-	if file, _ := target.Split(j.Target); j.isFileTarget() {
-		words = append(words, file)
-	}
-
-	for _, word := range words {
-		if !filepath.IsAbs(word) {
-			word = filepath.Join(j.Dir, word)
-		}
-		o.Files = append(o.Files, word)
-	}
-
-	_, err = Nemesis(j.WithDefaults(engine.StoreInfo{}).Nemesis)
-	return o, err
+	env.Pods = pods
+	return launch.Run(ctx, t, env)
 }

@@ -7,6 +7,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/internal/engine/launch"
 )
 
 func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
@@ -38,7 +39,7 @@ func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {
 		}
 	}
 
-	if _, err := Run(t.Context(), Config{Cluster: "k8s"}, Hooks{}); !errors.Is(err, errNoKubernetes) {
+	if _, err := Run(t.Context(), Config{Cluster: "k8s"}, Hooks{}); !errors.Is(err, launch.ErrNoKubernetes) {
 		t.Errorf("without Kubernetes: got %v", err)
 	}
 }

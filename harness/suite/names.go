@@ -1,11 +1,15 @@
 package suite
 
 import (
+	"context"
 	"math/rand/v2"
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/cluster/sim"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/target/reference"
 	"cartwheel/nemesis/schedule"
 )
@@ -74,3 +78,35 @@ func Fitting(list string, nodes int) string { return reference.NemesesForCluster
 
 // Mutate returns the seed of a run that differs in its workloads, faults, settings or timing alone.
 func Mutate(seed uint64, r *rand.Rand) uint64 { return reference.MutateSeed(seed, r) }
+
+// Clusters lists the names that Config.Cluster may have.
+func Clusters() []string { return launch.Clusters() }
+
+// Simulated reports whether the named cluster or backend is a simulation.
+func Simulated(cluster string) bool { return launch.Simulated(cluster) }
+
+// Tier returns the cluster name of a simulation tier: the default one, the one with real gRPC on
+// the simulated network, or the one in which messages arrive simultaneously.
+func Tier(grpc, ties bool) (string, error) {
+	switch {
+	case grpc && ties:
+		return "", engine.Invalidf("--grpc and --ties cannot be combined")
+	case grpc:
+		return sim.WorldGRPC, nil
+	case ties:
+		return sim.WorldTies, nil
+	}
+	return sim.World, nil
+}
+
+// Exact reports whether runs on the named cluster are deterministic for a given seed.
+func Exact(cluster string) bool { return cluster == sim.World || cluster == sim.WorldGRPC }
+
+// Reach returns nil if the named cluster is available on this machine. Otherwise the error explains
+// how to get it.
+func Reach(ctx context.Context, cluster string) error {
+	if cluster == "docker" {
+		return docker.Reachable(ctx)
+	}
+	return nil
+}

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
-	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine/launch"
 )
 
 const threeNodes = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"
@@ -55,7 +55,7 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 		"our own store": {Config{Target: target.OwnName}, target.Pace{}, 30 * s},
 	} {
 		c.k.NodesAt = threeNodes
-		a, err := c.k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
+		a, err := prepareRun(t, c.k, Hooks{})
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
@@ -64,9 +64,9 @@ func TestFlagsOverrideTheTimesOfAFileAndAreRepeated(t *testing.T) {
 			t.Errorf("%s: got %+v, want the pace %+v and a load of %v", name, o, c.pace, c.time)
 		}
 		p, dir := storeTestRun(t, c.k)
-		if got, err := loadStoredJob(dir, p, Made{}); err != nil ||
-			got.commandLine() != p.Repeat || got.Pace != c.k.Pace {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.commandLine(), p.Repeat)
+		if got, err := launch.LoadStoredTest(dir, p, launch.Env{}); err != nil ||
+			commandLine(got) != p.Repeat || got.Pace != c.k.Pace {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, commandLine(got), p.Repeat)
 		}
 	}
 
@@ -82,8 +82,7 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := Config{Target: store, NodesAt: threeNodes, Time: 12 * s}.toJob().resolveAfterTrialStart(t.Context(),
-			Hooks{Note: func(string) { noted = true }})
+		a, err := prepareRun(t, Config{Target: store, NodesAt: threeNodes, Time: 12 * s}, Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
 		}
@@ -93,37 +92,6 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 			t.Errorf("%s: got a fault of %v in %v, noted: %t; want at least %v in %v, noted if extended",
 				store, f.Stop-f.Start, o.Time, noted, want.fault, want.load)
 		}
-	}
-
-	attached, err := Config{Target: "riak", Attach: "mine"}.toJob().resolveTarget()
-	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
-		t.Errorf("an attached Riak has notice=%s, %v; want 75s", got, err)
-	}
-}
-
-func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
-	k := Config{Target: writeTargetFile(t, "quiescent: nodetool\n"), NodesAt: threeNodes}
-	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
-	if err != nil {
-		t.Fatal(err)
-	}
-
-	connect := func() harness.Target {
-		a.Session.Shell = a.job.shell(a.Env.ExternalCluster)
-		return a.Env.Store.Connect(a.Session)
-	}
-	if _, ok := connect().(harness.Quiescer); ok {
-		t.Error("a command for containers runs on this machine")
-	}
-
-	k.Quiescent = `sh -c "echo busy; test {{.Number}} != 2"`
-	if a, err = k.toJob().resolveAfterTrialStart(t.Context(), Hooks{}); err != nil {
-		t.Fatal(err)
-	}
-
-	reason, err := connect().(harness.Quiescer).Quiet(t.Context(), a.Env.ExternalCluster)
-	if reason != "n2: busy" || err != nil {
-		t.Errorf("got %q, %v; want \"n2: busy\"", reason, err)
 	}
 }
 

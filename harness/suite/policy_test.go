@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/engine/launch"
 )
 
 func TestSettleDoesNotChangeAReferenceRun(t *testing.T) {
@@ -37,7 +38,7 @@ func TestOnlyRunsThatASimulationCanRepeatAreShrunkInIt(t *testing.T) {
 		{harness.Plan{Nemesis: "kill", Schedule: faults(harness.Fault{Kind: "kill", Upgrade: true})}, false},
 		{harness.Plan{Nemesis: "kill", Terms: harness.Terms{Promise: harness.EventuallyOne}}, false},
 	} {
-		if got := canSimulate(c.plan); got != c.want {
+		if got := launch.CanSimulate(c.plan); got != c.want {
 			t.Errorf("%+v: simulated %t, want %t", c.plan, got, c.want)
 		}
 	}

@@ -15,7 +15,9 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/shrink/trial"
+	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -29,6 +31,20 @@ type Replaying struct {
 	Program string // see Config
 	Hooks   Hooks  // its Journal is not used
 	Made
+}
+
+// Made holds the parts of a run built from Go values that a plan cannot store. The program must
+// supply them again to repeat the run. Runs that have a command line do not need them.
+type Made struct {
+	Store *target.Store   // see [Config]
+	There harness.Cluster // see [Config]
+}
+
+// env returns what a replay has besides its test.
+func (r Replaying) env() launch.Env {
+	return launch.Env{
+		Hooks: launch.Hooks(r.Hooks), Store: r.Store, There: r.There, Results: r.Results, Program: r.Program,
+	}
 }
 
 // Replayed is the result of [Replay].
@@ -140,16 +156,13 @@ func (r Replaying) newReplayFunc(dir string, p harness.Plan) (replayFunc, string
 		}, "", nil
 	}
 
-	k, err := loadStoredJob(dir, p, r.Made)
+	t, err := launch.LoadStoredTest(dir, p, r.env())
 	if err != nil {
 		return nil, "", err
 	}
 
-	k.noteIfFromOtherDir(p, r.Hooks.Note)
-	k.program = r.Program
-	k.Cluster, k.Image = cmp.Or(r.Cluster, k.Cluster), cmp.Or(r.Image, k.Image)
-	k.Overlay = r.Overlay
-	edited, err := r.loadSchedule(dir, p, &k)
+	t.Cluster, t.Image, t.Overlay = cmp.Or(r.Cluster, t.Cluster), cmp.Or(r.Image, t.Image), r.Overlay
+	edited, err := loadSchedule(dir, p, &t)
 	if err != nil {
 		return nil, "", err
 	}
@@ -168,19 +181,19 @@ func (r Replaying) newReplayFunc(dir string, p harness.Plan) (replayFunc, string
 	}
 
 	return func(ctx context.Context, results string, h Hooks) (harness.Result, []byte, error) {
-		k := k
-		k.results = results
 		var got bytes.Buffer
-		h.Journal = &got
-		res, err := k.run(ctx, h)
+		env := r.env()
+		env.Hooks, env.Results = launch.Hooks(h), results
+		env.Journal = &got
+		res, err := launch.Run(ctx, t, env)
 		return res, got.Bytes(), err
 	}, inexact, nil
 }
 
 // loadSchedule sets the schedule to replay and reports whether it differs from the stored run's.
-func (r Replaying) loadSchedule(dir string, p harness.Plan, k *job) (edited bool, err error) {
+func loadSchedule(dir string, p harness.Plan, t *engine.Test) (edited bool, err error) {
 	path := filepath.Join(dir, "schedule.json")
-	if k.Dir != "" { // the printed command changes directory first
+	if t.Dir != "" { // the printed command changes directory first
 		if path, err = filepath.Abs(path); err != nil {
 			return false, engine.Invalidf("%w", err)
 		}
@@ -196,7 +209,7 @@ func (r Replaying) loadSchedule(dir string, p harness.Plan, k *job) (edited bool
 		return false, engine.Invalidf("%s: %w", path, err)
 	}
 
-	k.Schedule = path
+	t.Schedule = path
 	now, err := schedule.Encode(faults)
 	if err != nil {
 		return false, engine.Invalidf("%s: %w", path, err)

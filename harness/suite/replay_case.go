@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/search/repro"
 	"cartwheel/nemesis/schedule"
 )
@@ -23,94 +24,73 @@ func ReplayCase(ctx context.Context, file []byte, r Replaying) (harness.Result, 
 	}
 
 	c.Test.Image = cmp.Or(r.Image, c.Test.Image)
-	j := job{Made: r.Made, results: r.Results, program: r.Program}
+	env := r.env()
+	env.RepeatIn = func(dir string) string { return launch.ProgramPathFrom(r.Program, "") + " replay " + Quoted(dir) }
 	for _, run := range append([]repro.Run{c.Run}, c.Earlier...) {
-		j.Test = run.Test
-		j.Where = c.Test.Where
-		if err := j.validateSchedule(ctx, run.Faults); err != nil {
+		run.Test.Where = c.Test.Where
+		if err := validateSchedule(ctx, run, env); err != nil {
 			return engine.NotStartedResult(err)
 		}
 	}
-
-	return j.runCaseUntilFailure(ctx, c, r.Hooks, func(dir string) string {
-		return programPathFrom(r.Program, "") + " replay " + Quoted(dir)
-	})
+	return runCaseUntilFailure(ctx, c, env)
 }
 
 // validateSchedule validates a schedule that the user may have edited, or whose nodes may have
 // changed.
-func (j job) validateSchedule(ctx context.Context, faults []harness.Fault) error {
-	j.faults = append([]harness.Fault{}, faults...)
-	p, err := j.resolveAfterTrialStart(ctx, Hooks{})
+func validateSchedule(ctx context.Context, r repro.Run, env launch.Env) error {
+	env.Hooks, env.Faults = launch.Hooks{}, append([]harness.Fault{}, r.Faults...)
+	run, err := launch.Prepare(ctx, r.Test, env)
 	if err != nil {
 		return err
 	}
-	if err := schedule.Validate(faults, p.Nodes, p.Test.Time); err != nil {
+	if err := schedule.Validate(r.Faults, run.Nodes, run.Test.Time); err != nil {
 		return engine.Invalidf("%w", err)
 	}
 	return nil
 }
 
-// runCaseUntilFailure runs a case in place of the job's test, until its failure shows. repeat
-// returns the command that repeats a run's folder.
-func (j job) runCaseUntilFailure(
-	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
-) (harness.Result, error) {
-	shown := h.Progress
+// runCaseUntilFailure runs a case until its failure shows.
+func runCaseUntilFailure(ctx context.Context, c repro.Case, env launch.Env) (harness.Result, error) {
+	shown := env.Progress
 	return repro.RunUntilFailure(ctx, c.MatchesAnomaly, func(
 		ctx context.Context, watch func(runner.Progress),
 	) (harness.Result, error) {
-		h.Progress = func(p runner.Progress) {
+		env.Progress = func(p runner.Progress) {
 			if shown != nil {
 				shown(p)
 			}
 			watch(p)
 		}
-		return j.runCaseSequence(ctx, c, h, repeat)
+		return runCaseSequence(ctx, c, env)
 	})
 }
 
 // runCaseSequence makes the runs of a case. If an earlier run fails, that is the result.
-func (j job) runCaseSequence(
-	ctx context.Context, c repro.Case, h Hooks, repeat func(dir string) string,
-) (res harness.Result, err error) {
-	prepare := func(r repro.Run) (preparedJob, error) {
-		j.Test, j.faults = r.Test, append([]harness.Fault{}, r.Faults...)
-		j.Where, j.Image = c.Test.Where, c.Test.Image
-		j.Schedule = "schedule.json" // not read; it tells a bug report that the seed is not enough
-		if len(j.faults) == 0 {
-			j.Nemesis = engine.NoNemesis
+func runCaseSequence(ctx context.Context, c repro.Case, env launch.Env) (res harness.Result, err error) {
+	run := func(r repro.Run) (harness.Result, error) {
+		t := r.Test
+		t.Where, t.Image = c.Test.Where, c.Test.Image
+		t.Schedule = "schedule.json" // not read; it tells a bug report that the seed is not enough
+		if env.Faults = append([]harness.Fault{}, r.Faults...); len(r.Faults) == 0 {
+			t.Nemesis = engine.NoNemesis
 		}
-		p, err := j.resolveAfterTrialStart(ctx, h)
-		if err == nil && p.Options.Repeat != "" {
-			p.Options.RepeatIn = repeat
-		}
-		return p, err
+		return launch.Run(ctx, t, env)
 	}
 	if len(c.Earlier) == 0 {
-		p, err := prepare(c.Run)
-		if err != nil {
-			return engine.NotStartedResult(err)
-		}
-		return p.execute(ctx)
+		return run(c.Run)
 	}
 
-	var rounds Rounds
-	defer func() { err = errors.Join(err, rounds.Stop(ctx)) }()
+	env.Series = new(launch.Series)
+	defer func() { err = errors.Join(err, env.Series.Stop(ctx)) }()
 
 	all := append(slices.Clip(c.Earlier), c.Run)
 	for _, r := range all {
-		rounds.Nemeses = append(rounds.Nemeses, r.Test.Nemesis)
+		env.Series.Nemeses = append(env.Series.Nemeses, r.Test.Nemesis)
 	}
 
 	for i, r := range all {
 		repro.RemoveRunFolder(res)
-		r.Test.Placement = rounds.unlessUsed(r.Test.Placement)
-		p, err := prepare(r)
-		if err != nil {
-			return engine.NotStartedResult(err)
-		}
-		res, err = rounds.run(ctx, p)
+		res, err = run(r)
 		if err == nil && i < len(c.Earlier) && res.Verdict != harness.Valid && !res.Thin {
 			err = fmt.Errorf("earlier run %d of %d is %s", i+1, len(c.Earlier), res.Verdict)
 		}

@@ -1,21 +1,19 @@
 package suite
 
 import (
-	"cmp"
 	"context"
-	"errors"
 	"io"
 	"log/slog"
-	"path/filepath"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/bridge"
+	"cartwheel/harness/bridge/rules"
 	"cartwheel/harness/cluster/sim/wire"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/engine/launch"
 )
 
 // Hooks receive the progress of a run. All are optional.
@@ -38,126 +36,73 @@ type Hooks struct {
 // means that the harness or its cluster failed. In both cases the result holds what is known of the
 // run.
 func Run(ctx context.Context, k Config, h Hooks) (harness.Result, error) {
-	return k.toJob().run(ctx, h)
-}
-
-// Check validates the settings without running anything.
-func Check(k Config) (err error) {
-	if j := k.toJob(); j.needsKubernetesDispatch() {
-		_, err = j.kubernetesOrder(context.Background())
-	} else {
-		_, err = j.resolve(context.Background(), Hooks{})
-	}
-	return err
-}
-
-func (j job) run(ctx context.Context, h Hooks) (harness.Result, error) {
-	if j.Scripted = h.Script != nil; j.needsKubernetesDispatch() && !j.Scripted {
-		return j.dispatchToKubernetes(ctx, h)
-	}
-	p, err := j.resolveAfterTrialStart(ctx, h)
+	t, env, err := k.toTest(h)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	return p.execute(ctx)
+	return launch.Run(ctx, t, env)
 }
 
-// A preparedJob has been validated, and lacks only its cluster.
-type preparedJob struct {
-	*engine.Run
-	job   job
-	store target.Store
-	hooks Hooks
-
-	rounds *Rounds // nil for a run on its own
+// Check validates the settings without running anything.
+func Check(k Config) error {
+	t, env, err := k.toTest(Hooks{})
+	if err != nil {
+		return err
+	}
+	return launch.Check(context.Background(), t, env)
 }
 
-// resolve validates a job and resolves its names. In the resulting test, secrets are replaced by
-// references.
-func (j job) resolve(ctx context.Context, h Hooks) (p preparedJob, err error) {
-	secrets, err := j.secrets()
-	if err := errors.Join(j.flagsErr, err); err != nil {
-		return p, err
-	}
-	defer func() { err = secret.Error(err, secrets.Mask) }()
+// The results of [Survey].
+type (
+	// An Offer lists the workloads and faults that a search can choose from on one target.
+	Offer = launch.Offer
+	// Traits are the fields of a [harness.Workload] that a search needs.
+	Traits = launch.Traits
+	// A FaultChoice is a kind of fault with the named faults that are possible.
+	FaultChoice = launch.FaultChoice
+)
 
-	j.Where = j.storeLocation()
-	store, err := j.withSecretValues(secrets).resolveTarget()
+// Survey finds out which workloads and faults a target supports. It builds images, and may start a
+// compose file as a trial. The workload "all" stands for every supported one. Config.Nemesis limits
+// the faults. Naming an unsupported workload or fault is an error.
+func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (Offer, error) {
+	t, env, err := k.toTest(h)
 	if err != nil {
-		err = engine.Invalidf("%w", err)
+		return Offer{}, err
 	}
-
-	ferr := addTargetFileSecrets(secrets, store)
-	j, cerr := j.withSecretReferences(secrets, store.Settings)
-	if err == nil {
-		err = errors.Join(ferr, j.checkUpgrade(store))
-	}
-	if err := errors.Join(err, cerr); err != nil {
-		return p, err
-	}
-	if store.Untried && h.Note != nil {
-		h.Note(store.Name + " is experimental: it has never run against a real server, so a " +
-			"failure may be in its recipe or its client")
-	}
-
-	env := engine.Env{
-		Faults:      j.faults,
-		Secrets:     secrets,
-		ResultsDir:  j.results,
-		KeepCluster: j.keep,
-		OnPlanned:   h.Planned,
-		Progress:    h.Progress,
-		Journal:     h.Journal,
-		Logger:      h.Logger,
-		Note:        h.Note,
-		Command: func(t engine.Test) string {
-			return cmp.Or(h.Repeat, job{Test: t, Made: j.Made, program: j.program}.commandLine())
-		},
-	}
-
-	if env.Store, err = j.newEngineStore(store, secrets); err != nil {
-		return p, err
-	}
-
-	started, err := j.installWorkloadProgram(ctx, &env, store)
-	if err != nil {
-		return p, err
-	}
-	if env.ExternalCluster, err = j.attachCluster(ctx, store, h.Logger); err != nil {
-		return p, err
-	}
-	if j.needsComposeTrialStart(store) {
-		j.Schedule = "" // it is read after the trial, which may rename the nodes
-	}
-
-	run, err := engine.PrepareRun(ctx, j.Test, env)
-	if env.ExternalCluster == nil {
-		err = errors.Join(j.checkStartable(store), err)
-	}
-	if err != nil {
-		return p, err
-	}
-
-	started(run)
-	run.Options.Script = h.Script
-	p = preparedJob{Run: run, job: j, store: store, hooks: h}
-	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
-		terms.Settings, run.Env.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage
-	}
-	return p, nil
+	return launch.Survey(ctx, t, env, workloads)
 }
 
-// writeStorePage writes the page about the store, if anything is known of it.
-func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
-	s, name := p.store, p.Test.Target
-	if s.Doc == "" && len(s.Settings) == 0 && len(s.Published) == 0 {
-		return nil
+// BuildStore builds or pulls the images on which a run would start its nodes. It returns the store
+// and the image of its nodes. Like [Survey], it may start a compose file as a trial.
+func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image string, err error) {
+	t, env, err := k.toTest(h)
+	if err != nil {
+		return target.Store{}, "", err
 	}
-	if name != "" {
-		name = Quoted(name)
+	return launch.BuildStore(ctx, t, env)
+}
+
+// WithClient starts the store of a test, and stops it again after a call of try in place of the
+// load. try gets what package rules needs to check the store's client at the first node.
+func WithClient(
+	ctx context.Context, k Config, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
+) error {
+	t, env, err := k.toTest(h)
+	if err != nil {
+		return err
 	}
-	s.Settings = settingsWithoutSecrets(s.Settings)
-	return report.WriteStore(dir, s, name, res.Plan.Terms)
+	return launch.WithClient(ctx, t, env, try)
+}
+
+// Hosts returns the cluster that a test with [Config.SSH] would run on, without starting it, and its
+// store. The test need not name a store.
+func Hosts(ctx context.Context, k Config) (_ harness.Cluster, store target.Store, err error) {
+	t, env, err := k.toTest(Hooks{})
+	if err != nil {
+		return nil, store, err
+	}
+	return launch.Hosts(ctx, t, env)
 }
 
 // CheckStored checks a stored run again, given its folder or a history file. It uses the named workload,
@@ -173,20 +118,5 @@ func CheckStored(
 
 // StoredWorkload returns the function with which [CheckStored] finds the workload of a stored run.
 func StoredWorkload(ctx context.Context, path, workload string) func(harness.Plan) (harness.Workload, error) {
-	return func(p harness.Plan) (harness.Workload, error) {
-		if !p.ThirdParty() { // an excerpt has no plan of its own
-			whole, err := runner.Stored(filepath.Dir(path))
-			if err == nil && whole.Plan.ThirdParty() {
-				p.Workload, p.Terms = whole.Plan.Workload, whole.Plan.Terms
-			}
-		}
-		name, store := cmp.Or(workload, p.Workload), placeholderStoreForPlan(p)
-		switch {
-		case store.IsProgram(name):
-			return storedProgramWorkload(ctx, path, workload, p)
-		case name == "":
-			return harness.Workload{}, engine.Invalidf("no plan is stored beside the history: name its workload")
-		}
-		return store.WorkloadForStoredRun(name, p)
-	}
+	return launch.StoredWorkload(ctx, path, workload)
 }

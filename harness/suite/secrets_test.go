@@ -8,6 +8,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartwheel/internal/engine/launch"
 )
 
 // chatty is a client that prints its arguments and settings, and quotes them in the errors of
@@ -75,8 +77,8 @@ func TestSecretsAreNeitherStoredNorPrinted(t *testing.T) {
 	t.Setenv("CARTWHEEL_SECRET_PASSWORD", "s3cret-set, 'and' more")
 	t.Setenv("CARTWHEEL_SECRET_CLIENT_PASSWORD", "s3cret-url")
 	t.Setenv("CARTWHEEL_SECRET_TOKEN", "s3cret-flag 'too'")
-	again, err := loadStoredJob(res.Dir, res.Plan, Made{})
-	if p, _ := storeTestRun(t, again.toConfig()); err != nil || p.Repeat != res.Plan.Repeat {
+	again, err := launch.LoadStoredTest(res.Dir, res.Plan, launch.Env{})
+	if p, _ := storeTestRun(t, configOf(again, launch.Env{})); err != nil || p.Repeat != res.Plan.Repeat {
 		t.Errorf("%v\ngot  %s\nwant %s", err, p.Repeat, res.Plan.Repeat)
 	}
 

@@ -14,6 +14,7 @@ import (
 	"cartwheel/harness/shrink/trial"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/search/failure"
 )
 
@@ -68,7 +69,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 	}
 
 	out := Shrunk{Checker: symptom.Checker, Kind: symptom.Kind}
-	if !canSimulate(stored.Plan) {
+	if !launch.CanSimulate(stored.Plan) {
 		return s.shrinkOnRealNodes(ctx, stored, symptom.String(), out)
 	}
 
@@ -104,7 +105,7 @@ func Shrink(ctx context.Context, s Shrinking) (Shrunk, error) {
 // instead; the runs that follow locate and execute the program.
 func (s Shrinking) recheckStoredRun(ctx context.Context) (harness.Result, []harness.Op, error) {
 	stored, err := runner.Stored(s.Path)
-	if p := stored.Plan; err == nil && placeholderStoreForPlan(p).IsProgram(p.Workload) {
+	if err == nil && launch.HasWorkloadProgram(stored.Plan) {
 		return stored, nil, nil
 	}
 	return CheckStored(ctx, s.Path, "", time.Minute)
@@ -118,7 +119,7 @@ func (s Shrinking) notef(format string, args ...any) {
 
 // repeatCommand is the command line that repeats a shrunk run.
 func (s Shrinking) repeatCommand(dir string) string {
-	words := []string{programPathFrom(s.Program, ""), "shrink", "--budget", "0s"}
+	words := []string{launch.ProgramPathFrom(s.Program, ""), "shrink", "--budget", "0s"}
 	if s.Flags != "" {
 		words = append(words, s.Flags)
 	}

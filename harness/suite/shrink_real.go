@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/search/repro"
 )
 
@@ -21,15 +22,17 @@ func (s Shrinking) shrinkOnRealNodes(
 	ctx context.Context, stored harness.Result, symptom string, out Shrunk,
 ) (Shrunk, error) {
 	p := stored.Plan
-	j, err := loadStoredJob(stored.Dir, p, s.Made)
+	env := launch.Env{
+		Hooks: launch.Hooks{Note: s.Note}, Store: s.Store, There: s.There,
+		Results: s.Results, Program: s.Program, RepeatIn: s.repeatCommand,
+	}
+	t, err := launch.LoadStoredTest(stored.Dir, p, env)
 	if err != nil {
 		return out, err
 	}
 
-	j.noteIfFromOtherDir(p, s.Note)
-	j.program, j.results = s.Program, s.Results
-	j.Name = strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix
-	c, err := repro.CaseOf(stored, j.Test, symptom, s.Anomaly)
+	t.Name = strings.TrimSuffix(p.Suite, shrunkSuffix) + shrunkSuffix
+	c, err := repro.CaseOf(stored, t, symptom, s.Anomaly)
 	if err != nil {
 		return out, err
 	}
@@ -40,14 +43,14 @@ func (s Shrinking) shrinkOnRealNodes(
 	}
 
 	s.notef("the run shows %s: %s; it cannot be simulated, so each try uses real nodes", out.Kind, out.From)
-	runs, hooks := 0, Hooks{Note: s.Note}
+	runs := 0
 	m := repro.Minimizer{Budget: s.Budget, NeedsFault: s.NeedsFault, Note: s.notef, Progress: s.Progress}
 	m.Run = func(ctx context.Context, c repro.Case) (harness.Result, error) {
-		defer func() { hooks.Note = nil }() // only the first run prints how it is set up
+		defer func() { env.Note = nil }() // only the first run prints how it is set up
 		runs++
 		s.notef("run %d: %s in %v",
 			runs, story.Count(len(c.Faults), "fault", "faults"), c.Test.Time.Round(time.Millisecond))
-		return j.runCaseUntilFailure(ctx, c, hooks, s.repeatCommand)
+		return runCaseUntilFailure(ctx, c, env)
 	}
 
 	latest, linkErr := os.Readlink(filepath.Join(s.Results, "latest"))
@@ -61,7 +64,7 @@ func (s Shrinking) shrinkOnRealNodes(
 	out.Outcome = shrink.Outcome{Case: best.Case.ToShrinkCase(p), Tries: runs, Minimal: best.Minimal}
 	out.Result, out.Replays = best.Result, best.Replays
 	out.Chances, out.NeedsFault = best.RunsPerCandidate, best.NeedsFault
-	if left := best.Case.Test.Workload; left != j.Workload {
+	if left := best.Case.Test.Workload; left != t.Workload {
 		out.Workload = left
 	}
 	return out, err

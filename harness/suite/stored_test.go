@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"cartwheel/internal/engine/launch"
 )
 
 func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
@@ -22,12 +24,12 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 		p, dir := storeTestRun(t, Config{Client: client, NodesAt: "n1=127.0.0.1:1", Nemesis: "none"})
 		for from, want := range map[string]string{second: second, empty: first} {
 			t.Chdir(from)
-			j, err := loadStoredJob(dir, p, Made{})
 			said := ""
-			j.noteIfFromOtherDir(p, func(text string) { said = text })
-			if err != nil || strings.Contains(j.commandLine(), first) != (want == first) ||
+			hooks := launch.Hooks{Note: func(text string) { said = text }}
+			test, err := launch.LoadStoredTest(dir, p, launch.Env{Hooks: hooks})
+			if err != nil || strings.Contains(commandLine(test), first) != (want == first) ||
 				!strings.HasPrefix(said, "using the files of "+want) {
-				t.Errorf("%s from %s: %v, %q, %s; want the files of %s", client, from, err, said, j.commandLine(), want)
+				t.Errorf("%s from %s: %v, %q, %s; want the files of %s", client, from, err, said, commandLine(test), want)
 			}
 		}
 	}
@@ -35,11 +37,11 @@ func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {
 
 func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
 	p, dir := storeTestRun(t, Config{Target: "etcd", Flags: "faults-until=30s&ops-until=500"})
-	j, err := loadStoredJob(dir, p, Made{})
+	test, err := launch.LoadStoredTest(dir, p, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := j.resolveAfterTrialStart(t.Context(), Hooks{})
+	again, err := launch.Prepare(t.Context(), test, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -52,11 +54,11 @@ func TestReplayHasTheLimitsOfItsRound(t *testing.T) {
 
 func TestReplayHasThePrefixOfItsRun(t *testing.T) {
 	p, dir := storeTestRun(t, Config{Target: "etcd", Flags: "placement=cw2-@cw1-"})
-	j, err := loadStoredJob(dir, p, Made{})
+	test, err := launch.LoadStoredTest(dir, p, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
-	again, err := j.resolve(t.Context(), Hooks{})
+	again, err := launch.Prepare(t.Context(), test, launch.Env{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -66,8 +68,9 @@ func TestReplayHasThePrefixOfItsRun(t *testing.T) {
 	}
 
 	// Running nodes may still have the earlier keys.
-	j.NodesAt, j.Nodes = "n1=127.0.0.1:1", 1
-	if _, err := j.resolve(t.Context(), Hooks{}); err == nil || !strings.Contains(err.Error(), "--placement") {
+	test.NodesAt, test.Nodes = "n1=127.0.0.1:1", 1
+	_, err = launch.Prepare(t.Context(), test, launch.Env{})
+	if err == nil || !strings.Contains(err.Error(), "--placement") {
 		t.Errorf("got %v on running nodes; want --placement to be refused", err)
 	}
 }

@@ -13,6 +13,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -163,8 +165,7 @@ func TestScheduleAddsTheNemesesItNeeds(t *testing.T) {
 		{"none", of("pause", "kill"), "pause,kill"},
 		{"all", of("kill"), "all"},
 	} {
-		a, err := Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}.toJob().
-			resolveAfterTrialStart(t.Context(), Hooks{})
+		a, err := prepareRun(t, Config{Nemesis: c.named, Schedule: scheduleFile(t, c.faults)}, Hooks{})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -282,9 +283,19 @@ func scheduleFile(t *testing.T, faults []harness.Fault) string {
 	return path
 }
 
+func prepareRun(t *testing.T, k Config, h Hooks) (*engine.Run, error) {
+	test, env, err := k.toTest(h)
+	if err != nil {
+		return nil, err
+	}
+	return launch.Prepare(t.Context(), test, env)
+}
+
+func commandLine(t engine.Test) string { return launch.CommandLine(t, launch.Env{}) }
+
 func runnerOptions(t *testing.T, k Config) runner.Options {
 	t.Helper()
-	p, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
+	p, err := prepareRun(t, k, Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}

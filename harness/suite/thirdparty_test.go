@@ -20,6 +20,7 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/target"
+	"cartwheel/internal/engine/launch"
 )
 
 // writeLosingStore is a fake third-party store. While node n2 is paused, it acknowledges writes
@@ -186,7 +187,7 @@ func TestRunUsesTheTimeLimitsOfItsStore(t *testing.T) {
 		Settings: "notice=1m,settle=10s", Time: 3 * time.Minute, Seed: 7,
 	}
 
-	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
+	a, err := prepareRun(t, k, Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -241,22 +242,22 @@ read none
 		Target: "./store.yaml", Client: "./client.sh", NodesAt: "n1=127.0.0.1:1", Nemesis: "none",
 	})
 	t.Chdir(second)
-	got, err := loadStoredJob(dir, p, Made{})
+	got, err := launch.LoadStoredTest(dir, p, launch.Env{})
 	want := "cd " + first + " && " + p.Repeat
-	if err := errors.Join(err, Check(got.toConfig())); err != nil || got.commandLine() != want {
-		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, got.commandLine(), want)
+	if err := errors.Join(err, Check(configOf(got, launch.Env{}))); err != nil || commandLine(got) != want {
+		t.Errorf("from elsewhere: %v\ngot  %s\nwant %s", err, commandLine(got), want)
 	}
 
 	if err := os.RemoveAll(first); err != nil {
 		t.Fatal(err)
 	}
-	if _, err := loadStoredJob(dir, p, Made{}); !isUsageError(err, "store.yaml") || !isUsageError(err, first) {
+	if _, err := launch.LoadStoredTest(dir, p, launch.Env{}); !isUsageError(err, "store.yaml") || !isUsageError(err, first) {
 		t.Errorf("gone: %v, want a usage error that names store.yaml and %s", err, first)
 	}
 
 	write(second)
-	if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.commandLine() != p.Repeat {
-		t.Errorf("moved here: %v, %s; want %s", err, got.commandLine(), p.Repeat)
+	if got, err := launch.LoadStoredTest(dir, p, launch.Env{}); err != nil || commandLine(got) != p.Repeat {
+		t.Errorf("moved here: %v, %s; want %s", err, commandLine(got), p.Repeat)
 	}
 }
 
@@ -264,7 +265,7 @@ read none
 // test.
 func storeTestRun(t *testing.T, k Config) (p harness.Plan, dir string) {
 	t.Helper()
-	a, err := k.toJob().resolveAfterTrialStart(t.Context(), Hooks{})
+	a, err := prepareRun(t, k, Hooks{})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -272,7 +273,7 @@ func storeTestRun(t *testing.T, k Config) (p harness.Plan, dir string) {
 	o, w := a.Options, a.Options.Workload
 	p = harness.Plan{
 		Suite: o.Suite, Workload: w.Name, Nemesis: a.Test.Nemesis, World: a.Test.Cluster,
-		Target: a.store.Name, Seed: o.Seed, Nodes: Nodes(a.Test.Nodes),
+		Target: a.Env.Store.Info().Name, Seed: o.Seed, Nodes: Nodes(a.Test.Nodes),
 		Concurrency: o.Concurrency, Time: o.Time, Rate: o.Rate,
 		Read: w.Read, Write: w.Write, Store: w.Store, Terms: w.Terms, Repeat: o.Repeat,
 	}
@@ -293,15 +294,15 @@ func TestStoredTestRoundTrips(t *testing.T) {
 	} {
 		k.NodesAt, k.Nemesis = threeNodes, "none"
 		p, dir := storeTestRun(t, k)
-		got, err := loadStoredJob(dir, p, Made{})
-		if err != nil || got.commandLine() != p.Repeat {
-			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, got.commandLine(), p.Repeat)
+		got, err := launch.LoadStoredTest(dir, p, launch.Env{})
+		if err != nil || commandLine(got) != p.Repeat {
+			t.Errorf("%s: %v\ngot  %s\nwant %s", name, err, commandLine(got), p.Repeat)
 		}
 		// No test.json, as in earlier releases.
-		if got, err = loadStoredJob(t.TempDir(), p, Made{}); err != nil {
+		if got, err = launch.LoadStoredTest(t.TempDir(), p, launch.Env{}); err != nil {
 			t.Fatal(err)
 		}
-		again, _ := storeTestRun(t, got.toConfig())
+		again, _ := storeTestRun(t, configOf(got, launch.Env{}))
 		again.Repeat, again.Terms.Prefix = p.Repeat, p.Terms.Prefix
 		if diff := cmp.Diff(p, again); diff != "" {
 			t.Errorf("%s, from its plan (-want +got):\n%s", name, diff)
@@ -310,13 +311,13 @@ func TestStoredTestRoundTrips(t *testing.T) {
 
 	where := harness.Where{Target: "etcd", Attach: []string{"project/kv", "more"}, Port: 2379}
 	terms := harness.Terms{Promise: harness.Linearizable, Where: where}
-	got, err := loadStoredJob(t.TempDir(), harness.Plan{Terms: terms}, Made{})
+	got, err := launch.LoadStoredTest(t.TempDir(), harness.Plan{Terms: terms}, launch.Env{})
 	if err != nil || !reflect.DeepEqual(got.Where, where) {
 		t.Errorf("attached: got %+v, %v; want the cluster %+v", got, err, where)
 	}
 
 	terms.Where = harness.Where{}
-	got, err = loadStoredJob(t.TempDir(), harness.Plan{Target: "etcd", Repeat: "x", Terms: terms}, Made{})
+	got, err = launch.LoadStoredTest(t.TempDir(), harness.Plan{Target: "etcd", Repeat: "x", Terms: terms}, launch.Env{})
 	if err != nil || got.Target != "etcd" {
 		t.Errorf("without its place: got %+v, %v", got, err)
 	}
@@ -325,7 +326,7 @@ func TestStoredTestRoundTrips(t *testing.T) {
 func TestStoredRunKeepsTheImageOfAThirdPartyStore(t *testing.T) {
 	for store, want := range map[string]string{"etcd": "mine:2", "": ""} {
 		p, dir := storeTestRun(t, Config{Target: store, Cluster: "docker", Image: "mine:2"})
-		if got, err := loadStoredJob(dir, p, Made{}); err != nil || got.Image != want {
+		if got, err := launch.LoadStoredTest(dir, p, launch.Env{}); err != nil || got.Image != want {
 			t.Errorf("store %q: got the image %q and %v, want %q", store, got.Image, err, want)
 		}
 	}

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 )
 
 // Each kind of fault appears in some seeds of a search, but not in all.
@@ -173,13 +174,13 @@ func TestClusterGrowsFromOneNodeUnderLoad(t *testing.T) {
 func TestStoredPlanGivesTheSameSettingsAgain(t *testing.T) {
 	for seed := range uint64(40) {
 		p, _ := storeTestRun(t, Config{Workload: "cart", Cluster: "sim", Seed: seed, Vary: true, W: 3})
-		j, err := loadStoredJob(t.TempDir(), p, Made{})
+		j, err := launch.LoadStoredTest(t.TempDir(), p, launch.Env{})
 		if err != nil {
 			t.Fatal(err)
 		}
-		if again, _ := storeTestRun(t, j.toConfig()); again.Store != p.Store ||
+		if again, _ := storeTestRun(t, configOf(j, launch.Env{})); again.Store != p.Store ||
 			again.Write != p.Write || again.Read != p.Read {
-			t.Errorf("seed %d: %s\ngot  %+v\nwant %+v", seed, j.commandLine(), again, p)
+			t.Errorf("seed %d: %s\ngot  %+v\nwant %+v", seed, commandLine(j), again, p)
 		}
 	}
 }

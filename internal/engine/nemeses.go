@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/uptime"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )
@@ -30,28 +31,41 @@ func FaultKinds() (names []string) {
 // ComposeNemeses composes the nemeses of a comma-separated list. A kind may be followed by names of
 // its faults, as in "partition=halves+bridge,kill=coordinator". Script paths are relative to dir.
 func ComposeNemeses(list, dir string, timing schedule.Timing) (harness.Nemesis, error) {
-	return composeWithKindTiming(list, dir, func(string) schedule.Timing { return timing })
+	return composeWithKindTiming(list, dir, func(string) schedule.Timing { return timing }, nil)
 }
 
-// buildNemesis returns the nemesis of a test. events are those of the target file.
-func (t Test) buildNemesis(terms harness.Terms, events map[string]string) (harness.Nemesis, error) {
+// buildNemesis returns the nemesis of a test. events are those of the target file. points may be nil.
+func (t Test) buildNemesis(
+	terms harness.Terms, events map[string]string, points *crashpoint.Queue,
+) (harness.Nemesis, error) {
 	if !t.RunsFaultKindsInSequence() {
-		return ComposeNemeses(t.Nemesis, t.Dir, t.faultTiming(terms))
+		timing := func(string) schedule.Timing { return t.faultTiming(terms) }
+		return composeWithKindTiming(t.Nemesis, t.Dir, timing, points)
 	}
 	turns := t.faultTurnPlanner(terms, events)
-	n, err := composeWithKindTiming(t.Nemesis, t.Dir, turns.Timing)
+	n, err := composeWithKindTiming(t.Nemesis, t.Dir, turns.Timing, points)
 	if err != nil {
 		return nil, err
 	}
 	return turns.Of(n), nil
 }
 
-func composeWithKindTiming(list, dir string, timing func(kind string) schedule.Timing) (harness.Nemesis, error) {
+func composeWithKindTiming(
+	list, dir string, timing func(kind string) schedule.Timing, points *crashpoint.Queue,
+) (harness.Nemesis, error) {
+	newNemesis := func(k nemesis.Kind, faults []string) harness.Nemesis {
+		n := k.New(faults, timing(k.Name))
+		if crash, ok := n.(*nemesis.Crash); ok && points != nil {
+			crash.Queue = points
+		}
+		return n
+	}
+
 	kinds := nemesis.Kinds()
 	var parts []harness.Nemesis
 	if list == AllNemeses {
 		for _, k := range kinds {
-			parts = append(parts, k.New(nil, timing(k.Name)))
+			parts = append(parts, newNemesis(k, nil))
 		}
 		return nemesis.Possible(parts...), nil
 	}
@@ -73,7 +87,7 @@ func composeWithKindTiming(list, dir string, timing func(kind string) schedule.T
 		case seen[name]:
 			return nil, Invalidf("nemesis %q is named twice", name)
 		case i >= 0:
-			parts = append(parts, kinds[i].New(faults, timing(name)))
+			parts = append(parts, newNemesis(kinds[i], faults))
 		}
 		seen[name] = true
 	}

@@ -27,7 +27,7 @@ func TestPausesAndPartitionsLastLongEnoughToShowAnOutage(t *testing.T) {
 		test := Test{Nemesis: c.nemesis, Overlap: OverlapNone, Nodes: 5, FaultTime: c.faultTime}
 		terms := harness.Terms{Pace: pace, Availability: c.claim}
 		_, least := test.fullAndMinLoadTimes(terms, nil)
-		n, err := test.buildNemesis(terms, nil)
+		n, err := test.buildNemesis(terms, nil, nil)
 		if err != nil || (least > 0) != (c.want != nil) {
 			t.Fatalf("%+v: %v, and a load of at least %v", c, err, least)
 		}

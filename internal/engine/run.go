@@ -8,12 +8,14 @@ import (
 	"io"
 	"log/slog"
 	"path/filepath"
+	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
+	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/storeerror"
@@ -27,6 +29,12 @@ type Env struct {
 	Secrets         secret.Set      // are masked in all output
 	ResultsDir      string          // folder for results; empty: nothing is written
 	KeepCluster     bool            // leave the cluster running
+
+	// Runs that share ProbeCache try each unusual form of keys only once. All of them must have the
+	// same store, version, client and settings.
+	ProbeCache *sync.Map
+	// Runs that share CrashPoints go through the store's crash points together.
+	CrashPoints *crashpoint.Queue
 
 	// Command returns the command line that repeats a test.
 	Command func(Test) string
@@ -124,7 +132,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		t.Time = max(t.Time, least)
 	}
 
-	nemesis, nemesisErr := t.buildNemesis(w.Terms, events)
+	nemesis, nemesisErr := t.buildNemesis(w.Terms, events, env.CrashPoints)
 	observed, rulesErr := t.monitorOptions(info)
 	if err := errors.Join(workloadErr, nemesisErr, validationErr, scheduleErr, rulesErr); err != nil {
 		return nil, err
@@ -158,6 +166,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 	r.Session = Session{
 		Store: w.Store, Workload: w.Name, Terms: w.Terms, Stderr: log, Mask: env.Secrets.Mask,
 		Clients: (t.Concurrency + len(addresses) - 1) / len(addresses), Notef: r.Notef,
+		probeCache: env.ProbeCache,
 	}
 
 	r.Options = runner.Options{
@@ -181,6 +190,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Dir:           env.ResultsDir,
 		Keep:          env.KeepCluster,
 		Mask:          env.Secrets.Mask,
+		Batches:       batch.RunOptions{Report: r.writeReports},
 		Planned:       log.captureRunDir(r.saveTestOnPlanned),
 		Progress:      env.Progress,
 		Journal:       env.Journal,
@@ -222,11 +232,6 @@ func (r *Run) saveTestOnPlanned(p harness.Plan, dir string) {
 	if r.Env.OnPlanned != nil {
 		r.Env.OnPlanned(p, dir)
 	}
-}
-
-// WithReportWriter returns a context with which the runner writes the run's report.
-func (r *Run) WithReportWriter(ctx context.Context) context.Context {
-	return batch.WithRunOptions(ctx, batch.RunOptions{Report: r.writeReports})
 }
 
 func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (err error) {
@@ -295,7 +300,7 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, loadOvertimeMax, previewInterval
 	o.Monitor = r.monitor
-	res, err := runner.Run(r.WithReportWriter(running), o)
+	res, err := runner.Run(running, o)
 	if e := (*NotReady)(nil); errors.As(err, &e) && !errors.Is(err, harness.ErrEnded) {
 		if res.Dir != "" {
 			err = fmt.Errorf("%w; %s", err, nodeLogTail(res.Dir, e.Node))

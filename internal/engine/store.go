@@ -1,8 +1,10 @@
 package engine
 
 import (
+	"cmp"
 	"context"
 	"io"
+	"sync"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
@@ -82,7 +84,13 @@ type Session struct {
 	Notef func(format string, args ...any) // tells the user; may be nil
 	// Waiting is called each time a node that has never served turns out not to be ready; optional.
 	Waiting func(*NotReady)
+
+	probeCache *sync.Map // not exported, because Session is public as target.Run
 }
+
+// ProbeCacheOf returns the [Env.ProbeCache] of a run, or an empty map. Keys should have types of
+// their own.
+func ProbeCacheOf(s Session) *sync.Map { return cmp.Or(s.probeCache, new(sync.Map)) }
 
 // A Shell runs commands for nodes, usually in their containers.
 type Shell interface {

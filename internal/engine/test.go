@@ -79,16 +79,6 @@ type Test struct {
 	Scripted bool `json:"scripted,omitempty"`
 }
 
-// An OpaqueTest carries a test through a public package. A [Test] in its place would make all fields
-// and methods of that type public.
-type OpaqueTest struct{ test Test }
-
-// WrapTest returns a test as an [OpaqueTest].
-func WrapTest(t Test) *OpaqueTest { return &OpaqueTest{t} }
-
-// UnwrapTest is the inverse of [WrapTest].
-func UnwrapTest(o *OpaqueTest) Test { return o.test }
-
 // ErrInvalid marks a test that cannot be run.
 var ErrInvalid = errors.New("invalid test")
 

@@ -56,10 +56,10 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
 		Time: time.Minute, Rate: 50, Dir: cmp.Or(*soakResults, t.TempDir()),
 	}
-	batches := batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteFromBatchedHistory}
+	o.Batches = batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteFromBatchedHistory}
 	if *soakOps > 0 {
 		resource.LimitHeap()
-		o.Time, o.Rate, batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
+		o.Time, o.Rate, o.Batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
 	}
 
 	terms.Availability, terms.Contexts = "majority", terms.Promise == harness.SiblingsKept
@@ -77,7 +77,7 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 	described := target.Store{Name: "memory", Protocol: target.Clients(terms.Abilities, connect)}
 	o.Target = described.Target(target.Run{Workload: workload, Terms: o.Workload.Terms})
 
-	res, err := runner.Run(batch.WithRunOptions(t.Context(), batches), o)
+	res, err := runner.Run(t.Context(), o)
 	if err != nil || res.Verdict != harness.Invalid || len(res.Doubts) > 0 {
 		t.Fatalf("got %s with %q and the error %v, want invalid without doubts", res.Verdict, res.Reasons, err)
 	}

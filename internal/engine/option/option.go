@@ -42,6 +42,8 @@ type Option struct {
 	// ConfigField is the field of suite.Config, if its name is not TestField. A new flag needs
 	// none: without such a field the value travels in Knobs.Flags.
 	ConfigField string
+	// Unset is the zero value of a setting's ConfigField as text, which means "not set".
+	Unset string
 
 	Setting       bool // the value goes into the test's Settings, as NAME=VALUE
 	List          bool // the flag may be repeated, and its values are joined with commas

@@ -300,11 +300,11 @@ var Table = []Option{
 
 	// Further settings of the reference store need no row, because --set reaches them.
 	referenceSettingOption(Option{
-		Name: "read-quorum", Short: "r", ConfigField: "R", Positive: true,
+		Name: "read-quorum", Short: "r", ConfigField: "R", Unset: "0", Positive: true,
 		Usage: "replicas that must answer a read (R; default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "write-quorum", Short: "w", ConfigField: "W", Positive: true,
+		Name: "write-quorum", Short: "w", ConfigField: "W", Unset: "0", Positive: true,
 		Usage: "replicas that must store a write (W; default: the workload's)",
 	}),
 	referenceSettingOption(Option{
@@ -318,18 +318,16 @@ var Table = []Option{
 		Usage: "read repair: async, blocking, none, sampled (default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "no-anti-entropy", ConfigField: "NoAntiEntropy",
+		Name: "no-anti-entropy", ConfigField: "NoAntiEntropy", Unset: "false",
 		Usage: "switch anti-entropy off: only hints and read repair bring replicas up to date",
 	}),
 	referenceSettingOption(Option{
-		Name:        "hint-bytes",
-		ConfigField: "HintBytes",
+		Name: "hint-bytes", ConfigField: "HintBytes", Unset: "0",
 		Usage: "bytes of hints that a node stores for others (default: the workload's, or else " +
 			"the store's)",
 	}),
 	referenceSettingOption(Option{
-		Name:        "hint-rate",
-		ConfigField: "HintRate",
+		Name: "hint-rate", ConfigField: "HintRate", Unset: "0",
 		Usage: "bytes of hints per second that a node sends to one owner (default: the " +
 			"workload's, or else the store's)",
 	}),
@@ -340,13 +338,12 @@ var Table = []Option{
 			"coordinator), none (experimental, needs --flush-after) (default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name:        "flush-after",
-		ConfigField: "FlushAfter",
+		Name: "flush-after", ConfigField: "FlushAfter", Unset: "0s",
 		Usage: "how long a write may stay only in memory, where --durability allows it " +
 			"(default: the workload's, or else the store's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "vary", ConfigField: "Vary",
+		Name: "vary", ConfigField: "Vary", Unset: "false",
 		Usage: "let the seed choose settings of the store, such as small limits on its memory",
 	}),
 }

@@ -2,7 +2,6 @@ package crashpoint
 
 import (
 	"cmp"
-	"context"
 	"slices"
 	"strings"
 	"sync"
@@ -133,17 +132,4 @@ func parse(name string) (harness.Point, bool) {
 		}
 	}
 	return harness.Point{}, false
-}
-
-type contextKey struct{}
-
-// NewContext returns a context whose runs share a queue.
-func NewContext(ctx context.Context, q *Queue) context.Context {
-	return context.WithValue(ctx, contextKey{}, q)
-}
-
-// FromContext returns the queue of a context, or nil.
-func FromContext(ctx context.Context) *Queue {
-	q, _ := ctx.Value(contextKey{}).(*Queue)
-	return q
 }

@@ -11,9 +11,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/text/secret"
 )
 
@@ -36,7 +36,7 @@ type builtStore struct {
 
 // buildStore builds the images of the store that t describes.
 func buildStore(ctx context.Context, t engine.Test, note func(string)) (s builtStore, err error) {
-	store, image, err := suite.BuildStore(ctx, suite.Config{Test: engine.WrapTest(t)}, suite.Hooks{Note: note})
+	store, image, err := launch.BuildStore(ctx, t, launch.Env{Hooks: launch.Hooks{Note: note}})
 	if err != nil {
 		return s, err
 	}

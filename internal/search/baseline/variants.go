@@ -1,15 +1,16 @@
 package baseline
 
 import (
+	"context"
 	"regexp"
 	"slices"
 	"strings"
 
 	"github.com/distribution/reference"
 
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/text/secret"
 )
 
@@ -68,7 +69,7 @@ func (p *preparation) useSettings(list string) error {
 // the baseline.
 func (p *preparation) validateBaselineTest() error {
 	check := func(t engine.Test) error {
-		return suite.Check(suite.Config{Test: engine.WrapTest(t), Store: p.Store, There: p.There})
+		return launch.Check(context.Background(), t, launch.Env{Store: p.Store, There: p.There})
 	}
 	if err := check(p.Apply(p.current)); err != nil && check(p.current) == nil {
 		return err

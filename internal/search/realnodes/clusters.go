@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/repro"
 )
@@ -33,7 +34,7 @@ const (
 
 // A pooledCluster is the nodes of consecutive rounds.
 type pooledCluster struct {
-	suite.Rounds
+	launch.Series
 	name           string // that of its first run; empty for nodes that the hunt cannot replace
 	shape          clusterShape
 	seeds          []uint64    // of its rounds so far

@@ -61,6 +61,7 @@ type Hunt struct {
 	baseline               *baseline.Build
 	ancestors              []string // of the commit that may become [LastGood]
 	printedNotes           sync.Map // see [Hunt.printNoteOnce]
+	probeCache             sync.Map // so that the store is probed once, not on each cluster
 
 	// Only the goroutine of [Hunt.loop] uses the fields below.
 	log               *hunt.Log[logEntry]

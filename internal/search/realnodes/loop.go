@@ -6,11 +6,9 @@ import (
 	"fmt"
 	"runtime"
 	"slices"
-	"sync"
 	"time"
 
 	"cartwheel/harness/runner"
-	"cartwheel/internal/engine"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -24,7 +22,6 @@ const (
 
 // loop begins rounds while the sources have some, and returns when no round is running any more.
 func (h *Hunt) loop(ctx context.Context) error {
-	ctx = engine.WithStoreProbeCache(ctx, new(sync.Map)) // so the store is probed once, not on each cluster
 	ctx, h.abort = context.WithCancelCause(ctx)
 	defer h.abort(nil)
 

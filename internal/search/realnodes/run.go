@@ -9,16 +9,14 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"sync"
 	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/fault/crashpoint"
+	"cartwheel/internal/engine/launch"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
@@ -141,30 +139,15 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 // runAttempt runs an attempt on a cluster, once the surplus clusters have stopped.
 func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, surplus []*pooledCluster) {
 	began, r := time.Now(), a.round
-	var k suite.Config
+	var t engine.Test
 	var err error
-	h.callInLoop(func() { k, err = h.prepareRunConfig(r) })
+	h.callInLoop(func() { t, err = h.prepareTest(r) })
 	if err = errors.Join(err, stopClusters(ctx, surplus)); err != nil {
 		a.Result, a.err = engine.NotStartedResult(err)
 		return
 	}
-	limits := suite.Round{
-		FaultsUntil: r.FaultsUntil, OpsUntil: r.OpsUntil, NoLoad: r.Purpose == forStuckChange,
-		AlwaysReport: failure.IsDegradation(r.About) && !r.OnBaseline,
-	}
-	if r.Purpose == forComparison && len(r.Faults) == 0 { // it may be about the probe, so repeat that
-		ctx = engine.WithStoreProbeCache(ctx, new(sync.Map))
-	}
-	if r.isPartOfSearch() {
-		ctx = crashpoint.NewContext(ctx, h.crashPoints)
-	}
 
-	a.Result, err = c.Run(ctx, k, limits, suite.Hooks{
-		Journal:  a.observer,
-		Note:     a.observer.noteSetupStep,
-		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
-		Progress: func(p runner.Progress) { h.onProgress(a, p) },
-	})
+	a.Result, err = launch.Run(ctx, t, h.newRunEnv(a, c))
 	presumed := verdict.Presume(a.Result)
 	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
@@ -179,9 +162,34 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 	}
 }
 
-// prepareRunConfig returns the test of a round's run. If the round has a schedule, it writes that
-// to a file.
-func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
+// newRunEnv returns what the run of an attempt has besides its test.
+func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
+	r := a.round
+	env := launch.Env{
+		Store: h.Config.Store, There: h.Config.There, Program: h.Config.Program,
+		Results: filepath.Join(h.Folder, runsFolder), Series: &c.Series, NoLoad: r.Purpose == forStuckChange,
+		AlwaysReport: failure.IsDegradation(r.About) && !r.OnBaseline,
+		Hooks: launch.Hooks{
+			Journal:  a.observer,
+			Note:     a.observer.noteSetupStep,
+			Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
+			Progress: func(p runner.Progress) { h.onProgress(a, p) },
+		},
+	}
+
+	mayBeAboutProbe := r.Purpose == forComparison && len(r.Faults) == 0
+	if !mayBeAboutProbe {
+		env.ProbeCache = &h.probeCache
+	}
+	if r.isPartOfSearch() {
+		env.CrashPoints = h.crashPoints
+	}
+	return env
+}
+
+// prepareTest returns the test of a round's run. If the round has a schedule, it writes that to a
+// file.
+func (h *Hunt) prepareTest(r round) (engine.Test, error) {
 	t := withChoices(h.userTest, r.Test)
 	t.Settings = slices.Concat(r.Settings, h.userTest.Settings)
 	t.Workload = cmp.Or(h.secretWorkloadCommands[t.Workload], t.Workload)
@@ -193,17 +201,14 @@ func (h *Hunt) prepareRunConfig(r round) (suite.Config, error) {
 			err = os.WriteFile(t.Schedule, data, 0o644)
 		}
 		if err != nil {
-			return suite.Config{}, err
+			return t, err
 		}
 	}
 
 	if r.OnBaseline {
 		t = h.baseline.Apply(t)
 	}
-	return suite.Config{
-		Test: engine.WrapTest(t), Store: h.Config.Store, There: h.Config.There, Program: h.Config.Program,
-		Results: filepath.Join(h.Folder, runsFolder),
-	}, nil
+	return t, nil
 }
 
 // onProgress takes the progress of a run, and ends the run if waiting would only use up the budget.

@@ -25,7 +25,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/login"
 	"cartwheel/internal/target/thirdparty"
@@ -298,13 +297,12 @@ func (s fakeStore) run(t *testing.T) (res harness.Result) {
 			t.Fatal(err)
 		}
 
-		ctx := r.WithReportWriter(t.Context())
 		if s.spills {
-			ctx = batch.WithRunOptions(t.Context(), batch.RunOptions{Options: batch.Options{SpillBytes: 1}})
+			r.Options.Batches.SpillBytes = 1
 		}
 
 		r.Options.Cluster, r.Options.Target, r.Options.PreviewEvery = fake.New(3), store.Connect(r.Session), time.Second
-		if res, err = runner.Run(ctx, r.Options); err != nil {
+		if res, err = runner.Run(t.Context(), r.Options); err != nil {
 			t.Fatal(err)
 		}
 	})

@@ -51,8 +51,8 @@ func RunAndSpotCheckBatches(t testing.TB, o runner.Options) (harness.Result, err
 		o.Journal = io.Discard
 	}
 	o.Journal = io.MultiWriter(&journal, o.Journal)
-	options := batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
-	batched, err := runner.Run(batch.WithRunOptions(t.Context(), batch.RunOptions{Options: options}), o)
+	o.Batches.Options = batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
+	batched, err := runner.Run(t.Context(), o)
 	if err != nil {
 		return batched, err
 	}
@@ -67,7 +67,7 @@ func RunAndSpotCheckBatches(t testing.TB, o runner.Options) (harness.Result, err
 	// If one checker needs the whole history, the runner has given it to the others too.
 	needsAll := func(c harness.Checker) bool { return batch.NeedsWholeHistory(t.Context(), c) }
 	if slices.ContainsFunc(o.Workload.Checkers, needsAll) {
-		spilled := Spill(t, lines, options.BatchLines)
+		spilled := Spill(t, lines, o.Batches.BatchLines)
 		for _, c := range o.Workload.Checkers {
 			if needsPlan, ok := c.(harness.PlanAware); ok {
 				c = needsPlan.Brief(whole.Plan)

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"cmp"
@@ -87,7 +87,7 @@ func (p preparedJob) preUpgradeImage(ctx context.Context) (image, version string
 
 	s, err := p.job.preUpgradeStore()
 	if err == nil {
-		image, err = s.Pods.Image(ctx, docker.Build{Logger: p.hooks.Logger})
+		image, err = s.Pods.Image(ctx, docker.Build{Logger: p.job.Logger})
 	}
 	if err == nil {
 		version, err = s.Pods.Version(ctx, image)

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"context"
@@ -74,8 +74,8 @@ func (j job) needsComposeTrialStart(s target.Store) bool {
 }
 
 // resolveAfterTrialStart is [job.resolve], after a trial start of a compose file that needs one.
-func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, error) {
-	p, err := j.resolve(ctx, h)
+func (j job) resolveAfterTrialStart(ctx context.Context) (preparedJob, error) {
+	p, err := j.resolve(ctx)
 	if err != nil || !j.needsComposeTrialStart(p.store) {
 		return p, err
 	}
@@ -87,16 +87,16 @@ func (j job) resolveAfterTrialStart(ctx context.Context, h Hooks) (preparedJob, 
 	}
 
 	err = p.store.Pods.Trial(ctx, p.Session, func(o *docker.Options) {
-		o.Run, o.Logger, o.Project.Note = runname.Unique(), h.Logger, p.printMaskedNote
+		o.Run, o.Logger, o.Project.Note = runname.Unique(), j.Logger, p.printMaskedNote
 	})
 	if err != nil {
 		return p, secret.Error(err, p.Env.Secrets.Mask)
 	}
 
-	silent := h
+	silent := j
 	silent.Note = nil // its notes have been printed
-	if p, err = j.resolve(ctx, silent); err == nil {
-		p.hooks, p.Env.Note = h, h.Note
+	if p, err = silent.resolve(ctx); err == nil {
+		p.Env.Note = j.Note
 	}
 	return p, err
 }

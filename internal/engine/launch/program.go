@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"cmp"
@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/workload/custom"
 )
@@ -85,7 +86,7 @@ func storedProgramWorkload(ctx context.Context, path, named string, p harness.Pl
 	case !custom.IsPlanSigned(path, p):
 		return w, engine.Invalidf("the run's workload is a program, and you did not start this "+
 			"run on this machine. To execute the program, read it first and then pass "+
-			"--workload %s", Quoted(p.Workload))
+			"--workload %s", plaintext.ShellWord(p.Workload))
 	default:
 		command, dir = p.Workload, p.Terms.Where.Dir
 		if err := custom.CheckExecutable(command, dir); err != nil {

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"context"
@@ -17,10 +17,11 @@ var errInspected = errors.New("the run only checked its client")
 // WithClient starts the store of a test, and stops it again after a call of try in place of the
 // load. try gets what package rules needs to check the store's client at the first node.
 func WithClient(
-	ctx context.Context, k Config, h Hooks, try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
+	ctx context.Context, t engine.Test, env Env,
+	try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
-	k.Nemesis = engine.NoNemesis
-	p, err := k.toJob().resolveAfterTrialStart(ctx, h)
+	t.Nemesis = engine.NoNemesis
+	p, err := job{t, env}.resolveAfterTrialStart(ctx)
 	if err != nil {
 		return err
 	}

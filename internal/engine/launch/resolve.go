@@ -1,40 +1,129 @@
-package suite
+package launch
 
 import (
 	"cmp"
 	"context"
 	"errors"
 	"fmt"
-	"log/slog"
-	"net"
 	"path/filepath"
 	"slices"
-	"strconv"
 	"strings"
+	"sync"
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/report"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
-	"cartwheel/internal/runname"
 	"cartwheel/internal/target/reference"
 	"cartwheel/internal/target/thirdparty"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
 )
 
-// A job is a test together with the parts that cannot be serialized.
-type job struct {
-	engine.Test
-	Made
+// resolve validates a job and resolves its names. In the resulting test, secrets are replaced by
+// references.
+func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
+	secrets, err := j.secrets()
+	if err != nil {
+		return p, err
+	}
+	defer func() { err = secret.Error(err, secrets.Mask) }()
 
-	results, program   string // see [Config]
-	keep, built        bool
-	flagsErr           error           // what is wrong with Config.Flags
-	referenceOnlyFlags []string        // flags that were given and that third-party stores lack
-	pods               harness.Cluster // see [RunInPod]
-	faults             []harness.Fault // see [engine.Env]
+	env := j.newEngineEnv(secrets)
+	j.Where = j.storeLocation()
+	store, err := j.withSecretValues(secrets).resolveTarget()
+	if err != nil {
+		err = engine.Invalidf("%w", err)
+	}
+
+	ferr := addTargetFileSecrets(secrets, store)
+	j, cerr := j.withSecretReferences(secrets, store.Settings)
+	if err == nil {
+		err = errors.Join(ferr, j.checkUpgrade(store))
+	}
+	if err := errors.Join(err, cerr); err != nil {
+		return p, err
+	}
+	if store.Untried && j.Note != nil {
+		j.Note(store.Name + " is experimental: it has never run against a real server, so a " +
+			"failure may be in its recipe or its client")
+	}
+
+	if env.Store, err = j.newEngineStore(store, env); err != nil {
+		return p, err
+	}
+
+	started, err := j.installWorkloadProgram(ctx, &env, store)
+	if err != nil {
+		return p, err
+	}
+	if env.ExternalCluster, err = j.attachCluster(ctx, store); err != nil {
+		return p, err
+	}
+	if j.needsComposeTrialStart(store) {
+		j.Schedule = "" // it is read after the trial, which may rename the nodes
+	}
+
+	run, err := engine.PrepareRun(ctx, j.Test, env)
+	if env.ExternalCluster == nil {
+		err = errors.Join(j.checkStartable(store), err)
+	}
+	if err != nil {
+		return p, err
+	}
+
+	started(run)
+	run.Options.Script = j.Script
+	if run.Options.Repeat != "" {
+		run.Options.RepeatIn = j.RepeatIn
+	}
+
+	p = preparedJob{Run: run, job: j, store: store}
+	if terms := &run.Options.Workload.Terms; terms.Settings != nil {
+		terms.Settings, run.Env.WriteExtraFiles = p.redactedSettings(terms.Settings), p.writeStorePage
+	}
+	return p, nil
+}
+
+func (j job) newEngineEnv(secrets secret.Set) engine.Env {
+	return engine.Env{
+		Faults:      j.Faults,
+		Secrets:     secrets,
+		ResultsDir:  j.Results,
+		KeepCluster: j.Keep,
+		ProbeCache:  j.probeCacheOfStore(),
+		CrashPoints: j.CrashPoints,
+		OnPlanned:   j.Planned,
+		Progress:    j.Progress,
+		Journal:     j.Journal,
+		Logger:      j.Logger,
+		Note:        j.Note,
+		Command:     func(t engine.Test) string { return cmp.Or(j.Repeat, CommandLine(t, j.Env)) },
+	}
+}
+
+// probeCacheOfStore returns the part of [Env.ProbeCache] that is about the job's store, or nil.
+func (j job) probeCacheOfStore() *sync.Map {
+	if j.ProbeCache == nil {
+		return nil
+	}
+	key := fmt.Sprintf("%#v", []any{j.Where, j.Settings, j.Model, j.Image, j.UpgradeFrom})
+	cache, _ := j.ProbeCache.LoadOrStore(key, new(sync.Map))
+	return cache.(*sync.Map)
+}
+
+// writeStorePage writes the page about the store, if anything is known of it.
+func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
+	s, name := p.store, p.Test.Target
+	if s.Doc == "" && len(s.Settings) == 0 && len(s.Published) == 0 {
+		return nil
+	}
+	if name != "" {
+		name = plaintext.ShellWord(name)
+	}
+	s.Settings = settingsWithoutSecrets(s.Settings)
+	return report.WriteStore(dir, s, name, res.Plan.Terms)
 }
 
 func (j job) hasExternalNodes() bool {
@@ -113,15 +202,15 @@ func (j job) resolveTarget() (s target.Store, err error) {
 
 // newEngineStore returns the engine.Store for a target description: the reference store's
 // implementation or the third-party one.
-func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, error) {
+func (j job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error) {
 	if s.Copies > 0 {
 		return reference.Store{
 			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,
 		}, nil
 	}
-	if len(j.referenceOnlyFlags) > 0 {
+	if len(j.ReferenceFlags) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",
-			strings.Join(slices.Sorted(slices.Values(j.referenceOnlyFlags)), ", "), s.Name,
+			strings.Join(slices.Sorted(slices.Values(j.ReferenceFlags)), ", "), s.Name,
 			thirdparty.KnownSettingsHint(s.Settings))
 	}
 
@@ -134,7 +223,8 @@ func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, e
 		Functions:     s.Functions,
 		Settings:      s.Settings,
 		AnySetting:    j.Client != "",
-		Secrets:       secrets,
+		Secrets:       env.Secrets,
+		ProbeCache:    env.ProbeCache,
 		Pace:          s.Pace,
 		Claims:        s.Claims,
 		Crashes:       s.Crashes,
@@ -142,62 +232,4 @@ func (j job) newEngineStore(s target.Store, secrets secret.Set) (engine.Store, e
 		Layout:        s.Layout,
 		CustomConnect: func(r target.Run) harness.Target { return j.withRunnableCommands(s, r.Shell).Target(r) },
 	}, nil
-}
-
-// attachCluster returns the externally managed nodes, or nil. It changes nothing.
-func (j job) attachCluster(ctx context.Context, s target.Store, log *slog.Logger) (c harness.Cluster, err error) {
-	switch {
-	case j.hasExternalNodes() && j.Image != "":
-		err = errors.New("--image is for nodes that the run starts: leave it out")
-	case j.SSH != "" || j.SSHConfig != "":
-		c, err = j.sshCluster(ctx, s.Port, log)
-	case len(j.Attach) > 0 && j.NodesAt != "":
-		err = errors.New("--attach and --nodes-at cannot be combined")
-	case Simulated(j.Cluster) && (len(j.Attach) > 0 || j.NodesAt != ""):
-		err = errors.New("running nodes are not simulated: leave --cluster out")
-	case j.AllowDamage != "" && (len(j.Attach) == 0 || j.attachesToPods()):
-		err = errors.New("--allow-damage is for Docker running containers (--attach)")
-	case j.NodesAt != "" && j.Capture != "":
-		err = errors.New("--capture needs containers: it cannot be combined with --nodes-at")
-	case j.pods != nil:
-		return j.pods, nil
-	case j.attachesToPods():
-		err = errNoKubernetes
-	case len(j.Attach) > 0:
-		c, err = docker.Attach(ctx, docker.Attachment{
-			Run: runname.Unique(), At: j.Attach, Port: cmp.Or(j.Port, s.Port), Capture: j.Capture,
-			Logger: log, AllowDamage: j.AllowDamage, Damage: s.Damage, Roles: s.Roles,
-		})
-	case j.NodesAt != "":
-		c, err = parseNodeAddresses(j.NodesAt)
-	default:
-		return j.There, nil
-	}
-	if err != nil && !errors.Is(err, docker.ErrNoEngine) {
-		err = engine.Invalidf("%w", err)
-	}
-	return c, err
-}
-
-// parseNodeAddresses reads "n1=HOST:PORT,n2=HOST:PORT".
-func parseNodeAddresses(list string) (harness.Cluster, error) {
-	at := make(map[harness.NodeID]string)
-	for part := range strings.SplitSeq(list, ",") {
-		name, address, ok := strings.Cut(strings.TrimSpace(part), "=")
-		if !ok {
-			return nil, fmt.Errorf("nodes at %q: write NAME=HOST:PORT, with commas between", part)
-		}
-		_, port, err := net.SplitHostPort(address)
-		if err != nil {
-			return nil, fmt.Errorf("nodes at %q: %w", part, err)
-		}
-		if n, err := strconv.Atoi(port); err != nil || n < 1 || n > 65535 {
-			return nil, fmt.Errorf("nodes at %q: port %q is not a number from 1 to 65535", part, port)
-		}
-		if name == "" || at[harness.NodeID(name)] != "" {
-			return nil, fmt.Errorf("nodes at %q: each node needs a unique name", part)
-		}
-		at[harness.NodeID(name)] = address
-	}
-	return fixed.New(at), nil
 }

@@ -1,7 +1,8 @@
-package suite
+package launch
 
 import (
 	"cmp"
+	"context"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/target/login"
@@ -57,30 +59,23 @@ func workingDir() string {
 	return dir
 }
 
-// Made holds the parts of a run built from Go values that a plan cannot store. The program must
-// supply them again to repeat the run. Runs that have a command line do not need them.
-type Made struct {
-	Store *target.Store   // see [Config]
-	There harness.Cluster // see [Config]
-}
-
-// loadStoredJob returns the job of a stored run, without the options that applied only to that
-// execution.
-func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
+// LoadStoredTest returns the test of a stored run, without the options that applied only to that
+// execution. It says through env.Note whose files the test gets.
+func LoadStoredTest(dir string, p harness.Plan, env Env) (engine.Test, error) {
 	t, err := engine.LoadTest(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		t, err = testFromPlan(p)
 	}
 	if err != nil {
-		return job{}, err
+		return t, err
 	}
 
 	if t.Scripted {
-		return job{}, engine.Invalidf("the run is a scenario, which only its spec can repeat: %s", p.Repeat)
+		return t, engine.Invalidf("the run is a scenario, which only its spec can repeat: %s", p.Repeat)
 	}
 
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
-	j := job{Test: t, Made: m}
+	j := job{t, env}
 	// Use the current code, unless an upgrade names both versions.
 	if j.placeholderStore().Info().FromSource && !j.hasExternalNodes() && j.UpgradeFrom == "" {
 		j.Image = ""
@@ -90,20 +85,23 @@ func loadStoredJob(dir string, p harness.Plan, m Made) (job, error) {
 		j.Target = p.Target
 		switch {
 		case p.Repeat == "":
-			return j, engine.Invalidf("a program made %s and its nodes, so only that program can repeat the run",
+			return t, engine.Invalidf("a program made %s and its nodes, so only that program can repeat the run",
 				p.Target)
 		case j.isFileTarget():
-			return j, engine.Invalidf("the run does not say where %s was; try its original command: %s",
+			return t, engine.Invalidf("the run does not say where %s was; try its original command: %s",
 				p.Target, p.Repeat)
 		}
 	}
 
 	j.Dir = ""
-	return j.locateTargetAndPrograms(t.Dir)
+	if j, err = j.locateTargetAndPrograms(t.Dir); err == nil {
+		j.noteIfFromOtherDir(p)
+	}
+	return j.Test, err
 }
 
-// canSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
-func canSimulate(p harness.Plan) bool {
+// CanSimulate reports whether a simulation can repeat a stored run: its store, and all its faults.
+func CanSimulate(p harness.Plan) bool {
 	return placeholderStoreForPlan(p).Info().CanSimulate &&
 		!engine.Test{Nemesis: p.Nemesis}.MayHaveEffect(harness.NeedsRealNodes) &&
 		!slices.ContainsFunc(p.Schedule, func(f harness.Fault) bool { return f.Does(harness.NeedsRealNodes) })
@@ -182,13 +180,13 @@ func (j job) namesFileOnlyIn(dir string) bool {
 }
 
 // noteIfFromOtherDir says whose files a stored run gets, if it was made in another directory.
-func (j job) noteIfFromOtherDir(p harness.Plan, note func(string)) {
+func (j job) noteIfFromOtherDir(p harness.Plan) {
 	switch dir := p.Terms.Where.Dir; {
-	case note == nil || dir == "" || dir == workingDir():
+	case j.Note == nil || dir == "" || dir == workingDir():
 	case j.Dir == "":
-		note(fmt.Sprintf("using the files of %s; the run was made in %s", workingDir(), dir))
+		j.Note(fmt.Sprintf("using the files of %s; the run was made in %s", workingDir(), dir))
 	default:
-		note(fmt.Sprintf("using the files of %s, because the current folder lacks them", dir))
+		j.Note(fmt.Sprintf("using the files of %s, because the current folder lacks them", dir))
 	}
 }
 
@@ -233,3 +231,26 @@ func (j job) checkFilesExist() error {
 	}
 	return nil
 }
+
+// StoredWorkload returns the function that finds the workload with which a stored run is checked.
+func StoredWorkload(ctx context.Context, path, workload string) func(harness.Plan) (harness.Workload, error) {
+	return func(p harness.Plan) (harness.Workload, error) {
+		if !p.ThirdParty() { // an excerpt has no plan of its own
+			whole, err := runner.Stored(filepath.Dir(path))
+			if err == nil && whole.Plan.ThirdParty() {
+				p.Workload, p.Terms = whole.Plan.Workload, whole.Plan.Terms
+			}
+		}
+		name, store := cmp.Or(workload, p.Workload), placeholderStoreForPlan(p)
+		switch {
+		case store.IsProgram(name):
+			return storedProgramWorkload(ctx, path, workload, p)
+		case name == "":
+			return harness.Workload{}, engine.Invalidf("no plan is stored beside the history: name its workload")
+		}
+		return store.WorkloadForStoredRun(name, p)
+	}
+}
+
+// HasWorkloadProgram reports whether the workload of a stored run is a program.
+func HasWorkloadProgram(p harness.Plan) bool { return placeholderStoreForPlan(p).IsProgram(p.Workload) }

@@ -1,10 +1,9 @@
-package suite
+package launch
 
 import (
 	"cmp"
 	"context"
 	"errors"
-	"log/slog"
 	"path/filepath"
 
 	"cartwheel/harness"
@@ -15,7 +14,7 @@ import (
 )
 
 // sshCluster returns the cluster that --ssh names, still without the commands of its store.
-func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.Cluster, error) {
+func (j job) sshCluster(ctx context.Context, port int) (*ssh.Cluster, error) {
 	switch {
 	case j.SSH == "":
 		return nil, errors.New("--ssh-config needs the hosts, as in --ssh n1=USER@HOST,n2=USER@HOST")
@@ -25,7 +24,9 @@ func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.C
 		return nil, errors.New("--capture and --allow-damage are for containers, not for --ssh")
 	}
 
-	o := ssh.Options{Config: j.SSHConfig, Port: cmp.Or(j.Port, port), ShaperBinary: docker.ShaperProgram, Logger: log}
+	o := ssh.Options{
+		Config: j.SSHConfig, Port: cmp.Or(j.Port, port), ShaperBinary: docker.ShaperProgram, Logger: j.Logger,
+	}
 	if o.Config != "" && o.Config != "none" && !filepath.IsAbs(o.Config) {
 		o.Config = filepath.Join(j.Dir, o.Config)
 	}
@@ -48,16 +49,16 @@ func (j job) sshCluster(ctx context.Context, port int, log *slog.Logger) (*ssh.C
 	return ssh.New(ctx, o)
 }
 
-// Hosts returns the cluster that a test with [Config.SSH] would run on, without starting it, and its
+// Hosts returns the cluster that a test with --ssh would run on, without starting it, and its
 // store. The test need not name a store.
-func Hosts(ctx context.Context, k Config) (_ harness.Cluster, store target.Store, err error) {
-	j := k.toJob()
+func Hosts(ctx context.Context, t engine.Test, env Env) (_ harness.Cluster, store target.Store, err error) {
+	j := job{t, env}
 	if j.Target != "" {
 		if store, err = j.resolveTarget(); err != nil {
 			return nil, store, engine.Invalidf("%w", err)
 		}
 	}
-	c, err := j.sshCluster(ctx, store.Port, nil)
+	c, err := j.sshCluster(ctx, store.Port)
 	if err != nil {
 		return nil, store, engine.Invalidf("%w", err)
 	}

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"context"
@@ -10,8 +10,8 @@ import (
 
 // BuildStore builds or pulls the images on which a run would start its nodes. It returns the store
 // and the image of its nodes. Like [Survey], it may start a compose file as a trial.
-func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image string, err error) {
-	j := k.toJob()
+func BuildStore(ctx context.Context, t engine.Test, env Env) (_ target.Store, image string, err error) {
+	j := job{t, env}
 	secrets, err := j.secrets()
 	if err != nil {
 		return target.Store{}, "", err
@@ -29,9 +29,9 @@ func BuildStore(ctx context.Context, k Config, h Hooks) (_ target.Store, image s
 		return store, "", err
 	}
 
-	p := preparedJob{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: h.Note}}, store: store}
+	p := preparedJob{Run: &engine.Run{Test: j.Test, Env: engine.Env{Note: j.Note}}, store: store}
 	if store.Pods.Trial != nil {
-		if p, err = j.resolveAfterTrialStart(ctx, h); err != nil {
+		if p, err = j.resolveAfterTrialStart(ctx); err != nil {
 			return store, "", err
 		}
 	}

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"context"
@@ -8,21 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target"
-	"cartwheel/internal/cluster/layout"
 	"cartwheel/internal/engine"
 )
-
-// runOnCluster executes a prepared job on a cluster. Commands for nodes without containers run on
-// this machine.
-func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
-	for _, line := range layout.Describe(harness.LayoutOf(c)) {
-		p.Notef("%s", line)
-	}
-
-	p.Session.Shell, p.Session.OwnsNodes = p.job.shell(c), !p.job.hasExternalNodes()
-	p.rounds.prepareForLaterFaults(p, c)
-	return p.ExecuteOn(ctx, c, prepare)
-}
 
 func (j job) shell(c harness.Cluster) target.Shell {
 	if shell, ok := c.(target.Shell); ok {

@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"maps"
@@ -7,9 +7,11 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/text/plaintext"
 	"cartwheel/internal/text/secret"
 )
 
@@ -37,7 +39,7 @@ func rewriteCommandLine(line string, change func(words []string) []string) strin
 		return line
 	}
 	for i, word := range changed {
-		changed[i] = Quoted(word)
+		changed[i] = plaintext.ShellWord(word)
 	}
 	return strings.Join(changed, " ")
 }
@@ -133,4 +135,20 @@ func (p preparedJob) redactedSettings(real map[string]string) map[string]string 
 		stored[name] = value
 	}
 	return stored
+}
+
+// StoredSecrets returns the secrets that a stored run may contain. Earlier releases stored them in
+// plain text. Referenced secrets are known only if their variables are set.
+func StoredSecrets(p harness.Plan) secret.Set {
+	set, w := secret.Set{}, p.Terms.Where
+	_ = set.Load(os.LookupEnv, p.Repeat) // unset variables leave nothing to mask
+	for name, value := range p.Terms.Settings {
+		if !strings.Contains(value, "***") { // it is not masked already
+			set.ExtractFromSetting(name, value)
+		}
+	}
+	for _, line := range []string{w.Client, w.Ready, w.Quiescent, p.Workload} {
+		rewriteCommandLine(line, func(words []string) []string { return set.Command("command", words) })
+	}
+	return set
 }

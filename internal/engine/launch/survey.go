@@ -1,4 +1,4 @@
-package suite
+package launch
 
 import (
 	"context"
@@ -73,11 +73,11 @@ type FaultChoice struct {
 }
 
 // Survey finds out which workloads and faults a target supports. It builds images, and may start a
-// compose file as a trial. The workload "all" stands for every supported one. Config.Nemesis limits
-// the faults. Naming an unsupported workload or fault is an error.
-func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer, err error) {
-	j := k.toJob()
-	j.results = ""
+// compose file as a trial. The workload "all" stands for every supported one. The test's nemeses
+// limit the faults. Naming an unsupported workload or fault is an error.
+func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o Offer, err error) {
+	j := job{t, env}
+	j.Results = ""
 	o.Traits = make(map[string]Traits)
 	if o.Workloads, err = j.supportedWorkloads(ctx, workloads, o.Traits); err != nil {
 		return o, err
@@ -94,7 +94,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		return o, err
 	}
 
-	o.Store, o.Arguments = strings.Join(j.Attach, ","), hidden.arguments()[1:]
+	o.Store, o.Arguments = strings.Join(j.Attach, ","), Arguments(hidden.Test, env)[1:]
 	j.Workload = o.Workloads[0]
 	if j.needsKubernetesDispatch() { // only the pod that runs the test can ask the cluster
 		for kind, names := range engine.ParseNemesisList(j.Nemesis) {
@@ -103,7 +103,7 @@ func Survey(ctx context.Context, k Config, workloads []string, h Hooks) (o Offer
 		return o, nil
 	}
 
-	p, err := j.resolveAfterTrialStart(ctx, h)
+	p, err := j.resolveAfterTrialStart(ctx)
 	if err != nil {
 		return o, err
 	}
@@ -180,8 +180,8 @@ func (j job) supportedWorkloads(
 	all := j.placeholderStore().Info().Workloads()
 	var functions []string // a client may offer other functions for each workload, but a run has one set
 	check := func(workload string) error {
-		j.Workload, j.Nemesis = workload, engine.NoNemesis
-		p, err := j.resolve(ctx, Hooks{})
+		j.Workload, j.Nemesis, j.Hooks = workload, engine.NoNemesis, Hooks{}
+		p, err := j.resolve(ctx)
 		if err != nil {
 			return err
 		}
@@ -249,7 +249,7 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 	}
 
 	list := s.Test.Nemesis
-	if list == AllNemeses {
+	if list == engine.AllNemeses {
 		list = strings.Join(engine.FaultKinds(), ",")
 	}
 
@@ -283,7 +283,7 @@ func (s *faultSupportProbe) Check(c harness.Cluster) error {
 // whyOptIn says why a kind that traces processes is left out unless the user names it.
 func (s *faultSupportProbe) whyOptIn(kind string, c harness.Cluster) error {
 	optIn, ok := c.(optional.FaultLimiter)
-	if !ok || !(harness.Fault{Kind: kind}).Does(harness.TracesCalls) || s.Test.Nemesis != AllNemeses {
+	if !ok || !(harness.Fault{Kind: kind}).Does(harness.TracesCalls) || s.Test.Nemesis != engine.AllNemeses {
 		return nil
 	}
 	return optIn.OnlyByName(kind)

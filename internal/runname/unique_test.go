@@ -1,15 +1,13 @@
-package suite
+package runname
 
 import (
 	"testing"
 	"testing/synctest"
-
-	"cartwheel/internal/runname"
 )
 
 func TestUniqueRunNameDiffersAtTheSameTime(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) { // time stands still
-		if first, second := runname.Unique(), runname.Unique(); first == second {
+		if first, second := Unique(), Unique(); first == second {
 			t.Errorf("got %s twice, want two names", first)
 		}
 	})
