@@ -11,6 +11,9 @@ func (f *targetFile) checkClient(all *fieldProblems) {
 	described := []string{"grpc", "http"}
 	names := slices.Concat(described, slices.Sorted(maps.Keys(builtinProtocols())))
 	known := strings.Join(names, ", ")
+	if len(names) == len(described) {
+		known += " (the build tag nodrivers leaves out the others)"
+	}
 
 	all.require(len(f.Client) > 0 || f.Protocol != "", "client",
 		"no client for the store: name a program, or one of the protocols %s", known)

@@ -1,5 +1,3 @@
-//go:build !nodrivers
-
 package target
 
 import (

@@ -2,10 +2,6 @@
 
 package target
 
-import "errors"
-
-// protocols returns none. The suites of the reference store are built with this tag, which saves
-// compiling about a hundred packages of third-party drivers.
+// builtinProtocols returns none, which saves compiling over a hundred packages of third-party
+// drivers. Described APIs and client programs still work.
 func builtinProtocols() map[string]Protocol { return nil }
-
-func (*targetFile) parseAPI(string) (Protocol, error) { return nil, errors.ErrUnsupported }

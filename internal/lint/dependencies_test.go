@@ -35,7 +35,7 @@ func TestSuitesOfTheReferenceStoreLinkNoDrivers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	drivers := regexp.MustCompile(`gocql|redigo|nats-io|tarantool|aws|pgx|mysql|compose-go`)
+	drivers := regexp.MustCompile(`gocql|redigo|nats-io|tarantool|aws|pgx|mysql`)
 	if p := drivers.Find(out); p != nil {
 		t.Errorf("the tag nodrivers leaves a dependency on %s", p)
 	}

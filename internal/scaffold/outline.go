@@ -1,5 +1,3 @@
-//go:build !nodrivers
-
 package scaffold
 
 import "cartwheel/internal/cluster/compose"
