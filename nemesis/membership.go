@@ -46,6 +46,9 @@ type Membership struct {
 	// fault durations and gaps; by default a change lasts 8 to 12 seconds, with gaps of 15 to 25
 	// seconds, because reverting it takes as long
 	Timing schedule.Timing
+	// Cumulative lets a change begin once the previous one has settled, without reverting that one.
+	// The caller must revert them in reverse order.
+	Cumulative bool
 
 	store harness.MemberChanger // nil: the target has none
 	// nil unless the store is a third-party one, see membership_commands.go
@@ -53,7 +56,7 @@ type Membership struct {
 	supported Kind // the changes that the store has commands for; set by Check
 	skipped   []harness.Skip
 	failed    bool // a change by commands was not verified; guarded by the registry's lock
-	// held from Inject to the end of Heal; in a tour only during each of the two calls
+	// held from Inject to the end of Heal; if changes overlap, only during each of the two calls
 	turn   contextLock
 	active []harness.Fault // active changes; guarded by the registry's lock
 	// for each rebuild fault, the node that lost its disk; guarded by the registry's lock
@@ -166,6 +169,7 @@ type membershipChange struct {
 	active      []harness.Fault // the other active changes
 	wipedNode   harness.NodeID  // rebuild only: the node that lost its disk
 	lastRequest *acceptedRequest
+	mayOverlap  bool // other changes may begin before this one is reverted
 }
 
 var errNoMembership = errors.New(
@@ -178,7 +182,10 @@ func (m *Membership) newChange(
 ) (membershipChange, error) {
 	machines, canResize := c.(harness.Resizer)
 	kills, canKill := c.(harness.Killer)
-	ch := membershipChange{evidenceRecorder{e, now}, m.registry(), f, c, machines, kills, m.store, nil, "", &m.lastRequest}
+	ch := membershipChange{
+		evidenceRecorder: evidenceRecorder{e, now}, reg: m.registry(), fault: f, cluster: c, Resizer: machines,
+		Killer: kills, store: m.store, lastRequest: &m.lastRequest, mayOverlap: m.Cumulative || isPartOfTour(f),
+	}
 	sort := membershipOperation(f)
 	known := slices.Contains([]string{
 		"join", "leave", "replace", evictName, rebuildName, rewindName, weighName, zombieName,
@@ -192,7 +199,7 @@ func (m *Membership) newChange(
 	return ch, nil
 }
 
-// Inject makes the change. It waits for the previous change, unless both belong to one tour. It
+// Inject makes the change. It waits for the previous change, unless changes may overlap. It
 // verifies that all serving nodes agreed on the membership before, and that a node accepted the
 // change. Heal verifies how far it has propagated.
 func (m *Membership) Inject(
@@ -224,15 +231,15 @@ func (m *Membership) Inject(
 
 	ch.active = slices.Clone(m.active)
 	m.active = append(m.active, f)
+	if ch.mayOverlap {
+		defer m.turn.release()
+	}
 	if m.commands != nil {
 		err := commandDrivenChange{ch, m.commands}.inject(ctx)
 		return *ch.Evidence, err
 	}
-	if isPartOfTour(f) {
-		defer m.turn.release()
-	}
 
-	if err := ch.expectOriginalMembersKnown(ctx, phaseBefore); err != nil && isPartOfTour(f) {
+	if err := ch.expectOriginalMembersKnown(ctx, phaseBefore); err != nil && (isPartOfTour(f) || len(ch.active) > 0) {
 		// The previous change may still be moving data from the node that this one would wipe.
 		m.active = ch.active
 		return *ch.Evidence, fmt.Errorf("change members for %s: the previous change has not settled: %w", f.ID, err)
@@ -370,7 +377,7 @@ func (m *Membership) Heal(
 		return fmt.Errorf("heal %s: %w", f.ID, err)
 	}
 
-	if isPartOfTour(f) {
+	if ch.mayOverlap {
 		if err := m.turn.acquireForStep(ctx, ch.evidenceRecorder, healStep, f); err != nil {
 			return err
 		}
@@ -387,7 +394,7 @@ func (m *Membership) Heal(
 	}
 	defer func() {
 		m.active = slices.DeleteFunc(m.active, func(g harness.Fault) bool { return g.ID == f.ID })
-		if !isPartOfTour(f) {
+		if !ch.mayOverlap {
 			m.turn.release()
 		}
 	}()
@@ -608,7 +615,7 @@ func (ch membershipChange) awaitSettledWithin(ctx context.Context, timeout time.
 // previous change may still be in progress.
 func (ch membershipChange) expectOriginalMembersKnown(ctx context.Context, when string) error {
 	timeout := linkReopenTimeout
-	if isPartOfTour(ch.fault) {
+	if ch.mayOverlap {
 		timeout *= 2
 	}
 

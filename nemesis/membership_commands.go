@@ -285,9 +285,31 @@ func (ch commandDrivenChange) requestUntilAccepted(ctx context.Context, do func(
 	return ch.retry(ctx, func() error { return ch.reg.withoutLock(ctx, do) })
 }
 
-// expectOriginalMembers records whether a majority of the members reports the old membership.
+// A resizedCluster is a cluster as it would be if it had begun with other members.
+type resizedCluster struct {
+	harness.Cluster
+	members []harness.NodeID
+}
+
+func (c resizedCluster) Nodes() []harness.NodeID { return c.members }
+
+// checkEnoughMembers returns an error if the active changes have left too few members for this one.
+func (ch commandDrivenChange) checkEnoughMembers() error {
+	members, name := ch.membersBefore(), membershipOperation(ch.fault)
+	k, err := kindForMembershipCommands(ch.commands, resizedCluster{ch.cluster, members})
+	if err == nil && !k.Fits([]string{name}, len(members)) {
+		return fmt.Errorf("the members %v are too few for a %s: begin with more nodes", members, name)
+	}
+	return err
+}
+
+// expectOriginalMembers records whether a majority of the members reports the old membership. If
+// other changes are active, it waits until those have settled.
 func (ch commandDrivenChange) expectOriginalMembers(ctx context.Context) error {
-	err := ch.awaitMajorityView(ctx, ch.membersBefore(), false)
+	err := ch.checkEnoughMembers()
+	if err == nil {
+		err = ch.awaitMajorityView(ctx, ch.membersBefore(), len(ch.active) > 0)
+	}
 	ch.recordMembersProbe(phaseBefore, ch.membersBefore(), err)
 	if err != nil {
 		ch.addProblem("%s: %v", phaseBefore, err)

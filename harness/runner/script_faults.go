@@ -58,7 +58,9 @@ func (d *Driver) Inject(f harness.Fault) (heal func()) {
 	i := len(d.faults)
 	f.ID, f.Start, f.Stop = fmt.Sprint("f", i+1), r.now(), r.now()
 	heal = func() {
-		if !healed.Swap(true) {
+		if later := d.laterMemberChange(f); later != "" && !healed.Load() {
+			_ = d.Abortf("changes of the members are undone in reverse order: undo %s before %s", later, f.ID)
+		} else if !healed.Swap(true) {
 			d.heal(i, f, &e)
 		}
 	}
@@ -89,8 +91,12 @@ func (d *Driver) checkFault(f harness.Fault) error {
 	}
 
 	for _, active := range d.ActiveFaults() {
-		if active.Kind == f.Kind && f.Does(exclusiveEffects) {
+		switch {
+		case active.Kind != f.Kind || !f.Does(exclusiveEffects):
+		case !isPlainMemberChange(active) || !isPlainMemberChange(f):
 			return fmt.Errorf("only one %s fault can be active: heal %s first", f.Kind, active.ID)
+		case slices.ContainsFunc(f.Nodes, active.Affects):
+			return fmt.Errorf("%s has already removed %s from the store", active.ID, active.Nodes[0])
 		}
 	}
 
@@ -101,6 +107,24 @@ func (d *Driver) checkFault(f harness.Fault) error {
 	d.planning <- struct{}{}
 	defer func() { <-d.planning }()
 	return planner.Allow(d.load.opts.Cluster, f)
+}
+
+// isPlainMemberChange reports whether a fault is a change that further ones may follow.
+func isPlainMemberChange(f harness.Fault) bool {
+	return f.Does(harness.ChangesMembers) && slices.Contains([]string{"join", "leave", "replace"}, f.Name)
+}
+
+// laterMemberChange returns the id of an active change of the members that builds on f, or "".
+func (d *Driver) laterMemberChange(f harness.Fault) string {
+	for _, active := range slices.Backward(d.ActiveFaults()) {
+		if active.ID == f.ID {
+			break
+		}
+		if f.Does(harness.ChangesMembers) && active.Does(harness.ChangesMembers) {
+			return active.ID
+		}
+	}
+	return ""
 }
 
 // heal heals f, the i-th fault of the script.
@@ -137,10 +161,12 @@ func (d *Driver) healAll() {
 		func(f harness.Fault) bool { return !f.Does(harness.ChangesMembers) },
 		func(harness.Fault) bool { return true },
 	} {
-		for _, f := range d.ActiveFaults() {
-			if isDue(f) {
-				d.heals[f.ID]()
-			}
+		due := slices.DeleteFunc(d.ActiveFaults(), func(f harness.Fault) bool { return !isDue(f) })
+		if slices.ContainsFunc(due, isPlainMemberChange) {
+			slices.Reverse(due)
+		}
+		for _, f := range due {
+			d.heals[f.ID]()
 		}
 	}
 }

@@ -38,6 +38,9 @@ func newOnDemandNemesis(t Test, listed harness.Nemesis, triesPower bool) *onDema
 	parts := []harness.Nemesis{&nemesis.Script{Programs: n.programs, Dir: t.Dir}}
 	for _, k := range nemesis.Kinds() {
 		n.byKind[k.Name] = k.New(nil, schedule.Timing{})
+		if members, ok := n.byKind[k.Name].(*nemesis.Membership); ok {
+			members.Cumulative = true
+		}
 		parts = append(parts, n.byKind[k.Name])
 	}
 	if named := ScriptNemesis(t.Nemesis, t.Dir); named != nil {
