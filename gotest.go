@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/generator"
 	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/gotest"
 	"cartwheel/internal/report"
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/internal/workload/custom"
@@ -166,6 +167,7 @@ type TB interface {
 // explains each anomaly.
 func Test(t TB, r Run) Result {
 	t.Helper()
+	gotest.DisableCache() // the store may change without any change to the module
 	res, err := r.Do(t.Context())
 	if err != nil {
 		t.Errorf("the run did not finish: %v", err)

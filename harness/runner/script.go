@@ -23,8 +23,8 @@ import (
 )
 
 // A Script takes the place of a run's generator and its schedule of faults. It returns the names of
-// the steps that it has begun. An error is an expectation that the store did not meet in the last
-// step, and makes the run invalid.
+// the steps that it has begun. An error is an expectation that was not met in the last step, and
+// makes the run invalid. An error that wraps [Driver.Err] only adds to that one.
 type Script func(*Driver) (steps []string, err error)
 
 // A Driver sends the requests of a [Script], injects its faults, and records both in the history. It
@@ -57,9 +57,8 @@ func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 	stopSampling := r.startCopySampling(ctx)
 	if err := panics.Catch(func() error {
 		steps, failure := r.opts.Script(d)
-		if d.outcome.Steps = steps; failure != nil {
-			d.outcome.Failure = failure.Error()
-		}
+		d.outcome.Steps = steps
+		d.recordFailure(failure)
 		return nil
 	}); err != nil {
 		_ = d.Abortf("%w", err)
@@ -76,6 +75,21 @@ func (r *loadPhase) runScript(ctx context.Context) (loadSummary, error) {
 	r.keys = d.usedKeys.list()
 	d.recordOutcome()
 	return r.loadSummary, errors.Join(d.Err(), d.recordPlan())
+}
+
+func (d *Driver) recordFailure(failure error) {
+	aborted := d.Err()
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	if aborted != nil && errors.Is(failure, aborted) {
+		d.err = failure
+	} else if failure != nil {
+		d.outcome.Failure = failure.Error()
+	}
+	if unmet, ok := errors.AsType[*script.Failure](failure); ok {
+		d.outcome.Line, d.outcome.LastOp = unmet.Line, unmet.LastOp
+	}
 }
 
 // Err returns why the script cannot go on: it has a mistake, the run was interrupted, or the harness
@@ -217,8 +231,9 @@ func (d *Driver) recordPlan() error {
 
 func (d *Driver) recordOutcome() {
 	if d.outcome.Aborted = d.Err() != nil; d.outcome.Aborted {
-		d.outcome.Failure = ""
+		d.outcome.Failure, d.outcome.Line = "", ""
 	}
+	d.outcome.ExcessDiskLoss = d.describeExcessDiskLoss()
 
 	op := d.appendLine(harness.Op{
 		Process: harness.FinalProcess, Kind: harness.Invoke, F: script.Function, Phase: harness.Load,

@@ -1,2 +1,2 @@
-// Package ctxtime provides a sleep that a context can interrupt.
+// Package ctxtime provides a sleep that a context can interrupt, and contexts for virtual time.
 package ctxtime

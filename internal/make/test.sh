@@ -9,7 +9,7 @@ export RAPID_SEED=${RAPID_SEED:-1}
 
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
 commands="./harness/cmd/cartwheel ./harness/cluster/k8s/..."
-long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest
+long="./harness/suite ./harness/shrink/trial ./harness/target/dynamotest ./workloads/spec/scenario
 	./internal/checker/property ./internal/checker/imported ./harness/compat ./harness/guide $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,

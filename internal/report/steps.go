@@ -3,7 +3,6 @@ package report
 import (
 	"sort"
 
-	"cartwheel/harness"
 	"cartwheel/internal/checker/script"
 )
 
@@ -54,8 +53,7 @@ func scriptRowOf(c call) (row opRow, ok bool) {
 		row.What, row.Saw = op.Action+" "+op.Fault.ID+": "+DescribeFault(*op.Fault), c.done.Error
 	}
 
-	readsCopy := op.F == harness.GetLocal && op.Action == "" && op.Phase == harness.Load
-	return row, op.Process >= 0 || op.Fault != nil || readsCopy
+	return row, script.IsRequest(*op) || op.Fault != nil
 }
 
 func (s *stepView) add(row opRow) {

@@ -164,15 +164,15 @@ func (s *Session) send(op harness.Op) (harness.Op, error) {
 		if op.F == harness.Put {
 			op.Value = s.numbered(op.Value)
 		}
+
+		needsPeers := op.F != harness.GetLocal
+		whyHopeless := s.whyUnavailable(op.Node, needsPeers)
 		if s.isRemoved(op.Node) { // its answers are undefined, so the checkers must not see them
-			op.Kind, op.Error = harness.Fail, string(op.Node)+" is not a member"
+			op.Index, op.Kind, op.Error = -1, harness.Fail, string(op.Node)+" is not a member"
 		} else {
 			op = s.driver.Do(op)
 		}
-
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.last = op
+		s.recordRequest(op, cmp.Or(whyHopeless, s.whyUnavailable(op.Node, needsPeers)))
 	})
 
 	if op.Kind != harness.OK {

@@ -3,6 +3,7 @@ package scenario
 import (
 	"errors"
 	"fmt"
+	"runtime"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -116,19 +117,15 @@ const repeatPause = 10 * time.Millisecond
 // Concurrently runs functions side by side, and waits for all of them.
 func (c *Cluster) Concurrently(functions ...func()) {
 	var running sync.WaitGroup
-	var failed atomic.Bool
-	defer func() {
-		if running.Wait(); failed.Load() {
-			panic(ErrStopped)
-		}
-	}()
+	var unfinished atomic.Int64
+	unfinished.Store(int64(len(functions)))
+	defer running.Wait() // also if the first function fails
 
 	for i, f := range slices.Backward(functions) {
 		run := func() {
 			time.Sleep(time.Duration(i)) // so that equal calls have an order
-			if !c.session.completes(f) {
-				failed.Store(true)
-			}
+			c.session.runPart(f)
+			unfinished.Add(-1)
 		}
 
 		if i > 0 {
@@ -136,6 +133,10 @@ func (c *Cluster) Concurrently(functions ...func()) {
 		} else {
 			run() // in the script's goroutine, so that the failure of a heal points to the script's line
 		}
+	}
+
+	if running.Wait(); unfinished.Load() > 0 {
+		runtime.Goexit() // as that function has done
 	}
 }
 

@@ -1,19 +1,17 @@
 package scenario
 
 import (
-	"cmp"
-	"errors"
+	"context"
 	"fmt"
 	"hash/crc32"
-	"runtime"
 	"runtime/debug"
-	"slices"
 	"strings"
 	"sync"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/checker/script"
 	"cartwheel/internal/engine"
 	"cartwheel/nemesis"
 )
@@ -25,96 +23,163 @@ const (
 	PollInterval = 200 * time.Millisecond
 )
 
+// DefaultTimeLimit ends a script whose settings have no Time.
+const DefaultTimeLimit = time.Hour
+
+// A Framework connects a session with the test that runs it. All fields are optional. The failed
+// line of the script is skip frames above the caller of a function.
+type Framework struct {
+	// Report records the first failure of the test, and returns.
+	Report func(message string, skip int)
+	// FailNow fails the test that has made a call after [Session.Close], and does not return.
+	FailNow func(message string, skip int)
+	// OnPanic may end the script because of the framework's own panic. Any other panic is a
+	// mistake.
+	OnPanic func(p any, stack string)
+}
+
 // A Session is one run of a script.
 type Session struct {
-	// OnPanic may end the script because of a test framework's panic. Any other panic is a mistake.
-	OnPanic func(p any, stack string)
-	// RefusesGoroutines is set if no test framework would notice a failure in a goroutine that the
-	// script has started itself.
-	RefusesGoroutines bool
+	framework    Framework
+	timeLimit    time.Duration
+	interruption func() error // unlike the driver, it knows at once that the test was interrupted
+	driver       *runner.Driver
+	calls        sync.WaitGroup
 
-	driver *runner.Driver
-	report func(message string)
-	calls  sync.WaitGroup
-
-	mu        sync.Mutex
-	underway  int // calls
-	ended     bool
-	lastCall  time.Time
-	last      harness.Op      // the latest completed request
-	puts      map[string]int  // by value: how often it has been sent
-	spares    int             // how many nodes have been added
-	usedKinds map[string]bool // of fault
-	failure   error           // the first expectation that the store did not meet
+	mu          sync.Mutex
+	state       scriptState
+	isClosed    bool
+	hasReported bool
+	underway    int // calls
+	lastCall    time.Time
+	last        harness.Op                  // the latest completed request
+	recent      script.RecentRequests       // of all goroutines
+	byGoroutine map[goroutineID]sentRequest // the latest request of each
+	puts        map[string]int              // by value: how often it has been sent
+	spares      int                         // how many nodes have been added
+	usedKinds   map[string]bool             // of fault
+	failure     *script.Failure             // the first expectation that was not met
 }
 
-// NewSession returns a session. report is called in the goroutine of a step that has failed, just
-// before a panic with [ErrStopped] ends that goroutine.
-func NewSession(d *runner.Driver, report func(message string)) *Session {
-	return &Session{driver: d, report: report, puts: make(map[string]int), usedKinds: make(map[string]bool)}
+type scriptState int
+
+const (
+	running   scriptState = iota
+	returned              // any further call is a mistake
+	abandoned             // the test has failed, and the script's goroutines end silently
+)
+
+// NewSession returns the session for a test with this context. length is the Time of its settings.
+func NewSession(ctx context.Context, length time.Duration, f Framework) *Session {
+	s := &Session{
+		framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err, last: harness.Op{Index: -1},
+		byGoroutine: make(map[goroutineID]sentRequest), puts: make(map[string]int), usedKinds: make(map[string]bool),
+	}
+	if length > 0 { // a wait that has begun in time may end with its own result
+		s.timeLimit = length + WaitLimit
+	}
+	return s
 }
 
-// ErrStopped is the value of the panic that ends a script after a failure has been reported.
-var ErrStopped = errors.New(`a step of the scenario has failed; begin its goroutines with "defer GinkgoRecover()"`)
+// Run runs a script, and returns the expectation that was not met, if any. Go cannot end a
+// goroutine that blocks, so Run leaves the script behind if the script must stop and does not.
+func (s *Session) Run(d *runner.Driver, steps func(*Cluster)) error {
+	s.driver = d
+	started, exited := make(chan goroutineID), make(chan bool, 1)
+	var scriptGoroutine sync.WaitGroup
+	scriptGoroutine.Go(func() {
+		hasReturned := false
+		defer func() { exited <- hasReturned }()
 
-// Run runs a script, and returns the expectation that the store did not meet, if any.
-func (s *Session) Run(script func(*Cluster)) (failure error) {
-	hasReturned := false
-	var running sync.WaitGroup
-	running.Go(func() { // so that runtime.Goexit ends only the script
-		s.completes(func() { script(&Cluster{s}) })
+		started <- currentGoroutine().id
+		s.runPart(func() { steps(&Cluster{s}) })
 		hasReturned = true
 	})
-	running.Wait()
 
-	if !hasReturned {
-		_ = s.driver.Abortf("it has ended its goroutine, as t.Fatal and t.Skip do: use Expect")
+	blockedAt := s.awaitExit(<-started, exited)
+	if blockedAt == "" {
+		scriptGoroutine.Wait()
 	}
-	return s.end()
+	s.end()
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	switch err := d.Err(); {
+	case err != nil && blockedAt != "":
+		return fmt.Errorf("%w; the script was at %s", err, blockedAt)
+	case s.failure != nil:
+		return s.failure
+	}
+	return nil
 }
 
-// completes runs a part of a script, and reports whether it has reached its end.
-func (s *Session) completes(part func()) bool {
-	defer func() { _ = recover() }() // ErrStopped, from the next function
+// unwindPolls is how many polls a script that must stop gets to reach its next call.
+const unwindPolls = 5
+
+// awaitExit waits for the script's goroutine. If it gives up, it returns the script's line.
+func (s *Session) awaitExit(id goroutineID, exited <-chan bool) (blockedAt string) {
+	deadline := time.Now().Add(s.timeLimit)
+	poll := time.NewTicker(PollInterval)
+	defer poll.Stop()
+
+	for pollsLeft := unwindPolls; pollsLeft > 0; {
+		select {
+		case hasReturned := <-exited:
+			if !hasReturned && !s.mustStop() {
+				_ = s.driver.Abortf("it has ended its goroutine, as t.Fatal and t.Skip do: use Expect")
+			}
+			return ""
+		case <-poll.C:
+		}
+
+		if s.mustStop() {
+			pollsLeft--
+		} else if time.Now().After(deadline) {
+			_ = s.driver.Abortf("it has not ended within %v (raise Time if it needs longer)", s.timeLimit)
+		}
+	}
+	return scriptLineOf(id)
+}
+
+// mustStop reports whether the script has failed, has a mistake, or was interrupted.
+func (s *Session) mustStop() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failure != nil || s.state == abandoned || s.driver.Err() != nil
+}
+
+// runPart runs a part of a script, and ends the script if that part panics.
+func (s *Session) runPart(part func()) {
 	defer func() {
 		p := recover()
-		if p == nil || p == ErrStopped {
+		if p == nil {
 			return
 		}
 
 		stack := string(debug.Stack())
-		if s.OnPanic != nil {
-			s.OnPanic(p, stack)
+		if s.framework.OnPanic != nil {
+			s.framework.OnPanic(p, stack)
 		}
 		s.Refusef("panic: %v%s", p, stack[max(0, strings.LastIndex(stack, "\npanic(")):])
 	}()
 
 	part()
-	return true
-}
-
-// isWithinCompletes reports whether [Session.completes] would catch a panic of the caller.
-func isWithinCompletes() bool {
-	return strings.Contains(string(debug.Stack()), "scenario.(*Session).completes(")
-}
-
-func (s *Session) hasEnded() bool {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.ended
 }
 
 // end waits for the calls that are under way, and looks for what the script has left undone.
-func (s *Session) end() (failure error) {
+func (s *Session) end() {
+	hasStopped := s.mustStop()
 	s.mu.Lock()
-	s.ended = true
-	failure, underway := s.failure, s.underway
+	if s.state = returned; hasStopped {
+		s.state = abandoned
+	}
+	underway := s.underway
 	s.mu.Unlock()
 	s.calls.Wait()
 
 	switch {
-	case failure != nil || s.driver.Err() != nil:
-		return failure
+	case hasStopped:
+		return
 	case underway > 0:
 		_ = s.driver.Abortf("it has returned without waiting for its goroutines")
 	case s.last.F == "":
@@ -127,78 +192,21 @@ func (s *Session) end() (failure error) {
 				"call Inject, or remove the field", kind)
 		}
 	}
-	return nil
 }
 
-// Fail ends the script because an expectation was not met. The history gets the summary, and the
-// user the message. The store is blamed, unless the script has taken away the node that it asks.
-func (s *Session) Fail(summary, message string) {
-	s.stopIfAborted()
-	if last := s.lastRequest(); last.F != "" && last.Kind != harness.OK && strings.Contains(message, last.Error) {
-		if why := s.whyUnavailable(last.Node, last.F != harness.GetLocal); why != "" {
-			s.Refusef("%s cannot serve a %s, because the script has %s\n%s", last.Node, last.F, why, message)
-		}
-	}
-
-	s.mu.Lock()
-	s.failure = cmp.Or(s.failure, errors.New(summary))
-	s.mu.Unlock()
-	s.report(message)
-	panic(ErrStopped)
-}
-
-// Refusef ends the script because it has a mistake. The run's verdict gets only the first line of the
-// message.
-func (s *Session) Refusef(format string, args ...any) {
-	line, details, _ := strings.Cut(fmt.Sprintf(format, args...), "\n")
-	s.report(strings.TrimSpace(s.driver.Abortf("%s", line).Error() + "\n" + details))
-	panic(ErrStopped)
-}
-
-func (s *Session) stopIfAborted() {
-	if err := s.driver.Err(); err != nil {
-		s.report(err.Error())
-		panic(ErrStopped)
-	}
-}
-
-func (s *Session) lastRequest() harness.Op {
+// Close says that the run is over, even if its simulation is stuck.
+func (s *Session) Close() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return s.last
+	if s.isClosed = true; s.state == running {
+		s.state = abandoned
+	}
 }
 
-// whyUnavailable says what the script has done to a node that cannot serve, or returns "".
-func (s *Session) whyUnavailable(n harness.NodeID, needsPeers bool) string {
-	if s.isRemoved(n) {
-		return "removed it from the store"
-	}
-
-	peers := slices.DeleteFunc(s.driver.Nodes(), func(peer harness.NodeID) bool { return peer == n })
-	needsPeers = needsPeers && len(peers) > 0
-
-	for _, f := range s.driver.ActiveFaults() {
-		stops := func(m harness.NodeID) bool {
-			return slices.Contains(f.Nodes, m) && (f.EndsProcesses() || f.Does(harness.FreezesNodes))
-		}
-		cutsOff := func(m harness.NodeID) bool {
-			return f.Does(harness.BlocksLinks) && (slices.Contains(f.Links, harness.Link{From: n, To: m}) ||
-				slices.Contains(f.Links, harness.Link{From: m, To: n}))
-		}
-
-		switch {
-		case stops(n):
-			return fmt.Sprintf("stopped it (%s, %s)", f.ID, f.Kind)
-		case cutsOff(harness.Clients):
-			return fmt.Sprintf("cut it off from the clients (%s)", f.ID)
-		}
-		peers = slices.DeleteFunc(slices.DeleteFunc(peers, stops), cutsOff)
-	}
-
-	if needsPeers && len(peers) == 0 {
-		return "cut it off from all other running nodes"
-	}
-	return ""
+func (s *Session) hasEnded() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.state != running
 }
 
 // callDelayMax bounds the virtual time by which a simulation delays a call.
@@ -207,26 +215,10 @@ const callDelayMax = 100 * time.Microsecond
 // call runs do, which uses the driver. In a simulation, it first waits for a time that depends on
 // what the call is. So the calls of several goroutines have the same order in every run.
 func (s *Session) call(what string, do func()) {
-	s.mu.Lock()
-	if s.ended { // another goroutine has ended the script
-		s.mu.Unlock()
-		runtime.Goexit()
+	if !s.beginCall() {
+		s.stopLateCall()
 	}
-	s.underway++
-	s.calls.Add(1)
-	s.mu.Unlock()
-
-	defer func() {
-		s.mu.Lock()
-		defer s.mu.Unlock()
-		s.underway--
-		s.calls.Done()
-	}()
-
-	if s.RefusesGoroutines && !isWithinCompletes() {
-		s.report(s.driver.Abortf("without Ginkgo, a goroutine's failure would be lost: use Concurrently").Error())
-		runtime.Goexit()
-	}
+	defer s.endCall()
 
 	if harness.Simulated(s.driver.Plan().World) {
 		time.Sleep(1 + time.Duration(crc32.ChecksumIEEE([]byte(what)))%callDelayMax)
@@ -236,9 +228,27 @@ func (s *Session) call(what string, do func()) {
 		}
 	}
 
-	s.stopIfAborted()
+	s.stopIfDue()
 	do()
-	s.stopIfAborted()
+	s.stopIfDue()
+}
+
+// beginCall counts a call, unless the script has ended.
+func (s *Session) beginCall() bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.state == running {
+		s.underway++
+		s.calls.Add(1)
+	}
+	return s.state == running
+}
+
+func (s *Session) endCall() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.underway--
+	s.calls.Done()
 }
 
 // claimInstant reports whether no other call has begun at this instant.
@@ -253,7 +263,7 @@ func (s *Session) claimInstant() bool {
 // await is like [retry], and fails the script instead of returning an error.
 func (s *Session) await(what string, pause time.Duration, attempt func() error) {
 	if err := retry(what, pause, attempt); err != nil {
-		s.Fail(err.Error(), err.Error())
+		s.Fail(err.Error(), FramesToScript())
 	}
 }
 

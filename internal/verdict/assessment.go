@@ -40,7 +40,7 @@ func Assess(
 
 	h = withoutUnfinishedFinalReads(h)
 	a.outline = h.Outline()
-	_, scripted := script.OutcomeOf(a.outline)
+	outcome, scripted := script.OutcomeOf(a.outline)
 	if isWholeRun && len(w.Checkers) > 0 {
 		w.Checkers = withEarlierRunsChecker(withCrashChecker(WithCopiesChecker(w, p, a.outline), a.outline), a.outline)
 		w.Checkers = script.WithChecker(w.Checkers, a.outline)
@@ -53,6 +53,7 @@ func Assess(
 		a.Findings = separateClockCollisions(ctx, a.Result, w.Checkers, h, budget)
 		if scripted {
 			excuseIdleCheckers(a.Findings)
+			excuseExcessDiskLoss(a.Findings, outcome, p)
 		}
 		a.explainFindings(a.Findings, h)
 		a.Claims, a.questions = collectClaims(a.Result, h), answers.Doubts(a.Findings, a.outline)

@@ -10,6 +10,7 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
+	"cartwheel/internal/checker/script"
 	"cartwheel/internal/report/label"
 )
 
@@ -81,6 +82,9 @@ func violationReasons(res harness.Result) (reasons []string) {
 		if len(reasons) > 0 {
 			reasons = append(reasons, label.Finding(f)+": "+label.DescribeViolation(f))
 			continue
+		}
+		if f.Checker == script.Function {
+			return unmetExpectationReasons(f)
 		}
 
 		violated := res.Plan.Terms.Says

@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
-	"github.com/onsi/gomega"
 
 	"cartwheel/harness"
 	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/checker/script"
+	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -31,7 +31,7 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 // Find is [Play] for a control that must show anomalies of all these kinds.
 func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
-	k, hooks, run := prepare(ctx, lookup, k)
+	k, hooks, run := prepare(ctx, lookup, Current(lookup), k)
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
@@ -81,10 +81,10 @@ const (
 
 // prepare applies the settings to a test, or skips the spec if they do not suit it.
 func prepare(
-	ctx context.Context, lookup func(string) (string, bool), k suite.Config,
+	ctx context.Context, lookup func(string) (string, bool), s Settings, k suite.Config,
 ) (suite.Config, suite.Hooks, runEventPrinter) {
 	ginkgo.GinkgoHelper()
-	s, warning := Current(lookup).Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
+	s, warning := s.Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
 	simulated := suite.Simulated(s.Cluster)
 	Needs("CLUSTER=docker", !simulated || isReferenceStore(k))
 	k, needs := CurrentQuorums(lookup).applyTo(k)
@@ -195,14 +195,16 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 	ginkgo.AddReportEntry("repeat", hooks.Repeat)
 	hooks.Note = func(text string) { run.eventf("%s", text) }
 	hooks.Progress = run.progressPrinter()
+	execute := scenario.RunSuite
 	if hooks.Script == nil {
+		execute = suite.Run
 		hooks.Planned = func(p harness.Plan, _ string) {
 			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
 			failOnPrintError(report.Plan(ginkgo.GinkgoWriter, p))
 		}
 	}
 
-	res, err := suite.Run(ctx, k, hooks)
+	res, err := execute(ctx, k, hooks)
 	addHiddenEntry("cause", causeOf(res))
 	addHiddenEntry("verdict", res.Word())
 	if k.Control || res.Plan.Control { // a run that could not start has no plan
@@ -229,7 +231,9 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 	if err != nil { // the message alone: Gomega would print the structure of the error
 		addHiddenEntry("cause", strconv.Quote(err.Error()))
 		why := err.Error()
-		if !errors.Is(err, script.ErrMistake) && !errors.Is(err, suite.ErrConfig) {
+		if ctx.Err() != nil {
+			why = "the run was stopped, so it has no verdict: " + why
+		} else if !errors.Is(err, script.ErrMistake) && !errors.Is(err, suite.ErrConfig) {
 			why = "the harness failed, so the run has no verdict: " + why
 		}
 		failWithVerdict(why + "\nrepeat: " + hooks.Repeat)
@@ -269,5 +273,7 @@ func Suite(workload, nemesis string) string {
 // failOnPrintError fails the spec if err is not nil.
 func failOnPrintError(err error) {
 	ginkgo.GinkgoHelper()
-	gomega.Expect(err).NotTo(gomega.HaveOccurred())
+	if err != nil {
+		ginkgo.Fail("print the progress of the run: " + err.Error())
+	}
 }

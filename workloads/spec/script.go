@@ -4,6 +4,8 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"slices"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
 
@@ -20,29 +22,65 @@ func RunScript(
 	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script runner.Script,
 ) harness.Result {
 	ginkgo.GinkgoHelper()
-	k, lookup, err := withScriptDefaults(lookup, k)
+	refuseRetryAfterViolation()
+	k, s, err := scriptSettings(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter(), countEntries("seed"), k)
 	failOnInvalidSettings(err)
-	Needs("Docker or the simulation", Current(lookup).Cluster != suite.WorldKubernetes)
+	Needs("Docker or the simulation", s.Cluster != suite.WorldKubernetes)
 
-	prepared, hooks, run := prepare(ctx, lookup, k)
+	prepared, hooks, run := prepare(ctx, lookup, s, k)
 	prepared.Seed, prepared.Time, prepared.Rate = cmp.Or(k.Seed, prepared.Seed), k.Time, k.Rate
 	if prepared, err = scenario.Configure(prepared); err != nil {
 		ginkgo.Fail(err.Error())
 	}
+	if _, own := findModule(); !own {
+		defer awaitNextGinkgoSeed()
+	}
 
 	hooks.Script = script
-	return runAndPrint(ctx, prepared, hooks, run)
+	res := runAndPrint(ctx, prepared, hooks, run)
+	if slices.ContainsFunc(res.Findings, scenario.IsViolation) {
+		addHiddenEntry("violation", Where(res))
+	}
+	return res
+}
+
+// awaitNextGinkgoSeed returns once "ginkgo --repeat" would choose another seed. Its seed is the
+// current time in seconds, and a simulation may take less than one.
+func awaitNextGinkgoSeed() {
+	if now := time.Now(); now.Unix() == ginkgo.GinkgoRandomSeed() {
+		time.Sleep(time.Until(now.Truncate(time.Second).Add(time.Second)))
+	}
+}
+
+func countEntries(name string) (count int) {
+	for _, e := range ginkgo.CurrentSpecReport().ReportEntries {
+		if e.Name == name {
+			count++
+		}
+	}
+	return count
+}
+
+// refuseRetryAfterViolation keeps FlakeAttempts from hiding what a checker has proven.
+func refuseRetryAfterViolation() {
+	ginkgo.GinkgoHelper()
+	current := ginkgo.CurrentSpecReport()
+	for _, e := range current.ReportEntries {
+		if e.Name == "violation" && current.NumAttempts > 1 && current.MaxFlakeAttempts > 1 {
+			failWithVerdict("a violation is not a flake, so the scenario is not tried again\n" +
+				e.StringRepresentation())
+		}
+	}
 }
 
 // ConfigureScript applies the environment to the settings of a script that runs without Ginkgo.
-// random is the default of SEED. variables repeat the run, if they precede its command.
+// The default of SEED derives from random. variables repeat the run, if they precede its command.
 func ConfigureScript(
 	lookup func(string) (string, bool), random int64, k suite.Config,
 ) (_ suite.Config, variables string, err error) {
-	k, lookup, err = withScriptDefaults(lookup, k)
-	s, settingsErr := Read(lookup, random, "")
+	k, s, err := scriptSettings(lookup, random, "", 1, k)
 	q, quorumsErr := readQuorums(lookup)
-	if err := errors.Join(err, settingsErr, quorumsErr); err != nil {
+	if err := errors.Join(err, quorumsErr); err != nil {
 		return k, "", err
 	}
 
@@ -56,12 +94,15 @@ func ConfigureScript(
 	return k, repeatVariables(lookup, s), err
 }
 
-// withScriptDefaults returns the settings of a script, and an environment with the cluster that they
-// imply. It refuses variables that the script would ignore. Our own suites are exempt, because their
-// variables are also meant for other specs.
-func withScriptDefaults(
-	lookup func(string) (string, bool), k suite.Config,
-) (suite.Config, func(string) (string, bool), error) {
+// scriptSettings is [Read] for a script, and also returns k with a script's defaults. Without SEED,
+// each repetition of a spec has another seed.
+//
+// In a user's module, labels only choose specs, and variables that the script would ignore are
+// refused. Our own suites are exempt, because their labels and variables are also meant for other
+// specs.
+func scriptSettings(
+	lookup func(string) (string, bool), random int64, labels string, repetition int, k suite.Config,
+) (suite.Config, Settings, error) {
 	get := func(name string) string {
 		value, _ := lookup(name)
 		return value
@@ -77,8 +118,9 @@ func withScriptDefaults(
 
 	var p engine.Problems
 	p.Require(k.Cluster == "" || k.Cluster == cluster, "CLUSTER=%s, but the scenario asks for %s", cluster, k.Cluster)
-	if _, own := findModule(); !own {
-		k.Results = cmp.Or(k.Results, get("RESULTS"))
+	_, own := findModule()
+	if !own {
+		k.Results, labels = cmp.Or(k.Results, get("RESULTS")), ""
 		p.Require(cluster != suite.WorldKubernetes, "CLUSTER=%s: scenarios do not run on Kubernetes", cluster)
 		p.Require(get("TIME") == "", "TIME: a scenario lasts as long as its steps")
 		p.Require(isReferenceStore(k) || !suite.Simulated(cluster),
@@ -87,10 +129,18 @@ func withScriptDefaults(
 			"N, R and W are for the reference store: put your store's own settings into the field Settings")
 	}
 
-	return k, func(name string) (string, bool) {
+	s, err := Read(func(name string) (string, bool) {
 		if name == "CLUSTER" {
 			return cluster, true
 		}
 		return lookup(name)
-	}, p.Err()
+	}, random, labels)
+
+	if get("SEED") == "" && (!own || repetition > 0) {
+		s.Seed = 1 + uint64(runner.Stream(uint64(random), fmt.Sprint("repetition ", repetition)).Uint32())
+	}
+	if !own { // so that the seed of the run is the value for SEED
+		k.Seed = cmp.Or(k.Seed, s.Seed)
+	}
+	return k, s, errors.Join(p.Err(), err)
 }

@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
 	"cartwheel/harness"
@@ -13,6 +12,7 @@ import (
 	"cartwheel/harness/cluster/sim/wire"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/trace"
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 )
 
@@ -45,7 +45,7 @@ func Play(ctx context.Context, fresh func() (*Cluster, error), o runner.Options)
 		if o.Dir != "" { // a run that is saved gets a trace for its report
 			cluster.Record()
 		}
-		inner, stop := bubbleContext(ctx)
+		inner, stop := ctxtime.Follow(context.Background(), ctx, time.Second)
 		defer stop()
 
 		var r *runner.Recording
@@ -71,35 +71,6 @@ func newTraceSaver(dir string, lines []trace.Line) func(harness.Result, []harnes
 	return func(res harness.Result, h []harness.Op) error {
 		focus, _ := trace.FocusOf(res, h, lines)
 		return trace.Write(dir, trace.Shorten(lines, focus, trace.LinesMax))
-	}
-}
-
-// bubbleContext returns a context for use in a bubble, which is canceled when outer is. It polls
-// outer, because blocking on a channel from outside the bubble would stop virtual time.
-func bubbleContext(outer context.Context) (context.Context, func()) {
-	ctx, cancel := context.WithCancelCause(context.Background())
-	over := make(chan struct{})
-	var watch sync.WaitGroup
-	watch.Go(func() {
-		ticker := time.NewTicker(time.Second)
-		defer ticker.Stop()
-		for {
-			select {
-			case <-over:
-				return
-			case <-ticker.C:
-				if outer.Err() != nil {
-					cancel(context.Cause(outer))
-					return
-				}
-			}
-		}
-	})
-
-	return ctx, func() {
-		close(over)
-		watch.Wait()
-		cancel(nil)
 	}
 }
 

@@ -66,7 +66,7 @@ var moderateKinds = []Kind{
 	{ID: "divergent", Name: "divergent key(s)"},
 
 	// Scenarios.
-	{ID: "failed-step", Name: "failed step(s)"},
+	{ID: "failed-step", Name: "failed step(s)", RestsOnFailedRequests: true},
 
 	// Registers, sets, lists and counters.
 	{ID: "future-element", Name: "element(s) from the future"},

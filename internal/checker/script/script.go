@@ -30,11 +30,23 @@ var ErrMistake = errors.New("mistake in the script")
 type Outcome struct {
 	Steps   []string `json:"steps,omitempty"`   // those that it has begun
 	Failure string   `json:"failure,omitempty"` // the expectation that the last step did not meet
+	Line    string   `json:"line,omitempty"`    // of that expectation, as FILE:NUMBER
 	LastOp  int      `json:"last_op"`           // the index of its last completed request, or -1
 
 	Began   []time.Duration `json:"began,omitempty"`   // of each step, if that is known
 	Aborted bool            `json:"aborted,omitempty"` // it has ended early, and the store is not to blame
+	// says that the script has destroyed more disks than the store claims to survive, if it has
+	ExcessDiskLoss string `json:"excess_disk_loss,omitempty"`
 }
+
+// A Failure is an expectation that was not met. The store or the script may be wrong.
+type Failure struct {
+	Text   string
+	Line   string
+	LastOp int // of the goroutine that has failed, see [Outcome]
+}
+
+func (f *Failure) Error() string { return f.Text }
 
 // OutcomeOf returns the outcome in a history. ok is false unless a script has driven the run.
 func OutcomeOf(h []harness.Op) (o Outcome, ok bool) {
@@ -46,12 +58,13 @@ func OutcomeOf(h []harness.Op) (o Outcome, ok bool) {
 	return o, ok
 }
 
-// WithChecker puts the checker of scripts first, if the history has an outcome.
+// WithChecker adds the checker of scripts, if the history has an outcome. It comes last, because a
+// proven violation is the better headline.
 func WithChecker(checkers []harness.Checker, h []harness.Op) []harness.Checker {
 	if !slices.ContainsFunc(h, isOutcome) {
 		return checkers
 	}
-	return append([]harness.Checker{checker{}}, checkers...)
+	return append(slices.Clip(checkers), checker{})
 }
 
 func isOutcome(op harness.Op) bool {
@@ -84,13 +97,31 @@ func (checker) Check(_ context.Context, h []harness.Op) harness.Finding {
 	return found.Among(len(o.Steps)).Finding(checked, nil, nil)
 }
 
+// explain cites the last request, and the successes whose answers the client had to guess. The
+// script may have relied on any of those, so package answers then asks what they mean.
 func explain(o Outcome, h []harness.Op) harness.Anomaly {
-	a := harness.Anomaly{Story: []string{fmt.Sprintf("The step %q failed: %s", o.Steps[len(o.Steps)-1], o.Failure)}}
-	if i := slices.IndexFunc(h, func(op harness.Op) bool { return op.Index == o.LastOp }); i >= 0 {
-		last := h[i]
-		a.Key, a.Ops = last.Key, []int{last.Index}
-		a.Story = append(a.Story, fmt.Sprintf("The last request was a %s of key %s at %s, which ended at %s.",
-			last.F, last.KeyOrPrefix(), last.Node, story.Time(last.Time)))
+	where := ""
+	if o.Line != "" {
+		where = " at " + o.Line
+	}
+	a := harness.Anomaly{Story: []string{
+		fmt.Sprintf("In the step %q, the expectation%s was not met: %s", o.Steps[len(o.Steps)-1], where, o.Failure),
+	}}
+
+	var recent RecentRequests
+	for _, op := range h {
+		if !IsRequest(op) || op.Kind == harness.Invoke || op.Index > o.LastOp {
+			continue
+		}
+
+		recent.Add(op)
+		if op.Index == o.LastOp || op.Kind == harness.OK && op.AnswerDoubt() != "" {
+			a.Key, a.Ops = op.Key, append(a.Ops, op.Index)
+		}
+	}
+
+	if len(recent) > 0 {
+		a.Story = append(a.Story, "The last requests: "+strings.Join(recent, "; ")+".")
 	}
 	return a
 }

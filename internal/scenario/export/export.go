@@ -135,7 +135,7 @@ func (c candidate) run(ctx context.Context) (harness.Result, error) {
 	}
 
 	res, err := suite.Run(ctx, k, suite.Hooks{Script: func(d *runner.Driver) ([]string, error) {
-		return nil, scenario.NewSession(d, func(string) {}).Run(c.play)
+		return nil, scenario.NewSession(ctx, 0, scenario.Framework{}).Run(d, c.play)
 	}})
 	if ctx.Err() == nil && res.Stats != (harness.Stats{}) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		return res, nil // the verdict has the error, and another scenario may work

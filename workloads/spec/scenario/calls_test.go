@@ -17,8 +17,8 @@ import (
 // simulate runs a script whatever the variables of make say, and returns its history.
 func simulate(t *testing.T, k suite.Config, script func(*scenario.Cluster)) string {
 	t.Helper()
-	for _, name := range []string{"CLUSTER", "SEED", "N", "R", "W"} {
-		t.Setenv(name, "")
+	for name, value := range map[string]string{"CLUSTER": "", "SEED": "1", "N": "", "R": "", "W": ""} {
+		t.Setenv(name, value)
 	}
 
 	k.Results = t.TempDir()
@@ -64,6 +64,38 @@ func TestJoinAndLeaveMoveAKey(t *testing.T) {
 		Eventually(c.Settled).Should(Succeed())
 		Expect(c.Client(others[0], "k").Copy()).To(ConsistOf("milk"))
 	})
+}
+
+func TestMembersChangeSeveralTimesInARow(t *testing.T) {
+	for name, change := range map[string]func(*scenario.Cluster){
+		"two leave": func(c *scenario.Cluster) {
+			c.Leave("n2")
+			Eventually(c.Settled).Should(Succeed())
+			c.Leave("n3")
+		},
+		"one joins, and leaves after another": func(c *scenario.Cluster) {
+			added, _ := c.Join()
+			c.Leave("n2")
+			c.Leave(added)
+		},
+		"two are replaced, and one returns": func(c *scenario.Cluster) {
+			c.Inject("membership=replace", "n2")
+			undo := c.Inject("membership=replace", "n3")
+			undo()
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			simulate(t, suite.Config{Settings: "partitions=8"}, func(c *scenario.Cluster) {
+				alice := c.Client("n1", "k")
+				alice.Put("milk")
+				change(c)
+
+				Eventually(c.Settled).Should(Succeed())
+				Eventually(alice.Get).Should(ConsistOf("milk"))
+				Expect(alice.Via("n2").Get()).Error().To(MatchError("n2 is not a member"))
+			})
+		})
+	}
 }
 
 func TestWipeEmptiesANode(t *testing.T) {

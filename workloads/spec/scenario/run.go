@@ -1,9 +1,11 @@
 package scenario
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"regexp"
+	"strings"
 	"testing"
 	"time"
 
@@ -13,6 +15,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/gotest"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec"
 )
@@ -33,20 +37,54 @@ type Links = scenario.Links
 // Within the script, Eventually waits for a minute by default.
 func Run(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script func(*Cluster)) {
 	ginkgo.GinkgoHelper()
-	earlier := len(stepsSoFar())
+	running, finish := withSpecInterrupts(ctx)
+	defer finish()
 
-	spec.ExpectValid(spec.RunScript(ctx, lookup, k, func(d *runner.Driver) (steps []string, failure error) {
-		failure = runWithGomega(d, script, true, func(message string, skip int) {
+	var s *scenario.Session
+	s = scenario.NewSession(running, k.Time, scenario.Framework{
+		Report: func(message string, skip int) {
 			defer func() { _ = recover() }() // Ginkgo has recorded the failure, and the run must go on
 			ginkgo.Fail(message, skip+1)
-		})
+		},
+		FailNow: func(message string, skip int) { ginkgo.Fail(message, skip+1) },
+		OnPanic: func(p any, stack string) { endIfGinkgoPanicked(s, p, stack) },
+	})
+	defer s.Close()
 
-		for _, step := range stepsSoFar()[earlier:] {
-			steps = append(steps, step.Message)
+	restore, ok := replaceDefaultGomega(s)
+	if !ok {
+		ginkgo.Fail(anotherScenarioRuns)
+	}
+	defer restore()
+
+	earlier := len(stepsSoFar())
+	spec.ExpectValid(spec.RunScript(specContext{running, ctx}, lookup, k, func(d *runner.Driver) ([]string, error) {
+		failure := s.Run(d, script)
+
+		var names []string
+		steps := stepsSoFar() // those of another spec, if this one has left its run behind
+		for _, step := range steps[min(earlier, len(steps)):] {
+			names = append(names, step.Message)
 			d.MarkStep(step.TimelineLocation.Time)
 		}
-		return steps, failure
+		return names, failure
 	}))
+}
+
+const anotherScenarioRuns = "another scenario is running in this process: " +
+	"remove t.Parallel, and do not start a scenario within a script"
+
+// A specContext is a child of a spec's context.
+type specContext struct {
+	context.Context
+	spec ginkgo.SpecContext
+}
+
+func (c specContext) SpecReport() types.SpecReport    { return c.spec.SpecReport() }
+func (c specContext) WrappedContext() context.Context { return c.Context }
+
+func (c specContext) AttachProgressReporter(reporter func() string) func() {
+	return c.spec.AttachProgressReporter(reporter)
 }
 
 // stepsSoFar returns the spec's calls of By.
@@ -54,25 +92,61 @@ func stepsSoFar() types.SpecEvents {
 	return ginkgo.CurrentSpecReport().SpecEvents.WithType(types.SpecEventByStart)
 }
 
+// endIfGinkgoPanicked ends a script that has called Fail or Skip.
+func endIfGinkgoPanicked(s *scenario.Session, p any, stack string) {
+	ended, byGinkgo := p.(types.GinkgoError)
+	switch {
+	case !byGinkgo:
+	case strings.Contains(stack, "ginkgo/v2.Skip("):
+		s.Refusef("it has called Skip, which belongs before Run")
+	default:
+		s.FailAt(ended.CodeLocation.FileName, ended.CodeLocation.LineNumber, "the script has called Fail", 0)
+	}
+}
+
 // Test is [Run] for a test without a Ginkgo suite. The script may use Gomega, but neither By nor the
-// methods of t. It must start goroutines through the cluster, as with Concurrently.
+// methods of t that end the test.
 func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	t.Helper()
-	k, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().Unix(), k)
+	configured, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().UnixNano(), k)
 	if err != nil {
 		t.Fatal(err)
 	}
 
-	res, err := suite.Run(t.Context(), k, suite.Hooks{
-		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, suite.Quoted("^"+regexp.QuoteMeta(t.Name())+"$")),
-		Script: func(d *runner.Driver) ([]string, error) {
-			return nil, runWithGomega(d, script, false, func(message string, skip int) {
-				fmt.Fprintf(t.Output(), "%s: %s\n", types.NewCodeLocation(skip+1), message)
-			})
-		},
+	deadline, _ := t.Deadline()
+	running, finish := withInterrupts(t.Context(), deadline)
+	defer func() {
+		if finish() {
+			gotest.SkipRemainingTests()
+			t.Error(interrupt.ErrSignal)
+		}
+	}()
+
+	report := func(message string, skip int) {
+		t.Fail()
+		fmt.Fprintf(t.Output(), "%s: %s\n", types.NewCodeLocation(skip+1), message)
+	}
+	s := scenario.NewSession(running, k.Time, scenario.Framework{
+		Report:  report,
+		FailNow: func(message string, skip int) { report(message, skip+1); t.FailNow() },
 	})
-	if err != nil || res.Verdict != harness.Valid {
+	defer s.Close()
+
+	restore, ok := replaceDefaultGomega(s)
+	if !ok {
+		t.Fatal(anotherScenarioRuns)
+	}
+	defer restore()
+
+	res, err := scenario.RunSuite(running, configured, suite.Hooks{
+		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, suite.Quoted("^"+regexp.QuoteMeta(t.Name())+"$")),
+		Script: func(d *runner.Driver) ([]string, error) { return nil, s.Run(d, script) },
+	})
+	switch {
+	case res.Verdict != harness.Valid:
 		t.Fatal(spec.Where(res))
+	case err != nil:
+		t.Fatalf("%v\nrepeat: %s", err, res.Plan.Repeat)
 	}
 	t.Log(spec.Where(res))
 }

@@ -1,0 +1,35 @@
+package runner
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
+)
+
+// defaultReplicas is N of the reference store.
+const defaultReplicas = 3
+
+// describeExcessDiskLoss says so if the script has destroyed data on more nodes than the store
+// claims to survive. Random faults never do that.
+func (d *Driver) describeExcessDiskLoss() string {
+	var lost []harness.NodeID
+	for _, f := range d.faults {
+		if f.Disk != nil && f.DiskLoss() != harness.NoDiskLoss {
+			lost = append(lost, f.Nodes...)
+		}
+	}
+	lost = slices.Compact(slices.Sorted(slices.Values(lost)))
+
+	survived, source := cmp.Or(d.Plan().Store.Replicas, defaultReplicas)-1, "all replicas of a key but one"
+	if c, ok := d.load.opts.Cluster.(interface{ DamagedNodes() int }); ok && d.Plan().ThirdParty() {
+		survived, source = c.DamagedNodes(), "damage.nodes in the target file"
+	}
+	if len(lost) <= survived {
+		return ""
+	}
+	return fmt.Sprintf("the script has destroyed data on the disks of %s, but the store claims to survive that on "+
+		"only %s (%s)", story.Nodes(lost), story.Count(survived, "node", "nodes"), source)
+}

@@ -1,0 +1,119 @@
+package scenarios_test
+
+import (
+	"fmt"
+	"os"
+	"sync"
+	"testing"
+	"time"
+
+	. "github.com/onsi/ginkgo/v2"
+	. "github.com/onsi/gomega"
+
+	"cartwheel/harness/suite"
+	"cartwheel/workloads/spec/scenario"
+)
+
+// These tests and specs are run one by one. A line that a message must name ends with a comment.
+
+var (
+	simulated = suite.Config{Nodes: 3}
+	onMock    = suite.Config{Target: "mock.yaml", NodesAt: os.Getenv("MOCK")}
+)
+
+func put(c *cluster) { c.Client("n1", "k").Put("milk") }
+
+func spec(text string, k suite.Config, script func(SpecContext, *cluster), decorators ...any) bool {
+	return It(text, append(decorators, Offset(1), func(ctx SpecContext) {
+		scenario.Run(ctx, os.LookupEnv, k, func(c *cluster) { script(ctx, c) })
+	})...)
+}
+
+func TestSimulated(t *testing.T) { scenario.Test(t, simulated, put) }
+
+func TestMock(t *testing.T) { scenario.Test(t, onMock, put) }
+
+func TestLateCall(t *testing.T) {
+	scenario.Test(t, simulated, func(c *cluster) {
+		put(c)
+		t.Cleanup(func() { c.Client("n1", "k").Get() }) // late cleanup
+	})
+}
+
+var _ = Describe("late call", Ordered, func() {
+	var alice *scenario.Client
+	BeforeAll(func(ctx SpecContext) {
+		scenario.Run(ctx, os.LookupEnv, simulated, func(c *cluster) { put(c); alice = c.Client("n1", "k") })
+	})
+	It("reads", func() { Expect(alice.Get()).To(ConsistOf("milk")) }) // late spec
+})
+
+var _ = spec("repeated", simulated, func(_ SpecContext, c *cluster) { put(c) }, MustPassRepeatedly(3))
+
+var _ = spec("labelled", simulated, func(ctx SpecContext, c *cluster) {
+	put(c)
+	c.Inject("power=all")()
+	Eventually(ctx, read(c)).Should(ConsistOf("milk"))
+}, Label("fast"))
+
+var _ = spec("flaky store", onMock, func(_ SpecContext, c *cluster) {
+	key := map[bool]string{true: "lost", false: "k"}[CurrentSpecReport().NumAttempts == 1]
+	c.Client("n1", key).Put("milk")
+}, FlakeAttempts(2))
+
+var _ = spec("flaky script", simulated, func(_ SpecContext, c *cluster) {
+	put(c)
+	Expect(CurrentSpecReport().NumAttempts).To(Equal(2))
+}, FlakeAttempts(2))
+
+func TestUnmet(t *testing.T) {
+	scenario.Test(t, onMock, func(c *cluster) {
+		put(c)
+		Expect(read(c)()).To(ConsistOf("eggs")) // unmet
+	})
+}
+
+func TestUndescribedAnswer(t *testing.T) {
+	scenario.Test(t, onMock, func(c *cluster) {
+		put(c)
+		heal := c.Inject("./cut.sh", "n3")
+		Expect(c.Client("n3", "k").TryPut("queued")).To(Succeed())
+		heal()
+		Expect(read(c)()).To(ConsistOf("queued"))
+	})
+}
+
+// sleepUnderFault says when the fault is active.
+func sleepUnderFault(c *cluster) {
+	put(c)
+	c.Inject("./cut.sh", "n3")
+	fmt.Println("the fault is active")
+	time.Sleep(time.Hour) // sleep
+}
+
+func TestSleep(t *testing.T) { scenario.Test(t, onMock, sleepUnderFault) }
+
+func TestSleepSuccessor(*testing.T) {}
+
+var _ = spec("sleeps", onMock, func(_ SpecContext, c *cluster) { sleepUnderFault(c) })
+
+var _ = Describe("timeout", func() {
+	spec("of a sleep", onMock, func(_ SpecContext, c *cluster) { sleepUnderFault(c) },
+		SpecTimeout(5*time.Second), GracePeriod(time.Millisecond))
+	spec("of a wait", onMock, func(ctx SpecContext, c *cluster) { put(c); Eventually(ctx, c.Nodes).Should(BeEmpty()) },
+		NodeTimeout(2*time.Second))
+	spec("in simulation", simulated, func(ctx SpecContext, c *cluster) { put(c); <-ctx.Done(); <-make(chan bool) },
+		SpecTimeout(2*time.Second))
+	spec("is followed", simulated, func(_ SpecContext, c *cluster) { put(c) })
+})
+
+var _ = Describe("stopped clock", func() {
+	spec("by a mutex", simulated, func(_ SpecContext, c *cluster) {
+		var mu sync.Mutex
+		mu.Lock()
+		c.Concurrently(func() { put(c); mu.Unlock() }, func() {
+			mu.Lock() // mutex
+		})
+	})
+	spec("is followed", simulated, func(_ SpecContext, c *cluster) { put(c) })
+})
