@@ -13,11 +13,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/story"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
-	"cartwheel/internal/checker/script"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/scenario"
 	"cartwheel/internal/search/failure"
@@ -68,7 +68,7 @@ func Write(ctx context.Context, w io.Writer, o Options) (harness.Verdict, error)
 	if err != nil {
 		return "", fmt.Errorf("write the scenario: %w", err)
 	}
-	return o.conclude(best), nil
+	return o.conclude(best, all), nil
 }
 
 // candidates returns the scenarios for each example of the anomaly, the shortest first.
@@ -102,7 +102,9 @@ func (o Options) candidates(ctx context.Context, res harness.Result) (all []cand
 		for _, evidence := range evidenceSets(a, history, hasContexts(res.Plan)) {
 			d, err := newDraft(res.Plan, a, evidence, history)
 			if whyNot = err; err == nil {
-				all = append(all, candidate{draft: d, config: d.config(t, symptom.String())})
+				for _, variant := range d.variants(res.Plan) {
+					all = append(all, candidate{draft: variant, config: d.config(t, symptom.String())})
+				}
 			}
 		}
 	}
@@ -150,7 +152,8 @@ func (o Options) chooseByTrials(all []candidate, run func(candidate) (harness.Re
 	for i := 0; all[i].runs < trialsWanted && time.Now().Before(deadline); {
 		c := &all[i]
 		if c.runs == 0 {
-			o.Progressf("trying %d steps on the key %q, to measure how often they fail", len(c.steps), c.key)
+			o.Progressf("trying a scenario of %s on the key %q, to measure how often it fails",
+				story.Count(len(c.steps), "step", "steps"), c.key)
 		}
 
 		res, err := run(*c)
@@ -159,7 +162,8 @@ func (o Options) chooseByTrials(all []candidate, run func(candidate) (harness.Re
 		}
 		o.Progressf("  %s: %s", res.Verdict, strings.Join(res.Reasons[:min(1, len(res.Reasons))], ""))
 
-		if c.runs++; slices.ContainsFunc(res.Findings, isViolation) {
+		// Any violation counts, because a bug often shows differently without the rest of the load.
+		if c.runs++; slices.ContainsFunc(res.Findings, scenario.IsViolation) {
 			c.failed++
 		} else {
 			i = min(i+1, len(all)-1)
@@ -168,14 +172,18 @@ func (o Options) chooseByTrials(all []candidate, run func(candidate) (harness.Re
 	return slices.MaxFunc(all, func(a, b candidate) int { return a.failed - b.failed }), nil
 }
 
-// isViolation accepts any anomaly, because a bug often shows differently without the rest of the
-// load. A write that the script has waited for in vain is none.
-func isViolation(f harness.Finding) bool {
-	return f.Verdict == harness.Invalid && f.Checker != script.Function
-}
+// conclude reports the trials of the chosen candidate c, which is one of all.
+func (o Options) conclude(c candidate, all []candidate) harness.Verdict {
+	o.Progressf("the scenario leaves out:\n  %s", strings.Join(c.omissions, "\n  "))
 
-func (o Options) conclude(c candidate) harness.Verdict {
-	measured := fmt.Sprintf("the scenario failed in %d of %d runs", c.failed, c.runs)
+	measured, otherRuns := fmt.Sprintf("the scenario failed in %d of %d runs", c.failed, c.runs), -c.runs
+	for _, tried := range all {
+		otherRuns += tried.runs
+	}
+	if c.failed < trialsWanted && otherRuns > 0 {
+		measured += fmt.Sprintf(", and others did no better in %s", story.Count(otherRuns, "run", "runs"))
+	}
+
 	switch {
 	case c.failed == trialsWanted:
 		o.Progressf("%s\nnext: keep it as %s_test.go in this folder, and run it as docs/guides/SCENARIOS.md shows",
@@ -184,9 +192,9 @@ func (o Options) conclude(c candidate) harness.Verdict {
 	case c.runs == 0:
 		o.Progressf("UNKNOWN: the scenario was not tried, so it may never fail")
 	case c.failed == c.runs:
-		o.Progressf("UNKNOWN: %s, which is too few to rely on: raise --budget, or %s", measured, o.regressAdvice())
+		o.Progressf("UNKNOWN: %s. That is too few to rely on: raise --budget, or %s", measured, o.regressAdvice())
 	default:
-		o.Progressf("UNKNOWN: %s, so it is unreliable: %s", measured, o.regressAdvice())
+		o.Progressf("UNKNOWN: %s. The bug may need what it leaves out: %s", measured, o.regressAdvice())
 	}
 	return harness.Unknown
 }

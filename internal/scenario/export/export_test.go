@@ -18,44 +18,68 @@ import (
 
 const exampleKey = `a "key"`
 
+// A testHistory collects the calls of a run, and the evidence of its anomaly. Times are in
+// milliseconds.
+type testHistory struct {
+	all     []calls.Call
+	anomaly harness.Anomaly
+}
+
+func (h *testHistory) add(began, ended time.Duration, op harness.Op) {
+	done := op
+	op.Index, op.Time = 2*len(h.all), began*time.Millisecond
+	done.Index, done.Time, done.Kind = op.Index+1, ended*time.Millisecond, harness.OK
+	h.all = append(h.all, calls.Call{Inv: &op, Done: &done})
+}
+
+func (h *testHistory) cite(began, ended time.Duration, op harness.Op) {
+	h.anomaly.Ops = append(h.anomaly.Ops, 2*len(h.all))
+	h.add(began, ended, op)
+}
+
+func (h *testHistory) fault(injected, healed time.Duration, f harness.Fault) {
+	f.ID = fmt.Sprint(int(injected))
+	h.add(injected, injected+200, harness.Op{Process: harness.NemesisProcess, Action: "inject", Fault: &f})
+	h.add(healed, healed+500, harness.Op{Process: harness.NemesisProcess, Action: "heal", Fault: &f})
+}
+
+// drafts returns a draft for each set of evidence.
+func (h *testHistory) drafts(t *testing.T, p harness.Plan) (all []draft) {
+	t.Helper()
+	for _, evidence := range evidenceSets(h.anomaly, h.all, hasContexts(p)) {
+		d, err := newDraft(p, h.anomaly, evidence, h.all)
+		if err != nil {
+			t.Fatal(err)
+		}
+		all = append(all, d.variants(p)...)
+	}
+	return all
+}
+
 // exampleDraft is about a delete that a killed owner has missed.
 func exampleDraft(t *testing.T) draft {
-	var all []calls.Call
-	a := harness.Anomaly{Key: exampleKey}
-	add := func(began, ended time.Duration, op harness.Op) { // in milliseconds
-		done := op
-		op.Index, op.Time = 2*len(all), began*time.Millisecond
-		done.Index, done.Time, done.Kind = op.Index+1, ended*time.Millisecond, harness.OK
-		all = append(all, calls.Call{Inv: &op, Done: &done})
-	}
+	h := testHistory{anomaly: harness.Anomaly{Key: exampleKey, Later: []string{"21000"}}}
 	evidence := func(at time.Duration, f string, n harness.NodeID, context string) {
-		a.Ops = append(a.Ops, 2*len(all))
-		add(at, at+10, harness.Op{F: f, Node: n, Key: exampleKey, Context: []byte(context)})
-	}
-	fault := func(injected, healed time.Duration, f harness.Fault) {
-		f.ID = fmt.Sprint(injected)
-		add(injected, injected+200, harness.Op{Process: harness.NemesisProcess, Action: "inject", Fault: &f})
-		add(healed, healed+500, harness.Op{Process: harness.NemesisProcess, Action: "heal", Fault: &f})
+		h.cite(at, at+10, harness.Op{F: f, Node: n, Key: exampleKey, Context: []byte(context)})
 	}
 
 	n3 := []harness.NodeID{"n3"}
-	fault(1000, 2000, harness.Fault{Kind: "pause", Nodes: n3}) // too early
+	h.fault(1000, 2000, harness.Fault{Kind: "pause", Nodes: n3}) // too early
 	evidence(5000, harness.Put, "n1", "")
-	add(5500, 5510, harness.Op{F: harness.Get, Node: "n2", Key: exampleKey, Token: []byte("t")})
-	fault(6000, 9000, harness.Fault{Kind: "kill", Nodes: n3, Signal: "TERM"})
-	fault(6200, 20000, harness.Fault{Kind: "partition", Links: []harness.Link{{From: "n1", To: "n2"}}})
-	add(6900, 6910, harness.Op{F: harness.Get, Node: "n1", Key: exampleKey, Token: []byte("t")})
+	evidence(5005, harness.Put, "n2", "")
+	h.add(5500, 5510, harness.Op{F: harness.Get, Node: "n2", Key: exampleKey, Token: []byte("t")})
+	h.fault(6000, 9000, harness.Fault{Kind: "kill", Nodes: n3, Signal: "TERM"})
+	h.fault(6200, 20000, harness.Fault{Kind: "partition", Links: []harness.Link{{From: "n1", To: "n2"}}})
+	h.add(6900, 6910, harness.Op{F: harness.Get, Node: "n1", Key: exampleKey, Token: []byte("t")})
 	evidence(7000, harness.Delete, "n4", "t")
 	evidence(9200, harness.Get, "n2", "")
 	evidence(9800, harness.Get, "n3", "")
-	fault(21000, 22000, harness.Fault{Kind: "pause", Nodes: n3}) // too late
-	add(30000, 30000, harness.Op{Key: exampleKey, Owners: []harness.NodeID{"n4", "n2", "n3"}})
+	h.fault(21000, 22000, harness.Fault{Kind: "pause", Nodes: n3}) // too late
+	h.add(30000, 30000, harness.Op{
+		Process: harness.FinalProcess, Key: exampleKey, Owners: []harness.NodeID{"n4", "n2", "n3"},
+	})
 
-	d, err := newDraft(harness.Plan{Nodes: engine.NodeNames(4)}, a, evidenceSets(a, all, true)[0], all)
-	if err != nil {
-		t.Fatal(err)
-	}
-	return d
+	return h.drafts(t, harness.Plan{Nodes: engine.NodeNames(4)})[0]
 }
 
 // The tests of the public package scenario compile and run the expected file.
@@ -130,11 +154,12 @@ func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 	for _, c := range []struct {
 		runs, key string // x: a violation; s: a failed step; -: valid
 		verdict   harness.Verdict
+		says      string
 	}{
-		{"xxx", "first", harness.Valid},
-		{"x-xxx", "second", harness.Valid},
-		{"xx--x-", "first", harness.Unknown},
-		{"ssss", "first", harness.Unknown},
+		{"xxx", "first", harness.Valid, "in 3 of 3 runs\n"},
+		{"x-xxx", "second", harness.Valid, "in 3 of 3 runs\n"},
+		{"xx--x-", "first", harness.Unknown, "in 2 of 3 runs, and others did no better in 3 runs"},
+		{"ssss", "first", harness.Unknown, "in 0 of 1 runs, and others did no better in 3 runs"},
 	} {
 		var printed strings.Builder
 		o := Options{Budget: time.Hour, Progressf: func(f string, args ...any) { fmt.Fprintf(&printed, f, args...) }}
@@ -148,9 +173,12 @@ func TestTrialsAcceptOnlyAScenarioThatAlwaysFails(t *testing.T) {
 			left = left[1:]
 			return harness.Result{Findings: []harness.Finding{f}}, nil
 		})
-		if got := o.conclude(best); err != nil || best.key != c.key || got != c.verdict || left != "" {
+		if got := o.conclude(best, all); err != nil || best.key != c.key || got != c.verdict || left != "" {
 			t.Errorf("%s: got %s, %s, runs left %q, %v; want %s, %s",
 				c.runs, best.key, got, left, err, c.key, c.verdict)
+		}
+		if !strings.Contains(printed.String(), c.says) {
+			t.Errorf("%s: want %q in:\n%s", c.runs, c.says, &printed)
 		}
 		if strings.Contains(printed.String(), "regress --save") != (c.verdict == harness.Unknown) {
 			t.Errorf("%s: only an unreliable scenario must point to regress:\n%s", c.runs, &printed)

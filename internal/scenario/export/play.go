@@ -9,27 +9,29 @@ import (
 	"cartwheel/internal/scenario"
 )
 
-// A player makes the calls that the source of a draft has.
+// A player makes the calls of one round, as the source of a draft does.
 type player struct {
 	cluster *scenario.Cluster
-	key     string
+	prefix  string                            // of all keys
 	nodes   map[harness.NodeID]harness.NodeID // from those of the stored run to those with the same role
 	heals   map[string]func()
 	clients map[int]*scenario.Client
 }
 
 func (d draft) play(c *scenario.Cluster) {
-	p := player{cluster: c, key: d.key, nodes: make(map[harness.NodeID]harness.NodeID), heals: make(map[string]func())}
-	if len(d.owners) > 0 {
-		owners, others := c.Owners(d.key)
-		stored := slices.Concat(d.owners, d.others)
-		for i, n := range slices.Concat(owners, others) {
-			p.nodes[stored[i]] = n
-		}
-	}
-
 	for round := range d.rounds {
-		p.clients = make(map[int]*scenario.Client)
+		p := player{
+			cluster: c, prefix: d.keyPrefix(round), nodes: make(map[harness.NodeID]harness.NodeID),
+			heals: make(map[string]func()), clients: make(map[int]*scenario.Client),
+		}
+		if len(d.owners) > 0 {
+			owners, others := c.Owners(p.prefix + d.key)
+			stored := slices.Concat(d.owners, d.others)
+			for i, n := range slices.Concat(owners, others) {
+				p.nodes[stored[i]] = n
+			}
+		}
+
 		for _, s := range d.steps {
 			time.Sleep(s.wait + time.Duration(round)*s.waitGrowth)
 			p.playStep(s)
@@ -43,14 +45,23 @@ func (p player) playStep(s step) {
 	case s.fault != nil:
 		p.playFaultStep(s)
 	case s.isBurst:
-		p.cluster.Repeat(burstTime, func() {
-			for _, r := range s.requests {
+		p.cluster.Repeat(burstTime, func() { p.sendLanes(s) })
+	default:
+		p.sendLanes(s)
+	}
+}
+
+func (p player) sendLanes(s step) {
+	var lanes []func()
+	for _, lane := range s.lanes() {
+		lanes = append(lanes, func() {
+			for _, r := range lane {
+				time.Sleep(r.pause)
 				p.send(r)
 			}
 		})
-	default:
-		p.send(s.requests[0])
 	}
+	p.cluster.Concurrently(lanes...)
 }
 
 func (p player) playFaultStep(s step) {
@@ -70,7 +81,7 @@ func (p player) node(stored harness.NodeID) harness.NodeID { return cmp.Or(p.nod
 
 // send ignores the answer, which the history has for the checkers.
 func (p player) send(r request) {
-	client := p.cluster.Client(p.node(r.node), p.key)
+	client := p.cluster.Client(p.node(r.node), p.prefix+r.key)
 	if earlier := p.clients[r.client]; earlier != nil {
 		client = earlier.Via(p.node(r.node))
 	} else if r.client > 0 {
@@ -82,7 +93,7 @@ func (p player) send(r request) {
 
 	switch {
 	case r.page != nil:
-		_, _ = p.cluster.Pages(p.node(r.node), r.page.Prefix, r.page.Limit)
+		_, _ = p.cluster.Pages(p.node(r.node), p.prefix+r.page.Prefix, r.page.Limit)
 	case r.f == harness.Get:
 		_, _ = client.Get()
 	case r.f == harness.Put && r.insists:

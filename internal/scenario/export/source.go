@@ -20,21 +20,17 @@ import (
 const fileTemplate = `package %s
 
 import (
-	"testing"
-	"time"
-
+	%s"testing"
+	%s
 	%s"cartwheel/harness/suite"
 	"cartwheel/workloads/spec/scenario"
 )
 
-// The checkers judge the answers to these requests.
-func %s(t *testing.T) {
+// The checkers decide whether the answers to these requests are right.
+%sfunc %s(t *testing.T) {
 	k := %s
 	scenario.Test(t, k, func(c *scenario.Cluster) {
-		const key = %q
-		%sfor %srange %d {
-			%s
-		}
+		%s
 	})
 }
 `
@@ -46,7 +42,8 @@ type printer struct {
 	lines []string
 
 	// declarations that the lines need; each is empty until it is used
-	ownersVariable, othersVariable, roundClause, harnessImport string
+	keyVariable, ownersVariable, othersVariable, roundClause string
+	fmtImport, timeImport, harnessImport                     string
 }
 
 // source returns the test file of a draft. nodes are those of the cluster.
@@ -58,12 +55,51 @@ func (d draft) source(packageName string, k suite.Config, nodes []harness.NodeID
 	}
 	p.printSleep(d.rest, 0)
 
-	config, roles := p.literal(reflect.ValueOf(k)), ""
+	config, script := p.literal(reflect.ValueOf(k)), p.script()
+	return format.Source(fmt.Appendf(nil, fileTemplate, packageName, p.fmtImport, p.timeImport, p.harnessImport,
+		p.omissionsComment(), testName(k.Suite), config, script))
+}
+
+// script returns the loop over the rounds, with the variables that the lines have used.
+func (p *printer) script() string {
+	text := "\n" + strings.Join(p.lines, "\n")
 	if p.ownersVariable+p.othersVariable != "" {
-		roles = fmt.Sprintf("%s, %s := c.Owners(key)\n", cmp.Or(p.ownersVariable, "_"), cmp.Or(p.othersVariable, "_"))
+		text = fmt.Sprintf("%s, %s := c.Owners(%s)\n",
+			cmp.Or(p.ownersVariable, "_"), cmp.Or(p.othersVariable, "_"), p.keyExpression(p.key)) + text
 	}
-	return format.Source(fmt.Appendf(nil, fileTemplate, packageName, p.harnessImport, testName(k.Suite),
-		config, d.key, roles, p.roundClause, d.rounds, strings.Join(p.lines, "\n")))
+	if p.keyVariable != "" {
+		text = fmt.Sprintf("%s := %s\n", p.keyVariable, p.prefixed(p.key)) + text
+	}
+	if p.hasFreshKeys {
+		p.roundClause, p.fmtImport = "round := ", "\"fmt\"\n"
+		text = `prefix := fmt.Sprint("r", round, "-")` + "\n" + text
+	}
+
+	if p.rounds == 1 {
+		return strings.TrimSpace(text)
+	}
+	return fmt.Sprintf("for %srange %d {\n%s\n}", p.roundClause, p.rounds, strings.TrimSpace(text))
+}
+
+func (p *printer) keyExpression(key string) string {
+	if key != p.key {
+		return p.prefixed(key)
+	}
+	p.keyVariable = "key"
+	return p.keyVariable
+}
+
+// prefixed returns the expression for a key with the prefix of the round.
+func (p *printer) prefixed(key string) string {
+	if p.hasFreshKeys {
+		return fmt.Sprintf("prefix + %q", key)
+	}
+	return fmt.Sprintf("%q", key)
+}
+
+func (p *printer) omissionsComment() string {
+	const item = "\n//   - "
+	return "//\n// Of the run that has failed, the test leaves out:" + item + strings.Join(p.omissions, item) + "\n"
 }
 
 var word = regexp.MustCompile(`[[:alnum:]]+`)
@@ -83,11 +119,11 @@ func (p *printer) printf(format string, args ...any) {
 func (p *printer) printSleep(d, growth time.Duration) {
 	var terms []string
 	if d > 0 {
-		terms = append(terms, duration(d))
+		terms = append(terms, p.duration(d))
 	}
-	if growth > 0 {
+	if growth > 0 && p.rounds > 1 {
 		p.roundClause = "round := "
-		terms = append(terms, "time.Duration(round) * "+duration(growth))
+		terms = append(terms, "time.Duration(round) * "+p.duration(growth))
 	}
 
 	if terms != nil {
@@ -96,21 +132,45 @@ func (p *printer) printSleep(d, growth time.Duration) {
 }
 
 func (p *printer) printStep(s step) {
-	var requests, repeated []string
-	for _, r := range s.requests {
-		requests, repeated = append(requests, p.request(r)), append(repeated, "func() { "+p.request(r)+" }")
-	}
-
 	switch {
 	case s.fault != nil:
+		var repeated []string
+		for _, r := range s.requests {
+			repeated = append(repeated, closure(p.request(r)))
+		}
 		p.printFaultStep(s, repeated)
-	case s.isBurst && len(repeated) == 1:
-		p.printf("c.Repeat(%s, %s)", duration(burstTime), repeated[0])
 	case s.isBurst:
-		p.printf("c.Repeat(%s, func() {\n%s\n})", duration(burstTime), strings.Join(requests, "\n"))
+		p.printf("c.Repeat(%s, %s)", p.duration(burstTime), closure(p.lanes(s)))
 	default:
-		p.printf("%s", requests[0])
+		p.printf("%s", p.lanes(s))
 	}
+}
+
+// lanes returns the statements that send the requests of a step once.
+func (p *printer) lanes(s step) string {
+	var closures []string
+	for _, lane := range s.lanes() {
+		var statements []string
+		for _, r := range lane {
+			if r.pause > 0 {
+				statements = append(statements, "time.Sleep("+p.duration(r.pause)+")")
+			}
+			statements = append(statements, p.request(r))
+		}
+
+		if !s.isConcurrent() {
+			return strings.Join(statements, "\n")
+		}
+		closures = append(closures, closure(strings.Join(statements, "\n")))
+	}
+	return "c.Concurrently(\n" + strings.Join(closures, ",\n") + ",\n)"
+}
+
+func closure(statements string) string {
+	if strings.Contains(statements, "\n") {
+		return "func() {\n" + statements + "\n}"
+	}
+	return "func() { " + statements + " }"
 }
 
 func (p *printer) printFaultStep(s step, repeated []string) {
@@ -147,10 +207,12 @@ func (p *printer) healVariable(f *harness.Fault) string {
 
 func (p *printer) request(r request) string {
 	node := p.node(r.node)
-	client := fmt.Sprintf("c.Client(%s, key)", node)
+	if r.page != nil {
+		return fmt.Sprintf("c.Pages(%s, %s, %d)", node, p.prefixed(r.page.Prefix), r.page.Limit)
+	}
+
+	client := fmt.Sprintf("c.Client(%s, %s)", node, p.keyExpression(r.key))
 	switch {
-	case r.page != nil:
-		return fmt.Sprintf("c.Pages(%s, %q, %d)", node, r.page.Prefix, r.page.Limit)
 	case r.f == harness.Get && r.client > 0:
 		return fmt.Sprintf("client%d := %s\nclient%[1]d.Get()", r.client, client)
 	case r.f == harness.Get:
@@ -160,7 +222,7 @@ func (p *printer) request(r request) string {
 	}
 
 	if r.ttl > 0 {
-		client += ".WithTTL(" + duration(r.ttl) + ")"
+		client += ".WithTTL(" + p.duration(r.ttl) + ")"
 	}
 	call := "Delete()"
 	if r.f == harness.Put {
@@ -235,7 +297,7 @@ func (p *printer) literal(v reflect.Value) string {
 	case harness.NodeID:
 		return p.node(value)
 	case time.Duration:
-		return duration(value)
+		return p.duration(value)
 	}
 
 	var parts []string
@@ -263,14 +325,15 @@ func (p *printer) literal(v reflect.Value) string {
 	return v.Type().String() + "{" + joinWrapped(parts) + "}"
 }
 
-func duration(d time.Duration) string {
+func (p *printer) duration(d time.Duration) string {
+	p.timeImport = "\"time\"\n"
 	switch {
 	case d%time.Second == 0:
 		return fmt.Sprint(int64(d/time.Second), " * time.Second")
 	case d%time.Millisecond == 0:
 		return fmt.Sprint(d.Milliseconds(), " * time.Millisecond")
 	}
-	return fmt.Sprint(d.Nanoseconds())
+	return fmt.Sprint(d.Nanoseconds(), " * time.Nanosecond")
 }
 
 // listWidthMax leaves room in a line for the indentation and the call.

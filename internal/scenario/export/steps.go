@@ -4,21 +4,34 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
+	"iter"
+	"math"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/search/failure"
 )
 
 // A draft is a scenario about one key.
 type draft struct {
-	key            string
+	key            string           // as the store has seen it, without the prefix of the run
 	owners, others []harness.NodeID // in the stored run; empty if they are not known
 	steps          []step
 	rounds         int
+	hasFreshKeys   bool          // in each round, all keys get another prefix
 	rest           time.Duration // after each round, for the nodes to find each other again
+	omissions      []string      // what the stored run had besides
+}
+
+func (d draft) keyPrefix(round int) string {
+	if !d.hasFreshKeys {
+		return ""
+	}
+	return fmt.Sprint("r", round, "-")
 }
 
 // A step injects a fault, heals one, or sends a request.
@@ -29,14 +42,18 @@ type step struct {
 
 	fault *harness.Fault
 	heals bool
-	// A step with a fault repeats its requests meanwhile. Any other has one request, or a burst.
+	// A step with a fault repeats its requests meanwhile. Any other sends those of each lane in
+	// turn.
 	requests []request
-	isBurst  bool
+	isBurst  bool // the requests are repeated for burstTime
 }
+
+func (s step) hasRequests() bool { return len(s.requests) > 0 }
 
 type request struct {
 	f     string
 	node  harness.NodeID
+	key   string
 	value string
 	ttl   time.Duration
 	page  *harness.Page
@@ -45,12 +62,17 @@ type request struct {
 	client int
 	// No fault was active and the write succeeded, so it is repeated until it is acknowledged.
 	insists bool
+
+	lane  int           // the lanes of a step run concurrently
+	pause time.Duration // after the previous request of the lane, or after the beginning of the step
 }
+
+func (r request) isWrite() bool { return harness.Mutates.Of(r.f) }
 
 // undoes reports whether one request is a put and the other a delete. If both were repeated side by
 // side, chance would decide whether the key has a value afterwards.
 func (r request) undoes(other request) bool {
-	return r.f != other.f && harness.Mutates.Of(r.f) && harness.Mutates.Of(other.f)
+	return r.f != other.f && r.key == other.key && r.isWrite() && other.isWrite()
 }
 
 const (
@@ -67,11 +89,14 @@ const (
 	roundsMin, roundsMax = 3, 6
 	// If an outage grows with each round, the first rounds may be too short to show the bug.
 	growingRoundsMin = 5
+	// Chance decides a race between writes, and each round has only one such race.
+	racingRoundsMax = 100
 )
 
-// evidenceSets returns the sets of calls that a scenario for an anomaly may repeat. The last has all
+// evidenceSets returns the sets of calls that a scenario for an anomaly may repeat. One has all
 // that the proof needs. In a store with contexts, that includes every ancestor of a write, and all
-// writes whose outcome is unknown. So a set without those comes first.
+// writes whose outcome is unknown. So a set without those comes first. The last set adds the writes
+// that overlapped the proof: they prove nothing, but they may be the cause.
 func evidenceSets(a harness.Anomaly, all []calls.Call, hasContexts bool) [][]calls.Call {
 	var cited, proof []calls.Call
 	for _, c := range all {
@@ -84,19 +109,24 @@ func evidenceSets(a harness.Anomaly, all []calls.Call, hasContexts bool) [][]cal
 		}
 	}
 
-	if !hasContexts || len(cited) == len(proof) {
-		return [][]calls.Call{proof}
+	sets := [][]calls.Call{proof}
+	if hasContexts && len(cited) < len(proof) {
+		sets = [][]calls.Call{cited, proof}
 	}
-	return [][]calls.Call{cited, proof}
+	if racing := withOverlappingWrites(proof, all); len(racing) > len(proof) {
+		sets = append(sets, racing)
+	}
+	return sets
 }
 
 func hasContexts(p harness.Plan) bool { return p.Terms.Contexts || !p.ThirdParty() }
 
-// newDraft derives the scenario for an anomaly. all has the calls of its key and of the nemesis.
+// newDraft derives the scenario for an anomaly. all has the calls of its keys and of the nemesis.
 func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (draft, error) {
-	d := draft{key: a.Key, rest: max(p.Terms.Pace.Notice, recoveryTime)}
+	storedKey := storedKeys(p, all)
+	d := draft{key: storedKey(cmp.Or(a.Key, fillerKey))}
 
-	requests, err := requestSteps(a.Key, evidence, all)
+	requests, err := requestSteps(a.Key, evidence, all, storedKey)
 	if err != nil {
 		return d, err
 	}
@@ -104,28 +134,56 @@ func newDraft(p harness.Plan, a harness.Anomaly, evidence, all []calls.Call) (dr
 	if err != nil {
 		return d, err
 	}
+	if len(requests) == 0 && len(faults) == 0 {
+		return d, errors.New("its evidence has no requests about one key")
+	}
 
-	d.steps = interleave(faults, requests, hasContexts(p))
+	d.steps = interleave(faults, groupOverlapping(requests, faults), hasContexts(p))
 	prolongOutage(d.steps)
+	d.omissions = listOmissions(p, a, d.steps, evidence, all)
+	if shortenEarlierWaits(d.steps) {
+		d.omissions = append(d.omissions, "long waits before the first request")
+	}
+	d.steps = withFillerWrites(p, d.steps)
+
+	if len(faults) > 0 {
+		d.rest = max(p.Terms.Pace.Notice, recoveryTime)
+	}
 	d.rounds = roundsFor(d)
+	d.hasFreshKeys = d.rounds > 1
 	d.owners, d.others = ownersOf(a.Key, p.Nodes, all)
 	return d, nil
 }
 
+// storedKeys returns a function that gives a key of the history the unusual form that it had in the
+// store, if any.
+func storedKeys(p harness.Plan, all []calls.Call) func(string) string {
+	unusual := make(map[string]string)
+	for _, c := range all {
+		if c.Done.StoredKey != "" {
+			unusual[c.Done.Key] = strings.TrimPrefix(c.Done.StoredKey, p.Terms.Prefix)
+		}
+	}
+	return func(key string) string { return cmp.Or(unusual[key], key) }
+}
+
 // requestSteps returns the clients' requests among the evidence, in order. A write with a context
 // gets a read at the time and the node at which that context was obtained.
-func requestSteps(key string, evidence, all []calls.Call) (steps []step, err error) {
+func requestSteps(key string, evidence, all []calls.Call, storedKey func(string) string) (steps []step, err error) {
 	clients, puts := 0, 0
 	for _, c := range evidence {
 		op := c.Inv
-		if op.Process < 0 || op.Key != key && op.Page == nil {
+		if op.Process < 0 || key == "" {
 			continue
 		}
 		if !slices.Contains([]string{harness.Get, harness.Put, harness.Delete, harness.Scan}, op.F) {
 			return nil, fmt.Errorf("a scenario has no call for %s", op.F)
 		}
 
-		r := request{f: op.F, node: op.Node, ttl: op.TTL, page: op.Page, insists: c.Done.Kind == harness.OK}
+		r := request{
+			f: op.F, node: op.Node, key: storedKey(op.Key), ttl: op.TTL, page: op.Page,
+			insists: c.Done.Kind == harness.OK,
+		}
 		if op.F == harness.Put {
 			puts++
 			r.value = fmt.Sprint("v", puts)
@@ -135,9 +193,9 @@ func requestSteps(key string, evidence, all []calls.Call) (steps []step, err err
 			r.client = clients
 			steps = slices.DeleteFunc(steps, func(s step) bool { // the new read takes its place
 				return s.ended == source.Time &&
-					s.requests[0] == request{f: harness.Get, node: source.Node, insists: true}
+					s.requests[0] == request{f: harness.Get, node: source.Node, key: r.key, insists: true}
 			})
-			read := request{f: harness.Get, node: source.Node, client: clients}
+			read := request{f: harness.Get, node: source.Node, key: r.key, client: clients}
 			steps = append(steps, step{began: source.Time, ended: source.Time, requests: []request{read}})
 		}
 
@@ -148,14 +206,10 @@ func requestSteps(key string, evidence, all []calls.Call) (steps []step, err err
 		steps = append(steps, s)
 	}
 
-	if key == "" || len(steps) == 0 {
-		return nil, errors.New("its evidence has no requests about one key")
-	}
 	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.began, b.began) })
-	if puts == 0 { // a wrong read or a lost delete needs a value
-		first := steps[0]
-		first.requests = []request{{f: harness.Put, node: first.requests[0].node, value: "v1", insists: true}}
-		steps = slices.Insert(steps, 0, first)
+	if puts == 0 && len(steps) > 0 { // a wrong read or a lost delete needs a value
+		put := request{f: harness.Put, node: steps[0].requests[0].node, key: storedKey(key), value: "v1", insists: true}
+		steps = slices.Insert(steps, 0, step{began: steps[0].began, ended: steps[0].began, requests: []request{put}})
 	}
 	return steps, nil
 }
@@ -175,51 +229,65 @@ func contextSource(write *harness.Op, all []calls.Call) *harness.Op {
 }
 
 // faultSteps returns the injections and heals of the faults that were active during the requests.
-// If only the final reads show the anomaly, the next fault that is a likely cause counts too.
+// If only the final reads show the anomaly, the next fault that is a likely cause counts too. So
+// does each fault that has destroyed data before the anomaly was proved, because its effect lasts.
 func faultSteps(a harness.Anomaly, all []calls.Call, requests []step, evidence []calls.Call) ([]step, error) {
-	from, until := requests[0].began-recoveryTime, requests[len(requests)-1].ended
-	needsLaterFault := false
+	from, until := time.Duration(math.MaxInt64), time.Duration(0)
+	if len(requests) > 0 {
+		from, until = requests[0].began-recoveryTime, requests[len(requests)-1].ended
+	}
+
+	isProvedAtEnd := len(requests) == 0
 	for _, c := range evidence {
 		if c.Inv.Phase == harness.Final {
-			needsLaterFault = true
+			isProvedAtEnd = true
 		} else {
 			until = max(until, c.Inv.Time)
 		}
 	}
 
 	var steps []step
-	for i, inject := range all {
+	needsLaterFault := isProvedAtEnd
+	for inject, heal := range injectedFaults(all) {
 		f := inject.Done.Fault
-		if f == nil || inject.Inv.Action != runner.Inject || f.Name == harness.OwnCrash {
-			continue
-		}
-		j := slices.IndexFunc(all[i+1:], func(c calls.Call) bool {
-			return c.Done.Fault != nil && c.Done.Fault.ID == f.ID
-		})
-		if j < 0 || all[i+1+j].Done.Time < from {
-			continue
-		}
+		healed := step{began: heal.Inv.Time, ended: heal.Done.Time, fault: f, heals: true}
 
-		isLater, heal := inject.Inv.Time > until, all[i+1+j]
-		switch {
-		case isLater && (!needsLaterFault || !slices.Contains(a.Faults, f.ID)):
+		switch isLater := inject.Inv.Time > until; {
+		case destroysDisk(f) && (!isLater || isProvedAtEnd && !slices.Contains(a.Later, f.ID)):
+		case heal.Done.Time < from, isLater && (!needsLaterFault || !slices.Contains(a.Faults, f.ID)):
 			continue
 		case f.Upgrade || f.Does(harness.RunsUserCode):
 			return nil, errors.New("it needs an upgrade or a fault of your own")
-		case isLater:
-			needsLaterFault = false
+		default: // the fault need not outlast the evidence for long
+			needsLaterFault = needsLaterFault && !isLater
+			healed.began = min(healed.began, max(until, inject.Done.Time)+recoveryTime)
+			healed.ended -= heal.Inv.Time - healed.began
 		}
-
-		// A fault need not outlast the evidence for long.
-		healed := step{began: heal.Inv.Time, ended: heal.Done.Time, fault: f, heals: true}
-		healed.began = min(healed.began, max(until, inject.Done.Time)+recoveryTime)
-		healed.ended -= heal.Inv.Time - healed.began
 		steps = append(steps, step{began: inject.Inv.Time, ended: inject.Done.Time, fault: f}, healed)
 	}
 
 	// A restart may end only once a later heal has reconnected its node.
 	slices.SortStableFunc(steps, func(a, b step) int { return cmp.Compare(a.ended, b.ended) })
 	return steps, nil
+}
+
+// injectedFaults returns the injection and the heal of each fault that has both.
+func injectedFaults(all []calls.Call) iter.Seq2[calls.Call, calls.Call] {
+	return func(yield func(inject, heal calls.Call) bool) {
+		for i, inject := range all {
+			f := inject.Done.Fault
+			if f == nil || inject.Inv.Action != runner.Inject || !failure.IsInjected(*f) {
+				continue
+			}
+
+			j := slices.IndexFunc(all[i+1:], func(c calls.Call) bool {
+				return c.Done.Fault != nil && c.Done.Fault.ID == f.ID
+			})
+			if j >= 0 && !yield(inject, all[i+1+j]) {
+				return
+			}
+		}
+	}
 }
 
 // interleave merges faults and requests, and adds the waits. A request that has met an injection or
@@ -235,28 +303,32 @@ func interleave(faults, requests []step, hasContexts bool) (steps []step) {
 	}
 
 	for i, s := range requests {
-		r := &s.requests[0]
-		for len(faults) > 0 && (faults[0].ended < s.began || slices.ContainsFunc(faults[0].requests, r.undoes)) {
+		for len(faults) > 0 && s.mustFollow(faults[0]) {
 			takeFault()
 		}
 
 		meetsFault := len(faults) > 0 && faults[0].began <= s.began
-		r.insists = r.insists && active == 0 && !meetsFault
-		repeatable := !hasContexts || r.f == harness.Get && r.client == 0
-		s.isBurst = repeatable && active > 0 && i == len(requests)-1
+		onlyReads := true
+		for j, r := range s.requests {
+			s.requests[j].insists = r.insists && active == 0 && !meetsFault
+			onlyReads = onlyReads && r.f == harness.Get && r.client == 0
+		}
+
+		// Of racing writes, the final reads would see only the last repetition. They get more
+		// rounds.
+		repeatable := !hasContexts || onlyReads
+		s.isBurst = repeatable && !s.hasRacingWrites() && (s.isConcurrent() || active > 0 && i == len(requests)-1)
 
 		switch last := len(steps) - 1; {
 		case meetsFault && repeatable:
-			if !slices.Contains(faults[0].requests, *r) {
-				faults[0].requests = append(faults[0].requests, *r)
-			}
+			faults[0].repeatMeanwhile(s.requests)
 		case last < 0 || s.began-steps[last].ended > waitUnit:
 			steps = append(steps, s)
-		case steps[last].fault == nil && !hasContexts:
-			steps[last].requests, steps[last].ended = append(steps[last].requests, *r), s.ended
+		case steps[last].fault == nil && !hasContexts && !steps[last].isConcurrent() && !s.isConcurrent():
+			steps[last].requests, steps[last].ended = append(steps[last].requests, s.requests...), s.ended
 			steps[last].isBurst = true
-		case steps[last].heals && repeatable && r.f == harness.Get: // it has only just missed the heal
-			steps[last].requests = append(steps[last].requests, *r)
+		case steps[last].heals && onlyReads: // they have only just missed the heal
+			steps[last].repeatMeanwhile(s.requests)
 			fallthrough
 		default:
 			steps = append(steps, s)
@@ -270,14 +342,33 @@ func interleave(faults, requests []step, hasContexts bool) (steps []step) {
 	return steps
 }
 
+// mustFollow reports whether a step with requests can begin only after a step with a fault.
+func (s step) mustFollow(f step) bool {
+	undoesStep := func(r request) bool { return slices.ContainsFunc(s.requests, r.undoes) }
+	deletes := slices.ContainsFunc(s.requests, func(r request) bool { return r.f == harness.Delete })
+
+	// A delete that is repeated while a disk is copied would leave no value in the copy.
+	copiesDisk := !f.heals && f.fault.Disk != nil && f.fault.Disk.RestoresCopy()
+	return f.ended < s.began || slices.ContainsFunc(f.requests, undoesStep) ||
+		deletes && copiesDisk && f.began <= s.ended
+}
+
+// repeatMeanwhile adds requests to a step with a fault.
+func (s *step) repeatMeanwhile(requests []request) {
+	for _, r := range requests {
+		if r.lane, r.pause = 0, 0; !slices.Contains(s.requests, r) {
+			s.requests = append(s.requests, r)
+		}
+	}
+}
+
 // outageGrowth is of the order of the timers that tests configure in stores.
 const outageGrowth = 2 * time.Second
 
 // prolongOutage lets the time between the last write under a fault and the next heal grow with each
 // round, if further requests follow. The bug may need a flush or an expiry in that time.
 func prolongOutage(steps []step) {
-	isWriteUnderFault := func(r request) bool { return !r.insists && harness.Mutates.Of(r.f) }
-	hasRequests := func(s step) bool { return len(s.requests) > 0 }
+	isWriteUnderFault := func(r request) bool { return !r.insists && r.isWrite() }
 
 	var nextHeal *step
 	for i, s := range slices.Backward(steps) {
@@ -285,14 +376,14 @@ func prolongOutage(steps []step) {
 			nextHeal.waitGrowth = outageGrowth
 			return
 		}
-		if s.heals && slices.ContainsFunc(steps[i:], hasRequests) {
+		if s.heals && slices.ContainsFunc(steps[i:], step.hasRequests) {
 			nextHeal = &steps[i]
 		}
 	}
 }
 
 func roundsFor(d draft) int {
-	length, least := d.rest, roundsMin
+	length, least, most := max(d.rest, time.Millisecond), roundsMin, roundsMax
 	for _, s := range d.steps {
 		if s.fault != nil && (s.fault.Does(harness.ChangesMembers) || s.fault.LeavesDamage()) {
 			return 1
@@ -300,9 +391,16 @@ func roundsFor(d draft) int {
 		if s.waitGrowth > 0 {
 			least = growingRoundsMin
 		}
+		if s.hasRacingWrites() {
+			most = racingRoundsMax
+		}
+
 		length += s.wait + s.ended - s.began
+		if s.isBurst {
+			length += burstTime
+		}
 	}
-	return min(max(int(roundsTime/length), least), roundsMax)
+	return min(max(int(roundsTime/length), least), most)
 }
 
 // ownersOf returns what Cluster.Owners would have returned for a key at the end of the stored run.

@@ -1,6 +1,7 @@
 package scenarios_test
 
 import (
+	"fmt"
 	"testing"
 	"time"
 
@@ -9,14 +10,24 @@ import (
 	"cartwheel/workloads/spec/scenario"
 )
 
-// The checkers judge the answers to these requests.
+// The checkers decide whether the answers to these requests are right.
+//
+// Of the run that has failed, the test leaves out:
+//   - the load on other keys
+//   - 2 further requests to this key
+//   - 1 further fault (pause)
 func TestExported(t *testing.T) {
 	k := suite.Config{Suite: "exported", Nodes: 4}
 	scenario.Test(t, k, func(c *scenario.Cluster) {
-		const key = "a \"key\""
-		owners, others := c.Owners(key)
 		for round := range 5 {
-			c.Client(others[0], key).Put("v1")
+			prefix := fmt.Sprint("r", round, "-")
+			key := prefix + "a \"key\""
+			owners, others := c.Owners(key)
+
+			c.Concurrently(
+				func() { c.Client(others[0], key).Put("v1") },
+				func() { c.Client(owners[0], key).Put("v2") },
+			)
 			time.Sleep(500 * time.Millisecond)
 			client1 := c.Client(owners[0], key)
 			client1.Get()
