@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/pbs"
+	"cartwheel/internal/checker/finalstate"
 )
 
 // keyBuildState holds the state of a key that is needed only while the index is built.
@@ -321,22 +322,14 @@ func (k *Key) writeOfSibling(s *harness.Sibling) (int32, fingerprint) {
 	return w, value
 }
 
-// addReplicaRead records a final read of one replica. A second read of the same node starts a new
-// round, unless it is a [harness.RepeatedRead].
+// addReplicaRead records a final read of one replica.
 func (s *shard) addReplicaRead(line int32, op *harness.Op) {
 	name := keyOnNode{op.Node, op.Key}
 	if op.Kind == harness.Invoke {
 		k := s.getOrAddKey(op.Key)
 		c := CopyRead{Node: op.Node, Inv: line, Done: None, Answer: None}
-		last := len(k.Rounds) - 1
-		if last < 0 || slices.ContainsFunc(k.Rounds[last], func(o CopyRead) bool {
-			return o.Node == c.Node && op.Element != harness.RepeatedRead
-		}) {
-			k.Rounds = append(k.Rounds, nil)
-			last++
-		}
-		k.Rounds[last] = append(k.Rounds[last], c)
-		s.final[name] = pendingOp{k: k, inv: line, round: last}
+		k.Rounds = finalstate.AppendRead(k.Rounds, c, op, func(r CopyRead) harness.NodeID { return r.Node })
+		s.final[name] = pendingOp{k: k, inv: line, round: len(k.Rounds) - 1}
 		return
 	}
 

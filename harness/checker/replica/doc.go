@@ -2,8 +2,8 @@
 // converged, that they hold every acknowledged write or a successor of it, and that no node reports
 // an invariant violation.
 //
-// It compares the final reads of every replica with the writes in package index, and reads the
-// nodes' audits.
+// It gives the final reads of every replica and the writes in package index to package finalstate,
+// which has the rule, and reads the nodes' audits.
 //
 // # Example
 //

@@ -39,11 +39,6 @@ type Loss struct {
 	Returned int              // for a delete, a deleted write that reappeared; else None
 }
 
-// isStillOnSomeNode reports whether some node still shows the write.
-func (l Loss) isStillOnSomeNode(k *index.Key) bool {
-	return len(l.Absent) < len(successfulReads(k.FinalReads())) && l.Returned == index.None
-}
-
 // isBuried applies [cause.LostPut.IsBuried].
 func (l Loss) isBuried(k *index.Key, faults []timeline.Window) bool {
 	w := &k.Writes[l.Write]
@@ -57,13 +52,11 @@ func (l Loss) isBuried(k *index.Key, faults []timeline.Window) bool {
 	}.IsBuried(faults)
 }
 
-// Unsettled returns the keys whose last final reads failed, differ, or lack an acknowledged write.
+// Unsettled returns the keys whose last final reads failed or lack an acknowledged write, and those
+// whose reads differ although the store claims to converge.
 func Unsettled(x *index.Index) (keys []string) {
 	for _, k := range x.Keys {
-		last := k.FinalReads()
-		failed := func(r index.CopyRead) bool { return r.Answer == index.None }
-		if slices.ContainsFunc(last, failed) || firstDifferent(last) != index.None ||
-			len(findLosses(k, x, new(lossCounts))) > 0 {
+		if len(k.Rounds) > 0 && !classify(k, x).IsSettled(repairs(x)) {
 			keys = append(keys, k.Name)
 		}
 	}
@@ -80,11 +73,8 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 			break
 		}
 
-		losses := findLosses(k, x, &t)
-		if x.Terms.ThroughNodes {
-			losses = slices.DeleteFunc(losses, func(l Loss) bool { return l.isStillOnSomeNode(k) })
-		}
-		if x.Unrest != "" && !k.Stuck() {
+		losses := findLosses(causalAdapter{k, x}, &t)
+		if mayStillChange(k, x) {
 			t.moving += len(losses)
 			continue
 		}
@@ -156,7 +146,7 @@ func (t lossCounts) doubts(x *index.Index) []string {
 		doubts = append(doubts, "no write was acknowledged")
 	}
 
-	doubt(t.unread, "of keys that were not read "+wordingFor(x).onEvery+" at the end")
+	doubt(t.unread, "of keys that were not read"+wordingFor(x).onEvery+" at the end")
 	doubt(
 		t.open,
 		"may have been superseded by a context of unknown origin, or by a tombstone of an unknown delete",
@@ -165,10 +155,15 @@ func (t lossCounts) doubts(x *index.Index) []string {
 	return doubts
 }
 
-// findLosses finds the acknowledged writes of a key that final copies lack.
-func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
-	var out []Loss
-	last := k.FinalReads()
+// findLosses returns the losses of a key, and counts its acknowledged writes. Reads through nodes
+// show a loss only together, but each replica's own copy must have every write.
+func findLosses(k causalAdapter, t *lossCounts) (losses []Loss) {
+	state := classify(k.Key, k.x)
+	missing, isRead := state.Missing, state.AllAnswered()
+	if k.x.Terms.ThroughNodes {
+		missing, isRead = state.Losses(repairs(k.x)), len(state.Reads) > 0
+	}
+
 	for i := range k.Writes {
 		w := &k.Writes[i]
 		if !w.Acked() {
@@ -176,56 +171,26 @@ func findLosses(k *index.Key, x *index.Index, t *lossCounts) []Loss {
 		}
 
 		t.acked++
-		l := Loss{Write: i, Returned: index.None}
-		unread, open := len(last) == 0, false
-		for _, r := range last {
-			if r.Answer == index.None {
-				unread = true
-				continue
-			}
-			a := &k.Answers[r.Answer]
-			switch resurrected := resurrectedWrite(k, w, a, x.Terms.Doubles); {
-			case resurrected != index.None:
-				l.Returned = resurrected
-				l.Absent = append(l.Absent, r)
-			case a.Holds(w), w.Tombstone && !w.TombstoneKnown, k.Deleted(w, !k.NoTombstones):
-			// Clients of third-party stores need not name tombstones.
-			case a.Incomplete && x.Terms.ThroughNodes && k.Deleted(w, false):
-			case k.MayHold(a, x.Terms.Doubles)(w):
-				open = true
-			default:
-				l.Absent = append(l.Absent, r)
-			}
-		}
-
 		switch {
-		case len(l.Absent) > 0 && k.GoneWithDisks(w):
-			t.lostWithDisks++
-		case len(l.Absent) > 0 && len(l.Absent) < len(last) && x.Terms.Uncompared && k.HandOffCutShort(x, w):
-			t.partlyReplicated++
-		case len(l.Absent) > 0:
-			out = append(out, l)
-		case unread:
+		case len(missing) > 0 && missing[0].Write == i:
+			from := missing[0].From
+			missing = missing[1:]
+			if len(from) < len(k.FinalReads()) && k.x.Terms.Uncompared && k.HandOffCutShort(k.x, w) {
+				t.partlyReplicated++
+			} else {
+				losses = append(losses, Loss{Write: i, Absent: from, Returned: k.returnedWrite(w, from)})
+			}
+		case k.readsWhere(state.Reads, w, absent) != nil:
+			if k.GoneWithDisks(w) {
+				t.lostWithDisks++
+			}
+		case !isRead:
 			t.unread++
-		case open:
+		case k.readsWhere(state.Reads, w, undecided) != nil:
 			t.open++
 		}
 	}
-	return out
-}
-
-// resurrectedWrite returns a write that delete w removed, if the answer contains that write and
-// does not cover w; otherwise None. If doubles is set, indeterminate writes may reappear.
-func resurrectedWrite(k *index.Key, w *index.Write, a *index.Answer, doubles bool) int {
-	if !w.Tombstone || a.Holds(w) {
-		return index.None
-	}
-	for _, s := range k.Seen(a) {
-		if s >= 0 && w.Supersedes(&k.Writes[s]) && (!doubles || k.Writes[s].Acked()) {
-			return int(s)
-		}
-	}
-	return index.None
+	return losses
 }
 
 // unionOfCausalPasts returns the union of the causal pasts of the given writes.

@@ -31,7 +31,7 @@ func TellLoss(k *index.Key, x *index.Index, l Loss) harness.Anomaly {
 
 	last := k.FinalReads()
 	words := wordingFor(x)
-	where := words.describeLacking(l.Absent, last)
+	where := describeLacking(k, x, l.Absent)
 	a.Story = append(
 		a.Story,
 		fmt.Sprintf(

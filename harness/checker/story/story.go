@@ -167,12 +167,12 @@ func Capital(s string) string {
 	return strings.ToUpper(s[:n]) + s[n:]
 }
 
-// Converged ends the summary of a check in which all keys have converged. late counts the keys that
-// had not when they were first read, and until is when the last of those was seen to.
+// Converged ends the summary of a check in which all keys have converged. late counts the keys whose
+// first final reads were wrong or differed, and until is when the last of those was seen to converge.
 func Converged(late int, until time.Duration) string {
 	if late == 0 {
-		return ", which had all converged when they were first read"
+		return ", whose first final reads all agreed"
 	}
-	return fmt.Sprintf(", of which %d had not converged at first, but within %.1f s after the load",
+	return fmt.Sprintf(", of which %d had not converged in their first final reads, but within %.1f s after the load",
 		late, until.Seconds())
 }

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/finalstate"
 )
 
 // shownFaultsMax is how many faults an explanation describes.
@@ -24,10 +25,10 @@ func (f FinalState) addLossTimeline(a *harness.Anomaly, k *keyHistory, w *operat
 		return
 	}
 
-	s := f.classifyLastRound(k)
+	s := f.classify(k)
 	var seen, missed *operation
 	for _, r := range k.ops {
-		elsewhere := len(s.staleReads) < len(s.reads) && !slices.Contains(nodesOf(s.staleReads), r.inv.Node)
+		elsewhere := len(s.Lagging) < len(s.Reads) && !slices.Contains(nodesOf(s.Lagging), r.inv.Node)
 		switch {
 		case r.isWrite() || r.inv.Time < w.end || elsewhere:
 		case slices.Contains(r.shown, w.value), w.isDelete() && len(r.shown) == 0:
@@ -85,9 +86,9 @@ func PrependMissedWriteStory(a *harness.Anomaly, h []harness.Op) {
 	k.history = h
 	named := func(o *operation) bool { return slices.Contains(a.Ops, o.inv.Index) }
 	var plain harness.Anomaly
-	if fr := f.classifyLastRound(k); len(fr.lost) > 0 && named(fr.lost[0]) {
-		plain = k.explainLostWrite(fr.lost[0], fr)
-		f.addLossTimeline(&plain, k, fr.lost[0], faults)
+	if fr := f.classify(k); fr.Class == finalstate.Lost && named(fr.Missing[0].Write) {
+		plain = k.explainLostWrite(fr.Missing[0].Write, fr)
+		f.addLossTimeline(&plain, k, fr.Missing[0].Write, faults)
 	}
 
 	for _, r := range k.ops {

@@ -200,8 +200,7 @@ func (s *copySamples) winsOnAnyNode(k *sampledKey, read, w *operation) bool {
 // isLostAtEnd reports whether every node has answered the last round of final reads of a key, and
 // all the answers lack w.
 func (s *copySamples) isLostAtEnd(k *sampledKey, w *operation) bool {
-	rounds := k.finalReadRounds()
-	return len(rounds) > 0 && s.allReadsLack(k, rounds[len(rounds)-1], w)
+	return len(k.finalRounds) > 0 && s.allReadsLack(k, k.finalRounds[len(k.finalRounds)-1], w)
 }
 
 // allReadsLack reports whether the given reads, which were made after the load, have all succeeded
@@ -210,7 +209,7 @@ func (s *copySamples) isLostAtEnd(k *sampledKey, w *operation) bool {
 func (s *copySamples) allReadsLack(k *sampledKey, reads []*operation, w *operation) bool {
 	final := FinalState{Type: k.typ, AnyWinner: AllowsAnyWinner(s.terms, k.typ), MayApplyTwice: s.terms.Doubles}
 	return !slices.ContainsFunc(reads, func(r *operation) bool {
-		return r.outcome != harness.OK || k.typ == Counter && final.missingWrites(k.keyHistory, r) == nil ||
+		return r.outcome != harness.OK || k.typ == Counter && final.writesMissingFrom(k.keyHistory, r) == nil ||
 			k.typ != Counter && !s.copyLacksWrite(k, r, w)
 	})
 }

@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/claim"
+	"cartwheel/internal/checker/finalstate"
 )
 
 // A keyPlacement is where a key is after the load, before the final reads can repair it.
@@ -73,8 +74,8 @@ func (s *copySamples) finalOwners(k *sampledKey, until time.Duration) []harness.
 
 func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	until := timeline.Forever
-	if len(k.finalReads) > 0 {
-		until = k.finalReads[0].inv.Time
+	if len(k.finalRounds) > 0 {
+		until = k.finalRounds[0][0].inv.Time
 	}
 
 	var last *operation
@@ -221,7 +222,7 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 		c.convergenceCases.Violate()
 		reported = claimed
 		c.reportIfClaimed(k, p.anomalyKind, claimed, len(k.ops), func() harness.Anomaly {
-			return c.explainPlacement(k, p, endOfLoad(c.outline))
+			return c.explainPlacement(k, p, finalstate.EndOfLoad(c.outline))
 		})
 	}
 

@@ -112,7 +112,7 @@ func collectSamplesWhere(
 
 func (s *copySamples) addKeyToTotals(k *sampledKey) {
 	s.keyCount++
-	s.hasFinalReads = s.hasFinalReads || len(k.finalReads) > 0
+	s.hasFinalReads = s.hasFinalReads || len(k.finalRounds) > 0
 	s.readInLoad[k.workload()] += k.readInLoad
 	s.failedInLoad[k.workload()] += k.failedInLoad
 	if n := s.terms.Replication.N; n > 0 && k.countHolders() > n {
@@ -214,7 +214,7 @@ func (s *copySamples) parseKey(name string, ops []*operation) *sampledKey {
 			if o.decode(t) != nil {
 				o.outcome = harness.Fail
 			}
-			k.finalReads = append(k.finalReads, o)
+			k.addFinalRead(o)
 		case !o.isWrite() || o.outcome == harness.Fail:
 		case o.decode(t) != nil:
 			return nil
@@ -240,7 +240,7 @@ func (s *copySamples) addSample(k *sampledKey, o *operation) {
 
 	k.readTimes = append(k.readTimes, o.inv.Time)
 	n, problem := o.inv.Node, o.done.Error
-	if o.inv.Phase == harness.Final && len(k.finalReads) == 0 {
+	if o.inv.Phase == harness.Final && len(k.finalRounds) == 0 {
 		k.readsAfterLoad[n] = o
 	}
 	if err := o.decode(k.typ); err != nil {

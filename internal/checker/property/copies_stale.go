@@ -78,10 +78,10 @@ func (s *copySamples) keepOwnerReads(k *keyHistory, owners []harness.NodeID) (en
 
 // countUpToDateCopies counts the nodes whose last copy is what the last final reads show.
 func (k *keyHistory) countUpToDateCopies() (n int) {
-	r := FinalState{Type: Register}.classifyLastRound(k)
+	r := FinalState{Type: Register}.classify(k)
 	_, last := k.firstAndLastCopies()
 	for _, local := range last {
-		if r.allAnswered && showSameValue(local, r.reads[0]) {
+		if r.AllAnswered() && showSameValue(local, r.Reads[0]) {
 			n++
 		}
 	}
@@ -119,12 +119,12 @@ func (k *keyHistory) firstAndLastCopies() (first, last []*operation) {
 
 // staleCopies returns the state of the last final reads, and the local copies that hold a value
 // which those reads lack. Keys whose final reads disagree are left to the other checkers.
-func (k *keyHistory) staleCopies() (r finalRoundOutcome, odd []*operation) {
-	if r = (FinalState{Type: Register}).classifyLastRound(k); !r.allAnswered || r.differ {
+func (k *keyHistory) staleCopies() (r finalState, odd []*operation) {
+	if r = (FinalState{Type: Register}).classify(k); !r.AllAnswered() || r.Differ {
 		return r, nil
 	}
 	_, last := k.firstAndLastCopies()
-	return r, copiesWithExtraValues(last, r.reads[0])
+	return r, copiesWithExtraValues(last, r.Reads[0])
 }
 
 // copiesWithExtraValues returns the copies that hold a value which a read does not show.
@@ -154,8 +154,8 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 
 		final, odd := k.staleCopies()
 		if len(odd) == 0 {
-			if final.allAnswered && !final.differ {
-				late += len(copiesWithExtraValues(first, final.reads[0]))
+			if final.AllAnswered() && !final.Differ {
+				late += len(copiesWithExtraValues(first, final.Reads[0]))
 			}
 			continue
 		}
@@ -170,10 +170,10 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 		}
 
 		found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
-			a := harness.Anomaly{Key: k.name, Ops: append(lineIndices(odd...), lineIndices(final.reads...)...)}
+			a := harness.Anomaly{Key: k.name, Ops: append(lineIndices(odd...), lineIndices(final.Reads...)...)}
 			a.Story = []string{fmt.Sprintf("At the end reads of key %s show %s, "+
 				"but the local copy on %s still holds %s (op %d).",
-				k.name, k.describeRead(final.reads[0]), odd[0].inv.Node, k.describeRead(odd[0]), odd[0].inv.Index)}
+				k.name, k.describeRead(final.Reads[0]), odd[0].inv.Node, k.describeRead(odd[0]), odd[0].inv.Index)}
 			if _, del := k.findResurrectedPut(odd[:1]); del != nil {
 				a.Ops = append(a.Ops, lineIndices(del)...)
 				a.Story = append(a.Story,

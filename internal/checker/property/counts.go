@@ -29,3 +29,10 @@ func (k *keyHistory) lacksAdds(read *operation, doubles bool) bool {
 	low, high := k.counterValueBounds(read, doubles)
 	return read.number < low || k.decremented && read.number > high
 }
+
+func sumAdds(adds []*operation) (n int) {
+	for _, w := range adds {
+		n += w.number
+	}
+	return n
+}

@@ -67,6 +67,10 @@ func (k *keyHistory) deleteBefore(w *operation) *operation {
 // findResurrectedPut returns a put that one of the reads shows, and an acknowledged delete that
 // began after the put had ended. Both are nil if there are none.
 func (k *keyHistory) findResurrectedPut(reads []*operation) (put, del *operation) {
+	if !k.mayBeDeleted() {
+		return nil, nil
+	}
+
 	for _, r := range reads {
 		for _, v := range r.shown {
 			for _, d := range k.acked {
@@ -81,12 +85,12 @@ func (k *keyHistory) findResurrectedPut(reads []*operation) (put, del *operation
 
 // deleteBuryingPut returns the delete that has buried the lost put w, or nil. See
 // [cause.LostPut.IsBuried].
-func (k *keyHistory) deleteBuryingPut(w *operation, f finalRoundOutcome, faults []timeline.Window) *operation {
+func (k *keyHistory) deleteBuryingPut(w *operation, f finalState, faults []timeline.Window) *operation {
 	del := k.deleteBefore(w)
 	put := cause.LostPut{
 		Sent:          w.inv.Time,
 		FollowsDelete: del != nil,
-		EndsEmpty:     !slices.ContainsFunc(f.reads, func(r *operation) bool { return len(r.shown) > 0 }),
+		EndsEmpty:     !slices.ContainsFunc(f.Reads, func(r *operation) bool { return len(r.shown) > 0 }),
 		SkewExplains:  explainBySkew(del, w, faults) != "",
 	}
 
@@ -97,16 +101,15 @@ func (k *keyHistory) deleteBuryingPut(w *operation, f finalRoundOutcome, faults 
 }
 
 func (f FinalState) explainResurrected(
-	k *keyHistory, fr finalRoundOutcome, put, del *operation, faults []timeline.Window,
+	k *keyHistory, fr finalState, put, del *operation, faults []timeline.Window,
 ) harness.Anomaly {
-	a := k.explainFinalReads(nil, fr, "")
-	showing := slices.DeleteFunc(slices.Clone(fr.reads), func(r *operation) bool {
+	showing := slices.DeleteFunc(slices.Clone(fr.Reads), func(r *operation) bool {
 		return !slices.Contains(r.shown, put.value)
 	})
-	a.Element, a.Ops = put.value, append(a.Ops, lineIndices(put, del)...)
-	a.Story[0] = fmt.Sprintf(
+	a := k.explainFinalReads(fr, fmt.Sprintf(
 		"%s of key %s was acknowledged at %s and removed %s, but at the end reads through %s show that value.",
-		story.Subject(*del.inv), k.name, story.Time(del.end), story.Op(*put.inv), story.Nodes(nodesOf(showing)))
+		story.Subject(*del.inv), k.name, story.Time(del.end), story.Op(*put.inv), story.Nodes(nodesOf(showing))))
+	a.Element, a.Ops = put.value, append(a.Ops, lineIndices(put, del)...)
 
 	for _, w := range faults {
 		if after := w.To - del.end; w.Begun <= del.end && w.To < timeline.Forever &&
@@ -119,8 +122,8 @@ func (f FinalState) explainResurrected(
 	return a
 }
 
-func (k *keyHistory) explainHiddenPut(w, del *operation, r finalRoundOutcome) harness.Anomaly {
-	a := k.explainFinalReads(w, r, "reads through "+story.Nodes(nodesOf(r.reads))+" show the key as deleted")
+func (k *keyHistory) explainHiddenPut(w, del *operation, r finalState) harness.Anomaly {
+	a := k.explainMissingWrite(w, r, "reads through "+story.Nodes(nodesOf(r.Reads))+" show the key as deleted")
 	a.Ops = append(a.Ops, lineIndices(del)...)
 	a.Story = slices.Insert(a.Story, 1, fmt.Sprintf("Its last delete is older: %s ended %s before the put began.",
 		story.Op(*del.inv), formatSeconds(w.inv.Time-del.end)))

@@ -6,8 +6,7 @@
 //
 // The checkers in this package are for stores without causal contexts. Only real time orders their
 // writes, and all values and elements of a key must be unique. At the end of a run every key is
-// read through every node; these final reads put each key into one class: converged, lost,
-// resurrected, buried, stale or divergent.
+// read through every node; and package finalstate classifies it by these final reads.
 //
 // [Quorum] finds stale reads, and [ListingsChecker] and [Expiry] apply its rule to scans and TTLs.
 //

@@ -110,9 +110,9 @@ func (e Expiry) UnconvergedKeys(_ context.Context, h []harness.Op) (names []stri
 	c := e.newCheck(h)
 	for _, k := range keys {
 		c.confirmUnlessAppliedTwice(k)
-		f, acked := FinalState{}.classifyLastRound(k), c.ackedWritesOf(k)
+		f, acked := FinalState{}.classify(k), c.ackedWritesOf(k)
 		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
-		if !f.allAnswered || slices.ContainsFunc(f.reads, misses) || f.differ && !c.mayDifferByExpiry(k, f) {
+		if !f.AllAnswered() || slices.ContainsFunc(f.Reads, misses) || f.Differ && !c.mayDifferByExpiry(k, f) {
 			names = append(names, k.name)
 		}
 	}
@@ -409,7 +409,7 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 // the miss. It returns true if there is such a read, or if a final read misses a write while the
 // store is still converging.
 func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool {
-	acked, final := c.ackedWritesOf(k), FinalState{}.classifyLastRound(k).reads
+	acked, final := c.ackedWritesOf(k), FinalState{}.classify(k).Reads
 	var vanished func() harness.Anomaly
 	excused := false
 	for i, r := range reads {
@@ -472,24 +472,24 @@ func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) s
 }
 
 // mayDifferByExpiry reports whether the expiry of a value may explain that final reads differ.
-func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalRoundOutcome) bool {
+func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalState) bool {
 	return slices.ContainsFunc(k.ops, func(w *operation) bool {
-		return slices.ContainsFunc(r.reads, w.isShownBy) && c.mayHaveExpired(w, r.reads[len(r.reads)-1].end)
+		return slices.ContainsFunc(r.Reads, w.isShownBy) && c.mayHaveExpired(w, r.Reads[len(r.Reads)-1].end)
 	})
 }
 
 // checkFinalAgreement reports a key on whose final value the nodes differ, although none misses a
 // write.
 func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
-	r := FinalState{}.classifyLastRound(k)
-	if len(k.acked) > 0 && len(r.reads) > 0 {
+	r := FinalState{}.classify(k)
+	if len(k.acked) > 0 && len(r.Reads) > 0 {
 		c.lostWriteCases.Pass()
 	}
 
 	switch {
-	case !r.allAnswered:
+	case !r.AllAnswered():
 		c.convergenceCases.Exempt(finalReadsUnconverged)
-	case !r.differ:
+	case !r.Differ:
 		c.convergenceCases.Pass()
 	case c.mayDifferByExpiry(k, r):
 		c.convergenceCases.Exempt(mayBeExpiring)
@@ -497,7 +497,7 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 		c.unconvergedKeys++
 	default:
 		c.addAnomaly(replica.Divergent, len(k.ops), func() harness.Anomaly {
-			return k.explainFinalReads(nil, r, "")
+			return k.explainDivergence(r)
 		})
 	}
 }

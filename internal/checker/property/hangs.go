@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/errorkind"
@@ -32,7 +33,7 @@ func (g hangingNode) describeRequests() string { return g.TimesOut + story.With(
 // hangingNodes returns the nodes that must serve, and that probes have found to time out.
 func (rc *recoveryCheck) hangingNodes() (all []hangingNode) {
 	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
-		g := hangingNode{node: n, State: rc.nodes[n], since: endOfLoad(rc.outline)}
+		g := hangingNode{node: n, State: rc.nodes[n], since: finalstate.EndOfLoad(rc.outline)}
 		if g.TimesOut == "" || rc.nodes.MayBeDownFromDamage(n) {
 			continue
 		}
@@ -191,7 +192,7 @@ func (rc *recoveryCheck) explainFailures(g hangingNode, opening string) harness.
 		Story: []string{
 			opening,
 			fmt.Sprintf("%s after the load and all faults had ended, one still failed with %q.",
-				formatSeconds(rc.outline[len(rc.outline)-1].Time-endOfLoad(rc.outline)), g.Error),
+				formatSeconds(rc.outline[len(rc.outline)-1].Time-finalstate.EndOfLoad(rc.outline)), g.Error),
 		},
 	}
 	if g.firstFailure != nil {

@@ -19,6 +19,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/calls"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/workload/field"
 )
 
@@ -72,14 +73,14 @@ func lineIndices(ops ...*operation) (indices []int) {
 
 // A keyHistory holds the operations on one key, in the order of their invocations.
 type keyHistory struct {
-	name       string
-	typ        Type
-	history    []harness.Op          // the key's batch, for explanations
-	ops        []*operation          // writes, and reads that succeeded
-	acked      []*operation          // writes that succeeded
-	byValue    map[string]*operation // writes by value; "" maps to the delete that may have been last
-	finalReads []*operation          // every attempt at a final read
-	localReads []*operation          // every attempt to read a node's local copy at the end
+	name        string
+	typ         Type
+	history     []harness.Op          // the key's batch, for explanations
+	ops         []*operation          // writes, and reads that succeeded
+	acked       []*operation          // writes that succeeded
+	byValue     map[string]*operation // writes by value; "" maps to the delete that may have been last
+	finalRounds [][]*operation        // every attempt at a final read
+	localReads  []*operation          // every attempt to read a node's local copy at the end
 
 	// repeatedWrites has, for a value that was written more than once, the writes that byValue held
 	// earlier. Both the start times and the end times of these writes ascend.
@@ -149,7 +150,7 @@ func (k *keyHistory) add(o *operation) {
 		return
 	}
 	if o.inv.F == harness.ReplicaRead {
-		k.finalReads = append(k.finalReads, o)
+		k.addFinalRead(o)
 	}
 	if o.isWrite() || o.outcome == harness.OK {
 		k.ops = append(k.ops, o)
@@ -177,6 +178,11 @@ func (k *keyHistory) add(o *operation) {
 		}
 		k.byValue[o.value], k.repeatedWrites[o.value] = o, append(k.repeatedWrites[o.value], other)
 	}
+}
+
+func (k *keyHistory) addFinalRead(read *operation) {
+	nodeOf := func(r *operation) harness.NodeID { return r.inv.Node }
+	k.finalRounds = finalstate.AppendRead(k.finalRounds, read, read.inv, nodeOf)
 }
 
 // latestWriteOfValue returns the write of a value that ended last, among those that may have taken

@@ -417,13 +417,13 @@ func (c *listingCheck) findMissedWrite(acked *ackedWrites, t expiryModel, l *lis
 // contradictingRead is the rule that a listing agrees with the final reads on whether a key has a
 // value.
 func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation, string) {
-	f, shows := FinalState{}.classifyLastRound(k), l.shows(k.name)
+	f, shows := FinalState{}.classify(k), l.shows(k.name)
 	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
-	if !f.allAnswered || f.differ && slices.ContainsFunc(f.reads, agrees) {
+	if !f.AllAnswered() || f.Differ && slices.ContainsFunc(f.Reads, agrees) {
 		return nil, finalReadsUnconverged
 	}
 
-	read := f.reads[0]
+	read := f.Reads[0]
 	if agrees(read) {
 		return nil, ""
 	}

@@ -50,14 +50,16 @@ func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, e
 	})
 }
 
-func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
-	if put, del := k.findResurrectedPut(r.staleReads); put != nil {
-		l.add(replica.Resurrected, k, del, put, func() harness.Anomaly {
-			return l.explainResurrected(k, r, put, del, l.faults)
-		})
-		return
-	}
-	for _, w := range r.lost {
+func (l *lossCollector) addKey(k *keyHistory, r finalState) {
+	for _, m := range r.Losses(!l.NeverRepairs) {
+		if put, del := k.findResurrectedPut(m.From); put != nil {
+			l.add(replica.Resurrected, k, del, put, func() harness.Anomaly {
+				return l.explainResurrected(k, r, put, del, l.faults)
+			})
+			continue
+		}
+
+		w := m.Write
 		if del := k.deleteBuryingPut(w, r, l.faults); del != nil {
 			l.add(replica.BuriedWrite, k, w, del, func() harness.Anomaly {
 				return k.explainHiddenPut(w, del, r)
@@ -66,7 +68,7 @@ func (l *lossCollector) addKey(k *keyHistory, r finalRoundOutcome) {
 		}
 
 		var earlier *operation
-		if shown := r.reads[0].shown; k.typ == Register && len(shown) > 0 {
+		if shown := r.Reads[0].shown; k.typ == Register && len(shown) > 0 {
 			earlier = k.byValue[shown[0]]
 		}
 
@@ -90,8 +92,8 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 			continue
 		}
 		written, acked = written+1, acked+len(k.acked)
-		r := f.classifyLastRound(k)
-		if len(r.reads) == 0 {
+		r := f.classify(k)
+		if len(r.Reads) == 0 {
 			unread++
 		}
 		if !f.AnyWinner || !k.mayBeDeleted() {
@@ -151,7 +153,19 @@ func whereLost(outline []harness.Op) string {
 	return ", as read through " + cmp.Or(string(onlyNodeRead(outline)), "every node")
 }
 
+// onlyNodeRead returns the node that has got all final reads, or "" if there were several.
+func onlyNodeRead(outline []harness.Op) (node harness.NodeID) {
+	for i := range outline {
+		if op := &outline[i]; op.F == harness.ReplicaRead {
+			if node = cmp.Or(node, op.Node); node != op.Node {
+				return ""
+			}
+		}
+	}
+	return node
+}
+
 // explainLostWrite explains a write that no final read shows.
-func (k *keyHistory) explainLostWrite(w *operation, r finalRoundOutcome) harness.Anomaly {
-	return k.explainFinalReads(w, r, "no read through "+story.Nodes(nodesOf(r.reads))+" shows it")
+func (k *keyHistory) explainLostWrite(w *operation, r finalState) harness.Anomaly {
+	return k.explainMissingWrite(w, r, r.DescribeLacking(r.Reads))
 }

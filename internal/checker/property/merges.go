@@ -46,7 +46,7 @@ func FieldMergeResult(terms harness.Terms, h *batch.History, findings []harness.
 		for _, k := range row {
 			switch {
 			case !k.mayHaveNeededMerge(row, faults):
-			case verdict == harness.Invalid && len(final.classifyLastRound(k).staleReads) > 0:
+			case verdict == harness.Invalid && len(final.classify(k).Lagging) > 0:
 				fields.Violate()
 			case final.AnyWinner && (len(k.acked) > 1 || k.mayBeDeleted()):
 				fields.Exempt("whose earlier write may win under last-write-wins")

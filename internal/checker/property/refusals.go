@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/checker/batch"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/errorkind"
 	"cartwheel/internal/text/plaintext"
@@ -47,7 +48,7 @@ func (rc *recoveryCheck) excuseForRefusedWrites(g hangingNode) string {
 func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 	var refusing []harness.NodeID
 	for _, n := range slices.Sorted(maps.Keys(rc.nodes)) {
-		g := hangingNode{node: n, State: rc.nodes[n], writes: true, since: endOfLoad(rc.outline)}
+		g := hangingNode{node: n, State: rc.nodes[n], writes: true, since: finalstate.EndOfLoad(rc.outline)}
 		if !g.RefusesWrites || !rc.answeredFinalRead[n] {
 			continue
 		}
@@ -84,7 +85,7 @@ func (rc *recoveryCheck) checkNodesRefusingWrites() (summary string) {
 // checkUnwritableKeys records keys for which no node takes writes any more, although the nodes take
 // writes of other keys. It returns the headline for these keys, or "".
 func (rc *recoveryCheck) checkUnwritableKeys() (summary string) {
-	g := hangingNode{writes: true, since: endOfLoad(rc.outline)}
+	g := hangingNode{writes: true, since: finalstate.EndOfLoad(rc.outline)}
 	for n, state := range rc.nodes {
 		if state.RefusedKey != "" { // the runner reports only one node
 			g.node, g.State = n, state

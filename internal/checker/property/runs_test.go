@@ -276,7 +276,7 @@ func hideLastWrites(until time.Duration) func(time.Duration, int) bool {
 
 func TestFinalReadsWaitForConvergence(t *testing.T) {
 	runScenarios(t, []scenario{
-		{name: "at once", want: harness.Valid, says: "had all converged when they were first read"},
+		{name: "at once", want: harness.Valid, says: "whose first final reads all agreed"},
 		{
 			name: "all nodes agree on an incomplete answer at first", hides: hideLastWrites(40 * s),
 			want: harness.Valid, says: "but within 12.0 s",

@@ -10,6 +10,7 @@ import (
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/calls"
 	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/text/plaintext"
 )
@@ -47,7 +48,7 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 // doubtAboutUnreadable returns why a correct store may fail to read the keys, or "".
 func (rc *recoveryCheck) doubtAboutUnreadable(reads nodestate.FinalReadSummary) string {
 	retried := reads.Failed[0]
-	loadEnd, waitEnd := endOfLoad(rc.outline), retried.LastFailure.Time
+	loadEnd, waitEnd := finalstate.EndOfLoad(rc.outline), retried.LastFailure.Time
 
 	switch {
 	case len(diskLossesOf(rc.outline)) > 0:
