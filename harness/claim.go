@@ -8,6 +8,8 @@ const (
 	ClaimHeld       ClaimOutcome = "held"
 	ClaimViolated   ClaimOutcome = "violated"
 	ClaimNotChecked ClaimOutcome = "not checked"
+	// ClaimNotClaimed is for a part of the consistency model that the store has excluded.
+	ClaimNotClaimed ClaimOutcome = "not claimed"
 )
 
 // A ClaimResult is the result of one thing that the store claims or the user asked for, such as a

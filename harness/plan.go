@@ -53,6 +53,7 @@ type Terms struct {
 	Availability string `json:"availability,omitempty"`
 	// data that a replica has returned survives a crash of that node
 	DurableReplicas bool        `json:"durable_replicas,omitempty"`
+	Repair          RepairMode  `json:"repair,omitempty"`
 	Replication     Replication `json:"replication,omitzero"`
 	Listings        Listings    `json:"listings,omitzero"`
 	// replicas merge a row field by field, and do not keep one version of all of it
@@ -68,6 +69,16 @@ type Terms struct {
 
 	Traffic Traffic `json:"traffic,omitzero"`
 }
+
+// A RepairMode says how the replicas of a store get the writes that they have missed.
+type RepairMode string
+
+// Modes of repair.
+const (
+	RepairAutomatic  RepairMode = ""         // by the store itself, such as by hints or read repair
+	RepairByOperator RepairMode = "operator" // by a command, which a run executes after its last fault
+	RepairNever      RepairMode = "never"    // the store does not claim that its replicas converge
+)
 
 // Replication is what a store claims about the copies of a key. A zero field claims nothing.
 type Replication struct {
@@ -144,6 +155,8 @@ type Where struct {
 	// commands from the command line that override the store's own
 	Ready     string `json:"ready,omitempty"`
 	Quiescent string `json:"quiescent,omitempty"`
+	// overrides the field repair of a target file
+	ReplicaRepair string `json:"replica_repair,omitempty"`
 	// the directory in attached containers whose files disk faults may destroy
 	AllowDamage string `json:"allow_damage,omitempty"`
 	// compose files of which the run starts a copy; their nodes, the services to leave out, and

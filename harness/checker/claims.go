@@ -41,6 +41,8 @@ type Claims struct {
 	Doubles bool
 	// ThroughNodes says that final reads are client reads: see [finding.Terms].
 	ThroughNodes bool
+	// NeverRepairs is set if replicas may stay different for good.
+	NeverRepairs bool
 
 	forbidsAllAnomalies bool // treat every anomaly as a violation, so that tests see the explanations
 }
@@ -66,6 +68,10 @@ func (c Claims) Promise(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
 	}
+	if c.NeverRepairs && (kind == Divergent || kind == StaleReplica || kind == MissingReplica) {
+		return false
+	}
+
 	for _, g := range guaranteeTable {
 		for _, k := range g.kinds {
 			if k == kind {

@@ -84,6 +84,11 @@ func (f *targetFile) parseClaims(settings map[string]string) (Claims, fieldProbl
 	p.require(err == nil, "availability", "%v", err)
 	c.TTLGranularity, err = durationField{text: f.TTLGranularity}.duration(settings)
 	p.require(err == nil, "ttl-granularity", "%v", err)
+	c.Repair, _, err = parseRepair(f.Repair, f.Hooks, settings)
+	p.require(err == nil, "repair", "%v", err)
+	p.require(!r.Converges || c.Repair != harness.RepairNever, "replication.converges",
+		"a store that never repairs cannot claim that its copies converge: remove this claim")
+
 	p.require(r.N == 0 || r.W <= r.N, "replication.w", "%d is more than the %d replicas", r.W, r.N)
 	c.Zones = p.parseZones(f.Zones)
 	p.require(r.Zones != 1 && r.Zones <= r.N, "replication.zones", "write from 2 to replication.n")

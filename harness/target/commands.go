@@ -17,12 +17,7 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		if line == "" {
 			return nil
 		}
-		words, err := bridge.Split(line)
-		for _, word := range words {
-			if err == nil {
-				err = checkTemplate(word, max(s.Nodes, defaultNodes), s.Settings)
-			}
-		}
+		words, err := s.parseCommand(line)
 		if *into = words; err != nil {
 			return fmt.Errorf("%s: %w", name, err)
 		}
@@ -45,6 +40,17 @@ func (s Store) WithCommands(ready, quiescent string) (Store, error) {
 		s.Pods = &pods
 	}
 	return s, err
+}
+
+// parseCommand splits a command as a shell does, and checks its templates.
+func (s Store) parseCommand(line string) ([]string, error) {
+	words, err := bridge.Split(line)
+	for _, word := range words {
+		if err == nil {
+			err = checkTemplate(word, max(s.Nodes, defaultNodes), s.Settings)
+		}
+	}
+	return words, err
 }
 
 // commandRenderer returns the function that fills the templates of a command for a node.

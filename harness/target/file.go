@@ -55,6 +55,7 @@ type targetFile struct {
 	Ready         commandWords                `yaml:"ready"`
 	Once          []commandWords              `yaml:"once"`
 	Quiescent     commandWords                `yaml:"quiescent"`
+	Repair        commandWords                `yaml:"repair"`
 	Leader        commandWords                `yaml:"leader"`
 	Hooks         map[string]adminCommandSpec `yaml:"hooks"`
 	Membership    membershipSpec              `yaml:"membership"`

@@ -55,6 +55,7 @@ func (f *targetFile) toStore(dir, version string, protocol Protocol) (Store, err
 		Prepare:   f.Prepare,
 		Ready:     f.Ready,
 		Quiescent: f.Quiescent,
+		Repair:    f.Repair,
 		Admin:     f.adminCommands(),
 		Claims:    f.claims,
 		Known:     f.knownFailures,

@@ -39,8 +39,10 @@ type Store struct {
 	// Ready and Quiescent are commands for a [Shell], with templates. They exit with 0 once a node
 	// serves, and once it has no handoff or repair left.
 	Ready, Quiescent []string
-	Admin            Admin
-	SSH              Service // controls the store on hosts that a run logs in to
+	// Repair is the field repair of a target file, as words. Set it with [Store.WithRepair].
+	Repair []string
+	Admin  Admin
+	SSH    Service // controls the store on hosts that a run logs in to
 	// Prepare lists setup commands for nodes that the harness did not start.
 	Prepare []string
 	// Damage says how disk faults may damage the files of attached nodes.

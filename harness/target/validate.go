@@ -157,6 +157,7 @@ func (f *targetFile) checkTemplates(all *fieldProblems) {
 	checkTemplates("command", f.Command...)
 	checkTemplates("ready", f.Ready...)
 	checkTemplates("quiescent", f.Quiescent...)
+	checkTemplates("repair", f.Repair...)
 	f.checkAdmin(all, checkTemplates)
 	f.SSH.check(all, checkTemplates)
 	for i, command := range f.Once {

@@ -9,21 +9,19 @@ import (
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/panics"
 )
+
+func (r *phase) backends() []harness.NodeID {
+	servesClients := func(n harness.NodeID) bool { return !r.opts.Plan.Layout.IsBackend(n) }
+	return slices.DeleteFunc(slices.Clone(r.opts.Plan.Nodes), servesClients)
+}
 
 // findNonServingBackends returns a report for each backend that does not serve at the end. No final
 // read shows such a node, because a gateway may answer without it.
 func (r *phase) findNonServingBackends(ctx context.Context) map[harness.NodeID]nodestate.Report {
-	backends := slices.DeleteFunc(slices.Clone(r.opts.Plan.Nodes), func(n harness.NodeID) bool {
-		return !r.opts.Plan.Layout.IsBackend(n)
-	})
-
-	return examineConcurrently(backends, func(n harness.NodeID) nodestate.Report {
+	return examineConcurrently(r.backends(), func(n harness.NodeID) nodestate.Report {
 		for {
-			attempt, cancel := context.WithTimeout(ctx, r.opts.StopLimit)
-			err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
-			cancel()
+			err := r.checkReady(ctx, n, r.opts.StopLimit)
 			if err == nil {
 				return nodestate.Report{}
 			}

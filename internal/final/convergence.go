@@ -3,12 +3,11 @@ package final
 import (
 	"cmp"
 	"context"
-	"slices"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/panics"
 )
 
 // A store may answer each read from other replicas, so the nodes can agree once by chance. A key
@@ -31,11 +30,6 @@ const (
 	// its stale replica only from time to time.
 	sampledKeys    = 8
 	sampleInterval = 400 * time.Millisecond
-	// convergenceTrendWaitMin is the shortest wait that can show that keys are still converging.
-	convergenceTrendWaitMin = 5 * time.Second
-	// Keys may converge in the first readRepairRounds rounds only because the reads have repaired
-	// them. That does not show that the store is working on the other keys.
-	readRepairRounds = 4
 )
 
 // A keyFilter returns some of the keys in a new list.
@@ -48,92 +42,80 @@ type convergenceCheck struct {
 	repeat    keyFilter // reads the keys once more in the same round, and returns the wrong ones
 	stillWait keyFilter // returns those of the unconverged keys that are worth another round
 
-	haveDisagreed bool // the keys are known to have disagreed before the first round
+	haveDisagreed bool // the keys have disagreed before this round
 }
 
-// A convergenceTrend has the times of a wait for keys to converge.
-type convergenceTrend struct {
-	firstRound   time.Duration
-	lastProgress time.Duration // the last round after the first in which a key converged
-	// isBeyondReadRepair is set if that round came too late to be explained by the reads themselves.
-	isBeyondReadRepair bool
-}
-
-// isFalling reports whether a key has converged in the last third of the wait.
-func (t convergenceTrend) isFalling(now time.Duration) bool {
-	lastThird := now - (now-t.firstRound)/3
-	return t.lastProgress > lastThird
-}
-
-// isEstablished reports whether the wait is long enough to show that the store repairs keys.
-func (t convergenceTrend) isEstablished(now time.Duration) bool {
-	return t.isBeyondReadRepair && now-t.firstRound >= convergenceTrendWaitMin
-}
-
-// rereadUntilConverged reads the keys, and then those that have not converged, until none is left
-// or the deadline has passed. If their number fell too early to show a trend, the wait goes on until
-// the number falls again, or has not fallen for a third of the wait.
-//
-// It returns the keys that are left. mayConverge says that they prove nothing: their number was
-// still falling, or a node that they need has stopped answering.
+// rereadUntilConverged reads the keys, and then those that have not converged, until none is left or
+// [wait.decide] says to stop. It returns the keys that are left. mayConverge says that they prove
+// nothing.
 func (f *keyReader) rereadUntilConverged(
 	ctx context.Context, deadline time.Duration, keys []string, check convergenceCheck,
 ) (left []string, mayConverge bool, err error) {
-	var trend convergenceTrend
-	for round := 1; ; round++ {
+	if !f.opts.Observed {
+		left, err = f.rereadUntilEqual(ctx, deadline, keys, check.readRound)
+		return left, false, err
+	}
+
+	w := wait{deadline: deadline}
+	for {
 		wrong, err := check.readRound(ctx, keys)
 		now := f.Now()
-		if err == nil {
-			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, round > 1 || check.haveDisagreed)
+		if err == nil && check.repeat != nil {
+			wrong, err = f.addUnsteadyKeys(ctx, check.repeat, keys, wrong, check.haveDisagreed)
 		}
-
-		if round == 1 { // the first round may have used up the deadline
-			trend.firstRound = now
-			least := min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit)) / 2
-			deadline = max(deadline, f.Now()+least)
-		} else if len(wrong) < len(keys) {
-			trend.lastProgress, trend.isBeyondReadRepair = now, round > readRepairRounds
+		if w.rounds = append(w.rounds, round{now, len(keys) - len(wrong)}); len(w.rounds) == 1 {
+			w.deadline = f.deadlineAfterFirstRound(w.deadline)
 		}
 
 		if keys = wrong; err == nil && check.stillWait != nil {
 			keys, err = check.stillWait(ctx, keys)
 		}
-		switch {
-		case err != nil || len(keys) == 0:
+		if err != nil || len(keys) == 0 {
 			return keys, false, err
-		case ctx.Err() != nil:
-			return keys, trend.isFalling(now), nil
-		case f.hasUnresponsiveNode() || f.HasNodeExitedForGood(ctx):
-			return keys, true, nil
-		case f.AllNodesFailPermanently(ctx, trend.firstRound):
-			return keys, false, nil
 		}
 
-		if now >= deadline {
-			if !trend.isFalling(now) || !f.opts.Observed || trend.isEstablished(now) {
-				return keys, trend.isFalling(now), nil
-			}
-			deadline = now + rereadPause
-		}
+		w.repairAgainAt, w.isInterrupted = f.repairAgainAt, ctx.Err() != nil
+		w.lacksNode = f.hasUnresponsiveNode() || f.HasNodeExitedForGood(ctx)
+		w.failsPermanently = f.AllNodesFailPermanently(ctx, w.rounds[0].end)
+		check.haveDisagreed = true
 
-		if len(keys) > consecutiveFailuresMax && f.opts.Observed {
-			// Rotate the keys, so that a few unreadable ones do not make every round skip the node.
-			keys = slices.Concat(keys[consecutiveFailuresMax:], keys[:consecutiveFailuresMax])
+		switch next := w.decide(); next {
+		case stopFinal, stopOpen:
+			return keys, next == stopOpen, nil
+		case repairAgain:
+			f.runRepairCommand(ctx, harness.Final)
+			f.awaitQuiescence(ctx)
+			f.repairAgainAt, w.rounds = 0, nil
+		case readAgain:
+			f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
+			f.awaitNextRound(ctx, w.rounds[0].end, now, max(w.deadline, now+rereadPause))
 		}
-
-		f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
-		f.awaitNextRound(ctx, trend.firstRound, now, deadline)
 	}
 }
 
-// awaitNextRound pauses between two rounds. It takes the times of the first and the last round.
-func (f *keyReader) awaitNextRound(ctx context.Context, first, last, deadline time.Duration) {
-	if !f.opts.Observed {
+// rereadUntilEqual is for a store that has reported its recovery. Each of its final reads reaches the
+// same replica, and its checkers see by themselves whether copies were still changing.
+func (f *keyReader) rereadUntilEqual(
+	ctx context.Context, deadline time.Duration, keys []string, readRound keyFilter,
+) ([]string, error) {
+	keys, err := readRound(ctx, keys)
+	deadline = f.deadlineAfterFirstRound(deadline)
+	for err == nil && len(keys) > 0 && f.Now() < deadline && ctx.Err() == nil && !f.HasNodeExitedForGood(ctx) {
+		f.Note(story.Count(len(keys), "key", "keys") + " not converged yet")
 		ctxtime.Sleep(ctx, rereadPause)
-		return
+		keys, err = readRound(ctx, keys)
 	}
+	return keys, err
+}
 
-	// Growing pauses keep the history of a long wait short.
+// deadlineAfterFirstRound leaves time for further rounds, also if the first has used up the deadline.
+func (f *keyReader) deadlineAfterFirstRound(deadline time.Duration) time.Duration {
+	return max(deadline, f.Now()+min(f.opts.EqualLimit, cmp.Or(f.opts.ConvergeLimit, f.opts.EqualLimit))/2)
+}
+
+// awaitNextRound pauses between two rounds. It takes the times of the first and the last round.
+// Growing pauses keep the history of a long wait short.
+func (f *keyReader) awaitNextRound(ctx context.Context, first, last, deadline time.Duration) {
 	pause := max(rereadPause, min((last-first)/4, f.opts.ConvergeLimit/12))
 	if f.sleepUntil(ctx, min(last+pause, deadline)) {
 		f.awaitSkippedNodes(ctx, deadline)
@@ -145,10 +127,6 @@ func (f *keyReader) awaitNextRound(ctx context.Context, first, last, deadline ti
 func (f *keyReader) addUnsteadyKeys(
 	ctx context.Context, repeat keyFilter, keys, wrong []string, disagreedBefore bool,
 ) ([]string, error) {
-	if repeat == nil || !f.opts.Observed { // such reads always reach the same replica
-		return wrong, nil
-	}
-
 	agreeing := withoutKeys(keys, wrong)
 	f.agreeingSince = f.Now()
 	for passes := 1; len(agreeing) > 0; passes++ {
@@ -233,8 +211,7 @@ func (f *keyReader) awaitSkippedNodes(ctx context.Context, deadline time.Duratio
 	ctx, cancel := context.WithTimeout(ctx, deadline-began)
 	defer cancel()
 	for _, n := range f.opts.Plan.Nodes {
-		for len(f.node(n).errors) >= consecutiveFailuresMax && !f.isDamaged(n) &&
-			panics.Catch(func() error { return f.opts.Target.Ready(ctx, f.opts.Cluster, n) }) != nil {
+		for len(f.node(n).errors) >= consecutiveFailuresMax && !f.isDamaged(n) && !f.isReady(ctx, n) {
 			if f.HasNodeExitedForGood(ctx) || f.AllNodesFailPermanently(ctx, began) ||
 				!ctxtime.Sleep(ctx, rereadPause) {
 				return

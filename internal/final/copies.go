@@ -1,6 +1,7 @@
 package final
 
 import (
+	"cmp"
 	"context"
 	"slices"
 	"sync"
@@ -82,15 +83,20 @@ func (f *keyReader) readCopies(ctx context.Context, keys []string) (failed map[h
 }
 
 // readCopiesOf reads the copies of one node until too many reads have failed. It returns the
-// errors that count towards that limit: the latest consecutive errors, and all timeouts after the
-// time to settle.
+// errors that count towards that limit: the latest consecutive errors of a node that reads no other
+// key either, and all timeouts after the time to settle.
 func (f *keyReader) readCopiesOf(
 	ctx context.Context, n harness.NodeID, keys []string, namesOwners func(key int) bool,
 ) (errs []string) {
 	readCopy, done := f.OpenCopyReader(ctx, n)
 	defer done()
 
+	readOther := func(key string) harness.Op {
+		return readCopy(harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}, false)
+	}
+
 	var overdue []string
+	readableKey := ""
 	for i, key := range keys {
 		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
 		if err := f.skipReason(n, key, errs); err != nil {
@@ -103,9 +109,11 @@ func (f *keyReader) readCopiesOf(
 		errs = append(errs, read.Error)
 		switch {
 		case read.Kind == harness.OK:
-			errs = slices.Clone(overdue)
+			errs, readableKey = slices.Clone(overdue), key
 		case nodestate.TimedOut(read, f.Now()-sent) && f.isPastSettleTime():
 			overdue = append(overdue, read.Error)
+		case len(errs) >= consecutiveFailuresMax && f.succeedsForSomeKey(cmp.Or(readableKey, keys[len(keys)-1]), readOther):
+			errs = slices.Clone(overdue)
 		}
 		f.slowDownIfThrottled(ctx, read)
 	}

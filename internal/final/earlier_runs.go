@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/errorkind"
@@ -43,8 +44,9 @@ func (s *EarlierRuns) Remember(p harness.Plan, w harness.Workload, prefix string
 	})
 	total := acked.Count()
 	// Unusual keys are not remembered: each run determines their encoding again, so a later run
-	// might not find them.
-	if total == 0 || w.Terms.Traffic.UnusualKeys {
+	// might not find them. Nor are keys that may rightly have been on only one replica.
+	mayStayStale := w.Terms.Repair == harness.RepairNever && !w.Terms.Promise.HasQuorum()
+	if total == 0 || w.Terms.Traffic.UnusualKeys || mayStayStale {
 		return
 	}
 
@@ -156,12 +158,14 @@ func (r *phase) readEarlierKeysViaNode(
 			Element: put.Element,
 		}
 
-		r.appendLine(op)
+		sent := r.appendLine(op).Time
 		f := r.readThroughNode(ctx, reader, n, put.Key)
 		if op.Kind, op.Siblings, op.Answer = harness.OK, f.Siblings, f.Answer; f.err != nil {
 			op.Kind, op.Error, op.ErrorKind = harness.Fail, f.err.Error(), errorkind.Of(f.err)
-			op.Result = property.ControlReadResult(r.readsKeyOfThisRun(ctx, n))
-			failures++
+			readsOtherKey := r.readsKeyOfThisRun(ctx, n)
+			if op.Result = property.ControlReadResult(readsOtherKey); !readsOtherKey || nodestate.TimedOut(op, r.Now()-sent) {
+				failures++
+			}
 		}
 
 		r.slowDownIfThrottled(ctx, r.appendLine(op))

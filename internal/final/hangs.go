@@ -25,7 +25,7 @@ func (f *keyReader) countAnswerOrTimeout(done harness.Op, took time.Duration) (t
 	switch {
 	case !timedOut:
 		f.node(done.Node).answersNeeded = max(0, f.node(done.Node).answersNeeded-1)
-	case f.isPastSettleTime():
+	case f.isPastSettleTime() && !f.hasStuckKey(done.Node):
 		f.node(done.Node).answersNeeded += answersToCancelTimeout
 	}
 	return timedOut
@@ -55,13 +55,9 @@ func (f *keyReader) awaitPossiblyHungNodes(ctx context.Context, except string, f
 	}
 }
 
-// stuckKeysMax is how many keys may hang before their nodes get no further final reads. Each such
-// key costs a timeout.
-const stuckKeysMax = 4
-
 // diagnoseReadTimeout is called when a final read of a key has timed out on a node. It finds out
 // whether whole nodes hang or only that key does, as in a deadlock. In the second case other keys
-// are still read.
+// are still read, as long as the node answers for them and the time of the final reads allows.
 func (f *keyReader) diagnoseReadTimeout(ctx context.Context, n harness.NodeID, key string) {
 	if !f.hasStuckKey(n) {
 		f.awaitPossiblyHungNodes(ctx, key, func(harness.NodeID) int { return 1 })
@@ -80,7 +76,7 @@ func (f *keyReader) diagnoseReadTimeout(ctx context.Context, n harness.NodeID, k
 	}
 
 	f.stuckKeys = append(f.stuckKeys, key)
-	if len(f.stuckKeys) >= stuckKeysMax {
+	if time.Duration(len(f.stuckKeys))*f.opts.OpTimeout > 3*f.opts.FinalLimit || !f.readsOtherKey(ctx, n, key) {
 		for _, record := range f.allNodes {
 			record.hangError = cmp.Or(record.hangError, record.keyHangError)
 		}

@@ -13,6 +13,7 @@ import (
 // time changes it.
 type nodeRecord struct {
 	errors         []string      // of the consecutive failed reads in this round
+	readableKey    string        // the last one that a final read has returned
 	repeatFailures int           // consecutive failures of repeated reads in this round
 	answersNeeded  int           // to cancel its late timeouts, see [keyReader.timeoutsSinceSettle]
 	futileRetries  int           // see [keyReader.sendWithRetries]

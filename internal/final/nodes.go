@@ -7,6 +7,7 @@ import (
 	"net"
 	"slices"
 	"sync"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/nodestate"
@@ -28,10 +29,7 @@ func (r *phase) findNonServingMembers(ctx context.Context) map[harness.NodeID]no
 			// run has given up on restarts, or the node is damaged.
 			report.Exited = r.HasGivenUp() || r.isDamaged(n)
 		case r.isDamaged(n):
-			attempt, cancel := context.WithTimeout(ctx, r.opts.ClientStartLimit+2*r.opts.OpTimeout)
-			defer cancel()
-			err := panics.Catch(func() error { return r.opts.Target.Ready(attempt, r.opts.Cluster, n) })
-			if err != nil {
+			if err := r.checkReady(ctx, n, r.opts.ClientStartLimit+2*r.opts.OpTimeout); err != nil {
 				report.Error = err.Error()
 			}
 		}
@@ -92,6 +90,17 @@ func examineConcurrently[T comparable](nodes []harness.NodeID, examine func(harn
 		}
 	}
 	return byNode
+}
+
+// checkReady returns why a node does not serve, or nil.
+func (r *phase) checkReady(ctx context.Context, n harness.NodeID, limit time.Duration) error {
+	ctx, cancel := context.WithTimeout(ctx, limit)
+	defer cancel()
+	return panics.Catch(func() error { return r.opts.Target.Ready(ctx, r.opts.Cluster, n) })
+}
+
+func (r *phase) isReady(ctx context.Context, n harness.NodeID) bool {
+	return r.checkReady(ctx, n, r.opts.StopLimit) == nil
 }
 
 // hasProcess reports whether a node has a process, if the cluster can tell.

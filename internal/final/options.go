@@ -31,7 +31,15 @@ type Options struct {
 
 // ReadsLimit is how long all reads of a phase with so many keys may take.
 func (o Options) ReadsLimit(keys int) time.Duration {
-	return o.finalReadsLimit(keys) + o.EqualLimit + o.earlierRunReadsLimit()
+	return o.finalReadsLimit(keys) + o.EqualLimit + o.earlierRunReadsLimit() + o.repairLimit()
+}
+
+// repairLimit is how long one repair by the store's command may take, with the wait for its end.
+func (o Options) repairLimit() time.Duration {
+	if !o.hasRepairCommand() {
+		return 0
+	}
+	return 2 * o.SettleLimit
 }
 
 func (o Options) finalReadsLimit(keys int) time.Duration {
@@ -43,7 +51,7 @@ func (o Options) finalReadsLimit(keys int) time.Duration {
 	if o.Workload.CrashReads { // the local copies are read first
 		limit *= 2
 	}
-	return limit
+	return limit + o.repairLimit()
 }
 
 func (o Options) extraTimeForKeys(keys int) time.Duration {

@@ -24,9 +24,10 @@ type phase struct {
 	opts Options
 	load Load
 
-	loadEnd    time.Duration // when all operations and faults had ended
-	quiescent  bool          // the store has reported that it is quiescent
-	isImpaired bool          // see [Run]
+	loadEnd       time.Duration // when all operations and faults, and the first repair, had ended
+	repairAgainAt time.Duration // see [wait]
+	quiescent     bool          // the store has reported that it is quiescent
+	isImpaired    bool          // see [Run]
 
 	nodeRecords  sync.Map     // by node: its *nodeRecord
 	probes       atomic.Int32 // numbers them

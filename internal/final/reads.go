@@ -15,8 +15,8 @@ import (
 const (
 	// rereadPause is the shortest pause between two rounds of final reads.
 	rereadPause = 500 * time.Millisecond
-	// consecutiveFailuresMax is how many consecutive final reads a third-party node may fail before
-	// it is skipped for the rest of the round. Each failure may take a whole timeout.
+	// consecutiveFailuresMax is how many consecutive final reads a third-party node may fail. Unless
+	// it then answers for another key, it is skipped for the rest of the round.
 	consecutiveFailuresMax = 3
 )
 
@@ -196,10 +196,20 @@ func (f *keyReader) readRound(ctx context.Context, keys []string) (left []string
 		}
 	}
 
-	if f.opts.Workload.Unsettled != nil {
-		return f.unconvergedKeys(ctx, keys)
+	if f.opts.Workload.Unsettled == nil {
+		return left, nil
 	}
-	return left, nil
+
+	left, err = f.unconvergedKeys(ctx, keys)
+	if err != nil || len(left) == 0 || !f.opts.neverRepairs() {
+		return left, err
+	}
+
+	// It is enough that some read shows a write, and that must not count as progress of the store.
+	if _, err := f.collectAllAnswers(ctx, left); err != nil {
+		return nil, err
+	}
+	return f.unconvergedKeys(ctx, left)
 }
 
 // withoutHopelessKeys removes the keys whose reads hang, and those whose violation is certain, see

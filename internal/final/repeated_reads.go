@@ -17,6 +17,8 @@ type roundAnswers struct {
 	seed       maphash.Seed
 	hashes     map[uint64]struct{} // of each key with one of its answers
 	failedKeys map[string]bool     // no node has answered, so their reads are not repeated
+	// isPerNode also records each node's own answers, to tell a stale node from one whose answers vary.
+	isPerNode bool
 }
 
 // forgetAnswers begins a round.
@@ -120,7 +122,8 @@ func (f *keyReader) repeatReadsOfKey(ctx context.Context, key string) (hasNewAns
 
 		// With a single gateway, only a second read gives the checkers something to compare.
 		isSecondRead := len(nodes) == 1 && f.answers.add(key, harness.RepeatedRead)
-		if isNew || isSecondRead {
+		isNewForNode := f.answers.isPerNode && f.answers.add(key, string(n)+"\n"+done.CopyState())
+		if isNew || isSecondRead || isNewForNode {
 			if err := f.appendLines(op, done); err != nil {
 				return false, err
 			}
@@ -160,6 +163,9 @@ func (f *keyReader) collectAllAnswers(ctx context.Context, keys []string) (chang
 	if len(keys) == 0 || !f.opts.Workload.UnsettledPerKey {
 		return nil, nil
 	}
+
+	f.answers.isPerNode = true
+	defer func() { f.answers.isPerNode = false }()
 
 	if f.longestBrokenAgreement > 0 { // the store may change its replicas only from time to time
 		if changed, err = f.sampleUntil(ctx, f.Now()+f.agreementTime(), f.repeatReads, keys); err != nil {

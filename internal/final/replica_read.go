@@ -1,6 +1,7 @@
 package final
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -134,22 +135,51 @@ func (f *keyReader) readReplica(ctx context.Context, n harness.NodeID, key strin
 		return f.record(harness.Complete(op, err))
 	}
 
+	node := f.node(n)
 	op, took := f.sendWithRetries(ctx, op, custom)
 	if op.Kind == harness.OK {
-		f.node(n).errors = nil
+		node.errors, node.readableKey = nil, key
 	} else {
-		f.node(n).errors = append(f.node(n).errors, op.Error)
+		node.errors = append(node.errors, op.Error)
 	}
 
 	timedOut := f.countAnswerOrTimeout(op, took)
 	op, err = f.record(op)
-	if timedOut && (len(f.node(n).errors) == 1 || f.hasStuckKey(n)) {
+	if timedOut && (len(node.errors) == 1 || f.hasStuckKey(n)) {
 		f.diagnoseReadTimeout(ctx, n, key)
-		if f.hasStuckKey(n) { // the failure is the key's, and is no reason to skip the node
-			f.node(n).errors = nil
-		}
+	}
+
+	// If the failures are those of the keys, they are no reason to skip the node.
+	if timedOut && f.hasStuckKey(n) ||
+		f.opts.Observed && len(node.errors) >= consecutiveFailuresMax && f.readsOtherKey(ctx, n, key) {
+		node.errors = nil
 	}
 	return op, err
+}
+
+// readsOtherKey reports whether a node that has just failed to read a key can read another one.
+func (f *keyReader) readsOtherKey(ctx context.Context, n harness.NodeID, failedKey string) bool {
+	return f.succeedsForSomeKey(cmp.Or(f.node(n).readableKey, failedKey+"-absent"), func(key string) harness.Op {
+		return f.recordSideRequest(f.invoke(ctx, n, f.cyclingReads([]string{key})(0)))
+	})
+}
+
+// succeedsForSomeKey reads the likeliest key, and then a few from all over the load, until a read
+// succeeds or times out.
+func (r *phase) succeedsForSomeKey(likeliest string, read func(key string) harness.Op) bool {
+	const otherKeys = 6
+	keys := []string{likeliest}
+	for i := 1; i <= otherKeys && len(r.load.Keys) > 0; i++ {
+		keys = append(keys, r.load.Keys[(len(r.load.Keys)-1)*i/otherKeys])
+	}
+
+	for _, key := range slices.Compact(keys) {
+		sent := r.Now()
+		if done := read(key); done.Kind == harness.OK || nodestate.TimedOut(done, r.Now()-sent) {
+			return done.Kind == harness.OK
+		}
+	}
+	return false
 }
 
 // skipReason returns the error of a final read that is not worth sending, given the node's latest

@@ -6,13 +6,14 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/optional"
 	"cartwheel/internal/verdict"
 )
 
-// settle waits until the store is quiescent, if the target can report that.
+// settle runs the store's repair command and waits until the store is quiescent, if it has these.
 func (r *phase) settle(ctx context.Context) error {
 	note := "load finished, all faults healed"
 	if r.HasGivenUp() {
@@ -21,11 +22,17 @@ func (r *phase) settle(ctx context.Context) error {
 
 	r.EnterPhase(harness.Settle, r.opts.SettleLimit, note)
 	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: verdict.SettleOp, Phase: harness.Settle}
+	op.Args = finalstate.SettleArgs(r.opts.Plan.Layout)
 	if _, asks := r.opts.Target.(harness.Quiescer); asks && r.opts.Observed {
 		op.Action = harness.AskQuiescent
 	}
 	if _, err := r.Append(op); err != nil {
 		return err
+	}
+
+	if r.opts.hasRepairCommand() { // the time to settle begins afterwards
+		r.runRepairCommand(ctx, harness.Settle)
+		r.repairAgainAt = r.Now() + r.opts.ConvergeLimit/2
 	}
 
 	r.loadEnd = r.Now()

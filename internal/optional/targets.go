@@ -32,6 +32,11 @@ type ConnectionRenewer interface {
 	RenewConnections()
 }
 
+// A Repairer is a target whose store has a command with which its operator repairs a node.
+type Repairer interface {
+	Repair(context.Context, harness.Cluster, harness.NodeID) error
+}
+
 // A BackgroundWriter is a target whose replicas may change while it reports quiescence.
 type BackgroundWriter interface {
 	NeverRests() bool

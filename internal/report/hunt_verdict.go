@@ -292,6 +292,9 @@ func (p huntPage) uncheckedClaims(missed bool) (lines []string) {
 	var reasons []string
 	claims := map[string][]string{} // by reason
 	for _, c := range p.Claims() {
+		if c.Outcome == harness.ClaimNotClaimed && !missed {
+			lines = append(lines, "not claimed: "+label.Claim(c))
+		}
 		if c.Outcome != harness.ClaimNotChecked || c.Missed() != missed {
 			continue
 		}

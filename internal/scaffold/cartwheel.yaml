@@ -3,6 +3,8 @@
 name: [[.Name]]
 promises: [[.Model]]         # the consistency model to check: eventual, quorum (R + W > N), session,
                            # linearizable, siblings, lww, or several, as in quorum+siblings
+repair: automatic          # How does a replica get the writes that it has missed? automatic (by the
+                           # store itself), never, or the command that an operator runs on each node
 [[range .Client]][[.]]
 [[end -]]
 direct: true               # the client may get a container's address in place of 127.0.0.1

@@ -30,6 +30,11 @@ func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 		all = append(all, decideRecordedClaim(c, res, h)...)
 	}
 
+	terms := res.Plan.Terms
+	if terms.Repair == harness.RepairNever && slices.Contains(property.OfModel(terms.Promise), property.Convergence) {
+		all = append(all, claim.NotClaimed(string(property.Convergence)))
+	}
+
 	for i, c := range all {
 		if c.Outcome == harness.ClaimHeld && c.Checked == 0 {
 			all[i].Outcome = harness.ClaimNotChecked

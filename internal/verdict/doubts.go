@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/nodestate"
 )
 
@@ -31,6 +32,8 @@ func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 			if len(nodestate.FromHistory(h).UnavailableDamagedNodes()) == 0 {
 				doubts.Add(doubt.StillConverging, "the cluster did not become quiescent: "+op.Error)
 			}
+		case op.F == finalstate.RepairOp && op.Kind != harness.OK:
+			doubts.Add(doubt.RepairFailed, "the repair command failed on "+string(op.Node)+": "+op.Error)
 		case op.F == EndOp:
 			ended, doubts = true, append(doubts, recordedProblems(op)...)
 		}

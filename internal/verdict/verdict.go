@@ -89,8 +89,9 @@ func violationReasons(res harness.Result) (reasons []string) {
 
 		violated := res.Plan.Terms.Says
 		inZone := slices.Contains(f.Properties, string(property.NoStaleReadsInZone))
-		if violated == "" || len(f.Properties) == 0 || inZone {
-			// The violated guarantee is not part of the consistency model.
+		onlyDiffer := slices.Contains(f.Properties, string(property.Convergence))
+		if violated == "" || len(f.Properties) == 0 || inZone || onlyDiffer {
+			// The violated guarantee is not part of the consistency model, or the model holds without it.
 			violated = label.CheckerGuarantee(f)
 		}
 
@@ -106,7 +107,7 @@ func violationReasons(res harness.Result) (reasons []string) {
 // claims that have held, and the claims that were not checked.
 func validRunReasons(res harness.Result) []string {
 	model := res.Plan.Terms.Says
-	var held, unchecked []string
+	var held, unchecked, unclaimed []string
 	checkers, whole := 0, len(res.NeverSucceeded) == 0
 	byChecker := make(map[string]harness.Finding)
 	for _, f := range res.Findings {
@@ -123,9 +124,12 @@ func validRunReasons(res harness.Result) []string {
 		if f.Claims != nil {
 			names = []string{c.Name}
 		}
-		if c.Outcome == harness.ClaimHeld {
+		switch {
+		case c.Outcome == harness.ClaimHeld:
 			held = append(held, names...)
-		} else if len(names) > 0 || !ofChecker {
+		case c.Outcome == harness.ClaimNotClaimed:
+			unclaimed = append(unclaimed, c.Name)
+		case len(names) > 0 || !ofChecker:
 			unchecked = append(unchecked, label.Claim(c))
 			ofModel := len(f.Properties) > 0 && c.Name != string(property.NoStaleReadsInZone)
 			whole = whole && !ofModel
@@ -147,6 +151,9 @@ func validRunReasons(res harness.Result) []string {
 		why = storeName(res.Plan) + " satisfied a part of " + model
 	}
 
+	if slices.Contains(unclaimed, string(property.Convergence)) {
+		why += ", apart from convergence,"
+	}
 	why += " in " + story.Count(res.Stats.OK, "successful operation", "successful operations")
 	if n := len(res.Plan.Schedule); n > 0 {
 		why += " under " + story.Count(n, "verified fault", "verified faults")
@@ -161,6 +168,9 @@ func validRunReasons(res harness.Result) []string {
 	}
 	if len(unchecked) > 0 {
 		reasons = append(reasons, "not checked: "+JoinFirstNames(unchecked))
+	}
+	if len(unclaimed) > 0 {
+		reasons = append(reasons, "not claimed: "+JoinFirstNames(unclaimed))
 	}
 	return reasons
 }

@@ -53,7 +53,7 @@ func (d Definition) New(t harness.Terms) (harness.Workload, error) {
 	parts, err := d.For(t)
 	var selected []harness.Checker
 	if err == nil && parts.Invariant == "" {
-		selected, err = property.ChecksForModel(t.Promise, parts.Checks)
+		selected, err = property.ChecksForModel(t, parts.Checks)
 	}
 	if err != nil {
 		return harness.Workload{}, fmt.Errorf("%s %w", d.Name, err)

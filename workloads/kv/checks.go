@@ -27,7 +27,7 @@ func partsWithoutSiblings(
 	c.Generator, c.Adjustable = groupGeneratorFor(k, t), supportedTrafficSettings(k)
 	final := property.FinalState{
 		Type: data, AnyWinner: property.AllowsAnyWinner(t, data), MayApplyTwice: t.Doubles,
-		TombstoneLifetime: t.Pace.Tombstones,
+		NeverRepairs: t.Repair == harness.RepairNever, TombstoneLifetime: t.Pace.Tombstones,
 	}
 
 	kept, lost := property.NoLostWrites, final.LostWritesChecker()
@@ -139,7 +139,10 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 		all = append(all, c.Checker)
 	}
 
-	claims := checker.Claims{Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true}
+	claims := checker.Claims{
+		Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true,
+		NeverRepairs: t.Repair == harness.RepairNever,
+	}
 	all = checker.ShareIndex(checker.Under(claims, all...)...)
 	for i := range verifying {
 		verifying[i].Checker = all[measured+i]

@@ -46,8 +46,8 @@ func deleteParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Rest = t.Pace.Tombstones + longPauseJitterMax
 	}
 
-	// A linearizable store may have stale replicas, as long as no read shows them.
-	if slices.Contains(t.Can, harness.GetLocal) && t.Promise != harness.Linearizable {
+	// A store may have stale replicas if it is linearizable, or does not claim to repair them.
+	if t.Has(harness.GetLocal) && t.Promise != harness.Linearizable && t.Repair != harness.RepairNever {
 		p.LocalReads = true
 		p.Checks = append(p.Checks, property.WithProperties(property.LocalCopiesChecker(t), property.Convergence))
 		unsettled := p.Unsettled

@@ -3,6 +3,7 @@ package transaction
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -59,6 +60,9 @@ func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error)
 // checkRequirements returns an error unless the store claims one of the models and its clients have
 // the functions.
 func checkRequirements(t harness.Terms, models []harness.ConsistencyModel, functions ...string) error {
+	if t.Repair == harness.RepairNever && t.Promise != harness.StrictSerializable {
+		return errors.New("checks the final state of all replicas, so it needs a store that repairs them")
+	}
 	if err := workload.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Promise) {
 		return err
 	}

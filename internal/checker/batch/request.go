@@ -48,7 +48,9 @@ type Completion struct {
 	LiveSiblings int32 // those that are not tombstones
 }
 
-// Served reports whether the store answered the request, see calls.Call.WasServed.
+// Served reports whether the store answered the request. A failure without an error counts as an
+// answer, because that is how a compare-and-set ends if it finds another value, see
+// [harness.ErrOtherValue].
 func (r Request) Served() bool {
 	return r.Done.Kind == harness.OK || r.Done.Kind == harness.Fail && r.Done.Error == ""
 }

@@ -69,13 +69,6 @@ func (c Call) Function() string {
 // Completed reports whether the history has the call's completion.
 func (c Call) Completed() bool { return c.Done != neverCompleted }
 
-// WasServed reports whether the store answered the call. A failure without an error counts as an
-// answer, because that is how a compare-and-set ends if it finds another value, see
-// [harness.ErrOtherValue].
-func (c Call) WasServed() bool {
-	return c.Done.Kind == harness.OK || c.Done.Kind == harness.Fail && c.Done.Error == ""
-}
-
 // Latency returns how long a completed call took.
 func (c Call) Latency() time.Duration { return c.Done.Time - c.Inv.Time }
 

@@ -33,16 +33,6 @@ func TestCallWithoutCompletionIsIndeterminate(t *testing.T) {
 	}
 }
 
-func TestFailureWithoutAnErrorIsServed(t *testing.T) {
-	requests := slices.DeleteFunc(OfClients(example), func(c Call) bool { return !c.Completed() })
-	if len(requests) != 2 || !requests[0].WasServed() || !requests[1].WasServed() {
-		t.Errorf("got %v, want two requests that were served", requests)
-	}
-	if (Call{Done: &harness.Op{Kind: harness.Fail, Error: "no quorum"}}).WasServed() {
-		t.Error("a rejected request counts as served")
-	}
-}
-
 func TestByKeySortsOnlyTheKeys(t *testing.T) {
 	all := FromHistory(example)
 	var got []Call

@@ -14,8 +14,8 @@ import (
 // namedFaultsMax is how many faults an explanation names during a write, and how many after it.
 const namedFaultsMax = 3
 
-// replicationTime is how long a store is assumed to need to copy a write to its other replicas.
-const replicationTime = 2 * time.Second
+// ReplicationTime is how long a store is assumed to need to copy a write to its other replicas.
+const ReplicationTime = 2 * time.Second
 
 // A LostWriteTimes has the times of a lost write.
 type LostWriteTimes struct {
@@ -114,7 +114,7 @@ func (l LostWriteTimes) selectSuspects(faults []timeline.Window) (s lossSuspects
 // should have reached its replicas, and had ended when a read missed the write.
 func (l LostWriteTimes) isLateDelay(w timeline.Window, replicatingFrom time.Duration) bool {
 	onlyDelays := w.Fault.Shape != nil || w.Fault.Does(harness.BlocksLinks|harness.FreezesNodes|harness.HoldsThread)
-	return onlyDelays && earliestEffect(w)-replicationTime > replicatingFrom && w.To < l.MissedAt
+	return onlyDelays && earliestEffect(w)-ReplicationTime > replicatingFrom && w.To < l.MissedAt
 }
 
 // mayHoldUpCoordinator is false for a partition that left all links of the write's coordinator open.
@@ -134,7 +134,7 @@ func (l LostWriteTimes) describeAbsence(s lossSuspects, where string) []string {
 			since = "last read that showed it"
 		}
 		text = fmt.Sprintf("No fault was active%s from the %s until %v later, "+
-			"and later faults only held up messages or nodes.", where, since, replicationTime)
+			"and later faults only held up messages or nodes.", where, since, ReplicationTime)
 	case s.unnamed > 0:
 		text = "A read still showed it after " + story.Count(s.unnamed, "fault", "faults") +
 			", and none was active" + where + " from then until it was missed."

@@ -93,3 +93,10 @@ func NotExercised(name, why string) harness.ClaimResult {
 	r.Unexercised = true
 	return r
 }
+
+// NotClaimed returns the result of a kind of convergence, for a store that never repairs.
+func NotClaimed(name string) harness.ClaimResult {
+	r := NotExercised(name, "the store never repairs its replicas, so they may stay different")
+	r.Outcome = harness.ClaimNotClaimed
+	return r
+}

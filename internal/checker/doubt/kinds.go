@@ -37,12 +37,14 @@ const (
 	TooFewOperations harness.DoubtKind = "too-few-operations"
 	FaultNotInjected harness.DoubtKind = "fault-not-injected"
 	FaultBypassed    harness.DoubtKind = "fault-bypassed"
+	UnreadReplicas   harness.DoubtKind = "unread-replicas"
 
 	NotStarted       harness.DoubtKind = "not-started"
 	NotServing       harness.DoubtKind = "not-serving"
 	RequestsFailed   harness.DoubtKind = "requests-failed"
 	RequestsRejected harness.DoubtKind = "requests-rejected"
 	StillConverging  harness.DoubtKind = "still-converging"
+	RepairFailed     harness.DoubtKind = "repair-failed"
 
 	Overloaded   harness.DoubtKind = "overloaded"
 	LowResources harness.DoubtKind = "low-resources"
@@ -82,6 +84,7 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	FaultNotInjected: {Setup, "raise --time, or try another --seed"},
 	FaultBypassed: {Setup, "check with 'cartwheel doctor' that the store's traffic uses " +
 		"the network that the faults affect"},
+	UnreadReplicas: {Setup, `name a command in the field "repair" that makes the replicas equal, or test without faults`},
 
 	NotStarted:     {Store, "check the node's address and port, and read the node's log"},
 	NotServing:     {Store, "read the nodes' logs to see why the store stopped serving"},
@@ -89,6 +92,7 @@ var kinds = map[harness.DoubtKind]kindInfo{
 	RequestsRejected: {Store, "if the store cannot keep up, lower --rate or raise --timeout; " +
 		"otherwise look for the error in the nodes' logs"},
 	StillConverging: {Store, "raise --settle, to give the store more time"},
+	RepairFailed:    {Store, `check the command in the field "repair", and read the node's log`},
 
 	Overloaded:   {Machine, "repeat the run on an idle machine, or lower --rate"},
 	LowResources: {Machine, "lower --time or --rate, or give the run more memory and disk space"},

@@ -30,6 +30,7 @@ type convergenceCase struct {
 	seed     uint64
 	workload string
 	model    harness.ConsistencyModel
+	declared harness.RepairMode
 	settle   time.Duration // 0: 30 s
 	// When a first signal ends the load, and when a second one stops the run; 0: never.
 	endLoadAt, stopAt time.Duration
@@ -79,6 +80,7 @@ func drawConvergenceCase(seed uint64) convergenceCase {
 func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys int) {
 	data, terms := storeFor(c.workload, c.model)
 	terms.Can = []string{harness.Get, harness.Put, harness.Delete, harness.Add, harness.Scan}
+	terms.Repair = c.declared
 	w, err := kv.New(c.workload, terms)
 	if err != nil {
 		t.Fatal(err)
@@ -90,10 +92,12 @@ func (c convergenceCase) run(t *testing.T) (res harness.Result, divergentKeys in
 			rand: runner.Stream(c.seed, "store"), logs: map[string][]*replicatedWrite{},
 		}
 		described := target.Store{Name: "fake", Protocol: target.Clients(terms.Abilities, store.open)}
+		described.Repair = []string{"admin", "repair"}
 
 		o := runner.Options{
 			Seed: c.seed, Workload: w, Rate: 50, Concurrency: 6, Time: 6 * s, ConvergeLimit: cmp.Or(c.settle, 30*s),
-			Cluster: fake.New(replicaCount), Target: described.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
+			Cluster: fake.New(replicaCount),
+			Target:  described.Target(target.Run{Workload: w.Name, Terms: w.Terms, Shell: store}),
 			Nemesis: new(nemesis.Pause), Schedule: []harness.Fault{{
 				ID: "f1", Kind: "pause", Name: "one", Nodes: []harness.NodeID{"n1"},
 				Start: c.outageStart, Stop: 5500 * time.Millisecond,

@@ -3,6 +3,7 @@ package property
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"cartwheel/harness/checker/replica"
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/finalstate"
 	"cartwheel/internal/checker/isolation"
 )
 
@@ -21,19 +23,24 @@ var repairableKinds = []string{
 	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
 }
 
+// isRepairable reports whether all anomalies of a finding have one of the repairableKinds.
+func isRepairable(f harness.Finding) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(f.Counts)), func(kind string) bool {
+		return !slices.Contains(repairableKinds, kind)
+	})
+}
+
+// repairAdvice is for a store that has not said how it repairs, and whose replicas stay different.
+const repairAdvice = "If the store does not repair its replicas by itself, say so in the target file: " +
+	`"repair: COMMAND" if its operator runs the repair, or "repair: never".`
+
 // allowForSlowConvergence qualifies an invalid finding that depends only on the final reads.
 // Eventual consistency has no deadline, but a run does. If the store was still converging at the
 // deadline, the finding becomes unknown. Otherwise the finding's first anomaly ends by saying
 // whether the store reported quiescence or a timer ended the wait.
-func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding {
-	for kind := range f.Counts {
-		if !slices.Contains(repairableKinds, kind) {
-			return f
-		}
-	}
-
+func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.RepairMode) harness.Finding {
 	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
-	if start < 0 {
+	if start < 0 || !isRepairable(f) {
 		return f
 	}
 
@@ -56,6 +63,15 @@ func allowForSlowConvergence(f harness.Finding, h []harness.Op) harness.Finding 
 		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
 			"such reads already violate quorum consistency. To see whether the writes appear later, " +
 			"run again with a model without quorum, such as --promises eventual."
+	}
+
+	switch {
+	case repair == harness.RepairByOperator:
+		why += " The store's repair command had succeeded."
+	case repair == harness.RepairAutomatic && slices.Contains(f.Properties, string(Convergence)):
+		f.Warnings = append(f.Warnings, repairAdvice)
+	case repair == harness.RepairAutomatic && len(finalstate.Backends(h)) > 0:
+		why += " " + repairAdvice
 	}
 
 	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)

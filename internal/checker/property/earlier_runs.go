@@ -93,7 +93,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 	all := story.Count(len(reads), "key", "keys") + " of earlier runs"
 	return buildFinding(found.Among(len(reads)), all, doubts,
 		map[string]float64{"keys": float64(len(reads))},
-		summaryClause{replica.LostWrite, "of " + all + " were lost" + whereLost(h)},
+		summaryClause{replica.LostWrite, "of " + all + " were lost: no read of them showed the write"},
 		summaryClause{UnreadableKey, "of " + all + " could no longer be read through any node"},
 		summaryClause{causality.Phantom, "of " + all + " showed something that was never written"},
 		summaryClause{replica.Resurrected, "of " + all + " were back after their deletion"},

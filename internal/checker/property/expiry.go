@@ -18,6 +18,7 @@ import (
 	"cartwheel/internal/checker/cause"
 	"cartwheel/internal/checker/claim"
 	"cartwheel/internal/checker/doubt"
+	"cartwheel/internal/checker/finalstate"
 )
 
 // Kinds of anomalies that [Expiry] finds.
@@ -49,26 +50,25 @@ const (
 // No read may show a value that has expired. A read that misses a write is a violation if the model
 // forbids stale reads, or if it is one of the last final reads. Other reads that miss a write count
 // only if many values vanish early, see vanishedMin.
-type Expiry struct {
-	Model         harness.ConsistencyModel
-	Granularity   time.Duration // default 1s
-	MayApplyTwice bool          // an indeterminate write may take effect twice
-}
+type Expiry struct{ terms harness.Terms }
 
 // ExpiryOf returns the check of a store's claims.
-func ExpiryOf(t harness.Terms) Expiry {
-	return Expiry{Model: t.Promise, Granularity: t.TTLGranularity, MayApplyTwice: t.Doubles}
-}
+func ExpiryOf(t harness.Terms) Expiry { return Expiry{t} }
 
 // Checker returns the checker.
-func (e Expiry) Checker() harness.Checker { return newPerKeyChecker("expiry", Register, e.check) }
+func (e Expiry) Checker() harness.Checker {
+	c := newPerKeyChecker("expiry", Register, e.check)
+	return batch.NewChecker(c.Name(), func(ctx context.Context, h *batch.History) harness.Finding {
+		return allowForUnreadReplicas(ctx, e.terms, c, h, batch.Check(ctx, c, h))
+	})
+}
 
 // SessionsChecker is like the function [SessionsChecker], but leaves out the reads that an expiry
 // explains.
 func (e Expiry) SessionsChecker() harness.Checker {
 	return newPerKeyChecker("steady", Register,
 		func(ctx context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
-			t := newExpiryModel(e.Granularity, h.Shared())
+			t := newExpiryModel(e.terms.TTLGranularity, h.Shared())
 			return checkSessions(ctx, func(yield func(*keyHistory) bool) {
 				for k := range keys {
 					k.ops = t.withoutExpiredReads(k)
@@ -110,9 +110,7 @@ func (e Expiry) UnconvergedKeys(_ context.Context, h []harness.Op) (names []stri
 	c := e.newCheck(h)
 	for _, k := range keys {
 		c.confirmUnlessAppliedTwice(k)
-		f, acked := FinalState{}.classify(k), c.ackedWritesOf(k)
-		misses := func(r *operation) bool { return c.writeMissedBy(acked, r) != nil }
-		if !f.AllAnswered() || slices.ContainsFunc(f.Reads, misses) || f.Differ && !c.mayDifferByExpiry(k, f) {
+		if f := c.classify(k); !f.IsSettled(c.repairs) && (len(f.Lagging) > 0 || !f.AllAnswered() || !c.mayDifferByExpiry(k, f)) {
 			names = append(names, k.name)
 		}
 	}
@@ -124,6 +122,7 @@ type expiryCheck struct {
 	expiryModel
 	model      harness.ConsistencyModel
 	doubles    bool
+	repairs    bool
 	found      *finding.Collector
 	faults     []timeline.Window
 	losses     faultSpans
@@ -144,9 +143,10 @@ type expiryCheck struct {
 
 func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c := &expiryCheck{
-		expiryModel: newExpiryModel(e.Granularity, h),
-		model:       e.Model,
-		doubles:     e.MayApplyTwice,
+		expiryModel: newExpiryModel(e.terms.TTLGranularity, h),
+		model:       e.terms.Promise,
+		doubles:     e.terms.Doubles,
+		repairs:     e.terms.Repair != harness.RepairNever,
 		faults:      timeline.Windows(h),
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
@@ -160,7 +160,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 	c.staleReadCases = claim.CaseCounter{Name: string(NoStaleReads), Singular: "key", Plural: "keys"}
 	c.convergenceCases = claim.CaseCounter{Name: string(Convergence), Singular: "key", Plural: "keys"}
 
-	if e.Model.Base() == harness.LastWriteWins {
+	if e.terms.Promise.Base() == harness.LastWriteWins {
 		c.lostWriteCases.Name = string(NoLostKeys)
 	}
 	return c
@@ -248,8 +248,9 @@ func (c *expiryCheck) claims() []harness.ClaimResult {
 	const advice = "leave more time between faults with --gap-time"
 	early := c.earlyExpiryCases.Result(advice + ", or use --promises quorum if R + W > N")
 	early.Unexercised = early.Checked == 0 && len(early.Exempt) == 0 // the reads were too few
-	all := []harness.ClaimResult{
-		early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result(""), c.convergenceCases.Result(""),
+	all := []harness.ClaimResult{early, c.lateExpiryCases.Result(advice), c.lostWriteCases.Result("")}
+	if c.repairs {
+		all = append(all, c.convergenceCases.Result(""))
 	}
 	if forbidsStaleReads(c.model) {
 		all = append(all, c.staleReadCases.Result(advice))
@@ -409,7 +410,12 @@ func (c *expiryCheck) checkLateExpiry(k *keyHistory, w *operation, reads []*oper
 // the miss. It returns true if there is such a read, or if a final read misses a write while the
 // store is still converging.
 func (c *expiryCheck) checkMissedWrites(k *keyHistory, reads []*operation) bool {
-	acked, final := c.ackedWritesOf(k), FinalState{}.classify(k).Reads
+	acked, state := c.ackedWritesOf(k), c.classify(k)
+	final := state.Reads
+	if !c.repairs && len(state.Losses(false)) == 0 {
+		final = nil // they may be as stale as any other read
+	}
+
 	var vanished func() harness.Anomaly
 	excused := false
 	for i, r := range reads {
@@ -471,6 +477,32 @@ func (c *expiryCheck) kindOfMiss(k *keyHistory, w, r *operation, returns bool) s
 	return replica.LostWrite
 }
 
+// An expiryAdapter is a [realTimeAdapter] for which a value need not be shown after its time.
+type expiryAdapter struct {
+	realTimeAdapter
+	check *expiryCheck
+}
+
+func (c *expiryCheck) classify(k *keyHistory) finalState {
+	return finalstate.Classify(expiryAdapter{realTimeAdapter{keyHistory: k}, c}, k.finalRounds)
+}
+
+// MissingWrites returns one entry for all reads that miss a write, as for any other register.
+func (a expiryAdapter) MissingWrites(reads []*operation) []missingWrite {
+	acked := a.check.ackedWritesOf(a.keyHistory)
+	var missing missingWrite
+	for _, r := range reads {
+		if w := a.check.writeMissedBy(acked, r); w != nil {
+			missing.Write, missing.From = w, append(missing.From, r)
+		}
+	}
+
+	if missing.From == nil {
+		return nil
+	}
+	return []missingWrite{missing}
+}
+
 // mayDifferByExpiry reports whether the expiry of a value may explain that final reads differ.
 func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalState) bool {
 	return slices.ContainsFunc(k.ops, func(w *operation) bool {
@@ -481,19 +513,20 @@ func (c *expiryCheck) mayDifferByExpiry(k *keyHistory, r finalState) bool {
 // checkFinalAgreement reports a key on whose final value the nodes differ, although none misses a
 // write.
 func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
-	r := FinalState{}.classify(k)
+	r := c.classify(k)
 	if len(k.acked) > 0 && len(r.Reads) > 0 {
 		c.lostWriteCases.Pass()
 	}
 
 	switch {
+	case !c.repairs:
 	case !r.AllAnswered():
 		c.convergenceCases.Exempt(finalReadsUnconverged)
 	case !r.Differ:
 		c.convergenceCases.Pass()
 	case c.mayDifferByExpiry(k, r):
 		c.convergenceCases.Exempt(mayBeExpiring)
-	case c.converging:
+	case c.converging, r.Class == finalstate.Changing:
 		c.unconvergedKeys++
 	default:
 		c.addAnomaly(replica.Divergent, len(k.ops), func() harness.Anomaly {

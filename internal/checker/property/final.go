@@ -115,12 +115,12 @@ func (k *keyHistory) explainFinalReads(state finalState, first string) harness.A
 	a := harness.Anomaly{Key: k.name, Ops: lineIndices(slices.Concat(state.Reads, state.Failed)...), Story: []string{first}}
 	for _, equal := range state.ReadsByAnswer() {
 		a.Story = append(a.Story, fmt.Sprintf("Final reads through %s showed %s (op %d at %s).",
-			story.Nodes(nodesOf(equal)), k.describeRead(equal[0]), equal[0].inv.Index, story.Time(equal[0].end)))
+			story.Nodes(state.Nodes(equal)), k.describeRead(equal[0]), equal[0].inv.Index, story.Time(equal[0].end)))
 	}
 
 	a.Story = append(a.Story, state.ExplainUnsteadyNodes()...)
 	if len(state.Failed) > 0 {
-		a.Story = append(a.Story, story.Nodes(nodesOf(state.Failed))+" did not answer.")
+		a.Story = append(a.Story, story.Nodes(state.Nodes(state.Failed))+" did not answer.")
 	}
 	k.addCopiesBeforeRepair(&a)
 	return a

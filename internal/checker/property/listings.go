@@ -178,7 +178,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 			c.counts.stale++
 		}
 
-		if len(wrong) == 0 && c.isFinal(l) {
+		if len(wrong) == 0 && c.isFinal(l) && c.mustConverge() {
 			if c.converging && c.contradictsFinalReads(l) {
 				c.counts.unsettled++
 				continue
@@ -209,6 +209,9 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	f.Claims = []harness.ClaimResult{
 		c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result(""),
 	}
+	if !c.mustConverge() && !forbidsStaleReads(c.Promise) {
+		f.Claims[0] = claim.NotClaimed(c.listedKeyCases.Name)
+	}
 	if c.Ordered {
 		f.Claims = append(f.Claims, c.orderCases.Result("only those with several keys count: raise --time"))
 	}
@@ -221,8 +224,10 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	return doubt.IfUnknown(f, doubt.RequestsFailed)
 }
 
+func (c *listingCheck) mustConverge() bool { return c.terms.Repair != harness.RepairNever }
+
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {
-	return len(c.contradictingOps(l, c.contradictingRead, new(claim.CaseCounter))) > 0
+	return c.mustConverge() && len(c.contradictingOps(l, c.contradictingRead, new(claim.CaseCounter))) > 0
 }
 
 func (c *listingCheck) isFinal(l *listing) bool {

@@ -1,10 +1,11 @@
 package property
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"iter"
+	"maps"
+	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/datatype"
@@ -31,6 +32,9 @@ type lossCollector struct {
 	kind   string // the anomaly kind of an ordinary loss
 	faults []timeline.Window
 	skewed int // losses that clock skew explains
+
+	readers         map[harness.NodeID]bool // the nodes that have answered final reads of keys with losses
+	hasFailedReader bool                    // some node has not
 }
 
 // add counts the loss of w. The earlier write is the one that a register shows instead, or nil.
@@ -52,6 +56,11 @@ func (l *lossCollector) add(kind string, k *keyHistory, w, earlier *operation, e
 
 func (l *lossCollector) addKey(k *keyHistory, r finalState) {
 	for _, m := range r.Losses(!l.NeverRepairs) {
+		l.hasFailedReader = l.hasFailedReader || len(r.Failed) > 0
+		for _, n := range r.Nodes(r.Reads) {
+			l.readers[n] = true
+		}
+
 		if put, del := k.findResurrectedPut(m.From); put != nil {
 			l.add(replica.Resurrected, k, del, put, func() harness.Anomaly {
 				return l.explainResurrected(k, r, put, del, l.faults)
@@ -84,6 +93,7 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 		Counter: datatype.LostCount,
 	}[f.Type]}
 
+	l.readers = make(map[harness.NodeID]bool)
 	l.Collector = finding.Collect(finding.Terms{}, replica.Resurrected, replica.BuriedWrite, l.kind)
 	var written, acked, unread, losable int
 	deletes := deleteCounts{tombstoneLifetime: f.TombstoneLifetime}
@@ -112,7 +122,12 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 	}
 
 	all, writes := story.Count(written, "key", "keys"), story.Count(acked, "acknowledged write", "acknowledged writes")
-	where := whereLost(h.Outline())
+	// Final reads go through nodes, and do not tell what each node holds.
+	where := ", as read through every node"
+	if len(l.readers) == 1 || l.hasFailedReader {
+		where = ", as read through " + story.Nodes(slices.Sorted(maps.Keys(l.readers)))
+	}
+
 	loss := "of " + writes + " were lost" + where
 	switch {
 	case f.AnyWinner:
@@ -145,24 +160,6 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 		}
 	}
 	return result
-}
-
-// whereLost ends a sentence about lost writes. Final reads go through nodes, and do not tell what
-// each node holds.
-func whereLost(outline []harness.Op) string {
-	return ", as read through " + cmp.Or(string(onlyNodeRead(outline)), "every node")
-}
-
-// onlyNodeRead returns the node that has got all final reads, or "" if there were several.
-func onlyNodeRead(outline []harness.Op) (node harness.NodeID) {
-	for i := range outline {
-		if op := &outline[i]; op.F == harness.ReplicaRead {
-			if node = cmp.Or(node, op.Node); node != op.Node {
-				return ""
-			}
-		}
-	}
-	return node
 }
 
 // explainLostWrite explains a write that no final read shows.

@@ -180,7 +180,7 @@ func TestEveryCombinationIsInTheMatrixOrRefused(t *testing.T) {
 
 func TestModelWithAnUncheckedPropertyIsRefused(t *testing.T) {
 	final := property.FinalState{Type: property.Set}
-	_, err := property.ChecksForModel(harness.SessionOrder, []property.Check{
+	_, err := property.ChecksForModel(harness.Terms{Promise: harness.SessionOrder}, []property.Check{
 		property.WithProperties(property.PhantomsChecker(property.Set, false), property.NoPhantoms),
 		property.WithProperties(final.LostWritesChecker(), property.NoLostWrites),
 		property.WithProperties(final.ConvergenceChecker(), property.Convergence),

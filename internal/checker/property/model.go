@@ -72,32 +72,43 @@ func AllowsAnyWinner(t harness.Terms, data Type) bool {
 type Check struct {
 	harness.Checker
 	Properties []Property
+
+	terms harness.Terms // set by [ChecksForModel]
 }
 
 // WithProperties declares which properties a checker verifies.
-func WithProperties(c harness.Checker, properties ...Property) Check { return Check{c, properties} }
+func WithProperties(c harness.Checker, properties ...Property) Check {
+	return Check{Checker: c, Properties: properties}
+}
 
-// ChecksForModel returns the checks that belong to a model. It fails if they leave one of the
-// model's properties unchecked.
-func ChecksForModel(model harness.ConsistencyModel, offered []Check) ([]harness.Checker, error) {
-	wanted := OfModel(model)
+// ChecksForModel returns the checks that belong to a store's model. It fails if they leave one of the
+// model's properties unchecked. Convergence comes last, so that any other violation is the headline.
+func ChecksForModel(terms harness.Terms, offered []Check) ([]harness.Checker, error) {
+	wanted := slices.DeleteFunc(OfModel(terms.Promise), func(p Property) bool {
+		return p == Convergence && terms.Repair == harness.RepairNever
+	})
 	missing := slices.Clone(wanted)
-	var selected []harness.Checker
+	var selected, last []harness.Checker
 	for _, c := range offered {
 		beyond := func(p Property) bool { return !slices.Contains(wanted, p) }
 		if slices.ContainsFunc(c.Properties, beyond) {
 			continue
 		}
-		selected = append(selected, c)
+
+		if c.terms = terms; slices.Contains(c.Properties, Convergence) {
+			last = append(last, c)
+		} else {
+			selected = append(selected, c)
+		}
 		missing = slices.DeleteFunc(missing, func(p Property) bool {
 			return slices.Contains(c.Properties, p)
 		})
 	}
 
 	if len(missing) > 0 {
-		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], model)
+		return nil, fmt.Errorf("cannot check %s, which the model %s includes", missing[0], terms.Promise)
 	}
-	return selected, nil
+	return append(selected, last...), nil
 }
 
 // Check runs the checker.
@@ -107,12 +118,12 @@ func (c Check) Check(ctx context.Context, h []harness.Op) harness.Finding {
 
 // CheckBatches implements [batch.Checker].
 func (c Check) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
-	f := batch.Check(ctx, c.Checker, h)
+	f := allowForUnreadReplicas(ctx, c.terms, c.Alone(), h, batch.Check(ctx, c.Checker, h))
 	for _, p := range c.Properties {
 		f.Properties = append(f.Properties, string(p))
 	}
 	if f.Verdict == harness.Invalid && !slices.Contains(c.Properties, Linearizability) {
-		return allowForSlowConvergence(f, h.Outline())
+		return allowForSlowConvergence(f, h.Outline(), c.terms.Repair)
 	}
 	return f
 }

@@ -32,6 +32,8 @@ const (
 	rotatingReplica readPolicy = "rotating" // all reads go to one replica, which changes every rotationPeriod
 	stickyReplica   readPolicy = "sticky"   // each connection keeps its replica
 	twoReplicas     readPolicy = "two"      // two of them have the outage, so quorums need not overlap
+	// R = W = 2. In the outage some writes are refused, and stay on the last replica alone.
+	overlappingQuorums readPolicy = "quorums"
 )
 
 // A repairPolicy says how a replica gets the writes that it has missed.
@@ -43,6 +45,8 @@ const (
 	rareReadRepair repairPolicy = "some-reads" // one read in ten
 	hintedHandoff  repairPolicy = "hints"      // one write after the other, within repairTime
 	antiEntropy    repairPolicy = "background" // all writes at once, after repairTime
+	operatorRepair repairPolicy = "command"
+	failingRepair  repairPolicy = "failing-command"
 )
 
 // A replicaDesign describes a [replicatedStore].
@@ -58,6 +62,8 @@ type replicaDesign struct {
 	outageEnd      time.Duration
 	failureShare   float64 // of requests; a write then takes effect without an acknowledgement
 	dropShare      float64 // of acknowledged writes that reach no replica
+	blindShare     float64 // of reads that find nothing
+	isUnreadable   func(key string) bool
 }
 
 // A replicatedStore has the data types of a [fakeStore] on three replicas. The last one misses the
@@ -107,9 +113,19 @@ func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.R
 	switch {
 	case op.Page != nil:
 		reading.Listing = r.scan(*op.Page, r.chooseReplicas(n))
+	case op.F == harness.Get && r.isUnreadable != nil && r.isUnreadable(op.Key):
+		return reading, errors.New("no two replicas agree")
+	case op.F == harness.Get && r.blindShare > 0 && r.rand.Float64() < r.blindShare:
 	case op.F == harness.Get:
 		reading = r.stateOn(op.Key, r.chooseReplicas(n)...)
 		r.repairAfterRead(op.Key)
+	case r.reads == overlappingQuorums && n == "n3" && r.outageStart <= r.now() && r.now() < r.outageEnd:
+		r.writeCount++
+		repaired := r.arrivalAt(replicaCount - 1)
+		r.logs[op.Key] = append(r.logs[op.Key], &replicatedWrite{
+			version: newVersion(r.writeCount, "", op), arrivals: [replicaCount]time.Duration{repaired, repaired, 0},
+		})
+		return reading, errors.New("too few replicas")
 	case r.now() < probesFrom:
 		reading = r.write(op)
 	}
@@ -133,7 +149,7 @@ func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {
 		return []int{r.turn % replicaCount}
 	case fastestReplica:
 		return []int{r.rand.IntN(5) / 2}
-	case twoReplicas:
+	case twoReplicas, overlappingQuorums:
 		return []int{first, (first + 1) % replicaCount}
 	default:
 		return []int{first}
@@ -161,6 +177,24 @@ func (r *replicatedStore) repairAfterRead(key string) {
 	for _, w := range r.logs[key] {
 		w.arriveBy([replicaCount]time.Duration{arrival, arrival, arrival})
 	}
+}
+
+// Exec runs the repair command, which sends every write to all replicas if the store has one.
+func (r *replicatedStore) Exec(context.Context, harness.NodeID, []string) (string, int, error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+
+	if r.repair == failingRepair {
+		return "no such keyspace", 1, nil
+	}
+	for _, log := range r.logs {
+		for _, w := range log {
+			if r.repair == operatorRepair {
+				w.arriveBy([replicaCount]time.Duration{})
+			}
+		}
+	}
+	return "", 0, nil
 }
 
 func (w *replicatedWrite) arriveBy(times [replicaCount]time.Duration) {
@@ -198,6 +232,8 @@ func (r *replicatedStore) write(op harness.Op) (reading harness.Reading) {
 func (r *replicatedStore) arrivalAt(replica int) time.Duration {
 	hasOutage := replica == replicaCount-1 || r.reads == twoReplicas
 	switch now := r.now(); {
+	case !hasOutage && r.reads == overlappingQuorums:
+		return now
 	case !hasOutage || now < r.outageStart || now >= r.outageEnd:
 		return now + r.upTo(r.delay)
 	case r.repair == hintedHandoff:

@@ -31,8 +31,7 @@ func (rc *recoveryCheck) checkUnreadableKeys() (summary string) {
 		return ""
 	}
 
-	// The runner skips reads after several failures in a row, so there may be more such keys.
-	summary = fmt.Sprintf("at least %s with acknowledged writes can no longer be read through any node: %q",
+	summary = fmt.Sprintf("%s with acknowledged writes can no longer be read through any node: %q",
 		story.Count(len(reads.Failed), "key", "keys"), plaintext.Truncate(retried.LastFailure.Error, quotedErrorLenMax))
 	if doubt := rc.doubtAboutUnreadable(reads); doubt != "" {
 		rc.doubts = slices.Insert(rc.doubts, 0, summary+", but "+doubt)

@@ -197,6 +197,9 @@ func (j job) resolveTarget() (s target.Store, err error) {
 		}
 		s.Protocol, s.Connect, s.Copies = target.Program(words, j.Dir), nil, 0
 	}
+	if s, err = s.WithRepair(j.ReplicaRepair); err != nil {
+		return s, err
+	}
 	return s.WithCommands(j.Ready, j.Quiescent)
 }
 
@@ -207,6 +210,10 @@ func (j job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error
 		return reference.Store{
 			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,
 		}, nil
+	}
+	if slices.Contains(j.ReferenceFlags, "--repair") {
+		return nil, engine.Invalidf("--repair sets the read repair of cartwheel's own store: "+
+			"say how %s repairs with --replica-repair", s.Name)
 	}
 	if len(j.ReferenceFlags) > 0 {
 		return nil, engine.Invalidf("%s: %s has no such setting%s",

@@ -67,3 +67,23 @@ func TestProbeCacheIsSharedOnlyByRunsOfTheSameStore(t *testing.T) {
 		t.Error("other settings have the same cache, want another")
 	}
 }
+
+func TestRepairCommandMustBeAbleToRun(t *testing.T) {
+	var j job
+	j.Target, j.NodesAt = filepath.Join(t.TempDir(), "s.yaml"), "n1=127.0.0.1:1,n2=127.0.0.1:2"
+	const file = "{name: s, protocol: etcd, port: 1, repair: sync, hooks: {sync: {run: admin sync, prints: done}}}"
+	if err := os.WriteFile(j.Target, []byte(file), 0o644); err != nil {
+		t.Fatal(err)
+	}
+
+	for flag, wantRefusal := range map[string]bool{"": true, "sync": true, "never": false, "ssh admin sync": false} {
+		j.ReplicaRepair = flag
+		p, err := j.resolve(t.Context())
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := p.checkRepairCanRun(j.shell(p.Env.ExternalCluster)); (err != nil) != wantRefusal {
+			t.Errorf("--replica-repair %q: got %v, want a refusal: %t", flag, err, wantRefusal)
+		}
+	}
+}

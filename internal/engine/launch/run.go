@@ -136,6 +136,10 @@ func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepar
 	}
 
 	p.Session.Shell, p.Session.OwnsNodes = p.job.shell(c), !p.job.hasExternalNodes()
+	if err := p.checkRepairCanRun(p.Session.Shell); err != nil {
+		return engine.NotStartedResult(err)
+	}
+
 	p.job.Series.prepareForLaterFaults(p, c)
 	return p.ExecuteOn(ctx, c, prepare)
 }

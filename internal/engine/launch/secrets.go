@@ -18,7 +18,8 @@ import (
 // secrets returns the secrets to which the settings and commands refer, from the environment.
 func (j job) secrets() (secret.Set, error) {
 	set := secret.Set{}
-	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent, j.Workload)
+	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent,
+		j.ReplicaRepair, j.Workload)
 	if err != nil {
 		return set, engine.Invalidf("%w", err)
 	}
@@ -46,7 +47,7 @@ func rewriteCommandLine(line string, change func(words []string) []string) strin
 
 // withSecretValues returns the job with secrets in place of the references in its commands.
 func (j job) withSecretValues(set secret.Set) job {
-	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent, &j.Workload} {
+	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent, &j.ReplicaRepair, &j.Workload} {
 		*line = rewriteCommandLine(*line, func(words []string) []string {
 			for i, word := range words {
 				words[i] = set.ExpandReferences(word)
@@ -87,7 +88,7 @@ func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, 
 		return rewriteCommandLine(line, func(words []string) []string { return set.Command(label, words) })
 	}
 	j.Client, j.Ready = conceal("client", j.Client), conceal("ready", j.Ready)
-	j.Quiescent = conceal("quiescent", j.Quiescent)
+	j.Quiescent, j.ReplicaRepair = conceal("quiescent", j.Quiescent), conceal("repair", j.ReplicaRepair)
 	j.Workload = conceal("workload", j.Workload)
 	return j, nil
 }
@@ -147,7 +148,7 @@ func StoredSecrets(p harness.Plan) secret.Set {
 			set.ExtractFromSetting(name, value)
 		}
 	}
-	for _, line := range []string{w.Client, w.Ready, w.Quiescent, p.Workload} {
+	for _, line := range []string{w.Client, w.Ready, w.Quiescent, w.ReplicaRepair, p.Workload} {
 		rewriteCommandLine(line, func(words []string) []string { return set.Command("command", words) })
 	}
 	return set

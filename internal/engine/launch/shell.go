@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/target/thirdparty"
 )
 
 func (j job) shell(c harness.Cluster) target.Shell {
@@ -38,6 +39,19 @@ func (j job) withRunnableCommands(s target.Store, shell target.Shell) target.Sto
 		s.Admin.Withheld = errors.New("hooks may change data of nodes that the run did not start: name this nemesis")
 	}
 	return s
+}
+
+// checkRepairCanRun refuses a run whose repair command was written for a node that it cannot enter.
+func (p preparedJob) checkRepairCanRun(shell target.Shell) error {
+	terms := p.Session.Terms
+	if _, local := shell.(localShell); !local || terms.Repair != harness.RepairByOperator || p.Session.ChecksClient {
+		return nil
+	}
+	if p.Test.ReplicaRepair != "" && !p.store.RepairsByHook(thirdparty.TemplateSettings(terms)) {
+		return nil
+	}
+	return engine.Invalidf("the repair command of %s runs inside its nodes, which this run cannot enter: "+
+		"pass --replica-repair with a command for this machine, or --replica-repair never", p.store.Name)
 }
 
 // A localShell runs commands on this machine, in a folder.

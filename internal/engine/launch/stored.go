@@ -30,7 +30,7 @@ func (j job) isFileTarget() bool {
 // storeLocation returns where the store is, with the folder that a replay needs to find its files.
 func (j job) storeLocation() harness.Where {
 	w := j.Where
-	local := j.NodesAt != "" && j.Ready+j.Quiescent != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
+	local := j.NodesAt != "" && j.Ready+j.Quiescent+j.ReplicaRepair != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
 		slices.ContainsFunc(j.Settings, func(setting string) bool {
 			name, path, _ := strings.Cut(setting, "=")
 			return login.IsFileSetting(name) && !filepath.IsAbs(path)
@@ -161,7 +161,7 @@ func (j job) locateTargetAndPrograms(dir string) (job, error) {
 // the current directory, as in "python3 client.py".
 func (j job) namesFileOnlyIn(dir string) bool {
 	names := []string{j.SSHConfig}
-	for _, line := range []string{j.Client, j.Workload, j.Ready, j.Quiescent} {
+	for _, line := range []string{j.Client, j.Workload, j.Ready, j.Quiescent, j.ReplicaRepair} {
 		words, _ := bridge.Split(line) // an error is reported where the line is used
 		names = append(names, words...)
 	}

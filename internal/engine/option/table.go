@@ -153,6 +153,12 @@ var Table = []Option{
 			"(default: the target's)",
 	},
 	{
+		Name: "replica-repair", TestField: "ReplicaRepair", Group: StoreGroup, In: Compare | Hunt,
+		CommandLineOnly: true,
+		Usage: "how a third-party store repairs its replicas: automatic, never, or a hook or command " +
+			"that runs like --ready after the last fault (default: the target's, or automatic)",
+	},
+	{
 		Name: "durable-replicas", TestField: "DurableReplicas", Group: StoreGroup, In: Compare | Hunt,
 		CommandLineOnly: true, NoOptDefault: "true",
 		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +

@@ -68,7 +68,7 @@ func (s *Suite) AddUncheckedClaims(claims []harness.ClaimResult) {
 		switch name := "claim: " + label.Claim(c); {
 		case c.Missed():
 			s.Add(name, string(harness.Unknown), label.NotChecked+": "+c.Detail, "")
-		case c.Outcome == harness.ClaimNotChecked:
+		case c.Outcome == harness.ClaimNotChecked, c.Outcome == harness.ClaimNotClaimed:
 			s.Add(name, label.NotChecked, c.Detail, "")
 		}
 	}

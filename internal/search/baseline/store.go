@@ -70,7 +70,7 @@ func (s *builtStore) fingerprintConfig(t engine.Test, store target.Store) docker
 		}
 	}
 
-	s.addInput(s.sources.text, settings, string(t.Model), t.Ready, t.Quiescent, fmt.Sprint(t.Nodes))
+	s.addInput(s.sources.text, settings, string(t.Model), t.Ready, t.Quiescent+t.ReplicaRepair, fmt.Sprint(t.Nodes))
 	o := store.Pods.Options(target.Run{Terms: harness.Terms{Settings: settings}})
 	if o.Custom != nil { // these fields may take values from the environment
 		s.addInput(o.Custom.User, fmt.Sprint(o.Port), o.Custom.Env("n1", map[harness.NodeID]string{"n1": ""}))

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/claim"
 )
 
 // A ClaimRow counts the runs of a hunt by what they found out about one claim.
@@ -20,10 +21,12 @@ type ClaimRow struct {
 	Missed      int    `json:"missed,omitempty"`
 	Unexercised int    `json:"unexercised,omitempty"`
 	Why         string `json:"why,omitempty"` // why one of those runs did not check the claim
+	// NotClaimed is set if the store has excluded the claim in those runs.
+	NotClaimed bool `json:"not_claimed,omitempty"`
 }
 
 func claimRowOf(c harness.ClaimResult) ClaimRow {
-	row := ClaimRow{Name: c.Name, Workload: c.Workload}
+	row := ClaimRow{Name: c.Name, Workload: c.Workload, NotClaimed: c.Outcome == harness.ClaimNotClaimed}
 	switch {
 	case c.Outcome == harness.ClaimHeld:
 		row.Held = 1
@@ -54,6 +57,7 @@ func (t *Tally) addClaim(more ClaimRow) {
 		row.Why = cmp.Or(more.Why, row.Why)
 	}
 
+	row.NotClaimed = row.NotClaimed && more.NotClaimed
 	row.Held += more.Held
 	row.Violated += more.Violated
 	row.Missed += more.Missed
@@ -73,6 +77,8 @@ func (t Tally) ClaimResults() (all []harness.ClaimResult) {
 		case row.Held > 0:
 			c.Outcome = harness.ClaimHeld
 			c.Detail = fmt.Sprintf("checked in %d of %s", row.Held, runs)
+		case row.NotClaimed:
+			c = claim.NotClaimed(row.Name)
 		default:
 			c.Outcome = harness.ClaimNotChecked
 			c.Detail = row.Why

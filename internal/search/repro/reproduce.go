@@ -105,7 +105,8 @@ func (c Case) whyUnchecked(res harness.Result) string {
 
 	for _, name := range c.Claims {
 		if !slices.ContainsFunc(res.Claims, func(claim harness.ClaimResult) bool {
-			return claim.Name == name && claim.Checker == c.Checker && claim.Outcome != harness.ClaimNotChecked
+			return claim.Name == name && claim.Checker == c.Checker &&
+				(claim.Outcome == harness.ClaimHeld || claim.Outcome == harness.ClaimViolated)
 		}) {
 			return fmt.Sprintf("the claim %q, which was violated, was not checked", name)
 		}

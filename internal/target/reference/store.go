@@ -93,6 +93,7 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		"--atomic-conditions, --availability and --durable-replicas are for third-party stores")
 	p.Require(t.Zones == "", "--zones is for third-party stores")
 	p.Require(t.Ready+t.Quiescent == "", "--ready and --quiescent are for third-party stores")
+	p.Require(t.ReplicaRepair == "", "--replica-repair is for third-party stores")
 	p.Require(!strings.Contains(t.Workload, together.Separator) || a == requestOptions{},
 		"workload %q: each part has its own quorums, repair and durability, as in "+
 			"cart.r1.w3.strict+set", t.Workload)
