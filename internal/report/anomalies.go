@@ -81,13 +81,17 @@ func activeFaults(res harness.Result, an *harness.Anomaly) string {
 // firstViolationSentences says what happened in the first violation of a run, and in its first
 // crash, which may be the reason for it. It does not repeat the headline.
 func firstViolationSentences(res harness.Result) (sentences []string) {
-	first := true
+	lead := firstViolation(res)
 	for _, f := range res.Findings {
-		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 || !first && f.Checker != crash.Name {
+		if f.Verdict != harness.Invalid || len(f.Anomalies) == 0 {
 			continue
 		}
 		an := &f.Anomalies[0]
-		first, sentences = false, append(sentences, label.ExplanationStart(*an)...)
+		if an != lead && f.Checker != crash.Name {
+			continue
+		}
+
+		sentences = append(sentences, label.ExplanationStart(*an)...)
 		text := strings.Join(sentences, " ")
 		unnamed := func(id string) bool { return !strings.Contains(text, id) }
 		if slices.ContainsFunc(an.Faults, unnamed) {

@@ -32,14 +32,14 @@ type proofRow struct {
 	began time.Duration
 }
 
-// firstViolation returns the anomaly that a report leads with, or nil.
+// firstViolation returns the anomaly that a report leads with, or nil. It belongs to the finding
+// that the headline is about.
 func firstViolation(res harness.Result) *harness.Anomaly {
-	for _, f := range res.Findings {
-		if f.Verdict == harness.Invalid && len(f.Anomalies) > 0 {
-			return &f.Anomalies[0]
-		}
+	i := slices.IndexFunc(res.Findings, func(f harness.Finding) bool { return f.Verdict == harness.Invalid })
+	if i < 0 || len(res.Findings[i].Anomalies) == 0 {
+		return nil
 	}
-	return nil
+	return &res.Findings[i].Anomalies[0]
 }
 
 // newProofView returns nil if the run has no violation.
@@ -53,8 +53,13 @@ func (a *analysis) newProofView() *proofView {
 	_, quoted := splitQuotedLogs(*an)
 	v.Log = quoted[:min(len(quoted), proofLogLinesMax)]
 
-	// A core has all that the evidence depends on, which helps only if it is short.
-	if v.Rows = a.proofRows(*an, slices.Concat(an.Ops, an.Core)); len(v.Rows) > proofRowsMax {
+	// A core has all that the evidence depends on, which helps only if it is short. Its final
+	// reads may be of another round than those that the explanation cites.
+	core := slices.DeleteFunc(slices.Clone(an.Core), func(index int) bool {
+		c := a.callByLine[index]
+		return c != nil && isFinalRead(c.inv)
+	})
+	if v.Rows = a.proofRows(*an, slices.Concat(an.Ops, core)); len(v.Rows) > proofRowsMax {
 		v.Rows = a.proofRows(*an, an.Ops)
 	}
 	if len(v.Rows) > proofRowsMax {
