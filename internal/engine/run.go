@@ -16,6 +16,7 @@ import (
 	"cartwheel/internal/checker/batch"
 	"cartwheel/internal/cluster/monitor"
 	"cartwheel/internal/fault/crashpoint"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/report"
 	"cartwheel/internal/text/secret"
 	"cartwheel/internal/text/storeerror"
@@ -35,6 +36,10 @@ type Env struct {
 	ProbeCache *sync.Map
 	// Runs that share CrashPoints go through the store's crash points together.
 	CrashPoints *crashpoint.Queue
+
+	// If OnLeaderless is set, the run asks for the store's leader before the load, and calls the
+	// function if there is none.
+	OnLeaderless func()
 
 	// Command returns the command line that repeats a test.
 	Command func(Test) string
@@ -296,6 +301,15 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 		s.Workload, s.Clients = earlier.Workload, 1
 		s.Terms.Prefix, s.Terms.Traffic = earlier.Terms.Prefix, earlier.Terms.Traffic
 		return r.Env.Store.Connect(s)
+	}
+
+	if seeker, ok := o.Target.(optional.LeaderSeeker); ok && r.Env.OnLeaderless != nil {
+		o.Inspect = func(ctx context.Context, c harness.Cluster) error {
+			if seeker.LacksLeader(ctx, c) {
+				r.Env.OnLeaderless()
+			}
+			return nil
+		}
 	}
 
 	o.StallAfter, o.Overtime, o.PreviewEvery = stallAfter, loadOvertimeMax, previewInterval

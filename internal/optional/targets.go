@@ -56,3 +56,9 @@ type TracedClient interface {
 type LeaderAwareClient interface {
 	Leads(context.Context) (bool, error)
 }
+
+// A LeaderSeeker is a target whose protocol can ask for a leader, although the store may have none.
+type LeaderSeeker interface {
+	// LacksLeader reports whether a cluster without faults turns out to have no leader.
+	LacksLeader(context.Context, harness.Cluster) bool
+}

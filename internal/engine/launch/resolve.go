@@ -88,18 +88,19 @@ func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
 
 func (j job) newEngineEnv(secrets secret.Set) engine.Env {
 	return engine.Env{
-		Faults:      j.Faults,
-		Secrets:     secrets,
-		ResultsDir:  j.Results,
-		KeepCluster: j.Keep,
-		ProbeCache:  j.probeCacheOfStore(),
-		CrashPoints: j.CrashPoints,
-		OnPlanned:   j.Planned,
-		Progress:    j.Progress,
-		Journal:     j.Journal,
-		Logger:      j.Logger,
-		Note:        j.Note,
-		Command:     func(t engine.Test) string { return cmp.Or(j.Repeat, CommandLine(t, j.Env)) },
+		Faults:       j.Faults,
+		Secrets:      secrets,
+		ResultsDir:   j.Results,
+		KeepCluster:  j.Keep,
+		ProbeCache:   j.probeCacheOfStore(),
+		CrashPoints:  j.CrashPoints,
+		OnLeaderless: j.OnLeaderless,
+		OnPlanned:    j.Planned,
+		Progress:     j.Progress,
+		Journal:      j.Journal,
+		Logger:       j.Logger,
+		Note:         j.Note,
+		Command:      func(t engine.Test) string { return cmp.Or(j.Repeat, CommandLine(t, j.Env)) },
 	}
 }
 

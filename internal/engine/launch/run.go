@@ -37,8 +37,9 @@ type Env struct {
 	Series               *Series
 	NoLoad, AlwaysReport bool
 	// ProbeCache keeps what runs find out about their stores before the load.
-	ProbeCache  *sync.Map
-	CrashPoints *crashpoint.Queue // see [engine.Env]
+	ProbeCache   *sync.Map
+	CrashPoints  *crashpoint.Queue // see [engine.Env]
+	OnLeaderless func()            // likewise
 }
 
 // Hooks has the fields of suite.Hooks, which documents them.

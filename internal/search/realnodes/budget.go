@@ -108,6 +108,9 @@ func (p *planner) endsWithBudget(r round) bool {
 	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
+	if r.Pattern == longPartitionPattern.name && r.countsAsSeedRun() && p.mayExceedBudgetForLongPartition() {
+		return false
+	}
 	if r.countsAsSeedRun() {
 		return !p.needsSeedForVerdict() && !p.searchHasPriority()
 	}

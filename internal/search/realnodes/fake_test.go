@@ -39,6 +39,8 @@ type fakeStore struct {
 	restarts        atomic.Int32
 	pauses          atomic.Int32
 	servesAt        atomic.Int64
+	cutAt           atomic.Pointer[time.Time]          // nil without a partition
+	leads           func(harness.NodeID) (bool, error) // nil: its protocol cannot ask for a leader
 
 	mu              sync.Mutex
 	values, deleted map[string]string
@@ -60,6 +62,25 @@ func (s *fakeStore) Restart(ctx context.Context, n harness.NodeID) error {
 func (s *fakeStore) Pause(ctx context.Context, n harness.NodeID) error {
 	s.pauses.Add(1)
 	return s.Cluster.Pause(ctx, n)
+}
+
+func (s *fakeStore) Cut(ctx context.Context, id string, links []harness.Link) error {
+	s.cutAt.Store(new(time.Now()))
+	return s.Cluster.Cut(ctx, id, links)
+}
+
+func (s *fakeStore) Mend(ctx context.Context, id string) error {
+	s.cutAt.Store(nil)
+	return s.Cluster.Mend(ctx, id)
+}
+
+type fakeLeaderProtocol struct {
+	thirdparty.Protocol
+	store *fakeStore
+}
+
+func (p fakeLeaderProtocol) Leads(_ context.Context, h thirdparty.Hello) (bool, error) {
+	return p.store.leads(h.Node)
 }
 
 type fakeClient struct {
@@ -134,8 +155,13 @@ func (s *fakeStore) describe() *target.Store {
 	open := func(_ context.Context, h thirdparty.Hello) (harness.Client, error) {
 		return fakeClient{s, h.Node, h.Settings["build"]}, nil
 	}
+
+	protocol := thirdparty.NewDriverProtocol(able, open)
+	if s.leads != nil {
+		protocol = fakeLeaderProtocol{protocol, s}
+	}
 	return &target.Store{
-		Name: "fake", Promise: harness.Linearizable, Protocol: thirdparty.NewDriverProtocol(able, open),
+		Name: "fake", Promise: harness.Linearizable, Protocol: protocol,
 		Settings: []target.Setting{{Name: "build", Values: []string{"new", "old", "broken", "read-only"}}},
 	}
 }

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"errors"
 	"slices"
 	"strings"
 	"sync"
@@ -134,4 +135,26 @@ func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
 			t.Errorf("got %+v, want %d seeds\n%s", r.Tally, consecutiveAbortsMax+1, out)
 		}
 	})
+}
+
+func TestHuntAimsAtALeaderOnlyIfThereIsOne(t *testing.T) {
+	for name, c := range map[string]struct {
+		leads func(harness.NodeID) (bool, error)
+		aims  bool
+	}{
+		"one leads":    {func(n harness.NodeID) (bool, error) { return n == "n2", nil }, true},
+		"all lead":     {func(harness.NodeID) (bool, error) { return true, nil }, false},
+		"none answers": {func(harness.NodeID) (bool, error) { return false, errors.New("ERR unknown command") }, false},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{}
+			s.leads, h.Workloads = c.leads, []string{"register"}
+
+			r, out := s.hunt(t, h, "pause", 4)
+			if r.Verdict != harness.Valid || (r.Tally.Tried["fault pause=coordinator"].Runs > 0) != c.aims ||
+				strings.Contains(out, "the store has no leader") == c.aims {
+				t.Errorf("%s: got %s, want a valid hunt that aims at the leader: %t\n%s", name, r.Verdict, c.aims, out)
+			}
+		})
+	}
 }

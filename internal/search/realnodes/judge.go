@@ -25,6 +25,9 @@ func (h *Hunt) evaluateAttempt(a *attempt) (e logEntry, message string) {
 	if r.isPartOfSearch() {
 		h.recordFunctionSupport(&e, a)
 	}
+	if e.Leaderless = a.leaderless; a.leaderless && len(p.faultsOnLeader()) > 0 {
+		h.printNoteOnce("left out: faults on the coordinator, because the store has no leader")
+	}
 	if a.observer.timedOut.Load() && a.err == nil {
 		a.Result = h.blameTimeoutOnKnownHang(a.Result)
 	}

@@ -122,7 +122,8 @@ func (p *planner) loadTimeForExpiry(r round) (rest time.Duration) {
 // drawLoadAndFaultTimes chooses how long the load and its faults last. Unless the pattern says
 // otherwise, faults outlast the store's failure detection.
 func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
-	length := max(roundTime, p.offer.Notice+loadTimeBeyondNotice)
+	setDefault(&r.Pace.Notice, pt.notice)
+	length := max(roundTime, cmp.Or(pt.notice, p.offer.Notice)+loadTimeBeyondNotice)
 	if pt.faultMillis != (intRange{}) && r.FaultTime == 0 {
 		r.FaultTime = time.Duration(p.drawLogUniform(pt.faultMillis)) * time.Millisecond
 		setDefault(&r.GapTime, time.Duration(p.drawLogUniform(pt.gapMillis))*time.Millisecond)
@@ -139,7 +140,7 @@ func (p *planner) drawLoadAndFaultTimes(r *round, pt *faultPattern) {
 		setDefault(&r.GapTime, usualGap)
 	}
 
-	if pt.countsInstants {
+	if pt.countsInstants || pt.notice > 0 {
 		setDefault(&r.Time, length)
 	}
 

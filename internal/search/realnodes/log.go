@@ -29,6 +29,7 @@ type logEntry struct {
 	RestartTime time.Duration `json:"restart_time,omitempty"` // the median, see [restartsOf]
 	Supported   []string      `json:"supported,omitempty"`    // see [Hunt.recordFunctionSupport]
 	Unsupported []string      `json:"unsupported,omitempty"`
+	Leaderless  bool          `json:"leaderless,omitempty"`
 
 	// With a baseline: the evidence that the run gives, and its failures that are not known.
 	Observed *runObservation `json:"observed,omitempty"`

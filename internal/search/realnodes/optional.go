@@ -71,3 +71,15 @@ func (h *Hunt) claimsOfSkippedWorkloads(e logEntry, t harness.Terms) (claims []h
 	}
 	return claims
 }
+
+// faultsOnLeader returns the faults on offer that are aimed at a store's leader, unless the user has
+// named them.
+func (p *planner) faultsOnLeader() (names []string) {
+	named := parseFaultList(p.userChoices.Nemesis)
+	for _, f := range expandFaultChoices(p.offer.Faults) {
+		if f.name == harness.Coordinator && !slices.Contains(named, f) {
+			names = append(names, f.String())
+		}
+	}
+	return names
+}

@@ -44,6 +44,7 @@ type faultPattern struct {
 
 	faultMillis, gapMillis intRange      // zero: as the store needs
 	load                   time.Duration // zero: long enough for the store to notice a fault
+	notice                 time.Duration // replaces the store's time to notice a fault; zero: it does not
 	budgetNeeded           time.Duration // of the budget; other patterns are cut short instead
 
 	workloads []string // a round has one of these; nil: any, mostly mixed
@@ -58,6 +59,7 @@ type intRange struct{ low, high int }
 var (
 	killOne       = namedFault{nemesis.KillKind, "one"}
 	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
+	halves        = namedFault{nemesis.PartitionKind, "halves"}
 	killAbsent    = namedFault{nemesis.KillKind, "absent"}
 	crashEach     = namedFault{nemesis.CrashKind, "each"}
 	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}
@@ -177,6 +179,16 @@ var (
 		workloads:           []string{kv.Unique},
 		dataForms:           []string{plainData},
 		drawTraffic:         (*planner).drawBulkTraffic,
+	}
+	// Only for a store that does not say when it notices a fault, see long_partition.go.
+	longPartitionPattern = &faultPattern{
+		name:        "long partition",
+		accepts:     func(f namedFault) bool { return f == halves },
+		kindsMax:    1,
+		namesMax:    1,
+		notice:      assumedNotice,
+		dataForms:   []string{plainData},
+		drawTraffic: func(*planner, *round) {}, // the default, with clients on all nodes
 	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenancePattern = &faultPattern{

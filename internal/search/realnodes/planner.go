@@ -66,6 +66,9 @@ func (p *planner) applyEntry(e logEntry) {
 	}
 
 	p.offer.Workloads = without(p.offer.Workloads, e.Unsupported)
+	if e.Leaderless {
+		_, p.offer.Faults = splitFaultChoices(p.offer.Faults, p.faultsOnLeader()...)
+	}
 	if e.Stuck != nil { // another membership change would only use up the budget
 		_, p.offer.Faults = splitFaultChoices(p.offer.Faults, e.Stuck.Fault.Kind)
 	}

@@ -1,6 +1,7 @@
 package realnodes
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strings"
@@ -73,6 +74,7 @@ func withChoices(t, from engine.Test) engine.Test {
 	t.FaultsUntil, t.OpsUntil = from.FaultsUntil, from.OpsUntil
 	t.Nodes, t.UpgradeFrom = from.Nodes, from.UpgradeFrom
 	t.Availability, t.Pace.Settle = from.Availability, from.Pace.Settle
+	t.Pace.Notice = cmp.Or(from.Pace.Notice, t.Pace.Notice)
 	return t
 }
 
@@ -172,9 +174,11 @@ func (r round) describe(workload string) string {
 
 	text := workload + " under " + r.Nemesis
 	switch r.Purpose {
-	case forSearch:
-	case forRapidFaults:
-		if r.Pattern == rapidFaultsPattern.name {
+	case forSearch, forRapidFaults:
+		if r.Pattern == longPartitionPattern.name {
+			text += fmt.Sprintf(" for more than %v", assumedNotice)
+		}
+		if r.Purpose == forRapidFaults && r.Pattern == rapidFaultsPattern.name {
 			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")
 		}
 	case forLead:

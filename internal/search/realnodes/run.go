@@ -47,6 +47,7 @@ type attempt struct {
 	missedDeadline bool // the deadline was the reason for that
 	cutOff         bool // see [attempt.saysNothing]
 	lacksFunction  bool // see [Hunt.recordFunctionSupport]
+	leaderless     bool // the store has turned out to have no leader
 	isPresumed     bool // only doubtful answers make the result invalid
 	judged         bool
 	endedAtHang    atomic.Bool // see round.EndsAtHang
@@ -183,6 +184,9 @@ func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
 	}
 	if r.isPartOfSearch() {
 		env.CrashPoints = h.crashPoints
+	}
+	if r.Purpose == forControl {
+		env.OnLeaderless = func() { a.leaderless = true }
 	}
 	return env
 }

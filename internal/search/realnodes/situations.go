@@ -20,6 +20,7 @@ type situation struct {
 const farBehindKeys = 3000
 
 var situations = []situation{
+	longPartition,
 	{"a second crash during recovery", crashPointsPattern, crashRecovery, func(a *attempt) bool {
 		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
 			return f.Evidence.Proven() && f.Evidence.Reached != nil && f.Evidence.Reached.Starting
@@ -47,17 +48,23 @@ func (p *planner) nextLateSituation() (round, bool) {
 
 func (p *planner) possibleSituations(offered []namedFault) []situation {
 	return filter(situations, func(s situation) bool {
-		return slices.Contains(offered, s.fault) && len(p.supportedPatterns([]*faultPattern{s.pattern}, offered)) > 0
+		return (s.pattern != longPartitionPattern || p.needsLongPartition()) &&
+			slices.Contains(offered, s.fault) && len(p.supportedPatterns([]*faultPattern{s.pattern}, offered)) > 0
 	})
 }
 
-// selectSituation returns the faults of the first situation that has not had its round.
-func (p *planner) selectSituation(offered []namedFault) (faultSelection, bool) {
-	for _, s := range p.possibleSituations(offered) {
+// dueSituations returns the situations that have not had their round.
+func (p *planner) dueSituations(offered []namedFault) []situation {
+	return filter(p.possibleSituations(offered), func(s situation) bool {
 		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
-		if !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0 {
-			return p.selectFaults(s.pattern, offered, forever), true
-		}
+		return !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0
+	})
+}
+
+// selectSituation returns the faults of the first situation that is due.
+func (p *planner) selectSituation(offered []namedFault) (faultSelection, bool) {
+	if due := p.dueSituations(offered); len(due) > 0 {
+		return p.selectFaults(due[0].pattern, offered, forever), true
 	}
 	return faultSelection{}, false
 }

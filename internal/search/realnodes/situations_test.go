@@ -49,7 +49,7 @@ func TestHuntWithOneClusterHasEachSituation(t *testing.T) {
 			p.recordValidRound(r, 15*time.Second)
 		}
 
-		for _, s := range situations {
+		for _, s := range p.possibleSituations(expandFaultChoices(p.offer.Faults)) {
 			if len(p.finishedEntriesOf(s.pattern)) == 0 {
 				t.Errorf("%s: no round has %s", name, s.name)
 			}
