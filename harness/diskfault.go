@@ -74,6 +74,10 @@ type DiskFault struct {
 	// start with it. The node is then no longer required to serve.
 	Stays bool `json:"stays,omitempty"`
 
+	// Tolerated says that the store claims to survive this Old or Empty disk. The fault then excuses
+	// neither a stale read nor a crash.
+	Tolerated bool `json:"tolerated,omitempty"`
+
 	// Stopped shuts the node down while Old takes its copy. Otherwise the node is only paused.
 	Stopped bool `json:"stopped,omitempty"`
 	// Backup is like Old, but the store restores the copy with its own procedure, on an empty disk.
@@ -151,6 +155,9 @@ func (f DiskFault) Valid() error {
 	}
 	if f.Stopped && !f.Old {
 		errs = append(errs, errors.New(`"stopped" needs "old"`))
+	}
+	if f.Tolerated && !f.Old && !f.Empty {
+		errs = append(errs, errors.New(`"tolerated" needs "old" or "empty"`))
 	}
 	if f.HarmsFile() && len(f.Does()) > 1 {
 		errs = append(errs, fmt.Errorf("%v at once: damage to files is a fault of its own", f.Does()))

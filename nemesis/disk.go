@@ -33,8 +33,9 @@ type Disk struct {
 	Names  []string        // default all
 	Timing schedule.Timing // fault durations and gaps
 
-	faultSupport     // the faults that the cluster supports; set by Check
-	damagedNodes int // see [ThirdPartyDisks]; 0 for other clusters
+	faultSupport          // the faults that the cluster supports; set by Check
+	damagedNodes int      // see [ThirdPartyDisks]; 0 for other clusters
+	tolerated    []string // see [toleratedDiskLosses]
 	faultSerializer
 	registryHolder
 	layout harness.Layout // set by Check
@@ -130,7 +131,7 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 		return err
 	}
 	if thirdParty, ok := c.(ThirdPartyDisks); ok {
-		d.damagedNodes = thirdParty.DamagedNodes()
+		d.damagedNodes, d.tolerated = thirdParty.DamagedNodes(), toleratedDiskLosses(thirdParty)
 		d.faultSupport, err = thirdPartyDiskSupport(thirdParty, d.Names)
 		return err
 	}
@@ -168,6 +169,10 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	faults := diskFaults.forLayout(d.layout).planFaults(r, nodes, span, t, d.requestedOrSupported(d.Names))
 	if d.damagedNodes > 0 {
 		confinePermanentDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
+		for _, f := range faults {
+			f.Disk.Tolerated = slices.Contains(d.tolerated, f.Name) ||
+				f.Name == harness.DiskOld || f.Name == harness.DiskEmpty // these are refused without the claim
+		}
 		return d.avoidPossiblyExitedNodes(faults, nodes)
 	}
 

@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis/grudge"
 )
 
@@ -102,7 +103,19 @@ func (d *Disk) endPermanentDamageFault(
 	if len(errs) == 0 {
 		e.Healed = e.now()
 	}
+	e.recordIdleDisks(ctx, c, f.Nodes)
 	return errors.Join(errs...)
+}
+
+// recordIdleDisks records if none of the nodes keeps its data where the fault has changed files.
+func (e evidenceRecorder) recordIdleDisks(ctx context.Context, c harness.Cluster, nodes []harness.NodeID) {
+	watcher, ok := c.(optional.WriteWatcher)
+	if ok && !slices.ContainsFunc(nodes, func(n harness.NodeID) bool {
+		wrote, err := watcher.WroteWhileServing(ctx, n)
+		return wrote && err == nil
+	}) {
+		e.Idle = "the store wrote nothing in the data directory under load"
+	}
 }
 
 // recoverInIsolation ends a disaster. It wipes the second node and restores the first, and lets
@@ -164,6 +177,14 @@ func (d *Disk) changeFilesWhileDead(
 	}
 	if err == nil && f.Disk.ReplacesData() {
 		reg.replacedDisks++
+	}
+
+	if err != nil && ctx.Err() != nil { // a start would fail too, and the node would get the blame
+		err = fmt.Errorf("cartwheel took too long to change the files: %w", err)
+
+		var cancel context.CancelFunc
+		ctx, cancel = context.WithTimeout(context.WithoutCancel(ctx), nodeRestartTimeout)
+		defer cancel()
 	}
 
 	if startErr := restartDeadNode(ctx, reg, k, n, f.ID); startErr != nil {

@@ -1,6 +1,9 @@
 package nemesis
 
 import (
+	"context"
+	"errors"
+	"maps"
 	"math/rand/v2"
 	"testing"
 	"time"
@@ -45,5 +48,34 @@ func TestDisasterEndsWithoutPartitions(t *testing.T) {
 
 	if pairs == 0 {
 		t.Error("no plan has both a disaster and a partition")
+	}
+}
+
+// wipeSurvivingCluster runs a third-party store that claims to survive wipes, but not rollbacks.
+type wipeSurvivingCluster struct{ *fake.Cluster }
+
+func (wipeSurvivingCluster) LeaveDamage(context.Context, harness.NodeID) error { return nil }
+func (wipeSurvivingCluster) RefusesDisk(string) error                          { return nil }
+func (wipeSurvivingCluster) DamagedNodes() int                                 { return 1 }
+
+func (wipeSurvivingCluster) OnlyByName(kind string) error {
+	if kind == "disk=rollback" {
+		return errors.New("it is not claimed")
+	}
+	return nil
+}
+
+func TestPlanMarksTheDiskLossesThatTheStoreClaimsToSurvive(t *testing.T) {
+	c, d := wipeSurvivingCluster{fake.New(3)}, &Disk{Names: []string{"wipe", "rollback", "rotten"}}
+	if err := d.Check(c); err != nil {
+		t.Fatal(err)
+	}
+
+	got := map[string]bool{}
+	for _, f := range d.Plan(rand.New(rand.NewPCG(1, 1)), c.Nodes(), time.Minute) {
+		got[f.Name] = f.Disk.Tolerated
+	}
+	if want := map[string]bool{"wipe": true, "rollback": false, "rotten": false}; !maps.Equal(got, want) {
+		t.Errorf("got %v, want %v", got, want)
 	}
 }

@@ -30,9 +30,8 @@ var errRarelyRead = errors.New("most stores serve a test's few keys from memory,
 func thirdPartyDiskSupport(c ThirdPartyDisks, names []string) (s faultSupport, err error) {
 	var errs []error
 	makers := diskFaults.selectMakers(names)
-	for _, name := range []string{harness.DiskRollback, harness.DiskWipe} {
-		optIn, ok := c.(optInCluster)
-		if ok && len(names) == 0 && optIn.OnlyByName(DiskKind+"="+name) == nil {
+	for _, name := range toleratedDiskLosses(c) {
+		if len(names) == 0 {
 			makers = append(makers, diskFaults.selectMakers([]string{name})...)
 		}
 	}
@@ -54,6 +53,17 @@ func thirdPartyDiskSupport(c ThirdPartyDisks, names []string) (s faultSupport, e
 		return s, nil
 	}
 	return s, errors.Join(errs...)
+}
+
+// toleratedDiskLosses returns those of the faults that replace a node's data which the store claims
+// to survive.
+func toleratedDiskLosses(c ThirdPartyDisks) (names []string) {
+	for _, name := range []string{harness.DiskRollback, harness.DiskWipe} {
+		if optIn, ok := c.(optInCluster); ok && optIn.OnlyByName(DiskKind+"="+name) == nil {
+			names = append(names, name)
+		}
+	}
+	return names
 }
 
 // confinePermanentDamage moves all file damage to the same count nodes, and makes it permanent.

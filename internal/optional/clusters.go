@@ -47,3 +47,12 @@ type HostNamer interface {
 type ContainerNamer interface {
 	ContainerID(harness.NodeID) string
 }
+
+// A WriteWatcher is a cluster that can tell whether a store keeps its data where faults change files.
+type WriteWatcher interface {
+	// NoteServing takes note that a node has finished its start.
+	NoteServing(context.Context, harness.NodeID)
+	// WroteWhileServing reports whether a fault has found a file in the node's data directory that
+	// the store wrote after such a note.
+	WroteWhileServing(context.Context, harness.NodeID) (bool, error)
+}

@@ -27,6 +27,7 @@ type Assessment struct {
 	refusedWrites []string   // if the run is unknown, the likely cause of its other doubts
 	unconnected   []string   // if the run is not valid, why its set-up may be to blame
 	remarks       []string   // they do not affect the verdict
+	validRemarks  []string   // likewise, and only a valid run has them
 	outline       []harness.Op
 }
 
@@ -68,6 +69,8 @@ func Assess(
 	a.assessCoverage(w.Events, h)
 	if scripted {
 		a.excuseUnexercised()
+	} else if isWholeRun {
+		a.validRemarks = shortFaultRemarks(a.Result)
 	}
 	preliminary := a.Decide()
 	if a.refusedWrites = refusedWriteReasons(preliminary, h); len(a.questions) == 0 {
@@ -136,6 +139,8 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	if !blamesPowerLoss(a.Result) {
 		a.doubts.Add(doubt.DataNotReached, unwritten...)
 	}
+
+	a.doubts.Add(doubt.DataNotReached, idleDiskDoubts(a.Faults)...)
 
 	var eventDoubts doubt.List
 	a.Events, a.Missing, eventDoubts = countRequiredEvents(a.Plan, events, h)

@@ -104,3 +104,18 @@ func unverifiedFaultDoubts(p harness.Plan, records []harness.FaultRecord) (doubt
 	}
 	return doubts
 }
+
+// idleDiskDoubts returns a doubt if faults have changed files, but none on a node that wrote under
+// load. One such fault may come before the node's first write.
+func idleDiskDoubts(records []harness.FaultRecord) (doubts []string) {
+	for _, r := range records {
+		switch f := r.Fault; {
+		case !f.LeavesDamage() || !r.Evidence.Proven():
+		case r.Evidence.Idle == "":
+			return nil
+		default:
+			doubts = append(doubts, fmt.Sprintf("fault %s (%s %s) was not verified: %s", f.ID, f.Kind, f.Name, r.Evidence.Idle))
+		}
+	}
+	return doubts
+}

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
+	"cartwheel/internal/checker/crash"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/checker/nodestate"
 	"cartwheel/internal/checker/property"
@@ -61,6 +62,9 @@ func (a *Assessment) Decide() harness.Result {
 		addRefusingNodesReason(&res, a.outline)
 	}
 	res.Unconnected, res.Reasons = len(a.unconnected) > 0, slices.Concat(a.unconnected, res.Reasons, a.remarks)
+	if res.Verdict == harness.Valid {
+		res.Reasons = append(res.Reasons, a.validRemarks...)
+	}
 	return res
 }
 
@@ -198,10 +202,16 @@ func storeName(p harness.Plan) string {
 // addRefusingNodesReason adds to a result's reasons the damaged nodes that refuse to serve. In a
 // valid run, they are named in the headline.
 func addRefusingNodesReason(res *harness.Result, h []harness.Op) {
-	switch remark := nodestate.FromHistory(h).DescribeDamagedAndDown(); {
+	incidents, _ := crash.Incidents(h) // the checker of crashes reports the error
+	hasCrashed := func(n harness.NodeID) bool { return crash.EndedInCrash(incidents, n) }
+	isViolation := func(f harness.Finding) bool { return f.Checker == crash.Name && f.Verdict == harness.Invalid }
+
+	switch remark := nodestate.FromHistory(h).DescribeDamagedAndDown(hasCrashed); {
 	case remark == "":
 	case res.Verdict == harness.Valid:
 		res.Reasons[0] += "; " + remark
+	case slices.ContainsFunc(res.Findings, isViolation):
+		res.Reasons = append(res.Reasons, remark)
 	default:
 		res.Reasons = append(res.Reasons, remark+", which is allowed")
 	}

@@ -29,6 +29,7 @@ type Cluster struct {
 	links      *inject.Links
 	kernel     func() kernelSupport // detects the kernel's features on the first call
 	loop       powerLossDisks
+	reach      diskReach
 	clocks     nodeClocks
 	tries      inject.HoldCounts
 

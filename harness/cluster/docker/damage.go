@@ -6,10 +6,10 @@ import (
 	"fmt"
 	"path"
 	"strings"
+	"time"
 
 	"github.com/docker/docker/api/types/container"
 	"github.com/docker/docker/api/types/mount"
-	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/inject"
@@ -20,6 +20,7 @@ type fileDamage struct {
 	node     harness.NodeID
 	undoable bool     // the last damage has been neither undone nor left in place
 	log      []string // what was changed, in order
+	hasData  bool     // the store has written in its data directory while it served
 }
 
 // damageFiles corrupts the files of a store, which must be stopped if the fault requires that. The
@@ -79,7 +80,12 @@ func (r *runningCluster) undoFileDamage(ctx context.Context, p *pod) error {
 // would keep the file system mounted during a power loss.
 func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command func(dir string) []string) error {
 	n := p.files.node
-	data, below, err := dataMount(ctx, r.cli, p.storeContainer(), r.factory.opts.forNode(n).Data)
+	store, err := r.cli.ContainerInspect(ctx, p.storeContainer())
+	if err != nil {
+		return fmt.Errorf("inspect: %w", err)
+	}
+
+	data, below, err := dataMount(store.Mounts, r.factory.opts.forNode(n).Data)
 	if err := errors.Join(err, r.factory.checkDiskAttached(ctx, n)); err != nil {
 		return err
 	}
@@ -95,7 +101,16 @@ func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command fu
 	}
 	defer removeContainer(ctx, r.cli, id)
 
-	output, err := execInContainer(ctx, r.cli, id, "", command(path.Join(data.Target, below))...)
+	dir := path.Join(data.Target, below)
+	if since, ok := p.servingSince(store.State); ok && !p.files.hasData {
+		written, err := execInContainer(ctx, r.cli, id, "", inject.WrittenSinceCommand(dir, since)...)
+		if err != nil {
+			return fmt.Errorf("look for the store's writes: %w", err)
+		}
+		p.files.hasData = written != ""
+	}
+
+	output, err := execInContainer(ctx, r.cli, id, "", command(dir)...)
 	if failed := (*inject.ExitError)(nil); errors.As(err, &failed) {
 		err = fmt.Errorf("%s: %s", r.factory.opts.forNode(n).Data, strings.TrimSpace(failed.Stderr))
 		if failed.Status == inject.StatusUnchanged {
@@ -109,15 +124,27 @@ func (r *runningCluster) runOnDataVolume(ctx context.Context, p *pod, command fu
 	return err
 }
 
-// dataMount finds the volume or bind mount that holds a directory of a container, and the
-// directory's path in it.
-func dataMount(ctx context.Context, cli *client.Client, id, dir string) (mount.Mount, string, error) {
-	c, err := cli.ContainerInspect(ctx, id)
-	if err != nil {
-		return mount.Mount{}, "", fmt.Errorf("inspect: %w", err)
-	}
-	return mountContaining(c.Mounts, dir)
+// servingSince returns a time at which the store's latest process had finished its start. Until
+// then a store also writes files that hold no data, such as a pid file.
+func (p *pod) servingSince(state *container.State) (_ time.Time, known bool) {
+	served, _ := p.servedAt.Load().(time.Time)
+	started, err := time.Parse(time.RFC3339Nano, state.StartedAt)
+	return served, err == nil && served.After(started)
 }
+
+// dataMount finds the volume or bind mount that holds a directory, and the directory's path in it.
+// It is an error if the store can write to another mount below the directory.
+func dataMount(all []container.MountPoint, dir string) (mount.Mount, string, error) {
+	for _, at := range all {
+		if at.RW && at.Type != mount.TypeTmpfs && isBelow(at.Destination, dir) {
+			return mount.Mount{}, "", fmt.Errorf("%s is a mount of its own, which faults of %s would not "+
+				"reach: name the directory that holds the store's data", at.Destination, dir)
+		}
+	}
+	return mountContaining(all, dir)
+}
+
+func isBelow(name, dir string) bool { return strings.HasPrefix(path.Clean(name), path.Clean(dir)+"/") }
 
 func mountContaining(all []container.MountPoint, dir string) (m mount.Mount, below string, err error) {
 	var best container.MountPoint

@@ -211,3 +211,27 @@ func TestDataOfAttachedContainersIsProtected(t *testing.T) {
 		return hit > before, fmt.Sprint(hit, err)
 	})
 }
+
+func TestDataMountRefusesAWritableMountBelowTheData(t *testing.T) {
+	data := container.MountPoint{Type: mount.TypeVolume, Name: "v", Destination: "/data", RW: true}
+	for other, refused := range map[container.MountPoint]bool{
+		{Type: mount.TypeVolume, Destination: "/data/db", RW: true}:  true,
+		{Type: mount.TypeBind, Destination: "/data/wal", RW: true}:   true,
+		{Type: mount.TypeBind, Destination: "/data/conf"}:            false,
+		{Type: mount.TypeVolume, Destination: "/database", RW: true}: false,
+	} {
+		if _, _, err := dataMount([]container.MountPoint{data, other}, "/data"); (err != nil) != refused {
+			t.Errorf("%s: got %v, want an error: %t", other.Destination, err, refused)
+		}
+	}
+}
+
+func TestOnlyTheLatestProcessCountsAsServing(t *testing.T) {
+	p := new(pod)
+	p.servedAt.Store(time.Date(2020, 1, 1, 0, 0, 10, 0, time.UTC))
+	for started, want := range map[string]bool{"2020-01-01T00:00:09.5Z": true, "2020-01-01T00:00:10.5Z": false} {
+		if _, got := p.servingSince(&container.State{StartedAt: started}); got != want {
+			t.Errorf("started at %s: got %t, want %t", started, got, want)
+		}
+	}
+}

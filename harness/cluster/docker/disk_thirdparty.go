@@ -96,7 +96,7 @@ func attachedDisks(
 			continue
 		}
 
-		data, below, err := mountContaining(c.Mounts, a.AllowDamage)
+		data, below, err := dataMount(c.Mounts, a.AllowDamage)
 		if err != nil {
 			return d, fmt.Errorf("--allow-damage: %s: %w", node.name, err)
 		}
@@ -160,8 +160,10 @@ func (d thirdPartyDisks) refusesEffect(name string) error {
 	case files && 2*d.DamagedNodes() >= nodes:
 		return fmt.Errorf("damage to %d of %d nodes leaves no intact majority, so a loss would "+
 			"prove nothing: use %d nodes or more", d.DamagedNodes(), nodes, 2*d.DamagedNodes()+1)
-	case files:
+	case files && d.attached: // attachedDisks has checked the mounts
 		return nil
+	case files:
+		return d.cluster.checkImageVolumes()
 	case d.untracedReason != nil:
 		return d.untracedReason
 	case !d.cluster.kernel().canTrace:

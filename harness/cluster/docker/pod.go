@@ -53,6 +53,9 @@ type pod struct {
 	affectedCalls uint64
 	files         fileDamage
 
+	// servedAt is when the store was last seen to serve, a time.Time on the engine's clock.
+	servedAt atomic.Value
+
 	// For power loss: when the store was last found ready, a time.Time on the engine's clock, and
 	// what it writes beyond its disk's reach. That is nil until it is known, and guarded by busy.
 	readyAt     atomic.Value

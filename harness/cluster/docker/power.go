@@ -4,10 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"slices"
 	"strconv"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -46,8 +43,6 @@ type powerLossDisks struct {
 	unsupportedErr error       // why the engine does not support them; valid after probe
 	wanted         atomic.Bool // PreparePower has succeeded
 	flushed        sync.Map    // nodes whose setup has been written to their disk
-	measure        sync.Once
-	clockOffset    time.Duration // of the engine's clock; valid after measure
 }
 
 var (
@@ -83,10 +78,8 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 	}
 	defer func() { _ = cli.Close() }()
 
-	for _, n := range slices.DeleteFunc(c.Nodes(), c.layout.HoldsNoData) {
-		if err := c.opts.forNode(n).checkDataOnOneVolume(ctx, cli); err != nil {
-			return err
-		}
+	if err := c.checkImageVolumes(); err != nil {
+		return err
 	}
 
 	tools, err := c.opts.ensureToolsImage(ctx, cli)
@@ -102,22 +95,6 @@ func (c *Cluster) probePowerLoss(ctx context.Context) error {
 		return fmt.Errorf("%w; %s", err, powerRemedy)
 	}
 	passedProbes.Store(key, nil)
-	return nil
-}
-
-// checkDataOnOneVolume refuses an image that declares a volume below the data directory. The engine
-// would mount an ordinary volume there, which no fault reaches.
-func (o Options) checkDataOnOneVolume(ctx context.Context, cli *client.Client) error {
-	image, err := inspectImage(ctx, cli, o.Image, nil)
-	if err != nil || image.Config == nil {
-		return wrapError(err, "image %s", o.Image)
-	}
-	for dir := range image.Config.Volumes {
-		if strings.HasPrefix(path.Clean(dir), path.Clean(o.Data)+"/") {
-			return fmt.Errorf("the image keeps %s on a volume of its own, which faults of %s "+
-				"would not reach: write \"data: %s\" in the target file", dir, o.Data, dir)
-		}
-	}
 	return nil
 }
 
@@ -275,8 +252,7 @@ func (c *Cluster) syncDiskAfterSetup(ctx context.Context, n harness.NodeID) erro
 	if err != nil || !r.factory.usesLoopDevices {
 		return err
 	}
-	c.loop.measure.Do(func() { c.loop.clockOffset = c.engineClockOffset(ctx) })
-	defer func() { p.readyAt.Store(time.Now().Add(c.loop.clockOffset)) }()
+	defer func() { p.readyAt.Store(c.engineTime(ctx)) }()
 	if _, done := c.loop.flushed.Load(n); done {
 		return nil
 	}

@@ -47,6 +47,11 @@ func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 	disk := func(d harness.DiskFault) harness.Fault {
 		return harness.Fault{Kind: "disk", Nodes: n1, Disk: &d}
 	}
+	wipe := func(tolerated bool) harness.Fault {
+		f := disk(harness.DiskFault{Empty: true, Stays: true, Tolerated: tolerated})
+		f.Name = harness.DiskWipe
+		return f
+	}
 	polled, probed := incidentAt(20.5, Fatal), incidentAt(18, Exit)
 	polled.Lag, probed.Probed = time.Second, true
 	evicted := incidentAt(18, Exit)
@@ -105,7 +110,12 @@ func TestFaultsExcuseOnlyTheirOwnExits(t *testing.T) {
 		"race on a bad disk": {
 			disk(harness.DiskFault{Full: true}), all{incidentAt(15, Sanitizer)}, SanitizerReport,
 		},
-		"slow disk": {disk(harness.DiskFault{Slow: 1}), all{incidentAt(15, Fatal)}, Crash},
+		"panic on a wiped disk": {wipe(false), all{incidentAt(15, Fatal), incidentAt(15, Exit)}, "warning"},
+		"panic on a wiped disk that it claims to survive": {
+			wipe(true), all{incidentAt(15, Fatal), incidentAt(15, Exit)}, Crash,
+		},
+		"exit on such a disk": {wipe(true), all{incidentAt(15, Exit)}, ""},
+		"slow disk":           {disk(harness.DiskFault{Slow: 1}), all{incidentAt(15, Fatal)}, Crash},
 		"damaged files": {
 			disk(harness.DiskFault{Rotten: 1, Stays: true}), all{incidentAt(50, Fatal), incidentAt(50, Exit)}, "",
 		},

@@ -67,11 +67,11 @@ func (t incidentContext) hasIncidentOnNode(incident Incident, typ Type, match fu
 func (t incidentContext) findExemption(in Incident) (found exemption) {
 	// Only a fault that was stopping the process excuses a sanitizer's report or an OOM kill.
 	defect := in.Type == Sanitizer || in.Type == OOM
-	crashed := in.Type == Fatal || in.isByCrashSignal()
+	crashed := in.isCrash()
 	for _, w := range t.faults {
 		f := w.Fault
 		hit, until := slices.Contains(f.Nodes, in.Node), healEnd(w)+exitGraceAfterHeal
-		if t.nodes[in.Node].DamagedBy == f.ID {
+		if hit && f.LeavesDamage() {
 			until = forever
 		}
 
@@ -79,10 +79,10 @@ func (t incidentContext) findExemption(in Incident) (found exemption) {
 		case f.Name == EvictionFaultName: // an eviction explains only an exit that is marked as Deleted
 		case hit && f.Does(harness.KillsNodes) && t.killExplains(w, in):
 			return exemption{"while " + f.ID + " stopped it", crashed || defect}
-		case defect:
+		case defect, crashed && f.Disk != nil && f.Disk.Tolerated:
 		case hit && f.Disk != nil && f.Disk.Fails() && in.isWithin(w.Begun, until) &&
 			!t.isFailedRecoveryAfterHeal(w, in):
-			return exemption{why: "on the faulty disk of " + f.ID}
+			return exemption{"on the faulty disk of " + f.ID, crashed && f.RewindsDisk()}
 		case f.Does(harness.ChangesMembers) &&
 			(hit && in.isWithin(w.Begun, until) || f.Spare == in.Node && in.isWithin(w.Begun, forever)):
 			found = exemption{"while " + f.ID + " changed its membership", crashed}

@@ -148,3 +148,19 @@ func (in Incident) precedes(later Incident, d time.Duration) bool {
 
 // outputLagMax is how long after an exit the last output of the process may get its time stamp.
 const outputLagMax = 100 * time.Millisecond
+
+// isCrash reports whether the incident is a crash report, or an exit by a signal such as SIGSEGV.
+func (in Incident) isCrash() bool { return in.Type == Fatal || in.isByCrashSignal() }
+
+// EndedInCrash reports whether the last process of a node has crashed.
+func EndedInCrash(incidents []Incident, n harness.NodeID) bool {
+	var started time.Duration
+	for _, in := range incidents {
+		if in.Node == n && in.Type == Start {
+			started = in.At - in.Lag
+		}
+	}
+	return slices.ContainsFunc(incidents, func(in Incident) bool {
+		return in.Node == n && in.At >= started && in.isCrash()
+	})
+}

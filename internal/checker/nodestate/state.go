@@ -6,6 +6,7 @@ import (
 	"encoding/json"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	"cartwheel/harness"
@@ -211,18 +212,29 @@ func (all States) UnavailableDamagedNodes() []harness.NodeID {
 }
 
 // DescribeDamagedAndDown returns a clause that names the damaged nodes that do not serve, or "" if
-// there are none.
-func (all States) DescribeDamagedAndDown() string {
-	down := all.UnavailableDamagedNodes()
-	if len(down) == 0 {
-		return ""
+// there are none. It tells the nodes that have crashed from the others.
+func (all States) DescribeDamagedAndDown(hasCrashed func(harness.NodeID) bool) string {
+	var damage Damage
+	var crashed, refusing []harness.NodeID
+	for _, n := range all.UnavailableDamagedNodes() {
+		if damage |= all[n].Damage; hasCrashed(n) {
+			crashed = append(crashed, n)
+		} else {
+			refusing = append(refusing, n)
+		}
 	}
 
-	var damage Damage
-	for _, n := range down {
-		damage |= all[n].Damage
+	var clauses []string
+	if len(crashed) > 0 {
+		clauses = append(clauses, story.Nodes(crashed)+" crashed")
 	}
-	return story.Nodes(down) + " refused to serve on " + damage.String()
+	if len(refusing) > 0 {
+		clauses = append(clauses, story.Nodes(refusing)+" refused to serve")
+	}
+	if len(clauses) == 0 {
+		return ""
+	}
+	return strings.Join(clauses, " and ") + " on " + damage.String()
 }
 
 type statesKey struct{}

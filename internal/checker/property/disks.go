@@ -12,11 +12,13 @@ import (
 	"cartwheel/internal/checker/claim"
 )
 
-// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk. The
-// disk's node then counts towards read quorums without the writes that it has acknowledged, so
-// quorums no longer overlap until a repair, whose time is unknown.
+// diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk, unless
+// the store claims to survive that. The disk's node then counts towards read quorums without the
+// writes that it has acknowledged, so quorums no longer overlap until a repair, whose time is unknown.
 func diskLossesOf(h []harness.Op) faultSpans {
-	return faultSpansOf(h, func(f harness.Fault) bool { return f.DiskLoss() != harness.NoDiskLoss })
+	return faultSpansOf(h, func(f harness.Fault) bool {
+		return f.DiskLoss() != harness.NoDiskLoss && (f.Disk == nil || !f.Disk.Tolerated)
+	})
 }
 
 // onIntactDisks returns the acknowledged writes that cannot have been on a disk that was lost by a

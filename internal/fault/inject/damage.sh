@@ -17,21 +17,44 @@ fail() {
 	exit "${2:-1}"
 }
 
-checksum() { sha256sum | cut -c1-12; }
+# The next functions skip the holes of sparse files, which may be gigabytes long. blocks(FILE, CODE)
+# calls CODE with the offset and the contents of each block that is not all zeros, so the result does
+# not depend on which zeros a file system has stored. On Linux, SEEK_DATA is 3, and ENXIO is 6.
+# shellcheck disable=SC2016
+blocks='sub blocks {
+	my ($name, $visit) = @_;
+	open my $file, "<", $name or die "$name: $!\n";
+	for (my $at = 0; ; $at += 65536) {
+		my $data = sysseek $file, $at, 3;
+		last if !$data && $! == 6;
+		$at = $data - $data % 65536 if $data;
+		sysseek $file, $at, 0;
+		last if !(sysread($file, my $block, 65536) // die "$name: $!\n");
+		$visit->($at, $block) if $block =~ /[^\0]/;
+	}
+}'
 
-tree_checksum() { find . -type f -print0 | sort -z | xargs -0r sha256sum | checksum; }
+# contents prints the lengths and the blocks of the files whose names it reads, each ended by a zero.
+contents() {
+	perl -0 -e "$blocks"'
+	while (my $name = <STDIN>) {
+		chomp $name;
+		print -s $name || 0, "\0";
+		blocks $name, sub { print "$_[0]\0$_[1]" };
+	}'
+}
+
+checksum() { printf '%s\0' "$1" | contents | sha256sum | cut -c1-12; }
+
+list_files() { find . -type f -print0 | sort -z; }
+
+tree_checksum() { { list_files && list_files | contents; } | sha256sum | cut -c1-12; }
 
 # used FILE prints the file's length without trailing zeros, which fill most of a preallocated log.
 used() {
-	perl -e 'for ($end = -s STDIN; $end > 0; $end = $from) {
-		$from = $end > 65536 ? $end - 65536 : 0;
-		sysseek STDIN, $from, 0;
-		sysread STDIN, $block, $end - $from;
-		next if $block !~ /[^\0]/;
-		(scalar reverse $block) =~ /[^\0]/;
-		print $from + length($block) - $-[0];
-		exit;
-	} print 0' <"$1"
+	perl -e "$blocks"'
+	blocks $ARGV[0], sub { ($from, $last) = @_ };
+	print((scalar reverse $last) =~ /[^\0]/ ? $from + length($last) - $-[0] : 0)' "$1"
 }
 
 # choose FILE PATTERN... selects a non-empty file, and sets f to its path and size to its used
@@ -53,7 +76,7 @@ choose() {
 	for i in "${!files[@]}"; do
 		f=${files[(at + i) % ${#files[@]}]}
 		{ exec 3<"$f"; } 2>/dev/null || continue
-		cat $open >"$keep/before"
+		cp -f $open "$keep/before"
 		size=$(used "$keep/before")
 		((size == 0)) || return 0
 	done
@@ -68,8 +91,8 @@ if [ "$1" = mend ]; then
 		cp -a "$keep/copy/." .
 		[ "$(tree_checksum)" = "$old" ] || fail "the data directory differs from its copy"
 		echo "the data directory was replaced by its copy (SHA-256 $new -> $old)"
-	elif [ -e "$keep/file" ] && f=$(<"$keep/file") && cmp -s "$f" "$keep/after"; then
-		cat "$keep/before" >"$f"
+	elif [ -e "$keep/file" ] && f=$(<"$keep/file") && [ -e "$f" ] && [ "$(checksum "$f")" = "$(<"$keep/after")" ]; then
+		cp "$keep/before" "$f"
 		sync "$f"
 		echo "${f#./} was restored"
 	fi
@@ -109,8 +132,9 @@ else
 	what="has a flipped bit in byte $at of $size"
 fi
 sync $open
-cat $open >"$keep/after"
+before=$(checksum "$keep/before") after=$(checksum $open)
 # A running store may overwrite the byte at any time.
-[ "$1" = rotting ] || ! cmp -s "$keep/before" "$keep/after" || fail "${f#./} is unchanged"
+[ "$1" = rotting ] || [ "$before" != "$after" ] || fail "${f#./} is unchanged"
 printf %s "$f" >"$keep/file"
-echo "${f#./} $what (SHA-256 $(checksum <"$keep/before") -> $(checksum <"$keep/after"))"
+printf %s "$after" >"$keep/after"
+echo "${f#./} $what (SHA-256 $before -> $after)"

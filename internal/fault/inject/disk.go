@@ -6,6 +6,7 @@ import (
 	"errors"
 	"strconv"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/internal/fault/tracer"
@@ -41,6 +42,15 @@ const StatusUnchanged = 3
 // UndoDamageCommand returns the command that undoes the last damage, unless the file has changed.
 func UndoDamageCommand(dir string) []string {
 	return bashCommand(damageScript, "damage.sh", "mend", dir)
+}
+
+// WrittenSinceCommand returns the command that prints a file below dir that was written after a
+// time, or nothing if there is none.
+func WrittenSinceCommand(dir string, since time.Time) []string {
+	return []string{
+		"find", dir, "-ignore_readdir_race", "-type", "f",
+		"-newermt", since.UTC().Format(time.RFC3339Nano), "-print", "-quit",
+	}
 }
 
 // DiskFaults lists what [Shell.Damage] and [Shell.Trace] can do.

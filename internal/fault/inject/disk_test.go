@@ -8,6 +8,7 @@ import (
 	"runtime"
 	"strings"
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 )
@@ -146,5 +147,50 @@ func TestPointsThatWereTriedMostAreSkippedMost(t *testing.T) {
 	}
 	if r, f := skipped[rare.String()], skipped[frequent.String()]; r == 0 || r >= f || f == 100 {
 		t.Errorf("of 100 aims, %d skip the rare point and %d the frequent one", r, f)
+	}
+}
+
+// Reading the holes of this file would take hours.
+func TestScriptSkipsTheHolesOfSparseFiles(t *testing.T) {
+	d := newDataDir(t)
+	const size, offset = 1 << 40, 1 << 39
+	writeAtOffset := func(text string) {
+		file, err := os.OpenFile(filepath.Join(d.path, "vlog"), os.O_WRONLY|os.O_CREATE, 0o644)
+		if err != nil {
+			t.Fatal(err)
+		}
+		_, err = file.WriteAt([]byte(text), offset)
+		if err := errors.Join(err, file.Truncate(size), file.Close()); err != nil {
+			t.Skipf("no sparse file of a terabyte: %v", err)
+		}
+	}
+	mustRun := func(command []string, want string) {
+		t.Helper()
+		if output, err := d.run(command); err != nil || !strings.Contains(output, want) {
+			t.Fatalf("%v: got %q, %v; want %q", command[4:], output, err, want)
+		}
+	}
+
+	writeAtOffset("old")
+	mustRun(DamageCommand(d.path, harness.DiskFault{Old: true}), "1 files were copied")
+	writeAtOffset("new")
+	mustRun(UndoDamageCommand(d.path), "was replaced by its copy")
+	mustRun(DamageCommand(d.path, harness.DiskFault{Rotten: 1}), "in byte 549755813890 of 549755813891")
+	mustRun(UndoDamageCommand(d.path), "vlog was restored")
+}
+
+func TestWrittenSinceCommandIgnoresFilesOfTheStart(t *testing.T) {
+	d, served := newDataDir(t), time.Date(2020, 1, 2, 3, 4, 5, 500e6, time.FixedZone("", 3600))
+	for _, step := range []struct {
+		name, want string
+		after      time.Duration
+	}{{"store.pid", "", -time.Millisecond}, {"db/log", filepath.Join(d.path, "db/log"), time.Millisecond}} {
+		d.write(step.name, "1")
+		if err := os.Chtimes(filepath.Join(d.path, step.name), served, served.Add(step.after)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := d.run(WrittenSinceCommand(d.path, served)); got != step.want || err != nil {
+			t.Errorf("with %s: got %q, %v; want %q", step.name, got, err, step.want)
+		}
 	}
 }
