@@ -153,3 +153,23 @@ func TestPathOfAKeyFileIsNoSecret(t *testing.T) {
 		}
 	}
 }
+
+func TestListOfPeersIsNoLogin(t *testing.T) {
+	for text, want := range map[string][]string{
+		"a@db1:7000,b@db2:7000":                        nil,
+		"seeds=a@db1:7000 b@db2:7000 c@10.0.0.3:7000":  nil,
+		`{"peers":["a@db1:7000","b@db2:7000"]}`:        nil,
+		"--id a@db1:7000 --join b@db2:7000":            nil,
+		"a@db1:7000,b@db2:7000 root:hunter2@db:3306":   {"hunter2"},
+		"root:7000,b@db2:7000":                         {"7000,b"},
+		"admin@server:1234,abc@tcp(server:3306)/store": {"1234,abc"},
+	} {
+		var got []string
+		for _, s := range findInText(text) {
+			got = append(got, text[s.from:s.to])
+		}
+		if !slices.Equal(got, want) {
+			t.Errorf("%s: got the secrets %q, want %q", text, got, want)
+		}
+	}
+}

@@ -2,6 +2,7 @@ package secret
 
 import (
 	"regexp"
+	"slices"
 	"strings"
 )
 
@@ -9,7 +10,7 @@ import (
 
 // findInText returns the secrets in a text that no shell reads.
 func findInText(text string) []secretSpan {
-	all := append(findInURLs(text), findInPairs(text)...)
+	all := slices.Concat(findInURLs(text), findInPairs(text), findBeforeHosts(text))
 	for _, p := range delimitedPatterns {
 		for _, m := range p.FindAllStringSubmatchIndex(text, -1) {
 			if value := text[m[4]:m[5]]; !nestedScheme.MatchString(value) {
@@ -25,8 +26,6 @@ var delimitedPatterns = []*regexp.Regexp{
 	// a token in place of the user of a URL
 	regexp.MustCompile(`\b(?:https?|nats)://()([^\s:/@]+)@[^\s@]*(?:[\s,]|$)`),
 	regexp.MustCompile(`(?i)\bbearer +()([^\s'"]+)`),
-	// go-sql-driver/mysql, whose password ends at the last @; and USER:PASSWORD@HOST:PORT
-	regexp.MustCompile(`(?:^|[\s="'])[\w.@-]+:()(\S.*)@(?:\w*\(|[\w.-]*/|[\w.-]+:\d+(?:$|\W))`),
 	regexp.MustCompile(`jdbc:oracle:\w+:[^\s/@]+/()(.+)@`),
 	// SQL and CQL
 	regexp.MustCompile(`(?i)\b(?:identified (?:with \w+ )?by|password) +()'((?:''|\\.|[^'])+)'`),
@@ -44,6 +43,36 @@ var (
 	urlUser      = regexp.MustCompile(`://[^\s:/\[]*:`)
 	urlPort      = regexp.MustCompile(`^\d{1,5}[/,?;\s"']`)
 )
+
+var (
+	// loginBeforeHost matches go-sql-driver/mysql, whose password ends at the last @, and
+	// USER:PASSWORD@HOST:PORT.
+	loginBeforeHost = regexp.MustCompile(`(?:^|[\s="'])([\w.@-]+):(\S.*)@(?:\w*\(|[\w.-]*/|[\w.-]+:\d+(?:$|\W))`)
+	// firstPeer matches the beginning of a list such as ID@HOST:PORT,ID@HOST:PORT.
+	firstPeer = regexp.MustCompile(`^[\w.-]+@[\w.-]+:\d{1,5}(?:[,;]\s*|\s+|["'],\s*["'])[\w.-]+@[\w.-]+:\d{1,5}\b`)
+	// onlyPeer matches one such entry that a quote or a space ends.
+	onlyPeer = regexp.MustCompile(`^[\w.-]+@[\w.-]+:\d{1,5}["'\s]`)
+)
+
+// findBeforeHosts returns the passwords that precede a host outside of a URL.
+func findBeforeHosts(text string) (all []secretSpan) {
+	for at := 0; ; {
+		m := loginBeforeHost.FindStringSubmatchIndex(text[at:])
+		if m == nil {
+			return all
+		}
+
+		user, from, to := at+m[2], at+m[4], at+m[5]
+		if firstPeer.MatchString(text[user:]) || onlyPeer.MatchString(text[user:]) {
+			at = from // a login may follow in the same line
+			continue
+		}
+		if !nestedScheme.MatchString(text[from:to]) {
+			all = append(all, secretSpan{from: from, to: to})
+		}
+		at += m[1]
+	}
+}
 
 // findInURLs returns the passwords of URLs. People forget to escape them, so each extends to the
 // last @ before the next URL.
