@@ -3,6 +3,7 @@ package protoschema
 import (
 	"errors"
 	"io/fs"
+	"slices"
 	"strings"
 
 	"github.com/bufbuild/protocompile"
@@ -35,7 +36,54 @@ func (l *linker) linkFile(file *descriptorpb.FileDescriptorProto) (protoreflect.
 			return nil, err
 		}
 	}
+	l.qualifyTypeNames(file)
 	return protodesc.FileOptions{AllowUnresolvable: true}.New(file, &l.files)
+}
+
+// qualifyTypeNames gives the types of fields their full names. Package protodesc would take the
+// innermost declaration of a name, even a field as in "Meta Meta = 2", whereas protoc considers only
+// types (LOOKUP_TYPES in descriptor.cc).
+func (l *linker) qualifyTypeNames(file *descriptorpb.FileDescriptorProto) {
+	types := map[protoreflect.FullName]bool{}
+	scopes := map[*descriptorpb.FieldDescriptorProto]protoreflect.FullName{}
+
+	var collect func(protoreflect.FullName, *descriptorpb.DescriptorProto)
+	collect = func(scope protoreflect.FullName, message *descriptorpb.DescriptorProto) {
+		for _, field := range slices.Concat(message.GetField(), message.GetExtension()) {
+			scopes[field] = scope
+		}
+		for _, enum := range message.GetEnumType() {
+			types[scope.Append(protoreflect.Name(enum.GetName()))] = true
+		}
+		for _, nested := range message.GetNestedType() {
+			name := scope.Append(protoreflect.Name(nested.GetName()))
+			types[name] = true
+			collect(name, nested)
+		}
+	}
+	collect(protoreflect.FullName(file.GetPackage()), &descriptorpb.DescriptorProto{
+		NestedType: file.GetMessageType(), EnumType: file.GetEnumType(), Extension: file.GetExtension(),
+	})
+
+	for field, scope := range scopes {
+		for field.GetTypeName() != "" && !strings.HasPrefix(field.GetTypeName(), ".") {
+			name := scope.Append(protoreflect.Name(field.GetTypeName()))
+			if types[name] || l.importsType(name) {
+				field.TypeName = new("." + string(name))
+			} else if scope == "" { // its import is missing
+				field.TypeName = new("." + field.GetTypeName())
+			}
+			scope = scope.Parent()
+		}
+	}
+}
+
+func (l *linker) importsType(name protoreflect.FullName) bool {
+	switch d, _ := l.files.FindDescriptorByName(name); d.(type) {
+	case protoreflect.MessageDescriptor, protoreflect.EnumDescriptor:
+		return true
+	}
+	return false
 }
 
 func (l *linker) addImport(name string) error {
