@@ -13,7 +13,20 @@ var (
 	packageMain = regexp.MustCompile(`(?m)^package main\b`)
 	funcMain    = regexp.MustCompile(`(?m)^func main\(\)`)
 	notBuilt    = regexp.MustCompile(`(?m)^//go:build (ignore|tools|mage)\b`)
+	importsC    = regexp.MustCompile(`(?m)^import "C"`)
+	isOptional  = regexp.MustCompile(`(?m)^//go:build `)
 )
+
+// cgoFile returns a file that every build of the project needs and that uses cgo, or "".
+func (p *project) cgoFile() string {
+	for _, name := range p.filesMatching(goFile) {
+		if text := p.readFile(name); importsC.MatchString(text) && !isOptional.MatchString(text) &&
+			!toolWord.MatchString(name) {
+			return name
+		}
+	}
+	return ""
+}
 
 // mainPackages returns the directories of the project's Go programs, the likeliest server first.
 func (p *project) mainPackages() (dirs []string) {

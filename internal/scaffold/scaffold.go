@@ -64,7 +64,12 @@ func Write(ctx context.Context, dir string, o Options, done func(path string, ke
 		}
 	} else {
 		fields := client.targetFields(name)
-		if !o.ClientProgram && !exists(r.Client) {
+		switch evidence := p.memcachedEvidence(); {
+		case o.ClientProgram || exists(r.Client):
+		case evidence != "":
+			fields[0] = guessedField(fields[0].name, fields[0].value,
+				"change its do() to the protocol of memcached, which has no built-in client; "+evidence)
+		default:
 			fields, r.Client = p.builtInClientFields(ctx), ""
 		}
 		if text, err = p.renderTargetFile(ctx, fields, &r); err != nil {
@@ -92,6 +97,10 @@ func Write(ctx context.Context, dir string, o Options, done func(path string, ke
 func (p *project) builtInClientFields(ctx context.Context) []targetField {
 	if fields := p.s3ClientFields(ctx); fields != nil {
 		p.servesS3 = true
+		return fields
+	}
+
+	if fields := p.redisClientFields(); fields != nil {
 		return fields
 	}
 

@@ -1,14 +1,12 @@
 package scaffold
 
 import (
-	"cmp"
 	"context"
 	"maps"
 	"path"
 	"path/filepath"
 	"regexp"
 	"slices"
-	"strconv"
 	"strings"
 )
 
@@ -188,6 +186,8 @@ func (p *project) programField(mains []string) (f targetField, found bool) {
 	case runtime != "" && !hasServer:
 		return guessedField("build", ".", "the store needs an image with "+runtime+
 			`: write a Dockerfile in this folder, or replace this line by "image: NAME"`), false
+	case len(mains) > 0 && p.cgoFile() != "":
+		return guessedField("binary", "./"+p.name, p.cgoFile()+` uses cgo, so "module" cannot build it: `+static), true
 	case len(mains) > 0:
 		local := strings.TrimSuffix("./"+mains[0], "/.")
 		return fieldFromCandidates("module", yamlScalar(local), "a main package", mains), true
@@ -232,37 +232,6 @@ func commandFields(dockerfile string, im dockerfileStage, arguments []string) (f
 		command = statedField("command", yamlCommand(im.command), "CMD in "+dockerfile)
 	}
 	return append(fields, command)
-}
-
-var localAddress = regexp.MustCompile(`(?:localhost|127\.0\.0\.1|0\.0\.0\.0):(\d+)`)
-
-// chooseClientPort chooses the port for clients among those that a place states, or else among
-// those of the README. It prefers the one that the README uses most, and then one that is usual for
-// HTTP.
-func (p *project) chooseClientPort(ports []int, place string) (targetField, int) {
-	uses := map[int]int{}
-	for _, m := range localAddress.FindAllStringSubmatch(p.readFile("README.md"), -1) {
-		uses[portNumber(m[1])]++
-	}
-
-	delete(uses, 0)
-	unusual := func(port int) int {
-		if port == 80 || port/1000 == 8 {
-			return 0
-		}
-		return 1
-	}
-
-	likelier := func(a, b int) int { return cmp.Or(uses[b]-uses[a], unusual(a)-unusual(b)) }
-	switch {
-	case len(ports) > 0:
-		ports = slices.SortedStableFunc(slices.Values(ports), likelier)
-		return fieldFromCandidates("port", strconv.Itoa(ports[0]), "the port for clients, from "+place, ports), ports[0]
-	case len(uses) > 0:
-		port := slices.MinFunc(slices.Sorted(maps.Keys(uses)), likelier)
-		return guessedField("port", strconv.Itoa(port), "the port for clients, from README.md"), port
-	}
-	return guessedField("port", "8001", "the port for clients; the project names no port"), 8001
 }
 
 var dataWord = regexp.MustCompile(`(?i)data|storage|db|/var/lib/`)

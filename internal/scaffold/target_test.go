@@ -50,6 +50,24 @@ func TestTargetFileHasWhatTheProjectStates(t *testing.T) {
 		want []string // a guess ends with ?
 	}{
 		"nothing": {want: []string{"binary: ./kv?", "command: [kv]?", "port: 8001?", "data: /data?"}},
+		"cgo, and a port in a configuration file": {
+			has: files{
+				"go.mod": "module kv", "main.go": program, "mem/c.go": "package mem\n\nimport \"C\"\n",
+				"conf/kv.yaml": "server:\n  webport: 7003\n  port: 7900 # for clients\n",
+			},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7900?", "data: /data?"},
+		},
+		"ports for peers and for clients": {
+			has: files{
+				"Dockerfile":  "FROM scratch\nEXPOSE 8101 8102",
+				"conf/kv.yml": "kv:\n  dyn_listen: 0.0.0.0:8101\n  listen: 0.0.0.0:8102\n",
+			},
+			want: []string{"build: .", "port: 8102?", "data: /data?"},
+		},
+		"a port in a command of the README": {
+			has:  files{"README.md": "redis-cli -p 7481 GET a"},
+			want: []string{"binary: ./kv?", "command: [kv]?", "port: 7481?", "data: /data?"},
+		},
 		"a cluster below tools": {
 			has: files{
 				"compose.yaml":              "services: {tracer: {image: tracer}}",

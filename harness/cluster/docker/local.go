@@ -11,6 +11,7 @@ import (
 	"os/exec"
 	"path/filepath"
 	"slices"
+	"strings"
 )
 
 // A Local is a program on this machine.
@@ -87,7 +88,10 @@ func (l Local) goCommand(ctx context.Context, arch string, args ...string) *exec
 // loadBinary returns the executable. It compiles a Go package without cgo.
 func (l Local) loadBinary(ctx context.Context, arch string) (binary []byte, err error) {
 	if !l.isPackage() {
-		return os.ReadFile(l.Path)
+		if binary, err = os.ReadFile(l.Path); errors.Is(err, os.ErrNotExist) {
+			err = fmt.Errorf(`%w; if it is the target file's "binary", build it first`, err)
+		}
+		return binary, err
 	}
 
 	dir, err := os.MkdirTemp("", "cartwheel-local-")
@@ -99,9 +103,25 @@ func (l Local) loadBinary(ctx context.Context, arch string) (binary []byte, err 
 	out := filepath.Join(dir, "program")
 	cmd := l.goCommand(ctx, arch, "build", "-tags="+l.Tags, "-o", out, ".")
 	if output, err := cmd.CombinedOutput(); err != nil {
-		return nil, fmt.Errorf("go build: %w\n%s", err, bytes.TrimSpace(output))
+		return nil, fmt.Errorf("go build: %w\n%s%s", err, bytes.TrimSpace(output), l.cgoAdvice(ctx, arch))
 	}
 	return os.ReadFile(out)
+}
+
+// cgoAdvice names a package of the program that uses cgo, if there is one. The compiler only says
+// that the declarations of its files are missing.
+func (l Local) cgoAdvice(ctx context.Context, arch string) string {
+	cmd := l.goCommand(ctx, arch, "list", "-e", "-deps", "-tags="+l.Tags,
+		"-f", "{{if and .CgoFiles (not .Standard)}}{{.ImportPath}}{{end}}", ".")
+	cmd.Env = append(cmd.Env, "CGO_ENABLED=1")
+
+	output, _ := cmd.Output() // the error of the build is the one to report
+	packages := strings.Fields(string(output))
+	if len(packages) == 0 {
+		return ""
+	}
+	return "\nThe package " + packages[0] + ` uses cgo, but "module" builds without cgo. Name a Dockerfile ` +
+		`in "build", or build the program yourself, and name it in "binary" beside an "image" with its libraries.`
 }
 
 // checkBinary refuses what a container would fail to run with a misleading message.
