@@ -7,7 +7,7 @@ import (
 
 // A Placement has what decides on which nodes a hash ring puts the keys of a run, as PREFIX or
 // PREFIX@NETWORK. PREFIX begins every key. NETWORK selects the nodes' addresses, and is the prefix of
-// the run that has started them.
+// the run that has started them. A store that draws random tokens places its keys differently each time.
 type Placement string
 
 var placementSyntax = regexp.MustCompile(`^(cw[0-9a-z]+-(@cw[0-9a-z]+-)?)?$`)

@@ -10,6 +10,9 @@ replication:
 durable-replicas: '{{eq .Settings.sync "o_sync"}}' # on_write skips handoff and repair
 tried: OpenRiak 3.2.3, built from source, with its component riak_kv as of September 2024; the official image basho/riak-kv, which has a more complex start script, is untested
 image: basho/riak-kv:ubuntu-2.2.3 # the last official one
+image-advice: >-
+  There is no official image of Riak 3. Build one with Riak in /usr/lib/riak and its configuration in
+  /etc/riak, and pass --image, or give it the tag basho/riak-kv:VERSION.
 nodes: 5
 command:
   - bash
@@ -55,9 +58,11 @@ files:
     anti_entropy.trigger_interval = 500ms
     anti_entropy.concurrency_limit = 8
   # riak.conf has no keys for these. The first two are 60 s by default (riak_core.app.src), and
-  # hinted handoff waits for both.
+  # hinted handoff waits for both. This file replaces the release's own, which names the folder of
+  # its schemas (rel/files/advanced.config): share/schema in Riak 3, and lib in Riak 2.
   /etc/riak/advanced.config: |
     [{riak_core, [
+      {schema_dirs, ["/usr/lib/riak/share/schema", "/usr/lib/riak/lib"]},
       {vnode_inactivity_timeout, 1000},
       {gossip_interval, 2000},
       {forced_ownership_handoff, 64},
