@@ -27,6 +27,8 @@ const (
 	mismatchGrace = 10 * time.Second
 	// how long a node may lack its peers while only the client is checked
 	missingPeersGrace = 30 * time.Second
+	// how long a node may take every read and fail it, without a sign that it is still starting
+	lastingErrorGrace = time.Minute
 )
 
 // A readinessWaiter waits for nodes to start serving. It reports why they do not, and gives up
@@ -43,9 +45,10 @@ type readinessWaiter struct {
 
 	checksClient  bool // the run only checks its client, and the user is waiting
 	startupStated bool // the store has a startup limit of its own, so it may be slow
+	startupRaised bool // that limit is above the default
 
-	mismatches, missingPeers recurringError
-	mayBeMissingKey          bool // the last error may be how the store answers for a missing key
+	mismatches, missingPeers, lastingErrors recurringError
+	mayBeMissingKey                         bool // the last error may be how the store answers for a missing key
 
 	schemaMissingSince  time.Time // since when nodes have reported a missing schema
 	nextNoteAt          time.Time // when to print the next message
@@ -76,10 +79,20 @@ func (w *readinessWaiter) isSetupWrong(e *NotReady) bool {
 	w.mayBeMissingKey = errors.Is(e, storeerror.ErrMayBeMissingKey)
 	w.mismatches.observe(e.Node, storeerror.IsMismatch(e))
 	w.missingPeers.observe(e.Node, storeerror.IsLackOfPeers(e.Error()))
+	if w.lastingErrors.observe(e.Node, true); !storeerror.IsLasting(e) {
+		w.lastingErrors = recurringError{}
+	}
 
-	isPatient := w.startupStated && !errors.Is(e, storeerror.ErrRedirect) // a node that redirects has started
+	isPatient := w.startupStated
+	if errors.Is(e, storeerror.ErrRedirect) { // a node that redirects has started
+		isPatient = false
+	} else if storeerror.IsUnreadableSuccess(e) { // so has this one, almost certainly
+		isPatient = w.startupRaised
+	}
+
 	return !isPatient && len(w.setupCommands) == 0 &&
-		(w.mismatches.lasted > mismatchGrace || w.checksClient && w.missingPeers.lasted > missingPeersGrace)
+		(w.mismatches.lasted > mismatchGrace || w.lastingErrors.lasted > lastingErrorGrace ||
+			w.checksClient && w.missingPeers.lasted > missingPeersGrace)
 }
 
 func (w *readinessWaiter) onNotReady(e *NotReady) {
@@ -146,8 +159,10 @@ func (w *readinessWaiter) timeoutAdvice(startup time.Duration) (text string) {
 	case w.missingPeers.lasted > 0:
 		text += "\nThe node answers, but seems to lack its peers, so the cluster's set-up is the likely cause. " +
 			"Check the addresses that the nodes have of each other."
+	case w.lastingErrors.lasted > lastingErrorGrace:
+		text += "\nThe node takes requests, but has failed every read for a minute. Its log may show why."
 	}
-	if w.gaveUp && !w.startupStated && w.mismatches.lasted+w.missingPeers.lasted > 0 {
+	if w.gaveUp && !w.startupRaised && w.mismatches.lasted+w.missingPeers.lasted+w.lastingErrors.lasted > 0 {
 		text += " If the node answers like this while it starts, pass --startup 10m."
 	}
 

@@ -13,11 +13,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/internal/text/storeerror"
 )
 
 func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 	died := &bridge.Broken{Rule: bridge.Stays, Problem: "the client ended"}
-	refused := errors.New("connection refused")
+	refused, lasting := errors.New("connection refused"), storeerror.MarkLasting(errors.New("EOF"))
 	for _, c := range []struct {
 		name string
 		says func(time.Duration) error
@@ -42,6 +43,13 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 			return errors.New("connection reset by peer")
 		}, 12 * time.Second, 1},
 		{"a node without peers", func(time.Duration) error { return errors.New("no quorum") }, 31 * time.Second, 1},
+		{"a node that fails every read", func(time.Duration) error { return lasting }, 61 * time.Second, 2},
+		{"a node that does so between restarts", func(d time.Duration) error {
+			if d%(50*time.Second) == 0 {
+				return refused
+			}
+			return lasting
+		}, 0, 4},
 		{"a store that has ended", func(d time.Duration) error {
 			if d < 3*time.Second {
 				return refused
@@ -64,6 +72,22 @@ func TestReadinessWaitGivesUpOnPermanentErrors(t *testing.T) {
 					t.Errorf("ended after %v, told %d times; want %v and %d", ended, told, c.ends, c.told)
 				}
 			})
+		})
+	}
+}
+
+func TestOnlyARaisedStartupLimitOutwaitsAnUnreadableSuccess(t *testing.T) {
+	unreadable := storeerror.MarkUnreadableSuccess(errors.New("status 200 {}"))
+	for _, raised := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			w := readinessWaiter{startupStated: true, startupRaised: raised, note: t.Logf, giveUp: func() {}}
+			for range 12 {
+				w.onNotReady(&NotReady{Node: "n1", Err: unreadable})
+				time.Sleep(time.Second)
+			}
+			if w.gaveUp == raised {
+				t.Errorf("raised: %t, gave up: %t; want the opposite", raised, w.gaveUp)
+			}
 		})
 	}
 }

@@ -286,6 +286,7 @@ func (r *Run) ExecuteOn(ctx context.Context, c harness.Cluster, prepare []string
 	waiter.startedNodes = r.Env.ExternalCluster == nil
 	waiter.checksClient = session.ChecksClient
 	waiter.startupStated = session.Terms.Pace.Startup != runner.DefaultStartup
+	waiter.startupRaised = session.Terms.Pace.Startup > runner.DefaultStartup
 	if r.CreateSchema != nil {
 		waiter.runSetup = func() error {
 			ctx, cancel := context.WithTimeout(running, o.StartLimit)

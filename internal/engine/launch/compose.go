@@ -80,8 +80,11 @@ func (j job) resolveAfterTrialStart(ctx context.Context) (preparedJob, error) {
 		return p, err
 	}
 
-	p.Notef("starting the services once, to see which of them listen and where they write " +
-		"(--service, --port and --data together skip this)")
+	remedy := "--service, --port and --data together skip this"
+	if len(p.store.Roles) > 0 {
+		remedy = `to skip this, give each role its "port" and its "data", or "data: none"`
+	}
+	p.Notef("starting the services once, to see which of them listen and where they write (%s)", remedy)
 	if _, err := p.ensureToolsImage(ctx); err != nil {
 		return p, err
 	}

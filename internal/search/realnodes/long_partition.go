@@ -5,6 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/search/hunt"
 )
 
 // A store that does not say when it notices a fault gets faults of a few seconds. Its failure detector,
@@ -34,15 +35,25 @@ func (p *planner) needsLongPartition() bool {
 // nextLongPartition is the source of the long partition, unless the cluster of rapid faults has had it.
 func (p *planner) nextLongPartition() (round, bool) {
 	offered := expandFaultChoices(p.offer.Faults)
-	isDue := slices.ContainsFunc(p.dueSituations(offered), func(s situation) bool {
+	isPossible := slices.ContainsFunc(p.possibleSituations(offered), func(s situation) bool {
 		return s.pattern == longPartitionPattern
 	})
 	hasTime := p.loadTimeLeft(0) > assumedNotice+loadTimeBeyondNotice || p.mayExceedBudgetForLongPartition()
 
-	if !isDue || !hasTime || !p.hasSeed || p.stoppedByFailFast() {
+	if !isPossible || p.hasHadLongPartition() || !hasTime || !p.hasSeed || p.stoppedByFailFast() {
 		return round{}, false
 	}
 	return p.drawRound(p.selectFaults(longPartitionPattern, offered, forever), offered), true
+}
+
+// hasHadLongPartition reports whether that round is running or has ended. On the cluster of rapid faults
+// it must have had its full length, because heavy rounds end the load there.
+func (p *planner) hasHadLongPartition() bool {
+	return slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == longPartitionPattern.name }) ||
+		slices.ContainsFunc(p.finishedEntriesOf(longPartitionPattern), func(e *logEntry) bool {
+			return e.Round.Purpose != forRapidFaults ||
+				slices.Contains(e.Finding.Tried, hunt.SituationRowName(longPartition.name))
+		})
 }
 
 // mayExceedBudgetForLongPartition reports whether the hunt would otherwise pass without that partition.

@@ -61,7 +61,7 @@ func (all *clusterPool) hasRoomForRapidFaults() bool {
 // the faults under which the store is known to fail, because each failure costs a new cluster.
 func (p *planner) nextSpareTimeRound() (round, bool) {
 	user := p.userChoices
-	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
+	if !p.offer.Own || p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
 		!slices.ContainsFunc(p.running, round.countsAsSeedRun) || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}

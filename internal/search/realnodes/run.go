@@ -90,7 +90,7 @@ func (a *attempt) hadInfrastructureError() bool {
 // startRound starts the goroutine of a round.
 func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
-	if !p.endsWithBudget(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
+	if !p.endsWithBudget(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds+len(h.running) == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {

@@ -53,18 +53,13 @@ func (p *planner) possibleSituations(offered []namedFault) []situation {
 	})
 }
 
-// dueSituations returns the situations that have not had their round.
-func (p *planner) dueSituations(offered []namedFault) []situation {
-	return filter(p.possibleSituations(offered), func(s situation) bool {
-		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
-		return !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0
-	})
-}
-
-// selectSituation returns the faults of the first situation that is due.
+// selectSituation returns the faults of the first situation that has not had its round.
 func (p *planner) selectSituation(offered []namedFault) (faultSelection, bool) {
-	if due := p.dueSituations(offered); len(due) > 0 {
-		return p.selectFaults(due[0].pattern, offered, forever), true
+	for _, s := range p.possibleSituations(offered) {
+		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
+		if !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0 {
+			return p.selectFaults(s.pattern, offered, forever), true
+		}
 	}
 	return faultSelection{}, false
 }

@@ -140,6 +140,8 @@ func (c *Client) CheckMissingKey(ctx context.Context) error {
 	switch {
 	case e.answer.meaning == statusRedirect, e.answer.decodeErr != nil:
 		return err
+	case err != nil && e.answer.meaning == statusSuccess && e.outcome == outcomeUnreadable:
+		return storeerror.MarkUnreadableSuccess(fmt.Errorf("%s: %w; %w", request, err, advice))
 	case err != nil && notFoundPattern.MatchString(e.answer.body):
 		return mismatchf("%s: %w; %w", request, err, advice)
 	case err != nil:

@@ -33,6 +33,27 @@ func IsMismatch(err error) bool {
 // IsMarkedMismatch is [IsMismatch] without any guess from the text.
 func IsMarkedMismatch(err error) bool { return errors.As(err, new(mismatchError)) }
 
+type successError struct{ error }
+
+func (e successError) Unwrap() error { return e.error }
+
+// MarkUnreadableSuccess marks the mismatch of an answer that has the status of a success.
+func MarkUnreadableSuccess(err error) error { return MarkMismatch(successError{err}) }
+
+// IsUnreadableSuccess reports whether [MarkUnreadableSuccess] has marked an error.
+func IsUnreadableSuccess(err error) bool { return errors.As(err, new(successError)) }
+
+type lastingError struct{ error }
+
+func (e lastingError) Unwrap() error { return e.error }
+
+// MarkLasting marks the error of a node that takes a request, and fails it without a sign that a
+// later one would succeed.
+func MarkLasting(err error) error { return lastingError{err} }
+
+// IsLasting reports whether [MarkLasting] has marked an error.
+func IsLasting(err error) bool { return errors.As(err, new(lastingError)) }
+
 var hangUpPattern = regexp.MustCompile(`(?i)\bEOF\b|reset|broken pipe|closed|hang up|empty reply|server preface`)
 
 // IsHangUp reports whether an error says that a connection ended without a proper answer.
