@@ -26,7 +26,8 @@ func (f *keyReader) countAnswerOrTimeout(done harness.Op, took time.Duration) (t
 	case !timedOut:
 		f.node(done.Node).answersNeeded = max(0, f.node(done.Node).answersNeeded-1)
 	case f.isPastSettleTime() && !f.hasStuckKey(done.Node):
-		f.node(done.Node).answersNeeded += answersToCancelTimeout
+		cost := answersToCancelTimeout * min(took, f.opts.OpTimeout) / f.opts.OpTimeout // a slow error costs less
+		f.node(done.Node).answersNeeded += int(cost)
 	}
 	return timedOut
 }

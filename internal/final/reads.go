@@ -114,7 +114,11 @@ func (f *keyReader) mayRegress() bool {
 func (f *keyReader) watchUntilDeadline(
 	ctx context.Context, deadline time.Duration,
 ) (left int, mayConverge bool, err error) {
-	f.NoteWait("all keys have converged; reading them again when --settle has passed", deadline-f.Now())
+	what := "all keys have converged"
+	if f.opts.neverRepairs() {
+		what = "all keys have been read"
+	}
+	f.NoteWait(what+"; reading them again when --settle has passed", deadline-f.Now())
 
 	for {
 		unsteady, err := f.sampleUntil(ctx, deadline, f.repeatAndCheckReads, f.load.Keys)

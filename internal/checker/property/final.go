@@ -119,8 +119,11 @@ func (k *keyHistory) explainFinalReads(state finalState, first string) harness.A
 	}
 
 	a.Story = append(a.Story, state.ExplainUnsteadyNodes()...)
-	if len(state.Failed) > 0 {
-		a.Story = append(a.Story, story.Nodes(state.Nodes(state.Failed))+" did not answer.")
+	silent := slices.DeleteFunc(state.Nodes(state.Failed), func(n harness.NodeID) bool {
+		return slices.Contains(state.Nodes(state.Reads), n)
+	})
+	if len(silent) > 0 {
+		a.Story = append(a.Story, story.Nodes(silent)+" did not answer.")
 	}
 	k.addCopiesBeforeRepair(&a)
 	return a

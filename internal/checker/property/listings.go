@@ -8,6 +8,7 @@ import (
 	"slices"
 	"sort"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
@@ -178,7 +179,7 @@ func (c *listingCheck) checkBatch(ctx context.Context) {
 			c.counts.stale++
 		}
 
-		if len(wrong) == 0 && c.isFinal(l) && c.mustConverge() {
+		if len(wrong) == 0 && c.isFinal(l) {
 			if c.converging && c.contradictsFinalReads(l) {
 				c.counts.unsettled++
 				continue
@@ -209,7 +210,7 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	f.Claims = []harness.ClaimResult{
 		c.listedKeyCases.Result("raise --time or --gap-time"), c.wellFormedCases.Result(""),
 	}
-	if !c.mustConverge() && !forbidsStaleReads(c.Promise) {
+	if c.neverRepairs() && !forbidsStaleReads(c.Promise) && f.Claims[0].Outcome == harness.ClaimNotChecked {
 		f.Claims[0] = claim.NotClaimed(c.listedKeyCases.Name)
 	}
 	if c.Ordered {
@@ -224,10 +225,24 @@ func (c *listingCheck) buildFinding() harness.Finding {
 	return doubt.IfUnknown(f, doubt.RequestsFailed)
 }
 
-func (c *listingCheck) mustConverge() bool { return c.terms.Repair != harness.RepairNever }
+func (c *listingCheck) neverRepairs() bool { return c.terms.Repair == harness.RepairNever }
+
+// replicasMayDiffer reports whether a store without repair may have left some replica without the last
+// writes of a key. A sibling may stay behind whatever was written later.
+func (c *listingCheck) replicasMayDiffer(k *keyHistory) bool {
+	var since time.Duration
+	if len(k.acked) > 0 && !c.terms.Contexts {
+		since = k.acked[len(k.acked)-1].inv.Time
+	}
+
+	return c.neverRepairs() && slices.ContainsFunc(k.ops, func(w *operation) bool {
+		return w.isWrite() && w.outcome != harness.Fail && w.end >= since &&
+			(w.outcome == harness.Info || mayHaveMissedReplica(w.inv.Time, w.end, c.faults, c.terms.Pace))
+	})
+}
 
 func (c *listingCheck) contradictsFinalReads(l *listing) bool {
-	return c.mustConverge() && len(c.contradictingOps(l, c.contradictingRead, new(claim.CaseCounter))) > 0
+	return len(c.contradictingOps(l, c.contradictingRead, new(claim.CaseCounter))) > 0
 }
 
 func (c *listingCheck) isFinal(l *listing) bool {
@@ -426,6 +441,9 @@ func (c *listingCheck) contradictingRead(l *listing, k *keyHistory) (*operation,
 	agrees := func(r *operation) bool { return shows == (len(r.shown) > 0) }
 	if !f.AllAnswered() || f.Differ && slices.ContainsFunc(f.Reads, agrees) {
 		return nil, finalReadsUnconverged
+	}
+	if c.replicasMayDiffer(k) {
+		return nil, "whose replicas may differ, because the store never repairs them"
 	}
 
 	read := f.Reads[0]

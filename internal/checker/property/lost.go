@@ -164,5 +164,14 @@ func (f FinalState) checkLost(ctx context.Context, keys iter.Seq[*keyHistory], h
 
 // explainLostWrite explains a write that no final read shows.
 func (k *keyHistory) explainLostWrite(w *operation, r finalState) harness.Anomaly {
-	return k.explainMissingWrite(w, r, r.DescribeLacking(r.Reads))
+	a := k.explainMissingWrite(w, r, r.DescribeLacking(r.Reads))
+	i := slices.IndexFunc(k.ops, func(o *operation) bool {
+		return o.isDelete() && o.outcome == harness.Fail && o.done.Time > w.inv.Time
+	})
+	if i >= 0 && len(r.Reads[0].shown) == 0 {
+		a.Ops = append(a.Ops, lineIndices(k.ops[i])...)
+		a.Story = slices.Insert(a.Story, 1, fmt.Sprintf(
+			"Possible cause: the store has applied the later %s, although it had refused it.", story.Op(*k.ops[i].inv)))
+	}
+	return a
 }

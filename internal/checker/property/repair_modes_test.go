@@ -147,3 +147,21 @@ func TestVaryingAnswersAreNotBlamedOnReplicas(t *testing.T) {
 	expectResult(t, res, harness.Invalid, "varying answers through the same node",
 		"Possible causes: a node asks replicas whose copies differ, or the copies are equal")
 }
+
+func TestWriteOnUnreadReplicasIsNotCalledLost(t *testing.T) {
+	c := unrepairedCase()
+	c.declared, c.reads = harness.RepairNever, lastReplica
+	for _, c.gateway = range []bool{false, true} {
+		res, _ := c.run(t)
+		expectResult(t, res, harness.Unknown, "missing from all final reads", "need not ask every replica")
+	}
+}
+
+func TestStoreWithoutRepairMustListUndisturbedKeys(t *testing.T) {
+	c := unrepairedCase()
+	c.declared, c.workload, c.listsNothing = harness.RepairNever, "scan", true
+	c.outageStart = 5 * s
+	if res, _ := c.run(t); !slices.Contains(kindsOf(res), "unlisted-key") {
+		t.Errorf("got %s with %v, want missing keys in listings: %q", res.Verdict, kindsOf(res), res.Reasons)
+	}
+}

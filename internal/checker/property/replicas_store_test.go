@@ -26,6 +26,7 @@ type readPolicy string
 
 const (
 	ownReplica      readPolicy = "own"
+	lastReplica     readPolicy = "last" // all nodes are gateways to the replica with the outage
 	randomReplica   readPolicy = "random"
 	roundRobin      readPolicy = "round-robin"
 	fastestReplica  readPolicy = "fastest"  // the replica with the outage wins one race in five
@@ -63,6 +64,7 @@ type replicaDesign struct {
 	failureShare   float64 // of requests; a write then takes effect without an acknowledgement
 	dropShare      float64 // of acknowledged writes that reach no replica
 	blindShare     float64 // of reads that find nothing
+	listsNothing   bool
 	isUnreadable   func(key string) bool
 }
 
@@ -111,6 +113,8 @@ func (r *replicatedStore) do(n harness.NodeID, op harness.Op) (reading harness.R
 	defer r.mu.Unlock()
 
 	switch {
+	case op.Page != nil && r.listsNothing:
+		reading.Listing = new(harness.Listing)
 	case op.Page != nil:
 		reading.Listing = r.scan(*op.Page, r.chooseReplicas(n))
 	case op.F == harness.Get && r.isUnreadable != nil && r.isUnreadable(op.Key):
@@ -141,6 +145,8 @@ func (r *replicatedStore) chooseReplicas(n harness.NodeID) []int {
 	first := r.rand.IntN(replicaCount)
 
 	switch r.reads {
+	case lastReplica:
+		return []int{replicaCount - 1}
 	case ownReplica, stickyReplica:
 		return []int{slices.Index(replicaNames, n)}
 	case rotatingReplica:

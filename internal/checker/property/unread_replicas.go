@@ -6,6 +6,7 @@ import (
 	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/datatype"
@@ -27,7 +28,7 @@ var missingWriteNouns = map[string][2]string{
 	datatype.LostCount:   {"counter had acknowledged adds", "counters had acknowledged adds"},
 }
 
-// allowForUnreadReplicas qualifies the finding f of checker c if the store is known to have replicas
+// allowForUnreadReplicas qualifies the finding f of checker c if the store has replicas
 // that the final reads need not ask. The finding then says only what the reads have returned.
 //
 // A store without repair and without quorums may rightly keep a write on such replicas alone. Its
@@ -41,9 +42,9 @@ func allowForUnreadReplicas(
 		return f
 	}
 
-	why := describeUnreadReplicas(h)
-	if why == "" && mayStayStale && f.Counts[datatype.LostCount] > 0 {
-		why = "A count does not show which adds its replica has."
+	why, copiesWereRead := describeUnreadReplicas(h, f.Anomalies)
+	if why == "" && mayStayStale && (!copiesWereRead || f.Counts[datatype.LostCount] > 0) {
+		why = "A read through a node need not ask every replica."
 	}
 	if why == "" {
 		return f
@@ -73,23 +74,32 @@ func allowForUnreadReplicas(
 	return f
 }
 
-// describeUnreadReplicas returns a sentence that says why the final reads may have missed a replica,
-// or "".
-func describeUnreadReplicas(h *batch.History) string {
+// describeUnreadReplicas returns a sentence that says why the final reads have missed a replica, or "".
+// copiesWereRead is set if every node's own copy of the anomalies' keys is known.
+func describeUnreadReplicas(h *batch.History, anomalies []harness.Anomaly) (why string, copiesWereRead bool) {
 	if backends := finalstate.Backends(h.Shared()); len(backends) > 0 {
-		return "The reads went through gateways, and " + story.Nodes(backends) + " could not be read directly."
+		return "The reads went through gateways, and " + story.Nodes(backends) + " could not be read directly.", false
+	}
+
+	unread := make(map[string]bool)
+	for _, a := range anomalies {
+		unread[a.Key] = true
 	}
 
 	for lines := range h.Batches() {
 		keys, _ := groupByKey(Register, lines) // no error: any response is a valid register value
 		for _, k := range keys {
-			if _, odd := k.staleCopies(); len(odd) > 0 {
+			state, odd := k.staleCopies()
+			if len(odd) > 0 {
 				return fmt.Sprintf("Reads do not ask every replica: the copy of key %s on %s has a value that none returned.",
-					k.name, odd[0].inv.Node)
+					k.name, odd[0].inv.Node), false
+			}
+			if _, copies := k.firstAndLastCopies(); len(copies) >= max(2, len(state.Nodes(state.Reads))) {
+				delete(unread, k.name)
 			}
 		}
 	}
-	return ""
+	return "", len(unread) == 0
 }
 
 func describeMissingWrites(counts map[string]int) string {
@@ -109,14 +119,18 @@ func describeMissingWrites(counts map[string]int) string {
 func withDoubtfulAcknowledgements(h []harness.Op, faults []timeline.Window, pace harness.TimeLimits) []harness.Op {
 	h = slices.Clone(h)
 	for _, c := range calls.OfClients(h) {
-		mayHaveKeptFromReplica := func(w timeline.Window) bool {
-			mayHaveDestroyedOneCopy := cause.DestroysData(w.Fault) && w.Fault.Name != "all"
-			return c.Inv.Time-uptime.AllowedRecoveryTime(pace) <= w.Healed &&
-				(c.Done.Time+cause.ReplicationTime >= w.Begun || mayHaveDestroyedOneCopy)
-		}
-		if c.Done.Kind == harness.OK && c.Inv.Changes() && slices.ContainsFunc(faults, mayHaveKeptFromReplica) {
+		if c.Done.Kind == harness.OK && c.Inv.Changes() && mayHaveMissedReplica(c.Inv.Time, c.Done.Time, faults, pace) {
 			c.Done.Kind = harness.Info
 		}
 	}
 	return h
+}
+
+// mayHaveMissedReplica reports whether a fault may have kept an acknowledged write from a replica.
+func mayHaveMissedReplica(sent, acked time.Duration, faults []timeline.Window, pace harness.TimeLimits) bool {
+	return slices.ContainsFunc(faults, func(w timeline.Window) bool {
+		mayHaveDestroyedOneCopy := cause.DestroysData(w.Fault) && w.Fault.Name != "all"
+		return sent-uptime.AllowedRecoveryTime(pace) <= w.Healed &&
+			(acked+cause.ReplicationTime >= w.Begun || mayHaveDestroyedOneCopy)
+	})
 }
