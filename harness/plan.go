@@ -31,6 +31,8 @@ type Plan struct {
 	// to find a violation
 	Control bool   `json:"control,omitempty"`
 	Repeat  string `json:"repeat"` // the command that repeats the run
+	// the sentence of the spec that has started the run
+	Title string `json:"title,omitempty"`
 }
 
 // Terms describe the guarantees and the configuration of a third-party store. They are empty for

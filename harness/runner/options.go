@@ -40,6 +40,7 @@ type Options struct {
 	Mutant  string
 	Control bool
 	Repeat  string
+	Title   string // see [harness.Plan]
 	// RepeatIn returns Repeat for runs that are repeated from their folder dir; optional.
 	RepeatIn func(dir string) string
 

@@ -168,6 +168,7 @@ func buildPlan(o Options) harness.Plan {
 		Mutant:      o.Mutant,
 		Control:     o.Control,
 		Repeat:      o.Repeat,
+		Title:       o.Title,
 	}
 	if o.Nemesis != nil {
 		p.Nemesis = o.Nemesis.Name()

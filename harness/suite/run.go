@@ -30,6 +30,7 @@ type Hooks struct {
 	Script runner.Script
 	// Repeat replaces [Config.Command] in the run's plan and its report.
 	Repeat string
+	Title  string // what the run shows, in one sentence, for its report
 }
 
 // Run runs a test. ErrConfig and [runner.ErrRefused] mean that it did not start; any other error

@@ -314,7 +314,7 @@ func formatResponse(done harness.Op) string {
 		return valueLabel(string(done.Result))
 	case done.Listing != nil:
 		return "[" + strings.Join(done.Listing.Keys, ", ") + "]"
-	case len(done.Owners) > 0:
+	case done.F == harness.Owners:
 		return nodeList(done.Owners)
 	}
 	return formatSiblings(done.Siblings)

@@ -33,7 +33,7 @@
       const e = document.createElement("i");
       e.className = kind;
       e.title = text;
-      e.style.left = (100 * from) / run.end + "%";
+      e.style.left = (100 * Math.min(from, run.end)) / run.end + "%"; // final reads follow the load
       e.style.width = Math.max(0.3, (100 * (Math.min(to, run.end) - from)) / run.end) + "%";
       marks.append(e);
     };
@@ -113,6 +113,7 @@
   section.hidden = false;
   slider.oninput = () => { time = Number(slider.value); draw(); };
   button.onclick = () => { if (time >= run.end && !run.live) time = 0; play(!playing); };
-  if (run.live) { time = Math.max(0, run.end - 2000); play(true); follow(); }
+  // Without a server there is nothing to poll.
+  if (run.live && location.protocol !== "file:") { time = Math.max(0, run.end - 2000); play(true); follow(); }
   draw();
 })();

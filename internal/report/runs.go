@@ -27,6 +27,7 @@ const (
 // A runListPage is the page of all runs.
 type runListPage struct {
 	Root     string
+	Job      *Job // nil if the newest runs belong to none
 	Sections []runSection
 	Counts   []verdictCount // by class
 	Only     string         // the class to filter by; empty for all
@@ -269,5 +270,8 @@ func WriteRunList(results string) (err error) {
 			runs[i].Link += IndexFile
 		}
 	}
-	return writePage(file, "runs.html", newRunListPage(filepath.Base(results), runs, ""))
+
+	page := newRunListPage(filepath.Base(results), runs, "")
+	page.Job = readCurrentJob(os.DirFS(results), runs)
+	return writePage(file, "runs.html", page)
 }

@@ -20,10 +20,11 @@
     const row = make(make(table, "thead"), "tr");
     make(row, "th");
     for (const box of chosen) {
-      const cells = box.closest("tr").cells, th = make(row, "th"), link = make(th, "a");
-      link.textContent = cells[1].textContent + ", seed " + cells[4].textContent;
+      const textOf = (selector) => box.closest("tr").querySelector(selector).textContent;
+      const th = make(row, "th"), link = make(th, "a");
+      link.textContent = runOf(box).textContent + ", " + textOf(".seed");
       link.href = linkOf(box);
-      make(make(th, "div"), "span", cells[6].textContent).className = "soft";
+      make(make(th, "div"), "span", textOf(".started")).className = "soft";
     }
   }
 
@@ -70,6 +71,7 @@
 
   const only = new URLSearchParams(location.search).get("verdict");
   if (only) {
+    document.getElementById("job")?.remove();
     for (const row of document.querySelectorAll(".runs tr[class]")) row.hidden = row.className !== only;
     for (const part of document.querySelectorAll(".runs tbody, .shown")) {
       part.hidden = !part.querySelector("tr[class]:not([hidden])");

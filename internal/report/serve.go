@@ -38,7 +38,10 @@ func Handler(results string) (http.Handler, error) {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return
 		}
-		page, err := renderTemplate("runs.html", newRunListPage(results, runs, r.FormValue("verdict")))
+
+		list := newRunListPage(results, runs, r.FormValue("verdict"))
+		list.Job = readCurrentJob(root.FS(), runs)
+		page, err := renderTemplate("runs.html", list)
 		if err != nil {
 			http.Error(w, err.Error(), http.StatusInternalServerError)
 			return

@@ -47,13 +47,14 @@ func (a *analysis) stepViews() []stepView {
 
 // scriptRowOf returns the row of a call, unless the harness has made the call by itself.
 func scriptRowOf(c call) (row opRow, ok bool) {
-	op := c.inv
+	op, done := script.AsWritten(*c.inv), script.AsWritten(*c.done)
+	c.inv, c.done = &op, &done
 	row = opRowOf(c, false)
 	if op.Fault != nil {
 		row.What, row.Saw = op.Action+" "+op.Fault.ID+": "+DescribeFault(*op.Fault), c.done.Error
 	}
 
-	return row, script.IsRequest(*op) || op.Fault != nil
+	return row, script.IsRequest(op) || op.Fault != nil
 }
 
 func (s *stepView) add(row opRow) {

@@ -57,5 +57,12 @@ func (d *svgBuilder) finish(w, h float64, class, label string) template.HTML {
 		`<path d="M0,0.5 L8,4 L0,7.5 Z" class="tip"/></marker></defs>`
 	return template.HTML(
 		fmt.Sprintf(`<svg class="%s" viewBox="0 0 %.0f %.0f" style="min-width:%.0fpx;max-width:%.0fpx" role="img" aria-label="%s">%s`,
-			class, w, h, w*0.85, w*1.05, html.EscapeString(label), defs) + d.b.String() + "</svg>")
+			class, w, h, minimumWidth(w), w*1.05, html.EscapeString(label), defs) + d.b.String() + "</svg>")
+}
+
+// minimumWidth returns how far a picture may shrink before it scrolls. It shrinks further to fit into
+// a page on a large screen, as long as its text stays legible.
+func minimumWidth(natural float64) float64 {
+	const roomInPage = 960
+	return max(min(natural*0.85, roomInPage), natural*0.65)
 }

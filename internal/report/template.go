@@ -67,7 +67,8 @@ func parseTemplate(name string) (*template.Template, error) {
 
 		"loggedEventRows": loggedEventRows,
 		"claimClass":      claimClass,
-	}).ParseFS(templateFiles, name, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html")
+	}).ParseFS(templateFiles, name, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html",
+		"job.html")
 	if err != nil {
 		return nil, fmt.Errorf("parse page: %w", err)
 	}

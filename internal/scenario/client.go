@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"regexp"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/script"
 )
 
 // A Client uses one key through one node. Each write carries the context of the client's last
@@ -29,10 +29,6 @@ type lastAnswer struct {
 	context []byte
 	meta    harness.Meta
 }
-
-// attemptSeparator precedes the number that makes each put unique, as the checkers require. Scripts
-// do not see the number.
-const attemptSeparator = "-"
 
 // writeRetryInterval is long, because each failed write may leave a sibling, and stores limit those.
 const writeRetryInterval = time.Second
@@ -155,7 +151,7 @@ func (c *Client) send(op harness.Op) ([]string, error) {
 	if len(op.Token) > 0 {
 		c.seen.context = op.Token
 	}
-	return liveValues(op.Siblings), nil
+	return liveValues(script.AsWritten(op).Siblings), nil
 }
 
 // send sends a request, and returns its completion.
@@ -185,17 +181,13 @@ func (s *Session) numbered(value string) string {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.puts[value]++
-	return fmt.Sprint(value, attemptSeparator, s.puts[value])
+	return script.Numbered(value, s.puts[value])
 }
 
-// liveValues returns the values as the script has written them. Several attempts of one put count
-// once.
+// liveValues returns the values that are not deleted. Several attempts of one put count once.
 func liveValues(siblings []harness.Sibling) []string {
 	values := []string{}
 	for _, s := range siblings {
-		if end := strings.LastIndex(s.Value, attemptSeparator); end >= 0 {
-			s.Value = s.Value[:end]
-		}
 		if !s.Tombstone {
 			values = append(values, s.Value)
 		}

@@ -26,14 +26,15 @@ var _ = Describe("step by step,", func() {
 		spec.Needs("N > 2", q.N > 2)
 	})
 
-	It("siblings: both sides of a partition accept a write, and a put reconciles them", limit, func(ctx SpecContext) {
+	It("siblings: both sides of a partition write, and a put reconciles them", versioning, limit, func(ctx SpecContext) {
 		k := suite.Config{Suite: "siblings", Nodes: max(5, q.N+q.W)}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
 			owners, others := c.Owners("cart")
 			alice, bob := c.Client(owners[0], "cart"), c.Client(owners[1], "cart")
 
 			By("writing on both sides of a partition")
-			heal := c.Partition(append(others[1:], owners[0])...)
+			alicesSide := append(others[1:], owners[0]) // one owner, and fallback nodes
+			heal := c.Partition(alicesSide...)
 			alice.Put("milk")
 			bob.Put("eggs")
 
@@ -47,7 +48,7 @@ var _ = Describe("step by step,", func() {
 		})
 	})
 
-	It("hinted-handoff: a fallback node keeps a write for a paused owner", limit, func(ctx SpecContext) {
+	It("hinted-handoff: a fallback node keeps a write for a paused owner", handoff, limit, func(ctx SpecContext) {
 		// With W = N, the write cannot succeed without a fallback node.
 		k := suite.Config{Suite: "hinted-handoff", Nodes: q.N + 1, W: q.N, NoAntiEntropy: true, Repair: "none"}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
@@ -69,7 +70,7 @@ var _ = Describe("step by step,", func() {
 		})
 	})
 
-	It("read-repair: reads alone restore a replica", limit, func(ctx SpecContext) {
+	It("read-repair: reads alone restore a replica", readRepair, limit, func(ctx SpecContext) {
 		spec.Needs("W < N", q.W < q.N)
 		k := suite.Config{Suite: "read-repair", Nodes: q.N, NoAntiEntropy: true, HintBytes: noHints}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
@@ -93,7 +94,7 @@ var _ = Describe("step by step,", func() {
 		})
 	})
 
-	It("anti-entropy: it alone restores a replica, and a deleted value stays deleted", limit, func(ctx SpecContext) {
+	It("anti-entropy: it alone brings writes and deletes to a replica", antiEntropy, limit, func(ctx SpecContext) {
 		spec.Needs("W < N", q.W < q.N)
 		k := suite.Config{Suite: "anti-entropy", Nodes: q.N, Repair: "none", HintBytes: noHints}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
@@ -119,7 +120,7 @@ var _ = Describe("step by step,", func() {
 		})
 	})
 
-	It("strict-quorum: the minority refuses requests, although it has a fallback node", limit, func(ctx SpecContext) {
+	It("strict-quorum: a minority refuses requests despite its fallback node", quorums, limit, func(ctx SpecContext) {
 		spec.Needs("1 < R < N and 1 < W < N", min(q.R, q.W) > 1 && max(q.R, q.W) < q.N)
 		k := suite.Config{Suite: "strict-quorum", Nodes: q.N + 1, Quorum: "strict"}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
@@ -141,7 +142,7 @@ var _ = Describe("step by step,", func() {
 		})
 	})
 
-	It("two-outages: a majority serves a bulk load through two outages in a row", limit, func(ctx SpecContext) {
+	It("two-outages: a majority serves a bulk load through two outages", antiEntropy, limit, func(ctx SpecContext) {
 		spec.Needs("R < N and 1 < W < N", q.W > 1 && max(q.R, q.W) < q.N)
 		// With few partitions and small batches, 200 keys count as much data.
 		k := suite.Config{Suite: "two-outages", Nodes: q.N, Settings: "partitions=4,batch-keys=2"}

@@ -35,9 +35,9 @@ var _ = DescribeTable("under random faults,",
 		}))
 	},
 	// Without a pause, the run is valid only if the smaller half has acknowledged a write.
-	Entry("cart: no acknowledged add is lost", Label(mark.Short), limit, "cart", 0),
-	Entry("counter: no acknowledged increment is lost", Label(mark.Short), limit, "counter", 1, "pause"),
-	Entry("register: strict quorums are linearizable", Label(mark.Short), limit, "register", 2, "pause=one"),
+	Entry("cart: no acknowledged add is lost", versioning, Label(mark.Short), limit, "cart", 0),
+	Entry("counter: no acknowledged increment is lost", versioning, Label(mark.Short), limit, "counter", 1, "pause"),
+	Entry("register: strict quorums are linearizable", quorums, Label(mark.Short), limit, "register", 2, "pause=one"),
 )
 
 var simulated = Label(mark.Simulated)
@@ -50,43 +50,43 @@ var _ = DescribeTable("under random faults,",
 		k.Workload, k.Flags, k.Time = cmp.Or(k.Workload, k.Suite), quickFaults, 30*time.Second
 		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, k))
 	},
-	Entry("session: clients read their writes", simulated, limit, suite.Config{
+	Entry("session: clients read their writes", quorums, simulated, limit, suite.Config{
 		Workload: "session+session-spared", Nemesis: "partition,pause",
 	}),
-	Entry("session-mixed: another key's context does no harm", simulated, limit, suite.Config{
+	Entry("session-mixed: another key's context does no harm", quorums, simulated, limit, suite.Config{
 		Nemesis: "partition,membership=rivals+abort",
 	}),
-	Entry("session-repeated: a retried put takes effect once", simulated, limit, suite.Config{
+	Entry("session-repeated: a retried put takes effect once", quorums, simulated, limit, suite.Config{
 		Nemesis: "partition,pause=coordinator",
 	}),
-	Entry("cart-hints: hints alone make replicas converge", simulated, limit, suite.Config{
+	Entry("cart-hints: hints alone make replicas converge", handoff, simulated, limit, suite.Config{
 		Nemesis: "partition,pause",
 	}),
-	Entry("cart-full: a refused hint is no acknowledgement", simulated, limit, suite.Config{
+	Entry("cart-full: a refused hint is no acknowledgement", handoff, simulated, limit, suite.Config{
 		Nemesis: "partition", Settings: "check-interval=5s",
 	}),
-	Entry("register-mended: read repair alone is enough", simulated, limit, suite.Config{
+	Entry("register-mended: read repair alone is enough", readRepair, simulated, limit, suite.Config{
 		Nemesis: "partition,membership=amid-leave",
 	}),
-	Entry("bulk: no key of a bulk load is lost", simulated, limit, suite.Config{
+	Entry("bulk: no key of a bulk load is lost", antiEntropy, simulated, limit, suite.Config{
 		Nemesis: "partition=isolate+minority", Settings: "partitions=4,batch-keys=1,hint-bytes=4096",
 	}),
-	Entry("anything: all options work on hot and cold keys", simulated, limit, suite.Config{
+	Entry("anything: all options work on hot and cold keys", quorums, simulated, limit, suite.Config{
 		Nemesis: "partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter",
 	}),
-	Entry("cart-deleted-late: deleted carts stay deleted through crashes", simulated, limit, suite.Config{
+	Entry("cart-deleted-late: deleted carts stay deleted through crashes", deletes, simulated, limit, suite.Config{
 		Nemesis: "partition,kill,membership=join",
 	}),
-	Entry("listed: a listing has every key while members change", simulated, limit, suite.Config{
+	Entry("listed: a listing has every key while members change", recovery, simulated, limit, suite.Config{
 		Nemesis: "partition,membership",
 	}),
-	Entry("expiring: an expired value stays expired", simulated, limit, suite.Config{
+	Entry("expiring: an expired value stays expired", deletes, simulated, limit, suite.Config{
 		Workload: "expiring+episodes", Nemesis: "partition,kill=terminate",
 	}),
-	Entry("grpc: connections and streams recover", simulated, limit, suite.Config{
+	Entry("grpc: connections and streams recover", recovery, simulated, limit, suite.Config{
 		Workload: "cart", Rate: 40, Cluster: "sim-grpc", Nemesis: "partition,kill",
 	}),
-	Entry("old-disks: a restored, wiped or full disk loses no write", simulated, limit, suite.Config{
+	Entry("old-disks: a restored, wiped or full disk loses no write", recovery, simulated, limit, suite.Config{
 		Workload: "cart", Rate: 40, Settings: "partitions=16",
 		Nemesis: "partition,disk=rollback+wipe+backup+no-database+full",
 	}),
@@ -94,7 +94,7 @@ var _ = DescribeTable("under random faults,",
 
 var control = Label(mark.Control)
 
-var _ = DescribeTable("as a control,",
+var _ = DescribeTable("as a control,", controls,
 	func(ctx SpecContext, workload string, anomalies ...string) {
 		k := suite.Config{Suite: workload, Workload: workload, Nemesis: "partition"}
 		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, anomalies...), anomalies...)

@@ -30,7 +30,7 @@ var _ = Describe("step by step,", simulated, func() {
 		spec.Needs("R < N and W < N", q.N > 2 && max(q.R, q.W) < q.N)
 	})
 
-	It("long-outage: hints outlast a long partition, and arrive soon after it", limit, func(ctx SpecContext) {
+	It("long-outage: hints outlast a long partition, and arrive soon after it", handoff, limit, func(ctx SpecContext) {
 		k := suite.Config{Suite: "long-outage", Nodes: q.N + 1, NoAntiEntropy: true, Repair: "none"}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
 			owners, others := c.Owners("cart")
@@ -69,7 +69,7 @@ var _ = Describe("step by step,", simulated, func() {
 		})
 	})
 
-	It("tombstones: a delete outlasts an owner's long absence, and is then collected", limit, func(ctx SpecContext) {
+	It("tombstones: a delete outlasts a long outage, and is then collected", deletes, limit, func(ctx SpecContext) {
 		k := suite.Config{
 			Suite: "tombstones", Nodes: q.N, Repair: "none", HintBytes: noHints,
 			Settings: "partitions=4,tombstone-interval=2s",
@@ -102,7 +102,7 @@ var _ = Describe("step by step,", simulated, func() {
 		})
 	})
 
-	It("long-vector: a value stays superseded after many other actors have written", limit, func(ctx SpecContext) {
+	It("long-vector: a value stays superseded after many actors have written", versioning, limit, func(ctx SpecContext) {
 		k := suite.Config{Suite: "long-vector", Nodes: q.N, HintBytes: noHints, Settings: "partitions=4"}
 		scenario.Run(ctx, os.LookupEnv, k, func(c *scenario.Cluster) {
 			const actors = 70

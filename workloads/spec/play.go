@@ -117,9 +117,10 @@ func prepare(
 		ginkgo.AddReportEntry("SIMULATED", "there is no Docker Engine")
 	}
 
-	run.eventf("%s", strings.Replace(ginkgo.CurrentSpecReport().FullText(), k.Suite+": ", "", 1))
+	title := strings.Replace(ginkgo.CurrentSpecReport().FullText(), k.Suite+": ", "", 1)
+	run.eventf("%s", title)
 	addHiddenEntry("run", run.run)
-	return k, suite.Hooks{Repeat: repeatCommand(lookup, s, k.Suite)}, run
+	return k, suite.Hooks{Repeat: repeatCommand(lookup, s, k.Suite), Title: title}, run
 }
 
 func hasLabel(label string) bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), label) }

@@ -74,7 +74,7 @@ func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
 	}
 
 	started(run)
-	run.Options.Script = j.Script
+	run.Options.Script, run.Options.Title = j.Script, j.Title
 	if run.Options.Repeat != "" {
 		run.Options.RepeatIn = j.RepeatIn
 	}

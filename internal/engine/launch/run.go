@@ -52,6 +52,7 @@ type Hooks struct {
 	Packets  func(wire.Tally)
 	Script   runner.Script
 	Repeat   string
+	Title    string
 }
 
 // Run runs a test. [engine.ErrInvalid] and [runner.ErrRefused] mean that it did not start; any other

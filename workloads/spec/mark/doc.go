@@ -14,6 +14,10 @@ const (
 	Short = "short"
 )
 
+// Subject begins a Ginkgo label that names what a spec is about, such as a mechanism of the store. The
+// page of a job groups its specs by these labels.
+const Subject = "subject:"
+
 // MakeTarget is the environment variable that tells a spec which Make target has started it.
 const MakeTarget = "CARTWHEEL_MAKE_TARGET"
 

@@ -16,6 +16,7 @@ import (
 
 	"golang.org/x/sync/errgroup"
 
+	"cartwheel/harness"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -33,6 +34,8 @@ type spec struct {
 	dir, binary string
 	title       string // begins with the suite's description, as Ginkgo's focus expects
 	name        string // the text of its It or Entry, up to a colon
+	sentence    string // the rest of that text
+	subject     string // see [mark.Subject]; default: the suite's description
 	cluster     string // overrides CLUSTER
 
 	control, onlySimulated bool // its labels
@@ -62,7 +65,7 @@ func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int
 
 		first, then := sr.split(specs)
 		selected += len(first) + len(then)
-		sr.out.addExpectedSpecs(len(first) + len(then))
+		sr.out.addExpectedSpecs(slices.Concat(first, then))
 		if len(first) > 0 && !sr.simulate(ctx, first, parallel) {
 			sr.out.notef("Specs failed in simulation, so no containers are started; CLUSTER=docker starts them.")
 			break
@@ -162,7 +165,14 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 			labels := append(slices.Concat(listed.ContainerHierarchyLabels...), listed.LeafNodeLabels...)
 			s.control = slices.Contains(labels, mark.Control)
 			s.onlySimulated = slices.Contains(labels, mark.Simulated)
-			s.name, _, _ = strings.Cut(listed.LeafNodeText, ": ")
+			s.name, s.sentence, _ = strings.Cut(listed.LeafNodeText, ": ")
+			s.subject = r.SuiteDescription
+			for _, label := range labels {
+				if subject, ok := strings.CutPrefix(label, mark.Subject); ok {
+					s.subject = subject
+				}
+			}
+
 			if listed.LeafNodeType == "It" && listed.State == "passed" && !slices.Contains(specs, s) {
 				specs = append(specs, s)
 			}
@@ -193,7 +203,7 @@ func (sr suiteRunner) runSpecInSubprocess(ctx context.Context, s spec) error {
 		c.Env = append(c.Env, mark.StoreImage+"="+sr.storeImage())
 	}
 
-	o := &specOutput{title: s.title, name: s.name}
+	o := &specOutput{title: s.title, name: s.name, isSimulated: harness.Simulated(cmp.Or(s.cluster, sr.cluster))}
 	pipe, err := c.StdoutPipe()
 	if c.Stderr = c.Stdout; err == nil {
 		err = c.Start()

@@ -1,21 +1,9 @@
 package main
 
 import (
-	"cmp"
 	"slices"
 	"strings"
 )
-
-// formatFailures explains one failure for each cause, and only names the others.
-func formatFailures(failed []*specOutput) (lines []string) {
-	for _, group := range groupBy(failed, func(o *specOutput) string { return cmp.Or(o.cause, o.title) }) {
-		lines = append(lines, group[0].failure...)
-		if len(group) > 1 {
-			lines = append(lines, "  the same cause failed: "+joinNames(group[1:]))
-		}
-	}
-	return lines
-}
 
 // formatSkips says what the skipped specs need.
 func formatSkips(skipped []*specOutput) (lines []string) {

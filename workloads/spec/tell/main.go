@@ -7,12 +7,14 @@ import (
 	"fmt"
 	"os"
 	"os/signal"
+	"path/filepath"
 	"strconv"
 	"sync"
 	"time"
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/screen"
+	"cartwheel/internal/text/plaintext"
 )
 
 func main() {
@@ -35,6 +37,11 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 	if err != nil || parallel < 1 {
 		return errUsage
 	}
+	results, err := filepath.Abs(cmp.Or(os.Getenv("RESULTS"), "results"))
+	if err != nil {
+		return err
+	}
+
 	r := suiteRunner{label: args[0], seed: time.Now().Unix(), out: newOutputMerger(s, time.Now)}
 	r.focus, r.cluster = os.Getenv("FOCUS"), os.Getenv("CLUSTER")
 	r.hasDocker = func() bool { return docker.Reachable(ctx) == nil }
@@ -49,15 +56,15 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 	stop := r.out.startStatusTicker()
 	err = r.runSuites(ctx, args[2:], parallel)
 	stop()
-	return errors.Join(err, r.out.printSummary())
+	return r.out.finish("make test-"+r.label+" "+describeVariables(r.seed), results, err)
 }
 
-// describeVariables returns the seed, and the quorums that are set.
+// describeVariables returns the seed, and the other variables that are set.
 func describeVariables(defaultSeed int64) string {
 	text := "SEED=" + cmp.Or(os.Getenv("SEED"), fmt.Sprint(defaultSeed))
-	for _, name := range []string{"N", "R", "W"} {
+	for _, name := range []string{"N", "R", "W", "CLUSTER", "FOCUS", "TIME"} {
 		if value := os.Getenv(name); value != "" {
-			text += " " + name + "=" + value
+			text += " " + name + "=" + plaintext.ShellWord(value)
 		}
 	}
 	return text

@@ -11,7 +11,10 @@ import (
 	"testing"
 	"time"
 
+	"github.com/google/go-cmp/cmp"
+
 	"cartwheel/harness/screen"
+	"cartwheel/internal/report"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -71,7 +74,7 @@ func runCommand(ctx context.Context, t *testing.T, commands string) (string, err
 	return regexp.MustCompile(`specs in \w+`).ReplaceAllString(out.String(), "specs"), err
 }
 
-func TestControlsRunLastAndTheSummaryNamesTheFirstReport(t *testing.T) {
+func TestControlsRunLastAndTheSummaryNamesTheJobsPage(t *testing.T) {
 	got, err := runCommand(t.Context(), t, "row two valid valid")
 	if err != nil {
 		t.Fatal(err)
@@ -79,18 +82,13 @@ func TestControlsRunLastAndTheSummaryNamesTheFirstReport(t *testing.T) {
 
 	order := regexp.MustCompile(`(?s)ran \^one a .*ran \^two a .*weak\$\n.*weak\$\n`)
 	const end = `
-run       expected  actual            report
-one       valid     valid             results/one/index.html
-two       valid     valid             results/two/index.html
-one-weak  failure   expected failure  results/one-weak/index.html
-two-weak  failure   expected failure  results/two-weak/index.html
-
 Ran 4 of 4 specs: 4 passed, 0 failed.
 The checkers found no violation in 2 runs, and detected the expected one in 2 controls.
-Open the report:      results/latest/index.html
+Open the report:      results/index.html
 Test your own store:  make install, then in its repository: cartwheel init
 `
-	if !order.MatchString(got) || !strings.HasSuffix(got, end) || strings.Contains(got, "noise") {
+	if !order.MatchString(got) || !strings.HasSuffix(got, end) || strings.Contains(got, "noise") ||
+		strings.Contains(got, "results/one") {
 		t.Errorf("got:\n%s\nwant the controls last, no other output of passed specs, and:%s", got, end)
 	}
 	if to, err := os.Readlink("results/latest"); err != nil || to != "one" {
@@ -109,6 +107,31 @@ func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
 		if err == nil || !strings.Contains(got+err.Error(), want) {
 			t.Errorf("%s: got %v, want an error and %q in:\n%s", commands, err, want, got)
 		}
+
+		page, err := os.ReadFile("results/index.html")
+		if !strings.Contains(string(page), ">failed</b>") || !strings.Contains(got, "results/one/index.html") {
+			t.Errorf("%s: want a page that says \"failed\" (%v), and the table in:\n%s", commands, err, got)
+		}
+	}
+}
+
+func TestSimulatedAndRealRunsShareARow(t *testing.T) {
+	cart := spec{title: "p cart: no loss", name: "cart", sentence: "no loss", subject: "Siblings"}
+	got := describeSpecs([]spec{cart, {title: "p bulk", name: "bulk", subject: "Repair"}, cart}, []*specOutput{
+		{title: cart.title, name: "sim/cart", row: tableRow{"sim/cart", "valid", "valid", "/r/1/index.html"}},
+		{title: cart.title, name: "cart", failure: []string{"panic"}},
+		{title: "p bulk", isSimulated: true, skipped: true, needs: "N > 2"},
+	}, "/r")
+
+	want := []report.SpecGroup{
+		{Title: "Siblings", Specs: []report.JobSpec{{
+			Name: "cart", Sentence: "no loss", Simulated: report.SpecRun{Outcome: "valid", Page: "1/index.html"},
+			Real: report.SpecRun{Outcome: "FAILED", Failed: true},
+		}}},
+		{Title: "Repair", Specs: []report.JobSpec{{Name: "bulk", Simulated: report.SpecRun{Needs: "N > 2"}}}},
+	}
+	if diff := cmp.Diff(want, got); diff != "" {
+		t.Errorf("(-want +got):\n%s", diff)
 	}
 }
 
@@ -132,7 +155,7 @@ func TestCommandFailsIfEverySpecIsSkipped(t *testing.T) {
 	m.handleLine(o, mark.Needs+"N > 2")
 	m.recordExit(o, nil)
 
-	if err := m.printSummary(); err == nil || !strings.Contains(err.Error(), "nothing was tested") {
+	if err := m.finish("make", t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "nothing was tested") {
 		t.Errorf("got %v, want an error that nothing was tested", err)
 	}
 }
@@ -165,7 +188,7 @@ func TestTableListsFailedRunsFirst(t *testing.T) {
 		{"b", "found", "expected failure", ""},
 		{"c", "found", "FAILED valid", ""},
 	}
-	formatTable(parseHeader(mark.Head), rows)
+	sortRows(rows)
 	if got := rows[0].runName() + rows[1].runName() + rows[2].runName(); got != "cab" {
 		t.Errorf("got the order %s, want cab", got)
 	}
@@ -173,8 +196,8 @@ func TestTableListsFailedRunsFirst(t *testing.T) {
 
 func TestTableHasMoreColumnsForThirdPartyStores(t *testing.T) {
 	got := formatTable(parseHeader(mark.HeadOfStores), []tableRow{
-		parseRow("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
 		parseRow("| cart | valid | valid | - |"),
+		parseRow("| etcd | etcd 3.4 | - | kill | linearizable | valid | valid | - |"),
 	})
 	const want = `run   store     settings  faults  model         expected  actual  report
 cart                                            valid     valid   -

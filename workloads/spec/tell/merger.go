@@ -33,6 +33,8 @@ type specOutput struct {
 	cause, needs string   // see [mark.Cause] and [mark.Needs]
 	failure      []string // why the spec failed, as the suite reported it
 	otherLines   []string // shown if the spec fails without such a report, for example by a panic
+	row          tableRow // nil if it has no run
+	isSimulated  bool
 	skipped      bool
 	hasVerdict   bool // a run of the spec has ended
 }
@@ -50,10 +52,11 @@ type outputMerger struct {
 	statusSince time.Time       // when status was set
 	warnings    map[string]bool // every run repeats them, but they are shown once
 
-	header                tableRow // the longest table header of all suites
-	rows                  []tableRow
-	failures, skips       []*specOutput
-	specs, passed, failed int
+	header                 tableRow // the longest table header of all suites
+	rows                   []tableRow
+	expected               []spec
+	ended, failures, skips []*specOutput
+	passed                 int
 }
 
 func newOutputMerger(s *screen.Screen, now func() time.Time) *outputMerger {
@@ -104,11 +107,11 @@ func (m *outputMerger) notef(format string, args ...any) {
 	m.print(fmt.Sprintf(format, args...))
 }
 
-// addExpectedSpecs adds to the number of specs that should run.
-func (m *outputMerger) addExpectedSpecs(specs int) {
+// addExpectedSpecs adds to the specs that should run.
+func (m *outputMerger) addExpectedSpecs(specs []spec) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.specs += specs
+	m.expected = append(m.expected, specs...)
 }
 
 // handleLine handles a line of a spec's output.
@@ -139,7 +142,8 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 			m.header = head
 		}
 	case strings.HasPrefix(line, mark.Row+" "):
-		m.rows = append(m.rows, parseRow(line))
+		o.row = parseRow(line)
+		m.rows = append(m.rows, o.row)
 	default:
 		o.skipped = o.skipped || strings.HasPrefix(line, "Ran 0 of ") // Ginkgo's summary
 		o.otherLines = append(o.otherLines, line)
@@ -155,7 +159,7 @@ func (m *outputMerger) handleEvent(run, text string) {
 		return
 	}
 	if strings.HasPrefix(text, "report: ") {
-		return // the table shows it
+		return // the page of the job links to it
 	}
 
 	m.status, m.statusSince = fmt.Sprintf("%-20s  %s", run, text), m.now()
@@ -173,6 +177,7 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 
+	m.ended = append(m.ended, o)
 	if err == nil && o.skipped && o.hasVerdict {
 		err = errors.New("the spec was skipped after its run had begun")
 	}
@@ -183,54 +188,9 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 		return
 	}
 
-	m.failed++
 	if len(o.failure) == 0 {
 		m.print(strings.Join(o.otherLines, "\n"))
 		o.failure = []string{"", fmt.Sprintf("FAILED: %s: %v", o.title, err)}
 	}
 	m.failures = append(m.failures, o)
-}
-
-// printSummary prints the table, why specs failed, and the summary. It returns an error if a spec
-// failed, or if the settings suited no spec.
-func (m *outputMerger) printSummary() error {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-
-	m.display.Close()
-	if len(m.rows) > 0 {
-		m.print("\n" + formatTable(m.header, m.rows))
-	}
-
-	for _, line := range formatFailures(m.failures) {
-		m.print(line)
-	}
-
-	m.print(fmt.Sprintf("\nRan %d of %d specs in %v: %d passed, %d failed.",
-		m.passed+m.failed, m.specs, m.now().Sub(m.began).Round(time.Second), m.passed, m.failed))
-	for _, line := range formatSkips(m.skips) {
-		m.print(line)
-	}
-
-	success := m.passed > 0 && m.failed == 0
-	if success {
-		m.print(summarizeRuns(m.rows))
-	}
-	if len(m.warnings) > 0 {
-		m.print("The runs were simulated, because no Docker Engine answered.")
-	}
-
-	if report := updateLatestLink(m.rows); report != "" {
-		m.print("Open the report:      " + report)
-	}
-	if success {
-		m.print("Test your own store:  make install, then in its repository: cartwheel init")
-	}
-	if m.failed > 0 {
-		return fmt.Errorf("%d of %d specs failed", m.failed, m.specs)
-	}
-	if m.passed == 0 && len(m.skips) > 0 {
-		return errors.New("nothing was tested, because every selected spec needs other settings")
-	}
-	return nil
 }

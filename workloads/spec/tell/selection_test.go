@@ -38,7 +38,12 @@ func TestFailuresWithOneCauseAreExplainedOnce(t *testing.T) {
 		name := "abcd"[i : i+1]
 		failed = append(failed, &specOutput{name: name, title: name, cause: cause, failure: []string{name}})
 	}
-	if got, want := strings.Join(formatFailures(failed), ";"), "a;  the same cause failed: c;b;d"; got != want {
+
+	var lines []string
+	for _, f := range describeFailures(failed, "/results") {
+		lines = append(lines, f.Lines...)
+	}
+	if got, want := strings.Join(lines, ";"), "a;  the same cause failed: c;b;d"; got != want {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }

@@ -18,9 +18,12 @@ import (
 // between.
 type tableRow []string
 
+// cellsMin is the length of a row about the reference store.
+const cellsMin = 4
+
 func parseRow(line string) tableRow {
 	r := strings.Split(strings.Trim(line, mark.Row+" "), " "+mark.Row+" ")
-	for len(r) < 4 {
+	for len(r) < cellsMin {
 		r = append(r, "")
 	}
 	return r
@@ -50,11 +53,14 @@ func (r tableRow) sortRank() int {
 	return 1
 }
 
-// formatTable sorts the rows and formats them in columns.
-func formatTable(head tableRow, rows []tableRow) string {
+func sortRows(rows []tableRow) {
 	slices.SortStableFunc(rows, func(x, y tableRow) int {
 		return cmp.Or(cmp.Compare(x.sortRank(), y.sortRank()), cmp.Compare(x.runName(), y.runName()))
 	})
+}
+
+// formatTable formats rows in columns.
+func formatTable(head tableRow, rows []tableRow) string {
 	var b strings.Builder
 	w := tabwriter.NewWriter(&b, 0, 0, 2, ' ', 0)
 	for _, r := range append([]tableRow{head}, rows...) {
@@ -66,17 +72,11 @@ func formatTable(head tableRow, rows []tableRow) string {
 	return strings.TrimRight(b.String(), "\n")
 }
 
-// updateLatestLink points results/latest at the first run of a sorted table that has a report. It
-// returns the path of that report, or "" if there is none.
-func updateLatestLink(rows []tableRow) string {
-	for _, r := range rows {
-		if filepath.IsAbs(r.reportPath()) {
-			dir, page := filepath.Split(r.reportPath())
-			runner.PointLatest(filepath.Clean(dir))
-			return relativePath(filepath.Join(dir, "..", "latest", page))
-		}
+// updateLatestLink points results/latest at the first run of a sorted table that has a report.
+func updateLatestLink(rows []tableRow) {
+	if i := slices.IndexFunc(rows, func(r tableRow) bool { return filepath.IsAbs(r.reportPath()) }); i >= 0 {
+		runner.PointLatest(filepath.Dir(rows[i].reportPath()))
 	}
-	return ""
 }
 
 // relativePath shortens a path below the current folder.
