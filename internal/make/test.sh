@@ -85,6 +85,8 @@ show_silence() {
 # shellcheck disable=SC2086 # one argument for each package
 case $1 in
 unit)
+	command -v chromium >/dev/null ||
+		echo "skipping the tests of pages in a browser: they need the package chromium"
 	packages=$(all_except $slow $simulated)
 	short $packages
 	;;
