@@ -124,7 +124,8 @@ leaves these files in a new folder of the results:
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
 		"clusters at a time (default: as many as the machine has room for)"
 	f.DurationVar(&h.Stop.Budget, "budget", 30*time.Minute,
-		"time for searching and shrinking; in simulation or with --seeds, the default is no limit")
+		"time for searching and shrinking; a hunt in simulation or with --seeds has no limit "+
+			"unless you pass this flag")
 	f.Lookup("budget").Annotations = map[string][]string{runflags.CommandLineOnly: nil}
 	f.BoolVar(&h.Stop.FailFast, "fail-fast", false,
 		"at the first new failure, stop all runs and only shrink that failure")
