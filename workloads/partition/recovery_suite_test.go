@@ -121,6 +121,16 @@ var _ = Describe("step by step,", simulated, func() {
 			By("finding only the last value on that owner after healing")
 			heal()
 			Eventually(c.Client("n2", "cart").Copy).Should(ConsistOf(fmt.Sprint("v", actors-1)))
+
+			By("superseding the siblings of many actors with one context")
+			const siblings = 20
+			for i := range siblings {
+				c.Kill("n1")()
+				c.Client("n1", "cart").Put(fmt.Sprint("s", i))
+			}
+			Eventually(alice.Get).Should(HaveLen(siblings + 1))
+			alice.Put("merged")
+			Expect(alice.Get()).To(ConsistOf("merged"))
 		})
 	})
 })

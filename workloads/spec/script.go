@@ -110,6 +110,9 @@ func scriptSettings(
 
 	k.Suite = cmp.Or(k.Suite, "scenario")
 	cluster := cmp.Or(get("CLUSTER"), k.Cluster)
+	if cluster == "sim" && suite.Simulated(k.Cluster) { // a scenario may choose the kind of simulation
+		cluster = k.Cluster
+	}
 	if isReferenceStore(k) {
 		k.Workload = cmp.Or(k.Workload, reference.ScenarioWorkload)
 	} else {
