@@ -110,7 +110,7 @@ race)
 	if [ -n "${SHORT:-}" ]; then
 		limit=15m plain="$slow ./harness/mutation"
 		packages=$(all_except $no_race $slow_race $plain)
-		packages="-short $(concurrent $packages)"
+		packages="-short $(concurrent $packages) ./store/node" # its parts start the goroutines
 	else
 		# The limit is for tests that hang. On two busy cores the slowest package needs over 15 minutes.
 		limit=45m plain=$long packages=$(all_except $no_race)
