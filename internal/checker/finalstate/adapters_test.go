@@ -148,13 +148,15 @@ var classCases = []struct {
 	{"one node does not answer", keyScript{acked: "ab", rounds: []string{"bb-"}}, "valid, unknown"},
 	{"no node answers", keyScript{acked: "ab", rounds: []string{"---"}}, "unknown, unknown"},
 	{
-		"divergent", keyScript{acked: "a", indeterminate: "x", rounds: []string{"axx", "axx"}},
+		"divergent",
+		keyScript{acked: "a", indeterminate: "x", rounds: []string{"axx", "axx"}},
 		"valid, invalid divergent",
 	},
 	{"changing", keyScript{acked: "a", indeterminate: "x", rounds: []string{"aaa", "axx"}}, "valid, unknown"},
 	{
 		"changing, although the load has seen the write",
-		keyScript{acked: "a", indeterminate: "x", isSeenInLoad: true, rounds: []string{"aaa", "axx"}}, "valid, unknown",
+		keyScript{acked: "a", indeterminate: "x", isSeenInLoad: true, rounds: []string{"aaa", "axx"}},
+		"valid, unknown",
 	},
 }
 

@@ -98,6 +98,7 @@ func (a *asyncAssertion) To(m types.GomegaMatcher, text ...any) bool { return a.
 func (a *asyncAssertion) ToNot(m types.GomegaMatcher, text ...any) bool {
 	return a.ShouldNot(m, text...)
 }
+
 func (a *asyncAssertion) NotTo(m types.GomegaMatcher, text ...any) bool {
 	return a.ShouldNot(m, text...)
 }
