@@ -82,7 +82,8 @@ func TestBuiltinStoresNoticeTheFaultsOfAShortRun(t *testing.T) {
 		"etcd": {12 * s, 0}, "cassandra": {40 * s, 28 * s}, "garage": {105 * s, 93 * s},
 	} {
 		noted := false
-		a, err := prepareRun(t, Config{Target: store, NodesAt: threeNodes, Time: 12 * s}, Hooks{Note: func(string) { noted = true }})
+		a, err := prepareRun(t, Config{Target: store, NodesAt: threeNodes, Time: 12 * s},
+			Hooks{Note: func(string) { noted = true }})
 		if err != nil {
 			t.Fatalf("%s: %v", store, err)
 		}

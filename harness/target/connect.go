@@ -47,7 +47,8 @@ func (s Store) Target(r Run) harness.Target {
 	}
 	return thirdparty.Store{
 		Name: s.Name, Protocol: s.Protocol, Ready: templateCommand(s.Ready),
-		Quiescent: templateCommand(s.Quiescent), Admin: s.Admin, Repair: s.repairHook(thirdparty.TemplateSettings(r.Terms)),
+		Quiescent: templateCommand(s.Quiescent), Admin: s.Admin,
+		Repair: s.repairHook(thirdparty.TemplateSettings(r.Terms)),
 	}.Connect(r)
 }
 

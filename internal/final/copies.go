@@ -112,7 +112,8 @@ func (f *keyReader) readCopiesOf(
 			errs, readableKey = slices.Clone(overdue), key
 		case nodestate.TimedOut(read, f.Now()-sent) && f.isPastSettleTime():
 			overdue = append(overdue, read.Error)
-		case len(errs) >= consecutiveFailuresMax && f.succeedsForSomeKey(cmp.Or(readableKey, keys[len(keys)-1]), readOther):
+		case len(errs) >= consecutiveFailuresMax &&
+			f.succeedsForSomeKey(cmp.Or(readableKey, keys[len(keys)-1]), readOther):
 			errs = slices.Clone(overdue)
 		}
 		f.slowDownIfThrottled(ctx, read)

@@ -163,7 +163,8 @@ func (r *phase) readEarlierKeysViaNode(
 		if op.Kind, op.Siblings, op.Answer = harness.OK, f.Siblings, f.Answer; f.err != nil {
 			op.Kind, op.Error, op.ErrorKind = harness.Fail, f.err.Error(), errorkind.Of(f.err)
 			readsOtherKey := r.readsKeyOfThisRun(ctx, n)
-			if op.Result = property.ControlReadResult(readsOtherKey); !readsOtherKey || nodestate.TimedOut(op, r.Now()-sent) {
+			op.Result = property.ControlReadResult(readsOtherKey)
+			if !readsOtherKey || nodestate.TimedOut(op, r.Now()-sent) {
 				failures++
 			}
 		}

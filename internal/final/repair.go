@@ -23,13 +23,16 @@ func (r *phase) runRepairCommand(ctx context.Context, in harness.Phase) {
 	defer cancel()
 
 	for _, n := range slices.DeleteFunc(slices.Concat(r.Members(), r.backends()), r.opts.Plan.Layout.HoldsNoData) {
-		op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: finalstate.RepairOp, Node: n, Phase: in}
 		if r.isDamaged(n) && !r.isReady(ctx, n) {
 			continue
 		}
 
 		r.Note("running the repair command on " + string(n))
+		op := harness.Op{
+			Process: harness.FinalProcess, Kind: harness.Invoke, F: finalstate.RepairOp, Node: n, Phase: in,
+		}
 		r.appendLine(op)
+
 		op.Kind = harness.OK
 		if err := r.repairNode(ctx, n); err != nil {
 			op.Kind, op.Error = harness.Info, err.Error()

@@ -50,7 +50,8 @@ func (k causalAdapter) MissingWrites(reads []index.CopyRead) (all []missingWrite
 			continue
 		}
 		if from := k.readsWhere(reads, w, absent); len(from) > 0 && !k.GoneWithDisks(w) {
-			all = append(all, missingWrite{Write: i, From: from, IsUndoneDelete: k.returnedWrite(w, from) != index.None})
+			isUndoneDelete := k.returnedWrite(w, from) != index.None
+			all = append(all, missingWrite{Write: i, From: from, IsUndoneDelete: isUndoneDelete})
 		}
 	}
 	return all

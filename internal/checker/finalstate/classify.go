@@ -120,7 +120,9 @@ func (k Key[R, W]) readsOfLastRounds(count int) (succeeded, failed []R) {
 
 func (k Key[R, W]) isLagging(read R) bool {
 	isRead := func(r R) bool { return k.adapter.Outcome(r).ID == k.adapter.Outcome(read).ID }
-	return slices.ContainsFunc(k.Missing, func(m MissingWrite[R, W]) bool { return slices.ContainsFunc(m.From, isRead) })
+	return slices.ContainsFunc(k.Missing, func(m MissingWrite[R, W]) bool {
+		return slices.ContainsFunc(m.From, isRead)
+	})
 }
 
 // mayBeChanging looks at two rounds, because nodes that really differ show that in the second one,

@@ -110,7 +110,8 @@ func (e Expiry) UnconvergedKeys(_ context.Context, h []harness.Op) (names []stri
 	c := e.newCheck(h)
 	for _, k := range keys {
 		c.confirmUnlessAppliedTwice(k)
-		if f := c.classify(k); !f.IsSettled(c.repairs) && (len(f.Lagging) > 0 || !f.AllAnswered() || !c.mayDifferByExpiry(k, f)) {
+		f := c.classify(k)
+		if !f.IsSettled(c.repairs) && (len(f.Lagging) > 0 || !f.AllAnswered() || !c.mayDifferByExpiry(k, f)) {
 			names = append(names, k.name)
 		}
 	}

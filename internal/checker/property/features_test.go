@@ -170,7 +170,8 @@ func TestExpiryAllowsForAsMuchSkewAsWasInjected(t *testing.T) {
 					h[i].TTL = 10 * s
 				}
 			}
-			f := property.ExpiryOf(harness.Terms{Promise: harness.Quorum, TTLGranularity: s}).Checker().Check(t.Context(), h)
+			terms := harness.Terms{Promise: harness.Quorum, TTLGranularity: s}
+			f := property.ExpiryOf(terms).Checker().Check(t.Context(), h)
 			if f.Verdict != marks[want] {
 				t.Errorf("%s, offset %v: got %s: %s; want %s", reads, offset, f.Verdict, f.Summary, marks[want])
 			}
@@ -212,7 +213,8 @@ func TestScriptExemptsOnlyTheValuesThatItCanHaveAffected(t *testing.T) {
 
 		healed := script
 		healed.Action, healed.Time = timeline.Heal, 6*s
-		f := property.ExpiryOf(harness.Terms{Promise: harness.Quorum}).Checker().Check(t.Context(), append(h, script, healed))
+		terms := harness.Terms{Promise: harness.Quorum}
+		f := property.ExpiryOf(terms).Checker().Check(t.Context(), append(h, script, healed))
 		got := f.Claims[slices.IndexFunc(f.Claims, func(r harness.ClaimResult) bool { return r.Name == c.claim })]
 		if got.Outcome != c.want || len(got.Exempt) != c.wantExempt ||
 			(f.Verdict == harness.Invalid) != (c.want == harness.ClaimViolated) {

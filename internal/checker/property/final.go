@@ -112,7 +112,8 @@ func (k *keyHistory) explainMissingWrite(w *operation, state finalState, fate st
 
 // explainFinalReads lists what each node shows for a key, after a first sentence.
 func (k *keyHistory) explainFinalReads(state finalState, first string) harness.Anomaly {
-	a := harness.Anomaly{Key: k.name, Ops: lineIndices(slices.Concat(state.Reads, state.Failed)...), Story: []string{first}}
+	evidence := lineIndices(slices.Concat(state.Reads, state.Failed)...)
+	a := harness.Anomaly{Key: k.name, Ops: evidence, Story: []string{first}}
 	for _, equal := range state.ReadsByAnswer() {
 		a.Story = append(a.Story, fmt.Sprintf("Final reads through %s showed %s (op %d at %s).",
 			story.Nodes(state.Nodes(equal)), k.describeRead(equal[0]), equal[0].inv.Index, story.Time(equal[0].end)))

@@ -38,7 +38,8 @@ func allowForUnreadReplicas(
 ) harness.Finding {
 	isMissingWrite := func(a harness.Anomaly) bool { return missingWriteNouns[a.Kind][0] != "" }
 	mayStayStale := terms.Repair == harness.RepairNever && !forbidsStaleReads(terms.Promise)
-	if f.Verdict != harness.Invalid || !slices.ContainsFunc(f.Anomalies, isMissingWrite) && !(mayStayStale && isRepairable(f)) {
+	dependsOnReplicas := slices.ContainsFunc(f.Anomalies, isMissingWrite) || mayStayStale && isRepairable(f)
+	if f.Verdict != harness.Invalid || !dependsOnReplicas {
 		return f
 	}
 

@@ -182,7 +182,9 @@ func (t fakeTransport) send(ctx context.Context, name string, v variables) (e ex
 	op := harness.Op{F: name, Node: t.node, Key: v[keyVariable].(string), Value: v[valueVariable].(string)}
 	switch name {
 	case harness.Scan:
-		op.Page = &harness.Page{Prefix: textOf(v[prefixVariable]), Limit: v[limitVariable].(int), After: textOf(v[nextVariable])}
+		op.Page = &harness.Page{
+			Prefix: textOf(v[prefixVariable]), Limit: v[limitVariable].(int), After: textOf(v[nextVariable]),
+		}
 	case harness.PutTTL:
 		op.TTL = time.Duration(v[ttlMillisVariable].(int64)) * time.Millisecond
 	}

@@ -127,7 +127,9 @@ func TestErrorWithoutASignOfSuccessIsAFailure(t *testing.T) {
 		`200 {"rev":$count}`:                   `200 {"rev":0,"error":"no quorum"}`,
 		`200 {"success":true,"state":"up"}`:    `200 {"success":false,"state":"up"}`,
 	} {
-		t.Run(refused, func(t *testing.T) { fakeStore{created: created, refusedWrite: refused}.expect(t, harness.Valid) })
+		t.Run(refused, func(t *testing.T) {
+			fakeStore{created: created, refusedWrite: refused}.expect(t, harness.Valid)
+		})
 	}
 }
 
