@@ -19,14 +19,15 @@ import (
 func ExpectValid(res harness.Result) {
 	ginkgo.GinkgoHelper()
 	if res.Verdict != harness.Valid {
-		failWithVerdict(Where(res))
+		failWithVerdict(res, Where(res))
 	}
 }
 
 // failWithVerdict fails the spec. Ginkgo keeps only its first failure, which may be a step of a
 // script, so [Tell] gets the explanation separately.
-func failWithVerdict(explanation string) {
+func failWithVerdict(res harness.Result, explanation string) {
 	ginkgo.GinkgoHelper()
+	noteViolation(res)
 	addHiddenEntry("explanation", explanation)
 	ginkgo.Fail(explanation)
 }
@@ -38,7 +39,7 @@ func ExpectAnomalies(res harness.Result, kinds ...string) {
 	if rest := withoutKinds(res, kinds); len(rest.Findings) > 0 {
 		addHiddenEntry("verdict", string(rest.Verdict))
 		addHiddenEntry("cause", causeOf(rest))
-		ginkgo.Fail(Where(rest))
+		failWithVerdict(rest, Where(rest))
 	}
 
 	for _, kind := range kinds {

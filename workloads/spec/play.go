@@ -237,7 +237,7 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 		} else if !errors.Is(err, script.ErrMistake) && !errors.Is(err, suite.ErrConfig) {
 			why = "the harness failed, so the run has no verdict: " + why
 		}
-		failWithVerdict(why + "\nrepeat: " + hooks.Repeat)
+		failWithVerdict(res, why+"\nrepeat: "+hooks.Repeat)
 	}
 	return res
 }

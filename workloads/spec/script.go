@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"slices"
 	"time"
 
 	"github.com/onsi/ginkgo/v2"
@@ -22,7 +21,6 @@ func RunScript(
 	ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, script runner.Script,
 ) harness.Result {
 	ginkgo.GinkgoHelper()
-	refuseRetryAfterViolation()
 	k, s, err := scriptSettings(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter(), countEntries("seed"), k)
 	failOnInvalidSettings(err)
 	Needs("Docker or the simulation", s.Cluster != suite.WorldKubernetes)
@@ -37,11 +35,7 @@ func RunScript(
 	}
 
 	hooks.Script = script
-	res := runAndPrint(ctx, prepared, hooks, run)
-	if slices.ContainsFunc(res.Findings, scenario.IsViolation) {
-		addHiddenEntry("violation", Where(res))
-	}
-	return res
+	return runAndPrint(ctx, prepared, hooks, run)
 }
 
 // awaitNextGinkgoSeed returns once "ginkgo --repeat" would choose another seed. Its seed is the
@@ -59,18 +53,6 @@ func countEntries(name string) (count int) {
 		}
 	}
 	return count
-}
-
-// refuseRetryAfterViolation keeps FlakeAttempts from hiding what a checker has proven.
-func refuseRetryAfterViolation() {
-	ginkgo.GinkgoHelper()
-	current := ginkgo.CurrentSpecReport()
-	for _, e := range current.ReportEntries {
-		if e.Name == "violation" && current.NumAttempts > 1 && current.MaxFlakeAttempts > 1 {
-			failWithVerdict("a violation is not a flake, so the scenario is not tried again\n" +
-				e.StringRepresentation())
-		}
-	}
 }
 
 // ConfigureScript applies the environment to the settings of a script that runs without Ginkgo.

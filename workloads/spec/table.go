@@ -26,11 +26,7 @@ func formatRuns(r ginkgo.Report) string {
 	var rows, notes strings.Builder
 	head := mark.Head
 	for _, s := range r.SpecReports {
-		entries := make(map[string]string)
-		for _, e := range s.ReportEntries {
-			entries[e.Name] = e.StringRepresentation()
-		}
-
+		entries := lastEntries(s)
 		if needs := entries["needs"]; needs != "" {
 			fmt.Fprintln(&notes, mark.Needs+needs)
 		}
@@ -78,4 +74,13 @@ func formatRuns(r ginkgo.Report) string {
 // addHiddenEntry records a fact about the current spec for [Tell]. The last value of a name counts.
 func addHiddenEntry(name, value string) {
 	ginkgo.AddReportEntry(name, value, ginkgo.ReportEntryVisibilityNever)
+}
+
+// lastEntries returns the value of a spec's last report entry with each name.
+func lastEntries(s ginkgo.SpecReport) map[string]string {
+	entries := make(map[string]string)
+	for _, e := range s.ReportEntries {
+		entries[e.Name] = e.StringRepresentation()
+	}
+	return entries
 }

@@ -100,9 +100,14 @@ func testLabelFilter(t *testing.T, m userModule) {
 	expectTexts(t, outputOf(t, m.specs(t, "-ginkgo.label-filter=fast"), 0), "sim/scenario", "1 Passed")
 }
 
-func testFlakeAttempts(t *testing.T, m userModule) {
+func testHiddenFailures(t *testing.T, m userModule) {
 	expectTexts(t, outputOf(t, m.specs(t, "-ginkgo.focus=flaky script"), 0), "1 Flaked")
-	expectTexts(t, outputOf(t, m.specs(t, "-ginkgo.focus=flaky store"), 1), "not a flake", "mock violated")
+	expectTexts(t, outputOf(t, m.specs(t, "-ginkgo.focus=skipping script"), 1), "was skipped, but its run has failed")
+
+	out := outputOf(t, m.specs(t, "-ginkgo.focus=flaky store"), 1)
+	for _, ending := range []string{"returns", "panics", "times out", "skips"} {
+		NewWithT(t).Expect(out).To(MatchRegexp(`"flaky store %s" at .* has found a violation`, ending))
+	}
 }
 
 // expectHealed fails unless the fault of a command has been active, and is no longer.

@@ -119,7 +119,7 @@ func TestInAUsersModule(t *testing.T) {
 		"a call after the script fails":            testLateCall,
 		"each repetition has a new seed":           testRepetitions,
 		"a label filter only chooses specs":        testLabelFilter,
-		"only a violation is not tried again":      testFlakeAttempts,
+		"no retry or Skip hides a violation":       testHiddenFailures,
 		"a signal heals the faults":                testSignals,
 		"the timeout of go test heals the faults":  testTimeoutOfGoTest,
 		"the next spec runs after a timeout":       testTimeoutsOfSpecs,

@@ -56,10 +56,24 @@ var _ = spec("labelled", simulated, func(ctx SpecContext, c *cluster) {
 	Eventually(ctx, read(c)).Should(ConsistOf("milk"))
 }, Label("fast"))
 
-var _ = spec("flaky store", onMock, func(_ SpecContext, c *cluster) {
-	key := map[bool]string{true: "lost", false: "k"}[CurrentSpecReport().NumAttempts == 1]
-	c.Client("n1", key).Put("milk")
-}, FlakeAttempts(2))
+// In its first attempt, each spec finds a violation and then ends in its own way.
+var _ = DescribeTable("flaky store", FlakeAttempts(2),
+	func(ctx SpecContext, end func(SpecContext)) {
+		scenario.Run(ctx, os.LookupEnv, onMock, func(c *cluster) {
+			if put(c); CurrentSpecReport().NumAttempts == 1 {
+				c.Client("n1", "lost").Put("milk")
+				c.Client("n1", "lost").Get()
+				end(ctx)
+			}
+		})
+	},
+	Entry("returns", func(SpecContext) {}),
+	Entry("panics", func(SpecContext) { panic("my own panic") }),
+	Entry("times out", func(ctx SpecContext) { <-ctx.Done() }, NodeTimeout(5*time.Second)),
+	Entry("skips", func(SpecContext) { Skip("the rest") }),
+)
+
+var _ = spec("skipping script", simulated, func(_ SpecContext, c *cluster) { put(c); Skip("the rest") })
 
 var _ = spec("flaky script", simulated, func(_ SpecContext, c *cluster) {
 	put(c)
