@@ -31,6 +31,8 @@ func (s *Session) Fail(message string, skip int) {
 
 // FailAt is like [Session.Fail], for an expectation whose line is no longer on the stack.
 func (s *Session) FailAt(file string, line int, message string, skip int) {
+	s.stopIfOfEarlierScript()
+
 	// An interrupt also ends the wait of an expectation. A simulation notices the interrupt later.
 	for s.interruption() != nil && !s.mustStop() && !s.hasEnded() {
 		time.Sleep(PollInterval)
@@ -76,6 +78,7 @@ func (s *Session) NoteMet() {
 // Refusef ends the script because it has a mistake. The run's verdict gets only the first line of
 // the message.
 func (s *Session) Refusef(format string, args ...any) {
+	s.stopIfOfEarlierScript()
 	s.stopIfDue()
 	line, details, _ := strings.Cut(fmt.Sprintf(format, args...), "\n")
 	s.stop(strings.TrimSpace(s.driver.Abortf("%s", line).Error()+"\n"+details), FramesToScript())

@@ -40,6 +40,7 @@ type Framework struct {
 
 // A Session is one run of a script.
 type Session struct {
+	id           scriptID
 	framework    Framework
 	timeLimit    time.Duration
 	interruption func() error // unlike the driver, it knows at once that the test was interrupted
@@ -72,7 +73,7 @@ const (
 // NewSession returns the session for a test with this context. length is the Time of its settings.
 func NewSession(ctx context.Context, length time.Duration, f Framework) *Session {
 	s := &Session{
-		framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err, last: harness.Op{Index: -1},
+		id: newScriptID(), framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err, last: harness.Op{Index: -1},
 		byGoroutine: make(map[goroutineID]sentRequest), puts: make(map[string]int), usedKinds: make(map[string]bool),
 	}
 	if length > 0 { // a wait that has begun in time may end with its own result
@@ -91,6 +92,7 @@ func (s *Session) Run(d *runner.Driver, steps func(*Cluster)) error {
 		hasReturned := false
 		defer func() { exited <- hasReturned }()
 
+		s.id.labelCurrentGoroutine()
 		started <- currentGoroutine().id
 		s.runPart(func() { steps(&Cluster{s}) })
 		hasReturned = true
@@ -197,9 +199,15 @@ func (s *Session) end() {
 // Close says that the run is over, even if its simulation is stuck.
 func (s *Session) Close() {
 	s.mu.Lock()
+	hasFailed := s.state != returned
+	s.mu.Unlock()
+	hasFailed = hasFailed || s.reportForgottenGoroutine()
+
+	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.isClosed = true; s.state == running {
+	if s.isClosed = true; hasFailed {
 		s.state = abandoned
+		failedScripts.Store(s.id, true)
 	}
 }
 

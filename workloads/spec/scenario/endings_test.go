@@ -164,13 +164,23 @@ func testTimeoutOfGoTest(t *testing.T, m userModule) {
 func testTimeoutsOfSpecs(t *testing.T, m userModule) {
 	c := m.specs(t, "-ginkgo.focus=timeout")
 	expectHealed(t, c, outputOf(t, c, 1))
+	expectResults(t, c, "timedout unknown", "timedout unknown", "timedout unknown", "passed valid")
+}
 
+// expectResults fails unless the specs of a command have these states and verdicts.
+func expectResults(t *testing.T, c *exec.Cmd, want ...string) {
+	t.Helper()
 	var results []string
 	for _, spec := range specReports(t, c) {
 		results = append(results, fmt.Sprint(spec.State, " ", lastEntry(spec, "verdict")))
 	}
-	NewWithT(t).Expect(results).To(HaveExactElements(
-		"timedout unknown", "timedout unknown", "timedout unknown", "passed valid"))
+	NewWithT(t).Expect(results).To(Equal(want))
+}
+
+func testGoroutinesLeftBehind(t *testing.T, m userModule) {
+	c := m.specs(t, "-ginkgo.focus=left behind")
+	expectTexts(t, outputOf(t, c, 1), "without waiting for its goroutine at "+lineOf(t, "forgotten"))
+	expectResults(t, c, "timedout unknown", "failed valid", "passed valid")
 }
 
 func testStoppedClock(t *testing.T, m userModule) {

@@ -94,7 +94,8 @@ func specReports(t *testing.T, c *exec.Cmd) types.SpecReports {
 	g := NewWithT(t)
 	var reports []types.Report
 	g.Expect(json.Unmarshal([]byte(readFile(g, c.Dir+"/report.json")), &reports)).To(Succeed())
-	return reports[0].SpecReports.WithState(types.SpecStatePassed | types.SpecStateFailureStates)
+	specs := reports[0].SpecReports.WithLeafNodeType(types.NodeTypeIt)
+	return specs.WithState(types.SpecStatePassed | types.SpecStateFailureStates)
 }
 
 // lastEntry returns the value of a spec's last report entry with a name.
@@ -123,6 +124,7 @@ func TestInAUsersModule(t *testing.T) {
 		"a signal heals the faults":                testSignals,
 		"the timeout of go test heals the faults":  testTimeoutOfGoTest,
 		"the next spec runs after a timeout":       testTimeoutsOfSpecs,
+		"no goroutine fails a later scenario":      testGoroutinesLeftBehind,
 		"a script that stops virtual time is left": testStoppedClock,
 	} {
 		t.Run(name, func(t *testing.T) {

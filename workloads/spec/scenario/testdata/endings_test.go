@@ -131,3 +131,19 @@ var _ = Describe("stopped clock", func() {
 	})
 	spec("is followed", simulated, func(_ SpecContext, c *cluster) { put(c) })
 })
+
+// The first two specs leave a goroutine behind, whose expectation fails during the third.
+var _ = Describe("left behind", Ordered, ContinueOnFailure, func() {
+	resume := make(chan bool)
+	var failing sync.WaitGroup
+	failLater := func(matcher OmegaMatcher) {
+		defer failing.Done()
+		<-resume // forgotten
+		Expect("earlier spec").To(matcher)
+	}
+
+	spec("by a time limit", onMock, func(_ SpecContext, c *cluster) { put(c); failing.Add(1); failLater(BeEmpty()) },
+		SpecTimeout(3*time.Second))
+	spec("by its script", onMock, func(_ SpecContext, c *cluster) { put(c); failing.Add(1); go failLater(BeTrue()) })
+	spec("is followed", onMock, func(_ SpecContext, c *cluster) { put(c); close(resume); failing.Wait() })
+})
