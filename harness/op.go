@@ -131,7 +131,7 @@ type ErrorKind string
 type Request struct {
 	Read  ReadOptions  `json:"read,omitzero"`
 	Write WriteOptions `json:"write,omitzero"`
-	// the key may have so many siblings that the store refuses another
+	// the write may exceed the store's limits on siblings or on sizes, so the store may refuse it
 	MayBeFull bool `json:"may_be_full,omitempty"`
 }
 

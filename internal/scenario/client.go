@@ -166,7 +166,7 @@ func (s *Session) send(op harness.Op) (harness.Op, error) {
 		if s.isRemoved(op.Node) { // its answers are undefined, so the checkers must not see them
 			op.Index, op.Kind, op.Error = -1, harness.Fail, string(op.Node)+" is not a member"
 		} else {
-			op = s.driver.Do(op)
+			op = s.driver.Do(s.applyLimits(op))
 		}
 		s.recordRequest(op, cmp.Or(whyHopeless, s.whyUnavailable(op.Node, needsPeers)))
 	})

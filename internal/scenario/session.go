@@ -57,6 +57,7 @@ type Session struct {
 	recent      script.RecentRequests       // of all goroutines
 	byGoroutine map[goroutineID]sentRequest // the latest request of each
 	puts        map[string]int              // by value: how often it has been sent
+	usage       map[string]keyUsage         // by key
 	spares      int                         // how many nodes have been added
 	usedKinds   map[string]bool             // of fault
 	failure     *script.Failure             // the first expectation that was not met
@@ -75,6 +76,7 @@ func NewSession(ctx context.Context, length time.Duration, f Framework) *Session
 	s := &Session{
 		id: newScriptID(), framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err, last: harness.Op{Index: -1},
 		byGoroutine: make(map[goroutineID]sentRequest), puts: make(map[string]int), usedKinds: make(map[string]bool),
+		usage: make(map[string]keyUsage),
 	}
 	if length > 0 { // a wait that has begun in time may end with its own result
 		s.timeLimit = length + WaitLimit

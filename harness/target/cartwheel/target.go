@@ -26,6 +26,14 @@ var _ optional.BackgroundWriter = (*Target)(nil)
 // Replicas is the default number of owners of each key (N). A cluster needs at least as many nodes.
 const Replicas = ring.DefaultReplicas
 
+// Limits beyond which the store refuses a request.
+const (
+	KeyBytesMax    = store.KeySizeBytesMax
+	ValueBytesMax  = store.ValueSizeBytesMax
+	ObjectBytesMax = store.ObjectSizeBytesMax // of all siblings of a key
+	SiblingsMax    = store.SiblingsMax
+)
+
 // callTimeout limits calls of the harness itself, not those of clients.
 const callTimeout = 3 * time.Second
 

@@ -4,6 +4,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 	"time"
 
@@ -118,6 +119,19 @@ func TestQuorumAppliesToOneRequest(t *testing.T) {
 		Expect(alice.WithQuorum(3).Get()).Error().To(HaveOccurred())
 		Expect(alice.Get()).To(ConsistOf("milk"))
 	})
+}
+
+func TestRefusalAtALimitOfTheStoreIsValid(t *testing.T) {
+	history := simulate(t, suite.Config{Nodes: 3}, func(c *scenario.Cluster) {
+		for i := range 100 {
+			c.Client("n1", "k").WithQuorum(3).Put(fmt.Sprint(i))
+		}
+		Expect(c.Client("n1", "k").TryPut("milk")).To(MatchError(ContainSubstring("too many siblings")))
+		Expect(c.Client("n1", "big").TryPut(strings.Repeat("x", 1<<20))).To(MatchError(ContainSubstring("too large")))
+	})
+
+	const linesOfTwoPuts = 4
+	NewWithT(t).Expect(strings.Count(history, `"may_be_full":true`)).To(Equal(linesOfTwoPuts))
 }
 
 func TestScriptWithoutReadsIsValid(t *testing.T) {
