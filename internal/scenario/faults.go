@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"fmt"
 	"maps"
+	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -81,6 +82,9 @@ func (c *Cluster) InjectFault(f harness.Fault) (heal func()) {
 		s.mu.Lock()
 		defer s.mu.Unlock()
 		s.usedKinds[f.Kind] = true
+		if f.Kind == nemesis.ScriptKind { // Nemesis names it by its path
+			s.usedKinds[filepath.Clean(f.Name)] = true
+		}
 	})
 
 	return func() {

@@ -4,6 +4,7 @@ import (
 	"context"
 	"fmt"
 	"hash/crc32"
+	"path/filepath"
 	"runtime/debug"
 	"strings"
 	"sync"
@@ -13,7 +14,6 @@ import (
 	"cartwheel/harness/runner"
 	"cartwheel/internal/checker/script"
 	"cartwheel/internal/engine"
-	"cartwheel/nemesis"
 )
 
 // How long and how often a script waits for the store. The limit is generous, because a busy machine
@@ -191,7 +191,7 @@ func (s *Session) end() {
 	}
 
 	for kind := range engine.ParseNemesisList(s.driver.Plan().Nemesis) {
-		if kind != engine.NoNemesis && !nemesis.IsScript(kind) && !s.usedKinds[kind] {
+		if kind != engine.NoNemesis && !s.usedKinds[filepath.Clean(kind)] {
 			_ = s.driver.Abortf("Nemesis names %s, but a scenario has only the faults that it injects: "+
 				"call Inject, or remove the field", kind)
 		}

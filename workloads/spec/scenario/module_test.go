@@ -152,6 +152,7 @@ func testIdioms(t *testing.T, m userModule) {
 
 func testMistakes(t *testing.T, m userModule) {
 	expectTexts(t, outputOf(t, m.tests(t, "Fatal"), 1), "as t.Fatal")
+	expectTexts(t, outputOf(t, m.tests(t, "NamedFault"), 0), "--- PASS: TestNamedFault")
 
 	mistakes := m.specs(t, "-ginkgo.label-filter=mistakes")
 	if out := outputOf(t, mistakes, 1); strings.Contains(out, "violated") {

@@ -87,6 +87,12 @@ func TestUnmet(t *testing.T) {
 	})
 }
 
+func TestNamedFault(t *testing.T) {
+	k := onMock
+	k.Nemesis = "./cut.sh"
+	scenario.Test(t, k, func(c *cluster) { put(c); c.Inject("./cut.sh", "n3") })
+}
+
 func TestUndescribedAnswer(t *testing.T) {
 	scenario.Test(t, onMock, func(c *cluster) {
 		put(c)
