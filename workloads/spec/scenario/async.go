@@ -45,7 +45,7 @@ func newAsyncAssertion(
 func (a *asyncAssertion) observe(f reflect.Value) any {
 	return reflect.MakeFunc(f.Type(), func(args []reflect.Value) []reflect.Value {
 		a.isUnchecked.Store(false)
-		a.hasMatcherError.Store(false)
+		a.beginAttempt()
 
 		if len(args) > 0 && f.Type().In(0) == reflect.TypeFor[gomega.Gomega]() {
 			if g, ok := args[0].Interface().(*gomega.WithT); ok {

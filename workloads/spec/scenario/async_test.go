@@ -78,6 +78,11 @@ func TestEventuallyWaitsAsLongAsItsLimitSays(t *testing.T) {
 			{3 * time.Second, "try again", func() {
 				Eventually(func() error { return TryAgainAfter(time.Hour) }, "3s", ctx).Should(Succeed())
 			}},
+			{time.Second, "try again", func() {
+				Eventually(func() error { return TryAgainAfter(0) }, "1s").Should(Succeed())
+			}},
+			{time.Second, "Timed out", func() { Eventually(never, "1s").WithPolling(0).Should(BeTrue()) }},
+			{time.Second, "Timed out", func() { Eventually(make(chan bool), "1s", "0s").Should(Receive()) }},
 			{4 * time.Second, "context canceled", within(4*time.Second, func(ctx context.Context) {
 				Eventually(ctx, func(ctx context.Context) error { <-ctx.Done(); return ctx.Err() }).Should(Succeed())
 			})},

@@ -3,6 +3,7 @@ package scenario
 import (
 	"errors"
 	"sync/atomic"
+	"time"
 
 	"github.com/onsi/gomega"
 	"github.com/onsi/gomega/matchers"
@@ -21,6 +22,8 @@ type expectation struct {
 	isUnchecked atomic.Bool
 	// The matcher has returned an error for the latest value, instead of a result.
 	hasMatcherError atomic.Bool
+
+	lastAttempt time.Time
 }
 
 func newExpectation(g scriptGomega, offset int) *expectation {
@@ -37,6 +40,16 @@ func (e *expectation) fail(message string, _ ...int) {
 		e.gomega.session.Refusef("Gomega cannot check this expectation\n%s", message)
 	}
 	e.gomega.Fail(message, scenario.FramesToScript()+e.offset)
+}
+
+// beginAttempt precedes each attempt of Eventually or Consistently. Virtual time passes only while
+// a script waits, so attempts without a pause would never reach their timeout.
+func (e *expectation) beginAttempt() {
+	if time.Now().Equal(e.lastAttempt) {
+		time.Sleep(time.Millisecond)
+	}
+	e.lastAttempt = time.Now()
+	e.hasMatcherError.Store(false)
 }
 
 // check calls Should or ShouldNot.
@@ -70,7 +83,7 @@ func (m observedMatcher) Match(actual any) (bool, error) {
 }
 
 func (m observedMatcher) MatchMayChangeInTheFuture(actual any) bool {
-	m.expectation.hasMatcherError.Store(false) // Gomega asks this before each match of a plain value
+	m.expectation.beginAttempt() // Gomega asks this before each match of a plain value
 	return types.MatchMayChangeInTheFuture(m.GomegaMatcher, actual)
 }
 
