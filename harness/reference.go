@@ -1,6 +1,9 @@
 package harness
 
-import "time"
+import (
+	"cmp"
+	"time"
+)
 
 // The names in this file belong to the reference store: only its target, its workloads and its
 // checkers use them. They are in this package because releases have exported them from here.
@@ -129,4 +132,10 @@ type StoreOptions struct {
 	// Release makes a simulated five-node cluster start from disks written by this release. The
 	// disks determine the number of partitions.
 	Release string `json:"release,omitempty"`
+}
+
+// ReplicasOrDefault returns N, also if Replicas leaves it to the store.
+func (o StoreOptions) ReplicasOrDefault() int {
+	const defaultReplicas = 3
+	return cmp.Or(o.Replicas, defaultReplicas)
 }

@@ -1,16 +1,12 @@
 package runner
 
 import (
-	"cmp"
 	"fmt"
 	"slices"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
 )
-
-// defaultReplicas is N of the reference store.
-const defaultReplicas = 3
 
 // describeExcessDiskLoss says so if the script has destroyed data on more nodes than the store
 // claims to survive. Random faults never do that.
@@ -23,7 +19,7 @@ func (d *Driver) describeExcessDiskLoss() string {
 	}
 	lost = slices.Compact(slices.Sorted(slices.Values(lost)))
 
-	survived, source := cmp.Or(d.Plan().Store.Replicas, defaultReplicas)-1, "all replicas of a key but one"
+	survived, source := d.Plan().Store.ReplicasOrDefault()-1, "all replicas of a key but one"
 	if c, ok := d.load.opts.Cluster.(interface{ DamagedNodes() int }); ok && d.Plan().ThirdParty() {
 		survived, source = c.DamagedNodes(), "damage.nodes in the target file"
 	}

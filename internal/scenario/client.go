@@ -40,9 +40,6 @@ func (c *Client) Via(n harness.NodeID) *Client {
 	return &other
 }
 
-// defaultReplicas is N of the reference store.
-const defaultReplicas = 3
-
 // WithQuorum is like [Client.Via], for a client whose reads and writes wait for so many replicas.
 // Only the client of the reference store has a quorum for each request.
 func (c *Client) WithQuorum(replicas int) *Client {
@@ -51,7 +48,7 @@ func (c *Client) WithQuorum(replicas int) *Client {
 		c.session.Refusef("the client of %s has no quorum for each request: choose one for the run in Settings",
 			p.Target)
 	}
-	if most := cmp.Or(p.Store.Replicas, defaultReplicas); replicas < 1 || replicas > most {
+	if most := p.Store.ReplicasOrDefault(); replicas < 1 || replicas > most {
 		c.session.Refusef("a quorum must be from 1 to the %d replicas of a key, not %d", most, replicas)
 	}
 

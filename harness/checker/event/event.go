@@ -1,7 +1,6 @@
 package event
 
 import (
-	"cmp"
 	"context"
 	"slices"
 	"sort"
@@ -175,8 +174,7 @@ func Repaired() harness.Event {
 		},
 		Needs: func(p harness.Plan) bool {
 			// If every read asks all owners, one copy is enough, and blocking repair has nothing to do.
-			const defaultReplicas = 3
-			readsAll := p.Read.Repair == "blocking" && p.Read.R == cmp.Or(p.Store.Replicas, defaultReplicas)
+			readsAll := p.Read.Repair == "blocking" && p.Read.R == p.Store.ReplicasOrDefault()
 			return KeepsApart(p) && p.Read.Repair != "none" && !readsAll
 		},
 	}
