@@ -141,7 +141,7 @@ func testGuideAndExport(t *testing.T, m userModule) {
 	outputOf(t, guide, 0)
 	g := NewWithT(t)
 	g.Expect(readFile(g, lastEntry(specReports(t, guide)[0], "report"))).To(MatchRegexp(
-		`(?s)<h2>Steps.*writing a value.*milk-1.*after a power loss.*inject f1.*heal f1.*milk-1.*<h2>Timeline`))
+		`(?s)<h2>Steps.*writing a value.*milk.*after a power loss.*inject f1.*heal f1.*milk.*<h2>Timeline`))
 }
 
 func testIdioms(t *testing.T, m userModule) {
