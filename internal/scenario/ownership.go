@@ -14,8 +14,8 @@ import (
 	"cartwheel/internal/checker/script"
 )
 
-// A scriptID names one run of a script. Its goroutines carry it as a profiler label, because that is
-// the only thing that a goroutine passes on to those that it starts.
+// A scriptID names one run of a script. Its goroutines carry it as a profiler label, because that
+// is the only thing that a goroutine passes on to those that it starts.
 type scriptID string
 
 var (
@@ -71,8 +71,8 @@ func (s *Session) stopIfOfEarlierScript() {
 	}
 }
 
-// reportForgottenGoroutine fails the test if a goroutine of the script is still in a test file after
-// the run. A simulation notices that by itself.
+// reportForgottenGoroutine fails the test if a goroutine of the script is still in a test file
+// after the run. A simulation notices that by itself.
 func (s *Session) reportForgottenGoroutine() (hasReported bool) {
 	if harness.Simulated(s.driver.Plan().World) || s.framework.Report == nil {
 		return false

@@ -74,9 +74,9 @@ const (
 // NewSession returns the session for a test with this context. length is the Time of its settings.
 func NewSession(ctx context.Context, length time.Duration, f Framework) *Session {
 	s := &Session{
-		id: newScriptID(), framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err, last: harness.Op{Index: -1},
+		id: newScriptID(), framework: f, timeLimit: DefaultTimeLimit, interruption: ctx.Err,
 		byGoroutine: make(map[goroutineID]sentRequest), puts: make(map[string]int), usedKinds: make(map[string]bool),
-		usage: make(map[string]keyUsage),
+		usage: make(map[string]keyUsage), last: harness.Op{Index: -1},
 	}
 	if length > 0 { // a wait that has begun in time may end with its own result
 		s.timeLimit = length + WaitLimit
