@@ -112,6 +112,7 @@ func (c *Client) TryDelete() error {
 
 // Put repeats TryPut until the store acknowledges it. It fails the script if that takes too long.
 func (c *Client) Put(value string) {
+	c.session.refuseOversizedValue(value)
 	c.repeatUntilAcknowledged(func() error { return c.TryPut(value) })
 }
 

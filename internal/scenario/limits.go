@@ -34,6 +34,15 @@ func (s *Session) applyLimits(op harness.Op) harness.Op {
 	return op
 }
 
+// refuseOversizedValue ends a script that would wait for the store to accept a value that it never
+// does. Each attempt would add the value to the history.
+func (s *Session) refuseOversizedValue(value string) {
+	if len(value) >= cartwheel.ValueBytesMax && !s.driver.Plan().ThirdParty() {
+		s.Refusef("a value of the reference store, with its number, has at most %d bytes: "+
+			"use TryPut to test the refusal", cartwheel.ValueBytesMax)
+	}
+}
+
 // mayOverfill counts a write, and reports whether its key may have no room for it.
 func (s *Session) mayOverfill(key string, bytes int) bool {
 	s.mu.Lock()
