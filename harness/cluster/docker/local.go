@@ -2,7 +2,6 @@ package docker
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"debug/elf"
 	"errors"
@@ -53,7 +52,7 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 			l.Base = base.ID
 		}
 
-		recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n", cmp.Or(l.Base, "scratch"), l.Program)
+		recipe := programRecipe(l.Base, l.Program)
 		if l.isPackage() {
 			source, err := l.sourceHash(ctx, engine.Arch)
 			if err != nil {
@@ -64,13 +63,29 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 
 		ref := "cartwheel-local:" + digest(recipe, binary)
 		return ref, ensureImage(ctx, cli, ref, func() error {
-			return buildImage(ctx, cli, ref, "local", []buildContextFile{
-				{name: "Dockerfile", mode: 0o644, data: recipe},
-				{name: "program", mode: 0o755, data: binary},
-			})
+			return buildImage(ctx, cli, ref, "local", programContext(recipe, binary))
 		})
 	})
 	return ref, wrapError(err, "image of %s", l.Path)
+}
+
+// programRecipe returns the Dockerfile that adds a program to an image. An empty image also gets /tmp,
+// which most programs take for granted.
+func programRecipe(base, program string) []byte {
+	if base == "" {
+		base = "scratch\nCOPY root /"
+	}
+	return fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n", base, program)
+}
+
+// programContext returns the files that a [programRecipe] needs.
+func programContext(recipe, binary []byte) []buildContextFile {
+	return []buildContextFile{
+		{name: "Dockerfile", mode: 0o644, data: recipe},
+		{name: "program", mode: 0o755, data: binary},
+		{name: "root/", mode: 0o755},
+		{name: "root/tmp/", mode: 0o1777},
+	}
 }
 
 func (l Local) isPackage() bool {

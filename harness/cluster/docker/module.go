@@ -2,7 +2,6 @@ package docker
 
 import (
 	"bytes"
-	"cmp"
 	"context"
 	"debug/buildinfo"
 	"errors"
@@ -47,7 +46,7 @@ func ModuleImage(ctx context.Context, b Build, m Module) (string, error) {
 	}
 	defer func() { _ = cli.Close() }()
 
-	recipe := fmt.Appendf(nil, "FROM %s\nCOPY program /usr/local/bin/%s\n", cmp.Or(m.Base, "scratch"), m.Program)
+	recipe := programRecipe(m.Base, m.Program)
 	ref := "cartwheel-module:" + digest(recipe, []byte(what+m.Tags))
 	err = ensureImage(ctx, cli, ref, func() error {
 		b.Logger.Info("building image, this happens once", "image", ref, "module", what)
@@ -60,10 +59,7 @@ func ModuleImage(ctx context.Context, b Build, m Module) (string, error) {
 			return err
 		}
 		labelled := fmt.Appendf(recipe, "LABEL %s=%q\n", labelVersion, version)
-		return buildImage(ctx, cli, ref, "module", []buildContextFile{
-			{name: "Dockerfile", mode: 0o644, data: labelled},
-			{name: "program", mode: 0o755, data: binary},
-		})
+		return buildImage(ctx, cli, ref, "module", programContext(labelled, binary))
 	})
 	return ref, wrapError(err, "image of %s", what)
 }

@@ -44,6 +44,8 @@ type startingService struct {
 	healthRequired bool   // another service needs it to be healthy
 	startedAt      string // in a trial: the engine's Unix time before its first start
 	observation    Observation
+	exits          int  // how often it has exited, and was started again
+	awaitsPeers    bool // it listens, and only waits until the other nodes do
 }
 
 // A projectStarter is one start of a project's services.
@@ -53,6 +55,7 @@ type projectStarter struct {
 	limit    time.Duration
 	deadline time.Time
 	noteMu   sync.Mutex
+	loops    exitLoops
 }
 
 // A pendingError is a reason to keep waiting for a service.
@@ -210,6 +213,7 @@ func (p *projectStarter) pollWhilePending(ctx context.Context, s *startingServic
 	var noted sync.Once
 	for began := time.Now(); ; {
 		overdue, lastErr := p.isOverdue(), check()
+		isHopeless := p.loops.observe(s) && p.limit <= patientStartupAbove
 		state, err := p.cli.ContainerInspect(ctx, s.id) // an exit explains a failed check
 		switch {
 		case err != nil:
@@ -223,12 +227,16 @@ func (p *projectStarter) pollWhilePending(ctx context.Context, s *startingServic
 		case state.State.ExitCode == 0 && (s.Setup || p.trial && s.pod != nil):
 			s.observation = Observation{Exited: true}
 			return nil
+		case isHopeless:
+			return fmt.Errorf("it has exited %d times, and no other service is still starting (--startup 10m "+
+				"waits longer): %w", s.exits+1, checkStillRunning(ctx, p.cli, s.id))
 		case overdue && p.opts.Project == nil:
 			return fmt.Errorf("after restarts for %v (--startup): %w", p.limit, checkStillRunning(ctx, p.cli, s.id))
 		case overdue || !s.Restart && (s.pod == nil || !p.opts.restartsOnStartupExit()):
 			return errors.Join(checkStillRunning(ctx, p.cli, s.id),
 				errors.New("--service names the nodes, and --without leaves a service out"))
 		default:
+			s.exits++
 			lastErr = fmt.Errorf("it has exited with status %d, and starts again", state.State.ExitCode)
 			if err := p.startContainer(ctx, s.id); err != nil {
 				return errors.Join(lastErr, err)
