@@ -108,7 +108,7 @@ func (p *planner) endsWithBudget(r round) bool {
 	if r.Limit != "" && r.MayHaveEffect(dataMovingEffects) { // only a whole repeat shows that the store can finish
 		return false
 	}
-	if r.Pattern == longPartitionPattern.name && r.countsAsSeedRun() && p.mayExceedBudgetForLongPartition() {
+	if r.isLongPartition() && r.countsAsSeedRun() && p.mayExceedBudgetForLongPartitions() {
 		return false
 	}
 	if r.countsAsSeedRun() {

@@ -9,55 +9,75 @@ import (
 )
 
 // A store that does not say when it notices a fault gets faults of a few seconds. Its failure detector,
-// and all that follows from it, might never run. So each hunt of such a store has one long partition.
+// and all that follows from it, might never run. So each hunt of such a store has two long partitions.
+//
+// The longer one outlasts most failure detectors. The built-in target files have their defaults, with
+// sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis Sentinel. A store
+// with a quick detector may have dropped its hints by then, so that only the shorter one tests them.
+var (
+	quickDetection = longPartition("a partition that outlasts quick failure detectors", 10*time.Second)
+	slowDetection  = longPartition("a partition that outlasts common failure detectors", 35*time.Second)
+)
 
-// assumedNotice is longer than most failure detectors need by default. The built-in target files have
-// the sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis Sentinel.
-const assumedNotice = 35 * time.Second
-
-// longPartitionBudgetMin is the least budget that the long partition may exceed.
+// longPartitionBudgetMin is the least budget that the long partitions may exceed.
 const longPartitionBudgetMin = 2 * time.Minute
 
-var longPartition = situation{
-	"a partition that outlasts common failure detectors", longPartitionPattern, halves,
-	func(a *attempt) bool {
+// longPartition returns the situation of a partition that is planned for a store with this notice.
+func longPartition(name string, notice time.Duration) situation {
+	pattern := &faultPattern{
+		name:        "partition of more than " + notice.String(),
+		accepts:     func(f namedFault) bool { return f == halves },
+		kindsMax:    1,
+		namesMax:    1,
+		notice:      notice,
+		dataForms:   []string{plainData},
+		drawTraffic: func(*planner, *round) {}, // the default, with clients on all nodes
+	}
+
+	return situation{name, pattern, halves, func(a *attempt) bool {
 		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
-			return f.Evidence.Proven() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= assumedNotice
+			return f.Evidence.Proven() && f.Ops > 0 && f.Evidence.Healed-f.Evidence.Injected >= notice
 		})
-	},
+	}}
 }
 
-// needsLongPartition reports whether nobody has said how long faults must be.
-func (p *planner) needsLongPartition() bool {
+func (r round) isLongPartition() bool {
+	return r.Pattern == quickDetection.pattern.name || r.Pattern == slowDetection.pattern.name
+}
+
+// needsLongPartitions reports whether nobody has said how long faults must be.
+func (p *planner) needsLongPartitions() bool {
 	return p.offer.Turns && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
 }
 
-// nextLongPartition is the source of the long partition, unless the cluster of rapid faults has had it.
+// nextLongPartition is the source of the long partitions that the cluster of rapid faults has not had.
 func (p *planner) nextLongPartition() (round, bool) {
-	offered := expandFaultChoices(p.offer.Faults)
-	isPossible := slices.ContainsFunc(p.possibleSituations(offered), func(s situation) bool {
-		return s.pattern == longPartitionPattern
-	})
-	hasTime := p.loadTimeLeft(0) > assumedNotice+loadTimeBeyondNotice || p.mayExceedBudgetForLongPartition()
-
-	if !isPossible || p.hasHadLongPartition() || !hasTime || !p.hasSeed || p.stoppedByFailFast() {
+	if !p.hasSeed || p.stoppedByFailFast() {
 		return round{}, false
 	}
-	return p.drawRound(p.selectFaults(longPartitionPattern, offered, forever), offered), true
+
+	offered := expandFaultChoices(p.offer.Faults)
+	for _, s := range p.possibleSituations(offered) {
+		load := s.pattern.notice + loadTimeBeyondNotice
+		hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
+
+		if s.pattern.notice > 0 && hasTime && !p.hasHadInFull(s) {
+			return p.drawRound(p.selectFaults(s.pattern, offered, forever), offered), true
+		}
+	}
+	return round{}, false
 }
 
-// hasHadLongPartition reports whether that round is running or has ended. On the cluster of rapid faults
-// it must have had its full length, because heavy rounds end the load there.
-func (p *planner) hasHadLongPartition() bool {
-	return slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == longPartitionPattern.name }) ||
-		slices.ContainsFunc(p.finishedEntriesOf(longPartitionPattern), func(e *logEntry) bool {
-			return e.Round.Purpose != forRapidFaults ||
-				slices.Contains(e.Finding.Tried, hunt.SituationRowName(longPartition.name))
+// hasHadInFull reports whether the round of a situation is running or has ended. On the cluster of rapid
+// faults the situation must also have occurred, because heavy rounds end the load there.
+func (p *planner) hasHadInFull(s situation) bool {
+	return slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name }) ||
+		slices.ContainsFunc(p.finishedEntriesOf(s.pattern), func(e *logEntry) bool {
+			return e.Round.Purpose != forRapidFaults || slices.Contains(e.Finding.Tried, hunt.SituationRowName(s.name))
 		})
 }
 
-// mayExceedBudgetForLongPartition reports whether the hunt would otherwise pass without that partition.
-func (p *planner) mayExceedBudgetForLongPartition() bool {
-	return p.part.Plan.Budget >= longPartitionBudgetMin && !slices.ContainsFunc(p.part.Groups, p.failsHunt) &&
-		p.loadTimeBeforeDeadline() > assumedNotice+loadTimeBeyondNotice
+// mayExceedBudgetForLongPartitions reports whether the hunt would otherwise pass without them.
+func (p *planner) mayExceedBudgetForLongPartitions() bool {
+	return p.part.Plan.Budget >= longPartitionBudgetMin && !slices.ContainsFunc(p.part.Groups, p.failsHunt)
 }

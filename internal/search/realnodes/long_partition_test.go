@@ -11,7 +11,7 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-func TestHuntWithoutNoticeHasOneLongPartition(t *testing.T) {
+func TestHuntWithoutNoticeHasEachLongPartitionOnce(t *testing.T) {
 	for _, c := range []struct {
 		store  string
 		user   engine.Test
@@ -31,8 +31,10 @@ func TestHuntWithoutNoticeHasOneLongPartition(t *testing.T) {
 			p.recordValidRound(r, 15*time.Second)
 		}
 
-		if got := len(p.finishedEntriesOf(longPartitionPattern)); got != c.want {
-			t.Errorf("%s with a budget of %v: got %d long partitions, want %d", c.store, c.budget, got, c.want)
+		for _, s := range []situation{quickDetection, slowDetection} {
+			if got := len(p.finishedEntriesOf(s.pattern)); got != c.want {
+				t.Errorf("%s with a budget of %v: got %s %d times, want %d", c.store, c.budget, s.name, got, c.want)
+			}
 		}
 	}
 }
@@ -48,9 +50,9 @@ func TestLongPartitionFindsABugBehindTheFailureDetector(t *testing.T) {
 			}
 
 			r, out := s.hunt(t, &Hunt{Budget: 2 * time.Minute}, "partition=halves+isolate", 100)
-			if r.Verdict != want || r.Tally.Tried[hunt.SituationRowName(longPartition.name)].Runs != 1 ||
+			if r.Verdict != want || r.Tally.Tried[hunt.SituationRowName(slowDetection.name)].Runs != 1 ||
 				!strings.Contains(out, "under partition=halves for more than 35s") {
-				t.Errorf("got %s with %v, want %s after one long partition\n%s", r.Verdict, r.Tally.Tried, want, out)
+				t.Errorf("got %s with %v, want %s after the longer partition\n%s", r.Verdict, r.Tally.Tried, want, out)
 			}
 		})
 	}

@@ -180,16 +180,6 @@ var (
 		dataForms:           []string{plainData},
 		drawTraffic:         (*planner).drawBulkTraffic,
 	}
-	// Only for a store that does not say when it notices a fault, see long_partition.go.
-	longPartitionPattern = &faultPattern{
-		name:        "long partition",
-		accepts:     func(f namedFault) bool { return f == halves },
-		kindsMax:    1,
-		namesMax:    1,
-		notice:      assumedNotice,
-		dataForms:   []string{plainData},
-		drawTraffic: func(*planner, *round) {}, // the default, with clients on all nodes
-	}
 	// The companions are aimed at hooks, and at the repair of a node that has returned.
 	maintenancePattern = &faultPattern{
 		name:       "maintenance",

@@ -175,8 +175,8 @@ func (r round) describe(workload string) string {
 	text := workload + " under " + r.Nemesis
 	switch r.Purpose {
 	case forSearch, forRapidFaults:
-		if r.Pattern == longPartitionPattern.name {
-			text += fmt.Sprintf(" for more than %v", assumedNotice)
+		if r.isLongPartition() {
+			text += fmt.Sprintf(" for more than %v", r.Pace.Notice)
 		}
 		if r.Purpose == forRapidFaults && r.Pattern == rapidFaultsPattern.name {
 			text = workload + " under rapid faults of the kinds " + strings.Join(r.faultKinds(), ", ")

@@ -20,7 +20,8 @@ type situation struct {
 const farBehindKeys = 3000
 
 var situations = []situation{
-	longPartition,
+	quickDetection,
+	slowDetection,
 	{"a second crash during recovery", crashPointsPattern, crashRecovery, func(a *attempt) bool {
 		return slices.ContainsFunc(a.Faults, func(f harness.FaultRecord) bool {
 			return f.Evidence.Proven() && f.Evidence.Reached != nil && f.Evidence.Reached.Starting
@@ -48,7 +49,7 @@ func (p *planner) nextLateSituation() (round, bool) {
 
 func (p *planner) possibleSituations(offered []namedFault) []situation {
 	return filter(situations, func(s situation) bool {
-		return (s.pattern != longPartitionPattern || p.needsLongPartition()) &&
+		return (s.pattern.notice == 0 || p.needsLongPartitions()) &&
 			slices.Contains(offered, s.fault) && len(p.supportedPatterns([]*faultPattern{s.pattern}, offered)) > 0
 	})
 }
