@@ -11,6 +11,8 @@ import (
 var (
 	// localPort matches an address on the reader's machine, or a command that connects to one.
 	localPort = regexp.MustCompile(`(?:(?:localhost|127\.0\.0\.1|0\.0\.0\.0):|redis-cli .*?-p |(?:telnet|nc) \S+ )(\d+)`)
+	// grpcPort matches a flag or a variable such as --grpc-address=:9000.
+	grpcPort = regexp.MustCompile(`(?i)grpc[-_]?(?:address|addr|port)[=: ]+(?:[\w.]*:)?(\d+)\b`)
 
 	configFile = regexp.MustCompile(`\.(ya?ml|toml|conf|cfg|ini)$`)
 	// portSetting matches a line such as "listen: 0.0.0.0:8102", or "port 7900".
@@ -22,7 +24,11 @@ var (
 // one on which most configuration files listen, and then one that is usual for HTTP.
 func (p *project) chooseClientPort(ports []int, place string) (targetField, int) {
 	uses, configured := map[int]int{}, p.configuredPorts()
-	for _, m := range localPort.FindAllStringSubmatch(p.readFile("README.md"), -1) {
+	readme, pattern := p.readFile("README.md"), localPort
+	if p.servesGRPC && grpcPort.MatchString(readme) { // its other addresses are those of HTTP
+		pattern = grpcPort
+	}
+	for _, m := range pattern.FindAllStringSubmatch(readme, -1) {
 		uses[portNumber(m[1])]++
 	}
 

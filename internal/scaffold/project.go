@@ -20,6 +20,7 @@ type project struct {
 	files []string // relative to dir, the likeliest to be the server's first
 
 	servesS3      bool // the target file has the built-in S3 client
+	servesGRPC    bool // it describes a gRPC API
 	keepsSiblings bool // its API has siblings and contexts
 }
 

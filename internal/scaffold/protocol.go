@@ -16,7 +16,7 @@ func statedProtocol(names string) *regexp.Regexp {
 var (
 	speaksRedis     = statedProtocol(`Redis|RESP[23]?`)
 	speaksMemcached = statedProtocol(`memcached?`)
-	redisExample    = regexp.MustCompile(`\bredis-cli +-p +\d+`)
+	redisExample    = regexp.MustCompile(`\bredis-cli\b`)
 )
 
 // redisClientFields returns the fields for the built-in Redis client, or nil unless the README says

@@ -106,6 +106,7 @@ func (p *project) builtInClientFields(ctx context.Context) []targetField {
 
 	services, skipped := p.keyValueServices()
 	if len(services) > 0 && !keyRoute.MatchString(p.readFile("README.md")) {
+		p.servesGRPC = true
 		return append(p.grpcClientFields(services), skipped...)
 	}
 
