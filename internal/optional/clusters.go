@@ -48,7 +48,8 @@ type ContainerNamer interface {
 	ContainerID(harness.NodeID) string
 }
 
-// A WriteWatcher is a cluster that can tell whether a store keeps its data where faults change files.
+// A WriteWatcher is a cluster that can tell whether a store keeps its data where faults change
+// files.
 type WriteWatcher interface {
 	// NoteServing takes note that a node has finished its start.
 	NoteServing(context.Context, harness.NodeID)

@@ -19,9 +19,9 @@ var (
 	portSetting = regexp.MustCompile(`(?m)^[ \t]*([\w-]+)[ \t]*[:= ][ \t]*["']?(?:[\w.]*:)?(\d+)["']?[ \t]*(?:#.*)?\r?$`)
 )
 
-// chooseClientPort chooses the port for clients among those that a place states, or else among those
-// of the README or of configuration files. It prefers the port that the README uses most, then the
-// one on which most configuration files listen, and then one that is usual for HTTP.
+// chooseClientPort chooses the port for clients among those that a place states, or else among
+// those of the README or of configuration files. It prefers the port that the README uses most,
+// then the one on which most configuration files listen, and then one that is usual for HTTP.
 func (p *project) chooseClientPort(ports []int, place string) (targetField, int) {
 	uses, configured := map[int]int{}, p.configuredPorts()
 	readme, pattern := p.readFile("README.md"), localPort
@@ -60,8 +60,8 @@ func (p *project) chooseClientPort(ports []int, place string) (targetField, int)
 	return guessedField("port", "8001", "the port for clients; the project names no port"), 8001
 }
 
-// configuredPorts counts how often the project's configuration files tell the store to listen on each
-// port. Settings for peers or metrics have other names, such as dyn_listen or webport.
+// configuredPorts counts how often the project's configuration files tell the store to listen on
+// each port. Settings for peers or metrics have other names, such as dyn_listen or webport.
 func (p *project) configuredPorts() map[int]int {
 	counts := map[int]int{}
 	for _, name := range slices.DeleteFunc(p.filesMatching(configFile), toolWord.MatchString) {

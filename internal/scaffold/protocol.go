@@ -32,7 +32,8 @@ func (p *project) redisClientFields() []targetField {
 	}
 }
 
-// memcachedEvidence says why the store seems to speak only the protocol of memcached, or returns "".
+// memcachedEvidence says why the store seems to speak only the protocol of memcached, or returns
+// "".
 func (p *project) memcachedEvidence() string {
 	if p.redisClientFields() != nil {
 		return ""
@@ -40,8 +41,8 @@ func (p *project) memcachedEvidence() string {
 	return p.readmeStatement(speaksMemcached)
 }
 
-// readmeStatement quotes the first match in the README. It returns "" without a match, or if the README
-// also lists HTTP routes for keys.
+// readmeStatement quotes the first match in the README. It returns "" without a match, or if the
+// README also lists HTTP routes for keys.
 func (p *project) readmeStatement(patterns ...*regexp.Regexp) string {
 	readme := p.readFile("README.md")
 	for _, pattern := range patterns {

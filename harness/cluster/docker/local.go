@@ -69,8 +69,8 @@ func LocalImage(ctx context.Context, l Local) (string, error) {
 	return ref, wrapError(err, "image of %s", l.Path)
 }
 
-// programRecipe returns the Dockerfile that adds a program to an image. An empty image also gets /tmp,
-// which most programs take for granted.
+// programRecipe returns the Dockerfile that adds a program to an image. An empty image also gets
+// /tmp, which most programs take for granted.
 func programRecipe(base, program string) []byte {
 	if base == "" {
 		base = "scratch\nCOPY root /"

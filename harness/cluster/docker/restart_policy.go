@@ -53,8 +53,8 @@ const (
 	patientStartupAbove = 5 * time.Minute
 )
 
-// exitLoops finds a start that cannot succeed. A service may keep exiting until another one is up, so
-// its loop is hopeless only if no other service is still starting.
+// exitLoops finds a start that cannot succeed. A service may keep exiting until another one is up,
+// so its loop is hopeless only if no other service is still starting.
 type exitLoops struct {
 	mu           sync.Mutex
 	lastProgress time.Time // when a service was last seen starting, outside of a loop

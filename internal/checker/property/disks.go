@@ -14,7 +14,8 @@ import (
 
 // diskLossesOf returns the periods in which faults destroyed, damaged or rolled back a disk, unless
 // the store claims to survive that. The disk's node then counts towards read quorums without the
-// writes that it has acknowledged, so quorums no longer overlap until a repair, whose time is unknown.
+// writes that it has acknowledged, so quorums no longer overlap until a repair, whose time is
+// unknown.
 func diskLossesOf(h []harness.Op) faultSpans {
 	return faultSpansOf(h, func(f harness.Fault) bool {
 		return f.DiskLoss() != harness.NoDiskLoss && (f.Disk == nil || !f.Disk.Tolerated)

@@ -8,12 +8,14 @@ import (
 	"cartwheel/internal/search/hunt"
 )
 
-// A store that does not say when it notices a fault gets faults of a few seconds. Its failure detector,
-// and all that follows from it, might never run. So each hunt of such a store has two long partitions.
+// A store that does not say when it notices a fault gets faults of a few seconds. Its failure
+// detector, and all that follows from it, might never run. So each hunt of such a store has two
+// long partitions.
 //
-// The longer one outlasts most failure detectors. The built-in target files have their defaults, with
-// sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis Sentinel. A store
-// with a quick detector may have dropped its hints by then, so that only the shorter one tests them.
+// The longer one outlasts most failure detectors. The built-in target files have their defaults,
+// with sources: 8 s for memberlist, 22 s for ScyllaDB, 25 s for Cassandra and 31 s for Redis
+// Sentinel. A store with a quick detector may have dropped its hints by then, so that only the
+// shorter one tests them.
 var (
 	quickDetection = longPartition("a partition that outlasts quick failure detectors", 10*time.Second)
 	slowDetection  = longPartition("a partition that outlasts common failure detectors", 35*time.Second)
@@ -50,7 +52,8 @@ func (p *planner) needsLongPartitions() bool {
 	return p.offer.Turns && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
 }
 
-// nextLongPartition is the source of the long partitions that the cluster of rapid faults has not had.
+// nextLongPartition is the source of the long partitions that the cluster of rapid faults has not
+// had.
 func (p *planner) nextLongPartition() (round, bool) {
 	if !p.hasSeed || p.stoppedByFailFast() {
 		return round{}, false
@@ -68,8 +71,8 @@ func (p *planner) nextLongPartition() (round, bool) {
 	return round{}, false
 }
 
-// hasHadInFull reports whether the round of a situation is running or has ended. On the cluster of rapid
-// faults the situation must also have occurred, because heavy rounds end the load there.
+// hasHadInFull reports whether the round of a situation is running or has ended. On the cluster of
+// rapid faults the situation must also have occurred, because heavy rounds end the load there.
 func (p *planner) hasHadInFull(s situation) bool {
 	return slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name }) ||
 		slices.ContainsFunc(p.finishedEntriesOf(s.pattern), func(e *logEntry) bool {

@@ -41,8 +41,8 @@ func (l *linker) linkFile(file *descriptorpb.FileDescriptorProto) (protoreflect.
 }
 
 // qualifyTypeNames gives the types of fields their full names. Package protodesc would take the
-// innermost declaration of a name, even a field as in "Meta Meta = 2", whereas protoc considers only
-// types (LOOKUP_TYPES in descriptor.cc).
+// innermost declaration of a name, even a field as in "Meta Meta = 2", whereas protoc considers
+// only types (LOOKUP_TYPES in descriptor.cc).
 func (l *linker) qualifyTypeNames(file *descriptorpb.FileDescriptorProto) {
 	types := map[protoreflect.FullName]bool{}
 	scopes := map[*descriptorpb.FieldDescriptorProto]protoreflect.FullName{}
