@@ -116,6 +116,10 @@ func TestWritesAreIndeterminateUnlessTheyDefinitelyFailed(t *testing.T) {
 		{"Redis wants a login", redisAt, redisError("NOAUTH Authentication required."), true, true},
 		{"a store with Redis's protocol misses its quorum", redisAt, redisError("ERR Peer: timed out"), true, false},
 		{"a proxy passes on one replica's state", redisAt, redisError("LOADING Redis is loading"), true, false},
+		{"a store has its own text for a refusal's code", redisAt, redisError("NOREPLICAS 1 of 2 acknowledged"), true, false},
+		{"Redis acknowledges", redisAt, fixedServer(t, "v\r\n", "+OK\r\n"), false, false},
+		{"a store answers SET with nil", redisAt, fixedServer(t, "v\r\n", "$-1\r\n"), true, false},
+		{"a store answers SET with 0", redisAt, fixedServer(t, "v\r\n", ":0\r\n"), true, false},
 		{"an error only begins like a refusal", redisAt, redisError("ASKED 3 replicas, 1 answered"), true, false},
 		{
 			"the owner of a key in Redis Cluster breaks the connection",

@@ -1,17 +1,20 @@
 package redis
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"regexp"
+	"strings"
 
 	"github.com/gomodule/redigo/redis"
 
 	"cartwheel/harness"
 	"cartwheel/internal/optional"
 	"cartwheel/internal/target/login"
+	"cartwheel/internal/text/storeerror"
 )
 
 var _ optional.LeaderAwareClient = (*client)(nil)
@@ -68,7 +71,9 @@ type client struct {
 //
 // LOADING, OOM, MISCONF and BUSY are not among them. They tell the state of one server, and a
 // replicating proxy such as Dynomite passes them on although its other servers take the write.
-var refusalPattern = regexp.MustCompile(`^(READONLY|MASTERDOWN|NOREPLICAS|MOVED|ASK|CLUSTERDOWN)\b`)
+// Another store may mean something else by the same codes, so the texts must match too.
+var refusalPattern = regexp.MustCompile(`^(READONLY You can't write against|MASTERDOWN Link with MASTER is down|` +
+	`NOREPLICAS Not enough good|(MOVED|ASK) \d+ |CLUSTERDOWN (The cluster is down|Hash slot not served))`)
 
 // call sends a command once. It marks errors that prove that the command was not executed.
 func (c *client) call(ctx context.Context, command string, args ...any) (any, error) {
@@ -82,7 +87,25 @@ func (c *client) call(ctx context.Context, command string, args ...any) (any, er
 		(refusalPattern.MatchString(string(e)) || authErrorPattern.MatchString(string(e))) {
 		return nil, harness.NotDone(markAuthError(err))
 	}
+	if err != nil && strings.HasPrefix(err.Error(), "redigo: unexpected response line") { // it has no type
+		err = storeerror.MarkMismatch(err)
+	}
 	return reply, err
+}
+
+// write sends a command that changes a key. Redis never answers these commands with nil, and a SET
+// only with OK, so such other answers leave the outcome open.
+func (c *client) write(ctx context.Context, command string, args ...any) error {
+	reply, err := c.call(ctx, command, args...)
+	if err != nil {
+		return err
+	}
+
+	text, _ := redis.String(reply, nil) // empty for a number
+	if reply == nil || command == "SET" && !strings.EqualFold(text, "OK") && reply != int64(1) {
+		return fmt.Errorf("the answer to %s is no acknowledgement: %q", command, cmp.Or(text, fmt.Sprint(reply)))
+	}
+	return nil
 }
 
 func (c *client) Get(ctx context.Context, key string, _ harness.ReadOptions) (harness.Reading, error) {
@@ -120,13 +143,11 @@ func encodeItems(reply any, err error) (string, error) {
 func (c *client) Put(
 	ctx context.Context, key, value string, _ []byte, _ harness.WriteOptions,
 ) (harness.Reading, error) {
-	_, err := c.call(ctx, "SET", key, value)
-	return harness.Reading{}, err
+	return harness.Reading{}, c.write(ctx, "SET", key, value)
 }
 
 func (c *client) Delete(ctx context.Context, key string, _ []byte, _ harness.WriteOptions) (harness.Reading, error) {
-	_, err := c.call(ctx, "DEL", key)
-	return harness.Reading{}, err
+	return harness.Reading{}, c.write(ctx, "DEL", key)
 }
 
 // casScript is a compare-and-set. Redis runs a script as one command.
@@ -144,11 +165,11 @@ func (c *client) Do(ctx context.Context, op harness.Op) (harness.Reading, error)
 			err = harness.ErrOtherValue
 		}
 	case op.F == harness.Add && c.workload == "counter":
-		_, err = c.call(ctx, "INCRBY", op.Key, op.Element)
+		err = c.write(ctx, "INCRBY", op.Key, op.Element)
 	case op.F == harness.Add:
-		_, err = c.call(ctx, "SADD", op.Key, op.Element)
+		err = c.write(ctx, "SADD", op.Key, op.Element)
 	case op.F == harness.Append:
-		_, err = c.call(ctx, "RPUSH", op.Key, op.Element)
+		err = c.write(ctx, "RPUSH", op.Key, op.Element)
 	default:
 		err = harness.NotDone(fmt.Errorf("unsupported function %q", op.F))
 	}
