@@ -18,14 +18,15 @@ import (
 func Split(command string) ([]string, error) {
 	var p shellwords.Parser
 	words, err := p.Parse(command)
+	program, _, _ := strings.Cut(strings.TrimSpace(command), " ") // the arguments may have secrets
 	switch {
 	case err != nil:
-		return nil, fmt.Errorf("command %q: a quote or bracket is not closed", command)
+		return nil, fmt.Errorf("command %q: a quote or bracket is not closed, or a bracket needs quotes", program)
 	case p.Position >= 0:
 		return nil, fmt.Errorf(
 			"command %q: it runs without a shell, so it cannot have ; & | < or > outside of quotes; "+
 				"to use them, write sh -c '...'",
-			command,
+			program,
 		)
 	case len(words) == 0:
 		return nil, errors.New("the command is empty")
