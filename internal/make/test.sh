@@ -19,7 +19,7 @@ no_race="./store/version/... ./store/ring/... ./store/quorum ./store/merkle ./st
 	./harness/lab/ancestor ./harness/lab/strategy ./workloads/... ./internal/lint $long"
 # Packages whose tests take over a minute with the race detector, which SHORT leaves out.
 slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/cartwheel
-	./internal/target/thirdparty ./store/storage ./internal/search/realnodes"
+	./internal/target/thirdparty ./internal/target/apiclient ./store/storage ./internal/search/realnodes"
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
