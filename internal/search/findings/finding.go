@@ -118,6 +118,7 @@ func (f Finding) Config(control bool, dir string) (k suite.Config, err error) {
 	args, err := bridge.Split(f.Flags(control))
 	if err == nil {
 		k, err = runflags.Parse(args)
+		k.Results = "" // the default of the flag would be relative to the folder of a suite
 	}
 	if k.Suite = f.Store + "-" + f.ID; control {
 		k.Suite += "-control"
