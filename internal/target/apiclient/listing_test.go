@@ -16,7 +16,8 @@ import (
 	"cartwheel/internal/text/storeerror"
 )
 
-const grpcScan = "scan: {call: List, body: {prefix: $prefix, limit: $limit, after: $next}, keys: items.*.key, next: token}\n"
+const grpcScan = "scan: {call: List, body: {prefix: $prefix, limit: $limit, after: $next}, " +
+	"keys: items.*.key, next: token}\n"
 
 // listAll returns the keys with the prefix k, or the kind of the first error.
 func listAll(t *testing.T, c *Client) string {
@@ -49,12 +50,14 @@ func TestScanFollowsTheDescribedPages(t *testing.T) {
 		want   string
 	}{
 		"a token": {byToken, map[string]string{
-			first: `{"keys":["k1","k2"],"c":"a&b"}`, first + "&c=a%26b": `{"keys":null,"c":"z"}`, first + "&c=z": `{"keys":["k3"]}`,
+			first: `{"keys":["k1","k2"],"c":"a&b"}`, first + "&c=a%26b": `{"keys":null,"c":"z"}`,
+			first + "&c=z": `{"keys":["k3"]}`,
 		}, all},
 		"a cursor from 0 to 0": {byToken + ", start: 0", map[string]string{
 			first + "&c=0": `{"keys":["k1","k2"],"c":17}`, first + "&c=17": `{"keys":["k3"],"c":0}`,
 		}, all},
-		"a token with fields": {"call: POST /, body: {p: $prefix, n: $limit, c: $next}, keys: items.*.k, next: c", map[string]string{
+		"a token with fields": {"call: POST /, body: {p: $prefix, n: $limit, c: $next}, " +
+			"keys: items.*.k, next: c", map[string]string{
 			`/{"n":2,"p":"k"}`:              `{"items":[{"k":"k1"},{"k":"k2"}],"c":{"id":2}}`,
 			`/{"c":{"id":2},"n":2,"p":"k"}`: `{"items":[{"k":"k3"}],"c":{}}`,
 		}, all},
@@ -67,17 +70,27 @@ func TestScanFollowsTheDescribedPages(t *testing.T) {
 		"no prefix": {"call: 'GET /?n=$limit&a=$last', keys: ., start: $prefix", map[string]string{
 			"/?n=2&a=k": `["k1","k2"]`, "/?n=2&a=k2": `["k3","l1"]`, "/?n=2&a=l1": `[]`,
 		}, all},
-		"names of fields":  {byToken, map[string]string{first: `{"keys":{"k1":"a","k2":"b","k3":"c"}}`}, all},
-		"a foreign key":    {byToken, map[string]string{first: `{"keys":["l1"]}`}, "[l1]"},
-		"base64":           {"call: 'GET /?p=$prefix&n=$limit&c=$next', keys: base64(keys), next: c", map[string]string{first: `{"keys":["azE="]}`}, "[k1]"},
-		"lines":            {`call: 'GET /?p=$prefix&n=$limit&c=$next', keys: $body, separator: "\n", next: $header.Next`, map[string]string{first: "k1\nk2\nk3\n"}, all},
+		"names of fields": {byToken, map[string]string{first: `{"keys":{"k1":"a","k2":"b","k3":"c"}}`}, all},
+		"a foreign key":   {byToken, map[string]string{first: `{"keys":["l1"]}`}, "[l1]"},
+		"base64": {
+			"call: 'GET /?p=$prefix&n=$limit&c=$next', keys: base64(keys), next: c",
+			map[string]string{first: `{"keys":["azE="]}`},
+			"[k1]",
+		},
+		"lines": {
+			`call: 'GET /?p=$prefix&n=$limit&c=$next', keys: $body, separator: "\n", next: $header.Next`,
+			map[string]string{first: "k1\nk2\nk3\n"},
+			all,
+		},
 		"no list":          {byToken, map[string]string{first: `{}`}, "mismatch"},
 		"no list, stated":  {byToken + ", not-found: {keys: null}", map[string]string{first: `{}`}, "[]"},
 		"404":              {byToken, nil, "mismatch"},
 		"404, stated":      {byToken + ", not-found: 404", nil, "[]"},
 		"items with parts": {byToken, map[string]string{first: `{"keys":[{"k":"k1"}]}`}, "mismatch"},
 		"an error":         {byToken, map[string]string{first: `{"keys":[],"error":"no quorum"}`}, "error"},
-		"no way on":        {byKey + ", last-page: {more: false}", map[string]string{first: `{"keys":[],"more":true}`}, "error"},
+		"no way on": {
+			byKey + ", last-page: {more: false}", map[string]string{first: `{"keys":[],"more":true}`}, "error",
+		},
 	} {
 		client := serveHTTP(t, plainGet+plainPut+"scan: {"+c.fields+"}", func(w http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
@@ -124,19 +137,22 @@ func TestOwnersKeepTheirOrder(t *testing.T) {
 	owners := harness.Op{F: harness.Owners, Key: "k"}
 	description := plainGet + plainPut + "owners: {call: GET /ring/$key, nodes: replicas.*.host}"
 
-	r, err := serveHTTP(t, description, answerWith(200, `{"replicas":[{"host":"db3"},{"host":"db1"}]}`)).Do(t.Context(), owners)
+	r, err := serveHTTP(t, description,
+		answerWith(200, `{"replicas":[{"host":"db3"},{"host":"db1"}]}`)).Do(t.Context(), owners)
 	if want := []harness.NodeID{"db3", "db1"}; err != nil || !slices.Equal(r.Owners, want) || r.Answer.Doubt != "" {
 		t.Errorf("got %+v and %v, want the owners %v without a doubt", r, err, want)
 	}
 
-	if _, err := serveHTTP(t, description, answerWith(200, `{"nodes":[]}`)).Do(t.Context(), owners); !storeerror.IsMismatch(err) {
+	_, err = serveHTTP(t, description, answerWith(200, `{"nodes":[]}`)).Do(t.Context(), owners)
+	if !storeerror.IsMismatch(err) {
 		t.Errorf("another field: got %v, want a mismatch", err)
 	}
 }
 
 func TestPutTTLSendsTheTimeToLive(t *testing.T) {
 	var got string
-	client := serveHTTP(t, plainGet+plainPut+"put-ttl: {call: 'PUT /$key?ttl=${ttl}s', body: {v: $value, s: $ttl, ms: $ttl_millis}}",
+	client := serveHTTP(t, plainGet+plainPut+
+		"put-ttl: {call: 'PUT /$key?ttl=${ttl}s', body: {v: $value, s: $ttl, ms: $ttl_millis}}",
 		func(_ http.ResponseWriter, r *http.Request) {
 			body, _ := io.ReadAll(r.Body)
 			got = r.RequestURI + " " + string(body)

@@ -318,7 +318,8 @@ func (s fakeStore) followAdvice(t *testing.T, res harness.Result, meaning string
 	t.Helper()
 	for _, advice := range advicePattern.FindAllStringSubmatch(strings.Join(res.Reasons, "\n"), -1) {
 		if strings.Contains(advice[1], meaning) {
-			*map[string]*string{"get": &s.get, "put": &s.put, "scan": &s.scan}[advice[2]] += strings.ReplaceAll(advice[3], "\n  ", "\n")
+			descriptions := map[string]*string{"get": &s.get, "put": &s.put, "scan": &s.scan}
+			*descriptions[advice[2]] += strings.ReplaceAll(advice[3], "\n  ", "\n")
 			return s
 		}
 	}

@@ -91,7 +91,8 @@ func TestUndescribedRefusalIsAskedAboutOnce(t *testing.T) {
 }
 
 func TestErrorBesideASignOfSuccessIsAskedAbout(t *testing.T) {
-	const stored = proto3 + foundReply + `enum S { STORED = 0; BUSY = 1; } message PutReply { S status = 1; string error = 2; }`
+	const stored = proto3 + foundReply +
+		`enum S { STORED = 0; BUSY = 1; } message PutReply { S status = 1; string error = 2; }`
 
 	for name, s := range map[string]fakeStore{
 		"a stated sign": {
@@ -102,11 +103,20 @@ func TestErrorBesideASignOfSuccessIsAskedAbout(t *testing.T) {
 			created:      `200 {"result":"done","version":$count}`,
 			refusedWrite: `200 {"result":"done","err":"one replica is unreachable"}`,
 		},
-		"a usual flag":   {created: `200 {"kept":true}`, refusedWrite: `200 {"kept":true,"error":"one replica is unreachable"}`},
-		"a usual code":   {created: `200 {"code":0}`, refusedWrite: `200 {"code":0,"error":"one replica is unreachable"}`},
-		"a usual status": {created: `201`, refusedWrite: `201 {"error":"one replica is unreachable"}`},
-		"a version":      {created: `200 {"rev":$count}`, refusedWrite: `200 {"rev":$count,"error":"one replica is unreachable"}`},
-		"gRPC":           grpcStore(stored, "failed: {status: {not: STORED}}", "OK", `OK error: "one replica is unreachable"`),
+		"a usual flag": {
+			created: `200 {"kept":true}`, refusedWrite: `200 {"kept":true,"error":"one replica is unreachable"}`,
+		},
+		"a usual code": {
+			created: `200 {"code":0}`, refusedWrite: `200 {"code":0,"error":"one replica is unreachable"}`,
+		},
+		"a usual status": {
+			created: `201`, refusedWrite: `201 {"error":"one replica is unreachable"}`,
+		},
+		"a version": {
+			created: `200 {"rev":$count}`, refusedWrite: `200 {"rev":$count,"error":"one replica is unreachable"}`,
+		},
+		"gRPC": grpcStore(stored, "failed: {status: {not: STORED}}",
+			"OK", `OK error: "one replica is unreachable"`),
 	} {
 		t.Run(name, func(t *testing.T) {
 			res := s.expect(t, harness.Unknown, "one replica is unreachable")
