@@ -50,9 +50,9 @@ func (o *specOutput) describeRun(results string) report.SpecRun {
 	}
 
 	switch {
-	case run.Failed:
-		run.Outcome = strings.TrimSpace("FAILED " + strings.TrimSpace(strings.TrimPrefix(run.Outcome, "FAILED")))
-	case o.skipped:
+	case run.Failed && !strings.HasPrefix(run.Outcome, "FAILED"): // its suite has not reported the failure
+		run.Outcome = strings.TrimSpace("FAILED " + run.Outcome)
+	case o.skipped && !run.Failed:
 		run.Needs = cmp.Or(run.Needs, "other settings")
 	default:
 		run.Outcome = cmp.Or(run.Outcome, "passed")
