@@ -1,6 +1,7 @@
 package client
 
 import (
+	"bytes"
 	"context"
 	"fmt"
 	"sync"
@@ -50,7 +51,7 @@ func (s *Session) Get(ctx context.Context, key store.Key, o store.ReadOptions) (
 	if err != nil {
 		return res, err
 	}
-	return res, s.raiseFloor("get", key, res.Context)
+	return res, s.raiseFloor("get", key, floor, res.Context)
 }
 
 // Put writes a value that supersedes everything that the session has seen of the key.
@@ -65,7 +66,7 @@ func (s *Session) Put(
 	if err != nil {
 		return res, err
 	}
-	return res, s.raiseFloor("put", key, res.Context)
+	return res, s.raiseFloor("put", key, past, res.Context)
 }
 
 // Delete deletes everything that the session has seen of the key. It fails if the session has not
@@ -79,7 +80,7 @@ func (s *Session) Delete(ctx context.Context, key store.Key, o store.WriteOption
 	if err != nil {
 		return res, err
 	}
-	return res, s.raiseFloor("delete", key, res.Context)
+	return res, s.raiseFloor("delete", key, past, res.Context)
 }
 
 // floorContext returns a context with everything that the session has seen of a key.
@@ -96,15 +97,19 @@ func (s *Session) floorContext(key store.Key) (store.Context, error) {
 	return nil, nil
 }
 
-// raiseFloor adds the context of an answer to the floor of a key.
-func (s *Session) raiseFloor(op string, key store.Key, c store.Context) error {
+// raiseFloor adds the context of an answer to the floor of a key. sent is the floor that the
+// request had. The answer includes it, except for entries that the store has pruned, so it replaces
+// the floor unless another operation has changed that meanwhile.
+func (s *Session) raiseFloor(op string, key store.Key, sent, c store.Context) error {
 	token, err := version.DecodeToken(key, c)
 	if err != nil { // ignore the damaged answer; a write may nevertheless have succeeded
 		return &Error{Op: op, Key: key, Err: fmt.Errorf("context of the answer: %v", err), definite: op == "get"}
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	token.Vector = s.floors[key].Vector.Join(token.Vector)
+	if floor := s.floors[key]; !bytes.Equal(floor.Encode(key), sent) {
+		token.Vector = floor.Vector.Join(token.Vector)
+	}
 	s.floors[key] = token
 	return nil
 }

@@ -36,9 +36,9 @@ func vectorOf(t *testing.T, key store.Key, c []byte) string {
 	return token.Vector.String()
 }
 
-// Every request of a session carries all that the session has seen of the key. That floor never
-// shrinks, whatever the order of the replies.
-func TestSessionFloorNeverShrinks(t *testing.T) {
+// Every request of a session carries all that the session has seen of the key. That floor loses
+// only the entries that a reply to it no longer has.
+func TestSessionFloorLosesOnlyPrunedEntries(t *testing.T) {
 	var asked []string
 	var next []byte
 	a := &fakeConn{f: func(_ context.Context, args, reply any) error {
@@ -81,7 +81,7 @@ func TestSessionFloorNeverShrinks(t *testing.T) {
 	do(put("k"))
 	next = encodeContext("k", 1, 2)
 	do(get("k", store.ReadOptions{}))
-	next = encodeContext("k", 3) // a reply that lacks node 2's writes, which the session has already seen
+	next = encodeContext("k", 3) // the store has pruned the entry of node 2
 	do(put("k"))
 	next = encodeContext("k", 3, 2, 1)
 	do(get("k", store.ReadOptions{Floor: encodeContext("k", 0, 0, 1)}))
@@ -92,11 +92,32 @@ func TestSessionFloorNeverShrinks(t *testing.T) {
 	do(err)
 
 	want := []string{
-		"put {}", "get {0001.1:1}", "put {0001.1:1 0002.1:2}", "get {0001.1:3 0002.1:2 0003.1:1}",
+		"put {}", "get {0001.1:1}", "put {0001.1:1 0002.1:2}", "get {0001.1:3 0003.1:1}",
 		"get {}", "delete {0001.1:3 0002.1:2 0003.1:1}",
 	}
 	if fmt.Sprint(asked) != fmt.Sprint(want) {
 		t.Errorf("asked %q\nwant  %q", asked, want)
+	}
+}
+
+func TestSessionKeepsWhatOverlappingOperationsHaveSeen(t *testing.T) {
+	var s *Session
+	var floor string
+	s = New(&fakeConn{f: func(ctx context.Context, args, reply any) error {
+		if r, isGet := args.(*storepb.GetRequest); isGet {
+			floor = vectorOf(t, "k", r.GetOptions().GetFloor())
+			reply.(*storepb.GetReply).Context = encodeContext("k", 1)
+			return nil
+		}
+		reply.(*storepb.PutReply).Context = encodeContext("k", 0, 2)
+		_, err := s.Get(ctx, "k", store.ReadOptions{}) // ends while the put is under way
+		return err
+	}}, Options{}).Session()
+
+	_, putErr := s.Put(t.Context(), "k", nil, store.WriteOptions{})
+	_, getErr := s.Get(t.Context(), "k", store.ReadOptions{})
+	if want := "{0001.1:1 0002.1:2}"; putErr != nil || getErr != nil || floor != want {
+		t.Errorf("got the floor %s, %v, %v; want %s", floor, putErr, getErr, want)
 	}
 }
 

@@ -75,12 +75,15 @@ func (c *Coordinator) prepareRead(
 type readRequest struct {
 	quorumRequest
 	options      store.ReadOptions
-	floor        version.Vector    // what the result must cover, see session.go
+	givenFloor   version.Vector    // never changed
+	floor        version.Vector    // what the result must cover: givenFloor without pruned entries
 	floorRetries int               // number of retries made to reach the floor
 	successes    []replicaResponse // successful answers, one per request, in order of arrival
 	merged       version.Set       // the result: the merge of successes at the last call of mergeResponses
-	incomplete   []store.NodeID    // nodes that have answered although they may have lost the key
 	repair       readRepair
+
+	fencedOwner         store.NodeID // an owner that withholds data, if any has answered so
+	intactOwnerAnswered bool
 }
 
 func newReadRequest(
@@ -90,10 +93,11 @@ func newReadRequest(
 	r := &readRequest{
 		quorumRequest: newQuorumRequest(c, key, h.Stamp(), c.newReport("get", p, place, o.R), readConditions(o), o.Mode,
 			""),
-		options:   o,
-		floor:     floor,
-		successes: make([]replicaResponse, 0, place.ownerCount),
-		repair:    readRepair{owners: owners},
+		options:    o,
+		givenFloor: floor,
+		floor:      floor,
+		successes:  make([]replicaResponse, 0, place.ownerCount),
+		repair:     readRepair{owners: owners},
 	}
 	r.kind = r
 
@@ -146,15 +150,13 @@ func (r *readRequest) stopFallbacks() {
 func (r *readRequest) send(req replicaRequest) (out replicaResponse) {
 	ctx, cancel := r.detachedReplicaContext()
 	defer cancel()
-	local, remote := r.c.opts.Local.Get, r.c.opts.Peers.Get
-	if len(r.floor) > 0 {
-		local, remote = r.c.opts.Local.Recall, r.c.opts.Peers.Recall
-	}
+
 	if req.node == r.c.opts.Self {
-		out.set, out.err = local(ctx, r.partition, r.key)
+		out.set, out.err = r.c.opts.Local.Get(ctx, r.partition, r.key)
 	} else {
-		out.set, out.err = remote(ctx, r.stamp, req.node, r.key)
+		out.set, out.err = r.c.opts.Peers.Get(ctx, r.stamp, req.node, r.key)
 	}
+	out.pruned = r.recallPrunedEntries(ctx, req.node, out.set)
 	return out
 }
 
@@ -164,7 +166,14 @@ func (r *readRequest) handleResponse(resp replicaResponse) {
 		return
 	}
 
-	if resp = r.acceptRefillingNode(resp); resp.err == nil {
+	if isOwner := resp.hintFor() == ""; isOwner && resp.err == nil {
+		r.intactOwnerAnswered = true
+	} else if isOwner && isFencedError(resp.err) {
+		r.fencedOwner = resp.node
+	}
+
+	if resp = r.markLastResort(resp); resp.err == nil {
+		r.lowerFloor(resp.pruned)
 		resp.uncountedNotFound = resp.set.IsZero() && r.options.NotFound != store.NotFoundCounts
 		r.recordResponse(resp)
 	}

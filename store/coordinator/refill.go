@@ -14,49 +14,45 @@ import (
 // quorum that must intersect theirs. A sloppy read promises no such thing, and is better served by
 // that node than not at all. See package trust.
 
-// acceptRefillingNode turns the error of a node that is being refilled into an answer of last
-// resort, unless the read needs owners. It returns other responses unchanged.
-func (r *readRequest) acceptRefillingNode(resp replicaResponse) replicaResponse {
-	refill, ok := errors.AsType[*storage.RefillError](resp.err)
-	if !ok || r.options.Mode == store.Strict || r.options.PR > 0 {
+// markLastResort marks the answers that a sloppy read counts only if too few other nodes answer:
+// those of nodes that are being refilled, and of nodes whose writes go to fallback nodes.
+func (r *readRequest) markLastResort(resp replicaResponse) replicaResponse {
+	if r.options.Mode == store.Strict || r.options.PR > 0 {
 		return resp
 	}
-
-	if !refill.Stale {
-		r.incomplete = append(r.incomplete, resp.node)
+	if refill, ok := errors.AsType[*storage.RefillError](resp.err); ok {
+		resp.set, resp.err, resp.lastResort = refill.Set, nil, true
+	} else if resp.err == nil {
+		resp.lastResort = !r.c.acceptsWrites(resp.node)
 	}
-	resp.set, resp.err, resp.lastResort = refill.Set, nil, true
 	return resp
 }
 
-// awaitAbsenceConfirmed waits for the outstanding answers if the read could not succeed without them.
-// A basic quorum may have been reached with the answer of a node that has lost the key.
-func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
-	for {
-		err := r.checkAbsenceConfirmed()
-		if err == nil || !r.pending.hasAny() {
-			return err
-		}
+// isFencedError reports whether a replica's answer to a read says that it withholds data.
+func isFencedError(err error) bool {
+	if refill, ok := errors.AsType[*storage.RefillError](err); ok {
+		return !refill.Stale
+	}
+	return errors.Is(err, store.ErrReadOnly) || errors.Is(err, store.ErrWrongRing)
+}
 
+// awaitAbsenceConfirmed fails if the read has found nothing, but fenced data may have the key. It
+// first waits for the outstanding answers, also if last resorts have counted toward a basic quorum.
+func (r *readRequest) awaitAbsenceConfirmed(caller context.Context) error {
+	mayBeFenced := func() bool { return r.fencedOwner != "" && !r.intactOwnerAnswered && r.merged.IsZero() }
+	isPremature := r.options.NotFound == store.NotFoundBasicQuorum &&
+		slices.ContainsFunc(r.successes, func(resp replicaResponse) bool { return resp.lastResort })
+
+	for (isPremature || mayBeFenced()) && r.pending.hasAny() {
 		if r.awaitEvent(caller.Done()) == callerGone {
 			return r.interruptedError(caller)
 		}
 		r.mergeResponses()
 	}
-}
 
-// checkAbsenceConfirmed returns an error if no node has the key, and the quorum depends on nodes
-// that may have lost it.
-func (r *readRequest) checkAbsenceConfirmed() error {
-	if len(r.incomplete) == 0 || !r.merged.IsZero() {
-		return nil
+	if mayBeFenced() {
+		return fmt.Errorf("found nothing, but the fenced data of %s may have the key: %w",
+			r.fencedOwner, r.report.quorumError(0))
 	}
-
-	witnesses := r.report.countSuccessfulNodes(func(reply store.Reply) bool {
-		return !slices.Contains(r.incomplete, reply.Node)
-	})
-	if witnesses >= r.report.need {
-		return nil
-	}
-	return fmt.Errorf("found nothing, but %v may have lost the key: %w", r.incomplete, r.report.quorumError(witnesses))
+	return nil
 }

@@ -30,11 +30,12 @@ type replicaResponse struct {
 	err error
 	rtt time.Duration
 
-	buffered          bool        // writes: the data may not be on disk yet
-	set               version.Set // reads: the node's state of the key
-	uncountedNotFound bool        // reads: "not found", in a mode where that does not count toward R
-	lastResort        bool        // reads: it counts toward R only if too few other nodes answer
-	repair            bool        // answers a read-repair write, which counts toward no quorum
+	buffered          bool           // writes: the data may not be on disk yet
+	set               version.Set    // reads: the node's state of the key
+	pruned            version.Vector // reads with a floor: entries that were pruned from set
+	uncountedNotFound bool           // reads: "not found", in a mode where that does not count toward R
+	lastResort        bool           // reads: it counts toward R only if too few other nodes answer
+	repair            bool           // answers a read-repair write, which counts toward no quorum
 }
 
 // A quorumRequest sends requests to a key's owners and counts the answers; see the diagram in
@@ -161,6 +162,8 @@ func (r *quorumRequest) countResponse(resp replicaResponse, state store.ReplicaS
 		return
 	case resp.lastResort:
 		r.votes.Absent(resp.node, resp.owner)
+		for r.widenHedgedRead() { // otherwise no fallback node would be asked
+		}
 		r.replaceNode(resp.replicaRequest)
 		return
 	case resp.uncountedNotFound:

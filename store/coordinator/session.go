@@ -2,8 +2,11 @@ package coordinator
 
 import (
 	"context"
+	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/pruned"
+	"cartwheel/store/version"
 )
 
 // A read in a session must include everything the session has seen, which is called its floor
@@ -37,6 +40,37 @@ func (r *readRequest) awaitSessionFloor(caller context.Context) error {
 			meta := r.report.snapshot()
 			meta.Rounds = r.floorRetries
 			return &store.SessionError{Meta: meta}
+		}
+	}
+}
+
+// recallPrunedEntries returns the entries that a node has pruned from its answer, if the floor may
+// have some of them. They stay out of the result, whose context would otherwise grow without bound.
+func (r *readRequest) recallPrunedEntries(ctx context.Context, node store.NodeID, answer version.Set) version.Vector {
+	isListed := func(d version.Dot) bool { return answer.Vector.At(d.Actor) > 0 }
+	if answer.IsZero() || !slices.ContainsFunc(r.givenFloor, func(d version.Dot) bool { return !isListed(d) }) {
+		return nil
+	}
+
+	var all version.Set
+	var err error
+	if node == r.c.opts.Self {
+		all, err = r.c.opts.Local.Recall(ctx, r.partition, r.key)
+	} else {
+		all, err = r.c.opts.Peers.Recall(ctx, r.stamp, node, r.key)
+	}
+
+	if err != nil || !all.Equal(version.Set{Vector: all.Vector, Versions: answer.Versions}) {
+		return nil // the record may have changed, so the next round asks again
+	}
+	return slices.DeleteFunc(slices.Clone(all.Vector), isListed)
+}
+
+// lowerFloor removes pruned entries from the floor. The answer that they came with supersedes them.
+func (r *readRequest) lowerFloor(entries version.Vector) {
+	for _, d := range r.floor {
+		if pruned.Covers(entries, d) {
+			r.floor = r.floor.Without(d.Actor)
 		}
 	}
 }

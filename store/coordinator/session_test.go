@@ -76,10 +76,10 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 			name: "its actor was pruned", options: store.ReadOptions{R: 1},
 			prepare: func(tc *testCluster) {
 				bread := tc.replicaAt(1).mergedRecords()
-				tc.replicaAt(2).pruned = bread.Vector
+				tc.replicaAt(0).pruned = bread.Vector
 				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
 			},
-			values: []string{"milk"}, after: 3 * time.Millisecond,
+			values: []string{"milk"},
 		},
 		{
 			name: "nobody has it any more", options: store.ReadOptions{

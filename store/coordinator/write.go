@@ -194,6 +194,7 @@ func (r *writeRequest) storeLocally(ctx context.Context, w Write, past version.V
 		TTL:           w.Options.TTL,
 		LastWriteWins: c.opts.Buckets.Of(w.Key).LastWriteWins,
 		Buffered:      own.buffered,
+		Alone:         r.report.need == 1,
 		Made:          func(state version.Set) { r.replicate(own.replicaRequest, state) },
 	})
 

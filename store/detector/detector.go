@@ -143,8 +143,8 @@ func (d *Detector) Succeeded(n store.NodeID) {
 // Failed notes that a peer did not answer a request of this node.
 func (d *Detector) Failed(n store.NodeID) { d.recordFailure(n, false) }
 
-// ReadOnly notes that a peer has answered that it accepts no writes. That counts as a failure, but
-// the peer stays [Detector.Readable].
+// ReadOnly notes that a peer has answered that it accepts no writes. The peer is down at once,
+// but stays [Detector.Readable].
 func (d *Detector) ReadOnly(n store.NodeID) { d.recordFailure(n, true) }
 
 func (d *Detector) recordFailure(n store.NodeID, readOnly bool) {

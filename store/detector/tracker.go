@@ -89,7 +89,7 @@ func (t *peerTracker) recordFailure(n store.NodeID, now time.Duration) (wentDown
 	if p.down {
 		return false
 	}
-	if p.failures < t.failureThreshold {
+	if p.failures < t.failureThreshold && !p.readOnly {
 		p.nextProbe = min(p.nextProbe, now) // suspected: probe at the next beat
 		return false
 	}

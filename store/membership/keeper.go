@@ -5,14 +5,12 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"log/slog"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
 
-	"cartwheel/store"
 	"cartwheel/store/placement"
 	"cartwheel/store/ring/transition"
 )
@@ -122,54 +120,6 @@ func (k *Keeper) Change(
 	k.setEncoded(b)
 	k.logChange(was, h)
 	return h, k.placement.Update(func(transition.History) (transition.History, error) { return h, nil })
-}
-
-// A Guard detects that this node's disk was rolled back to a state from before a collection of
-// tombstones.
-type Guard struct {
-	Self  store.NodeID
-	Holds func() bool // reports whether the disk has data that other nodes may have deleted
-	// called before Holds. A disk without such data must accept none for as long as while reports
-	// true, because a copy from another old disk may still be in flight; default none
-	Refuse func(while func() bool)
-	// called each time a rollback is detected; from then on the node must not return or send any
-	// of its data
-	Fence func(err error)
-	// called after Fence with the current history, encoded, for the node's next start without its
-	// data. With its old history it could be fenced again, as soon as it has received a write;
-	// default none
-	Keep func(ctx context.Context, history []byte) error
-}
-
-// Watch sets the guard. Call it before the first Merge.
-func (k *Keeper) Watch(g Guard) { k.guard = g }
-
-// Merge merges the history of another node. It fails with transition.ErrOutdated if the other
-// history proves that this disk was rolled back. Otherwise the other nodes would trust this node
-// again, and its data includes values that they have deleted. Merge accepts the history if this
-// disk has no data, or if it says that this node is no longer a member.
-func (k *Keeper) Merge(ctx context.Context, other transition.History) (transition.History, error) {
-	return k.Change(ctx, func(h transition.History) (transition.History, error) {
-		if other.Cluster() != h.Cluster() { // the sweeps of another cluster prove nothing
-			return transition.Merge(h, other)
-		}
-
-		g := k.guard
-		swept := other.SweptBy(g.Self, h)
-		if g.Refuse != nil && h.Outdated(g.Self, swept) {
-			settled := max(h.Swept(), other.Swept())
-			g.Refuse(func() bool { return k.placement.PredatesSweep(settled) })
-		}
-		if g.Holds != nil && h.Outdated(g.Self, swept) && !other.Fenced(g.Self) && g.Holds() {
-			err := fmt.Errorf("this node has noted sweep %d, but its disk knows only version %d: the disk was rolled back, replace the node: %w", swept, h.Notes(g.Self).Acked, transition.ErrOutdated)
-			g.Fence(err)
-			if current, forked := transition.Merge(h, other); forked == nil && g.Keep != nil {
-				err = errors.Join(err, g.Keep(ctx, current.Encode()))
-			}
-			return h, err
-		}
-		return transition.Merge(h, other)
-	})
 }
 
 // logChange logs a change of the history for operators.

@@ -189,9 +189,7 @@ func TestNewDiskRefusesReadsUntilAllOwnersHaveRefilledIt(t *testing.T) {
 		c.start("n2")
 		c.start("n3")
 		time.Sleep(time.Minute)
-		if got, err := c.client("n3").Get(t.Context(), "last", store.ReadOptions{}); !errors.Is(err, store.ErrNoQuorum) {
-			t.Errorf("without n1: got %q, %v; want ErrNoQuorum", values(got.Siblings), err)
-		}
+		c.wantNoQuorum("n3", "last", strictRead)
 
 		c.start("n1")
 		c.waitUntilSettled()

@@ -143,6 +143,7 @@ func (i nodeInspector) Status(context.Context) (transport.Status, error) {
 
 	st.Damage, _ = n.describeDamage()
 	st.DamagedDirs = n.disk.DamagedDirs()
+	st.Fenced, _ = n.disk.Fenced()
 	st.Quarantined = n.quarantinedKeys()
 	st.ClockOffset, st.ClockKnown = n.clocks.Offset()
 

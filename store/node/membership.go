@@ -52,7 +52,7 @@ func (n *Node) openMembership() error {
 
 	keeper.Watch(membership.Guard{
 		Self: n.config.ID, Holds: n.disk.HoldsEarlierWrites, Refuse: n.disk.RefuseEarlierWrites,
-		Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence,
+		Inquire: n.learnNewDisks, Fence: n.disk.Fence, Keep: n.disk.KeepHistoryAfterFence, Refill: n.disk.Refill,
 	})
 	n.members.self, _ = n.config.selfMember()
 
@@ -94,6 +94,7 @@ func (n *Node) startMembership() (err error) {
 		BatchBytes:    c.BatchBytes,
 		Admit:         n.admission.Of(admission.Transfer),
 		ConfirmLayout: n.gossipWithMajority,
+		BeforeRefill:  n.discardFencedDataIfSafe,
 		BeginFetch:    n.placement.Join,
 		Logger:        c.Logger,
 	}); err != nil {

@@ -233,6 +233,7 @@ func (n *Node) start() error {
 		BatchBytes:  c.BatchBytes,
 		Reaper:      n.reaper,
 		Disks:       diskWitness{n},
+		DiskState:   n.diskState,
 		Behind:      n.startGossipWith,
 		Arrived:     n.admission.Arrived,
 		Wall:        c.Clock.Now,

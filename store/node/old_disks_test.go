@@ -70,28 +70,27 @@ func (c *cluster) wantNoQuorum(through store.NodeID, key store.Key, o store.Read
 // must not miss that write, and a sloppy read must not wait for n1.
 func TestReadsDuringRefill(t *testing.T) {
 	for _, c := range []struct {
-		name  string
-		disk  func(t *testing.T, earlier, last *vfs.MemFS) *vfs.MemFS
-		stale bool // its "not found" counts in sloppy reads
+		name string
+		disk func(t *testing.T, earlier, last *vfs.MemFS) *vfs.MemFS
 	}{
-		{"backup", func(t *testing.T, earlier, _ *vfs.MemFS) *vfs.MemFS { return restoredDisk(t, earlier) }, true},
+		{"backup", func(t *testing.T, earlier, _ *vfs.MemFS) *vfs.MemFS { return restoredDisk(t, earlier) }},
 		{"backup copied into place", func(t *testing.T, earlier, _ *vfs.MemFS) *vfs.MemFS {
 			return removeAll(t, earlier, "identity", "history", "disks")
-		}, true},
-		{"snapshot", func(_ *testing.T, earlier, _ *vfs.MemFS) *vfs.MemFS { return earlier }, true},
-		{"empty disk", func(*testing.T, *vfs.MemFS, *vfs.MemFS) *vfs.MemFS { return nil }, false},
+		}},
+		{"snapshot", func(_ *testing.T, earlier, _ *vfs.MemFS) *vfs.MemFS { return earlier }},
+		{"empty disk", func(*testing.T, *vfs.MemFS, *vfs.MemFS) *vfs.MemFS { return nil }},
 		{"no databases", func(t *testing.T, _, last *vfs.MemFS) *vfs.MemFS {
 			return removeAll(t, last, "data", "hints")
-		}, false},
+		}},
 		{"no data and no identity", func(t *testing.T, _, last *vfs.MemFS) *vfs.MemFS {
 			return removeAll(t, last, "data", "identity")
-		}, false},
+		}},
 		{"earlier database", func(t *testing.T, earlier, last *vfs.MemFS) *vfs.MemFS {
 			if _, err := vfs.Clone(earlier, removeAll(t, last, "data"), "data/data", "data/data"); err != nil {
 				t.Fatal(err)
 			}
 			return last
-		}, false},
+		}},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			withClusterOfNodes(t, three, nil, func(t *testing.T, cl *cluster) {
@@ -119,11 +118,7 @@ func TestReadsDuringRefill(t *testing.T) {
 					cl.wantRead(through, "first", store.ReadOptions{}, "milk")
 					cl.wantNoQuorum(through, "last", strictRead)
 					cl.wantNoQuorum(through, "last", store.ReadOptions{PR: 2})
-					if c.stale {
-						cl.wantRead(through, "unwritten", store.ReadOptions{})
-					} else {
-						cl.wantNoQuorum(through, "unwritten", store.ReadOptions{})
-					}
+					cl.wantRead(through, "unwritten", store.ReadOptions{})
 				}
 
 				cl.start("n1")
@@ -203,6 +198,44 @@ func TestFullDisksServeReads(t *testing.T) {
 	})
 }
 
+// A node that has sent no write to the full owners learns from their answers that it has to ask
+// the fallback nodes.
+func TestFullOwnersDoNotHideWritesOfFallbackNodes(t *testing.T) {
+	for name, o := range map[string]store.ReadOptions{
+		"default": {}, "sampled": {Repair: store.RepairSampled}, "basic quorum": {NotFound: store.NotFoundBasicQuorum},
+	} {
+		t.Run(name, func(t *testing.T) {
+			full := map[store.NodeID]*atomic.Bool{}
+			configure := func(c *node.Config) {
+				isFull := new(atomic.Bool)
+				full[c.ID], c.Disk = isFull, func(kv storage.KV) storage.KV { return failingDisk{kv, isFull} }
+			}
+
+			withConfiguredCluster(t, configure, func(t *testing.T, c *cluster) {
+				key, list := c.keyLedBy("n1")
+				for _, id := range list[:3] {
+					full[id].Store(true)
+				}
+				c.waitFor("a write on the fallback nodes", func() bool {
+					_, err := c.client(list[3]).Update(t.Context(), key, func([]store.Sibling) ([]byte, error) {
+						return []byte("milk"), nil
+					})
+					return err == nil
+				})
+
+				c.stop(list[4]) // it forgets which owners are full
+				c.start(list[4])
+				for _, through := range slices.Backward(list) {
+					got, err := c.client(through).Get(t.Context(), key, o)
+					if err != nil || !slices.Contains(values(got.Siblings), "milk") {
+						t.Errorf("get through %s: %q, %v; want milk", through, values(got.Siblings), err)
+					}
+				}
+			})
+		})
+	}
+}
+
 // An empty node copies a deleted value from a restored one, before either meets the intact owner.
 func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {
@@ -232,7 +265,7 @@ func TestEmptyNodeDoesNotPassOnDeletedValues(t *testing.T) {
 			}
 		}
 
-		c.waitUntilSettled()
+		c.unfence((*client.Admin).DiscardFencedData, three[:2]...)
 		c.wantRead("n3", "secret", store.ReadOptions{R: 3, Mode: store.Strict})
 	})
 }

@@ -34,6 +34,7 @@ func StatusToProto(st admin.Status) *storepb.StatusReply {
 		Damage:           st.Damage,
 		ClockOffsetNanos: optionalNanos(st.ClockKnown, st.ClockOffset),
 		DamagedDirs:      st.DamagedDirs,
+		Fenced:           st.Fenced,
 	}
 
 	for _, key := range st.Quarantined {
@@ -82,6 +83,7 @@ func StatusOf(r *storepb.StatusReply) admin.Status {
 		ClockOffset: time.Duration(r.GetClockOffsetNanos()),
 		ClockKnown:  r != nil && r.ClockOffsetNanos != nil,
 		DamagedDirs: r.GetDamagedDirs(),
+		Fenced:      r.GetFenced(),
 	}
 
 	for _, key := range r.GetQuarantined() {

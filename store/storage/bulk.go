@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/pruned"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
@@ -69,8 +70,8 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 		}
 
 		before := rec.set
-		remembers := rec.pruned.Includes(s.Pruned)
-		rec.pruned = rec.pruned.Join(s.Pruned)
+		rec.pruned = pruned.Join(rec.pruned, s.Pruned)
+		remembers := rec.pruned.Equal(held.own.pruned)
 		if rec.set = rec.merge(s.Set); rec.set.Equal(before) && (remembers || before.IsZero()) {
 			if err := r.correctLeaf(p, s.Key, rec); err != nil {
 				return 0, fmt.Errorf("%q: %w", s.Key, err)

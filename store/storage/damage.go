@@ -17,7 +17,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/store"
-	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 )
 
@@ -31,11 +30,12 @@ const (
 	// Format 2 adds a flag and a list of damaged directories that release 7997d1e may delete. Both
 	// are now written empty, and skipped when read.
 	damageFormat = 2
-	// Format 3 is format 2 for partitions that are only stale.
-	damageFormatStale = 3
+	// Format 3 is read as format 2. Format 4 is format 2 with fenced data, and its flag says that
+	// the data may have sole copies.
+	damageFormatFenced = 4
 )
 
-// damageNotes list the damaged tables and the lost partitions.
+// damageNotes list the damaged tables and the lost partitions, and say whether data is fenced.
 //
 // The engine finds damaged tables while it reads. They are removed at the next start
 // ([Replica.openAndRepair]), and whatever they held is lost here. The node does not know which
@@ -48,12 +48,12 @@ type damageNotes struct {
 	log      *slog.Logger
 	saveLock *semaphore.Weighted // held while the file is written
 
-	lostCount atomic.Int32 // number of lost partitions; read without the lock
+	lostCount          atomic.Int32 // number of lost partitions; read without the lock
+	fenced, soleCopies atomic.Bool  // see [Replica.Fenced]
 
 	mu     sync.Mutex // guards the fields below; never held during a wait
 	tables map[string]bool
 	lost   [ring.PartitionsMax]bool
-	reads  trust.Reads // those that lost partitions may answer
 }
 
 // openDamageNotes reads the notes. If they are damaged themselves, everything counts as lost.
@@ -100,19 +100,11 @@ func (d *damageNotes) removeTables(tables []string) {
 	maps.DeleteFunc(d.tables, func(t string, _ bool) bool { return slices.Contains(tables, t) })
 }
 
-// markLost marks partitions whose files were damaged.
+// markLost marks partitions of which records may be missing.
 func (d *damageNotes) markLost(partitions ...ring.Partition) {
-	d.limitReads(trust.Decide(trust.Evidence{Damaged: true}).Reads, partitions...)
-}
-
-// limitReads marks partitions as lost. All lost partitions share the lowest limit.
-func (d *damageNotes) limitReads(reads trust.Reads, partitions ...ring.Partition) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 
-	if d.lostCount.Load() == 0 || reads < d.reads {
-		d.reads = reads
-	}
 	for _, p := range partitions {
 		if !d.lost[p] {
 			d.lost[p] = true
@@ -121,20 +113,15 @@ func (d *damageNotes) limitReads(reads trust.Reads, partitions ...ring.Partition
 	}
 }
 
-func (d *damageNotes) allowedReads(p ring.Partition) trust.Reads {
+func (d *damageNotes) isLost(p ring.Partition) bool {
 	if d.lostCount.Load() == 0 {
-		return trust.AllReads
+		return false
 	}
 
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if int(p) < len(d.lost) && d.lost[p] {
-		return d.reads
-	}
-	return trust.AllReads
+	return int(p) < len(d.lost) && d.lost[p]
 }
-
-func (d *damageNotes) isLost(p ring.Partition) bool { return d.allowedReads(p) != trust.AllReads }
 
 func (d *damageNotes) lostPartitions() (lost []ring.Partition) {
 	d.mu.Lock()
@@ -158,30 +145,35 @@ func (d *damageNotes) save(ctx context.Context) error {
 	return replaceFile(d.fs, d.dir, damageNotesFile, d.encode())
 }
 
-// encode returns the format, a bit for each partition, two zero bytes (see damageFormat), the
+// encode returns the format, a bit for each partition, a flag, a zero byte (see damageFormat), the
 // names of the tables and a checksum.
 func (d *damageNotes) encode() []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	b := make([]byte, 1+len(d.lost)/8)
 	b[0] = damageFormat
-	if d.lostCount.Load() > 0 && d.reads == trust.SloppyReads {
-		b[0] = damageFormatStale
-	}
 
 	for p, isLost := range d.lost {
 		if isLost {
 			b[1+p/8] |= 1 << (p % 8)
 		}
 	}
-	b = append(b, 0, 0)
+
+	var flag byte
+	if d.fenced.Load() {
+		b[0] = damageFormatFenced
+		if d.soleCopies.Load() {
+			flag = 1
+		}
+	}
+	b = append(b, flag, 0)
 	b = append(b, strings.Join(slices.Sorted(maps.Keys(d.tables)), "\n")...)
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
 func (d *damageNotes) decode(b []byte) error {
 	head := 1 + len(d.lost)/8
-	if len(b) < head+4 || b[0] < damageFormatFirst || b[0] > damageFormatStale ||
+	if len(b) < head+4 || b[0] < damageFormatFirst || b[0] > damageFormatFenced ||
 		crc32.Checksum(b[:len(b)-4], castagnoli) != binary.BigEndian.Uint32(b[len(b)-4:]) {
 		return fmt.Errorf("damage notes of %d bytes: %w", len(b), store.ErrCorrupt)
 	}
@@ -195,14 +187,11 @@ func (d *damageNotes) decode(b []byte) error {
 		tables = rest
 	}
 
-	reads := trust.SloppyIfFound
-	if b[0] == damageFormatStale {
-		reads = trust.SloppyReads
-	}
-
+	d.fenced.Store(b[0] == damageFormatFenced)
+	d.soleCopies.Store(d.fenced.Load() && b[head] != 0)
 	for p := range d.lost {
 		if b[1+p/8]&(1<<(p%8)) != 0 {
-			d.limitReads(reads, ring.Partition(p))
+			d.markLost(ring.Partition(p))
 		}
 	}
 

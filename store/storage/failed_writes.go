@@ -47,3 +47,8 @@ func (r *Replica) withoutFailedWrite(p ring.Partition, key store.Key, c keyCopie
 	}
 	return c
 }
+
+func (r *Replica) hasFailedWrite(at partitionKey) bool {
+	_, failed := r.beforeFailedWrite.Load(at)
+	return failed
+}

@@ -10,6 +10,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs/errorfs"
 
 	"cartwheel/store"
+	"cartwheel/store/ring"
 	"cartwheel/store/version"
 )
 
@@ -44,7 +45,7 @@ func TestReadsDoNotSeeFailedWrites(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			d := newDisk("a")
 			r, fill := openOnFillableDisk(t, d)
-			mustPut(t, r, "cart", "", 1, nil)
+			listed := map[store.Key]version.Vector{"cart": mustPut(t, r, "cart", "", 1, nil).Vector}
 			mustPut(t, r, "cart", "c", 2, nil)
 			saved := mustGet(t, r, "cart")
 			check := func(when string, r *Replica) {
@@ -52,6 +53,16 @@ func TestReadsDoNotSeeFailedWrites(t *testing.T) {
 					if got := mustGet(t, r, key); !got.Equal(want) {
 						t.Errorf("%s %s: got %v, want %v", key, when, got, want)
 					}
+				}
+
+				page, err := r.Keys(t.Context(), KeyRange{Partitions: []ring.Partition{p}, Limit: 10})
+				for _, s := range page.States {
+					if !s.Set.Vector.Equal(listed[s.Key]) {
+						t.Errorf("%s is listed %s with %v, want %v", s.Key, when, s.Set.Vector, listed[s.Key])
+					}
+				}
+				if err != nil || len(page.States) == 0 {
+					t.Errorf("listing %s: %v, %v; want cart", when, page, err)
 				}
 			}
 

@@ -49,6 +49,8 @@ type counterIssuer struct {
 	opts  Options
 	slot  chan counterLease
 	save  func(counterLease) error // returns when the lease is on disk
+
+	isNumberNew bool // node was chosen in this run
 }
 
 func newCounterIssuer(o Options, l counterLease, save func(counterLease) error) *counterIssuer {

@@ -18,6 +18,7 @@ import (
 //	       m/history                                what the node knows of the cluster's layouts
 //	       m/restored                               the data come from a backup and were not opened since
 //	       m/owner                                  name of the node that has used this directory
+//	       m/alone                                  the node has lately acknowledged a write alone
 //	       m/leaves                                 format of the leaves and the list index
 //	       m/tree/<part:2>                          hash tree, kept by a clean shutdown
 //	       d/<part:2><key>                          record
@@ -35,6 +36,7 @@ var (
 	historyKey            = []byte("m/history")
 	restoredFromBackupKey = []byte("m/restored")
 	dirOwnerKey           = []byte("m/owner")
+	soleCopyKey           = []byte("m/alone")
 	leafFormatKey         = []byte("m/leaves")
 	syncBarrierKey        = []byte("m/flushed")
 	treePrefix            = []byte("m/tree/")

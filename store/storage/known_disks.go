@@ -12,7 +12,6 @@ import (
 	"golang.org/x/sync/semaphore"
 
 	"cartwheel/store"
-	"cartwheel/store/internal/trust"
 	"cartwheel/store/ring"
 )
 
@@ -72,7 +71,7 @@ func (r *Replica) BeginRefill(ctx context.Context, owned []ring.Partition) (begu
 		return false, nil
 	}
 
-	err = r.recordRefill(ctx, own, trust.Decide(trust.Evidence{Replaced: true}).Reads, owned)
+	err = r.recordRefill(ctx, own, owned)
 	return err == nil, err
 }
 

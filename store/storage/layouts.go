@@ -39,7 +39,12 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 
 	var batch Batch
 	batch.Set(historyKey, b)
+	if r.HintsHeld() == 0 { // the node is in contact with others, and has passed its writes on
+		batch.Delete(soleCopyKey)
+	}
+
 	err := r.write(r.data, &batch)
+	r.soleCopyNoted.Store(false)
 	if err == nil {
 		err = replaceFile(r.opts.FS, r.opts.Dir, historyFile, b)
 	}

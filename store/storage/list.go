@@ -58,18 +58,19 @@ func (r *Replica) Keys(ctx context.Context, want KeyRange) (KeyPage, error) {
 }
 
 // listedState returns the state to list for a key, given its index entry. It waits for a running
-// write of the key, so that it shows only what is on disk. Without a usable entry it reads the
-// record.
+// write of the key, so that it shows only what is on disk. It reads the record if the entry is not
+// usable, or may come from a write that has failed.
 func (r *Replica) listedState(ctx context.Context, at partitionKey, entry version.Set) (version.Set, error) {
-	if entry.IsZero() || r.quarantine.has(at.p, at.key) {
-		set, err := r.Record(ctx, at.p, at.key)
-		return withoutValues(set), err
-	}
 	unlock, err := r.lockKey(ctx, at.p, at.key, "")
 	if err != nil {
 		return version.Set{}, err
 	}
 	unlock()
+
+	if entry.IsZero() || r.quarantine.has(at.p, at.key) || r.hasFailedWrite(at) {
+		set, err := r.Record(ctx, at.p, at.key)
+		return withoutValues(set), err
+	}
 	return entry, nil
 }
 

@@ -51,10 +51,11 @@ type Replica struct {
 	open       atomic.Bool // Open has succeeded
 	pageKeys   int         // page size when all keys are read
 
-	writeErr      atomic.Pointer[error] // the first write error
-	fenceErr      atomic.Pointer[error] // set by Fence: the disk was rolled back
-	earlierWrites atomic.Bool           // see HoldsEarlierWrites
-	refusal       earlierWritesRefusal
+	writeErr       atomic.Pointer[error] // the first write error
+	fenceErr       atomic.Pointer[error] // set by Fence: the disk has missed a sweep
+	soleCopyNoted  atomic.Bool           // see noteSoleCopy
+	openedWithData bool
+	origins        writeOrigins
 	// the savedCopy of each partitionKey whose write has failed
 	beforeFailedWrite sync.Map
 	// result of the first Close; later calls read it after shutdownGate.closeAndWait
@@ -74,13 +75,13 @@ func Open(o Options) (*Replica, error) {
 
 	r := &Replica{
 		opts: o, pageKeys: o.PageKeys, log: o.Logger.With("component", "storage"),
-		closed: make(chan struct{}),
+		closed: make(chan struct{}), origins: writeOrigins{isNew: map[uint64]bool{}},
 	}
 	if err := r.openAndRepair(); err != nil {
 		return nil, fmt.Errorf("open storage in %s: %w", o.Dir, errors.Join(err, r.closeEngines()))
 	}
 
-	r.earlierWrites.Store(r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0)
+	r.openedWithData = r.HintsHeld() > 0 || len(r.Trees(func(ring.Partition) bool { return true })) > 0
 	r.open.Store(true)
 	r.startFlusher()
 	id := r.ids.identity()
@@ -259,7 +260,7 @@ func (r *Replica) Recall(ctx context.Context, p ring.Partition, key store.Key) (
 }
 
 func (r *Replica) get(ctx context.Context, p ring.Partition, key store.Key, withPruned bool) (version.Set, error) {
-	reads := r.damage.allowedReads(p) // first, because the refill may end during the read
+	reads := r.rights(r.damage.isLost(p)).Reads // first, because the refill may end during the read
 	c, err := r.lockAndLoad(ctx, "get", p, key, r.loadRecordAndHints)
 	if err != nil {
 		return version.Set{}, err

@@ -6,6 +6,7 @@ import (
 	"fmt"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/pruned"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
 )
@@ -73,7 +74,7 @@ func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []
 		}
 	}
 
-	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
+	if err := errors.Join(r.Healthy(), r.CheckSource(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm retired actors of partition %d: %w", p, err)
 	}
 	return agreed, nil
@@ -97,7 +98,7 @@ func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) 
 	return pruned, nil
 }
 
-func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (pruned int, err error) {
+func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (count int, err error) {
 	if err := r.Healthy(); err != nil {
 		return 0, err
 	}
@@ -116,14 +117,14 @@ func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (pruned int, e
 			continue
 		}
 		rec.set, _ = rec.set.Prune(entries)
-		rec.pruned = rec.pruned.Join(entries)
+		rec.pruned = pruned.Join(rec.pruned, entries)
 		at := dataKey(p, k.Key)
 		b.Set(at, rec.encode(at))
 		b.setListEntry(p, k.Key, rec)
 		leaves = append(leaves, leafUpdate{key: k.Key, sum: leafSum(k.Key, rec)})
-		pruned += len(entries)
+		count += len(entries)
 	}
-	return pruned, r.writeWithLeaves(&b, p, leaves)
+	return count, r.writeWithLeaves(&b, p, leaves)
 }
 
 func (r *Replica) lockRetiredKeys(ctx context.Context, p ring.Partition, retired []Retired) (unlock func(), err error) {

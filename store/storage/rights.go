@@ -4,8 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"path"
-	"sync"
 
 	"cartwheel/store"
 	"cartwheel/store/internal/trust"
@@ -66,7 +64,7 @@ func (r *Replica) beginRun() error {
 			r.log.Warn("directory is a backup or another node's copy, other owners bring it up to date")
 		}
 
-		if err := r.recordRefill(context.Background(), lease.Node, rights.Reads, allPartitions()); err != nil {
+		if err := r.recordRefill(context.Background(), lease.Node, allPartitions()); err != nil {
 			return err
 		}
 	}
@@ -82,6 +80,7 @@ func (r *Replica) beginRun() error {
 	}
 
 	r.ids = newCounterIssuer(r.opts, lease, func(l counterLease) error { return r.saveLease(l, new(Batch)) })
+	r.ids.isNumberNew = lease.Node != last.Node
 	return nil
 }
 
@@ -100,27 +99,35 @@ func (r *Replica) saveLease(l counterLease, b *Batch) error {
 
 // recordRefill limits the reads of partitions until they are refilled. It also notes the number of
 // the disk, so that a peer's report of an earlier disk does not begin the refill again.
-func (r *Replica) recordRefill(ctx context.Context, disk uint64, reads trust.Reads, partitions []ring.Partition) error {
+func (r *Replica) recordRefill(ctx context.Context, disk uint64, partitions []ring.Partition) error {
 	if !r.gate.enter() {
 		return closedError()
 	}
 	defer r.gate.leave()
 
-	r.damage.limitReads(reads, partitions...)
+	r.damage.markLost(partitions...)
 	if err := r.damage.save(ctx); err != nil {
 		return err
 	}
 	return r.saveKnownDisk(ctx, r.opts.Self, disk)
 }
 
-// rights returns what the node may do now with partitions that need no refill.
-func (r *Replica) rights() trust.Rights {
-	return trust.Decide(trust.Evidence{MissedSweep: r.fenceErr.Load() != nil, WriteFailed: r.writeErr.Load() != nil})
+// Refill marks all partitions as lost, because the disk lacks something that the node has reported.
+func (r *Replica) Refill(ctx context.Context) error {
+	return r.recordRefill(ctx, r.ids.node, allPartitions())
+}
+
+// rights returns what the node may do now with a partition that is lost, or with another one.
+func (r *Replica) rights(lost bool) trust.Rights {
+	return trust.Decide(trust.Evidence{
+		Refilling: lost, Outdated: r.fenceErr.Load() != nil, Fenced: r.damage.fenced.Load(),
+		WriteFailed: r.writeErr.Load() != nil,
+	})
 }
 
 // Healthy returns nil, or the error after which no more writes are accepted.
 func (r *Replica) Healthy() error {
-	if r.rights().Dots == trust.NoDots {
+	if r.rights(false).Dots == trust.NoDots {
 		return r.stoppedError()
 	}
 	return nil
@@ -128,8 +135,16 @@ func (r *Replica) Healthy() error {
 
 // checkNotFenced returns an error if no record may leave this node.
 func (r *Replica) checkNotFenced() error {
-	if !r.rights().Source {
+	if r.rights(false).Reads == trust.NoReads {
 		return r.stoppedError()
+	}
+	return nil
+}
+
+// CheckSource returns an error if a copy of this node's partitions could miss its fenced data.
+func (r *Replica) CheckSource() error {
+	if !r.rights(false).Source {
+		return fmt.Errorf("%s has fenced data: %w", r.opts.Self, store.ErrCorrupt)
 	}
 	return nil
 }
@@ -143,57 +158,10 @@ func (r *Replica) stoppedError() error {
 	return fmt.Errorf("%w: %w", ErrStopped, *cause)
 }
 
-// Fence ends all service of this replica, reads included. Use it if the disk was rolled back to an
-// old state. The next start sets the data aside, and the other owners restore them.
-func (r *Replica) Fence(err error) {
-	if r.fenceErr.CompareAndSwap(nil, &err) {
-		r.log.Error("this disk was rolled back and may hold values that were deleted", "err", err)
-		r.reportDamagedTable(path.Join("data", wholeDatabaseMarker))
-	}
-}
-
-// HoldsEarlierWrites reports whether the replica may have versions that it has not issued since
-// Open. Only those can be values that other nodes have deleted and forgotten. A disk that was empty
-// at the start can have received them from a node that runs on an old disk.
-func (r *Replica) HoldsEarlierWrites() bool { return r.earlierWrites.Load() }
-
-// An earlierWritesRefusal is the state of RefuseEarlierWrites.
-type earlierWritesRefusal struct {
-	mu      sync.Mutex  // orders changes of applies with the first earlier write; never held during a wait
-	applies func() bool // nil: never
-}
-
-// RefuseEarlierWrites keeps a replica without earlier writes in that state for as long as while
-// reports true: a merge that has such a write fails with store.ErrWrongRing. It does not affect a
-// replica that holds them already, so call HoldsEarlierWrites afterwards. while must not block.
-func (r *Replica) RefuseEarlierWrites(while func() bool) {
-	r.refusal.mu.Lock()
-	defer r.refusal.mu.Unlock()
-	r.refusal.applies = while
-}
-
-// admitEarlierWrites records that the replica is about to store its first earlier write, unless it
-// must refuse that.
-func (r *Replica) admitEarlierWrites() error {
-	r.refusal.mu.Lock()
-	defer r.refusal.mu.Unlock()
-
-	if r.refusal.applies != nil && r.refusal.applies() {
-		return fmt.Errorf("this node has missed a sweep, and copies from before it may still arrive: %w",
-			store.ErrWrongRing)
-	}
-	r.earlierWrites.Store(true)
-	return nil
-}
-
 // inspectIncoming examines a set from another node, which is about to be merged into rec.
 func (r *Replica) inspectIncoming(ctx context.Context, key store.Key, rec record, s version.Set) error {
-	for _, v := range s.Versions {
-		if !r.earlierWrites.Load() && !r.ids.isOfThisRun(v.Dot) {
-			if err := r.admitEarlierWrites(); err != nil {
-				return err
-			}
-		}
+	if err := r.admitOrigins(s); err != nil {
+		return err
 	}
 	return r.detectAmnesia(ctx, key, rec, s.Vector)
 }
@@ -211,9 +179,7 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, 
 	if first := r.amnesia.Add(1) == 1; err != nil || !first || !r.opts.HasPeers {
 		return err
 	}
-
-	reads := trust.Decide(trust.Evidence{ForgottenEvents: true}).Reads
-	return r.recordRefill(context.WithoutCancel(ctx), r.ids.node, reads, allPartitions())
+	return r.Refill(context.WithoutCancel(ctx))
 }
 
 // A RefillError is the error of a read from a partition that has yet to be refilled. It has what
@@ -221,7 +187,7 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, 
 type RefillError struct {
 	Partition ring.Partition
 	Set       version.Set
-	// Stale means that the node has all records up to some time. Otherwise any may be missing.
+	// Stale means that Set is all that the node has. Otherwise its fenced data may have more.
 	Stale bool
 }
 

@@ -99,7 +99,7 @@ func (r *Replica) Confirm(ctx context.Context, p ring.Partition, leaves []merkle
 		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.hasUnexpiredValue(rec.set)
 	}
 
-	if err := errors.Join(r.Healthy(), r.flushAll()); err != nil {
+	if err := errors.Join(r.Healthy(), r.CheckSource(), r.flushAll()); err != nil {
 		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)
 	}
 	return equal, nil

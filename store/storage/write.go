@@ -25,6 +25,8 @@ type Write struct {
 	// Buffered lets Put return before the write is on disk. A power failure within
 	// Options.FlushAfter can undo it.
 	Buffered bool
+	// Alone means that the write is acknowledged even if no other node stores it.
+	Alone bool
 	// Made, if set, is called once with the result of Put while Put writes it to disk, so that the
 	// caller can already send it to other nodes. If Put fails afterwards, its error is a
 	// *WriteError. Made must not block.
@@ -60,6 +62,11 @@ func (r *Replica) put(
 ) (version.Set, error) {
 	if err := r.Healthy(); err != nil {
 		return version.Set{}, err
+	}
+	if w.Alone {
+		if err := r.noteSoleCopy(); err != nil {
+			return version.Set{}, err
+		}
 	}
 
 	held, err := r.loadRecordAndHints(p, key)

@@ -467,6 +467,7 @@ type StatusReply struct {
 	ClockOffsetNanos *int64   `protobuf:"varint,19,opt,name=clock_offset_nanos,json=clockOffsetNanos,proto3,oneof" json:"clock_offset_nanos,omitempty"`
 	DamagedDirs      []string `protobuf:"bytes,20,rep,name=damaged_dirs,json=damagedDirs,proto3" json:"damaged_dirs,omitempty"` // directories with damaged files that may have the only copy of some writes
 	Quarantined      [][]byte `protobuf:"bytes,21,rep,name=quarantined,proto3" json:"quarantined,omitempty"`                    // the first 100 keys whose records are damaged and not restored yet
+	Fenced           bool     `protobuf:"varint,22,opt,name=fenced,proto3" json:"fenced,omitempty"`                             // damaged_dirs have data that has missed a sweep, and is neither kept nor discarded
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -646,6 +647,13 @@ func (x *StatusReply) GetQuarantined() [][]byte {
 		return x.Quarantined
 	}
 	return nil
+}
+
+func (x *StatusReply) GetFenced() bool {
+	if x != nil {
+		return x.Fenced
+	}
+	return false
 }
 
 type PeerStatus struct {
@@ -1654,8 +1662,9 @@ type RestoreRequest struct {
 	Name      string                 `protobuf:"bytes,1,opt,name=name,proto3" json:"name,omitempty"` // as in BackupRequest
 	Partition uint32                 `protobuf:"varint,2,opt,name=partition,proto3" json:"partition,omitempty"`
 	// Instead of name and partition, one of these may be set:
-	DamagedDir    string `protobuf:"bytes,3,opt,name=damaged_dir,json=damagedDir,proto3" json:"damaged_dir,omitempty"` // merge the readable records of this one of the node's damaged directories
-	LostKey       []byte `protobuf:"bytes,4,opt,name=lost_key,json=lostKey,proto3" json:"lost_key,omitempty"`          // end the quarantine of this key; changed is 1 if it was quarantined
+	DamagedDir    string `protobuf:"bytes,3,opt,name=damaged_dir,json=damagedDir,proto3" json:"damaged_dir,omitempty"`        // merge the readable records of this one of the node's damaged directories
+	LostKey       []byte `protobuf:"bytes,4,opt,name=lost_key,json=lostKey,proto3" json:"lost_key,omitempty"`                 // end the quarantine of this key; changed is 1 if it was quarantined
+	KeepFenced    *bool  `protobuf:"varint,5,opt,name=keep_fenced,json=keepFenced,proto3,oneof" json:"keep_fenced,omitempty"` // keep the node's fenced data, or discard it
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1716,6 +1725,13 @@ func (x *RestoreRequest) GetLostKey() []byte {
 		return x.LostKey
 	}
 	return nil
+}
+
+func (x *RestoreRequest) GetKeepFenced() bool {
+	if x != nil && x.KeepFenced != nil {
+		return *x.KeepFenced
+	}
+	return false
 }
 
 type RestoreReply struct {
@@ -2562,7 +2578,7 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\n" +
 	"tombstones\x18\x06 \x01(\x04R\n" +
 	"tombstones\"\x0f\n" +
-	"\rStatusRequest\"\xb1\x06\n" +
+	"\rStatusRequest\"\xc9\x06\n" +
 	"\vStatusReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x1f\n" +
@@ -2589,7 +2605,8 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x06damage\x18\x12 \x01(\tR\x06damage\x121\n" +
 	"\x12clock_offset_nanos\x18\x13 \x01(\x03H\x00R\x10clockOffsetNanos\x88\x01\x01\x12!\n" +
 	"\fdamaged_dirs\x18\x14 \x03(\tR\vdamagedDirs\x12 \n" +
-	"\vquarantined\x18\x15 \x03(\fR\vquarantined\x1a;\n" +
+	"\vquarantined\x18\x15 \x03(\fR\vquarantined\x12\x16\n" +
+	"\x06fenced\x18\x16 \x01(\bR\x06fenced\x1a;\n" +
 	"\rCountersEntry\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\x04R\x05value:\x028\x01B\x15\n" +
@@ -2712,13 +2729,16 @@ const file_store_storepb_admin_proto_rawDesc = "" +
 	"\x03dir\x18\x02 \x01(\tR\x03dir\x12\x14\n" +
 	"\x05bytes\x18\x03 \x01(\x04R\x05bytes\x12\x12\n" +
 	"\x04keys\x18\x04 \x01(\x04R\x04keys\x12\x19\n" +
-	"\bleft_out\x18\x05 \x01(\x04R\aleftOut\"~\n" +
+	"\bleft_out\x18\x05 \x01(\x04R\aleftOut\"\xb4\x01\n" +
 	"\x0eRestoreRequest\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x1c\n" +
 	"\tpartition\x18\x02 \x01(\rR\tpartition\x12\x1f\n" +
 	"\vdamaged_dir\x18\x03 \x01(\tR\n" +
 	"damagedDir\x12\x19\n" +
-	"\blost_key\x18\x04 \x01(\fR\alostKey\"P\n" +
+	"\blost_key\x18\x04 \x01(\fR\alostKey\x12$\n" +
+	"\vkeep_fenced\x18\x05 \x01(\bH\x00R\n" +
+	"keepFenced\x88\x01\x01B\x0e\n" +
+	"\f_keep_fenced\"P\n" +
 	"\fRestoreReply\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x12\n" +
 	"\x04keys\x18\x02 \x01(\x04R\x04keys\x12\x18\n" +
@@ -2868,6 +2888,7 @@ func file_store_storepb_admin_proto_init() {
 	file_store_storepb_admin_proto_msgTypes[8].OneofWrappers = []any{}
 	file_store_storepb_admin_proto_msgTypes[12].OneofWrappers = []any{}
 	file_store_storepb_admin_proto_msgTypes[22].OneofWrappers = []any{}
+	file_store_storepb_admin_proto_msgTypes[24].OneofWrappers = []any{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{

@@ -87,7 +87,8 @@ type Stamp struct {
 	From          string                 `protobuf:"bytes,1,opt,name=from,proto3" json:"from,omitempty"`
 	Version       uint64                 `protobuf:"varint,2,opt,name=version,proto3" json:"version,omitempty"`
 	Id            uint64                 `protobuf:"fixed64,3,opt,name=id,proto3" json:"id,omitempty"`
-	Swept         uint64                 `protobuf:"varint,4,opt,name=swept,proto3" json:"swept,omitempty"` // the newest sweep that it knew to have settled; a replica that has not taken part in it refuses
+	Swept         uint64                 `protobuf:"varint,4,opt,name=swept,proto3" json:"swept,omitempty"`     // the newest sweep that it knew to have settled; a replica that has not taken part in it refuses
+	Settled       uint64                 `protobuf:"varint,5,opt,name=settled,proto3" json:"settled,omitempty"` // its oldest live version; a replica that does not know that version refuses
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -146,6 +147,13 @@ func (x *Stamp) GetId() uint64 {
 func (x *Stamp) GetSwept() uint64 {
 	if x != nil {
 		return x.Swept
+	}
+	return 0
+}
+
+func (x *Stamp) GetSettled() uint64 {
+	if x != nil {
+		return x.Settled
 	}
 	return 0
 }
@@ -310,8 +318,9 @@ func (x *ReplicaGetRequest) GetAcceptsRefill() bool {
 
 type ReplicaGetReply struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
-	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`   // empty: the node has nothing for the key
-	Refill        *Refill                `protobuf:"bytes,2,opt,name=refill,proto3" json:"refill,omitempty"` // set if the state may lack writes that the node has acknowledged
+	State         []byte                 `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`                        // empty: the node has nothing for the key
+	Refill        *Refill                `protobuf:"bytes,2,opt,name=refill,proto3" json:"refill,omitempty"`                      // set if the state may lack writes that the node has acknowledged
+	ReadOnly      bool                   `protobuf:"varint,3,opt,name=read_only,json=readOnly,proto3" json:"read_only,omitempty"` // the node accepts no writes
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -360,11 +369,18 @@ func (x *ReplicaGetReply) GetRefill() *Refill {
 	return nil
 }
 
+func (x *ReplicaGetReply) GetReadOnly() bool {
+	if x != nil {
+		return x.ReadOnly
+	}
+	return false
+}
+
 // A Refill says that a node has yet to copy a partition from its other owners.
 type Refill struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
-	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"` // it has all records up to some time; otherwise any may be missing
+	Stale         bool                   `protobuf:"varint,2,opt,name=stale,proto3" json:"stale,omitempty"` // the state is all that it has; otherwise its fenced data may have more
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1015,6 +1031,8 @@ type PingReply struct {
 	Cluster       uint64                 `protobuf:"fixed64,2,opt,name=cluster,proto3" json:"cluster,omitempty"`                           // id of the node's cluster; 0: it has not joined one
 	Process       uint64                 `protobuf:"fixed64,3,opt,name=process,proto3" json:"process,omitempty"`                           // random for each start; tells two processes of one name apart; 0: unknown
 	WallNanos     *int64                 `protobuf:"varint,4,opt,name=wall_nanos,json=wallNanos,proto3,oneof" json:"wall_nanos,omitempty"` // its clock, since 1970, if asked for; earlier releases leave it out
+	IntactAt      uint64                 `protobuf:"varint,5,opt,name=intact_at,json=intactAt,proto3" json:"intact_at,omitempty"`          // its newest layout version, if its disk lacks nothing; otherwise 0
+	NewNumber     uint64                 `protobuf:"fixed64,6,opt,name=new_number,json=newNumber,proto3" json:"new_number,omitempty"`      // its node number, if no write with that number can have been collected; otherwise 0
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1077,11 +1095,26 @@ func (x *PingReply) GetWallNanos() int64 {
 	return 0
 }
 
+func (x *PingReply) GetIntactAt() uint64 {
+	if x != nil {
+		return x.IntactAt
+	}
+	return 0
+}
+
+func (x *PingReply) GetNewNumber() uint64 {
+	if x != nil {
+		return x.NewNumber
+	}
+	return 0
+}
+
 type FetchRequest struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Partition     uint32                 `protobuf:"varint,1,opt,name=partition,proto3" json:"partition,omitempty"`
 	Keys          [][]byte               `protobuf:"bytes,2,rep,name=keys,proto3" json:"keys,omitempty"` // at most 1024, ascending
 	Stamp         *Stamp                 `protobuf:"bytes,3,opt,name=stamp,proto3" json:"stamp,omitempty"`
+	OnlyPruned    bool                   `protobuf:"varint,4,opt,name=only_pruned,json=onlyPruned,proto3" json:"only_pruned,omitempty"` // the states may be left empty
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1135,6 +1168,13 @@ func (x *FetchRequest) GetStamp() *Stamp {
 		return x.Stamp
 	}
 	return nil
+}
+
+func (x *FetchRequest) GetOnlyPruned() bool {
+	if x != nil {
+		return x.OnlyPruned
+	}
+	return false
 }
 
 type FetchReply struct {
@@ -1976,12 +2016,13 @@ var File_store_storepb_peer_proto protoreflect.FileDescriptor
 
 const file_store_storepb_peer_proto_rawDesc = "" +
 	"\n" +
-	"\x18store/storepb/peer.proto\x12\x12cartwheel.store.v1\x1a\x16store/storepb/kv.proto\"[\n" +
+	"\x18store/storepb/peer.proto\x12\x12cartwheel.store.v1\x1a\x16store/storepb/kv.proto\"u\n" +
 	"\x05Stamp\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x18\n" +
 	"\aversion\x18\x02 \x01(\x04R\aversion\x12\x0e\n" +
 	"\x02id\x18\x03 \x01(\x06R\x02id\x12\x14\n" +
-	"\x05swept\x18\x04 \x01(\x04R\x05swept\"\xbb\x01\n" +
+	"\x05swept\x18\x04 \x01(\x04R\x05swept\x12\x18\n" +
+	"\asettled\x18\x05 \x01(\x04R\asettled\"\xbb\x01\n" +
 	"\x0eForwardRequest\x122\n" +
 	"\x03put\x18\x02 \x01(\v2\x1e.cartwheel.store.v1.PutRequestH\x00R\x03put\x12;\n" +
 	"\x06delete\x18\x03 \x01(\v2!.cartwheel.store.v1.DeleteRequestH\x00R\x06delete\x12/\n" +
@@ -1991,10 +2032,11 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x03key\x18\x01 \x01(\fR\x03key\x12/\n" +
 	"\x05stamp\x18\x02 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12\x16\n" +
 	"\x06recall\x18\x03 \x01(\bR\x06recall\x12%\n" +
-	"\x0eaccepts_refill\x18\x04 \x01(\bR\racceptsRefill\"[\n" +
+	"\x0eaccepts_refill\x18\x04 \x01(\bR\racceptsRefill\"x\n" +
 	"\x0fReplicaGetReply\x12\x14\n" +
 	"\x05state\x18\x01 \x01(\fR\x05state\x122\n" +
-	"\x06refill\x18\x02 \x01(\v2\x1a.cartwheel.store.v1.RefillR\x06refill\"<\n" +
+	"\x06refill\x18\x02 \x01(\v2\x1a.cartwheel.store.v1.RefillR\x06refill\x12\x1b\n" +
+	"\tread_only\x18\x03 \x01(\bR\breadOnly\"<\n" +
 	"\x06Refill\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x14\n" +
 	"\x05stale\x18\x02 \x01(\bR\x05stale\"\xa5\x01\n" +
@@ -2042,18 +2084,23 @@ const file_store_storepb_peer_proto_rawDesc = "" +
 	"\x03sum\x18\x02 \x01(\fR\x03sum\"7\n" +
 	"\vPingRequest\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\tR\x04from\x12\x14\n" +
-	"\x05clock\x18\x02 \x01(\bR\x05clock\"\x82\x01\n" +
+	"\x05clock\x18\x02 \x01(\bR\x05clock\"\xbe\x01\n" +
 	"\tPingReply\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\tR\x02id\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\x06R\acluster\x12\x18\n" +
 	"\aprocess\x18\x03 \x01(\x06R\aprocess\x12\"\n" +
 	"\n" +
-	"wall_nanos\x18\x04 \x01(\x03H\x00R\twallNanos\x88\x01\x01B\r\n" +
-	"\v_wall_nanos\"q\n" +
+	"wall_nanos\x18\x04 \x01(\x03H\x00R\twallNanos\x88\x01\x01\x12\x1b\n" +
+	"\tintact_at\x18\x05 \x01(\x04R\bintactAt\x12\x1d\n" +
+	"\n" +
+	"new_number\x18\x06 \x01(\x06R\tnewNumberB\r\n" +
+	"\v_wall_nanos\"\x92\x01\n" +
 	"\fFetchRequest\x12\x1c\n" +
 	"\tpartition\x18\x01 \x01(\rR\tpartition\x12\x12\n" +
 	"\x04keys\x18\x02 \x03(\fR\x04keys\x12/\n" +
-	"\x05stamp\x18\x03 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\"s\n" +
+	"\x05stamp\x18\x03 \x01(\v2\x19.cartwheel.store.v1.StampR\x05stamp\x12\x1f\n" +
+	"\vonly_pruned\x18\x04 \x01(\bR\n" +
+	"onlyPruned\"s\n" +
 	"\n" +
 	"FetchReply\x12\x16\n" +
 	"\x06states\x18\x01 \x03(\fR\x06states\x12\x18\n" +

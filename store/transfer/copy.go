@@ -53,6 +53,9 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History, v transition
 			Partition: j.partition, Peer: j.peer,
 		})
 		err := t.copyPartition(ctx, v, j)
+		if err == nil {
+			err = t.copyPrunedEntries(ctx, j.partition, j.peer)
+		}
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
@@ -108,20 +111,52 @@ func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partit
 			}
 		}
 		slices.Sort(keys)
-		for batch := range slices.Chunk(keys, t.opts.Batch) {
-			n, err := t.fetchAndMerge(ctx, j, batch)
-			if changed += n; err != nil {
-				return changed, err
-			}
+		n, err := t.fetchAndMerge(ctx, t.opts.Peers.Fetch, j, keys)
+		if changed += n; err != nil {
+			return changed, err
 		}
 	}
 	return changed, nil
 }
 
+// A fetchFunc is Peers.Fetch, or a variant of it.
+type fetchFunc = func(ctx context.Context, from store.NodeID, p ring.Partition, keys []store.Key) ([]Fetched, error)
+
+// copyPrunedEntries copies the pruned entries of all records that this node has in a partition.
+// Hashes leave them out, so a record that came with a write or a repair looks complete without them.
+func (t *Transfers) copyPrunedEntries(ctx context.Context, p ring.Partition, owners ...store.NodeID) error {
+	peers, ok := t.opts.Peers.(interface {
+		FetchPruned(context.Context, store.NodeID, ring.Partition, []store.Key) ([]Fetched, error)
+	})
+	if !ok || len(owners) == 0 || t.opts.Placement.Now().Swept() == 0 {
+		return nil
+	}
+
+	for chunk := range slices.Chunk(t.localSegments(p), t.opts.Batch) {
+		leaves, err := t.localLeaves(ctx, p, chunk)
+		if err != nil {
+			return err
+		}
+
+		var keys []store.Key
+		for _, l := range leaves {
+			keys = append(keys, l.Key)
+		}
+		for _, from := range owners {
+			if _, err := t.fetchAndMerge(ctx, peers.FetchPruned, partitionJob{p, from}, keys); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
 // fetchAndMerge fetches the records of some keys from the job's peer, and merges them.
-func (t *Transfers) fetchAndMerge(ctx context.Context, j partitionJob, keys []store.Key) (changed int, err error) {
+func (t *Transfers) fetchAndMerge(
+	ctx context.Context, fetch fetchFunc, j partitionJob, keys []store.Key,
+) (changed int, err error) {
 	for len(keys) > 0 {
-		b, err := t.fetchAndMergeBatch(ctx, j, keys)
+		b, err := t.fetchAndMergeBatch(ctx, fetch, j, keys[:min(len(keys), t.opts.Batch)])
 		if err != nil {
 			return changed, err
 		}
@@ -145,12 +180,14 @@ type mergedBatch struct {
 }
 
 // fetchAndMergeBatch is fetchAndMerge for as many of the keys as fit into one reply.
-func (t *Transfers) fetchAndMergeBatch(ctx context.Context, j partitionJob, keys []store.Key) (mergedBatch, error) {
+func (t *Transfers) fetchAndMergeBatch(
+	ctx context.Context, fetch fetchFunc, j partitionJob, keys []store.Key,
+) (mergedBatch, error) {
 	_, end := t.opts.BeginFetch()
 	defer end()
 
 	rctx, cancel := context.WithTimeout(ctx, t.opts.Timeout)
-	fetched, err := t.opts.Peers.Fetch(rctx, j.peer, j.partition, keys)
+	fetched, err := fetch(rctx, j.peer, j.partition, keys)
 	cancel()
 	if err != nil {
 		return mergedBatch{}, fmt.Errorf("fetch from %s: %w", j.peer, err)
@@ -169,7 +206,7 @@ func (t *Transfers) fetchAndMergeBatch(ctx context.Context, j partitionJob, keys
 				"a record cannot be copied because its owner cannot read it; the other owners are asked, too",
 				"key", string(keys[i]), "peer", j.peer)
 		}
-		if b.sizeBytes += f.SizeBytes; !f.Set.IsZero() {
+		if b.sizeBytes += f.SizeBytes; !f.Set.IsZero() || len(f.Pruned) > 0 {
 			states = append(states, storage.State{Key: keys[i], Set: f.Set, Pruned: f.Pruned})
 		}
 	}

@@ -178,9 +178,8 @@ func (t *Transfers) Foreign() []storage.TreeStat {
 	return t.opts.Local.Trees(func(p ring.Partition) bool { return !h.Owns(t.opts.Self, p) })
 }
 
-// dropPartition deletes the records of a partition, a few segments at a time.
-func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
-	var segments []merkle.Segment
+// localSegments returns the segments of a partition in which this node has records.
+func (t *Transfers) localSegments(p ring.Partition) (segments []merkle.Segment) {
 	groups := t.opts.Local.TreeGroups(p)
 	for g := range groups {
 		if groups[g].IsZero() {
@@ -193,9 +192,13 @@ func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 			}
 		}
 	}
+	return segments
+}
 
+// dropPartition deletes the records of a partition, a few segments at a time.
+func (t *Transfers) dropPartition(ctx context.Context, p ring.Partition) error {
 	dropped := 0
-	for chunk := range slices.Chunk(segments, min(segmentsPerLeafRead, t.opts.Page)) {
+	for chunk := range slices.Chunk(t.localSegments(p), min(segmentsPerLeafRead, t.opts.Page)) {
 		n, err := t.dropSegments(ctx, p, chunk)
 		if dropped += n; err != nil {
 			return err

@@ -27,6 +27,9 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	}
 
 	unconfirmed := t.opts.ConfirmLayout(ctx)
+	if err := t.opts.BeforeRefill(ctx); err != nil {
+		return err
+	}
 	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
@@ -42,7 +45,8 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 		}
 
 		var err error
-		for _, from := range t.otherOwners(h, p) {
+		owners := t.otherOwners(h, p)
+		for _, from := range owners {
 			t.setWork(Work{
 				Kind: "refill", Version: h.Newest().Number, Done: i, All: existing,
 				Partition: p, Peer: from,
@@ -53,10 +57,14 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 			}
 		}
 
+		if err == nil {
+			err = t.copyPrunedEntries(ctx, p, owners...)
+		}
+
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err == nil {
+		if err == nil && slices.Equal(owners, t.otherOwners(t.opts.Placement.Now(), p)) {
 			err = local.Recovered(ctx, p, false)
 		}
 		errs = append(errs, err)

@@ -66,13 +66,17 @@ func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*s
 type salvager interface {
 	Salvage(ctx context.Context, dir string) (read, changed int, err error)
 	AcceptLoss(ctx context.Context, key store.Key) (released int, err error)
+	Unfence(ctx context.Context, keep bool) error
 }
 
-// restore merges an archive or a damaged directory into the node's records, or ends a quarantine.
+// restore merges an archive or a damaged directory into the node's records, or ends a quarantine or
+// a fence.
 func (s *Server) restore(ctx context.Context, r *storepb.RestoreRequest) (keys, changed int, err error) {
 	switch node, ok := s.Inspector.(salvager); {
 	case ok && r.GetDamagedDir() != "":
 		return node.Salvage(ctx, r.GetDamagedDir())
+	case ok && r.KeepFenced != nil:
+		return 0, 0, node.Unfence(ctx, r.GetKeepFenced())
 	case ok && len(r.GetLostKey()) > 0:
 		changed, err = node.AcceptLoss(ctx, store.Key(r.GetLostKey()))
 		return 1, changed, err

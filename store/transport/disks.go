@@ -3,6 +3,8 @@ package transport
 import (
 	"context"
 
+	"google.golang.org/grpc"
+
 	"cartwheel/store"
 	"cartwheel/store/storepb"
 )
@@ -28,4 +30,17 @@ func compareDisks(ctx context.Context, w DiskWitness, peer store.NodeID, d *stor
 	if w != nil {
 		w.CompareDisks(ctx, peer, d.GetSender(), d.GetFirstOfReceiver())
 	}
+}
+
+// A DiskState is what a node says about its disk.
+type DiskState struct {
+	IntactAt  uint64 // its newest layout version, if its disk lacks nothing; otherwise 0
+	NewNumber uint64 // its node number, if no write with that number can have been collected; otherwise 0
+}
+
+// AskForDiskState returns the zero DiskState if the node does not answer, accepts no writes, or
+// runs an earlier release.
+func AskForDiskState(ctx context.Context, conn grpc.ClientConnInterface, p Placement, to store.NodeID) DiskState {
+	reply, _ := ping(ctx, conn, p, to, &storepb.PingRequest{Clock: true}) // marks it as no probe
+	return DiskState{IntactAt: reply.GetIntactAt(), NewNumber: reply.GetNewNumber()}
 }

@@ -63,6 +63,11 @@ func (p peerServer) checkLayoutStamp(s *storepb.Stamp) (transition.History, erro
 	case s.GetVersion() > h.Newest().Number && p.s.Behind != nil:
 		p.s.Behind(from)
 	}
+
+	if s.GetSettled() > h.Newest().Number { // no version settles without all members
+		return h, fmt.Errorf("%s has missed version %d of the layout, so its disk may be old: %w",
+			p.s.Self, s.GetSettled(), store.ErrWrongRing)
+	}
 	return h, nil
 }
 
@@ -85,7 +90,9 @@ func (p peerServer) ReplicaGet(ctx context.Context, r *storepb.ReplicaGetRequest
 		if err != nil {
 			return nil, err
 		}
-		return &storepb.ReplicaGetReply{State: stateToProto(set)}, nil
+
+		disk, ok := p.s.Local.(store.HealthReporter)
+		return &storepb.ReplicaGetReply{State: stateToProto(set), ReadOnly: ok && disk.Healthy() != nil}, nil
 	})
 }
 
@@ -156,8 +163,11 @@ func (p peerServer) Ping(ctx context.Context, r *storepb.PingRequest) (*storepb.
 		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {
 			return nil, disk.Healthy()
 		}
+
+		disk := p.s.DiskState()
 		reply := &storepb.PingReply{
 			Id: string(p.s.Self), Cluster: p.s.Placement.Now().Cluster(), Process: p.s.Process,
+			IntactAt: disk.IntactAt, NewNumber: disk.NewNumber,
 		}
 		if r.GetClock() && p.s.Wall != nil {
 			wall := p.s.Wall().UnixNano()

@@ -115,19 +115,19 @@ func (p *Peers) Recall(ctx context.Context, at transition.Stamp, to store.NodeID
 func (p *Peers) get(
 	ctx context.Context, at transition.Stamp, to store.NodeID, r *storepb.ReplicaGetRequest,
 ) (set version.Set, err error) {
-	var refill *storepb.Refill
+	var reply *storepb.ReplicaGetReply
 	r.Stamp, r.AcceptsRefill = p.stampToProto(at), true
-	err = p.read(ctx, to, func(ctx context.Context, c storepb.PeerClient) error {
-		reply, err := c.ReplicaGet(ctx, r)
-		if err != nil {
-			return err
+	err = p.read(ctx, to, func(ctx context.Context, c storepb.PeerClient) (err error) {
+		if reply, err = c.ReplicaGet(ctx, r); err == nil {
+			set, err = version.DecodeSet(reply.GetState())
 		}
-		refill = reply.GetRefill()
-		set, err = version.DecodeSet(reply.GetState())
 		return err
 	})
 
-	if err == nil && refill != nil {
+	if d, ok := p.opts.Detector.(readOnlyDetector); ok && reply.GetReadOnly() {
+		d.ReadOnly(to)
+	}
+	if refill := reply.GetRefill(); err == nil && refill != nil {
 		return version.Set{}, fmt.Errorf("%s: %w", to, &storage.RefillError{
 			Partition: ring.Partition(refill.GetPartition()), Set: set, Stale: refill.GetStale(),
 		})
@@ -198,10 +198,12 @@ func (p *Peers) Forward(ctx context.Context, to store.NodeID, w coordinator.Writ
 }
 
 func (p *Peers) stampToProto(at transition.Stamp) *storepb.Stamp {
-	return &storepb.Stamp{
-		From: string(p.opts.Self), Version: at.Number, Id: at.ID,
-		Swept: p.opts.Placement.Now().Swept(),
+	h := p.opts.Placement.Now()
+	s := &storepb.Stamp{From: string(p.opts.Self), Version: at.Number, Id: at.ID, Swept: h.Swept()}
+	if h.Joined() {
+		s.Settled = h.Oldest().Number
 	}
+	return s
 }
 
 // call makes one call of the service Peer.

@@ -68,6 +68,7 @@ type Services struct {
 	Membership  Membership
 	Reaper      Reaper
 	Disks       DiskWitness             // default none
+	DiskState   func() DiskState        // sent in replies to Ping; default: the zero state
 	Behind      func(peer store.NodeID) // see PeersOptions
 
 	// Arrived waits until sizeBytes bytes from another node can be stored without slowing down
@@ -90,6 +91,9 @@ func (s Services) withDefaults() Services {
 	}
 	if s.Arrived == nil {
 		s.Arrived = func(ctx context.Context, _ int) error { return ctx.Err() }
+	}
+	if s.DiskState == nil {
+		s.DiskState = func() DiskState { return DiskState{} }
 	}
 	if s.Protocol == (Protocol{}) {
 		s.Protocol = Current

@@ -34,9 +34,22 @@ type Bulk interface {
 // The keys must ascend.
 func (p *Peers) Fetch(
 	ctx context.Context, from store.NodeID, part ring.Partition, keys []store.Key,
+) ([]transfer.Fetched, error) {
+	return p.fetch(ctx, from, keys, &storepb.FetchRequest{Partition: uint32(part)})
+}
+
+// FetchPruned is like Fetch, but may return only the pruned entries of the records.
+func (p *Peers) FetchPruned(
+	ctx context.Context, from store.NodeID, part ring.Partition, keys []store.Key,
+) ([]transfer.Fetched, error) {
+	return p.fetch(ctx, from, keys, &storepb.FetchRequest{Partition: uint32(part), OnlyPruned: true})
+}
+
+func (p *Peers) fetch(
+	ctx context.Context, from store.NodeID, keys []store.Key, r *storepb.FetchRequest,
 ) (out []transfer.Fetched, err error) {
 	err = p.read(ctx, from, func(ctx context.Context, c storepb.PeerClient) error {
-		r := &storepb.FetchRequest{Partition: uint32(part), Stamp: p.currentStamp()}
+		r.Stamp = p.currentStamp()
 		for _, k := range keys[:min(len(keys), fetchKeysMax)] {
 			r.Keys = append(r.Keys, []byte(k))
 		}
@@ -122,9 +135,12 @@ func (p peerServer) Fetch(ctx context.Context, r *storepb.FetchRequest) (*storep
 				reply.Pruned = append(reply.Pruned, retiredToProto([]storage.Retired{{Key: key, Entries: s.Pruned}})...)
 			}
 
-			state := stateToProto(s.Set)
+			var state []byte
+			if !r.GetOnlyPruned() {
+				state = stateToProto(s.Set)
+			}
 			reply.States = append(reply.States, state)
-			if size += len(state); size >= p.s.BatchBytes {
+			if size += len(state) + len(storage.EncodeEntries(s.Pruned)); size >= p.s.BatchBytes {
 				break
 			}
 		}

@@ -190,7 +190,11 @@ func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 	return looks, nil
 }
 
-// fetchAllStatuses returns the status of all nodes, and what they still have to do.
+// fencedUptimeMax is how long a node may take to discard its fenced data by itself.
+const fencedUptimeMax = 15 * time.Second
+
+// fetchAllStatuses returns the status of all nodes, and what they still have to do. Like an
+// operator, it discards fenced data that waits for a decision.
 func fetchAllStatuses(
 	ctx context.Context, c harness.Cluster,
 ) (all map[harness.NodeID]client.Status, reason string, err error) {
@@ -201,6 +205,11 @@ func fetchAllStatuses(
 		eg.Go(func() error {
 			st, err := fetchStatus(ctx, c, n)
 			statuses[i] = st
+			if st.Fenced && st.Uptime > fencedUptimeMax {
+				_, err = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (any, error) {
+					return nil, a.DiscardFencedData(ctx)
+				})
+			}
 			return err
 		})
 	}

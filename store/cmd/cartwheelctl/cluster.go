@@ -53,6 +53,22 @@ func (g *globalFlags) fetchLayout(ctx context.Context) (layout client.Layout, er
 	return layout, err
 }
 
+// queryNamedMember asks the member that an argument names.
+func queryNamedMember[T any](
+	ctx context.Context, g *globalFlags, id string, query func(context.Context, *client.Admin) (T, error),
+) (answer T, err error) {
+	layout, err := g.fetchLayout(ctx)
+	if err != nil {
+		return answer, err
+	}
+	for _, m := range layout.Members {
+		if string(m.ID) == id {
+			return queryMember(ctx, g, store.Member{ID: m.ID, Address: g.adminAddress(m)}, query)
+		}
+	}
+	return answer, fmt.Errorf("%w: there is no member %q", errUsage, id)
+}
+
 func queryMember[T any](
 	ctx context.Context, g *globalFlags, m store.Member, query func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
@@ -267,6 +283,8 @@ func memberStateText(s client.Status) string {
 	switch {
 	case s.Fault != "":
 		return "read only: " + s.Fault
+	case s.Fenced:
+		return "fenced"
 	case s.Damage != "":
 		return "restoring: " + s.Damage
 	case s.Draining:

@@ -24,6 +24,13 @@ func printDamage(w io.Writer, answers []memberResponse[client.Status]) error {
 		for _, key := range a.answer.Quarantined {
 			quarantined[key] = append(quarantined[key], a.member.ID)
 		}
+		if a.answer.Fenced {
+			fmt.Fprintf(&text, "%[1]s has fenced data, which may have deleted values but also the only copy of "+
+				"some writes.\nIf this persists while all members are up, decide:\n"+
+				"  cartwheelctl keep-data %[1]s      # deleted values may return\n"+
+				"  cartwheelctl discard-data %[1]s   # writes that only %[1]s had are lost\n", a.member.ID)
+			continue
+		}
 		for _, dir := range a.answer.DamagedDirs {
 			fmt.Fprintf(&text, "%s keeps %s, which may have the only copy of some writes: "+
 				"see 'cartwheelctl salvage --help'\n", a.member.ID, dir)
@@ -56,26 +63,13 @@ func salvageCommand(g *globalFlags) *cobra.Command {
 			"A large directory needs a long --timeout.",
 		Example: "  cartwheelctl salvage n1 data.damaged --timeout 1h",
 		RunE: func(cmd *cobra.Command, args []string) error {
-			layout, err := g.fetchLayout(cmd.Context())
-			if err != nil {
-				return err
-			}
-
-			i := slices.IndexFunc(layout.Members, func(m store.Member) bool {
-				return string(m.ID) == args[0]
-			})
-			if i < 0 {
-				return fmt.Errorf("%w: there is no member %q", errUsage, args[0])
-			}
-
 			type salvageJSON struct {
 				Read    int  `json:"read"`
 				Changed int  `json:"changed"`
 				Kept    bool `json:"kept"` // the directory has unreadable parts
 			}
 
-			m := store.Member{ID: layout.Members[i].ID, Address: g.adminAddress(layout.Members[i])}
-			s, err := queryMember(cmd.Context(), g, m, func(
+			s, err := queryNamedMember(cmd.Context(), g, args[0], func(
 				ctx context.Context, a *client.Admin,
 			) (s salvageJSON, err error) {
 				if s.Read, s.Changed, err = a.Salvage(ctx, args[1]); err != nil {
@@ -99,6 +93,43 @@ func salvageCommand(g *globalFlags) *cobra.Command {
 			})
 		},
 	}
+}
+
+func keepDataCommand(g *globalFlags) *cobra.Command {
+	return unfenceCommand(g, (*client.Admin).KeepFencedData, "kept", &cobra.Command{
+		Use:   "keep-data MEMBER",
+		Short: "Keep the fenced data of a member, although deleted values may return",
+		Long: "Make a member that 'status' shows as fenced merge all its damaged directories into the cluster.\n" +
+			"No write is lost, but values that were deleted since its backup or snapshot may return.\n" +
+			"Much data needs a long --timeout.",
+	})
+}
+
+func discardDataCommand(g *globalFlags) *cobra.Command {
+	return unfenceCommand(g, (*client.Admin).DiscardFencedData, "discarded", &cobra.Command{
+		Use:   "discard-data MEMBER",
+		Short: "Discard the fenced data of a member, although it may have the only copy of some writes",
+		Long: "Make a member that 'status' shows as fenced continue with what the other owners have.\n" +
+			"No deleted value returns, but writes that only the fenced data had are lost.\n" +
+			"The data stays in the member's damaged directories until you delete them.",
+	})
+}
+
+// unfenceCommand completes a command that decides about fenced data.
+func unfenceCommand(
+	g *globalFlags, decide func(*client.Admin, context.Context) error, done string, cmd *cobra.Command,
+) *cobra.Command {
+	cmd.Args, cmd.Example = requireArgs("a member"), "  cartwheelctl "+cmd.Name()+" n1"
+	cmd.RunE = func(cmd *cobra.Command, args []string) error {
+		if _, err := queryNamedMember(cmd.Context(), g, args[0], func(ctx context.Context, a *client.Admin) (any, error) {
+			return nil, decide(a, ctx)
+		}); err != nil {
+			return err
+		}
+		return g.printResult(cmd, map[string]string{done: args[0]},
+			[][]string{{fmt.Sprintf("%s has %s its fenced data", args[0], done)}})
+	}
+	return cmd
 }
 
 func acceptLossCommand(g *globalFlags) *cobra.Command {

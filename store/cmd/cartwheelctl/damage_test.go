@@ -16,9 +16,14 @@ func TestStatusNamesDamageAndItsRemedy(t *testing.T) {
 		{member: store.Member{ID: "n2"}, answer: client.Status{
 			Quarantined: []store.Key{"a"}, DamagedDirs: []string{"data.damaged"},
 		}},
+		{member: store.Member{ID: "n3"}, answer: client.Status{Fenced: true, DamagedDirs: []string{"data.damaged"}}},
 	})
 
 	const want = `n2 keeps data.damaged, which may have the only copy of some writes: see 'cartwheelctl salvage --help'
+n3 has fenced data, which may have deleted values but also the only copy of some writes.
+If this persists while all members are up, decide:
+  cartwheelctl keep-data n3      # deleted values may return
+  cartwheelctl discard-data n3   # writes that only n3 had are lost
 key "a" is quarantined on n1 n2; they cannot restore each other: see 'cartwheelctl accept-loss --help'
 key "b\n" is quarantined on n1; if no other owner restores it, see 'cartwheelctl accept-loss --help'
 `
@@ -32,6 +37,8 @@ func TestDamageCommandsRefuseHealthyCluster(t *testing.T) {
 	for args, want := range map[string]string{
 		"salvage n9 data.damaged": `there is no member "n9"`,
 		"salvage n2 data.damaged": "none of the node's damaged directories",
+		"keep-data n2":            "n2 has no fenced data",
+		"discard-data n3":         "n3 has no fenced data",
 		`accept-loss "id\x00"`:    `no member has quarantined "id\x00"`,
 		"accept-loss cart:1":      `no member has quarantined "cart:1"`,
 	} {

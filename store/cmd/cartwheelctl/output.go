@@ -114,6 +114,7 @@ type (
 		Fault         string            `json:"fault,omitempty"`
 		Damage        string            `json:"damage,omitempty"`
 		DamagedDirs   []string          `json:"damaged_dirs,omitempty"`
+		Fenced        bool              `json:"fenced,omitempty"`
 		Quarantined   []store.Key       `json:"quarantined,omitempty"`
 		UptimeNanos   int64             `json:"uptime_nanos"`
 		Wall          time.Time         `json:"wall"` // the member's own clock
@@ -146,6 +147,7 @@ func newStatusJSON(member store.NodeID, s client.Status) statusJSON {
 		Fault:         s.Fault,
 		Damage:        s.Damage,
 		DamagedDirs:   s.DamagedDirs,
+		Fenced:        s.Fenced,
 		Quarantined:   s.Quarantined,
 		UptimeNanos:   int64(s.Uptime),
 		Wall:          s.Wall.UTC(),

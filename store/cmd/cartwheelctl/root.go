@@ -142,7 +142,8 @@ func rootCommand(g *globalFlags, environ []string) *cobra.Command {
 		setMemberCommand(g), forceRemoveCommand(g),
 		planCommand(g), commitCommand(g), abortCommand(g), transfersCommand(g), replicasCommand(g),
 		hintsCommand(g), treesCommand(g), backupCommand(g), restoreCommand(g), drainCommand(g),
-		salvageCommand(g), acceptLossCommand(g), statusCommand(g), statsCommand(g), certsCommand(),
+		salvageCommand(g), acceptLossCommand(g), keepDataCommand(g), discardDataCommand(g),
+		statusCommand(g), statsCommand(g), certsCommand(),
 		cartsCommand(g), setsCommand(g), countersCommand(g))
 	manual.Add(cmd)
 	return cmd

@@ -9,11 +9,10 @@ type Evidence struct {
 	DatabaseBehind bool // the files beside the database show that it has lost writes, or is gone
 
 	// Found at any time.
-	Damaged         bool // corrupted files were removed, or an earlier refill has not ended
-	Replaced        bool // a peer has known the node with another disk
-	ForgottenEvents bool // the node has received events of its own that it does not remember
-	MissedSweep     bool // peers know that the node noted a sweep, and the disk lacks that note
-	WriteFailed     bool // a write to the disk has failed
+	Refilling   bool // the disk may lack writes that the node has acknowledged
+	Outdated    bool // the verdict on the open databases is not [Use]
+	Fenced      bool // such databases were set aside, and are neither kept nor discarded yet
+	WriteFailed bool // a write to the disk has failed
 }
 
 // Dots says under which identity a node may issue dots.
@@ -33,8 +32,8 @@ type Reads int
 // count a node only with AllReads. Sloppy reads count it otherwise only if too few others answer.
 const (
 	NoReads       Reads = iota
-	SloppyIfFound       // sloppy reads, if some node has the key: its own "not found" means nothing
-	SloppyReads         // sloppy reads: it is only stale, like a node that has missed writes
+	SloppyIfFound       // sloppy reads that find the key, or that an intact owner answers
+	SloppyReads
 	AllReads
 )
 
@@ -42,7 +41,7 @@ const (
 type Rights struct {
 	Dots   Dots
 	Reads  Reads
-	Source bool // other nodes may copy its records
+	Source bool // other nodes may copy its partitions
 }
 
 // NeedsRefill reports whether the node must copy its partitions from all their other owners. It may
@@ -57,35 +56,18 @@ type state struct {
 }
 
 var states = []state{
+	{"intact", func(Evidence) bool { return true }, Rights{NewIncarnation, AllReads, true}},
+	{"new", func(e Evidence) bool { return e.NoIdentity || e.isCopy() }, Rights{NewNumber, AllReads, true}},
 	{
-		"intact", func(Evidence) bool { return true },
-		Rights{NewIncarnation, AllReads, true},
-	},
-	{
-		"new", func(e Evidence) bool { return e.NoIdentity },
-		Rights{NewNumber, AllReads, true},
-	},
-	{
-		"copied", func(e Evidence) bool { return e.Restored || e.OtherOwner },
-		Rights{NewNumber, SloppyReads, true},
-	},
-	{
-		"rolled back", func(e Evidence) bool { return e.ForgottenEvents },
+		"incomplete", func(e Evidence) bool { return e.isCopy() || e.DatabaseBehind || e.Refilling },
 		Rights{NewIncarnation, SloppyReads, true},
 	},
-	{
-		"incomplete", func(e Evidence) bool { return e.DatabaseBehind || e.Damaged || e.Replaced },
-		Rights{NewIncarnation, SloppyIfFound, true},
-	},
-	{
-		"read-only", func(e Evidence) bool { return e.WriteFailed },
-		Rights{NoDots, AllReads, true},
-	},
-	{
-		"fenced", func(e Evidence) bool { return e.MissedSweep },
-		Rights{NoDots, NoReads, false},
-	},
+	{"read-only", func(e Evidence) bool { return e.WriteFailed }, Rights{NoDots, AllReads, true}},
+	{"outdated", func(e Evidence) bool { return e.Outdated }, Rights{NoDots, NoReads, false}},
+	{"fenced", func(e Evidence) bool { return e.Fenced }, Rights{NewIncarnation, SloppyIfFound, false}},
 }
+
+func (e Evidence) isCopy() bool { return e.Restored || e.OtherOwner }
 
 // Decide returns the rights that all states of the disk allow.
 func Decide(e Evidence) Rights {

@@ -17,23 +17,39 @@ func TestDecide(t *testing.T) {
 		{"first start", Evidence{NoIdentity: true}, Rights{NewNumber, AllReads, true}},
 		{"backup", Evidence{Restored: true}, Rights{NewNumber, SloppyReads, true}},
 		{"another node's directory", Evidence{OtherOwner: true}, Rights{NewNumber, SloppyReads, true}},
-		{"noticed snapshot", Evidence{ForgottenEvents: true}, Rights{NewIncarnation, SloppyReads, true}},
-		{"lost database", Evidence{DatabaseBehind: true}, Rights{NewIncarnation, SloppyIfFound, true}},
-		{"corrupted table", Evidence{Damaged: true}, Rights{NewIncarnation, SloppyIfFound, true}},
-		{"wiped disk", Evidence{Replaced: true}, Rights{NewIncarnation, SloppyIfFound, true}},
+		{"lost database", Evidence{DatabaseBehind: true}, Rights{NewIncarnation, SloppyReads, true}},
+		{"wiped disk or corrupted table", Evidence{Refilling: true}, Rights{NewIncarnation, SloppyReads, true}},
 		{"full disk", Evidence{WriteFailed: true}, Rights{NoDots, AllReads, true}},
-		{"snapshot from before a sweep", Evidence{MissedSweep: true}, Rights{NoDots, NoReads, false}},
+		{"snapshot from before a sweep", Evidence{Outdated: true}, Rights{NoDots, NoReads, false}},
+		{"its next start", Evidence{Refilling: true, Fenced: true}, Rights{NewIncarnation, SloppyIfFound, false}},
 		{
 			"lost database and identity",
 			Evidence{NoIdentity: true, DatabaseBehind: true},
-			Rights{NewNumber, SloppyIfFound, true},
+			Rights{NewNumber, SloppyReads, true},
 		},
-		{"corrupted backup", Evidence{Restored: true, Damaged: true}, Rights{NewNumber, SloppyIfFound, true}},
 		{"full during a refill", Evidence{Restored: true, WriteFailed: true}, Rights{NoDots, SloppyReads, true}},
-		{"backup from before a sweep", Evidence{Restored: true, MissedSweep: true}, Rights{NoDots, NoReads, false}},
 	} {
 		if got := Decide(c.evidence); got != c.want {
 			t.Errorf("%s: got %+v, want %+v", c.name, got, c.want)
+		}
+	}
+}
+
+func TestJudge(t *testing.T) {
+	for _, c := range []struct {
+		name string
+		data Data
+		want Verdict
+	}{
+		{"current disk", Data{EarlierWrites: true}, Use},
+		{"new disk", Data{MissedSweep: true}, Use},
+		{"former member", Data{MissedSweep: true, EarlierWrites: true, Removed: true}, Use},
+		{"old disk, and another member is not intact", Data{MissedSweep: true, EarlierWrites: true}, Fence},
+		{"the only old disk", Data{MissedSweep: true, EarlierWrites: true, OthersIntact: true}, Discard},
+		{"with W=1", Data{MissedSweep: true, EarlierWrites: true, OthersIntact: true, SoleCopies: true}, Fence},
+	} {
+		if got := Judge(c.data); got != c.want {
+			t.Errorf("%s: got verdict %d, want %d", c.name, got, c.want)
 		}
 	}
 }
@@ -47,7 +63,7 @@ func TestManualHasTheTable(t *testing.T) {
 	dots := map[Dots]string{NoDots: "no", NewNumber: "new node number", NewIncarnation: "new incarnation"}
 	reads := map[Reads]string{
 		NoReads:       "no | no",
-		SloppyIfFound: "last resort, if a node has the key | after the refill",
+		SloppyIfFound: "last resort, if a node has the key or an intact owner answers | after the refill",
 		SloppyReads:   "last resort | after the refill",
 		AllReads:      "yes | yes",
 	}

@@ -90,14 +90,14 @@ func (h History) Swept() uint64 { return h.swept }
 // its data: it may still hold values that were deleted and whose tombstones are gone.
 func (h History) TookPart(n store.NodeID) bool { return h.ack[n] >= h.swept }
 
-// Outdated reports whether this node's disk was rolled back to a state from before a sweep. h must
-// be the history on that disk, and swept the newest sweep that has settled as far as other nodes
-// know.
+// Outdated reports whether this node's disk has missed a sweep. h must be the history on that disk,
+// and swept the newest sweep that has settled as far as other nodes know.
 //
-// A sweep settles only after every member has noted it on disk. So a member without the note has
-// an old disk. It may hold values that were deleted and whose tombstones are gone.
+// A sweep settles only after every member has noted it on disk. So a disk without the note was
+// rolled back, or was no member's. It may hold values that were deleted and whose tombstones are
+// gone.
 func (h History) Outdated(self store.NodeID, swept uint64) bool {
-	return swept > h.swept && h.ack[self] < swept && len(h.live) > 0 && slices.Contains(h.Waits(), self)
+	return swept > h.swept && h.ack[self] < swept && h.Joined()
 }
 
 // SweptBy returns the number of the newest sweep that has settled, or that n has noted. known is

@@ -368,12 +368,25 @@ func TestMergeIsIndependentOfOrder(t *testing.T) {
 	}
 }
 
-// A member whose disk lacks a settled sweep has been rolled back. A node that joined later, or was
-// never a member, has not.
+// The only member of a first layout can settle sweeps by itself after a restore. The members that
+// have joined since must not take its history for a later one.
+func TestHistoryWithoutSettledMembersIsForked(t *testing.T) {
+	alone := settledOn(t, "n1")
+	grown := settleAll(must(t)(alone.Commit("n1", 2, ring.Plain(members("n1", "n2")))))
+	for range 3 {
+		alone = settleAll(must(t)(alone.Sweep("n1", alone.Newest().Number+1)))
+	}
+	if _, err := Merge(grown, alone); !errors.Is(err, ErrForked) {
+		t.Errorf("got %v, want ErrForked", err)
+	}
+}
+
+// A disk that lacks a settled sweep is outdated, whether it is a member's or a copy for a new node.
+// The disk of a node that has learned of the sweep before it joins is not.
 func TestRolledBackDiskIsDetected(t *testing.T) {
 	before := settledOn(t, "n1", "n2", "n3")
 	swept := settleAll(must(t)(before.Sweep("n1", before.Newest().Number+1)))
-	if !before.Outdated("n2", swept.Swept()) || before.Outdated("n4", swept.Swept()) ||
+	if !before.Outdated("n2", swept.Swept()) || !before.Outdated("n4", swept.Swept()) ||
 		swept.Outdated("n2", swept.Swept()) || before.Outdated("n2", before.Swept()) {
 		t.Errorf("n2 %t, n4 %t, with the note %t, without a sweep %t",
 			before.Outdated("n2", swept.Swept()), before.Outdated("n4", swept.Swept()),
@@ -413,7 +426,7 @@ func TestChangeMayOvertakeASweep(t *testing.T) {
 // settledOn returns the history of a new cluster.
 func settledOn(t *testing.T, ids ...store.NodeID) History {
 	t.Helper()
-	l, err := ring.New(ring.Options{Members: members(ids...), Partitions: 8})
+	l, err := ring.New(ring.Options{Members: members(ids...), Partitions: 8, Replicas: min(3, len(ids))})
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -3,8 +3,10 @@ package transition
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/ring"
 )
 
 // Merge joins what two nodes know. It is commutative, associative and idempotent.
@@ -14,7 +16,8 @@ import (
 // versions after it (see outranks), and the progress recorded for the other is discarded.
 //
 // The error is ErrForked if the histories belong to different clusters, or settled on different
-// layouts. The latter happens only if one of them comes from a node that was removed by force.
+// layouts. The latter happens only if one of them comes from a node that was removed by force, or
+// that was restored to a layout in which it was the only member.
 func Merge(a, b History) (History, error) {
 	switch {
 	case len(a.live) == 0:
@@ -29,7 +32,7 @@ func Merge(a, b History) (History, error) {
 
 	// a has settled further. Versions that only b has come after those that both have.
 	old := a.Oldest()
-	if at, ok := b.version(old.Number); ok && at.ID != old.ID || a.cluster != b.cluster {
+	if at, ok := b.version(old.Number); ok && at.ID != old.ID || a.cluster != b.cluster || !a.knowsMembersOf(b) {
 		return History{}, fmt.Errorf("version %d of cluster %016x, version %d of %016x: %w",
 			old.Number, a.cluster, b.Newest().Number, b.cluster, ErrForked)
 	}
@@ -62,6 +65,15 @@ func Merge(a, b History) (History, error) {
 		}
 	}
 	return out.dropUnusedVersions(), nil
+}
+
+// knowsMembersOf reports whether the members that earlier has settled on are members in h, or were
+// removed. Otherwise h does not continue earlier.
+func (h History) knowsMembersOf(earlier History) bool {
+	return !slices.ContainsFunc(earlier.Oldest().Layout.Roles(), func(r ring.Role) bool {
+		_, isMember := h.Member(r.ID)
+		return !isMember && !h.Fenced(r.ID)
+	})
 }
 
 // resolveFork returns the number of the newest version that both know, and the history whose later

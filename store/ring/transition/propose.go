@@ -25,8 +25,7 @@ var (
 	ErrForked  = errors.New("histories of two clusters")
 	ErrNothing = errors.New("nothing pending to be undone") // the change has settled
 
-	// ErrOutdated means that the disk of this node was rolled back (see [History.Outdated]).
-	// Replace the node.
+	// ErrOutdated means that the disk of this node has missed a sweep (see [History.Outdated]).
 	ErrOutdated = errors.New("the disk is older than a collection of tombstones")
 )
 

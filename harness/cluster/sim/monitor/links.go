@@ -82,7 +82,7 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 			if err == nil {
 				ps.recordReply(req, answer, k)
 			}
-			k.trackReadOnly(req, err)
+			k.trackReadOnly(req, answer, err)
 			c.refilling = ps.now-c.began < promptLatency && ps.isRefillRefusal(c, err)
 			if err != nil || k.readOnly || ps.now-c.began >= promptLatency {
 				k.healthySince = 0
@@ -95,12 +95,13 @@ func (ps *processState) beginCall(ctx context.Context, to store.NodeID, req any)
 
 // trackReadOnly records whether the peer accepts writes. One that does not may be avoided, although
 // it answers reads.
-func (k *peerCallHistory) trackReadOnly(req any, err error) {
+func (k *peerCallHistory) trackReadOnly(req, answer any, err error) {
 	switch req.(type) {
 	case *storepb.PingRequest, *storepb.ReplicaMergeRequest:
 		k.readOnly = k.readOnly && err != nil
 	}
-	if err != nil && errors.Is(rpc.Decode(err), store.ErrReadOnly) {
+	read, _ := answer.(*storepb.ReplicaGetReply)
+	if read.GetReadOnly() || err != nil && errors.Is(rpc.Decode(err), store.ErrReadOnly) {
 		k.readOnly = true
 	}
 }

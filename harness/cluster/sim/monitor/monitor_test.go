@@ -224,13 +224,6 @@ func TestMaskedBugsAreDetected(t *testing.T) {
 			alterCalls(func(_ *context.Context, m *merge) int { m.Buffered = true; return 1 }),
 		},
 		{
-			harness.Neglected, "reads-ask-owners", "for pruned entries",
-			alterCalls(func(_ *context.Context, m *storepb.ReplicaGetRequest) int {
-				m.Recall = false
-				return 1
-			}),
-		},
-		{
 			harness.Neglected, "reads-ask-owners", "gave up on its floor",
 			dropCalls(func(_ bool, m *storepb.ReplicaGetRequest) bool { return string(m.GetKey()) == "k" }),
 		},

@@ -29,9 +29,6 @@ func (ps *processState) checkStableLayoutRead(v *servedCall, m *storepb.Meta) {
 		}
 		// A read with sampled repair may skip owners, but must ask them if it becomes slow.
 		asked := firstCallTo[storepb.ReplicaGetRequest](r, o)
-		if r.isSessionRead && asked != nil && !asked.req.(*storepb.ReplicaGetRequest).GetRecall() {
-			ps.recordViolation(readsAskOwners, "%v has a floor, and did not ask %s for pruned entries", r, o)
-		}
 		if o != ps.ID && ps.isPeerResponsive(o, v.began) && (asked == nil || asked.began > v.began+promptLatency) &&
 			(r.repair != store.RepairSampled || ps.now > v.began+promptLatency) {
 			ps.recordViolation(readsAskOwners, "%v did not ask the owner %s in time", r, o)

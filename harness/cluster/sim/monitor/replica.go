@@ -53,7 +53,7 @@ func (ps *processState) checkErrorJustified(v *servedCall) {
 			agree && errors.Is(v.err, store.ErrNotMember) ||
 			ps.config.HintSizeBytesMax == 0 && errors.Is(v.err, store.ErrOverloaded) ||
 			isMember(h, ps.ID) && acceptsStamp(h, stamp) && stamp.GetSwept() == 0 && v.method != "Reap" &&
-				errors.Is(v.err, store.ErrWrongRing)
+				stamp.GetSettled() <= v.layoutsAtStart.Stamp().Number && errors.Is(v.err, store.ErrWrongRing)
 	}
 
 	if unjustified {
@@ -132,6 +132,9 @@ func (ps *processState) checkReplicaWrite(v *servedCall, q *storepb.ReplicaMerge
 
 // checkFetchReply verifies that a fetch returns the requested records.
 func (ps *processState) checkFetchReply(v *servedCall, q *storepb.FetchRequest, a *storepb.FetchReply) {
+	if q.GetOnlyPruned() {
+		return
+	}
 	ps.checkPrunedEntriesSent(v, q, a)
 	for i, state := range a.GetStates() {
 		ps.checkAnswerIncludes(v, ps.copies[store.Key(q.GetKeys()[i])][""], state)
