@@ -5,6 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/checker/cause"
+	"cartwheel/internal/checker/crash"
 )
 
 // A causeScore measures the evidence that one kind of fault has caused some instances. Each field
@@ -17,7 +18,7 @@ type causeScore struct {
 	// were timed to hit it, because a hunt also tries those faults without a membership change.
 	membershipChange int
 	active           int // such a fault was active
-	closest          int // such a fault was the last before a wrong read, or the first after a lost write
+	closest          int // such a fault was the last before a wrong read or an exit, or the first after a lost write
 }
 
 func (s causeScore) compare(o causeScore) int {
@@ -37,7 +38,8 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		}
 
 		s.near++
-		if !cause.IsImmediateViolation(in.Kind) && slices.ContainsFunc(own, cause.DestroysData) {
+		isMissingData := !cause.IsImmediateViolation(in.Kind) && in.Kind != crash.UnexplainedExit
+		if isMissingData && slices.ContainsFunc(own, cause.DestroysData) {
 			s.destructive++
 		}
 		if own[0].Does(harness.ChangesMembers) {
@@ -48,7 +50,7 @@ func scoreCause(kind string, instances []Instance) (s causeScore) {
 		if slices.ContainsFunc(own, active) {
 			s.active++
 		}
-		if cause.IsImmediateViolation(in.Kind) {
+		if !isMissingData {
 			slices.Reverse(near)
 		}
 		if FaultKind(near[max(0, slices.IndexFunc(near, active))]) == kind {

@@ -55,6 +55,10 @@ func TestEachInstanceIsJudgedByItsOwnEvidence(t *testing.T) {
 		},
 		{"", "", failedRun("kill power", findingWithAnomaly(unique, "lost-write", "kill power", "")), "lost-write under power?"},
 		{
+			"", "", failedRun("power disk", findingWithAnomaly("crashes", "unexplained-exit", "power disk", "")),
+			"unexplained-exit under disk?",
+		},
+		{
 			"", "", failedRun("kill membership packet",
 				findingWithAnomaly(unique, stale, "kill membership packet", "")),
 			"stale-read under membership?",
