@@ -107,6 +107,8 @@ type Sighting struct {
 	Previous string `json:"previous,omitempty"`
 	// Passed names the points at system calls that the node has come to.
 	Passed []string `json:"passed,omitempty"`
+	// Arrivals counts how often the node has come to any of those points.
+	Arrivals int `json:"arrivals,omitempty"`
 	// MissingFunction is the demangled name of the point's function, if the program lacks it.
 	MissingFunction string `json:"missing_function,omitempty"`
 }

@@ -24,7 +24,15 @@ const (
 )
 
 // Names of the faults that go through the points of a store, see package crashpoint.
-const eachCallName, eachRecoveryCallName = "each", "recovery"
+const (
+	AtEachCall         = "each"
+	AtEachCallDegraded = "degraded" // while one node is down
+	atEachCallOfStart  = "recovery"
+)
+
+// degradedWriteTime is how long clients write between the first kill of crash=degraded and its wait
+// for the point.
+const degradedWriteTime = time.Second
 
 // A Crash holds one thread of a node at a [harness.Point] while the other threads run, and then
 // kills the node or cuts its power. It heals by restarting the node. The zero value injects call,
@@ -32,8 +40,8 @@ const eachCallName, eachRecoveryCallName = "each", "recovery"
 type Crash struct {
 	Names  []string        // the faults to inject; default all of the above
 	Timing schedule.Timing // fault durations and gaps
-	// Queue chooses the points of the faults each and recovery, and learns which points the nodes
-	// pass. Several runs may share one. Default: a queue of its own.
+	// Queue chooses the points of the faults each, recovery and degraded, and learns which points the
+	// nodes pass. Several runs may share one. Default: a queue of its own.
 	Queue interface {
 		Next(starting bool) harness.Point
 		AddSeen(names []string)
@@ -60,9 +68,10 @@ var crashFaults = Kind{
 		asOptIn("one loses power at a call", targetOne.faultMaker("power", aimAtCallWithTornWrite)),
 		asOptIn("all lose power at the same call", targetAll.faultMaker("power-all", aimAtCallWithTornWrite)),
 		asOptIn("all, after they rename, truncate or remove a file", targetAll.faultMaker("cleanup", aimAfterCleanup)),
-		asOptIn("all, at each call in turn", targetAll.faultMaker(eachCallName, aimAtCall)),
+		asOptIn("all, at each call in turn", targetAll.faultMaker(AtEachCall, aimAtCall)),
 		asOptIn("all, and again at each call of their start in turn",
-			targetAll.faultMaker(eachRecoveryCallName, aimAtCallOfStart)),
+			targetAll.faultMaker(atEachCallOfStart, aimAtCallOfStart)),
+		degradedCrashMaker(),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Crash{Names: names, Timing: t}
@@ -74,6 +83,13 @@ var crashFaults = Kind{
 	},
 	capability:     "hold threads",
 	whyUnsupported: "that needs nodes in Docker",
+}
+
+func degradedCrashMaker() schedule.Maker {
+	m := asOptIn("one is killed, and then the others at each call in turn",
+		targetAll.faultMaker(AtEachCallDegraded, aimAtCall))
+	m.Nodes = 3
+	return m
 }
 
 // A long hold lets other threads run their periodic tasks. A short one lets them answer clients
@@ -165,32 +181,29 @@ func (x *Crash) Inject(
 
 	k, cl := newKillWithRegistry(reg), c.(harness.Killer)
 	k.verifyBefore(ctx, e, cl, f)
-	t := threadHoldInjector{holder: c.(harness.ThreadHolder), evidenceRecorder: e}
+
+	t := x.newInjector(c, e, f)
+	if f.Name == AtEachCallDegraded && len(f.Nodes) > 1 {
+		first := f
+		first.Nodes, f.Nodes = f.Nodes[len(f.Nodes)-1:], f.Nodes[:len(f.Nodes)-1]
+		if err := k.killNodes(ctx, e, c, first); err != nil {
+			return *e.Evidence, err
+		}
+		t.awaitWritesInFiles(ctx, f.Nodes)
+	}
+
 	running := slices.DeleteFunc(slices.Clone(f.Nodes), func(n harness.NodeID) bool {
 		return !reg.isRunning(n) || f.Point.Starting && reg.mayExit(n)
 	})
-	if f.Point.Starting {
-		t.restart = cl
-	}
 
 	if x.Queue == nil {
 		x.Queue = new(crashpoint.Queue)
 	}
 
 	point := *f.Point
-	t.enumerates = f.Name == eachCallName || f.Name == eachRecoveryCallName
 	if t.enumerates && point.Call == harness.AnyPoint { // a replay names its point
 		point = x.Queue.Next(point.Starting)
 		point.Hold = f.Point.Hold
-	}
-
-	if f.Name == eachCallName && x.store != nil {
-		t.runHooks = func(ctx context.Context, n harness.NodeID) map[string]error {
-			if x.layout.IsBackend(n) {
-				return nil
-			}
-			return x.store.RunMaintenance(ctx, c, n)
-		}
 	}
 
 	t.holdThreads(ctx, running, point)
@@ -210,6 +223,24 @@ func (x *Crash) Inject(
 		err = errors.Join(err, t.holder.Release(ctx, n))
 	}
 	return *e.Evidence, err
+}
+
+func (x *Crash) newInjector(c harness.Cluster, e evidenceRecorder, f harness.Fault) threadHoldInjector {
+	t := threadHoldInjector{holder: c.(harness.ThreadHolder), evidenceRecorder: e}
+	t.enumerates = slices.Contains([]string{AtEachCall, atEachCallOfStart, AtEachCallDegraded}, f.Name)
+
+	switch {
+	case f.Point.Starting:
+		t.restart = c.(harness.Killer)
+	case t.enumerates && x.store != nil:
+		t.runHooks = func(ctx context.Context, n harness.NodeID) map[string]error {
+			if x.layout.IsBackend(n) {
+				return nil
+			}
+			return x.store.RunMaintenance(ctx, c, n)
+		}
+	}
+	return t
 }
 
 // Heal restarts the nodes, as [Kill.Heal] does.

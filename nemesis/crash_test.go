@@ -3,6 +3,7 @@ package nemesis
 import (
 	"context"
 	"errors"
+	"fmt"
 	"math/rand/v2"
 	"slices"
 	"strings"
@@ -22,7 +23,8 @@ type threadHoldingCluster struct {
 	files   map[harness.NodeID][]string // that each node writes, the first one first
 	failure error
 	escapes bool                             // a held thread goes on by itself
-	delays  map[harness.NodeID]time.Duration // from an aim to the first call
+	delays  map[harness.NodeID]time.Duration // from an aim to the first call on those files
+	isBusy  bool                             // nodes make other calls during their delays
 
 	mu        sync.Mutex
 	aims      map[harness.NodeID]harness.Point
@@ -44,6 +46,9 @@ func (c *threadHoldingCluster) Aimed(_ context.Context, n harness.NodeID) (s har
 		p.Call, p.File = harness.CallWrite, files[0]
 	}
 	if time.Now().Before(c.idleUntil[n]) {
+		if c.isBusy {
+			s.Arrivals = int(c.delays[n] - time.Until(c.idleUntil[n]))
+		}
 		return s, nil
 	}
 
@@ -122,6 +127,7 @@ func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
 		c := &threadHoldingCluster{
 			files:  map[harness.NodeID][]string{"n1": {"wal", "db"}, "n2": {"wal", "db"}},
 			delays: map[harness.NodeID]time.Duration{"n2": 5 * time.Second},
+			isBusy: name == "each",
 		}
 		f, queue := harness.Fault{Name: name, Nodes: []harness.NodeID{"n1", "n2"}}, new(crashpoint.Queue)
 
@@ -137,6 +143,61 @@ func TestCrashGoesThroughAllPointsAndWaitsForEachNode(t *testing.T) {
 				t.Errorf("%s: got %s, want no kill during the heal", name, probesOf(e))
 			}
 		}
+	}
+}
+
+func TestCrashStopsWaitingForAnIdleNodeOnceAnotherIsHeld(t *testing.T) {
+	c := &threadHoldingCluster{
+		files:  map[harness.NodeID][]string{"n1": {"wal"}, "n2": {"wal"}},
+		delays: map[harness.NodeID]time.Duration{"n1": 3 * time.Second, "n2": time.Hour},
+	}
+	crash, f := new(Crash), harness.Fault{Name: AtEachCall, Nodes: []harness.NodeID{"n1", "n2"}}
+	c.injectAndHeal(t, crash, f) // only watches
+
+	e := c.injectAndHeal(t, &Crash{Queue: crash.Queue}, f)
+	waited := (e.Injected - e.Probes[0].Time).Round(time.Second)
+	if !strings.Contains(probesOf(e), "n1 was held") || waited != 3*time.Second+idleNodeTimeout {
+		t.Errorf("got %s after %v, want n1 held, and the kill %v later", probesOf(e), waited, idleNodeTimeout)
+	}
+}
+
+// flushingStore is a target whose hook notes when it runs, and whether n3 is alive then.
+type flushingStore struct {
+	harness.Target
+	runs *[]string
+}
+
+func (s flushingStore) RunMaintenance(ctx context.Context, c harness.Cluster, n harness.NodeID) map[string]error {
+	cluster := c.(*threadHoldingCluster)
+	alive, _ := cluster.Alive(ctx, "n3")
+
+	cluster.mu.Lock()
+	defer cluster.mu.Unlock()
+	_, isAimed := cluster.aims[n]
+	*s.runs = append(*s.runs, fmt.Sprintf("%s: aimed %t, n3 alive %t", n, isAimed, alive))
+	return nil
+}
+
+func TestDegradedCrashHoldsTheNodesThatHaveTheLastWrites(t *testing.T) {
+	c := &threadHoldingCluster{files: map[harness.NodeID][]string{"n1": {"wal"}, "n2": {"wal"}, "n3": {"wal"}}}
+	f, queue := harness.Fault{Name: AtEachCallDegraded, Nodes: []harness.NodeID{"n1", "n2", "n3"}}, new(crashpoint.Queue)
+	c.injectAndHeal(t, &Crash{Queue: queue}, f) // only watches
+
+	var runs []string
+	crash := &Crash{Queue: queue}
+	crash.Meet(flushingStore{runs: &runs})
+	e := c.injectAndHeal(t, crash, f)
+
+	if got := probesOf(e); !e.Proven() || strings.Count(got, "was held") != 2 || strings.Contains(got, "n3 was held") {
+		t.Errorf("got %s%s, want n1 and n2 held", got, joinProblems(e))
+	}
+
+	want := []string{
+		"n1: aimed false, n3 alive false", "n1: aimed true, n3 alive false",
+		"n2: aimed false, n3 alive false", "n2: aimed true, n3 alive false",
+	}
+	if slices.Sort(runs); !slices.Equal(runs, want) {
+		t.Errorf("the hooks ran as %q, want %q", runs, want)
 	}
 }
 

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"time"
 
 	"cartwheel/harness"
@@ -23,6 +24,9 @@ const (
 	reachPointTimeout, firstFileCallTimeout = 2500 * time.Millisecond, 15 * time.Second
 	// othersReachPointTimeout is how long the other nodes have to come to the point of the first.
 	othersReachPointTimeout = 400 * time.Millisecond
+	// idleNodeTimeout is how long a node may make no call on a data file while another is held.
+	// Writes may need the held node, and then nothing leads the idle node to the point.
+	idleNodeTimeout = time.Second
 )
 
 // threadHoldInjector holds threads for one fault, and records that.
@@ -33,6 +37,8 @@ type threadHoldInjector struct {
 	// runHooks runs hooks on a node that is being watched, and returns their results; optional.
 	runHooks func(context.Context, harness.NodeID) map[string]error
 	evidenceRecorder
+
+	isAnyNodeHeld *atomic.Bool // set by holdThreads
 }
 
 // A holdResult is what a fault has seen of one node.
@@ -50,8 +56,25 @@ func (t threadHoldInjector) extraTimeToReachPoint(p harness.Point) time.Duration
 	return 0
 }
 
+// awaitWritesInFiles lets clients write, and then runs the hooks. A flush or a compaction at the next
+// point then works on files that have those writes.
+func (t threadHoldInjector) awaitWritesInFiles(ctx context.Context, nodes []harness.NodeID) {
+	if !ctxtime.Sleep(ctx, degradedWriteTime) || t.runHooks == nil {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, tracer.CleanupSkipPeriod)
+	defer cancel()
+
+	forEachNode(nodes, true, func(n harness.NodeID) error {
+		t.runHooks(ctx, n) // the hooks run again at the point, and their results are recorded then
+		return nil
+	})
+}
+
 // holdThreads holds a thread of each node. The first node to reach a point chooses it for the
-// others, unless they restart or the fault enumerates points. Each node then gets its full time.
+// others, unless they restart or the fault enumerates points. Each node then gets its full time, or
+// until it is idle.
 func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.NodeID, p harness.Point) {
 	results := make([]holdResult, len(nodes))
 	choosing, chosen := context.WithCancel(ctx)
@@ -59,10 +82,12 @@ func (t threadHoldInjector) holdThreads(ctx context.Context, nodes []harness.Nod
 
 	var first sync.Once
 	var holding sync.WaitGroup
+	t.isAnyNodeHeld = new(atomic.Bool)
 	for i, n := range nodes {
 		holding.Go(func() {
 			s := t.aimAndAwaitHold(choosing, n, p)
 			if s.Reached != nil {
+				t.isAnyNodeHeld.Store(true)
 				first.Do(func() { t.Reached = s.Reached })
 				if t.restart == nil && !t.enumerates {
 					chosen()
@@ -157,8 +182,13 @@ func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeI
 		s.hooks = hooks
 	}()
 
+	var hooksAreRunning atomic.Bool
 	if t.runHooks != nil {
-		background.Go(func() { hooks = t.runHooks(ctx, n) })
+		hooksAreRunning.Store(true)
+		background.Go(func() {
+			hooks = t.runHooks(ctx, n)
+			hooksAreRunning.Store(false)
+		})
 	}
 	if t.restart != nil {
 		background.Go(func() {
@@ -169,13 +199,19 @@ func (t threadHoldInjector) aimAndAwaitHold(ctx context.Context, n harness.NodeI
 		})
 	}
 
+	arrivals, idleSince := 0, t.now()
 	for deadline := t.now() + limit; ; {
-		more := ctxtime.Sleep(ctx, pointPollInterval) && t.now() < deadline
+		more := ctxtime.Sleep(ctx, pointPollInterval) && t.now() < min(deadline, idleSince+idleNodeTimeout)
 		if s.Sighting, s.err = t.holder.Aimed(calls, n); s.err != nil || s.Reached != nil || !more {
 			return s
 		}
 		if len(s.Passed) > 0 {
 			deadline = min(deadline, t.now()+reachPointTimeout+t.extraTimeToReachPoint(p))
+		}
+
+		mayBeIdle := t.enumerates && t.restart == nil && t.isAnyNodeHeld.Load() && !hooksAreRunning.Load()
+		if !mayBeIdle || s.Arrivals > arrivals {
+			arrivals, idleSince = s.Arrivals, t.now()
 		}
 	}
 }

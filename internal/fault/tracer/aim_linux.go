@@ -166,6 +166,7 @@ func (s *server) onCallSuccess(t *thread, p harness.Point) bool {
 // holdIfAtPoint holds a thread if it has come to the point.
 func (w *pointWatch) holdIfAtPoint(t *thread, p harness.Point) bool {
 	name := p.String()
+	w.Arrivals++
 	if len(w.Passed) < reportedPointsMax && !slices.Contains(w.Passed, name) {
 		w.Passed = append(w.Passed, name)
 	}
