@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/target"
+	"cartwheel/internal/checker/uptime"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/optional"
 	"cartwheel/internal/target/thirdparty"
@@ -124,6 +125,7 @@ func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o 
 	o.Own = !j.hasExternalNodes() && !j.usesReferenceStore()
 	if o.Own {
 		o.Variation, o.Exclusive = p.store.Variation, p.store.Pods.Exclusive
+		o.Values = j.withStrongestValuesFirst(ctx, o.Values)
 		o.Build = p.storeImageID(ctx)
 		terms := p.Options.Workload.Terms
 		n := terms.Replication.N
@@ -142,6 +144,37 @@ func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o 
 		}
 	}
 	return o, nil
+}
+
+// withStrongestValuesFirst moves the values of settings under which a store promises no stale reads
+// to the front. A run checks more with them.
+func (j job) withStrongestValuesFirst(ctx context.Context, values map[string][]string) map[string][]string {
+	sorted := map[string][]string{}
+	for name, list := range values {
+		var strong, weak []string
+		for _, value := range list {
+			if j.rulesOutStaleReads(ctx, name+"="+value) {
+				strong = append(strong, value)
+			} else {
+				weak = append(weak, value)
+			}
+		}
+		sorted[name] = append(strong, weak...)
+	}
+	return sorted
+}
+
+// rulesOutStaleReads reports whether the store's model does that with a setting. If the setting is
+// refused, the run that has it will say so.
+func (j job) rulesOutStaleReads(ctx context.Context, setting string) bool {
+	j.Settings, j.Nemesis, j.Hooks = append([]string{setting}, j.Settings...), engine.NoNemesis, Hooks{}
+	p, err := j.resolve(ctx)
+	if err != nil {
+		return false
+	}
+
+	model := p.Options.Workload.Terms.Promise
+	return model.HasQuorum() || model == harness.Linearizable
 }
 
 // storeImageID identifies the store's image. It is only a hint for the user, so there is no error.
@@ -313,5 +346,25 @@ func (s *faultSupportProbe) supportedFaults(k nemesis.Kind, c harness.Cluster) (
 		}
 		names = append(names, m.Name)
 	}
+
+	if k.Name == nemesis.CrashKind {
+		return withOneWayThroughCrashPoints(names, s.Options.Workload.Terms, s.Test.Nodes)
+	}
 	return names
+}
+
+// withOneWayThroughCrashPoints keeps crash=degraded if the store takes writes while a node is down,
+// and otherwise crash=each. Both go through the same points.
+func withOneWayThroughCrashPoints(names []string, terms harness.Terms, nodes int) []string {
+	claim, _ := uptime.Parse(terms.Availability) // the run's preparation has checked it
+	takesWrites := claim.ToleratesDown(nodes, 1)
+	if r := terms.Replication; r.W > 0 && r.N > 0 {
+		takesWrites = r.W < r.N
+	}
+
+	unused := nemesis.AtEachCallDegraded
+	if takesWrites && slices.Contains(names, nemesis.AtEachCallDegraded) {
+		unused = nemesis.AtEachCall
+	}
+	return slices.DeleteFunc(names, func(name string) bool { return name == unused })
 }

@@ -61,7 +61,8 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	return len(p.running) == 0 && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
+	isSeedOrReplay := func(r round) bool { return r.Purpose != forControl }
+	return !slices.ContainsFunc(p.running, isSeedOrReplay) && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
 // completedSeeds counts the seeds that were not cut off, without those of rapid faults.

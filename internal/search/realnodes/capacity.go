@@ -34,12 +34,6 @@ type clusterCountLimiter struct {
 	starting bool
 }
 
-// clusterLimit returns the present number.
-func (c *clusterCountLimiter) clusterLimit() int {
-	c.measure()
-	return 1 + c.extraClusters
-}
-
 // measure measures the machine, if that is due.
 func (c *clusterCountLimiter) measure() {
 	if time.Since(c.measuredAt) >= capacityPollInterval {

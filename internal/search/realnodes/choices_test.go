@@ -24,7 +24,9 @@ func sampleStores() map[string]suite.Offer {
 			if f.Name == harness.DiskRollback { // typical stores offer no disk fault from here on
 				break
 			}
-			choice.Names = append(choice.Names, f.Name)
+			if (namedFault{kind.Name, f.Name}) != crashEach { // they take writes while a node is down
+				choice.Names = append(choice.Names, f.Name)
+			}
 		}
 		raft.Faults = append(raft.Faults, choice)
 	}
@@ -34,7 +36,7 @@ func sampleStores() map[string]suite.Offer {
 	ring.Notice, ring.Pace = 2*time.Second, harness.TimeLimits{Notice: 2 * time.Second}
 	slow := ring
 	slow.Notice, slow.Pace = 20*time.Second, harness.TimeLimits{Notice: 20 * time.Second}
-	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"sloppy", "strict"}}
+	slow.Smallest, slow.Values = 0, map[string][]string{"quorum": {"strict", "sloppy"}}
 	attached := testOffer(false)
 	attached.Faults, _ = splitFaultChoices(attached.Faults, "pause", "kill", "partition")
 	attached.Sizes, attached.Values = nil, nil

@@ -89,7 +89,9 @@ func (all *clusterPool) limit() int {
 	if all.fixedClusterCount > 0 {
 		return all.fixedClusterCount
 	}
-	return all.capacity.clusterLimit()
+
+	all.capacity.measure()
+	return 1 + all.capacity.extraClusters
 }
 
 // hasRoom reports whether another round may start beside those that are running. A round mostly

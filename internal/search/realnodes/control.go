@@ -46,8 +46,9 @@ func (p *planner) nextControlRun() (round, bool) {
 	switch due = p.workloadsWithoutControl(due); {
 	case len(due) == 0:
 		hadLarge := slices.ContainsFunc(p.roundsFor(forControl), func(r *round) bool { return r.Form == largeValues })
+		awaitsCluster := slices.ContainsFunc(p.running, func(r round) bool { return r.Purpose == forControl })
 		r, possible := p.withLargestValues(r)
-		return r, possible && !hadLarge
+		return r, possible && !hadLarge && !awaitsCluster
 	case slices.Contains(p.mixableWorkloads(), due[0]):
 		r.Workload = joinWorkloads(p.mixableWorkloads())
 	default:

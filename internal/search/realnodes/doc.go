@@ -15,8 +15,8 @@
 // log. One goroutine owns the log, the planner and the clusters. Each run has a goroutine of its
 // own.
 //
-// Beside the rounds of those sources, a cluster of its own gets the basic situations, the untried
-// crash points, and then rounds of rapid faults (rapid.go).
+// An extra cluster runs beside those rounds. It helps to try every kind of fault, and then gets the
+// basic situations, the untried crash points, and rounds of rapid faults (rapid.go).
 //
 // With a baseline, each failure and each severe degradation of a run becomes a suspect (suspect.go,
 // degradations.go). Its tests (narrowing.go, shortcut.go) are replayed on both builds, until the

@@ -3,6 +3,7 @@ package realnodes
 import (
 	"cmp"
 	"fmt"
+	"hash/crc32"
 	"maps"
 	"math/rand/v2"
 	"slices"
@@ -21,8 +22,11 @@ const faultTurnsTargetTime, faultTurnsMin = 40 * time.Second, 5
 // its priority.
 const unverifiedKindTriesMax = 2
 
-// Names under which the planner counts its draws, and the calls of [planner.markVariantTried].
-const drawCountKey, retiredVariantCountKey = "draws", "variants of the cluster"
+// settingsCycle is the time in which each value of a setting has its turn, in a hunt of ten minutes.
+const settingsCycle = 9 * time.Minute
+
+// drawCountKey is the name under which the planner counts its draws.
+const drawCountKey = "draws"
 
 // nextUntriedKind is the source that tries every kind of fault once in each hunt. It may use the
 // time that other sources leave for shrinking.
@@ -150,9 +154,6 @@ func (p *planner) drawRound(s faultSelection, offered []namedFault) round {
 	}
 
 	p.fillRound(&r, s, workloads)
-	if r.UpgradeFrom != "" || r.MayHaveEffect(lastingEffects) && !s.brief {
-		p.markVariantTried(r)
-	}
 	return r
 }
 
@@ -229,37 +230,36 @@ func (p *planner) mixableWorkloads() []string {
 }
 
 // newRound returns a round for the next seed. It has the user's choices, and the size and the
-// settings that were tried least. Those stay the same until they are retired, so that rounds can
-// share a cluster.
+// settings whose turn it is.
 func (p *planner) newRound(why roundPurpose) round {
 	r := round{Test: p.userChoices, Purpose: why, Choices: p.chosen}
 	r.Seed = p.seed
-	steady := *p
-	first, _ := p.part.Plan.Share(p.part.Number)
-	steady.firstDraw = false
-	steady.rand = rand.New(rand.NewPCG(first, uint64(steady.timesChosen(retiredVariantCountKey))))
-	if sizes := p.offer.Sizes; len(sizes) > 0 && r.Nodes == 0 {
-		r.Nodes = rankByLeastTried(&steady, sizes, func(n int) (float64, []string) {
-			return 1, []string{fmt.Sprint(n, " nodes")}
-		})[0]
+	if len(p.offer.Sizes) > 0 && r.Nodes == 0 {
+		r.Nodes = chooseByTurn(p, "nodes", p.offer.Sizes)
 	}
 
 	for _, name := range slices.Sorted(maps.Keys(p.offer.Values)) {
-		value := rankByLeastTried(&steady, p.offer.Values[name], func(v string) (float64, []string) {
-			return 1, []string{name + "=" + v}
-		})[0]
-		r.Settings = append(r.Settings, name+"="+value)
+		r.Settings = append(r.Settings, name+"="+chooseByTurn(p, name, p.offer.Values[name]))
 	}
 	return r
 }
 
-// markVariantTried counts the size and the settings of a round, so that later rounds get others.
-func (p *planner) markVariantTried(r round) {
-	p.chosen[retiredVariantCountKey]++
-	p.chosen[fmt.Sprint(r.Nodes, " nodes")]++
-	for _, setting := range r.Settings {
-		p.chosen[setting]++
+// chooseByTurn returns the value of a setting whose turn it is, and counts it. A turn lasts minutes,
+// so that rounds can share a cluster. The first cycle begins with the value that earlier hunts have
+// had least. Later cycles have a random order, which combines the values of different settings.
+func chooseByTurn[T any](p *planner, setting string, values []T) T {
+	name := func(value T) string { return fmt.Sprint(setting, "=", value) }
+	values = slices.SortedStableFunc(slices.Values(values), func(a, b T) int {
+		return p.earlier.Planned[name(a)] - p.earlier.Planned[name(b)]
+	})
+	if cycle := uint64(p.elapsed / settingsCycle); cycle > 0 {
+		values = shuffledCopy(rand.New(rand.NewPCG(cycle, uint64(crc32.ChecksumIEEE([]byte(setting))))), values)
 	}
+
+	turn := p.part.Number + int(p.elapsed/(settingsCycle/time.Duration(len(values))))
+	value := values[turn%len(values)]
+	p.chosen[name(value)]++
+	return value
 }
 
 // choicesMade returns the choices of a round, without the faults whose turn did not come because

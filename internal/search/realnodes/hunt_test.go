@@ -81,6 +81,22 @@ func TestFailFastCutsOffTheRoundsBesideAFailure(t *testing.T) {
 	}
 }
 
+func TestFailFastEndsTheLoadAtTheFirstViolation(t *testing.T) {
+	for _, failFast := range []bool{false, true} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := newFakeStore(), &Hunt{FailFast: failFast}
+			s.drops = func(string) bool { return s.pauses.Load() > 0 }
+			h.Workloads, h.Config.Time = []string{"register"}, 2*time.Minute
+
+			began := time.Now()
+			r, out := s.hunt(t, h, "pause=one", 1)
+			if took := time.Since(began); r.Verdict != harness.Invalid || (took < h.Config.Time) != failFast {
+				t.Errorf("got %s after %v, want invalid, before the load's end: %t\n%s", r.Verdict, took, failFast, out)
+			}
+		})
+	}
+}
+
 func TestHangInTheLastRunDoesNotPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()

@@ -188,6 +188,10 @@ func (p *planner) drawLightTraffic(r *round) {
 		setDefault(&r.Writes, 80)
 	}
 
+	if slices.Contains(parseFaultList(r.Nemesis), crashDegraded) { // only the writes of a moment can be lost
+		setDefault(&r.Rate, min(bulkRate, p.rateMax))
+	}
+
 	setDefault(&r.Rate, lightRate)
 	setDefault(&r.Availability, "none")
 	r.FaultsUntil = max(r.FaultsUntil, 8*r.Time)

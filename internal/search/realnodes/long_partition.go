@@ -52,32 +52,16 @@ func (p *planner) needsLongPartitions() bool {
 	return p.offer.Turns && p.offer.Notice == 0 && p.userChoices.FaultTime == 0 && p.userChoices.Time == 0
 }
 
-// nextLongPartition is the source of the long partitions that the cluster of rapid faults has not
-// had.
-func (p *planner) nextLongPartition() (round, bool) {
-	if !p.hasSeed || p.stoppedByFailFast() {
-		return round{}, false
-	}
+// isDueAsLongPartition reports whether a situation is a long partition that the hunt has not had, and
+// has the time for. On the extra cluster it must have occurred, because heavy rounds end the load there.
+func (p *planner) isDueAsLongPartition(s situation) bool {
+	load := s.pattern.notice + loadTimeBeyondNotice
+	hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
 
-	offered := expandFaultChoices(p.offer.Faults)
-	for _, s := range p.possibleSituations(offered) {
-		load := s.pattern.notice + loadTimeBeyondNotice
-		hasTime := p.loadTimeLeft(0) > load || p.mayExceedBudgetForLongPartitions() && p.loadTimeBeforeDeadline() > load
-
-		if s.pattern.notice > 0 && hasTime && !p.hasHadInFull(s) {
-			return p.drawRound(p.selectFaults(s.pattern, offered, forever), offered), true
-		}
-	}
-	return round{}, false
-}
-
-// hasHadInFull reports whether the round of a situation is running or has ended. On the cluster of
-// rapid faults the situation must also have occurred, because heavy rounds end the load there.
-func (p *planner) hasHadInFull(s situation) bool {
-	return slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name }) ||
-		slices.ContainsFunc(p.finishedEntriesOf(s.pattern), func(e *logEntry) bool {
-			return e.Round.Purpose != forRapidFaults || slices.Contains(e.Finding.Tried, hunt.SituationRowName(s.name))
-		})
+	hasHad := slices.ContainsFunc(p.finishedEntriesOf(s.pattern), func(e *logEntry) bool {
+		return e.Round.Purpose != forRapidFaults || slices.Contains(e.Finding.Tried, hunt.SituationRowName(s.name))
+	})
+	return s.pattern.notice > 0 && p.hasSeed && !p.stoppedByFailFast() && hasTime && !hasHad
 }
 
 // mayExceedBudgetForLongPartitions reports whether the hunt would otherwise pass without them.

@@ -62,9 +62,9 @@ func (h *Hunt) callInLoop(call func()) {
 }
 
 func (h *Hunt) beginRounds(ctx context.Context) {
-	for ctx.Err() == nil && h.hasRoom() {
+	for ctx.Err() == nil {
 		r, ok := h.planner.next(h.elapsed(), roundsOf(h.running))
-		if !ok || h.runsOnlyLightReplays() && !r.isLightReplay() {
+		if !ok || !h.hasRoomFor(r) {
 			break
 		}
 
@@ -90,25 +90,26 @@ func (h *Hunt) mainAttempts() []*attempt {
 	return filter(h.running, func(a *attempt) bool { return a.round.Purpose != forRapidFaults })
 }
 
-// hasRoom reports whether a round may begin beside those that are running. None does while a run
-// that has been judged stops or returns its cluster.
-func (h *Hunt) hasRoom() bool {
+// hasRoomFor reports whether a round may begin beside those that are running. Until every kind of
+// fault has been tried, the extra cluster is for the light rounds of the search.
+func (h *Hunt) hasRoomFor(r round) bool {
 	running := h.mainAttempts()
-	if h.runsOnlyLightReplays() {
-		return len(running) < h.clusters.replaysAtOnce()
+	switch {
+	case len(running) == 0:
+		return true
+	case !slices.ContainsFunc(running, func(a *attempt) bool { return !a.round.isLightReplay() }):
+		return r.isLightReplay() && len(running) < h.clusters.replaysAtOnce()
+	case (r.Purpose == forControl || !r.needsWholeMachine()) && h.hasRoomForExtraCluster():
+		if _, isDue := h.planner.firstProposal((*planner).nextUntriedKind); isDue {
+			return true
+		}
 	}
 
+	// A run that has been judged is stopping or returning its cluster.
 	blocks := func(a *attempt) bool { return a.judged || !a.round.countsAsSeedRun() }
 	heavy := len(filter(running, func(a *attempt) bool { return a.round.isHeavy() }))
-	return len(running) == 0 || !slices.ContainsFunc(running, blocks) && h.clusters.hasRoom(len(running)) &&
+	return !slices.ContainsFunc(running, blocks) && h.clusters.hasRoom(len(running)) &&
 		heavy < min(heavyRoundsMax, max(1, runtime.GOMAXPROCS(0)/coresPerHeavyRound))
-}
-
-// runsOnlyLightReplays reports whether light replays are running, and no other round.
-func (h *Hunt) runsOnlyLightReplays() bool {
-	isOther := func(a *attempt) bool { return !a.round.isLightReplay() }
-	running := h.mainAttempts()
-	return len(running) > 0 && !slices.ContainsFunc(running, isOther)
 }
 
 func (h *Hunt) stopIdleClusters(ctx context.Context) {

@@ -35,6 +35,7 @@ type historyObserver struct {
 	loadEnded            atomic.Bool // the load has ended
 	waiting              atomic.Bool // little but a long wait is left
 	nodesStarted         atomic.Bool // the nodes have started
+	answered             atomic.Bool // a client's request has succeeded
 	timedOut             atomic.Bool // a node's requests still timed out at the end
 	triedWrite           atomic.Bool // a client has sent a write
 	membershipReverted   atomic.Bool // a membership change has been reverted
@@ -146,6 +147,9 @@ func (o *historyObserver) readLine(line []byte) {
 	o.beginActivity(activities[op.Phase])
 	if op.Process >= 0 && keyChangeOf(harness.Op{F: op.F, TTL: op.TTL}) != "" {
 		o.triedWrite.Store(true)
+	}
+	if op.Process >= 0 && op.Kind == harness.OK {
+		o.answered.Store(true)
 	}
 	if op.ErrorKind == errorkind.FrequentTimeouts {
 		o.timedOut.Store(true)

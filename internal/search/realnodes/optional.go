@@ -42,7 +42,7 @@ func (h *Hunt) recordFunctionSupport(e *logEntry, a *attempt) {
 		case slices.Contains(h.Workloads, name), slices.Contains(h.Workloads, a.round.Workload):
 		case a.Stats.OK == 0, nodesFailed(a.Result): // that explains the failed calls
 		case len(without(h.planner.offer.Workloads, e.Unsupported)) > 1:
-			h.Progressf("  left out: workload %s: %s", name, whyUnsupported)
+			h.printNoteOnce(fmt.Sprintf("left out: workload %s: %s", name, whyUnsupported))
 			e.Unsupported = append(e.Unsupported, name)
 		}
 	}

@@ -61,7 +61,8 @@ var (
 	isolate       = namedFault{nemesis.PartitionKind, "isolate"}
 	halves        = namedFault{nemesis.PartitionKind, "halves"}
 	killAbsent    = namedFault{nemesis.KillKind, "absent"}
-	crashEach     = namedFault{nemesis.CrashKind, "each"}
+	crashEach     = namedFault{nemesis.CrashKind, nemesis.AtEachCall}
+	crashDegraded = namedFault{nemesis.CrashKind, nemesis.AtEachCallDegraded}
 	crashRecovery = namedFault{nemesis.CrashKind, "recovery"}
 
 	inTurn = &faultPattern{
@@ -266,7 +267,9 @@ func (f namedFault) hasEffect(effects harness.Effect) bool {
 func (f namedFault) isSequence() bool   { return nemesis.IsSequence(f.kind, f.name) }
 func (f namedFault) damagesFiles() bool { return nemesis.DamagesFiles(f.kind, f.name) }
 
-func (f namedFault) enumeratesPoints() bool { return f == crashEach || f == crashRecovery }
+func (f namedFault) enumeratesPoints() bool {
+	return f == crashEach || f == crashDegraded || f == crashRecovery
+}
 
 // repeats reports whether the fault consists of several, which need their time.
 func (f namedFault) repeats() bool {

@@ -85,7 +85,7 @@ func (p *planner) next(elapsed time.Duration, running []round) (round, bool) {
 func (p *planner) nextFrom(elapsed time.Duration, running []round, sources ...roundSource) (round, bool) {
 	p.elapsed, p.running, p.hasSeed = elapsed, running, false
 	for seed := range hunt.UncountedSeeds(*p.part) {
-		if !slices.ContainsFunc(running, func(r round) bool { return r.Seed == seed }) {
+		if !slices.ContainsFunc(running, func(r round) bool { return r.Seed == seed && r.countsAsSeedRun() }) {
 			p.seed, p.hasSeed = seed, true
 			break
 		}

@@ -103,6 +103,37 @@ func TestEveryKindOfFaultIsTriedWithinFiveMinutesEvenAfterAFailure(t *testing.T)
 	}
 }
 
+func TestHuntOfTenMinutesHasEachValueOfASetting(t *testing.T) {
+	o := sampleStores()["ring"]
+	o.Sizes, o.Smallest = []int{3, 4, 5}, 0
+	o.Values = map[string][]string{"quorum": {"strict", "sloppy"}, "log": {"a", "b", "c", "d"}}
+
+	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
+	p.part.Plan.Budget = 10 * time.Minute
+	var rows []string
+	for r, ok := p.next(0, nil); ok; r, ok = p.next(p.elapsed, nil) {
+		if p.recordValidRound(r, 15*time.Second); r.countsAsSeedRun() {
+			rows = append(rows, r.settingRows()...)
+		}
+	}
+
+	if want := (&Hunt{offer: o}).variedSettingRows(); !containsAll(rows, want) {
+		t.Errorf("got %q, want all of %q", rows, want)
+	}
+}
+
+func TestHuntBeginsWithTheValueThatEarlierHuntsHadLeast(t *testing.T) {
+	for earlier, want := range map[string]string{
+		"": "quorum=strict", "quorum=sloppy": "quorum=strict", "quorum=strict": "quorum=sloppy",
+	} {
+		state := persistentState{Planned: map[string]int{earlier: 1}}
+		p := newTestPlanner(sampleStores()["slow"], engine.Test{}, 0, state)
+		if got := p.passSeed().Settings; !slices.Equal(got, []string{want}) {
+			t.Errorf("after a hunt with %q: got %q, want %s", earlier, got, want)
+		}
+	}
+}
+
 // failedRun returns the entry of a run with one failure.
 func failedRun(name string) (e logEntry) {
 	e.Extra = true

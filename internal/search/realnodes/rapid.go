@@ -9,14 +9,15 @@ import (
 	"cartwheel/harness"
 )
 
-// A round of long faults mostly waits: for the store to detect a fault, to recover, and to settle. A
-// cluster of its own uses that time for the rounds of [planner.selectSpareTimeFaults], so these take
-// nothing from the other patterns. If a hunt may have only one cluster, they are drawn like any other.
+// A round of long faults mostly waits: for the store to detect a fault, to recover, and to settle. An
+// extra cluster uses that time: first for the untried kinds of fault, see [Hunt.hasRoomFor], and then
+// for the rounds of [planner.selectSpareTimeFaults]. If a hunt may have only one cluster, these are
+// drawn like any other.
 
-// idleShareForRapidFaults is the idle share of the processors' time that a round of rapid faults needs
+// idleShareForExtraCluster is the idle share of the processors' time that a round on that cluster needs
 // to begin. The measurement includes the previous such round, so a machine that it has filled gets a
 // pause.
-const idleShareForRapidFaults = 0.1
+const idleShareForExtraCluster = 0.1
 
 // quickRestartMax is the longest time that nodes may need to serve again after a rapid fault. Slower
 // restarts, such as those of a JVM, would take the processors from the other rounds.
@@ -35,7 +36,7 @@ func (h *Hunt) scheduleRapidFaults(ctx context.Context) {
 		if i >= 0 {
 			h.running[i].control.EndLoad(errNeedsMachine)
 		}
-	case i < 0 && ctx.Err() == nil && h.clusters.hasRoomForRapidFaults():
+	case i < 0 && ctx.Err() == nil && h.hasRoomForExtraCluster():
 		if r, ok := h.planner.nextFrom(h.elapsed(), others, (*planner).nextSpareTimeRound); ok {
 			h.startRound(ctx, r)
 		}
@@ -48,20 +49,19 @@ func (r round) needsWholeMachine() bool {
 	return r.isHeavy() || r.Limit != "" || !r.isPartOfSearch()
 }
 
-func (all *clusterPool) hasRoomForRapidFaults() bool {
-	if all.fixedClusterCount > 0 {
-		return false
-	}
-
-	all.capacity.measure()
-	return all.capacity.hasIdleShare(idleShareForRapidFaults)
+// hasRoomForExtraCluster reports whether one cluster more than the limit may run. The store must have
+// answered in each run, because a start takes the processors, and may fail.
+func (h *Hunt) hasRoomForExtraCluster() bool {
+	blocks := func(a *attempt) bool { return a.judged || a.round.needsWholeMachine() || !a.observer.answered.Load() }
+	return h.offer.Own && h.Workers == 0 && len(h.running) <= h.clusters.limit() &&
+		!slices.ContainsFunc(h.running, blocks) && h.clusters.capacity.hasIdleShare(idleShareForExtraCluster)
 }
 
 // nextSpareTimeRound is the source of the rounds that run beside a seed of the search. It leaves out
 // the faults under which the store is known to fail, because each failure costs a new cluster.
 func (p *planner) nextSpareTimeRound() (round, bool) {
 	user := p.userChoices
-	if !p.offer.Own || p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
+	if p.part.Plan.Budget == 0 || user.FaultTime > 0 || user.UpgradeFrom != "" ||
 		!slices.ContainsFunc(p.running, round.countsAsSeedRun) || !p.mayStartSeed(p.replayAndShrinkReserve()) {
 		return round{}, false
 	}
@@ -92,7 +92,7 @@ func (p *planner) nextSpareTimeRound() (round, bool) {
 
 // selectSpareTimeFaults returns what the hunt has not tried, and rapid faults only if nothing is left.
 func (p *planner) selectSpareTimeFaults(offered []namedFault) (faultSelection, bool) {
-	if s, ok := p.selectSituation(offered); ok {
+	if s, ok := p.selectSituation(offered, p.isUntried); ok {
 		return s, true
 	}
 

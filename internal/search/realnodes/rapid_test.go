@@ -2,6 +2,7 @@ package realnodes
 
 import (
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -36,7 +37,7 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 		t.Error("rapid faults begin alone, want the other patterns first")
 	}
 
-	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=each", "crash=recovery", "kill=absent")
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery", "kill=absent")
 	r, ok := p.nextRapidRound(seed)
 	if !ok || r.Seed == seed.Seed || r.FaultTime > 120*time.Millisecond || r.Rate != lightRate ||
 		r.needsWholeMachine() {
@@ -63,7 +64,7 @@ func TestRapidFaultsRunOnlyBesideASeed(t *testing.T) {
 func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
 	p.known.Failures = map[string]string{"lost-write under power": "it does not sync"}
-	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=each", "crash=recovery", "kill=absent")
+	_, p.offer.Faults = splitFaultChoices(p.offer.Faults, "crash=degraded", "crash=recovery", "kill=absent")
 
 	for range 10 {
 		r, ok := p.nextRapidRound(seed)
@@ -120,16 +121,62 @@ func TestRapidFaultsDoNotCountAsLongOnes(t *testing.T) {
 
 func TestSecondClusterNeedsIdleProcessors(t *testing.T) {
 	for idle, want := range map[uint64]struct {
-		rapid   bool
+		extra   bool
 		replays int
 	}{5: {false, 1}, 30: {true, 1}, 60: {true, 2}} {
-		all := clusterPool{offer: testOffer(true)}
-		all.capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
-		all.capacity.adjust(machineSample(idle, 200, memoryRoom), 1)
+		h := Hunt{offer: testOffer(true), clusters: clusterPool{offer: testOffer(true)}}
+		capacity := &h.clusters.capacity
+		*capacity = clusterCountLimiter{last: machineSample(0, 100, 0), measuredAt: time.Now().Add(time.Hour)}
+		capacity.adjust(machineSample(idle, 200, memoryRoom), 1)
 
-		rapid, replays := all.hasRoomForRapidFaults(), all.replaysAtOnce()
-		if rapid != want.rapid || replays != want.replays {
-			t.Errorf("%d %% idle: room for rapid faults: %t, and for %d replays; want %+v", idle, rapid, replays, want)
+		extra, replays := h.hasRoomForExtraCluster(), h.clusters.replaysAtOnce()
+		if extra != want.extra || replays != want.replays {
+			t.Errorf("%d %% idle: room for an extra cluster: %t, and for %d replays; want %+v",
+				idle, extra, replays, want)
+		}
+	}
+}
+
+func TestKindsOfFaultBeginSideBySideOnceTheStoreHasAnswered(t *testing.T) {
+	p := newTestPlanner(sampleStores()["ring"], engine.Test{}, 0, persistentState{})
+	h := Hunt{offer: p.offer, planner: p, clusters: clusterPool{offer: p.offer}}
+	h.clusters.capacity.measuredAt = time.Now().Add(time.Hour)
+
+	// begin begins the next round if there is room, and returns its purpose and its pattern.
+	begin := func() string {
+		r, _ := p.next(p.elapsed, roundsOf(h.running))
+		if !h.hasRoomFor(r) {
+			return "nothing"
+		}
+		h.running = append(h.running, &attempt{round: r, observer: newHistoryObserver(r)})
+		return strings.TrimSpace(string(r.Purpose) + " " + r.Pattern)
+	}
+	answer := func() { h.running[len(h.running)-1].observer.answered.Store(true) }
+	end := func(i int) func() {
+		return func() {
+			p.recordValidRound(h.running[i].round, 0)
+			h.running = slices.Delete(h.running, i, i+1)
+		}
+	}
+
+	for i, step := range []struct {
+		event func()
+		want  string
+	}{
+		{func() {}, string(forControl)},
+		{func() {}, "nothing"},
+		{answer, "search " + inTurn.name},
+		{answer, "nothing"},
+		{end(0), string(forControl)}, // with large values
+		{end(1), "search " + everyKindPattern.name},
+		{answer, "nothing"},
+		{end(0), "search " + movingDataPattern.name},
+		{answer, "nothing"},
+		{end(0), "nothing"}, // the extra cluster is left to the situations
+	} {
+		step.event()
+		if got := begin(); got != step.want {
+			t.Fatalf("step %d: %s begins, want %s", i, got, step.want)
 		}
 	}
 }

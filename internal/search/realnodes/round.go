@@ -87,7 +87,7 @@ func setDefault[T comparable](field *T, value T) {
 }
 
 // countsAsSeedRun reports whether the round counts as the run of its seed. Of any other round only
-// the failures count, and no seed begins while it runs, because its result decides what comes next.
+// the failures count.
 func (r round) countsAsSeedRun() bool {
 	return r.Purpose == forSearch || r.Purpose == forOldFailure || r.Purpose == forLead || r.Purpose == forRapidFaults
 }

@@ -90,7 +90,7 @@ func (a *attempt) hadInfrastructureError() bool {
 // startRound starts the goroutine of a round.
 func (h *Hunt) startRound(ctx context.Context, r round) {
 	p := h.planner
-	if !p.endsWithBudget(r) && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds+len(h.running) == 0 {
+	if p.needsSeedForVerdict() && r.countsAsSeedRun() && r.Answers == 0 && p.part.Tally.Seeds == 0 {
 		h.warnOfOverrun(r)
 	}
 	if r.UsesOvertime && p.timeLeft() < r.Time {
@@ -240,8 +240,13 @@ func (h *Hunt) onProgress(a *attempt, p runner.Progress) {
 
 	// The bug often keeps a membership change from ending, too. But with a list of known failures,
 	// the rest of the run could show that the violation is one of them.
-	if len(h.known.Failures) == 0 {
-		time.AfterFunc(p.Remaining+cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
+	if len(h.known.Failures) > 0 {
+		return
+	}
+
+	time.AfterFunc(p.Remaining+cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)+stuckAfter, a.stop)
+	if h.FailFast && h.baseline == nil {
+		a.control.EndLoad(errEnough)
 	}
 }
 
@@ -273,7 +278,8 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 
 	for _, other := range h.running {
 		isNeedless := other.round.Purpose == forComparison && !other.judged && !p.comparison.needsReplay(other.round)
-		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
+		mayExplainFailure := other.round.Purpose == forControl
+		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 && !mayExplainFailure {
 			other.stop()
 		}
 	}

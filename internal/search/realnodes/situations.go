@@ -32,19 +32,19 @@ var situations = []situation{
 	}},
 }
 
-// nextLateSituation is the source of the situations for which the cluster of rapid faults has found
-// no time in the first half of the budget.
-func (p *planner) nextLateSituation() (round, bool) {
-	budget := p.part.Plan.Budget
-	if budget == 0 || p.elapsed < budget/2 || !p.mayStartSeed(p.replayAndShrinkReserve()) {
+// nextSituation is the source of the situations that the extra cluster has not had. Except for the long
+// partitions, it leaves them to that cluster in the first half of the budget.
+func (p *planner) nextSituation() (round, bool) {
+	budget, offered := p.part.Plan.Budget, expandFaultChoices(p.offer.Faults)
+	isLate := budget > 0 && p.elapsed >= budget/2 && p.mayStartSeed(p.replayAndShrinkReserve())
+
+	selection, ok := p.selectSituation(offered, func(s situation) bool {
+		return p.isDueAsLongPartition(s) || s.pattern.notice == 0 && isLate && p.isUntried(s)
+	})
+	if !ok {
 		return round{}, false
 	}
-
-	offered := p.faultsForNextDraw()
-	if s, ok := p.selectSituation(offered); ok {
-		return p.drawRound(s, offered), true
-	}
-	return round{}, false
+	return p.drawRound(selection, offered), true
 }
 
 func (p *planner) possibleSituations(offered []namedFault) []situation {
@@ -54,16 +54,17 @@ func (p *planner) possibleSituations(offered []namedFault) []situation {
 	})
 }
 
-// selectSituation returns the faults of the first situation that has not had its round.
-func (p *planner) selectSituation(offered []namedFault) (faultSelection, bool) {
+// selectSituation returns the faults of the first situation that is due, and is not running.
+func (p *planner) selectSituation(offered []namedFault, isDue func(situation) bool) (faultSelection, bool) {
 	for _, s := range p.possibleSituations(offered) {
-		isRunning := slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name })
-		if !isRunning && len(p.finishedEntriesOf(s.pattern)) == 0 {
+		if isDue(s) && !slices.ContainsFunc(p.running, func(r round) bool { return r.Pattern == s.pattern.name }) {
 			return p.selectFaults(s.pattern, offered, forever), true
 		}
 	}
 	return faultSelection{}, false
 }
+
+func (p *planner) isUntried(s situation) bool { return len(p.finishedEntriesOf(s.pattern)) == 0 }
 
 // finishedEntriesOf returns the entries of the seeds that had a pattern, and were not cut off.
 func (p *planner) finishedEntriesOf(pt *faultPattern) []*logEntry {

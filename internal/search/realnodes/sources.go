@@ -20,8 +20,7 @@ func (p *planner) nextSeed() (round, bool) {
 	return p.firstProposal(
 		(*planner).nextEarlyOldFailure, // the smallest runs of earlier hunts' failures
 		(*planner).nextUntriedKind,     // every kind of fault once, before any depth
-		(*planner).nextLongPartition,   // if the store does not say when it notices a fault
-		(*planner).nextLateSituation,   // the basic situations that no run has had
+		(*planner).nextSituation,       // the costly situations that no run has had
 		(*planner).nextOldFailure,
 		(*planner).nextFollowUp, // of something that a checker had to allow
 		(*planner).nextDraw,     // the pattern and the faults that were tried least
