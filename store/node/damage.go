@@ -26,7 +26,6 @@ func (n *Node) quarantinedKeys() (keys []store.Key) {
 // Salvage merges the readable records of a damaged directory into the node's records. Transfers
 // then hand over those of partitions that the node does not own.
 func (i nodeInspector) Salvage(ctx context.Context, dir string) (read, changed int, err error) {
-	defer i.n.disk.noteChange()
 	return i.n.disk.Salvage(ctx, dir)
 }
 
@@ -40,7 +39,6 @@ func (i nodeInspector) AcceptLoss(ctx context.Context, key store.Key) (released 
 	if !was {
 		return 0, err
 	}
-	i.n.disk.noteChange()
 	return 1, nil
 }
 

@@ -85,7 +85,7 @@ func (n *Node) unfence(ctx context.Context, keep bool, by string) error {
 		return err
 	}
 
-	if n.disk.noteChange(); keep {
+	if keep {
 		n.log.Warn("kept the fenced data", "by", by)
 	} else {
 		n.log.Warn("discarded the fenced data", "by", by)

@@ -23,7 +23,8 @@ func (n *Node) openDisk() (err error) {
 		}
 	}
 
-	replica, err := storage.Open(storage.Options{
+	n.changes.at.Store(int64(n.began))
+	n.disk, err = storage.Open(storage.Options{
 		FS:                c.FS,
 		Dir:               c.Dir,
 		Self:              c.ID,
@@ -47,21 +48,18 @@ func (n *Node) openDisk() (err error) {
 		OnStall:           n.admission.Stalled,
 		HasPeers:          true,
 		OnDamage:          c.OnDamage,
+		OnChange:          func() { n.changes.note(c.Now()) },
 	})
-	if err != nil {
-		return err
-	}
-
-	n.disk = newChangeTrackingDisk(replica, c.Now)
-	return nil
+	return err
 }
 
 // A latencyReportingDisk wraps the disk for client requests, whichever node coordinates them. It
 // reports their latency to the admission gate, which throttles background work accordingly.
 // Operations without a request id, such as hints and repairs from other nodes, are not measured.
 type latencyReportingDisk struct {
-	*changeTrackingDisk
+	*storage.Replica
 	admission *admission.Gate
+	now       func() time.Duration
 }
 
 // observeLatency records the latency of an operation that began at the given time.
@@ -74,13 +72,13 @@ func (f latencyReportingDisk) observeLatency(ctx context.Context, began time.Dur
 // Get reads a key (see [storage.Replica.Get]).
 func (f latencyReportingDisk) Get(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.changeTrackingDisk.Get(ctx, p, key)
+	return f.Replica.Get(ctx, p, key)
 }
 
 // Recall reads a key (see [storage.Replica.Recall]).
 func (f latencyReportingDisk) Recall(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.changeTrackingDisk.Recall(ctx, p, key)
+	return f.Replica.Recall(ctx, p, key)
 }
 
 // Put writes a version (see [storage.Replica.Put]).
@@ -88,7 +86,7 @@ func (f latencyReportingDisk) Put(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, w storage.Write,
 ) (version.Set, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.changeTrackingDisk.Put(ctx, p, key, hintFor, w)
+	return f.Replica.Put(ctx, p, key, hintFor, w)
 }
 
 // Merge merges a set (see [storage.Replica.Merge]).
@@ -96,7 +94,7 @@ func (f latencyReportingDisk) Merge(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.changeTrackingDisk.Merge(ctx, p, key, hintFor, s)
+	return f.Replica.Merge(ctx, p, key, hintFor, s)
 }
 
 // Buffer merges a set (see [storage.Replica.Buffer]).
@@ -104,5 +102,5 @@ func (f latencyReportingDisk) Buffer(
 	ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,
 ) (bool, error) {
 	defer f.observeLatency(ctx, f.now())
-	return f.changeTrackingDisk.Buffer(ctx, p, key, hintFor, s)
+	return f.Replica.Buffer(ctx, p, key, hintFor, s)
 }

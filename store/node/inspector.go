@@ -34,7 +34,7 @@ func (i nodeInspector) Copy(ctx context.Context, key store.Key) (transport.Copy,
 		return transport.Copy{}, err
 	}
 
-	hints, err := i.n.disk.Replica.Hints(ctx, p, key)
+	hints, err := i.n.disk.Hints(ctx, p, key)
 	if err != nil {
 		return transport.Copy{}, err
 	}
@@ -129,7 +129,7 @@ func (i nodeInspector) Status(context.Context) (transport.Status, error) {
 		Wall:        n.config.Clock.Now(),
 		Hints:       stored.Hints,
 		InFlight:    coordinated.InFlight,
-		WriteAge:    now - n.disk.lastChange(),
+		WriteAge:    now - n.changes.last(),
 		Counters:    n.counters(),
 		Draining:    n.server.Draining(),
 	}
@@ -204,7 +204,7 @@ func (n *Node) counters() map[string]uint64 {
 		"transfer_dropped":         t.Dropped,
 		"transfer_damaged":         t.Damaged,
 		"protocol_refused":         n.server.Strangers(),
-		"storage_changes":          n.disk.changes.Load(),
+		"storage_changes":          n.changes.count.Load(),
 		"storage_amnesia":          s.Amnesia,
 		"storage_damaged":          s.Damaged,
 		"storage_set_aside":        s.SetAside,

@@ -35,7 +35,8 @@ type Node struct {
 	placement   *placement.Placement
 	began       time.Duration
 	admission   *admission.Gate // nil: background work is not limited
-	disk        *changeTrackingDisk
+	disk        *storage.Replica
+	changes     changeTracker
 	detector    *detector.Detector
 	clocks      *skew.Watcher
 	peers       *transport.Peers
@@ -78,7 +79,7 @@ func (n *Node) start() error {
 		return err
 	}
 
-	own := latencyReportingDisk{changeTrackingDisk: n.disk, admission: n.admission}
+	own := latencyReportingDisk{Replica: n.disk, admission: n.admission, now: c.Now}
 	if err := n.openMembership(); err != nil {
 		return err
 	}

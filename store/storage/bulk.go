@@ -209,6 +209,7 @@ func (r *Replica) writeWithLeaves(b *Batch, p ring.Partition, leaves []leafUpdat
 		return err
 	}
 
+	defer r.opts.OnChange()
 	end := r.forest.beginWrite(p)
 	if err := r.write(r.data, b); err != nil {
 		end()

@@ -66,6 +66,9 @@ type Options struct {
 	// OnDamage is called when a table on disk turns out to be damaged. The next Open removes it. It
 	// must not block; default none.
 	OnDamage func()
+	// OnChange is called after each write that may have changed a record or stored a hint; default
+	// none.
+	OnChange func()
 }
 
 func (o Options) withDefaults() Options {
@@ -97,6 +100,9 @@ func (o Options) withDefaults() Options {
 	}
 	if o.OnDamage == nil {
 		o.OnDamage = func() {}
+	}
+	if o.OnChange == nil {
+		o.OnChange = func() {}
 	}
 	if o.Wrap == nil {
 		o.Wrap = func(kv KV) KV { return kv }

@@ -299,6 +299,8 @@ func (r *Replica) saveRecord(
 		r.refused.Add(1)
 		return err
 	}
+
+	defer r.opts.OnChange()
 	if err := r.write(r.hints, &b); err != nil {
 		r.ledger.add(hintFor, -hints, -grows)
 		return err
