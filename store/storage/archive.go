@@ -3,6 +3,7 @@ package storage
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"encoding/binary"
 	"errors"
@@ -57,8 +58,8 @@ func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a
 			"archive %q of partition %d: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, p, store.ErrInvalid)
 	}
-	if !r.gate.enter() {
-		return a, closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return a, err
 	}
 	defer r.gate.leave()
 
@@ -91,23 +92,18 @@ func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partitio
 
 	out := newArchiveWriter(f, p)
 	prefix := dataKey(p, "")
-	var visitErr error
-	if err := r.data.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
-		if visitErr = ctx.Err(); visitErr != nil {
-			return false
-		}
+	if err := scanPrefix(r.data, prefix, func(at, b []byte) error {
 		rec, err := r.decodeOrReport(at, b)
 		if err != nil {
 			a.LeftOut++
-			return true
+			return ctx.Err()
 		}
-		visitErr = out.add(store.Key(at[len(prefix):]), rec.set)
-		return visitErr == nil
+		return cmp.Or(ctx.Err(), out.add(store.Key(at[len(prefix):]), rec.set))
 	}); err != nil {
 		return err
 	}
 
-	if err := errors.Join(visitErr, out.writeTrailer()); err != nil {
+	if err := out.writeTrailer(); err != nil {
 		return err
 	}
 	a.Keys, a.SizeBytes = out.keys, out.size

@@ -41,14 +41,10 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, store.ErrInvalid)
 	}
-	if !r.gate.enter() {
-		return b, closedError()
-	}
-	defer r.gate.leave()
-
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return b, err
 	}
+	defer r.gate.leave()
 
 	fs := r.opts.FS
 	b.Dir = path.Join(r.opts.Dir, backupsDir, name)

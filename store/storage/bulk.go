@@ -34,22 +34,13 @@ func (r *Replica) State(ctx context.Context, p ring.Partition, key store.Key) (S
 // in one batch with one sync. The keys must ascend. It returns how many records changed. The
 // changes are on disk.
 func (r *Replica) MergeAll(ctx context.Context, p ring.Partition, states []State) (changed int, err error) {
-	keys := make([]store.Key, len(states))
-	for i, s := range states {
-		keys[i] = s.Key
-	}
-	unlock, err := r.lockKeys(ctx, p, keys)
+	defer wrapError(&err, "merge %d keys of partition %d", len(states), p)
+	unlock, err := lockKeysOf(ctx, r, p, states, func(s State) store.Key { return s.Key })
 	if err != nil {
-		return 0, fmt.Errorf("merge %d keys of partition %d: %w", len(states), p, err)
+		return 0, err
 	}
 	defer unlock()
-	if changed, err = r.mergeAll(ctx, p, states); err != nil {
-		return 0, fmt.Errorf("merge %d keys of partition %d: %w", len(states), p, err)
-	}
-	return changed, nil
-}
 
-func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State) (changed int, err error) {
 	if err := r.Healthy(); err != nil {
 		return 0, err
 	}
@@ -112,22 +103,13 @@ func (r *Replica) mergeAll(ctx context.Context, p ring.Partition, states []State
 // leaf was read: other nodes may not have the change. It deletes the leaves in the same batch. The
 // keys must ascend. It returns how many records it deleted.
 func (r *Replica) DropAll(ctx context.Context, p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
-	keys := make([]store.Key, len(known))
-	for i, l := range known {
-		keys[i] = l.Key
-	}
-	unlock, err := r.lockKeys(ctx, p, keys)
+	defer wrapError(&err, "drop %d keys of partition %d", len(known), p)
+	unlock, err := lockKeysOf(ctx, r, p, known, func(l merkle.Leaf) store.Key { return l.Key })
 	if err != nil {
-		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
+		return 0, err
 	}
 	defer unlock()
-	if dropped, err = r.dropMatchingRecords(p, known); err != nil {
-		return 0, fmt.Errorf("drop %d keys of partition %d: %w", len(known), p, err)
-	}
-	return dropped, nil
-}
 
-func (r *Replica) dropMatchingRecords(p ring.Partition, known []merkle.Leaf) (dropped int, err error) {
 	var b Batch
 	var leaves []leafUpdate
 	for _, l := range known {
@@ -147,9 +129,11 @@ func (r *Replica) dropMatchingRecords(p ring.Partition, known []merkle.Leaf) (dr
 	return len(leaves), r.writeWithLeaves(&b, p, leaves)
 }
 
-// lockKeys locks several keys of a partition. The keys must ascend: with one order for all, two
-// operations cannot block each other (deadlock).
-func (r *Replica) lockKeys(ctx context.Context, p ring.Partition, keys []store.Key) (unlock func(), err error) {
+// lockKeysOf locks the keys of several items in a partition. The keys must ascend: with one order
+// for all, two operations cannot block each other (deadlock).
+func lockKeysOf[T any](
+	ctx context.Context, r *Replica, p ring.Partition, items []T, keyOf func(T) store.Key,
+) (unlock func(), err error) {
 	var left []func()
 	unlock = func() {
 		for _, l := range left {
@@ -157,10 +141,11 @@ func (r *Replica) lockKeys(ctx context.Context, p ring.Partition, keys []store.K
 		}
 	}
 
-	for i, key := range keys {
-		if i > 0 && key <= keys[i-1] {
+	for i, item := range items {
+		key := keyOf(item)
+		if i > 0 && key <= keyOf(items[i-1]) {
 			unlock()
-			return nil, fmt.Errorf("%q after %q: want keys in ascending order: %w", key, keys[i-1], store.ErrInvalid)
+			return nil, fmt.Errorf("%q is out of ascending order: %w", key, store.ErrInvalid)
 		}
 		l, err := r.lockKey(ctx, p, key, "")
 		if err != nil {

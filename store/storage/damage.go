@@ -236,8 +236,8 @@ func (r *Replica) Lost() []ring.Partition {
 
 // Lose marks a partition as lost: any of its records may be missing.
 func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 

@@ -2,9 +2,6 @@ package storage
 
 import (
 	"context"
-	"fmt"
-
-	"cartwheel/store"
 )
 
 // recordSizeSampleCount is how many records MeanRecordBytes reads.
@@ -13,14 +10,10 @@ const recordSizeSampleCount = 1000
 // MeanRecordBytes estimates the stored size of one of the node's records from the first thousand.
 // It is 0 if there are none.
 func (r *Replica) MeanRecordBytes(ctx context.Context) (uint64, error) {
-	if !r.gate.enter() {
-		return 0, fmt.Errorf("storage: %w", store.ErrClosed)
-	}
-	defer r.gate.leave()
-
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return 0, err
 	}
+	defer r.gate.leave()
 
 	var records, size uint64
 	err := r.data.Scan(dataPrefix, prefixEnd(dataPrefix), func(at, b []byte) bool {

@@ -32,8 +32,8 @@ func (r *Replica) Fenced() (fenced, soleCopies bool) {
 // Unfence lets the refill of a replica with fenced data proceed. With keep, it first salvages all
 // damaged directories. Otherwise they stay as they are.
 func (r *Replica) Unfence(ctx context.Context, keep bool) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 
@@ -71,7 +71,7 @@ func (r *Replica) noteSoleCopy() error {
 // mayHoldSoleCopies reports whether the database has the note of noteSoleCopy, or a layout with one
 // replica. If the database cannot be read, the answer is yes.
 func (r *Replica) mayHoldSoleCopies() bool {
-	if !r.gate.enter() {
+	if r.gate.enter(context.Background()) != nil {
 		return true
 	}
 	defer r.gate.leave()

@@ -63,13 +63,11 @@ func (r *Replica) stopFlusher() {
 
 // Flush waits until everything that was acknowledged before is on disk.
 func (r *Replica) Flush(ctx context.Context) error {
-	if !r.gate.enter() {
-		return closedError()
-	}
-	defer r.gate.leave()
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return err
 	}
+	defer r.gate.leave()
+
 	return r.flushAll()
 }
 

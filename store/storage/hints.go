@@ -60,14 +60,11 @@ func (r *Replica) NextHints(
 	if limit < 1 {
 		return nil, nil, fmt.Errorf("next hints for %s: limit %d: %w", target, limit, store.ErrInvalid)
 	}
-	if !r.gate.enter() {
-		return nil, nil, fmt.Errorf("storage: %w", store.ErrClosed)
+	if err := r.gate.enter(ctx); err != nil {
+		return nil, nil, err
 	}
 	defer r.gate.leave()
 
-	if err := ctx.Err(); err != nil {
-		return nil, nil, err
-	}
 	if r.ledger.hintCount(target) == 0 {
 		return nil, nil, nil // the usual case; every node asks for every other twice a second
 	}
@@ -135,24 +132,22 @@ func (r *Replica) readHintIndexPage(
 // DropHint deletes a delivered hint. If the hint has changed since it was read, it stays, because
 // the target does not have the change yet.
 func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error) {
+	defer wrapError(&err, "drop hint of %q for %s", h.Key, h.Target)
 	unlock, err := r.lockKey(ctx, h.Partition, h.Key, h.Target)
 	if err != nil {
-		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
+		return false, err
 	}
 	defer unlock()
 
 	at := hintKey(h.Partition, h.Key, h.Target)
 	stored, ok, err := r.hints.Get(at)
-	if err != nil {
-		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
-	}
-	if !ok {
-		return false, nil
+	if err != nil || !ok {
+		return false, err
 	}
 
 	rec, err := r.decodeOrReport(at, stored)
 	if err != nil {
-		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
+		return false, err
 	}
 	if !bytes.Equal(rec.set.Encode(), h.Set.Encode()) {
 		return false, nil
@@ -162,7 +157,7 @@ func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error
 	b.Delete(at)
 	b.Delete(hintIndexKey(h.Partition, h.Key, h.Target))
 	if err := r.write(r.hints, &b); err != nil {
-		return false, fmt.Errorf("drop hint of %q for %s: %w", h.Key, h.Target, err)
+		return false, err
 	}
 	r.ledger.add(h.Target, -1, -len(at)-len(stored))
 	return true, nil
@@ -171,16 +166,13 @@ func (r *Replica) DropHint(ctx context.Context, h Hint) (dropped bool, err error
 // countHints fills the ledger at the start with the hints from before, so that they are delivered,
 // too.
 func (r *Replica) countHints() error {
-	var visitErr error
-	err := r.hints.Scan(hintPrefix, prefixEnd(hintPrefix), func(at, b []byte) bool {
+	if err := scanPrefix(r.hints, hintPrefix, func(at, b []byte) error {
 		target, err := hintTarget(at)
-		if visitErr = err; visitErr != nil {
-			return false
+		if err == nil {
+			r.ledger.add(target, 1, len(at)+len(b))
 		}
-		r.ledger.add(target, 1, len(at)+len(b))
-		return true
-	})
-	if err = errors.Join(err, visitErr); err != nil {
+		return err
+	}); err != nil {
 		return fmt.Errorf("count hints: %w", err)
 	}
 	return nil

@@ -3,6 +3,7 @@ package storage
 import (
 	"bytes"
 	"encoding/binary"
+	"errors"
 	"fmt"
 
 	"cartwheel/store"
@@ -165,4 +166,19 @@ func Inspect(key, value []byte) (h Hint, err error) {
 	rec, err := decodeRecord(key, value)
 	h.Set = rec.setWithPruned()
 	return h, err
+}
+
+// parseDataKey is the inverse of dataKey.
+func parseDataKey(at []byte) (ring.Partition, store.Key, error) {
+	return parseCursor(at[len(dataPrefix):])
+}
+
+// scanPrefix calls visit for the entries of a database whose keys have the prefix, until it fails.
+func scanPrefix(kv KV, prefix []byte, visit func(at, value []byte) error) error {
+	var visitErr error
+	err := kv.Scan(prefix, prefixEnd(prefix), func(at, value []byte) bool {
+		visitErr = visit(at, value)
+		return visitErr == nil
+	})
+	return errors.Join(err, visitErr)
 }

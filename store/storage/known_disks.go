@@ -76,8 +76,8 @@ func (r *Replica) BeginRefill(ctx context.Context, owned []ring.Partition) (begu
 }
 
 func (r *Replica) saveKnownDisk(ctx context.Context, n store.NodeID, number uint64) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 

@@ -11,13 +11,11 @@ import (
 
 // History returns the bytes that KeepHistory stored last, or nil. Do not change them.
 func (r *Replica) History(ctx context.Context) ([]byte, error) {
-	if !r.gate.enter() {
-		return nil, fmt.Errorf("storage: %w", store.ErrClosed)
-	}
-	defer r.gate.leave()
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return nil, err
 	}
+	defer r.gate.leave()
+
 	b, _, err := r.data.Get(historyKey)
 	if err != nil {
 		return nil, fmt.Errorf("read the history of layouts: %w", err)
@@ -28,14 +26,10 @@ func (r *Replica) History(ctx context.Context) ([]byte, error) {
 // KeepHistory replaces the stored history of layouts by b. The change is on disk when it returns;
 // after an error it may be. Do not change b afterwards, and do not call KeepHistory concurrently.
 func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
-	if !r.gate.enter() {
-		return fmt.Errorf("storage: %w", store.ErrClosed)
-	}
-	defer r.gate.leave()
-
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return err
 	}
+	defer r.gate.leave()
 
 	var batch Batch
 	batch.Set(historyKey, b)
@@ -57,8 +51,8 @@ func (r *Replica) KeepHistory(ctx context.Context, b []byte) error {
 // KeepHistoryAfterFence stores the history with which a fenced replica starts, once its data is set
 // aside. Do not call it concurrently with KeepHistory.
 func (r *Replica) KeepHistoryAfterFence(ctx context.Context, b []byte) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 

@@ -207,23 +207,18 @@ func (r *Replica) buildTree(p ring.Partition) (*merkle.Tree, error) {
 // from their records, and passes them last.
 func (r *Replica) eachLeaf(prefix []byte, fn func(p ring.Partition, key store.Key, sum merkle.Sum)) error {
 	var damaged []partitionKey
-	var visitErr error
-	err := r.data.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
+	if err := scanPrefix(r.data, prefix, func(at, b []byte) error {
 		p, key, err := parseLeafKey(at)
 		if err != nil {
-			visitErr = err
-			return false
+			return err
 		}
-		sum, err := decodeLeaf(at, b)
-		if err != nil {
+		if sum, err := decodeLeaf(at, b); err == nil {
+			fn(p, key, sum)
+		} else {
 			damaged = append(damaged, partitionKey{p, key})
-			return true
 		}
-		fn(p, key, sum)
-		return true
-	})
-
-	if err = errors.Join(err, visitErr); err != nil {
+		return nil
+	}); err != nil {
 		return err
 	}
 

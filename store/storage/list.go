@@ -76,8 +76,8 @@ func (r *Replica) listedState(ctx context.Context, at partitionKey, entry versio
 
 // scanListIndex reads the entries of a page, and where their records are. A damaged entry is zero.
 func (r *Replica) scanListIndex(ctx context.Context, want KeyRange) (page KeyPage, places []partitionKey, err error) {
-	if !r.gate.enter() {
-		return page, nil, store.ErrClosed
+	if err := r.gate.enter(ctx); err != nil {
+		return page, nil, err
 	}
 	defer r.gate.leave()
 

@@ -2,6 +2,7 @@ package storage
 
 import (
 	"context"
+	"fmt"
 	"sync"
 
 	"golang.org/x/sync/semaphore"
@@ -71,15 +72,19 @@ type shutdownGate struct {
 	running sync.WaitGroup
 }
 
-// enter reports whether the gate is open. If it is, the caller must call leave.
-func (g *shutdownGate) enter() bool {
+// enter fails if the gate is closed or ctx has ended. Otherwise the caller must call leave.
+func (g *shutdownGate) enter(ctx context.Context) error {
+	if ctx.Err() != nil {
+		return context.Cause(ctx)
+	}
+
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	if g.closed {
-		return false
+		return fmt.Errorf("storage: %w", store.ErrClosed)
 	}
 	g.running.Add(1)
-	return true
+	return nil
 }
 
 func (g *shutdownGate) leave() { g.running.Done() }

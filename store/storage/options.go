@@ -3,8 +3,6 @@ package storage
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -78,17 +76,10 @@ func (o Options) withDefaults() Options {
 	if o.BatchBytes <= 0 {
 		o.BatchBytes = restoreBatchBytesMax
 	}
-	if o.FS == nil {
-		o.FS = vfs.Default
-	}
-	if o.Clock == nil {
-		o.Clock = clock.System
-	}
 
-	if o.Expiry == nil {
-		o.Expiry = localClock{o.Clock}
-	}
-
+	o.FS = cmp.Or(o.FS, vfs.Default)
+	o.Clock = cmp.Or[clock.Clock](o.Clock, clock.System)
+	o.Expiry = cmp.Or[ClusterClock](o.Expiry, localClock{o.Clock})
 	o.HintSizeBytesMax = cmp.Or(o.HintSizeBytesMax, 1<<30)
 	o.HintTargetSizeBytesMax = cmp.Or(o.HintTargetSizeBytesMax, o.HintSizeBytesMax/2)
 	o.FlushAfter = cmp.Or(o.FlushAfter, 100*time.Millisecond)
@@ -111,12 +102,8 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) validate() error {
-	var errs []error
-	if o.Dir == "" {
-		errs = append(errs, fmt.Errorf("storage without a directory: %w", store.ErrInvalid))
-	}
-	if o.Rand == nil {
-		errs = append(errs, fmt.Errorf("storage without Rand: %w", store.ErrInvalid))
-	}
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "storage"}
+	v.RejectIf(o.Dir == "", "no directory")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	return v.Err()
 }

@@ -3,7 +3,6 @@ package storage
 import (
 	"context"
 	"encoding/binary"
-	"errors"
 	"fmt"
 	"hash/crc32"
 	"slices"
@@ -87,18 +86,13 @@ func (r *Replica) Unreadable() (all []Unreadable) {
 
 // loadQuarantine reads the quarantine at the start.
 func (r *Replica) loadQuarantine() error {
-	var visitErr error
-	err := r.data.Scan(quarantinePrefix, prefixEnd(quarantinePrefix), func(at, b []byte) bool {
-		var p ring.Partition
-		var key store.Key
-		if p, key, visitErr = parseCursor(at[len(quarantinePrefix):]); visitErr != nil {
-			return false
+	if err := scanPrefix(r.data, quarantinePrefix, func(at, b []byte) error {
+		p, key, err := parseCursor(at[len(quarantinePrefix):])
+		if err == nil {
+			r.quarantine.add(p, key, decodeQuarantineNote(b).overwritten)
 		}
-		r.quarantine.add(p, key, decodeQuarantineNote(b).overwritten)
-		return true
-	})
-
-	if err = errors.Join(err, visitErr); err != nil {
+		return err
+	}); err != nil {
 		return fmt.Errorf("load quarantine: %w", err)
 	}
 	return nil
@@ -118,10 +112,8 @@ func (r *Replica) quarantineRecord(p ring.Partition, key store.Key, cause error)
 
 	var b Batch
 	b.Set(quarantineKey(p, key), quarantineNote{damagedBytes: evidence}.encode())
-	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
-		key: key, sum: r.quarantinedLeaf(p, key),
-		quarantineChanges: true,
-	}}); err != nil {
+	leaf := leafUpdate{key: key, sum: r.quarantinedLeaf(p, key), quarantineChanges: true}
+	if err := r.writeWithLeaves(&b, p, []leafUpdate{leaf}); err != nil {
 		return fmt.Errorf("quarantine a damaged record: %w", err)
 	}
 
@@ -134,18 +126,22 @@ func (r *Replica) quarantineRecord(p ring.Partition, key store.Key, cause error)
 // endQuarantine ends the quarantine of a record that could be read after all and was not written
 // to. The caller must have locked the key.
 func (r *Replica) endQuarantine(p ring.Partition, key store.Key, rec record) error {
-	var b Batch
-	b.Delete(quarantineKey(p, key))
-	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
-		key: key, sum: leafSum(key, rec),
-		quarantineChanges: true,
-	}}); err != nil {
+	if err := r.leaveQuarantine(new(Batch), p, key, rec); err != nil {
 		return fmt.Errorf("end the quarantine of a readable record: %w", err)
 	}
-	r.quarantine.remove(p, key)
 	r.restored.Add(1)
 	r.log.Info("ended the quarantine of a record that is readable again", "key", string(key), "partition", p)
 	return nil
+}
+
+// leaveQuarantine applies a batch, with which a key continues as rec.
+func (r *Replica) leaveQuarantine(b *Batch, p ring.Partition, key store.Key, rec record) error {
+	b.Delete(quarantineKey(p, key))
+	err := r.writeWithLeaves(b, p, []leafUpdate{{key: key, sum: leafSum(key, rec), quarantineChanges: true}})
+	if err == nil {
+		r.quarantine.remove(p, key)
+	}
+	return err
 }
 
 // markOverwritten must be called when a batch overwrites a record. If the record is in quarantine,
@@ -176,25 +172,23 @@ func quarantinedError() error {
 // which no bytes were ever read: a damaged file also fails the reads of keys that it never had.
 func (r *Replica) Restore(
 	ctx context.Context, p ring.Partition, key store.Key, from store.NodeID, owners []store.NodeID,
-) (version.Set, error) {
+) (_ version.Set, err error) {
+	defer wrapError(&err, "restore %q", key)
 	unlock, err := r.lockKey(ctx, p, key, from)
 	if err != nil {
-		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
+		return version.Set{}, err
 	}
 	defer unlock()
 
 	c, err := r.loadOwnRecord(p, key)
-	if err != nil {
-		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
-	}
-	if !c.damaged {
-		return c.own.set, nil
+	if err != nil || !c.damaged {
+		return c.own.set, err
 	}
 
 	at := quarantineKey(p, key)
 	stored, _, err := r.data.Get(at)
 	if err != nil {
-		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
+		return version.Set{}, err
 	}
 
 	n := decodeQuarantineNote(stored)
@@ -208,27 +202,20 @@ func (r *Replica) Restore(
 	}
 
 	var b Batch
-	if whole {
-		b.Delete(at)
-		if len(n.damagedBytes) > 0 { // the other owners may have missed a write that these bytes have
-			b.Set(releasedQuarantineKey(p, key), n.damagedBytes)
-		}
-	} else {
+	if !whole {
 		b.Set(at, n.encode())
+		return c.own.set, r.writeWithLeaf(&b, p, key, r.quarantinedLeaf(p, key))
 	}
 
-	if err := r.writeWithLeaves(&b, p, []leafUpdate{{
-		key: key, sum: leafSum(key, c.own),
-		quarantineChanges: whole,
-	}}); err != nil {
-		return version.Set{}, fmt.Errorf("restore %q: %w", key, err)
+	if len(n.damagedBytes) > 0 { // the other owners may have missed a write that these bytes have
+		b.Set(releasedQuarantineKey(p, key), n.damagedBytes)
+	}
+	if err := r.leaveQuarantine(&b, p, key, c.own); err != nil {
+		return version.Set{}, err
 	}
 
-	if whole {
-		r.quarantine.remove(p, key)
-		r.restored.Add(1)
-		r.log.Info("restored a damaged record", "key", string(key), "partition", p, "owners", len(n.mergedOwners))
-	}
+	r.restored.Add(1)
+	r.log.Info("restored a damaged record", "key", string(key), "partition", p, "owners", len(n.mergedOwners))
 	return c.own.set, nil
 }
 

@@ -44,8 +44,8 @@ func (r *Replica) DamagedDirs() []string {
 // that the partition can be read again. After the last lost partition, it deletes the damaged
 // directories that are redundant. The last argument is ignored.
 func (r *Replica) Recovered(ctx context.Context, p ring.Partition, _ bool) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 
@@ -127,8 +127,8 @@ func (r *Replica) coversHint(h Hint) bool {
 // returns how many stored copies it read, and how many of them changed a record. It deletes the
 // directory if all of it could be read.
 func (r *Replica) Salvage(ctx context.Context, name string) (read, changed int, err error) {
-	if !r.gate.enter() {
-		return 0, 0, closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return 0, 0, err
 	}
 	defer r.gate.leave()
 

@@ -7,7 +7,6 @@ import (
 	"slices"
 
 	"cartwheel/store"
-	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 )
 
@@ -44,25 +43,18 @@ func (r *Replica) ReleaseKey(ctx context.Context, p ring.Partition, key store.Ke
 	}
 
 	var b Batch
-	b.Delete(quarantineKey(p, key))
 	b.Set(releasedQuarantineKey(p, key), decodeQuarantineNote(stored).damagedBytes)
-	var sum merkle.Sum
-	switch since, err := r.readOwnRecord(p, key); {
-	case errors.Is(err, store.ErrCorrupt):
+	since, err := r.readOwnRecord(p, key)
+	if errors.Is(err, store.ErrCorrupt) {
 		b.Delete(dataKey(p, key))
 		b.Delete(listIndexKey(p, key))
-	case err != nil:
-		return false, err
-	case since.ownBytes > 0:
-		sum = leafSum(key, since.own)
-	}
-
-	leaf := leafUpdate{key: key, sum: sum, quarantineChanges: true}
-	if err := r.writeWithLeaves(&b, p, []leafUpdate{leaf}); err != nil {
+	} else if err != nil {
 		return false, err
 	}
 
-	r.quarantine.remove(p, key)
+	if err := r.leaveQuarantine(&b, p, key, since.own); err != nil {
+		return false, err
+	}
 	r.log.Warn("ended the quarantine of a record that was not restored", "key", string(key), "partition", p)
 	return true, nil
 }

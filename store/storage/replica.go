@@ -5,8 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"log/slog"
-	"slices"
-	"strings"
 	"sync"
 	"sync/atomic"
 
@@ -199,7 +197,13 @@ func (r *Replica) recordWriteError(err error) error {
 	return &WriteError{Err: err}
 }
 
-func closedError() error { return fmt.Errorf("storage: %w", store.ErrClosed) }
+// wrapError adds to an error what was being done. Defer it, but not on the path of requests: its
+// arguments are allocated even without an error.
+func wrapError(err *error, format string, args ...any) {
+	if *err != nil {
+		*err = fmt.Errorf("%s: %w", fmt.Sprintf(format, args...), *err)
+	}
+}
 
 // lockKey starts an operation on a key and waits until no other one uses the key.
 //
@@ -211,8 +215,8 @@ func (r *Replica) lockKey(
 	if err := checkNameLengths(p, key, hintFor); err != nil {
 		return nil, err
 	}
-	if !r.gate.enter() {
-		return nil, closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return nil, err
 	}
 	if err := r.checkNotFenced(); err != nil {
 		r.gate.leave()
@@ -380,24 +384,14 @@ func (r *Replica) loadHints(p ring.Partition, key store.Key) (held []storedHint,
 	}
 
 	prefix := hintKeyPrefix(p, key)
-	var visitErr error
-	err = r.hints.Scan(prefix, prefixEnd(prefix), func(at, b []byte) bool {
-		var rec record
-		if rec, visitErr = r.decodeOrReport(at, b); visitErr != nil {
-			return false
-		}
+	if err := scanPrefix(r.hints, prefix, func(at, b []byte) error {
+		rec, err := r.decodeOrReport(at, b)
 		held = append(held, storedHint{store.NodeID(at[len(prefix):]), rec, len(at) + len(b)})
-		return true
-	})
-
-	if err = errors.Join(err, visitErr); err != nil {
+		return err
+	}); err != nil {
 		return nil, err
 	}
-
-	slices.SortFunc(held, func(a, b storedHint) int {
-		return strings.Compare(string(a.target), string(b.target))
-	})
-	return held, nil
+	return held, nil // their keys end with the target, so they are sorted by it
 }
 
 // decodeOrReport parses a record, and counts and logs damage.

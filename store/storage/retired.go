@@ -57,7 +57,7 @@ func (r record) retiredEntries(identity Identity, entries version.Vector) versio
 // ConfirmRetired returns those of the given entries that are also retired in the node's own
 // records on disk. The keys must ascend. Keys without such entries are left out.
 func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []Retired) (agreed []Retired, err error) {
-	unlock, err := r.lockRetiredKeys(ctx, p, asked)
+	unlock, err := lockKeysOf(ctx, r, p, asked, func(a Retired) store.Key { return a.Key })
 	if err != nil {
 		return nil, fmt.Errorf("confirm retired actors of partition %d: %w", p, err)
 	}
@@ -86,19 +86,14 @@ func (r *Replica) ConfirmRetired(ctx context.Context, p ring.Partition, asked []
 //
 // The caller must know that all owners had these entries, and that no node has an older version of
 // their actors (see package reap).
-func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) (pruned int, err error) {
-	unlock, err := r.lockRetiredKeys(ctx, p, known)
+func (r *Replica) Prune(ctx context.Context, p ring.Partition, known []Retired) (count int, err error) {
+	defer wrapError(&err, "prune %d keys of partition %d", len(known), p)
+	unlock, err := lockKeysOf(ctx, r, p, known, func(k Retired) store.Key { return k.Key })
 	if err != nil {
-		return 0, fmt.Errorf("prune %d keys of partition %d: %w", len(known), p, err)
+		return 0, err
 	}
 	defer unlock()
-	if pruned, err = r.pruneRetired(p, known); err != nil {
-		return 0, fmt.Errorf("prune %d keys of partition %d: %w", len(known), p, err)
-	}
-	return pruned, nil
-}
 
-func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (count int, err error) {
 	if err := r.Healthy(); err != nil {
 		return 0, err
 	}
@@ -125,12 +120,4 @@ func (r *Replica) pruneRetired(p ring.Partition, known []Retired) (count int, er
 		count += len(entries)
 	}
 	return count, r.writeWithLeaves(&b, p, leaves)
-}
-
-func (r *Replica) lockRetiredKeys(ctx context.Context, p ring.Partition, retired []Retired) (unlock func(), err error) {
-	keys := make([]store.Key, len(retired))
-	for i, o := range retired {
-		keys[i] = o.Key
-	}
-	return r.lockKeys(ctx, p, keys)
 }

@@ -100,8 +100,8 @@ func (r *Replica) saveLease(l counterLease, b *Batch) error {
 // recordRefill limits the reads of partitions until they are refilled. It also notes the number of
 // the disk, so that a peer's report of an earlier disk does not begin the refill again.
 func (r *Replica) recordRefill(ctx context.Context, disk uint64, partitions []ring.Partition) error {
-	if !r.gate.enter() {
-		return closedError()
+	if err := r.gate.enter(ctx); err != nil {
+		return err
 	}
 	defer r.gate.leave()
 

@@ -36,14 +36,10 @@ func (r *Replica) Tombstones(
 func (r *Replica) eachRecord(
 	ctx context.Context, p ring.Partition, after store.Key, full func() bool, fn func(key store.Key, rec record),
 ) (next store.Key, err error) {
-	if !r.gate.enter() {
-		return "", store.ErrClosed
+	if err := r.gate.enter(ctx); err != nil {
+		return "", err
 	}
 	defer r.gate.leave()
-
-	if err := ctx.Err(); err != nil {
-		return "", context.Cause(ctx)
-	}
 
 	lo, hi := append(dataKey(p, after), 0), prefixEnd(dataKey(p, ""))
 	if after == "" {
@@ -79,14 +75,10 @@ func (r *Replica) HintsHeld() int { return r.ledger.totalHints() }
 // disk, so a power failure does not change the answer. It confirms no record with a value that has
 // yet to expire, whatever the caller's clock says. The keys must ascend.
 func (r *Replica) Confirm(ctx context.Context, p ring.Partition, leaves []merkle.Leaf) (equal []bool, err error) {
-	keys := make([]store.Key, len(leaves))
-	for i, l := range leaves {
-		keys[i] = l.Key
-	}
-
-	unlock, err := r.lockKeys(ctx, p, keys)
+	defer wrapError(&err, "confirm %d keys of partition %d", len(leaves), p)
+	unlock, err := lockKeysOf(ctx, r, p, leaves, func(l merkle.Leaf) store.Key { return l.Key })
 	if err != nil {
-		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)
+		return nil, err
 	}
 	defer unlock()
 
@@ -94,13 +86,13 @@ func (r *Replica) Confirm(ctx context.Context, p ring.Partition, leaves []merkle
 	for i, l := range leaves {
 		rec, sum, damaged, err := r.readRecordWithLeaf(p, l.Key)
 		if err != nil {
-			return nil, fmt.Errorf("confirm %q: %w", l.Key, err)
+			return nil, fmt.Errorf("%q: %w", l.Key, err)
 		}
 		equal[i] = !damaged && sum == l.Sum && !sum.IsZero() && !r.hasUnexpiredValue(rec.set)
 	}
 
 	if err := errors.Join(r.Healthy(), r.CheckSource(), r.flushAll()); err != nil {
-		return nil, fmt.Errorf("confirm %d keys of partition %d: %w", len(leaves), p, err)
+		return nil, err
 	}
 	return equal, nil
 }

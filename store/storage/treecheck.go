@@ -26,46 +26,37 @@ const keyCheckCostBytes = 1 << 10
 // Writes go on meanwhile; each key is locked only for a moment. For a tree that changes all the
 // time, only the leaves are checked.
 func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
-	if !r.gate.enter() {
-		return check, fmt.Errorf("storage: %w", store.ErrClosed)
+	if err := r.gate.enter(ctx); err != nil {
+		return check, err
 	}
 	defer r.gate.leave()
 
 	r.writeCache.purge() // read recent writes from the disk, too
-	if err := r.eachKeyPage(dataPrefix, func(page [][]byte) error {
-		if err := r.opts.Admit(ctx, len(page)*keyCheckCostBytes); err != nil {
-			return err
-		}
-		for _, at := range page {
-			p, key, err := parseCursor(at[len(dataPrefix):])
-			if err != nil {
-				return fmt.Errorf("data key %x: %w", at, store.ErrCorrupt)
-			}
-			if err := r.checkLeaf(ctx, p, key, &check); err != nil {
+	for _, pass := range []struct {
+		prefix []byte
+		parse  func(at []byte) (ring.Partition, store.Key, error)
+		check  func(context.Context, ring.Partition, store.Key, *TreeCheck) error
+	}{
+		{dataPrefix, parseDataKey, r.checkLeaf},
+		{leafPrefix, parseLeafKey, r.deleteOrphanedLeaf},
+	} {
+		if err := r.eachKeyPage(pass.prefix, func(page [][]byte) error {
+			if err := r.opts.Admit(ctx, len(page)*keyCheckCostBytes); err != nil {
 				return err
 			}
-		}
-		return nil
-	}); err != nil {
-		return check, fmt.Errorf("check hash trees: records: %w", err)
-	}
-
-	if err := r.eachKeyPage(leafPrefix, func(page [][]byte) error {
-		if err := r.opts.Admit(ctx, len(page)*keyCheckCostBytes); err != nil {
-			return err
-		}
-		for _, at := range page {
-			p, key, err := parseLeafKey(at)
-			if err != nil {
-				return err
+			for _, at := range page {
+				p, key, err := pass.parse(at)
+				if err == nil {
+					err = pass.check(ctx, p, key, &check)
+				}
+				if err != nil {
+					return err
+				}
 			}
-			if err := r.deleteOrphanedLeaf(ctx, p, key, &check); err != nil {
-				return err
-			}
+			return nil
+		}); err != nil {
+			return check, fmt.Errorf("check hash trees: %w", err)
 		}
-		return nil
-	}); err != nil {
-		return check, fmt.Errorf("check hash trees: leaves: %w", err)
 	}
 
 	for _, p := range r.forest.partitions() {

@@ -128,14 +128,10 @@ func (r *Replica) TreeLeaves(
 		return nil, false, fmt.Errorf("leaves of segment %d of partition %d: limit %d: %w",
 			seg, p, limit, store.ErrInvalid)
 	}
-	if !r.gate.enter() {
-		return nil, false, fmt.Errorf("storage: %w", store.ErrClosed)
-	}
-	defer r.gate.leave()
-
-	if err := ctx.Err(); err != nil {
+	if err := r.gate.enter(ctx); err != nil {
 		return nil, false, err
 	}
+	defer r.gate.leave()
 
 	prefix := segmentPrefix(p, seg)
 	lo := slices.Clone(prefix)
