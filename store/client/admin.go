@@ -56,80 +56,49 @@ func (a *Admin) Close() error { return a.close() }
 // ReadReplica returns the node's own record of a key, and the owners for which the node has hints
 // of the key.
 func (a *Admin) ReadReplica(ctx context.Context, key store.Key) (Copy, error) {
-	var c Copy
-	err := a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.ReadReplica(ctx, &storepb.ReadReplicaRequest{Key: []byte(key)})
-		if err != nil {
-			return err
-		}
-		c, err = rpc.CopyOf(reply)
-		return err
-	})
-	if err != nil {
-		return Copy{}, &Error{Op: "read replica", Key: key, Err: err, definite: true}
+	r := &storepb.ReadReplicaRequest{Key: []byte(key)}
+	reply, err := callAdmin(ctx, a, "read replica", storepb.AdminClient.ReadReplica, r)
+	if e, failed := errors.AsType[*Error](err); failed {
+		e.Key = key
+		return Copy{}, e
 	}
-	return c, nil
+	return rpc.CopyOf(reply)
 }
 
 // HintStats returns the number of hints on the node, by owner.
 func (a *Admin) HintStats(ctx context.Context) ([]HintStat, error) {
-	var stats []HintStat
-	err := a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.HintStats(ctx, &storepb.HintStatsRequest{})
-		stats = rpc.HintStatsOf(reply)
-		return err
-	})
-	if err != nil {
-		return nil, &Error{Op: "hint stats", Err: err, definite: true}
-	}
-	return stats, nil
+	reply, err := callAdmin(ctx, a, "hint stats", storepb.AdminClient.HintStats, &storepb.HintStatsRequest{})
+	return rpc.HintStatsOf(reply), err
 }
 
 // Trees describes the node's hash trees. With check, the node first compares them with its
 // records. That reads all its data, so use a long timeout.
 func (a *Admin) Trees(ctx context.Context, check bool) (TreeReport, error) {
-	var report TreeReport
-	err := a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Trees(ctx, &storepb.TreesRequest{Check: check})
-		if err != nil {
-			return err
-		}
-		report, err = rpc.TreeReportOf(reply)
-		return err
-	})
+	reply, err := callAdmin(ctx, a, "trees", storepb.AdminClient.Trees, &storepb.TreesRequest{Check: check})
 	if err != nil {
-		return TreeReport{}, &Error{Op: "trees", Err: err, definite: true}
+		return TreeReport{}, err
 	}
-	return report, nil
+	return rpc.TreeReportOf(reply)
 }
 
 // Status returns the state of the node.
 func (a *Admin) Status(ctx context.Context) (Status, error) {
-	var st Status
-	err := a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Status(ctx, &storepb.StatusRequest{})
-		st = rpc.StatusOf(reply)
-		return err
-	})
+	reply, err := callAdmin(ctx, a, "status", storepb.AdminClient.Status, &storepb.StatusRequest{})
 	if err != nil {
-		return Status{}, &Error{Op: "status", Err: err, definite: true}
+		return Status{}, err
 	}
-	return st, nil
+	return rpc.StatusOf(reply), nil
 }
 
 // Drain makes the node reject new client requests; it still serves as a replica. With undo it
 // accepts them again. Drain does not wait for requests in flight; call it again to see how many
 // are left.
-func (a *Admin) Drain(ctx context.Context, undo bool) (d Drain, err error) {
-	err = a.call(ctx, func(ctx context.Context, c storepb.AdminClient) error {
-		reply, err := c.Drain(ctx, &storepb.DrainRequest{Undo: undo})
-		d = rpc.DrainOf(reply)
-		return err
-	})
-	if err != nil {
-		return Drain{}, &Error{Op: "drain", Err: err, definite: store.Definite(err)}
+func (a *Admin) Drain(ctx context.Context, undo bool) (Drain, error) {
+	reply, err := callAdmin(ctx, a, "drain", storepb.AdminClient.Drain, &storepb.DrainRequest{Undo: undo})
+	if e, failed := errors.AsType[*Error](err); failed {
+		e.definite = store.Definite(e.Err)
 	}
-	return d, nil
+	return rpc.DrainOf(reply), err
 }
 
 // Ring returns the layout that the node uses.
@@ -143,10 +112,22 @@ func (a *Admin) Ring(ctx context.Context) (Layout, error) {
 	return layoutFromProto(reply), nil
 }
 
-func (a *Admin) call(ctx context.Context, f func(context.Context, storepb.AdminClient) error) error {
+// callAdmin calls a method of the Admin service. Its error is a definite *Error for op.
+func callAdmin[Request, Reply any](
+	ctx context.Context,
+	a *Admin,
+	op string,
+	method func(storepb.AdminClient, context.Context, Request, ...grpc.CallOption) (*Reply, error),
+	request Request,
+) (*Reply, error) {
 	ctx, cancel := context.WithTimeout(ctx, a.timeout)
 	defer cancel()
-	return rpc.Decode(f(ctx, storepb.NewAdminClient(a.conn)))
+
+	reply, err := method(storepb.NewAdminClient(a.conn), ctx, request)
+	if err != nil {
+		return nil, &Error{Op: op, Err: rpc.Decode(err), definite: true}
+	}
+	return reply, nil
 }
 
 // IsUnreachable reports whether a call failed because no node answered, rather than with an error

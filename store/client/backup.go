@@ -13,19 +13,8 @@ import (
 // its data directory. It returns the path. The call lasts as long as the copy, so use a long
 // timeout.
 func (a *Admin) Backup(ctx context.Context, name string) (dir string, sizeBytes int64, err error) {
-	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Backup(ctx, &storepb.BackupRequest{Name: name})
-		if err != nil {
-			return err
-		}
-		b := rpc.BackupOf(reply)
-		dir, sizeBytes = b.Dir, b.SizeBytes
-		return nil
-	})
-	if err != nil {
-		return "", 0, &Error{Op: "backup", Err: err, definite: true}
-	}
-	return dir, sizeBytes, nil
+	reply, err := callAdmin(ctx, a, "backup", storepb.AdminClient.Backup, &storepb.BackupRequest{Name: name})
+	return reply.GetDir(), int64(reply.GetBytes()), err
 }
 
 // An Archive describes a file with one node's records of a partition.
@@ -34,20 +23,10 @@ type Archive = admin.Archive
 // Archive makes the node copy its records of a partition to a new file on its own machine, in
 // backups/name in its data directory. If the node does not own the partition the error wraps
 // store.ErrNotOwner.
-func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (file Archive, err error) {
-	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		number := uint32(p)
-		reply, err := admin.Backup(ctx, &storepb.BackupRequest{Name: name, Partition: &number})
-		if err != nil {
-			return err
-		}
-		file = rpc.ArchiveOf(reply)
-		return nil
-	})
-	if err != nil {
-		return Archive{}, &Error{Op: "archive", Err: err, definite: true}
-	}
-	return file, nil
+func (a *Admin) Archive(ctx context.Context, name string, p ring.Partition) (Archive, error) {
+	r := &storepb.BackupRequest{Name: name, Partition: new(uint32(p))}
+	reply, err := callAdmin(ctx, a, "archive", storepb.AdminClient.Backup, r)
+	return rpc.ArchiveOf(reply), err
 }
 
 // Restore makes the node merge such a file into its records. Newer data stays. It returns the
@@ -59,13 +38,6 @@ func (a *Admin) Restore(ctx context.Context, name string, p ring.Partition) (key
 
 // restore calls the method Restore. op names the operation in errors.
 func (a *Admin) restore(ctx context.Context, op string, r *storepb.RestoreRequest) (keys, changed int, err error) {
-	err = a.call(ctx, func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Restore(ctx, r)
-		keys, changed = int(reply.GetKeys()), int(reply.GetChanged())
-		return err
-	})
-	if err != nil {
-		return 0, 0, &Error{Op: op, Err: err, definite: true}
-	}
-	return keys, changed, nil
+	reply, err := callAdmin(ctx, a, op, storepb.AdminClient.Restore, r)
+	return int(reply.GetKeys()), int(reply.GetChanged()), err
 }

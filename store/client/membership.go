@@ -32,74 +32,42 @@ const (
 )
 
 // Members returns the current and future members, the progress of a change, and what it waits for.
-func (a *Admin) Members(ctx context.Context) (m Members, err error) {
-	err = a.callWithDefiniteError(ctx, "members", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Members(ctx, &storepb.MembersRequest{})
-		m = rpc.MembersOf(reply)
-		return err
-	})
-	return m, err
+func (a *Admin) Members(ctx context.Context) (Members, error) {
+	reply, err := callAdmin(ctx, a, "members", storepb.AdminClient.Members, &storepb.MembersRequest{})
+	return rpc.MembersOf(reply), err
 }
 
 // Stage adds changes to the plan on the node, all or none, and returns a preview. Nothing takes
 // effect until Commit.
-func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (p Plan, err error) {
-	err = a.callWithDefiniteError(ctx, "stage", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Stage(ctx, &storepb.StageRequest{Wishes: rpc.WishesToProto(wishes)})
-		p = rpc.PlanOf(reply)
-		return err
-	})
-	return p, err
+func (a *Admin) Stage(ctx context.Context, wishes ...Wish) (Plan, error) {
+	r := &storepb.StageRequest{Wishes: rpc.WishesToProto(wishes)}
+	reply, err := callAdmin(ctx, a, "stage", storepb.AdminClient.Stage, r)
+	return rpc.PlanOf(reply), err
 }
 
 // Plan returns a preview of the plan on the node.
-func (a *Admin) Plan(ctx context.Context) (p Plan, err error) {
-	err = a.callWithDefiniteError(ctx, "plan", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Plan(ctx, &storepb.PlanRequest{})
-		p = rpc.PlanOf(reply)
-		return err
-	})
-	return p, err
+func (a *Admin) Plan(ctx context.Context) (Plan, error) {
+	reply, err := callAdmin(ctx, a, "plan", storepb.AdminClient.Plan, &storepb.PlanRequest{})
+	return rpc.PlanOf(reply), err
 }
 
 // Commit commits the plan on the node as the given layout version, which must be the next one.
 // When Commit returns, the version is on the node's disk. If no answer arrived the commit may
 // still have succeeded: check Members before you try again.
-func (a *Admin) Commit(ctx context.Context, number uint64) (v transition.Stamp, err error) {
-	err = a.callWithDefiniteError(ctx, "commit", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Commit(ctx, &storepb.CommitRequest{Number: number})
-		v = transition.Stamp{Number: reply.GetNumber(), ID: reply.GetId()}
-		return err
-	})
-	return v, err
+func (a *Admin) Commit(ctx context.Context, number uint64) (transition.Stamp, error) {
+	reply, err := callAdmin(ctx, a, "commit", storepb.AdminClient.Commit, &storepb.CommitRequest{Number: number})
+	return transition.Stamp{Number: reply.GetNumber(), ID: reply.GetId()}, err
 }
 
 // Abort deletes the plan on the node and returns 0. If there is none, it aborts the pending change
 // by a new version with that number, and returns the number.
 func (a *Admin) Abort(ctx context.Context, number uint64) (back uint64, err error) {
-	err = a.callWithDefiniteError(ctx, "abort", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Abort(ctx, &storepb.AbortRequest{Number: number})
-		back = reply.GetNumber()
-		return err
-	})
-	return back, err
+	reply, err := callAdmin(ctx, a, "abort", storepb.AdminClient.Abort, &storepb.AbortRequest{Number: number})
+	return reply.GetNumber(), err
 }
 
 // Transfers returns what the node copies, hands over and deletes because the layout changes.
-func (a *Admin) Transfers(ctx context.Context) (t Transfers, err error) {
-	err = a.callWithDefiniteError(ctx, "transfers", func(ctx context.Context, admin storepb.AdminClient) error {
-		reply, err := admin.Transfers(ctx, &storepb.TransfersRequest{})
-		t = rpc.TransfersOf(reply)
-		return err
-	})
-	return t, err
-}
-
-func (a *Admin) callWithDefiniteError(
-	ctx context.Context, op string, f func(context.Context, storepb.AdminClient) error,
-) error {
-	if err := a.call(ctx, f); err != nil {
-		return &Error{Op: op, Err: err, definite: true}
-	}
-	return nil
+func (a *Admin) Transfers(ctx context.Context) (Transfers, error) {
+	reply, err := callAdmin(ctx, a, "transfers", storepb.AdminClient.Transfers, &storepb.TransfersRequest{})
+	return rpc.TransfersOf(reply), err
 }

@@ -19,39 +19,27 @@ func (a adminServer) ReadReplica(
 ) (*storepb.ReadReplicaReply, error) {
 	return runHandler(a.s, func() (*storepb.ReadReplicaReply, error) {
 		c, err := a.s.Inspector.Copy(ctx, store.Key(r.GetKey()))
-		if err != nil {
-			return nil, err
-		}
-		return rpc.CopyToProto(c), nil
+		return rpc.CopyToProto(c), err
 	})
 }
 
 func (a adminServer) HintStats(ctx context.Context, _ *storepb.HintStatsRequest) (*storepb.HintStatsReply, error) {
 	return runHandler(a.s, func() (*storepb.HintStatsReply, error) {
 		stats, err := a.s.Inspector.Hints(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return rpc.HintStatsToProto(stats), nil
+		return rpc.HintStatsToProto(stats), err
 	})
 }
 
 func (a adminServer) Status(ctx context.Context, _ *storepb.StatusRequest) (*storepb.StatusReply, error) {
 	return runHandler(a.s, func() (*storepb.StatusReply, error) {
 		st, err := a.s.Inspector.Status(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return rpc.StatusToProto(st), nil
+		return rpc.StatusToProto(st), err
 	})
 }
 
 func (a adminServer) Drain(ctx context.Context, r *storepb.DrainRequest) (*storepb.DrainReply, error) {
 	return runHandler(a.s, func() (*storepb.DrainReply, error) {
 		d, err := a.s.Inspector.Drain(ctx, !r.GetUndo())
-		if err != nil {
-			return nil, err
-		}
-		return rpc.DrainToProto(d), nil
+		return rpc.DrainToProto(d), err
 	})
 }

@@ -39,26 +39,17 @@ func (a adminServer) Backup(ctx context.Context, r *storepb.BackupRequest) (*sto
 		}
 		if r.Partition != nil {
 			c, err := node.Archive(ctx, r.GetName(), partitionFromProto(r.GetPartition()))
-			if err != nil {
-				return nil, err
-			}
-			return rpc.ArchiveToProto(a.s.Self, c), nil
+			return rpc.ArchiveToProto(a.s.Self, c), err
 		}
 		b, err := node.Backup(ctx, r.GetName())
-		if err != nil {
-			return nil, err
-		}
-		return rpc.BackupToProto(a.s.Self, b), nil
+		return rpc.BackupToProto(a.s.Self, b), err
 	})
 }
 
 func (a adminServer) Restore(ctx context.Context, r *storepb.RestoreRequest) (*storepb.RestoreReply, error) {
 	return runHandler(a.s, func() (*storepb.RestoreReply, error) {
 		keys, changed, err := a.s.restore(ctx, r)
-		if err != nil {
-			return nil, err
-		}
-		return &storepb.RestoreReply{Node: string(a.s.Self), Keys: uint64(keys), Changed: uint64(changed)}, nil
+		return &storepb.RestoreReply{Node: string(a.s.Self), Keys: uint64(keys), Changed: uint64(changed)}, err
 	})
 }
 

@@ -22,10 +22,7 @@ type Membership interface {
 func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*storepb.MembersReply, error) {
 	return runHandler(a.s, func() (*storepb.MembersReply, error) {
 		m, err := a.s.Membership.Members(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return rpc.MembersToProto(m), nil
+		return rpc.MembersToProto(m), err
 	})
 }
 
@@ -60,9 +57,6 @@ func (a adminServer) Abort(ctx context.Context, r *storepb.AbortRequest) (*store
 func (a adminServer) Transfers(ctx context.Context, _ *storepb.TransfersRequest) (*storepb.TransfersReply, error) {
 	return runHandler(a.s, func() (*storepb.TransfersReply, error) {
 		t, err := a.s.Membership.Transfers(ctx)
-		if err != nil {
-			return nil, err
-		}
-		return rpc.TransfersToProto(t), nil
+		return rpc.TransfersToProto(t), err
 	})
 }

@@ -18,21 +18,19 @@ import (
 // handleCoordinatorCall runs a handler that coordinates a request, which may come from a client or
 // from another node. While the node is being drained it refuses; the caller then asks another node.
 func handleCoordinatorCall[Reply any](
-	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
-) (Reply, error) {
+	ctx context.Context, s *Server, op string, f func(context.Context) (*Reply, error),
+) (*Reply, error) {
 	// Count before the check of draining. If the count is 0 after draining has begun, it stays 0.
 	s.drainableCalls.Add(1)
 	defer s.drainableCalls.Add(-1)
-	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
+	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (*Reply, error) {
 		if op == opForward {
 			if err := s.checkCaller(ctx); err != nil {
-				var zero Reply
-				return zero, err
+				return nil, err
 			}
 		}
 		if s.draining.Load() {
-			var zero Reply
-			return zero, fmt.Errorf("node %s coordinates no new requests: %w", s.Self, store.ErrDraining)
+			return nil, fmt.Errorf("node %s coordinates no new requests: %w", s.Self, store.ErrDraining)
 		}
 		return f(ctx)
 	})
@@ -43,12 +41,11 @@ const opForward = "forward"
 
 // handlePeerCall runs the handler of a call from another node.
 func handlePeerCall[Reply any](
-	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
-) (Reply, error) {
-	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (Reply, error) {
+	ctx context.Context, s *Server, op string, f func(context.Context) (*Reply, error),
+) (*Reply, error) {
+	return runLoggedWithRequestID(ctx, s, op, func(ctx context.Context) (*Reply, error) {
 		if err := s.checkCaller(ctx); err != nil {
-			var zero Reply
-			return zero, err
+			return nil, err
 		}
 		return f(ctx)
 	})
@@ -68,8 +65,8 @@ func (s *Server) Strangers() uint64 { return s.incompatibleCalls.Load() }
 // runLoggedWithRequestID runs a handler with the request's id in its context, and logs slow and
 // failed calls. It assigns an id to a client request that has none.
 func runLoggedWithRequestID[Reply any](
-	ctx context.Context, s *Server, op string, f func(context.Context) (Reply, error),
-) (Reply, error) {
+	ctx context.Context, s *Server, op string, f func(context.Context) (*Reply, error),
+) (*Reply, error) {
 	id := incomingRequestID(ctx)
 	if id == "" && slices.Contains([]string{"get", "put", "delete", "list"}, op) {
 		id = generateRequestID(s.Self, s.generatedIDs.Add(1))
@@ -78,8 +75,7 @@ func runLoggedWithRequestID[Reply any](
 		ctx = store.WithRequest(ctx, id)
 	}
 	if err := s.beginCall(); err != nil {
-		var zero Reply
-		return zero, rpc.Encode(err, id)
+		return nil, rpc.Encode(err, id)
 	}
 	defer s.handlers.Done()
 

@@ -181,14 +181,17 @@ func (s *Server) beginCall() error {
 }
 
 // runHandler runs a handler and encodes its error.
-func runHandler[Reply any](s *Server, f func() (Reply, error)) (Reply, error) {
+func runHandler[Reply any](s *Server, f func() (*Reply, error)) (*Reply, error) {
 	if err := s.beginCall(); err != nil {
-		var zero Reply
-		return zero, rpc.Encode(err, "")
+		return nil, rpc.Encode(err, "")
 	}
 	defer s.handlers.Done()
+
 	reply, err := f()
-	return reply, rpc.Encode(err, "")
+	if err != nil {
+		return nil, rpc.Encode(err, "")
+	}
+	return reply, nil
 }
 
 // kvServer implements the service for clients.
@@ -265,10 +268,7 @@ func (k kvServer) Ring(context.Context, *storepb.RingRequest) (*storepb.RingRepl
 		l := h.Newest().Layout
 		reply := &storepb.RingReply{Replicas: uint32(l.Replicas()), Digest: l.Digest()}
 		for _, m := range l.Members() {
-			reply.Members = append(reply.Members, &storepb.Member{
-				Id:      string(m.ID),
-				Address: m.Address,
-			})
+			reply.Members = append(reply.Members, rpc.MemberToProto(m))
 		}
 
 		for p := range l.Partitions() {

@@ -248,9 +248,6 @@ func (p peerServer) TreeLeaves(ctx context.Context, r *storepb.TreeLeavesRequest
 func (a adminServer) Trees(ctx context.Context, r *storepb.TreesRequest) (*storepb.TreesReply, error) {
 	return runHandler(a.s, func() (*storepb.TreesReply, error) {
 		report, err := a.s.Inspector.Trees(ctx, r.GetCheck())
-		if err != nil {
-			return nil, err
-		}
-		return rpc.TreeReportToProto(report), nil
+		return rpc.TreeReportToProto(report), err
 	})
 }
