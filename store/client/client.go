@@ -1,6 +1,7 @@
 package client
 
 import (
+	"cmp"
 	"context"
 	"crypto/rand"
 	"encoding/binary"
@@ -118,14 +119,10 @@ func (c *Client) startRouting() *Client {
 }
 
 func (o Options) withDefaults() Options {
-	if o.Timeout == 0 {
-		o.Timeout = 5 * time.Second
-	}
+	o.Timeout = cmp.Or(o.Timeout, 5*time.Second)
+	o.Clock = cmp.Or[clock.Clock](o.Clock, clock.System)
 	if o.RefreshInterval <= 0 {
 		o.RefreshInterval = 10 * time.Second
-	}
-	if o.Clock == nil {
-		o.Clock = clock.System
 	}
 	return o
 }

@@ -3,6 +3,7 @@ package client
 import (
 	"context"
 	"errors"
+	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -63,7 +64,7 @@ func (r *router) Close() (err error) {
 	r.work.Wait()
 	r.mu.Lock()
 	closers := r.retired
-	for _, id := range sortedIDs(r.members) {
+	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		closers = append(closers, r.members[id].close)
 	}
 	r.retired, r.members = nil, map[store.NodeID]*memberConn{}
@@ -72,14 +73,6 @@ func (r *router) Close() (err error) {
 		err = errors.Join(err, c())
 	}
 	return err
-}
-
-func sortedIDs(members map[store.NodeID]*memberConn) (ids []store.NodeID) {
-	for id := range members {
-		ids = append(ids, id)
-	}
-	slices.Sort(ids)
-	return ids
 }
 
 // refreshLoop refreshes the layout periodically and, more often, probes the nodes that did not
@@ -163,7 +156,7 @@ func (r *router) refreshLayout(ctx context.Context) bool {
 	// One completed fetch is not enough, because it may have been answered before this call.
 	fresh := r.fetches > before+1
 	conns := slices.Clone(r.seeds)
-	for _, id := range sortedIDs(r.members) {
+	for _, id := range slices.Sorted(maps.Keys(r.members)) {
 		if !slices.Contains(r.suspects, id) {
 			conns = append(conns, r.members[id].conn)
 		}
@@ -210,7 +203,7 @@ func (r *router) setLayout(l Layout) {
 		r.members[m.ID] = &memberConn{Member: m, conn: conn, close: close}
 	}
 
-	for _, id := range sortedIDs(was) {
+	for _, id := range slices.Sorted(maps.Keys(was)) {
 		r.retired = append(r.retired, was[id].close)
 	}
 	r.suspects = slices.DeleteFunc(r.suspects, func(id store.NodeID) bool { return r.members[id] == nil })

@@ -264,10 +264,7 @@ func requestLayout(ctx context.Context, kv storepb.KVClient) (Layout, error) {
 func layoutFromProto(r *storepb.RingReply) Layout {
 	l := Layout{Replicas: int(r.GetReplicas()), Digest: r.GetDigest()}
 	for _, m := range r.GetMembers() {
-		l.Members = append(l.Members, store.Member{
-			ID:      store.NodeID(m.GetId()),
-			Address: m.GetAddress(),
-		})
+		l.Members = append(l.Members, rpc.MemberOf(m))
 	}
 
 	for _, p := range r.GetPartitions() {

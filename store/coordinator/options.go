@@ -121,9 +121,7 @@ func (o Options) withDefaults() Options {
 	o.StragglerWait = cmp.Or(o.StragglerWait, 100*time.Millisecond)
 	o.InFlight = cmp.Or(o.InFlight, 1024)
 
-	if o.Clock == nil {
-		o.Clock = clock.System
-	}
+	o.Clock = cmp.Or[clock.Clock](o.Clock, clock.System)
 	o.Logger = option.Logger(o.Logger)
 
 	o.R = cmp.Or(o.R, min(2, o.Replicas))
@@ -143,14 +141,8 @@ func (o Options) validate() error {
 	if o.Self == "" || o.Replicas < 1 {
 		reject("self is %q with %d replicas", o.Self, o.Replicas)
 	}
-
-	for _, q := range []struct {
-		name string
-		n    int
-	}{{"R", o.R}, {"W", o.W}} {
-		if q.n < 1 || q.n > o.Replicas {
-			reject("%s is %d with %d replicas", q.name, q.n, o.Replicas)
-		}
+	if min(o.R, o.W) < 1 || max(o.R, o.W) > o.Replicas {
+		reject("R is %d and W is %d with %d replicas", o.R, o.W, o.Replicas)
 	}
 
 	if err := o.Buckets.Validate(o.Replicas); err != nil {

@@ -240,12 +240,8 @@ func (h *Handoff) deliverOrphanedHints(ctx context.Context) {
 			h.runRound(ctx, deliveries[t.Target])
 		}
 
-		wait := time.NewTimer(h.nextRoundDelay("", round))
-		select {
-		case <-ctx.Done():
-			wait.Stop()
+		if !ctxtime.Sleep(ctx, h.nextRoundDelay("", round)) {
 			return
-		case <-wait.C:
 		}
 	}
 }

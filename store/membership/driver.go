@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/ring/transition"
@@ -215,10 +216,5 @@ func (d *Driver) runCancelableStep(
 
 // waitBeforeRetry waits before a retry, for a different time on each node and each time.
 func (d *Driver) waitBeforeRetry(ctx context.Context, failures uint64) {
-	wait := time.NewTimer(d.opts.Rand.Jitter(d.opts.Retry, "membership: pause", failures))
-	defer wait.Stop()
-	select {
-	case <-wait.C:
-	case <-ctx.Done():
-	}
+	ctxtime.Sleep(ctx, d.opts.Rand.Jitter(d.opts.Retry, "membership: pause", failures))
 }

@@ -1,6 +1,7 @@
 package node
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"log/slog"
@@ -12,6 +13,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/clock"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
@@ -131,41 +133,26 @@ type Config struct {
 type Connection = grpc.ClientConnInterface
 
 func (c Config) withDefaults() Config {
-	orElse := func(d *time.Duration, def time.Duration) {
-		if *d == 0 {
-			*d = def
-		}
-	}
-	orElse(&c.ReplicaTimeout, time.Second)
-	orElse(&c.AdmissionTarget, 50*time.Millisecond)
-	orElse(&c.ForwardTimeout, 2*c.ReplicaTimeout)
-	orElse(&c.FallbackAfter, c.ReplicaTimeout/4)
-	orElse(&c.StragglerWait, c.ReplicaTimeout/10)
+	c.ReplicaTimeout = cmp.Or(c.ReplicaTimeout, time.Second)
+	c.AdmissionTarget = cmp.Or(c.AdmissionTarget, 50*time.Millisecond)
+	c.ForwardTimeout = cmp.Or(c.ForwardTimeout, 2*c.ReplicaTimeout)
+	c.FallbackAfter = cmp.Or(c.FallbackAfter, c.ReplicaTimeout/4)
+	c.StragglerWait = cmp.Or(c.StragglerWait, c.ReplicaTimeout/10)
 
-	if c.N == 0 {
-		c.N = ring.DefaultReplicas
-	}
-	if c.Protocol == (transport.Protocol{}) {
-		c.Protocol = transport.Current
-	}
+	c.N = cmp.Or(c.N, ring.DefaultReplicas)
+	c.Protocol = cmp.Or(c.Protocol, transport.Current)
+	c.Clock = cmp.Or[clock.Clock](c.Clock, clock.System)
+	c.Logger = option.Logger(c.Logger).With("node", string(c.ID))
+
 	if c.OnMembers == nil {
 		c.OnMembers = func([]store.Member) {}
 	}
-
 	if c.OnDrain == nil {
 		c.OnDrain = func(bool) {}
-	}
-	if c.Clock == nil {
-		c.Clock = clock.System
 	}
 	if c.AdmissionNow == nil {
 		c.AdmissionNow = c.Now
 	}
-	if c.Logger == nil {
-		c.Logger = slog.New(slog.DiscardHandler)
-	}
-
-	c.Logger = c.Logger.With("node", string(c.ID))
 	return c
 }
 

@@ -3,8 +3,6 @@ package reap
 import (
 	"cmp"
 	"context"
-	"errors"
-	"fmt"
 	"log/slog"
 	"time"
 
@@ -101,12 +99,8 @@ type Options struct {
 
 func (o Options) withDefaults() Options {
 	o.Poll = cmp.Or(o.Poll, time.Second)
-
-	if o.Clock == nil {
-		o.Clock = clock.System
-	}
+	o.Clock = cmp.Or[clock.Clock](o.Clock, clock.System)
 	o.Admit = option.Admit(o.Admit)
-
 	o.Page = cmp.Or(o.Page, 256)
 	o.KeysMax = cmp.Or(o.KeysMax, 1<<16)
 
@@ -115,14 +109,11 @@ func (o Options) withDefaults() Options {
 }
 
 func (o Options) validate() error {
-	var errs []error
-	if o.Self == "" || o.Placement == nil || o.Keeper == nil || o.Local == nil || o.Peers == nil || o.Rand == nil {
-		errs = append(errs,
-			fmt.Errorf("reap: want Self, Placement, Keeper, Local, Peers and Rand: %w", store.ErrInvalid))
-	}
-	if o.Interval < 0 || o.Grace < 0 || o.Poll < 0 || o.Page < 1 || o.Page > LeavesMax || o.KeysMax < 1 {
-		errs = append(errs, fmt.Errorf("reap: interval %v, grace %v, poll %v, page %d, keys %d: %w",
-			o.Interval, o.Grace, o.Poll, o.Page, o.KeysMax, store.ErrInvalid))
-	}
-	return errors.Join(errs...)
+	v := option.Validator{Mechanism: "reap"}
+	v.RejectIf(o.Self == "" || o.Placement == nil || o.Keeper == nil || o.Local == nil || o.Peers == nil,
+		"want Self, Placement, Keeper, Local and Peers")
+	v.RejectIf(o.Rand == nil, "no Rand")
+	v.RejectIf(o.Interval < 0 || o.Grace < 0 || o.Poll < 0, "want no negative durations")
+	v.RejectIf(o.Page < 1 || o.Page > LeavesMax || o.KeysMax < 1, "want Page from 1 to LeavesMax, and KeysMax above 0")
+	return v.Err()
 }

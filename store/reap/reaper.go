@@ -6,6 +6,7 @@ import (
 	"sync"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
@@ -140,12 +141,8 @@ const blockedPollsBeforeLog = 240
 
 func (r *Reaper) loop(ctx context.Context) {
 	for n := uint64(0); ; n++ {
-		wait := time.NewTimer(r.stepDelay(n))
-		select {
-		case <-ctx.Done():
-			wait.Stop()
+		if !ctxtime.Sleep(ctx, r.stepDelay(n)) {
 			return
-		case <-wait.C:
 		}
 
 		var err error

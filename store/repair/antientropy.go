@@ -10,6 +10,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 )
 
@@ -56,12 +57,8 @@ func (a *AntiEntropy) loop(ctx context.Context) {
 	var cycle []store.NodeID
 	checked := a.opts.Now()
 	for round := uint64(0); ; round++ {
-		wait := time.NewTimer(a.opts.Rand.Jitter(a.opts.Interval, "repair: pause", round))
-		select {
-		case <-ctx.Done():
-			wait.Stop()
+		if !ctxtime.Sleep(ctx, a.opts.Rand.Jitter(a.opts.Interval, "repair: pause", round)) {
 			return
-		case <-wait.C:
 		}
 		var peer store.NodeID
 		if peer, cycle = a.pickPeer(cycle, round); peer != "" {

@@ -269,15 +269,8 @@ func (x *treeExchange) reconcile(ctx context.Context, p ring.Partition, d merkle
 
 // otherOwners returns the owners of a partition in all live versions of the layout, except this
 // node.
-func (x *treeExchange) otherOwners(p ring.Partition) (out []store.NodeID) {
-	for _, v := range x.history.Live() {
-		for _, o := range v.Layout.Owners(p) {
-			if o != x.opts.Self && !slices.Contains(out, o) {
-				out = append(out, o)
-			}
-		}
-	}
-	return out
+func (x *treeExchange) otherOwners(p ring.Partition) []store.NodeID {
+	return slices.DeleteFunc(slices.Clone(x.history.Owners(p)), func(o store.NodeID) bool { return o == x.opts.Self })
 }
 
 func (x *treeExchange) fetchRecord(ctx context.Context, key store.Key) (version.Set, error) {

@@ -150,7 +150,7 @@ func parseHintIndexKey(b []byte) (p ring.Partition, key store.Key, target store.
 func Inspect(key, value []byte) (h Hint, err error) {
 	switch {
 	case IsRecord(key):
-		h.Partition, h.Key, err = parseCursor(key[len(dataPrefix):])
+		h.Partition, h.Key, err = parseDataKey(key)
 	case IsHint(key):
 		if h.Target, err = hintTarget(key); err == nil {
 			h.Partition = ring.Partition(binary.BigEndian.Uint16(key[len(hintPrefix):]))

@@ -20,6 +20,7 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"cartwheel/store"
+	"cartwheel/store/internal/option"
 )
 
 // Sizes of one Pebble instance. The defaults are small because a node has two instances, and a
@@ -78,12 +79,7 @@ type PebbleOptions struct {
 }
 
 func (o PebbleOptions) withDefaults() PebbleOptions {
-	if o.FS == nil {
-		o.FS = vfs.Default
-	}
-	if o.Logger == nil {
-		o.Logger = slog.New(slog.DiscardHandler)
-	}
+	o.FS, o.Logger = cmp.Or(o.FS, vfs.Default), option.Logger(o.Logger)
 	if o.OnStall == nil {
 		o.OnStall = func(bool) {}
 	}

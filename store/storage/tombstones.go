@@ -48,7 +48,7 @@ func (r *Replica) eachRecord(
 
 	seen := 0
 	err = r.data.Scan(lo, hi, func(at, b []byte) bool {
-		_, key, visitErr := parseCursor(at[len(dataPrefix):])
+		_, key, visitErr := parseDataKey(at)
 		if visitErr != nil {
 			return true // reads of the key report it
 		}

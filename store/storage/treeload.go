@@ -106,9 +106,9 @@ func (r *Replica) rebuildLeavesAndListIndex() error {
 	if err := r.eachKeyPage(dataPrefix, func(page [][]byte) error {
 		var b Batch
 		for _, at := range page {
-			p, key, err := parseCursor(at[len(dataPrefix):])
+			p, key, err := parseDataKey(at)
 			if err != nil {
-				return fmt.Errorf("data key %x: %w", at, store.ErrCorrupt)
+				return err
 			}
 			rec, sum, _, err := r.readRecordWithLeaf(p, key)
 			if err != nil {
@@ -138,12 +138,11 @@ func (r *Replica) eachKeyPage(prefix []byte, fn func(page [][]byte) error) error
 		}); err != nil {
 			return err
 		}
-		lo = nil
-		if len(page) == r.pageKeys {
-			lo = append(append([]byte(nil), page[r.pageKeys-1]...), 0)
-		}
 		if len(page) == 0 {
 			return nil
+		}
+		if lo = nil; len(page) == r.pageKeys {
+			lo = keySuccessor(page[r.pageKeys-1])
 		}
 		if err := fn(page); err != nil {
 			return err

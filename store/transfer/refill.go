@@ -86,16 +86,11 @@ func (t *Transfers) Copy(ctx context.Context, p ring.Partition, from store.NodeI
 
 // otherOwners returns the other owners of a partition in all live versions. If this node is not an
 // owner, it needs nothing from them.
-func (t *Transfers) otherOwners(h transition.History, p ring.Partition) (out []store.NodeID) {
+func (t *Transfers) otherOwners(h transition.History, p ring.Partition) []store.NodeID {
 	if int(p) >= h.Newest().Layout.Partitions() || !h.Owns(t.opts.Self, p) {
 		return nil
 	}
-	for _, v := range h.Live() {
-		for _, o := range v.Layout.Owners(p) {
-			if o != t.opts.Self && !h.Fenced(o) && !slices.Contains(out, o) {
-				out = append(out, o)
-			}
-		}
-	}
-	return out
+	return slices.DeleteFunc(slices.Clone(h.Owners(p)), func(o store.NodeID) bool {
+		return o == t.opts.Self || h.Fenced(o)
+	})
 }

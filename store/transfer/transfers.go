@@ -159,12 +159,8 @@ func (t *Transfers) refillAndDropLoop(ctx context.Context) {
 		case <-t.wake:
 			// Wait a little, because other nodes also react to the change now.
 			soon := t.opts.Interval / 10
-			pause.Reset(soon + time.Duration(t.opts.Rand.Named("transfer: pause", round)%uint64(soon+1)))
-			select {
-			case <-ctx.Done():
-				pause.Stop()
+			if !ctxtime.Sleep(ctx, soon+time.Duration(t.opts.Rand.Named("transfer: pause", round)%uint64(soon+1))) {
 				return
-			case <-pause.C:
 			}
 		case <-pause.C:
 		}

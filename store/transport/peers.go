@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -89,12 +90,8 @@ type Peers struct {
 
 // NewPeers returns the client of one node for its peers.
 func NewPeers(o PeersOptions) *Peers {
-	if o.Timeout == 0 {
-		o.Timeout = time.Second
-	}
-	if o.ForwardTimeout == 0 {
-		o.ForwardTimeout = 2 * time.Second
-	}
+	o.Timeout = cmp.Or(o.Timeout, time.Second)
+	o.ForwardTimeout = cmp.Or(o.ForwardTimeout, 2*time.Second)
 	if o.Behind == nil {
 		o.Behind = func(store.NodeID) {}
 	}

@@ -1,6 +1,7 @@
 package transport
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"log/slog"
@@ -13,6 +14,7 @@ import (
 
 	"cartwheel/store"
 	"cartwheel/store/coordinator"
+	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storage"
@@ -89,25 +91,17 @@ func (s Services) withDefaults() Services {
 	if s.BatchBytes <= 0 {
 		s.BatchBytes = fetchSizeBytesMax
 	}
-	if s.Arrived == nil {
-		s.Arrived = func(ctx context.Context, _ int) error { return ctx.Err() }
-	}
+	s.Arrived = option.Admit(s.Arrived)
 	if s.DiskState == nil {
 		s.DiskState = func() DiskState { return DiskState{} }
 	}
-	if s.Protocol == (Protocol{}) {
-		s.Protocol = Current
-	}
-
 	if s.Now == nil {
 		s.Now = func() time.Duration { return 0 }
 	}
-	if s.SlowAfter == 0 {
-		s.SlowAfter = 500 * time.Millisecond
-	}
-	if s.Logger == nil {
-		s.Logger = slog.New(slog.DiscardHandler)
-	}
+
+	s.Protocol = cmp.Or(s.Protocol, Current)
+	s.SlowAfter = cmp.Or(s.SlowAfter, 500*time.Millisecond)
+	s.Logger = option.Logger(s.Logger)
 	return s
 }
 

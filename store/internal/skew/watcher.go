@@ -8,6 +8,7 @@ import (
 	"sync/atomic"
 	"time"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/clock"
 )
@@ -71,12 +72,8 @@ func (w *Watcher) Start(ask PeerTimeFunc) {
 	w.cancel = cancel
 	w.wg.Go(func() {
 		for n := uint64(0); ; n++ {
-			wait := time.NewTimer(w.opts.Rand.Jitter(retryInterval, "skew: pause", n))
-			select {
-			case <-ctx.Done():
-				wait.Stop()
+			if !ctxtime.Sleep(ctx, w.opts.Rand.Jitter(retryInterval, "skew: pause", n)) {
 				return
-			case <-wait.C:
 			}
 			w.pollPeers(ctx, ask)
 		}

@@ -178,7 +178,7 @@ func (h History) Next(self store.NodeID) (s Step) {
 // Acked notes that all writes that the node began without v have ended. Acked, Synced and
 // SyncAcked do nothing if v was dropped or replaced since the call of Next.
 func (h History) Acked(self store.NodeID, v Version) History {
-	if h.hasVersion(v) {
+	if h.Knows(v) {
 		h.ack = withRaisedEntry(h.ack, self, v.Number)
 	}
 	return h.dropUnusedVersions()
@@ -186,7 +186,7 @@ func (h History) Acked(self store.NodeID, v Version) History {
 
 // Synced notes that the node has the data of all partitions that it owns in v.
 func (h History) Synced(self store.NodeID, v Version) History {
-	if h.hasVersion(v) {
+	if h.Knows(v) {
 		i := v.Number - h.live[0].Number
 		h.live = slices.Clone(h.live)
 		h.live[i].synced = union(h.live[i].synced, map[store.NodeID]bool{self: true})
@@ -196,15 +196,10 @@ func (h History) Synced(self store.NodeID, v Version) History {
 
 // SyncAcked notes that all reads that the node began before v have ended.
 func (h History) SyncAcked(self store.NodeID, v Version) History {
-	if h.hasVersion(v) {
+	if h.Knows(v) {
 		h.syncAck = withRaisedEntry(h.syncAck, self, v.Number)
 	}
 	return h.dropUnusedVersions()
-}
-
-func (h History) hasVersion(v Version) bool {
-	known, ok := h.version(v.Number)
-	return ok && known.ID == v.ID
 }
 
 func withRaisedEntry(m map[store.NodeID]uint64, n store.NodeID, to uint64) map[store.NodeID]uint64 {

@@ -54,7 +54,7 @@ func Merge(a, b History) (History, error) {
 
 	for _, h := range []History{a, b} {
 		most := h.Newest().Number
-		if !winner.hasVersion(h.Newest()) { // discard acks of versions that lost
+		if !winner.Knows(h.Newest()) { // discard acks of versions that lost
 			most = min(most, common)
 		}
 		for n, number := range h.ack {

@@ -26,7 +26,10 @@ func (h History) Cluster() uint64 { return h.cluster }
 
 // Knows reports whether v is live. It compares the id, because two versions can have the same
 // number.
-func (h History) Knows(v Version) bool { return h.hasVersion(v) }
+func (h History) Knows(v Version) bool {
+	known, ok := h.version(v.Number)
+	return ok && known.ID == v.ID
+}
 
 // Members returns the members of all live versions, sorted by id, except nodes removed by force.
 // Each has the address from the newest version that lists it.

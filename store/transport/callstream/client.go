@@ -18,6 +18,7 @@ import (
 	"google.golang.org/grpc/status"
 	"google.golang.org/protobuf/proto"
 
+	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
 	"cartwheel/store/storepb"
 )
@@ -186,12 +187,7 @@ func (c *Client) reconnectLoop() {
 			pause = reopenAfterUnsupported
 		}
 		c.log.Debug("stream ended", "err", err)
-		wait := time.NewTimer(pause)
-		select {
-		case <-c.ctx.Done():
-		case <-wait.C:
-		}
-		wait.Stop()
+		ctxtime.Sleep(c.ctx, pause)
 	}
 }
 
