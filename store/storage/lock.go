@@ -74,8 +74,8 @@ type shutdownGate struct {
 
 // enter fails if the gate is closed or ctx has ended. Otherwise the caller must call leave.
 func (g *shutdownGate) enter(ctx context.Context) error {
-	if ctx.Err() != nil {
-		return context.Cause(ctx)
+	if err := ctx.Err(); err != nil {
+		return err
 	}
 
 	g.mu.Lock()

@@ -114,7 +114,7 @@ func (r *Replica) recordRefill(ctx context.Context, disk uint64, partitions []ri
 
 // Refill marks all partitions as lost, because the disk lacks something that the node has reported.
 func (r *Replica) Refill(ctx context.Context) error {
-	return r.recordRefill(ctx, r.ids.node, allPartitions())
+	return r.recordRefill(context.WithoutCancel(ctx), r.ids.node, allPartitions())
 }
 
 // rights returns what the node may do now with a partition that is lost, or with another one.
@@ -179,7 +179,7 @@ func (r *Replica) detectAmnesia(ctx context.Context, key store.Key, rec record, 
 	if first := r.amnesia.Add(1) == 1; err != nil || !first || !r.opts.HasPeers {
 		return err
 	}
-	return r.Refill(context.WithoutCancel(ctx))
+	return r.Refill(ctx)
 }
 
 // A RefillError is the error of a read from a partition that has yet to be refilled. It has what

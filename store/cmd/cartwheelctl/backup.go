@@ -158,3 +158,8 @@ func (g *globalFlags) printResult(cmd *cobra.Command, list any, rows [][]string)
 	}
 	return printTable(cmd.OutOrStdout(), rows)
 }
+
+// printLine prints a result as JSON or as a line of text.
+func (g *globalFlags) printLine(cmd *cobra.Command, result any, format string, args ...any) error {
+	return g.printResult(cmd, result, [][]string{{fmt.Sprintf(format, args...)}})
+}

@@ -13,33 +13,32 @@ import (
 	"cartwheel/store/client"
 )
 
-// A placementFlags has the flags that describe a node.
-type placementFlags struct {
-	zone     string
-	capacity int
-}
-
-func (r *placementFlags) register(cmd *cobra.Command) {
-	cmd.Flags().StringVar(&r.zone, "zone", "",
+// placeMemberCommand completes a command that stages the zone, capacity and address of a node. Its
+// last argument is that node, and an earlier one is the member that the node replaces.
+func placeMemberCommand(g *globalFlags, w client.Wish, cmd *cobra.Command) *cobra.Command {
+	zone := cmd.Flags().String("zone", "",
 		"name of nodes that may fail together, such as a rack (default: no change, or the zone of the replaced node)")
-	cmd.Flags().IntVar(&r.capacity, "capacity", 0,
+	cmd.Flags().IntVar(&w.Capacity, "capacity", 0,
 		"share of the data relative to other nodes (default: no change, or 1)")
-}
 
-// apply sets the zone and capacity from the flags in a membership change.
-func (r *placementFlags) apply(cmd *cobra.Command, w client.Wish) client.Wish {
-	if w.Capacity = r.capacity; cmd.Flags().Changed("zone") {
-		w.Zone = &r.zone
-	}
-	return w
-}
+	cmd.RunE = func(cmd *cobra.Command, args []string) (err error) {
+		w.Node, w.Address, err = parseMember(args[len(args)-1])
+		if w.Capacity < 0 {
+			err = errors.Join(err, fmt.Errorf("%w: --capacity is %d, want 1 or more", errUsage, w.Capacity))
+		}
+		if err != nil {
+			return err
+		}
 
-// validate refuses a capacity below 0. 0 means no change.
-func (r *placementFlags) validate() error {
-	if r.capacity < 0 {
-		return fmt.Errorf("%w: --capacity is %d, want 1 or more", errUsage, r.capacity)
+		if len(args) > 1 {
+			w.Node, w.Other = store.NodeID(args[0]), w.Node
+		}
+		if cmd.Flags().Changed("zone") {
+			w.Zone = zone
+		}
+		return g.stageChange(cmd, w)
 	}
-	return nil
+	return cmd
 }
 
 // parseMember parses "id" or "id=host:port".
@@ -52,23 +51,13 @@ func parseMember(text string) (id store.NodeID, address string, err error) {
 }
 
 func joinCommand(g *globalFlags) *cobra.Command {
-	var r placementFlags
-	cmd := &cobra.Command{
+	return placeMemberCommand(g, client.Wish{Kind: client.WishJoin}, &cobra.Command{
 		Use:   "join ID[=HOST:PORT]",
 		Short: "Plan that a node becomes a member",
 		Long: "Plan that a node becomes a member. Start the node with --join first. You may leave out the address once 'members' shows\n" +
 			"the node. 'plan' shows what would move, and 'commit' starts the change.",
 		Args: requireArgs("ID[=HOST:PORT]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := parseMember(args[0])
-			if err = errors.Join(err, r.validate()); err != nil {
-				return err
-			}
-			return g.stageChange(cmd, r.apply(cmd, client.Wish{Kind: client.WishJoin, Node: id, Address: address}))
-		},
-	}
-	r.register(cmd)
-	return cmd
+	})
 }
 
 func leaveCommand(g *globalFlags) *cobra.Command {
@@ -83,45 +72,22 @@ func leaveCommand(g *globalFlags) *cobra.Command {
 }
 
 func replaceCommand(g *globalFlags) *cobra.Command {
-	var r placementFlags
-	cmd := &cobra.Command{
+	return placeMemberCommand(g, client.Wish{Kind: client.WishReplace}, &cobra.Command{
 		Use:   "replace ID ID[=HOST:PORT]",
 		Short: "Plan that a new node takes a member's place, zone and capacity",
 		Long: "Plan that a new node takes a member's place. If the member is dead, the change waits until you also\n" +
 			"'force-remove' the member and 'commit' that.",
 		Args: requireArgs("ID", "ID[=HOST:PORT]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := parseMember(args[1])
-			if err = errors.Join(err, r.validate()); err != nil {
-				return err
-			}
-			return g.stageChange(cmd, r.apply(cmd, client.Wish{
-				Kind: client.WishReplace,
-				Node: store.NodeID(args[0]), Other: id, Address: address,
-			}))
-		},
-	}
-	r.register(cmd)
-	return cmd
+	})
 }
 
 func setMemberCommand(g *globalFlags) *cobra.Command {
-	var r placementFlags
-	cmd := &cobra.Command{
+	return placeMemberCommand(g, client.Wish{Kind: client.WishSet}, &cobra.Command{
 		Use:   "set ID[=HOST:PORT]",
 		Short: "Plan that a member gets another zone, capacity or address",
 		Long:  "Plan that a member gets another zone, capacity or address. For sets of strings see 'cartwheelctl sets'.",
 		Args:  requireArgs("ID[=HOST:PORT]"),
-		RunE: func(cmd *cobra.Command, args []string) error {
-			id, address, err := parseMember(args[0])
-			if err = errors.Join(err, r.validate()); err != nil {
-				return err
-			}
-			return g.stageChange(cmd, r.apply(cmd, client.Wish{Kind: client.WishSet, Node: id, Address: address}))
-		},
-	}
-	r.register(cmd)
-	return cmd
+	})
 }
 
 func forceRemoveCommand(g *globalFlags) *cobra.Command {
@@ -188,14 +154,8 @@ func commitCommand(g *globalFlags) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if g.json {
-					return printJSON(cmd.OutOrStdout(), map[string]any{
-						"version": v.Number,
-						"id":      formatRingDigest(v.ID),
-					})
-				}
-				fmt.Fprintf(cmd.OutOrStdout(), "version %d is committed; 'members' shows its progress\n", v.Number)
-				return nil
+				return g.printLine(cmd, map[string]any{"version": v.Number, "id": formatRingDigest(v.ID)},
+					"version %d is committed; 'members' shows its progress", v.Number)
 			})
 		},
 	}
@@ -207,12 +167,7 @@ func abortCommand(g *globalFlags) *cobra.Command {
 		Short: "Delete the plan, or undo the pending change",
 		Long: "Delete the plan. If there is none, undo the pending change by another version with the old owners.\n" +
 			"VERSION is one more than the newest that 'members' shows.",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return fmt.Errorf("%w: abort takes one VERSION or none, got %d arguments", errUsage, len(args))
-			}
-			return nil
-		},
+		Args: optionalArg("VERSION"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			var number uint64
 			if len(args) > 0 {
@@ -230,15 +185,11 @@ func abortCommand(g *globalFlags) *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if g.json {
-					return printJSON(cmd.OutOrStdout(), map[string]any{"version": back})
-				}
 				text := "the plan was discarded"
 				if back > 0 {
 					text = fmt.Sprintf("version %d reverts the change; 'members' shows its progress", back)
 				}
-				fmt.Fprintln(cmd.OutOrStdout(), text)
-				return nil
+				return g.printLine(cmd, map[string]any{"version": back}, "%s", text)
 			})
 		},
 	}

@@ -44,6 +44,13 @@ func queryAllMembers[T any](
 	return answers, layout, nil
 }
 
+// withoutArguments turns a method of client.Admin into a query.
+func withoutArguments[T any](
+	method func(*client.Admin, context.Context) (T, error),
+) func(context.Context, *client.Admin) (T, error) {
+	return func(ctx context.Context, a *client.Admin) (T, error) { return method(a, ctx) }
+}
+
 // fetchLayout asks a node for the current layout.
 func (g *globalFlags) fetchLayout(ctx context.Context) (layout client.Layout, err error) {
 	err = g.withClient(func(c *client.Client) (err error) {
@@ -172,11 +179,7 @@ func hintsCommand(g *globalFlags) *cobra.Command {
 		Short: "Show hints: writes that members keep for owners that are down",
 		Args:  requireArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, func(
-				ctx context.Context, a *client.Admin,
-			) ([]client.HintStat, error) {
-				return a.HintStats(ctx)
-			})
+			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).HintStats))
 			if err != nil {
 				return err
 			}
@@ -218,11 +221,7 @@ func statusCommand(g *globalFlags) *cobra.Command {
 		Short: "Show the state of every member",
 		Args:  requireArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, func(
-				ctx context.Context, a *client.Admin,
-			) (client.Status, error) {
-				return a.Status(ctx)
-			})
+			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).Status))
 			if err != nil {
 				return err
 			}

@@ -126,8 +126,7 @@ func unfenceCommand(
 		}); err != nil {
 			return err
 		}
-		return g.printResult(cmd, map[string]string{done: args[0]},
-			[][]string{{fmt.Sprintf("%s has %s its fenced data", args[0], done)}})
+		return g.printLine(cmd, map[string]string{done: args[0]}, "%s has %s its fenced data", args[0], done)
 	}
 	return cmd
 }

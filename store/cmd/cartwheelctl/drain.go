@@ -2,7 +2,6 @@ package main
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"time"
 
@@ -32,37 +31,24 @@ func drainCommand(g *globalFlags) *cobra.Command {
 		Long: "Make the node of --server refuse new client requests. Clients then use other nodes, and its health becomes\n" +
 			"NOT_SERVING. It still serves as a replica, so no fallback node replaces it. The command waits until the node has finished its\n" +
 			"current requests. You can then stop it without clients noticing. A restart or --undo ends this.",
-		RunE: func(cmd *cobra.Command, _ []string) (err error) {
+		RunE: func(cmd *cobra.Command, _ []string) error {
 			if len(g.servers) != 1 {
 				return fmt.Errorf("%w: drain applies to one node: give one --server", errUsage)
 			}
 
-			a, err := client.DialAdmin(g.servers[0], client.Options{
-				Timeout:     g.timeout,
-				DialOptions: g.dialOptions,
-			})
-			if err != nil {
-				return err
-			}
-			defer func() { err = errors.Join(err, a.Close()) }()
-
 			ctx, cancel := context.WithTimeout(cmd.Context(), within)
 			defer cancel()
 
-			d, err := waitUntilDrained(ctx, a, undo)
-			if err != nil {
-				return err
-			}
-			if g.json {
-				return printJSON(cmd.OutOrStdout(), drainJSON(d))
-			}
-
-			text := "is drained: it may be stopped"
-			if undo {
-				text = "takes requests again"
-			}
-			_, err = fmt.Fprintf(cmd.OutOrStdout(), "%s %s\n", d.Node, text)
-			return err
+			return g.withAdmin(ctx, func(ctx context.Context, a *client.Admin) error {
+				d, err := waitUntilDrained(ctx, a, undo)
+				if err != nil {
+					return err
+				}
+				if undo {
+					return g.printLine(cmd, drainJSON(d), "%s takes requests again", d.Node)
+				}
+				return g.printLine(cmd, drainJSON(d), "%s is drained: it may be stopped", d.Node)
+			})
 		},
 	}
 

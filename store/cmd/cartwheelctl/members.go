@@ -2,6 +2,7 @@ package main
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
@@ -153,11 +154,7 @@ func transfersCommand(g *globalFlags) *cobra.Command {
 		Short: "Show what members copy, hand over and drop because the layout changes",
 		Args:  requireArgs(),
 		RunE: func(cmd *cobra.Command, _ []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, func(
-				ctx context.Context, a *client.Admin,
-			) (client.Transfers, error) {
-				return a.Transfers(ctx)
-			})
+			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).Transfers))
 			if err != nil {
 				return err
 			}
@@ -197,15 +194,7 @@ func transfersCommand(g *globalFlags) *cobra.Command {
 				})
 			}
 
-			if g.json {
-				err = printJSON(cmd.OutOrStdout(), list)
-			} else {
-				err = printTable(cmd.OutOrStdout(), rows)
-			}
-			if err != nil {
-				return err
-			}
-			return joinMemberErrors(answers)
+			return errors.Join(g.printResult(cmd, list, rows), joinMemberErrors(answers))
 		},
 	}
 }

@@ -14,12 +14,7 @@ func ringCommand(g *globalFlags) *cobra.Command {
 	return &cobra.Command{
 		Use:   "ring [KEY]",
 		Short: "Show how many partitions each member owns, or which nodes serve a key",
-		Args: func(_ *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return fmt.Errorf("%w: ring takes one KEY or none, got %d arguments", errUsage, len(args))
-			}
-			return nil
-		},
+		Args:  optionalArg("KEY"),
 		RunE: func(cmd *cobra.Command, args []string) error {
 			return g.withClient(func(c *client.Client) error {
 				layout, err := c.Layout(cmd.Context())

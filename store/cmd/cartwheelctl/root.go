@@ -244,6 +244,16 @@ func requireArgs(names ...string) cobra.PositionalArgs {
 	}
 }
 
+// optionalArg accepts one argument or none.
+func optionalArg(name string) cobra.PositionalArgs {
+	return func(cmd *cobra.Command, args []string) error {
+		if len(args) > 1 {
+			return fmt.Errorf("%w: %s takes one %s or none, got %d arguments", errUsage, cmd.Name(), name, len(args))
+		}
+		return nil
+	}
+}
+
 // withClient runs f with a client of the cluster.
 func (g *globalFlags) withClient(f func(*client.Client) error) error {
 	c, err := client.Dial(client.Options{

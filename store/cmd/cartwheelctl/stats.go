@@ -1,7 +1,6 @@
 package main
 
 import (
-	"context"
 	"errors"
 	"fmt"
 	"slices"
@@ -21,19 +20,9 @@ func statsCommand(g *globalFlags) *cobra.Command {
 		Long: "Show the counters of every member since it started. Counters that are 0 on all members are left out.\n" +
 			"docs/store/OPERATIONS.md says which to watch. cartwheeld --debug-listen exports them to Prometheus.",
 		Example: "  cartwheelctl stats hints\n  cartwheelctl stats --all",
-		Args: func(cmd *cobra.Command, args []string) error {
-			if len(args) > 1 {
-				return fmt.Errorf("%w: stats takes one prefix of names or none, such as hints, got %d arguments",
-					errUsage, len(args))
-			}
-			return nil
-		},
+		Args:    optionalArg("prefix of names"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			answers, _, err := queryAllMembers(cmd.Context(), g, func(
-				ctx context.Context, a *client.Admin,
-			) (client.Status, error) {
-				return a.Status(ctx)
-			})
+			answers, _, err := queryAllMembers(cmd.Context(), g, withoutArguments((*client.Admin).Status))
 			if err != nil {
 				return err
 			}

@@ -13,7 +13,7 @@ import (
 )
 
 // checkAddresses checks the node's addresses, and the flags that select its cluster.
-func (s *settings) checkAddresses() (errs []error) {
+func (s *settings) checkAddresses() (errs flagErrors) {
 	switch {
 	case len(s.members) == 0 && len(s.join) == 0:
 		errs = append(errs, errors.New(
@@ -54,14 +54,11 @@ func (s *settings) checkAddresses() (errs []error) {
 		errs = append(errs, checkAddress("--members", strings.TrimSpace(address), true))
 	}
 
-	if s.httpPlaintext && s.tls.enabled() && !isLoopback(s.httpListen) {
-		errs = append(errs,
-			fmt.Errorf("with --http-plaintext, --http-listen %q has no TLS, and the other ports do: let it "+
-				"listen on 127.0.0.1, behind a proxy with TLS", s.httpListen))
-	}
-	if s.adminListen != "" && s.adminListen == s.listen {
-		errs = append(errs, fmt.Errorf("--admin-listen and --listen are both %s: two ports are needed", s.listen))
-	}
+	errs.addIf(s.httpPlaintext && s.tls.enabled() && !isLoopback(s.httpListen),
+		"with --http-plaintext, --http-listen %q has no TLS, and the other ports do: let it "+
+			"listen on 127.0.0.1, behind a proxy with TLS", s.httpListen)
+	errs.addIf(s.adminListen != "" && s.adminListen == s.listen,
+		"--admin-listen and --listen are both %s: two ports are needed", s.listen)
 	if errors.Join(errs...) == nil && len(s.members) > 0 && s.isFirstStart() {
 		errs = append(errs, s.checkInitialMembers()...)
 	}
@@ -98,24 +95,18 @@ func (s *settings) isFirstStart() bool {
 }
 
 // checkInitialMembers checks the members of a new cluster.
-func (s *settings) checkInitialMembers() (errs []error) {
+func (s *settings) checkInitialMembers() (errs flagErrors) {
 	members := s.memberList()
-	if len(members) < s.replicas {
-		errs = append(errs, fmt.Errorf(
-			"%d replicas on %d members: name all first nodes in --members, or keep fewer copies until more nodes join, with --replicas %d --read-quorum %[3]d --write-quorum %[3]d",
-			s.replicas, len(members), len(members)))
-	}
-	if !slices.ContainsFunc(members, func(m store.Member) bool { return string(m.ID) == s.id }) {
-		errs = append(errs,
-			fmt.Errorf("--id %q is not among the members: --members names every first node, this one too", s.id))
-	}
+	errs.addIf(len(members) < s.replicas,
+		"%d replicas on %d members: name all first nodes in --members, or keep fewer copies until more nodes "+
+			"join, with --replicas %d --read-quorum %[3]d --write-quorum %[3]d",
+		s.replicas, len(members), len(members))
+	errs.addIf(!slices.ContainsFunc(members, func(m store.Member) bool { return string(m.ID) == s.id }),
+		"--id %q is not among the members: --members names every first node, this one too", s.id)
 
 	for _, seed := range s.join {
-		if !slices.ContainsFunc(members, func(m store.Member) bool { return m.Address == seed }) {
-			errs = append(errs, fmt.Errorf(
-				"--members begins a new cluster, and --join %s enters another: leave out --members to join it",
-				seed))
-		}
+		errs.addIf(!slices.ContainsFunc(members, func(m store.Member) bool { return m.Address == seed }),
+			"--members begins a new cluster, and --join %s enters another: leave out --members to join it", seed)
 	}
 	return errs
 }

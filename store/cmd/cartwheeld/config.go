@@ -197,21 +197,27 @@ func setFlagsFromEnvironment(f *pflag.FlagSet, environ []string) (ignored []stri
 	return ignored, errors.Join(errs...)
 }
 
+// flagErrors are the mistakes in the settings.
+type flagErrors []error
+
+func (e *flagErrors) addIf(wrong bool, format string, args ...any) {
+	if wrong {
+		*e = append(*e, fmt.Errorf(format, args...))
+	}
+}
+
 // validate reports all mistakes in the settings, except those that package ring checks.
 func (s *settings) validate() error {
-	var errs []error
-	if s.id == "" {
-		errs = append(errs, errors.New("--id is required: the name of this node"))
-	}
+	var errs flagErrors
+	errs.addIf(s.id == "", "--id is required: the name of this node")
 
 	errs = append(errs, s.checkAddresses()...)
 	for _, q := range []struct {
 		flag  string
 		value int
 	}{{"read-quorum", s.readQuorum}, {"write-quorum", s.writeQuorum}} {
-		if s.replicas > 0 && q.value > s.replicas {
-			errs = append(errs, fmt.Errorf("--%s is %d, and --replicas only %d", q.flag, q.value, s.replicas))
-		}
+		errs.addIf(s.replicas > 0 && q.value > s.replicas,
+			"--%s is %d, and --replicas only %d", q.flag, q.value, s.replicas)
 	}
 
 	errs = append(errs, s.tls.validate()...)
@@ -227,65 +233,38 @@ func (s *settings) validate() error {
 	errs = append(errs, s.checkStorageFlags()...)
 	_, err := s.logger(io.Discard)
 	errs = append(errs, err)
-	for _, bound := range []struct {
-		flag  string
-		value int
-	}{
-		{"requests-max", s.requestsMax},
-		{"connections-max", s.connectionsMax},
-		{"transfer-rate", s.transferRate},
-		{"hint-rate", s.hintRate},
-	} {
-		if bound.value <= 0 {
-			errs = append(errs, fmt.Errorf("--%s is %d, want more than 0", bound.flag, bound.value))
-		}
-	}
 
-	if s.batchKeys < 0 || s.batchKeys > 256 {
-		errs = append(errs, fmt.Errorf("--batch-keys is %d, want 0 to 256", s.batchKeys))
-	}
-	if s.batchBytes < 1 || s.batchBytes > batchBytesMax {
-		errs = append(errs, fmt.Errorf("--batch-bytes is %d, want 1 to %d", s.batchBytes, batchBytesMax))
-	}
+	errs.addIf(s.requestsMax <= 0, "--requests-max is %d, want more than 0", s.requestsMax)
+	errs.addIf(s.connectionsMax <= 0, "--connections-max is %d, want more than 0", s.connectionsMax)
+	errs.addIf(s.transferRate <= 0, "--transfer-rate is %d, want more than 0", s.transferRate)
+	errs.addIf(s.hintRate <= 0, "--hint-rate is %d, want more than 0", s.hintRate)
+
+	errs.addIf(s.batchKeys < 0 || s.batchKeys > 256, "--batch-keys is %d, want 0 to 256", s.batchKeys)
+	errs.addIf(s.batchBytes < 1 || s.batchBytes > batchBytesMax,
+		"--batch-bytes is %d, want 1 to %d", s.batchBytes, batchBytesMax)
 	if s.admissionTarget, err = parseAdmissionTarget(s.admission); err != nil {
 		errs = append(errs, err)
 	}
-	if s.hintSize == 0 {
-		errs = append(errs, errors.New("--hint-bytes is 0, want more"))
-	}
-	if s.checkInterval <= 0 {
-		errs = append(errs, fmt.Errorf("--check-interval is %v, want more than 0", s.checkInterval))
-	}
+	errs.addIf(s.hintSize == 0, "--hint-bytes is 0, want more")
+	errs.addIf(s.checkInterval <= 0, "--check-interval is %v, want more than 0", s.checkInterval)
 
-	if s.tombstoneEvery < 0 || s.tombstoneGrace < 0 {
-		errs = append(errs, fmt.Errorf("--tombstone-interval is %v and --tombstone-grace %v, want 0 or more",
-			s.tombstoneEvery, s.tombstoneGrace))
-	}
-	if s.repairInterval < 0 {
-		errs = append(errs, fmt.Errorf("--repair-interval is %v, want 0 or more", s.repairInterval))
-	}
-	if s.replicaTimeout <= 0 {
-		errs = append(errs, fmt.Errorf("--replica-timeout is %v, want more than 0", s.replicaTimeout))
-	}
+	errs.addIf(s.tombstoneEvery < 0 || s.tombstoneGrace < 0,
+		"--tombstone-interval is %v and --tombstone-grace %v, want 0 or more", s.tombstoneEvery, s.tombstoneGrace)
+	errs.addIf(s.repairInterval < 0, "--repair-interval is %v, want 0 or more", s.repairInterval)
+	errs.addIf(s.replicaTimeout <= 0, "--replica-timeout is %v, want more than 0", s.replicaTimeout)
 	return errors.Join(errs...)
 }
 
 // checkStorageFlags checks the settings of the storage.
-func (s *settings) checkStorageFlags() (errs []error) {
+func (s *settings) checkStorageFlags() (errs flagErrors) {
 	var err error
 	if s.durability, err = store.ParseDurability(s.durabilityName); err != nil {
 		errs = append(errs, fmt.Errorf("--durability: %w", err))
 	}
-	if s.durability == store.DurabilityNone && !s.objectBuffer {
-		errs = append(errs,
-			errors.New("--durability none loses acknowledged writes when power is lost: it needs --object-buffer"))
-	}
-	if s.storage != "disk" && s.storage != "memory" {
-		errs = append(errs, fmt.Errorf("--storage is %q, want disk or memory", s.storage))
-	}
-	if s.storage == "memory" && s.restore != "" {
-		errs = append(errs, errors.New("--restore needs --storage disk"))
-	}
+	errs.addIf(s.durability == store.DurabilityNone && !s.objectBuffer,
+		"--durability none loses acknowledged writes when power is lost: it needs --object-buffer")
+	errs.addIf(s.storage != "disk" && s.storage != "memory", "--storage is %q, want disk or memory", s.storage)
+	errs.addIf(s.storage == "memory" && s.restore != "", "--restore needs --storage disk")
 
 	for _, size := range []struct {
 		flag               string
@@ -294,17 +273,13 @@ func (s *settings) checkStorageFlags() (errs []error) {
 		{"cache-bytes", s.cacheSize, storage.CacheSizeBytesMin, storage.CacheSizeBytesMax},
 		{"memtable-bytes", s.memtableSize, storage.MemtableSizeBytesMin, storage.MemtableSizeBytesMax},
 	} {
-		if size.value < size.least || size.value > size.most {
-			errs = append(errs, fmt.Errorf("--%s is %d, want %d to %d", size.flag, size.value, size.least, size.most))
-		}
+		errs.addIf(size.value < size.least || size.value > size.most,
+			"--%s is %d, want %d to %d", size.flag, size.value, size.least, size.most)
 	}
 
-	if s.flushAfter <= 0 {
-		errs = append(errs, fmt.Errorf("--flush-after is %v, want more than 0", s.flushAfter))
-	}
-	if s.groupCommit < 0 || s.groupCommit > storage.GroupCommitMax {
-		errs = append(errs, fmt.Errorf("--group-commit is %v, want 0 to %v", s.groupCommit, storage.GroupCommitMax))
-	}
+	errs.addIf(s.flushAfter <= 0, "--flush-after is %v, want more than 0", s.flushAfter)
+	errs.addIf(s.groupCommit < 0 || s.groupCommit > storage.GroupCommitMax,
+		"--group-commit is %v, want 0 to %v", s.groupCommit, storage.GroupCommitMax)
 	return errs
 }
 
