@@ -40,10 +40,7 @@ func MembersToProto(m admin.Members) *storepb.MembersReply {
 	}
 
 	for n, text := range m.Forked {
-		reply.Forked = append(reply.Forked, &storepb.MembersReply_Fork{
-			Node:  string(n),
-			Error: text,
-		})
+		reply.Forked = append(reply.Forked, &storepb.MembersReply_Fork{Node: string(n), Error: text})
 	}
 
 	slices.SortFunc(reply.Forked, func(x, y *storepb.MembersReply_Fork) int {

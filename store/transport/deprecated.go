@@ -54,16 +54,12 @@ func DialFromOutside(address string, extra ...grpc.DialOption) (*grpc.ClientConn
 // ServerOptions calls rpc.ServerOptions.
 //
 // Deprecated: use rpc.ServerOptions.
-func ServerOptions() []grpc.ServerOption {
-	return rpc.ServerOptions()
-}
+func ServerOptions() []grpc.ServerOption { return rpc.ServerOptions() }
 
 // WithBearer calls rpc.WithBearer.
 //
 // Deprecated: use rpc.WithBearer.
-func WithBearer(token func() string) grpc.DialOption {
-	return rpc.WithBearer(token)
-}
+func WithBearer(token func() string) grpc.DialOption { return rpc.WithBearer(token) }
 
 // Requesting calls rpc.Requesting.
 //
@@ -75,37 +71,27 @@ func Requesting(conn grpc.ClientConnInterface) grpc.ClientConnInterface {
 // Decode calls rpc.Decode.
 //
 // Deprecated: use rpc.Decode.
-func Decode(err error) error {
-	return rpc.Decode(err)
-}
+func Decode(err error) error { return rpc.Decode(err) }
 
 // Request calls rpc.Request.
 //
 // Deprecated: use rpc.Request.
-func Request(err error) string {
-	return rpc.Request(err)
-}
+func Request(err error) string { return rpc.Request(err) }
 
 // Unanswered calls rpc.Unanswered.
 //
 // Deprecated: use rpc.Unanswered.
-func Unanswered(err error) bool {
-	return rpc.Unanswered(err)
-}
+func Unanswered(err error) bool { return rpc.Unanswered(err) }
 
 // PutRequest calls rpc.PutRequest.
 //
 // Deprecated: use rpc.PutRequest.
-func PutRequest(w Write) *storepb.PutRequest {
-	return rpc.PutRequest(w)
-}
+func PutRequest(w Write) *storepb.PutRequest { return rpc.PutRequest(w) }
 
 // DeleteRequest calls rpc.DeleteRequest.
 //
 // Deprecated: use rpc.DeleteRequest.
-func DeleteRequest(w Write) *storepb.DeleteRequest {
-	return rpc.DeleteRequest(w)
-}
+func DeleteRequest(w Write) *storepb.DeleteRequest { return rpc.DeleteRequest(w) }
 
 // GetRequest calls rpc.GetRequest.
 //
@@ -124,86 +110,62 @@ func WriteResult(r *storepb.PutReply, sent []byte) (store.WriteResult, error) {
 // ReadResult calls rpc.ReadResult.
 //
 // Deprecated: use rpc.ReadResult.
-func ReadResult(r *storepb.GetReply) (store.ReadResult, error) {
-	return rpc.ReadResult(r)
-}
+func ReadResult(r *storepb.GetReply) (store.ReadResult, error) { return rpc.ReadResult(r) }
 
 // CopyOf calls rpc.CopyOf.
 //
 // Deprecated: use rpc.CopyOf.
-func CopyOf(r *storepb.ReadReplicaReply) (Copy, error) {
-	return rpc.CopyOf(r)
-}
+func CopyOf(r *storepb.ReadReplicaReply) (Copy, error) { return rpc.CopyOf(r) }
 
 // HintStatsOf calls rpc.HintStatsOf.
 //
 // Deprecated: use rpc.HintStatsOf.
-func HintStatsOf(r *storepb.HintStatsReply) []HintStat {
-	return rpc.HintStatsOf(r)
-}
+func HintStatsOf(r *storepb.HintStatsReply) []HintStat { return rpc.HintStatsOf(r) }
 
 // StatusOf calls rpc.StatusOf.
 //
 // Deprecated: use rpc.StatusOf.
-func StatusOf(r *storepb.StatusReply) Status {
-	return rpc.StatusOf(r)
-}
+func StatusOf(r *storepb.StatusReply) Status { return rpc.StatusOf(r) }
 
 // DrainOf calls rpc.DrainOf.
 //
 // Deprecated: use rpc.DrainOf.
-func DrainOf(r *storepb.DrainReply) Drain {
-	return rpc.DrainOf(r)
-}
+func DrainOf(r *storepb.DrainReply) Drain { return rpc.DrainOf(r) }
 
 // TreeReportOf calls rpc.TreeReportOf.
 //
 // Deprecated: use rpc.TreeReportOf.
-func TreeReportOf(r *storepb.TreesReply) (TreeReport, error) {
-	return rpc.TreeReportOf(r)
-}
+func TreeReportOf(r *storepb.TreesReply) (TreeReport, error) { return rpc.TreeReportOf(r) }
 
 // BackupOf calls rpc.BackupOf.
 //
 // Deprecated: use rpc.BackupOf.
-func BackupOf(r *storepb.BackupReply) admin.Backup {
-	return rpc.BackupOf(r)
-}
+func BackupOf(r *storepb.BackupReply) admin.Backup { return rpc.BackupOf(r) }
 
 // ArchiveOf calls rpc.ArchiveOf.
 //
 // Deprecated: use rpc.ArchiveOf.
-func ArchiveOf(r *storepb.BackupReply) admin.Archive {
-	return rpc.ArchiveOf(r)
-}
+func ArchiveOf(r *storepb.BackupReply) admin.Archive { return rpc.ArchiveOf(r) }
 
 // MembersOf calls rpc.MembersOf.
 //
 // Deprecated: use rpc.MembersOf.
-func MembersOf(r *storepb.MembersReply) Members {
-	return rpc.MembersOf(r)
-}
+func MembersOf(r *storepb.MembersReply) Members { return rpc.MembersOf(r) }
 
 // PlanOf calls rpc.PlanOf.
 //
 // Deprecated: use rpc.PlanOf.
-func PlanOf(r *storepb.PlanReply) Plan {
-	return rpc.PlanOf(r)
-}
+func PlanOf(r *storepb.PlanReply) Plan { return rpc.PlanOf(r) }
 
 // TransfersOf calls rpc.TransfersOf.
 //
 // Deprecated: use rpc.TransfersOf.
-func TransfersOf(r *storepb.TransfersReply) Transfers {
-	return rpc.TransfersOf(r)
-}
+func TransfersOf(r *storepb.TransfersReply) Transfers { return rpc.TransfersOf(r) }
 
 // WishesToProto calls rpc.WishesToProto.
 //
 // Deprecated: use rpc.WishesToProto.
-func WishesToProto(wishes []membership.Wish) []*storepb.Wish {
-	return rpc.WishesToProto(wishes)
-}
+func WishesToProto(wishes []membership.Wish) []*storepb.Wish { return rpc.WishesToProto(wishes) }
 
 // WishesFromProto calls rpc.WishesFromProto.
 //

@@ -169,10 +169,7 @@ func (p peerServer) reapStep(
 
 func retiredToProto(retired []storage.Retired) (out []*storepb.Retired) {
 	for _, r := range retired {
-		out = append(out, &storepb.Retired{
-			Key:     []byte(r.Key),
-			Entries: storage.EncodeEntries(r.Entries),
-		})
+		out = append(out, &storepb.Retired{Key: []byte(r.Key), Entries: storage.EncodeEntries(r.Entries)})
 	}
 	return out
 }

@@ -164,10 +164,7 @@ func (p peerServer) TreeRoots(ctx context.Context, r *storepb.TreeRootsRequest) 
 		}
 
 		for _, root := range roots {
-			reply.Roots = append(reply.Roots, &storepb.TreeRootsReply_Root{
-				Partition: root.Tree,
-				Sum:       root.Sum[:],
-			})
+			reply.Roots = append(reply.Roots, &storepb.TreeRootsReply_Root{Partition: root.Tree, Sum: root.Sum[:]})
 		}
 		return reply, nil
 	})

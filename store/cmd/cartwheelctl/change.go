@@ -98,10 +98,7 @@ func forceRemoveCommand(g *globalFlags) *cobra.Command {
 			"runs, the other nodes ignore it. Commit this by itself; it is possible while another change is pending.",
 		Args: requireArgs("ID"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			return g.stageChange(cmd, client.Wish{
-				Kind: client.WishForceRemove,
-				Node: store.NodeID(args[0]),
-			})
+			return g.stageChange(cmd, client.Wish{Kind: client.WishForceRemove, Node: store.NodeID(args[0])})
 		},
 	}
 }

@@ -79,10 +79,7 @@ func queryNamedMember[T any](
 func queryMember[T any](
 	ctx context.Context, g *globalFlags, m store.Member, query func(context.Context, *client.Admin) (T, error),
 ) (answer T, err error) {
-	admin, err := client.DialAdmin(m.Address, client.Options{
-		Timeout:     g.timeout,
-		DialOptions: g.dialOptions,
-	})
+	admin, err := client.DialAdmin(m.Address, client.Options{Timeout: g.timeout, DialOptions: g.dialOptions})
 	if err != nil {
 		return answer, err
 	}

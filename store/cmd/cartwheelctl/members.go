@@ -167,10 +167,7 @@ func transfersCommand(g *globalFlags) *cobra.Command {
 			for _, a := range answers {
 				if a.err != nil {
 					rows = append(rows, []string{string(a.member.ID), memberFailureReason(a.err)})
-					list = append(list, map[string]any{
-						"member": a.member.ID,
-						"error":  a.err.Error(),
-					})
+					list = append(list, map[string]any{"member": a.member.ID, "error": a.err.Error()})
 					continue
 				}
 

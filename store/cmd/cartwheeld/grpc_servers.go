@@ -77,10 +77,7 @@ func (s *grpcServers) register(
 	for i, register := range parts {
 		server := grpc.NewServer(append(slices.Clone(options), grpc.ChainUnaryInterceptor(intercept...))...)
 		if i == 0 {
-			s.calls = callstream.NewServer(callstream.ServerOptions{
-				Server:    server,
-				Intercept: intercept,
-			})
+			s.calls = callstream.NewServer(callstream.ServerOptions{Server: server, Intercept: intercept})
 			register(s.calls)
 		} else {
 			register(server)

@@ -35,9 +35,7 @@ var (
 )
 
 // Decode is transition.Decode.
-func Decode(b []byte) (transition.History, error) {
-	return transition.Decode(b)
-}
+func Decode(b []byte) (transition.History, error) { return transition.Decode(b) }
 
 // DecodeNear is transition.DecodeNear.
 func DecodeNear(b []byte, near transition.History) (transition.History, error) {
@@ -50,6 +48,4 @@ func Merge(a transition.History, b transition.History) (transition.History, erro
 }
 
 // New is transition.New.
-func New(l *ring.Layout) transition.History {
-	return transition.New(l)
-}
+func New(l *ring.Layout) transition.History { return transition.New(l) }

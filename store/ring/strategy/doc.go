@@ -21,9 +21,7 @@ func Between(before strategy.Placement, after strategy.Placement) (s strategy.St
 }
 
 // Efficiency is strategy.Efficiency.
-func Efficiency(loads []float64) float64 {
-	return strategy.Efficiency(loads)
-}
+func Efficiency(loads []float64) float64 { return strategy.Efficiency(loads) }
 
 // EqualTokens is strategy.EqualTokens.
 func EqualTokens(rnd *rand.Rand, nodes int, replicas int, partitions int) strategy.Placement {

@@ -23,6 +23,4 @@ const (
 var Rules = ancestor.Rules
 
 // Play is ancestor.Play.
-func Play(o ancestor.Options) ancestor.Outcome {
-	return ancestor.Play(o)
-}
+func Play(o ancestor.Options) ancestor.Outcome { return ancestor.Play(o) }
