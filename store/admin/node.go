@@ -40,8 +40,8 @@ type Status struct {
 	DamagedDirs []string
 	// Quarantined has the first 100 keys whose records are damaged and not restored yet, sorted.
 	Quarantined []store.Key
-	// Fenced means that DamagedDirs have data that has missed a sweep. The node's refill waits until
-	// all other members are intact, or until an operator keeps or discards that data.
+	// Fenced means that DamagedDirs have data that has missed a sweep. The node's refill waits
+	// until all other members are intact, or until an operator keeps or discards that data.
 	Fenced bool
 }
 

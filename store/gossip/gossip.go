@@ -254,11 +254,7 @@ func (g *Gossip) pushHistory(ctx context.Context) {
 
 // peers returns the other members of all live versions, whether up or down.
 func (g *Gossip) peers() (out []store.Member) {
-	h := g.opts.Keeper.Now()
-	if !h.Joined() {
-		return nil
-	}
-	for _, m := range h.Members() {
+	for _, m := range g.opts.Keeper.Now().Members() {
 		if m.ID != g.opts.Self.ID {
 			out = append(out, m)
 		}
@@ -276,14 +272,8 @@ func (g *Gossip) otherSeeds() (out []string) {
 }
 
 func findMember(h transition.History, n store.NodeID) (store.Member, bool) {
-	if h.Joined() {
-		for _, m := range h.Members() {
-			if m.ID == n {
-				return m, true
-			}
-		}
-	}
-	return store.Member{}, false
+	m, ok := h.Member(n)
+	return m, ok && !h.Fenced(n)
 }
 
 // recordExchange counts an exchange and logs its failure.

@@ -2,7 +2,6 @@ package node
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -120,21 +119,6 @@ func (n *Node) startMembership() (err error) {
 		m.transfers.Changed()
 	})
 	return nil
-}
-
-// closeMembership stops these parts, even if not all of them were started.
-func (n *Node) closeMembership() error {
-	var errs []error
-	if n.members.driver != nil {
-		errs = append(errs, n.members.driver.Close())
-	}
-	if n.members.transfers != nil {
-		errs = append(errs, n.members.transfers.Close())
-	}
-	if n.gossip != nil {
-		errs = append(errs, n.gossip.Close())
-	}
-	return errors.Join(errs...)
 }
 
 // startGossipWith starts a gossip exchange with a node that seems to know a newer layout.

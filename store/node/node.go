@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"sync"
 	"sync/atomic"
@@ -314,32 +315,14 @@ func (n *Node) Close() error {
 		n.server.Refuse()
 	}
 
-	var errs []error
-	if n.coordinator != nil {
-		errs = append(errs, n.coordinator.Close())
+	m := &n.members
+	errs := []error{
+		closeIfStarted(n.coordinator), closeIfStarted(n.server), closeIfStarted(n.reaper),
+		closeIfStarted(m.driver), closeIfStarted(m.transfers), closeIfStarted(n.gossip),
+		closeIfStarted(n.repair), closeIfStarted(n.handoff),
 	}
-	if n.server != nil {
-		errs = append(errs, n.server.Close())
-	}
-	if n.reaper != nil {
-		errs = append(errs, n.reaper.Close())
-	}
-
-	errs = append(errs, n.closeMembership())
-	if n.repair != nil {
-		errs = append(errs, n.repair.Close())
-	}
-	if n.handoff != nil {
-		errs = append(errs, n.handoff.Close())
-	}
-
 	n.clocks.Close()
-	if n.detector != nil {
-		errs = append(errs, n.detector.Close())
-	}
-	if n.disk != nil {
-		errs = append(errs, n.disk.Close())
-	}
+	errs = append(errs, closeIfStarted(n.detector), closeIfStarted(n.disk))
 	if err := errors.Join(errs...); err != nil {
 		n.closeErr = fmt.Errorf("close node %s: %w", n.config.ID, err)
 	}
@@ -347,4 +330,15 @@ func (n *Node) Close() error {
 	n.log.Info("closed node")
 	close(n.closed)
 	return n.closeErr
+}
+
+// closeIfStarted closes a part of the node, unless its pointer is nil.
+func closeIfStarted[T any, P interface {
+	*T
+	io.Closer
+}](part P) error {
+	if part == nil {
+		return nil
+	}
+	return part.Close()
 }

@@ -32,10 +32,8 @@ func (a membershipAdmin) Members(context.Context) (transport.Members, error) {
 	out.Read = h.Read().Number
 	out.Step, out.WaitsFor = h.Pending()
 	for _, v := range h.Live() {
-		out.Live = append(out.Live, transport.LiveVersion{Stamp: transition.Stamp{
-			Number: v.Number,
-			ID:     v.ID,
-		}, Kind: v.Kind.String()})
+		stamp := transition.Stamp{Number: v.Number, ID: v.ID}
+		out.Live = append(out.Live, transport.LiveVersion{Stamp: stamp, Kind: v.Kind.String()})
 	}
 
 	from, to := h.Oldest().Layout, h.Newest().Layout

@@ -173,9 +173,8 @@ func Decode(err error) error {
 
 	e := &remoteError{status: st}
 	for _, reason := range statusReasons(st) {
-		if i := slices.IndexFunc(errorMappings, func(m errorMapping) bool {
-			return m.reason == reason
-		}); i >= 0 && !hasOwnStatusDetail(errorMappings[i].err) {
+		i := slices.IndexFunc(errorMappings, func(m errorMapping) bool { return m.reason == reason })
+		if i >= 0 && !hasOwnStatusDetail(errorMappings[i].err) {
 			e.causes = append(e.causes, errorMappings[i].err)
 		}
 	}

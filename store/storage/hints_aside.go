@@ -5,10 +5,6 @@ import (
 	"fmt"
 )
 
-// hintReadAttempts is how often a hint is read before it counts as damaged. The error may have
-// happened during the read, so another read can succeed.
-const hintReadAttempts = 3
-
 // setHintAside removes a damaged hint from the hints that wait for delivery. It cannot be
 // repaired, because no other node has the same hint. If it stayed, it would block all requests for
 // its key here and keep the cluster from settling. Anti-entropy brings the write to the owner from
@@ -23,7 +19,7 @@ func (r *Replica) setHintAside(ctx context.Context, h Hint) error {
 
 	at := hintKey(h.Partition, h.Key, h.Target)
 	var stored []byte
-	for range hintReadAttempts {
+	for range recordReadAttempts {
 		b, ok, err := r.hints.Get(at)
 		if err != nil {
 			return fmt.Errorf("set aside a damaged hint: %w", err)

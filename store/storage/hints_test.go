@@ -308,7 +308,7 @@ func TestHintSurvivesTransientReadCorruption(t *testing.T) {
 	d.wrap = func(kv KV) KV { return misreadingKV{kv, &bad} }
 	r := openReplica(t, d)
 	mustPut(t, r, "k", "b", 1, nil)
-	bad = hintReadAttempts // the first read, and all rereads but one
+	bad = recordReadAttempts // the first read, and all rereads but one
 	if page, _, err := r.NextHints(t.Context(), "b", nil, 10); len(page) != 0 || !errors.Is(err, store.ErrCorrupt) {
 		t.Errorf("read wrong: got %v, %v, want an error", page, err)
 	}

@@ -222,10 +222,8 @@ func (r *Replica) Restore(
 // quarantinedLeaf returns the leaf of a record in quarantine. It differs from the leaf of every
 // other node.
 func (r *Replica) quarantinedLeaf(p ring.Partition, key store.Key) merkle.Sum {
-	placeholder := record{set: version.Set{Vector: version.Vector{{Actor: version.Actor{
-		Node:  r.ids.node,
-		Epoch: uint64(p),
-	}}}}}
+	actor := version.Actor{Node: r.ids.node, Epoch: uint64(p)}
+	placeholder := record{set: version.Set{Vector: version.Vector{{Actor: actor}}}}
 	return leafSum("damaged "+key, placeholder)
 }
 

@@ -352,8 +352,8 @@ func (r *Replica) loadOwnRecord(p ring.Partition, key store.Key) (c keyCopies, e
 	return c, err
 }
 
-// recordReadAttempts is how often a record is read before it counts as damaged. The error may have
-// happened during the read, so another read can succeed.
+// recordReadAttempts is how often a record or hint is read before it counts as damaged. The error
+// may have happened during the read, so another read can succeed.
 const recordReadAttempts = 3
 
 func (r *Replica) readOwnRecord(p ring.Partition, key store.Key) (c keyCopies, err error) {

@@ -92,10 +92,7 @@ func (r *Replica) deleteSpanKeepingMetadata(kv *pebbleKV, s keySpan) error {
 		return err
 	}
 
-	if err := kv.db.Excise(context.Background(), pebble.KeyRange{
-		Start: s.from,
-		End:   s.to,
-	}); err != nil {
+	if err := kv.db.Excise(context.Background(), pebble.KeyRange{Start: s.from, End: s.to}); err != nil {
 		return wrapCorruption(err)
 	}
 	return kv.Apply(&facts, true)

@@ -3,6 +3,7 @@ package storage
 import (
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"sync"
 
@@ -61,12 +62,7 @@ func (pt *partitionTrees) tree(p ring.Partition) *merkle.Tree {
 func (pt *partitionTrees) partitions() []ring.Partition {
 	pt.mu.Lock()
 	defer pt.mu.Unlock()
-	out := make([]ring.Partition, 0, len(pt.trees))
-	for p := range pt.trees {
-		out = append(out, p)
-	}
-	slices.Sort(out)
-	return out
+	return slices.Sorted(maps.Keys(pt.trees))
 }
 
 // withTree calls fn with the tree of a partition. fn must not keep the tree.

@@ -123,7 +123,7 @@ func (t *Transfers) copyPass(ctx context.Context, v transition.Version, j partit
 type fetchFunc = func(ctx context.Context, from store.NodeID, p ring.Partition, keys []store.Key) ([]Fetched, error)
 
 // copyPrunedEntries copies the pruned entries of all records that this node has in a partition.
-// Hashes leave them out, so a record that came with a write or a repair looks complete without them.
+// Hashes leave them out, so a record that came with a write or repair looks complete without them.
 func (t *Transfers) copyPrunedEntries(ctx context.Context, p ring.Partition, owners ...store.NodeID) error {
 	peers, ok := t.opts.Peers.(interface {
 		FetchPruned(context.Context, store.NodeID, ring.Partition, []store.Key) ([]Fetched, error)

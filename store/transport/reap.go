@@ -120,10 +120,8 @@ func (p peerServer) Reap(ctx context.Context, r *storepb.ReapRequest) (*storepb.
 			return nil, err
 		}
 
-		return p.reapStep(ctx, transition.Stamp{
-			Number: r.GetStamp().GetVersion(),
-			ID:     r.GetStamp().GetId(),
-		}, r.GetStep(), part, leaves, retired)
+		at := transition.Stamp{Number: r.GetStamp().GetVersion(), ID: r.GetStamp().GetId()}
+		return p.reapStep(ctx, at, r.GetStep(), part, leaves, retired)
 	})
 }
 

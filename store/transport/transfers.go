@@ -61,10 +61,8 @@ func (p *Peers) fetch(
 
 		for _, b := range reply.GetStates() {
 			f := transfer.Fetched{SizeBytes: len(b)}
-			if len(b) > 0 {
-				if f.Set, err = version.DecodeSet(b); err != nil {
-					return fmt.Errorf("%w: %w", store.ErrInvalid, err)
-				}
+			if f.Set, err = version.DecodeSet(b); err != nil {
+				return fmt.Errorf("%w: %w", store.ErrInvalid, err)
 			}
 			out = append(out, f)
 		}
@@ -171,19 +169,14 @@ func (p peerServer) HandOver(ctx context.Context, r *storepb.HandOverRequest) (*
 		var states []storage.State
 		for _, s := range r.GetStates() {
 			key := store.Key(s.GetKey())
-			set, err := version.DecodeSet(s.GetState())
-			if err != nil {
+			set, setErr := version.DecodeSet(s.GetState())
+			pruned, prunedErr := storage.DecodeEntries(s.GetPruned())
+			if err := errors.Join(setErr, prunedErr); err != nil {
 				return nil, fmt.Errorf("hand over %q: %w: %w", key, store.ErrInvalid, err)
 			}
 			if h.Newest().Layout.Partition(key) != part {
 				return nil, fmt.Errorf("hand over %q: it does not belong to partition %d: %w",
 					key, part, store.ErrInvalid)
-			}
-			var pruned version.Vector
-			if len(s.GetPruned()) > 0 {
-				if pruned, err = storage.DecodeEntries(s.GetPruned()); err != nil {
-					return nil, fmt.Errorf("hand over %q: %w: %w", key, store.ErrInvalid, err)
-				}
 			}
 			states = append(states, storage.State{Key: key, Set: set, Pruned: pruned})
 		}

@@ -121,9 +121,8 @@ func unfenceCommand(
 ) *cobra.Command {
 	cmd.Args, cmd.Example = requireArgs("a member"), "  cartwheelctl "+cmd.Name()+" n1"
 	cmd.RunE = func(cmd *cobra.Command, args []string) error {
-		if _, err := queryNamedMember(cmd.Context(), g, args[0], func(ctx context.Context, a *client.Admin) (any, error) {
-			return nil, decide(a, ctx)
-		}); err != nil {
+		query := func(ctx context.Context, a *client.Admin) (any, error) { return nil, decide(a, ctx) }
+		if _, err := queryNamedMember(cmd.Context(), g, args[0], query); err != nil {
 			return err
 		}
 		return g.printLine(cmd, map[string]string{done: args[0]}, "%s has %s its fenced data", args[0], done)

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
 	"strings"
 
 	"github.com/spf13/cobra"
@@ -92,20 +93,13 @@ func digest(state []byte) string {
 
 // describeAgreement tells whether the owners that answered have equal records.
 func describeAgreement(copies []memberResponse[client.Copy], owners int) string {
-	var first []byte
-	answered, differ := 0, false
-	for i, a := range copies {
-		if i >= owners || a.err != nil {
-			continue
+	var states [][]byte
+	for _, a := range copies[:min(owners, len(copies))] {
+		if a.err == nil {
+			states = append(states, a.answer.State)
 		}
-		if answered > 0 && !bytes.Equal(first, a.answer.State) {
-			differ = true
-		}
-		if answered == 0 {
-			first = a.answer.State
-		}
-		answered++
 	}
+	answered, differ := len(states), len(slices.CompactFunc(states, bytes.Equal)) > 1
 
 	switch {
 	case differ:

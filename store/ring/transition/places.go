@@ -41,9 +41,7 @@ func (h History) Members() []store.Member {
 	var out []store.Member
 	for _, v := range slices.Backward(h.live) {
 		for _, m := range v.Layout.Members() {
-			if !h.Fenced(m.ID) && !slices.ContainsFunc(out, func(o store.Member) bool {
-				return o.ID == m.ID
-			}) {
+			if !h.Fenced(m.ID) && !slices.ContainsFunc(out, func(o store.Member) bool { return o.ID == m.ID }) {
 				out = append(out, m)
 			}
 		}
