@@ -76,7 +76,8 @@ var faultEffects = map[string]Effect{
 	"membership=evict":   losesDiskOnHeal,
 	"membership=rewind":  losesDiskOnHeal | rewindsDisk,
 
-	"operator=" + TaskDrain: RefusesClients,
+	"operator=" + TaskDrain:        RefusesClients,
+	"operator=" + TaskIntervention: DisturbsDisk | MayRestart,
 }
 
 // Does reports whether the fault has any of the effects. A fault of an unknown kind has none.
@@ -87,6 +88,9 @@ func (f Fault) Does(effects Effect) bool {
 	}
 	if f.Upgrade {
 		all |= NeedsRealNodes
+	}
+	if f.Intervention != nil {
+		all |= f.Intervention.effects(f)
 	}
 	return (all|faultEffects[f.Kind+"="+name])&effects != 0
 }

@@ -31,6 +31,8 @@ type Fault struct {
 	Skew   *Skew      `json:"skew,omitempty"`   // clock: how it is wrong
 	Disk   *DiskFault `json:"disk,omitempty"`   // disk: how it misbehaves
 	Spare  NodeID     `json:"spare,omitempty"`  // membership: the machine that is added
+	// operator: what the simulated operator does; Nodes, Signal and Spare belong to it
+	Intervention *Intervention `json:"intervention,omitempty"`
 	// kill: the nodes restart on the new version, see [Upgrader]
 	Upgrade bool `json:"upgrade,omitempty"`
 	// power: the seed that chooses the unsynced data that survives, see [PowerTearer]; 0: none does
@@ -92,6 +94,8 @@ type Evidence struct {
 	TriggeredBy NodeID `json:"triggered_by,omitempty"`
 	// for a membership fault of a third-party store: the changes that made it and undid it
 	Changes []MemberChange `json:"changes,omitempty"`
+	// for an intervention: the nodes that ran but were impaired, at some time before it was healed
+	Impaired map[NodeID]Condition `json:"impaired,omitempty"`
 }
 
 // A MemberChange is one change that a store was asked to make to its members.

@@ -124,8 +124,8 @@ type StoreOptions struct {
 	// R and W are the nodes' own defaults, for requests and buckets that name none. 0: the store's.
 	R int `json:"r,omitempty"`
 	W int `json:"w,omitempty"`
-	// Grown makes a simulated five-node cluster start as one node with one replica of each key. The
-	// other nodes join under a separate load before the workload starts.
+	// Grown makes a simulated cluster start as one node with one replica of each key. The other
+	// nodes join under a separate load before the workload starts.
 	Grown bool `json:"grown,omitempty"`
 	// Upgrading makes half of the simulated processes also speak the next protocol version.
 	Upgrading bool `json:"upgrading,omitempty"`

@@ -159,7 +159,7 @@ func skippedBy(n harness.Nemesis) []harness.Skip {
 
 func (c *composedNemesis) Check(cl harness.Cluster) error {
 	c.layout = harness.LayoutOf(cl)
-	var errs []error
+	errs := []error{checkInterventionsAlone(c.parts)}
 	for _, n := range c.parts {
 		errs = append(errs, n.Check(cl))
 	}

@@ -60,8 +60,10 @@ func SimulatedKinds() []Kind {
 					IsSequence(k.Name, m.Name)
 			})
 		}
-		if k.Name == DiskKind { // the later ones would change what stored seeds select
-			end := slices.IndexFunc(k.Faults, func(m schedule.Maker) bool { return m.Name == harness.DiskOld })
+		if k.Name == DiskKind || k.Name == OperatorKind { // the later ones would change what stored seeds select
+			end := slices.IndexFunc(k.Faults, func(m schedule.Maker) bool {
+				return m.Name == harness.DiskOld || m.Name == harness.TaskIntervention
+			})
 			simulated[i].Faults = slices.Clone(k.Faults[:end])
 		}
 	}

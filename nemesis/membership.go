@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/optional"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -472,6 +473,9 @@ func (ch membershipChange) undo(ctx context.Context) error {
 
 	// A node that has left can rejoin only with an empty disk and a new name.
 	if membershipOperation(f) == "leave" && ch.Injected > 0 {
+		if recorder, ok := ch.cluster.(optional.DiskRecorder); ok {
+			recorder.ReleaseDisk(f.Nodes[0])
+		}
 		if err := ch.killAndWipe(ctx, f.Nodes[0]); err != nil {
 			return err
 		}

@@ -19,6 +19,8 @@ const OperatorKind = "operator"
 // An Operator runs administrative tasks while the store serves; see [harness.TaskDrain] and the
 // other tasks. Those of a third-party store are the hooks of its target file.
 // They must neither lose data nor resurrect deleted data. A task waits until its node serves.
+//
+// Interventions are the exception, and must be named alone: see [harness.Intervention].
 type Operator struct {
 	Names  []string        // default: all tasks that the store supports
 	Timing schedule.Timing // fault durations and gaps
@@ -42,6 +44,8 @@ var operatorFaults = Kind{
 		withDescription("a node copies its disk", targetOne.faultMaker(harness.TaskBackup, nil)),
 		withDescription("invalid requests, which must be refused", targetOne.faultMaker(harness.TaskMisuse, nil)),
 		withDescription("`sim-grpc` only: new certificates and token", targetOne.faultMaker(harness.TaskRotate, nil)),
+		asOptIn("simulated only: any set of nodes is stopped, wiped, restored or full, and copies join",
+			targetOne.faultMaker(harness.TaskIntervention, nil)),
 	},
 	New: func(names []string, t schedule.Timing) harness.Nemesis {
 		return &Operator{Names: names, Timing: t}
@@ -81,6 +85,13 @@ func (o *Operator) Check(c harness.Cluster) error {
 		return errors.Join(err, fmt.Errorf("nemesis %s: it needs a target file with hooks", OperatorKind))
 	}
 
+	if slices.Contains(o.Names, harness.TaskIntervention) {
+		if len(o.Names) > 1 {
+			return fmt.Errorf("nemesis %s: interventions leave no time for other tasks: name them alone", OperatorKind)
+		}
+		return errors.Join(err, o.checkInterventionsSupported(c))
+	}
+
 	r, able := c.(harness.Rotator)
 	o.lacksCredentials = !able || len(r.Strangers()) == 0
 	for _, name := range o.Names {
@@ -104,6 +115,9 @@ func (o *Operator) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration
 	if o.hooks != nil {
 		return o.supported.forLayout(o.layout).planFaults(r, nodes, span, o.Timing, names)
 	}
+	if slices.Contains(names, harness.TaskIntervention) {
+		return planInterventions(r, nodes, span, o.Timing)
+	}
 	if len(names) == 0 && o.store != nil {
 		names = o.supportedTasks()
 	}
@@ -115,7 +129,7 @@ func (o *Operator) Inject(
 	ctx context.Context, c harness.Cluster, f harness.Fault, now func() time.Duration,
 ) (harness.Evidence, error) {
 	e, reg := evidenceRecorder{&harness.Evidence{}, now}, o.registry()
-	if o.store == nil || len(f.Nodes) != 1 {
+	if o.store == nil || len(f.Nodes) != 1 && f.Intervention == nil {
 		e.addProblem("the store has no tasks for operators, or the fault does not name one node")
 		return *e.Evidence, fmt.Errorf("inject %s: no task, or no node for it", f.ID)
 	}
@@ -124,7 +138,12 @@ func (o *Operator) Inject(
 	}
 	defer reg.release()
 
-	if err := o.runTaskStep(ctx, c, e, phaseDuring, f, o.store.BeginTask); err != nil {
+	begin := func() error { return o.runTaskStep(ctx, c, e, phaseDuring, f, o.store.BeginTask) }
+	if f.Intervention != nil {
+		begin = func() error { return o.runInterventionStep(ctx, c, e, f, activeIntervention.inject) }
+	}
+
+	if err := begin(); err != nil {
 		return *e.Evidence, err
 	}
 	e.Injected = cmp.Or(e.Injected, now())
@@ -146,7 +165,12 @@ func (o *Operator) Heal(
 	}
 	defer o.endFault()
 
-	if err := o.runTaskStep(ctx, c, pr, phaseAfter, f, o.store.EndTask); err != nil {
+	end := func() error { return o.runTaskStep(ctx, c, pr, phaseAfter, f, o.store.EndTask) }
+	if f.Intervention != nil {
+		end = func() error { return o.runInterventionStep(ctx, c, pr, f, activeIntervention.heal) }
+	}
+
+	if err := end(); err != nil {
 		return err
 	}
 	e.Healed = now()

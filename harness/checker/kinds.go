@@ -64,6 +64,7 @@ const (
 	OutOfService = availability.OutOfService
 	Blamed       = availability.Blamed
 	Detour       = availability.Detour
+	HiddenWrite  = availability.HiddenWrite
 )
 
 // Actions of puts that [Counter] understands.

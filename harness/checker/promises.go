@@ -41,7 +41,8 @@ var guaranteeTable = []guarantee{
 		property: "a read returns no version together with its successor", checker: "sanity",
 		kinds: []string{FalseSibling, OwnWriteMissing}, modes: siblingModes, needsNoRetries: true,
 		note: "last-write-wins has no siblings; a retried put may be applied on two nodes, and " +
-			"its successor may cover only one of them",
+			"its successor may cover only one of them; an overwritten value may return from an old disk, like a " +
+			"deleted one",
 	},
 	{
 		property: "the same context comes with the same siblings", checker: "sanity",
@@ -63,10 +64,11 @@ var guaranteeTable = []guarantee{
 		property: "no lost writes: at the end, every acknowledged write is present or superseded",
 		checker:  "lost-writes",
 		kinds:    []string{LostWrite}, modes: siblingModes,
-		note: "while at most W-1 disks are lost. A write is exempt if the replicas that " +
-			"acknowledged it later lost all their disks, or all but one disk and a file on that " +
-			"one, or a file each while other faults hindered repair. An old or wiped disk " +
-			"counts as lost until its node has reached its peers. Also, last-write-wins discards other writes by design",
+		note: "while a disk that the operator has left to the cluster has the write or, for a delete, the sweep " +
+			"after it. Deleted values may return if the operator keeps the data of a fenced node. A simulation " +
+			"[knows what the disks held](../dev/SIMULATION.md#what-the-disks-held). In containers, a write is " +
+			"exempt if the replicas that acknowledged it later lost their disks. Last-write-wins discards other " +
+			"writes by design",
 	},
 	{
 		property: "a value removed by an acknowledged delete does not reappear, even after its " +
@@ -155,7 +157,8 @@ var guaranteeTable = []guarantee{
 		note: "from a few seconds after the last change, and while no link or disk is degraded. " +
 			"A session's previous response must have come from the same side of a partition, " +
 			"and strict quorums need enough reachable owners. In containers, only a node that " +
-			"serves nothing is a violation",
+			"serves nothing is a violation. After disks were replaced, only sloppy requests must succeed, and " +
+			"a read may fail if an owner is fenced and none is intact",
 	},
 	{
 		property: "without faults the owners serve every request, and no request waits for a timeout while enough nodes answer",
@@ -192,7 +195,8 @@ var guaranteeTable = []guarantee{
 		checker:  "recency",
 		kinds:    []string{Stale}, modes: strictModes,
 		note: "only if every read quorum intersects every write quorum. It holds if a node is restored from a backup " +
-			"or loses its database, but not on a snapshot or a wiped disk, which a node may notice late or never",
+			"or loses its database, but not on a snapshot or a wiped disk, which a node may notice late or never. " +
+			"A node whose backup has no other member notices only when a peer reaches it",
 	},
 	{
 		property: "read your writes: a session sees its own acknowledged writes",
@@ -239,5 +243,11 @@ var guaranteeTable = []guarantee{
 		property: "a register is linearizable", checker: "linearizable",
 		kinds: []string{NotLinearizable, SiblingsInRegister}, modes: writeBackOnly,
 		note: "with one writer per key, which abandons the key after a put of unknown outcome",
+	},
+	{
+		property: "a sloppy read returns the writes that the same nodes acknowledged a second earlier",
+		checker:  "availability",
+		kinds:    []string{HiddenWrite}, modes: siblingModes,
+		note: "checked during the [interventions](../dev/SIMULATION.md#the-simulated-operator) of a simulation",
 	},
 }

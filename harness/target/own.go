@@ -36,7 +36,7 @@ func Own() Store {
 		},
 		Simulate: func(tier sim.Options, o harness.StoreOptions) (func() (*sim.Cluster, error), harness.Target) {
 			if tier.Secure = true; cmp.Or(tier.Nodes, 5) != cartwheel.ReleasedNodes {
-				o.Release, o.Grown = "", false
+				o.Release = ""
 			}
 
 			reached := cartwheel.Seeded(sim.Names(tier.Seed)).On(o)

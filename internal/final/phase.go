@@ -12,8 +12,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/checker/diskrecord"
 	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/ctxtime"
+	"cartwheel/internal/optional"
 	"cartwheel/internal/panics"
 	"cartwheel/internal/verdict"
 )
@@ -89,6 +91,8 @@ func (r *phase) readFinalState(ctx context.Context) error {
 		}
 	}
 
+	r.recordDisks(ctx)
+
 	reports := r.findNonServingBackends(ctx)
 	maps.Copy(reports, r.findNonServingMembers(ctx))
 	if ctx.Err() != nil { // requests that were cancelled say nothing about the nodes
@@ -138,6 +142,27 @@ func (r *phase) auditNodes(ctx context.Context, auditor harness.Auditor) error {
 		}
 	}
 	return nil
+}
+
+// recordDisks adds what a simulation knows of its disks to the history.
+func (r *phase) recordDisks(ctx context.Context) {
+	reporter, ok := r.opts.Target.(optional.DiskReporter)
+	if !ok {
+		return
+	}
+
+	ctx, cancel := context.WithTimeout(ctx, AuditTimeoutFactor*r.opts.OpTimeout)
+	defer cancel()
+
+	record, err := reporter.ReportDisks(ctx, r.opts.Cluster)
+	if err != nil {
+		r.AddProblem(doubt.Other, "the record of the disks is incomplete: %v", err)
+	}
+	if record != nil {
+		for _, op := range diskrecord.Lines(r.opts.Plan.Nodes[0], record) {
+			r.appendLine(op)
+		}
+	}
 }
 
 // A claimSource is a target that knows the results of some claims, such as the forms of keys that

@@ -197,7 +197,11 @@ func Validate(faults []harness.Fault, nodes []harness.NodeID, span time.Duration
 		if f.Stop > span {
 			reportProblem("it stops at %v, after the load's end at %v", f.Stop, span)
 		}
-		if len(f.Links) == 0 && len(f.Nodes) == 0 && f.Spare == "" && f.Role == nil {
+		if f.Intervention != nil {
+			if err := f.Intervention.Valid(f, nodes); err != nil {
+				reportProblem("%w", err)
+			}
+		} else if len(f.Links) == 0 && len(f.Nodes) == 0 && f.Spare == "" && f.Role == nil {
 			reportProblem("it has neither links nor nodes")
 		}
 		if slices.Contains(nodes, f.Spare) {

@@ -30,6 +30,8 @@ const (
 	Blamed = "blamed"
 	// Detour is a request that was slow, or bypassed an owner, without a fault that explains it.
 	Detour = "detour"
+	// HiddenWrite is a read that lacks a write which the same nodes had acknowledged well before.
+	HiddenWrite = "hidden-write"
 )
 
 // Availability counts the outcomes of operations, outside of faults and during each fault. For a
@@ -45,6 +47,7 @@ const (
 //   - A client with client-side routing must learn the current layout.
 //   - No request may be rejected as invalid, because the workloads send only valid ones.
 //   - Without faults, the owners serve every request promptly.
+//   - During an intervention, sloppy requests succeed and see each other if enough nodes are left.
 //
 // Outside of simulation, a slow machine can make requests fail. Failed requests are then only
 // measured, unless a node serves none at all.
@@ -106,10 +109,14 @@ func outcomesFinding(_ context.Context, h *batch.History) harness.Finding {
 func (c checker) checkRequiredOutcomes(
 	ctx context.Context, h *batch.History, figures map[string]float64,
 ) harness.Finding {
-	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, AckedShort, Misrouted, Detour)
+	found := finding.Collect(c.terms, OutOfService, Blamed, Unavailable, HiddenWrite, AckedShort, Misrouted, Detour)
 	j := newModel(*c.plan, h)
 	for lines := range h.Batches() {
 		j.beginBatch(lines)
+		if err := j.indexKeys(ctx, lines); err != nil {
+			return finding.Unknown("the history was not checked: %v", err)
+		}
+
 		for i, r := range calls.OfClients(lines) {
 			if i%1024 == 0 && ctx.Err() != nil {
 				break
@@ -121,11 +128,16 @@ func (c checker) checkRequiredOutcomes(
 		}
 	}
 
+	var doubts []string
+	if j.hasUncheckedInterventions() {
+		doubts = append(doubts, "no request had to be served during an intervention")
+	}
+
 	j.reportOutOfServiceNodes(found)
 	figures["owed"], figures["unserved"] = float64(j.required), float64(j.unserved)
 	return found.Among(j.required).Finding(
 		fmt.Sprintf("%s, of which %d had to be served", story.Count(j.seen, "request", "requests"), j.required),
-		nil,
+		doubts,
 		figures,
 	)
 }

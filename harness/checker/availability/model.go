@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/story"
 	"cartwheel/harness/checker/timeline"
 	"cartwheel/internal/checker/batch"
@@ -28,7 +29,11 @@ type availabilityModel struct {
 	faultFreeOutcomes  map[harness.NodeID]outcomeCounts // of the requests while no fault was active
 	firstRequestAt     map[int]time.Duration            // by process: when its first request began
 
-	seen, required, unserved int
+	keys              map[string]*index.Key // of the batch, if the run has interventions
+	revealedFullDisks map[string]int        // by intervention: failed writes that its full disks excuse
+
+	seen, required, unserved                          int
+	sloppyAfterInterventions, requiredInInterventions int
 }
 
 // A keyContext is a context with the key for which it is valid.
@@ -53,6 +58,7 @@ func newModel(p harness.Plan, h *batch.History) *availabilityModel {
 		firstFailedWriteAt: map[string]time.Duration{},
 		faultFreeOutcomes:  map[harness.NodeID]outcomeCounts{},
 		firstRequestAt:     map[int]time.Duration{},
+		revealedFullDisks:  map[string]int{},
 	}
 
 	for op := range h.Lines() {
@@ -150,6 +156,10 @@ func (m *availabilityModel) checkRequest(r calls.Call, c *finding.Collector) {
 	if m.plan.Store.RequestsMax > 0 {
 		return // any node may have shed the request, and the history does not record load
 	}
+	if m.followsIntervention(r) {
+		m.checkDuringIntervention(r, c)
+		return
+	}
 
 	need, strict := m.requiredQuorum(*r.Inv)
 	at := m.timeline.During(r.Inv.Time, r.Done.Time)
@@ -200,7 +210,7 @@ func (m *availabilityModel) mustAcceptAsValid(r calls.Call) bool {
 		return false
 	}
 	return !slices.ContainsFunc(m.timeline.Windows, func(w timeline.Window) bool {
-		return w.Fault.Disk != nil && w.From <= r.Done.Time
+		return w.Fault.Disk != nil && w.From <= r.Done.Time || isIntervention(w) && w.Begun <= r.Done.Time
 	})
 }
 

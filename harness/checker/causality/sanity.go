@@ -172,7 +172,8 @@ func checkSupersededSiblings(k *index.Key, c *finding.Collector, a *index.Answer
 	}
 	for _, s := range seen {
 		for _, t := range seen {
-			if s < 0 || t < 0 || !k.Writes[t].Supersedes(&k.Writes[s]) || mayBeAppliedTwice(&k.Writes[s], doubles) {
+			if s < 0 || t < 0 || !k.Writes[t].Supersedes(&k.Writes[s]) || mayBeAppliedTwice(&k.Writes[s], doubles) ||
+				a.MayHaveReturned(&k.Writes[s]) {
 				continue
 			}
 			c.Add(FalseSibling, len(seen), func() harness.Anomaly { return explainFalseSibling(k, a, s, t) })
@@ -237,6 +238,12 @@ func checkPutInOwnResponse(k *index.Key, c *finding.Collector, a *index.Answer) 
 	})
 }
 
+// showsReturnedVersion reports whether an answer has a version that an old disk may have brought
+// back.
+func showsReturnedVersion(k *index.Key, a *index.Answer) bool {
+	return slices.ContainsFunc(k.Seen(a), func(s int32) bool { return s >= 0 && a.MayHaveReturned(&k.Writes[s]) })
+}
+
 // checkEqualContextSiblings reports responses that have equal contexts but different siblings. A
 // context is the store's own summary of what a response covers, so it must determine the siblings.
 // The index's covered sets follow from the siblings and need no comparison.
@@ -253,7 +260,7 @@ func checkEqualContextSiblings(k *index.Key, c *finding.Collector, first map[int
 	}
 
 	b := &k.Answers[before]
-	if a.Set == b.Set {
+	if a.Set == b.Set || showsReturnedVersion(k, a) || showsReturnedVersion(k, b) {
 		return
 	}
 

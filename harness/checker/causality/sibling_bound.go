@@ -14,10 +14,11 @@ import (
 // maximum that is possible. The maximum allows one sibling for each chain whose latest write is not
 // superseded by a sibling. It returns 0, 0 if no sibling is a phantom, a duplicate or superseded.
 //
-// Writes that the store may have stored twice do not count.
+// Writes that the store may have stored twice do not count, nor do those from old disks.
 func siblingCountAndBound(k *index.Key, a *index.Answer, doubles bool) (shown, bound int) {
 	seen := slices.DeleteFunc(slices.Clone(k.Seen(a)), func(s int32) bool {
-		return s == index.Doubtful || s >= 0 && mayBeAppliedTwice(&k.Writes[s], doubles)
+		return s == index.Doubtful ||
+			s >= 0 && (mayBeAppliedTwice(&k.Writes[s], doubles) || a.MayHaveReturned(&k.Writes[s]))
 	})
 	if len(seen) < 2 || !slices.ContainsFunc(seen, func(s int32) bool {
 		return excessSiblingReason(k, seen, s) != ""

@@ -320,6 +320,10 @@ func (p *parser) parseFault(words []string, options map[string]string) error {
 		})
 	}
 
+	if f.Name == harness.TaskIntervention && f.Intervention == nil {
+		f.Intervention = new(harness.Intervention)
+	}
+
 	switch options["disk"] {
 	case "full":
 		f.Disk = &harness.DiskFault{Full: true}

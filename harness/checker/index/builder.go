@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/pbs"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/diskrecord"
 )
 
 // A builder builds an index from lines that arrive in order. Keys are hashed to one shard per
@@ -43,6 +44,8 @@ func (b *builder) add(h []harness.Op) {
 			b.nemesis = append(b.nemesis, *op)
 		case op.F == harness.Audit && op.Kind != harness.Invoke:
 			b.x.Audits = append(b.x.Audits, *op)
+		case op.F == diskrecord.Function && op.Kind == harness.OK:
+			b.x.Disks = op.Result
 		case op.F == "settle" && op.Kind != harness.Invoke:
 			if b.unrest = ""; op.Kind == harness.Info {
 				b.unrest = op.Error
@@ -81,17 +84,28 @@ func (b *builder) finish(ctx context.Context) (*Index, error) {
 		return nil, first.err
 	}
 
-	b.x.Faults, b.x.lostDisks, b.x.Unrest = timeline.Windows(
-		b.nemesis,
-	), lostDisks(
-		b.nemesis,
-	), b.unrest
+	b.x.Faults, b.x.lostDisks, b.x.Unrest = timeline.Windows(b.nemesis), lostDisks(b.nemesis), b.unrest
+
+	unrecorded := b.x.lostDisks
+	var changes []diskChange
+	if b.x.Disks != nil {
+		record, err := diskrecord.Decode(b.x.Disks)
+		if err != nil {
+			return nil, err
+		}
+
+		changes = diskChangesOf(record)
+		unrecorded = slices.DeleteFunc(slices.Clone(unrecorded), func(d lostDisk) bool { return !d.whileRunning })
+	}
 
 	slices.SortFunc(b.x.Keys, func(k, o *Key) int { return cmp.Compare(k.Name, o.Name) })
 	errs := make([]error, len(b.x.Keys))
 	forEachKeyInParallel(b.x.Keys, func(i int, k *Key) {
-		k.Lines, k.Times, k.lostDisks = b.x.Lines, b.x.Times, b.x.lostDisks
-		errs[i] = k.computeCausalPasts(ctx)
+		k.Lines, k.Times, k.lostDisks = b.x.Lines, b.x.Times, unrecorded
+		putByValue := k.build.byValue
+		if errs[i] = k.computeCausalPasts(ctx); errs[i] == nil {
+			k.findGoneWrites(changes, putByValue)
+		}
 	})
 
 	for i, err := range errs {

@@ -15,8 +15,11 @@ type lostDisk struct {
 	until time.Duration // latest time at which the data was lost
 	// partial is set if only some files were damaged. The other owners can restore their contents.
 	partial bool
-	// mayBeFenced is set if the node went on with an old or an empty disk. It discards that disk,
-	// with the writes since the fault, if it learns that it may hold deleted values.
+	// whileRunning is set if the node went on writing to a damaged file. No record of the disks
+	// shows those writes, because they cannot be read.
+	whileRunning bool
+	// mayBeFenced is set if the node went on with an old or an empty disk. If it may hold deleted
+	// values, that disk is discarded with the writes since the fault, at the latest by the harness.
 	mayBeFenced bool
 	// repairBlockedFrom is the earliest time at which another kind of fault may have prevented that
 	// repair.
@@ -42,8 +45,9 @@ func lostDisks(h []harness.Op) (out []lostDisk) {
 		if op.Kind == harness.Invoke {
 			out = append(out, lostDisk{
 				fault: op.Fault.ID, nodes: op.Fault.Nodes, partial: damaged,
-				mayBeFenced: op.Fault.Disk != nil && (op.Fault.Disk.RestoresCopy() || op.Fault.Disk.Empty),
-				until:       timeline.Forever, repairBlockedFrom: timeline.Forever,
+				whileRunning: damaged && !op.Fault.Disk.AtRest(),
+				mayBeFenced:  op.Fault.Disk != nil && (op.Fault.Disk.RestoresCopy() || op.Fault.Disk.Empty),
+				until:        timeline.Forever, repairBlockedFrom: timeline.Forever,
 			})
 		} else if i := slices.IndexFunc(out, func(d lostDisk) bool {
 			return d.fault == op.Fault.ID
@@ -157,14 +161,22 @@ func isOnDisk(m *harness.Meta, r harness.Reply) bool {
 	return r.State == "ok" && (!m.Buffered || r.Node == m.Coordinator)
 }
 
-// GoneWithDisks reports whether every copy that counted towards a write's quorum was on a disk
-// that was later lost. A store guarantees to survive the loss of only W-1 disks. A hint moves to
-// its owner at an unknown time, so it counts as lost with either node's disk. File damage excuses
-// the loss of at most one copy, because the other replicas restore it. It excuses more only if
-// another fault prevented that repair until the next copy was damaged.
+// HasGoneWrites reports whether any write of the key is [Key.GoneWithDisks], acknowledged or not.
+func (k *Key) HasGoneWrites() bool {
+	return slices.ContainsFunc(k.Writes, func(w Write) bool { return k.GoneWithDisks(&w) })
+}
+
+// GoneWithDisks reports whether faults or the operator have destroyed a write. A simulation knows
+// that from its record of the disks.
+//
+// Without a record, every copy that counted towards the write's quorum must have been on a disk
+// that was later lost. A hint moves to its owner at an unknown time, so it counts as lost with
+// either node's disk. File damage excuses the loss of at most one copy, because the other replicas
+// restore it. It excuses more only if another fault prevented that repair until the next copy was
+// damaged.
 func (k *Key) GoneWithDisks(w *Write) bool {
-	if len(k.lostDisks) == 0 || w.placement == 0 {
-		return false
+	if w.gone || len(k.lostDisks) == 0 || w.placement == 0 {
+		return w.gone
 	}
 
 	damaged, first, last := 0, timeline.Forever, time.Duration(0)
@@ -235,7 +247,7 @@ func (k *Key) HandOffCutShort(x *Index, w *Write) bool {
 			c.node,
 			func(v timeline.Window) bool { return v.Fault.FailsDiskIO() && from <= v.To },
 		)
-	}) || slices.ContainsFunc(k.lostDisks, func(d lostDisk) bool { return from <= d.until })
+	}) || slices.ContainsFunc(x.lostDisks, func(d lostDisk) bool { return from <= d.until })
 }
 
 // DifferByUnfinished reports whether the replicas differ only in writes that may not have reached

@@ -34,6 +34,7 @@ type Index struct {
 	Faults    []timeline.Window
 	lostDisks []lostDisk
 	Audits    []harness.Op   // completions of the nodes' audits
+	Disks     []byte         // the Result of the line with a simulation's record of its disks, or nil
 	Unrest    string         // why the cluster did not become quiescent; empty if it did
 	Latencies *pbs.Latencies // response times of the replicas
 	Terms     finding.Terms  // the guarantees that the current checker enforces
@@ -77,7 +78,7 @@ type Key struct {
 
 	Chains          [][]int32 // the writes of each chain
 	cells           int
-	lostDisks       []lostDisk
+	lostDisks       []lostDisk      // those that the history's record of the disks does not account for
 	placements      *placementTable // which nodes stored each write; see Write.placement
 	UnknownContexts int             // number of writes whose context came from no earlier response
 	NoTombstones    bool            // deletes took effect, but no answer ever showed a tombstone
@@ -111,6 +112,9 @@ type Write struct {
 	placement      int32 // number of its placement; 0 if unknown
 	unknownBefore  int32 // it may also supersede any write that began before this line
 	outcome        writeOutcome
+	gone           bool // see findGoneWrites
+	restored       bool // a change of a disk has brought the version back
+	accepted       bool // it has put the version on a disk that is not outdated
 	Tombstone      bool
 	Incomplete     bool   // part of its causal past is unknown
 	TombstoneKnown bool   // it is a delete whose tombstone could be identified

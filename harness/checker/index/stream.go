@@ -8,6 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finding"
+	"cartwheel/internal/checker/diskrecord"
 )
 
 // A Stream checks a history line by line, without holding it in memory. It keeps a few hundred
@@ -109,7 +110,8 @@ func (s *Stream) addExplanations(ctx context.Context, again iter.Seq[harness.Op]
 
 	var h []harness.Op
 	for op := range again {
-		if op.Process == harness.NemesisProcess || op.F == "settle" || wanted[op.Key] {
+		if op.Process == harness.NemesisProcess || op.F == "settle" || op.F == diskrecord.Function ||
+			wanted[op.Key] {
 			h = append(h, op)
 		}
 	}

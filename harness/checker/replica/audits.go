@@ -55,6 +55,9 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			if flaw.Invariant == EarlierValuesKept && len(nodesWithLostDisks(x.Faults)) > 1 {
 				continue
 			}
+			if flaw.Kind == harness.ForgottenMember && len(nodesWithLostDisks(x.Faults)) >= len(x.Audits) {
+				continue // no disk may be left that knew
+			}
 			if mayBeBeyondRepair(flaw, op.Node, corrupted) {
 				doubts = append(doubts,
 					fmt.Sprintf("%s has %s, and faults have damaged bytes of other owners as well", op.Node, flaw.What))
@@ -71,6 +74,8 @@ func checkAudits(_ context.Context, x *index.Index) harness.Finding {
 			})
 		}
 	}
+
+	checkSizes(x, c)
 
 	lines := 0
 	for part := range x.Batches() {
@@ -116,7 +121,10 @@ const repairsWithoutLossMax = 3
 func repairsAllowed(faults []timeline.Window) int {
 	allowed := repairsWithoutLossMax
 	for _, w := range faults {
-		if w.Fault.Disk != nil && w.Fault.Disk.HarmsFile() {
+		switch in := w.Fault.Intervention; {
+		case in != nil:
+			allowed += len(in.Wipe) + len(in.Restore)
+		case w.Fault.Disk != nil && w.Fault.Disk.HarmsFile():
 			allowed++
 		}
 	}
@@ -144,7 +152,15 @@ func corruptedNodes(faults []timeline.Window) (out []harness.NodeID) {
 // nodesWithLostDisks returns the distinct nodes from whose disks a fault has taken data.
 func nodesWithLostDisks(faults []timeline.Window) (nodes []harness.NodeID) {
 	for _, w := range faults {
-		if loss := w.Fault.DiskLoss(); loss == harness.LostAtInject || loss == harness.LostAtHeal {
+		switch in := w.Fault.Intervention; {
+		case in != nil:
+			nodes = append(nodes, in.Wipe...)
+			for _, r := range in.Restore {
+				if r.Node != w.Fault.Spare {
+					nodes = append(nodes, r.Node)
+				}
+			}
+		case w.Fault.DiskLoss() != harness.NoDiskLoss:
 			nodes = append(nodes, w.Fault.Nodes...)
 		}
 	}

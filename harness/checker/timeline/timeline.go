@@ -74,6 +74,10 @@ func (t *Timeline) During(from, to time.Duration) *Reach {
 			name += fmt.Sprint(again)
 			uncertain = true
 		}
+		if in := f.Intervention; in != nil {
+			f = harness.Fault{Kind: "kill", Nodes: slices.Concat(in.Down, v.NodesIn(harness.NotServing))}
+			faults = append(faults, harness.Fault{Kind: "disk", Nodes: in.Full, Disk: &harness.DiskFault{Full: true}})
+		}
 		faults = append(faults, f)
 	}
 

@@ -36,6 +36,8 @@ type Window struct {
 	Healing, Healed time.Duration
 	HealFailed      bool
 	Evidence        harness.Evidence // of the injection; zero if that failed
+
+	Impaired map[harness.NodeID]harness.Condition // of an intervention: see [harness.Evidence]
 }
 
 // Windows lists the faults that were injected, in order.
@@ -75,7 +77,7 @@ func Attempts(h []harness.Op) (out []Window) {
 		default:
 			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
 			if e != nil && e.Healed > 0 {
-				w.To, w.HeldTill = e.Healed, max(w.HeldTill, lastConfirmedAt(*e))
+				w.To, w.HeldTill, w.Impaired = e.Healed, max(w.HeldTill, lastConfirmedAt(*e)), e.Impaired
 			}
 		}
 	}
@@ -102,6 +104,13 @@ func lastConfirmedAt(e harness.Evidence) (at time.Duration) {
 func MayLose(faults []Window, written time.Duration) bool {
 	return slices.ContainsFunc(faults, func(w Window) bool {
 		return w.To >= written && (w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
+	})
+}
+
+// NodesIn returns the nodes that an intervention has left in one of the conditions, sorted.
+func (w Window) NodesIn(conditions ...harness.Condition) []harness.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.Impaired)), func(n harness.NodeID) bool {
+		return !slices.Contains(conditions, w.Impaired[n])
 	})
 }
 

@@ -30,6 +30,7 @@ type Cluster struct {
 	trace   *traceRecorder // nil: nothing is recorded
 	calls   *callRecorder  // records the calls if Options.GRPC is set
 	secrets *secrets       // nil: no TLS
+	disks   diskRecorder
 
 	// lifecycleLock is the lock for starting and stopping nodes. It is a channel because those take
 	// virtual time.
@@ -150,7 +151,7 @@ func (c *Cluster) Start(ctx context.Context) error {
 			return errors.Join(fmt.Errorf("start %s: %w", id, err), c.stop())
 		}
 	}
-	return nil
+	return c.backUpDisks(context.WithoutCancel(ctx))
 }
 
 // Stop stops all nodes, waits for their goroutines and discards their disks. It ignores its

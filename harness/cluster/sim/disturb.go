@@ -109,6 +109,10 @@ func (c *Cluster) Disturb(ctx context.Context, n harness.NodeID, f harness.DiskF
 		if f.AtRest() && v.currentProcess() != nil {
 			return errors.New("its files are in use: stop it first")
 		}
+		if f.HarmsFile() && !f.RestoresCopy() {
+			defer c.recordDiskChange(v)()
+		}
+
 		if f.ReplacesData() {
 			c.recordEvent(trace.Disturb, n, "its disk: "+f.Does()[0])
 			return v.disk.Replace(f, dataDir)
@@ -130,6 +134,7 @@ func (c *Cluster) Undisturb(ctx context.Context, n harness.NodeID) error {
 			return errors.New("its files are in use: stop it first")
 		}
 		if v.disk.HasCopy() {
+			defer c.recordDiskChange(v)()
 			defer v.disk.LeaveDamage()
 			c.recordEvent(trace.Disturb, n, "its disk: as it was when it was copied")
 			return v.disk.RestoreCopy(dataDir)

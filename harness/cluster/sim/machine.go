@@ -36,9 +36,11 @@ type machine struct {
 	log            *logBuffer
 	starts         uint64
 	snapshot       *vfs.MemFS          // snapshot of the disk, or nil
+	backups        []*vfs.MemFS        // oldest first
 	addressChanges addressChangeCounts // guarded by the cluster's mu
 
 	restarting atomic.Bool // the process is restarting itself, and counts as alive
+	released   atomic.Bool // its node has left the cluster, and its disk has not been wiped yet
 
 	mu      sync.Mutex   // never held while waiting
 	current *nodeProcess // nil if the node is dead

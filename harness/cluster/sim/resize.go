@@ -86,6 +86,9 @@ func (c *Cluster) Wipe(ctx context.Context, n harness.NodeID) error {
 		if v.currentProcess() != nil {
 			return errors.New("it is running: kill it first")
 		}
+		defer c.recordDiskChange(v)()
+
+		v.released.Store(false)
 		v.wipes++
 		v.disk = c.emptyDisk(fmt.Sprintf("%s, wiped %d times", n, v.wipes))
 		c.recordEvent(trace.Disturb, n, "disk: emptied")
@@ -113,6 +116,8 @@ func (c *Cluster) Rewind(ctx context.Context, n harness.NodeID) error {
 		case v.snapshot == nil:
 			return errors.New("no image of its disk was kept")
 		}
+		defer c.recordDiskChange(v)()
+
 		v.disk.Rewind(v.snapshot)
 		c.recordEvent(trace.Disturb, n, "disk: as it was when an image was kept")
 		return nil

@@ -170,11 +170,15 @@ func readReplica(ctx context.Context, c harness.Cluster, n harness.NodeID, key s
 // came, and the sender after it left. The second answer of the receiver shows it.
 //
 // If the store collects tombstones, every node must then search for them a few more times. The
-// audit reports tombstones that are left after that.
+// audit reports tombstones that are left after that. Fenced data that waits for an operator is
+// discarded.
 func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 	var looks string
 	for range 2 {
 		all, reason, err := fetchAllStatuses(ctx, c)
+		if err == nil {
+			err = t.discardWaitingData(ctx, c, all)
+		}
 		if err != nil {
 			return "", err
 		}
@@ -190,11 +194,7 @@ func (t *Target) Quiet(ctx context.Context, c harness.Cluster) (string, error) {
 	return looks, nil
 }
 
-// fencedUptimeMax is how long a node may take to discard its fenced data by itself.
-const fencedUptimeMax = 15 * time.Second
-
-// fetchAllStatuses returns the status of all nodes, and what they still have to do. Like an
-// operator, it discards fenced data that waits for a decision.
+// fetchAllStatuses returns the status of all nodes, and what they still have to do.
 func fetchAllStatuses(
 	ctx context.Context, c harness.Cluster,
 ) (all map[harness.NodeID]client.Status, reason string, err error) {
@@ -205,11 +205,6 @@ func fetchAllStatuses(
 		eg.Go(func() error {
 			st, err := fetchStatus(ctx, c, n)
 			statuses[i] = st
-			if st.Fenced && st.Uptime > fencedUptimeMax {
-				_, err = callAdmin(ctx, c, n, func(ctx context.Context, a *client.Admin) (any, error) {
-					return nil, a.DiscardFencedData(ctx)
-				})
-			}
 			return err
 		})
 	}
@@ -238,6 +233,9 @@ func describePendingWork(st client.Status) string {
 	var left []string
 	if st.Fault != "" {
 		left = append(left, "takes no writes: "+st.Fault)
+	}
+	if st.Damage != "" {
+		left = append(left, st.Damage)
 	}
 	if st.InFlight > 0 {
 		left = append(left, fmt.Sprintf("%d requests under way", st.InFlight))

@@ -121,6 +121,7 @@ var moderateKinds = []Kind{
 	{ID: "acked-short", Name: "acknowledgement(s) without a quorum"},
 	{ID: "blamed", Name: "wrongly rejected request(s)"},
 	{ID: "detour", Name: "needlessly delayed or rerouted request(s)"},
+	{ID: "hidden-write", Name: "read(s) without a replicated write"},
 	{ID: "misrouted", Name: "misrouted request(s)"},
 	{ID: "out-of-service", Name: "node(s) out of service"},
 	{ID: "unavailable", Name: "unserved request(s)"},

@@ -107,7 +107,12 @@ func (s Store) Workload(_ context.Context, t engine.Test, _ map[harness.NodeID]s
 		return harness.Workload{}, err
 	}
 	if varied {
-		w.Store = scaleHintAndTransferRates(randomizeStoreOptions(t.Seed, w.Store), w.Store, t.Rate*t.Time.Seconds())
+		drawn := randomizeStoreOptions(t.Seed, w.Store)
+		if hasInterventions(t.Nemesis) {
+			drawn = adaptToInterventions(t.Seed, drawn, w.Store)
+		}
+
+		w.Store = scaleHintAndTransferRates(drawn, w.Store, t.Rate*t.Time.Seconds())
 		a.durability = cmp.Or(a.durability, varyDurability(t.Seed, w.Write))
 	}
 	if !harness.Simulated(t.Cluster) && t.MayHaveEffect(harness.DisturbsDisk) {

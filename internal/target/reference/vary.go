@@ -203,6 +203,26 @@ func randomizeStoreOptions(seed uint64, o harness.StoreOptions) harness.StoreOpt
 	return o
 }
 
+func hasInterventions(nemeses string) bool {
+	for kind, names := range engine.ParseNemesisList(nemeses) {
+		if kind == nemesis.OperatorKind && slices.Contains(names, harness.TaskIntervention) {
+			return true
+		}
+	}
+	return false
+}
+
+// adaptToInterventions takes back the random settings under which any request may fail, so that
+// availability is checked. Half of the clusters grow from one node, which their first backup shows.
+func adaptToInterventions(seed uint64, drawn, given harness.StoreOptions) harness.StoreOptions {
+	drawn.Routed, drawn.RequestsMax, drawn.HintBytes = given.Routed, given.RequestsMax, given.HintBytes
+	drawn.Release = given.Release
+
+	mayGrow := given.Release == "" && !given.NoAntiEntropy
+	drawn.Grown = given.Grown || mayGrow && faultAspect.rand(seed).IntN(2) == 0
+	return drawn
+}
+
 // unscaledRatesOpsMax is the number of operations up to which the hint and transfer rates that
 // randomizeStoreOptions picks are high enough to move a run's data in time.
 const unscaledRatesOpsMax = 1000

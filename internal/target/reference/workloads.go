@@ -7,6 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/workload/aging"
 	"cartwheel/workloads/anything"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/counter"
@@ -95,7 +96,7 @@ func Workload(name string) (harness.Workload, error) {
 
 func findSingleWorkload(name string) (harness.Workload, error) {
 	base, words, hasOptions := strings.Cut(name, optionSeparator)
-	all := append(Workloads(), addCommonCheckers(anything.Bulk(), scenarioWorkload())...)
+	all := append(Workloads(), addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload())...)
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",

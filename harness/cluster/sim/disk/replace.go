@@ -63,11 +63,26 @@ func (d *Disk) RestoreCopy(dir string) error {
 		return nil
 	}
 
+	return d.restoreBackup(d.copied, dir)
+}
+
+// RestoreBackup empties the disk, and restores the data directory of an image with the store's own
+// procedure. No process may be using the disk.
+func (d *Disk) RestoreBackup(image *vfs.MemFS, dir string) error {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+
+	d.recordHarm(Rewound)
+	return d.restoreBackup(image, dir)
+}
+
+// restoreBackup is RestoreBackup for a caller that holds d.mu.
+func (d *Disk) restoreBackup(image *vfs.MemFS, dir string) error {
 	const backup = "backups"
 	if err := d.eraseAll(dir); err != nil {
 		return err
 	}
-	if _, err := vfs.Clone(d.copied, d.fs, dir, backup); err != nil {
+	if _, err := vfs.Clone(image, d.fs, dir, backup); err != nil {
 		return err
 	}
 	return storage.RestoreBackup(d.fs, backup, dir)

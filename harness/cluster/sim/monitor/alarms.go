@@ -6,6 +6,7 @@ import (
 	"log/slog"
 
 	"cartwheel/store"
+	"cartwheel/store/ring/transition"
 )
 
 // A logWatcher inspects a node's log. An error entry asks a person to act, so it must have a real
@@ -40,6 +41,11 @@ func (ps *processState) checkLoggedWarning(line slog.Record) {
 	}
 	if errors.Is(cause, store.ErrOverloaded) && ps.config.HintSizeBytesMax > 0 {
 		ps.lastHintRejection = ps.now
+	}
+
+	// A node whose join was aborted misses the next sweep, and then sets its copies aside.
+	if errors.Is(cause, transition.ErrOutdated) && !isMember(ps.layouts(), ps.ID) {
+		ps.damaged, ps.anyDiskDamaged = true, true
 	}
 
 	alarm := line.Level >= slog.LevelError

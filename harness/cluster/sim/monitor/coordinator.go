@@ -114,6 +114,10 @@ func (ps *processState) checkQuorumFailureCause(v *servedCall, m store.Meta) {
 
 	ps.checkRefillAllowsSloppyRead(v, m)
 	owners, nodes := ps.countResponsiveOwners(v, m.N), ps.countResponsiveOwners(v, ring.MembersMax)
+	if r.write == nil && owners == 0 && ps.anyDiskDamaged {
+		return // an owner's fenced data may have the only copy
+	}
+
 	needed := r.requiredOwners
 	if r.strict {
 		nodes = owners

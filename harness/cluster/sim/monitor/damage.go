@@ -23,8 +23,14 @@ type unreadableGap struct {
 
 // trackUnreadable records new gaps, and checks those that the node considers repaired.
 func (ps *processState) trackUnreadable() {
+	unreadable := ps.node.Unreadable()
+	if slices.Equal(unreadable, ps.unreadable) { // after a restore, it has a thousand partitions
+		return
+	}
+	ps.unreadable = unreadable
+
 	open := map[storage.Unreadable]unreadableGap{}
-	for _, u := range ps.node.Unreadable() {
+	for _, u := range unreadable {
 		g, known := ps.gaps[u]
 		if !known { // the latest anti-entropy round may have revealed it
 			g = unreadableGap{since: ps.now, from: ps.round.began, under: ps.layouts()}
@@ -44,7 +50,7 @@ func (ps *processState) trackUnreadable() {
 // write may be on only one of them.
 func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 	if known, now := ps.settledLayout, ps.layouts(); u.Key == "" && now.Stamp().Number < known.Stamp().Number &&
-		known.Owns(ps.ID, u.Partition) && !now.Owns(ps.ID, u.Partition) {
+		known.Owns(ps.ID, u.Partition) && !now.Owns(ps.ID, u.Partition) && !ps.isMajorityRewound(now) {
 		ps.recordViolation(damageIsRepaired, "it has forgotten that it owns partition %d, and does not refill it",
 			u.Partition)
 	}
@@ -56,6 +62,18 @@ func (ps *processState) checkGapClosed(u storage.Unreadable, g unreadableGap) {
 		return
 	}
 	ps.checkOwnersConsulted(u, g)
+}
+
+// isMajorityRewound reports whether most members of a layout run on old disks. They may then
+// confirm that layout to each other.
+func (m *Monitor) isMajorityRewound(h transition.History) bool {
+	rewound := 0
+	for _, member := range h.Members() {
+		if p := m.processes[member.ID]; p != nil && p.Harm() >= disk.Rewound {
+			rewound++
+		}
+	}
+	return 2*rewound > len(h.Members())
 }
 
 func (ps *processState) checkOwnersConsulted(u storage.Unreadable, g unreadableGap) {

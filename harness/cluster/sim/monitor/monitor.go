@@ -48,6 +48,7 @@ type processState struct {
 	gossip            gossipState
 	pause             rateLimitPause
 	gaps              map[storage.Unreadable]unreadableGap
+	unreadable        []storage.Unreadable // the keys of gaps, as the node last listed them
 	identity          storage.Identity
 	issuedActors      map[version.Actor]bool // the actors that this process has begun
 	forgottenActors   map[version.Actor]bool // those of the last process, if a rollback has undone it

@@ -1,0 +1,200 @@
+package nemesis
+
+import (
+	"cmp"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/nemesis/schedule"
+)
+
+const (
+	// The first intervention comes when the cluster has data, and has collected tombstones.
+	firstInterventionAt = 6 * time.Second
+	// Interventions follow each other at once, so that a node can stay down for several.
+	interventionGap = time.Millisecond
+	interventionMin = 3 * time.Second
+	interventionMax = 6 * time.Second
+	timeToLeave     = 3 * time.Second // for a spare, after its intervention
+	lastCalmPeriod  = 4 * time.Second // ends each plan, so that some requests must succeed
+)
+
+// An interventionPlanner draws the interventions of one run.
+type interventionPlanner struct {
+	*rand.Rand
+	nodes  []harness.NodeID
+	timing schedule.Timing
+	wipes  bool // disks may be wiped; reads are then not required to be recent
+	spares int
+
+	faults []harness.Fault
+	at     time.Duration // when the next intervention begins
+	// For the time of each backup and for the present: the nodes that may not know the members. A
+	// grown cluster has them only on its disks, so one disk must always know them.
+	uninformed [][]harness.NodeID
+}
+
+// planInterventions plans interventions without gaps between them. Each run has only some types of
+// them, because that makes long sequences of one type likely.
+func planInterventions(r *rand.Rand, nodes []harness.NodeID, span time.Duration, t schedule.Timing) []harness.Fault {
+	t.FaultMin, t.FaultMax = cmp.Or(t.FaultMin, interventionMin), cmp.Or(t.FaultMax, interventionMax)
+	p := &interventionPlanner{
+		Rand: r, nodes: nodes, timing: t, wipes: r.IntN(2) == 0, at: firstInterventionAt,
+		uninformed: [][]harness.NodeID{nodes, nil},
+	}
+
+	types := []func(){p.addReplacement, p.addOutage}
+	for _, add := range []func(){p.addReplacement, p.addFullDisks, p.addJoin, p.addRollingChange, p.addCalm} {
+		if r.IntN(2) == 0 {
+			types = append(types, add)
+		}
+	}
+
+	end := span - lastCalmPeriod - interventionGap
+	for p.at < end {
+		types[r.IntN(len(types))]()
+	}
+	return endWithCalm(p.faults, end, span)
+}
+
+// endWithCalm cuts a plan off at end, and adds an intervention that does nothing until the end of
+// the load. It returns nil if the operator would do nothing at all.
+func endWithCalm(faults []harness.Fault, end, span time.Duration) []harness.Fault {
+	faults = slices.DeleteFunc(faults, func(f harness.Fault) bool { return f.Start+time.Second > end })
+	acts := func(f harness.Fault) bool { return len(f.Nodes)+len(f.Intervention.Full) > 0 || f.Spare != "" }
+	if !slices.ContainsFunc(faults, acts) {
+		return nil
+	}
+
+	last := &faults[len(faults)-1]
+	last.Stop = min(last.Stop, end)
+	return schedule.Merge(faults, []harness.Fault{{
+		Kind: OperatorKind, Name: harness.TaskIntervention,
+		Start: last.Stop + interventionGap, Stop: span - interventionGap,
+		Intervention: &harness.Intervention{Answer: last.Intervention.Answer},
+	}})
+}
+
+// add appends an intervention, unless it could make all nodes forget the members.
+func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, length time.Duration) {
+	now := p.uninformed[len(p.uninformed)-1]
+	uninformed := slices.Concat(now, in.Wipe)
+	for _, r := range in.Restore {
+		if slices.Contains(p.uninformed[max(len(p.uninformed)-1-r.Age, 0)], r.From) {
+			uninformed = append(uninformed, r.Node)
+		}
+	}
+
+	informed := without(p.nodes, uninformed)
+	if len(informed) == 0 {
+		return
+	}
+	if len(without(informed, in.Down)) > 0 { // gossip reaches all nodes that can store it
+		uninformed = without(uninformed, without(p.nodes, slices.Concat(in.Down, in.Full)))
+	}
+	p.uninformed = append(p.uninformed, uninformed)
+
+	in.Answer = []string{harness.KeepData, harness.DiscardData, ""}[p.IntN(3)]
+	f.Kind, f.Name, f.Intervention, f.Start, f.Stop = OperatorKind, harness.TaskIntervention, &in, p.at, p.at+length
+	if len(f.Nodes) > 0 && p.IntN(2) == 0 {
+		f.Signal = "TERM"
+	}
+	p.faults, p.at = append(p.faults, f), f.Stop+interventionGap
+}
+
+func (p *interventionPlanner) addCalm() {
+	p.add(harness.Fault{}, harness.Intervention{}, p.randomLength())
+}
+
+// addOutage stops some nodes. In a third of the cases they start again at once.
+func (p *interventionPlanner) addOutage() {
+	stopped := p.randomNodes()
+	down := [][]harness.NodeID{stopped, stopped, nil}[p.IntN(3)]
+	p.add(harness.Fault{Nodes: stopped}, harness.Intervention{Down: down}, p.randomLength())
+}
+
+// addReplacement wipes or restores some nodes, while none, some or all of the others are down.
+func (p *interventionPlanner) addReplacement() {
+	var in harness.Intervention
+	replaced := p.randomNodes()
+	for _, n := range replaced {
+		if p.wipes && p.IntN(3) > 0 {
+			in.Wipe = append(in.Wipe, n)
+		} else {
+			in.Restore = append(in.Restore, p.randomRestore(n))
+		}
+	}
+
+	in.Down = without([][]harness.NodeID{nil, p.randomNodes(), p.nodes}[p.IntN(3)], replaced)
+	p.add(harness.Fault{Nodes: slices.Concat(replaced, in.Down)}, in, p.randomLength())
+}
+
+func (p *interventionPlanner) addFullDisks() {
+	p.add(harness.Fault{}, harness.Intervention{Full: p.randomNodes()}, p.randomLength()+time.Second)
+}
+
+// addJoin adds a member, which usually starts from the backup of another one.
+func (p *interventionPlanner) addJoin() {
+	p.spares++
+	spare := harness.NodeID(fmt.Sprint("n", len(p.nodes)+p.spares))
+
+	in := harness.Intervention{Abort: p.IntN(3) == 0}
+	if p.IntN(4) > 0 {
+		in.Restore = []harness.Restore{p.randomRestore(spare)}
+	}
+
+	p.add(harness.Fault{Spare: spare}, in, p.randomLength())
+	p.at += timeToLeave
+}
+
+// addRollingChange restarts all nodes, or gives them new disks, one at a time.
+func (p *interventionPlanner) addRollingChange() {
+	for _, i := range p.Perm(len(p.nodes)) {
+		one := []harness.NodeID{p.nodes[i]}
+
+		var in harness.Intervention
+		if p.wipes {
+			in.Wipe = one
+		}
+		p.add(harness.Fault{Nodes: one}, in, p.timing.FaultMin)
+	}
+}
+
+func (p *interventionPlanner) randomLength() time.Duration {
+	return randomDuration(p.Rand, p.timing.FaultMin, p.timing.FaultMax)
+}
+
+// randomNodes returns any number of nodes. It favors the first node alone, because a grown cluster
+// began with it.
+func (p *interventionPlanner) randomNodes() (chosen []harness.NodeID) {
+	if p.IntN(5) == 0 {
+		return slices.Clone(p.nodes[:1])
+	}
+
+	count := 1 + p.IntN(len(p.nodes))
+	for _, i := range slices.Sorted(slices.Values(p.Perm(len(p.nodes))[:count])) {
+		chosen = append(chosen, p.nodes[i])
+	}
+	return chosen
+}
+
+// randomRestore chooses a backup for a node: usually one of its own, and often the first.
+func (p *interventionPlanner) randomRestore(n harness.NodeID) harness.Restore {
+	backups := len(p.uninformed)
+	r := harness.Restore{Node: n, From: n, Age: p.IntN(backups)}
+	if p.IntN(4) == 0 {
+		r.Age = backups - 1
+	}
+	if !slices.Contains(p.nodes, n) || p.IntN(8) == 0 {
+		r.From = p.nodes[p.IntN(len(p.nodes))]
+	}
+	return r
+}
+
+// without returns a copy of nodes that lacks the others.
+func without(nodes, others []harness.NodeID) []harness.NodeID {
+	return slices.DeleteFunc(slices.Clone(nodes), func(n harness.NodeID) bool { return slices.Contains(others, n) })
+}
