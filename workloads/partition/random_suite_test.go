@@ -92,6 +92,15 @@ var _ = DescribeTable("under random faults,",
 	}),
 )
 
+var _ = Describe("under random faults,", simulated, func() {
+	It("operator: the last copy survives any restores and wipes", recovery, limit, func(ctx SpecContext) {
+		spec.Needs("the default N, R and W", spec.CurrentQuorums(os.LookupEnv) == spec.Quorums{N: 3, R: 2, W: 2})
+		spec.ExpectValid(spec.Play(ctx, os.LookupEnv, suite.Config{
+			Suite: "operator", Workload: "aging", Nemesis: "operator=intervention", Time: time.Minute,
+		}))
+	})
+})
+
 var control = Label(mark.Control)
 
 var _ = DescribeTable("as a control,", controls,
