@@ -22,7 +22,7 @@ func (n *Node) diskState() (s transport.DiskState) {
 
 	// A write is collected only after its coordinator has taken part in a later sweep.
 	if n.disk.HasNewNumber() && n.members.driver.Stats().Steps < stepsPerLayoutChange {
-		s.NewNumber = n.disk.Identity().Node
+		s.NewNumber, _ = n.disk.DiskNumbers(n.config.ID) // unlike Identity, it never waits for the disk
 	}
 	return s
 }
