@@ -72,6 +72,10 @@ func (e Evidence) isCopy() bool { return e.Restored || e.OtherOwner }
 // Decide returns the rights that all states of the disk allow.
 func Decide(e Evidence) Rights {
 	r := states[0].rights
+	if e == (Evidence{}) { // every request asks
+		return r
+	}
+
 	for _, s := range states[1:] {
 		if s.applies(e) {
 			r = Rights{min(r.Dots, s.rights.Dots), min(r.Reads, s.rights.Reads), r.Source && s.rights.Source}
