@@ -47,8 +47,7 @@ func (r *readRequest) awaitSessionFloor(caller context.Context) error {
 // recallPrunedEntries returns the entries that a node has pruned from its answer, if the floor may
 // have some of them. They stay out of the result, whose context would otherwise grow without bound.
 func (r *readRequest) recallPrunedEntries(ctx context.Context, node store.NodeID, answer version.Set) version.Vector {
-	isListed := func(d version.Dot) bool { return answer.Vector.At(d.Actor) > 0 }
-	if answer.IsZero() || !slices.ContainsFunc(r.givenFloor, func(d version.Dot) bool { return !isListed(d) }) {
+	if answer.IsZero() || answer.Vector.Includes(r.givenFloor) {
 		return nil
 	}
 
@@ -63,7 +62,7 @@ func (r *readRequest) recallPrunedEntries(ctx context.Context, node store.NodeID
 	if err != nil || !all.Equal(version.Set{Vector: all.Vector, Versions: answer.Versions}) {
 		return nil // the record may have changed, so the next round asks again
 	}
-	return slices.DeleteFunc(slices.Clone(all.Vector), isListed)
+	return slices.DeleteFunc(slices.Clone(all.Vector), answer.Vector.Covers)
 }
 
 // lowerFloor removes pruned entries from the floor. The answer that they came with supersedes them.

@@ -82,6 +82,20 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 			values: []string{"milk"},
 		},
 		{
+			name: "its actor was pruned, and an older entry has returned", options: store.ReadOptions{R: 1},
+			prepare: func(tc *testCluster) {
+				entry := tc.replicaAt(1).mergedRecords().Vector[0]
+				tc.replicaAt(0).pruned = version.Vector{entry}
+				tc.replicaAt(1).records = map[store.NodeID]version.Set{}
+
+				entry.Counter--
+				milk := tc.replicaAt(0).mergedRecords()
+				milk.Vector = milk.Vector.With(entry)
+				tc.replicaAt(0).records[tc.list[0]] = milk
+			},
+			values: []string{"milk"},
+		},
+		{
 			name: "nobody has it any more", options: store.ReadOptions{
 				R:       1,
 				Timeout: 400 * time.Millisecond,
@@ -110,6 +124,7 @@ func TestSessionReadCoversItsFloor(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			withCluster(t, 0, func(t *testing.T, tc *testCluster) {
 				tc.writeToReplica(0, "milk")
+				tc.replicaAt(1).events = 5 // so that an entry can be older than the floor's
 				c.options.Floor = version.Token{Vector: tc.writeToReplica(1, "bread").Vector}.Encode(key)
 				if c.prepare != nil {
 					c.prepare(tc)
