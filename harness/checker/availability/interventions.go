@@ -37,10 +37,12 @@ func (m *availabilityModel) followsIntervention(r calls.Call) bool {
 	})
 }
 
-// hasUncheckedInterventions reports whether the run had interventions and requests of the type that
-// must succeed during them, but no such request was checked.
+// hasUncheckedInterventions reports whether clients sent sloppy requests during interventions, but
+// none had to succeed. That is to be expected only if further faults leave no steady period.
 func (m *availabilityModel) hasUncheckedInterventions() bool {
-	return m.sloppyAfterInterventions > 0 && m.requiredInInterventions == 0
+	isOther := func(w timeline.Window) bool { return !isIntervention(w) }
+	return m.sloppyAfterInterventions > 0 && m.requiredInInterventions == 0 &&
+		!slices.ContainsFunc(m.timeline.Windows, isOther)
 }
 
 // indexKeys indexes a batch, if the run has interventions.
