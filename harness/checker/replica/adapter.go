@@ -42,7 +42,7 @@ func (causalAdapter) AreEqual(a, b index.CopyRead) bool {
 	return a.State == b.State && harness.SiblingSet(a.Siblings) == harness.SiblingSet(b.Siblings)
 }
 
-// MissingWrites leaves out the writes that were lost with all disks that had acknowledged them.
+// MissingWrites leaves out the writes that were lost with all disks that had them.
 func (k causalAdapter) MissingWrites(reads []index.CopyRead) (all []missingWrite) {
 	for i := range k.Writes {
 		w := &k.Writes[i]

@@ -111,7 +111,7 @@ func checkLostWrites(ctx context.Context, x *index.Index) harness.Finding {
 		"unjudged":     float64(t.open + t.unread + t.moving),
 	}
 	if t.lostWithDisks > 0 {
-		checked += fmt.Sprintf(", %d lost with all disks that had acknowledged them", t.lostWithDisks)
+		checked += fmt.Sprintf(", %d lost with all disks that had them", t.lostWithDisks)
 		figures["gone_with_disks"] = float64(t.lostWithDisks)
 	}
 	if t.partlyReplicated > 0 {
