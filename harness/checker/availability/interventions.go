@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"context"
 	"fmt"
+	"maps"
 	"slices"
 	"time"
 
@@ -127,12 +128,43 @@ func (m *availabilityModel) mustHaveWhatItNeeds(r calls.Call, in timeline.Window
 		return true
 	case len(r.Inv.Context) == 0:
 		// If no owner is intact, a fenced one may have the only copy. The read must then fail.
-		return len(fenced) == 0 || alone && len(in.Impaired)+len(down) < cmp.Or(m.plan.Store.Replicas, defaultReplicas)
+		return len(fenced) == 0 || alone && len(in.Impaired)+len(down) < m.replicas()
 	}
 
 	// Only all nodes together are sure to have what a session has seen.
 	k := m.keys[r.Inv.Key]
-	return alone && len(fenced)+len(down) == 0 && len(k.Deletes) == 0 && !k.HasGoneWrites()
+	return alone && len(fenced)+len(down) == 0 && len(k.Deletes) == 0 && !k.HasGoneWrites() &&
+		m.hadIntactOwnerUntil(in)
+}
+
+func (m *availabilityModel) replicas() int { return cmp.Or(m.plan.Store.Replicas, defaultReplicas) }
+
+// hadIntactOwnerUntil reports whether each key had an intact owner throughout the interventions up to
+// this one. Only such a node is sure to have the pruned entries that an old floor needs: a node that
+// is being refilled may have a record without them.
+func (m *availabilityModel) hadIntactOwnerUntil(last timeline.Window) bool {
+	impaired := map[harness.NodeID]bool{}
+	for _, w := range m.timeline.Windows {
+		in := w.Fault.Intervention
+		if in == nil || w.From > last.From {
+			continue
+		}
+
+		for _, n := range in.Wipe {
+			impaired[n] = true
+		}
+		for _, r := range in.Restore {
+			impaired[r.Node] = true
+		}
+		if len(impaired) >= m.replicas() {
+			return false
+		}
+
+		maps.DeleteFunc(impaired, func(n harness.NodeID, _ bool) bool {
+			return w.Impaired[n] == "" && !slices.Contains(in.Down, n)
+		})
+	}
+	return true
 }
 
 // hiddenWrite returns a put that a read lacks, although the same nodes had acknowledged it well

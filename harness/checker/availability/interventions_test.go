@@ -62,6 +62,8 @@ func TestAvailabilityDuringIntervention(t *testing.T) {
 		{"a further put", oneFull, nil, failedPuts, Unavailable},
 
 		{"a session with all nodes", harness.Intervention{}, nil, session, Unavailable},
+		{"a session with one old disk", harness.Intervention{Wipe: nodes{"n1", "n2"}}, nil, session, Unavailable},
+		{"a session with only new disks", harness.Intervention{Wipe: nodes{"n1", "n2", "n3"}}, nil, session, ""},
 		{"a session with a node down", oneDown, nil, session, ""},
 
 		{"a read that returns a write", oneFull, nil, put + "1 get x ok sees=old,new node=n2 at=6s", ""},
