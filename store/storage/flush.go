@@ -87,7 +87,7 @@ func (r *Replica) flush(kv KV) error {
 	}
 	var b Batch
 	b.Set(syncBarrierKey, nil)
-	if err := r.write(kv, &b); err != nil {
+	if err := r.writeIgnoringFence(kv, &b); err != nil { // fenced data may be the only copy
 		return fmt.Errorf("flush: %w", err)
 	}
 	return nil

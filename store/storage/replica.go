@@ -173,6 +173,13 @@ func (r *Replica) write(kv KV, b *Batch) error {
 	if err := r.Healthy(); err != nil {
 		return err
 	}
+	return r.writeIgnoringFence(kv, b)
+}
+
+func (r *Replica) writeIgnoringFence(kv KV, b *Batch) error {
+	if r.writeErr.Load() != nil {
+		return r.stoppedError()
+	}
 	if b.committing != nil {
 		b.committing()
 	}
