@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -160,9 +159,12 @@ func (m *availabilityModel) hadIntactOwnerUntil(last timeline.Window) bool {
 			return false
 		}
 
-		maps.DeleteFunc(impaired, func(n harness.NodeID, _ bool) bool {
-			return w.Impaired[n] == "" && !slices.Contains(in.Down, n)
-		})
+		if len(in.Down) == 0 { // or else a new disk may look intact, because no peer has told it
+			clear(impaired)
+		}
+		for n := range w.Impaired {
+			impaired[n] = true
+		}
 	}
 	return true
 }

@@ -5,6 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/timeline"
 )
 
 type (
@@ -80,6 +81,30 @@ func TestAvailabilityDuringIntervention(t *testing.T) {
 				t.Errorf("got %s with the anomaly %q, want the anomaly %q: %s", got.Verdict, kind, c.want, got.Summary)
 			}
 		})
+	}
+}
+
+func TestIntactOwnerMustHaveBeenLeft(t *testing.T) {
+	wipe := func(n harness.NodeID, down nodes, impaired conditions) timeline.Window {
+		in := &harness.Intervention{Wipe: nodes{n}, Down: down}
+		return timeline.Window{Fault: harness.Fault{Intervention: in}, Impaired: impaired}
+	}
+	twoImpaired := conditions{"n1": harness.Refilling, "n3": harness.Fenced}
+
+	for _, c := range []struct {
+		name    string
+		earlier []timeline.Window
+		want    bool
+	}{
+		{"the others were refilled", []timeline.Window{wipe("n1", nil, nil), wipe("n3", nil, nil)}, true},
+		{"the others were impaired", []timeline.Window{wipe("n1", nil, twoImpaired)}, false},
+		{"they could not know", []timeline.Window{wipe("n1", nodes{"n2"}, nil), wipe("n3", nodes{"n2"}, nil)}, false},
+	} {
+		last := wipe("n2", nil, nil)
+		m := &availabilityModel{timeline: &timeline.Timeline{Windows: append(c.earlier, last)}}
+		if got := m.hadIntactOwnerUntil(last); got != c.want {
+			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
 	}
 }
 
