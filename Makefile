@@ -79,7 +79,7 @@ image: build ## build a container image for CI jobs, named IMAGE (default cartwh
 # Tests without Docker
 
 .PHONY: test
-test: go ## run the quick tests, also of the runner, the checkers and hunts; needs no Docker
+test: go ## run the quick tests, also of the runner and the checkers; needs no Docker
 	@$(scripts)/test.sh unit
 
 .PHONY: test-changed
@@ -87,7 +87,7 @@ test-changed: go ## run the quick tests of the packages that differ from BASE (d
 	@$(scripts)/test.sh changed $(or $(BASE),HEAD)
 
 .PHONY: test-sim
-test-sim: go ## run all workloads and faults in deterministic simulation; needs no Docker
+test-sim: go ## run all workloads and faults in simulation, and hunts of fake stores; needs no Docker
 	@$(scripts)/test.sh sim
 
 .PHONY: test-race

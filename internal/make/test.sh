@@ -24,12 +24,13 @@ slow_race="./harness/cluster/sim ./harness/target/columntest ./harness/target/ca
 slow="$commands ./harness/compat ./harness/bridge/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
 simulated="./workloads/... ./harness/cluster/sim/... ./harness/suite ./harness/shrink/trial
-	./harness/lab/... ./harness/mutation/... ./harness/target/columntest ./harness/target/dynamotest"
+	./harness/lab/... ./harness/mutation/... ./harness/target/columntest ./harness/target/dynamotest
+	./internal/search/realnodes ./internal/target/thirdparty"
 
-# Tests of hundreds of whole runs. "make test-changed" leaves them out, and "make test" samples them.
+# Tests of hundreds of whole runs. "make test-changed" leaves them out, and -short samples them.
 exhaustive='Matrix|Mask|SimulatedHunts|RandomFormsOfAnswers'
-# Packages of "make test" that sample tables or random histories with -short. The mode "exhaustive"
-# runs all of their tests in full.
+# Packages that sample tables or random histories with -short. The mode "exhaustive" runs all of their
+# tests in full.
 sampled="./internal/checker/property ./internal/checker/imported ./internal/search/realnodes
 	./internal/target/apiclient ./harness/checker/causality ./harness/checker/datatype
 	./harness/checker/register"
