@@ -61,8 +61,7 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	isSeedOrReplay := func(r round) bool { return r.Purpose != forControl }
-	return !slices.ContainsFunc(p.running, isSeedOrReplay) && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
+	return len(filter(p.running, round.isControl)) == len(p.running) && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
 // completedSeeds counts the seeds that were not cut off, without those of rapid faults.
@@ -178,16 +177,12 @@ func (p *planner) faultDeadline(r round) time.Duration {
 	return r.FaultsUntil
 }
 
-// estimatedLoadTime returns about how long the load of a round may take.
-func (p *planner) estimatedLoadTime(r round) time.Duration {
-	return cmp.Or(r.Time, 2*max(p.offer.Notice+loadTimeBeyondNotice, p.offer.Traits[r.Workload].Rest))
-}
-
 // warnOfOverrun says if the store's own limits allow a run to outlast the budget. The first run
 // always has its whole load, because the hunt would have no result.
 func (h *Hunt) warnOfOverrun(first round) {
 	startup := cmp.Or(h.offer.Pace.Startup, runner.DefaultStartup)
-	load, settle := h.planner.estimatedLoadTime(first), cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)
+	load := cmp.Or(first.Time, 2*max(h.offer.Notice+loadTimeBeyondNotice, h.offer.Traits[first.Workload].Rest))
+	settle := cmp.Or(h.offer.Pace.Settle, defaultSettleTimeout)
 	switch {
 	case h.Budget == 0, h.Deadline > 0:
 	case startup+load+settle > h.Budget:

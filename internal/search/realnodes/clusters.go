@@ -112,7 +112,7 @@ func (all *clusterPool) hasRoom(running int) bool {
 	waits := func(c *pooledCluster) bool {
 		return c.observer.loadEnded.Load() || time.Now().After(c.stuckAt)
 	}
-	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.nodesStarted.Load() }) {
+	if slices.ContainsFunc(all.busy, func(c *pooledCluster) bool { return !c.observer.answered.Load() }) {
 		all.capacity.starting = true
 	}
 

@@ -54,7 +54,7 @@ func TestIdleTimeOfAStartAddsNoCluster(t *testing.T) {
 		if all.capacity.extraClusters != want {
 			t.Errorf("%d further clusters, want %d", all.capacity.extraClusters, want)
 		}
-		_, _ = seen.Write([]byte("{}\n"))
+		seen.answered.Store(true)
 	}
 }
 

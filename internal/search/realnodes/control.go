@@ -43,16 +43,12 @@ func (p *planner) nextControlRun() (round, bool) {
 		due = []string{coming.Workload}
 	}
 
-	switch due = p.workloadsWithoutControl(due); {
-	case len(due) == 0:
-		hadLarge := slices.ContainsFunc(p.roundsFor(forControl), func(r *round) bool { return r.Form == largeValues })
-		awaitsCluster := slices.ContainsFunc(p.running, func(r round) bool { return r.Purpose == forControl })
-		r, possible := p.withLargestValues(r)
-		return r, possible && !hadLarge && !awaitsCluster
-	case slices.Contains(p.mixableWorkloads(), due[0]):
+	if due = p.workloadsWithoutControl(due); len(due) == 0 {
+		return round{}, false
+	}
+
+	if r.Workload = due[0]; slices.Contains(p.mixableWorkloads(), due[0]) {
 		r.Workload = joinWorkloads(p.mixableWorkloads())
-	default:
-		r.Workload = due[0]
 	}
 	return r, true
 }
@@ -74,9 +70,16 @@ func (p *planner) faultFreeRound(why roundPurpose, load time.Duration) round {
 	return r
 }
 
-// withLargestValues returns a short control run with the largest values, if the hunt may choose
-// their size. It has several workloads, so that a failure is not named after one.
-func (p *planner) withLargestValues(r round) (_ round, possible bool) {
+// nextLargeValueControl is the source of one short control run with the largest values, on the nodes
+// of the last control run. It has several workloads, so that a failure is not named after one.
+func (p *planner) nextLargeValueControl() (round, bool) {
+	controls := p.roundsFor(forControl)
+	if len(controls) == 0 || slices.ContainsFunc(controls, func(r *round) bool { return r.Form == largeValues }) ||
+		slices.ContainsFunc(p.running, round.isControl) || p.stoppedByFailFast() || p.loadTimeBeforeDeadline() <= 0 {
+		return round{}, false
+	}
+
+	r := round{Test: controls[len(controls)-1].Test, Purpose: forControl, EndsAtHang: controls[0].EndsAtHang}
 	quick := func(name string) bool { return p.offer.Traits[name].Rest == 0 && name != "scan" }
 	r.Workload = joinWorkloads(filter(p.workloadsAccepting(harness.AdjustValueSize, p.mixableWorkloads()), quick))
 	r.Form, r.ValueSize, r.Time = largeValues, formatByteSize(p.offer.ValueLimit), min(r.Time, largeValueLoadTime)

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/internal/engine"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/search/hunt"
 )
@@ -94,6 +95,19 @@ func TestFailFastEndsTheLoadAtTheFirstViolation(t *testing.T) {
 				t.Errorf("got %s after %v, want invalid, before the load's end: %t\n%s", r.Verdict, took, failFast, out)
 			}
 		})
+	}
+}
+
+// The seed begins beside the control run, and the budget has no time for a second seed.
+func TestShortHuntHasBothControlRuns(t *testing.T) {
+	p := newTestPlanner(sampleStores()["ring"], engine.Test{}, 0, persistentState{})
+	p.part.Plan.Budget = 20 * time.Second
+
+	control, _ := p.next(0, nil)
+	seed, _ := p.next(time.Second, []round{control})
+	p.recordValidRound(control, 15*time.Second)
+	if large, ok := p.next(p.elapsed, []round{seed}); !ok || !seed.countsAsSeedRun() || large.Form != largeValues {
+		t.Errorf("got %q and then %+v, want a seed, and then the control run with large values", seed.Purpose, large)
 	}
 }
 

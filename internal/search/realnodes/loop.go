@@ -90,8 +90,8 @@ func (h *Hunt) mainAttempts() []*attempt {
 	return filter(h.running, func(a *attempt) bool { return a.round.Purpose != forRapidFaults })
 }
 
-// hasRoomFor reports whether a round may begin beside those that are running. Until every kind of
-// fault has been tried, the extra cluster is for the light rounds of the search.
+// hasRoomFor reports whether a round may begin beside those that are running. The extra cluster takes
+// control runs, and other light rounds until every kind of fault has been tried.
 func (h *Hunt) hasRoomFor(r round) bool {
 	running := h.mainAttempts()
 	switch {
@@ -99,7 +99,9 @@ func (h *Hunt) hasRoomFor(r round) bool {
 		return true
 	case !slices.ContainsFunc(running, func(a *attempt) bool { return !a.round.isLightReplay() }):
 		return r.isLightReplay() && len(running) < h.clusters.replaysAtOnce()
-	case (r.Purpose == forControl || !r.needsWholeMachine()) && h.hasRoomForExtraCluster():
+	case r.isControl() && h.hasRoomForExtraCluster():
+		return true
+	case !r.needsWholeMachine() && h.hasRoomForExtraCluster():
 		if _, isDue := h.planner.firstProposal((*planner).nextUntriedKind); isDue {
 			return true
 		}

@@ -34,7 +34,6 @@ type historyObserver struct {
 	marks                []activityStart
 	loadEnded            atomic.Bool // the load has ended
 	waiting              atomic.Bool // little but a long wait is left
-	nodesStarted         atomic.Bool // the nodes have started
 	answered             atomic.Bool // a client's request has succeeded
 	timedOut             atomic.Bool // a node's requests still timed out at the end
 	triedWrite           atomic.Bool // a client has sent a write
@@ -105,7 +104,6 @@ func (o *historyObserver) crashingWorkload() string {
 }
 
 func (o *historyObserver) Write(p []byte) (int, error) {
-	o.nodesStarted.Store(true)
 	o.mu.Lock()
 	defer o.mu.Unlock()
 	lines := bytes.Split(append(o.partialLine, p...), []byte("\n"))

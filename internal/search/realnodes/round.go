@@ -96,6 +96,8 @@ func (r round) countsAsSeedRun() bool {
 // clusters.
 func (r round) isPartOfSearch() bool { return r.countsAsSeedRun() || r.Purpose == forControl }
 
+func (r round) isControl() bool { return r.Purpose == forControl }
+
 // asRun returns the round as package repro repeats it.
 func (r round) asRun() repro.Run { return repro.Run{Test: r.Test, Faults: r.Faults} }
 

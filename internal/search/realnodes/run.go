@@ -29,6 +29,7 @@ type attempt struct {
 	round       round
 	observer    *historyObserver
 	control     *interrupt.Control
+	ended       chan struct{} // closed after the run has been judged
 	endLoadAt   time.Time
 	silentUntil time.Time // see [Hunt.reportWait]
 
@@ -117,13 +118,20 @@ func (h *Hunt) startRound(ctx context.Context, r round) {
 		a.ranBesideOtherCluster, other.ranBesideOtherCluster = true, true
 	}
 
-	h.running = append(h.running, a)
+	// A failure that needs no fault must get its name from the control run.
+	controls := filter(h.running, func(other *attempt) bool { return other.round.isControl() })
+	h.running, a.ended = append(h.running, a), make(chan struct{})
 	running, control := interrupt.ForRun(ctx)
 	a.control, a.endLoadAt = control, time.Now().Add(p.timeLimit(r))
 	h.workers.Go(func() {
 		defer a.stop()
 		h.runAttempt(running, a, c, surplus)
+		for _, earlier := range controls {
+			<-earlier.ended
+		}
+
 		h.callInLoop(func() { h.finishAttempt(ctx, a) }) // first, because stopping nodes takes a while
+		close(a.ended)
 		var err error
 		keep := c.isReusableAfter(r, a.Result)
 		if !keep {
@@ -278,8 +286,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 
 	for _, other := range h.running {
 		isNeedless := other.round.Purpose == forComparison && !other.judged && !p.comparison.needsReplay(other.round)
-		mayExplainFailure := other.round.Purpose == forControl
-		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 && !mayExplainFailure {
+		if isNeedless || p.stoppedByFailFast() && len(e.failures()) > 0 {
 			other.stop()
 		}
 	}

@@ -10,6 +10,7 @@ var allSources = []roundSource{
 	(*planner).nextSmokeTest,    // a short run that shows whether the baseline serves
 	(*planner).nextLikelyReplay, // a likely regression, on this build and on the baseline
 	(*planner).nextControlRun,   // workloads that have not run without faults yet
+	(*planner).nextLargeValueControl,
 	(*planner).nextSeed,
 	(*planner).nextReplay,    // the failures that are still undecided
 	(*planner).nextShrinking, // a smaller run for each new failure
