@@ -23,6 +23,7 @@ const (
 	KillsAgain                        // healing kills a node once more while it starts
 	TracesCalls                       // a tracer stops a node at a system call or in a function
 	HoldsThread                       // one thread of a node waits, while its other threads run
+	AwaitsWrites                      // it tests only the writes that succeed after it has killed a first node
 
 	failsIO         // reads or writes of a disk return errors
 	losesDisk       // a member's disk is gone once the fault is injected
@@ -58,6 +59,7 @@ var faultEffects = map[string]Effect{
 
 	"crash=power":     DropsUnsynced,
 	"crash=power-all": DropsUnsynced,
+	"crash=degraded":  AwaitsWrites,
 
 	"disk=" + DiskReadErrors:  failsIO,
 	"disk=" + DiskWriteErrors: failsIO,

@@ -86,7 +86,7 @@ type Evidence struct {
 	Passed  []string `json:"passed,omitempty"`
 	// for a fault that has not reached its Point: see [Sighting.MissingFunction]
 	MissingFunction string `json:"missing_function,omitempty"`
-	// for a power loss, or damage to files: why its nodes had nothing to lose
+	// for a power loss, a crash, or damage to files: why its nodes had nothing to lose
 	Idle string `json:"idle,omitempty"`
 	// what the fault cannot test, such as writes that a power loss cannot drop
 	Untested []string `json:"untested,omitempty"`

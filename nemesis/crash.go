@@ -30,9 +30,9 @@ const (
 	atEachCallOfStart  = "recovery"
 )
 
-// degradedWriteTime is how long clients write between the first kill of crash=degraded and its wait
-// for the point.
-const degradedWriteTime = time.Second
+// degradedWriteTime is half of the time that clients get for writes, between the first kill of
+// crash=degraded and its wait for the point.
+const degradedWriteTime = 750 * time.Millisecond
 
 // A Crash holds one thread of a node at a [harness.Point] while the other threads run, and then
 // kills the node or cuts its power. It heals by restarting the node. The zero value injects call,

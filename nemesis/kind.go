@@ -155,7 +155,7 @@ func (k Kind) checkSupported(c harness.Cluster, names []string) error {
 	}
 
 	if len(errs) == 0 && !k.Fits(names, len(c.Nodes())) {
-		reportProblem("needs more nodes than the cluster's %d", len(c.Nodes()))
+		reportProblem("%s needs more nodes than the cluster's %d", k.flagValue(names), len(c.Nodes()))
 	}
 	if len(errs) == 0 && !k.forLayout(harness.LayoutOf(c)).Fits(names, len(c.Nodes())) {
 		reportProblem("no role that supports %s has enough nodes for it", k.flagValue(names))

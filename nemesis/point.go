@@ -56,20 +56,20 @@ func (t threadHoldInjector) extraTimeToReachPoint(p harness.Point) time.Duration
 	return 0
 }
 
-// awaitWritesInFiles lets clients write, and then runs the hooks. A flush or a compaction at the next
-// point then works on files that have those writes.
+// awaitWritesInFiles lets clients write, before and after it has run the hooks. Both the files that a
+// flush makes and the log then have some of these writes.
 func (t threadHoldInjector) awaitWritesInFiles(ctx context.Context, nodes []harness.NodeID) {
-	if !ctxtime.Sleep(ctx, degradedWriteTime) || t.runHooks == nil {
-		return
+	if ctxtime.Sleep(ctx, degradedWriteTime) && t.runHooks != nil {
+		limited, cancel := context.WithTimeout(ctx, tracer.CleanupSkipPeriod)
+		defer cancel()
+
+		forEachNode(nodes, true, func(n harness.NodeID) error {
+			t.runHooks(limited, n) // the hooks run again at the point, and their results are recorded then
+			return nil
+		})
 	}
 
-	ctx, cancel := context.WithTimeout(ctx, tracer.CleanupSkipPeriod)
-	defer cancel()
-
-	forEachNode(nodes, true, func(n harness.NodeID) error {
-		t.runHooks(ctx, n) // the hooks run again at the point, and their results are recorded then
-		return nil
-	})
+	ctxtime.Sleep(ctx, degradedWriteTime)
 }
 
 // holdThreads holds a thread of each node. The first node to reach a point chooses it for the

@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync/atomic"
 	"time"
@@ -123,6 +124,9 @@ func (r *loadPhase) injectFault(
 			if f.On != nil && len(evidence.Probes) > 0 {
 				noteTrigger(evidence, *f.On, triggeredBy, f.Start+delay)
 			}
+			if f.Does(harness.AwaitsWrites) && !r.hasWrittenSinceFirstKill(*evidence) {
+				evidence.Idle = "no write succeeded while one node was down"
+			}
 			return err
 		})
 	})
@@ -131,6 +135,11 @@ func (r *loadPhase) injectFault(
 		f.Point = evidence.Reached
 		r.reachedPoints.Store(f.ID, f.Point)
 	}
+}
+
+func (r *loadPhase) hasWrittenSinceFirstKill(e harness.Evidence) bool {
+	i := slices.IndexFunc(e.Probes, func(p harness.Probe) bool { return p.When == "during" })
+	return i >= 0 && time.Duration(r.recoveries.lastWrite.Load()) > e.Probes[i].Time
 }
 
 // healTime returns when a fault is due to be healed. One that began late is extended.

@@ -87,6 +87,10 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 	var certain []harness.Anomaly
 	kinds := slices.Collect(maps.Keys(state.announcedKinds))
 	for _, f := range findProvisionalViolations(ctx, checkers, h.SkipKeysIdleSince(state.lines)) {
+		if f.Checker == "availability" && isInjecting(h.Outline()) {
+			continue
+		}
+
 		before := len(certain)
 		for _, a := range f.Anomalies {
 			kinds = append(kinds, a.Kind)
@@ -185,11 +189,8 @@ func (r *loadPhase) announceFirstCrashes(ctx context.Context, exits monitor.Snap
 // unexplainedCrashes returns the crashes and exits that no fault of a partial history explains. It
 // reads the logs only after such an exit.
 func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness.Op) harness.Finding {
-	for _, w := range timeline.Attempts(h) {
-		if w.From == 0 && w.Healed == timeline.Forever {
-			// This fault is still being injected, so its nodes may not be known yet.
-			return harness.Finding{}
-		}
+	if isInjecting(h) {
+		return harness.Finding{}
 	}
 
 	var f harness.Finding
@@ -205,6 +206,14 @@ func unexplainedCrashes(ctx context.Context, exits monitor.Snapshot, h []harness
 		return a.Kind == crash.UnexplainedExit && len(a.Faults) > 0
 	})
 	return f
+}
+
+// isInjecting reports whether a fault of a partial history is still being injected. It may have stopped
+// nodes already, but the history does not say so yet.
+func isInjecting(h []harness.Op) bool {
+	return slices.ContainsFunc(timeline.Attempts(h), func(w timeline.Window) bool {
+		return w.From == 0 && w.Healed == timeline.Forever
+	})
 }
 
 // concatAndRenumber concatenates lists of lines into one history, and renumbers the lines.

@@ -40,7 +40,7 @@ func TestCrashPointFindsAnAnswerBeforeTheWrite(t *testing.T) {
 	p.expect(invalid, testPoints+" --nemesis crash=call --writes 90 --settle 5s", "writing journal")
 }
 
-// Each node sends its writes to the others, and answers once two nodes have one. Reads ask all nodes.
+// Each node sends its writes to the others, and answers if a quorum has them. Reads ask all nodes.
 // The faulty store removes its file before it renames the new one.
 func TestDegradedCrashFindsARemovalBeforeARename(t *testing.T) {
 	if testing.Short() {
@@ -51,7 +51,7 @@ func TestDegradedCrashFindsARemovalBeforeARename(t *testing.T) {
   image: ${STAND_IN}
   ports: ["8000"]
   volumes: [/data]
-  environment: {ENGINE: rename, FAULTY: "%s"}
+  environment: {ENGINE: rename, FAULTY: "%s", QUORUM: "%d"}
   command:
     - python3
     - -c
@@ -79,7 +79,7 @@ func TestDegradedCrashFindsARemovalBeforeARename(t *testing.T) {
               return self.serve()
           body = self.rfile.read(int(self.headers.get("Content-Length", 0)))
           replies = [r for n in ("kv1", "kv2", "kv3") for r in ask(n, self.command, self.path, body)]
-          status, answer = min(replies) if len(replies) >= 2 else (503, b"")
+          status, answer = min(replies) if len(replies) >= int(os.environ["QUORUM"]) else (503, b"")
           self.send_response(status)
           self.send_header("Content-Length", len(answer))
           self.end_headers()
@@ -92,10 +92,14 @@ services: {kv1: *node, kv2: *node, kv3: *node}
 	const test = testPoints + " --promises eventual --nemesis crash=degraded --time 3s --settle 5s"
 
 	t.Run("correct", func(t *testing.T) {
-		newProject(t, map[string]string{"compose.yaml": fmt.Sprintf(compose, "")}).expect(valid, test)
+		newProject(t, map[string]string{"compose.yaml": fmt.Sprintf(compose, "", 2)}).expect(valid, test)
 	})
 	t.Run("faulty", func(t *testing.T) {
-		p := newProject(t, map[string]string{"compose.yaml": fmt.Sprintf(compose, "yes")})
+		p := newProject(t, map[string]string{"compose.yaml": fmt.Sprintf(compose, "yes", 2)})
 		p.expect(invalid, test, "after removing all")
+	})
+	t.Run("needs all nodes", func(t *testing.T) {
+		p := newProject(t, map[string]string{"compose.yaml": fmt.Sprintf(compose, "", 3)})
+		p.expect(unknown, test, "no write succeeded while one node was down")
 	})
 }

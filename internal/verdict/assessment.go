@@ -133,7 +133,7 @@ func (a *Assessment) assessCoverage(events []harness.Event, h *batch.History) {
 	a.doubts.Add(doubt.VersionsNotMixed, unmixed...)
 
 	unreached, unseen := crashPointCoverageGaps(a.Faults)
-	a.doubts.Add(doubt.DataNotReached, unreached...)
+	a.doubts = append(a.doubts, unreached...)
 
 	unwritten, untested := powerLossCoverageGaps(a.Faults)
 	if !blamesPowerLoss(a.Result) {

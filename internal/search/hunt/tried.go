@@ -79,7 +79,7 @@ func FindingOfRealRun(res harness.Result) Finding {
 	for _, r := range res.Faults {
 		if r.Evidence.Proven() && failure.IsInjected(r.Fault) {
 			together := len(r.Fault.Nodes) > 1 || len(res.Plan.Nodes) == 1
-			f.Points.addEvidence(r.Evidence, together && r.Fault.Does(harness.KillsNodes))
+			f.Points.addEvidence(r.Evidence, together && r.Fault.Does(harness.KillsNodes) && r.Evidence.Idle == "")
 			f.Faults++
 			if r.Fault.Stop-r.Fault.Start < ShortFaultTime {
 				f.ShortFaults++
