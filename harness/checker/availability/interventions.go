@@ -106,13 +106,25 @@ func (m *availabilityModel) checkDuringIntervention(r calls.Call, c *finding.Col
 		if w := m.hiddenWrite(r, in); w != nil {
 			c.Add(HiddenWrite, r.Inv.Index, func() harness.Anomaly { return explainHiddenWrite(r, *w, in) })
 		}
-	case r.Done.Kind == harness.OK:
+	case r.Done.Kind == harness.OK, m.mayStillBeLearningMembers(r, in):
 	case r.Inv.IsWrite() && m.revealedFullDisks[in.Fault.ID] < len(in.Fault.Intervention.Full):
 		m.revealedFullDisks[in.Fault.ID]++ // a node learns of its full disk only from a write
 	default:
 		m.unserved++
 		c.Add(Unavailable, r.Inv.Index, func() harness.Anomaly { return m.explainUnserved(r, at) })
 	}
+}
+
+// mayStillBeLearningMembers reports whether a node that did not serve in the previous intervention
+// may not have heard of the members yet. It asks one random seed in each round of gossip.
+func (m *availabilityModel) mayStillBeLearningMembers(r calls.Call, in timeline.Window) bool {
+	var previous timeline.Window
+	for _, w := range m.timeline.Windows {
+		if isIntervention(w) && w.From < in.From {
+			previous = w
+		}
+	}
+	return len(previous.NodesIn(harness.NotServing)) > 0 && r.Inv.Time < in.From+faultRecoveryTime
 }
 
 // mustHaveWhatItNeeds reports whether the nodes that serve during an intervention must be able to

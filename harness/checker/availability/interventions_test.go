@@ -2,10 +2,12 @@ package availability
 
 import (
 	"testing"
+	"time"
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/timeline"
+	"cartwheel/internal/checker/calls"
 )
 
 type (
@@ -104,6 +106,20 @@ func TestIntactOwnerMustHaveBeenLeft(t *testing.T) {
 		m := &availabilityModel{timeline: &timeline.Timeline{Windows: append(c.earlier, last)}}
 		if got := m.hadIntactOwnerUntil(last); got != c.want {
 			t.Errorf("%s: got %t, want %t", c.name, got, c.want)
+		}
+	}
+}
+
+func TestNodeHasTimeToLearnMembers(t *testing.T) {
+	lost := timeline.Window{
+		Fault: harness.Fault{Intervention: &harness.Intervention{}}, Impaired: conditions{"n2": harness.NotServing},
+	}
+	next := timeline.Window{From: 10 * time.Second}
+	m := &availabilityModel{timeline: &timeline.Timeline{Windows: []timeline.Window{lost, next}}}
+
+	for at, want := range map[time.Duration]bool{13 * time.Second: true, 17 * time.Second: false} {
+		if got := m.mayStillBeLearningMembers(calls.Call{Inv: &harness.Op{Time: at}}, next); got != want {
+			t.Errorf("at %v: got %t, want %t", at, got, want)
 		}
 	}
 }
