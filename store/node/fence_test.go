@@ -330,3 +330,28 @@ func TestSessionSurvivesRestartsAndNewDisks(t *testing.T) {
 		}
 	})
 }
+
+// The refusals of outdated nodes must not make them look up, or writes are forwarded only to them.
+func TestFallbackNodesTakeTheWritesOfOutdatedOwners(t *testing.T) {
+	withConfiguredCluster(t, enableCollection, func(t *testing.T, c *cluster) {
+		key, list := c.keyLedBy("n1")
+		c.put("n1", key, "milk", toAllThree)
+		earlier := map[store.NodeID]*vfs.MemFS{}
+		for _, id := range list[:3] {
+			earlier[id] = c.snapshot(id)
+		}
+		c.put("n1", "scrap", "x", toAllThree)
+		c.collect("scrap")
+
+		for _, id := range list[:3] {
+			c.crash(id)
+			c.disks[id] = earlier[id]
+			c.start(id)
+		}
+		for range 20 { // a peer that is called all the time is never probed
+			c.wantNoQuorum(list[3], key, store.ReadOptions{})
+			time.Sleep(250 * time.Millisecond)
+		}
+		c.put(list[3], key, "eggs", store.WriteOptions{})
+	})
+}

@@ -54,6 +54,9 @@ func (p peerServer) checkLayoutStamp(s *storepb.Stamp) (transition.History, erro
 		return h, fmt.Errorf("%s uses version %d of the layout, %s is at %d: %w",
 			from, s.GetVersion(), p.s.Self, h.Newest().Number, store.ErrWrongRing)
 	case h.Outdated(p.s.Self, s.GetSwept()):
+		if disk, ok := p.s.Local.(store.HealthReporter); ok && disk.Healthy() != nil {
+			return h, fmt.Errorf("%s: %w", p.s.Self, disk.Healthy()) // the caller then uses fallback nodes
+		}
 		if p.s.Behind != nil {
 			p.s.Behind(from) // gossip then reveals the rollback to this node and its operator
 		}
