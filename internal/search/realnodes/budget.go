@@ -61,7 +61,8 @@ func (p *planner) mayStartSeed(reserve time.Duration) bool {
 // needsSeedForVerdict reports whether no seed is running, and the seeds so far are too few for a
 // verdict. The next one then runs to its end, whatever the budget.
 func (p *planner) needsSeedForVerdict() bool {
-	return len(filter(p.running, round.isControl)) == len(p.running) && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
+	runsOnlyControls := len(filter(p.running, round.isControl)) == len(p.running)
+	return runsOnlyControls && (p.completedSeeds() == 0 || p.replaysDisplacedSearch())
 }
 
 // completedSeeds counts the seeds that were not cut off, without those of rapid faults.
