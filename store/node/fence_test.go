@@ -172,6 +172,10 @@ func TestFencedDataDelaysTheRefillOfOtherOwners(t *testing.T) {
 		c.wantNoQuorum(list[3], key, strictRead)
 		c.wantNoQuorum(list[3], key, store.ReadOptions{})
 
+		if _, _, err := c.admin(list[1]).Salvage(t.Context(), "data.damaged"); !errors.Is(err, store.ErrInvalid) {
+			t.Errorf("salvage: got %v, want a refusal", err)
+		}
+
 		c.unfence((*client.Admin).KeepFencedData, list[1])
 		c.wantRead(list[3], key, strictRead, "milk")
 	})

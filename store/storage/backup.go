@@ -41,6 +41,9 @@ func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error)
 		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, store.ErrInvalid)
 	}
+	if err := r.CheckSource(); err != nil {
+		return b, fmt.Errorf("backup %q would be incomplete: %w", name, err)
+	}
 	if err := r.gate.enter(ctx); err != nil {
 		return b, err
 	}

@@ -101,7 +101,7 @@ func keepDataCommand(g *globalFlags) *cobra.Command {
 		Short: "Keep the fenced data of a member, although deleted values may return",
 		Long: "Make a member that 'status' shows as fenced merge all its damaged directories into the cluster.\n" +
 			"No write is lost, but values that were deleted since its backup or snapshot may return.\n" +
-			"Much data needs a long --timeout.",
+			"Much data needs a long --timeout. After a timeout, 'status' shows whether the member is still fenced.",
 	})
 }
 
