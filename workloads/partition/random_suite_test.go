@@ -54,7 +54,7 @@ var _ = DescribeTable("under random faults,",
 		Workload: "session+session-spared", Nemesis: "partition,pause",
 	}),
 	Entry("session-mixed: another key's context does no harm", quorums, simulated, limit, suite.Config{
-		Nemesis: "partition,membership=rivals+abort",
+		Workload: "session-mixed+session-spared", Nemesis: "partition,membership=rivals+abort",
 	}),
 	Entry("session-repeated: a retried put takes effect once", quorums, simulated, limit, suite.Config{
 		Nemesis: "partition,pause=coordinator",
