@@ -3,6 +3,7 @@ package index
 import (
 	"slices"
 
+	"cartwheel/harness"
 	"cartwheel/internal/checker/diskrecord"
 )
 
@@ -18,13 +19,18 @@ type storedVersion struct {
 }
 
 // A diskChange is what all disks held by key, before and after a change of one of them.
-type diskChange struct{ before, after map[string][]storedVersion }
+type diskChange struct {
+	before, after map[string][]storedVersion
+	keepsFenced   bool // the operator has accepted that deleted values return
+}
 
 func diskChangesOf(r *diskrecord.Record) (all []diskChange) {
 	for _, c := range r.Changes {
 		all = append(all, diskChange{
 			before: versionsByKey(r, append([]diskrecord.Disk{c.Before}, c.Others...)),
 			after:  versionsByKey(r, append([]diskrecord.Disk{c.After}, c.Others...)),
+
+			keepsFenced: c.Answer == harness.KeepData,
 		})
 	}
 	return all
@@ -63,16 +69,21 @@ type keyOnDisks struct {
 //
 // A write is gone if a change took away the last disk that had it or a successor. It stays so if an
 // older backup brings it back, because the store may take it for deleted. A delete whose tombstone
-// was collected is gone if a change lets one of its values return.
+// was collected is gone if a change lets one of its values return. If the operator keeps such a value,
+// the tombstone may still exist, because its collection may already be under way.
 func (k *Key) findGoneWrites(changes []diskChange, putByValue map[fingerprint]int32) {
 	for _, c := range changes {
 		before, after := k.onDisks(c.before[k.Name], putByValue), k.onDisks(c.after[k.Name], putByValue)
 
 		undone := before.covered
 		for _, i := range k.Deletes {
-			if d := &k.Writes[i]; after.letsReturn(d) && !before.letsReturn(d) {
+			d := &k.Writes[i]
+			if after.letsReturn(d) && !before.letsReturn(d) {
 				undone = undone.Union(d.Covered)
 			}
+
+			isKept := func(w *Write) bool { return d.Supersedes(w) && !slices.Contains(before.trusted, w) }
+			d.gone = d.gone || c.keepsFenced && slices.ContainsFunc(after.trusted, isKept)
 		}
 
 		for i := range k.Writes {

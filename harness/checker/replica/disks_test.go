@@ -61,6 +61,9 @@ func TestLostWritesJudgesByRecordOfDisks(t *testing.T) {
 		returned    = put + "0 delete x ctx=t ok sees=-d token=u name=d acks=n1,n2\n" + wiped + "final n1 x sees=a"
 	)
 
+	keptBeforeCollection := change(fencedDisk(3, valueA), disk(3, valueA), disk(3, tombstone))
+	keptBeforeCollection.Answer = harness.KeepData
+
 	for _, c := range []struct {
 		name, script string
 		change       diskrecord.Change
@@ -83,6 +86,7 @@ func TestLostWritesJudgesByRecordOfDisks(t *testing.T) {
 		{"a disk knows the sweep", returned, change(disk(3), disk(1, valueA), disk(3)), Resurrected},
 		{"the last disk with the sweep was wiped", returned, change(disk(3), disk(0), disk(1, valueA)), ""},
 		{"the operator kept the value", returned, change(fencedDisk(3, valueA), disk(3, valueA), disk(3)), ""},
+		{"it was kept before the tombstones were collected", returned, keptBeforeCollection, ""},
 		{"it had returned before", returned, change(disk(3), disk(0), disk(3, valueA)), Resurrected},
 	} {
 		t.Run(c.name, func(t *testing.T) {
