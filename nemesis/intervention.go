@@ -146,8 +146,8 @@ func (in activeIntervention) joinSpare(ctx context.Context) error {
 	return nil
 }
 
-// heal notes which nodes are impaired, frees the full disks, and deals with fenced and forked nodes. It
-// then starts all nodes, and removes the added machine. It does not wait for the cluster to recover.
+// heal notes which nodes are impaired, frees the full disks, and answers fenced nodes. It then
+// starts all nodes, and removes the added machine. It does not wait for the cluster to recover.
 func (in activeIntervention) heal(ctx context.Context) error {
 	in.recordConditions(ctx)
 
@@ -163,7 +163,6 @@ func (in activeIntervention) heal(ctx context.Context) error {
 		in.answerFencedNodes(ctx)
 	}
 
-	errs = append(errs, in.wipeForkedNode(ctx))
 	for _, n := range in.cluster.Nodes() {
 		errs = append(errs, in.cluster.Restart(ctx, n))
 		in.expectAlive(ctx, phaseAfter, n, true)
@@ -189,19 +188,6 @@ func (in activeIntervention) recordConditions(ctx context.Context) {
 		}
 	}
 	in.Impaired = impaired
-}
-
-// wipeForkedNode stops and wipes a node that most members cannot gossip with, as the store's manual
-// says. Its backup is from a history that a restore of the whole cluster has abandoned.
-func (in activeIntervention) wipeForkedNode(ctx context.Context) error {
-	for _, n := range without(in.cluster.Nodes(), in.Down) {
-		forked, err := in.store.CountForkedPeers(ctx, in.cluster, n)
-		if err == nil && 2*forked > len(in.cluster.Nodes()) {
-			in.Wipe, in.Restore = []harness.NodeID{n}, nil
-			return errors.Join(in.cluster.Kill(ctx, n), in.replaceDisks(ctx))
-		}
-	}
-	return nil
 }
 
 // removeSpare lets the added machine leave, and removes it once it has handed over its data.

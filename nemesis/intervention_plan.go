@@ -3,6 +3,7 @@ package nemesis
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"math/rand/v2"
 	"slices"
 	"time"
@@ -35,6 +36,9 @@ type interventionPlanner struct {
 	// For the time of each backup and for the present: the nodes that may not know the members. A
 	// grown cluster has them only on its disks, so one disk must always know them.
 	uninformed [][]harness.NodeID
+	// For the same times: the number of the last backup whose history of layouts each disk continues.
+	continues []map[harness.NodeID]int
+	abandoned map[int]bool // the backups whose history no disk has continued
 }
 
 // planInterventions plans interventions without gaps between them. Each run has only some types of
@@ -43,7 +47,11 @@ func planInterventions(r *rand.Rand, nodes []harness.NodeID, span time.Duration,
 	t.FaultMin, t.FaultMax = cmp.Or(t.FaultMin, interventionMin), cmp.Or(t.FaultMax, interventionMax)
 	p := &interventionPlanner{
 		Rand: r, nodes: nodes, timing: t, wipes: r.IntN(2) == 0, at: firstInterventionAt,
-		uninformed: [][]harness.NodeID{nodes, nil},
+		uninformed: [][]harness.NodeID{nodes, nil}, abandoned: map[int]bool{},
+		continues: []map[harness.NodeID]int{{}, {}},
+	}
+	for _, n := range nodes {
+		p.continues[1][n] = 1
 	}
 
 	types := []func(){p.addReplacement, p.addOutage}
@@ -96,6 +104,7 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 		uninformed = without(uninformed, without(p.nodes, slices.Concat(in.Down, in.Full)))
 	}
 	p.uninformed = append(p.uninformed, uninformed)
+	p.trackHistories(in)
 
 	in.Answer = []string{harness.KeepData, harness.DiscardData, ""}[p.IntN(3)]
 	f.Kind, f.Name, f.Intervention, f.Start, f.Stop = OperatorKind, harness.TaskIntervention, &in, p.at, p.at+length
@@ -103,6 +112,38 @@ func (p *interventionPlanner) add(f harness.Fault, in harness.Intervention, leng
 		f.Signal = "TERM"
 	}
 	p.faults, p.at = append(p.faults, f), f.Stop+interventionGap
+}
+
+// trackHistories notes which backups an intervention abandons, by replacing the last disks that
+// continue them. The store's manual forbids restoring those.
+func (p *interventionPlanner) trackHistories(in harness.Intervention) {
+	last := len(p.continues) - 1
+	next := maps.Clone(p.continues[last])
+	for _, n := range in.Wipe {
+		next[n] = 0
+	}
+	for _, r := range in.Restore {
+		if slices.Contains(p.nodes, r.Node) {
+			next[r.Node] = p.continues[last-r.Age][r.From]
+		}
+	}
+
+	for backup := slices.Max(slices.Collect(maps.Values(next))) + 1; backup <= last; backup++ {
+		p.abandoned[backup] = true
+	}
+
+	// The running nodes share the newest history among them. It goes on only if all members take part.
+	running, newest := without(p.nodes, slices.Concat(in.Down, in.Full)), 0
+	for _, n := range running {
+		newest = max(newest, next[n])
+	}
+	if len(running) == len(p.nodes) {
+		newest = last + 1
+	}
+	for _, n := range running {
+		next[n] = newest
+	}
+	p.continues = append(p.continues, next)
 }
 
 func (p *interventionPlanner) addCalm() {
@@ -190,6 +231,10 @@ func (p *interventionPlanner) randomRestore(n harness.NodeID) harness.Restore {
 	}
 	if !slices.Contains(p.nodes, n) || p.IntN(8) == 0 {
 		r.From = p.nodes[p.IntN(len(p.nodes))]
+	}
+
+	for p.abandoned[backups-1-r.Age] {
+		r.Age++
 	}
 	return r
 }

@@ -51,6 +51,31 @@ func TestPlanInterventionsIsValidAndHasEveryAct(t *testing.T) {
 	}
 }
 
+func TestPlanInterventionsRestoresNoBackupOfAnAbandonedHistory(t *testing.T) {
+	nodes := []harness.NodeID{"n1", "n2", "n3"}
+	checked := 0
+	for seed := range uint64(300) {
+		abandoned := map[int]bool{}
+		for i, f := range planInterventions(rand.New(rand.NewPCG(seed, 0)), nodes, time.Minute, schedule.Timing{}) {
+			newest, in := 0, f.Intervention
+			for _, r := range in.Restore {
+				backup := i + 1 - r.Age
+				if newest, checked = max(newest, backup), checked+len(abandoned); abandoned[backup] {
+					t.Errorf("seed %d: %s restores the abandoned backup %d", seed, f.ID, backup)
+				}
+			}
+
+			for later := newest + 1; len(in.Restore) == len(nodes) && later <= i+1; later++ {
+				abandoned[later] = true
+			}
+		}
+	}
+
+	if checked == 0 {
+		t.Error("no plan has a restore after all nodes were restored")
+	}
+}
+
 // A run whose nemesis has no fault is unknown.
 func TestPlanInterventionsIsEmptyIfOperatorHasNoTime(t *testing.T) {
 	nodes := []harness.NodeID{"n1", "n2", "n3"}

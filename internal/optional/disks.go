@@ -47,6 +47,4 @@ type FenceOperator interface {
 	// AnswerFencedNode tells a node to keep or to discard its data, if it is fenced. The error is
 	// [ErrMustRestart] if only a new process can act on that.
 	AnswerFencedNode(ctx context.Context, c harness.Cluster, n harness.NodeID, answer string) (asked bool, err error)
-	// CountForkedPeers returns the number of peers with whose history that of a node has forked.
-	CountForkedPeers(context.Context, harness.Cluster, harness.NodeID) (int, error)
 }

@@ -21,7 +21,7 @@ func (t *Target) ConditionOf(
 	switch {
 	case err != nil:
 		return "", err
-	case mustRestart(st), st.Uptime < within, len(st.Peers) < len(c.Nodes())-1, st.Counters[forkedPeersCounter] > 0:
+	case mustRestart(st), st.Uptime < within, len(st.Peers) < len(c.Nodes())-1:
 		return harness.NotServing, nil
 	case st.Fenced:
 		return harness.Fenced, nil
@@ -29,15 +29,6 @@ func (t *Target) ConditionOf(
 		return harness.Refilling, nil
 	}
 	return "", nil
-}
-
-// forkedPeersCounter counts the peers whose history of layouts a node cannot merge with its own.
-const forkedPeersCounter = "gossip_forked"
-
-// CountForkedPeers returns the number of peers with whose history that of a node has forked.
-func (t *Target) CountForkedPeers(ctx context.Context, c harness.Cluster, n harness.NodeID) (int, error) {
-	st, err := fetchStatus(ctx, c, n)
-	return int(st.Counters[forkedPeersCounter]), err
 }
 
 // mustRestart reports whether a node has stopped because it cannot use its data. A full disk alone
