@@ -26,14 +26,17 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 		return nil
 	}
 
-	unconfirmed := t.opts.ConfirmLayout(ctx)
-	if err := t.opts.BeforeRefill(ctx); err != nil {
-		return err
-	}
+	// Lock first. Gossip may end at the instant at which a layout change begins its own transfer, and
+	// a race for the lock would keep simulations from repeating.
 	if err := t.lockTransfers(ctx); err != nil {
 		return err
 	}
 	defer t.unlockTransfers()
+
+	unconfirmed := t.opts.ConfirmLayout(ctx)
+	if err := t.opts.BeforeRefill(ctx); err != nil {
+		return err
+	}
 	defer func() { t.endWork(err) }()
 
 	var errs []error
