@@ -138,7 +138,7 @@ func (p huntPage) whyUnknown() (cause, next string) {
 	case p.BaselineProblem != "":
 		return p.BaselineProblem, "give --baseline a version of the store that builds and starts"
 	case p.Done < p.Plan.Parts:
-		return "the hunt did not finish", "run the same hunt again, which resumes where it stopped"
+		return "the hunt did not finish", "fix the error that stopped it, if any; the same command then resumes the hunt"
 	case unknown >= 0:
 		g := p.Groups[unknown]
 		next = "repeat that run alone" + story.With(": ", g.First.Repeat)

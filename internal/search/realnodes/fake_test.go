@@ -26,6 +26,7 @@ type fakeStore struct {
 	undeletes    string        // a restart brings back the deleted keys that contain this
 	hangsAt      time.Time     // from then on it serves nothing
 	dropsEmptyIn string        // the build that acknowledges empty values, and forgets them
+	valueMax     int           // it refuses longer values, unless this is 0
 	restarting   time.Duration // how long it refuses requests after a restart
 	// drops decides whether it acknowledges a put and forgets it
 	drops func(key string) bool
@@ -122,6 +123,9 @@ func (c fakeClient) Put(
 ) (harness.Reading, error) {
 	if c.build == "read-only" || c.refuses != nil && c.refuses(c, harness.Put, key) {
 		return harness.Reading{}, harness.NotDone(errors.New("read only"))
+	}
+	if c.valueMax > 0 && len(value) > c.valueMax {
+		return harness.Reading{}, harness.NotDone(errors.New("too large"))
 	}
 	return harness.Reading{}, c.serve(ctx, func() {
 		if own := c.dropsIn[c.build]; own != nil && own(key) || c.drops != nil && c.drops(key) {

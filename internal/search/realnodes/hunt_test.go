@@ -111,6 +111,18 @@ func TestShortHuntHasBothControlRuns(t *testing.T) {
 	}
 }
 
+func TestHuntEndsAtOnceIfTheStoreRefusesTheUsersValueSize(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, h := newFakeStore(), &Hunt{}
+		s.valueMax, h.Config.Flags = 1000, "value-size=2KB"
+
+		_, out, err := s.huntUntil(t.Context(), t, h, "pause", 5, "")
+		if !errors.Is(err, harness.ErrValueSize) || strings.Contains(err.Error(), "in a row") {
+			t.Errorf("got %v, want only the store's refusal\n%s", err, out)
+		}
+	})
+}
+
 func TestHangInTheLastRunDoesNotPass(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()

@@ -265,6 +265,9 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	if a.Dir == "" && a.hadInfrastructureError() && !a.round.OnBaseline { // as when the engine is gone
 		h.abort(a.err)
 	}
+	if errors.Is(a.err, harness.ErrValueSize) && h.userTest.ValueSize != "" && !a.round.OnBaseline {
+		h.abort(a.err) // every other run would have values of that size too
+	}
 
 	p, before := h.planner, slices.Clone(h.log.Part.Groups)
 	e, message := h.evaluateAttempt(a)

@@ -157,7 +157,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 // findSmallestRun does the search, and leaves the smallest test in the round.
 func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking) hunt.Smallest {
 	name, first := r.About, h.planner.log[r.Answers].Round
-	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget was used up"}
+	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget left too little time"}
 	if len(first.Faults) == 0 && len(first.workloads()) == 1 {
 		small.Size = "it had no fault to remove"
 		return small
