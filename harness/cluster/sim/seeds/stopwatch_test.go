@@ -9,6 +9,17 @@ import (
 	"time"
 )
 
+func TestStopwatchLeavesOutASuspension(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		watch := startStopwatch(t.TempDir())
+		time.Sleep(time.Hour)
+
+		if got := watch.elapsed(); got != 2*stopwatchInterval {
+			t.Errorf("an hour without a reading counts as %v, want %v", got, 2*stopwatchInterval)
+		}
+	})
+}
+
 func TestStopwatchLeavesOutWaitsForProcessor(t *testing.T) {
 	const s = time.Second
 
@@ -30,7 +41,10 @@ func TestStopwatchLeavesOutWaitsForProcessor(t *testing.T) {
 			}
 
 			watch := startStopwatch(dir)
-			time.Sleep(time.Minute)
+			for range time.Minute / stopwatchInterval {
+				time.Sleep(stopwatchInterval)
+				watch.elapsed()
+			}
 			for i, thread := range c.threads {
 				writeSchedulerTimes(t, dir, i,
 					schedulerTimes{earlierJobs.running + thread.running, earlierJobs.waiting + thread.waiting})

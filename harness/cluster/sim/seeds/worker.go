@@ -24,9 +24,6 @@ var (
 // workerStartTimeout is the time that a worker has to start up and announce a job.
 const workerStartTimeout = time.Minute
 
-// stopwatchIntervalMin is the shortest time between two readings of a job's stopwatch.
-const stopwatchIntervalMin = 100 * time.Millisecond
-
 // stackDumpTimeout is the time that a hung worker has to print its stacks.
 const stackDumpTimeout = 10 * time.Second
 
@@ -93,15 +90,14 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 
 	processDir := fmt.Sprint("/proc/", w.cmd.Process.Pid)
 	watch, allowed := startStopwatch(processDir), limit+workerStartTimeout
-	timer := time.NewTimer(allowed)
-	defer timer.Stop()
+	readings := time.NewTicker(stopwatchInterval)
+	defer readings.Stop()
 
 	for {
 		select {
 		case m, ok := <-w.messages:
 			if m.Begin {
 				watch, allowed = startStopwatch(processDir), limit
-				timer.Reset(allowed)
 			}
 			switch {
 			case !ok && w.protocolErr != nil:
@@ -113,12 +109,10 @@ func (w *worker) runJob(ctx context.Context, j Job, limit time.Duration) (*Repor
 			case m.Report != nil:
 				return m.Report, nil
 			}
-		case <-timer.C:
-			left := allowed - watch.elapsed()
-			if left <= 0 {
+		case <-readings.C:
+			if watch.elapsed() >= allowed {
 				return nil, errHung
 			}
-			timer.Reset(max(left, stopwatchIntervalMin))
 		case <-ctx.Done():
 			return nil, context.Cause(ctx)
 		}
