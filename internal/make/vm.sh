@@ -46,7 +46,11 @@ done
 docker save --output "$share/images.tar" "${images[@]}"
 echo "$@" >"$share/tests"
 
-qemu-system-x86_64 -machine accel=kvm:tcg -cpu Nehalem -smp 2 -m 4G -nic none -no-reboot \
+# Without the processor's support, a /dev/kvm may still open. QEMU then hangs after an internal error.
+accelerators=tcg
+if grep -qwE 'vmx|svm' /proc/cpuinfo; then accelerators=kvm:tcg; fi
+
+qemu-system-x86_64 -machine accel=$accelerators -cpu Nehalem -smp 2 -m 4G -nic none -no-reboot \
 	-display none -serial stdio -kernel "$machine/vmlinuz" -initrd "$machine/initrd.img" \
 	-drive "file=$machine/disk,format=raw,if=virtio,snapshot=on" \
 	-virtfs "local,path=$share,mount_tag=share,security_model=none" \
