@@ -27,16 +27,20 @@ func (n *Node) diskState() (s transport.DiskState) {
 	return s
 }
 
-// askForDiskStates asks all other members. One that does not answer has the zero state.
-func (n *Node) askForDiskStates(ctx context.Context, h transition.History) []transport.DiskState {
+// askForDiskState returns the zero state if the member does not answer.
+func (n *Node) askForDiskState(ctx context.Context, m store.Member) transport.DiskState {
 	ctx, cancel := context.WithTimeout(ctx, n.config.ReplicaTimeout/2) // gossip may wait for this
 	defer cancel()
+	return transport.AskForDiskState(ctx, n.connToAddress(m), n.placement, m.ID)
+}
 
+// askForDiskStates asks all other members.
+func (n *Node) askForDiskStates(ctx context.Context, h transition.History) []transport.DiskState {
 	var asked sync.WaitGroup
 	states := make([]transport.DiskState, len(h.Members()))
 	for i, m := range h.Members() {
 		if m.ID != n.config.ID {
-			asked.Go(func() { states[i] = transport.AskForDiskState(ctx, n.connToAddress(m), n.placement, m.ID) })
+			asked.Go(func() { states[i] = n.askForDiskState(ctx, m) })
 		}
 	}
 	asked.Wait()

@@ -92,7 +92,7 @@ func (n *Node) startMembership() (err error) {
 		Batch:         c.BatchKeys,
 		BatchBytes:    c.BatchBytes,
 		Admit:         n.admission.Of(admission.Transfer),
-		ConfirmLayout: n.gossipWithMajority,
+		ConfirmLayout: n.confirmLayout,
 		BeforeRefill:  n.discardFencedDataIfSafe,
 		BeginFetch:    n.placement.Join,
 		Logger:        c.Logger,
@@ -124,19 +124,25 @@ func (n *Node) startMembership() (err error) {
 // startGossipWith starts a gossip exchange with a node that seems to know a newer layout.
 func (n *Node) startGossipWith(peer store.NodeID) { n.gossip.Kick(peer) }
 
-// gossipWithMajority exchanges histories with members that are up, until they and this node are a
-// majority.
-func (n *Node) gossipWithMajority(ctx context.Context) error {
-	heard := map[store.NodeID]bool{n.config.ID: true}
+// confirmLayout exchanges histories with members that are up, until they and this node are a
+// majority with an intact member in it, or all members. An intact member has taken part in every
+// layout change, whereas nodes on old disks may agree on an old layout.
+func (n *Node) confirmLayout(ctx context.Context) error {
+	heard, hasHeardIntact := map[store.NodeID]bool{n.config.ID: true}, false
 	missing := func() int { // an exchange may change the members
 		members := memberIDs(n.placement.Now())
-		need := len(members)/2 + 1
+		need := len(members)
+		if hasHeardIntact {
+			need = len(members)/2 + 1
+		}
 		return need - len(slices.DeleteFunc(members, func(id store.NodeID) bool { return !heard[id] }))
 	}
 
 	for _, m := range n.placement.Now().Members() {
 		if missing() > 0 && !heard[m.ID] && n.detector.Readable(m.ID) {
+			isIntact := n.askForDiskState(ctx, m).IntactAt > 0
 			heard[m.ID] = n.gossip.Exchange(ctx, m) == nil
+			hasHeardIntact = hasHeardIntact || isIntact && heard[m.ID]
 		}
 	}
 

@@ -384,6 +384,36 @@ func TestRefillUsesTheCurrentLayout(t *testing.T) {
 	}
 }
 
+// Four of five nodes return to backups from before a leave, and the only one that knows of the
+// leave is down. The four must not take their agreement for a confirmation of the old layout.
+func TestRestoredNodesDoNotConfirmEachOthersLayout(t *testing.T) {
+	withClusterOfNodes(t, five, nil, func(t *testing.T, c *cluster) {
+		backups := map[store.NodeID]*vfs.MemFS{}
+		for _, id := range five[1:] {
+			backups[id] = c.snapshot(id)
+		}
+
+		c.commitChange("n1", client.Wish{Kind: client.WishLeave, Node: "n5"})
+		c.waitForMembers(five[:4]...)
+		for i := range 40 {
+			c.put("n1", store.Key(fmt.Sprint(i)), "milk", toAllThree)
+		}
+
+		for _, id := range five {
+			c.stop(id)
+		}
+		for _, id := range five[1:] {
+			c.disks[id] = restoredDisk(t, backups[id])
+			c.start(id)
+		}
+		time.Sleep(time.Minute)
+
+		for i := range 40 {
+			c.wantNoQuorum("n2", store.Key(fmt.Sprint(i)), strictRead)
+		}
+	})
+}
+
 // Every start begins new actors, and pruning removes the old ones.
 func TestVectorsStayBoundedUnderDailyRestarts(t *testing.T) {
 	withClusterOfNodes(t, three, enableCollection, func(t *testing.T, c *cluster) {

@@ -13,8 +13,8 @@ import (
 
 // refillLostPartitions copies the partitions that this node has lost from all their other
 // owners. If an owner is unreachable, the next round tries again, and copies only what the hash
-// trees show to be missing. A partition that the node does not own needs no copy, but only a
-// confirmed layout shows which these are.
+// trees show to be missing. Only a confirmed layout shows who the owners are, so no refill ends
+// without one.
 func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	local, ok := t.opts.Local.(Recoverer)
 	if !ok {
@@ -43,10 +43,6 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 	h := t.opts.Placement.Now()
 	existing, _ := slices.BinarySearch(lost, ring.Partition(h.Newest().Layout.Partitions()))
 	for i, p := range lost {
-		if unconfirmed != nil && i < existing && !h.Owns(t.opts.Self, p) {
-			continue
-		}
-
 		var err error
 		owners := t.otherOwners(h, p)
 		for _, from := range owners {
@@ -67,7 +63,7 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 		if ctx.Err() != nil {
 			return context.Cause(ctx)
 		}
-		if err == nil && slices.Equal(owners, t.otherOwners(t.opts.Placement.Now(), p)) {
+		if err == nil && unconfirmed == nil && slices.Equal(owners, t.otherOwners(t.opts.Placement.Now(), p)) {
 			err = local.Recovered(ctx, p, false)
 		}
 		errs = append(errs, err)
