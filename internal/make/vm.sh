@@ -47,16 +47,19 @@ docker save --output "$share/images.tar" "${images[@]}"
 echo "$@" >"$share/tests"
 
 # Without the processor's support, a /dev/kvm may still open. QEMU then hangs after an internal error.
-accelerators=tcg
-if grep -qwE 'vmx|svm' /proc/cpuinfo; then accelerators=kvm:tcg; fi
+# Emulation gets one processor: with two, QEMU before 8.1 sometimes crashes a kernel that patches its
+# own code (QEMU's commit deba78709a).
+accelerator=tcg processors=1
+if [ -w /dev/kvm ] && grep -qwE 'vmx|svm' /proc/cpuinfo; then accelerator=kvm processors=2; fi
 
-qemu-system-x86_64 -machine accel=$accelerators -cpu Nehalem -smp 2 -m 4G -nic none -no-reboot \
+qemu-system-x86_64 -accel $accelerator -cpu Nehalem -smp $processors -m 4G -nic none -no-reboot \
 	-display none -serial stdio -kernel "$machine/vmlinuz" -initrd "$machine/initrd.img" \
 	-drive "file=$machine/disk,format=raw,if=virtio,snapshot=on" \
 	-virtfs "local,path=$share,mount_tag=share,security_model=none" \
 	-append "root=/dev/vda rw console=ttyS0 quiet loglevel=2 panic=-1 mitigations=off \
 systemd.show_status=no systemd.run=/mnt/vm-guest.sh" </dev/null
 
+[ -e "$share/results.tar" ] || die "the virtual machine has stopped before the end of its tests"
 mkdir -p "$RESULTS/vm"
 tar -xf "$share/results.tar" -C "$RESULTS/vm"
 [ -e "$share/passed" ] || die "a test has failed in the virtual machine: see $RESULTS/vm"
