@@ -33,6 +33,8 @@ type Plan struct {
 	Repeat  string `json:"repeat"` // the command that repeats the run
 	// the sentence of the spec that has started the run
 	Title string `json:"title,omitempty"`
+	// the only kinds of anomaly that are expected in a control run; empty: any kind
+	Expected []string `json:"expected,omitempty"`
 }
 
 // Terms describe the guarantees and the configuration of a third-party store. They are empty for

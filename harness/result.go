@@ -1,6 +1,7 @@
 package harness
 
 import (
+	"slices"
 	"time"
 )
 
@@ -39,11 +40,27 @@ type Result struct {
 	SoFar string `json:"so_far,omitempty"`
 }
 
-// Found reports whether a control run found the violation that it was expected to find.
-func (r Result) Found() bool { return r.Verdict == Invalid && r.Plan.MustFind() }
+// Found reports whether a control run found the violation that it was expected to find, and no other.
+func (r Result) Found() bool {
+	return r.Verdict == Invalid && r.Plan.MustFind() && !slices.ContainsFunc(r.Findings, r.isUnexpected)
+}
 
-// Word returns the verdict for display; see [Plan.Word].
-func (r Result) Word() string { return r.Plan.Word(r.Verdict) }
+// isUnexpected reports whether a finding is a violation that the plan does not list as expected.
+func (r Result) isUnexpected(f Finding) bool {
+	if f.Verdict != Invalid || len(r.Plan.Expected) == 0 {
+		return false
+	}
+	return len(f.Anomalies) == 0 ||
+		slices.ContainsFunc(f.Anomalies, func(a Anomaly) bool { return !slices.Contains(r.Plan.Expected, a.Kind) })
+}
+
+// Word returns the verdict for display. If [Result.Found] is true, that is "expected failure".
+func (r Result) Word() string {
+	if r.Found() {
+		return r.Plan.Word(r.Verdict)
+	}
+	return string(r.Verdict)
+}
 
 // A FaultRecord is a fault with its evidence.
 type FaultRecord struct {

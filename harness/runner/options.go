@@ -40,7 +40,9 @@ type Options struct {
 	Mutant  string
 	Control bool
 	Repeat  string
-	Title   string // see [harness.Plan]
+	// See [harness.Plan].
+	Title    string
+	Expected []string
 	// RepeatIn returns Repeat for runs that are repeated from their folder dir; optional.
 	RepeatIn func(dir string) string
 

@@ -169,6 +169,7 @@ func buildPlan(o Options) harness.Plan {
 		Control:     o.Control,
 		Repeat:      o.Repeat,
 		Title:       o.Title,
+		Expected:    o.Expected,
 	}
 	if o.Nemesis != nil {
 		p.Nemesis = o.Nemesis.Name()

@@ -31,6 +31,8 @@ type Hooks struct {
 	// Repeat replaces [Config.Command] in the run's plan and its report.
 	Repeat string
 	Title  string // what the run shows, in one sentence, for its report
+	// Expected lists the only kinds of anomaly that a control may show; empty: any kind.
+	Expected []string
 }
 
 // Run runs a test. ErrConfig and [runner.ErrRefused] mean that it did not start; any other error

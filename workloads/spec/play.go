@@ -32,6 +32,7 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
 	k, hooks, run := prepare(ctx, lookup, Current(lookup), k)
+	hooks.Expected = kinds
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
@@ -245,6 +246,9 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 // firstVerdictReason returns the first reason for a verdict. If weak is set, an expected violation
 // is attributed to the weak setting instead of the store.
 func firstVerdictReason(res harness.Result, weak bool) string {
+	if res.Verdict == harness.Invalid && len(res.Plan.Expected) > 0 && !res.Found() {
+		res, weak = withoutKinds(res, res.Plan.Expected), false
+	}
 	if len(res.Reasons) == 0 {
 		return ""
 	}

@@ -74,7 +74,7 @@ func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
 	}
 
 	started(run)
-	run.Options.Script, run.Options.Title = j.Script, j.Title
+	run.Options.Script, run.Options.Title, run.Options.Expected = j.Script, j.Title, j.Expected
 	if run.Options.Repeat != "" {
 		run.Options.RepeatIn = j.RepeatIn
 	}

@@ -53,6 +53,7 @@ type Hooks struct {
 	Script   runner.Script
 	Repeat   string
 	Title    string
+	Expected []string
 }
 
 // Run runs a test. [engine.ErrInvalid] and [runner.ErrRefused] mean that it did not start; any other
