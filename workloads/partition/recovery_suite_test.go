@@ -111,16 +111,18 @@ var _ = Describe("step by step,", simulated, func() {
 
 			By("overwriting it after each of many restarts, while an owner is cut off")
 			heal := c.Partition("n2")
+			last := "old"
 			for i := range actors {
 				writer := writers[i%len(writers)]
 				c.Kill(writer)()
-				Eventually(alice.Via(writer).Get).ShouldNot(BeEmpty())
-				alice.Via(writer).Put(fmt.Sprint("v", i))
+				Eventually(alice.Via(writer).Get).Should(ContainElement(last)) // a small quorum may be behind
+				last = fmt.Sprint("v", i)
+				alice.Via(writer).Put(last)
 			}
 
 			By("finding only the last value on that owner after healing")
 			heal()
-			Eventually(c.Client("n2", "cart").Copy).Should(ConsistOf(fmt.Sprint("v", actors-1)))
+			Eventually(c.Client("n2", "cart").Copy).Should(ConsistOf(last))
 
 			By("superseding the siblings of many actors with one context")
 			const siblings = 20
@@ -130,7 +132,7 @@ var _ = Describe("step by step,", simulated, func() {
 			}
 			Eventually(alice.Get).Should(HaveLen(siblings + 1))
 			alice.Put("merged")
-			Expect(alice.Get()).To(ConsistOf("merged"))
+			Expect(alice.WithQuorum(q.N).Get()).To(ConsistOf("merged"))
 		})
 	})
 })
