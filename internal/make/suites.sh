@@ -9,6 +9,10 @@ suites=$(grep -l "Label(\"$label\"" workloads/*/*_suite_test.go | sed 's,/[^/]*$
 # Each suite runs in its own folder.
 case ${RESULTS:-/} in /*) ;; *) RESULTS=$PWD/$RESULTS ;; esac
 
+# If this job ends before its first run, the verdict of the previous job must not pass for its own.
+page=${RESULTS:-results}/index.html
+if grep -qs '<title>cartwheel: runs<' "$page"; then rm -f "$page" "${RESULTS:-results}/job.json"; fi
+
 use_image_flags
 if [ "${CLUSTER:-}" = k8s ]; then
 	GOFLAGS+=" -tags=k8s"

@@ -98,6 +98,7 @@ func TestFormatting(t *testing.T) {
 		{formatDuration(42 * time.Microsecond), "42 µs"},
 		{formatDuration(1234 * time.Microsecond), "1.23 ms"},
 		{formatDuration(3 * time.Second), "3.00 s"},
+		{formatSiblings([]harness.Sibling{{Value: "a, b"}, {Value: "c"}, {Value: "nothing"}}), `"a, b", c, "nothing"`},
 		{plaintext.Truncate("añb", 2), "a…"},
 		{plaintext.Truncate("ab", 2), "ab"},
 		{valueLabel(`{"id":"v1","items":["a","b"]}`), "v1"},

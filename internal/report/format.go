@@ -3,7 +3,9 @@ package report
 import (
 	"encoding/json"
 	"fmt"
+	"regexp"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -292,6 +294,10 @@ func valueText(value string) string {
 	return v.ID + " {" + strings.Join(v.Items, " ") + "}"
 }
 
+// ambiguousValuePattern matches a value that looks like another answer without quotes: like none,
+// like several siblings, or like a value with fewer spaces.
+var ambiguousValuePattern = regexp.MustCompile(`^(nothing|deleted|)$|, |  |^ | $`)
+
 // formatSiblings formats the siblings that an operation returned.
 func formatSiblings(sibs []harness.Sibling) string {
 	if len(sibs) == 0 {
@@ -302,6 +308,8 @@ func formatSiblings(sibs []harness.Sibling) string {
 		out[i] = valueLabel(s.Value)
 		if s.Tombstone {
 			out[i] = "deleted"
+		} else if out[i] == s.Value && ambiguousValuePattern.MatchString(s.Value) {
+			out[i] = strconv.Quote(s.Value)
 		}
 	}
 	return strings.Join(out, ", ")

@@ -224,6 +224,14 @@ func formatVerdictCounts(runs []runRow) string {
 // Store names the store and its version.
 func (r runRow) Store() string { return storeNameWithVersion(r.Plan) }
 
+// LoadTime returns the length of the load. It is rounded, because a scenario has no planned length.
+func (r runRow) LoadTime() time.Duration {
+	if r.Plan.Time < time.Second {
+		return r.Plan.Time.Round(time.Millisecond)
+	}
+	return r.Plan.Time.Round(time.Second / 10)
+}
+
 // Settings says how the store was configured. A run with a damaged verdict has none.
 func (r runRow) Settings() string {
 	if r.Plan.Target == "" {

@@ -3,9 +3,11 @@ package spec
 import (
 	"cmp"
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/ginkgo/v2/types"
 
 	"cartwheel/workloads/spec/mark"
 )
@@ -26,49 +28,73 @@ func formatRuns(r ginkgo.Report) string {
 	var rows, notes strings.Builder
 	head := mark.Head
 	for _, s := range r.SpecReports {
-		entries := lastEntries(s)
-		if needs := entries["needs"]; needs != "" {
-			fmt.Fprintln(&notes, mark.Needs+needs)
-		}
-		if cause := entries["cause"]; cause != "" && s.Failed() {
-			fmt.Fprintln(&notes, mark.Cause+cause)
-		}
+		notes.WriteString(formatEnding(s))
 
-		actual := entries["verdict"]
-		if s.Failed() {
-			actual = strings.TrimSpace("FAILED " + actual)
-			fmt.Fprintf(&notes, "%s\n%s FAILED: %s\n", mark.Failed, mark.Failed, s.FullText())
-			why, _, _ := strings.Cut(s.FailureMessage(), "\nExpected\n    <harness.Verdict>")
-			if explanation := entries["explanation"]; explanation != "" && explanation != why {
-				why = fmt.Sprintf("%s\nthe failed step is at %s", explanation, s.FailureLocation())
+		runs := entriesByRun(s)
+		for i, entries := range runs {
+			if entries["store"] != "" {
+				head = mark.HeadOfStores
 			}
-			for line := range strings.Lines(strings.TrimSpace(why)) {
-				fmt.Fprintf(&notes, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
-			}
+			rows.WriteString(formatRow(entries, s.Failed() && i == len(runs)-1))
 		}
-		if actual == "" || entries["run"] == "" {
-			continue
-		}
-
-		expected := "valid"
-		if _, control := entries["control"]; control {
-			expected = cmp.Or(entries["expects"], "failure")
-		}
-
-		run := entries["run"]
-		if store := entries["store"]; store != "" {
-			head, run = mark.HeadOfStores, run+cellSeparator+store
-		}
-
-		fmt.Fprintln(&rows, mark.Row, strings.Join([]string{
-			run, expected, actual, cmp.Or(entries["report"], "-"),
-		}, cellSeparator), mark.Row)
 	}
 
 	if rows.Len()+notes.Len() == 0 {
 		return ""
 	}
 	return "\n" + head + "\n" + rows.String() + notes.String()
+}
+
+// formatRow returns the line of the table for a run, or "" if the run has no outcome.
+func formatRow(entries map[string]string, hasFailed bool) string {
+	actual := entries["verdict"]
+	if hasFailed {
+		actual = strings.TrimSpace("FAILED " + actual)
+	}
+	if actual == "" {
+		return ""
+	}
+
+	expected := "valid"
+	if _, control := entries["control"]; control {
+		expected = cmp.Or(entries["expects"], "failure")
+	}
+
+	cells := []string{entries["run"], expected, actual, cmp.Or(entries["report"], "-")}
+	if store := entries["store"]; store != "" {
+		cells = slices.Insert(cells, 1, store)
+	}
+	return fmt.Sprintln(mark.Row, strings.Join(cells, cellSeparator), mark.Row)
+}
+
+// formatEnding says why a spec has failed, or has skipped itself.
+func formatEnding(s ginkgo.SpecReport) string {
+	entries := lastEntries(s)
+	why, _, _ := strings.Cut(s.FailureMessage(), "\nExpected\n    <harness.Verdict>")
+	firstLine, _, _ := strings.Cut(why, "\n")
+	switch {
+	case !s.Failed() && entries["needs"] != "":
+		return mark.Needs + entries["needs"] + "\n"
+	case s.State == types.SpecStateSkipped && why != "":
+		return mark.Skipped + firstLine + "\n"
+	case !s.Failed():
+		return ""
+	}
+
+	if explanation := entries["explanation"]; explanation != "" && explanation != why {
+		why = fmt.Sprintf("%s\nthe failed step is at %s: %s",
+			explanation, s.FailureLocation(), strings.TrimSuffix(firstLine, ":"))
+	}
+
+	var notes strings.Builder
+	if cause := entries["cause"]; cause != "" {
+		fmt.Fprintln(&notes, mark.Cause+cause)
+	}
+	fmt.Fprintf(&notes, "%s\n%s FAILED: %s\n", mark.Failed, mark.Failed, s.FullText())
+	for line := range strings.Lines(strings.TrimSpace(why)) {
+		fmt.Fprintf(&notes, "%s   %s\n", mark.Failed, strings.TrimRight(line, "\n"))
+	}
+	return notes.String()
 }
 
 // addHiddenEntry records a fact about the current spec for [Tell]. The last value of a name counts.
@@ -83,4 +109,17 @@ func lastEntries(s ginkgo.SpecReport) map[string]string {
 		entries[e.Name] = e.StringRepresentation()
 	}
 	return entries
+}
+
+// entriesByRun is [lastEntries] for each run of a spec. An entry with the name "run" begins a run.
+func entriesByRun(s ginkgo.SpecReport) (runs []map[string]string) {
+	for _, e := range s.ReportEntries {
+		if e.Name == "run" {
+			runs = append(runs, map[string]string{"expects": lastEntries(s)["expects"]})
+		}
+		if len(runs) > 0 {
+			runs[len(runs)-1][e.Name] = e.StringRepresentation()
+		}
+	}
+	return runs
 }

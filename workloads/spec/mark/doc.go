@@ -34,6 +34,7 @@ const (
 
 	Cause           = "failure cause: "  // before a name that failures with the same cause share
 	Needs           = "skipped, needs: " // before what a skipped spec lacks
+	Skipped         = "skipped, says: "  // before the message of a spec that has called Skip itself
 	SimulatedPrefix = "sim/"             // before the name of a simulated run
 
 	// Head is the first row of the table. Programs match its text, so it never changes.

@@ -86,7 +86,7 @@ func (sr suiteRunner) runSuites(ctx context.Context, dirs []string, parallel int
 
 	_ = running.Wait() // the merger counts the failures
 	if selected == 0 && len(names) > 0 {
-		errs = append(errs, fmt.Errorf("FOCUS=%q selects none of these specs: %s", sr.focus, strings.Join(names, ", ")))
+		errs = append(errs, sr.unmatchedFocusError(names))
 	}
 	return errors.Join(append(errs, context.Cause(ctx))...)
 }
@@ -185,7 +185,7 @@ func (sr suiteRunner) listSpecs(suite spec) (specs []spec, err error) {
 // off. Each spec has its own, which follows from TIME.
 func (sr suiteRunner) suiteCommand(s spec, flags ...string) *exec.Cmd {
 	c := exec.Command(s.binary, append(flags, "-ginkgo.label-filter="+sr.label, fmt.Sprint("-ginkgo.seed=", sr.seed),
-		"-ginkgo.timeout=0", "-ginkgo.fail-on-empty", "-ginkgo.no-color")...)
+		"-ginkgo.timeout=0", "-ginkgo.fail-on-empty", "-ginkgo.no-color", "-test.paniconexit0")...)
 	c.Dir = s.dir
 	c.Env = append(c.Environ(), mark.MakeTarget+"=test-"+sr.label, "CLUSTER="+cmp.Or(s.cluster, sr.cluster))
 	return c

@@ -2,15 +2,23 @@ package main
 
 import (
 	"slices"
+	"strconv"
 	"strings"
 )
 
-// formatSkips says what the skipped specs need.
+// formatSkips says why specs were skipped.
 func formatSkips(skipped []*specOutput) (lines []string) {
-	for _, group := range groupBy(skipped, func(o *specOutput) string { return o.needs }) {
-		lines = append(lines, "Skipped, needs "+group[0].needs+": "+joinNames(group))
+	for _, group := range groupBy(skipped, (*specOutput).skipReason) {
+		lines = append(lines, "Skipped, "+group[0].skipReason()+": "+joinNames(group))
 	}
 	return lines
+}
+
+func (o *specOutput) skipReason() string {
+	if o.needs != "" {
+		return "needs " + o.needs
+	}
+	return "says " + strconv.Quote(o.skipMessage)
 }
 
 // groupBy groups specs with equal keys, in the order of their first occurrence.

@@ -52,10 +52,10 @@ func (o *specOutput) describeRun(results string) report.SpecRun {
 	switch {
 	case run.Failed && !strings.HasPrefix(run.Outcome, "FAILED"): // its suite has not reported the failure
 		run.Outcome = strings.TrimSpace("FAILED " + run.Outcome)
-	case o.skipped && !run.Failed:
-		run.Needs = cmp.Or(run.Needs, "other settings")
-	default:
-		run.Outcome = cmp.Or(run.Outcome, "passed")
+	case o.skipped && run.Needs == "":
+		run.Outcome = cmp.Or(run.Outcome, "skipped")
+	case !o.skipped:
+		run.Outcome = cmp.Or(run.Outcome, "no run")
 	}
 	return run
 }

@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"os/signal"
 	"path/filepath"
 	"strconv"
 	"sync"
@@ -14,12 +13,13 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/screen"
+	"cartwheel/internal/interrupt"
 	"cartwheel/internal/text/plaintext"
 )
 
 func main() {
 	// Ctrl-C also reaches the running specs. They clean up, and their output is still wanted.
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := interrupt.OnSignals()
 	err := run(ctx, os.Args[1:], screen.New(screen.Plain(os.Stdout, os.LookupEnv)))
 	stop()
 	if err != nil {

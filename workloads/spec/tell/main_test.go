@@ -136,8 +136,9 @@ func TestSimulatedAndRealRunsShareARow(t *testing.T) {
 }
 
 func TestSkippedSpecDoesNotCountAsPassed(t *testing.T) {
-	got, err := runCommand(t.Context(), t, "echo Ran 0 of 3 Specs")
-	if want := "Ran 3 of 4 specs: 3 passed, 0 failed."; err != nil || !strings.Contains(got, want) {
+	got, err := runCommand(t.Context(), t, "echo '"+mark.Skipped+"not today'; echo Ran 0 of 3 Specs")
+	want := "Ran 3 of 4 specs: 3 passed, 0 failed.\nSkipped, says \"not today\": two\n"
+	if err != nil || !strings.Contains(got, want) {
 		t.Errorf("got %v, want %q in:\n%s", err, want, got)
 	}
 }
@@ -157,6 +158,24 @@ func TestCommandFailsIfEverySpecIsSkipped(t *testing.T) {
 
 	if err := m.finish("make", t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "nothing was tested") {
 		t.Errorf("got %v, want an error that nothing was tested", err)
+	}
+}
+
+func TestCommandFailsIfNoSpecStartsARun(t *testing.T) {
+	m := newOutputMerger(screen.New(new(bytes.Buffer)), time.Now)
+	m.recordExit(&specOutput{name: "empty"}, nil)
+
+	if err := m.finish("make", t.TempDir(), nil); err == nil || !strings.Contains(err.Error(), "nothing was tested") {
+		t.Errorf("got %v, want an error that nothing was tested", err)
+	}
+}
+
+func TestSummaryCountsEveryRunOfASpec(t *testing.T) {
+	got, err := runCommand(t.Context(), t, "row a valid unknown; row b valid valid; row c valid valid")
+	want := "no violation in 3 runs, and detected the expected one in 2 controls. " +
+		"The specs have passed despite 1 other run that was not valid."
+	if err != nil || !strings.Contains(got, want) {
+		t.Errorf("got %v, want %q in:\n%s", err, want, got)
 	}
 }
 

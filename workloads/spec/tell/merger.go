@@ -31,9 +31,10 @@ type specOutput struct {
 	title        string
 	name         string   // of its run, once that is known
 	cause, needs string   // see [mark.Cause] and [mark.Needs]
+	skipMessage  string   // see [mark.Skipped]
 	failure      []string // why the spec failed, as the suite reported it
 	otherLines   []string // shown if the spec fails without such a report, for example by a panic
-	row          tableRow // nil if it has no run
+	row          tableRow // of its last run; nil if it has none
 	isSimulated  bool
 	skipped      bool
 	hasVerdict   bool // a run of the spec has ended
@@ -134,7 +135,8 @@ func (m *outputMerger) handleLine(o *specOutput, line string) {
 		o.cause = line[len(mark.Cause):]
 	case strings.HasPrefix(line, mark.Needs):
 		o.needs = line[len(mark.Needs):]
-		m.skips = append(m.skips, o)
+	case strings.HasPrefix(line, mark.Skipped):
+		o.skipMessage = line[len(mark.Skipped):]
 	case strings.HasPrefix(line, mark.Failed):
 		o.failure = append(o.failure, strings.TrimPrefix(line[len(mark.Failed):], " "))
 	case line == mark.Head || line == mark.HeadOfStores:
@@ -182,7 +184,9 @@ func (m *outputMerger) recordExit(o *specOutput, err error) {
 		err = errors.New("the spec was skipped after its run had begun")
 	}
 	if err == nil {
-		if !o.skipped {
+		if o.skipped {
+			m.skips = append(m.skips, o)
+		} else {
 			m.passed++
 		}
 		return

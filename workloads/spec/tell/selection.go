@@ -1,6 +1,7 @@
 package main
 
 import (
+	"fmt"
 	"slices"
 	"strings"
 
@@ -36,10 +37,8 @@ func (sel selection) split(all []spec) (first, then []spec) {
 
 // focused returns the specs that FOCUS lists by name, or else those whose title contains it.
 func (sel selection) focused(all []spec) (specs []spec) {
-	for name := range strings.SplitSeq(sel.focus, ",") {
-		i := slices.IndexFunc(all, func(s spec) bool {
-			return s.name == strings.TrimPrefix(strings.TrimSpace(name), mark.SimulatedPrefix)
-		})
+	for _, name := range sel.focusedNames() {
+		i := slices.IndexFunc(all, func(s spec) bool { return s.name == name })
 		if i < 0 {
 			return slices.DeleteFunc(slices.Clone(all), func(s spec) bool {
 				return !strings.Contains(s.title, sel.focus)
@@ -48,4 +47,22 @@ func (sel selection) focused(all []spec) (specs []spec) {
 		specs = append(specs, all[i])
 	}
 	return specs
+}
+
+func (sel selection) focusedNames() (names []string) {
+	for name := range strings.SplitSeq(sel.focus, ",") {
+		names = append(names, strings.TrimPrefix(strings.TrimSpace(name), mark.SimulatedPrefix))
+	}
+	return names
+}
+
+// unmatchedFocusError explains why FOCUS selects none of the specs with these names.
+func (sel selection) unmatchedFocusError(names []string) error {
+	err := fmt.Errorf("FOCUS=%q selects none of these specs: %s", sel.focus, strings.Join(names, ", "))
+	for _, name := range sel.focusedNames() {
+		if !slices.Contains(names, name) {
+			return fmt.Errorf("no spec is named %q, so %w", name, err)
+		}
+	}
+	return err
 }

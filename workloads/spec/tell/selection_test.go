@@ -47,3 +47,10 @@ func TestFailuresWithOneCauseAreExplainedOnce(t *testing.T) {
 		t.Errorf("got %q, want %q", got, want)
 	}
 }
+
+func TestUnmatchedFocusNamesTheUnknownSpec(t *testing.T) {
+	err := selection{focus: "cart, typo"}.unmatchedFocusError([]string{"cart", "bulk"})
+	if want := `no spec is named "typo"`; !strings.HasPrefix(err.Error(), want) {
+		t.Errorf("got %q, want it to begin with %q", err, want)
+	}
+}

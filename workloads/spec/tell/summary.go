@@ -49,15 +49,17 @@ func (m *outputMerger) finish(command, results string, stopErr error) error {
 	return err
 }
 
-// specsError returns an error if a spec has failed, or if none has passed.
+// specsError returns an error if a spec has failed, or if no run has been checked.
 func (m *outputMerger) specsError() error {
 	switch {
 	case len(m.failures) > 0:
 		return fmt.Errorf("%d of %d specs failed", len(m.failures), len(m.expected))
 	case m.passed == 0 && len(m.skips) > 0:
-		return errors.New("nothing was tested, because every selected spec needs other settings")
+		return errors.New("nothing was tested, because every selected spec was skipped")
 	case m.passed == 0:
 		return errors.New("nothing was tested")
+	case len(m.rows) == 0:
+		return errors.New("nothing was tested, because no spec has started a run")
 	}
 	return nil
 }

@@ -98,5 +98,8 @@ func summarizeRuns(rows []tableRow) string {
 	if n := verdicts["expected failure"]; n > 0 {
 		text += ", and detected the expected one in " + story.Count(n, "control", "controls")
 	}
+	if n := verdicts["unknown"] + verdicts["invalid"]; n > 0 {
+		text += ". The specs have passed despite " + story.Count(n, "other run that was", "other runs that were") + " not valid"
+	}
 	return text + "."
 }
