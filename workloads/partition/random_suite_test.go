@@ -75,7 +75,7 @@ var _ = DescribeTable("under random faults,",
 		Nemesis: "partition=coordinator+replicas+deaf+flapping,pause=coordinator+stutter",
 	}),
 	Entry("cart-deleted-late: deleted carts stay deleted through crashes", deletes, simulated, limit, suite.Config{
-		Nemesis: "partition,kill,membership=join",
+		Nemesis: "partition,kill,membership=join", Settings: "partitions=16", // so that joins are quick with any N
 	}),
 	Entry("listed: a listing has every key while members change", recovery, simulated, limit, suite.Config{
 		Nemesis: "partition,membership",
