@@ -21,7 +21,8 @@ run_test() {
 	doctor) cartwheel doctor ;;
 	cart) cartwheel test --seed 1 --rate 10 --workload cart --nemesis partition ;;
 	disk=rollback | disk=wipe) # etcd does not promise to survive these
-		cartwheel test --seed 1 --rate 10 --workload cart --nemesis "$1"
+		# One such fault may take as long as the load, and a second one would find no writes to lose.
+		cartwheel test --seed 1 --rate 10 --workload cart --nemesis "$1" --gap-time 1m
 		;;
 	compose)
 		cartwheel init store &&
