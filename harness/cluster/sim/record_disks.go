@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/sim/disk"
 	"cartwheel/internal/checker/diskrecord"
 	"cartwheel/internal/optional"
 	"cartwheel/store"
@@ -22,33 +23,66 @@ type diskRecorder struct {
 	record    diskrecord.Record
 	positions map[diskrecord.Version]int // in record.Versions
 
+	// These hints no longer count as copies; see noteDeliveredHints.
+	delivered map[hintedVersion]bool
+
 	// An intervention changes several disks at one instant, and each is read only once for that.
 	readAt time.Time
-	read   map[*machine]diskrecord.Disk
+	read   map[*machine]disk.Contents
 }
 
-// readDisk returns what a machine's disk holds now. The caller holds r.mu.
-func (r *diskRecorder) readDisk(v *machine) diskrecord.Disk {
-	if now := time.Now(); r.read == nil || !now.Equal(r.readAt) {
-		r.readAt, r.read = now, map[*machine]diskrecord.Disk{}
-	}
-	if d, known := r.read[v]; known {
-		return d
-	}
+// A hintedVersion is a version that one node keeps for another.
+type hintedVersion struct {
+	holder, target harness.NodeID
+	key            store.Key
+	dot            version.Dot
+}
 
-	contents := v.disk.Contents(dataDir)
-	d := diskrecord.Disk{Node: v.id, Versions: r.positionsOf(contents.Copies), Fenced: r.positionsOf(contents.Fenced)}
+// contentsOf returns what a machine's disk holds now. The caller holds r.mu.
+func (r *diskRecorder) contentsOf(v *machine) disk.Contents {
+	if now := time.Now(); r.read == nil || !now.Equal(r.readAt) {
+		r.readAt, r.read = now, map[*machine]disk.Contents{}
+	}
+	if _, known := r.read[v]; !known {
+		r.read[v] = v.disk.Contents(dataDir)
+	}
+	return r.read[v]
+}
+
+// describeDisk returns the contents of a node's disk as the record has them.
+func (r *diskRecorder) describeDisk(n harness.NodeID, contents disk.Contents) diskrecord.Disk {
+	d := diskrecord.Disk{Node: n, Versions: r.positionsOf(n, contents.Copies), Fenced: r.positionsOf(n, contents.Fenced)}
 	if h := contents.Layouts; h.Joined() {
 		d.Layout, d.Swept = h.Newest().Number, h.Swept()
 	}
-
-	r.read[v] = d
 	return d
 }
 
-func (r *diskRecorder) positionsOf(copies []storage.Hint) (positions []int) {
+// noteDeliveredHints finds the hints that their target already has, before its disk is changed. Its
+// acknowledgement may be in flight, and the holder is right to delete the hint when that arrives.
+func (r *diskRecorder) noteDeliveredHints(holder, target harness.NodeID, held, targetCopies []storage.Hint) {
+	if r.delivered == nil {
+		r.delivered = map[hintedVersion]bool{}
+	}
+
+	for _, hint := range held {
+		includesHint := func(c storage.Hint) bool { return c.Key == hint.Key && c.Set.Vector.Includes(hint.Set.Vector) }
+		if harness.NodeID(hint.Target) != target || !slices.ContainsFunc(targetCopies, includesHint) {
+			continue
+		}
+
+		for _, v := range hint.Set.Versions {
+			r.delivered[hintedVersion{holder, target, hint.Key, v.Dot}] = true
+		}
+	}
+}
+
+func (r *diskRecorder) positionsOf(holder harness.NodeID, copies []storage.Hint) (positions []int) {
 	for _, c := range copies {
 		for _, v := range c.Set.Versions {
+			if r.delivered[hintedVersion{holder, harness.NodeID(c.Target), c.Key, v.Dot}] {
+				continue
+			}
 			sibling := harness.Sibling{Value: string(v.Value), Tombstone: v.Tombstone, Write: v.WriteID.String()}
 			positions = append(positions, r.positionOf(diskrecord.Version{Key: string(c.Key), Sibling: sibling}))
 		}
@@ -103,10 +137,11 @@ func (c *Cluster) beginDiskChange(v *machine, answer string) (end func()) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 
-	change := diskrecord.Change{Answer: answer, Before: r.readDisk(v)}
+	change := diskrecord.Change{Answer: answer, Before: r.describeDisk(v.id, r.contentsOf(v))}
 	for _, other := range all {
 		if other != v {
-			change.Others = append(change.Others, r.readDisk(other))
+			r.noteDeliveredHints(other.id, v.id, r.contentsOf(other).Copies, r.contentsOf(v).Copies)
+			change.Others = append(change.Others, r.describeDisk(other.id, r.contentsOf(other)))
 		}
 	}
 
@@ -115,7 +150,7 @@ func (c *Cluster) beginDiskChange(v *machine, answer string) (end func()) {
 		defer r.mu.Unlock()
 
 		delete(r.read, v)
-		change.After = r.readDisk(v)
+		change.After = r.describeDisk(v.id, r.contentsOf(v))
 		r.record.Changes = append(r.record.Changes, change)
 	}
 }
