@@ -14,10 +14,15 @@ func TestTableHasEveryRunAndTheMessagesOfFailAndSkip(t *testing.T) {
 		Message: "no milk", Location: types.CodeLocation{FileName: "a.go", LineNumber: 7},
 	}}
 	for _, e := range [][2]string{
-		{"run", "first"}, {"verdict", "valid"}, {"report", "/1"},
-		{"run", "second"}, {"verdict", "invalid"}, {"explanation", "the script has called Fail"},
+		{"run", "first"},
+		{"verdict", "valid"},
+		{"report", "/1"},
+		{"run", "second"},
+		{"verdict", "invalid"},
+		{"explanation", "the script has called Fail"},
 	} {
-		failed.ReportEntries = append(failed.ReportEntries, types.ReportEntry{Name: e[0], Value: types.WrapEntryValue(e[1])})
+		entry := types.ReportEntry{Name: e[0], Value: types.WrapEntryValue(e[1])}
+		failed.ReportEntries = append(failed.ReportEntries, entry)
 	}
 	skipped := types.SpecReport{State: types.SpecStateSkipped, Failure: types.Failure{Message: "not today"}}
 	unselected := types.SpecReport{State: types.SpecStateSkipped}

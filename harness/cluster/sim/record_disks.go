@@ -51,7 +51,8 @@ func (r *diskRecorder) contentsOf(v *machine) disk.Contents {
 
 // describeDisk returns the contents of a node's disk as the record has them.
 func (r *diskRecorder) describeDisk(n harness.NodeID, contents disk.Contents) diskrecord.Disk {
-	d := diskrecord.Disk{Node: n, Versions: r.positionsOf(n, contents.Copies), Fenced: r.positionsOf(n, contents.Fenced)}
+	d := diskrecord.Disk{Node: n}
+	d.Versions, d.Fenced = r.positionsOf(n, contents.Copies), r.positionsOf(n, contents.Fenced)
 	if h := contents.Layouts; h.Joined() {
 		d.Layout, d.Swept = h.Newest().Number, h.Swept()
 	}
