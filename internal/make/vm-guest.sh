@@ -33,7 +33,7 @@ run_test() {
 		run --target etcd --nemesis power=all --seed 4 --time 18s --fault-time 1s --gap-time 5s &&
 			grep -rhoE 'kept [0-9]+ of [0-9]+ bytes' --include=verdict.json results
 		;;
-	membership*) # one change, because it takes minutes here, and a later one takes longer still
+	membership*) # one change, because it takes minutes on an emulated processor
 		run --target etcd --nemesis "$1" --time 40s --gap-time 1m
 		;;
 	*) run --target etcd --nemesis "$1" ;;
