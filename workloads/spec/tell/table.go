@@ -99,7 +99,8 @@ func summarizeRuns(rows []tableRow) string {
 		text += ", and detected the expected one in " + story.Count(n, "control", "controls")
 	}
 	if n := verdicts["unknown"] + verdicts["invalid"]; n > 0 {
-		text += ". The specs have passed despite " + story.Count(n, "other run that was", "other runs that were") + " not valid"
+		others := story.Count(n, "other run that was", "other runs that were")
+		text += ". The specs have passed despite " + others + " not valid"
 	}
 	return text + "."
 }
