@@ -60,7 +60,6 @@ func Current(lookup func(string) (string, bool)) Settings {
 func failOnInvalidSettings(err error) {
 	ginkgo.GinkgoHelper()
 	if err != nil {
-		addHiddenEntry("cause", "settings")
 		ginkgo.Fail("settings from the environment: " + err.Error())
 	}
 }

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -12,6 +13,7 @@ import (
 	"golang.org/x/mod/modfile"
 
 	"cartwheel/harness/runner"
+	"cartwheel/harness/suite"
 )
 
 // Settings are the environment variables that apply to all runs of a suite.
@@ -45,6 +47,9 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 	chosen := labels != ""
 	set("CLUSTER", func(v string) error {
 		s.Cluster, s.Insists, chosen = v, true, true
+		if !slices.Contains(suite.Clusters(), v) {
+			return errors.New("must be one of " + strings.Join(suite.Clusters(), ", "))
+		}
 		return nil
 	})
 
@@ -54,17 +59,26 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 	}
 
 	set("SEED", func(v string) (err error) {
-		s.Seed, err = strconv.ParseUint(v, 10, 64)
-		return err
+		if s.Seed, err = strconv.ParseUint(v, 10, 64); err != nil {
+			return errors.New("must be a whole number from 0 to 2^64-1")
+		}
+		return nil
 	})
 
 	set("TIME", func(v string) (err error) {
-		if s.Time, err = time.ParseDuration(v); err == nil && s.Time <= 0 {
-			err = errors.New("must be positive")
+		if s.Time, err = time.ParseDuration(v); err != nil || s.Time <= 0 {
+			return errors.New("must be a positive duration with a unit, such as 30s or 2m")
 		}
-		return err
+		return nil
 	})
 	return s, errors.Join(errs...)
+}
+
+// CheckVariables returns an error if an environment variable has a value that no spec can use.
+func CheckVariables(lookup func(string) (string, bool)) error {
+	_, settingsErr := Read(lookup, 0, "")
+	_, quorumsErr := readQuorums(lookup)
+	return errors.Join(settingsErr, quorumsErr)
 }
 
 // findModule returns the relative path of the Go module that has the working directory, or "." if

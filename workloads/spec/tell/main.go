@@ -15,6 +15,7 @@ import (
 	"cartwheel/harness/screen"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/text/plaintext"
+	specs "cartwheel/workloads/spec"
 )
 
 func main() {
@@ -36,6 +37,9 @@ func run(ctx context.Context, args []string, s *screen.Screen) error {
 	parallel, err := strconv.Atoi(args[1])
 	if err != nil || parallel < 1 {
 		return errUsage
+	}
+	if err := specs.CheckVariables(os.LookupEnv); err != nil {
+		return err
 	}
 	results, err := filepath.Abs(cmp.Or(os.Getenv("RESULTS"), "results"))
 	if err != nil {

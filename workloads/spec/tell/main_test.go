@@ -115,6 +115,24 @@ func TestEveryKindOfFailureIsShownAndFailsTheCommand(t *testing.T) {
 	}
 }
 
+func TestAnInvalidVariableIsAnErrorAndNoFailedSpec(t *testing.T) {
+	for name, value := range map[string]string{
+		"SEED": "seven", "TIME": "30", "N": "9", "R": "4", "W": "two", "CLUSTER": "simulated",
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Chdir(t.TempDir())
+			t.Setenv(name, value)
+			var out bytes.Buffer
+			err := run(t.Context(), []string{"partition", "1", "one"}, screen.New(&out))
+
+			want := fmt.Sprintf("%s=%q: must be ", name, value)
+			if err == nil || !strings.HasPrefix(err.Error(), want) || out.Len() > 0 {
+				t.Errorf("got the error %v and the output %q, want only an error that begins with %q", err, &out, want)
+			}
+		})
+	}
+}
+
 func TestSimulatedAndRealRunsShareARow(t *testing.T) {
 	cart := spec{title: "p cart: no loss", name: "cart", sentence: "no loss", subject: "Siblings"}
 	got := describeSpecs([]spec{cart, {title: "p bulk", name: "bulk", subject: "Repair"}, cart}, []*specOutput{
