@@ -33,8 +33,10 @@ run_test() {
 		run --target etcd --nemesis power=all --seed 4 --time 18s --fault-time 1s --gap-time 5s &&
 			grep -rhoE 'kept [0-9]+ of [0-9]+ bytes' --include=verdict.json results
 		;;
-	membership*) # one change, because it takes minutes on an emulated processor
-		run --target etcd --nemesis "$1" --time 40s --gap-time 1m
+	membership*)
+		# Four idle members almost fill an emulated processor, so the commands of one change take
+		# about five minutes, which is the default of the limit --startup.
+		run --target etcd --nemesis "$1" --rate 2 --time 40s --gap-time 1m --startup 15m
 		;;
 	*) run --target etcd --nemesis "$1" ;;
 	esac
