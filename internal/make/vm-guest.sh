@@ -34,8 +34,8 @@ run_test() {
 			grep -rhoE 'kept [0-9]+ of [0-9]+ bytes' --include=verdict.json results
 		;;
 	membership*)
-		# Four idle members almost fill an emulated processor, so the commands of one change take
-		# about five minutes, which is the default of the limit --startup.
+		# Four idle members almost fill an emulated processor, so the commands of one change may
+		# take longer than the default of --startup.
 		run --target etcd --nemesis "$1" --rate 2 --time 40s --gap-time 1m --startup 15m
 		;;
 	*) run --target etcd --nemesis "$1" ;;
