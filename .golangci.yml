@@ -21,7 +21,6 @@ linters:
           list-mode: lax
           files:
             - ${config-path}/store/**
-            - "!${config-path}/store/{bench,ring/strategy,version/ancestor}/*" # deprecated aliases
           deny:
             - {pkg: cartwheel, desc: the store must not know that it is tested}
           allow: [cartwheel/store, cartwheel/internal/ctxtime, cartwheel/internal/text]
@@ -109,15 +108,6 @@ linters:
         no-superseded-packages:
           deny:
             - {pkg: math/rand$, desc: use math/rand/v2}
-            - {pkg: cartwheel/harness/anomaly, desc: use harness/lab/anomaly}
-            - {pkg: cartwheel/harness/core, desc: use harness/counterexample}
-            - {pkg: cartwheel/harness/hunt, desc: use internal/search/hunt}
-            - {pkg: cartwheel/harness/paper, desc: use harness/lab/paper}
-            - {pkg: cartwheel/store/bench, desc: use harness/lab/bench}
-            - {pkg: cartwheel/store/ring/history, desc: use store/ring/transition}
-            - {pkg: cartwheel/store/ring/strategy, desc: use harness/lab/strategy}
-            - {pkg: cartwheel/store/transport/trunk, desc: use store/transport/callstream}
-            - {pkg: cartwheel/store/version/ancestor, desc: use harness/lab/ancestor}
 
     errcheck:
       verbose: true # names the types, for an exclusion below

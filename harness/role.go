@@ -1,6 +1,10 @@
 package harness
 
-import "context"
+import (
+	"context"
+	"fmt"
+	"slices"
+)
 
 // Names of a [Role].
 const (
@@ -18,6 +22,26 @@ type Role struct {
 	// operation
 	Key   string `json:"key,omitempty"`
 	Count int    `json:"count,omitempty"` // replicas: how many; default 1
+}
+
+// SelectOwners returns the owners that have the role, sorted. owners is in preference order.
+func (r Role) SelectOwners(owners []NodeID) ([]NodeID, error) {
+	var selected []NodeID
+	switch r.Name {
+	case Coordinator:
+		selected = owners[:min(1, len(owners))]
+	case PreferenceList:
+		selected = owners
+	case Replicas:
+		n := max(1, r.Count)
+		if n > len(owners) {
+			return nil, fmt.Errorf("%d replicas of %q: there are %d", n, r.Key, len(owners))
+		}
+		selected = owners[len(owners)-n:]
+	default:
+		return nil, fmt.Errorf("no role is called %q", r.Name)
+	}
+	return slices.Sorted(slices.Values(selected)), nil
 }
 
 // A RoleFinder is a target that knows which nodes have a role.

@@ -11,8 +11,8 @@ import (
 	"path/filepath"
 	"time"
 
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/program"
 	"cartwheel/store/build"
@@ -79,7 +79,7 @@ func (h *Hunt) Resume(p *hunt.Part, run func(*hunt.Claim) error) (err error) {
 		runner.PointLatest(filepath.Clean(h.Folder))
 		// With this link, latest/index.html opens the hunt's report, as it opens the report of a
 		// single test. The error is ignored, because the link may exist already.
-		_ = os.Symlink(report.HuntFile, filepath.Join(h.Folder, report.IndexFile))
+		_ = os.Symlink(report.HuntPageFile, filepath.Join(h.Folder, report.IndexFile))
 	}
 
 	image := p.Plan.Image

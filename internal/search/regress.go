@@ -13,11 +13,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/repro"
 )
@@ -258,6 +258,6 @@ func resultsIndexRestorer(results string) func() {
 		} else if err != nil {
 			_ = os.Remove(latest) // there may be none
 		}
-		_ = report.WriteIndex(results) // there may have been no run
+		_ = report.WriteRunList(results) // there may have been no run
 	}
 }

@@ -16,9 +16,9 @@ import (
 	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history/edn"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
+	"cartwheel/internal/report"
 	"cartwheel/internal/workload"
 )
 

@@ -10,8 +10,8 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/internal/checker/script"
+	"cartwheel/internal/report"
 	"cartwheel/internal/report/label"
 )
 
@@ -103,7 +103,7 @@ func Where(res harness.Result) string {
 		lines = append(lines[:1], lead.Story[:min(len(lead.Story), storyLinesMax)]...)
 		for _, f := range res.Plan.Schedule {
 			if slices.Contains(lead.Faults, f.ID) {
-				lines = append(lines, "fault at that time: "+report.Fault(f))
+				lines = append(lines, "fault at that time: "+report.DescribeFault(f))
 			}
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/checker/script"
+	"cartwheel/internal/report"
 	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec/mark"
 )
@@ -201,7 +201,7 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 		execute = suite.Run
 		hooks.Planned = func(p harness.Plan, _ string) {
 			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
-			failOnPrintError(report.Plan(ginkgo.GinkgoWriter, p))
+			failOnPrintError(report.WritePlan(ginkgo.GinkgoWriter, p))
 		}
 	}
 
@@ -227,7 +227,7 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 		if res.Dir != "" {
 			run.eventf("report: %s", filepath.Join(res.Dir, report.IndexFile))
 		}
-		failOnPrintError(report.Text(ginkgo.GinkgoWriter, res))
+		failOnPrintError(report.WriteText(ginkgo.GinkgoWriter, res))
 	}
 	if err != nil { // the message alone: Gomega would print the structure of the error
 		addHiddenEntry("cause", strconv.Quote(err.Error()))

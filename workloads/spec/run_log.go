@@ -5,8 +5,8 @@ import (
 	"io"
 	"strings"
 
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/internal/report"
 	"cartwheel/internal/report/progress"
 	"cartwheel/workloads/spec/mark"
 )
@@ -31,7 +31,7 @@ func (s runEventPrinter) progressPrinter() func(runner.Progress) {
 			s.printLine(mark.Progress, "%s", line)
 		}
 	}
-	return progress.NewCallback(report.Fault, func(note string) {
+	return progress.NewCallback(report.DescribeFault, func(note string) {
 		if strings.Contains(note, " injected: ") {
 			s.eventf("%s", note)
 		} else {

@@ -8,8 +8,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/internal/checker/imported"
+	"cartwheel/internal/report"
 	"cartwheel/internal/text/plaintext"
 )
 
@@ -50,7 +50,7 @@ func (a *app) checkFilesAgainstModel(ctx context.Context, o modelCheckFlags, fil
 			continue
 		}
 		if res.Dir = o.reportDir; o.reportDir != "" {
-			if err := report.WriteFor(o.reportDir, res, h); err != nil {
+			if err := report.WriteForImported(o.reportDir, res, h); err != nil {
 				return err
 			}
 		}
@@ -88,5 +88,5 @@ func (a *app) printModelResult(o modelCheckFlags, name string, many bool, res ha
 	if many {
 		a.print("== %s", plaintext.Line(name))
 	}
-	return report.Text(a.out, res)
+	return report.WriteText(a.out, res)
 }

@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -40,7 +40,7 @@ func (p *ciOutput) arguments() (args []string) {
 // printAndRecordResult prints a result, and keeps it for writeCIFiles.
 func (a *app) printAndRecordResult(res harness.Result) error {
 	a.ci.results = append(a.ci.results, res)
-	return interrupt.IgnoreClosedOutput(report.Text(a.out, res))
+	return interrupt.IgnoreClosedOutput(report.WriteText(a.out, res))
 }
 
 // setVerdictAndWriteCIFiles sets the verdict of a search and writes the CI files. r is nil if the
@@ -51,8 +51,8 @@ func (a *app) setVerdictAndWriteCIFiles(r *hunt.Result) error {
 	}
 	a.verdict = r.Verdict
 	a.printNextStepAfterHunt(*r)
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.HuntJUnit, *r),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.HuntSummary, *r))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteHuntJUnit, *r),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.WriteHuntMarkdown, *r))
 }
 
 // writeCIFiles writes the CI files, unless there was no run.
@@ -60,8 +60,8 @@ func (a *app) writeCIFiles() error {
 	if len(a.ci.results) == 0 {
 		return nil
 	}
-	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.JUnit, a.ci.results),
-		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.Summary, a.ci.results))
+	return errors.Join(writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteJUnit, a.ci.results),
+		writeFileIfNamed(a.ci.summary, os.O_APPEND, report.WriteMarkdownSummary, a.ci.results))
 }
 
 // writeFileIfNamed opens the named file with openFlag and writes to it. It does nothing if name is

@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/report"
 )
 
 func (a *app) compareCommand() *cobra.Command {
@@ -78,5 +78,5 @@ func (a *app) compareRuns(dirs []string) error {
 			return fmt.Errorf("%w: %w", errUsage, err)
 		}
 	}
-	return report.Compare(a.out, runs[0], runs[1])
+	return report.WriteRunComparison(a.out, runs[0], runs[1])
 }

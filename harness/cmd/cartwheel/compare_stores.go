@@ -13,10 +13,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine/runflags"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/secret"
@@ -84,7 +84,7 @@ func (c storeComparison) run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return report.Contrast(c.out, sides[0], sides[1])
+	return report.WriteConfigComparison(c.out, sides[0], sides[1])
 }
 
 // maskedConfig returns configuration i with its secrets masked.

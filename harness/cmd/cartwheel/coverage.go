@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/report"
+	"cartwheel/internal/report"
 )
 
 func (a *app) faultCoverageCommand() *cobra.Command {
@@ -36,7 +36,7 @@ For the code coverage of the reference store, see "cartwheel hunt --coverage".`,
 }
 
 func (a *app) printFaultCoverage(dir string) error {
-	runs, err := report.Stored(dir)
+	runs, err := report.ReadStoredResults(dir)
 	if errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf(
 			"%w: there is no folder %s: \"cartwheel test\" makes results, and another folder can be named",
@@ -46,13 +46,13 @@ func (a *app) printFaultCoverage(dir string) error {
 		return fmt.Errorf("%w: %w", errUsage, err)
 	}
 
-	rows := report.Coverage(runs)
+	rows := report.CountFaultCoverage(runs)
 	if len(rows) == 0 {
 		return fmt.Errorf("%w: no run in %s had a fault", errUsage, dir)
 	}
 
 	var table bytes.Buffer
-	err = report.WriteCoverage(&table, rows)
+	err = report.WriteFaultCoverage(&table, rows)
 	data, jerr := json.MarshalIndent(rows, "", "  ")
 	if err := errors.Join(err, jerr); err != nil {
 		return err

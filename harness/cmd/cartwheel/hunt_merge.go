@@ -10,7 +10,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/report"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/hunt"
 )
 
@@ -45,9 +45,9 @@ func (a *app) mergeHuntParts(folder string, unknownOK bool) error {
 	}
 	a.verdict, r.Folder, r.Program = r.Verdict, folder, programName(os.Args[0])
 	a.print("%s", report.HuntText(r))
-	if err := report.WriteHunt(folder, r); err != nil {
+	if err := report.WriteHuntPage(folder, r); err != nil {
 		return err
 	}
-	a.print("report: %s", filepath.Join(folder, report.HuntFile))
+	a.print("report: %s", filepath.Join(folder, report.HuntPageFile))
 	return a.setVerdictAndWriteCIFiles(&r)
 }

@@ -13,10 +13,10 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/harness/report"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/hunt"
 	"cartwheel/internal/search/realnodes"
 )
@@ -174,7 +174,7 @@ func (a *app) runRealNodesHunt(ctx context.Context, real *realnodes.Hunt, h hunt
 func (a *app) saveHuntSoFar(folder string, unknownOK bool) {
 	if r, err := hunt.Merge(folder, unknownOK); err == nil {
 		r.Folder, r.Program = folder, programName(os.Args[0])
-		_ = report.WriteHunt(folder, r)
-		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.HuntJUnit, r)
+		_ = report.WriteHuntPage(folder, r)
+		_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteHuntJUnit, r)
 	}
 }

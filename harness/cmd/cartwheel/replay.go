@@ -13,10 +13,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/option"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/program"
 )
@@ -121,7 +121,7 @@ func (a *app) replayFolder(ctx context.Context, r suite.Replaying) error {
 	if err != nil {
 		return err
 	}
-	if err := report.Text(a.out, out.Result); err != nil {
+	if err := report.WriteText(a.out, out.Result); err != nil {
 		return err
 	}
 
@@ -168,7 +168,7 @@ func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, see
 		a.verdict = res.Verdict
 		return err
 	}
-	if err := report.Text(a.out, res); err != nil {
+	if err := report.WriteText(a.out, res); err != nil {
 		return err
 	}
 

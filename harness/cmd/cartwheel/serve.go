@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/report"
+	"cartwheel/internal/report"
 )
 
 func (a *app) serveCommand() *cobra.Command {

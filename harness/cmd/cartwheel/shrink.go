@@ -12,10 +12,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/shrink"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/report"
 	"cartwheel/internal/report/progress"
 	"cartwheel/internal/search/program"
 )
@@ -111,7 +111,7 @@ func (a *app) shrinkRun(ctx context.Context, s suite.Shrinking) error {
 		return err
 	}
 
-	if err := report.Text(a.out, out.Result); err != nil {
+	if err := report.WriteText(a.out, out.Result); err != nil {
 		return err
 	}
 

@@ -15,12 +15,12 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/screen"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/report"
 	"cartwheel/internal/report/progress"
 	"cartwheel/internal/search/program"
 	"cartwheel/internal/text/plaintext"
@@ -202,7 +202,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 		note(interruptNote)
 		dir, _ := runDir.Load().(string)
 		if known, err := runner.Stored(dir); dir != "" && err == nil {
-			_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.JUnit, append(slices.Clip(a.ci.results), known))
+			_ = writeFileIfNamed(a.ci.junit, os.O_TRUNC, report.WriteJUnit, append(slices.Clip(a.ci.results), known))
 		}
 	})
 
@@ -212,7 +212,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 			runDir.Store(dir)
 			printErr = interrupt.IgnoreClosedOutput(d.PrintAbove(func() error { return a.printPlan(p, dir) }))
 		},
-		Progress: progress.NewCallback(report.Fault, note, func(line string, block ...string) {
+		Progress: progress.NewCallback(report.DescribeFault, note, func(line string, block ...string) {
 			d.Status("", line, block...)
 		}),
 		Note:   note,
@@ -229,7 +229,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 }
 
 func (a *app) printPlan(p harness.Plan, dir string) error {
-	if err := report.Plan(a.out, p); err != nil {
+	if err := report.WritePlan(a.out, p); err != nil {
 		return err
 	}
 	_, err := fmt.Fprintf(a.out, "results: %s\n", dir)

@@ -4,7 +4,6 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/role"
 	"cartwheel/store/client"
 )
 
@@ -19,7 +18,7 @@ func (t *Target) Find(ctx context.Context, c harness.Cluster, r harness.Role) ([
 	if err != nil {
 		return nil, err
 	}
-	return role.SelectOwners(owners, r)
+	return r.SelectOwners(owners)
 }
 
 // nodeWithMostHints returns the node that holds the most hints, or none if there are no hints.

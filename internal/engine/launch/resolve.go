@@ -12,9 +12,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/report"
 	"cartwheel/harness/target"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/report"
 	"cartwheel/internal/target/reference"
 	"cartwheel/internal/target/thirdparty"
 	"cartwheel/internal/text/plaintext"
@@ -124,7 +124,7 @@ func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
 		name = plaintext.ShellWord(name)
 	}
 	s.Settings = settingsWithoutSecrets(s.Settings)
-	return report.WriteStore(dir, s, name, res.Plan.Terms)
+	return report.WriteStorePage(dir, s, name, res.Plan.Terms)
 }
 
 func (j job) hasExternalNodes() bool {

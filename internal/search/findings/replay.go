@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/campaign"
 	"cartwheel/internal/search/repro"
 	"cartwheel/internal/text/secret"

@@ -13,12 +13,12 @@ import (
 	"sync"
 	"time"
 
-	"cartwheel/harness/report"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/engine"
 	"cartwheel/internal/engine/option"
 	"cartwheel/internal/fault/crashpoint"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search"
 	"cartwheel/internal/search/baseline"
 	"cartwheel/internal/search/failure"
@@ -290,7 +290,7 @@ func rebuildRunIndex(runs string) error {
 	if _, err := os.Stat(latest); err != nil {
 		_ = os.Remove(latest) // there may be none
 	}
-	return report.WriteIndex(runs)
+	return report.WriteRunList(runs)
 }
 
 // relativeRunPath returns the path of a run's folder relative to the hunt's folder.

@@ -10,9 +10,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/story"
-	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/internal/engine"
+	"cartwheel/internal/report"
 	"cartwheel/internal/search/failure"
 	"cartwheel/internal/search/hunt"
 )

@@ -1,4 +1,4 @@
-package report
+package report_test
 
 import (
 	"errors"
@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/target"
+	"cartwheel/internal/report"
 )
 
 func TestARunLinksThePageOfItsStore(t *testing.T) {
@@ -23,16 +24,16 @@ func TestARunLinksThePageOfItsStore(t *testing.T) {
 	}
 	res := harness.Result{Plan: harness.Plan{Target: "etcd", Terms: terms}}
 	with, without := t.TempDir(), t.TempDir()
-	if err := errors.Join(WriteStore(with, store, "etcd:3.5", terms), Write(with, res, nil),
-		Write(without, res, nil)); err != nil {
+	if err := errors.Join(report.WriteStorePage(with, store, "etcd:3.5", terms), report.Write(with, res, nil),
+		report.Write(without, res, nil)); err != nil {
 		t.Fatal(err)
 	}
 	for _, c := range []struct {
 		dir, file, text string
 		there           bool
 	}{
-		{with, IndexFile, `<a href="store.html">About etcd</a>`, true},
-		{without, IndexFile, "store.html", false},
+		{with, report.IndexFile, `<a href="store.html">About etcd</a>`, true},
+		{without, report.IndexFile, "store.html", false},
 		{with, "store.html", "etcd 3.5.1", true},
 		{with, "store.html", "--set reads=serializable</code></td><td>eventual", true},
 		{with, "store.html", "<b>serializable</b>", true},
