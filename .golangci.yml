@@ -17,14 +17,6 @@ linters:
     # longest match decides, and an import without a match is allowed.
     depguard:
       rules:
-        store-imports-no-harness:
-          list-mode: lax
-          files:
-            - ${config-path}/store/**
-          deny:
-            - {pkg: cartwheel, desc: the store must not know that it is tested}
-          allow: [cartwheel/store, cartwheel/internal/ctxtime, cartwheel/internal/text]
-
         store-mechanisms-are-independent:
           files:
             - ${config-path}/store/{admission,coordinator,detector,gossip,hint,membership,placement,reap,repair,storage,transfer}/**
@@ -50,41 +42,11 @@ linters:
           list-mode: lax
           files:
             - "!${config-path}/store/**"
-            - "!${config-path}/harness/{target/cartwheel,cluster/sim,lab}/**"
+            - "!${config-path}/harness/{reference,lab}/**"
             - "!$test"
           deny:
-            - {pkg: cartwheel/store, desc: reach the reference store through harness/target/cartwheel}
+            - {pkg: cartwheel/store, desc: reach the reference store through harness/reference}
           allow: [cartwheel/store/build, cartwheel/store/manual]
-
-        checkers-and-workloads-see-only-operations:
-          files:
-            - ${config-path}/{harness/checker,internal/checker,internal/workload,workloads}/**
-            - "!${config-path}/workloads/spec/**" # runs the Ginkgo suites
-            - "!$test"
-          deny:
-            - {pkg: cartwheel/harness/cluster, desc: &history a verdict must follow from the stored history}
-            - {pkg: cartwheel/harness/target, desc: *history}
-            - {pkg: cartwheel/internal/cluster, desc: *history}
-            - {pkg: cartwheel/internal/target, desc: *history}
-            - {pkg: cartwheel/nemesis, desc: *history}
-
-        runner-and-faults-use-capabilities:
-          list-mode: lax
-          files: ["${config-path}/{harness/runner,nemesis}/**", "!$test"]
-          deny:
-            - {pkg: cartwheel/harness/cluster, desc: &capability use an interface of package harness}
-            - {pkg: cartwheel/harness/target, desc: *capability}
-            - {pkg: cartwheel/internal/cluster, desc: *capability}
-            - {pkg: cartwheel/internal/target, desc: *capability}
-            - {pkg: cartwheel/internal/search, desc: a run knows nothing of other runs}
-          allow: [cartwheel/internal/cluster/monitor]
-
-        shared-packages-are-leaves:
-          list-mode: lax
-          files: ["${config-path}/harness/*.go", "${config-path}/internal/{ctxtime,text}/**", "!$test"]
-          deny:
-            - {pkg: cartwheel, desc: all parts import this package}
-          allow: [cartwheel/internal/text]
 
         pure-packages-only-compute:
           files:
@@ -105,7 +67,7 @@ linters:
           deny:
             - {pkg: github.com/docker/docker/client, desc: use harness/cluster/docker}
 
-        no-superseded-packages:
+        one-package-of-random-numbers:
           deny:
             - {pkg: math/rand$, desc: use math/rand/v2}
 
@@ -147,11 +109,11 @@ linters:
         text: '\((io\.(Read)?Closer|\*?net\.\w+|\*google\.golang\.org/grpc\.ClientConn|\*cartwheel/store/client\.\w+)\)\.Close`'
       # An alias is documented where its type is defined.
       - {linters: [revive], path: ^gotest\.go$, text: comment on exported type}
-      - {linters: [revive], path: /(doc|deprecated)\.go$}
+      - {linters: [revive], path: /doc\.go$}
       - {linters: [forbidigo, gochecknoinits], path: _test\.go$}
       - {linters: [forbidigo], text: '`time\.', path: ^(harness|internal|nemesis|workloads|store/clock|store/cmd)/}
       - {linters: [forbidigo], text: '`os\.', path: ^((harness|store)/cmd|workloads/spec/tell)/}
-      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(packaging/archive|lab/bench/client)|workloads/spec/prepare)/}
+      - {linters: [forbidigo], text: '`os\.Exit', path: ^(harness/(dev/packaging/archive|lab/bench/client)|workloads/spec/prepare)/}
       # This package finds its engine as the docker command does.
       - {linters: [forbidigo], text: '`os\.Getenv', path: ^harness/cluster/docker/}
       # These packages divide the CPUs among processes.

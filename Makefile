@@ -1,7 +1,7 @@
 # `make test-partition` is the main target, `make test` needs no Docker, `make help` lists the rest.
 #
 # This file must work with the make 3.81 of macOS, which has no .SHELLFLAGS. So no recipe has a
-# pipeline or a list of commands that could hide a failure: those are scripts in internal/make.
+# pipeline or a list of commands that could hide a failure: those are scripts in harness/dev/make.
 
 .DEFAULT_GOAL := help
 
@@ -14,7 +14,7 @@ SHORT   ?=
 RESULTS ?= $(CURDIR)/results
 export CLUSTER SEED TIME FOCUS STORES SHORT RESULTS
 
-scripts := internal/make
+scripts := harness/dev/make
 # The flags of commands that write results.
 run_flags = --results "$(RESULTS)" $(if $(SEED),--seed $(SEED))
 # For tests whose length depends on TIME or SEEDS, which have no upper limit.
@@ -58,7 +58,7 @@ prefix = $(or $(PREFIX),$(if $(DESTDIR)$(filter 0,$(shell id -u)),/usr/local,$(H
 
 .PHONY: install
 install: destination build ## install cartwheel under PREFIX (default ~/.local, for root /usr/local); supports DESTDIR
-	LDFLAGS="$(ldflags)" harness/packaging/tree.sh "$$(go env GOOS)" "$$(go env GOARCH)" \
+	LDFLAGS="$(ldflags)" harness/dev/packaging/tree.sh "$$(go env GOOS)" "$$(go env GOARCH)" \
 		"$(DESTDIR)$(prefix)" "$$(go env GOARCH)"
 	@[ -n "$(DESTDIR)" ] || [ "$$(command -v cartwheel)" -ef "$(prefix)/bin/cartwheel" ] || \
 		echo 'To use this installation, run: export PATH="$(prefix)/bin:$$PATH"'
@@ -69,12 +69,12 @@ destination:
 
 .PHONY: dist
 dist: build ## build archives for Linux and macOS, Debian packages and checksums into dist/
-	LDFLAGS="$(ldflags)" harness/packaging/dist.sh dist \
+	LDFLAGS="$(ldflags)" harness/dev/packaging/dist.sh dist \
 		linux/amd64 linux/arm64 darwin/amd64 darwin/arm64
 
 .PHONY: image
 image: build ## build a container image for CI jobs, named IMAGE (default cartwheel)
-	@LDFLAGS="$(ldflags)" harness/packaging/image.sh $(or $(IMAGE),cartwheel)
+	@LDFLAGS="$(ldflags)" harness/dev/packaging/image.sh $(or $(IMAGE),cartwheel)
 
 # Tests without Docker
 
@@ -109,7 +109,7 @@ test-ties: go ## simulate SEEDS runs with simultaneous messages, under the race 
 .PHONY: fuzz-check
 fuzz-check: go ## compare the checkers with naive ones and Porcupine on SEEDS random histories
 	CARTWHEEL_FUZZ_CHECK=$(or $(SEEDS),1000000) go test ./harness/checker/... \
-		./internal/checker/isolation -count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
+		-count=1 $(unlimited) -v -run 'JudgesOf[A-Za-z]+Agree'
 
 .PHONY: fuzz
 fuzz: go ## fuzz every parser and decoder, each for TIME (default 10s)
@@ -167,7 +167,7 @@ test-stores: go ## test third-party stores (all, or STORES=etcd,nats) against kn
 
 .PHONY: test-compose
 test-compose: go ## test a small store from its compose file and its source, under power loss
-	@$(docker_test) ./internal/endtoend -run 'Compose|FromSource'
+	@$(docker_test) ./harness/dev/endtoend -run 'Compose|FromSource'
 
 .PHONY: coverage
 coverage: go ## show which faults and workloads the runs in RESULTS have combined
@@ -181,7 +181,7 @@ test-docker: go ## test the Docker backend itself: containers, faults and cleanu
 
 .PHONY: test-end-to-end
 test-end-to-end: go ## test the installed command on small stores; needs Docker on Linux
-	@$(docker_test) -parallel 3 ./internal/endtoend
+	@$(docker_test) -parallel 3 ./harness/dev/endtoend
 
 .PHONY: test-vm
 test-vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2, in QEMU
@@ -189,21 +189,21 @@ test-vm: build ## test each kind of fault (or TESTS) on Debian 13 with cgroup v2
 
 .PHONY: test-ssh
 test-ssh: go ## test the SSH backend on containers that run etcd; needs Docker on Linux
-	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 40m ./internal/cluster/ssh
+	CARTWHEEL_SSH=1 go test -v -count=1 -timeout 40m ./harness/cluster/ssh
 
 .PHONY: test-kubernetes
 test-kubernetes: build ## test the Kubernetes backend in kubectl's current context; needs Docker
 	CARTWHEEL_KUBERNETES=1 $(scripts)/test.sh image-flags -v -count=1 -p 1 -timeout 60m \
-		./harness/cluster/k8s/...
+		./harness/cluster/k8s/... ./harness/launch/kubernetes/...
 
 .PHONY: test-guides
 test-guides: go ## run the commands in docs/store/guide and check their output; needs Docker
-	CARTWHEEL_GUIDES=1 go test -v -count=1 -timeout 30m -run EveryGuide ./harness/guide
+	CARTWHEEL_GUIDES=1 go test -v -count=1 -timeout 30m -run EveryGuide ./harness/dev/guide
 
 .PHONY: test-install
 test-install: go ## test each installation method; with CARTWHEEL_DOCKER=1, also in containers
 	CARTWHEEL_INSTALL=1 $(if $(SHORT),$(scripts)/test.sh image-flags -short,go test) -v -count=1 \
-		-timeout 30m ./harness/packaging
+		-timeout 30m ./harness/dev/packaging
 
 # Experiments
 
@@ -220,7 +220,7 @@ mutants: build ## seed known bugs in the reference store, and check that each is
 .PHONY: mutants-all
 mutants-all: build ## test every seeded bug and SEEDS runs without one; update the catalogue's README
 	bin/cartwheel mutants --cluster sim --control $(or $(SEEDS),1000) --results "$(RESULTS)" \
-		--document harness/mutation/catalogue/README.md
+		--document harness/search/mutation/catalogue/README.md
 
 .PHONY: anomalies
 anomalies: build ## reproduce published anomalies of Dynamo-style stores
@@ -250,7 +250,7 @@ bench-release: build ## compare CPU time and memory with RELEASE (default: the l
 
 .PHONY: bench-hunt
 bench-hunt: build ## measure how much faster two workers search SEEDS seeds than one
-	@internal/search/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
+	@harness/search/hunt/bench.sh bin/cartwheel --seeds $(or $(SEEDS),400) --time $(or $(TIME),10s)
 
 .PHONY: bench-search
 bench-search: build ## hunt blindly for known bugs (all, or STORES), each for TIME (default 10m)

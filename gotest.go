@@ -16,16 +16,16 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/fixed"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/finding"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/engine"
+	"cartwheel/harness/report"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/gotest"
-	"cartwheel/internal/report"
-	"cartwheel/internal/target/thirdparty"
-	"cartwheel/internal/workload/custom"
 	"cartwheel/nemesis"
+	"cartwheel/workloads/custom"
 )
 
 // The types that a client uses.

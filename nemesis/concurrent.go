@@ -4,7 +4,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 // forEachNode calls do for all nodes, concurrently or in their order, and returns the error of

@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/crashpoint"
+	"cartwheel/nemesis/crashpoint"
 	"cartwheel/nemesis/schedule"
 )
 

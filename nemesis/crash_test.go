@@ -14,7 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
-	"cartwheel/internal/fault/crashpoint"
+	"cartwheel/nemesis/crashpoint"
 )
 
 // threadHoldingCluster is a fake cluster whose nodes come to scripted files.

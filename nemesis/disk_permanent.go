@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/optional"
 	"cartwheel/nemesis/grudge"
 )
 

@@ -27,11 +27,11 @@
 //
 //  1. harness/shape.go: a constant ShapeNth, a field Nth of [harness.Shape], and a line in
 //     Shape.effects. The simulation offers it from here on.
-//  2. harness/cluster/sim/wire/shape.go: disturb decides what becomes of a packet. It may depend
+//  2. harness/reference/sim/wire/shape.go: disturb decides what becomes of a packet. It may depend
 //     on the seed, the link and the time, but not on the order of packets of one instant.
-//  3. internal/fault/inject/shape.go: lossMatches has the packet filter's options, and lossShapes
+//  3. nemesis/inject/shape.go: lossMatches has the packet filter's options, and lossShapes
 //     lists the name. What changes packets rather than loses them goes into
-//     harness/cluster/docker/shaper/action.go instead.
+//     nemesis/inject/shaper/action.go instead.
 //  4. harness/cluster/clustertest/disturb.go: an example in shapeByName, with which the conformance
 //     suite tries every cluster.
 //  5. nemesis/packet.go: the entry "nth" in the Faults of packetFaults.
@@ -54,5 +54,5 @@
 // harness/cluster/fake, sim and docker, with a test in clustertest. If its faults have parameters,
 // add a field to [harness.Fault] and a check to schedule.Validate. Checkers require no
 // availability from the store under an effect that they do not know: see ReachUnder in
-// harness/checker/timeline/reach.go.
+// harness/history/timeline/reach.go.
 package nemesis

@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/restart"
+	"cartwheel/nemesis/restart"
 )
 
 // A third-party store may exit when its disk fails or its files are damaged. That is correct, so

@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/optional"
 )
 
 // An intervention combines the steps of the faults kill, disk and membership, on any set of nodes.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/schedule"
 )
 

@@ -13,8 +13,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/crashpoint"
-	"cartwheel/internal/fault/tracer"
+	"cartwheel/nemesis/crashpoint"
+	"cartwheel/nemesis/inject/tracer"
 )
 
 const (

@@ -17,8 +17,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/optional"
 	"cartwheel/nemesis/schedule"
 )
 

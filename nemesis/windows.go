@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 var (

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 	"cartwheel/nemesis/grudge"
 	"cartwheel/nemesis/schedule"
 )

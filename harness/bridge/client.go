@@ -8,8 +8,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
-	"cartwheel/internal/target/doer"
+	"cartwheel/harness/bridge/doer"
+	"cartwheel/harness/optional"
 )
 
 var _ optional.ProcessClient = (*Client)(nil)

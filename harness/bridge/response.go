@@ -12,7 +12,7 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
-	"cartwheel/internal/errorkind"
+	"cartwheel/harness/history/errorkind"
 )
 
 // A clientResponse is a client's parsed response to an operation.

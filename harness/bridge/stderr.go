@@ -9,7 +9,7 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 )
 
 // Limits for passing on the standard error of a process, in bytes.

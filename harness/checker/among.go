@@ -5,8 +5,8 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/optional"
 )
 
 var (

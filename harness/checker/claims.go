@@ -2,8 +2,8 @@ package checker
 
 import (
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/finding"
 )
 
 // A Mode is the quorum and conflict resolution configuration that clients use with a store of N

@@ -8,8 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/counterexample"
 	"cartwheel/harness/history"
+	"cartwheel/harness/verdict/counterexample"
 )
 
 // The minimal counterexample (core) of every anomaly must be a valid history, no larger than the

@@ -5,7 +5,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/history/batch"
 )
 
 // WithFinalReads makes a checker include the final phase. A store that does not expose its replicas

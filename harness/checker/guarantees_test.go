@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/anomalykind"
+	"cartwheel/harness/finding/anomalykind"
 )
 
 const guaranteesFile = "../../docs/store/GUARANTEES.md"

@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // The litmus files must contain an example of each kind of anomaly, a valid history for each

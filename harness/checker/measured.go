@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/history/batch"
 )
 
 // Measured runs a checker for a property, named by what, that the store does not guarantee. Its

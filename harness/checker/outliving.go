@@ -7,8 +7,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/optional"
 )
 
 var _ optional.IndexSharer = lostDiskExemptChecker{}

@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/history/batch"
 )
 
 // Surviving wraps a checker so that its anomalies are only measured if more disks were lost than a

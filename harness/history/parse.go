@@ -14,7 +14,7 @@ import (
 	jsonv1 "github.com/go-json-experiment/json/v1"
 
 	"cartwheel/harness"
-	"cartwheel/internal/legacy"
+	"cartwheel/harness/history/legacy"
 )
 
 // strictOptions makes the parser refuse lines that it would otherwise misread: unknown, misspelled

@@ -12,13 +12,13 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/script"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/legacy"
+	"cartwheel/harness/verdict"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/legacy"
 	"cartwheel/internal/panics"
-	"cartwheel/internal/verdict"
 )
 
 // Conclude checks a recording, and writes the verdict and the reports into the run's folder. If ctx

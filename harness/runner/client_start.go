@@ -6,8 +6,8 @@ import (
 	"slices"
 	"time"
 
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/optional"
 )
 
 // A client program may take longer to start than an operation may take, and is started again after

@@ -4,7 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding/doubt"
 )
 
 // A localCopySource is a target that reads a node's copy and its view of the owners without a

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/timeline"
+	"cartwheel/harness/runner/monitor"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
 )

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/nodestate"
-	"cartwheel/internal/final"
+	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/runner/final"
 )
 
 // runFinalPhase lets the store settle, and reads its final state.

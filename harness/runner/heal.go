@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
-	retry "cartwheel/internal/fault/restart"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/internal/panics"
+	retry "cartwheel/nemesis/restart"
 )
 
 const (

@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // A floodingCluster has logs without an end. All their lines precede the exit of n1.

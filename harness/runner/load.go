@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/nodestate"
+	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/panics"
 )

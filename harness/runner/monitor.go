@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/runner/monitor"
 	"cartwheel/internal/interrupt"
 )
 

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/nodestate"
+	"cartwheel/harness/checker/nodestate"
 )
 
 // A faultLog has the history lines of the faults so far, so that a run can tell at any time which

@@ -11,8 +11,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/runner/monitor"
 )
 
 // ErrRefused marks a run that was refused before anything started, because options are wrong or

@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/uptime"
+	"cartwheel/harness/checker/uptime"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/internal/ctxtime"
 )
 

@@ -8,8 +8,8 @@ import (
 	"sync"
 	"time"
 
-	"cartwheel/internal/checker/uptime"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/checker/uptime"
+	"cartwheel/harness/runner/monitor"
 	"cartwheel/internal/ctxtime"
 )
 

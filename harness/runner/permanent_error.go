@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"cartwheel/internal/panics"
-	"cartwheel/internal/text/storeerror"
+	"cartwheel/internal/storeerror"
 )
 
 const (

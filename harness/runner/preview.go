@@ -12,17 +12,17 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/answers"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/cause"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/checker/cause"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/finding/label"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/harness/verdict"
+	"cartwheel/harness/verdict/answers"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
-	"cartwheel/internal/report/label"
-	"cartwheel/internal/verdict"
 )
 
 const (

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/verdict"
+	"cartwheel/harness/verdict"
 )
 
 // progressTracker collects what Progress shows. The callback runs in one goroutine, which does not

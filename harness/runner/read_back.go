@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/history/batch"
 )
 
 // A journalReader parses each line of the journal once.

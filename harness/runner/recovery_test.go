@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
 )

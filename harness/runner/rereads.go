@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/field"
+	"cartwheel/harness/history/field"
 )
 
 const (

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/verdict"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/resource"
-	"cartwheel/internal/verdict"
 )
 
 // Estimates of what a run needs, in bytes.

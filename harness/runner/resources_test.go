@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/batch"
 )
 
 // runWithNotes runs a test without faults whose history is not in memory, and returns its notes.

@@ -16,15 +16,15 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/harness/verdict"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/panics"
 	"cartwheel/internal/resource"
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/verdict"
+	"cartwheel/internal/secret"
 )
 
 // Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in

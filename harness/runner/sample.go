@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/property"
+	"cartwheel/harness/checker/property"
 	"cartwheel/internal/ctxtime"
 )
 

@@ -16,8 +16,8 @@ import (
 	"github.com/google/renameio/v2"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/report/junit"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/harness/verdict/junit"
 )
 
 // Files in a run's folder. docs/reference/RUN-FILES.md explains them.

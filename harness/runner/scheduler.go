@@ -10,9 +10,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/doubt"
 	"cartwheel/internal/panics"
 )
 

@@ -16,9 +16,9 @@ import (
 	"unicode/utf8"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/calls"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/checker/script"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/calls"
 	"cartwheel/internal/panics"
 )
 

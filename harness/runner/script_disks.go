@@ -5,7 +5,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // describeExcessDiskLoss says so if the script has destroyed data on more nodes than the store

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 // Nodes returns the initial nodes, and those that active faults have added.

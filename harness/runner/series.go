@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/final"
+	"cartwheel/harness/runner/final"
 )
 
 // A Series is consecutive runs on the same nodes, each on its own keys. Later runs read some keys

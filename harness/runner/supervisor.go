@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/crash"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/history/timeline"
 	"cartwheel/internal/ctxtime"
 )
 

@@ -10,10 +10,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // In a crashing cluster n1 ends three seconds after the start, with a line in its log.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/optional"
 )
 
 const (

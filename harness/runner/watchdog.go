@@ -10,8 +10,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/doubt"
-	"cartwheel/internal/final"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/runner/final"
 )
 
 // ErrStalled reports that a run was aborted because it made no progress, or because it exceeded the

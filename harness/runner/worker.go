@@ -7,8 +7,8 @@ import (
 	"sync/atomic"
 
 	"cartwheel/harness"
-	"cartwheel/internal/errorkind"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/history/errorkind"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/panics"
 )
 

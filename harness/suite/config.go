@@ -5,11 +5,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/launch/option"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 )
 
 // A Config holds the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a

@@ -6,7 +6,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/engine/option"
+	"cartwheel/harness/launch/option"
 )
 
 // Config must stay comparable: programs written for the first release use them as map keys.

@@ -9,8 +9,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/internal/cluster/ssh"
+	"cartwheel/harness/cluster/ssh"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/nemesis"
 )
 

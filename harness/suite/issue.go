@@ -8,12 +8,12 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/report"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/secret"
 )
 
 // WriteIssue writes a bug report about the invalid run in a folder, as Markdown. program is the

@@ -5,8 +5,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 // WorldKubernetes names the cluster whose nodes are pods of Kubernetes.

@@ -7,7 +7,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/launch"
 )
 
 func TestRunsOnKubernetesAreCheckedAndHandedOver(t *testing.T) {

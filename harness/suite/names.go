@@ -7,10 +7,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/target/reference"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/nemesis/schedule"
 )
 

@@ -7,9 +7,9 @@ import (
 	"testing/synctest"
 	"time"
 
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine/launch"
 )
 
 const threeNodes = "n1=127.0.0.1:1,n2=127.0.0.1:2,n3=127.0.0.1:3"

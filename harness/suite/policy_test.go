@@ -6,7 +6,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/launch"
 )
 
 func TestSettleDoesNotChangeAReferenceRun(t *testing.T) {

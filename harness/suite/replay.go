@@ -12,12 +12,12 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/shrink"
-	"cartwheel/harness/shrink/trial"
+	"cartwheel/harness/search/shrink"
+	"cartwheel/harness/search/shrink/trial"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
 	"cartwheel/nemesis/schedule"
 )
 

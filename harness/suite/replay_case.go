@@ -8,10 +8,10 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/search/repro"
+	"cartwheel/harness/search/repro"
 	"cartwheel/nemesis/schedule"
 )
 

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/search/repro"
+	"cartwheel/harness/search/repro"
 )
 
 func TestCaseRunsAfterItsEarlierRunsAndRecordsThem(t *testing.T) {

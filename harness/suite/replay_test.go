@@ -8,8 +8,8 @@ import (
 	"testing"
 	"time"
 
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/reference/sim/wire"
 )
 
 // countFromEnv returns a repetition count from the named environment variable, or few if it is not

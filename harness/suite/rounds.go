@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 // Rounds runs tests of one store one after another, as a [runner.Series]. Containers that it starts

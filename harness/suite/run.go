@@ -8,12 +8,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/bridge/rules"
-	"cartwheel/harness/cluster/sim/wire"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/target/rules"
 )
 
 // Hooks receive the progress of a run. All are optional.

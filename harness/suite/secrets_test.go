@@ -9,7 +9,7 @@ import (
 	"testing"
 	"time"
 
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/launch"
 )
 
 // chatty is a client that prints its arguments and settings, and quotes them in the errors of

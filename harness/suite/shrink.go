@@ -8,14 +8,14 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/shrink"
-	"cartwheel/harness/shrink/trial"
+	"cartwheel/harness/search/shrink"
+	"cartwheel/harness/search/shrink/trial"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/search/failure"
+	"cartwheel/harness/verdict/failure"
 )
 
 // reproductionSeedsMax is how many simulation seeds are tried to reproduce a run from a

@@ -8,12 +8,12 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/shrink"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
-	"cartwheel/internal/search/repro"
+	"cartwheel/harness/search/repro"
+	"cartwheel/harness/search/shrink"
 )
 
 // shrinkOnRealNodes shrinks a run that no simulation can repeat. It keeps only the folder of the

@@ -11,10 +11,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/harness/shrink"
-	"cartwheel/harness/shrink/trial"
-	"cartwheel/harness/trace"
+	"cartwheel/harness/history/trace"
+	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/search/shrink"
+	"cartwheel/harness/search/shrink/trial"
 )
 
 // runWithStaleReads returns the folder of a run that was not linearizable.

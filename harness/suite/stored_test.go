@@ -7,7 +7,7 @@ import (
 	"testing"
 	"time"
 
-	"cartwheel/internal/engine/launch"
+	"cartwheel/harness/launch"
 )
 
 func TestStoredRunPrefersTheCurrentCheckout(t *testing.T) {

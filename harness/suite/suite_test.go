@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
 	"cartwheel/nemesis/schedule"
 )
 

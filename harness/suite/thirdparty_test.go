@@ -18,9 +18,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
-	"cartwheel/harness/shrink"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine/launch"
 )
 
 // writeLosingStore is a fake third-party store. While node n2 is paused, it acknowledges writes

@@ -9,10 +9,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/launch"
 )
 
 // Each kind of fault appears in some seeds of a search, but not in all.

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // Admin holds a store's administrative commands, which faults use: Leader, Hooks and Membership.

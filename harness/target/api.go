@@ -7,9 +7,9 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/apiclient"
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/client/apiclient"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // describedProtocol is a gRPC or HTTP API that the field api describes.

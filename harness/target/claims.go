@@ -6,7 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // The fields of claims are text, because they may contain settings.

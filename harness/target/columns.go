@@ -8,9 +8,9 @@ import (
 	"net/http"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target/alternator"
-	"cartwheel/harness/target/cql"
-	"cartwheel/internal/target/login"
+	"cartwheel/harness/target/client/alternator"
+	"cartwheel/harness/target/client/cql"
+	"cartwheel/harness/target/client/login"
 )
 
 // CQL returns the protocol of Cassandra and ScyllaDB. Clients connect with dial, or over TCP if it

@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // WithCommands returns a copy of the store with new [Store.Ready] and [Store.Quiescent] commands.

@@ -9,8 +9,8 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/yamlfile"
 )
 
 // This file accepts the spellings of the Compose specification (compose-spec/compose-spec,

@@ -4,8 +4,8 @@ import (
 	"context"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/target/thirdparty"
 	"cartwheel/workloads/kv"
 )
 

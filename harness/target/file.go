@@ -5,11 +5,11 @@ import (
 	"fmt"
 	"path/filepath"
 
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/layout"
-	"cartwheel/internal/search/failure"
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/cluster/layout"
+	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/yamlfile"
 )
 
 // A targetFile is a decoded target file. docs/reference/TARGET-FILES.md explains the fields.
@@ -36,7 +36,7 @@ type targetFile struct {
 	Restart       string                      `yaml:"restart"`
 	Build         *buildSpec                  `yaml:"build"`
 	Binary        string                      `yaml:"binary"`
-	Rebuild       string                      `yaml:"rebuild"` // read by internal/search/baseline
+	Rebuild       string                      `yaml:"rebuild"` // read by harness/search/baseline
 	Packages      []string                    `yaml:"packages"`
 	Module        string                      `yaml:"module"`
 	Tags          []string                    `yaml:"tags"`

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // defaultNodes is the number of nodes of a store that does not say how many it has. Three is the

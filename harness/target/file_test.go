@@ -11,7 +11,7 @@ import (
 	"golang.org/x/text/encoding/unicode"
 
 	"cartwheel/harness"
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/internal/yamlfile"
 )
 
 const whole = `name: shop

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/search/findings"
 	"cartwheel/harness/target"
-	"cartwheel/internal/search/findings"
 )
 
 var rewrite = flag.Bool("rewrite", false, "update the tables of findings in the docs")

@@ -3,7 +3,7 @@ package target
 import (
 	"fmt"
 
-	"cartwheel/internal/search/failure"
+	"cartwheel/harness/verdict/failure"
 )
 
 // Known lists what a store's documentation allows, so that a hunt fails only for something new.

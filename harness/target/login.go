@@ -9,9 +9,9 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/optional"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A clientOpener connects a built-in client with the login for its node.

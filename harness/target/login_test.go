@@ -13,7 +13,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/login"
+	"cartwheel/harness/target/client/login"
 )
 
 func TestNoClientFollowsARedirect(t *testing.T) {

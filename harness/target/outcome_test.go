@@ -11,12 +11,12 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/target/alternator"
-	"cartwheel/harness/target/cql"
-	"cartwheel/harness/target/etcd"
-	"cartwheel/harness/target/nats"
-	"cartwheel/harness/target/redis"
-	"cartwheel/harness/target/tarantool"
+	"cartwheel/harness/target/client/alternator"
+	"cartwheel/harness/target/client/cql"
+	"cartwheel/harness/target/client/etcd"
+	"cartwheel/harness/target/client/nats"
+	"cartwheel/harness/target/client/redis"
+	"cartwheel/harness/target/client/tarantool"
 )
 
 // fixedServer starts a server that sends the same answer to every request, or closes the

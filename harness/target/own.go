@@ -5,9 +5,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/harness/cluster/sim/monitor"
-	"cartwheel/harness/target/cartwheel"
+	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/reference/sim/monitor"
 )
 
 // OwnName is the name of the reference store.

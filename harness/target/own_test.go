@@ -8,9 +8,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/target"
-	"cartwheel/harness/target/cartwheel"
 )
 
 // runOnStoredData runs a cluster on the stored data of the release "disks", or on empty disks. It

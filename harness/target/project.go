@@ -8,9 +8,9 @@ import (
 	"path"
 	"slices"
 
+	"cartwheel/harness/cluster/compose"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/cluster/compose"
-	"cartwheel/internal/engine"
+	"cartwheel/harness/engine"
 )
 
 // WithCompose returns the store with the nodes of a compose file, in place of its own. Like

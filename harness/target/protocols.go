@@ -4,16 +4,16 @@ package target
 
 import (
 	"cartwheel/harness"
-	"cartwheel/harness/target/etcd"
-	"cartwheel/harness/target/k2v"
-	"cartwheel/harness/target/nats"
-	"cartwheel/harness/target/redis"
-	"cartwheel/harness/target/riak"
-	"cartwheel/harness/target/swift"
-	"cartwheel/harness/target/tarantool"
-	"cartwheel/harness/target/weaviate"
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/target/sqlclient"
+	"cartwheel/harness/target/client/etcd"
+	"cartwheel/harness/target/client/k2v"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/client/nats"
+	"cartwheel/harness/target/client/redis"
+	"cartwheel/harness/target/client/riak"
+	"cartwheel/harness/target/client/sqlclient"
+	"cartwheel/harness/target/client/swift"
+	"cartwheel/harness/target/client/tarantool"
+	"cartwheel/harness/target/client/weaviate"
 )
 
 // builtinProtocols returns the built-in protocols, by the names that files use.

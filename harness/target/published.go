@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"slices"
 
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/secret"
 )
 
 // A Publication is a published result about a store. With an ID it is a finding: a violation that

@@ -5,7 +5,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // parseRepair returns the mode that the words of [Store.Repair] stand for, and the name of a hook if

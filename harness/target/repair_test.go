@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 func storeWithRepair(fields string) (Store, error) {

@@ -6,7 +6,7 @@ import (
 	"os"
 
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/engine"
+	"cartwheel/harness/engine"
 	"cartwheel/internal/git"
 )
 

@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/engine"
+	"cartwheel/harness/engine"
 )
 
 func TestRevisionIsUnpackedAsItWasCommitted(t *testing.T) {

@@ -9,9 +9,9 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/target/s3client"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/client/s3client"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // s3Protocol is the API of Amazon S3.

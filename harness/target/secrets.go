@@ -7,9 +7,9 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/yamlfile"
 )
 
 // Secrets returns the passwords, tokens and keys that a user's target file contains or refers to,

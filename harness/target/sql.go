@@ -4,8 +4,8 @@ package target
 
 import (
 	"cartwheel/harness"
-	"cartwheel/internal/target/login"
-	"cartwheel/internal/target/sqlclient"
+	"cartwheel/harness/target/client/login"
+	"cartwheel/harness/target/client/sqlclient"
 )
 
 // sqlProtocol returns the protocol of an SQL database.

@@ -2,7 +2,7 @@ package target
 
 import (
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/ssh"
+	"cartwheel/harness/cluster/ssh"
 )
 
 // A Service holds the commands that find, stop and start a store on a host, and print its log. They

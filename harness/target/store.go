@@ -5,11 +5,11 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/cluster/sim"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/layout"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/cluster/layout"
+	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A Store describes a store under test. A zero field means that the store lacks that feature.

@@ -11,7 +11,7 @@ import (
 	"text/template"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A nodeTemplateData holds the values that the templates of a target file can use for one node.

@@ -12,8 +12,8 @@ import (
 	"golang.org/x/mod/semver"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/internal/yamlfile"
 )
 
 // fieldProblems lists what is wrong with the fields of a file.

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strconv"
 
-	"cartwheel/internal/engine"
+	"cartwheel/harness/engine"
 )
 
 // A Variation says what a hunt may vary without changing the store's guarantees.

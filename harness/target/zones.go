@@ -3,7 +3,7 @@ package target
 import (
 	"strings"
 
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 // A zoneList is the field zones: a list of names, or one string with all names.

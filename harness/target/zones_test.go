@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
 )
 
 func TestTemplatesKnowTheZones(t *testing.T) {

@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // EpisodesName is the name of [Episodes].
@@ -34,7 +34,7 @@ func Episodes() harness.Workload {
 			checker.Surviving(checker.Episodes())),
 		Events: []harness.Event{{
 			Name: "a test sequence completed",
-			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+			Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 				return op.F == harness.Episode && op.Kind == harness.OK
 			}),
 		}},

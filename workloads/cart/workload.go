@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 const (
@@ -34,7 +34,7 @@ func Presets() []harness.Workload {
 
 	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
 	hinted, collected := checker.Hinted(), checker.TombstoneCollected()
-	return workload.Presets(cart, []harness.Workload{
+	return workloads.Presets(cart, []harness.Workload{
 		{
 			Name: "cart",
 			Doc:  "clients read a cart, merge its siblings and write it back: no acknowledged add is lost",

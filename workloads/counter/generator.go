@@ -8,7 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 const (
@@ -71,7 +71,7 @@ func (g generatorState) Update(c harness.GenContext, op harness.Op) harness.Gene
 	thread := c.Thread(op.Process)
 	g.sessions = g.sessions.withCompletion(thread, op)
 	if op.F == harness.Get {
-		g.lastReadKey = workload.WithMapEntry(g.lastReadKey, thread, op.Key)
+		g.lastReadKey = workloads.WithMapEntry(g.lastReadKey, thread, op.Key)
 	}
 	return g
 }

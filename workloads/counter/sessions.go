@@ -7,7 +7,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // sessionState is what the sessions know: their last read of each counter, until they write to it,
@@ -91,11 +91,11 @@ func (ss sessionState) withCompletion(thread int, op harness.Op) sessionState {
 	delete(ss.lastReads, at)
 	switch {
 	case op.F == harness.Get && op.Kind == harness.OK:
-		ss.lastReads = workload.WithMapEntry(ss.lastReads, at, readResult{Merge(op.Siblings), op.Token})
+		ss.lastReads = workloads.WithMapEntry(ss.lastReads, at, readResult{Merge(op.Siblings), op.Token})
 	case op.F == harness.Put && op.Kind == harness.OK:
-		ss.own = workload.WithMapEntry(ss.own, at, ss.own[at].withAction(op.Action))
+		ss.own = workloads.WithMapEntry(ss.own, at, ss.own[at].withAction(op.Action))
 	case op.Kind == harness.Info:
-		ss.endedSessions = workload.WithMapEntry(ss.endedSessions, thread, ss.endedSessions[thread]+1)
+		ss.endedSessions = workloads.WithMapEntry(ss.endedSessions, thread, ss.endedSessions[thread]+1)
 		ss.own = maps.Clone(ss.own)
 		maps.DeleteFunc(ss.own, func(k threadKey, _ sessionUpDownCounts) bool { return k.thread == thread })
 	}

@@ -3,7 +3,7 @@ package counter
 import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // Presets returns the counter and its variant. Quorums are sloppy with R = W = 2, so that both
@@ -22,7 +22,7 @@ func Presets() []harness.Workload {
 		)...),
 		Events: []harness.Event{checker.Hinted(), checker.SiblingsMerged(), checker.CutOff()},
 	}
-	return workload.Presets(counter, []harness.Workload{
+	return workloads.Presets(counter, []harness.Workload{
 		{
 			Name: "counter",
 			Doc:  "clients read a counter, merge its siblings and write it back: no acknowledged increment is lost",
@@ -38,7 +38,7 @@ func Presets() []harness.Workload {
 }
 
 // Workload returns "counter" of [Presets].
-func Workload() harness.Workload { return workload.MustFindPreset(Presets(), "counter") }
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "counter") }
 
 // LastWriteWins returns "counter-lww" of [Presets].
-func LastWriteWins() harness.Workload { return workload.MustFindPreset(Presets(), "counter-lww") }
+func LastWriteWins() harness.Workload { return workloads.MustFindPreset(Presets(), "counter-lww") }

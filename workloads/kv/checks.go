@@ -9,18 +9,18 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/harness/history/batch"
+	"cartwheel/workloads"
 )
 
 // partsWithoutSiblings returns a workload for a data type without causal contexts, where only real
 // time orders writes. Clients must support get and the given functions.
 func partsWithoutSiblings(
 	t harness.Terms, k keyKind, data property.Type, functions ...string,
-) (c workload.Parts, err error) {
-	if err := workload.RequireFunctions(t, append([]string{harness.Get}, functions...)); err != nil {
+) (c workloads.Parts, err error) {
+	if err := workloads.RequireFunctions(t, append([]string{harness.Get}, functions...)); err != nil {
 		return c, err
 	}
 
@@ -83,7 +83,7 @@ func withAnomalyNote(c harness.Checker, sentence func(harness.Anomaly) string) h
 
 // addRecencyChecker adds a checker of stale reads. Under a model that allows them, it only measures
 // them.
-func addRecencyChecker(c *workload.Parts, t harness.Terms, recency harness.Checker) {
+func addRecencyChecker(c *workloads.Parts, t harness.Terms, recency harness.Checker) {
 	if t.LocalQuorum && len(t.Zones) > 0 && t.Promise.Base() != harness.SiblingsKept {
 		c.Rereads = true
 		c.Checkers = append(c.Checkers,
@@ -114,13 +114,13 @@ func linearizabilityChecker(data property.Type) harness.Checker {
 
 // partsWithSiblings returns a workload with the operations of w, in which clients merge siblings
 // and pass contexts. The checkers in merged verify that merged values lack no write.
-func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker) (workload.Parts, error) {
+func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Checker) (workloads.Parts, error) {
 	if !t.Contexts {
-		return workload.Parts{}, errors.New(
+		return workloads.Parts{}, errors.New(
 			"with siblings needs clients whose answers carry contexts, and these have none")
 	}
 	if t.LocalQuorum && !t.Promise.HasQuorum() { // a context may come from a read in another zone
-		return workload.Parts{}, errors.New("cannot check local-quorum with siblings: remove it")
+		return workloads.Parts{}, errors.New("cannot check local-quorum with siblings: remove it")
 	}
 
 	verifying := []property.Check{
@@ -157,7 +157,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 		return keys
 	}
 
-	parts := workload.Parts{Checks: verifying, Workload: harness.Workload{
+	parts := workloads.Parts{Checks: verifying, Workload: harness.Workload{
 		Generator: w.Generator, Replay: w.Replay, Checkers: slices.Clip(all[:measured]),
 		Unsettled: unsettled, UnsettledPerKey: true, Adjustable: w.Adjustable,
 	}}

@@ -4,12 +4,12 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/harness/checker/property"
+	"cartwheel/harness/history/batch"
+	"cartwheel/workloads"
 )
 
-var casRegisterWorkload = workload.Definition{
+var casRegisterWorkload = workloads.Definition{
 	Name:   "cas-register",
 	Things: "registers with compare-and-set",
 	Doc:    "registers with conditional writes, some of whose conditions cannot hold",
@@ -22,13 +22,13 @@ const (
 	rememberedKeysMax    = 1024    // keys whose last value the generator remembers
 )
 
-func conditionalWriteParts(t harness.Terms) (p workload.Parts, err error) {
+func conditionalWriteParts(t harness.Terms) (p workloads.Parts, err error) {
 	function := harness.CAS
 	atomic := t.AtomicConditions && t.Promise.Base() != harness.SiblingsKept
 	if (atomic || t.Promise == harness.Linearizable) && t.Has(harness.PutIfAbsent) {
 		function = harness.PutIfAbsent // nothing weaker can check the function without a cas
 	}
-	if err := workload.RequireFunctions(t, []string{function}); err != nil {
+	if err := workloads.RequireFunctions(t, []string{function}); err != nil {
 		return p, err
 	}
 
@@ -53,7 +53,7 @@ func conditionalWriteParts(t harness.Terms) (p workload.Parts, err error) {
 		p.Events = append(p.Events, harness.Event{
 			Name:   "the store evaluated a cas whose condition cannot hold",
 			PerKey: true,
-			Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+			Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 				return op.Kind != harness.Invoke && op.Error == "" &&
 					strings.HasPrefix(op.Element, unwrittenValuePrefix)
 			}),
@@ -129,7 +129,7 @@ func (g conditionalWriteGenerator) Update(c harness.GenContext, op harness.Op) h
 		if len(g.lastValueByKey) >= rememberedKeysMax {
 			g.lastValueByKey = nil
 		}
-		g.lastValueByKey = workload.WithMapEntry(g.lastValueByKey, op.Key, value)
+		g.lastValueByKey = workloads.WithMapEntry(g.lastValueByKey, op.Key, value)
 	}
 	return g
 }

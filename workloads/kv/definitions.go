@@ -5,24 +5,24 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/harness/checker/property"
+	"cartwheel/workloads"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/counter"
 )
 
-var registerWorkload = workload.Definition{
+var registerWorkload = workloads.Definition{
 	Name:   "register",
 	Things: "registers",
 	Doc:    "every key is one value, which several clients write and read",
-	For:    func(t harness.Terms) (workload.Parts, error) { return registerParts(t, kindRegister) },
+	For:    func(t harness.Terms) (workloads.Parts, error) { return registerParts(t, kindRegister) },
 }
 
-var uniqueWorkload = workload.Definition{
+var uniqueWorkload = workloads.Definition{
 	Name:   Unique,
 	Things: "keys that are written once",
 	Doc:    "every write has a new key, so that each lost write shows",
-	For: func(t harness.Terms) (workload.Parts, error) {
+	For: func(t harness.Terms) (workloads.Parts, error) {
 		p, err := registerParts(t, kindUnique)
 		p.WriteOnce = true
 		return p, err
@@ -30,7 +30,7 @@ var uniqueWorkload = workload.Definition{
 }
 
 // registerParts returns a workload of puts and gets.
-func registerParts(t harness.Terms, k keyKind) (workload.Parts, error) {
+func registerParts(t harness.Terms, k keyKind) (workloads.Parts, error) {
 	if t.Promise.Base() != harness.SiblingsKept {
 		return partsWithoutSiblings(t, k, property.Register, harness.Put)
 	}
@@ -40,32 +40,32 @@ func registerParts(t harness.Terms, k keyKind) (workload.Parts, error) {
 	})
 }
 
-var setWorkload = workload.Definition{
+var setWorkload = workloads.Definition{
 	Name:   "set",
 	Things: "sets",
 	Doc:    "all clients add; no acknowledged add may be lost",
-	For: func(t harness.Terms) (workload.Parts, error) {
+	For: func(t harness.Terms) (workloads.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
 			sets := cart.Set()
 			sets.Generator = cart.SmallSets
 			return partsWithSiblings(t, sets, checker.Elements())
 		}
 		adds, puts := []string{harness.Get, harness.Add}, []string{harness.Get, harness.Put}
-		if err := workload.RequireFunctions(t, adds, puts); err != nil {
-			return workload.Parts{}, err
+		if err := workloads.RequireFunctions(t, adds, puts); err != nil {
+			return workloads.Parts{}, err
 		}
-		if workload.RequireFunctions(t, adds) == nil {
+		if workloads.RequireFunctions(t, adds) == nil {
 			return partsWithoutSiblings(t, kindSet, property.Set)
 		}
 		return partsWithoutSiblings(t, kindKeyPerElementSet, property.Register)
 	},
 }
 
-var counterWorkload = workload.Definition{
+var counterWorkload = workloads.Definition{
 	Name:   "counter",
 	Things: "counters",
 	Doc:    "all clients increment; every acknowledged increment must be counted",
-	For: func(t harness.Terms) (workload.Parts, error) {
+	For: func(t harness.Terms) (workloads.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
 			return partsWithSiblings(t, counter.Workload(), checker.Counter())
 		}
@@ -73,25 +73,25 @@ var counterWorkload = workload.Definition{
 	},
 }
 
-var listWorkload = workload.Definition{
+var listWorkload = workloads.Definition{
 	Name:   "list-append",
 	Things: "lists",
 	Doc:    "all clients append in one total order",
-	For: func(t harness.Terms) (workload.Parts, error) {
+	For: func(t harness.Terms) (workloads.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
-			return workload.Parts{}, errors.New("is for stores without siblings")
+			return workloads.Parts{}, errors.New("is for stores without siblings")
 		}
 		return partsWithoutSiblings(t, kindList, property.List, harness.Append)
 	},
 }
 
-var cartWorkload = workload.Definition{
+var cartWorkload = workloads.Definition{
 	Name:   "cart",
 	Things: "carts",
 	Doc:    "carts filled by read, merge and write; only for stores with siblings",
-	For: func(t harness.Terms) (workload.Parts, error) {
+	For: func(t harness.Terms) (workloads.Parts, error) {
 		if t.Promise.Base() != harness.SiblingsKept {
-			return workload.Parts{}, errors.New("needs a store that keeps siblings")
+			return workloads.Parts{}, errors.New("needs a store that keeps siblings")
 		}
 
 		carts := cart.Workload()

@@ -9,20 +9,20 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
-var deleteWorkload = workload.Definition{
+var deleteWorkload = workloads.Definition{
 	Name:   "delete",
 	Things: "registers with deletes",
 	Doc:    "keys are deleted, left alone past the tombstone lifetime, and written again",
 	For:    deleteParts,
 }
 
-func deleteParts(t harness.Terms) (p workload.Parts, err error) {
-	if err := workload.RequireFunctions(t, []string{harness.Get, harness.Put, harness.Delete}); err != nil {
+func deleteParts(t harness.Terms) (p workloads.Parts, err error) {
+	if err := workloads.RequireFunctions(t, []string{harness.Get, harness.Put, harness.Delete}); err != nil {
 		return p, err
 	}
 

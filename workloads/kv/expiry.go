@@ -8,13 +8,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/isolation"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/isolation"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
-var ttlWorkload = workload.Definition{
+var ttlWorkload = workloads.Definition{
 	Name:   "ttl",
 	Things: "values that expire",
 	Doc:    "values have a TTL; none may vanish early, outlive it, or uncover an older value",
@@ -29,11 +29,11 @@ const (
 	deleteSentinelTTL time.Duration = -1
 )
 
-func ttlParts(t harness.Terms) (p workload.Parts, err error) {
+func ttlParts(t harness.Terms) (p workloads.Parts, err error) {
 	if slices.Contains(isolation.Models(), t.Promise) {
 		return p, fmt.Errorf("needs a consistency model of single keys, not %s", t.Promise)
 	}
-	if err := workload.RequireFunctions(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
+	if err := workloads.RequireFunctions(t, []string{harness.Get, harness.Put, harness.PutTTL}); err != nil {
 		return p, err
 	}
 

@@ -10,13 +10,13 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
-	"cartwheel/internal/workload/field"
+	"cartwheel/harness/history/field"
+	"cartwheel/workloads"
 )
 
-var fieldsWorkload = workload.Definition{
+var fieldsWorkload = workloads.Definition{
 	Name:   field.Workload,
 	Things: "fields of rows",
 	Doc:    "single fields of rows are written and removed without a read; the others must stay",
@@ -33,9 +33,9 @@ const (
 	listRowsOneIn        = 30
 )
 
-func fieldsParts(t harness.Terms) (p workload.Parts, err error) {
+func fieldsParts(t harness.Terms) (p workloads.Parts, err error) {
 	needed := []string{harness.Get, harness.Put, harness.GetFields, harness.PutFields}
-	if err := workload.RequireFunctions(t, needed); err != nil {
+	if err := workloads.RequireFunctions(t, needed); err != nil {
 		return p, err
 	}
 	if t.Contexts || t.Promise.Base() == harness.SiblingsKept {

@@ -7,9 +7,9 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 const (
@@ -238,7 +238,7 @@ func (g groupGenerator) Update(c harness.GenContext, op harness.Op) harness.Gene
 	// If a put's token comes without siblings, it may cover values that the client has never seen.
 	// A write with that token would excuse their loss.
 	if op.Kind == harness.OK && len(op.Token) > 0 && (op.F == harness.Get || len(op.Siblings) > 0) {
-		own.tokens = workload.WithMapEntry(own.tokens, thread, op.Token)
+		own.tokens = workloads.WithMapEntry(own.tokens, thread, op.Token)
 	}
 	return g
 }

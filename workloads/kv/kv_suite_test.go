@@ -12,8 +12,8 @@ import (
 	. "github.com/onsi/gomega"
 
 	"cartwheel/harness"
+	"cartwheel/harness/search/findings"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/search/findings"
 	"cartwheel/workloads/spec"
 )
 

@@ -6,12 +6,12 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
-var scanWorkload = workload.Definition{
+var scanWorkload = workloads.Definition{
 	Name:   "scan",
 	Things: deleteWorkload.Things,
 	Doc:    "keys are written and deleted, and meanwhile listed by prefix, page by page",
@@ -24,8 +24,8 @@ const (
 	scanOneIn      = 5 // so that about half of the operations are scans
 )
 
-func scanParts(t harness.Terms) (p workload.Parts, err error) {
-	if err := workload.RequireFunctions(t, []string{harness.Scan}); err != nil {
+func scanParts(t harness.Terms) (p workloads.Parts, err error) {
+	if err := workloads.RequireFunctions(t, []string{harness.Scan}); err != nil {
 		return p, err
 	}
 	if p, err = deleteParts(t); err != nil {
@@ -87,7 +87,7 @@ func (g scanGenerator) Next(c harness.GenContext) (harness.Draw, harness.Generat
 		if c.Rand.IntN(5) == 0 { // a prefix that is a key itself
 			pager.Page.Prefix += strconv.Itoa(1 + c.Rand.IntN(2))
 		}
-		g.pagers = workload.WithMapEntry(g.pagers, c.Thread(process), pager)
+		g.pagers = workloads.WithMapEntry(g.pagers, c.Thread(process), pager)
 	}
 
 	op := harness.Op{Process: process, F: harness.Scan, Page: &pager.Page}

@@ -3,8 +3,8 @@ package kv_test
 import (
 	"time"
 
+	"cartwheel/harness/checker/isolation"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/checker/isolation"
 )
 
 // transactionTrials has each isolation level of a store twice: it satisfies that model, and

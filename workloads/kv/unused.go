@@ -4,14 +4,14 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
+	"cartwheel/workloads"
 	"cartwheel/workloads/transaction"
 )
 
 // workloadByFunction names, for each function, the workload that calls it and requires the least of
 // a store.
-var workloadByFunction = map[string]workload.Definition{
+var workloadByFunction = map[string]workloads.Definition{
 	harness.Put: registerWorkload, harness.Delete: deleteWorkload,
 	harness.CAS: casRegisterWorkload, harness.PutIfAbsent: casRegisterWorkload,
 	harness.Add: setWorkload, harness.Append: listWorkload,

@@ -5,12 +5,12 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 	"cartwheel/workloads/transaction"
 )
 
 // workloadDefinitions lists the workloads for third-party stores. A new one needs only a line here.
-var workloadDefinitions = []workload.Definition{
+var workloadDefinitions = []workloads.Definition{
 	registerWorkload,
 	casRegisterWorkload,
 	uniqueWorkload,

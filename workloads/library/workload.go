@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // partitionsForListing is small, because a listing reads every partition and a run lists often.
@@ -15,7 +15,7 @@ const partitionsForListing = 16
 
 // Presets returns the workloads of the client library.
 func Presets() []harness.Workload {
-	return workload.Presets(harness.Workload{Replay: Replay}, []harness.Workload{
+	return workloads.Presets(harness.Workload{Replay: Replay}, []harness.Workload{
 		// Half of the keys are in the bucket "owners", whose quorums count only owners. Every read
 		// there must show all acknowledged writes. For the other keys, only the final reads must.
 		{
@@ -67,10 +67,10 @@ func checkers() []harness.Checker {
 }
 
 // Workload returns "library" of [Presets].
-func Workload() harness.Workload { return workload.MustFindPreset(Presets(), "library") }
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "library") }
 
 // Listed returns "listed" of [Presets].
-func Listed() harness.Workload { return workload.MustFindPreset(Presets(), "listed") }
+func Listed() harness.Workload { return workloads.MustFindPreset(Presets(), "listed") }
 
 // Expiring returns "expiring" of [Presets].
-func Expiring() harness.Workload { return workload.MustFindPreset(Presets(), "expiring") }
+func Expiring() harness.Workload { return workloads.MustFindPreset(Presets(), "expiring") }

@@ -2,23 +2,23 @@ package register
 
 import (
 	"cartwheel/harness"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // Workload returns "register" of [Presets].
-func Workload() harness.Workload { return workload.MustFindPreset(Presets(), "register") }
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "register") }
 
 // Owners returns "register-owners" of [Presets].
-func Owners() harness.Workload { return workload.MustFindPreset(Presets(), "register-owners") }
+func Owners() harness.Workload { return workloads.MustFindPreset(Presets(), "register-owners") }
 
 // One returns "register-one" of [Presets].
-func One() harness.Workload { return workload.MustFindPreset(Presets(), "register-one") }
+func One() harness.Workload { return workloads.MustFindPreset(Presets(), "register-one") }
 
 // Mended returns "register-mended" of [Presets].
-func Mended() harness.Workload { return workload.MustFindPreset(Presets(), "register-mended") }
+func Mended() harness.Workload { return workloads.MustFindPreset(Presets(), "register-mended") }
 
 // LastWrite returns "register-lww" of [Presets].
-func LastWrite() harness.Workload { return workload.MustFindPreset(Presets(), "register-lww") }
+func LastWrite() harness.Workload { return workloads.MustFindPreset(Presets(), "register-lww") }
 
 // Weak returns "register-weak" of [Presets].
-func Weak() harness.Workload { return workload.MustFindPreset(Presets(), "register-weak") }
+func Weak() harness.Workload { return workloads.MustFindPreset(Presets(), "register-weak") }

@@ -5,7 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // Replay repeats the steps of an earlier run. Each put uses the token of its thread's last
@@ -46,9 +46,9 @@ func (w writerState) Fill(thread int, s harness.Step) (harness.Op, bool) {
 func (w writerState) Saw(thread int, op harness.Op) generator.Memory {
 	switch {
 	case op.Kind == harness.OK && (op.IsWrite() || !w.putContextsOnly):
-		w.tokens = workload.WithMapEntry(w.tokens, threadKey{thread, op.Key}, op.Token)
+		w.tokens = workloads.WithMapEntry(w.tokens, threadKey{thread, op.Key}, op.Token)
 	case op.Kind == harness.Info && op.IsWrite():
-		w.abandoned = workload.WithMapEntry(w.abandoned, op.Key, true)
+		w.abandoned = workloads.WithMapEntry(w.abandoned, op.Key, true)
 	}
 	return w
 }

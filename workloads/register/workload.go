@@ -5,7 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // Presets returns the register and its variants. Each key has one writer.
@@ -13,7 +13,7 @@ func Presets() []harness.Workload {
 	read := harness.ReadOptions{R: 2, Strict: true, Repair: "blocking"}
 	write := harness.WriteOptions{W: 2, Strict: true}
 	register := harness.Workload{Replay: Replay, Checkers: checkers(checker.WriteBack)}
-	return workload.Presets(register, []harness.Workload{
+	return workloads.Presets(register, []harness.Workload{
 		{
 			Name:      "register",
 			Doc:       "one writer per key, strict quorums and blocking read repair: linearizable",
@@ -97,7 +97,7 @@ func missedQuorumEvent() harness.Event {
 	return harness.Event{
 		Name:   "an operation found no quorum",
 		PerKey: true,
-		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
 		}),
 		Needs: checker.KeepsApart,

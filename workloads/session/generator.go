@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 const (
@@ -124,7 +124,7 @@ func (f sessionFloors) withCompletion(session int, op harness.Op) sessionFloors 
 	if op.Process < 0 || op.Kind != harness.OK {
 		return f
 	}
-	return workload.WithMapEntry(f, sessionKey{session, op.Key}, op.Token)
+	return workloads.WithMapEntry(f, sessionKey{session, op.Key}, op.Token)
 }
 
 // Replay repeats the steps of an earlier run, each with what its thread has seen in the new run.

@@ -6,7 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // Presets returns the session workload, whose reads carry floors, and its variants.
@@ -19,7 +19,7 @@ func Presets() []harness.Workload {
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
 		Events:    []harness.Event{replicaBelowFloorEvent(), checker.CutOff()},
 	}
-	return workload.Presets(session, []harness.Workload{
+	return workloads.Presets(session, []harness.Workload{
 		{
 			Name: "session",
 			Doc:  "R = W = 1 without repair, and each read carries its session's last context: read-your-writes and monotonic reads",
@@ -91,7 +91,7 @@ func staleReplicaEvent() harness.Event {
 	return harness.Event{
 		Name:   "a read found a stale replica",
 		PerKey: true,
-		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				slices.ContainsFunc(op.Meta.Replies, func(r harness.Reply) bool {
 					return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
@@ -126,7 +126,7 @@ func retriedPutEvent() harness.Event {
 	return harness.Event{
 		Name:   "a retried put was acknowledged",
 		PerKey: true,
-		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
 		// a shorter run may not have any
@@ -140,7 +140,7 @@ func replicaBelowFloorEvent() harness.Event {
 	return harness.Event{
 		Name:   "a read asked more replicas to catch up with its session",
 		PerKey: true,
-		Count: workload.MatchingOpCounter(func(op harness.Op) bool {
+		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.F == harness.Get && op.Kind == harness.OK && op.Meta != nil &&
 				len(op.Context) > 0 && countReplies(op.Meta) > 1
 		}),

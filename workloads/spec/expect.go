@@ -10,9 +10,9 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/script"
-	"cartwheel/internal/report"
-	"cartwheel/internal/report/label"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding/label"
+	"cartwheel/harness/report"
 )
 
 // ExpectValid fails the spec unless the run is valid.

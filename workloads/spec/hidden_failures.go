@@ -9,7 +9,7 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"cartwheel/harness"
-	"cartwheel/internal/scenario"
+	"cartwheel/harness/scenario"
 )
 
 // A spec cannot make its own failure last: Ginkgo keeps an earlier Skip instead, and FlakeAttempts

@@ -6,14 +6,14 @@ import (
 	"context"
 	"strconv"
 
-	"cartwheel/harness/cluster/k8s/play"
+	"cartwheel/harness/launch/kubernetes"
 	"cartwheel/harness/suite"
 )
 
 // withKubernetes lets runs use kubectl's current context. It reads the command's CARTWHEEL_K8S
 // variables.
 func withKubernetes(ctx context.Context, lookup func(string) (string, bool)) context.Context {
-	var o play.Options
+	var o kubernetes.Options
 	o.Namespace, _ = lookup("CARTWHEEL_K8S_NAMESPACE")
 	o.Registry, _ = lookup("CARTWHEEL_K8S_REGISTRY")
 	o.Load, _ = lookup("CARTWHEEL_K8S_LOAD")

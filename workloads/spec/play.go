@@ -13,10 +13,10 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/report"
+	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/checker/script"
-	"cartwheel/internal/report"
-	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -9,8 +9,8 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
+	"cartwheel/harness/reference"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/target/reference"
 )
 
 // Quorums are the reference store's N, R and W: the replicas of a key, and how many of them a read

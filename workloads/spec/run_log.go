@@ -5,9 +5,9 @@ import (
 	"io"
 	"strings"
 
+	"cartwheel/harness/report"
+	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/report"
-	"cartwheel/internal/report/progress"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -9,11 +9,11 @@ import (
 	"github.com/onsi/ginkgo/v2"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/scenario"
-	"cartwheel/internal/target/reference"
 )
 
 // RunScript is [Play] for a run that a script drives; see package scenario.

@@ -8,7 +8,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload"
+	"cartwheel/workloads"
 )
 
 // defaultRateByWorkload has the default numbers of operations a second. Together they make about
@@ -88,7 +88,7 @@ func requiredEvents(p harness.Workload) (all []harness.Event) {
 	wrote := harness.Event{
 		Name:   "a write was acknowledged",
 		PerKey: true,
-		Count:  workload.MatchingOpCounter(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
+		Count:  workloads.MatchingOpCounter(func(op harness.Op) bool { return op.Kind == harness.OK && op.Changes() }),
 	}
 	for _, e := range append(slices.Clip(p.Events), wrote) {
 		all = append(all, harness.Event{

@@ -8,26 +8,26 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/isolation"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/isolation"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
+	"cartwheel/workloads"
 )
 
 // Bank is the workload whose transactions move money between accounts. A missing account holds 0
 // and accounts may be overdrawn, so a store needs no preparation.
-var Bank = workload.Definition{
+var Bank = workloads.Definition{
 	Name:         "bank",
 	Things:       "bank accounts",
 	Doc:          "transfers between accounts must keep the total constant",
 	Transactions: true,
 	Clients:      defaultClients,
-	For: func(t harness.Terms) (p workload.Parts, err error) {
+	For: func(t harness.Terms) (p workloads.Parts, err error) {
 		p.Generator = withRateLimit(generator.Func(drawBankOp))
 		p.FinalRead = func(string) harness.Op { return readAccounts }
 		p.Invariant = "the bank invariants"

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/checker/property"
+	"cartwheel/harness/finding"
 	"cartwheel/harness/history"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 // finalStateChecker checks the final reads of a history of transactions with the checkers for

@@ -6,7 +6,7 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 const (

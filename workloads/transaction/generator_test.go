@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 func TestWritesAreUniqueAndOnlyCommittedOnesUseUpKeys(t *testing.T) {

@@ -6,7 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 // A keyPrefix is the prefix that the keys of a run have in the store. Targets add it to Op.Keys,

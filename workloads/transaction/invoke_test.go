@@ -6,7 +6,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 // fixedResultClient is a client with one result for every transaction.

@@ -8,11 +8,11 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/isolation"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/generator"
-	"cartwheel/internal/checker/isolation"
-	"cartwheel/internal/checker/property"
-	"cartwheel/internal/workload"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
+	"cartwheel/workloads"
 )
 
 // Transactions conflict only if they overlap, so they need more load than other workloads.
@@ -22,26 +22,26 @@ const (
 )
 
 // ListAppend is the workload whose transactions read lists and append to them.
-var ListAppend = workload.Definition{
+var ListAppend = workloads.Definition{
 	Name:         "txn-list-append",
 	Things:       "transactions on lists",
 	Doc:          "transactions read and append to several lists; finds the most anomalies",
 	Transactions: true,
 	Clients:      defaultClients,
-	For:          func(t harness.Terms) (workload.Parts, error) { return microOpParts(t, false) },
+	For:          func(t harness.Terms) (workloads.Parts, error) { return microOpParts(t, false) },
 }
 
 // Register is the workload whose transactions read and write registers.
-var Register = workload.Definition{
+var Register = workloads.Definition{
 	Name:         "txn-rw-register",
 	Things:       "transactions on registers",
 	Doc:          "transactions read and write several registers",
 	Transactions: true,
 	Clients:      defaultClients,
-	For:          func(t harness.Terms) (workload.Parts, error) { return microOpParts(t, true) },
+	For:          func(t harness.Terms) (workloads.Parts, error) { return microOpParts(t, true) },
 }
 
-func microOpParts(t harness.Terms, registers bool) (p workload.Parts, err error) {
+func microOpParts(t harness.Terms, registers bool) (p workloads.Parts, err error) {
 	if err := checkRequirements(t, isolation.Models(), txn.Txn); err != nil {
 		return p, err
 	}
@@ -63,7 +63,7 @@ func checkRequirements(t harness.Terms, models []harness.ConsistencyModel, funct
 	if t.Repair == harness.RepairNever && t.Promise != harness.StrictSerializable {
 		return errors.New("checks the final state of all replicas, so it needs a store that repairs them")
 	}
-	if err := workload.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Promise) {
+	if err := workloads.RequireFunctions(t, functions); err != nil || slices.Contains(models, t.Promise) {
 		return err
 	}
 	return fmt.Errorf("needs a store that guarantees %s or a stronger isolation model, not %s "+

@@ -6,11 +6,11 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 // Kinds of anomalies that [Availability] finds.

@@ -6,9 +6,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 const (

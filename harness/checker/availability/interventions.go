@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 // From the first intervention on, any node may be refilling or fenced, and strict quorums may fail.

@@ -6,8 +6,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 type (

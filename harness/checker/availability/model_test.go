@@ -5,8 +5,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 // During a partition, a session's read must succeed if the session's previous response came from

@@ -4,7 +4,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 func TestStrictRequestMustSucceedWithEnoughOwners(t *testing.T) {

@@ -8,9 +8,9 @@ import (
 	"sort"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 )
 
 // CausalityBroken is the kind of anomaly that [Causal] finds.

@@ -5,8 +5,8 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 )
 
 // ForeignContext is the kind of anomaly that [Contexts] finds: the store accepted a write whose

@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // Kinds of anomalies that [MVR] finds.

@@ -11,7 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // randomSiblings generates a small history of one or two keys on two replicas that are not always

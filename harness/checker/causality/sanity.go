@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/story"
 )
 
 // Kinds of anomalies that [Sanity] finds.

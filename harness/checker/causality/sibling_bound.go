@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // siblingCountAndBound returns the number of siblings in an answer, including tombstones, and the

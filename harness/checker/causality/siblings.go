@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/story"
 )
 
 // TooManySiblings is the kind of anomaly that [Siblings] finds: a response has more siblings than

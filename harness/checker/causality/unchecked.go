@@ -2,8 +2,8 @@ package causality
 
 import (
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/doubt"
 )
 
 func forbidsAnomaly(t finding.Terms, kind string) bool { return t.Promised == nil || t.Promised(kind) }

@@ -12,7 +12,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history"
 )
 

@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // A Bug is a defect that can be seeded in the simulated store.

@@ -9,10 +9,10 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 )
 
 // Kinds of anomalies that [Elements] finds.

@@ -8,10 +8,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/calls"
 )
 
 // ReturnedElement is an element that a read returns after it was removed.

@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // pnCounter is the value of a counter that clients build on siblings. It is a PN-counter, with

@@ -11,8 +11,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/timeline"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/timeline"
 )
 
 // A countOp is an increment or a read of a small random counter.

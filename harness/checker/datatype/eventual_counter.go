@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 )
 
 // EventualCounter checks counters that only have to converge. The operations are those of

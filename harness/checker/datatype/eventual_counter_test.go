@@ -6,7 +6,7 @@ import (
 
 	"pgregory.net/rapid"
 
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 func TestPossibleSumsAreThoseOfAllSubsets(t *testing.T) {

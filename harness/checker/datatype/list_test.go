@@ -13,7 +13,7 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/finding"
 	"cartwheel/harness/history"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
 )
 
 // Kinds of anomalies that [SiblingCounter] finds.

@@ -10,11 +10,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/calls"
 )
 
 // StoreCounter checks a store's native counters. [harness.Add] adds its Element, an integer. A get

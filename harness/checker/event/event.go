@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/calls"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 // Hinted is the event that a fallback node stored a write for an unreachable owner (section 4.6 of

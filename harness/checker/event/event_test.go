@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // Both mistakes matter: an event that is never required tests nothing, and requiring an impossible

@@ -10,8 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/pbs"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/diskrecord"
+	"cartwheel/harness/history/diskrecord"
+	"cartwheel/harness/history/timeline"
 )
 
 // A builder builds an index from lines that arrive in order. Keys are hashed to one shard per

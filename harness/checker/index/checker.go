@@ -5,8 +5,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/history/batch"
 )
 
 // Collect returns a new collector that uses the terms of the current checker.

@@ -4,7 +4,7 @@ import (
 	"slices"
 	"sync"
 
-	"cartwheel/harness/checker/finding"
+	"cartwheel/harness/finding"
 )
 
 // tombstoneGCKeyCache caches the keys of an index as adjusted by withTombstonesCollected. All

@@ -5,7 +5,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // A lostDisk records a fault that permanently destroyed data on some nodes.

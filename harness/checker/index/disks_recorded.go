@@ -4,7 +4,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/diskrecord"
+	"cartwheel/harness/history/diskrecord"
 )
 
 // A simulation records what all disks held whenever a fault or the operator changed one. Only such

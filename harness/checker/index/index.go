@@ -7,9 +7,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/pbs"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/history/timeline"
 )
 
 // vectorEntriesPerKeyMax limits the total size of one key's vectors to 256 million entries (1 GiB).

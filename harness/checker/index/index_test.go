@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // TestIndexAgreesWithExplicitSets compares the Covered set of every answer with the writes that

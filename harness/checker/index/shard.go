@@ -6,8 +6,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/pbs"
-	"cartwheel/internal/checker/finalstate"
 )
 
 // keyBuildState holds the state of a key that is needed only while the index is built.

@@ -5,7 +5,7 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 var _ optional.IndexSharer = (*Checker)(nil)

@@ -4,7 +4,7 @@ import (
 	"fmt"
 	"time"
 
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 )
 
 // FaultsMax is the maximum number of faults that an explanation lists.

@@ -7,8 +7,8 @@ import (
 	"sync"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/internal/checker/diskrecord"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/history/diskrecord"
 )
 
 // A Stream checks a history line by line, without holding it in memory. It keeps a few hundred

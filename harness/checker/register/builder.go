@@ -9,9 +9,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // registersByBatch yields the registers of each batch, sorted by key. It also yields whether the

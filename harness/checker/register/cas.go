@@ -11,13 +11,13 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/calls"
-	"cartwheel/internal/checker/doubt"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/calls"
+	"cartwheel/harness/history/timeline"
 )
 
 // Register checks that each key is a linearizable register. Values may repeat, and clients may use

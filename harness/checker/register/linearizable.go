@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // A Budget limits searches, which take exponential time in the worst case. [Linearizable] reaches

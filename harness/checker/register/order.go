@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // A linearizationSearch searches for a linearization of the operations on one register. It uses

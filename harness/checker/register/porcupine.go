@@ -13,8 +13,8 @@ import (
 	"github.com/anishathalye/porcupine"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
 )
 
 // stepOverheadBytes is the estimated size of one step of Porcupine's search in bytes, not counting

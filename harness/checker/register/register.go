@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
 )
 
 // A register is a key with a single value, which is initially empty.

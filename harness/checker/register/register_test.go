@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // isLinearizableByBruteForce decides linearizability by trying every order. An operation may come

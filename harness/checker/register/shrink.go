@@ -7,8 +7,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/ddmin"
+	"cartwheel/harness/history/timeline"
+	"cartwheel/internal/ddmin"
 )
 
 // beforeAll is earlier than every operation.

@@ -7,11 +7,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/ddmin"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
+	"cartwheel/internal/ddmin"
 )
 
 // NotTwoAtomic is the kind of anomaly that [Staleness] finds: there is no order of the writes in

@@ -11,7 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // isKAtomic decides k-atomicity by trying every order. newest holds the k most recent values,

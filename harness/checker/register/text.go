@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // hasAppends reports whether clients append text to the key. The result of an append depends on the

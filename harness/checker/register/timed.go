@@ -2,7 +2,7 @@ package register
 
 import (
 	"cartwheel/harness"
-	"cartwheel/internal/checker/property"
+	"cartwheel/harness/checker/property"
 )
 
 // LastValue checks stores without contexts for lost writes: at the end every node must return a

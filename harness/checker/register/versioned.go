@@ -9,7 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/timeline"
+	"cartwheel/harness/history/timeline"
 )
 
 // A versionedRegister is a register whose reads refer to writes by number instead of by value.

@@ -9,11 +9,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // Kinds of anomalies that [Linearizable] and [Zones] find.

@@ -4,8 +4,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/index"
-	"cartwheel/internal/checker/finalstate"
 )
 
 // Writes are identified by their position in [index.Key.Writes].

@@ -5,9 +5,9 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
 )
 
 // CopyWentBack is the kind of anomaly that [Copies] finds: a replica no longer covers a write that

@@ -7,9 +7,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/checkertest"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/internal/checker/diskrecord"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/history/diskrecord"
 )
 
 // The positions of the versions of key x in the tests' records.

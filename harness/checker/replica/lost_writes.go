@@ -6,10 +6,10 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/cause"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/timeline"
 )
 
 // Kinds of anomalies that [LostWrites] finds.

@@ -7,9 +7,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/cause"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/checker/cause"
+	"cartwheel/harness/finding/story"
 )
 
 const (

@@ -7,10 +7,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/checker/timeline"
-	"cartwheel/internal/checker/batch"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
 )
 
 // Progress checks that the store finishes its background work within a time limit after the last

@@ -4,9 +4,9 @@ import (
 	"fmt"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/finding"
 	"cartwheel/harness/checker/index"
-	"cartwheel/internal/checker/diskrecord"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/history/diskrecord"
 )
 
 // vectorsStaySmall is the invariant that restarts and new disks do not make contexts and records

@@ -7,8 +7,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/property"
 	"cartwheel/harness/checker/replica"
-	"cartwheel/internal/checker/property"
 )
 
 // checkThroughNodes checks a history whose final reads are ordinary reads. It returns the verdict,

@@ -16,9 +16,9 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/layout"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/cluster/layout"
+	"cartwheel/harness/optional"
+	"cartwheel/nemesis/inject"
 )
 
 var (

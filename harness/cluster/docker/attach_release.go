@@ -12,7 +12,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // restoreAttachedNodes restores the nodes that the inventory's sidecars are attached to, and

@@ -9,7 +9,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // Kill ends the node's container with SIGKILL, and its network with it. The engine treats that as a

@@ -11,7 +11,7 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/layout"
+	"cartwheel/harness/cluster/layout"
 )
 
 // serviceName returns the container's compose service, or else its own name.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"cartwheel/internal/cluster/layout"
+	"cartwheel/harness/cluster/layout"
 )
 
 func TestAttachedContainersGetRolesOnlyIfSomeLackThePort(t *testing.T) {

@@ -11,7 +11,7 @@ import (
 
 	"github.com/docker/docker/api/types/container"
 
-	"cartwheel/internal/cluster/layout"
+	"cartwheel/harness/cluster/layout"
 )
 
 // Labels that Docker Compose puts on its containers.

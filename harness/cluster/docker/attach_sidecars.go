@@ -12,8 +12,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/nemesis/inject"
 )
 
 // attachedCluster is a cluster of third-party containers. Unlike our pods they lose their network

@@ -18,7 +18,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker/pcap"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // tcpdump records packets in a separate container that shares the pod's network namespace, so the

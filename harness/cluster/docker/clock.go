@@ -13,7 +13,7 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 const (

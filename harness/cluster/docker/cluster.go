@@ -14,8 +14,8 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/nemesis/inject"
 )
 
 // ErrNotRunning is returned by methods that need a started cluster.

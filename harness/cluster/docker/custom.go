@@ -9,8 +9,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
+	"cartwheel/nemesis/inject"
 )
 
 var (

@@ -7,8 +7,8 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
+	"cartwheel/harness/runner/monitor"
 )
 
 var _ optional.PointCounter = (*thirdPartyCluster)(nil)

@@ -7,8 +7,8 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/fault/tracer"
+	"cartwheel/nemesis/inject"
+	"cartwheel/nemesis/inject/tracer"
 )
 
 // DiskFaults lists the supported disk faults. If the engine forbids ptrace, these are only the

@@ -8,7 +8,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 var _ optional.WriteWatcher = thirdPartyDisks{}

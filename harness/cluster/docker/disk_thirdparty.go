@@ -11,8 +11,8 @@ import (
 	"github.com/docker/docker/client"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
+	"cartwheel/nemesis/inject"
 )
 
 var _ optional.FaultLimiter = thirdPartyDisks{}

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // needEngine skips tests that need a real engine, unless they were asked for.

@@ -11,8 +11,8 @@ import (
 
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/fault/inject"
 	"cartwheel/internal/runname"
+	"cartwheel/nemesis/inject"
 )
 
 // A Check is the result of one test by [Examine].

@@ -14,9 +14,9 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"cartwheel/harness"
+	"cartwheel/harness/optional"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/optional"
+	"cartwheel/nemesis/inject"
 )
 
 var (

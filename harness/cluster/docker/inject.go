@@ -3,7 +3,7 @@ package docker
 import (
 	"context"
 
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // The fault tooling of a [Cluster], for nodes that run on another backend.

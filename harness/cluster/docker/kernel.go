@@ -8,7 +8,7 @@ import (
 
 	"github.com/docker/docker/client"
 
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // detectTimeout limits finding out what the kernel supports, including the build of the shaper.

@@ -19,8 +19,8 @@ import (
 	"github.com/docker/docker/pkg/stdcopy"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/runner/monitor"
 )
 
 // Monitor returns the sources from which the runner detects crashes of the nodes.

@@ -11,9 +11,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/exits"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/nemesis/inject/exits"
 )
 
 // bufferedReportsMax is how many reports wait for the next run. The sidecar then has to wait.

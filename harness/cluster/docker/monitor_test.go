@@ -8,9 +8,9 @@ import (
 	"testing"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
 	"cartwheel/harness/cluster/clustertest"
-	"cartwheel/internal/checker/crash"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // perlListener listens at port 7000. SIGHUP makes it open the port again, and SIGUSR1 makes it exit.

@@ -7,7 +7,7 @@ import (
 	"strconv"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // withWrapperRestarts adds the restarts that the engine does not see, because a script or a

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // Options say what a [Cluster] runs.

@@ -26,7 +26,7 @@ import (
 	"golang.org/x/sync/errgroup"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // A pod is one node: its containers' ids and where it is reached.

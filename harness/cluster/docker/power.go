@@ -17,9 +17,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/fault/powerloss"
-	"cartwheel/internal/fault/tracer"
+	"cartwheel/nemesis/inject"
+	"cartwheel/nemesis/inject/powerloss"
+	"cartwheel/nemesis/inject/tracer"
 )
 
 // In a run with power loss, a node's data volume is ext4 on a loop device. One more container of

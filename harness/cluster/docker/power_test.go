@@ -12,7 +12,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/powerloss"
+	"cartwheel/nemesis/inject/powerloss"
 )
 
 // loopPod is an idle pod with its data on a loop device.

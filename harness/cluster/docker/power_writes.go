@@ -10,7 +10,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // undroppableWrites are the writes of a store that a power loss cannot drop, see

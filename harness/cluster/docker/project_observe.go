@@ -13,7 +13,7 @@ import (
 
 	"github.com/docker/docker/api/types/mount"
 
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // An Observation is what a container did while its project started.

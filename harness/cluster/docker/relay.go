@@ -11,7 +11,7 @@ import (
 	"github.com/docker/go-connections/nat"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // A relay is a container that forwards clients to nodes whose ports are not published and whose

@@ -9,7 +9,7 @@ import (
 	"slices"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // ErrFixed means that the store under test does not say how a node joins.

@@ -13,7 +13,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // datagramStats is a chatter's statistics about the datagrams from one peer.

@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 	"cartwheel/internal/ctxtime"
 )
 

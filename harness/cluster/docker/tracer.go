@@ -9,9 +9,9 @@ import (
 	"github.com/docker/docker/api/types/container"
 
 	"cartwheel/harness"
-	"cartwheel/internal/fault/inject"
-	"cartwheel/internal/fault/tracer"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
+	"cartwheel/nemesis/inject"
+	"cartwheel/nemesis/inject/tracer"
 )
 
 var _ optional.PointCounter = (*Cluster)(nil)

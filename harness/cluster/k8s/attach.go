@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // An Attached cluster is a StatefulSet that is already running. It tracks pods that are replaced,

@@ -11,7 +11,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/optional"
+	"cartwheel/harness/optional"
 )
 
 var _ optional.Restorer = (*Attached)(nil)

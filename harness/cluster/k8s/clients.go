@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // clientPod is the pod in which clients run. Their container may have any image, so our tools are

@@ -12,7 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/nemesis/inject"
 )
 
 // Options configure a cluster. All fields are required.

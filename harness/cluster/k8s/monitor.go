@@ -15,7 +15,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
 )
 
 // Monitor is for the runner. It returns how to observe the nodes for crashes.

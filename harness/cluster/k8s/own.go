@@ -14,8 +14,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/cluster/monitor"
-	"cartwheel/internal/fault/inject"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/nemesis/inject"
 )
 
 // An Own cluster runs the reference store as a StatefulSet. Its data lasts as long as its pods. It

@@ -16,10 +16,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/lab/anomaly"
-	"cartwheel/harness/mutation"
+	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/search/mutation"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/search/campaign"
-	"cartwheel/internal/search/program"
 	"cartwheel/nemesis/schedule"
 )
 

@@ -7,7 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
 )

@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/search/program"
+	"cartwheel/harness/search/program"
 )
 
 // A node that panics or deadlocks takes down its worker process. The search must name the seed,

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/search/program"
 )
 
 // addBugFlags adds the flags that choose a bug for the store.
@@ -19,7 +19,7 @@ func addBugFlags(f *pflag.FlagSet, b *program.Bug) {
 }
 
 const (
-	mutantUsage = "build the store with this seeded bug, such as M48; harness/mutation/catalogue/README.md lists them"
+	mutantUsage = "build the store with this seeded bug, such as M48; harness/search/mutation/catalogue/README.md lists them"
 )
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.

@@ -13,12 +13,12 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/checker/batch"
-	"cartwheel/internal/checker/imported"
-	"cartwheel/internal/report"
-	"cartwheel/internal/target/thirdparty"
+	"cartwheel/harness/target/thirdparty"
+	"cartwheel/harness/verdict/imported"
 )
 
 func (a *app) checkCommand() *cobra.Command {

@@ -8,9 +8,9 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/internal/checker/imported"
-	"cartwheel/internal/report"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/harness/report"
+	"cartwheel/harness/verdict/imported"
+	"cartwheel/internal/plaintext"
 )
 
 // modelCheckFlags holds the flags of "check --model".

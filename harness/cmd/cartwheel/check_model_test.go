@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/checker/imported/importedtest"
+	"cartwheel/harness/verdict/imported/importedtest"
 )
 
 func TestCheckModelPrintsVerdictsAndErrors(t *testing.T) {

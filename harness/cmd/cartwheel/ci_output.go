@@ -9,9 +9,9 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/report"
+	"cartwheel/harness/search/hunt"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/report"
-	"cartwheel/internal/search/hunt"
 )
 
 // ciOutput names the files that receive results for a CI system, and collects those results.

@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/finding/story"
 )
 
 func (a *app) cleanCommand() *cobra.Command {

@@ -14,13 +14,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/bridge/rules"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/search/failure"
-	"cartwheel/internal/text/plaintext"
-	"cartwheel/internal/text/secret"
+	"cartwheel/harness/target/rules"
+	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/secret"
 )
 
 func (a *app) clientCommand() *cobra.Command {

@@ -6,10 +6,10 @@ import (
 	"strings"
 
 	"cartwheel/harness/bridge"
-	"cartwheel/harness/bridge/rules"
-	"cartwheel/harness/checker/story"
-	"cartwheel/internal/search/failure"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/target/rules"
+	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
 )
 
 // A rulePrinter prints and counts the results of "client check".

@@ -112,7 +112,7 @@ func TestClientCheckSaysWhichRuleIsBroken(t *testing.T) {
 func TestClientCheckAcceptsTheEntryThatItPrints(t *testing.T) {
 	t.Setenv("PATH", strings.TrimPrefix(bridgetest.Python(t), "PATH="))
 	_, address := bridgetest.Serve(t)
-	source, err := os.ReadFile("../../bridge/rules/testdata/full.py")
+	source, err := os.ReadFile("../../target/rules/testdata/full.py")
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -7,11 +7,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/report"
 )
 
 func (a *app) compareCommand() *cobra.Command {

@@ -13,13 +13,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/report"
+	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/report"
-	"cartwheel/internal/search/campaign"
-	"cartwheel/internal/search/program"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/secret"
 )
 
 // A storeComparison alternates between two configurations. Each is a store's name followed by flags

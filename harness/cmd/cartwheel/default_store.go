@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/scaffold"
+	"cartwheel/harness/target/scaffold"
 )
 
 // noteUnusedTargetFile says that a command tests the reference store, if no flag chooses a store

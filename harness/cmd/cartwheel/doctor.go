@@ -8,10 +8,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 )
 
 // errCannotRunContainers means that this machine cannot run a cluster in containers.

@@ -12,8 +12,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
+	"cartwheel/harness/scenario/export"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/scenario/export"
 	"cartwheel/store/build"
 )
 

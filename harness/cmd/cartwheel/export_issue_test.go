@@ -10,7 +10,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine"
+	"cartwheel/harness/engine"
 )
 
 // storeRun writes the folder of a run with a stale read of a key.

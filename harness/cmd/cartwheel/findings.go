@@ -9,8 +9,8 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/search/findings"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/search/findings"
 )
 
 func (a *app) findingsCommand() *cobra.Command {

@@ -8,7 +8,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/engine/option"
+	"cartwheel/harness/launch/option"
 )
 
 // A helpGroup is a heading in the help, and the names of the commands or flags below it. A name

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/engine/runflags"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/workloads/kv"
 )
 

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
+	"cartwheel/harness/cluster/ssh"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/cluster/ssh"
-	"cartwheel/internal/text/plaintext"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/secret"
 )
 
 // printHostPlan prints what a run would do on hosts, and where.

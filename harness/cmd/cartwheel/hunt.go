@@ -14,15 +14,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/search"
+	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/search"
-	"cartwheel/internal/search/hunt"
 )
 
 // huntOptions say what a hunt searches, and where it runs.

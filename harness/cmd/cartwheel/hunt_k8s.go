@@ -11,7 +11,7 @@ import (
 
 	"cartwheel/harness/cluster/k8s/job"
 	"cartwheel/harness/cluster/k8s/kube"
-	"cartwheel/internal/search/hunt"
+	"cartwheel/harness/search/hunt"
 )
 
 // huntOnKubernetes has pods run the parts, and merges them here.

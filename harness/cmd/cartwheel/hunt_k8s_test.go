@@ -5,7 +5,7 @@ import (
 	"testing"
 
 	"cartwheel/harness/cluster/k8s/job"
-	"cartwheel/internal/search/hunt"
+	"cartwheel/harness/search/hunt"
 )
 
 func TestHuntInAPodPrintsItsPartLast(t *testing.T) {

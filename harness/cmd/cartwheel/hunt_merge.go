@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/report"
-	"cartwheel/internal/search/hunt"
+	"cartwheel/harness/report"
+	"cartwheel/harness/search/hunt"
 )
 
 func (a *app) mergeCommand() *cobra.Command {

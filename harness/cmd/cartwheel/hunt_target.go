@@ -13,12 +13,12 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/report"
+	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/realnodes"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/report"
-	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/realnodes"
 )
 
 // seedsWithinBudget is the default number of seeds with a budget. It is so large that the budget

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/runflags"
 )
 
 // cancelingWriter cancels a command when it prints a text.

@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/internal/search/program"
+	"cartwheel/harness/search/program"
 )
 
 func (a *app) imagesCommand() *cobra.Command {

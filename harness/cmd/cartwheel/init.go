@@ -7,7 +7,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/suite"
-	"cartwheel/internal/scaffold"
+	"cartwheel/harness/target/scaffold"
 )
 
 func (a *app) initCommand() *cobra.Command {

@@ -7,10 +7,10 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/harness/checker/story"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/suite"
 )
 

@@ -5,9 +5,9 @@ package main
 import (
 	"os"
 
-	"cartwheel/internal/fault/sidecar"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/resource"
+	"cartwheel/nemesis/inject/sidecar"
 )
 
 func main() {

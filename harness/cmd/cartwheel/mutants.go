@@ -12,9 +12,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/search/mutants"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/search/mutants"
-	"cartwheel/internal/search/program"
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
@@ -31,7 +31,7 @@ counts as found when the expected checker reports the expected anomaly. A crash,
 another anomaly does not count. Then the correct store, the control, does the same runs and must be
 valid.
 
-harness/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
+harness/search/mutation/catalogue/README.md lists the bugs, each with its workload and faults.
 Without IDs all bugs are tested; in containers only those that are marked for it. Results are
 saved after every run, and --resume continues after an interruption.
 
@@ -44,7 +44,7 @@ invalid, 2 the control has no verdict.`,
 		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker
-  cartwheel mutants --control 1000 --document harness/mutation/catalogue/README.md
+  cartwheel mutants --control 1000 --document harness/search/mutation/catalogue/README.md
   cartwheel mutants --resume results/20260101T000000Z-mutants
   cartwheel mutants --random 100                # which share of random mutants is detected?`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {

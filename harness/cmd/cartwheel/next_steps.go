@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/search/hunt"
 )
 
 // printNextStepsAfterTest prints the commands that follow a test of a user's store.

@@ -9,7 +9,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/k8s/hold"
-	"cartwheel/harness/cluster/k8s/remote"
+	"cartwheel/harness/launch/kubernetes/remote"
 )
 
 // inPodCommand is the hidden command that a Kubernetes run executes in the pods that it creates.

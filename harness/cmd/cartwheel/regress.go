@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/runner"
-	"cartwheel/internal/search"
-	"cartwheel/internal/search/failure"
+	"cartwheel/harness/search"
+	"cartwheel/harness/verdict/failure"
 )
 
 // exitBisectSkip makes "git bisect run" skip a commit, see git-bisect(1).

@@ -9,10 +9,10 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim/seeds"
+	"cartwheel/harness/finding/label"
+	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/search/seeds"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/report/label"
-	"cartwheel/internal/search/campaign"
 )
 
 // repeatTest runs a test several times and prints how often it failed. On real machines a seed

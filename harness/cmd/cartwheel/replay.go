@@ -13,12 +13,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/search"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/report"
-	"cartwheel/internal/search"
-	"cartwheel/internal/search/program"
 )
 
 // errHistoryDiffers means that a simulated run gave another history than before.

@@ -14,20 +14,20 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
-	"cartwheel/harness/cluster/k8s/play"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch/kubernetes"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/screen"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/search/program"
-	"cartwheel/internal/text/plaintext"
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/text/storeerror"
-	"cartwheel/internal/workload/custom"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/screen"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/storeerror"
 	"cartwheel/store/build"
 	"cartwheel/store/manual"
+	"cartwheel/workloads/custom"
 )
 
 // Exit codes of every command.
@@ -44,10 +44,10 @@ type app struct {
 	lookupEnv        func(string) (string, bool) // reads environment variables
 	out              io.Writer
 	err              io.Writer
-	verdict          harness.Verdict // set by commands that check a history
-	ci               ciOutput        // set by those that also write results for CI systems
-	k8s              play.Options    // set by those that use Kubernetes
-	showMeasurements bool            // print measurements for benchmarks
+	verdict          harness.Verdict    // set by commands that check a history
+	ci               ciOutput           // set by those that also write results for CI systems
+	k8s              kubernetes.Options // set by those that use Kubernetes
+	showMeasurements bool               // print measurements for benchmarks
 }
 
 // errUsage marks wrong arguments.

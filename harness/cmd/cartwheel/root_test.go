@@ -8,7 +8,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/engine/runflags"
+	"cartwheel/harness/launch/runflags"
 	"cartwheel/store/build"
 )
 
@@ -81,7 +81,7 @@ func TestExitCodes(t *testing.T) {
 		},
 		{
 			name: "no such mutant", args: []string{"test", "--cluster", "sim", "--mutant", "M00"},
-			code: exitUsage, says: "there is no mutant \"M00\": harness/mutation/catalogue/README.md lists them",
+			code: exitUsage, says: "there is no mutant \"M00\": harness/search/mutation/catalogue/README.md lists them",
 		},
 		{
 			name: "two bugs", args: []string{"test", "--mutant", "M14", "--overlay", "x.json"},

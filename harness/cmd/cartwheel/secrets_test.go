@@ -11,8 +11,8 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/internal/text/secret"
-	"cartwheel/internal/text/secret/secrettest"
+	"cartwheel/internal/secret"
+	"cartwheel/internal/secret/secrettest"
 )
 
 // leakyClient prints its arguments, its greeting and the file "encoded". It acknowledges puts and

@@ -11,7 +11,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/report"
+	"cartwheel/harness/report"
 )
 
 func (a *app) serveCommand() *cobra.Command {

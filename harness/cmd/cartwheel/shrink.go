@@ -11,13 +11,13 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/report"
+	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/shrink"
+	"cartwheel/harness/search/program"
+	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/report"
-	"cartwheel/internal/report/progress"
-	"cartwheel/internal/search/program"
 )
 
 // realNodeShrinkBudget is the default time for shrinking on real nodes, where each try takes a

@@ -12,10 +12,10 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/search"
-	"cartwheel/internal/search/hunt"
-	"cartwheel/internal/search/program"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/search"
+	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/program"
 )
 
 func (a *app) simCommand() *cobra.Command {

@@ -11,11 +11,11 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartwheel/harness/cluster/sim"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/reference/sim"
+	"cartwheel/harness/search"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/option"
-	"cartwheel/internal/engine/runflags"
-	"cartwheel/internal/search"
 )
 
 // addSearchFlags adds the flags of a search. The command then accepts every flag of "cartwheel

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/search"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/search"
 )
 
 // If the variable beCartwheel is set, the test binary acts as the cartwheel command. A search

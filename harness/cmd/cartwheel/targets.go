@@ -8,11 +8,11 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	cartwheelstore "cartwheel/harness/reference/cartwheel"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
-	cartwheelstore "cartwheel/harness/target/cartwheel"
-	"cartwheel/internal/text/plaintext"
-	"cartwheel/internal/text/secret"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/secret"
 )
 
 func (a *app) targetsCommand() *cobra.Command {

@@ -15,15 +15,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/report"
+	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/screen"
+	"cartwheel/harness/search/program"
 	"cartwheel/harness/suite"
-	"cartwheel/internal/engine/runflags"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/report"
-	"cartwheel/internal/report/progress"
-	"cartwheel/internal/search/program"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/screen"
 	"cartwheel/workloads/kv"
 )
 

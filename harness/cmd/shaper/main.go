@@ -16,7 +16,7 @@ package main
 import (
 	"os"
 
-	"cartwheel/internal/fault/sidecar"
+	"cartwheel/nemesis/inject/sidecar"
 )
 
 func main() { os.Exit(sidecar.Run(os.Args[1:], os.Stdin, os.Stdout, os.Stderr)) }

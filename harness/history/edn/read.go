@@ -14,7 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/history"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 // Options of a reader.

@@ -9,7 +9,7 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/internal/workload/txn"
+	"cartwheel/harness/history/txn"
 )
 
 func TestTransactionsSurviveWritingAndReading(t *testing.T) {

@@ -3,7 +3,7 @@
 # Compares hunts in Docker with those of a revision, and prints a Markdown table. The two programs
 # alternate, and each figure is the median of ROUNDS (default 1). TIME is the budget of the hunts that
 # count faults (default 5m). It fails only if a hunt has the wrong verdict.
-. internal/make/common.sh
+. harness/dev/make/common.sh
 . harness/lab/bench/compare.sh
 export LC_ALL=C
 revision=$2 rounds=${3:-1}

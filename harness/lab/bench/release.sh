@@ -4,7 +4,7 @@
 # prints Markdown tables. The two sides of a row alternate, and each figure is the median of ROUNDS
 # (default 3). It fails only if a command does. With "long" it measures long histories instead, also
 # against Porcupine. OPS is then the number of operations of a whole run (default 1000000).
-. internal/make/common.sh
+. harness/dev/make/common.sh
 need /usr/bin/time time
 . harness/lab/bench/compare.sh
 export LC_ALL=C
@@ -16,7 +16,7 @@ trap '[ -z "$store" ] || kill "$store"; rm -rf "$dir"' EXIT
 build_programs "$1" "$revision" "$dir"
 if [ "${4:-}" = long ]; then
 	go build -o "$dir/" ./harness/lab/bench/testdata/{porcupine,memstore}
-	go test -c -o "$dir/soak" ./internal/checker/batch
+	go test -c -o "$dir/soak" ./harness/history/batch
 fi
 cd "$dir"
 

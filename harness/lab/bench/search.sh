@@ -7,7 +7,7 @@
 # Hunts for known bugs with nothing but a store, its version and a budget, and prints a Markdown
 # table. A control is a store without the bug. The script fails only if a control is invalid or a
 # hunt breaks off: a miss is a measurement.
-. internal/make/common.sh
+. harness/dev/make/common.sh
 
 cartwheel=$PWD/bin/cartwheel
 mkdir -p "$RESULTS"

@@ -8,11 +8,11 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/sim"
 	"cartwheel/harness/history"
+	"cartwheel/harness/reference/cartwheel"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
-	"cartwheel/harness/target/cartwheel"
 )
 
 // A simulatedLoad is a load on a simulated cluster of five nodes.

@@ -6,7 +6,7 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )

@@ -9,7 +9,7 @@ import (
 	"text/tabwriter"
 	"time"
 
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/client"
 )

@@ -20,7 +20,7 @@ import (
 	"google.golang.org/grpc/codes"
 	"google.golang.org/grpc/status"
 
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/build"
 	"cartwheel/store/client"

@@ -13,7 +13,7 @@ import (
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
 	"cartwheel/store"
 	"cartwheel/store/build"
 	"cartwheel/store/clock"

@@ -9,7 +9,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/internal/text/yamlfile"
+	"cartwheel/internal/yamlfile"
 	"cartwheel/store/spelling"
 )
 

@@ -10,9 +10,9 @@ import (
 	"github.com/onsi/gomega"
 	"github.com/onsi/gomega/types"
 
-	"cartwheel/internal/cluster/monitor"
+	"cartwheel/harness/runner/monitor"
+	"cartwheel/harness/scenario"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/internal/scenario"
 )
 
 // An asyncAssertion is what Eventually and Consistently return in a script. The methods of Gomega's

@@ -9,7 +9,7 @@ import (
 	"github.com/onsi/gomega/matchers"
 	"github.com/onsi/gomega/types"
 
-	"cartwheel/internal/scenario"
+	"cartwheel/harness/scenario"
 )
 
 // An expectation is one call of Expect, Eventually or Consistently.

@@ -7,7 +7,7 @@ import (
 	"github.com/onsi/gomega"
 	"github.com/onsi/gomega/types"
 
-	"cartwheel/internal/scenario"
+	"cartwheel/harness/scenario"
 )
 
 // gomegaInUse is set while a script has replaced the default Gomega.

@@ -38,7 +38,7 @@ func newUserModule(t *testing.T) userModule {
 		"go.mod":           fmt.Sprintf("%s\nrequire cartwheel v0.0.0\nreplace cartwheel => %q\n", goMod, root),
 		"go.sum":           readFile(g, root+"/go.sum"),
 		"store_test.go":    regexp.MustCompile("(?s)```go\n(.*?)```").FindStringSubmatch(guide)[1],
-		"exported_test.go": readFile(g, root+"/internal/scenario/export/testdata/exported_test.go"),
+		"exported_test.go": readFile(g, root+"/harness/scenario/export/testdata/exported_test.go"),
 	} {
 		g.Expect(os.WriteFile(filepath.Join(dir, name), []byte(text), 0o644)).To(Succeed())
 	}

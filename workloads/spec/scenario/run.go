@@ -14,10 +14,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/gotest"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/scenario"
 	"cartwheel/workloads/spec"
 )
 

@@ -6,7 +6,7 @@ import (
 	"slices"
 	"strings"
 
-	"cartwheel/internal/report"
+	"cartwheel/harness/report"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -12,9 +12,9 @@ import (
 	"time"
 
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/screen"
 	"cartwheel/internal/interrupt"
-	"cartwheel/internal/text/plaintext"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/screen"
 	specs "cartwheel/workloads/spec"
 )
 

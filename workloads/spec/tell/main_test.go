@@ -13,8 +13,8 @@ import (
 
 	"github.com/google/go-cmp/cmp"
 
-	"cartwheel/harness/screen"
-	"cartwheel/internal/report"
+	"cartwheel/harness/report"
+	"cartwheel/internal/screen"
 	"cartwheel/workloads/spec/mark"
 )
 

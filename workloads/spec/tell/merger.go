@@ -9,8 +9,8 @@ import (
 	"sync"
 	"time"
 
-	"cartwheel/harness/screen"
-	"cartwheel/internal/report/progress"
+	"cartwheel/harness/report/progress"
+	"cartwheel/internal/screen"
 	"cartwheel/workloads/spec/mark"
 )
 

@@ -7,7 +7,7 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/internal/report"
+	"cartwheel/harness/report"
 )
 
 // finish prints why specs failed and the summary, and writes the page of the job into the results

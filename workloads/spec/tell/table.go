@@ -8,7 +8,7 @@ import (
 	"strings"
 	"text/tabwriter"
 
-	"cartwheel/harness/checker/story"
+	"cartwheel/harness/finding/story"
 	"cartwheel/harness/runner"
 	"cartwheel/workloads/spec/mark"
 )

@@ -1,0 +1,273 @@
+package property
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding"
+	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/optional"
+)
+
+var _ optional.MinimalExplainer = replicasChecker{}
+
+// Kinds of anomalies that only [ReplicasChecker] finds.
+const (
+	// UnderReplicated is a write that was acknowledged with fewer than W copies.
+	UnderReplicated = "under-replicated-write"
+	// ForgottenWrite is an acknowledged write that a node's own copy showed before a crash, and
+	// lacked after the restart.
+	ForgottenWrite = "forgotten-write"
+)
+
+// ReplicasChecker checks the samples of the nodes' own copies, see [harness.Workload.CrashReads].
+// An anomaly is a violation only if the terms include a claim that forbids the anomaly. The keys of
+// the history may have different data types.
+func ReplicasChecker(terms harness.Terms) harness.Checker {
+	return replicasChecker{batch.NewChecker("replicas", func(ctx context.Context, h *batch.History) harness.Finding {
+		return checkReplicas(ctx, terms, h)
+	})}
+}
+
+type replicasChecker struct{ batch.Checker }
+
+// ExplainsMinimally marks the explanations as complete: each has a write and a few reads.
+func (replicasChecker) ExplainsMinimally() {}
+
+// A replicasCheck is the state of one check.
+type replicasCheck struct {
+	*copySamples
+	found     *finding.Collector            // only counts
+	examples  map[string]*finding.Collector // by workload, see [sampledKey.workload]
+	losses    []copyLoss
+	unclaimed map[string]int // by kind: anomalies that no claim forbids
+	// the first crash of each kind of fault in which a copy has lost a write
+	lossyCrashes []harness.Fault
+
+	durabilityDoubts []string // why the claim of durable replicas could not be decided
+
+	convergenceWaitOver bool // the wait for the copies to converge is over
+	undecided           undecidedKeyCounts
+	replication         replicationCounts
+
+	comparedReadPairs, pairsAcrossCrash int // pairs of successive reads of a copy
+
+	// The cases of each claim, see [replicasCheck.claims].
+	replicaCountCases, writeQuorumCases, convergenceCases claim.CaseCounter
+	knownOwnerCases, noRollbackCases, durabilityCases     claim.CaseCounter
+	spread, writtenInZones, agreed                        claim.CaseCounter
+
+	// readAcrossCrash is set if some copy was read both before and after a crash, even if its node
+	// did not own the key.
+	readAcrossCrash bool
+}
+
+// copyAnomalyTexts has the summary text of each kind of anomaly, the worst kind first. If no claim
+// forbids a kind, the kind causes a warning if it has advice, and is otherwise only counted.
+var copyAnomalyTexts = []struct{ kind, one, many, text, advice string }{
+	{UnderReplicated, "write", "writes", "had fewer than W copies when acknowledged", ""},
+	{
+		ForgottenWrite, "local copy", "local copies", "lost an acknowledged write in a crash",
+		"if a replica should keep what it has shown, pass --durable-replicas",
+	},
+	{
+		replica.CopyWentBack, "local copy", "local copies", "went back or vanished without a crash",
+		"if a replica should keep what it has shown, state replication in the target file",
+	},
+	{ConflictingOwners, "key", "keys", "had different owners according to different nodes", ""},
+	{TooFewZones, "key", "keys", "had replicas in too few zones", ""},
+	{replica.MissingReplica, "key", "keys", "lacked a copy on an owner before the final reads", ""},
+	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
+}
+
+// copyLeads maps a kind of anomaly to the kind of [harness.Lead] that the finding gets if no claim
+// forbids the anomaly.
+var copyLeads = map[string]string{
+	ForgottenWrite:         harness.LeadLostCopy,
+	replica.CopyWentBack:   harness.LeadStaleCopy,
+	replica.MissingReplica: harness.LeadStaleCopy,
+	replica.Divergent:      harness.LeadStaleCopy,
+}
+
+func copyAnomalyKinds() (kinds []string) {
+	for _, a := range copyAnomalyTexts {
+		kinds = append(kinds, a.kind)
+	}
+	return kinds
+}
+
+// report records a violation in a key.
+func (c *replicasCheck) report(k *sampledKey, kind string, rank int, explain func() harness.Anomaly) {
+	if c.examples[k.workload()] == nil {
+		c.examples[k.workload()] = finding.Collect(finding.Terms{}, copyAnomalyKinds()...)
+	}
+	c.examples[k.workload()].Add(kind, rank, explain)
+	c.found.Add(kind, rank, explain)
+}
+
+// leadsOf returns the leads of one kind. Each kind of crash loses writes for its own reasons.
+func (c *replicasCheck) leadsOf(kind, text string) (leads []harness.Lead) {
+	if kind != harness.LeadLostCopy {
+		return []harness.Lead{{Kind: kind, Text: text}}
+	}
+
+	for _, f := range c.lossyCrashes {
+		leads = append(leads, harness.Lead{Kind: kind, Text: text, Fault: f.ID})
+	}
+	return leads
+}
+
+func (c *replicasCheck) reportIfClaimed(
+	k *sampledKey, kind string, claimed bool, rank int, explain func() harness.Anomaly,
+) {
+	if claimed {
+		c.report(k, kind, rank, explain)
+	} else {
+		c.unclaimed[kind]++
+	}
+}
+
+// examplesOfAllWorkloads returns the examples, the worst kind first. In a mixed run, the first
+// example of each kind and workload also stands for the violations that have none.
+func (c *replicasCheck) examplesOfAllWorkloads() (all []harness.Anomaly) {
+	for _, workload := range slices.Sorted(maps.Keys(c.examples)) {
+		f := c.examples[workload].Finding("", nil, nil)
+		for i, a := range f.Anomalies {
+			if workload != "" && (i == 0 || f.Anomalies[i-1].Kind != a.Kind) {
+				a.Count = 1 + max(0, f.Counts[a.Kind]-finding.ExamplesMax)
+			}
+			all = append(all, a)
+		}
+	}
+
+	severity := func(a harness.Anomaly) int { return slices.Index(copyAnomalyKinds(), a.Kind) }
+	slices.SortStableFunc(all, func(a, b harness.Anomaly) int { return severity(a) - severity(b) })
+	return all
+}
+
+func checkReplicas(ctx context.Context, terms harness.Terms, h *batch.History) harness.Finding {
+	s := collectSamples(ctx, terms, h)
+	c := s.checkAllBatches(ctx)
+
+	// Two discoveries about one key change the rules for all keys, also in earlier batches.
+	if !h.InMemory() && s.indexFailed {
+		s.undoesWrites = false
+		c = s.checkAllBatches(ctx)
+	}
+	if !h.InMemory() && s.undoesWrites && terms.Replication.W > 0 {
+		c = s.checkAllBatches(ctx)
+	}
+	if c == nil {
+		return finding.Unknown("the check was cut short: %v", context.Cause(ctx))
+	}
+
+	// A script does not announce its crashes, so the run cannot read copies ahead of them.
+	_, scripted := script.OutcomeOf(s.outline)
+	if c.hasUserClaims() && terms.DurableReplicas && !c.readAcrossCrash && c.hadCrash() && !scripted {
+		c.durabilityDoubts = []string{"no copy could be read both before a crash and after it"}
+	}
+	return c.buildFinding()
+}
+
+// checkAllBatches returns nil if ctx ends before all copies have been followed.
+func (s *copySamples) checkAllBatches(ctx context.Context) *replicasCheck {
+	c := &replicasCheck{
+		copySamples:         s,
+		found:               finding.Collect(finding.Terms{}, copyAnomalyKinds()...),
+		examples:            make(map[string]*finding.Collector),
+		unclaimed:           make(map[string]int),
+		convergenceWaitOver: s.hasFinalReads && !slices.ContainsFunc(s.outline, isStillConverging),
+		replication:         make(replicationCounts),
+	}
+	c.found.Mute = true
+	c.initClaimCounts()
+	if c.nonEmptyReads == 0 { // the client may not support this data type
+		return c
+	}
+
+	for lines, keys := range s.batches() {
+		c.computeCausalOrder(ctx, lines)
+		for _, k := range keys {
+			if ctx.Err() != nil {
+				return nil
+			}
+			c.markIfLostAtEnd(k)
+			for _, n := range slices.Sorted(maps.Keys(k.copies)) {
+				c.checkSuccessiveReads(k, n)
+			}
+		}
+		c.reportLosses()
+
+		for _, k := range keys {
+			if ctx.Err() == nil {
+				c.checkWriteQuorums(k)
+			}
+			c.compareOwnerCopies(k)
+		}
+	}
+	return c
+}
+
+// hadCrash reports whether a fault killed a node that then had to keep its copies.
+func (s *copySamples) hadCrash() bool {
+	return !s.changesMembers() && slices.ContainsFunc(s.kills, func(f *faultPeriod) bool {
+		intact := func(n harness.NodeID) bool { return !s.mayLoseData(n, f.from, f.to) }
+		return slices.ContainsFunc(f.Nodes, intact)
+	})
+}
+
+// hasUserClaims reports whether a user has stated the claims, and so expects to hear which were not
+// checked. The claims of the reference store follow from its workload.
+func (c *replicasCheck) hasUserClaims() bool { return c.terms.Promise != "" }
+
+func (c *replicasCheck) buildFinding() harness.Finding {
+	checked := fmt.Sprintf("%s of %s, %d of them against an earlier read, %d across a crash",
+		story.Count(c.successfulReads, "local copy", "local copies"),
+		story.Count(c.keyCount, "key", "keys"), c.comparedReadPairs, c.pairsAcrossCrash)
+	counted := c.writeQuorumCases.Result("").Checked
+	if claimed := c.terms.Replication; counted > 0 && claimed.W <= len(c.nodes) {
+		checked += fmt.Sprintf(", and W = %d for %s", claimed.W, story.Count(counted, "write", "writes"))
+	}
+	if c.nonEmptyReads == 0 {
+		checked = "no local copy: " + c.explainNoCopies()
+	}
+
+	doubts := slices.Concat(c.convergenceDoubts(), c.durabilityDoubts)
+	f := c.found.Finding(checked, doubts, map[string]float64{
+		"copies": float64(c.successfulReads), "compared": float64(c.comparedReadPairs), "writes": float64(counted),
+	})
+	f.Anomalies, f.Unchecked = c.examplesOfAllWorkloads(), c.nonEmptyReads == 0
+	if c.hasUserClaims() {
+		f.Claims = c.claims()
+	}
+
+	var violated, allowed []string
+	for _, a := range copyAnomalyTexts {
+		if n := c.found.Counts[a.kind]; n > 0 {
+			violated = append(violated, story.Count(n, a.one, a.many)+" "+a.text)
+		}
+		if n := c.unclaimed[a.kind]; n > 0 {
+			text := story.Count(n, a.one, a.many) + " " + a.text
+			allowed, f.Figures["measured/"+a.kind] = append(allowed, text), float64(n)
+			if a.advice != "" && c.hasUserClaims() {
+				f.Warnings, f.Unsatisfied = append(f.Warnings, text+": "+a.advice), true
+			}
+			if kind := copyLeads[a.kind]; kind != "" && c.hasUserClaims() {
+				f.Leads = append(f.Leads, c.leadsOf(kind, text)...)
+			}
+		}
+	}
+
+	f.Summary = cmp.Or(strings.Join(violated, "; "),
+		f.Summary+story.With("; allowed by the store's claims: ", strings.Join(allowed, ", ")))
+	return f
+}

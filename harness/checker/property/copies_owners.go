@@ -1,0 +1,279 @@
+package property
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/history/timeline"
+)
+
+// A keyPlacement is where a key is after the load, before the final reads can repair it.
+type keyPlacement struct {
+	owners          []harness.NodeID // nil if they are not known
+	copies          []*operation     // the reads of the owners, or of all nodes if owners is nil
+	failedRead      *operation       // a failed read of such a copy
+	anomalyKind     string           // the anomaly, if any
+	exemptionReason string           // why the copies may differ
+	spare           bool             // the differing copy may be a spare one, on a non-owner
+
+	copiesWithValue, want int // copies that have a value, and how many should
+}
+
+// KeysWithUnconvergedCopies returns the keys whose copies the runner should read again, judging by
+// their last reads. These are the keys with a copy that differs, is missing or could not be read.
+// If the store does not claim that copies converge, such keys are returned only until enough keys
+// have confirmed that the store keeps N copies. Keys for which nodes name conflicting owners are
+// always returned.
+func KeysWithUnconvergedCopies(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+	s := collectSamples(ctx, terms, h)
+	unsettled, conflicting := make(map[string]bool), make(map[string]bool)
+	var replicated claim.CaseCounter
+	counts := make(replicationCounts)
+	for _, keys := range s.batches() {
+		for _, k := range keys {
+			p := s.finalPlacement(k)
+			p.countReplicationCase(&replicated)
+			counts.add(k, p)
+			if s.conflictingOwnerLists(k) != nil {
+				conflicting[strings.Clone(k.name)] = true
+			} else if p.anomalyKind != "" || p.failedRead != nil && s.successfulReads > 0 {
+				unsettled[strings.Clone(k.name)] = true
+			}
+		}
+	}
+
+	if !terms.Replication.Converges && replicated.Result("").Outcome == harness.ClaimHeld &&
+		s.underReplicationDoubts(counts) == nil {
+		return conflicting
+	}
+	maps.Copy(unsettled, conflicting)
+	return unsettled
+}
+
+// finalOwners returns the owners on which the nodes' last answers agree. Only answers between the
+// end of the load and until count. It returns nil if there are no such answers, or if the answers
+// agree on fewer than N owners.
+func (s *copySamples) finalOwners(k *sampledKey, until time.Duration) []harness.NodeID {
+	owners, _ := s.ownersIn(k.finalOwnerListsByNode(until))
+	if len(owners) < max(1, min(s.terms.Replication.N, len(k.readsAfterLoad))) {
+		return nil
+	}
+	return owners
+}
+
+func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
+	until := timeline.Forever
+	if len(k.finalRounds) > 0 {
+		until = k.finalRounds[0][0].inv.Time
+	}
+
+	var last *operation
+	if len(k.acked) > 0 {
+		last = k.acked[len(k.acked)-1]
+	}
+
+	p.owners = s.finalOwners(k, until)
+	p.want = min(s.terms.Replication.N, len(k.readsAfterLoad))
+	elsewhere := false
+	for _, n := range slices.Sorted(maps.Keys(k.readsAfterLoad)) {
+		read := k.readsAfterLoad[n]
+		switch {
+		case s.mayHaveExpired(k, last, read.done.Time):
+			return keyPlacement{owners: p.owners, exemptionReason: "that may have expired"}
+		case s.isExcusedByDamage(n):
+			p.want--
+		case p.owners != nil && !slices.Contains(p.owners, n):
+			elsewhere = elsewhere || read.outcome == harness.OK && !isEmptyCopy(read)
+		case read.outcome != harness.OK:
+			p.failedRead = read
+			p.want--
+		default:
+			p.copies = append(p.copies, read)
+		}
+	}
+
+	if p.owners != nil {
+		p.want = len(p.copies)
+	}
+
+	held := slices.DeleteFunc(slices.Clone(p.copies), isEmptyCopy)
+	p.copiesWithValue = len(held)
+	empty, equal := len(p.copies)-len(held), largestEqualGroup(held)
+	mustExist := len(k.acked) > 0 && len(k.deletes) == 0
+	enough := p.owners == nil && (equal >= p.want || !mustExist && empty >= p.want)
+	switch {
+	case len(p.copies) < min(2, s.terms.Replication.N, len(k.readsAfterLoad)) || len(p.copies) == 0:
+		p.exemptionReason = "whose nodes were damaged or did not answer"
+	case len(held) == 0 && !mustExist:
+	case len(held) == 0 && !elsewhere: // other checkers report a lost key
+		p.exemptionReason = "of which no node showed a copy"
+	case equal >= max(p.want, len(held)):
+	case enough && s.mayHaveLeftoverCopies():
+		p.exemptionReason = "whose odd copy may be on a node that is no owner"
+	case len(held) < p.want && len(k.deletes) == 0:
+		p.anomalyKind = replica.MissingReplica
+	default:
+		p.anomalyKind = replica.Divergent
+		p.spare = enough && s.spareCopies
+	}
+	return p
+}
+
+// isExcusedByDamage reports whether a node's copies are left out because of damage, which may need an
+// operator's repair. A store that claims convergence must itself refill a node that serves after a
+// rollback or a wipe.
+func (s *copySamples) isExcusedByDamage(n harness.NodeID) bool {
+	mustBeRefilled := s.terms.Replication.Converges && !s.states.HasCorruptedFiles(n) && !s.states[n].Refuses
+	return s.states.MayBeDownFromDamage(n) && !mustBeRefilled
+}
+
+// countReplicationCase counts the key for the claim that the store keeps N copies. A key that
+// rightly has no value is not counted.
+func (p keyPlacement) countReplicationCase(replicated *claim.CaseCounter) {
+	switch {
+	case p.failedRead != nil:
+		replicated.Exempt("with a copy that could not be read")
+	case p.copiesWithValue > 0 && p.copiesWithValue >= p.want:
+		replicated.Pass()
+	case p.exemptionReason != "":
+		replicated.Exempt(p.exemptionReason)
+	case p.anomalyKind != "":
+		replicated.Exempt("with fewer copies")
+	}
+}
+
+// largestEqualGroup returns the size of the largest group of equal copies.
+func largestEqualGroup(copies []*operation) (most int) {
+	for _, a := range copies {
+		n := 0
+		for _, b := range copies {
+			if showSameValue(a, b) {
+				n++
+			}
+		}
+		most = max(most, n)
+	}
+	return most
+}
+
+// undecidedKeyCounts counts the keys whose copies neither confirm nor refute convergence.
+type undecidedKeyCounts struct {
+	late, spare, unread int
+	readError           string // of the first unread key
+}
+
+func (u *undecidedKeyCounts) addUnread(failed *operation) {
+	u.unread++
+	u.readError = cmp.Or(u.readError, fmt.Sprintf("%s: %q", failed.inv.Node, failed.done.Error))
+}
+
+func (u *undecidedKeyCounts) unreadDoubt() string {
+	return fmt.Sprintf("a local copy of %s could not be read (%s)", story.Count(u.unread, "key", "keys"), u.readError)
+}
+
+// compareOwnerCopies reports a key whose copy is missing on an owner, or differs between owners. If
+// the store claims that copies converge, the runner has already reread such keys until its
+// deadline.
+func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
+	if len(k.readsAfterLoad) == 0 { // the key was sampled only during the load
+		return
+	}
+
+	p := c.finalPlacement(k)
+	c.replication.add(k, p)
+	if p.failedRead != nil {
+		c.undecided.addUnread(p.failedRead)
+	}
+	if p.owners != nil {
+		c.knownOwnerCases.Pass()
+	} else {
+		c.knownOwnerCases.Exempt("whose owners are not known")
+	}
+
+	c.checkOwnerAgreement(k, c.convergenceWaitOver)
+	c.checkZoneSpread(k, p, c.convergenceWaitOver)
+
+	claimed, reported := c.terms.Replication.Converges, false
+	switch {
+	case p.anomalyKind == "" && len(k.ops) == 0: // nothing was written that could differ
+	case p.anomalyKind == "" && p.exemptionReason == "" && p.failedRead == nil:
+		c.convergenceCases.Pass()
+	case p.anomalyKind == "":
+		c.convergenceCases.Exempt(cmp.Or(p.exemptionReason, "with a copy that could not be read"))
+	// Repair may need the node that is missing.
+	case claimed && (!c.convergenceWaitOver || p.failedRead != nil || len(c.states.UnavailableDamagedNodes()) > 0):
+		c.undecided.late++
+		c.convergenceCases.Exempt("that the store had not finished")
+	case claimed && p.spare:
+		c.undecided.spare++
+		c.convergenceCases.Exempt("whose odd copy may be a spare one")
+	default:
+		c.convergenceCases.Violate()
+		reported = claimed
+		c.reportIfClaimed(k, p.anomalyKind, claimed, len(k.ops), func() harness.Anomaly {
+			return c.explainPlacement(k, p, finalstate.EndOfLoad(c.outline))
+		})
+	}
+
+	switch {
+	case reported && p.anomalyKind == replica.MissingReplica:
+		c.replicaCountCases.Violate()
+	case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
+		p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
+		c.replicaCountCases.Exempt("for which fewer than N nodes were left")
+	default:
+		p.countReplicationCase(&c.replicaCountCases)
+	}
+}
+
+// convergenceDoubts returns the reasons why the claim of convergence could not be decided.
+func (c *replicasCheck) convergenceDoubts() (doubts []string) {
+	if late := c.undecided.late; late > 0 {
+		doubts = append(doubts, fmt.Sprintf("the copies of %s differ, but the store had not "+
+			"finished", story.Count(late, "key", "keys")))
+	}
+	if spare := c.undecided.spare; spare > 0 {
+		doubts = append(doubts, spareCopyDoubt(spare))
+	}
+	if c.terms.Replication.Converges && c.undecided.unread > 0 {
+		doubts = append(doubts, c.undecided.unreadDoubt())
+	}
+	return doubts
+}
+
+func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd time.Duration) harness.Anomaly {
+	var held []string
+	for _, read := range p.copies {
+		held = append(held, k.describeCopy(read))
+	}
+
+	what := "had different copies"
+	if p.owners != nil {
+		what = "was not the same on its owners " + story.Nodes(p.owners)
+	} else if p.anomalyKind == replica.MissingReplica {
+		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
+	}
+
+	evidence := slices.Concat(p.copies, k.acked[max(0, len(k.acked)-1):])
+	return harness.Anomaly{
+		Key: k.name,
+		Ops: lineIndices(evidence...),
+		Story: []string{
+			fmt.Sprintf("Key %s %s, %s after the load and all faults had ended.",
+				k.name, what, formatSeconds(p.copies[0].end-loadEnd)),
+			strings.Join(held, ", ") + ".",
+			"The store claims that copies converge without reads. If it is slower, raise --settle.",
+		},
+	}
+}

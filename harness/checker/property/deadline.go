@@ -1,0 +1,123 @@
+package property
+
+import (
+	"context"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/finalstate"
+	"cartwheel/harness/checker/isolation"
+	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/history/batch"
+)
+
+// repairableKinds are the kinds of anomalies that a store might have repaired, given more time.
+var repairableKinds = []string{
+	replica.LostWrite, replica.Resurrected, replica.BuriedWrite, replica.StaleReplica,
+	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
+}
+
+// isRepairable reports whether all anomalies of a finding have one of the repairableKinds.
+func isRepairable(f harness.Finding) bool {
+	return !slices.ContainsFunc(slices.Collect(maps.Keys(f.Counts)), func(kind string) bool {
+		return !slices.Contains(repairableKinds, kind)
+	})
+}
+
+// repairAdvice is for a store that has not said how it repairs, and whose replicas stay different.
+const repairAdvice = "If the store does not repair its replicas by itself, say so in the target file: " +
+	`"repair: COMMAND" if its operator runs the repair, or "repair: never".`
+
+// allowForSlowConvergence qualifies an invalid finding that depends only on the final reads.
+// Eventual consistency has no deadline, but a run does. If the store was still converging at the
+// deadline, the finding becomes unknown. Otherwise the finding's first anomaly ends by saying
+// whether the store reported quiescence or a timer ended the wait.
+func allowForSlowConvergence(f harness.Finding, h []harness.Op, repair harness.RepairMode) harness.Finding {
+	start := slices.IndexFunc(h, func(op harness.Op) bool { return op.Phase == harness.Settle })
+	if start < 0 || !isRepairable(f) {
+		return f
+	}
+
+	waited := formatSeconds(h[len(h)-1].Time - h[start].Time)
+	if slices.ContainsFunc(h[start:], isStillConverging) {
+		f.Verdict, f.Doubt, f.Anomalies, f.Counts = harness.Unknown, doubt.StillConverging, nil, nil
+		f.Summary = fmt.Sprintf("%s after %s, but the store had not finished", f.Summary, waited)
+	}
+	if len(f.Anomalies) == 0 {
+		return f
+	}
+
+	why := "only a timer ended the wait, after " + waited + ". If the store needs longer to converge, raise --settle."
+	if h[start].Action == harness.AskQuiescent {
+		why = "the wait took " + waited + ", and the store had reported that it was quiescent."
+	}
+
+	stopped := slices.ContainsFunc(h[start:], func(op harness.Op) bool { return op.F == StopWaitingOp })
+	if stopped && !slices.Contains(f.Properties, string(Convergence)) {
+		why = "the run did not wait until --settle had passed for writes that no node showed, because " +
+			"such reads already violate quorum consistency. To see whether the writes appear later, " +
+			"run again with a model without quorum, such as --promises eventual."
+	}
+
+	switch {
+	case repair == harness.RepairByOperator:
+		why += " The store's repair command had succeeded."
+	case repair == harness.RepairAutomatic && slices.Contains(f.Properties, string(Convergence)):
+		f.Warnings = append(f.Warnings, repairAdvice)
+	case repair == harness.RepairAutomatic && len(finalstate.Backends(h)) > 0:
+		why += " " + repairAdvice
+	}
+
+	f.Anomalies[0].Story = append(f.Anomalies[0].Story, "Note: "+why)
+	return f
+}
+
+// StopWaitingOp is the function of the history lines which say that the runner has stopped
+// rereading the keys that are [CertainlyLostKeys].
+const StopWaitingOp = "stop-waiting"
+
+// CertainlyLostKeys returns the keys with an acknowledged write that neither the last final reads
+// nor any local copy shows. Under a quorum model these reads are violations, whatever happens
+// later.
+func CertainlyLostKeys(ctx context.Context, terms harness.Terms, h *batch.History) map[string]bool {
+	if terms.Replication.Sloppy || len(diskLossesOf(h.Shared())) > 0 { // quorums need not overlap
+		return nil
+	}
+
+	s := collectSamplesWhere(ctx, terms, h, func(op harness.Op) bool { return op.F == harness.ReplicaRead })
+	lost := make(map[string]bool)
+	for lines, keys := range s.batches() {
+		s.computeCausalOrder(ctx, lines)
+		for _, k := range keys {
+			if s.isLostEverywhere(k) {
+				lost[strings.Clone(k.name)] = true
+			}
+		}
+	}
+	return lost
+}
+
+func (s *copySamples) isLostEverywhere(k *sampledKey) bool {
+	var copies []*operation
+	for _, reads := range k.copies {
+		copies = append(copies, reads[len(reads)-1])
+	}
+	return slices.ContainsFunc(k.acked, func(w *operation) bool {
+		return s.isLostAtEnd(k, w) && s.allReadsLack(k, copies, w)
+	})
+}
+
+// isStillConverging reports whether a history line shows that the runner stopped waiting too early:
+// the store was not quiescent, or keys were still converging.
+func isStillConverging(op harness.Op) bool {
+	return op.Phase == harness.Settle && op.Kind == harness.Info ||
+		slices.ContainsFunc(op.Flaws, func(f harness.Flaw) bool { return f.Kind == harness.Unfinished })
+}
+
+func formatSeconds(d time.Duration) string { return fmt.Sprintf("%.1f s", d.Seconds()) }

@@ -1,3 +1,0 @@
-// Package play connects package suite to Kubernetes. For each run it loads the images, starts or
-// attaches to the nodes, executes the run in a pod, and cleans up.
-package play

@@ -1,0 +1,50 @@
+package compat
+
+import (
+	"maps"
+	"os"
+	"path/filepath"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+)
+
+var (
+	makeTarget   = regexp.MustCompile(`(?m)^([a-z][a-z-]*):(?:[^=].*)?## `)
+	makeVariable = regexp.MustCompile(
+		`(?m)^([A-Z]+) +\?=|\$\(or \$\(([A-Z]+)\)|\$\(if \$\(([A-Z]+)\)`,
+	)
+)
+
+// makefile lists the targets that "make help-all" shows, and the variables that a user may set.
+func makefile(t *testing.T, path string) []string {
+	t.Helper()
+	text, err := os.ReadFile(path)
+	if err != nil {
+		t.Fatal(err)
+	}
+	found := map[string]bool{}
+	for _, m := range makeTarget.FindAllStringSubmatch(string(text), -1) {
+		found["make "+m[1]] = true
+	}
+	for _, m := range makeVariable.FindAllStringSubmatch(string(text), -1) {
+		found["make "+m[1]+m[2]+m[3]+"="] = true
+	}
+	return slices.Sorted(maps.Keys(found))
+}
+
+func TestMakeKeepsItsTargets(t *testing.T) {
+	if release, folder, ok := strings.Cut(*record, "="); ok {
+		save(t, release, "make.txt", makefile(t, filepath.Join(folder, "Makefile")))
+	}
+	now := makefile(t, "../../../Makefile")
+	eachRelease(t, "make.txt", func(t *testing.T, path string) {
+		allowed := exceptions(t)
+		for _, line := range lines(t, path) {
+			if !slices.Contains(now, line) {
+				allowed.complain(t, "make", line, "keep the old target, depending on the new one")
+			}
+		}
+	})
+}

@@ -1,0 +1,25 @@
+#!/usr/bin/env bash
+# Usage: mutants.sh [FLAGS OF CARTWHEEL MUTANTS]
+# Tests the seeded bugs in simulation, and then in containers unless CLUSTER is sim.
+. harness/dev/make/common.sh
+
+# sample prints three bugs of --gate, from different parts of the catalogue. Each commit gets the
+# next ones.
+sample() {
+	awk -v turn="$(git rev-list --count HEAD)" '
+		$1 == "id:" { id = $2 }
+		$0 == "gate: yes" { bugs[count++] = id }
+		END { for (i = 0; i < 3; i++) print bugs[(turn + int(i * count / 3)) % count] }
+	' harness/search/mutation/catalogue/*
+}
+
+bugs=--gate
+[ -z "${SHORT:-}" ] || bugs=$(sample)
+# shellcheck disable=SC2086 # one argument for each bug
+bin/cartwheel mutants $bugs --cluster sim "$@"
+[ "${CLUSTER:-}" != sim ] || exit 0
+if [ "${CLUSTER:-}" != docker ] && ! bin/cartwheel doctor >/dev/null 2>&1; then
+	echo "no Docker Engine answers: the mutants were tested in simulation only"
+	exit 0
+fi
+bin/cartwheel mutants --cluster docker "$@"

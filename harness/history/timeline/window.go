@@ -1,0 +1,218 @@
+package timeline
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/finding/story"
+)
+
+// Forever is the end time of a fault that was never healed.
+const Forever = time.Duration(math.MaxInt64)
+
+// The values of Op.Action in the nemesis's history lines.
+const (
+	Inject = "inject"
+	Heal   = "heal"
+)
+
+// A Window is the interval in which a fault was active.
+type Window struct {
+	Fault harness.Fault
+	Begun time.Duration // when the nemesis began to inject it
+	From  time.Duration // when it was fully active
+	// HeldTill is the last time at which the fault is known to have been fully active: when
+	// healing began, or a later probe that confirmed it.
+	HeldTill time.Duration
+	To       time.Duration // when it was healed
+
+	// when the nemesis began and finished its heal, or [Forever]
+	Healing, Healed time.Duration
+	HealFailed      bool
+	Evidence        harness.Evidence // of the injection; zero if that failed
+
+	Impaired map[harness.NodeID]harness.Condition // of an intervention: see [harness.Evidence]
+}
+
+// Windows lists the faults that were injected, in order.
+func Windows(h []harness.Op) []Window {
+	out := slices.DeleteFunc(Attempts(h), func(w Window) bool { return w.From == 0 })
+	slices.SortStableFunc(out, func(a, b Window) int { return cmp.Compare(a.From, b.From) })
+	return out
+}
+
+// Attempts lists the faults that were begun, in order. From is 0 if one was not injected.
+func Attempts(h []harness.Op) (out []Window) {
+	at := make(map[string]int)
+	for i := range h {
+		op := &h[i]
+		if op.Process != harness.NemesisProcess || op.Fault == nil {
+			continue
+		}
+
+		if _, known := at[op.Fault.ID]; !known {
+			at[op.Fault.ID] = len(out)
+			out = append(out, Window{
+				Fault: *op.Fault, Begun: op.Time,
+				HeldTill: Forever, To: Forever, Healing: Forever, Healed: Forever,
+			})
+		}
+
+		w, e := &out[at[op.Fault.ID]], op.Evidence
+		if w.From == 0 && op.Kind != harness.Invoke && e != nil && e.Injected > 0 {
+			w.Fault, w.Evidence = *op.Fault, *e
+			w.Begun, w.From = min(w.Begun, e.Injected), e.Injected
+		}
+
+		switch {
+		case op.Action != Heal:
+		case op.Kind == harness.Invoke:
+			w.Healing, w.HeldTill = op.Time, op.Time
+		default:
+			w.Healed, w.To, w.HealFailed = op.Time, op.Time, op.Kind != harness.OK
+			if e != nil && e.Healed > 0 {
+				w.To, w.HeldTill, w.Impaired = e.Healed, max(w.HeldTill, lastConfirmedAt(*e)), e.Impaired
+			}
+		}
+	}
+	return out
+}
+
+// lastConfirmedAt returns the time of the last probe that confirmed the fault before it was healed.
+// It returns 0 if there was no probe, or if one found the fault partly gone. On a busy machine,
+// probing takes seconds.
+func lastConfirmedAt(e harness.Evidence) (at time.Duration) {
+	for _, p := range e.Probes {
+		if p.When == "during" && p.Got != p.Want {
+			return 0
+		}
+		if p.When == "during" {
+			at = max(at, p.Time)
+		}
+	}
+	return min(at, e.Healed)
+}
+
+// MayLose reports whether any of the faults may have destroyed what nodes wrote at a time: it
+// crashed them or damaged their disks afterwards.
+func MayLose(faults []Window, written time.Duration) bool {
+	return slices.ContainsFunc(faults, func(w Window) bool {
+		return w.To >= written && (w.Fault.Does(harness.KillsNodes) || w.Fault.DiskLoss() != harness.NoDiskLoss)
+	})
+}
+
+// NodesIn returns the nodes that an intervention has left in one of the conditions, sorted.
+func (w Window) NodesIn(conditions ...harness.Condition) []harness.NodeID {
+	return slices.DeleteFunc(slices.Sorted(maps.Keys(w.Impaired)), func(n harness.NodeID) bool {
+		return !slices.Contains(conditions, w.Impaired[n])
+	})
+}
+
+// Overlaps reports whether the fault was active at any time in the interval.
+func (w Window) Overlaps(from, to time.Duration) bool { return w.From <= to && from <= w.To }
+
+// slowInjectionThreshold is the duration from which a description gives both ends of an injection.
+const slowInjectionThreshold = 10 * time.Millisecond
+
+// String describes the fault, the affected nodes and links, and its times.
+func (w Window) String() string {
+	var b strings.Builder
+	fmt.Fprintf(&b, "%s (%s", w.Fault.ID, strings.TrimSpace(w.Fault.Kind+" "+w.Fault.Name))
+	if len(w.Fault.Nodes) > 0 {
+		fmt.Fprintf(&b, " of %s", story.Nodes(w.Fault.Nodes))
+	}
+	if w.Fault.Point != nil {
+		fmt.Fprintf(&b, ", %s", w.Fault.Point)
+	}
+	if len(w.Fault.Links) > 0 {
+		fmt.Fprintf(&b, ", cutting %s", story.Links(w.Fault.Links))
+	}
+
+	if w.Evidence.Injected-w.Evidence.Began() < slowInjectionThreshold {
+		fmt.Fprintf(&b, ") from %s", story.Time(w.From))
+	} else {
+		fmt.Fprintf(&b, ") from %s (verified at %s)", story.Time(w.Evidence.Began()), story.Time(w.From))
+	}
+	if w.To < Forever {
+		fmt.Fprintf(&b, " to %s", story.Time(w.To))
+	}
+	return b.String()
+}
+
+// Minority returns the smaller side of a fault that splits the cluster in two and blocks both
+// directions. It returns nil for any other fault.
+func Minority(f harness.Fault, all []harness.NodeID) []harness.NodeID {
+	if len(f.Nodes) == 0 || len(f.Links) == 0 {
+		return nil
+	}
+
+	var rest []harness.NodeID
+	for _, n := range all {
+		if !slices.Contains(f.Nodes, n) {
+			rest = append(rest, n)
+		}
+	}
+	if len(rest) == len(f.Nodes) || len(rest) == 0 {
+		return nil
+	}
+
+	for _, a := range f.Nodes {
+		for _, b := range rest {
+			if !slices.Contains(f.Links, harness.Link{From: a, To: b}) ||
+				!slices.Contains(f.Links, harness.Link{From: b, To: a}) {
+				return nil
+			}
+		}
+	}
+
+	if len(f.Nodes) < len(rest) {
+		return f.Nodes
+	}
+	return rest
+}
+
+// InitialNodes returns the sorted nodes that clients contacted or that faults name. These are the
+// nodes that the cluster started with.
+func InitialNodes(h []harness.Op) []harness.NodeID { return mentionedNodes(h, false) }
+
+// NodesOf lists every node that a history names, sorted.
+func NodesOf(h []harness.Op) []harness.NodeID { return mentionedNodes(h, true) }
+
+func mentionedNodes(h []harness.Op, inReplies bool) []harness.NodeID {
+	seen := make(map[harness.NodeID]bool)
+	for i := range h {
+		op := &h[i]
+		seen[op.Node] = true
+		if op.Fault != nil {
+			for _, n := range op.Fault.Nodes {
+				seen[n] = true
+			}
+			for _, l := range op.Fault.Links {
+				seen[l.From], seen[l.To] = true, true
+			}
+		}
+		if op.Meta != nil && inReplies {
+			for _, r := range op.Meta.Replies {
+				seen[r.Node] = true
+			}
+		}
+	}
+
+	delete(seen, "")
+	delete(seen, harness.Clients)
+	return slices.Sorted(maps.Keys(seen))
+}
+
+// mayFailRequests reports whether a fault can make requests fail. Clock skew cannot, because
+// timeouts do not use the wall clock.
+func (v Window) mayFailRequests() bool { return !v.Fault.Does(harness.SkewsClocks) }
+
+// outlastsHeal reports whether a fault can have effects after it is healed, as corrupted bytes do
+// until a node finds them.
+func (v Window) outlastsHeal() bool { return v.Fault.Disk != nil && v.Fault.Disk.Damages() }

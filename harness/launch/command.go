@@ -1,0 +1,112 @@
+package launch
+
+import (
+	"cmp"
+	"path/filepath"
+	"reflect"
+	"slices"
+	"strings"
+
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch/option"
+	"cartwheel/internal/plaintext"
+	"cartwheel/internal/secret"
+	"cartwheel/nemesis"
+)
+
+// ProgramPathFrom returns the program's name for a command line that runs in dir. The default is
+// bin/cartwheel, which "make build" creates.
+func ProgramPathFrom(name, dir string) string {
+	if dir != "" && strings.Contains(name, "/") && !filepath.IsAbs(name) {
+		name = filepath.Join(workingDir(), name)
+	}
+	return plaintext.ShellWord(cmp.Or(name, "bin/cartwheel"))
+}
+
+// CommandLine returns the command line that repeats a run from the same working directory. A run
+// that a program built from Go values has none.
+func CommandLine(t engine.Test, env Env) string {
+	j := job{t, env}
+	if j.Store != nil || j.There != nil {
+		return ""
+	}
+
+	var words []string
+	if j.Dir == workingDir() {
+		j.Dir = ""
+	} else if j.Dir != "" {
+		words = []string{"cd", plaintext.ShellWord(j.Dir), "&&"}
+	}
+
+	words = append(words, ProgramPathFrom(j.Program, j.Dir))
+	if j.Mutant != "" {
+		j.Overlay = "" // a temporary file
+	}
+
+	for _, word := range Arguments(j.Test, env) {
+		words = append(words, plaintext.ShellWord(word))
+	}
+	if j.Mutant != "" {
+		words = append(words, "--mutant", plaintext.ShellWord(j.Mutant))
+	}
+	return strings.Join(words, " ")
+}
+
+// Arguments returns the command line of a run without the program's name, its defaults and the
+// results directory.
+func Arguments(t engine.Test, env Env) []string {
+	j := job{t, env}
+	usual := j.placeholderStore().Info() // defaults known without reading a target file
+	t = t.WithDefaults(usual)
+	if j.hasDefaultTarget() {
+		t.Target = ""
+	}
+	if t.Concurrency == usual.DefaultConcurrency(t) {
+		t.Concurrency = 0
+	}
+	if j.hasExternalNodes() || len(j.Compose) > 0 || t.Nodes == usual.Nodes {
+		t.Nodes = 0
+	}
+
+	words := []string{"test"}
+	for _, o := range option.Table {
+		for _, value := range o.Values(&t) {
+			flag, isBool := o, o.FieldInTest(&t).Kind() == reflect.Bool
+			if o.TestField == "Settings" && usual.SettingFlags {
+				// A setting's own flag cannot express its zero value; --set can.
+				name, given, _ := strings.Cut(value, "=")
+				if own, _ := option.Lookup(name); own.Setting && given != own.Unset {
+					flag, isBool, value = own, own.Unset == "false", given
+				}
+			}
+			words = append(words, flag.Arguments(value, isBool)...)
+		}
+	}
+	return words
+}
+
+// CommandRequirements lists what somebody else would need to run the command of a test: local
+// files, programs, nodes and secrets.
+func CommandRequirements(t engine.Test) (all []string) {
+	j := job{Test: t}
+	if j.isFileTarget() {
+		all = append(all, j.Target)
+	}
+	if j.hasWorkloadProgram() {
+		all = append(all, j.Workload)
+	}
+
+	for name := range engine.ParseNemesisList(j.Nemesis) {
+		if nemesis.IsScript(name) {
+			all = append(all, name)
+		}
+	}
+
+	if j.hasExternalNodes() {
+		all = append(all, "running nodes: "+cmp.Or(j.NodesAt, j.SSH, strings.Join(j.Attach, ", ")))
+	}
+	if strings.Contains(CommandLine(t, Env{}), secret.EnvPrefix) {
+		all = append(all, "values for the variables in the command")
+	}
+	return slices.DeleteFunc(append(all, j.Client), func(s string) bool { return s == "" })
+}

@@ -1,0 +1,148 @@
+package launch
+
+import (
+	"context"
+	"io"
+	"log/slog"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/harness/cluster/layout"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/reference/sim/wire"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/target"
+	"cartwheel/nemesis/crashpoint"
+)
+
+// Env holds the parts of a run that an [engine.Test] cannot store. All are optional.
+type Env struct {
+	Hooks
+	Store  *target.Store   // replaces the test's target
+	There  harness.Cluster // nodes that the calling program runs
+	Pods   harness.Cluster // the nodes that [Kubernetes] has provided
+	Faults []harness.Fault // if not nil, they replace the test's own
+
+	Results string // folder for results; empty: nothing is written
+	Keep    bool   // leave the cluster running
+	Built   bool   // this program was built with the test's overlay, which a simulation needs
+	Program string // how this program is called, for [CommandLine]
+	// RepeatIn returns the command that repeats a run from its folder, in place of [CommandLine].
+	RepeatIn func(dir string) string
+	// ReferenceFlags are the flags that were given and that third-party stores lack.
+	ReferenceFlags []string
+
+	// Series makes the run of a third-party store one of several on the same nodes. NoLoad then keeps
+	// the clients idle during the faults, and only with AlwaysReport does a valid run get a report.
+	Series               *Series
+	NoLoad, AlwaysReport bool
+	// ProbeCache keeps what runs find out about their stores before the load.
+	ProbeCache   *sync.Map
+	CrashPoints  *crashpoint.Queue // see [engine.Env]
+	OnLeaderless func()            // likewise
+}
+
+// Hooks has the fields of suite.Hooks, which documents them.
+type Hooks struct {
+	Planned  func(p harness.Plan, dir string)
+	Progress func(p runner.Progress)
+	Note     func(text string)
+	Logger   *slog.Logger
+	Journal  io.Writer
+	Packets  func(wire.Tally)
+	Script   runner.Script
+	Repeat   string
+	Title    string
+	Expected []string
+}
+
+// Run runs a test. [engine.ErrInvalid] and [runner.ErrRefused] mean that it did not start; any other
+// error means that the harness or its cluster failed. In both cases the result holds what is known
+// of the run.
+func Run(ctx context.Context, t engine.Test, env Env) (harness.Result, error) {
+	j := job{t, env}
+	j.Scripted = env.Script != nil
+	if j.needsKubernetesDispatch() && !j.Scripted && j.Faults == nil { // neither can be sent to a pod
+		return j.dispatchToKubernetes(ctx)
+	}
+
+	if j.usesReferenceStore() {
+		j.Series = nil
+	}
+	j.Placement = j.Series.unlessUsed(j.Placement)
+
+	p, err := j.resolveAfterTrialStart(ctx)
+	if err != nil {
+		return engine.NotStartedResult(err)
+	}
+	if j.Series != nil {
+		return j.Series.execute(ctx, p)
+	}
+	return p.execute(ctx)
+}
+
+// Check validates a test without running anything.
+func Check(ctx context.Context, t engine.Test, env Env) (err error) {
+	if j := (job{t, env}); j.needsKubernetesDispatch() {
+		_, err = j.kubernetesOrder(ctx)
+	} else {
+		_, err = j.resolve(ctx)
+	}
+	return err
+}
+
+// Prepare returns the run that [Run] would execute. It may start a compose file as a trial.
+func Prepare(ctx context.Context, t engine.Test, env Env) (*engine.Run, error) {
+	p, err := job{t, env}.resolveAfterTrialStart(ctx)
+	return p.Run, err
+}
+
+// A job holds the arguments of [Run].
+type job struct {
+	engine.Test
+	Env
+}
+
+// A preparedJob has been validated, and lacks only its cluster.
+type preparedJob struct {
+	*engine.Run
+	job   job
+	store target.Store
+}
+
+// execute does the run on its kind of cluster.
+func (p preparedJob) execute(ctx context.Context) (harness.Result, error) {
+	switch {
+	case p.Env.ExternalCluster != nil:
+		return p.runOnExternalCluster(ctx)
+	case Simulated(p.Test.Cluster):
+		return p.simulate(ctx)
+	case p.Test.Cluster == KubernetesCluster: // only [Run] can dispatch to Kubernetes
+		return engine.NotStartedResult(engine.Invalidf("%w", ErrNoKubernetes))
+	}
+
+	cluster, err := p.newDockerCluster(ctx)
+	if err != nil {
+		return engine.NotStartedResult(err)
+	}
+	if usesCompose(p.store) {
+		return p.runOnComposeProject(ctx, cluster)
+	}
+	return p.runOnCluster(ctx, cluster, nil)
+}
+
+// runOnCluster starts the nodes, runs the clients and the faults, reads every key, checks the
+// history and writes the report. Commands for nodes without containers run on this machine.
+func (p preparedJob) runOnCluster(ctx context.Context, c harness.Cluster, prepare []string) (harness.Result, error) {
+	for _, line := range layout.Describe(harness.LayoutOf(c)) {
+		p.Notef("%s", line)
+	}
+
+	p.Session.Shell, p.Session.OwnsNodes = p.job.shell(c), !p.job.hasExternalNodes()
+	if err := p.checkRepairCanRun(p.Session.Shell); err != nil {
+		return engine.NotStartedResult(err)
+	}
+
+	p.job.Series.prepareForLaterFaults(p, c)
+	return p.ExecuteOn(ctx, c, prepare)
+}

@@ -1,0 +1,120 @@
+package reference
+
+import (
+	"slices"
+	"strings"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker"
+	"cartwheel/harness/engine"
+	"cartwheel/workloads/aging"
+	"cartwheel/workloads/anything"
+	"cartwheel/workloads/cart"
+	"cartwheel/workloads/counter"
+	"cartwheel/workloads/library"
+	"cartwheel/workloads/register"
+	"cartwheel/workloads/session"
+	"cartwheel/workloads/together"
+)
+
+// Workloads returns all workloads, with the checkers that every run has. Seeds draw from this
+// list, so its order decides what a seed runs.
+func Workloads() []harness.Workload {
+	return addCommonCheckers(slices.Concat(
+		cart.Presets(),
+		counter.Presets(),
+		register.Presets(),
+		session.Presets(),
+		library.Presets(),
+		[]harness.Workload{anything.Workload(), anything.Episodes()},
+	)...)
+}
+
+func addCommonCheckers(all ...harness.Workload) []harness.Workload {
+	for i := range all {
+		w := &all[i]
+		if w.Checkers = withCommonCheckers(w.Checkers); w.IfCollected != nil {
+			w.IfCollected = withCommonCheckers(w.IfCollected)
+		}
+	}
+	return all
+}
+
+// withCommonCheckers adds the checkers that every run has to a workload's own.
+func withCommonCheckers(own []harness.Checker) []harness.Checker {
+	all := append(slices.Clone(own), checker.Progress())
+	for i, c := range all {
+		if slices.Contains(responseCheckers, c.Name()) {
+			all[i] = checker.Outliving(c)
+		}
+	}
+	return all
+}
+
+// responseCheckers names the checkers that compare responses with previously acknowledged writes.
+var responseCheckers = []string{"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones"}
+
+// PassingWorkloadNames lists the workloads that a correct store passes. If controls is set,
+// PassingWorkloadNames also lists the workloads that are expected to fail.
+func PassingWorkloadNames(controls bool) (names []string) {
+	for _, w := range Workloads() {
+		if controls || !w.Control {
+			names = append(names, w.Name)
+		}
+	}
+	return names
+}
+
+// Workload looks up a workload by name, or a combination that runs concurrently: "cart+register".
+// A name may end with request options: "cart.r1.w3.strict.blocking".
+func Workload(name string) (harness.Workload, error) {
+	if slices.Contains(genericWorkloadNames, name) {
+		return genericWorkload(name)
+	}
+	if !strings.Contains(name, together.Separator) {
+		return findSingleWorkload(name)
+	}
+
+	var parts []harness.Workload
+	for one := range strings.SplitSeq(name, together.Separator) {
+		w, err := findSingleWorkload(one)
+		if err == nil && w.Control {
+			err = engine.Invalidf("workload %s must be found invalid, so it runs alone", one)
+		}
+		if err != nil {
+			return w, err
+		}
+		parts = append(parts, w)
+	}
+
+	w, err := together.Workload(parts...)
+	if err != nil {
+		err = engine.Invalidf("workload %q: %w", name, err)
+	}
+	return w, err
+}
+
+func findSingleWorkload(name string) (harness.Workload, error) {
+	base, words, hasOptions := strings.Cut(name, optionSeparator)
+	all := append(Workloads(), addCommonCheckers(anything.Bulk(), aging.Workload(), scenarioWorkload())...)
+	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
+	if i < 0 {
+		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",
+			base, strings.Join(PassingWorkloadNames(true), ", "))
+	}
+
+	w := all[i]
+	if !hasOptions {
+		return w, nil
+	}
+
+	a, err := parseRequestOptions(words)
+	if err != nil {
+		return w, engine.Invalidf("workload %q: %w", name, err)
+	}
+	if w.Read.R == 0 {
+		return w, engine.Invalidf("workload %q: %s chooses its quorums itself", name, base)
+	}
+	w.Name = name
+	return a.applyTo(w), nil
+}

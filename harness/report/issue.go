@@ -1,0 +1,293 @@
+package report
+
+import (
+	"cmp"
+	"fmt"
+	"io"
+	"maps"
+	"regexp"
+	"slices"
+	"strings"
+	"text/tabwriter"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/finding/label"
+	"cartwheel/harness/history/calls"
+	"cartwheel/internal/plaintext"
+)
+
+// Limits that keep an issue short.
+const (
+	issueAnomalyKindsMax = 3   // kinds that are shown
+	issueOpsMax          = 20  // operations per anomaly, counted separately for evidence and others
+	issueFaultsMax       = 40  // faults that are listed
+	issueCellLenMax      = 300 // characters of an operation, and of its result
+)
+
+// An Issue is a bug report for the maintainers of a store, about one invalid run.
+type Issue struct {
+	Result        harness.Result
+	History       []harness.Op
+	Command       string   // repeats the run; empty: there is none
+	RequiredFiles []string // the user's files and programs in Command
+	Schedule      string   // the contents of schedule.json, if Command reads it
+	Program       string   // name and version of this program
+	// Mask removes secrets from a text. Errors also go through MaskError.
+	Mask, MaskError func(string) string
+}
+
+// Write writes the issue in GitHub Flavored Markdown.
+func (i Issue) Write(w io.Writer) error {
+	var b strings.Builder
+	first, more := headline(i.Result)
+	fmt.Fprintf(&b, "# %s\n\n", i.escapeInline(withoutExample(first, i.Result.Findings)))
+	i.writeSetup(&b)
+	if len(more) > 0 {
+		b.WriteString("\nThe run also reported:\n\n")
+		i.writeCodeBlock(&b, "text", withoutExample(strings.Join(more, "\n"), i.Result.Findings))
+	}
+
+	shown := 0
+	for _, f := range i.Result.Findings {
+		for _, g := range groupAnomalies(f) {
+			if f.Verdict == harness.Invalid && len(g.examples) > 0 && shown < issueAnomalyKindsMax {
+				i.writeAnomaly(&b, g)
+				shown++
+			}
+		}
+	}
+
+	i.writeFaults(&b)
+	i.writeReproduction(&b)
+	if _, err := io.WriteString(w, b.String()); err != nil {
+		return fmt.Errorf("write issue: %w", err)
+	}
+	return nil
+}
+
+func (i Issue) writeSetup(b *strings.Builder) {
+	p, s := i.Result.Plan, i.Result.Stats
+	item := func(name, value string) { fmt.Fprintf(b, "- **%s:** %s\n", name, value) }
+	item("Store", i.escapeInline(p.Target))
+	item("Version", i.escapeInline(cmp.Or(p.Terms.Version, "not recorded, please add it")))
+	var violated []string
+	var besides string
+	for _, f := range i.Result.Findings {
+		switch {
+		case f.Verdict != harness.Invalid:
+		case f.Checker == crash.Name: // it is no part of a consistency model
+			besides = label.CheckerGuarantee(f)
+		case len(f.Properties) == 0:
+			violated = append(violated, label.CheckerGuarantee(f))
+		default:
+			violated = append(violated, f.Properties...)
+		}
+	}
+
+	guarantee := strings.Join(slices.Compact(slices.Sorted(slices.Values(violated))), ", ")
+	if says := p.Terms.Says; says != "" && !strings.HasPrefix(says, guarantee) {
+		guarantee += ", as part of " + says
+	} else {
+		guarantee = cmp.Or(says, guarantee)
+	}
+	if len(violated) == 0 && besides != "" {
+		guarantee = besides
+	} else if besides != "" {
+		guarantee += "; " + besides
+	}
+
+	item("Guarantee violated", i.escapeInline(guarantee))
+	var settings []string
+	for _, name := range slices.Sorted(maps.Keys(p.Terms.Settings)) {
+		settings = append(settings, name+"="+p.Terms.Settings[name])
+	}
+	if !p.ThirdParty() {
+		settings = []string{storeOptions(p)}
+	}
+
+	item("Settings", i.escapeInline(cmp.Or(strings.Join(settings, ", "), "none given")))
+	if p.Mutant != "" {
+		item("Seeded bug", i.escapeInline(p.Mutant))
+	}
+
+	item("Cluster", i.escapeInline(formatCount(len(p.Nodes), "node", "nodes")+" ("+describeBackend(p.World)+")"))
+	item("Workload", fmt.Sprintf("%s, %s for %v: %d operations succeeded, %d failed, %d have an "+
+		"unknown outcome", i.escapeInline(p.Workload), formatCount(p.Concurrency, "client", "clients"), p.Time,
+		s.OK, s.Fail, s.Info))
+	item("Reported with", i.escapeInline(i.Program))
+}
+
+func (i Issue) writeAnomaly(b *strings.Builder, g anomalyGroup) {
+	an := g.examples[0]
+	fmt.Fprintf(b, "\n## %s\n\n", i.escapeInline(g.title()))
+	if len(an.Story) > 0 {
+		story := strings.Join(an.Story, "\n")
+		if an.Site != "" { // it quotes the store's log
+			story = i.MaskError(story)
+		}
+		i.writeCodeBlock(b, "text", story)
+		b.WriteString("\n")
+	}
+
+	if active := activeFaults(i.Result, an); active != "" {
+		fmt.Fprintf(b, "Faults at that time: %s\n\n", i.escapeInline(active))
+	}
+	if an.Site != "" { // a crash has its log, and no operations
+		return
+	}
+
+	title, chosen := "The minimal history that shows it", an.Core
+	if len(chosen) == 0 || hasLongCounterexample(*an) {
+		title, chosen = "The operations that show it", an.Ops
+	}
+
+	var table strings.Builder
+	shown, omitted := map[bool]int{}, 0 // by whether the checker names the operation
+	cells := tabwriter.NewWriter(&table, 0, 0, 2, ' ', 0)
+	_, _ = fmt.Fprintln(cells, "index\tstart\tend\tclient\tnode\toperation\toutcome")
+
+	for _, c := range calls.FromHistory(i.History) {
+		among := func(ops []int) bool {
+			return slices.Contains(ops, c.Inv.Index) || slices.Contains(ops, c.Done.Index)
+		}
+		switch named := among(an.Ops); {
+		case !among(chosen) && !(named && c.Done.Kind == harness.Info): // it may be the trigger
+		case shown[named] == issueOpsMax:
+			omitted++
+		default:
+			shown[named]++
+			_, _ = fmt.Fprintln(cells, i.formatOpRow(*c.Inv, *c.Done))
+		}
+	}
+
+	if _ = cells.Flush(); len(shown) == 0 { // writing to a builder cannot fail
+		return
+	}
+	if omitted > 0 {
+		fmt.Fprintf(&table, "(%d more are in the run's history.jsonl)\n", omitted)
+	}
+
+	fmt.Fprintf(b, "%s, with times in seconds since the load began. `ok` took effect, `fail` did "+
+		"not, and `info` may have:\n\n", title)
+	i.writeCodeBlock(b, "text", table.String())
+}
+
+// formatOpRow returns the cells of an operation, with tabs between them.
+func (i Issue) formatOpRow(inv, done harness.Op) string {
+	client, f, index, end := fmt.Sprint(inv.Process), inv.F, fmt.Sprint(inv.Index), "never"
+	if inv.IsSample() {
+		client = "sample"
+	} else if inv.Process == harness.FinalProcess {
+		client = "final"
+	}
+	if f == harness.ReplicaRead {
+		f = cmp.Or(inv.Action, harness.Get)
+	}
+	if done.Index >= 0 {
+		index = fmt.Sprintf("%s,%d", index, done.Index)
+		end = fmt.Sprintf("%.3f", done.Time.Seconds())
+	}
+
+	words := func(all ...string) string {
+		return strings.Join(slices.DeleteFunc(all, func(w string) bool { return w == "" }), " ")
+	}
+	var values []string
+	for _, s := range done.Siblings {
+		values = append(values, map[bool]string{true: "deleted", false: s.Value}[s.Tombstone])
+	}
+
+	answer := cmp.Or(string(done.Result), strings.Join(values, ", "))
+	if answer == "" && f == harness.Get && done.Kind == harness.OK {
+		answer = "nothing"
+	}
+
+	cells := []string{
+		index, fmt.Sprintf("%.3f", inv.Time.Seconds()), end, client, string(inv.Node),
+		words(f, keysLabel(inv), inv.Element, inv.Value, string(inv.Args)),
+		words(string(done.Kind), answer, i.MaskError(done.Error)),
+	}
+	for n, cell := range cells {
+		cells[n] = plaintext.Line(plaintext.Truncate(i.Mask(cell), issueCellLenMax))
+	}
+	return strings.Join(cells, "\t")
+}
+
+func (i Issue) writeFaults(b *strings.Builder) {
+	b.WriteString("\n## Faults\n\n")
+	var lines []string
+	for _, f := range i.Result.Faults {
+		e, note := f.Evidence, ""
+		if !e.Proven() {
+			note = " (not verified)"
+		}
+		lines = append(lines, plaintext.Line(fmt.Sprintf("%s  %.3f to %.3f s  %s%s",
+			f.Fault.ID, e.Injected.Seconds(), e.Healed.Seconds(), i.Mask(DescribeFault(f.Fault)), note)))
+	}
+
+	if len(lines) == 0 {
+		b.WriteString("None were injected.\n")
+		return
+	}
+	if more := len(lines) - issueFaultsMax; more > 0 {
+		lines = append(lines[:issueFaultsMax], fmt.Sprintf("and %d more", more))
+	}
+	i.writeCodeBlock(b, "text", strings.Join(lines, "\n"))
+}
+
+func (i Issue) writeReproduction(b *strings.Builder) {
+	b.WriteString("\n## To reproduce\n\n")
+	if i.Command == "" {
+		fmt.Fprintf(b, "The run was started by a Go program, with the seed %d.\n", i.Result.Plan.Seed)
+		return
+	}
+
+	i.writeCodeBlock(b, "sh", i.Command)
+	if !harness.Simulated(i.Result.Plan.World) {
+		b.WriteString("\nThis repeats the operations and the faults, but not their timing. " +
+			"Add `--count 10` to see how often it fails.\n")
+	}
+
+	for n, need := range i.RequiredFiles {
+		if n == 0 {
+			b.WriteString("\nIt needs these, which are not part of this report:\n\n")
+		}
+		fmt.Fprintf(b, "- %s\n", i.escapeInline(need))
+	}
+
+	if i.Schedule != "" {
+		b.WriteString("\n<details><summary>schedule.json</summary>\n\n")
+		i.writeCodeBlock(b, "json", i.Schedule)
+		b.WriteString("\n</details>\n")
+	}
+}
+
+// plainProse matches text in which GitHub finds no markup, mention, reference, emoji or link.
+var plainProse = regexp.MustCompile(`^[\pL\pN](?:[\pL\pN ,()%=+'-]|: |\.[ \pN])*\.?$`)
+
+// escapeInline returns a text for the rest of a line: as it is if it is prose, and otherwise as
+// code.
+func (i Issue) escapeInline(s string) string {
+	s = plaintext.Line(i.Mask(s))
+	if s == "" || plainProse.MatchString(s) && !strings.Contains(s, "www.") {
+		return s
+	}
+	fence := fenceFor(s, "`")
+	if fence == "`" {
+		return fence + s + fence
+	}
+	return fence + " " + s + " " + fence
+}
+
+func (i Issue) writeCodeBlock(b *strings.Builder, language, text string) {
+	text = plaintext.EscapeMultiline(strings.TrimRight(i.Mask(text), "\n"))
+	fmt.Fprintf(b, "%s%s\n%s\n%[1]s\n", fenceFor(text, "```"), language, text)
+}
+
+// fenceFor returns a run of backticks that does not occur in the text.
+func fenceFor(text, fence string) string {
+	for strings.Contains(text, fence) {
+		fence += "`"
+	}
+	return fence
+}

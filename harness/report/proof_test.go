@@ -1,0 +1,142 @@
+package report
+
+import (
+	"encoding/json"
+	"fmt"
+	"regexp"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/history/batch"
+)
+
+// proofOf returns the rows of a run's proof as text.
+func proofOf(res harness.Result, h []harness.Op) (rows []string) {
+	for _, r := range newAnalysis(res, batch.Of(h)).newProofView().Rows {
+		row := fmt.Sprint(r.Fault, " ", r.What, " ", r.Key, " ", r.Node)
+		if r.IsLost {
+			row += " lost"
+		}
+		rows = append(rows, strings.Join(strings.Fields(row), " "))
+	}
+	return rows
+}
+
+func TestFailingPageBeginsWithItsProof(t *testing.T) {
+	f := newFixture()
+	res := f.result()
+	res.Findings[1].Anomalies[0].Faults = []string{"f1"}
+	_, html := writeReport(t, res, f.lines)
+
+	_, body, _ := strings.Cut(html, "</style>")
+	beforePlots, _, _ := strings.Cut(body, "<svg")
+	header, _, _ := strings.Cut(beforePlots, "</header>")
+	rest := header
+	for _, want := range []string{
+		"An acknowledged write was lost", `id="proof"`, `href="#fault-f1"`, "add eggs", ">lost</b>", res.Plan.Repeat,
+	} {
+		var found bool
+		if _, rest, found = strings.Cut(rest, want); !found {
+			t.Fatalf("%q is missing or out of order in %s", want, header)
+		}
+	}
+
+	if got := regexp.MustCompile(`#fault-f[234]`).FindString(header); got != "" {
+		t.Errorf("the proof names %s, want only the anomaly's own fault", got)
+	}
+	if !strings.Contains(body, `<i class="mark lost">`) || !strings.Contains(body, "stroke:var(--lost)") {
+		t.Error("the timeline does not mark the lost write")
+	}
+}
+
+func TestProofKeepsItsEndsAndTheLostWrite(t *testing.T) {
+	f := newFixture()
+	res := f.result()
+	lost := &res.Findings[1].Anomalies[0]
+	lost.Ops = append(lost.Ops, 0) // the lost write is now in the middle
+
+	got := proofOf(res, f.lines)
+	want := []string{"final read cart:17 n1 n2", "final read cart:17 n3"}
+	if len(got) != proofRowsMax || !slices.Equal(got[len(got)-2:], want) {
+		t.Errorf("got %q, want %d rows that end with %q", got, proofRowsMax, want)
+	}
+
+	marked := slices.DeleteFunc(got, func(row string) bool { return !strings.HasSuffix(row, " lost") })
+	if diff := cmp.Diff([]string{"add eggs cart:17 n1 lost"}, marked); diff != "" {
+		t.Errorf("lost writes (-want +got):\n%s", diff)
+	}
+}
+
+func TestProofShowsTheRequestsOfProbes(t *testing.T) {
+	args, err := json.Marshal(nodestate.ProbeRequest{Key: "u103"})
+	if err != nil {
+		t.Fatal(err)
+	}
+
+	sent := harness.Op{
+		Process: harness.FinalProcess, Kind: harness.Invoke, F: nodestate.ProbeOp, Action: harness.Put,
+		Value: "v9", Node: "n2", Args: args, Phase: harness.Final,
+	}
+	refused := sent
+	refused.Index, refused.Time, refused.Kind, refused.Error = 1, time.Second, harness.Fail, "bad block"
+
+	h := []harness.Op{sent, refused}
+	res := harness.Result{Verdict: harness.Invalid, Findings: []harness.Finding{{
+		Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{Kind: "unwritable-key", Ops: []int{1}}},
+	}}}
+	if diff := cmp.Diff([]string{"put v9 u103 n2"}, proofOf(res, h)); diff != "" {
+		t.Errorf("proof (-want +got):\n%s", diff)
+	}
+	if _, html := writeReport(t, res, h); !strings.Contains(html, `id="op-0"`) {
+		t.Error("the list of operations lacks the probe")
+	}
+}
+
+func TestRowOfAScanShowsItsListing(t *testing.T) {
+	row := opRowOf(call{
+		inv:  &harness.Op{F: harness.Scan, Page: &harness.Page{Prefix: "p0-"}},
+		done: &harness.Op{Kind: harness.OK, Listing: &harness.Listing{Keys: []string{"p0-7", "p0-21"}}},
+	}, true)
+	if row.Key != "p0-…" || row.Saw != "[p0-7, p0-21]" {
+		t.Errorf("got the key %q and the result %q, want the prefix and the listed keys", row.Key, row.Saw)
+	}
+}
+
+func TestFinalReadsOfThirdPartyStoresAreNotCalledReplicas(t *testing.T) {
+	f := newFixture()
+	res := f.result()
+	for _, res.Plan.Terms.Promise = range []harness.ConsistencyModel{"", "siblings"} {
+		_, html := writeReport(t, res, f.lines)
+		throughNodes := res.Plan.ThirdParty()
+		if strings.Contains(html, "an ordinary read through one node") != throughNodes ||
+			strings.Contains(html, "state of the replicas") == throughNodes {
+			t.Errorf("third party %t: the page describes the final reads of the other kind of store", throughNodes)
+		}
+	}
+}
+
+func TestOnlyChecksThatDecideTheVerdictAreUnfolded(t *testing.T) {
+	passed := harness.Finding{Checker: "passed", Verdict: harness.Valid}
+	unclaimed := harness.Finding{Checker: "unclaimed", Verdict: harness.Valid, Unsatisfied: true}
+	failed := harness.Finding{Checker: "failed", Verdict: harness.Invalid, Anomalies: []harness.Anomaly{{}}}
+	for want, findings := range map[string][]harness.Finding{
+		"passed": {unclaimed, passed},
+		"failed": {unclaimed, passed, failed},
+	} {
+		p, err := newPage(newAnalysis(harness.Result{Findings: findings}, batch.Of(nil)), nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+
+		got := p.MainFindings()
+		if len(got) != 1 || got[0].Checker != want || len(p.OtherFindings()) != len(findings)-1 {
+			t.Errorf("got %d unfolded checks, want only %q", len(got), want)
+		}
+	}
+}

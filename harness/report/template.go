@@ -1,0 +1,76 @@
+package report
+
+import (
+	"bytes"
+	"embed"
+	"fmt"
+	"html/template"
+	"strings"
+
+	"cartwheel/harness/finding/anomalykind"
+	"cartwheel/harness/finding/label"
+	"cartwheel/internal/plaintext"
+)
+
+//go:embed *.html style.css play.js runs.js
+var templateFiles embed.FS
+
+// writePage fills a template, and replaces a file with the page.
+func writePage(path, name string, data any) error {
+	page, err := renderTemplate(name, data)
+	if err != nil {
+		return err
+	}
+	return writeFileAtomically(path, page)
+}
+
+// renderTemplate returns the page that a template makes of data. html/template escapes markup; this
+// also escapes the characters that would hide or reorder text.
+func renderTemplate(name string, data any) ([]byte, error) {
+	t, err := parseTemplate(name)
+	if err != nil {
+		return nil, err
+	}
+	var page bytes.Buffer
+	if err := t.Execute(plaintext.NewEscapingWriter(&page), data); err != nil {
+		return nil, fmt.Errorf("fill %s: %w", name, err)
+	}
+	return page.Bytes(), nil
+}
+
+// parseTemplate reads a page's template.
+func parseTemplate(name string) (*template.Template, error) {
+	style, err := templateFiles.ReadFile("style.css")
+	if err != nil {
+		return nil, fmt.Errorf("read style: %w", err)
+	}
+
+	var script []byte
+	if file, ok := map[string]string{"page.html": "play.js", "runs.html": "runs.js"}[name]; ok {
+		if script, err = templateFiles.ReadFile(file); err != nil {
+			return nil, fmt.Errorf("read script: %w", err)
+		}
+	}
+
+	t, err := template.New(name).Funcs(template.FuncMap{
+		"style":     func() template.CSS { return template.CSS(style) },
+		"script":    func() template.JS { return template.JS(script) },
+		"short":     formatDuration,
+		"instant":   formatInstant,
+		"thousands": groupDigits,
+		"join":      strings.Join,
+		"clip":      plaintext.Truncate,
+		"word":      classLabel,
+		"backend":   describeBackend,
+		"checker":   label.Checker,
+		"kind":      anomalykind.Singular,
+
+		"loggedEventRows": loggedEventRows,
+		"claimClass":      claimClass,
+	}).ParseFS(templateFiles, name, "logged.html", "claims.html", "proof.html", "finding.html", "statistics.html",
+		"job.html")
+	if err != nil {
+		return nil, fmt.Errorf("parse page: %w", err)
+	}
+	return t, nil
+}

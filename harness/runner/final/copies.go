@@ -1,0 +1,122 @@
+package final
+
+import (
+	"cmp"
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/nodestate"
+	"cartwheel/harness/checker/property"
+)
+
+// diagnosticCopyKeysMax limits for how many keys the local copies are read when no claim needs
+// them, and the copies serve only to explain other anomalies.
+const diagnosticCopyKeysMax = 1000
+
+// awaitCopiesConverged reads the local copies before the final reads can repair them. If the store
+// claims that copies converge without reads, awaitCopiesConverged waits for that as
+// [keyReader.rereadUntilConverged] does. If the store claims only the number of copies,
+// awaitCopiesConverged waits until enough keys have that many.
+func (f *keyReader) awaitCopiesConverged(
+	ctx context.Context, deadline time.Duration,
+) (left int, mayConverge bool, err error) {
+	w, keys := f.opts.Workload, f.load.Keys
+	if f.opts.ReadsAreLocal || !w.CrashReads && !w.LocalReads {
+		return 0, false, nil
+	}
+
+	round := func(ctx context.Context, keys []string) ([]string, error) {
+		for n, errs := range f.readCopies(ctx, keys) {
+			f.node(n).errors = errs
+		}
+
+		h, err := f.historyOfKeys(keys)
+		if err != nil {
+			return nil, err
+		}
+		unsettled := property.KeysWithUnconvergedCopies(ctx, w.Terms, h)
+		return selectKeys(keys, func(key string) bool { return unsettled[key] }), h.Err()
+	}
+
+	switch claimed := w.Terms.Replication; {
+	case claimed.Converges, claimed.N > 0:
+		keys, mayConverge, err = f.rereadUntilConverged(ctx, deadline, keys, convergenceCheck{readRound: round})
+		return len(keys), mayConverge && claimed.Converges, err
+	case !w.LocalReads && claimed == harness.Replication{}:
+		keys = sampleKeys(f.opts.Stream("copies"), keys, diagnosticCopyKeysMax)
+	}
+
+	f.readCopies(ctx, keys)
+	return 0, false, nil
+}
+
+// fullOwnerCheckKeys is for how many keys every node is asked to name the owners.
+const fullOwnerCheckKeys = 100
+
+// readCopies reads the local copies of keys after the load, on all nodes at the same time. In the
+// first call, two nodes name the owners of each key, so that their answers can be compared. All
+// nodes name the owners for the first keys, and for the keys that are read again. readCopies
+// returns each node's errors, see [keyReader.readCopiesOf].
+func (f *keyReader) readCopies(ctx context.Context, keys []string) (failed map[harness.NodeID][]string) {
+	nodes := f.Members()
+	last := make([][]string, len(nodes))
+	var reading sync.WaitGroup
+	for i, n := range nodes {
+		namesOwners := func(key int) bool {
+			return f.copyRounds > 0 || key < fullOwnerCheckKeys || (key+i)%len(nodes) < 2
+		}
+		reading.Go(func() { last[i] = f.readCopiesOf(ctx, n, keys, namesOwners) })
+	}
+
+	reading.Wait()
+	failed = make(map[harness.NodeID][]string)
+	f.copyRounds++
+	for i, n := range nodes {
+		failed[n] = last[i]
+	}
+
+	f.awaitPossiblyHungNodes(ctx, "", func(n harness.NodeID) int { return len(failed[n]) })
+	return failed
+}
+
+// readCopiesOf reads the copies of one node until too many reads have failed. It returns the
+// errors that count towards that limit: the latest consecutive errors of a node that reads no other
+// key either, and all timeouts after the time to settle.
+func (f *keyReader) readCopiesOf(
+	ctx context.Context, n harness.NodeID, keys []string, namesOwners func(key int) bool,
+) (errs []string) {
+	readCopy, done := f.OpenCopyReader(ctx, n)
+	defer done()
+
+	readOther := func(key string) harness.Op {
+		return readCopy(harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}, false)
+	}
+
+	var overdue []string
+	readableKey := ""
+	for i, key := range keys {
+		op := harness.Op{F: harness.GetLocal, Key: key, Phase: harness.Final}
+		if err := f.skipReason(n, key, errs); err != nil {
+			op.Process, op.Kind, op.Node = harness.FinalProcess, harness.Invoke, n
+			f.appendLine(harness.Complete(f.appendLine(op), err))
+			continue
+		}
+		sent := f.Now()
+		read := readCopy(op, namesOwners(i))
+		errs = append(errs, read.Error)
+		switch {
+		case read.Kind == harness.OK:
+			errs, readableKey = slices.Clone(overdue), key
+		case nodestate.TimedOut(read, f.Now()-sent) && f.isPastSettleTime():
+			overdue = append(overdue, read.Error)
+		case len(errs) >= consecutiveFailuresMax &&
+			f.succeedsForSomeKey(cmp.Or(readableKey, keys[len(keys)-1]), readOther):
+			errs = slices.Clone(overdue)
+		}
+		f.slowDownIfThrottled(ctx, read)
+	}
+	return errs
+}

@@ -1,0 +1,101 @@
+package final
+
+import (
+	"context"
+	"sync"
+	"sync/atomic"
+
+	"cartwheel/harness"
+	"cartwheel/harness/optional"
+	"cartwheel/internal/panics"
+)
+
+// readAheadKeys is how many keys are read concurrently before their lines are written. A round with
+// fewer keys than this reads them one at a time.
+const readAheadKeys = 256
+
+type keyOnNode struct {
+	key  string
+	node harness.NodeID
+}
+
+type finalReadResult struct {
+	harness.Reading
+	err error
+}
+
+// asGet returns the result as the completion of a get.
+func (r finalReadResult) asGet(n harness.NodeID, key string) harness.Op {
+	get := harness.Op{F: harness.Get, Key: key, Node: n, Siblings: r.Siblings, Answer: r.Answer}
+	return harness.Complete(get, r.err)
+}
+
+func (r *phase) readThroughNode(
+	ctx context.Context, reader harness.ReplicaReader, n harness.NodeID, key string,
+) (f finalReadResult) {
+	ctx, cancel := context.WithTimeout(ctx, r.opts.ClientStartLimit+r.opts.OpTimeout)
+	defer cancel()
+	f.err = panics.Catch(func() (err error) {
+		f.Reading, err = reader.ReadReplica(ctx, r.opts.Cluster, n, key)
+		return err
+	})
+	return f
+}
+
+// readAhead reads keys concurrently, if the target allows that, and keeps the answers for
+// [keyReader.readReplica]. The history lines of these reads are then written late. That is sound:
+// all clients have ended, and the reads of each key keep their order. The first failure ends the
+// reading ahead, and readReplica repeats the failed read when it gets to that key.
+func (f *keyReader) readAhead(ctx context.Context, keys []string) {
+	f.prefetched = nil
+	target, able := f.reader.(optional.ConcurrentReader)
+	if !able || f.opts.Workload.FinalRead != nil {
+		return
+	}
+
+	f.prefetched = make(map[keyOnNode]finalReadResult)
+	var failures []harness.Op
+	var mu sync.Mutex // guards f.prefetched and failures
+	var next atomic.Int64
+	var reading sync.WaitGroup
+	read := func(key string) bool {
+		nodes, err := f.reader.Replicas(ctx, f.opts.Cluster, key)
+		for _, n := range f.sortDamagedLast(nodes) {
+			if f.isDamaged(n) {
+				break
+			}
+			if f.skipReason(n, key, f.node(n).errors) != nil || !f.takesRepeatedReads(n) {
+				continue
+			}
+			r := f.readThroughNode(ctx, f.reader, n, key)
+
+			mu.Lock()
+			if r.err == nil {
+				f.prefetched[keyOnNode{key, n}] = r
+			} else {
+				failures = append(failures, r.asGet(n, key))
+			}
+			mu.Unlock()
+
+			if r.err != nil {
+				return false
+			}
+		}
+		return err == nil
+	}
+
+	for range target.ConcurrentReads() {
+		reading.Go(func() {
+			for i := next.Add(1) - 1; i < int64(len(keys)); i = next.Add(1) - 1 {
+				if !read(keys[i]) {
+					next.Store(int64(len(keys)))
+				}
+			}
+		})
+	}
+	reading.Wait()
+
+	for _, done := range failures {
+		f.recordSideRequest(done)
+	}
+}

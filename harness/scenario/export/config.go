@@ -1,0 +1,38 @@
+package export
+
+import (
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch/option"
+	"cartwheel/harness/scenario"
+	"cartwheel/harness/suite"
+	"cartwheel/harness/verdict/failure"
+)
+
+// config returns the settings for a draft: those of the stored test about the store, without its
+// random load. Paths are relative to the working directory.
+func (d draft) config(t engine.Test, symptom string) suite.Config {
+	t = t.WithRelativePaths(t.Dir)
+	ofThatRun := []string{"nemesis", "time", "seed", "cluster", "capture"}
+	for _, name := range append(ofThatRun, scenario.RandomLoadFlags...) {
+		o, _ := option.Lookup(name)
+		o.FieldInTest(&t).SetZero()
+	}
+	t.Workload, t.Overlay = "", ""
+
+	var faults []harness.Fault
+	for _, s := range d.steps {
+		if s.fault != nil {
+			faults = append(faults, *s.fault)
+		}
+		if slices.ContainsFunc(s.requests, func(r request) bool { return r.ttl > 0 }) {
+			t.Workload = "ttl"
+		}
+	}
+
+	k := suite.Config{Suite: failure.FileName(failure.Name(symptom, failure.FaultKinds(faults)))}
+	option.CopyTestToConfig(&k, t)
+	return k
+}

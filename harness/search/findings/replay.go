@@ -1,0 +1,106 @@
+package findings
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"slices"
+	"strings"
+	"time"
+
+	"cartwheel/harness"
+	"cartwheel/harness/report"
+	"cartwheel/harness/runner"
+	"cartwheel/harness/search/campaign"
+	"cartwheel/harness/search/repro"
+	"cartwheel/harness/suite"
+	"cartwheel/internal/secret"
+)
+
+// A Replayer runs findings and their controls.
+type Replayer struct {
+	Findings  []Finding
+	Count     int    // runs of each finding, and of each control
+	Seed      uint64 // of the first run; later runs count up from it
+	Workers   int    // findings at a time
+	Folder    string // gets a folder for each finding
+	Program   string // see suite.Config
+	Progressf func(format string, args ...any)
+	// OnDone receives the row of each finding that has ended, one at a time.
+	OnDone func(Finding, Row) error
+}
+
+// A replayResult is a finding's row, or the error that prevented its runs.
+type replayResult struct {
+	Finding
+	row Row
+	err error
+}
+
+// Run checks the flags of all findings, and then runs them. A store that cannot be built or started
+// does not keep the others from running.
+func (r Replayer) Run(ctx context.Context) error {
+	tests := map[Finding][]suite.Config{} // each finding's test, and then its control, if any
+	for _, f := range r.Findings {
+		for _, control := range []bool{false, true} {
+			if control && !f.HasControl() {
+				continue
+			}
+			k, err := f.Config(control, r.Folder)
+			if err != nil {
+				return fmt.Errorf("%w: %w", suite.ErrConfig, err)
+			}
+			k.Results, k.Program = filepath.Join(r.Folder, f.Store+"-"+f.ID), r.Program
+			tests[f] = append(tests[f], k)
+		}
+	}
+
+	var errs []error
+	err := campaign.Campaign[Finding, replayResult]{
+		Tests: slices.Values(r.Findings),
+		Pool: campaign.FixedPool(r.Workers, func(ctx context.Context, f Finding) (replayResult, error) {
+			row, err := r.alternateWithControl(ctx, f, tests[f])
+			return replayResult{f, row, err}, context.Cause(ctx)
+		}),
+		Tally: func(rr replayResult) bool {
+			if rr.err == nil {
+				rr.err = r.OnDone(rr.Finding, rr.row)
+			}
+			if rr.err != nil {
+				cause, _, _ := strings.Cut(rr.err.Error(), "\n")
+				r.Progressf("  %s did not finish: %s", rr.Name(), cause)
+				errs = append(errs, fmt.Errorf("%s: %w", rr.Name(), rr.err))
+			}
+			return true
+		},
+	}.Run(ctx)
+	return errors.Join(append(errs, err)...)
+}
+
+// alternateWithControl alternates between a finding and its control, with the same seeds.
+func (r Replayer) alternateWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
+	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
+	for seed := range campaign.Range(r.Seed, r.Count) {
+		for i, k := range tests {
+			k.Seed = seed
+			r.Progressf("  %s, seed %d: starting", k.Suite, seed)
+			res, err := repro.RunUntilFailure(ctx, isFinding, func(
+				ctx context.Context, watch func(runner.Progress),
+			) (harness.Result, error) {
+				return suite.Run(ctx, k, suite.Hooks{Progress: watch})
+			})
+			if ctx.Err() != nil || err != nil && res.Verdict != harness.Invalid {
+				return row, errors.Join(context.Cause(ctx), err)
+			}
+			tally, expected := &row.Test, f.IsShownBy(res)
+			if i > 0 {
+				tally, expected = &row.Control, res.Verdict == harness.Valid
+			}
+			tally.Flags = secret.RedactScript(f.Flags(i > 0))
+			tally.add(res, expected, time.Since(res.Started))
+			r.Progressf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
+		}
+	}
+	return row, nil
+}

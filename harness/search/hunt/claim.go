@@ -1,0 +1,80 @@
+package hunt
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"cartwheel/harness/search/campaign"
+)
+
+// ErrClaimed means that another process is already running the part.
+var ErrClaimed = campaign.ErrLocked
+
+// partFilePattern matches the files of parts.
+const partFilePattern = "part-*.json"
+
+func partFilePath(dir string, number int) string {
+	return filepath.Join(dir, fmt.Sprintf("part-%d.json", number))
+}
+
+// loadPart reads a part from its file. If the part has a matching log, loadPart derives the part
+// from the log instead, because a killed hunt can leave the file one entry behind the log.
+func loadPart(file string) (Part, error) {
+	data, err := os.ReadFile(file)
+	if err != nil {
+		return Part{}, err
+	}
+	saved, err := Decode(data)
+	if err != nil {
+		return saved, err
+	}
+	log, _, err := readLog[Entry](logPathFor(file))
+	if derived, ok := replayLog(log, saved); ok {
+		return derived, nil
+	}
+	return saved, err
+}
+
+// A Claim is an exclusive lock on the file of one part. It is released when its process exits.
+type Claim struct {
+	Scratch string // a folder for temporary files, which Close removes
+
+	checkpoint *campaign.Checkpoint
+}
+
+// ClaimPart locks a part in a folder, which it creates if needed. If the part is already locked, it
+// returns [ErrClaimed] without waiting.
+func ClaimPart(dir string, number int) (*Claim, error) {
+	c, err := campaign.Lock(partFilePath(dir, number))
+	if err != nil {
+		return nil, err
+	}
+	return &Claim{c.ScratchDir, c}, nil
+}
+
+// Resume returns the saved state of the part, or fresh if none was saved.
+func (c *Claim) Resume(fresh Part) (Part, error) {
+	saved, err := loadPart(c.checkpoint.File)
+	if errors.Is(err, fs.ErrNotExist) {
+		return fresh, nil
+	}
+	if err == nil {
+		err = saved.checkSameHunt(fresh)
+	}
+	if err == nil && saved.Number != fresh.Number {
+		err = fmt.Errorf("%w: it holds part %d", ErrOtherHunt, saved.Number)
+	}
+	if err != nil {
+		return fresh, fmt.Errorf("%s: %w", c.checkpoint.File, err)
+	}
+	return saved, nil
+}
+
+// Save replaces the part's file atomically, so that a crash leaves the old file or the new one.
+func (c *Claim) Save(p Part) error { return c.checkpoint.Save(p) }
+
+// Close releases the lock.
+func (c *Claim) Close() error { return c.checkpoint.Close() }

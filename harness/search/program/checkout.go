@@ -1,0 +1,103 @@
+package program
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"os"
+	"os/exec"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/harness/search/mutation"
+	"cartwheel/harness/suite"
+)
+
+// Package is the command's package, relative to the root of a checkout.
+const Package = "./harness/cmd/cartwheel"
+
+// A Checkout is the repository around the working directory. It is safe for concurrent use.
+type Checkout struct {
+	Root string
+	Dir  string // a temporary folder for overlays and builds
+
+	mu     sync.Mutex
+	builds map[string]func() (string, error) // by overlay
+}
+
+// WithCheckout finds the checkout, and removes its temporary folder after use.
+func WithCheckout(ctx context.Context, use func(*Checkout) error) (err error) {
+	root, err := FindCheckoutRoot(ctx)
+	if err != nil {
+		return err
+	}
+	dir, err := os.MkdirTemp("", "cartwheel-build-")
+	if err != nil {
+		return fmt.Errorf("make a folder for builds: %w", err)
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
+	return use(&Checkout{Root: root, Dir: dir, builds: map[string]func() (string, error){}})
+}
+
+// FindCheckoutRoot returns the root of the checkout.
+func FindCheckoutRoot(ctx context.Context) (string, error) {
+	out, err := exec.CommandContext(ctx, "go", "list", "-m", "-f", "{{.Path}} {{.Dir}}").Output()
+	path, dir, _ := strings.Cut(strings.TrimSpace(string(out)), " ")
+	if err != nil || path != "cartwheel" {
+		return "", fmt.Errorf(
+			"%w: this builds the store: run it inside a checkout of cartwheel, with the go command installed", ErrUsage)
+	}
+	return dir, nil
+}
+
+// Build builds the command with the flags of "make build" and the given flags. Sharing the flags of
+// "make build" lets Go reuse its build cache for unchanged packages. The binary has no debug
+// information, but panics still show line numbers.
+func (c *Checkout) Build(ctx context.Context, flags ...string) (binary string, err error) {
+	dir, err := os.MkdirTemp(c.Dir, "bin-")
+	if err != nil {
+		return "", fmt.Errorf("go build: %w", err)
+	}
+
+	binary = filepath.Join(dir, "cartwheel")
+	build := exec.CommandContext(ctx,
+		"go", slices.Concat([]string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary},
+			flags, []string{Package})...)
+	build.Dir = c.Root
+	build.Env = append(build.Environ(), "CGO_ENABLED=0")
+	if output, err := build.CombinedOutput(); err != nil {
+		return "", fmt.Errorf("go build: %w\n%s", err, output)
+	}
+	return binary, nil
+}
+
+// BuildWithOverlay builds the command once for each overlay, which may be empty. An error is
+// [mutation.ErrBuild].
+func (c *Checkout) BuildWithOverlay(ctx context.Context, overlay string) (string, error) {
+	c.mu.Lock()
+	build := c.builds[overlay]
+	if build == nil {
+		build = sync.OnceValues(func() (string, error) { return c.Build(ctx, "-overlay", overlay) })
+		c.builds[overlay] = build
+	}
+	c.mu.Unlock()
+	binary, err := build()
+	if err != nil {
+		return "", fmt.Errorf("%w: %w", mutation.ErrBuild, err)
+	}
+	return binary, nil
+}
+
+// Simulate runs a simulated test in a build with the test's overlay.
+func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result, error) {
+	binary, err := c.BuildWithOverlay(ctx, k.Overlay)
+	if err != nil {
+		return harness.Result{}, err
+	}
+	k.Overlay = "" // the build contains the bug
+	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...),
+		k.Results)
+}

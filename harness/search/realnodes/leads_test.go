@@ -1,0 +1,207 @@
+package realnodes
+
+import (
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/google/go-cmp/cmp"
+
+	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/suite"
+	"cartwheel/nemesis/schedule"
+)
+
+func TestLeadGetsOneTrial(t *testing.T) {
+	paused := harness.FaultRecord{Fault: harness.Fault{Kind: "pause", Name: "all"}}
+	paused.Evidence.Injected = time.Second
+	for kind, want := range map[string]string{
+		harness.LeadLostCopy:    "unique under kill=all, for a lead",
+		harness.LeadShortOutage: "register+delete under pause=all, for a lead",
+		harness.LeadLoggedError: "register+delete under pause=all, for a lead",
+	} {
+		p := newTestPlanner(testOffer(true), engine.Test{Rate: 1}, 0, persistentState{})
+		lead := harness.Lead{Kind: kind, At: 2 * time.Second}
+		res := harness.Result{
+			Faults:   []harness.FaultRecord{paused},
+			Findings: []harness.Finding{{Leads: []harness.Lead{lead}}},
+		}
+		noted := append(p.withLeadsOf(res), p.withLeadsOf(res)...)
+		for range 12 {
+			p.passSeed()
+		}
+
+		all := p.roundsFor(forLead)
+		if len(noted) != 1 || len(all) != 1 {
+			t.Fatalf("%s: %v, then %+v; want one lead and one follow-up", kind, noted, all)
+		}
+		if r := all[0]; r.About != noted[0].Name || !strings.HasPrefix(r.describe(r.Workload), want) ||
+			(r.FaultTime == 10*time.Second) != (kind == harness.LeadShortOutage) {
+			t.Errorf("%s: %+v, want a follow-up that begins with %q", kind, r, want)
+		}
+
+		later := newTestPlanner(testOffer(true), engine.Test{}, 0, persistentState{Planned: p.tried})
+		if again := len(later.withLeadsOf(res)) > 0; again == (kind == harness.LeadLoggedError) {
+			t.Errorf("%s: followed up again in the next hunt: %t; want %t", kind, again, !again)
+		}
+	}
+}
+
+// withLeadsOf adds a run to the log, and returns its new leads.
+func (p *planner) withLeadsOf(res harness.Result) []hunt.Lead {
+	e := logEntry{Entry: hunt.Entry{Finding: new(hunt.Finding)}}
+	e.Round.Workload = "register+delete"
+	p.recordLeads(&e, res)
+	p.applyEntry(e)
+	return e.Finding.Record.Leads
+}
+
+func TestSlowRecoverySaysWhetherItEnded(t *testing.T) {
+	restart := func(took time.Duration, serves bool) harness.FaultRecord {
+		return harness.FaultRecord{
+			Fault: harness.Fault{ID: "k1", Kind: "kill", Name: "one"},
+			Evidence: harness.Evidence{
+				Healed: took, Probes: []harness.Probe{{When: "after", Want: true, Got: serves}},
+			},
+		}
+	}
+
+	usual := restart(time.Second, true)
+	for want, last := range map[string]harness.FaultRecord{
+		"": restart(2*time.Second, true),
+		"the nodes of k1 (kill=one) took 1m0s to serve again":    restart(time.Minute, true),
+		"a node of k1 (kill=one) still did not serve after 1m0s": restart(time.Minute, false),
+	} {
+		res, got := harness.Result{Faults: []harness.FaultRecord{usual, usual, last}}, ""
+		for _, lead := range slowRecoveryLeads(res) {
+			got += lead.Text
+		}
+		if got != want {
+			t.Errorf("got %q, want %q", got, want)
+		}
+	}
+}
+
+func TestLeadWithoutATrialIsListedOnce(t *testing.T) {
+	o := testOffer(true)
+	o.Faults = []suite.FaultChoice{{Kind: "power", Names: []string{"one"}, Only: true}}
+	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
+	lost := []harness.Lead{{Kind: harness.LeadLostCopy}, {Kind: harness.LeadLostCopy}}
+	noted := p.withLeadsOf(harness.Result{Findings: []harness.Finding{{Leads: lost}}})
+	p.passSeed()
+	if r := p.passSeed(); len(noted) != 1 || r.About != "" {
+		t.Errorf("%v, then a trial for %q; want one lead, and no trial", noted, r.About)
+	}
+}
+
+func TestOpenLeadNamesTheFaultThatItNeeds(t *testing.T) {
+	o := testOffer(true)
+	o.Faults = []suite.FaultChoice{{Kind: "kill", Names: []string{"terminate"}, Only: true}}
+	p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
+
+	shutdown := harness.Fault{ID: "f1", Kind: "kill", Name: "terminate", Nodes: []harness.NodeID{"n1"}}
+	noted := p.withLeadsOf(harness.Result{
+		Faults:   []harness.FaultRecord{{Fault: shutdown}},
+		Findings: []harness.Finding{{Leads: []harness.Lead{{Kind: harness.LeadLostCopy, Fault: "f1", Text: "lost"}}}},
+	})
+
+	if want := "lost; to follow it up, let the hunt inject kill=all"; len(noted) != 1 || noted[0].Text != want {
+		t.Errorf("got %+v, want one lead with the text %q", noted, want)
+	}
+}
+
+func TestRestartThatMissesStartupIsALead(t *testing.T) {
+	for restarting, want := range map[time.Duration]int{time.Second: 0, 12 * time.Second: 1} {
+		synctest.Test(t, func(t *testing.T) {
+			s, h := withALead("")
+			s.restarting = restarting
+			r, out := s.hunt(t, h, "kill=all", 1)
+			if r.Verdict != harness.Valid || len(r.Tally.Leads) != want {
+				t.Fatalf("%s with the leads %v, want valid with %d\n%s", r.Verdict, r.Tally.Leads, want, out)
+			}
+			for _, l := range r.Tally.Leads {
+				if _, err := os.Stat(filepath.Join(h.Folder, l.Run, "test.json")); err != nil {
+					t.Errorf("the lead's run was not kept: %v", err)
+				}
+			}
+		})
+	}
+}
+
+// withALead returns a store whose slow restarts are a lead, and a hunt of it.
+func withALead(stateFile string) (*fakeStore, *Hunt) {
+	s, h := newFakeStore(), &Hunt{StateFile: stateFile}
+	h.Workloads, h.Config.Pace.Startup = []string{"register"}, 8*time.Second
+	h.Config.Time, h.Config.Flags = time.Minute, "fault-time=2s&gap-time=30s"
+	s.restarting = 12 * time.Second
+	return s, h
+}
+
+func TestOpenLeadReachesTheNextNight(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		file := filepath.Join(t.TempDir(), "state.json")
+		s, h := withALead(file)
+		s.hunt(t, h, "kill=all", 1)
+		_, h = withALead(file)
+		r, out := newFakeStore().hunt(t, h, "kill=all", 2)
+		state, _ := readState(file, "fake")
+		if l := r.Tally.Leads; len(l) != 1 || l[0].Outcome != "seed 1 showed no violation" || len(state.Leads) > 0 {
+			t.Errorf("got %+v, and %+v in the state; want one lead without a violation, and none in the state\n%s",
+				l, state.Leads, out)
+		}
+	})
+}
+
+func TestLostCopyIsFollowedUpWithItsOwnFaultOnAllNodes(t *testing.T) {
+	nodes, point := []harness.NodeID{"n1", "n2", "n3"}, &harness.Point{Call: "write", File: "*.log"}
+	for name, c := range map[string]struct {
+		lost harness.Fault
+		want harness.Fault
+	}{
+		"kill":  {harness.Fault{Kind: "kill", Name: "one"}, harness.Fault{Kind: "kill", Name: "all"}},
+		"power": {harness.Fault{Kind: "power", Name: "one", Tear: 7}, harness.Fault{Kind: "power", Name: "all", Tear: 7}},
+		"shutdown": {
+			harness.Fault{Kind: "kill", Name: "terminate", Signal: "TERM"},
+			harness.Fault{Kind: "kill", Name: "all", Signal: "TERM"},
+		},
+		"crash point": {
+			harness.Fault{Kind: "crash", Name: "call", Point: point}, harness.Fault{Kind: "crash", Name: "all", Point: point},
+		},
+		"power loss at a point": {
+			harness.Fault{Kind: "crash", Name: "power", Point: point},
+			harness.Fault{Kind: "crash", Name: "power-all", Point: point},
+		},
+	} {
+		c.lost.ID, c.lost.Nodes = "f2", nodes[:1]
+		res := harness.Result{
+			Plan: harness.Plan{Nodes: nodes},
+			Faults: []harness.FaultRecord{
+				{Fault: harness.Fault{ID: "f1", Kind: "pause"}, Evidence: harness.Evidence{Injected: 1, Healed: time.Second}},
+				{Fault: c.lost, Evidence: harness.Evidence{Injected: 3 * time.Second}},
+				{Fault: harness.Fault{ID: "f3", Kind: "pause"}, Evidence: harness.Evidence{Injected: 9 * time.Second}},
+			},
+			Findings: []harness.Finding{{Leads: []harness.Lead{{Kind: harness.LeadLostCopy, Fault: "f2"}}}},
+		}
+
+		p := newTestPlanner(sampleStores()["raft"], engine.Test{}, 0, persistentState{})
+		p.withLeadsOf(res)
+		r, _ := p.nextFrom(0, nil, (*planner).nextFollowUp)
+		if err := schedule.Validate(r.Faults, nodes, r.Time); err != nil || len(r.Faults) < 4 || r.Workload != "unique" {
+			t.Fatalf("%s: got %+v (%v), want a valid schedule that repeats the fault under unique", name, r, err)
+		}
+
+		var healed time.Duration
+		for _, f := range r.Faults {
+			c.want.ID, c.want.Nodes, c.want.Start, c.want.Stop = f.ID, nodes, healed+2*time.Second, f.Stop
+			if diff := cmp.Diff(c.want, f); diff != "" {
+				t.Errorf("%s: fault %s (-want +got):\n%s", name, f.ID, diff)
+			}
+			healed = f.Stop
+		}
+	}
+}

@@ -1,0 +1,114 @@
+package search
+
+import (
+	"bytes"
+	"context"
+	"encoding/binary"
+	"encoding/json"
+	"errors"
+	"hash"
+	"hash/fnv"
+	"io"
+	"os"
+
+	"cartwheel/harness"
+	"cartwheel/harness/reference/sim/wire"
+	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/reach"
+	"cartwheel/harness/search/seeds"
+	"cartwheel/harness/search/shrink"
+	"cartwheel/harness/suite"
+)
+
+// ServeAsWorker makes this process a worker: it runs or shrinks the seeds that it reads.
+func (s Search) ServeAsWorker(ctx context.Context, in io.Reader, out io.Writer) error {
+	do := s.runSeed
+	if s.ShrinkDir != "" {
+		do = s.shrinkSeed
+	}
+	return seeds.Work(in, out, func(j seeds.Job) seeds.Report { return do(ctx, j) })
+}
+
+// runSeed reports the verdict of a seed, and a hash of its history and packets.
+func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
+	sum, lines := fnv.New64a(), hashingLineCounter{hash: fnv.New64a()}
+	res, err := suite.Run(ctx, s.TestForSeed(j.Seed), suite.Hooks{
+		Journal: &lines,
+		Packets: func(t wire.Tally) {
+			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Packets)) // a hash never fails
+			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
+		},
+	})
+	if s.CoverageDir != "" {
+		err = errors.Join(err, reach.Save(s.CoverageDir, j.Seed))
+	}
+
+	_, _ = sum.Write(lines.hash.Sum(nil))
+	r := seeds.Report{Sum: sum.Sum64(), Failed: res.Verdict == harness.Invalid || err != nil}
+	if err != nil {
+		r.Error = err.Error()
+	}
+
+	r.Data, err = json.Marshal(hunt.FindingOf(res, lines.n))
+	if err != nil {
+		r.Error = errors.Join(errors.New(r.Error), err).Error()
+	}
+	return r
+}
+
+// A hashingLineCounter counts and hashes the lines of a history.
+type hashingLineCounter struct {
+	n    int
+	hash hash.Hash
+}
+
+func (l *hashingLineCounter) Write(p []byte) (int, error) {
+	l.n += bytes.Count(p, []byte("\n"))
+	return l.hash.Write(p)
+}
+
+const (
+	// shrinkTries limits the number of shrinking attempts. A time limit would make the result
+	// depend on the speed of the machine.
+	shrinkTries = 150
+	// Shrinking counts as hung after shrinkTimeoutFactor times --limit.
+	shrinkTimeoutFactor = 20
+)
+
+// shrinkSeed finds the smallest run of a failing seed.
+func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
+	small, err := s.findSmallestRun(ctx, j.Seed)
+	if err == nil {
+		r.Data, err = json.Marshal(hunt.SummarizeShrunkRun(small.Outcome))
+	}
+	if err != nil {
+		r.Failed, r.Error = true, err.Error()
+	}
+	return r
+}
+
+func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
+	k := s.TestForSeed(seed)
+	if k.Results, err = os.MkdirTemp(s.ShrinkDir, "seed-"); err != nil {
+		return small, err
+	}
+	defer func() { err = errors.Join(err, os.RemoveAll(k.Results)) }()
+
+	res, err := suite.Run(ctx, k, suite.Hooks{})
+	if err != nil {
+		return small, err
+	}
+
+	ctx, enough := context.WithCancel(ctx)
+	defer enough()
+	return suite.Shrink(ctx, suite.Shrinking{
+		Path:    res.Dir,
+		Results: k.Results,
+		Budget:  shrinkTimeoutFactor * s.SeedTimeLimit,
+		Progress: func(p shrink.Progress) {
+			if p.Tries >= shrinkTries {
+				enough()
+			}
+		},
+	})
+}

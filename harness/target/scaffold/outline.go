@@ -1,0 +1,7 @@
+package scaffold
+
+import "cartwheel/harness/cluster/compose"
+
+type composeOutline = compose.NodeSummary
+
+var readComposeOutline = compose.ReadNodeSummary

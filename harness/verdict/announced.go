@@ -1,0 +1,68 @@
+package verdict
+
+import (
+	"slices"
+	"strings"
+	"sync"
+
+	"cartwheel/harness"
+	"cartwheel/harness/finding/label"
+	"cartwheel/harness/history/batch"
+)
+
+// Announced has the violations that were certain before the run had ended. They stand even
+// if the run is stopped, or its last check does not finish. It is safe for concurrent use.
+type Announced struct {
+	mu       sync.Mutex
+	findings []harness.Finding // the first of each checker
+}
+
+// Add keeps some anomalies of an invalid finding, if they are the checker's first.
+func (s *Announced) Add(f harness.Finding, certain []harness.Anomaly) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+
+	if len(certain) == 0 || indexOfChecker(s.findings, f.Checker) >= 0 {
+		return
+	}
+
+	counts := make(map[string]int)
+	for _, a := range certain {
+		counts[a.Kind] = f.Counts[a.Kind]
+	}
+	if len(counts) < len(f.Counts) { // the summary includes mere suspicions
+		f.Summary = strings.Join(label.ExplanationStart(certain[0]), " ")
+	}
+
+	f.Anomalies, f.Counts = certain, counts
+	s.findings = append(s.findings, f)
+}
+
+// All may be called on nil.
+func (s *Announced) All() []harness.Finding {
+	if s == nil {
+		return nil
+	}
+
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return slices.Clone(s.findings)
+}
+
+func indexOfChecker(findings []harness.Finding, checker string) int {
+	return slices.IndexFunc(findings, func(f harness.Finding) bool { return f.Checker == checker })
+}
+
+// KeepAnnounced puts announced findings in the place of those that are undecided.
+func (a *Assessment) KeepAnnounced(announced []harness.Finding, h *batch.History) {
+	for _, f := range announced {
+		i := indexOfChecker(a.Findings, f.Checker)
+		if i < 0 || a.Findings[i].Verdict != harness.Unknown {
+			continue
+		}
+
+		a.Findings[i] = f
+		a.explainFindings(a.Findings[i:i+1], h)
+		a.Claims = collectClaims(a.Result, h)
+	}
+}

@@ -1,0 +1,68 @@
+package verdict
+
+import (
+	"fmt"
+	"slices"
+
+	"cartwheel/harness"
+	"cartwheel/harness/checker/script"
+	"cartwheel/harness/finding/claim"
+	"cartwheel/harness/finding/doubt"
+	"cartwheel/harness/finding/label"
+)
+
+// A script tests what its author has chosen. Whatever else the store claims is listed as not
+// checked, and does not make the run unknown.
+
+const notInScript = "the script does not exercise it"
+
+// excuseIdleCheckers marks the findings that are unknown only for a lack of requests as unchecked.
+func excuseIdleCheckers(findings []harness.Finding) {
+	for i, f := range findings {
+		if f.Verdict == harness.Unknown && (f.Doubt == doubt.NothingToCheck || f.Doubt == doubt.TooFewOperations) {
+			f.Verdict, f.Doubt, f.Unchecked, f.Summary = harness.Valid, "", true, notInScript
+			findings[i] = f
+		}
+	}
+}
+
+// excuseExcessDiskLoss makes the failures of a run unknown if its script has destroyed more disks
+// than the store claims to survive. The checkers of the reference store know which writes those
+// disks held.
+func excuseExcessDiskLoss(findings []harness.Finding, o script.Outcome, p harness.Plan) {
+	for i, f := range findings {
+		if o.ExcessDiskLoss != "" && f.Verdict == harness.Invalid && (p.ThirdParty() || f.Checker == script.Function) {
+			findings[i] = harness.Finding{
+				Checker: f.Checker, Properties: f.Properties, Verdict: harness.Unknown, Doubt: doubt.ScriptMistake,
+				Summary: fmt.Sprintf("%s, so this proves nothing: %s", o.ExcessDiskLoss, label.DescribeViolation(f)),
+			}
+		}
+	}
+}
+
+// unmetExpectationReasons returns the headline of a run in which only the script has failed.
+func unmetExpectationReasons(f harness.Finding) []string {
+	return []string{
+		"an expectation of the scenario was not met: " + label.DescribeViolation(f),
+		"no checker has found a violation, so either the store or the expectation may be wrong",
+	}
+}
+
+// excuseUnexercised lists the missed claims and the missing events as unexercised. A checker that
+// is undecided still makes the run unknown.
+func (a *Assessment) excuseUnexercised() {
+	// The expectations of a script are no claim of the store.
+	a.Claims = slices.DeleteFunc(a.Claims, func(c harness.ClaimResult) bool { return c.Checker == script.Function })
+	for i, c := range a.Claims {
+		a.Claims[i].Unexercised = c.Outcome == harness.ClaimNotChecked
+	}
+	for _, event := range a.Missing {
+		a.Claims = append(a.Claims, claim.NotExercised(event, notInScript))
+	}
+
+	a.Missing = nil
+	a.Events = slices.DeleteFunc(a.Events, func(e harness.EventRecord) bool { return e.Count == 0 })
+	a.doubts = slices.DeleteFunc(a.doubts, func(d harness.Doubt) bool {
+		return d.Kind == doubt.MissingEvent || d.Kind == doubt.UncheckedClaim
+	})
+}

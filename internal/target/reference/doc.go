@@ -1,7 +1,0 @@
-// Package reference implements [cartwheel/internal/engine.Store] for the reference store. It has
-// the store's workloads, its request settings, and the random choices that a search derives from a
-// seed.
-//
-// Its clients, its invariants and the table of its nodes' settings are in harness/target/cartwheel,
-// as etcd's client is in harness/target/etcd.
-package reference
