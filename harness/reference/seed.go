@@ -35,9 +35,3 @@ func (a seedAspect) rand(seed uint64) *rand.Rand {
 	const salt = 0x5e771465 // separates these streams from those of operations and faults
 	return rand.New(rand.NewPCG(a.clearOtherAspects(seed), salt+uint64(a)))
 }
-
-// MutateSeed returns the seed of a similar run: one with other workloads, other kinds of faults,
-// other settings, or only other timing.
-func MutateSeed(seed uint64, r *rand.Rand) uint64 {
-	return seed ^ (1+r.Uint64N(1<<aspectBits-1))<<seedAspect(r.Uint64N(uint64(aspectCount))).bitOffset()
-}

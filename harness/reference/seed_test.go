@@ -7,11 +7,15 @@ import (
 	"cartwheel/harness"
 )
 
-func TestMutationChangesOneAspect(t *testing.T) {
+func changeOneAspect(seed uint64, r *rand.Rand) uint64 {
+	return seed ^ (1+r.Uint64N(1<<aspectBits-1))<<seedAspect(r.Uint64N(uint64(aspectCount))).bitOffset()
+}
+
+func TestHighBitsOfASeedChangeOneAspect(t *testing.T) {
 	r, changes := rand.New(rand.NewPCG(1, 2)), map[[3]bool]int{}
 	for seed := range uint64(100) {
-		seed = MutateSeed(seed, r)
-		other := MutateSeed(seed, r)
+		seed = changeOneAspect(seed, r)
+		other := changeOneAspect(seed, r)
 		if other == seed || other >= 1<<53 {
 			t.Errorf("%d became %d, want another seed below 2^53", seed, other)
 		}

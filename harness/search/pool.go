@@ -45,15 +45,10 @@ func (s Search) runInWorkers(ctx context.Context, order iter.Seq[uint64], done f
 
 	o.Command = func() *exec.Cmd {
 		cmd := exec.Command(cmp.Or(s.Program, self),
-			slices.Concat([]string{"sim", "--worker", "--counters=" + s.CoverageDir, "--shrink-in=" + s.ShrinkDir},
+			slices.Concat([]string{"sim", "--worker", "--shrink-in=" + s.ShrinkDir},
 				s.WorkerFlags, s.Bug.IdentifyingFlags())...)
 		cmd.Args[0] = self
 		cmd.Env = append(s.WorkerEnv(), os.Environ()...) // variables that are set already win
-		// Without GOCOVERDIR, a binary with coverage counters prints a warning, which would come
-		// before the output of any crash.
-		if s.CoverageDir != "" {
-			cmd.Env = append(cmd.Env, "GOCOVERDIR="+s.CoverageDir)
-		}
 		return cmd
 	}
 

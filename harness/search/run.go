@@ -4,7 +4,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"iter"
 	"maps"
 	"slices"
 	"strings"
@@ -21,22 +20,15 @@ import (
 // Run runs the seeds, prints each failure at once, and prints a summary. After an error the result
 // is that of the seeds so far.
 func (s Search) Run(ctx context.Context) (*hunt.Result, error) {
-	return s.runSeeds(ctx, hunt.SeedRange(s.First, s.Seeds), func(seeds.Outcome) {})
-}
-
-func (s Search) runSeeds(
-	ctx context.Context, order iter.Seq[uint64], observe func(seeds.Outcome),
-) (*hunt.Result, error) {
 	s.PrintPlan(s.First, s.Seeds)
 	var all hunt.Part
 	t, ranTwice := &all.Tally, 0
 	begin, cpu := time.Now(), childrenCPU()
 	err := campaign.Campaign[uint64, seeds.Outcome]{
-		Tests: order,
+		Tests: hunt.SeedRange(s.First, s.Seeds),
 		Pool:  s.runInWorkers,
 		Tally: func(o seeds.Outcome) bool {
 			all.Add(o, s.repeatCommand)
-			observe(o)
 			if o.Again != nil || o.Differs {
 				ranTwice++
 			}

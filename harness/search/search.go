@@ -36,8 +36,7 @@ type Search struct {
 	KeepGoing     bool
 	UnknownOK     bool // unknown seeds do not make the verdict unknown
 
-	CoverageDir string // workers save their coverage in this folder
-	ShrinkDir   string // workers shrink their seeds, and keep their files in this folder
+	ShrinkDir string // workers shrink their seeds, and keep their files in this folder
 
 	Progressf, Print func(format string, args ...any) // a line of progress, and a line of results
 	ReportMetric     func(format string, args ...any) // a measurement for benchmarks: name, value, unit

@@ -14,7 +14,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/search/reach"
 	"cartwheel/harness/search/seeds"
 	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/suite"
@@ -39,9 +38,6 @@ func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
 		},
 	})
-	if s.CoverageDir != "" {
-		err = errors.Join(err, reach.Save(s.CoverageDir, j.Seed))
-	}
 
 	_, _ = sum.Write(lines.hash.Sum(nil))
 	r := seeds.Report{Sum: sum.Sum64(), Failed: res.Verdict == harness.Invalid || err != nil}

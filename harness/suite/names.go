@@ -2,7 +2,6 @@ package suite
 
 import (
 	"context"
-	"math/rand/v2"
 	"slices"
 
 	"cartwheel/harness"
@@ -75,9 +74,6 @@ func Crowd(seed uint64) string { return reference.RandomWorkload(seed) }
 // Fitting returns the nemeses of a list that are possible with the given number of nodes, or
 // "none".
 func Fitting(list string, nodes int) string { return reference.NemesesForClusterSize(list, nodes) }
-
-// Mutate returns the seed of a run that differs in its workloads, faults, settings or timing alone.
-func Mutate(seed uint64, r *rand.Rand) uint64 { return reference.MutateSeed(seed, r) }
 
 // Clusters lists the names that Config.Cluster may have.
 func Clusters() []string { return launch.Clusters() }

@@ -21,9 +21,7 @@ func (a *app) faultCoverageCommand() *cobra.Command {
 		Long: `Reads all runs in a results folder and prints a table of faults, workloads and clusters (docker,
 sim). For each combination it counts the faults that were verified (installed), those that were not
 (indeterminate), and the runs that had to leave the fault out (skipped). Rows of third-party stores
-have the store's name. The table is also written to coverage.txt and coverage.json in the folder.
-
-For the code coverage of the reference store, see "cartwheel hunt --coverage".`,
+have the store's name. The table is also written to coverage.txt and coverage.json in the folder.`,
 		Args: withUsageError(cobra.MaximumNArgs(1)),
 		RunE: func(_ *cobra.Command, args []string) error {
 			dir := "results"

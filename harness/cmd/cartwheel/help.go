@@ -32,7 +32,6 @@ var flagGroups = []helpGroup{
 	{option.TimeoutsGroup, ""},
 	{option.CrashesGroup, ""},
 	{"Distributed search", "part parts folder shrink on pods"},
-	{"Code coverage", "coverage unit-tests corpus"},
 	{"Kubernetes", "k8s-"},
 	{option.ReferenceGroup, "grpc ties mutant"},
 	{"Other", ""}, // all that remain

@@ -6,8 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"os"
-	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -44,8 +42,6 @@ type huntOptions struct {
 func (a *app) huntCommand() *cobra.Command {
 	var h huntOptions
 	s := &h.Search
-	var coverage bool
-	var cover search.CoverageOptions
 	c := &cobra.Command{
 		Use:   "hunt",
 		Short: "Search for bugs with many runs, under all workloads and faults",
@@ -71,23 +67,13 @@ the hunt has written its verdict and cleaned up by that time. A run that it has 
 
 With --part and --parts it runs one share of the seeds, for a CI matrix or a job array. It then
 exits with 0 when the part is done, whatever it found. "cartwheel hunt merge" gives the verdict.
-With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.
-
-With --coverage it builds the reference store with counters, and prints which share of each
-package the runs execute. Every third seed is then a mutation of one that reached something new. It
-leaves these files in a new folder of the results:
-
-  lines.txt    for all statements: the seed that reached them first, or "never"
-  corpus.txt   the commands of the runs that reached something new
-  rest.txt     with --unit-tests: what only those reach, each with its reason
-  cover.out    for "go tool cover -html"`,
+With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULATION.md.`,
 		Example: `  cartwheel hunt --target cartwheel.yaml --budget 10m --baseline main
   cartwheel hunt --target redis --budget 30m
   cartwheel hunt --attach my-compose-project --client ./client.py --budget 2h
   cartwheel hunt --seeds 1000
   cartwheel hunt --seeds 100000 --part 3 --parts 20 --folder parts
-  cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH
-  cartwheel hunt --coverage`,
+  cartwheel hunt --seeds 1000000 --on k8s --pods 100 --k8s-registry HOST/PATH`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			h.kube = a.k8s.Options
@@ -104,10 +90,6 @@ leaves these files in a new folder of the results:
 			defer a.noteUnusedTargetFile(c) // again, below the verdict
 
 			switch {
-			case coverage:
-				cover.Dir = newResultsPath(h.Results, "hunt")
-				r, err := s.RunCoverageGuided(c.Context(), cover)
-				return errors.Join(err, a.setVerdictAndWriteCIFiles(r))
 			case h.jobParts != "":
 				return a.huntInPod(c.Context(), h)
 			case h.platform != "":
@@ -148,11 +130,8 @@ leaves these files in a new folder of the results:
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
 
-	f.BoolVar(&coverage, "coverage", false, "show which statements of the store the runs execute")
-	f.BoolVar(&cover.UnitTests, "unit-tests", false, "with --coverage: compare with the store's unit tests")
-	f.StringVar(&cover.Corpus, "corpus", "", "with --coverage: begin with the seeds of this corpus.txt")
 	f.StringVar(&h.Results, "results", "results", "folder for results")
-	f.Lookup("keep-going").Usage = "with --coverage: continue after a failure, as other hunts do"
+	f.Lookup("keep-going").Usage = "has no effect: a hunt continues after a failure, unless --fail-fast is set"
 	f.IntVar(&h.Part, "part", 0, "run only this part, counted from 0")
 	f.IntVar(&h.Parts, "parts", 0, "number of parts into which the seeds are split (default on k8s: by the seeds)")
 	f.IntVar(&h.Shrink, "shrink", 3, "how many failures of each group a part shrinks; 1 on real nodes")
@@ -172,8 +151,6 @@ leaves these files in a new folder of the results:
 // validateAndSetDefaults refuses flags that do not go together, and sets defaults that depend on
 // other flags.
 func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
-	coverage, _ := f.GetBool("coverage") // the flag exists
-	ofParts := []string{"part", "parts", "shrink", "folder", "on", "budget", "fail-fast"}
 	h.mergedElsewhere = f.Changed("part")
 	if !f.Changed("budget") {
 		h.Stop.Budget = 0
@@ -182,18 +159,12 @@ func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 	}
 
 	switch {
-	case coverage && slices.ContainsFunc(ofParts, f.Changed):
-		return fmt.Errorf("%w: --coverage does not go with --%s", errUsage, strings.Join(ofParts, ", --"))
-	case !coverage && f.Changed("unit-tests"):
-		return fmt.Errorf("%w: --unit-tests needs --coverage", errUsage)
-	case !coverage && f.Changed("corpus"):
-		return fmt.Errorf("%w: --corpus needs --coverage", errUsage)
 	case h.platform != "" && h.platform != "k8s":
 		return fmt.Errorf("%w: --on %q: want k8s; for other schedulers see --part", errUsage, h.platform)
 	case h.platform != "" && (h.mergedElsewhere || h.pods < 1):
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
-	case h.Bug.IsSet() && (coverage || h.platform != ""):
-		return fmt.Errorf("%w: %s does not go with --coverage or --on", errUsage, h.Bug)
+	case h.Bug.IsSet() && h.platform != "":
+		return fmt.Errorf("%w: %s does not go with --on", errUsage, h.Bug)
 	case h.platform != "" && h.Config.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
 	case h.mergedElsewhere && (f.Changed("junit") || f.Changed("summary")):

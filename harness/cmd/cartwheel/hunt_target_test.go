@@ -92,7 +92,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 func TestHuntRefusesFlagsOfTheOtherKind(t *testing.T) {
 	for args, says := range map[string]string{
 		"--overtime 1m":                      "add --target",
-		"--target etcd --coverage":           "--coverage is for a hunt in simulation",
+		"--target etcd --grpc":               "--grpc is for a hunt in simulation",
 		"--k8s-copy lib":                     "add --target",
 		"--target etcd --baseline last-good": "needs --state",
 		"--target etcd --baseline=":          "is empty",
@@ -121,7 +121,7 @@ func TestHuntReadsItsFlagsFromTheEnvironment(t *testing.T) {
 		"CARTWHEEL_TARGET": "etcd", "CARTWHEEL_BUDGET": "7m", "CARTWHEEL_CLUSTER": "docker",
 	}
 	a := &app{lookupEnv: func(name string) (string, bool) { return variables[name], true }}
-	for args, budget := range map[string]string{"": "7m0s", "--budget 1m": "1m0s", "--coverage": ""} {
+	for args, budget := range map[string]string{"": "7m0s", "--budget 1m": "1m0s", "--grpc": ""} {
 		f := a.huntCommand().Flags()
 		if err := f.Parse(strings.Fields(args)); err != nil {
 			t.Fatal(err)

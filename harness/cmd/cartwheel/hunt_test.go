@@ -96,20 +96,19 @@ func TestHuntReportsTheShapeOfAFailure(t *testing.T) {
 
 func TestHuntRefusesInvalidPartFlags(t *testing.T) {
 	for args, says := range map[string]string{
-		"--part 1":                      "both --part and --parts",
-		"--parts 2":                     "both --part and --parts",
-		"--part 2 --parts 2":            "want 0 to 1",
-		"--part 0 --parts 0":            "want 1 to 100",
-		"--part 0 --parts 101":          "want 1 to 100",
-		"--shrink -1":                   "negative",
-		"--first 18446744073709551615":  "invalid seed range: 100 seeds",
-		"--coverage --part 0 --parts 2": "does not go with",
-		"--on slurm":                    "want k8s",
-		"--on k8s --part 0":             "takes no --part",
-		"--pods 3":                      "needs --on k8s",
-		"--pod-of 1-2 --parts 3":        "want 0 to 1",
-		"merge nowhere":                 "no such file",
-		"merge .":                       "no part of a hunt",
+		"--part 1":                     "both --part and --parts",
+		"--parts 2":                    "both --part and --parts",
+		"--part 2 --parts 2":           "want 0 to 1",
+		"--part 0 --parts 0":           "want 1 to 100",
+		"--part 0 --parts 101":         "want 1 to 100",
+		"--shrink -1":                  "negative",
+		"--first 18446744073709551615": "invalid seed range: 100 seeds",
+		"--on slurm":                   "want k8s",
+		"--on k8s --part 0":            "takes no --part",
+		"--pods 3":                     "needs --on k8s",
+		"--pod-of 1-2 --parts 3":       "want 0 to 1",
+		"merge nowhere":                "no such file",
+		"merge .":                      "no part of a hunt",
 	} {
 		mustExitWith(t, exitUsage, says, strings.Fields("hunt "+args)...)
 	}

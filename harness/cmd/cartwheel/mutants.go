@@ -19,7 +19,6 @@ import (
 
 func (a *app) mutantsCommand() *cobra.Command {
 	s := mutants.CatalogueCampaign{Progressf: a.progressf}
-	random := mutants.RandomCampaign{Progressf: a.progressf, Print: a.print, ReportMetric: a.printMeasurement}
 	var results, resume, document string
 	var gate, verbose bool
 	var budget mutantBudget
@@ -35,32 +34,14 @@ harness/search/mutation/catalogue/README.md lists the bugs, each with its worklo
 Without IDs all bugs are tested; in containers only those that are marked for it. Results are
 saved after every run, and --resume continues after an interruption.
 
---random tests random mutants instead: conditions are negated, boundaries are moved by one,
-constants changed, calls left out, arguments swapped. Each gets the same search of all workloads
-and faults in simulation. Only code that this search reaches is mutated.
-
 Exit codes: 0 every bug was found and the control is valid, 1 a bug was not found or the control is
 invalid, 2 the control has no verdict.`,
 		Example: `  cartwheel mutants --gate                      # the bugs that CI tests
   cartwheel mutants M48 M14 --budget 20x60s
   cartwheel mutants --cluster docker
   cartwheel mutants --control 1000 --document harness/search/mutation/catalogue/README.md
-  cartwheel mutants --resume results/20260101T000000Z-mutants
-  cartwheel mutants --random 100                # which share of random mutants is detected?`,
+  cartwheel mutants --resume results/20260101T000000Z-mutants`,
 		RunE: func(c *cobra.Command, ids []string) (err error) {
-			ctx := c.Context()
-			if random.Bugs != 0 {
-				if random.Bugs < 0 || random.BudgetPerMutant <= 0 || len(ids) > 0 || s.Cluster != "sim" {
-					return fmt.Errorf(
-						"%w: --random %d, --each %v: both must be positive; --random takes no IDs and runs "+
-							"in simulation only", errUsage, random.Bugs, random.BudgetPerMutant)
-				}
-				random.Seed, random.Workers = s.Seed, s.Workers
-				return program.WithCheckout(ctx, func(checkout *program.Checkout) error {
-					return random.Run(ctx, checkout)
-				})
-			}
-
 			if s.Mutants, err = mutants.SelectByID(ids, gate, s.Cluster); err != nil {
 				return err
 			}
@@ -72,7 +53,7 @@ invalid, 2 the control has no verdict.`,
 			s.Runs, s.Time, s.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
 			s.ResultsDir, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
 			s.DefaultSelection = len(ids) == 0 && !gate
-			return a.testMutants(ctx, s, document)
+			return a.testMutants(c.Context(), s, document)
 		},
 	}
 
@@ -83,10 +64,6 @@ invalid, 2 the control has no verdict.`,
 	f.Uint64Var(&s.Seed, "seed", 1, "seed of the first run of each bug; the next run uses the next seed")
 	f.IntVar(&s.ControlRuns, "control", 0, "minimum number of runs of the correct store")
 	f.IntVar(&s.Workers, "workers", 0, "number of simulated runs at the same time (default: one for each core)")
-	f.IntVar(&random.Bugs, "random", 0, "test this many random mutants instead")
-	f.DurationVar(&random.BudgetPerMutant, "each", time.Minute, "with --random: CPU time for the search of each bug")
-	f.BoolVar(&random.UnitTests, "unit-tests", false,
-		"with --random: also show which of the bugs the store's unit tests find")
 	f.BoolVar(&gate, "gate", false, "only the bugs that CI tests")
 	f.StringVar(&results, "results", "results", "folder for results")
 	f.StringVar(&resume, "resume", "", "resume the interrupted campaign in this folder")

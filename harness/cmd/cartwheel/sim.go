@@ -74,10 +74,8 @@ example that a write was hinted. Here it is enough if each happens in one of the
 		"folder for a report of the first seed of each kind of failure (default: none is made)")
 	addBuiltBugFlags(f, &s.Config)
 	f.BoolVar(&isWorker, "worker", false, "do jobs from standard input")
-	f.StringVar(&s.CoverageDir, "counters", "", "folder in which a worker saves its coverage")
 	f.StringVar(&s.ShrinkDir, "shrink-in", "", "folder in which a worker shrinks its seeds")
 	_ = f.MarkHidden("shrink-in")
-	_ = f.MarkHidden("counters")
 	_ = f.MarkHidden("worker") // cannot fail: the flag exists
 	return c
 }

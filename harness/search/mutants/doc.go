@@ -1,3 +1,3 @@
-// Package mutants has the campaigns of mutation testing, which "cartwheel mutants" runs:
-// [CatalogueCampaign] for the bugs of the catalogue, and [RandomCampaign] for random mutants.
+// Package mutants is "cartwheel mutants": it seeds each bug of the catalogue in the reference store,
+// and checks that a run detects it.
 package mutants

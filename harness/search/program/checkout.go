@@ -7,7 +7,6 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
-	"slices"
 	"strings"
 	"sync"
 
@@ -53,19 +52,18 @@ func FindCheckoutRoot(ctx context.Context) (string, error) {
 	return dir, nil
 }
 
-// Build builds the command with the flags of "make build" and the given flags. Sharing the flags of
-// "make build" lets Go reuse its build cache for unchanged packages. The binary has no debug
-// information, but panics still show line numbers.
-func (c *Checkout) Build(ctx context.Context, flags ...string) (binary string, err error) {
+// build builds the command with an overlay and the flags of "make build", which lets Go reuse its
+// build cache for unchanged packages. The binary has no debug information, but panics still show
+// line numbers.
+func (c *Checkout) build(ctx context.Context, overlay string) (binary string, err error) {
 	dir, err := os.MkdirTemp(c.Dir, "bin-")
 	if err != nil {
 		return "", fmt.Errorf("go build: %w", err)
 	}
 
 	binary = filepath.Join(dir, "cartwheel")
-	build := exec.CommandContext(ctx,
-		"go", slices.Concat([]string{"build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w", "-o", binary},
-			flags, []string{Package})...)
+	build := exec.CommandContext(ctx, "go", "build", "-trimpath", "-gcflags=all=-dwarf=false", "-ldflags=-s -w",
+		"-overlay", overlay, "-o", binary, Package)
 	build.Dir = c.Root
 	build.Env = append(build.Environ(), "CGO_ENABLED=0")
 	if output, err := build.CombinedOutput(); err != nil {
@@ -80,7 +78,7 @@ func (c *Checkout) BuildWithOverlay(ctx context.Context, overlay string) (string
 	c.mu.Lock()
 	build := c.builds[overlay]
 	if build == nil {
-		build = sync.OnceValues(func() (string, error) { return c.Build(ctx, "-overlay", overlay) })
+		build = sync.OnceValues(func() (string, error) { return c.build(ctx, overlay) })
 		c.builds[overlay] = build
 	}
 	c.mu.Unlock()

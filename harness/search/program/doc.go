@@ -1,5 +1,5 @@
 // Package program builds the cartwheel command from a checkout, and runs it as a child process.
 //
-// The simulated store is part of the command. So a simulated run with a seeded bug or with coverage
-// counters needs a build of its own.
+// The simulated store is part of the command. So a simulated run with a seeded bug needs a build of
+// its own.
 package program
