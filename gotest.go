@@ -21,6 +21,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/generator"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/gotest"
@@ -229,7 +230,7 @@ func Generate(next func(r *rand.Rand) Op) Generator {
 // Check returns a checker that finds a history invalid if find returns anomalies. An error or a
 // panic makes the run unknown.
 func Check(name string, find func(history []Op) ([]Anomaly, error)) Checker {
-	return finding.NewChecker(name, func(_ context.Context, h []Op) harness.Finding {
+	return batch.NewWholeChecker(name, func(_ context.Context, h []Op) harness.Finding {
 		switch anomalies, err := find(h); {
 		case err != nil:
 			return finding.Unknown("%v", err)

@@ -159,6 +159,9 @@ type Capturer interface {
 	Capture(ctx context.Context, n NodeID, w io.Writer) error
 }
 
+// FixedBackend is the name of the backend whose nodes already run at given addresses.
+const FixedBackend = "elsewhere"
+
 // Simulated reports whether a backend (see [Cluster]) is a deterministic simulation. There time is
 // virtual, and only faults cause delays.
 func Simulated(world string) bool { return world == "sim" || strings.HasPrefix(world, "sim-") }

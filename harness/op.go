@@ -44,6 +44,17 @@ const (
 	FinalProcess   = -2 // the harness's own reads and audits of replicas, mostly after the load
 )
 
+// Functions of the final process, besides [ReplicaRead] and [Audit]. They show in the history
+// whether the run was complete.
+const (
+	// SettleOp waits for the cluster to become quiescent. If that times out, it is an Info with the
+	// reason.
+	SettleOp = "settle"
+	// EndOp is the last operation of a complete run. It is an Info if something was wrong with the
+	// run itself. A history without it was cut short.
+	EndOp = "end"
+)
+
 // A Phase is a part of a run.
 type Phase string
 

@@ -5,42 +5,7 @@ import (
 	"slices"
 	"testing"
 	"time"
-
-	"pgregory.net/rapid"
 )
-
-func drawShape(t *rapid.T, name string) Shape {
-	probability := rapid.Float64Range(0, 1)
-	return Shape{
-		Delay:  time.Duration(rapid.Int64Range(0, 1e9).Draw(t, name)),
-		Loss:   probability.Draw(t, name),
-		Rate:   rapid.Int64Range(0, 3).Draw(t, name),
-		Jitter: time.Duration(rapid.Int64Range(0, 2).Draw(t, name)),
-	}
-}
-
-// Combining shapes is commutative, and the zero shape is the identity.
-func TestCombiningShapesIsCommutative(t *testing.T) {
-	rapid.Check(t, func(t *rapid.T) {
-		a, b := drawShape(t, "a"), drawShape(t, "b")
-		both := a.With(b)
-		if other := b.With(a); math.Abs(other.Loss-both.Loss) > 1e-12 ||
-			other.Delay != both.Delay || other.Rate != both.Rate {
-			t.Fatalf("%+v, the other way round %+v", both, other)
-		}
-		if a.With(Shape{}) != a || (Shape{}).With(a) != a {
-			t.Fatalf("nothing changed %+v", a)
-		}
-		if both.Loss > 1 || both.Loss < max(a.Loss, b.Loss)-1e-12 || both.Delay != a.Delay+b.Delay {
-			t.Fatalf("%+v and %+v make %+v, want the delays added and the losses combined", a, b, both)
-		}
-		for _, r := range []int64{a.Rate, b.Rate} {
-			if r > 0 && (both.Rate == 0 || both.Rate > r) {
-				t.Fatalf("rates %d and %d make %d, want the lowest limit", a.Rate, b.Rate, both.Rate)
-			}
-		}
-	})
-}
 
 func TestSkewOffsetOverTime(t *testing.T) {
 	for _, c := range []struct {

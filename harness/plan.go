@@ -200,11 +200,6 @@ type Skip struct {
 // violation.
 func (p Plan) MustFind() bool { return p.Control || p.Mutant != "" }
 
-// WordFound is what earlier releases printed for an expected failure.
-//
-// Deprecated: use [Plan.Word].
-const WordFound = "found, as it must be"
-
 // Word returns a verdict for display. A violation in a control run is an "expected failure".
 func (p Plan) Word(v Verdict) string {
 	if v == Invalid && p.MustFind() {

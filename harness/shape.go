@@ -36,27 +36,6 @@ type Shape struct {
 	Reset time.Duration `json:"reset,omitempty"`
 }
 
-// With approximates the combined effect of two shapings on a link: delays add up, probabilities are
-// independent, and the lower rate applies.
-//
-// Deprecated: clusters apply each shaping separately, and none uses this. It ignores Nth and Reset.
-func (s Shape) With(o Shape) Shape {
-	chanceOfEither := func(a, b float64) float64 { return a + b - a*b }
-	sum := Shape{
-		Delay:     s.Delay + o.Delay,
-		Jitter:    s.Jitter + o.Jitter,
-		Loss:      chanceOfEither(s.Loss, o.Loss),
-		Duplicate: chanceOfEither(s.Duplicate, o.Duplicate),
-		Reorder:   chanceOfEither(s.Reorder, o.Reorder),
-		Corrupt:   chanceOfEither(s.Corrupt, o.Corrupt),
-		Rate:      max(s.Rate, o.Rate),
-	}
-	if s.Rate > 0 && o.Rate > 0 {
-		sum.Rate = min(s.Rate, o.Rate)
-	}
-	return sum
-}
-
 // effects returns an entry for each possible effect on packets.
 func (s Shape) effects() possibleEffects {
 	return possibleEffects{

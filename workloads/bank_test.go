@@ -11,9 +11,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
-	"cartwheel/harness/finding"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/batch"
 	"cartwheel/workloads"
 )
 
@@ -30,7 +30,7 @@ var bank = workloads.Definition{
 		}
 		p.FinalRead = func(string) harness.Op { return balances }
 		p.Checks = []property.Check{
-			property.WithProperties(finding.NewChecker("bank", checkBank), property.Linearizability),
+			property.WithProperties(batch.NewWholeChecker("bank", checkBank), property.Linearizability),
 		}
 		return p, workloads.RequireFunctions(t, []string{"transfer", "balances"})
 	},

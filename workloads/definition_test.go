@@ -107,7 +107,7 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 	res, err := runner.Run(t.Context(), runner.Options{
 		Seed: 7, Workload: w, Concurrency: 3, Rate: 2000, Time: time.Hour, OpTimeout: time.Minute,
 		ConvergeLimit: time.Millisecond, ReadyLimit: time.Minute,
-		Dir: t.TempDir(), Report: report.Write,
+		Dir: t.TempDir(), Report: report.WriteFromBatchedHistory,
 		Target:  store.Target(target.Run{Workload: w.Name, Terms: w.Terms}),
 		Cluster: fixed.New(map[harness.NodeID]string{"n1": address, "n2": address}),
 	})
@@ -120,7 +120,13 @@ func (s *fakeStore) run(t *testing.T, relay string, w harness.Workload) (harness
 	if err != nil || again.Verdict != res.Verdict {
 		t.Fatalf("the run is %s, and its stored history %s: %v", res.Verdict, again.Verdict, err)
 	}
-	return res, h
+	defer h.Close()
+
+	lines, err := h.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	return res, lines
 }
 
 func define(t *testing.T, d workloads.Definition, model harness.ConsistencyModel) harness.Workload {

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness/checker/property"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/generator"
+	"cartwheel/harness/history/batch"
 	"cartwheel/workloads"
 )
 
@@ -27,7 +28,7 @@ var queue = workloads.Definition{
 			return generator.Stagger(s.Rate, s.Seed, generator.Func(drawQueueOp))
 		}
 		p.FinalRead = func(string) harness.Op { return harness.Op{F: "drain"} }
-		p.Checks = []property.Check{property.WithProperties(finding.NewChecker("queue", checkQueue),
+		p.Checks = []property.Check{property.WithProperties(batch.NewWholeChecker("queue", checkQueue),
 			property.NoPhantoms, property.NoLostWrites, property.Convergence)}
 		return p, workloads.RequireFunctions(t, []string{"enqueue", "drain"})
 	},

@@ -18,17 +18,14 @@ var _ optional.ProcessClient = (*Client)(nil)
 // the options of reads and writes. They learn how to use the store from [Options].Settings, before
 // the first operation.
 type Client struct {
-	basicMethods
+	doer.Basic
 
 	options   Options
 	hello     Hello
-	abilities Able
+	abilities harness.Abilities
 	process   *process // nil after it was killed: the next operation starts a new one
 	closed    bool
 }
-
-// basicMethods keeps the embedded field unexported.
-type basicMethods = doer.Basic
 
 var _ harness.Doer = (*Client)(nil)
 
@@ -39,7 +36,7 @@ var (
 )
 
 // Able returns the abilities that the program declared in its first greeting.
-func (c *Client) Able() Able { return c.abilities }
+func (c *Client) Able() harness.Abilities { return c.abilities }
 
 // Ended reports whether the process has ended, so that the next operation would start a new one.
 func (c *Client) Ended() bool { return c.process == nil }

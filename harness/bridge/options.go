@@ -54,17 +54,11 @@ type Hello struct {
 	Workload string                    // the data type, such as "register" or "set"; optional
 }
 
-// Able holds the abilities that a client declares in its greeting.
-type Able = harness.Abilities
-
-// Functions lists the standard functions. A client may also support custom functions of workloads.
-func Functions() []string { return harness.Functions() }
-
 // Ask starts a client, reads its greeting and ends the client.
-func (o Options) Ask(ctx context.Context, h Hello) (Able, error) {
+func (o Options) Ask(ctx context.Context, h Hello) (harness.Abilities, error) {
 	p, able, err := o.startAndReadGreeting(ctx, h)
 	if err != nil {
-		return Able{}, err
+		return harness.Abilities{}, err
 	}
 	p.stop(p.exitGrace)
 	return able, nil
@@ -78,36 +72,36 @@ func (o Options) Open(ctx context.Context, h Hello) (*Client, error) {
 	}
 
 	c := &Client{options: o, hello: h, abilities: able, process: p}
-	c.basicMethods = c.Do
+	c.Basic = c.Do
 	return c, nil
 }
 
 // startAndReadGreeting starts a process and reads its greeting. All errors are definite, because no
 // operation was sent.
-func (o Options) startAndReadGreeting(ctx context.Context, h Hello) (*process, Able, error) {
+func (o Options) startAndReadGreeting(ctx context.Context, h Hello) (*process, harness.Abilities, error) {
 	limit := cmp.Or(o.Greeting, greetingDefault)
 	ctx, cancel := context.WithTimeout(ctx, limit)
 	defer cancel()
 
 	hello, err := o.encodeHello(h)
 	if err != nil {
-		return nil, Able{}, harness.NotDone(err)
+		return nil, harness.Abilities{}, harness.NotDone(err)
 	}
 
 	p, err := o.startProcess(h.Node)
 	if err != nil {
-		return nil, Able{}, err
+		return nil, harness.Abilities{}, err
 	}
 
 	began := time.Now()
 	text, err := p.writeAndReadLine(ctx, lineWriterFor(hello)) // the process may have greeted already
-	var able Able
+	var able harness.Abilities
 	if err == nil {
 		able, err = parseGreeting(text, o.maskSecrets)
 	}
 	if err != nil {
 		p.stop(0)
-		return nil, Able{}, harness.NotDone(p.stopAndExplain(err, Greets, time.Since(began)))
+		return nil, harness.Abilities{}, harness.NotDone(p.stopAndExplain(err, Greets, time.Since(began)))
 	}
 	return p, able, nil
 }

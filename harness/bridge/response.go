@@ -229,7 +229,7 @@ func isText(value string) bool {
 }
 
 // parseGreeting reads the first line of a client.
-func parseGreeting(text string, mask func(string) string) (able Able, err error) {
+func parseGreeting(text string, mask func(string) string) (able harness.Abilities, err error) {
 	o, err := parseObject([]byte(text), greetingFields)
 	if err == nil {
 		err = o.readField("can", "a list of functions", &able.Can)
@@ -246,15 +246,16 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 		)
 	}
 	if err != nil {
-		return Able{}, asViolation(err, mask(text), Greets)
+		return harness.Abilities{}, asViolation(err, mask(text), Greets)
 	}
 	if string(o["protocol"]) != strconv.Itoa(Version) {
-		return Able{}, newViolation(Speaks, "the client greeted with "+quoteOutput(mask(text)), `say "protocol":1`)
+		return harness.Abilities{}, newViolation(Speaks, "the client greeted with "+quoteOutput(mask(text)),
+			`say "protocol":1`)
 	}
 
 	known := strings.Join((harness.Basic | harness.Optional).Functions(), ", ")
 	if len(able.Can) == 0 {
-		return Able{}, newViolation(
+		return harness.Abilities{}, newViolation(
 			Names,
 			"the client lists no functions",
 			`say "can":["get","put"]; there are `+known,
@@ -263,7 +264,7 @@ func parseGreeting(text string, mask func(string) string) (able Able, err error)
 
 	for _, f := range able.Can {
 		if isMisnamedFunction(f, able.Can) {
-			return Able{}, newViolation(Names, "the client lists the function "+quoteOutput(f),
+			return harness.Abilities{}, newViolation(Names, "the client lists the function "+quoteOutput(f),
 				"there are "+known+", and the custom functions of workloads")
 		}
 	}

@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/datatype"
 )
 
 func TestWritesLostWithDisksAreExcused(t *testing.T) {
@@ -39,15 +40,15 @@ func TestWritesLostWithDisksAreExcused(t *testing.T) {
 		{
 			"final reads count after a rewind",
 			"0 into s 1 ok\n" + strings.Replace(first, "replace", "rewind", 1) + "final n2 s holds=\n",
-			Surviving(OnlyFinalReads(Contents(false))), harness.Invalid,
+			Surviving(OnlyFinalReads(datatype.Contents(false))), harness.Invalid,
 		},
 		{
 			"two disks were lost", "0 into s 1 ok\n" + first + next + "1 get s ok holds=\n",
-			Surviving(Contents(true)), harness.Valid,
+			Surviving(datatype.Contents(true)), harness.Valid,
 		},
 		{
 			"one disk was lost", "0 into s 1 ok\n" + first + "1 get s ok holds=\n",
-			Surviving(Contents(true)), harness.Invalid,
+			Surviving(datatype.Contents(true)), harness.Invalid,
 		},
 	} {
 		t.Run(tt.name, func(t *testing.T) {
@@ -90,7 +91,7 @@ func TestExpiringContents(t *testing.T) {
 func TestAmongChecksOnlySelectedKeys(t *testing.T) {
 	h := checkertest.History(t, "0 into a 1 ok\n0 into b 1 ok\n1 get a ok holds=1\n1 get b ok holds=\n")
 	for key, want := range map[string]harness.Verdict{"a": harness.Valid, "b": harness.Invalid} {
-		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, Contents(true))
+		c := Among("some", func(k string) bool { return strings.HasPrefix(k, key) }, datatype.Contents(true))
 		if f := c.Check(t.Context(), h); f.Verdict != want || f.Checker != "some" || c.Name() != "some" {
 			t.Errorf("key %s: %s: %s, want %s under the wrapper's name", key, f.Verdict, f.Summary, want)
 		}

@@ -12,6 +12,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/register"
+	"cartwheel/harness/history/batch"
 )
 
 // A loadGenerator generates a history lazily. Clients read a key and write it back with the context
@@ -153,21 +156,19 @@ func defaultCheckers() []harness.Checker {
 		Recency(), Sessions(), MVR(), Siblings())
 }
 
-// checkLoad streams a generated history through defaultCheckers, and returns the wall and CPU time.
-func checkLoad(t *testing.T, l loadGenerator) (wall, used time.Duration) {
+// checkLoad checks a generated history in batches, and returns the wall and CPU time.
+func checkLoad(t *testing.T, l loadGenerator, checkers ...harness.Checker) (wall, used time.Duration) {
 	t.Helper()
-	s, err := NewStream(defaultCheckers()...)
-	if err != nil {
-		t.Fatal(err)
-	}
-
 	began, before := time.Now(), cpuTime()
+	builder := batch.NewBuilder(batch.Options{Dir: t.TempDir()})
 	for op := range l.lines() {
-		s.Add(op)
+		builder.Add(&op)
 	}
 
-	for _, f := range s.Judge(t.Context(), nil) {
-		if f.Verdict != harness.Valid {
+	h := builder.History()
+	defer h.Close()
+	for _, c := range index.Share(checkers...) {
+		if f := batch.Check(t.Context(), c, h); f.Verdict != harness.Valid {
 			t.Fatalf("%s: got %s (%s), want valid", f.Checker, f.Verdict, f.Summary)
 		}
 	}
@@ -187,32 +188,24 @@ func TestBench(t *testing.T) {
 		if ops > 0 {
 			l.ops = ops
 		}
-		wall, used := checkLoad(t, l)
+		wall, used := checkLoad(t, l, defaultCheckers()...)
 		printFigure("check_10m_seconds", wall.Seconds(), "s")
 		printFigure("check_10m_cpu_seconds", used.Seconds(), "s")
 		printFigure("check_10m_peak_memory", peakMemory(t)/1e9, "GB")
 		printFigure("check_ops_per_second", float64(l.ops)/wall.Seconds(), "1/s")
 	case "hot":
-		wall, used := checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, seed: 2})
+		wall, used := checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, seed: 2}, defaultCheckers()...)
 		printFigure("check_hot_key_seconds", wall.Seconds(), "s")
 		printFigure("check_hot_key_cpu_seconds", used.Seconds(), "s")
-		wall, used = checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2})
+		wall, used = checkLoad(t, loadGenerator{ops: 100_000, keys: 1, clients: 50, blind: 0.05, seed: 2},
+			defaultCheckers()...)
 		printFigure("check_hot_key_blind_seconds", wall.Seconds(), "s")
 		printFigure("check_hot_key_blind_cpu_seconds", used.Seconds(), "s")
 		printFigure("check_hot_key_peak_memory", peakMemory(t)/1e9, "GB")
 	case "causal":
 		l := loadGenerator{ops: 1_000_000, keys: 1_000, clients: 50, seed: 3}
-		s, err := NewStream(Causal())
-		if err != nil {
-			t.Fatal(err)
-		}
-		began := time.Now()
-		for op := range l.lines() {
-			s.Add(op)
-		}
-		f := s.Judge(t.Context(), nil)[0]
-		printFigure("check_causal_1m_seconds", time.Since(began).Seconds(), "s")
-		t.Logf("%s: %s", f.Verdict, f.Summary)
+		wall, _ := checkLoad(t, l, Causal())
+		printFigure("check_causal_1m_seconds", wall.Seconds(), "s")
 	case "zones":
 		benchZones(t)
 	}
@@ -233,7 +226,7 @@ func benchZones(t *testing.T) {
 	}
 
 	began, before := time.Now(), cpuTime()
-	f := Zones().Check(t.Context(), h)
+	f := register.Zones().Check(t.Context(), h)
 	printFigure("zones_1m_seconds", time.Since(began).Seconds(), "s")
 	printFigure("zones_1m_cpu_seconds", (cpuTime() - before).Seconds(), "s")
 	if f.Verdict != harness.Valid {
@@ -241,7 +234,7 @@ func benchZones(t *testing.T) {
 	}
 
 	began, before = time.Now(), cpuTime()
-	f = Linearizable(Budget{Time: time.Minute, Memory: 4 << 30, Ops: 1 << 20}).Check(t.Context(), h)
+	f = register.Linearizable(register.Budget{Time: time.Minute, Memory: 4 << 30, Ops: 1 << 20}).Check(t.Context(), h)
 	printFigure("zones_and_porcupine_1m_seconds", time.Since(began).Seconds(), "s")
 	printFigure("zones_and_porcupine_1m_cpu_seconds", (cpuTime() - before).Seconds(), "s")
 	t.Logf("Porcupine and zones: %s: %s", f.Verdict, f.Summary)

@@ -13,7 +13,13 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/causality"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/finalstate"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/register"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/history"
 )
 
@@ -33,7 +39,7 @@ func TestCanceledCheckIsUnknown(t *testing.T) {
 	ctx, cancel := context.WithCancelCause(t.Context())
 	cancel(errors.New("enough"))
 	h := checkertest.Simulate(1, checkertest.Correct)
-	for _, c := range append(allCheckers(), ShareIndex(Sanity(), LostWrites())...) {
+	for _, c := range append(allCheckers(), index.Share(Sanity(), LostWrites())...) {
 		if f := c.Check(ctx, h); f.Verdict != harness.Unknown || !strings.Contains(f.Summary, "enough") {
 			t.Errorf("%s: got %s: %s, want unknown with the cause of the cancellation", c.Name(), f.Verdict, f.Summary)
 		}
@@ -54,7 +60,9 @@ func TestDuplicateValuesGiveUnknown(t *testing.T) {
 	for i := range again {
 		again[i].Index = i
 	}
-	for _, c := range []harness.Checker{Sanity(), LostWrites(), Linearizable(Budget{}), Zones()} {
+	for _, c := range []harness.Checker{
+		Sanity(), LostWrites(), register.Linearizable(register.Budget{}), register.Zones(),
+	} {
 		if f := c.Check(t.Context(), again); f.Verdict != harness.Unknown ||
 			!strings.Contains(f.Summary, "both wrote") {
 			t.Errorf("%s: got %s: %s, want unknown because of the duplicate value", c.Name(), f.Verdict, f.Summary)
@@ -83,7 +91,7 @@ func TestChecksAreDeterministicAndDoNotModifyHistory(t *testing.T) {
 }
 
 func siblingCheckers() []harness.Checker {
-	return ShareIndex(Sanity(), Convergence(), LostWrites(), Elements())
+	return index.Share(Sanity(), Convergence(), LostWrites(), Elements())
 }
 
 func TestHistoriesOfACorrectStoreAreValid(t *testing.T) {
@@ -121,15 +129,15 @@ func TestEveryBugIsCaught(t *testing.T) {
 		kind    string
 		least   int // minimum number of runs that must report it
 	}{
-		{checkertest.NoPruning, Sanity(), FalseSibling, runs / 2},
-		{checkertest.NoContext, Sanity(), FalseSibling, runs / 2},
-		{checkertest.LastWins, LostWrites(), LostWrite, runs / 2},
-		{checkertest.LastWins, Elements(), LostElement, runs / 2},
-		{checkertest.Forgets, LostWrites(), LostWrite, runs / 2},
-		{checkertest.Forgets, Elements(), LostElement, runs / 2},
-		{checkertest.BlindReplace, LostWrites(), LostWrite, runs / 2},
-		{checkertest.NoAntiEntropy, Convergence(), Divergent, runs / 2},
-		{checkertest.Reaps, LostWrites(), Resurrected, 3},
+		{checkertest.NoPruning, Sanity(), causality.FalseSibling, runs / 2},
+		{checkertest.NoContext, Sanity(), causality.FalseSibling, runs / 2},
+		{checkertest.LastWins, LostWrites(), replica.LostWrite, runs / 2},
+		{checkertest.LastWins, Elements(), datatype.LostElement, runs / 2},
+		{checkertest.Forgets, LostWrites(), replica.LostWrite, runs / 2},
+		{checkertest.Forgets, Elements(), datatype.LostElement, runs / 2},
+		{checkertest.BlindReplace, LostWrites(), replica.LostWrite, runs / 2},
+		{checkertest.NoAntiEntropy, Convergence(), finalstate.DivergentKind, runs / 2},
+		{checkertest.Reaps, LostWrites(), replica.Resurrected, 3},
 	} {
 		t.Run(string(c.bug)+"/"+c.kind, func(t *testing.T) {
 			caught := 0
@@ -186,7 +194,7 @@ func TestKeysAreCheckedIndependently(t *testing.T) {
 // index.
 func TestSharedIndexGivesSameFindings(t *testing.T) {
 	alone := []harness.Checker{Sanity(), Siblings(), Convergence(), LostWrites(), Elements()}
-	together := ShareIndex(alone...)
+	together := index.Share(alone...)
 	var wg sync.WaitGroup
 	for seed := range uint64(6) {
 		for _, b := range []checkertest.Bug{checkertest.Correct, checkertest.LastWins, checkertest.NoPruning} {

@@ -2,6 +2,7 @@ package checker
 
 import (
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/finding"
 )
@@ -68,7 +69,8 @@ func (c Claims) Promise(kind string) bool {
 	if c.Mode == "" {
 		c.Mode = Sloppy
 	}
-	if c.NeverRepairs && (kind == Divergent || kind == StaleReplica || kind == MissingReplica) {
+	if c.NeverRepairs && (kind == finalstate.DivergentKind || kind == finalstate.StaleReplicaKind ||
+		kind == finalstate.MissingReplicaKind) {
 		return false
 	}
 

@@ -35,7 +35,7 @@
 //
 //  1. Write one file in the subpackage that fits: the kinds of anomalies as constants, and a
 //     function that returns the checker. Use [index.NewChecker] if it needs the index,
-//     and [finding.NewChecker] if it reads the history directly. If it looks at one key at a time,
+//     and [batch.NewWholeChecker] if it reads the history directly. If it looks at one key at a time,
 //     use [index.NewKeyChecker], so that long histories need not fit into memory.
 //  2. Add a row to the table in table.go: the checker's name, the models that it belongs to, that
 //     function, and what a history must contain.

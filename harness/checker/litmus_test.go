@@ -17,6 +17,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/event"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding/story"
 )
@@ -74,8 +76,8 @@ func TestLitmusCoversEveryCheckerAndAnomaly(t *testing.T) {
 func kindsOfAnomalies(t *testing.T) (kinds []string) {
 	t.Helper()
 	others := []string{
-		Increment, Decrement, // actions
-		StaleSet,                  // reported by FreshSet, which is not in the table
+		datatype.Increment, datatype.Decrement, // actions
+		datatype.StaleSet,         // reported by datatype.FreshSet, which is not in the table
 		replica.EarlierValuesKept, // an invariant, whose violations are wrong answers
 	}
 
@@ -162,9 +164,9 @@ func TestLitmusScripts(t *testing.T) {
 				}
 			case "events":
 				for _, e := range []harness.Event{
-					Hinted(), SiblingsMerged(), MinorityAck(),
-					Repaired(), StaleRead(), Branched(), Forwarded(),
-					TombstoneCollected(), WrittenAfterCollection(),
+					event.Hinted(), event.SiblingsMerged(), event.MinorityAck(),
+					event.Repaired(), event.StaleRead(), event.Branched(), event.Forwarded(),
+					event.TombstoneCollected(), event.WrittenAfterCollection(),
 				} {
 					fmt.Fprintf(&out, "%-40s %d\n", e.Name, e.Count(h))
 				}

@@ -6,6 +6,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/index"
 )
 
 // A Model is a consistency model for histories from any source, with the checkers that verify it.
@@ -95,7 +96,7 @@ func checkersOf(model string) []harness.Checker {
 	case "register", "cas-register", "set", "counter", "list-append":
 		all[0] = finalReadsChecker{Checker: all[0], onlyLastPerNode: true}
 	}
-	return ShareIndex(Under(claims, all...)...)
+	return index.Share(Under(claims, all...)...)
 }
 
 // maelstromModels maps the names of Maelstrom's workloads to models.

@@ -2,6 +2,12 @@ package checker
 
 import (
 	"cartwheel/harness"
+	"cartwheel/harness/checker/availability"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/finalstate"
+	"cartwheel/harness/checker/register"
+	"cartwheel/harness/checker/replica"
 )
 
 // A guarantee is one row of the table of guarantees: a property, and the modes that guarantee it.
@@ -30,40 +36,41 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a read returns only values written before it, and none whose write definitely failed",
 		checker:  "sanity",
-		kinds:    []string{Phantom, FailedVisible, Future}, modes: allModes,
+		kinds:    []string{causality.Phantom, causality.FailedVisible, causality.Future}, modes: allModes,
 	},
 	{
 		property: "a read returns each version once", checker: "sanity",
-		kinds: []string{DuplicateSibling}, modes: siblingModes,
+		kinds: []string{causality.DuplicateSibling}, modes: siblingModes,
 		note: "without versions there are no siblings",
 	},
 	{
 		property: "a read returns no version together with its successor", checker: "sanity",
-		kinds: []string{FalseSibling, OwnWriteMissing}, modes: siblingModes, needsNoRetries: true,
+		kinds: []string{causality.FalseSibling, causality.OwnWriteMissing}, modes: siblingModes, needsNoRetries: true,
 		note: "last-write-wins has no siblings; a retried put may be applied on two nodes, and " +
 			"its successor may cover only one of them; an overwritten value may return from an old disk, like a " +
 			"deleted one",
 	},
 	{
 		property: "the same context comes with the same siblings", checker: "sanity",
-		kinds: []string{UnequalSiblings}, modes: siblingModes,
+		kinds: []string{causality.UnequalSiblings}, modes: siblingModes,
 	},
 	{
 		property: "a read returns no more siblings than there were concurrent writers since the " +
 			"last write that they cover", checker: "siblings",
-		kinds: []string{TooManySiblings}, modes: siblingModes,
+		kinds: []string{causality.TooManySiblings}, modes: siblingModes,
 	},
 	{
 		property: "once all faults are healed and the cluster is quiescent, the replicas of a key are equal",
 		checker:  "convergence",
-		kinds:    []string{Divergent, MissingReplica, StaleReplica}, modes: allModes,
+		kinds:    []string{finalstate.DivergentKind, finalstate.MissingReplicaKind, finalstate.StaleReplicaKind},
+		modes:    allModes,
 		note: "without anti-entropy, a write may stay on only some replicas if its coordinator " +
 			"was killed, or if its outcome is unknown and nodes or disks failed",
 	},
 	{
 		property: "no lost writes: at the end, every acknowledged write is present or superseded",
 		checker:  "lost-writes",
-		kinds:    []string{LostWrite}, modes: siblingModes,
+		kinds:    []string{replica.LostWrite}, modes: siblingModes,
 		note: "while a disk that the operator has left to the cluster has the write or, for a delete, the sweep " +
 			"after it. Deleted values may return if the operator keeps the data of a fenced node. A simulation " +
 			"[knows what the disks held](../dev/SIMULATION.md#what-the-disks-held). In containers, a write is " +
@@ -73,37 +80,37 @@ var guaranteeTable = []guarantee{
 	{
 		property: "a value removed by an acknowledged delete does not reappear, even after its " +
 			"tombstone is collected", checker: "lost-writes",
-		kinds: []string{Resurrected}, modes: siblingModes,
+		kinds: []string{replica.Resurrected}, modes: siblingModes,
 		note: "under the same conditions as for lost writes",
 	},
 	{
 		property: "an item whose add was acknowledged stays in the cart, unless a client that " +
 			"saw it removes it", checker: "elements",
-		kinds: []string{LostElement}, modes: siblingModes,
+		kinds: []string{datatype.LostElement}, modes: siblingModes,
 		note: "under the same conditions as for lost writes",
 	},
 	{
 		property: "every item in a cart was added by a client", checker: "elements",
-		kinds: []string{UnexplainedElement}, modes: allModes,
+		kinds: []string{datatype.UnexplainedElement}, modes: allModes,
 	},
 	{
 		property: "at the end a counter counts every acknowledged increment", checker: "counter",
-		kinds: []string{LostCount}, modes: siblingModes,
+		kinds: []string{datatype.LostCount}, modes: siblingModes,
 		note: "under the same conditions as for lost writes",
 	},
 	{
 		property: "a counter stays within the bounds of the attempted updates", checker: "counter",
-		kinds: []string{ImpossibleCount}, modes: allModes,
+		kinds: []string{datatype.ImpossibleCount}, modes: allModes,
 	},
 	{
 		property: "a read counts every increment acknowledged before it began", checker: "counter",
-		kinds: []string{CountBehind}, modes: strictModes,
+		kinds: []string{datatype.CountBehind}, modes: strictModes,
 		note: "under the same conditions as for recency",
 	},
 	{
 		property: "a node's copy of a key never regresses",
 		checker:  "copies",
-		kinds:    []string{CopyWentBack}, modes: siblingModes,
+		kinds:    []string{replica.CopyWentBack}, modes: siblingModes,
 		note: "while the node keeps its disk and its part of the ring",
 	},
 	{
@@ -153,7 +160,7 @@ var guaranteeTable = []guarantee{
 	},
 	{
 		property: "a request succeeds if every possible coordinator can reach a quorum", checker: "availability",
-		kinds: []string{OutOfService, Unavailable}, modes: allModes,
+		kinds: []string{availability.OutOfService, availability.Unavailable}, modes: allModes,
 		note: "from a few seconds after the last change, and while no link or disk is degraded. " +
 			"A session's previous response must have come from the same side of a partition, " +
 			"and strict quorums need enough reachable owners. In containers, only a node that " +
@@ -163,37 +170,37 @@ var guaranteeTable = []guarantee{
 	{
 		property: "without faults the owners serve every request, and no request waits for a timeout while enough nodes answer",
 		checker:  "availability",
-		kinds:    []string{Detour},
+		kinds:    []string{availability.Detour},
 		modes:    allModes,
 		note:     "in simulation; nodes may avoid each other for six seconds after a fault",
 	},
 	{
 		property: "no valid request is rejected as invalid, and stored data can be read",
 		checker:  "availability",
-		kinds:    []string{Blamed}, modes: allModes,
+		kinds:    []string{availability.Blamed}, modes: allModes,
 		note: "until the first disk fault, and only if clients do not mix up contexts",
 	},
 	{
 		property: "a client with client-side routing learns of membership changes",
 		checker:  "availability",
-		kinds:    []string{Misrouted}, modes: allModes,
+		kinds:    []string{availability.Misrouted}, modes: allModes,
 		note: "no write sent twelve seconds or more after the last fault or change may be forwarded",
 	},
 	{
 		property: "a strict request is acknowledged only if enough owners are reachable",
 		checker:  "availability",
-		kinds:    []string{AckedShort}, modes: allModes,
+		kinds:    []string{availability.AckedShort}, modes: allModes,
 		note: "if membership does not change",
 	},
 	{
 		property: "a write with the context of another key is refused", checker: "contexts",
-		kinds: []string{ForeignContext}, modes: allModes,
+		kinds: []string{causality.ForeignContext}, modes: allModes,
 		note: "in workloads that mix up contexts on purpose",
 	},
 	{
 		property: "recency: a read sees every write acknowledged before it began",
 		checker:  "recency",
-		kinds:    []string{Stale}, modes: strictModes,
+		kinds:    []string{causality.Stale}, modes: strictModes,
 		note: "only if every read quorum intersects every write quorum. It holds if a node is restored from a backup " +
 			"or loses its database, but not on a snapshot or a wiped disk, which a node may notice late or never. " +
 			"A node whose backup has no other member notices only when a peer reaches it",
@@ -201,53 +208,53 @@ var guaranteeTable = []guarantee{
 	{
 		property: "read your writes: a session sees its own acknowledged writes",
 		checker:  "sessions",
-		kinds:    []string{OwnWriteUnread}, modes: strictModes, holdsWithSessions: true,
+		kinds:    []string{causality.OwnWriteUnread}, modes: strictModes, holdsWithSessions: true,
 		note: "under the same conditions as for recency",
 	},
 	{
 		property: "monotonic reads: a session sees no less than it saw before", checker: "sessions",
-		kinds: []string{ReadWentBack}, modes: writeBackOnly, holdsWithSessions: true,
+		kinds: []string{causality.ReadWentBack}, modes: writeBackOnly, holdsWithSessions: true,
 		note: "a read may see a write that has reached one replica, and the next read miss that replica",
 	},
 	{
 		property: "monotonic writes: a client that sees a session's write also sees its earlier acknowledged writes",
 		checker:  "sessions",
-		kinds:    []string{WriteOvertaken},
+		kinds:    []string{causality.WriteOvertaken},
 		note:     "a blind write does not include earlier writes",
 	},
 	{
 		property: "writes follow reads: a client that sees a session's write also sees what the session had read",
 		checker:  "sessions",
-		kinds:    []string{ReadOvertaken},
+		kinds:    []string{causality.ReadOvertaken},
 		note:     "a write depends only on what its context covers",
 	},
 	{
 		property: "causal visibility: a client that sees a write also sees its causal " +
 			"dependencies, on every key", checker: "causal",
-		kinds: []string{CausalityBroken},
+		kinds: []string{causality.CausalityBroken},
 		note:  "keys are replicated independently",
 	},
 	{
 		property: "siblings are linearizable: one order explains what all reads of a key showed",
 		checker:  "mvr",
-		kinds:    []string{IncomparableReads, Inversion},
+		kinds:    []string{causality.IncomparableReads, causality.Inversion},
 		note:     "two concurrent reads may each see one of two concurrent writes, whatever the quorum",
 	},
 	{
 		property: "a register is 2-atomic: a read shows the newest value or the one before",
 		checker:  "staleness",
-		kinds:    []string{NotTwoAtomic}, modes: strictModes,
+		kinds:    []string{register.NotTwoAtomic}, modes: strictModes,
 		note: "with one writer per key, which abandons the key after a put of unknown outcome",
 	},
 	{
 		property: "a register is linearizable", checker: "linearizable",
-		kinds: []string{NotLinearizable, SiblingsInRegister}, modes: writeBackOnly,
+		kinds: []string{register.NotLinearizable, register.SiblingsInRegister}, modes: writeBackOnly,
 		note: "with one writer per key, which abandons the key after a put of unknown outcome",
 	},
 	{
 		property: "a sloppy read returns the writes that the same nodes acknowledged a second earlier",
 		checker:  "availability",
-		kinds:    []string{HiddenWrite}, modes: siblingModes,
+		kinds:    []string{availability.HiddenWrite}, modes: siblingModes,
 		note: "checked during the [interventions](../dev/SIMULATION.md#the-simulated-operator) of a simulation",
 	},
 }

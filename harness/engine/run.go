@@ -195,7 +195,7 @@ func PrepareRun(ctx context.Context, t Test, env Env) (*Run, error) {
 		Dir:           env.ResultsDir,
 		Keep:          env.KeepCluster,
 		Mask:          env.Secrets.Mask,
-		Batches:       batch.RunOptions{Report: r.writeReports},
+		Report:        r.writeReports,
 		Planned:       log.captureRunDir(r.saveTestOnPlanned),
 		Progress:      env.Progress,
 		Journal:       env.Journal,
@@ -245,21 +245,17 @@ func (r *Run) writeReports(dir string, res harness.Result, h *batch.History) (er
 	}
 
 	if res.SoFar != "" { // the run goes on, and has not saved the nodes' logs yet
-		return writeReport(dir, res, h)
+		return WriteReport(dir, res, h)
 	}
 
 	if r.Env.WriteExtraFiles != nil {
 		err = r.Env.WriteExtraFiles(dir, res)
 	}
-	return errors.Join(err, maskSecretsInLogs(dir, r.Env.Secrets), writeReport(dir, res, h))
+	return errors.Join(err, maskSecretsInLogs(dir, r.Env.Secrets), WriteReport(dir, res, h))
 }
 
 // WriteReport writes a run's page, and the list of all runs beside its folder.
-func WriteReport(dir string, res harness.Result, h []harness.Op) error {
-	return writeReport(dir, res, batch.Of(h))
-}
-
-func writeReport(dir string, res harness.Result, h *batch.History) error {
+func WriteReport(dir string, res harness.Result, h *batch.History) error {
 	return errors.Join(report.WriteFromBatchedHistory(dir, res, h), report.WriteRunList(filepath.Dir(dir)))
 }
 

@@ -15,7 +15,7 @@ const ExamplesMax = 3
 // A Collector counts anomalies by kind and keeps the best examples of each. Only those
 // get an explanation, since a broken store may yield thousands.
 type Collector struct {
-	Mute   bool           // there are no history lines to build explanations from: only count
+	Mute   bool           // only count, and keep no examples
 	Counts map[string]int // by kind
 
 	kinds []string // most severe first

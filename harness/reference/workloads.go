@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/engine"
 	"cartwheel/workloads/aging"
 	"cartwheel/workloads/anything"
@@ -42,7 +43,7 @@ func addCommonCheckers(all ...harness.Workload) []harness.Workload {
 
 // withCommonCheckers adds the checkers that every run has to a workload's own.
 func withCommonCheckers(own []harness.Checker) []harness.Checker {
-	all := append(slices.Clone(own), checker.Progress())
+	all := append(slices.Clone(own), replica.Progress())
 	for i, c := range all {
 		if slices.Contains(responseCheckers, c.Name()) {
 			all[i] = checker.Outliving(c)

@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/finding"
+	"cartwheel/harness/history/batch"
 )
 
 func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
@@ -18,7 +19,7 @@ func TestOnlyChecksThatPassedAreShownAsValid(t *testing.T) {
 		return finding.Collect(finding.Terms{}).Among(n).Finding("some gets", nil, nil)
 	}
 	measured := func(f harness.Finding) harness.Finding {
-		c := finding.NewChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
+		c := batch.NewWholeChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 		return checker.Measured("recency", c).Check(t.Context(), nil)
 	}
 

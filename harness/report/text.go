@@ -13,7 +13,6 @@ import (
 	"golang.org/x/term"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/fixed"
 	"cartwheel/harness/finding/anomalykind"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/finding/label"
@@ -59,7 +58,7 @@ func isTerminal(w io.Writer) bool {
 
 // describeBackend names what the nodes of a run are on.
 func describeBackend(world string) string {
-	if world == fixed.World {
+	if world == harness.FixedBackend {
 		return "the given addresses"
 	}
 	return world

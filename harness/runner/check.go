@@ -6,7 +6,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"iter"
 	"os"
 	"path/filepath"
 	"time"
@@ -67,27 +66,12 @@ func Conclude(ctx context.Context, o Options, rec *Recording) (harness.Result, e
 	if rec.Attach != nil {
 		errs = append(errs, panics.Catch(func() error { return rec.Attach(res, rec.History) }))
 	}
-	if err := panics.Catch(func() error { return writeReports(o, res, h) }); err != nil {
-		errs = append(errs, fmt.Errorf("write report: %w", err))
-	}
-	return res, errors.Join(errs...)
-}
-
-func writeReports(o Options, res harness.Result, h *batch.History) error {
-	if report := o.Batches.Report; report != nil {
-		if err := report(res.Dir, res, h); err != nil {
-			return err
+	if o.Report != nil {
+		if err := panics.Catch(func() error { return o.Report(res.Dir, res, h) }); err != nil {
+			errs = append(errs, fmt.Errorf("write report: %w", err))
 		}
 	}
-	if o.Report == nil {
-		return nil
-	}
-
-	lines, err := h.All()
-	if err != nil {
-		return err
-	}
-	return o.Report(res.Dir, res, lines)
+	return res, errors.Join(errs...)
 }
 
 // Check returns the verdict for a history and its plan. The same input gives the same verdict,
@@ -109,42 +93,10 @@ func assessRun(
 	return verdict.Assess(ctx, p, w, h, h.Validate(true), budget, true)
 }
 
-// CheckModel checks a history from any source with the given checkers. It needs no plan: the only
-// other condition is that some operations succeeded. If unique is set, two puts of a key must not
-// write the same value.
-func CheckModel(
-	ctx context.Context, name string, checkers []harness.Checker, unique bool, h []harness.Op, budget time.Duration,
-) harness.Result {
-	return CheckModelBatches(ctx, name, checkers, unique, batch.Of(h), budget)
-}
-
-// CheckModelBatches is [CheckModel] for a history that need not be in memory.
-func CheckModelBatches(
-	ctx context.Context, name string, checkers []harness.Checker, unique bool, h *batch.History, budget time.Duration,
-) harness.Result {
-	p := verdict.InferPlan(h)
-	p.Suite, p.Workload = name, name
-	// faults are shown in the report, but need no verification
-	p.Nemesis, p.Schedule = "none", []harness.Fault{}
-	return verdict.Assess(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false).Decide()
-}
-
 // CheckDir checks a stored run again, given its folder or a history file. find returns the workload
 // for the plan that is stored beside the history. Without a plan, CheckDir derives one from the
-// history, which then need not be complete.
+// history, which then need not be complete. The caller closes the history, also after an error.
 func CheckDir(
-	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
-) (harness.Result, []harness.Op, error) {
-	res, h, err := CheckDirBatches(ctx, path, find, budget)
-	defer h.Close()
-
-	lines, loadErr := h.All()
-	return res, lines, cmp.Or(err, loadErr)
-}
-
-// CheckDirBatches is [CheckDir] for a history that need not fit into memory. The caller closes the
-// history, also after an error.
-func CheckDirBatches(
 	ctx context.Context, path string, find func(harness.Plan) (harness.Workload, error), budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	file := path
@@ -218,20 +170,4 @@ func troubleKind(ctx context.Context, err error, h *batch.History) harness.Doubt
 		return doubt.NotStarted
 	}
 	return doubt.Other
-}
-
-// A Streamer checks a history line by line without keeping it in memory, as checker.Stream does.
-// Judge may read the history a second time to explain anomalies.
-type Streamer interface {
-	Add(op harness.Op)
-	Judge(ctx context.Context, again iter.Seq[harness.Op]) []harness.Finding
-}
-
-// CheckStream is [CheckModel] for histories that do not fit into memory. Each call of lines reads
-// the history from its beginning; a read error ends the check. budget is the time for all checkers
-// together. The result has no faults and no small counterexamples.
-func CheckStream(
-	ctx context.Context, name string, s Streamer, lines func() iter.Seq2[harness.Op, error], budget time.Duration,
-) (harness.Result, error) {
-	return verdict.CheckStream(ctx, name, s, lines, budget)
 }

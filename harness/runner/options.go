@@ -113,9 +113,9 @@ type Options struct {
 	// Progress is called about twice a second and after each change, never concurrently; optional.
 	Progress func(Progress)
 	// Report writes the human-readable report into the run's folder; optional.
-	Report func(dir string, res harness.Result, h []harness.Op) error
-	// Batches is for cartwheel's own commands, whose histories need not fit into memory; optional.
-	Batches batch.RunOptions
+	Report func(dir string, res harness.Result, h *batch.History) error
+	// Batches says how a history that does not fit into memory is kept; optional.
+	Batches batch.Options
 	// Mask removes secrets from errors of the cluster, which may quote a node's log; optional.
 	Mask   func(text string) string
 	Logger *slog.Logger // default: no log

@@ -129,7 +129,7 @@ func (r *loadPhase) checkHistorySoFar(ctx context.Context, state *previewState) 
 
 	r.progress.update(func() { r.progress.previewSummary = res.SoFar })
 	err = saveVerdict(res)
-	if report := r.opts.Batches.Report; report != nil && res.Verdict == harness.Invalid && !state.hasReport {
+	if report := r.opts.Report; report != nil && res.Verdict == harness.Invalid && !state.hasReport {
 		// A CI service may kill the process long before the run has ended.
 		state.hasReport = true
 		err = errors.Join(err, panics.Catch(func() error {

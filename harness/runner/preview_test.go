@@ -20,7 +20,7 @@ import (
 func TestPreviewsReportAnomaliesWithoutAffectingVerdict(t *testing.T) {
 	// The checker reports a lost element from 10 s on, but not for the complete history.
 	missing := checkerFunc(func(_ context.Context, h []harness.Op) harness.Finding {
-		if last := h[len(h)-1]; last.Time < 10*time.Second || last.F == runner.EndOp {
+		if last := h[len(h)-1]; last.Time < 10*time.Second || last.F == harness.EndOp {
 			return harness.Finding{Verdict: harness.Valid}
 		}
 		return harness.Finding{

@@ -12,7 +12,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/history/timeline"
-	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
 )
 
@@ -74,7 +73,7 @@ func runWithSlowRestarts(
 	o.Nemesis, o.Schedule, o.ConvergeLimit = n, schedule, time.Nanosecond
 	o.Time, o.Rate, o.StartLimit, o.StallAfter = 20*time.Second, 1, time.Minute, time.Minute
 	res, h, err := fx.run(t)
-	if err != nil || h[len(h)-1].F != runner.EndOp || len(res.Faults) != len(res.Plan.Schedule) {
+	if err != nil || h[len(h)-1].F != harness.EndOp || len(res.Faults) != len(res.Plan.Schedule) {
 		t.Fatalf("got error %v and %d of %d faults, want a complete run: %s",
 			err, len(res.Faults), len(res.Plan.Schedule), joinReasons(res))
 	}

@@ -69,7 +69,7 @@ func (r *runState) partNeedingWholeHistory(ctx context.Context) string {
 	switch {
 	case w.Unsettled != nil && !w.UnsettledPerKey, slices.ContainsFunc(w.Events, isAcrossKeys):
 		return "the workload"
-	case !r.callerWillConclude || r.opts.Report != nil:
+	case !r.callerWillConclude:
 		return "the run"
 	}
 	return ""

@@ -23,7 +23,7 @@ func runWithNotes(
 		o.Progress = func(p runner.Progress) { notes += p.Note + "\n" + p.SoFar + "\n" }
 		adjust(&o)
 
-		o.Batches.Options = batch.Options{SpillBytes: 1, MemoryBytes: memoryBytes}
+		o.Batches = batch.Options{SpillBytes: 1, MemoryBytes: memoryBytes}
 		var err error
 		if res, err = runner.Run(t.Context(), o); err != nil {
 			t.Fatal(err)

@@ -27,17 +27,6 @@ import (
 	"cartwheel/internal/secret"
 )
 
-// Functions of the final process, besides [harness.ReplicaRead] and [harness.Audit]. They show in
-// the history whether the run was complete.
-const (
-	// SettleOp waits for the cluster to become quiescent. If that times out, it is an Info with the
-	// reason.
-	SettleOp = verdict.SettleOp
-	// EndOp is the last operation of a complete run. It is an Info if something was wrong with the
-	// run itself. A history without it was cut short.
-	EndOp = verdict.EndOp
-)
-
 // Actions in the history lines of the nemesis.
 const (
 	Inject = "inject"
@@ -118,7 +107,7 @@ func recordRun(ctx context.Context, o Options, concludes bool) (*Recording, erro
 		return nil, fmt.Errorf("%w: %w", ErrRefused, err)
 	}
 
-	r.parsed.options = o.Batches.Options
+	r.parsed.options = o.Batches
 	r.parsed.options.Dir = cmp.Or(r.parsed.options.Dir, r.recording.Dir)
 	if !concludes { // the caller gets all lines
 		r.parsed.options.SpillBytes = resource.Unlimited

@@ -24,7 +24,9 @@ import (
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/verdict/junit"
 	"cartwheel/nemesis"
 )
 
@@ -935,8 +937,8 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 		planned = dir
 	}
 
-	fx.options.Report = func(dir string, res harness.Result, h []harness.Op) error {
-		reported = fmt.Sprint(dir, res.Verdict, len(h) > 100)
+	fx.options.Report = func(dir string, res harness.Result, h *batch.History) error {
+		reported = fmt.Sprint(dir, res.Verdict, h.Len() > 100)
 		return nil
 	}
 
@@ -981,7 +983,12 @@ func checkRunFolder(t *testing.T, b storeBugs) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if diff := cmp.Diff(h, h2); diff != "" {
+	defer h2.Close()
+	lines, err := h2.All()
+	if err != nil {
+		t.Fatal(err)
+	}
+	if diff := cmp.Diff(h, lines); diff != "" {
 		t.Errorf("the stored history differs from the journal (-want +got):\n%s", diff)
 	}
 
@@ -1005,7 +1012,7 @@ func TestHistoryFileIsCheckedWithoutPlan(t *testing.T) {
 	find := func(harness.Plan) (harness.Workload, error) { return blindWriteWorkload(), nil }
 	res, h, err := runner.CheckDir(t.Context(), path, find, time.Minute)
 	if err != nil || res.Verdict != harness.Valid ||
-		len(h) != 2 || !slices.Equal(res.Plan.Nodes, []harness.NodeID{"n2"}) {
+		h.Len() != 2 || !slices.Equal(res.Plan.Nodes, []harness.NodeID{"n2"}) {
 		t.Fatalf("got error %v and %+v, want a valid history of two lines on n2", err, res)
 	}
 	if !strings.Contains(joinReasons(res), "line 3 is cut short") {
@@ -1082,7 +1089,7 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 		},
 	}
 
-	err := runner.JUnit(&buf, res)
+	err := junit.WriteRun(&buf, res)
 	var got struct {
 		Tests    int `xml:"tests,attr"`
 		Failures int `xml:"failures,attr"`
@@ -1097,7 +1104,7 @@ func TestJUnitCountsUnknownAsAnError(t *testing.T) {
 	}
 
 	res.Plan.Control = true
-	if err := runner.JUnit(&control, res); err != nil || strings.Contains(control.String(), "<failure") ||
+	if err := junit.WriteRun(&control, res); err != nil || strings.Contains(control.String(), "<failure") ||
 		!strings.Contains(control.String(), "expected failure") {
 		t.Errorf("%v; what a control run found is a failure:\n%s", err, control.String())
 	}

@@ -84,11 +84,11 @@ func sanitizeFileName(s string) string {
 
 // saveVerdict writes a result into its run's folder, for programs and for CI systems.
 func saveVerdict(res harness.Result) error {
-	var junit bytes.Buffer
+	var xml bytes.Buffer
 	return errors.Join(
 		saveJSON(filepath.Join(res.Dir, verdictFile), res),
-		JUnit(&junit, res),
-		saveFile(filepath.Join(res.Dir, junitFile), junit.Bytes()),
+		junit.WriteRun(&xml, res),
+		saveFile(filepath.Join(res.Dir, junitFile), xml.Bytes()),
 	)
 }
 
@@ -183,8 +183,3 @@ func saveNodeOutput(
 	defer func() { err = errors.Join(err, f.Close()) }()
 	return write(ctx, n, f)
 }
-
-// JUnit writes a result as JUnit XML for CI systems. Each checker is a test case, and so is the
-// run as a whole. Invalid is a failure and unknown an error, so neither counts as a pass. The
-// expected failure of a control run passes.
-func JUnit(w io.Writer, res harness.Result) error { return junit.WriteRun(w, res) }

@@ -225,7 +225,7 @@ func loadSchedule(dir string, p harness.Plan, t *engine.Test) (edited bool, err 
 // isCompleteHistory reports whether a history ends with the marker of a finished run.
 func isCompleteHistory(history []byte) bool {
 	lines := bytes.Split(bytes.TrimSpace(history), []byte("\n"))
-	return bytes.Contains(lines[len(lines)-1], []byte(`"f":"`+runner.EndOp+`"`))
+	return bytes.Contains(lines[len(lines)-1], []byte(`"f":"`+harness.EndOp+`"`))
 }
 
 // Difference describes the first line in which two histories differ. It is empty if they are equal.

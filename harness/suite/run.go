@@ -1,6 +1,7 @@
 package suite
 
 import (
+	"cmp"
 	"context"
 	"io"
 	"log/slog"
@@ -116,7 +117,11 @@ func Hosts(ctx context.Context, k Config) (_ harness.Cluster, store target.Store
 func CheckStored(
 	ctx context.Context, path, workload string, budget time.Duration,
 ) (harness.Result, []harness.Op, error) {
-	return runner.CheckDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
+	res, h, err := runner.CheckDir(ctx, path, StoredWorkload(ctx, path, workload), budget)
+	defer h.Close()
+
+	lines, loadErr := h.All()
+	return res, lines, cmp.Or(err, loadErr)
 }
 
 // StoredWorkload returns the function with which [CheckStored] finds the workload of a stored run.

@@ -85,6 +85,19 @@ func Assess(
 	return a
 }
 
+// CheckModel checks a history from any source with the given checkers. It needs no plan: the only
+// other condition is that some operations succeeded. If unique is set, two puts of a key must not
+// write the same value.
+func CheckModel(
+	ctx context.Context, name string, checkers []harness.Checker, unique bool, h *batch.History, budget time.Duration,
+) harness.Result {
+	p := InferPlan(h)
+	p.Suite, p.Workload = name, name
+	// faults are shown in the report, but need no verification
+	p.Nemesis, p.Schedule = "none", []harness.Fault{}
+	return Assess(ctx, p, harness.Workload{Checkers: checkers}, h, h.Validate(unique), budget, false).Decide()
+}
+
 // explainFindings adds the likely causes to the anomalies of some findings, also to the presumed ones.
 func (a *Assessment) explainFindings(findings []harness.Finding, h *batch.History) {
 	all := harness.Result{Plan: a.Plan, Faults: a.Faults, Findings: slices.Clip(findings)}
@@ -114,7 +127,7 @@ func WithHistorySummary(res harness.Result, h *batch.History) harness.Result {
 func withoutUnfinishedFinalReads(h *batch.History) *batch.History {
 	lines := h.Shared()
 	for i := len(lines) - 1; i >= 0; i-- {
-		if op := &lines[i]; op.Process == harness.FinalProcess && op.F == EndOp {
+		if op := &lines[i]; op.Process == harness.FinalProcess && op.F == harness.EndOp {
 			if op.Kind == harness.Invoke {
 				return h.WithoutReadsAfter(op.Index)
 			}

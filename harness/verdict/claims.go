@@ -20,7 +20,7 @@ import (
 func collectClaims(res harness.Result, h *batch.History) []harness.ClaimResult {
 	var recorded []harness.ClaimResult
 	for _, op := range h.Shared() {
-		if op.Process == harness.FinalProcess && op.F == EndOp && len(op.Result) > 0 {
+		if op.Process == harness.FinalProcess && op.F == harness.EndOp && len(op.Result) > 0 {
 			_ = json.Unmarshal(op.Result, &recorded) // other tools may put anything there
 		}
 	}

@@ -11,12 +11,6 @@ import (
 	"cartwheel/harness/finding/doubt"
 )
 
-// Functions of the lines that show whether a run was complete; see package runner.
-const (
-	SettleOp = "settle"
-	EndOp    = "end"
-)
-
 // incompleteRunDoubts returns the reasons why a history is not that of a complete run.
 func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 	ended := false
@@ -25,7 +19,7 @@ func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 			continue
 		}
 		switch {
-		case op.F == SettleOp && op.Kind == harness.Info:
+		case op.F == harness.SettleOp && op.Kind == harness.Info:
 			// Nodes may keep pending work, such as hints, for a damaged node that is down, and so
 			// never become quiescent. That is no reason for doubt: the store has had its time to
 			// settle, and the final reads show whether that was enough.
@@ -34,7 +28,7 @@ func incompleteRunDoubts(h []harness.Op) (doubts doubt.List) {
 			}
 		case op.F == finalstate.RepairOp && op.Kind != harness.OK:
 			doubts.Add(doubt.RepairFailed, "the repair command failed on "+string(op.Node)+": "+op.Error)
-		case op.F == EndOp:
+		case op.F == harness.EndOp:
 			ended, doubts = true, append(doubts, recordedProblems(op)...)
 		}
 	}

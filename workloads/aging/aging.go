@@ -9,6 +9,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/index"
 	"cartwheel/harness/generator"
 	"cartwheel/workloads"
 )
@@ -48,7 +49,7 @@ func Workload() harness.Workload {
 		Generator: func(s harness.Setup) harness.Generator {
 			return generator.Stagger(cmp.Or(s.Rate, defaultRate), s.Seed, generatorState{})
 		},
-		Checkers: append(checker.ShareIndex(sloppy...), checker.Among("recency", isStrict, recency[0])),
+		Checkers: append(index.Share(sloppy...), checker.Among("recency", isStrict, recency[0])),
 	}
 	w.Invoke = w.Perform
 	return w

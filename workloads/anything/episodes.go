@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/generator"
 	"cartwheel/workloads"
 )
@@ -31,7 +32,7 @@ func Episodes() harness.Workload {
 		},
 		Invoke: harness.Workload{}.Perform,
 		Checkers: append(checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Audits()),
-			checker.Surviving(checker.Episodes())),
+			checker.Surviving(datatype.Episodes())),
 		Events: []harness.Event{{
 			Name: "a test sequence completed",
 			Count: workloads.MatchingOpCounter(func(op harness.Op) bool {

@@ -5,6 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/index"
 )
 
 // Name is the workload's name.
@@ -25,7 +26,7 @@ func Workload() harness.Workload {
 
 // sloppyCheckers check plain values under any quorums.
 func sloppyCheckers(collects bool) []harness.Checker {
-	return checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
+	return index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy, Collects: collects},
 		checker.Sanity(), checker.LostWrites(), checker.Convergence(), checker.Audits(), checker.Availability())...)
 }
 

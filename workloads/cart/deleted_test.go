@@ -7,12 +7,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator/gentest"
+	"cartwheel/workloads"
 )
 
 // After a check-out, some carts must stay unused for longer than tombstone collection takes, and
 // then be used again.
 func TestCartsRestAfterACheckOut(t *testing.T) {
-	h, err := gentest.Simulate(Deleted().Generator(harness.Setup{Seed: 1}), gentest.Options{
+	w := workloads.MustFindPreset(Presets(), "cart-deleted")
+	h, err := gentest.Simulate(w.Generator(harness.Setup{Seed: 1}), gentest.Options{
 		Seed:    1,
 		Threads: 10, OpsMax: 4000, Execute: gentest.Siblings(true),
 	})
@@ -47,7 +49,8 @@ func TestCartsRestAfterACheckOut(t *testing.T) {
 // Carts are not deleted late in the load, so that the final reads can check the refilled ones.
 func TestCartsAreKeptAtTheEnd(t *testing.T) {
 	const load = time.Minute
-	h, err := gentest.Simulate(Deleted().Generator(harness.Setup{Seed: 1, Time: load}),
+	w := workloads.MustFindPreset(Presets(), "cart-deleted")
+	h, err := gentest.Simulate(w.Generator(harness.Setup{Seed: 1, Time: load}),
 		gentest.Options{Seed: 1, Threads: 10, OpsMax: 1500, Execute: gentest.Siblings(true)})
 	if err != nil {
 		t.Fatal(err)

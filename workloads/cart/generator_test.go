@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/generator/gentest"
 	"cartwheel/harness/history"
+	"cartwheel/workloads"
 )
 
 func simulate(t *testing.T, seed uint64, faults bool) []harness.Op {
@@ -160,7 +161,7 @@ func TestCartsAreRetiredSoThatValuesStaySmall(t *testing.T) {
 
 // Most small carts are no longer used at the end of a run, so no read can repair them.
 func TestSmallCartsAreReplacedEarly(t *testing.T) {
-	h := gentest.Invocations(generate(t, LateHints().Generator, 1, false))
+	h := gentest.Invocations(generate(t, workloads.MustFindPreset(Presets(), "cart-late-hints").Generator, 1, false))
 	adds, last := map[string]int{}, map[string]int{}
 	for i, op := range h {
 		if op.Action == "add" {

@@ -7,6 +7,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/event"
+	"cartwheel/harness/checker/index"
 	"cartwheel/workloads"
 )
 
@@ -33,7 +35,7 @@ func Presets() []harness.Workload {
 	}
 
 	uncompared := checkers(checker.Claims{Mode: checker.Sloppy, Uncompared: true})
-	hinted, collected := checker.Hinted(), checker.TombstoneCollected()
+	hinted, collected := event.Hinted(), event.TombstoneCollected()
 	return workloads.Presets(cart, []harness.Workload{
 		{
 			Name: "cart",
@@ -112,7 +114,7 @@ func Presets() []harness.Workload {
 			Store:     harness.StoreOptions{TombstoneInterval: tombstoneScanInterval},
 			Generator: deletingGenerator(deletesUntilFraction),
 			Checkers:  cart.IfCollected,
-			Events:    []harness.Event{hinted, collected, checker.SiblingsMerged(), checker.WrittenAfterCollection()},
+			Events:    []harness.Event{hinted, collected, event.SiblingsMerged(), event.WrittenAfterCollection()},
 		},
 		// An owner that was unreachable learns of a delete only by anti-entropy.
 		{
@@ -155,7 +157,7 @@ func Presets() []harness.Workload {
 
 // checkers returns all checkers that apply to carts.
 func checkers(c checker.Claims) []harness.Checker {
-	return checker.ShareIndex(checker.Under(c,
+	return index.Share(checker.Under(c,
 		checker.LostWrites(), checker.Elements(), checker.Convergence(), checker.Copies(),
 		checker.Audits(), checker.Sanity(),
 		checker.Recency(), checker.Sessions(), checker.Causal(), checker.MVR(),
@@ -166,7 +168,7 @@ func checkers(c checker.Claims) []harness.Checker {
 // lastWriteWinsCheckers check only that all replicas agree on one value, and that a client wrote
 // it.
 func lastWriteWinsCheckers(collects bool) []harness.Checker {
-	return checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.LWW, Collects: collects},
+	return index.Share(checker.Under(checker.Claims{Mode: checker.LWW, Collects: collects},
 		checker.Convergence(), checker.Audits(), checker.Sanity(), checker.Elements(),
 		checker.Availability(),
 	)...)
@@ -174,10 +176,10 @@ func lastWriteWinsCheckers(collects bool) []harness.Checker {
 
 // requiredEvents returns the required events. A run without them is unknown.
 func requiredEvents() []harness.Event {
-	minority := checker.MinorityAck()
+	minority := event.MinorityAck()
 	possible := minority.Needs
 	minority.Needs = func(p harness.Plan) bool { return possible(p) && hasWritableMinority(p) }
-	return []harness.Event{checker.Hinted(), checker.SiblingsMerged(), minority, checker.CutOff()}
+	return []harness.Event{event.Hinted(), event.SiblingsMerged(), minority, event.CutOff()}
 }
 
 // defaultW is the write quorum to assume if the plan does not set W. The plan does not know the
@@ -192,3 +194,6 @@ func hasWritableMinority(p harness.Plan) bool {
 			len(f.Nodes) >= cmp.Or(p.Write.W, defaultW)
 	})
 }
+
+// Workload returns "cart" of [Presets].
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "cart") }

@@ -6,7 +6,7 @@ import (
 	"maps"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/generator"
 	"cartwheel/workloads"
 )
@@ -50,9 +50,9 @@ func (g generatorState) Next(c harness.GenContext) (harness.Draw, harness.Genera
 
 	if key, ok := g.lastReadKey[thread]; ok {
 		g.puts++
-		step = harness.Step{F: harness.Put, Key: key, Action: checker.Increment, Element: "1", Put: g.puts}
+		step = harness.Step{F: harness.Put, Key: key, Action: datatype.Increment, Element: "1", Put: g.puts}
 		if c.Rand.IntN(decrementOneIn) == 0 {
-			step.Action = checker.Decrement
+			step.Action = datatype.Decrement
 		}
 		g.lastReadKey = maps.Clone(g.lastReadKey)
 		delete(g.lastReadKey, thread)

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/generator/gentest"
 	"cartwheel/harness/history"
 )
@@ -126,7 +127,7 @@ func TestEveryPutAddsOneToWhatItsSessionKnows(t *testing.T) {
 	for seed := range uint64(5) {
 		n := checkPuts(t, simulate(t, seed, true))
 		if n["blind"] == 0 || n["sessions"] <= threads ||
-			n[checker.Decrement] < n[checker.Increment]/6 || n[checker.Decrement] > n[checker.Increment]/2 {
+			n[datatype.Decrement] < n[datatype.Increment]/6 || n[datatype.Decrement] > n[datatype.Increment]/2 {
 			t.Errorf("seed %d: %v; want blind puts, ended sessions, and about a quarter that counts down", seed, n)
 		}
 	}
@@ -188,7 +189,7 @@ func TestReplayingAnySubsetOfStepsIsAValidRun(t *testing.T) {
 	for seed := range uint64(5) {
 		r := rand.New(rand.NewPCG(seed, 0))
 		steps := slices.DeleteFunc(slices.Clone(all), func(harness.Step) bool { return r.IntN(3) == 0 })
-		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 || n[checker.Increment] < 300 {
+		if n := checkPuts(t, replay(t, steps, seed)); n["blind"] < 50 || n[datatype.Increment] < 300 {
 			t.Errorf("seed %d: %v; want many puts, some of them blind", seed, n)
 		}
 	}

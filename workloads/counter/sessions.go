@@ -5,7 +5,7 @@ import (
 	"maps"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/generator"
 	"cartwheel/workloads"
 )
@@ -34,7 +34,7 @@ type readResult struct {
 type sessionUpDownCounts struct{ up, down int }
 
 func (c sessionUpDownCounts) withAction(action string) sessionUpDownCounts {
-	if action == checker.Decrement {
+	if action == datatype.Decrement {
 		c.down++
 	} else {
 		c.up++

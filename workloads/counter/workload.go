@@ -3,6 +3,8 @@ package counter
 import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/event"
+	"cartwheel/harness/checker/index"
 	"cartwheel/workloads"
 )
 
@@ -14,13 +16,13 @@ func Presets() []harness.Workload {
 		Write:     harness.WriteOptions{W: 2},
 		Generator: Generator,
 		Replay:    Replay,
-		Checkers: checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
+		Checkers: index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy},
 			checker.Counter(), checker.LostWrites(), checker.Convergence(), checker.Copies(),
 			checker.Sanity(),
 			checker.Recency(), checker.Sessions(), checker.Causal(), checker.MVR(),
 			checker.Siblings(), checker.Availability(),
 		)...),
-		Events: []harness.Event{checker.Hinted(), checker.SiblingsMerged(), checker.CutOff()},
+		Events: []harness.Event{event.Hinted(), event.SiblingsMerged(), event.CutOff()},
 	}
 	return workloads.Presets(counter, []harness.Workload{
 		{
@@ -32,13 +34,10 @@ func Presets() []harness.Workload {
 			Doc:       "the counter with last-write-wins: expected to lose acknowledged increments",
 			Control:   true,
 			Generator: bucketGenerator("lww/"),
-			Events:    []harness.Event{checker.Hinted()},
+			Events:    []harness.Event{event.Hinted()},
 		},
 	})
 }
 
 // Workload returns "counter" of [Presets].
 func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "counter") }
-
-// LastWriteWins returns "counter-lww" of [Presets].
-func LastWriteWins() harness.Workload { return workloads.MustFindPreset(Presets(), "counter-lww") }

@@ -12,7 +12,6 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history"
-	"cartwheel/harness/runner"
 	"cartwheel/internal/plaintext"
 )
 
@@ -88,7 +87,7 @@ func whyNoFinalReads(h []harness.Op) string {
 		phased = phased || op.Phase == harness.Load
 		switch {
 		case op.Process != harness.FinalProcess || op.Kind == harness.Invoke:
-		case op.F == runner.EndOp:
+		case op.F == harness.EndOp:
 			ended = true
 		case op.F == harness.ReplicaRead:
 			read[op.Key] = read[op.Key] || op.Kind == harness.OK

@@ -8,11 +8,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/history/batch"
 )
 
 func fixedChecker(f harness.Finding) harness.Checker {
-	return finding.NewChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
+	return batch.NewWholeChecker("c", func(context.Context, []harness.Op) harness.Finding { return f })
 }
 
 func TestInconsistentFindingIsUnknown(t *testing.T) {
@@ -21,9 +21,9 @@ func TestInconsistentFindingIsUnknown(t *testing.T) {
 	}
 	whole := []harness.Op{
 		{F: "enqueue", Kind: harness.OK, Phase: harness.Load},
-		final(1, runner.SettleOp, harness.Settle, harness.OK),
+		final(1, harness.SettleOp, harness.Settle, harness.OK),
 		final(2, harness.ReplicaRead, harness.Final, harness.OK),
-		final(3, runner.EndOp, harness.Final, harness.OK),
+		final(3, harness.EndOp, harness.Final, harness.OK),
 	}
 
 	with := func(i int, kind harness.Kind) []harness.Op {

@@ -8,8 +8,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/register"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/history/batch"
 	"cartwheel/workloads"
@@ -59,7 +61,7 @@ func partsWithoutSiblings(
 	onlyPuts := !slices.ContainsFunc(functions, func(f string) bool { return f != harness.Put })
 	if data == property.Register && !final.AnyWinner && onlyPuts {
 		c.Checkers = append(c.Checkers, // not part of the model, so it is only measured
-			checker.Measured("linearizability", checker.WithFinalReads(checker.Zones())))
+			checker.Measured("linearizability", checker.WithFinalReads(register.Zones())))
 	}
 	return c, nil
 }
@@ -103,8 +105,8 @@ func addRecencyChecker(c *workloads.Parts, t harness.Terms, recency harness.Chec
 
 func linearizabilityChecker(data property.Type) harness.Checker {
 	quick := checker.WithFinalReads(map[property.Type]harness.Checker{
-		property.Register: checker.Register(), property.Set: checker.FreshSet(),
-		property.List: checker.List(), property.Counter: checker.StoreCounter(),
+		property.Register: register.Register(), property.Set: datatype.FreshSet(),
+		property.List: datatype.List(), property.Counter: datatype.StoreCounter(),
 	}[data])
 	if data == property.Register {
 		return property.WithPhantomCheck(quick)
@@ -143,7 +145,7 @@ func partsWithSiblings(t harness.Terms, w harness.Workload, merged ...harness.Ch
 		Mode: checker.Sloppy, Doubles: t.Doubles, Collects: t.Collects, ThroughNodes: true,
 		NeverRepairs: t.Repair == harness.RepairNever,
 	}
-	all = checker.ShareIndex(checker.Under(claims, all...)...)
+	all = index.Share(checker.Under(claims, all...)...)
 	for i := range verifying {
 		verifying[i].Checker = all[measured+i]
 	}

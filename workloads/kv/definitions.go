@@ -46,7 +46,7 @@ var setWorkload = workloads.Definition{
 	Doc:    "all clients add; no acknowledged add may be lost",
 	For: func(t harness.Terms) (workloads.Parts, error) {
 		if t.Promise.Base() == harness.SiblingsKept {
-			sets := cart.Set()
+			sets := workloads.MustFindPreset(cart.Presets(), "set")
 			sets.Generator = cart.SmallSets
 			return partsWithSiblings(t, sets, checker.Elements())
 		}

@@ -49,16 +49,6 @@ func Names() []string {
 	return names
 }
 
-// Docs describes a workload in one sentence.
-func Docs(name string) string {
-	for _, d := range workloadDefinitions {
-		if d.Name == name {
-			return d.Doc
-		}
-	}
-	return ""
-}
-
 // Clients returns a workload's minimum for the default number of clients.
 func Clients(name string) int {
 	for _, d := range workloadDefinitions {

@@ -7,6 +7,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/register"
 	"cartwheel/workloads"
 )
 
@@ -30,7 +33,7 @@ func Presets() []harness.Workload {
 			Doc:       "keys are written, deleted and listed by prefix: a successful listing shows every acknowledged key",
 			Store:     harness.StoreOptions{Partitions: partitionsForListing},
 			Generator: singleKindGenerator(kindListed),
-			Checkers:  listingCheckers(checker.Contents(true)),
+			Checkers:  listingCheckers(datatype.Contents(true)),
 		},
 		{
 			Name:      "expiring",
@@ -44,12 +47,12 @@ func Presets() []harness.Workload {
 
 // listingCheckers returns the checkers of the workloads that list keys.
 func listingCheckers(contents harness.Checker) []harness.Checker {
-	return append(checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.Sloppy},
+	return append(index.Share(checker.Under(checker.Claims{Mode: checker.Sloppy},
 		checker.Convergence(), checker.Audits())...), checker.Surviving(checker.WithFinalReads(contents)))
 }
 
 func checkers() []harness.Checker {
-	all := checker.ShareIndex(
+	all := index.Share(
 		checker.Under(checker.Claims{Mode: checker.Sloppy}, checker.Convergence(), checker.Audits())...)
 	add := func(name string, strict bool, c harness.Checker, kinds ...string) {
 		keys := func(key string) bool {
@@ -58,19 +61,13 @@ func checkers() []harness.Checker {
 		all = append(all, checker.Among(name, keys, checker.Surviving(c)))
 	}
 
-	add("contents", false, checker.OnlyFinalReads(checker.Contents(false)), kindCarts, kindSets)
-	add("contents-owners", true, checker.WithFinalReads(checker.Contents(true)), kindCarts, kindSets)
-	add("tally", false, checker.OnlyFinalReads(checker.StoreCounter()), kindSums, kindCounters)
-	add("tally-owners", true, checker.WithFinalReads(checker.StoreCounter()), kindSums, kindCounters)
-	add("register-owners", true, checker.WithFinalReads(checker.Register()), kindRegisters)
+	add("contents", false, checker.OnlyFinalReads(datatype.Contents(false)), kindCarts, kindSets)
+	add("contents-owners", true, checker.WithFinalReads(datatype.Contents(true)), kindCarts, kindSets)
+	add("tally", false, checker.OnlyFinalReads(datatype.StoreCounter()), kindSums, kindCounters)
+	add("tally-owners", true, checker.WithFinalReads(datatype.StoreCounter()), kindSums, kindCounters)
+	add("register-owners", true, checker.WithFinalReads(register.Register()), kindRegisters)
 	return all
 }
 
 // Workload returns "library" of [Presets].
 func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "library") }
-
-// Listed returns "listed" of [Presets].
-func Listed() harness.Workload { return workloads.MustFindPreset(Presets(), "listed") }
-
-// Expiring returns "expiring" of [Presets].
-func Expiring() harness.Workload { return workloads.MustFindPreset(Presets(), "expiring") }

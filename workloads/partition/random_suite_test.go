@@ -8,7 +8,10 @@ import (
 
 	. "github.com/onsi/ginkgo/v2"
 
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/register"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/suite"
 	"cartwheel/workloads/spec"
@@ -109,11 +112,11 @@ var _ = DescribeTable("as a control,", controls,
 		spec.ExpectAnomalies(spec.Find(ctx, os.LookupEnv, k, anomalies...), anomalies...)
 	},
 	Entry("cart-lww: last-write-wins loses items", control, Label(mark.Short), limit,
-		"cart-lww", checker.LostWrite, checker.LostElement),
+		"cart-lww", replica.LostWrite, datatype.LostElement),
 	Entry("counter-lww: last-write-wins loses increments", control, simulated, limit,
-		"counter-lww", checker.LostWrite, checker.LostCount),
+		"counter-lww", replica.LostWrite, datatype.LostCount),
 	Entry("register-weak: R = W = 1 is not linearizable", control, simulated, limit,
-		"register-weak", checker.NotLinearizable),
+		"register-weak", register.NotLinearizable),
 	Entry("session-weak: reads without a context go back in time", control, simulated, limit,
-		"session-weak", checker.OwnWriteUnread, checker.ReadWentBack),
+		"session-weak", causality.OwnWriteUnread, causality.ReadWentBack),
 )

@@ -9,6 +9,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/generator/gentest"
 	"cartwheel/harness/history"
+	"cartwheel/workloads"
 )
 
 // completeWithTokens completes each operation with a unique token, and makes a few fail or time
@@ -155,7 +156,7 @@ func TestReadersAlsoReadThePreviousKey(t *testing.T) {
 // The workload that relies on read repair replaces its keys early, and reads some much later.
 func TestKeysAreReplacedEarlyAndReadAgainLater(t *testing.T) {
 	const threads = 10
-	h := gentest.Invocations(simulate(t, Mended().Generator, threads))
+	h := gentest.Invocations(simulate(t, workloads.MustFindPreset(Presets(), "register-mended").Generator, threads))
 	writer, current := map[string]int{}, map[int]string{}
 	keys, puts, gets, back, older := map[string]int{}, 0, 0, 0, 0
 	before := map[int]string{}

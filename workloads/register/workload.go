@@ -5,6 +5,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/event"
+	"cartwheel/harness/checker/index"
+	"cartwheel/harness/checker/register"
 	"cartwheel/workloads"
 )
 
@@ -12,15 +15,15 @@ import (
 func Presets() []harness.Workload {
 	read := harness.ReadOptions{R: 2, Strict: true, Repair: "blocking"}
 	write := harness.WriteOptions{W: 2, Strict: true}
-	register := harness.Workload{Replay: Replay, Checkers: checkers(checker.WriteBack)}
-	return workloads.Presets(register, []harness.Workload{
+	base := harness.Workload{Replay: Replay, Checkers: checkers(checker.WriteBack)}
+	return workloads.Presets(base, []harness.Workload{
 		{
 			Name:      "register",
 			Doc:       "one writer per key, strict quorums and blocking read repair: linearizable",
 			Read:      read,
 			Write:     write,
 			Generator: Generator,
-			Events:    []harness.Event{checker.Repaired(), missedQuorumEvent(), checker.CutOff()},
+			Events:    []harness.Event{event.Repaired(), missedQuorumEvent(), event.CutOff()},
 		},
 		// Fallback nodes may store writes, but do not count towards PR and PW. So any two quorums
 		// share an owner, as strict ones do.
@@ -51,11 +54,11 @@ func Presets() []harness.Workload {
 			Write:     write,
 			Store:     harness.StoreOptions{NoAntiEntropy: true, HintBytes: 1},
 			Generator: manyKeysGenerator,
-			Checkers: checker.ShareIndex(checker.Under(checker.Claims{Mode: checker.WriteBack},
-				checker.Linearizable(checker.Budget{}), checker.Sanity(), checker.Audits(),
+			Checkers: index.Share(checker.Under(checker.Claims{Mode: checker.WriteBack},
+				register.Linearizable(register.Budget{}), checker.Sanity(), checker.Audits(),
 				checker.Recency(), checker.Availability(),
 			)...),
-			Events: []harness.Event{checker.Repaired(), idleKeyReadEvent()},
+			Events: []harness.Event{event.Repaired(), idleKeyReadEvent()},
 		},
 		// Each put carries the context of the previous one and therefore supersedes it, whatever
 		// their timestamps are.
@@ -65,7 +68,7 @@ func Presets() []harness.Workload {
 			Read:      read,
 			Write:     write,
 			Generator: lastWriteWinsGenerator,
-			Events:    []harness.Event{checker.Repaired(), missedQuorumEvent()},
+			Events:    []harness.Event{event.Repaired(), missedQuorumEvent()},
 		},
 		// No write is lost and replicas converge, but a partition causes stale reads.
 		{
@@ -77,14 +80,14 @@ func Presets() []harness.Workload {
 			Generator: weakGenerator,
 			Replay:    weakReplay,
 			Checkers:  checkers(checker.Weak),
-			Events:    []harness.Event{checker.StaleRead()},
+			Events:    []harness.Event{event.StaleRead()},
 		},
 	})
 }
 
 func checkers(mode checker.Mode) []harness.Checker {
-	return checker.ShareIndex(checker.Under(checker.Claims{Mode: mode},
-		checker.Linearizable(checker.Budget{}), checker.Sanity(), checker.LostWrites(),
+	return index.Share(checker.Under(checker.Claims{Mode: mode},
+		register.Linearizable(register.Budget{}), checker.Sanity(), checker.LostWrites(),
 		checker.Convergence(), checker.Copies(), checker.Audits(), checker.Recency(),
 		checker.Sessions(),
 		checker.Causal(), checker.MVR(), checker.Staleness(), checker.Availability(),
@@ -100,7 +103,7 @@ func missedQuorumEvent() harness.Event {
 		Count: workloads.MatchingOpCounter(func(op harness.Op) bool {
 			return op.Process >= 0 && (op.Kind == harness.Fail || op.Kind == harness.Info)
 		}),
-		Needs: checker.KeepsApart,
+		Needs: event.KeepsApart,
 	}
 }
 
@@ -128,3 +131,6 @@ func idleKeyReadEvent() harness.Event {
 		},
 	}
 }
+
+// Workload returns "register" of [Presets].
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "register") }

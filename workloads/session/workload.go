@@ -6,6 +6,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/event"
+	"cartwheel/harness/checker/index"
 	"cartwheel/workloads"
 )
 
@@ -17,7 +20,7 @@ func Presets() []harness.Workload {
 		Generator: Generator,
 		Replay:    Replay,
 		Checkers:  checkers(checker.Claims{Mode: checker.Sloppy, Sessions: true}),
-		Events:    []harness.Event{replicaBelowFloorEvent(), checker.CutOff()},
+		Events:    []harness.Event{replicaBelowFloorEvent(), event.CutOff()},
 	}
 	return workloads.Presets(session, []harness.Workload{
 		{
@@ -34,8 +37,8 @@ func Presets() []harness.Workload {
 			Doc: "sessions that sometimes put with the context of another key: " +
 				"such a put is refused and supersedes nothing",
 			Generator: wrongContextGenerator,
-			Checkers:  append(slices.Clone(session.Checkers), checker.Contexts()),
-			Events:    []harness.Event{replicaBelowFloorEvent(), checker.CutOff(), wrongContextEvent()},
+			Checkers:  append(slices.Clone(session.Checkers), causality.Contexts()),
+			Events:    []harness.Event{replicaBelowFloorEvent(), event.CutOff(), wrongContextEvent()},
 		},
 		{
 			Name:      "session-repeated",
@@ -79,7 +82,7 @@ func Presets() []harness.Workload {
 }
 
 func checkers(claims checker.Claims) []harness.Checker {
-	return checker.ShareIndex(checker.Under(claims,
+	return index.Share(checker.Under(claims,
 		checker.Sessions(), checker.Sanity(), checker.LostWrites(), checker.Convergence(),
 		checker.Audits(), checker.Recency(), checker.Availability(),
 	)...)
@@ -97,7 +100,7 @@ func staleReplicaEvent() harness.Event {
 					return r.State == "stale" || r.State == "notfound" && len(op.Siblings) > 0
 				})
 		}),
-		Needs: checker.KeepsApart,
+		Needs: event.KeepsApart,
 	}
 }
 
@@ -130,7 +133,7 @@ func retriedPutEvent() harness.Event {
 			return op.F == harness.Put && op.Kind == harness.OK && op.Meta != nil && op.Meta.Attempts > 1
 		}),
 		// a shorter run may not have any
-		Needs: func(p harness.Plan) bool { return checker.KeepsApart(p) && p.Time >= 30*time.Second },
+		Needs: func(p harness.Plan) bool { return event.KeepsApart(p) && p.Time >= 30*time.Second },
 	}
 }
 
@@ -146,7 +149,7 @@ func replicaBelowFloorEvent() harness.Event {
 		}),
 		// Only partitions require it: a paused node may miss no write that a session needs.
 		Needs: func(p harness.Plan) bool {
-			return slices.ContainsFunc(p.Schedule, checker.PartitionsNodes)
+			return slices.ContainsFunc(p.Schedule, event.PartitionsNodes)
 		},
 	}
 }
@@ -160,3 +163,6 @@ func countReplies(m *harness.Meta) (n int) {
 	}
 	return n
 }
+
+// Workload returns "session" of [Presets].
+func Workload() harness.Workload { return workloads.MustFindPreset(Presets(), "session") }

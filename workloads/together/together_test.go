@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/generator/gentest"
+	"cartwheel/workloads"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/register"
 	"cartwheel/workloads/session"
@@ -96,9 +97,9 @@ func TestEachWorkloadUsesItsOwnCheckers(t *testing.T) {
 func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 	for name, parts := range map[string][]harness.Workload{
 		"duplicate":             {cart.Workload(), cart.Workload()},
-		"no anti-entropy":       {cart.Workload(), session.Mended()},
-		"library sessions":      {session.Library(), cart.Workload()},
-		"different hint limits": {cart.LittleRoom(), register.Workload(), cart.DeletedUnhinted()},
+		"no anti-entropy":       {cart.Workload(), preset("mended")},
+		"library sessions":      {preset("session-library"), cart.Workload()},
+		"different hint limits": {preset("cart-full"), register.Workload(), preset("cart-deleted-full")},
 	} {
 		if _, err := Workload(parts...); !errors.Is(err, ErrApart) {
 			t.Errorf("%s: got %v, want ErrApart", name, err)
@@ -107,8 +108,8 @@ func TestIncompatibleWorkloadsAreRefused(t *testing.T) {
 }
 
 func TestNodesGetTheSettingsOfAllParts(t *testing.T) {
-	w, err := Workload(cart.Routed(), register.Workload(), cart.DeletedLate())
-	want := cart.DeletedLate().Store
+	w, err := Workload(preset("cart-routed"), register.Workload(), preset("cart-deleted-late"))
+	want := preset("cart-deleted-late").Store
 	if want.Routed = true; err != nil || w.Store != want {
 		t.Errorf("got %+v, %v, want %+v", w.Store, err, want)
 	}
@@ -142,7 +143,7 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 	}
 
 	for want, other := range map[harness.Verdict]harness.Workload{
-		harness.Invalid: register.Workload(), harness.Valid: cart.Deleted(),
+		harness.Invalid: register.Workload(), harness.Valid: preset("cart-deleted"),
 	} {
 		w, err := Workload(cart.Workload(), other)
 		if err != nil {
@@ -155,4 +156,8 @@ func TestCheckersFollowTheCollectionOfTombstones(t *testing.T) {
 			t.Errorf("beside %s: %s, want %s: %s", other.Name, f.Verdict, want, f.Summary)
 		}
 	}
+}
+
+func preset(name string) harness.Workload {
+	return workloads.MustFindPreset(append(cart.Presets(), session.Presets()...), name)
 }

@@ -8,13 +8,14 @@ import (
 	"slices"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/isolation"
 	"cartwheel/harness/checker/property"
-	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/generator"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/txn"
 	"cartwheel/workloads"
 )
@@ -33,7 +34,7 @@ var Bank = workloads.Definition{
 		p.Invariant = "the bank invariants"
 		p.Checkers = []harness.Checker{
 			isolation.BankChecker(isolation.BankOptions{Total: new(int64), Overdrafts: true}),
-			property.WithProperties(finding.NewChecker("lasting", checkFinalBalances)),
+			property.WithProperties(batch.NewWholeChecker("lasting", checkFinalBalances)),
 		}
 		if t.Promise != harness.StrictSerializable {
 			p.Unsettled = func(_ context.Context, h []harness.Op) []string {
@@ -133,7 +134,7 @@ func (bb balanceBounds) hasValidFinalBalances(account string) bool {
 // unchanged, so the bank's checker cannot see them.
 func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 	b := computeBalanceBounds(h)
-	found := finding.Collect(finding.Terms{}, isolation.WrongBalance, replica.StaleReplica)
+	found := finding.Collect(finding.Terms{}, isolation.WrongBalance, finalstate.StaleReplicaKind)
 	for _, account := range accounts {
 		held, wrong := b.finalBalances(account)
 		if wrong == 0 {
@@ -142,7 +143,7 @@ func checkFinalBalances(_ context.Context, h []harness.Op) harness.Finding {
 
 		kind := isolation.WrongBalance
 		if wrong < len(held) {
-			kind = replica.StaleReplica
+			kind = finalstate.StaleReplicaKind
 		}
 
 		found.Add(kind, 0, func() harness.Anomaly {

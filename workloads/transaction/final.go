@@ -7,8 +7,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/property"
-	"cartwheel/harness/finding"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/txn"
 )
 
@@ -25,7 +25,7 @@ func newFinalStateChecker(registers bool) finalStateChecker {
 
 func (f finalStateChecker) checkers() []harness.Checker {
 	onKeys := func(name string, c harness.Checker) harness.Checker {
-		return property.WithProperties(finding.NewChecker(name, func(
+		return property.WithProperties(batch.NewWholeChecker(name, func(
 			ctx context.Context, h []harness.Op,
 		) harness.Finding {
 			return c.Check(ctx, f.toSingleKeyOps(h))

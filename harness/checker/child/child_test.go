@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/register"
 )
 
 const roleVariable = "CHILD_TEST_ROLE"
@@ -54,8 +54,8 @@ func childWithRole(t *testing.T, role string) Process {
 	return Process{Command: []string{program}, Env: []string{roleVariable + "=" + role}}
 }
 
-func searchSteps(last string) []checker.SearchStep {
-	return []checker.SearchStep{
+func searchSteps(last string) []register.SearchStep {
+	return []register.SearchStep{
 		{Process: 0, F: harness.Put, Value: "a", Call: 1, Return: 2},
 		{Process: 0, F: harness.Put, Value: "b", Call: 3, Return: 4},
 		{Process: 1, F: harness.Get, Value: last, Call: 5, Return: 6},
@@ -65,7 +65,7 @@ func searchSteps(last string) []checker.SearchStep {
 func TestChildReturnsSearchResult(t *testing.T) {
 	p := childWithRole(t, "serve")
 	for last, legal := range map[string]bool{"b": true, "a": false} {
-		a := p.Search(t.Context(), checker.Search{Steps: searchSteps(last), Time: time.Minute, Memory: 1 << 30})
+		a := p.Search(t.Context(), register.Search{Steps: searchSteps(last), Time: time.Minute, Memory: 1 << 30})
 		if a.Doubt != "" || a.Legal != legal {
 			t.Errorf("read of %s last: got %+v, want %t", last, a, legal)
 		}
@@ -85,7 +85,7 @@ func TestFailedChildGivesUnknownResult(t *testing.T) {
 			if role == "hang" {
 				budget, p.Grace = time.Millisecond, time.Millisecond
 			}
-			a := p.Search(t.Context(), checker.Search{Steps: searchSteps("b"), Time: budget, Memory: 1 << 30})
+			a := p.Search(t.Context(), register.Search{Steps: searchSteps("b"), Time: budget, Memory: 1 << 30})
 			if a.Legal || !strings.Contains(a.Doubt, want) {
 				t.Errorf("got %+v, want %q", a, want)
 			}
@@ -93,14 +93,14 @@ func TestFailedChildGivesUnknownResult(t *testing.T) {
 	}
 
 	a := Process{Command: []string{"/nowhere/at-all"}}.Search(t.Context(),
-		checker.Search{Steps: searchSteps("b"), Time: time.Minute})
+		register.Search{Steps: searchSteps("b"), Time: time.Minute})
 	if a.Legal || !strings.Contains(a.Doubt, "failed") {
 		t.Errorf("no program: got %+v", a)
 	}
 }
 
 func TestChildOutputIsLimited(t *testing.T) {
-	a := childWithRole(t, "flood").Search(t.Context(), checker.Search{
+	a := childWithRole(t, "flood").Search(t.Context(), register.Search{
 		Steps: searchSteps("b"), Time: time.Minute, Memory: 1 << 30,
 	})
 	if got := strings.Count(a.Doubt, "#"); got != keptOutputBytesMax {
@@ -134,14 +134,14 @@ func hardSearch(n int) (h []harness.Op) {
 func TestOnlyLongSearchesRunInChild(t *testing.T) {
 	for _, tt := range []struct{ writes, asked int }{{3, 0}, {24, 1}} {
 		asked := 0
-		ctx := checker.WithSearcher(t.Context(), func(_ context.Context, s checker.Search) checker.Answer {
+		ctx := register.WithSearcher(t.Context(), func(_ context.Context, s register.Search) register.Answer {
 			asked++
 			if len(s.Steps) != tt.writes+2 || s.Memory != 1<<30 {
 				t.Errorf("asked for %d steps in %d bytes, want %d steps in 1 GiB", len(s.Steps), s.Memory, tt.writes+2)
 			}
-			return checker.Answer{Doubt: "too hard"}
+			return register.Answer{Doubt: "too hard"}
 		})
-		f := checker.Linearizable(checker.Budget{}).Check(ctx, hardSearch(tt.writes))
+		f := register.Linearizable(register.Budget{}).Check(ctx, hardSearch(tt.writes))
 		if asked != tt.asked || f.Verdict != harness.Invalid {
 			t.Errorf("%d writes: %d searches elsewhere, %s; want %d and invalid by zones",
 				tt.writes, asked, f.Summary, tt.asked)

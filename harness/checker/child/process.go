@@ -10,7 +10,7 @@ import (
 	"strings"
 	"time"
 
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/register"
 )
 
 // graceDefault is the time that a child gets in addition to its budget, for starting and replying.
@@ -28,7 +28,7 @@ type Process struct {
 }
 
 // Search runs a search in a child process. It blocks until the child has exited.
-func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
+func (p Process) Search(ctx context.Context, s register.Search) register.Answer {
 	if p.Grace == 0 {
 		p.Grace = graceDefault
 	}
@@ -40,7 +40,7 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 	cmd.Stdout, cmd.Stderr, cmd.WaitDelay = &out, &stderr, time.Second
 	cmd.Env = append(append(os.Environ(), fmt.Sprintf("GOMEMLIMIT=%d", s.Memory)), p.Env...)
 	err := runSearchInChild(cmd, s)
-	var a checker.Answer
+	var a register.Answer
 	switch {
 	case ctx.Err() != nil:
 		a.Doubt = fmt.Sprintf("the search of %d operations was killed after its time of %v", len(s.Steps), s.Time)
@@ -52,7 +52,7 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 		a.Doubt = strings.TrimSuffix(fmt.Sprintf("the search process failed: %v: %s", err, first), ": ")
 	default:
 		if err := json.Unmarshal(out, &a); err != nil {
-			a = checker.Answer{Doubt: fmt.Sprintf("the search process gave no answer: %v", err)}
+			a = register.Answer{Doubt: fmt.Sprintf("the search process gave no answer: %v", err)}
 		}
 	}
 	return a
@@ -60,7 +60,7 @@ func (p Process) Search(ctx context.Context, s checker.Search) checker.Answer {
 
 // runSearchInChild sends the search to the child and waits for it. The child's input stays open
 // meanwhile, because the child exits when its input ends.
-func runSearchInChild(cmd *exec.Cmd, s checker.Search) error {
+func runSearchInChild(cmd *exec.Cmd, s register.Search) error {
 	in, err := cmd.StdinPipe()
 	if err != nil {
 		return fmt.Errorf("open its input: %w", err)

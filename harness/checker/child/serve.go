@@ -7,7 +7,7 @@ import (
 	"io"
 	"sync"
 
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/register"
 )
 
 // extraAddressSpace is the address space, in bytes, that the child gets in addition to the search's
@@ -17,7 +17,7 @@ const extraAddressSpace = 512 << 20
 // Serve reads one search, limits the memory of this process to its budget, and writes the answer.
 // The search is canceled when in reaches its end.
 func Serve(ctx context.Context, in io.Reader, out io.Writer) error {
-	var s checker.Search
+	var s register.Search
 	decoder := json.NewDecoder(in)
 	if err := decoder.Decode(&s); err != nil {
 		return fmt.Errorf("read search: %w", err)

@@ -10,13 +10,14 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/timeline"
 )
 
 // Episodes reports the responses that contradicted the model of a model-based test sequence
 // ([harness.Episode]). It skips time-dependent sequences that ran while a clock was skewed, or so
 // soon afterwards that nodes may still have used the skewed time.
-func Episodes() harness.Checker { return finding.NewChecker("episodes", checkEpisodes) }
+func Episodes() harness.Checker { return batch.NewWholeChecker("episodes", checkEpisodes) }
 
 // peerClockRetention is how long a node of the reference store may keep using its peers' clock
 // readings, plus a margin for its timers (docs/store/OPERATIONS.md#clocks).

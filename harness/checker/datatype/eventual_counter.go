@@ -11,6 +11,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
 )
 
 // EventualCounter checks counters that only have to converge. The operations are those of
@@ -20,7 +21,7 @@ import (
 // Final reads are the gets in phase [harness.Final]. If a counter has none, they are the gets that
 // are the last operation of their process on it and began after its last add.
 func EventualCounter() harness.Checker {
-	return finding.NewChecker("eventual-counter", checkEventualCounters)
+	return batch.NewWholeChecker("eventual-counter", checkEventualCounters)
 }
 
 func checkEventualCounters(ctx context.Context, h []harness.Op) harness.Finding {

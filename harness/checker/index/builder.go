@@ -46,7 +46,7 @@ func (b *builder) add(h []harness.Op) {
 			b.x.Audits = append(b.x.Audits, *op)
 		case op.F == diskrecord.Function && op.Kind == harness.OK:
 			b.x.Disks = op.Result
-		case op.F == "settle" && op.Kind != harness.Invoke:
+		case op.F == harness.SettleOp && op.Kind != harness.Invoke:
 			if b.unrest = ""; op.Kind == harness.Info {
 				b.unrest = op.Error
 			}

@@ -11,9 +11,7 @@ import (
 
 // Collect returns a new collector that uses the terms of the current checker.
 func (x *Index) Collect(kinds ...string) *finding.Collector {
-	c := finding.Collect(x.Terms, kinds...)
-	c.Mute = x.Lines == nil && x.batches == nil
-	return c
+	return finding.Collect(x.Terms, kinds...)
 }
 
 // A Checker checks a history through its index.
@@ -54,7 +52,7 @@ func (c *Checker) check(ctx context.Context, h []harness.Op) harness.Finding {
 func (c *Checker) CheckBatches(ctx context.Context, h *batch.History) harness.Finding {
 	forbidden := func(kind string) bool { return c.terms.Promised == nil || c.terms.Promised(kind) }
 	if h.InMemory() || !c.takesBatches || slices.ContainsFunc(c.acrossKeys, forbidden) {
-		return batch.Check(ctx, finding.NewChecker(c.name, c.check), h)
+		return batch.Check(ctx, batch.NewWholeChecker(c.name, c.check), h)
 	}
 	return batch.NewChecker(c.name, c.checkEachBatch).CheckBatches(ctx, h)
 }

@@ -6,6 +6,6 @@
 // comparison of two numbers.
 //
 // [NewChecker] turns a function that checks an index into a checker. Such checkers can [Share] one
-// index, or check a [Stream] that is too long for memory. An index is read-only and safe for
-// concurrent use.
+// index. Those from [NewKeyChecker] check a history that is too long for memory in batches of keys.
+// An index is read-only and safe for concurrent use.
 package index

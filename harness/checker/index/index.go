@@ -28,7 +28,7 @@ const Doubtful = -2
 // each response contains. It is read-only once built. Apart from Lines it keeps only numbers and
 // the values of carts, a few hundred bytes per operation.
 type Index struct {
-	Lines     []harness.Op    // for explanations; nil if the history was streamed
+	Lines     []harness.Op    // for explanations
 	Times     []time.Duration // time of each line
 	Keys      []*Key          // sorted by key; see also [Index.AllKeys]
 	Faults    []timeline.Window

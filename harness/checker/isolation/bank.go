@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/txn"
 )
 
@@ -33,7 +34,7 @@ type BankOptions struct {
 // BankChecker returns a checker of the invariant of Jepsen's bank test: transfers never change the
 // total. The [BankModels] preserve this invariant.
 func BankChecker(o BankOptions) harness.Checker {
-	return alreadyMinimalChecker{finding.NewChecker("bank", o.check)}
+	return alreadyMinimalChecker{batch.NewWholeChecker("bank", o.check)}
 }
 
 // isBalancesRead reports whether a line belongs to a read of all accounts, by a client or at the

@@ -8,6 +8,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/optional"
 )
 
@@ -39,7 +40,7 @@ func Checker(o Options) harness.Checker {
 		}
 		return a.check(ctx, wanted)
 	}
-	return alreadyMinimalChecker{finding.NewChecker(string(o.Model), check)}
+	return alreadyMinimalChecker{batch.NewWholeChecker(string(o.Model), check)}
 }
 
 // alreadyMinimalChecker marks a checker whose anomalies already contain only the operations that

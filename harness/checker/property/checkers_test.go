@@ -7,8 +7,8 @@ import (
 	"testing"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/checkertest"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/property"
 )
 
@@ -136,13 +136,13 @@ func TestCheckersOnSmallHistories(t *testing.T) {
 		},
 		{
 			"concurrent reads see concurrent adds in two orders",
-			property.LinearizabilityChecker(property.Set, checker.FreshSet()),
+			property.LinearizabilityChecker(property.Set, datatype.FreshSet()),
 			"0 add x a; 1 add x b; 2 get x; 3 get x; 2 ok S(a); 3 ok S(b); 0 ok; 1 ok; " +
 				"final n1 x S(a,b)", "not-linearizable",
 		},
 		{
 			"a count goes back while an add is pending",
-			property.LinearizabilityChecker(property.Counter, checker.StoreCounter()),
+			property.LinearizabilityChecker(property.Counter, datatype.StoreCounter()),
 			"0 add x 2; 1 get x ok sees=2; 1 get x ok sees=0; 0 ok; final n1 x sees=2",
 			"not-linearizable",
 		},

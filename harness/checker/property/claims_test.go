@@ -209,7 +209,7 @@ func TestOutageOnAnOverloadedMachineIsUnknown(t *testing.T) {
 		for weak, severe := range map[weakness]bool{stops: true, crawls: false} {
 			res, h := runWeak(t, harness.Linearizable, "majority,p99=300ms", weak)
 			for i, op := range h {
-				if op.F == runner.SettleOp && op.Kind == harness.OK {
+				if op.F == harness.SettleOp && op.Kind == harness.OK {
 					h[i].Result = fmt.Appendf(nil, `[{"from":0,"to":%d,"severe":%t}]`, op.Time, severe)
 				}
 			}

@@ -9,6 +9,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/checker/script"
 	"cartwheel/harness/finding"
@@ -85,17 +86,17 @@ var copyAnomalyTexts = []struct{ kind, one, many, text, advice string }{
 	},
 	{ConflictingOwners, "key", "keys", "had different owners according to different nodes", ""},
 	{TooFewZones, "key", "keys", "had replicas in too few zones", ""},
-	{replica.MissingReplica, "key", "keys", "lacked a copy on an owner before the final reads", ""},
-	{replica.Divergent, "key", "keys", "differed between owners before the final reads", ""},
+	{finalstate.MissingReplicaKind, "key", "keys", "lacked a copy on an owner before the final reads", ""},
+	{finalstate.DivergentKind, "key", "keys", "differed between owners before the final reads", ""},
 }
 
 // copyLeads maps a kind of anomaly to the kind of [harness.Lead] that the finding gets if no claim
 // forbids the anomaly.
 var copyLeads = map[string]string{
-	ForgottenWrite:         harness.LeadLostCopy,
-	replica.CopyWentBack:   harness.LeadStaleCopy,
-	replica.MissingReplica: harness.LeadStaleCopy,
-	replica.Divergent:      harness.LeadStaleCopy,
+	ForgottenWrite:                harness.LeadLostCopy,
+	replica.CopyWentBack:          harness.LeadStaleCopy,
+	finalstate.MissingReplicaKind: harness.LeadStaleCopy,
+	finalstate.DivergentKind:      harness.LeadStaleCopy,
 }
 
 func copyAnomalyKinds() (kinds []string) {

@@ -11,7 +11,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
-	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding/claim"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
@@ -122,9 +121,9 @@ func (s *copySamples) finalPlacement(k *sampledKey) (p keyPlacement) {
 	case enough && s.mayHaveLeftoverCopies():
 		p.exemptionReason = "whose odd copy may be on a node that is no owner"
 	case len(held) < p.want && len(k.deletes) == 0:
-		p.anomalyKind = replica.MissingReplica
+		p.anomalyKind = finalstate.MissingReplicaKind
 	default:
-		p.anomalyKind = replica.Divergent
+		p.anomalyKind = finalstate.DivergentKind
 		p.spare = enough && s.spareCopies
 	}
 	return p
@@ -227,7 +226,7 @@ func (c *replicasCheck) compareOwnerCopies(k *sampledKey) {
 	}
 
 	switch {
-	case reported && p.anomalyKind == replica.MissingReplica:
+	case reported && p.anomalyKind == finalstate.MissingReplicaKind:
 		c.replicaCountCases.Violate()
 	case p.failedRead == nil && p.copiesWithValue > 0 && p.copiesWithValue >= p.want &&
 		p.copiesWithValue < min(c.terms.Replication.N, len(c.nodes)):
@@ -261,7 +260,7 @@ func (s *copySamples) explainPlacement(k *sampledKey, p keyPlacement, loadEnd ti
 	what := "had different copies"
 	if p.owners != nil {
 		what = "was not the same on its owners " + story.Nodes(p.owners)
-	} else if p.anomalyKind == replica.MissingReplica {
+	} else if p.anomalyKind == finalstate.MissingReplicaKind {
 		what = fmt.Sprintf("had fewer than N = %d copies", s.terms.Replication.N)
 	}
 

@@ -9,7 +9,7 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker/replica"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
@@ -135,7 +135,7 @@ func copiesWithExtraValues(copies []*operation, read *operation) []*operation {
 }
 
 func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
-	found := finding.Collect(finding.Terms{}, replica.StaleReplica)
+	found := finding.Collect(finding.Terms{}, finalstate.StaleReplicaKind)
 	var keys, read, late, exempt int
 	var undecided undecidedKeyCounts
 	supported := false
@@ -169,7 +169,7 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 			continue
 		}
 
-		found.Add(replica.StaleReplica, len(k.ops), func() harness.Anomaly {
+		found.Add(finalstate.StaleReplicaKind, len(k.ops), func() harness.Anomaly {
 			a := harness.Anomaly{Key: k.name, Ops: append(lineIndices(odd...), lineIndices(final.Reads...)...)}
 			a.Story = []string{fmt.Sprintf("At the end reads of key %s show %s, "+
 				"but the local copy on %s still holds %s (op %d).",
@@ -206,7 +206,7 @@ func (s *copySamples) checkStaleCopies(ctx context.Context) harness.Finding {
 
 	f := buildFinding(found.Among(read), checked, doubts,
 		map[string]float64{"copies": float64(read), "repaired_late": float64(late)},
-		summaryClause{replica.StaleReplica, "of " + story.Count(keys, "key", "keys") +
+		summaryClause{finalstate.StaleReplicaKind, "of " + story.Count(keys, "key", "keys") +
 			" kept a value in a local copy that reads do not show"})
 	return f
 }

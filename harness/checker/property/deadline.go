@@ -19,8 +19,8 @@ import (
 
 // repairableKinds are the kinds of anomalies that a store might have repaired, given more time.
 var repairableKinds = []string{
-	replica.LostWrite, replica.Resurrected, replica.BuriedWrite, replica.StaleReplica,
-	replica.Divergent, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
+	replica.LostWrite, replica.Resurrected, replica.BuriedWrite, finalstate.StaleReplicaKind,
+	finalstate.DivergentKind, datatype.LostElement, datatype.LostCount, isolation.WrongBalance,
 }
 
 // isRepairable reports whether all anomalies of a finding have one of the repairableKinds.

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/checker/replica"
@@ -68,7 +69,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 	}
 
 	found := finding.Collect(finding.Terms{}, replica.LostWrite, UnreadableKey, causality.Phantom,
-		replica.Resurrected, replica.StaleReplica)
+		replica.Resurrected, finalstate.StaleReplicaKind)
 	readers := sync.OnceValue(func() []harness.NodeID { return nodesAnsweringFinalReads(h) })
 	var unread []harness.Op
 	for _, key := range slices.Sorted(maps.Keys(reads)) {
@@ -97,7 +98,7 @@ func (e earlierRunsChecker) Check(_ context.Context, h []harness.Op) harness.Fin
 		summaryClause{UnreadableKey, "of " + all + " could no longer be read through any node"},
 		summaryClause{causality.Phantom, "of " + all + " showed something that was never written"},
 		summaryClause{replica.Resurrected, "of " + all + " were back after their deletion"},
-		summaryClause{replica.StaleReplica, "of " + all + " were missing on some nodes"})
+		summaryClause{finalstate.StaleReplicaKind, "of " + all + " were missing on some nodes"})
 }
 
 // nodesAnsweringFinalReads returns the nodes that have answered the final reads of this run's own
@@ -162,7 +163,7 @@ func (e earlierRunsChecker) classify(answers []harness.Op) (kind string, wrong [
 	case everywhere:
 		return replica.LostWrite, wrong
 	case e.everyRead && len(wrong) > 0:
-		return replica.StaleReplica, wrong
+		return finalstate.StaleReplicaKind, wrong
 	}
 	return "", nil
 }

@@ -152,7 +152,7 @@ func (e Expiry) newCheck(h []harness.Op) *expiryCheck {
 		losses:      diskLossesOf(h),
 		converging:  slices.ContainsFunc(h, isStillConverging),
 		found: finding.Collect(finding.Terms{}, OutlivedTTL, OldValueAfterExpiry, ExpiredEarly,
-			replica.LostWrite, replica.Resurrected, causality.Stale, replica.Divergent),
+			replica.LostWrite, replica.Resurrected, causality.Stale, finalstate.DivergentKind),
 	}
 
 	c.earlyExpiryCases = claim.CaseCounter{Name: "no early expiry", Singular: "value", Plural: "values"}
@@ -530,7 +530,7 @@ func (c *expiryCheck) checkFinalAgreement(k *keyHistory) {
 	case c.converging, r.Class == finalstate.Changing:
 		c.unconvergedKeys++
 	default:
-		c.addAnomaly(replica.Divergent, len(k.ops), func() harness.Anomaly {
+		c.addAnomaly(finalstate.DivergentKind, len(k.ops), func() harness.Anomaly {
 			return k.explainDivergence(r)
 		})
 	}

@@ -9,7 +9,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/finalstate"
-	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
@@ -47,7 +46,7 @@ func (f FinalState) ConvergenceChecker() harness.Checker {
 }
 
 func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistory], h *batch.History) harness.Finding {
-	found := finding.Collect(finding.Terms{}, replica.StaleReplica, replica.Divergent)
+	found := finding.Collect(finding.Terms{}, finalstate.StaleReplicaKind, finalstate.DivergentKind)
 	check := finalstate.NewConvergenceCheck[*operation, *operation](found, true)
 	for k := range keys {
 		state := f.classify(k)
@@ -57,7 +56,7 @@ func (f FinalState) checkConvergence(_ context.Context, keys iter.Seq[*keyHistor
 		}
 
 		found.Add(kind, len(k.ops), func() harness.Anomaly {
-			if kind == replica.Divergent {
+			if kind == finalstate.DivergentKind {
 				return k.explainDivergence(state)
 			}
 			m := state.Missing[0]

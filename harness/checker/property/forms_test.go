@@ -9,7 +9,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/index"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/history/batch"
+	"cartwheel/harness/verdict"
 )
 
 // An answerForm rewrites the answers of a fakeStore in a way that the client protocol allows. By
@@ -130,7 +131,8 @@ func TestPutsTokenExcusesOnlyEarlierWrites(t *testing.T) {
 		h := historyOf(t, fmt.Sprintf("%s0 put x c ctx=A ok token=C; 2 get x ok sees=%s; "+
 			"final n1 x sees=%[2]s", c.writes, c.shown))
 		m, _ := checker.ModelNamed("mvr")
-		if res := runner.CheckModel(t.Context(), m.Name, m.Checkers(), true, h, 600*s); res.Verdict != c.want {
+		res := verdict.CheckModel(t.Context(), m.Name, m.Checkers(), true, batch.Of(h), 600*s)
+		if res.Verdict != c.want {
 			t.Errorf("%v: got %s: %q, want %s", c, res.Verdict, res.Reasons, c.want)
 		}
 	}

@@ -13,9 +13,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/register"
 )
 
 // A call is an operation with its outcome and its times.
@@ -233,7 +233,7 @@ func BenchmarkMillionOperations(b *testing.B) {
 			h = append(h, op)
 		}
 
-		for _, c := range []harness.Checker{checker.Register(), property.Quorum{}.RegularityChecker()} {
+		for _, c := range []harness.Checker{register.Register(), property.Quorum{}.RegularityChecker()} {
 			b.Run(fmt.Sprintf("%s/%d-a-key", c.Name(), perKey), func(b *testing.B) {
 				b.ReportAllocs()
 				for b.Loop() {

@@ -25,7 +25,9 @@ func classify(k *index.Key, x *index.Index) finalState {
 }
 
 // repairs reports whether the store claims that its replicas converge.
-func repairs(x *index.Index) bool { return x.Terms.Promised == nil || x.Terms.Promised(Divergent) }
+func repairs(x *index.Index) bool {
+	return x.Terms.Promised == nil || x.Terms.Promised(finalstate.DivergentKind)
+}
 
 // mayStillChange reports whether a write that the key lacks may only be late.
 func mayStillChange(k *index.Key, x *index.Index) bool { return x.Unrest != "" && !k.Stuck() }

@@ -14,15 +14,6 @@ import (
 	"cartwheel/harness/history/timeline"
 )
 
-// Kinds of anomalies that [Convergence] finds.
-const (
-	Divergent      = finalstate.DivergentKind      // copies of a key differ
-	MissingReplica = finalstate.MissingReplicaKind // a replica lacks a key that others hold
-	// StaleReplica is a key for which some nodes return all acknowledged writes, and others do
-	// not.
-	StaleReplica = finalstate.StaleReplicaKind
-)
-
 // Convergence checks that all replicas of a key are equal in the last round of final reads, after
 // all faults are healed and the cluster is quiescent (section 4.7 of the paper). If the cluster
 // was not quiescent and the replicas still changed between rounds, a difference may only be a
@@ -30,7 +21,7 @@ const (
 func Convergence() harness.Checker { return index.NewKeyChecker("convergence", checkConvergence) }
 
 func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
-	found := x.Collect(StaleReplica, Divergent, MissingReplica)
+	found := x.Collect(finalstate.StaleReplicaKind, finalstate.DivergentKind, finalstate.MissingReplicaKind)
 	check := finalstate.NewConvergenceCheck[index.CopyRead, int](found, x.Terms.ThroughNodes)
 	check.PendingWork = x.Unrest
 
@@ -58,7 +49,7 @@ func checkConvergence(ctx context.Context, x *index.Index) harness.Finding {
 
 		kind := check.Add(state)
 		if kind != "" && !x.Terms.ThroughNodes && slices.ContainsFunc(state.ReadsByAnswer()[:2], isEmpty) {
-			kind = MissingReplica
+			kind = finalstate.MissingReplicaKind
 		}
 		if kind != "" {
 			found.Add(kind, len(state.Reads), func() harness.Anomaly { return explainDivergent(k, x, state) })

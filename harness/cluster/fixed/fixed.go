@@ -8,9 +8,6 @@ import (
 	"cartwheel/harness"
 )
 
-// World is the name of this backend in the results of runs.
-const World = "elsewhere"
-
 // A Cluster is a fixed set of nodes with known addresses.
 type Cluster struct{ at map[harness.NodeID]string }
 
@@ -18,7 +15,7 @@ type Cluster struct{ at map[harness.NodeID]string }
 func New(at map[harness.NodeID]string) *Cluster { return &Cluster{maps.Clone(at)} }
 
 // World returns "elsewhere".
-func (*Cluster) World() string { return World }
+func (*Cluster) World() string { return harness.FixedBackend }
 
 // Nodes returns the nodes, sorted by name.
 func (c *Cluster) Nodes() []harness.NodeID { return slices.Sorted(maps.Keys(c.at)) }

@@ -12,7 +12,7 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/register"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
@@ -63,7 +63,7 @@ Exit codes: 0 valid, 1 invalid, 2 unknown. Of several files the worst verdict co
 				return fmt.Errorf("%w: --memory %d: want 1 MiB or more", errUsage, memory)
 			}
 
-			ctx := checker.WithMemory(withSearchInSubprocess(c.Context()), memory<<20)
+			ctx := register.WithMemory(withSearchInSubprocess(c.Context()), memory<<20)
 			ctx = batch.WithProgressFunc(ctx, func(message string) { _, _ = fmt.Fprintln(a.err, message) })
 			if c.Flags().Changed("total") {
 				m.Total = &total
@@ -139,9 +139,9 @@ func checkStoredRun(
 	ctx context.Context, path, workload string, quorum harness.ConsistencyModel, budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	if quorum == "" {
-		return runner.CheckDirBatches(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
+		return runner.CheckDir(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
 	}
-	return runner.CheckDirBatches(ctx, path, func(p harness.Plan) (harness.Workload, error) {
+	return runner.CheckDir(ctx, path, func(p harness.Plan) (harness.Workload, error) {
 		siblings := p.Terms.Promise.Base() == harness.SiblingsKept
 		if siblings && quorum == harness.Quorum {
 			quorum = harness.QuorumSiblings

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/child"
+	"cartwheel/harness/checker/register"
 )
 
 // linearizeCommandName is the hidden command that this program runs in a child process.
@@ -33,5 +33,5 @@ func withSearchInSubprocess(ctx context.Context) context.Context {
 	if err != nil {
 		return ctx
 	}
-	return checker.WithSearcher(ctx, child.Process{Command: []string{program, linearizeCommandName}}.Search)
+	return register.WithSearcher(ctx, child.Process{Command: []string{program, linearizeCommandName}}.Search)
 }

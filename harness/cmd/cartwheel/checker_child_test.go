@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/child"
+	"cartwheel/harness/checker/register"
 )
 
 func TestLinearizabilitySearchRunsInAChildProcess(t *testing.T) {
@@ -18,8 +18,8 @@ func TestLinearizabilitySearchRunsInAChildProcess(t *testing.T) {
 
 	p := child.Process{Command: []string{program, linearizeCommandName}}
 	for value, legal := range map[string]bool{"a": true, "b": false} {
-		a := p.Search(t.Context(), checker.Search{
-			Steps: []checker.SearchStep{
+		a := p.Search(t.Context(), register.Search{
+			Steps: []register.SearchStep{
 				{F: harness.Put, Value: "a", Call: 1, Return: 2},
 				{F: harness.Get, Value: value, Call: 3, Return: 4},
 			},

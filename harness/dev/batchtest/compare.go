@@ -51,7 +51,7 @@ func RunAndSpotCheckBatches(t testing.TB, o runner.Options) (harness.Result, err
 		o.Journal = io.Discard
 	}
 	o.Journal = io.MultiWriter(&journal, o.Journal)
-	o.Batches.Options = batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
+	o.Batches = batch.Options{SpillBytes: 1, BatchLines: []int{1, 30, 1000}[seed%3]}
 	batched, err := runner.Run(t.Context(), o)
 	if err != nil {
 		return batched, err

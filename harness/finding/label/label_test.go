@@ -5,6 +5,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/finding/label"
 )
 
@@ -41,7 +42,7 @@ func TestViolation(t *testing.T) {
 		"measured: 4 stale-read":   "measured: 4 stale reads",
 	} {
 		got := label.DescribeViolation(harness.Finding{
-			Summary: summary, Counts: map[string]int{checker.LostWrite: 3},
+			Summary: summary, Counts: map[string]int{replica.LostWrite: 3},
 			Figures:   map[string]float64{"acknowledged": 9},
 			Anomalies: []harness.Anomaly{{Story: []string{example}}},
 		})

@@ -134,11 +134,3 @@ func (b *Builder) History() *History {
 	})
 	return &History{spilled: s}
 }
-
-// RunOptions are the options of the runner that involve this package.
-type RunOptions struct {
-	Options
-	// Report is like the runner's option of that name, but does not need the history to fit into
-	// memory; optional.
-	Report func(dir string, res harness.Result, h *History) error
-}

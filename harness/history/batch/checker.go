@@ -4,6 +4,7 @@ import (
 	"context"
 
 	"cartwheel/harness"
+	"cartwheel/harness/finding"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/optional"
 )
@@ -49,6 +50,17 @@ func NeedsWholeHistory(ctx context.Context, c harness.Checker) (asked bool) {
 // unknown unless the function has already found a violation.
 func NewChecker(name string, check func(context.Context, *History) harness.Finding) Checker {
 	return funcChecker{name, check}
+}
+
+// NewWholeChecker is [NewChecker] for a function that needs all lines of a history at once.
+func NewWholeChecker(name string, check func(context.Context, []harness.Op) harness.Finding) harness.Checker {
+	return NewChecker(name, func(ctx context.Context, h *History) harness.Finding {
+		lines, err := h.All()
+		if err != nil {
+			return finding.Unknown("%v", err)
+		}
+		return check(ctx, lines)
+	})
 }
 
 // Renamed returns a checker under another name.

@@ -12,6 +12,7 @@ import (
 	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/checkertest"
 	"cartwheel/harness/checker/property"
+	"cartwheel/harness/checker/register"
 	"cartwheel/harness/dev/batchtest"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/reference"
@@ -69,7 +70,7 @@ func (lineCounter) Check(_ context.Context, h []harness.Op) harness.Finding {
 
 func TestCheckGivesOtherCheckersTheWholeHistoryOrNothing(t *testing.T) {
 	lines := randomLines(1, 500)
-	c := checker.Among("own", func(string) bool { return true }, lineCounter{checker.Register()})
+	c := checker.Among("own", func(string) bool { return true }, lineCounter{register.Register()})
 	if !batch.NeedsWholeHistory(t.Context(), c) {
 		t.Error("NeedsWholeHistory: got false, want true")
 	}

@@ -17,7 +17,7 @@ import (
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/calls"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/verdict"
 )
 
 // randomLines returns a well-formed history with faults, long values and pending operations.
@@ -186,7 +186,7 @@ func TestErrMakesTheVerdictUnknown(t *testing.T) {
 		"read the temporary file": unreadable,
 		"not enough memory":       buildHistory(t, lines, batch.Options{SpillBytes: 1, MemoryBytes: 10_000}),
 	} {
-		got := runner.CheckModelBatches(t.Context(), "any", []harness.Checker{passes}, true, h, time.Hour)
+		got := verdict.CheckModel(t.Context(), "any", []harness.Checker{passes}, true, h, time.Hour)
 		if got.Verdict != harness.Unknown || !strings.Contains(got.Reasons[0], want) {
 			t.Errorf("got %s with %q, want unknown with %q", got.Verdict, got.Reasons, want)
 		}

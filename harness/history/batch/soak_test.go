@@ -56,10 +56,10 @@ func runSoak(t *testing.T, workload string, terms harness.Terms) {
 		Seed: 1, Cluster: cluster, Nemesis: new(nemesis.Pause), ConvergeLimit: 10 * time.Second, CheckBudget: time.Hour,
 		Time: time.Minute, Rate: 50, Dir: cmp.Or(*soakResults, t.TempDir()),
 	}
-	o.Batches = batch.RunOptions{Options: batch.Options{SpillBytes: 1 << 20}, Report: report.WriteFromBatchedHistory}
+	o.Batches, o.Report = batch.Options{SpillBytes: 1 << 20}, report.WriteFromBatchedHistory
 	if *soakOps > 0 {
 		resource.LimitHeap()
-		o.Time, o.Rate, o.Batches.Options = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
+		o.Time, o.Rate, o.Batches = time.Duration(*soakOps)*time.Second/2500, 2500, batch.Options{}
 	}
 
 	terms.Availability, terms.Contexts = "majority", terms.Promise == harness.SiblingsKept

@@ -1,8 +1,6 @@
 package errorkind
 
 import (
-	"errors"
-
 	"cartwheel/harness"
 )
 
@@ -40,11 +38,3 @@ func Mark(kind harness.ErrorKind, err error) error { return markedError{err, kin
 
 // Of returns the kind of an error, or "" if it has none.
 func Of(err error) harness.ErrorKind { return harness.Complete(harness.Op{}, err).ErrorKind }
-
-// FromOp returns the error of a completion, with its kind, or nil if it has none.
-func FromOp(done harness.Op) error {
-	if done.Error == "" {
-		return nil
-	}
-	return Mark(done.ErrorKind, errors.New(done.Error))
-}

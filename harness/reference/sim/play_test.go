@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/trace"
 	"cartwheel/harness/reference/cartwheel"
 	"cartwheel/harness/reference/sim"
@@ -132,7 +133,7 @@ func TestInterruptedRunEndsSoon(t *testing.T) {
 
 	last := rec.History[len(rec.History)-1]
 	if last.Time > time.Minute || slices.ContainsFunc(rec.History, func(op harness.Op) bool {
-		return op.F == runner.EndOp
+		return op.F == harness.EndOp
 	}) {
 		t.Errorf("the history went on until %v; want at most 1m, and no end operation", last.Time)
 	}
@@ -175,7 +176,12 @@ func TestSavedRunHasTrace(t *testing.T) {
 		t.Fatal(err)
 	}
 
-	o.Report = func(dir string, _ harness.Result, h []harness.Op) error {
+	o.Report = func(dir string, _ harness.Result, recorded *batch.History) error {
+		h, err := recorded.All()
+		if err != nil {
+			return err
+		}
+
 		lines, err := trace.Load(dir)
 		if err != nil || len(lines) < 1000 || len(lines) > trace.LinesMax {
 			t.Errorf("the report finds %d lines, %v; want 1000 to %d", len(lines), err, trace.LinesMax)

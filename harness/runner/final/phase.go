@@ -15,7 +15,6 @@ import (
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/harness/history/diskrecord"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/verdict"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/panics"
 )
@@ -63,7 +62,7 @@ func (r *phase) readFinalState(ctx context.Context) error {
 	limit := cmp.Or(r.opts.ConvergeLimit, r.opts.FinalLimit) + r.opts.extraTimeForKeys(len(r.load.Keys))
 	r.EnterPhase(harness.Final, limit, fmt.Sprintf("reading %d keys on their replicas", len(r.load.Keys)))
 
-	end := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: verdict.EndOp, Phase: harness.Final}
+	end := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.EndOp, Phase: harness.Final}
 	if _, err := r.Append(end); err != nil {
 		return err
 	}

@@ -9,7 +9,6 @@ import (
 	"cartwheel/harness/checker/finalstate"
 	"cartwheel/harness/checker/nodestate"
 	"cartwheel/harness/optional"
-	"cartwheel/harness/verdict"
 	"cartwheel/internal/ctxtime"
 )
 
@@ -21,7 +20,7 @@ func (r *phase) settle(ctx context.Context) error {
 	}
 
 	r.EnterPhase(harness.Settle, r.opts.SettleLimit, note)
-	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: verdict.SettleOp, Phase: harness.Settle}
+	op := harness.Op{Process: harness.FinalProcess, Kind: harness.Invoke, F: harness.SettleOp, Phase: harness.Settle}
 	op.Args = finalstate.SettleArgs(r.opts.Plan.Layout)
 	if _, asks := r.opts.Target.(harness.Quiescer); asks && r.opts.Observed {
 		op.Action = harness.AskQuiescent

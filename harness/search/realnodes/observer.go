@@ -161,7 +161,7 @@ func (o *historyObserver) readLine(line []byte) {
 	switch {
 	case op.Kind == harness.Invoke:
 		return
-	case op.F == runner.EndOp:
+	case op.F == harness.EndOp:
 		o.beginActivity("checking and stopping")
 	case op.Fault != nil && op.Fault.Name == harness.OwnCrash && op.Action == runner.Inject:
 		o.crashesByWorkload[together.Owner(o.firstFailedKeyByNode[op.Fault.Nodes[0]])]++
@@ -181,7 +181,7 @@ func (o *historyObserver) readLine(line []byte) {
 		recordCallOutcome(o.scans, op.Page.Prefix, op.Kind)
 	case op.TTL > 0, op.Process >= 0 && together.Owner(op.Key) == "fields":
 		recordCallOutcome(o.calls, op.Key, op.Kind)
-	case op.Process < 0 && op.F == runner.SettleOp:
+	case op.Process < 0 && op.F == harness.SettleOp:
 		var times []uptime.OverloadPeriod
 		var total time.Duration
 		_ = json.Unmarshal(op.Result, &times) // it is empty on an idle machine

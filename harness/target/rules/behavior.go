@@ -89,7 +89,7 @@ func checkConnectionRefused(ctx context.Context, t *clientTester) error {
 	}
 	defer func() { _ = c.Close() }() // checkExit tests Close
 
-	for _, f := range bridge.Functions() { // only its workload knows a custom function's arguments
+	for _, f := range harness.Functions() { // only its workload knows a custom function's arguments
 		if !t.supports(f) {
 			continue
 		}

@@ -20,7 +20,7 @@ import (
 type clientTester struct {
 	options   bridge.Options
 	hello     bridge.Hello
-	abilities bridge.Able
+	abilities harness.Abilities
 	claims    Claims
 	limits    timeLimits
 	prefix    string // prefix of all keys

@@ -10,7 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
-	"cartwheel/harness/runner"
+	"cartwheel/harness/verdict"
 )
 
 // Options say how to read and check histories. Errors name the options by the flags of "cartwheel
@@ -84,7 +84,7 @@ func (c *Checker) checkSource(ctx context.Context, src source) (res harness.Resu
 	defer h.Close()
 
 	m := h.model
-	res = runner.CheckModelBatches(ctx, m.Name, m.Checkers(), m.Unique, h.History, c.Budget)
+	res = verdict.CheckModel(ctx, m.Name, m.Checkers(), m.Unique, h.History, c.Budget)
 	if !isTransactional(m) { // the transaction checkers do their own read-back check
 		h.coverage.qualifyValidResult(&res)
 	}

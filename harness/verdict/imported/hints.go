@@ -7,6 +7,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/isolation"
 	"cartwheel/internal/plaintext"
 )
@@ -16,7 +17,7 @@ import (
 func (o Options) misconfigurationHints(m checker.Model, res harness.Result, h []harness.Op) (hints []string) {
 	switch {
 	case res.Verdict != harness.Invalid:
-	case m.Name == "counter" && res.Findings[0].Counts[checker.ImpossibleCount] == 0:
+	case m.Name == "counter" && res.Findings[0].Counts[datatype.ImpossibleCount] == 0:
 		hints = append(hints, "if reads may lag and the counter only has to converge, "+
 			"as in Maelstrom, check its final reads with --model eventual-counter")
 	case isRegister(m) && o.Initial == "":

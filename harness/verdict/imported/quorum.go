@@ -6,6 +6,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/index"
 	"cartwheel/harness/checker/property"
 )
 
@@ -34,7 +35,7 @@ func withQuorumCheckers(m checker.Model, p harness.ConsistencyModel) (checker.Mo
 		recency := property.WithDiskLossExemption(checker.Under(strict, checker.Recency())[0])
 		m.Checkers = func() []harness.Checker {
 			replaced := func(c harness.Checker) bool { return c.Name() == recency.Name() }
-			return append(checker.ShareIndex(slices.DeleteFunc(usual(), replaced)...), recency)
+			return append(index.Share(slices.DeleteFunc(usual(), replaced)...), recency)
 		}
 	default:
 		return m, fmt.Errorf("--promises %s is for %s, not for %s", p, map[harness.ConsistencyModel]string{

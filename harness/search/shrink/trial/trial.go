@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/history/batch"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/shrink"
@@ -103,7 +104,7 @@ func (t *Trial) Record(
 	ctx context.Context,
 	c shrink.Case,
 	dir string,
-	report func(string, harness.Result, []harness.Op) error,
+	report func(string, harness.Result, *batch.History) error,
 	repeat func(dir string) string,
 ) (harness.Result, error) {
 	o := t.runnerOptions(c, t.o.Workload)

@@ -10,11 +10,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker"
+	registercheck "cartwheel/harness/checker/register"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/shrink"
 	"cartwheel/harness/target"
 	"cartwheel/nemesis"
+	"cartwheel/workloads"
 	"cartwheel/workloads/cart"
 	"cartwheel/workloads/register"
 )
@@ -28,7 +30,7 @@ func weakRegister() harness.Workload {
 		Invoke: func(ctx context.Context, c harness.Client, op harness.Op) harness.Op {
 			return harness.Perform(ctx, c, op, r, w)
 		},
-		Checkers: []harness.Checker{checker.Sanity(), checker.Zones()},
+		Checkers: []harness.Checker{checker.Sanity(), registercheck.Zones()},
 	}
 }
 
@@ -54,7 +56,7 @@ func TestCaseReproducesTheRecordedHistory(t *testing.T) {
 		Invoke: r.Invoke, Checkers: r.Checkers,
 	}
 
-	d := cart.Deleted() // waits for a tombstone scan after the load
+	d := workloads.MustFindPreset(cart.Presets(), "cart-deleted") // waits for a tombstone scan after the load
 	d.Checkers = r.Checkers
 	for _, w := range []harness.Workload{r, c, d} {
 		rec := record(t, w, 3)
@@ -95,7 +97,7 @@ func staleRead(t *testing.T, change func(*Options)) (*Trial, shrink.Case) {
 		t.Fatal(err)
 	}
 
-	o := Options{Workload: w, Nemesis: partition, Checker: "zones", Kind: checker.NotLinearizable}
+	o := Options{Workload: w, Nemesis: partition, Checker: "zones", Kind: registercheck.NotLinearizable}
 	change(&o)
 	trial, err := New(o)
 	if err != nil {
@@ -118,7 +120,7 @@ func TestStaleReadIsShrunkToAHandfulOfSteps(t *testing.T) {
 	res, err := trial.Record(t.Context(), out.Case, root, nil, func(dir string) string {
 		return "play " + dir
 	})
-	if err != nil || res.Verdict != harness.Invalid || !Shows(res, "zones", checker.NotLinearizable) {
+	if err != nil || res.Verdict != harness.Invalid || !Shows(res, "zones", registercheck.NotLinearizable) {
 		t.Fatalf("recorded: %s, %v: %v; want a violation of linearizability", res.Verdict, err, res.Reasons)
 	}
 	if len(res.Findings) != 2 || res.Plan.Repeat != "play "+res.Dir ||

@@ -10,8 +10,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
 	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/register"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
@@ -95,9 +96,9 @@ func TestRunsUnderPartitions(t *testing.T) {
 	for i, c := range []struct{ store, workload, settings, promises, finds string }{
 		{"cassandra", "cas-register", "", "", ""},
 		{"scylladb", "set", "level=quorum", "eventual", ""},
-		{"cassandra", "set", rewrites, "eventual", checker.LostElement},
+		{"cassandra", "set", rewrites, "eventual", datatype.LostElement},
 		{"alternator", "counter", "", "", ""},
-		{"alternator", "set", unsafe, "eventual", checker.LostElement},
+		{"alternator", "set", unsafe, "eventual", datatype.LostElement},
 		// The remaining cases do not run with -short.
 		{"cassandra", "set", "updates=rewrite", "", ""},
 		{"cassandra", "counter", "", "", ""},
@@ -105,9 +106,9 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"cassandra", "fields", "level=quorum", "", ""},
 		{"cassandra", "fields", "level=one", "quorum", causality.Stale},
 		{"cassandra", "counter", "level=quorum", "eventual", ""},
-		{"cassandra", "counter", rewrites, "eventual", checker.LostCount},
+		{"cassandra", "counter", rewrites, "eventual", datatype.LostCount},
 		{"cassandra", "register", "level=one", "eventual", ""},
-		{"cassandra", "register", "level=one", "linearizable", checker.NotLinearizable},
+		{"cassandra", "register", "level=one", "linearizable", register.NotLinearizable},
 		{"cassandra", "delete", "", "", ""},
 		{"cassandra", "delete", "level=quorum", "eventual", ""},
 		{"alternator", "delete", "", "", ""},
@@ -115,7 +116,7 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"scylladb", "list-append", "", "", ""},
 		{"alternator", "cas-register", "", "", ""},
 		{"alternator", "list-append", "", "", ""},
-		{"alternator", "register", "reads=eventual", "", checker.NotLinearizable},
+		{"alternator", "register", "reads=eventual", "", register.NotLinearizable},
 	} {
 		if i == 5 && testing.Short() {
 			return

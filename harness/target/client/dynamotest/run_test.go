@@ -9,7 +9,9 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/checker"
+	"cartwheel/harness/checker/causality"
+	"cartwheel/harness/checker/datatype"
+	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/cluster/fake"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
@@ -85,7 +87,7 @@ func anomalyKinds(res harness.Result) (kinds []string) {
 func TestRunsUnderPartitions(t *testing.T) {
 	for i, c := range []struct{ store, workload, settings, mistake, finds string }{
 		{"riak", "register", "", "", ""},
-		{"riak", "register", "type=default", "", checker.LostWrite},
+		{"riak", "register", "type=default", "", replica.LostWrite},
 		{"garage", "cart", "", "", ""},
 		// The remaining cases do not run with -short.
 		{"riak", "cart", "", "", ""},
@@ -94,14 +96,14 @@ func TestRunsUnderPartitions(t *testing.T) {
 		{"riak", "set", "", "", ""},
 		{"riak", "counter", "", "", ""},
 		{"riak", "register", "quorum=strict", "", ""},
-		{"riak", "cart", "type=default", "", checker.LostElement},
-		{"riak", "register", "", dynamotest.WideContext, checker.LostWrite},
-		{"riak", "register", "", dynamotest.ShortContext, checker.FalseSibling},
-		{"riak", "register", "", dynamotest.Replaces, checker.LostWrite},
+		{"riak", "cart", "type=default", "", datatype.LostElement},
+		{"riak", "register", "", dynamotest.WideContext, replica.LostWrite},
+		{"riak", "register", "", dynamotest.ShortContext, causality.FalseSibling},
+		{"riak", "register", "", dynamotest.Replaces, replica.LostWrite},
 		{"garage", "register", "", "", ""},
 		{"garage", "set", "", "", ""},
 		{"garage", "counter", "", "", ""},
-		{"garage", "register", "", dynamotest.Replaces, checker.LostWrite},
+		{"garage", "register", "", dynamotest.Replaces, replica.LostWrite},
 	} {
 		if i == 3 && testing.Short() {
 			return
