@@ -12,6 +12,8 @@ import (
 
 	"go.yaml.in/yaml/v4"
 	"go.yaml.in/yaml/v4/plugin/loaderlimits"
+	"golang.org/x/text/encoding/unicode"
+	"golang.org/x/text/transform"
 )
 
 // Limits of a file. An alias counts as a copy of what it refers to.
@@ -61,12 +63,14 @@ func Parse(data []byte) (*Node, error) {
 		return nil, fmt.Errorf("it is longer than %d bytes", SizeBytesMax)
 	}
 
-	text, err := normalizeEncoding(data)
+	// Some editors begin a file with a byte order mark, and some write UTF-16.
+	text, _, err := transform.String(unicode.BOMOverride(transform.Nop), string(data))
 	if err != nil {
-		return nil, err
+		return nil, fmt.Errorf("its encoding: %w", err)
 	}
 
-	loader, err := yaml.NewLoader(strings.NewReader(rewriteForParser(text)),
+	text = rewriteForParser(text)
+	loader, err := yaml.NewLoader(strings.NewReader(text),
 		yaml.WithPlugin(loaderlimits.New(loaderlimits.DepthValue(depthMax))))
 	if err != nil {
 		return nil, err
@@ -107,6 +111,12 @@ func syntaxError(err error, text string) error {
 	var e *yaml.LoadError
 	if !errors.As(err, &e) {
 		return err
+	}
+
+	if e.Stage == yaml.ReaderStage { // its errors have an offset, and no line
+		line := 1 + strings.Count(text[:min(e.Mark.Index, len(text))], "\n")
+		return errorAt(line, "%s: save the file as UTF-8, and write a control character as an escape in "+
+			"double quotes", e.Message)
 	}
 
 	what := e.Message

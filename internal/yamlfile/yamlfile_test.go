@@ -100,9 +100,9 @@ func TestMistakesAreRefusedWithTheirLine(t *testing.T) {
 		"list: &a [*a]":                "line 1: exceeded max depth of 32",
 		"map:\n\ta: b":                 "indent with spaces, not tabs",
 		"\ntext: 'a\n\nnumber: 1":      "begins in line 2",
-		"\ntext: caf\xe9":              "line 2: it is not in UTF-8",
-		"t\x00e\x00":                   "line 1: it is not in UTF-8",
-		"\ntext: \x1b":                 `line 2: the control character "\x1b"`,
+		"\ntext: caf\xe9":              "line 2: incomplete UTF-8 octet sequence: save the file as UTF-8",
+		"t\x00e\x00":                   "line 1: control characters are not allowed (value: 0): save the file as UTF-8",
+		"\ntext: \x1b":                 "line 2: control characters are not allowed (value: 27)",
 	} {
 		if _, err := load(text); err == nil || !strings.Contains(err.Error(), want) {
 			t.Errorf("%q: got %v, want %q", text, err, want)
