@@ -3,10 +3,7 @@ package cartwheel
 import (
 	"cmp"
 	"context"
-	crand "crypto/rand"
-	"encoding/binary"
 	"errors"
-	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
@@ -25,6 +22,7 @@ import (
 	"cartwheel/harness/report"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/internal/gotest"
+	"cartwheel/internal/seed"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/custom"
 )
@@ -118,11 +116,7 @@ func (r Run) Do(ctx context.Context) (Result, error) {
 		return Result{Verdict: harness.Unknown}, errors.New("a run needs a Cluster and Open")
 	}
 	if r.Seed == 0 {
-		var b [8]byte
-		if _, err := crand.Read(b[:]); err != nil {
-			return Result{Verdict: harness.Unknown}, fmt.Errorf("draw a seed: %w", err)
-		}
-		r.Seed = 1 + binary.LittleEndian.Uint64(b[:])>>32
+		r.Seed = seed.New()
 	}
 	able := harness.Abilities{Can: r.Can, Contexts: r.Contexts}
 	if len(able.Can) == 0 {
