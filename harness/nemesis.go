@@ -41,6 +41,10 @@ type Fault struct {
 	Point *Point `json:"point,omitempty"`
 	// a condition for which the fault waits from Start on. Stop moves by the time waited.
 	On *Trigger `json:"on,omitempty"`
+
+	// RestartPolicy is set only in the call of [Nemesis.Heal]. Without it, a node is retried until
+	// the context ends.
+	RestartPolicy *RestartPolicy `json:"-"`
 }
 
 // A Trigger aims a fault at something that the store does. It has either During or Event.

@@ -294,7 +294,7 @@ func (d *Disk) Heal(
 		reg.stopToleratingExit(n, f.ID)
 		if killer, ok := c.(harness.Killer); ok && err == nil && f.Disk.Fails() {
 			restart := func(n harness.NodeID) error { return d.restartProcess(ctx, killer, n) }
-			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, restart, func(harness.NodeID) {})
+			_, err = reg.retryStart(ctx, killer, []harness.NodeID{n}, f.RestartPolicy, restart, func(harness.NodeID) {})
 		}
 		if err != nil {
 			pr.addProblem("%s was not healed: %v", n, err)

@@ -128,7 +128,7 @@ func (d *Disk) healDamage(ctx context.Context, e evidenceRecorder, c harness.Clu
 			return errors.Join(k.Kill(ctx, n), cl.Undisturb(ctx, n))
 		}))
 		if held := removeFaultMark(reg.dead, n, f.ID); err == nil && !held {
-			err = restartDeadNode(ctx, reg, k, n, f.ID)
+			err = restartDeadNode(ctx, reg, k, n, f)
 		}
 		if err != nil {
 			e.addProblem("%s was not healed: %v", n, err)

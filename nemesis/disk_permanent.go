@@ -187,7 +187,7 @@ func (d *Disk) changeFilesWhileDead(
 		defer cancel()
 	}
 
-	if startErr := restartDeadNode(ctx, reg, k, n, f.ID); startErr != nil {
+	if startErr := restartDeadNode(ctx, reg, k, n, f); startErr != nil {
 		return startErr
 	}
 	if err == nil && !reg.isDead(n) {

@@ -9,7 +9,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/internal/ctxtime"
-	"cartwheel/nemesis/restart"
 )
 
 // A third-party store may exit when its disk fails or its files are damaged. That is correct, so
@@ -76,7 +75,7 @@ func (reg *faultRegistry) lockAndRecordExits(
 // A node that exits at each start until the policy gives up is no error: the fault is gone, and the
 // checkers decide what it means that the store does not run.
 func (reg *faultRegistry) retryStart(
-	ctx context.Context, k harness.Killer, nodes []harness.NodeID,
+	ctx context.Context, k harness.Killer, nodes []harness.NodeID, policy *harness.RestartPolicy,
 	start func(harness.NodeID) error, started func(harness.NodeID),
 ) (down []harness.NodeID, err error) {
 	down = slices.Clone(nodes)
@@ -97,13 +96,12 @@ func (reg *faultRegistry) retryStart(
 		return errs
 	}
 
-	policy, ok := restart.FromContext(ctx)
-	if !ok {
+	if policy == nil {
 		err = reg.retry(ctx, startAll)
 		return down, err
 	}
 
-	err = policy.Retry(startAll, func(pause time.Duration) bool {
+	err = retryWithin(policy, startAll, func(pause time.Duration) bool {
 		return reg.withoutLock(ctx, func() error {
 			ctxtime.Sleep(ctx, pause)
 			return ctx.Err()

@@ -308,7 +308,7 @@ func (k *Kill) Heal(
 		}
 	}
 
-	if down, err := restartDeadNodes(ctx, reg, cl, f.Nodes, f.ID); err != nil {
+	if down, err := restartDeadNodes(ctx, reg, cl, f.Nodes, f); err != nil {
 		pr.addProblem("%s was not started: %v", down[0], err)
 		return fmt.Errorf("start %s: %w", down[0], err)
 	}
@@ -325,26 +325,29 @@ func (k *Kill) Heal(
 }
 
 // restartDeadNode is [restartDeadNodes] for one node.
-func restartDeadNode(ctx context.Context, reg *faultRegistry, c harness.Killer, n harness.NodeID, fault string) error {
-	_, err := restartDeadNodes(ctx, reg, c, []harness.NodeID{n}, fault)
+func restartDeadNode(
+	ctx context.Context, reg *faultRegistry, c harness.Killer, n harness.NodeID, f harness.Fault,
+) error {
+	_, err := restartDeadNodes(ctx, reg, c, []harness.NodeID{n}, f)
 	return err
 }
 
 // restartDeadNodes restarts dead nodes, except those that another fault keeps dead. The registry
 // lists a node as dead until it has started. After an error, down has the nodes that did not.
 func restartDeadNodes(
-	ctx context.Context, reg *faultRegistry, c harness.Killer, nodes []harness.NodeID, fault string,
+	ctx context.Context, reg *faultRegistry, c harness.Killer, nodes []harness.NodeID, f harness.Fault,
 ) (down []harness.NodeID, err error) {
 	start := func(n harness.NodeID) error {
-		if slices.ContainsFunc(reg.dead[n], func(faultID string) bool { return faultID != fault }) {
+		if slices.ContainsFunc(reg.dead[n], func(faultID string) bool { return faultID != f.ID }) {
 			return nil
 		}
 		return c.Restart(ctx, n)
 	}
 
-	down, err = reg.retryStart(ctx, c, nodes, start, func(n harness.NodeID) { removeFaultMark(reg.dead, n, fault) })
+	unmark := func(n harness.NodeID) { removeFaultMark(reg.dead, n, f.ID) }
+	down, err = reg.retryStart(ctx, c, nodes, f.RestartPolicy, start, unmark)
 	for _, n := range nodes {
-		removeFaultMark(reg.dead, n, fault)
+		unmark(n)
 	}
 	return down, err
 }

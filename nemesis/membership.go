@@ -481,7 +481,7 @@ func (ch membershipChange) undo(ctx context.Context) error {
 		}
 	}
 	if membershipOperation(f) != "join" {
-		if err := restartDeadNode(ctx, ch.reg, ch.Killer, f.Nodes[0], f.ID); err != nil {
+		if err := restartDeadNode(ctx, ch.reg, ch.Killer, f.Nodes[0], f); err != nil {
 			return fmt.Errorf("start %s: %w", f.Nodes[0], err)
 		}
 	}

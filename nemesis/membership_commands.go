@@ -210,7 +210,7 @@ func (ch commandDrivenChange) readmitNode(ctx context.Context, n harness.NodeID)
 	}
 
 	if !removed {
-		return restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID)
+		return restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault)
 	}
 	if err := ch.killAndWipe(ctx, n); err != nil {
 		return err

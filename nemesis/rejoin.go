@@ -34,7 +34,7 @@ func (ch membershipChange) wipeAndReplace(ctx context.Context) error {
 	if err := ch.killAndWipe(ctx, n); err != nil {
 		return err
 	}
-	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
+	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault); err != nil {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
 	return ch.requestUntilAccepted(ctx, func(ctx context.Context) error {
@@ -47,7 +47,7 @@ func (ch membershipChange) wipeAndReplace(ctx context.Context) error {
 func (ch membershipChange) finishRebuild(ctx context.Context) error {
 	n := ch.fault.Nodes[0]
 	if slices.Contains(ch.reg.dead[n], ch.fault.ID) {
-		if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID); err != nil {
+		if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault); err != nil {
 			return fmt.Errorf("start %s: %w", n, err)
 		}
 	}
@@ -81,7 +81,7 @@ func (ch membershipChange) replaceThenReviveOld(ctx context.Context) error {
 	if err := ch.awaitAllSettled(ctx, ch.membersDuring(), f.Spare); err != nil {
 		return err
 	}
-	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, f.ID); err != nil {
+	if err := restartDeadNode(ctx, ch.reg, ch.Killer, n, f); err != nil {
 		return fmt.Errorf("start %s: %w", n, err)
 	}
 
@@ -133,7 +133,7 @@ func (ch membershipChange) rewindDiskAndReplace(ctx context.Context) (membership
 
 	ch.reg.markDead(n, ch.fault.ID)
 	err := errors.Join(ch.Kill(ctx, n), r.Rewind(ctx, n))
-	err = errors.Join(err, restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault.ID))
+	err = errors.Join(err, restartDeadNode(ctx, ch.reg, ch.Killer, n, ch.fault))
 	ch.addProbe(phaseDuring, fmt.Sprintf("%s began with a disk of the past", n), true, err == nil)
 	if err != nil {
 		ch.addProblem("%s was not given its old disk: %v", n, err)

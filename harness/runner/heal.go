@@ -9,7 +9,6 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/doubt"
 	"cartwheel/internal/panics"
-	retry "cartwheel/nemesis/restart"
 )
 
 const (
@@ -32,11 +31,14 @@ func (r *loadPhase) healFault(ctx context.Context, f harness.Fault, e *harness.E
 
 	if !harness.Simulated(r.recording.Plan.World) {
 		// A simulation needs no policy that cuts retries short, because virtual time costs nothing.
-		policy := retry.Policy{Limit: r.healRetryTimeLimit(f), Stop: ctx.Done()}
-		policy.Useless = func() bool { return r.isAnyCrashLooping(ctx, f.Nodes) }
-		policy.GivenUp = func() { r.endEarly("a node does not start after " + f.ID) }
-		if healing = retry.NewContext(healing, policy); restartsNodes(f) {
-			limit += policy.Limit
+		f.RestartPolicy = &harness.RestartPolicy{
+			Limit:       r.healRetryTimeLimit(f),
+			Interrupted: func() bool { return ctx.Err() != nil },
+			IsHopeless:  func() bool { return r.isAnyCrashLooping(ctx, f.Nodes) },
+			OnGiveUp:    func() { r.endEarly("a node does not start after " + f.ID) },
+		}
+		if restartsNodes(f) {
+			limit += f.RestartPolicy.Limit
 		}
 	}
 
