@@ -69,8 +69,10 @@ var faultEffects = map[string]Effect{
 	"disk=" + DiskRollback:    rewindsDisk,
 	"disk=" + DiskWipe:        rewindsDisk,
 	"disk=" + DiskDisaster:    rewindsDisk,
-	"disk=" + DiskOld:         NeedsRealNodes,
-	"disk=" + DiskEmpty:       NeedsRealNodes,
+
+	// Only stored schedules have faults of these two names.
+	"disk=" + DiskOld:   NeedsRealNodes,
+	"disk=" + DiskEmpty: NeedsRealNodes,
 
 	"membership=replace": losesDisk,
 	"membership=rebuild": losesDisk,

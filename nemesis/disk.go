@@ -74,10 +74,6 @@ var diskFaults = Kind{
 			targetOne.faultMaker(harness.DiskBadRecords, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{BadRecords: randomFloat(r, 0.03, 0.06)}
 			}))),
-		asOptIn("`rollback` of a paused node, if the target file allows it",
-			targetOne.faultMaker(harness.DiskOld, withFixedDiskFault(harness.DiskFault{Old: true, Stays: true}))),
-		asOptIn("`wipe`, if the target file allows it",
-			targetOne.faultMaker(harness.DiskEmpty, withFixedDiskFault(harness.DiskFault{Empty: true, Stays: true}))),
 		asOptIn("a node restarts on an earlier copy of its data",
 			targetOne.faultMaker(harness.DiskRollback, withDiskFault(func(r *rand.Rand) harness.DiskFault {
 				return harness.DiskFault{Old: true, Stopped: r.IntN(2) == 0}
@@ -136,9 +132,6 @@ func (d *Disk) Check(c harness.Cluster) (err error) {
 		return err
 	}
 
-	if slices.Contains(d.Names, harness.DiskOld) || slices.Contains(d.Names, harness.DiskEmpty) {
-		return fmt.Errorf("nemesis %s: old and empty need a target file: use rollback and wipe", DiskKind)
-	}
 	d.faultSupport, err = diskFaults.supportOn(c, d.Names, c.(harness.DiskFaulter).DiskFaults(),
 		func(f harness.Fault) []string { return f.Disk.Does() })
 	return err
@@ -170,8 +163,7 @@ func (d *Disk) Plan(r *rand.Rand, nodes []harness.NodeID, span time.Duration) []
 	if d.damagedNodes > 0 {
 		confinePermanentDamage(r, faults, damageCandidates(r, d.layout, nodes, d.damagedNodes), d.damagedNodes)
 		for _, f := range faults {
-			f.Disk.Tolerated = slices.Contains(d.tolerated, f.Name) ||
-				f.Name == harness.DiskOld || f.Name == harness.DiskEmpty // these are refused without the claim
+			f.Disk.Tolerated = slices.Contains(d.tolerated, f.Name)
 		}
 		return d.avoidPossiblyExitedNodes(faults, nodes)
 	}

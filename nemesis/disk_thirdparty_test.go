@@ -26,7 +26,7 @@ type thirdPartyCluster struct {
 func (c thirdPartyCluster) DamagedNodes() int { return 2 }
 
 func (c thirdPartyCluster) RefusesDisk(name string) error {
-	if name == harness.DiskOld {
+	if name == harness.DiskBackup {
 		return errors.New("it is not fair")
 	}
 	return nil
@@ -82,8 +82,8 @@ func TestDamageIsConfinedToOneMinority(t *testing.T) {
 		}
 	}
 
-	err := (&Disk{Names: []string{harness.DiskRotten, harness.DiskOld}}).Check(c)
-	if err == nil || !strings.Contains(err.Error(), `cannot inject "old": it is not fair`) {
+	err := (&Disk{Names: []string{harness.DiskRotten, harness.DiskBackup}}).Check(c)
+	if err == nil || !strings.Contains(err.Error(), `cannot inject "backup": it is not fair`) {
 		t.Errorf("got %v, want the cluster's reason", err)
 	}
 }

@@ -62,7 +62,7 @@ func SimulatedKinds() []Kind {
 		}
 		if k.Name == DiskKind || k.Name == OperatorKind { // the later ones would change what stored seeds select
 			end := slices.IndexFunc(k.Faults, func(m schedule.Maker) bool {
-				return m.Name == harness.DiskOld || m.Name == harness.TaskIntervention
+				return m.Name == harness.DiskRollback || m.Name == harness.TaskIntervention
 			})
 			simulated[i].Faults = slices.Clone(k.Faults[:end])
 		}

@@ -14,6 +14,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/crash"
+	"cartwheel/harness/history/legacy"
 	"cartwheel/harness/runner"
 	"cartwheel/nemesis"
 	"cartwheel/nemesis/schedule"
@@ -189,6 +190,7 @@ func LoadTest(dir string) (t Test, err error) {
 			err = Invalidf("%s is damaged: %w", path, err)
 		}
 	}
+	t.Nemesis = legacy.Nemesis(t.Nemesis)
 	return t, err
 }
 

@@ -8,6 +8,8 @@ import (
 	"strings"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/history/legacy"
 )
 
 // damageSpec is the field of a target file that says how files may be damaged, see [docker.Damage].
@@ -17,6 +19,17 @@ type damageSpec struct {
 	Survives []string `yaml:"survives"`
 
 	ManualRepair string `yaml:"manual-repair"`
+}
+
+// options converts the field. Stored runs and regression tests may use a target file that has the
+// earlier names of faults.
+func (s damageSpec) options() docker.Damage {
+	d := docker.Damage(s)
+	d.Survives = nil
+	for _, name := range s.Survives {
+		d.Survives = append(d.Survives, legacy.DiskFault(name))
+	}
+	return d
 }
 
 // checkDamage validates the field damage.
@@ -36,9 +49,9 @@ func (f *targetFile) checkDamage(all *fieldProblems) {
 	all.require(f.Damage.ManualRepair == "" || err == nil && page.Host != "", "damage.manual-repair",
 		"%q: want the URL of the page on which the store documents the repair", f.Damage.ManualRepair)
 
-	survivable := []string{harness.DiskRollback, harness.DiskWipe, harness.DiskOld, harness.DiskEmpty}
+	survivable := []string{harness.DiskRollback, harness.DiskWipe}
 	for i, name := range f.Damage.Survives {
-		all.require(slices.Contains(survivable, name), fmt.Sprintf("damage.survives[%d]", i),
+		all.require(slices.Contains(survivable, legacy.DiskFault(name)), fmt.Sprintf("damage.survives[%d]", i),
 			"%q: want %s or %s", name, harness.DiskRollback, harness.DiskWipe)
 	}
 }

@@ -12,8 +12,8 @@ func TestDamageFieldIsParsedAndValidated(t *testing.T) {
 	read := func(field string) (Store, error) {
 		return parseTargetFile("shop.yaml", ".", "", []byte(whole+"damage: "+field+"\n"))
 	}
-	s, err := read(`{files: ["*.log", wal/*], nodes: 2, survives: [empty]}`)
-	want := docker.Damage{Files: []string{"*.log", "wal/*"}, Nodes: 2, Survives: []string{"empty"}}
+	s, err := read(`{files: ["*.log", wal/*], nodes: 2, survives: [rollback, empty]}`)
+	want := docker.Damage{Files: []string{"*.log", "wal/*"}, Nodes: 2, Survives: []string{"rollback", "wipe"}}
 	if err != nil || !reflect.DeepEqual(s.Damage, want) || !reflect.DeepEqual(s.Pods.Options(Run{}).Damage, want) {
 		t.Errorf("got %+v, %v; want %+v", s.Damage, err, want)
 	}

@@ -48,7 +48,7 @@ func (f *targetFile) toStore(dir, version string, protocol Protocol) (Store, err
 		Settings:  f.settings(),
 		Tried:     f.Tried,
 		Untried:   f.Untried,
-		Damage:    docker.Damage(f.Damage),
+		Damage:    f.Damage.options(),
 		SSH:       f.SSH.commands(),
 		Published: f.Published,
 		Crashes:   f.Crashes,
@@ -181,7 +181,7 @@ func (f *targetFile) containerOptionsWith(at templateDataFunc, r Run) docker.Opt
 		},
 	}
 
-	o.Damage = docker.Damage(f.Damage)
+	o.Damage = f.Damage.options()
 	if f.Restart != "" && f.Restart != "no" {
 		o.Custom.RestartFor = r.Terms.Pace.Startup
 	}

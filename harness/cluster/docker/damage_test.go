@@ -49,8 +49,8 @@ func TestUnsurvivableDamageIsRefused(t *testing.T) {
 		{3, Damage{}, harness.DiskRotten, ""},
 		{2, Damage{}, harness.DiskTruncated, "use 3 nodes or more"},
 		{4, Damage{Nodes: 2}, harness.DiskRotting, "use 5 nodes or more"},
-		{3, Damage{Survives: []string{"empty"}}, harness.DiskEmpty, ""},
-		{3, Damage{Survives: []string{"empty"}}, harness.DiskOld, "survives: [old]"},
+		{3, Damage{}, harness.DiskEmpty, ""},
+		{2, Damage{}, harness.DiskOld, "use 3 nodes or more"},
 		{3, Damage{}, harness.DiskRollback, ""},
 		{2, Damage{}, harness.DiskWipe, "use 3 nodes or more"},
 		{3, Damage{}, harness.DiskBadHints, "only a simulation"},
@@ -64,7 +64,7 @@ func TestUnsurvivableDamageIsRefused(t *testing.T) {
 }
 
 func TestRollbackAndWipeAreDefaultFaultsOnlyIfClaimed(t *testing.T) {
-	for claim, want := range map[string]bool{"wipe": true, "rollback": false, "empty": false} {
+	for claim, want := range map[string]bool{"wipe": true, "rollback": false} {
 		c := newCluster(Options{Nodes: 3, Damage: Damage{Survives: []string{claim}}}, harness.Layout{})
 		if err := disksOfStartedNodes(c, "/data").OnlyByName("disk=wipe"); (err == nil) != want {
 			t.Errorf("survives %s: got %v, want a default wipe: %t", claim, err, want)
@@ -117,7 +117,7 @@ func TestThirdPartyDiskPowerLossCorruptionAndReplacement(t *testing.T) {
 		{name: "a.db", mode: 0o600, data: []byte("0123")},
 	}))
 	o.Nodes, o.Data = 3, "/data"
-	o.Damage = Damage{Files: []string{"*.db"}, Survives: []string{"old", "empty"}}
+	o.Damage = Damage{Files: []string{"*.db"}, Survives: []string{"rollback", "wipe"}}
 	o.Custom = &Custom{
 		Env:   func(harness.NodeID, map[harness.NodeID]string) []string { return nil },
 		Ready: func(harness.NodeID, map[harness.NodeID]string) []string { return nil },

@@ -27,8 +27,7 @@ type Damage struct {
 	// key. Default: 1.
 	Nodes int
 	// Survives lists which of [harness.DiskRollback] and [harness.DiskWipe] the store promises to
-	// survive, which makes them default faults. [harness.DiskOld] and [harness.DiskEmpty] only
-	// allow the faults of those names.
+	// survive, which makes them default faults.
 	Survives []string
 	// ManualRepair is the address of the page on which the store documents that it needs a manual
 	// repair after a torn write. Power losses then tear none.
@@ -130,27 +129,13 @@ func (d thirdPartyDisks) OnlyByName(kind string) error {
 // DamagedNodes is how many nodes may have damaged files.
 func (d thirdPartyDisks) DamagedNodes() int { return max(1, d.cluster.opts.Damage.Nodes) }
 
-// RefusesDisk says why the named fault cannot be injected, or returns nil.
-func (d thirdPartyDisks) RefusesDisk(name string) error {
-	if err := d.refusesEffect(name); err != nil {
-		return err
-	}
-	if isOldOrEmpty(name) && !slices.Contains(d.cluster.opts.Damage.Survives, name) {
-		return fmt.Errorf("many correct stores, such as those on Raft, do not survive an %s disk: "+
-			"if this one promises to, add \"damage: {survives: [%[1]s]}\" to its target file", name)
-	}
-	return nil
-}
-
 func isRollbackOrWipe(name string) bool {
 	return name == harness.DiskRollback || name == harness.DiskWipe
 }
 
-func isOldOrEmpty(name string) bool { return name == harness.DiskOld || name == harness.DiskEmpty }
-
-// refusesEffect is RefusesDisk without regard to the store's claims.
-func (d thirdPartyDisks) refusesEffect(name string) error {
-	replacesDisk := isRollbackOrWipe(name) || isOldOrEmpty(name)
+// RefusesDisk says why the named fault or effect cannot be injected, or returns nil.
+func (d thirdPartyDisks) RefusesDisk(name string) error {
+	replacesDisk := isRollbackOrWipe(name) || name == harness.DiskOld || name == harness.DiskEmpty
 	files := replacesDisk || slices.Contains(inject.SupportedDiskFaults(false), name)
 	switch nodes := d.cluster.largestDataRoleSize(); {
 	case !replacesDisk && !slices.Contains(inject.SupportedDiskFaults(true), name):
@@ -175,7 +160,7 @@ func (d thirdPartyDisks) refusesEffect(name string) error {
 // DiskFaults lists the effects that are not refused.
 func (d thirdPartyDisks) DiskFaults() []string {
 	return slices.DeleteFunc(append(inject.SupportedDiskFaults(true), harness.DiskOld, harness.DiskEmpty),
-		func(name string) bool { return d.refusesEffect(name) != nil })
+		func(name string) bool { return d.RefusesDisk(name) != nil })
 }
 
 // Disturb injects a disk fault, unless it is refused.
@@ -184,7 +169,7 @@ func (d thirdPartyDisks) Disturb(ctx context.Context, n harness.NodeID, f harnes
 		return fmt.Errorf("disturb the disk of %s: its role has no data directory", n)
 	}
 	for _, name := range f.Does() {
-		if err := d.refusesEffect(name); err != nil {
+		if err := d.RefusesDisk(name); err != nil {
 			return fmt.Errorf("disturb the disk of %s: %s: %w", n, name, err)
 		}
 	}

@@ -78,7 +78,15 @@ func readEarlierRuns(dir string) (runs []Run, err error) {
 	if err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return nil, engine.Invalidf("%s: %w", file, err)
 	}
+	upgradeFaultNames(runs)
 	return runs, nil
+}
+
+// upgradeFaultNames gives the tests of stored runs the current names of their faults.
+func upgradeFaultNames(runs []Run) {
+	for i, r := range runs {
+		runs[i].Test.Nemesis = legacy.Nemesis(r.Test.Nemesis)
+	}
 }
 
 // InstancesWithSymptom returns the anomalies of a stored run that have a symptom, with their
@@ -272,6 +280,9 @@ func Decode(data []byte) (c Case, err error) {
 	if err != nil {
 		return c, engine.Invalidf("not a regression test: %w", err)
 	}
+
+	c.Test.Nemesis = legacy.Nemesis(c.Test.Nemesis)
+	upgradeFaultNames(c.Earlier)
 	return c, nil
 }
 

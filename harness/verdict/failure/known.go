@@ -10,6 +10,7 @@ import (
 	"strings"
 
 	"cartwheel/harness/finding/anomalykind"
+	"cartwheel/harness/history/legacy"
 	"cartwheel/internal/yamlfile"
 )
 
@@ -89,7 +90,7 @@ func (k *Known) add(e userKnownEntry) error {
 	case e.Fault != "" && len(e.Also) > 0:
 		return errors.New(`"also" lists further names of a "failure"; give each fault its own entry`)
 	case e.Fault != "":
-		k.Include(Known{Faults: map[string]string{strings.TrimSpace(e.Fault): reason}})
+		k.Include(Known{Faults: map[string]string{legacy.Nemesis(strings.TrimSpace(e.Fault)): reason}})
 		return nil
 	}
 
