@@ -16,8 +16,8 @@ import (
 	dto "github.com/prometheus/client_model/go"
 	"google.golang.org/grpc"
 
+	"cartwheel/store/admin"
 	"cartwheel/store/coordinator"
-	"cartwheel/store/transport"
 )
 
 // namespace is the prefix of the store's own metrics.
@@ -26,7 +26,7 @@ const namespace = "cartwheel_"
 // A Source provides the data of a node. Its functions may be called concurrently.
 type Source struct {
 	Build   string // version of the program
-	Status  func(context.Context) (transport.Status, error)
+	Status  func(context.Context) (admin.Status, error)
 	Engines func() map[string]*pebble.Metrics // by name: data, hints
 }
 
@@ -117,9 +117,8 @@ func (c statusCollector) Collect(out chan<- prometheus.Metric) {
 
 // gaugeNames are the node's counts that can fall, and so are gauges.
 var gaugeNames = map[string]bool{
-	"admission_slices_per_second": true, "admission_foreground_p99_microseconds": true,
-	"admission_foreground_p99_seconds": true,
-	"hints_at_once":                    true, "hints_at_once_limit": true, "repair_same": true,
+	"admission_slices_per_second": true, "admission_foreground_p99_seconds": true,
+	"hints_at_once": true, "hints_at_once_limit": true, "repair_same": true,
 	"storage_set_aside": true, "storage_partitions_lost": true, "gossip_forked": true,
 }
 
@@ -145,7 +144,7 @@ func boolToFloat(b bool) float64 {
 	return 0
 }
 
-func (e emitter) emitStatus(st transport.Status) {
+func (e emitter) emitStatus(st admin.Status) {
 	e.emitGauge("incarnation",
 		"Incarnation of the node; it rises at every start, and after a rollback.", float64(st.Incarnation))
 	e.emitGauge("ring_version", "Number of the newest layout.", float64(st.Version.Number))
@@ -194,13 +193,11 @@ func (e emitter) emitCounters(counters map[string]uint64) {
 		}
 
 		what, isTime := strings.CutSuffix(name, "_microseconds")
-		help := helpFor(what)
-		if isTime {
-			// Prometheus wants seconds: https://prometheus.io/docs/practices/naming/
-			successor := e.emitCounter(what+"_seconds", help, float64(n)/1e6)
-			help = "Outdated: use " + successor + ". " + help
+		if isTime { // Prometheus wants seconds: https://prometheus.io/docs/practices/naming/
+			e.emitCounter(what+"_seconds", helpFor(what), float64(n)/1e6)
+		} else {
+			e.emitCounter(name, helpFor(name), float64(n))
 		}
-		e.emitCounter(name, help, float64(n))
 	}
 
 	buckets, all, sum := map[float64]uint64{}, uint64(0), 0.0
@@ -215,16 +212,13 @@ func (e emitter) emitCounters(counters map[string]uint64) {
 		"Versions that a get returned (section 6.3 of the Dynamo paper).", nil, nil), all, sum, buckets)
 }
 
-// emitCounter exports one of the node's counts and returns its full name. The help text begins with
-// note.
-func (e emitter) emitCounter(name, help string, value float64) string {
+// emitCounter exports one of the node's counts.
+func (e emitter) emitCounter(name, help string, value float64) {
 	if strings.HasSuffix(name, "_held") || gaugeNames[name] {
 		e.emitGauge(name, help, value)
 	} else {
-		name += "_total"
-		e.emit(prometheus.CounterValue, name, help, value)
+		e.emit(prometheus.CounterValue, name+"_total", help, value)
 	}
-	return namespace + name
 }
 
 // emitEngineMetrics exports the metrics of one of the node's databases.

@@ -9,7 +9,7 @@ import (
 
 	"github.com/cockroachdb/pebble/v2"
 
-	"cartwheel/store/transport"
+	"cartwheel/store/admin"
 )
 
 // expectMetrics scrapes a node with the given counts and checks that the page contains the wanted
@@ -18,8 +18,8 @@ func expectMetrics(t *testing.T, counts map[string]uint64, wanted ...string) {
 	t.Helper()
 	m := New(slog.New(slog.DiscardHandler))
 	m.Show(Source{
-		Status: func(context.Context) (transport.Status, error) {
-			return transport.Status{Counters: counts}, nil
+		Status: func(context.Context) (admin.Status, error) {
+			return admin.Status{Counters: counts}, nil
 		},
 		Engines: func() map[string]*pebble.Metrics { return nil },
 	})
@@ -45,16 +45,12 @@ func TestValuesThatCanFallAreGauges(t *testing.T) {
 	)
 }
 
-func TestTimesAreInSecondsAndStillInMicroseconds(t *testing.T) {
+func TestTimesAreInSeconds(t *testing.T) {
 	expectMetrics(t, map[string]uint64{
 		"admission_waited_hint_microseconds":    2_500_000,
 		"admission_foreground_p99_microseconds": 3_000,
 	},
 		"counter\ncartwheel_admission_waited_hint_seconds_total 2.5\n",
-		"counter\ncartwheel_admission_waited_hint_microseconds_total 2.5e+06\n",
-		"# HELP cartwheel_admission_waited_hint_microseconds_total "+
-			"Outdated: use cartwheel_admission_waited_hint_seconds_total. ",
 		"gauge\ncartwheel_admission_foreground_p99_seconds 0.003\n",
-		"gauge\ncartwheel_admission_foreground_p99_microseconds 3000\n",
 	)
 }

@@ -63,13 +63,8 @@ func checkMetricsDocumented(t *testing.T, served string) {
 	}
 }
 
-// isDeprecatedMetric reports whether a metric has a successor, as its help text says.
-func isDeprecatedMetric(page, metric string) bool {
-	return strings.Contains(page, "\n# HELP "+metric+" Outdated: use cartwheel_")
-}
-
 // checkMetricConventions checks that names, types, units and help texts follow Prometheus's
-// conventions (https://prometheus.io/docs/practices/naming/), except for outdated metrics.
+// conventions (https://prometheus.io/docs/practices/naming/).
 func checkMetricConventions(t *testing.T, page string) {
 	t.Helper()
 	problems, err := promlint.New(strings.NewReader(page)).Lint()
@@ -77,9 +72,7 @@ func checkMetricConventions(t *testing.T, page string) {
 		t.Error(err)
 	}
 	for _, p := range problems {
-		if !isDeprecatedMetric(page, p.Metric) {
-			t.Errorf("metric %s violates a Prometheus convention: %s", p.Metric, p.Text)
-		}
+		t.Errorf("metric %s violates a Prometheus convention: %s", p.Metric, p.Text)
 	}
 }
 
