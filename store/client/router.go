@@ -137,7 +137,7 @@ func (r *router) fetchLayout(ctx context.Context, conn grpc.ClientConnInterface)
 	defer cancel()
 	// Send the request id, if there is one, so that a fetch for a request can be distinguished
 	// from a probe.
-	return requestLayout(ctx, storepb.NewKVClient(rpc.Requesting(conn)))
+	return requestLayout(ctx, storepb.NewKVClient(rpc.WithHeaders(conn)))
 }
 
 // refreshLayout fetches the layout from the first node that answers. It reports whether the layout

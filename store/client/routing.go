@@ -145,7 +145,7 @@ func (c *Client) tryEndpoints(
 			c.redirects.Add(1)
 		}
 
-		err := rpc.Decode(f(ctx, rpc.Requesting(e.conn)))
+		err := rpc.Decode(f(ctx, rpc.WithHeaders(e.conn)))
 		again := c.recordAndShouldTryNext(e, r, err)
 		if isDefiniteQuorumFailure(r, err) {
 			missedQuorums++

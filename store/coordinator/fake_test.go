@@ -262,7 +262,7 @@ func (c *testCluster) formatReplies(m store.Meta) string {
 }
 
 func (c *testCluster) put(value string, o store.WriteOptions) (store.WriteResult, error) {
-	return c.c.Write(context.Background(), coordinator.Write{
+	return c.c.Write(context.Background(), store.Write{
 		Key: key, Value: []byte(value),
 		WriteID: store.WriteID{1}, Options: o,
 	})
@@ -358,7 +358,7 @@ func (c *testCluster) recordStamp(at transition.Stamp) {
 }
 
 func (p fakePeers) Forward(
-	ctx context.Context, to store.NodeID, w coordinator.Write,
+	ctx context.Context, to store.NodeID, w store.Write,
 ) (res store.WriteResult, err error) {
 	p.mu.Lock()
 	p.asked = append(p.asked, "forward "+string(to))

@@ -67,7 +67,7 @@ func hintedOwner(p placement, self store.NodeID, up func(store.NodeID) bool) sto
 // error that proves the write was not stored, because two coordinators would create two versions
 // of one write.
 func (c *Coordinator) forward(
-	ctx context.Context, w Write, to []store.NodeID, rep requestReport,
+	ctx context.Context, w store.Write, to []store.NodeID, rep requestReport,
 ) (store.WriteResult, error) {
 	c.stats.forwarded.Add(1)
 	ctx, cancel := context.WithCancel(ctx)

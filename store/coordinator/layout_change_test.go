@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 )
@@ -315,7 +314,7 @@ func TestLeavingNodeDoesNotCoordinateWrites(t *testing.T) {
 					t.Errorf("asked %q, %v; want the write forwarded", tc.callLog(), err)
 				}
 
-				_, err := tc.c.Forwarded(context.Background(), coordinator.Write{
+				_, err := tc.c.Forwarded(context.Background(), store.Write{
 					Key:   key,
 					Value: []byte("milk"), Options: store.WriteOptions{Mode: c.mode},
 				})
@@ -337,7 +336,7 @@ func TestNonMemberRefusesToCoordinate(t *testing.T) {
 		})
 		_, put := c.put("milk", store.WriteOptions{})
 		_, get := c.c.Get(context.Background(), key, store.ReadOptions{})
-		_, forwarded := c.c.Forwarded(context.Background(), coordinator.Write{
+		_, forwarded := c.c.Forwarded(context.Background(), store.Write{
 			Key:   key,
 			Value: []byte("milk"),
 		})

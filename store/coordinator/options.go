@@ -58,7 +58,7 @@ type Peers interface {
 	// Forward lets another node coordinate a write (see [Coordinator.Forwarded]). It puts a
 	// deadline on the call. After an error, store.Definite reports whether the write certainly had
 	// no effect.
-	Forward(ctx context.Context, to store.NodeID, w Write) (store.WriteResult, error)
+	Forward(ctx context.Context, to store.NodeID, w store.Write) (store.WriteResult, error)
 }
 
 // A Detector reports which peers this node considers reachable.

@@ -12,11 +12,8 @@ import (
 	"cartwheel/store/version"
 )
 
-// A Write is a put or a delete as a client asked for it.
-type Write = store.Write
-
 // operationName names a write in errors and reports.
-func operationName(w Write) string {
+func operationName(w store.Write) string {
 	if w.Tombstone {
 		return "delete"
 	}
@@ -29,16 +26,16 @@ func operationName(w Write) string {
 // that supersedes exactly those.
 //
 // After an error the write may still become visible, unless store.Definite returns true.
-func (c *Coordinator) Write(ctx context.Context, w Write) (store.WriteResult, error) {
+func (c *Coordinator) Write(ctx context.Context, w store.Write) (store.WriteResult, error) {
 	return c.write(ctx, w, false)
 }
 
 // Forwarded serves a write that another node has forwarded here. It is never forwarded again.
-func (c *Coordinator) Forwarded(ctx context.Context, w Write) (store.WriteResult, error) {
+func (c *Coordinator) Forwarded(ctx context.Context, w store.Write) (store.WriteResult, error) {
 	return c.write(ctx, w, true)
 }
 
-func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store.WriteResult, error) {
+func (c *Coordinator) write(ctx context.Context, w store.Write, forwarded bool) (store.WriteResult, error) {
 	if err := c.admitRequest(); err != nil {
 		return store.WriteResult{}, err
 	}
@@ -81,7 +78,7 @@ func (c *Coordinator) write(ctx context.Context, w Write, forwarded bool) (store
 }
 
 // prepareWrite fills in defaults, validates the request and decodes its context.
-func (c *Coordinator) prepareWrite(w *Write, h transition.History) (version.Token, error) {
+func (c *Coordinator) prepareWrite(w *store.Write, h transition.History) (version.Token, error) {
 	if err := checkKey(w.Key); err != nil {
 		return version.Token{}, err
 	}
@@ -114,7 +111,7 @@ func checkKey(key store.Key) error {
 
 // coordinateWrite serves a write on this node. It calls release when the background work has ended.
 func (c *Coordinator) coordinateWrite(
-	ctx context.Context, w Write, at transition.Stamp, token version.Token, rep requestReport, release func(),
+	ctx context.Context, w store.Write, at transition.Stamp, token version.Token, rep requestReport, release func(),
 ) (store.WriteResult, error) {
 	c.stats.writes.Add(1)
 	r := newWriteRequest(c, w, at, rep)
@@ -157,7 +154,7 @@ type writeRequest struct {
 	durableNodes []store.NodeID // nodes that have it on disk
 }
 
-func newWriteRequest(c *Coordinator, w Write, at transition.Stamp, rep requestReport) *writeRequest {
+func newWriteRequest(c *Coordinator, w store.Write, at transition.Stamp, rep requestReport) *writeRequest {
 	r := &writeRequest{
 		quorumRequest: newQuorumRequest(c, w.Key, at, rep, writeConditions(w.Options), w.Options.Mode, c.opts.Self),
 		buffered:      w.Options.Durability != store.DurabilityAll,
@@ -168,7 +165,7 @@ func newWriteRequest(c *Coordinator, w Write, at transition.Stamp, rep requestRe
 }
 
 // run returns when the outcome is known.
-func (r *writeRequest) run(caller context.Context, w Write, past version.Vector) (store.Meta, error) {
+func (r *writeRequest) run(caller context.Context, w store.Write, past version.Vector) (store.Meta, error) {
 	if err := r.storeLocally(caller, w, past); err != nil {
 		return store.Meta{}, err
 	}
@@ -179,7 +176,7 @@ func (r *writeRequest) run(caller context.Context, w Write, past version.Vector)
 // contacted concurrently, so the latency is that of the slowest required disk and not the sum of
 // two. Failed or overdue nodes are replaced only after the local write ends. An error from before
 // the version is created is definite, because no other node has received it.
-func (r *writeRequest) storeLocally(ctx context.Context, w Write, past version.Vector) error {
+func (r *writeRequest) storeLocally(ctx context.Context, w store.Write, past version.Vector) error {
 	c := r.c
 	owner := cmp.Or(hintedOwner(r.report.place, c.opts.Self, c.isUp), c.opts.Self)
 	own := replicaResponse{

@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
 	"cartwheel/store/storage"
 	"cartwheel/store/version"
 )
@@ -456,14 +455,14 @@ func TestForwarding(t *testing.T) {
 func TestForwardedWriteIsNeverForwardedAgain(t *testing.T) {
 	ctx := context.Background()
 	withCluster(t, 4, func(t *testing.T, c *testCluster) {
-		res, err := c.c.Forwarded(ctx, coordinator.Write{Key: key, Value: []byte("milk")})
+		res, err := c.c.Forwarded(ctx, store.Write{Key: key, Value: []byte("milk")})
 		if err != nil || !res.Meta.Forwarded || res.Meta.Coordinator != c.self {
 			t.Errorf("got %+v, %v; want a forwarded write that this node coordinated", res.Meta, err)
 		}
 		if c.describeData(4) != "2:milk" { // it sees all owners up, so it stands in for the last
 			t.Errorf("holds %q, want 2:milk", c.describeData(4))
 		}
-		_, err = c.c.Forwarded(ctx, coordinator.Write{
+		_, err = c.c.Forwarded(ctx, store.Write{
 			Key: key, Value: []byte("milk"),
 			Options: store.WriteOptions{Mode: store.Strict},
 		})
@@ -478,25 +477,25 @@ func TestInvalidWritesAreRejected(t *testing.T) {
 		other := version.Token{}.Encode("another key")
 		for _, c := range []struct {
 			name  string
-			write coordinator.Write
+			write store.Write
 			want  error
 		}{
-			{"no key", coordinator.Write{}, store.ErrInvalid},
+			{"no key", store.Write{}, store.ErrInvalid},
 			{
 				"long key",
-				coordinator.Write{Key: store.Key(strings.Repeat("k", store.KeySizeBytesMax+1))},
+				store.Write{Key: store.Key(strings.Repeat("k", store.KeySizeBytesMax+1))},
 				store.ErrInvalid,
 			},
 			{
 				"large value",
-				coordinator.Write{Key: key, Value: bytes.Repeat([]byte("v"), store.ValueSizeBytesMax+1)},
+				store.Write{Key: key, Value: bytes.Repeat([]byte("v"), store.ValueSizeBytesMax+1)},
 				store.ErrTooLarge,
 			},
-			{"w above n", coordinator.Write{Key: key, Options: store.WriteOptions{W: 4}}, store.ErrInvalid},
-			{"negative w", coordinator.Write{Key: key, Options: store.WriteOptions{W: -1}}, store.ErrInvalid},
-			{"unknown mode", coordinator.Write{Key: key, Options: store.WriteOptions{Mode: 9}}, store.ErrInvalid},
-			{"delete without context", coordinator.Write{Key: key, Tombstone: true}, store.ErrInvalid},
-			{"context of another key", coordinator.Write{Key: key, Context: other}, store.ErrBadContext},
+			{"w above n", store.Write{Key: key, Options: store.WriteOptions{W: 4}}, store.ErrInvalid},
+			{"negative w", store.Write{Key: key, Options: store.WriteOptions{W: -1}}, store.ErrInvalid},
+			{"unknown mode", store.Write{Key: key, Options: store.WriteOptions{Mode: 9}}, store.ErrInvalid},
+			{"delete without context", store.Write{Key: key, Tombstone: true}, store.ErrInvalid},
+			{"context of another key", store.Write{Key: key, Context: other}, store.ErrBadContext},
 		} {
 			if _, err := tc.c.Write(context.Background(), c.write); !errors.Is(err, c.want) || !store.Definite(err) {
 				t.Errorf("%s: got %v, want %v", c.name, err, c.want)
@@ -515,7 +514,7 @@ func TestCancelledWriteStillReplicates(t *testing.T) {
 		c.replicaAt(1).delay, c.replicaAt(2).delay = 100*time.Millisecond, 100*time.Millisecond
 		ctx, cancel := context.WithTimeout(context.Background(), 10*time.Millisecond)
 		defer cancel()
-		_, err := c.c.Write(ctx, coordinator.Write{Key: key, Value: []byte("milk")})
+		_, err := c.c.Write(ctx, store.Write{Key: key, Value: []byte("milk")})
 		if took := time.Since(c.began); took != 10*time.Millisecond {
 			t.Errorf("answered after %v, want 10ms", took)
 		}

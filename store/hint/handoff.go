@@ -12,6 +12,7 @@ import (
 
 	"cartwheel/internal/ctxtime"
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -28,7 +29,7 @@ type Hints interface {
 	// DropHint deletes a hint if it has not changed.
 	DropHint(ctx context.Context, h storage.Hint) (dropped bool, err error)
 	// HintTargets returns the owners that have hints here.
-	HintTargets(ctx context.Context) ([]storage.HintStat, error)
+	HintTargets(ctx context.Context) ([]admin.HintStat, error)
 	// Merge merges a set into this node's own record (hintFor is empty here).
 	Merge(
 		ctx context.Context, p ring.Partition, key store.Key, hintFor store.NodeID, s version.Set,

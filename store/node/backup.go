@@ -7,18 +7,18 @@ import (
 	"github.com/cockroachdb/pebble/v2/vfs"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
-	"cartwheel/store/storage"
 	"cartwheel/store/transport"
 )
 
 var _ transport.Backuper = nodeInspector{}
 
 // Backup copies all data of the node while it serves.
-func (i nodeInspector) Backup(ctx context.Context, name string) (storage.Backup, error) {
+func (i nodeInspector) Backup(ctx context.Context, name string) (admin.Backup, error) {
 	if err := i.requireDiskStorage(); err != nil {
-		return storage.Backup{}, err
+		return admin.Backup{}, err
 	}
 	b, err := i.n.disk.Backup(ctx, name)
 	if err == nil {
@@ -28,12 +28,12 @@ func (i nodeInspector) Backup(ctx context.Context, name string) (storage.Backup,
 }
 
 // Archive copies the node's records of a partition that it owns.
-func (i nodeInspector) Archive(ctx context.Context, name string, p ring.Partition) (storage.Archive, error) {
+func (i nodeInspector) Archive(ctx context.Context, name string, p ring.Partition) (admin.Archive, error) {
 	if err := i.requireDiskStorage(); err != nil {
-		return storage.Archive{}, err
+		return admin.Archive{}, err
 	}
 	if _, err := i.historyIfOwner(p); err != nil {
-		return storage.Archive{}, err
+		return admin.Archive{}, err
 	}
 	a, err := i.n.disk.Archive(ctx, name, p)
 	if err == nil {

@@ -8,12 +8,11 @@ import (
 	"github.com/cockroachdb/pebble/v2"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/admission"
 	"cartwheel/store/reap"
 	"cartwheel/store/repair"
 	"cartwheel/store/ring"
-	"cartwheel/store/storage"
-	"cartwheel/store/transport"
 	"cartwheel/store/version"
 )
 
@@ -21,22 +20,22 @@ import (
 type nodeInspector struct{ n *Node }
 
 // Copy returns the node's own record of a key, and the owners for which it has hints of the key.
-func (i nodeInspector) Copy(ctx context.Context, key store.Key) (transport.Copy, error) {
+func (i nodeInspector) Copy(ctx context.Context, key store.Key) (admin.Copy, error) {
 	h := i.n.placement.Now()
 	if !h.Joined() {
-		return transport.Copy{}, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID, store.ErrNotMember)
+		return admin.Copy{}, fmt.Errorf("%s has not joined a cluster: %w", i.n.config.ID, store.ErrNotMember)
 	}
 
 	layout := h.Newest().Layout
 	p := layout.Partition(key)
 	set, err := i.n.disk.Record(ctx, p, key)
 	if err != nil {
-		return transport.Copy{}, err
+		return admin.Copy{}, err
 	}
 
 	hints, err := i.n.disk.Hints(ctx, p, key)
 	if err != nil {
-		return transport.Copy{}, err
+		return admin.Copy{}, err
 	}
 
 	now := set.At(i.n.clocks.Now().UnixNano())
@@ -45,7 +44,7 @@ func (i nodeInspector) Copy(ctx context.Context, key store.Key) (transport.Copy,
 		siblings = now.LastWritten() // the same as in a read
 	}
 
-	c := transport.Copy{
+	c := admin.Copy{
 		Node:     i.n.config.ID,
 		Owner:    layout.Owns(i.n.config.ID, p),
 		Siblings: siblings,
@@ -64,13 +63,13 @@ func (i nodeInspector) Copy(ctx context.Context, key store.Key) (transport.Copy,
 }
 
 // Hints returns the number of hints on this node, by owner.
-func (i nodeInspector) Hints(ctx context.Context) ([]storage.HintStat, error) {
+func (i nodeInspector) Hints(ctx context.Context) ([]admin.HintStat, error) {
 	return i.n.disk.HintTargets(ctx)
 }
 
 // Trees describes the hash trees of all partitions in which the node has records.
-func (i nodeInspector) Trees(ctx context.Context, check bool) (transport.TreeReport, error) {
-	report := transport.TreeReport{Node: i.n.config.ID}
+func (i nodeInspector) Trees(ctx context.Context, check bool) (admin.TreeReport, error) {
+	report := admin.TreeReport{Node: i.n.config.ID}
 	if check {
 		found, err := i.n.disk.CheckTrees(ctx)
 		if err != nil {
@@ -114,12 +113,12 @@ func (n *Node) countOverdueTombstones(ctx context.Context) (count int, err error
 }
 
 // Status returns the state of the node.
-func (i nodeInspector) Status(context.Context) (transport.Status, error) {
+func (i nodeInspector) Status(context.Context) (admin.Status, error) {
 	n := i.n
 	now := n.config.Now()
 	id, stored, coordinated := n.disk.Identity(), n.disk.Stats(), n.coordinator.Stats()
 	h := n.placement.Now()
-	st := transport.Status{
+	st := admin.Status{
 		Node:        n.config.ID,
 		NodeNumber:  id.Node,
 		Incarnation: id.Incarnation,
@@ -152,7 +151,7 @@ func (i nodeInspector) Status(context.Context) (transport.Status, error) {
 		if m.ID == n.config.ID {
 			continue
 		}
-		p := transport.PeerStatus{Node: m.ID, Up: n.detector.Up(m.ID)}
+		p := admin.PeerStatus{Node: m.ID, Up: n.detector.Up(m.ID)}
 		p.ClockOffset, p.ClockKnown = n.clocks.PeerOffset(m.ID)
 		if n.repair != nil {
 			if began, ok := n.repair.LastClean(m.ID); ok {
@@ -166,7 +165,7 @@ func (i nodeInspector) Status(context.Context) (transport.Status, error) {
 }
 
 // Drain makes the node refuse new client requests, or ends that.
-func (i nodeInspector) Drain(_ context.Context, draining bool) (transport.Drain, error) {
+func (i nodeInspector) Drain(_ context.Context, draining bool) (admin.Drain, error) {
 	n := i.n
 	if draining != n.server.Draining() {
 		n.log.Info("started or ended draining", "draining", draining)
@@ -174,7 +173,7 @@ func (i nodeInspector) Drain(_ context.Context, draining bool) (transport.Drain,
 	}
 	// Read the server's count first: a request moves from it to the coordinator's count.
 	inFlight := uint64(n.server.Drain(draining))
-	return transport.Drain{Node: n.config.ID, Draining: draining, InFlight: max(inFlight,
+	return admin.Drain{Node: n.config.ID, Draining: draining, InFlight: max(inFlight,
 		n.coordinator.Stats().InFlight)}, nil
 }
 
@@ -276,7 +275,7 @@ func (n *Node) addAdmissionCounters(out map[string]uint64) {
 }
 
 // Status returns the state of the node, like the Admin service.
-func (n *Node) Status(ctx context.Context) (transport.Status, error) {
+func (n *Node) Status(ctx context.Context) (admin.Status, error) {
 	return nodeInspector{n}.Status(ctx)
 }
 

@@ -5,19 +5,19 @@ import (
 	"fmt"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/membership"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
-	"cartwheel/store/transport"
 )
 
 // A membershipAdmin implements the part of the Admin service that changes the members.
 type membershipAdmin struct{ n *Node }
 
 // Members returns the current and future members.
-func (a membershipAdmin) Members(context.Context) (transport.Members, error) {
+func (a membershipAdmin) Members(context.Context) (admin.Members, error) {
 	n, h := a.n, a.n.placement.Now()
-	out := transport.Members{
+	out := admin.Members{
 		Node: n.config.ID, Cluster: h.Cluster(), Waiting: n.gossip.Waiting(),
 		Removed: h.Removed(), Forked: map[store.NodeID]string{},
 	}
@@ -33,12 +33,12 @@ func (a membershipAdmin) Members(context.Context) (transport.Members, error) {
 	out.Step, out.WaitsFor = h.Pending()
 	for _, v := range h.Live() {
 		stamp := transition.Stamp{Number: v.Number, ID: v.ID}
-		out.Live = append(out.Live, transport.LiveVersion{Stamp: stamp, Kind: v.Kind.String()})
+		out.Live = append(out.Live, admin.LiveVersion{Stamp: stamp, Kind: v.Kind.String()})
 	}
 
 	from, to := h.Oldest().Layout, h.Newest().Layout
 	for _, s := range ring.Shares(from, to) {
-		out.Nodes = append(out.Nodes, transport.MemberState{
+		out.Nodes = append(out.Nodes, admin.MemberState{
 			Role: s.Role, State: memberState(h, s.ID), Owns: s.Before, WillOwn: s.After,
 			Up: s.ID == n.config.ID || n.detector.Up(s.ID), Notes: h.Notes(s.ID),
 		})
@@ -61,22 +61,22 @@ func memberState(h transition.History, id store.NodeID) string {
 }
 
 // Stage adds membership changes to the plan.
-func (a membershipAdmin) Stage(ctx context.Context, wishes []membership.Wish) (transport.Plan, error) {
+func (a membershipAdmin) Stage(ctx context.Context, wishes []membership.Wish) (admin.Plan, error) {
 	v, err := a.n.members.planner.Stage(wishes)
 	return a.planFromPreview(ctx, v, err)
 }
 
 // Plan returns a preview of the plan.
-func (a membershipAdmin) Plan(ctx context.Context) (transport.Plan, error) {
+func (a membershipAdmin) Plan(ctx context.Context) (admin.Plan, error) {
 	v, err := a.n.members.planner.Preview()
 	return a.planFromPreview(ctx, v, err)
 }
 
-func (a membershipAdmin) planFromPreview(ctx context.Context, v membership.Preview, err error) (transport.Plan, error) {
+func (a membershipAdmin) planFromPreview(ctx context.Context, v membership.Preview, err error) (admin.Plan, error) {
 	if err != nil {
-		return transport.Plan{}, err
+		return admin.Plan{}, err
 	}
-	p := transport.Plan{
+	p := admin.Plan{
 		Number: v.Number, Wishes: v.Wishes, Shares: ring.Shares(v.From, v.To),
 		Moves: ring.Moves(v.From, v.To), Replicas: v.To.Partitions() * v.To.Replicas(),
 	}
@@ -126,9 +126,9 @@ func (a membershipAdmin) Abort(ctx context.Context, number uint64) (uint64, erro
 }
 
 // Transfers returns what the node copies, hands over and deletes.
-func (a membershipAdmin) Transfers(context.Context) (transport.Transfers, error) {
+func (a membershipAdmin) Transfers(context.Context) (admin.Transfers, error) {
 	t := a.n.members.transfers
-	out := transport.Transfers{Node: a.n.config.ID, Keys: t.Stats(), Hints: a.n.disk.Stats().Hints}
+	out := admin.Transfers{Node: a.n.config.ID, Keys: t.Stats(), Hints: a.n.disk.Stats().Hints}
 	for _, tree := range t.Foreign() {
 		out.Held += uint64(tree.Keys)
 	}

@@ -143,9 +143,6 @@ func (t *Tracker) isMet(c nodeCounts) bool {
 	return c.acks >= t.want.Acks && c.owners >= t.want.Owners && c.nodes >= t.want.Nodes
 }
 
-// Acks returns the number of distinct nodes that acknowledged and count under the mode.
-func (t *Tracker) Acks() int { return t.tallyNodes(false, false).acks }
-
 // Missing returns how many more nodes must be asked for the quorum to be reachable. It is never
 // negative.
 func (t *Tracker) Missing() int {

@@ -46,7 +46,7 @@ func TestScriptReplies(t *testing.T) {
 					t.Fatalf("%s: unknown line %q", d.Pos, line)
 				}
 
-				fmt.Fprintf(&out, "%-8s -> %-8s acks %d", line, tr.Verdict(), tr.Acks())
+				fmt.Fprintf(&out, "%-8s -> %-8s acks %d", line, tr.Verdict(), countAcks(tr))
 				if counted, have, need := tr.Short(); tr.Verdict() != Reached && counted != "replicas" {
 					fmt.Fprintf(&out, ", %d of %d %s", have, need, counted)
 				}
@@ -127,9 +127,9 @@ func TestTrackerAgreesWithCounting(t *testing.T) {
 				want = Lost
 			}
 
-			if got := tr.Verdict(); got != want || tr.Acks() != acks {
+			if got := tr.Verdict(); got != want || countAcks(tr) != acks {
 				t.Fatalf("need %d, %d owners, %d nodes, %v: got %v with %d acks, want %v with %d",
-					need, needOwners, needNodes, mode, got, tr.Acks(), want, acks)
+					need, needOwners, needNodes, mode, got, countAcks(tr), want, acks)
 			}
 		}
 	})
@@ -154,3 +154,6 @@ func TestImpossibleQuorumsPanic(t *testing.T) {
 		}()
 	}
 }
+
+// countAcks returns the number of distinct nodes that acknowledged and count under the mode.
+func countAcks(t *Tracker) int { return t.tallyNodes(false, false).acks }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/clock"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
@@ -39,7 +40,7 @@ type Local interface {
 	// HintsHeld returns the number of hints for all owners.
 	HintsHeld() int
 	// Trees describes all trees with keys in the partitions for which owned is true.
-	Trees(owned func(ring.Partition) bool) []storage.TreeStat
+	Trees(owned func(ring.Partition) bool) []admin.TreeStat
 }
 
 // Peers sends requests to other nodes. at identifies the version of the layout for the step.

@@ -90,11 +90,6 @@ type Stats struct {
 	// completed rounds: all partitions were searched, and everything confirmed was deleted
 	Rounds uint64
 	Waits  string // why the collection cannot go on; empty: it can
-
-	// Looks is Rounds.
-	//
-	// Deprecated: use Rounds.
-	Looks uint64
 }
 
 // Start starts to search for tombstones, unless Interval is 0.
@@ -124,9 +119,7 @@ func (r *Reaper) Close() error {
 func (r *Reaper) Stats() Stats {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	s := r.stats
-	s.Looks = s.Rounds
-	return s
+	return r.stats
 }
 
 func (r *Reaper) updateStats(change func(*Stats)) {

@@ -8,6 +8,7 @@ import (
 	"testing"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -120,8 +121,8 @@ func (d fakeDisk) Prune(_ context.Context, _ ring.Partition, known []storage.Ret
 	return len(known), nil
 }
 
-func (d fakeDisk) HintsHeld() int                                     { return 0 }
-func (d fakeDisk) Trees(func(ring.Partition) bool) []storage.TreeStat { return nil }
+func (d fakeDisk) HintsHeld() int                                   { return 0 }
+func (d fakeDisk) Trees(func(ring.Partition) bool) []admin.TreeStat { return nil }
 
 // fakePeers reach the disks of the others.
 type fakePeers struct{ *fakeCluster }

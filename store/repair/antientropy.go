@@ -4,7 +4,6 @@ import (
 	"cmp"
 	"context"
 	"log/slog"
-	"maps"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -142,13 +141,6 @@ func (a *AntiEntropy) LastClean(peer store.NodeID) (began time.Duration, ok bool
 	defer a.mu.Unlock()
 	began, ok = a.lastCleanRound[peer]
 	return began, ok
-}
-
-// Clean returns the result of LastClean for all peers that have one.
-func (a *AntiEntropy) Clean() map[store.NodeID]time.Duration {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	return maps.Clone(a.lastCleanRound)
 }
 
 // Stats are counts since Start.

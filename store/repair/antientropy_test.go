@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"hash/fnv"
+	"maps"
 	"slices"
 	"sync"
 	"testing"
@@ -290,8 +291,8 @@ func TestOwnersThatDifferBecomeEqual(t *testing.T) {
 		for _, a := range all {
 			s := a.Stats()
 			repaired += s.Repaired
-			if s.Rounds < 20 || s.Compared == 0 || s.Broken != 0 || len(a.Clean()) != 4 {
-				t.Errorf("stats: got %+v, clean with %v, want whole rounds, clean with all four", s, a.Clean())
+			if s.Rounds < 20 || s.Compared == 0 || s.Broken != 0 || len(cleanPeers(a)) != 4 {
+				t.Errorf("stats: got %+v, clean with %v, want whole rounds, clean with all four", s, cleanPeers(a))
 			}
 		}
 
@@ -338,8 +339,8 @@ func TestOnlyARoundWithoutADifferenceIsClean(t *testing.T) {
 		if again, _ := a.LastClean("n2"); again < healed {
 			t.Errorf("after the heal at %v: clean at %v, want later", healed, again)
 		}
-		if _, ok := a.LastClean("n3"); ok || len(a.Clean()) != 1 {
-			t.Errorf("n3, which was never met, is clean: %v", a.Clean())
+		if _, ok := a.LastClean("n3"); ok || len(cleanPeers(a)) != 1 {
+			t.Errorf("n3, which was never met, is clean: %v", cleanPeers(a))
 		}
 	})
 }
@@ -493,8 +494,8 @@ func TestEqualOwnersListNothing(t *testing.T) {
 		a := w.start("n1")
 		defer closeAll(t, a)
 		time.Sleep(20 * time.Second)
-		if s := a.Stats(); s.Rounds < 6 || s.Compared != 0 || len(a.Clean()) != 2 || w.listed > 0 {
-			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s, a.Clean(), w.listed)
+		if s := a.Stats(); s.Rounds < 6 || s.Compared != 0 || len(cleanPeers(a)) != 2 || w.listed > 0 {
+			t.Errorf("%+v, clean with %v, %d lists of leaves, want rounds that list nothing", s, cleanPeers(a), w.listed)
 		}
 	})
 }
@@ -520,4 +521,11 @@ func TestOptionsAreCheckedTogether(t *testing.T) {
 	if !errors.Is(err, store.ErrInvalid) || !errors.As(err, &joined) || len(joined.Unwrap()) != 6 {
 		t.Errorf("got %v, want six problems", err)
 	}
+}
+
+// cleanPeers returns the result of LastClean for all peers that have one.
+func cleanPeers(a *AntiEntropy) map[store.NodeID]time.Duration {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return maps.Clone(a.lastCleanRound)
 }

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
@@ -22,7 +23,7 @@ type Local interface {
 	TreeRoots(owned func(ring.Partition) bool) []merkle.Root
 	WalkLocal
 	// CheckTrees compares the trees with the records and corrects them.
-	CheckTrees(ctx context.Context) (storage.TreeCheck, error)
+	CheckTrees(ctx context.Context) (admin.TreeCheck, error)
 	// Record returns the node's own record of a key.
 	Record(ctx context.Context, p ring.Partition, key store.Key) (version.Set, error)
 	// Merge merges a set into the node's own record (hintFor is empty here). If the record does
@@ -45,13 +46,6 @@ type Restorer interface {
 // A QuarantineLister is a Local that lists its damaged records.
 type QuarantineLister interface {
 	Unreadable() []storage.Unreadable
-}
-
-// A Loser is a Local that can mark a partition as lost, and then refuses reads of it.
-//
-// Deprecated: Anti-entropy marks no partitions. See [storage.Replica.BeginRefill].
-type Loser interface {
-	Lose(ctx context.Context, p ring.Partition) error
 }
 
 // Peers sends requests to other nodes.

@@ -19,11 +19,6 @@ const HeaderRequest = "cartwheel-request"
 // error's details say the same, but not every language can read them easily.
 const TrailerOutcome = "cartwheel-outcome"
 
-// Requesting returns a connection that adds the id of the request to its calls.
-func Requesting(conn grpc.ClientConnInterface) grpc.ClientConnInterface {
-	return WithHeaders(conn)
-}
-
 // WithHeaders returns a connection that adds the request id and the given headers to its calls.
 // headers holds alternating names and values.
 func WithHeaders(conn grpc.ClientConnInterface, headers ...string) grpc.ClientConnInterface {

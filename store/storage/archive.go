@@ -41,9 +41,6 @@ const (
 	restoreBatchBytesMax = 1 << 20
 )
 
-// An Archive describes the file of a partition.
-type Archive = admin.Archive
-
 // archiveFile returns the path of a partition's archive in a node's directory.
 func archiveFile(dir, name string, p ring.Partition) string {
 	return path.Join(dir, backupsDir, name, fmt.Sprintf("partition-%04d", p))
@@ -52,7 +49,7 @@ func archiveFile(dir, name string, p ring.Partition) string {
 // Archive writes the node's own records of a partition to a new file in Options.Dir/backups/name.
 // The file shows one moment; the node serves requests meanwhile. Several partitions can use the
 // same name. Hints are not included.
-func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a Archive, err error) {
+func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a admin.Archive, err error) {
 	if !backupName.MatchString(name) || p >= ring.PartitionsMax {
 		return a, fmt.Errorf(
 			"archive %q of partition %d: want a name of letters, digits, dots, dashes and underscores: %w",
@@ -83,7 +80,7 @@ func (r *Replica) Archive(ctx context.Context, name string, p ring.Partition) (a
 	return a, nil
 }
 
-func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partition, a *Archive) (err error) {
+func (r *Replica) writeArchive(ctx context.Context, file string, p ring.Partition, a *admin.Archive) (err error) {
 	f, err := r.opts.FS.Create(file, vfs.WriteCategoryUnspecified)
 	if err != nil {
 		return err

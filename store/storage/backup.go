@@ -25,9 +25,6 @@ const backupsDir = "backups"
 
 var backupName = regexp.MustCompile(`^[A-Za-z0-9][A-Za-z0-9._-]{0,99}$`)
 
-// A Backup describes a copy of everything that a node stores.
-type Backup = admin.Backup
-
 // Backup copies both databases to a new directory, Options.Dir/backups/name, while the node serves
 // requests. It links files that will not change instead of copying them, if the file system allows
 // it. The name may have letters, digits, dots, dashes and underscores.
@@ -36,7 +33,7 @@ type Backup = admin.Backup
 // restore, which changes nothing. This is safe only if no tombstones were collected in between. So
 // if the history of layouts has changed during the copy, both are copied again. After several
 // attempts Backup gives up with store.ErrWrongRing.
-func (r *Replica) Backup(ctx context.Context, name string) (b Backup, err error) {
+func (r *Replica) Backup(ctx context.Context, name string) (b admin.Backup, err error) {
 	if !backupName.MatchString(name) {
 		return b, fmt.Errorf("backup %q: want a name of letters, digits, dots, dashes and underscores: %w",
 			name, store.ErrInvalid)

@@ -233,14 +233,3 @@ func (r *Replica) DamageAmong(partitions int) (text string, lost int) {
 func (r *Replica) Lost() []ring.Partition {
 	return r.damage.lostPartitions()
 }
-
-// Lose marks a partition as lost: any of its records may be missing.
-func (r *Replica) Lose(ctx context.Context, p ring.Partition) error {
-	if err := r.gate.enter(ctx); err != nil {
-		return err
-	}
-	defer r.gate.leave()
-
-	r.damage.markLost(p)
-	return r.damage.save(ctx)
-}

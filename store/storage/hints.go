@@ -36,12 +36,9 @@ func (h Hint) SizeBytes() int {
 	return n
 }
 
-// HintStat counts the hints for one owner.
-type HintStat = admin.HintStat
-
 // HintTargets returns the owners that have hints here, sorted. The counts include damaged hints
 // that were not set aside yet.
-func (r *Replica) HintTargets(ctx context.Context) ([]HintStat, error) {
+func (r *Replica) HintTargets(ctx context.Context) ([]admin.HintStat, error) {
 	if err := ctx.Err(); err != nil {
 		return nil, err
 	}
@@ -183,7 +180,7 @@ type hintLedger struct {
 	mu      sync.Mutex
 	total   int
 	bytes   uint64
-	targets map[store.NodeID]*HintStat
+	targets map[store.NodeID]*admin.HintStat
 }
 
 // reserve counts a change of a hint if the limits allow it. A hint may always become smaller.
@@ -220,12 +217,12 @@ func (l *hintLedger) add(target store.NodeID, hints, sizeBytes int) {
 // addLocked updates the counts. The caller must hold the lock.
 func (l *hintLedger) addLocked(target store.NodeID, hints, sizeBytes int) {
 	if l.targets == nil {
-		l.targets = map[store.NodeID]*HintStat{}
+		l.targets = map[store.NodeID]*admin.HintStat{}
 	}
 
 	t := l.targets[target]
 	if t == nil {
-		t = &HintStat{Target: target}
+		t = &admin.HintStat{Target: target}
 		l.targets[target] = t
 	}
 
@@ -254,14 +251,14 @@ func (l *hintLedger) hintCount(target store.NodeID) uint64 {
 	return 0
 }
 
-func (l *hintLedger) statsByTarget() []HintStat {
+func (l *hintLedger) statsByTarget() []admin.HintStat {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	var out []HintStat
+	var out []admin.HintStat
 	for _, t := range l.targets {
 		out = append(out, *t)
 	}
-	slices.SortFunc(out, func(a, b HintStat) int {
+	slices.SortFunc(out, func(a, b admin.HintStat) int {
 		return strings.Compare(string(a.Target), string(b.Target))
 	})
 	return out

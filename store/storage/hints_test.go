@@ -11,6 +11,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/ring"
 )
 
@@ -74,7 +75,7 @@ func TestHintsAreCountedByTargetAcrossRestarts(t *testing.T) {
 	}
 }
 
-func targets(t tb, r *Replica) []HintStat {
+func targets(t tb, r *Replica) []admin.HintStat {
 	t.Helper()
 	stats, err := r.HintTargets(context.Background())
 	if err != nil {

@@ -53,9 +53,6 @@ func (b *Batch) Delete(key []byte) {
 // Len returns the number of changes.
 func (b *Batch) Len() int { return len(b.ops) }
 
-// SizeBytes returns the size of all keys and values.
-func (b *Batch) SizeBytes() int { return b.sizeBytes }
-
 // Changes calls fn for each change in order. fn must not change the slices.
 func (b *Batch) Changes(fn func(key, value []byte, deleted bool)) {
 	for _, o := range b.ops {

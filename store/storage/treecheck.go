@@ -11,10 +11,6 @@ import (
 	"cartwheel/store/ring"
 )
 
-// A TreeCheck is the result of a check of the hash trees. Everything wrong was corrected, except
-// damaged records.
-type TreeCheck = admin.TreeCheck
-
 // keyCheckCostBytes is the cost of checking one key, in bytes for Admit: reading the record and its
 // leaf.
 const keyCheckCostBytes = 1 << 10
@@ -25,7 +21,7 @@ const keyCheckCostBytes = 1 << 10
 //
 // Writes go on meanwhile; each key is locked only for a moment. For a tree that changes all the
 // time, only the leaves are checked.
-func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
+func (r *Replica) CheckTrees(ctx context.Context) (check admin.TreeCheck, err error) {
 	if err := r.gate.enter(ctx); err != nil {
 		return check, err
 	}
@@ -35,7 +31,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 	for _, pass := range []struct {
 		prefix []byte
 		parse  func(at []byte) (ring.Partition, store.Key, error)
-		check  func(context.Context, ring.Partition, store.Key, *TreeCheck) error
+		check  func(context.Context, ring.Partition, store.Key, *admin.TreeCheck) error
 	}{
 		{dataPrefix, parseDataKey, r.checkLeaf},
 		{leafPrefix, parseLeafKey, r.deleteOrphanedLeaf},
@@ -74,7 +70,7 @@ func (r *Replica) CheckTrees(ctx context.Context) (check TreeCheck, err error) {
 }
 
 // checkLeaf compares the leaf of a record, and its entry in the list index, with the record.
-func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key, check *TreeCheck) error {
+func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key, check *admin.TreeCheck) error {
 	unlock, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		return err
@@ -112,7 +108,9 @@ func (r *Replica) checkLeaf(ctx context.Context, p ring.Partition, key store.Key
 }
 
 // deleteOrphanedLeaf deletes a leaf that has no record.
-func (r *Replica) deleteOrphanedLeaf(ctx context.Context, p ring.Partition, key store.Key, check *TreeCheck) error {
+func (r *Replica) deleteOrphanedLeaf(
+	ctx context.Context, p ring.Partition, key store.Key, check *admin.TreeCheck,
+) error {
 	unlock, err := r.locks.lock(ctx, partitionKey{p, key})
 	if err != nil {
 		return err
@@ -133,7 +131,7 @@ func (r *Replica) deleteOrphanedLeaf(ctx context.Context, p ring.Partition, key 
 }
 
 // checkTreeAgainstLeaves compares a tree in memory with the leaves on disk.
-func (r *Replica) checkTreeAgainstLeaves(ctx context.Context, p ring.Partition, check *TreeCheck) error {
+func (r *Replica) checkTreeAgainstLeaves(ctx context.Context, p ring.Partition, check *admin.TreeCheck) error {
 	if err := r.opts.Admit(ctx, 0); err != nil {
 		return err
 	}

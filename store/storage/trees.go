@@ -73,20 +73,17 @@ func (pt *partitionTrees) withTree(p ring.Partition, fn func(t *merkle.Tree, wro
 	fn(t, pt.leafWriteCounts[p])
 }
 
-// A TreeStat describes the tree of a partition.
-type TreeStat = admin.TreeStat
-
 // Trees describes all trees with keys in the partitions for which owned is true, ordered by
 // partition.
-func (r *Replica) Trees(owned func(ring.Partition) bool) []TreeStat {
-	var out []TreeStat
+func (r *Replica) Trees(owned func(ring.Partition) bool) []admin.TreeStat {
+	var out []admin.TreeStat
 	for _, p := range r.forest.partitions() {
 		if !owned(p) {
 			continue
 		}
 		r.forest.withTree(p, func(t *merkle.Tree, _ uint64) {
 			if !t.Root().IsZero() {
-				out = append(out, TreeStat{Partition: p, Root: t.Root(), Keys: t.Keys()})
+				out = append(out, admin.TreeStat{Partition: p, Root: t.Root(), Keys: t.Keys()})
 			}
 		})
 	}

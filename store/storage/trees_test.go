@@ -10,6 +10,7 @@ import (
 	"pgregory.net/rapid"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/version"
@@ -17,7 +18,7 @@ import (
 
 func anyPartition(ring.Partition) bool { return true }
 
-func mustCheck(t tb, r *Replica) TreeCheck {
+func mustCheck(t tb, r *Replica) admin.TreeCheck {
 	t.Helper()
 	c, err := r.CheckTrees(context.Background())
 	if err != nil {
@@ -178,7 +179,7 @@ func TestTreesAreConsistentWithRecords(t *testing.T) {
 		if len(leaves) > 0 {
 			t.Fatalf("not listed: %v", leaves)
 		}
-		if c := mustCheck(t, r); c != (TreeCheck{Keys: len(states)}) {
+		if c := mustCheck(t, r); c != (admin.TreeCheck{Keys: len(states)}) {
 			t.Fatalf("check: got %+v, want nothing but %d keys", c, len(states))
 		}
 		if alone > 0 {
@@ -215,32 +216,32 @@ func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 	for _, c := range []struct {
 		name   string
 		breaks func(t *testing.T, r *Replica)
-		want   TreeCheck
+		want   admin.TreeCheck
 		mended bool
 	}{
 		{"a leaf that is not its record's", func(t *testing.T, r *Replica) {
 			setRaw(t, r, leafKey(partitionOf("a"), "a"), encodeLeaf(leafKey(partitionOf("a"), "a"), merkle.Sum{1}))
-		}, TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
+		}, admin.TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
 		{"a record without a leaf", func(t *testing.T, r *Replica) {
 			var b Batch
 			b.Delete(leafKey(partitionOf("a"), "a"))
 			if err := r.data.Apply(&b, true); err != nil {
 				t.Fatal(err)
 			}
-		}, TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
+		}, admin.TreeCheck{Keys: 2, Leaves: 1, Trees: 1}, true},
 		{"a leaf without a record", func(t *testing.T, r *Replica) {
 			setRaw(t, r, leafKey(partitionOf("gone"), "gone"),
 				encodeLeaf(leafKey(partitionOf("gone"), "gone"), merkle.Sum{1}))
-		}, TreeCheck{Keys: 2, Orphans: 1, Trees: 1}, true},
+		}, admin.TreeCheck{Keys: 2, Orphans: 1, Trees: 1}, true},
 		{"a damaged leaf", func(t *testing.T, r *Replica) {
 			corruptValue(t, r.data, leafKey(partitionOf("a"), "a"))
-		}, TreeCheck{Keys: 2, Leaves: 1}, true},
+		}, admin.TreeCheck{Keys: 2, Leaves: 1}, true},
 		{"sums in memory", func(t *testing.T, r *Replica) {
 			r.forest.replaceLeaf(partitionOf("a"), "a", merkle.Sum{}, merkle.Sum{1})
-		}, TreeCheck{Keys: 2, Trees: 1}, true},
+		}, admin.TreeCheck{Keys: 2, Trees: 1}, true},
 		{"a damaged record", func(t *testing.T, r *Replica) {
 			corruptValue(t, r.data, dataKey(partitionOf("a"), "a"))
-		}, TreeCheck{Keys: 2, Damaged: 1}, false},
+		}, admin.TreeCheck{Keys: 2, Damaged: 1}, false},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			r := openReplica(t, newDisk("a"))
@@ -255,7 +256,7 @@ func TestCheckFindsAndRepairsTreeErrors(t *testing.T) {
 				t.Errorf("the roots are as before: %v, want %v", same, c.mended)
 			}
 
-			again := TreeCheck{Keys: 2, Damaged: c.want.Damaged}
+			again := admin.TreeCheck{Keys: 2, Damaged: c.want.Damaged}
 			if got := mustCheck(t, r); got != again {
 				t.Errorf("once more: got %+v, want %+v", got, again)
 			}

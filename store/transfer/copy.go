@@ -6,6 +6,7 @@ import (
 	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/storage"
@@ -48,7 +49,7 @@ func (t *Transfers) Sync(ctx context.Context, h transition.History, v transition
 		if t.done[j] {
 			continue
 		}
-		t.setWork(Work{
+		t.setWork(admin.Transfer{
 			Kind: "copy", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})

@@ -8,6 +8,7 @@ import (
 	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/merkle"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
@@ -32,7 +33,7 @@ func (t *Transfers) HandOver(ctx context.Context, h transition.History, v transi
 	}
 
 	for i, j := range jobs {
-		t.setWork(Work{
+		t.setWork(admin.Transfer{
 			Kind: "hand over", Version: v.Number, Done: i, All: len(jobs),
 			Partition: j.partition, Peer: j.peer,
 		})
@@ -156,7 +157,7 @@ func (t *Transfers) dropUnownedPartitions(ctx context.Context) (err error) {
 
 	var errs []error
 	for i, tree := range trees {
-		t.setWork(Work{
+		t.setWork(admin.Transfer{
 			Kind: "drop", Version: h.Oldest().Number, Done: i, All: len(trees),
 			Partition: tree.Partition,
 		})
@@ -173,7 +174,7 @@ func (t *Transfers) dropUnownedPartitions(ctx context.Context) (err error) {
 }
 
 // Foreign returns the trees of partitions that this node owns in no live version.
-func (t *Transfers) Foreign() []storage.TreeStat {
+func (t *Transfers) Foreign() []admin.TreeStat {
 	h := t.opts.Placement.Now()
 	return t.opts.Local.Trees(func(p ring.Partition) bool { return !h.Owns(t.opts.Self, p) })
 }

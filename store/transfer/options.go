@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/merkle"
 	"cartwheel/store/repair"
@@ -20,7 +21,7 @@ import (
 type Local interface {
 	repair.WalkLocal
 	// Trees describes all trees with keys in the partitions for which owned is true, by partition.
-	Trees(owned func(ring.Partition) bool) []storage.TreeStat
+	Trees(owned func(ring.Partition) bool) []admin.TreeStat
 	// State returns the node's own record of a key.
 	State(ctx context.Context, p ring.Partition, key store.Key) (storage.State, error)
 	// MergeAll merges states into the node's own records. The keys must ascend.
@@ -30,7 +31,7 @@ type Local interface {
 	// Release ends the quarantine of damaged records in a partition that the node no longer owns.
 	Release(ctx context.Context, p ring.Partition) (released int, err error)
 	// HintTargets returns the owners that have hints here, sorted.
-	HintTargets(ctx context.Context) ([]storage.HintStat, error)
+	HintTargets(ctx context.Context) ([]admin.HintStat, error)
 	// NextHints returns hints for a target after a cursor. next is nil if there are no more.
 	NextHints(
 		ctx context.Context, target store.NodeID, after []byte, limit int,

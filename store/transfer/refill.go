@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 )
@@ -46,7 +47,7 @@ func (t *Transfers) refillLostPartitions(ctx context.Context) (err error) {
 		var err error
 		owners := t.otherOwners(h, p)
 		for _, from := range owners {
-			t.setWork(Work{
+			t.setWork(admin.Transfer{
 				Kind: "refill", Version: h.Newest().Number, Done: i, All: existing,
 				Partition: p, Peer: from,
 			})
@@ -79,7 +80,7 @@ func (t *Transfers) Copy(ctx context.Context, p ring.Partition, from store.NodeI
 	defer t.unlockTransfers()
 	defer func() { t.endWork(err) }()
 	v := t.opts.Placement.Now().Newest()
-	t.setWork(Work{Kind: "refill", Version: v.Number, All: 1, Partition: p, Peer: from})
+	t.setWork(admin.Transfer{Kind: "refill", Version: v.Number, All: 1, Partition: p, Peer: from})
 	return t.copyPartition(ctx, v, partitionJob{p, from})
 }
 

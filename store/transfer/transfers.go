@@ -28,7 +28,7 @@ type Transfers struct {
 	wg           sync.WaitGroup
 
 	mu      sync.Mutex // guards the fields below; never held during a wait
-	work    Work
+	work    admin.Transfer
 	busy    bool
 	lastErr error // result of the last attempt
 
@@ -38,9 +38,6 @@ type Transfers struct {
 
 	copied, copiedBytes, handed, dropped, damaged atomic.Uint64
 }
-
-// Work describes the current transfer.
-type Work = admin.Transfer
 
 // A partitionJob is a partition and the node to copy it from or to hand it over to.
 type partitionJob struct {
@@ -88,25 +85,22 @@ func (t *Transfers) Close() error {
 	return nil
 }
 
-// Stats are counts since Start.
-type Stats = admin.TransferStats
-
 // Stats returns the counts.
-func (t *Transfers) Stats() Stats {
-	return Stats{
+func (t *Transfers) Stats() admin.TransferStats {
+	return admin.TransferStats{
 		Copied: t.copied.Load(), CopiedBytes: t.copiedBytes.Load(), HandedOver: t.handed.Load(),
 		Dropped: t.dropped.Load(), Damaged: t.damaged.Load(),
 	}
 }
 
 // Progress returns the current work, if busy, and the error of the last attempt.
-func (t *Transfers) Progress() (w Work, busy bool, lastErr error) {
+func (t *Transfers) Progress() (w admin.Transfer, busy bool, lastErr error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	return t.work, t.busy, t.lastErr
 }
 
-func (t *Transfers) setWork(w Work) {
+func (t *Transfers) setWork(w admin.Transfer) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.work, t.busy = w, true

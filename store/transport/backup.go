@@ -6,18 +6,18 @@ import (
 	"math"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
-	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
 )
 
 // A Backuper is an Inspector whose node can be backed up while it serves.
 type Backuper interface {
 	// Backup copies all data of the node to a new directory on its own machine.
-	Backup(ctx context.Context, name string) (storage.Backup, error)
+	Backup(ctx context.Context, name string) (admin.Backup, error)
 	// Archive copies the node's records of a partition to a file.
-	Archive(ctx context.Context, name string, p ring.Partition) (storage.Archive, error)
+	Archive(ctx context.Context, name string, p ring.Partition) (admin.Archive, error)
 	// Restore merges such a file into the node's records. It returns the number of keys in the
 	// file, and how many of the node's records changed.
 	Restore(ctx context.Context, name string, p ring.Partition) (keys, changed int, err error)

@@ -124,7 +124,7 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 		}
 	}
 
-	if _, err := p.Forward(context.Background(), "n2", Write{Key: "k"}); !errors.Is(err, store.ErrNotMember) ||
+	if _, err := p.Forward(context.Background(), "n2", store.Write{Key: "k"}); !errors.Is(err, store.ErrNotMember) ||
 		!store.Definite(err) {
 		t.Errorf("forward of one that was removed: %v; want a definite ErrNotMember", err)
 	}
@@ -145,7 +145,7 @@ func TestRemovedNodeIsRefusedAndItsRepliesIgnored(t *testing.T) {
 
 	own = placement.New(before)
 	p.opts.Placement = own
-	if _, err := p.Forward(context.Background(), "n2", Write{Key: "k"}); err == nil || store.Definite(err) {
+	if _, err := p.Forward(context.Background(), "n2", store.Write{Key: "k"}); err == nil || store.Definite(err) {
 		t.Errorf("a write that it has done meanwhile: %v; want an unknown outcome", err)
 	}
 }
@@ -171,7 +171,7 @@ func TestNodeRefusesCallsForAnotherID(t *testing.T) {
 	p.opts.Dial = func(id store.NodeID) grpc.ClientConnInterface { return Speaking(dial(id), Current, id) }
 	calls := replicaCalls(p)
 	calls["forward"] = func() error {
-		_, err := p.Forward(context.Background(), "n2", Write{Key: "k"})
+		_, err := p.Forward(context.Background(), "n2", store.Write{Key: "k"})
 		return err
 	}
 

@@ -105,7 +105,7 @@ func TestOnlyValidRequestIDsAreAdopted(t *testing.T) {
 	}
 
 	var conn headerConn
-	if err := rpc.Requesting(&conn).Invoke(store.WithRequest(t.Context(), "r7"),
+	if err := rpc.WithHeaders(&conn).Invoke(store.WithRequest(t.Context(), "r7"),
 		"/service/method", nil, nil); err != nil {
 		t.Fatal(err)
 	}

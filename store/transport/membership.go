@@ -3,6 +3,7 @@ package transport
 import (
 	"context"
 
+	"cartwheel/store/admin"
 	"cartwheel/store/membership"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/rpc"
@@ -11,12 +12,12 @@ import (
 
 // Membership is the part of the Admin service that is about the members of the cluster.
 type Membership interface {
-	Members(ctx context.Context) (Members, error)
-	Stage(ctx context.Context, wishes []membership.Wish) (Plan, error)
-	Plan(ctx context.Context) (Plan, error)
+	Members(ctx context.Context) (admin.Members, error)
+	Stage(ctx context.Context, wishes []membership.Wish) (admin.Plan, error)
+	Plan(ctx context.Context) (admin.Plan, error)
 	Commit(ctx context.Context, number uint64) (transition.Stamp, error)
 	Abort(ctx context.Context, number uint64) (uint64, error)
-	Transfers(ctx context.Context) (Transfers, error)
+	Transfers(ctx context.Context) (admin.Transfers, error)
 }
 
 func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*storepb.MembersReply, error) {
@@ -28,7 +29,7 @@ func (a adminServer) Members(ctx context.Context, _ *storepb.MembersRequest) (*s
 
 func (a adminServer) Stage(ctx context.Context, r *storepb.StageRequest) (*storepb.PlanReply, error) {
 	return runHandler(a.s, func() (*storepb.PlanReply, error) {
-		p, err := a.s.Membership.Stage(ctx, WishesFromProto(r.GetWishes()))
+		p, err := a.s.Membership.Stage(ctx, rpc.WishesFromProto(r.GetWishes()))
 		return rpc.PlanToProto(p), err
 	})
 }

@@ -6,7 +6,6 @@ import (
 	"fmt"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/rpc"
 	"cartwheel/store/storage"
@@ -26,7 +25,7 @@ func (p peerServer) Forward(ctx context.Context, r *storepb.ForwardRequest) (*st
 		if p.s.Placement.Now().Fenced(store.NodeID(from)) {
 			return nil, fmt.Errorf("forward from %s, which was removed: %w", from, store.ErrNotMember)
 		}
-		var w coordinator.Write
+		var w store.Write
 		var err error
 		switch {
 		case r.GetPut() != nil:

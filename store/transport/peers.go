@@ -10,7 +10,6 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
 	"cartwheel/store/ring"
 	"cartwheel/store/ring/transition"
 	"cartwheel/store/rpc"
@@ -162,7 +161,7 @@ func (p *Peers) merge(ctx context.Context, at transition.Stamp, to store.NodeID,
 }
 
 // Forward asks another node to coordinate a write.
-func (p *Peers) Forward(ctx context.Context, to store.NodeID, w coordinator.Write) (res store.WriteResult, err error) {
+func (p *Peers) Forward(ctx context.Context, to store.NodeID, w store.Write) (res store.WriteResult, err error) {
 	// If the client's own short deadline ends, the peer is not to blame. So turn the deadline into
 	// a cancellation, which the detector does not count.
 	fctx, cancel := context.WithCancel(context.WithoutCancel(ctx))

@@ -13,11 +13,10 @@ import (
 	"google.golang.org/grpc/metadata"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
+	"cartwheel/store/admin"
 	"cartwheel/store/internal/option"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
-	"cartwheel/store/storage"
 	"cartwheel/store/storepb"
 	"cartwheel/store/version"
 )
@@ -25,8 +24,8 @@ import (
 // A Coordinator serves requests of clients, and those that other nodes forward.
 type Coordinator interface {
 	Get(ctx context.Context, key store.Key, o store.ReadOptions) (store.ReadResult, error)
-	Write(ctx context.Context, w coordinator.Write) (store.WriteResult, error)
-	Forwarded(ctx context.Context, w coordinator.Write) (store.WriteResult, error)
+	Write(ctx context.Context, w store.Write) (store.WriteResult, error)
+	Forwarded(ctx context.Context, w store.Write) (store.WriteResult, error)
 }
 
 // Local is the part of this node's storage that other nodes may use.
@@ -47,13 +46,13 @@ type Local interface {
 
 // An Inspector answers operators' questions about this node.
 type Inspector interface {
-	Copy(ctx context.Context, key store.Key) (Copy, error)
-	Hints(ctx context.Context) ([]storage.HintStat, error)
-	Status(ctx context.Context) (Status, error)
+	Copy(ctx context.Context, key store.Key) (admin.Copy, error)
+	Hints(ctx context.Context) ([]admin.HintStat, error)
+	Status(ctx context.Context) (admin.Status, error)
 	// Trees describes the hash trees. With check it first compares them with the records.
-	Trees(ctx context.Context, check bool) (TreeReport, error)
+	Trees(ctx context.Context, check bool) (admin.TreeReport, error)
 	// Drain makes the node refuse new requests of clients, or ends that, and returns the progress.
-	Drain(ctx context.Context, draining bool) (Drain, error)
+	Drain(ctx context.Context, draining bool) (admin.Drain, error)
 }
 
 // Services are the parts of a node that a server needs. All fields down to Reaper are required.
@@ -238,9 +237,9 @@ func withOutcomeTrailer(ctx context.Context) func(*storepb.PutReply, error) (*st
 // serveWrite serves a write, or returns decodeErr, the error from decoding its request.
 func serveWrite(
 	ctx context.Context,
-	w coordinator.Write,
+	w store.Write,
 	decodeErr error,
-	serve func(context.Context, coordinator.Write) (store.WriteResult, error),
+	serve func(context.Context, store.Write) (store.WriteResult, error),
 ) (*storepb.PutReply, error) {
 	if decodeErr != nil {
 		return nil, decodeErr

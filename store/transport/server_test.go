@@ -18,7 +18,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"cartwheel/store"
-	"cartwheel/store/coordinator"
 	"cartwheel/store/merkle"
 	"cartwheel/store/placement"
 	"cartwheel/store/ring"
@@ -82,11 +81,11 @@ func (f fakeCoordinator) Get(ctx context.Context, _ store.Key, _ store.ReadOptio
 	return store.ReadResult{}, f.work(ctx)
 }
 
-func (f fakeCoordinator) Write(ctx context.Context, _ coordinator.Write) (store.WriteResult, error) {
+func (f fakeCoordinator) Write(ctx context.Context, _ store.Write) (store.WriteResult, error) {
 	return store.WriteResult{}, f.work(ctx)
 }
 
-func (f fakeCoordinator) Forwarded(ctx context.Context, w coordinator.Write) (store.WriteResult, error) {
+func (f fakeCoordinator) Forwarded(ctx context.Context, w store.Write) (store.WriteResult, error) {
 	return store.WriteResult{Siblings: []store.Sibling{{
 		Value: w.Value, WriteID: w.WriteID,
 		Tombstone: w.Tombstone,
@@ -272,7 +271,7 @@ func TestPeersReachTheServer(t *testing.T) {
 	}
 
 	for _, tombstone := range []bool{false, true} {
-		w := Write{Key: "k", WriteID: store.WriteID{5}, Tombstone: tombstone}
+		w := store.Write{Key: "k", WriteID: store.WriteID{5}, Tombstone: tombstone}
 		if !tombstone {
 			w.Value = []byte("milk")
 		}
@@ -437,7 +436,7 @@ func TestCallResultsAreReportedToDetector(t *testing.T) {
 
 				for _, call := range []func() error{
 					func() error { _, err := p.Get(ctx, currentStamp(p), "n2", "k"); return err },
-					func() error { _, err := p.Forward(ctx, "n2", Write{Key: "k"}); return err },
+					func() error { _, err := p.Forward(ctx, "n2", store.Write{Key: "k"}); return err },
 				} {
 					err := call()
 					if (err == nil) != (c.name == "an answer") {
@@ -464,7 +463,7 @@ func TestShortClientDeadlineIsNoPeerFailure(t *testing.T) {
 		ctx, cancel := context.WithTimeout(context.Background(), 5*time.Millisecond)
 		defer cancel()
 		began := time.Now()
-		_, err := p.Forward(ctx, "n2", Write{Key: "k"})
+		_, err := p.Forward(ctx, "n2", store.Write{Key: "k"})
 		if err == nil || store.Definite(err) || time.Since(began) != 5*time.Millisecond {
 			t.Errorf("got %v after %v, want an indefinite error after 5ms", err, time.Since(began))
 		}
@@ -497,7 +496,7 @@ func TestGarbledReplyLeavesAForwardedWriteUnknown(t *testing.T) {
 			return garblingConn{}
 		},
 	})
-	_, err := p.Forward(context.Background(), "n2", Write{Key: "k"})
+	_, err := p.Forward(context.Background(), "n2", store.Write{Key: "k"})
 	if err == nil || store.Definite(err) {
 		t.Errorf("got %v, which is definite: %t; want an indefinite error", err, store.Definite(err))
 	}

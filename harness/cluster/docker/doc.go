@@ -13,7 +13,6 @@
 // clean-up: [Clean] restores the node before it removes the sidecar.
 //
 // Faults come from package inject, which runs its commands in the host container or the sidecar.
-// [Network] and [Shell] offer the same faults to other backends.
 //
 // Everything goes through the Engine API and ports published on the loopback address. The local
 // machine is not changed, and an engine in a virtual machine works too.

@@ -9,9 +9,10 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/nemesis/inject"
 )
 
-// Other backends supply only an Opener for each node. Here plain containers are their sites.
+// Other backends supply only an inject.Opener for each node. Here plain containers are their sites.
 func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	needEngine(t)
 	ctx := t.Context()
@@ -24,20 +25,21 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 	mustSucceed(t, withTemporaryRun(ctx, cli, image, "sites", func(p *podFactory) (err error) {
 		p.network, p.subnet, err = createNetwork(ctx, cli, p.opts.Run, "", p.labels, netip.Prefix{})
 		mustSucceed(t, err)
-		var sites []Site
+		var sites []inject.Site
 		for i, n := range []harness.NodeID{"a", "b", "c"} {
 			self := peer{n, hostAddress(p.subnet, i)}
 			id, err := p.startSidecar(ctx, n, "host", p.hostSpec(self))
 			mustSucceed(t, err)
-			sites = append(sites, Site{Address: self.address, Shell: NewShell(containerOpener(cli, id))})
+			shell := inject.NewShell(containerOpener(cli, id), nil)
+			sites = append(sites, inject.Site{Address: self.address, Shell: shell})
 		}
-		w, err := NewNetwork(ctx, NetworkOptions{
+		w, err := inject.NewNetwork(ctx, inject.NetworkOptions{
 			Sites: sites[:2], Port: chatterPort, Clients: p.gateway(), Logger: logger(t),
 		})
 		mustSucceed(t, err)
 		defer w.Close()
 		there, back := harness.Link{From: "n1", To: "n2"}, harness.Link{From: "n2", To: "n1"}
-		send := func(from, to Site) {
+		send := func(from, to inject.Site) {
 			_, err := from.Shell.Script(ctx, `echo x >"/dev/udp/$1/7000"`, to.Address.String())
 			mustSucceed(t, err)
 		}
@@ -71,7 +73,8 @@ func TestNetworkNeedsOnlyAnOpener(t *testing.T) {
 				return got[there] > 0, fmt.Sprint(got, err)
 			})
 		}
-		rules, err := sites[2].Shell.Script(ctx, RemoveRulesScript()+"\niptables-nft-save || iptables-legacy-save")
+		rules, err := sites[2].Shell.Script(ctx,
+			inject.RemoveRulesScript()+"\niptables-nft-save || iptables-legacy-save")
 		if err != nil || strings.Contains(rules, "CARTWHEEL") {
 			t.Errorf("after the rules were removed: got %q, %v; want no CARTWHEEL chain", rules, err)
 		}

@@ -8,8 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/client"
-	"cartwheel/store/transport"
 )
 
 // Audit makes a node compare its hash trees with its records, and asks what else it has noticed
@@ -146,7 +146,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 		})
 	}
 
-	alike := !slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool {
+	alike := !slices.ContainsFunc(m.Nodes, func(s admin.MemberState) bool {
 		return s.Zone != m.Nodes[0].Zone || s.Capacity != m.Nodes[0].Capacity
 	})
 	least, most := len(l.Partitions), 0
@@ -172,7 +172,7 @@ func layoutViolations(l client.Layout, m client.Members, gone []store.NodeID) (o
 
 	// A node may still be a member if its leave has not settled, or lost to a concurrent change.
 	for _, n := range gone {
-		isMember := slices.ContainsFunc(m.Nodes, func(s transport.MemberState) bool { return s.ID == n })
+		isMember := slices.ContainsFunc(m.Nodes, func(s admin.MemberState) bool { return s.ID == n })
 		if len(m.Live) == 1 && !isMember && !slices.Contains(m.Removed, n) {
 			out = append(out, harness.Flaw{
 				Kind: harness.ForgottenMember, Count: 1,

@@ -6,26 +6,25 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/client"
 	"cartwheel/store/ring"
-	"cartwheel/store/storage"
-	"cartwheel/store/transport"
 )
 
 func TestNodeFindingsBecomeViolations(t *testing.T) {
 	for _, c := range []struct {
 		name     string
 		counters map[string]uint64
-		check    *storage.TreeCheck
+		check    *admin.TreeCheck
 		want     map[string]int
 	}{
-		{name: "all is well", check: &storage.TreeCheck{Keys: 9}},
+		{name: "all is well", check: &admin.TreeCheck{Keys: 9}},
 		{name: "not checked"},
 		{
-			name: "trees", check: &storage.TreeCheck{Leaves: 1, Orphans: 2, Trees: 3},
+			name: "trees", check: &admin.TreeCheck{Leaves: 1, Orphans: 2, Trees: 3},
 			want: map[string]int{harness.TreeDrift: 6},
 		},
-		{name: "records", check: &storage.TreeCheck{Damaged: 4}, want: map[string]int{harness.DamagedRecord: 4}},
+		{name: "records", check: &admin.TreeCheck{Damaged: 4}, want: map[string]int{harness.DamagedRecord: 4}},
 		{
 			name: "noticed before", counters: map[string]uint64{
 				"tree_drift":      5,
@@ -98,13 +97,13 @@ func TestPausedNodeMayWasteCalls(t *testing.T) {
 func TestLayoutInvariants(t *testing.T) {
 	members := []store.Member{{ID: "n1"}, {ID: "n2"}, {ID: "n3"}}
 	known := func(capacity int) (m client.Members) {
-		m.Live, m.Removed = make([]transport.LiveVersion, 1), []store.NodeID{"n4"}
+		m.Live, m.Removed = make([]admin.LiveVersion, 1), []store.NodeID{"n4"}
 		for i, s := range members {
 			r := ring.Role{Member: s, Capacity: 1}
 			if i == 0 {
 				r.Capacity = capacity
 			}
-			m.Nodes = append(m.Nodes, transport.MemberState{Role: r})
+			m.Nodes = append(m.Nodes, admin.MemberState{Role: r})
 		}
 		return m
 	}

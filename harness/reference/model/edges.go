@@ -71,7 +71,7 @@ func (k *keysEpisode) fillSiblingsThenMerge(ctx context.Context) error {
 
 // putWithoutWriteID writes through raw gRPC, without write ids, as programs in other languages may.
 func (k *keysEpisode) putWithoutWriteID(ctx context.Context) error {
-	kv, name := storepb.NewKVClient(rpc.Requesting(k.link)), k.keys[0].name
+	kv, name := storepb.NewKVClient(rpc.WithHeaders(k.link)), k.keys[0].name
 	request := func() context.Context { return store.WithRequest(ctx, fmt.Sprint(k.Uint32())) }
 	var trailer metadata.MD
 	_, err := kv.Delete(request(), rpc.DeleteRequest(store.Write{Key: name}), grpc.Trailer(&trailer))

@@ -15,13 +15,13 @@ import (
 	"google.golang.org/grpc"
 
 	"cartwheel/store"
+	"cartwheel/store/admin"
 	"cartwheel/store/build"
 	"cartwheel/store/client"
 	"cartwheel/store/merkle"
 	"cartwheel/store/node"
 	"cartwheel/store/ring"
 	"cartwheel/store/rpc"
-	"cartwheel/store/storage"
 )
 
 // startCluster starts three nodes on loopback. Their advertised addresses are unreachable, like
@@ -372,15 +372,15 @@ func closedAddress(t *testing.T) string {
 
 // Only the trees of owners that answered are compared.
 func TestTreesOfOwnersAreCompared(t *testing.T) {
-	answer := func(id store.NodeID, err error, trees ...storage.TreeStat) memberResponse[client.TreeReport] {
+	answer := func(id store.NodeID, err error, trees ...admin.TreeStat) memberResponse[client.TreeReport] {
 		return memberResponse[client.TreeReport]{
 			member: store.Member{ID: id},
 			answer: client.TreeReport{Node: id, Trees: trees}, err: err,
 		}
 	}
 
-	tree := func(p ring.Partition, root byte) storage.TreeStat {
-		return storage.TreeStat{Partition: p, Root: merkle.Sum{root}, Keys: int(root)}
+	tree := func(p ring.Partition, root byte) admin.TreeStat {
+		return admin.TreeStat{Partition: p, Root: merkle.Sum{root}, Keys: int(root)}
 	}
 	got := compareTrees([]memberResponse[client.TreeReport]{
 		answer("a", nil, tree(1, 1), tree(2, 1), tree(4, 1)),
