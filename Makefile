@@ -96,7 +96,7 @@ test-race: go ## run the slow tests, and test concurrent code with the race dete
 
 .PHONY: test-replay
 test-replay: go ## check that SEEDS simulated runs repeat exactly, and that none leaks goroutines
-	CARTWHEEL_REPLAY_SEEDS=$(or $(SEEDS),200) CARTWHEEL_BUBBLES=1000 go test ./harness/suite \
+	CARTWHEEL_REPLAY_SEEDS=$(or $(SEEDS),200) CARTWHEEL_BUBBLES=1000 go test ./harness/search/replay \
 		-count=1 $(unlimited) -v -run 'OnAnyNumberOfProcessors|LeaveNoGoroutines'
 
 .PHONY: test-ties

@@ -47,7 +47,7 @@
 //     schedules, doctor and reports know it from here on. Seeds of "--nemesis all" then plan other
 //     faults than before; a stored run keeps its schedule.json.
 //  3. harness/effect.go: what its faults do, such as restarting nodes.
-//  4. harness/suite/fault_support_test.go: a row that says which clusters have it, then
+//  4. harness/launch/fault_support_test.go: a row that says which clusters have it, then
 //     "make golden".
 //
 // If no capability of a cluster fits, declare one in harness/cluster.go and implement it in

@@ -20,7 +20,7 @@ import (
 )
 
 // attachCluster returns the externally managed nodes, or nil. It changes nothing.
-func (j job) attachCluster(ctx context.Context, s target.Store) (c harness.Cluster, err error) {
+func (j Job) attachCluster(ctx context.Context, s target.Store) (c harness.Cluster, err error) {
 	switch {
 	case j.hasExternalNodes() && j.Image != "":
 		err = errors.New("--image is for nodes that the run starts: leave it out")

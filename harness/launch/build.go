@@ -10,8 +10,7 @@ import (
 
 // BuildStore builds or pulls the images on which a run would start its nodes. It returns the store
 // and the image of its nodes. Like [Survey], it may start a compose file as a trial.
-func BuildStore(ctx context.Context, t engine.Test, env Env) (_ target.Store, image string, err error) {
-	j := job{t, env}
+func BuildStore(ctx context.Context, j Job) (_ target.Store, image string, err error) {
 	secrets, err := j.secrets()
 	if err != nil {
 		return target.Store{}, "", err

@@ -17,11 +17,11 @@ var errInspected = errors.New("the run only checked its client")
 // WithClient starts the store of a test, and stops it again after a call of try in place of the
 // load. try gets what package rules needs to check the store's client at the first node.
 func WithClient(
-	ctx context.Context, t engine.Test, env Env,
+	ctx context.Context, j Job,
 	try func(context.Context, bridge.Options, bridge.Hello, rules.Claims) error,
 ) error {
-	t.Nemesis = engine.NoNemesis
-	p, err := job{t, env}.resolveAfterTrialStart(ctx)
+	j.Nemesis = engine.NoNemesis
+	p, err := j.resolveAfterTrialStart(ctx)
 	if err != nil {
 		return err
 	}

@@ -27,13 +27,16 @@ func Simulated(cluster string) bool {
 	return cluster == sim.World || cluster == sim.WorldGRPC || cluster == sim.WorldTies
 }
 
+// IsDeterministic reports whether a seed always gives the same history on the named cluster.
+func IsDeterministic(cluster string) bool { return cluster == sim.World || cluster == sim.WorldGRPC }
+
 // Clusters lists the names that a test's cluster may have.
 func Clusters() []string {
 	return []string{"docker", sim.World, sim.WorldGRPC, sim.WorldTies, KubernetesCluster}
 }
 
 // checkStartable returns nil if a run can start the store on the job's kind of cluster.
-func (j job) checkStartable(s target.Store) error {
+func (j Job) checkStartable(s target.Store) error {
 	switch {
 	case j.Cluster != "" && !slices.Contains(Clusters(), j.Cluster):
 		return engine.Invalidf("there is no cluster %q, only %s", j.Cluster, strings.Join(Clusters(), ", "))

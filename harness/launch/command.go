@@ -3,7 +3,6 @@ package launch
 import (
 	"cmp"
 	"path/filepath"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -25,8 +24,7 @@ func ProgramPathFrom(name, dir string) string {
 
 // CommandLine returns the command line that repeats a run from the same working directory. A run
 // that a program built from Go values has none.
-func CommandLine(t engine.Test, env Env) string {
-	j := job{t, env}
+func (j Job) CommandLine() string {
 	if j.Store != nil || j.There != nil {
 		return ""
 	}
@@ -43,7 +41,7 @@ func CommandLine(t engine.Test, env Env) string {
 		j.Overlay = "" // a temporary file
 	}
 
-	for _, word := range Arguments(j.Test, env) {
+	for _, word := range j.Arguments() {
 		words = append(words, plaintext.ShellWord(word))
 	}
 	if j.Mutant != "" {
@@ -54,10 +52,9 @@ func CommandLine(t engine.Test, env Env) string {
 
 // Arguments returns the command line of a run without the program's name, its defaults and the
 // results directory.
-func Arguments(t engine.Test, env Env) []string {
-	j := job{t, env}
+func (j Job) Arguments() []string {
 	usual := j.placeholderStore().Info() // defaults known without reading a target file
-	t = t.WithDefaults(usual)
+	t := j.WithDefaults(usual)
 	if j.hasDefaultTarget() {
 		t.Target = ""
 	}
@@ -70,16 +67,16 @@ func Arguments(t engine.Test, env Env) []string {
 
 	words := []string{"test"}
 	for _, o := range option.Table {
-		for _, value := range o.Values(&t) {
-			flag, isBool := o, o.FieldInTest(&t).Kind() == reflect.Bool
-			if o.TestField == "Settings" && usual.SettingFlags {
+		for _, value := range o.Values(t) {
+			flag := o
+			if o.Name == "set" && usual.SettingFlags {
 				// A setting's own flag cannot express its zero value; --set can.
 				name, given, _ := strings.Cut(value, "=")
-				if own, _ := option.Lookup(name); own.Setting && given != own.Unset {
-					flag, isBool, value = own, own.Unset == "false", given
+				if own, _ := option.Lookup(name); own.Setting && given != own.Unset() {
+					flag, value = own, given
 				}
 			}
-			words = append(words, flag.Arguments(value, isBool)...)
+			words = append(words, flag.Arguments(value)...)
 		}
 	}
 	return words
@@ -88,7 +85,7 @@ func Arguments(t engine.Test, env Env) []string {
 // CommandRequirements lists what somebody else would need to run the command of a test: local
 // files, programs, nodes and secrets.
 func CommandRequirements(t engine.Test) (all []string) {
-	j := job{Test: t}
+	j := Job{Test: t}
 	if j.isFileTarget() {
 		all = append(all, j.Target)
 	}
@@ -105,7 +102,7 @@ func CommandRequirements(t engine.Test) (all []string) {
 	if j.hasExternalNodes() {
 		all = append(all, "running nodes: "+cmp.Or(j.NodesAt, j.SSH, strings.Join(j.Attach, ", ")))
 	}
-	if strings.Contains(CommandLine(t, Env{}), secret.EnvPrefix) {
+	if strings.Contains(j.CommandLine(), secret.EnvPrefix) {
 		all = append(all, "values for the variables in the command")
 	}
 	return slices.DeleteFunc(append(all, j.Client), func(s string) bool { return s == "" })

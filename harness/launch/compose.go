@@ -16,7 +16,7 @@ import (
 )
 
 // composeFiles returns the paths of the job's compose files.
-func (j job) composeFiles() (files []string) {
+func (j Job) composeFiles() (files []string) {
 	for _, name := range j.Compose {
 		if !filepath.IsAbs(name) {
 			name = filepath.Join(j.Dir, name)
@@ -30,7 +30,7 @@ func usesCompose(s target.Store) bool { return s.Pods != nil && s.Pods.Composed 
 
 // withComposeNodes returns the store with the nodes of its compose files or the job's, if there are
 // any. Those of a target file are read again, because flags may resolve what was wrong with them.
-func (j job) withComposeNodes(s target.Store) (_ target.Store, err error) {
+func (j Job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 	starts := len(j.Compose) > 0 || usesCompose(s) && !j.hasExternalNodes()
 	chooses := len(j.Services)+len(j.Without) > 0 || j.Data != ""
 	singleNode := s.Nodes == 1 && !usesCompose(s)
@@ -69,12 +69,12 @@ func (j job) withComposeNodes(s target.Store) (_ target.Store, err error) {
 
 // needsComposeTrialStart reports whether the store's nodes are not known until its compose file has
 // been started.
-func (j job) needsComposeTrialStart(s target.Store) bool {
+func (j Job) needsComposeTrialStart(s target.Store) bool {
 	return !j.hasExternalNodes() && usesCompose(s) && s.Pods.Trial != nil
 }
 
-// resolveAfterTrialStart is [job.resolve], after a trial start of a compose file that needs one.
-func (j job) resolveAfterTrialStart(ctx context.Context) (preparedJob, error) {
+// resolveAfterTrialStart is [Job.resolve], after a trial start of a compose file that needs one.
+func (j Job) resolveAfterTrialStart(ctx context.Context) (preparedJob, error) {
 	p, err := j.resolve(ctx)
 	if err != nil || !j.needsComposeTrialStart(p.store) {
 		return p, err

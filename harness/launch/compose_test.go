@@ -38,7 +38,7 @@ func TestFlagsApplyToTheComposeFileOfATargetOrAreRefused(t *testing.T) {
 		{harness.Where{Attach: []string{"p"}}, "<nil>"},
 		{harness.Where{Target: "redis:7", Compose: []string{"."}}, "the version of --target"},
 	} {
-		var j job
+		var j Job
 		if j.Where, j.Dir = c.flags, dir; j.Target == "" {
 			j.Target = "t.yaml"
 		}

@@ -25,48 +25,40 @@ const KubernetesCluster = "k8s"
 // container.
 const podsFaultLimit = 6 * time.Minute
 
-// Kubernetes provides the nodes of a run, and has a pod next to them call [Run] with [Env.Pods].
+// Kubernetes provides the nodes of a run, and has a pod next to them call [Run] with [Env.Pods]. It
+// is a value, so that other programs need not link a Kubernetes client.
 type Kubernetes func(context.Context, Order) (harness.Result, error)
 
 // An Order is a run for [Kubernetes]. Its test has the values of its secrets.
 type Order struct {
-	Test  engine.Test
-	Env   Env
+	Job   Job
 	Store docker.Options // how to start the store; for running pods only its Port, or 0
 	Files []string       // words of the settings that may name files which the run reads
-}
-
-type kubernetesContextKey struct{}
-
-// WithKubernetes returns a context in which runs can use Kubernetes.
-func WithKubernetes(ctx context.Context, k Kubernetes) context.Context {
-	return context.WithValue(ctx, kubernetesContextKey{}, k)
 }
 
 // ErrNoKubernetes is the error of a run that cannot be handed to Kubernetes.
 var ErrNoKubernetes = errors.New(
 	"only \"cartwheel test\", \"replay\" and suites with the build tag k8s can run on Kubernetes")
 
-func (j job) attachesToPods() bool {
+func (j Job) attachesToPods() bool {
 	return len(j.Attach) > 0 && strings.HasPrefix(j.Attach[0], KubernetesCluster+":")
 }
 
 // needsKubernetesDispatch reports whether the run must still be dispatched to Kubernetes.
-func (j job) needsKubernetesDispatch() bool {
+func (j Job) needsKubernetesDispatch() bool {
 	return j.Pods == nil && (j.Cluster == KubernetesCluster || j.attachesToPods())
 }
 
-// dispatchToKubernetes hands a run to the context's [Kubernetes].
-func (j job) dispatchToKubernetes(ctx context.Context) (harness.Result, error) {
+// dispatchToKubernetes hands a run to [Env.Kubernetes].
+func (j Job) dispatchToKubernetes(ctx context.Context) (harness.Result, error) {
 	o, err := j.kubernetesOrder(ctx)
 	if err != nil {
 		return engine.NotStartedResult(err)
 	}
-	play, ok := ctx.Value(kubernetesContextKey{}).(Kubernetes)
-	if !ok {
+	if j.Kubernetes == nil {
 		return engine.NotStartedResult(engine.Invalidf("%w", ErrNoKubernetes))
 	}
-	res, err := play(ctx, o)
+	res, err := j.Kubernetes(ctx, o)
 	if err != nil && res.Verdict == "" {
 		return engine.NotStartedResult(err)
 	}
@@ -74,7 +66,7 @@ func (j job) dispatchToKubernetes(ctx context.Context) (harness.Result, error) {
 }
 
 // kubernetesOrder validates the job as far as possible outside the cluster, and returns its Order.
-func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
+func (j Job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 	secrets, err := j.secrets()
 	if err == nil {
 		_, err = j.withSecretReferences(secrets, nil) // only validates: the pod conceals secrets itself
@@ -89,7 +81,7 @@ func (j job) kubernetesOrder(ctx context.Context) (_ Order, err error) {
 		j.Settings = strings.Split(secrets.ExpandReferences(strings.Join(j.Settings, ",")), ",")
 	}
 
-	o := Order{Test: j.Test, Env: j.Env, Files: []string{j.Schedule}}
+	o := Order{Job: j, Files: []string{j.Schedule}}
 	refuse := func(why string) (Order, error) { return o, engine.Invalidf("%s", why) }
 	switch {
 	case j.Capture != "" || j.Image != "" || j.Keep:

@@ -17,11 +17,11 @@ import (
 	"cartwheel/workloads/custom"
 )
 
-func (j job) hasWorkloadProgram() bool { return j.placeholderStore().IsProgram(j.Workload) }
+func (j Job) hasWorkloadProgram() bool { return j.placeholderStore().IsProgram(j.Workload) }
 
 // installWorkloadProgram installs the job's workload program, if it has one, in the store. Call
 // started with the prepared run to connect the program's log and sign the run's folder.
-func (j *job) installWorkloadProgram(
+func (j *Job) installWorkloadProgram(
 	ctx context.Context, env *engine.Env, described target.Store,
 ) (started func(*engine.Run), err error) {
 	store, thirdParty := env.Store.(thirdparty.Store)

@@ -23,7 +23,7 @@ import (
 
 // resolve validates a job and resolves its names. In the resulting test, secrets are replaced by
 // references.
-func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
+func (j Job) resolve(ctx context.Context) (p preparedJob, err error) {
 	secrets, err := j.secrets()
 	if err != nil {
 		return p, err
@@ -86,7 +86,7 @@ func (j job) resolve(ctx context.Context) (p preparedJob, err error) {
 	return p, nil
 }
 
-func (j job) newEngineEnv(secrets secret.Set) engine.Env {
+func (j Job) newEngineEnv(secrets secret.Set) engine.Env {
 	return engine.Env{
 		Faults:       j.Faults,
 		Secrets:      secrets,
@@ -100,12 +100,12 @@ func (j job) newEngineEnv(secrets secret.Set) engine.Env {
 		Journal:      j.Journal,
 		Logger:       j.Logger,
 		Note:         j.Note,
-		Command:      func(t engine.Test) string { return cmp.Or(j.Repeat, CommandLine(t, j.Env)) },
+		Command:      func(t engine.Test) string { return cmp.Or(j.Repeat, Job{t, j.Env}.CommandLine()) },
 	}
 }
 
 // probeCacheOfStore returns the part of [Env.ProbeCache] that is about the job's store, or nil.
-func (j job) probeCacheOfStore() *sync.Map {
+func (j Job) probeCacheOfStore() *sync.Map {
 	if j.ProbeCache == nil {
 		return nil
 	}
@@ -127,24 +127,24 @@ func (p preparedJob) writeStorePage(dir string, res harness.Result) error {
 	return report.WriteStorePage(dir, s, name, res.Plan.Terms)
 }
 
-func (j job) hasExternalNodes() bool {
+func (j Job) hasExternalNodes() bool {
 	return len(j.Attach) > 0 || j.NodesAt != "" || j.SSH != "" || j.There != nil
 }
 
 // usesReferenceStore reports whether the job's flags choose the reference store.
-func (j job) usesReferenceStore() bool {
+func (j Job) usesReferenceStore() bool {
 	return j.Store == nil && j.Client == "" &&
 		(j.Target == target.OwnName || j.Target == "" && !j.hasExternalNodes() && len(j.Compose) == 0)
 }
 
 // hasDefaultTarget reports whether the job needs no --target: it starts the reference store.
-func (j job) hasDefaultTarget() bool { return j.usesReferenceStore() && !j.hasExternalNodes() }
+func (j Job) hasDefaultTarget() bool { return j.usesReferenceStore() && !j.hasExternalNodes() }
 
 // placeholderStore returns a store of the job's kind, without reading a target file. It has the
 // policies and defaults of that kind, but cannot run.
-func (j job) placeholderStore() engine.Store { return newPlaceholderStore(!j.usesReferenceStore()) }
+func (j Job) placeholderStore() engine.Store { return newPlaceholderStore(!j.usesReferenceStore()) }
 
-// placeholderStoreForPlan is [job.placeholderStore] for a stored run.
+// placeholderStoreForPlan is [Job.placeholderStore] for a stored run.
 func placeholderStoreForPlan(p harness.Plan) engine.Store { return newPlaceholderStore(p.ThirdParty()) }
 
 func newPlaceholderStore(thirdParty bool) engine.Store {
@@ -155,7 +155,7 @@ func newPlaceholderStore(thirdParty bool) engine.Store {
 }
 
 // resolveTarget finds the store that a job names.
-func (j job) resolveTarget() (s target.Store, err error) {
+func (j Job) resolveTarget() (s target.Store, err error) {
 	switch {
 	case j.Store != nil:
 		s = *j.Store
@@ -175,7 +175,7 @@ func (j job) resolveTarget() (s target.Store, err error) {
 		if j.isFileTarget() && j.Dir != "" && !filepath.IsAbs(name) {
 			name = filepath.Join(j.Dir, name)
 		}
-		if s, err = target.Named(name); err != nil && !usesCompose(s) { // see [job.withComposeNodes]
+		if s, err = target.Named(name); err != nil && !usesCompose(s) { // see [Job.withComposeNodes]
 			return s, err
 		}
 	}
@@ -206,7 +206,7 @@ func (j job) resolveTarget() (s target.Store, err error) {
 
 // newEngineStore returns the engine.Store for a target description: the reference store's
 // implementation or the third-party one.
-func (j job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error) {
+func (j Job) newEngineStore(s target.Store, env engine.Env) (engine.Store, error) {
 	if s.Copies > 0 {
 		return reference.Store{
 			Name: s.Name, Nodes: s.Nodes, NodesMin: s.Least, Replicas: s.Copies, Target: s.Target,

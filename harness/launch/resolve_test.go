@@ -12,7 +12,7 @@ import (
 )
 
 func TestAttachedStoreHasItsSettingsForAttaching(t *testing.T) {
-	var j job
+	var j Job
 	j.Target, j.Attach = "riak", []string{"mine"}
 	attached, err := j.resolveTarget()
 	if got := target.Defaults(attached.Settings)["notice"]; err != nil || got != "75s" {
@@ -21,7 +21,7 @@ func TestAttachedStoreHasItsSettingsForAttaching(t *testing.T) {
 }
 
 func TestCommandFlagsRunLocallyForNodesWithoutContainers(t *testing.T) {
-	var j job
+	var j Job
 	j.Target, j.NodesAt = filepath.Join(t.TempDir(), "s.yaml"), "n1=127.0.0.1:1,n2=127.0.0.1:2"
 	const file = "{name: s, protocol: etcd, port: 1, promises: linearizable, quiescent: nodetool}"
 	if err := os.WriteFile(j.Target, []byte(file), 0o644); err != nil {
@@ -52,7 +52,7 @@ func TestProbeCacheIsSharedOnlyByRunsOfTheSameStore(t *testing.T) {
 	env := Env{ProbeCache: new(sync.Map)}
 	cacheOf := func(settings string, seed uint64) *sync.Map {
 		test := engine.Test{Where: harness.Where{Target: "etcd"}, Settings: []string{settings}, Seed: seed}
-		run, err := Prepare(t.Context(), test, env)
+		run, err := Prepare(t.Context(), Job{test, env})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -69,7 +69,7 @@ func TestProbeCacheIsSharedOnlyByRunsOfTheSameStore(t *testing.T) {
 }
 
 func TestRepairCommandMustBeAbleToRun(t *testing.T) {
-	var j job
+	var j Job
 	j.Target, j.NodesAt = filepath.Join(t.TempDir(), "s.yaml"), "n1=127.0.0.1:1,n2=127.0.0.1:2"
 	const file = "{name: s, protocol: etcd, port: 1, repair: sync, hooks: {sync: {run: admin sync, prints: done}}}"
 	if err := os.WriteFile(j.Target, []byte(file), 0o644); err != nil {

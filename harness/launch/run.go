@@ -15,19 +15,27 @@ import (
 	"cartwheel/nemesis/crashpoint"
 )
 
+// A Job is all that a run needs: the test, which the run's folder keeps, and what applies to one
+// execution of it.
+type Job struct {
+	engine.Test
+	Env
+}
+
 // Env holds the parts of a run that an [engine.Test] cannot store. All are optional.
 type Env struct {
 	Hooks
-	Store  *target.Store   // replaces the test's target
-	There  harness.Cluster // nodes that the calling program runs
-	Pods   harness.Cluster // the nodes that [Kubernetes] has provided
-	Faults []harness.Fault // if not nil, they replace the test's own
+	Store      *target.Store   // replaces the test's target
+	There      harness.Cluster // nodes that the calling program runs
+	Pods       harness.Cluster // the nodes that [Kubernetes] has provided
+	Kubernetes Kubernetes      // without it, a run cannot use Kubernetes
+	Faults     []harness.Fault // if not nil, they replace the test's own
 
 	Results string // folder for results; empty: nothing is written
 	Keep    bool   // leave the cluster running
 	Built   bool   // this program was built with the test's overlay, which a simulation needs
-	Program string // how this program is called, for [CommandLine]
-	// RepeatIn returns the command that repeats a run from its folder, in place of [CommandLine].
+	Program string // how this program is called, for [Job.CommandLine]
+	// RepeatIn returns the command that repeats a run from its folder, in place of [Job.CommandLine].
 	RepeatIn func(dir string) string
 	// ReferenceFlags are the flags that were given and that third-party stores lack.
 	ReferenceFlags []string
@@ -42,26 +50,29 @@ type Env struct {
 	OnLeaderless func()            // likewise
 }
 
-// Hooks has the fields of suite.Hooks, which documents them.
+// Hooks receive the progress of a run. All are optional.
 type Hooks struct {
-	Planned  func(p harness.Plan, dir string)
-	Progress func(p runner.Progress)
-	Note     func(text string)
-	Logger   *slog.Logger
-	Journal  io.Writer
-	Packets  func(wire.Tally)
-	Script   runner.Script
-	Repeat   string
-	Title    string
+	Planned  func(p harness.Plan, dir string) // before anything starts
+	Progress func(p runner.Progress)          // about twice a second; never concurrently
+	Note     func(text string)                // reports setup steps, such as image builds
+	Logger   *slog.Logger                     // default discards
+	Journal  io.Writer                        // receives the lines of the history as they are written
+	Packets  func(wire.Tally)                 // simulation only: network statistics
+
+	// Script replaces the workload's operations and the random faults. It cannot run on Kubernetes.
+	Script runner.Script
+	// Repeat replaces [Job.CommandLine] in the run's plan and its report.
+	Repeat string
+	Title  string // what the run shows, in one sentence, for its report
+	// Expected lists the only kinds of anomaly that a control may show; empty: any kind.
 	Expected []string
 }
 
 // Run runs a test. [engine.ErrInvalid] and [runner.ErrRefused] mean that it did not start; any other
 // error means that the harness or its cluster failed. In both cases the result holds what is known
 // of the run.
-func Run(ctx context.Context, t engine.Test, env Env) (harness.Result, error) {
-	j := job{t, env}
-	j.Scripted = env.Script != nil
+func Run(ctx context.Context, j Job) (harness.Result, error) {
+	j.Scripted = j.Script != nil
 	if j.needsKubernetesDispatch() && !j.Scripted && j.Faults == nil { // neither can be sent to a pod
 		return j.dispatchToKubernetes(ctx)
 	}
@@ -82,8 +93,8 @@ func Run(ctx context.Context, t engine.Test, env Env) (harness.Result, error) {
 }
 
 // Check validates a test without running anything.
-func Check(ctx context.Context, t engine.Test, env Env) (err error) {
-	if j := (job{t, env}); j.needsKubernetesDispatch() {
+func Check(ctx context.Context, j Job) (err error) {
+	if j.needsKubernetesDispatch() {
 		_, err = j.kubernetesOrder(ctx)
 	} else {
 		_, err = j.resolve(ctx)
@@ -92,21 +103,15 @@ func Check(ctx context.Context, t engine.Test, env Env) (err error) {
 }
 
 // Prepare returns the run that [Run] would execute. It may start a compose file as a trial.
-func Prepare(ctx context.Context, t engine.Test, env Env) (*engine.Run, error) {
-	p, err := job{t, env}.resolveAfterTrialStart(ctx)
+func Prepare(ctx context.Context, j Job) (*engine.Run, error) {
+	p, err := j.resolveAfterTrialStart(ctx)
 	return p.Run, err
-}
-
-// A job holds the arguments of [Run].
-type job struct {
-	engine.Test
-	Env
 }
 
 // A preparedJob has been validated, and lacks only its cluster.
 type preparedJob struct {
 	*engine.Run
-	job   job
+	job   Job
 	store target.Store
 }
 

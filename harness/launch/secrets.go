@@ -16,7 +16,7 @@ import (
 )
 
 // secrets returns the secrets to which the settings and commands refer, from the environment.
-func (j job) secrets() (secret.Set, error) {
+func (j Job) secrets() (secret.Set, error) {
 	set := secret.Set{}
 	err := set.Load(os.LookupEnv, strings.Join(j.Settings, ","), j.Client, j.Ready, j.Quiescent,
 		j.ReplicaRepair, j.Workload)
@@ -46,7 +46,7 @@ func rewriteCommandLine(line string, change func(words []string) []string) strin
 }
 
 // withSecretValues returns the job with secrets in place of the references in its commands.
-func (j job) withSecretValues(set secret.Set) job {
+func (j Job) withSecretValues(set secret.Set) Job {
 	for _, line := range []*string{&j.Client, &j.Ready, &j.Quiescent, &j.ReplicaRepair, &j.Workload} {
 		*line = rewriteCommandLine(*line, func(words []string) []string {
 			for i, word := range words {
@@ -62,7 +62,7 @@ var plainName = regexp.MustCompile(`^[\pL\d_.-]+$`).MatchString
 
 // withSecretReferences moves the secrets of the job into the set, and leaves references in their
 // place.
-func (j job) withSecretReferences(set secret.Set, known []target.Setting) (job, error) {
+func (j Job) withSecretReferences(set secret.Set, known []target.Setting) (Job, error) {
 	if !j.placeholderStore().Info().MayHaveSecrets { // for the reference store, "pw" is a quorum
 		return j, nil
 	}

@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/target/thirdparty"
 )
 
-func (j job) shell(c harness.Cluster) target.Shell {
+func (j Job) shell(c harness.Cluster) target.Shell {
 	if shell, ok := c.(target.Shell); ok {
 		return shell
 	}
@@ -22,7 +22,7 @@ func (j job) shell(c harness.Cluster) target.Shell {
 // withRunnableCommands returns the store without the commands that cannot run in this shell.
 // Commands from a target file were written for a container, and a built-in store's ready command
 // works only on nodes that the run started.
-func (j job) withRunnableCommands(s target.Store, shell target.Shell) target.Store {
+func (j Job) withRunnableCommands(s target.Store, shell target.Shell) target.Store {
 	_, local := shell.(localShell)
 	if j.Ready == "" && (local || j.Store == nil && !j.isFileTarget() && s.Pods != nil) {
 		s.Ready = nil

@@ -14,7 +14,7 @@ import (
 )
 
 // sshCluster returns the cluster that --ssh names, still without the commands of its store.
-func (j job) sshCluster(ctx context.Context, port int) (*ssh.Cluster, error) {
+func (j Job) sshCluster(ctx context.Context, port int) (*ssh.Cluster, error) {
 	switch {
 	case j.SSH == "":
 		return nil, errors.New("--ssh-config needs the hosts, as in --ssh n1=USER@HOST,n2=USER@HOST")
@@ -51,8 +51,7 @@ func (j job) sshCluster(ctx context.Context, port int) (*ssh.Cluster, error) {
 
 // Hosts returns the cluster that a test with --ssh would run on, without starting it, and its
 // store. The test need not name a store.
-func Hosts(ctx context.Context, t engine.Test, env Env) (_ harness.Cluster, store target.Store, err error) {
-	j := job{t, env}
+func Hosts(ctx context.Context, j Job) (_ harness.Cluster, store target.Store, err error) {
 	if j.Target != "" {
 		if store, err = j.resolveTarget(); err != nil {
 			return nil, store, engine.Invalidf("%w", err)

@@ -22,13 +22,13 @@ import (
 )
 
 // isFileTarget reports whether the target is a file, as opposed to a built-in store.
-func (j job) isFileTarget() bool {
+func (j Job) isFileTarget() bool {
 	name, _ := target.Split(j.Target)
 	return j.Target != "" && !target.IsBuiltin(name)
 }
 
 // storeLocation returns where the store is, with the folder that a replay needs to find its files.
-func (j job) storeLocation() harness.Where {
+func (j Job) storeLocation() harness.Where {
 	w := j.Where
 	local := j.NodesAt != "" && j.Ready+j.Quiescent+j.ReplicaRepair != "" || j.SSHConfig != "" || len(j.Compose) > 0 ||
 		slices.ContainsFunc(j.Settings, func(setting string) bool {
@@ -75,7 +75,7 @@ func LoadStoredTest(dir string, p harness.Plan, env Env) (engine.Test, error) {
 	}
 
 	t.Overlay, t.Mutant, t.Capture, t.Schedule = "", "", "", ""
-	j := job{t, env}
+	j := Job{t, env}
 	// Use the current code, unless an upgrade names both versions.
 	if j.placeholderStore().Info().FromSource && !j.hasExternalNodes() && j.UpgradeFrom == "" {
 		j.Image = ""
@@ -139,7 +139,7 @@ func testFromPlan(p harness.Plan) (t engine.Test, err error) {
 
 // locateTargetAndPrograms locates the target file and programs of a stored run: in the current
 // directory, which may be another checkout, or else in dir, the run's original one.
-func (j job) locateTargetAndPrograms(dir string) (job, error) {
+func (j Job) locateTargetAndPrograms(dir string) (Job, error) {
 	if dir == "" || dir == workingDir() {
 		return j, j.checkFilesExist()
 	}
@@ -159,7 +159,7 @@ func (j job) locateTargetAndPrograms(dir string) (job, error) {
 
 // namesFileOnlyIn reports whether a command or a setting names a file that is in dir, but not in
 // the current directory, as in "python3 client.py".
-func (j job) namesFileOnlyIn(dir string) bool {
+func (j Job) namesFileOnlyIn(dir string) bool {
 	names := []string{j.SSHConfig}
 	for _, line := range []string{j.Client, j.Workload, j.Ready, j.Quiescent, j.ReplicaRepair} {
 		words, _ := bridge.Split(line) // an error is reported where the line is used
@@ -180,7 +180,7 @@ func (j job) namesFileOnlyIn(dir string) bool {
 }
 
 // noteIfFromOtherDir says whose files a stored run gets, if it was made in another directory.
-func (j job) noteIfFromOtherDir(p harness.Plan) {
+func (j Job) noteIfFromOtherDir(p harness.Plan) {
 	switch dir := p.Terms.Where.Dir; {
 	case j.Note == nil || dir == "" || dir == workingDir():
 	case j.Dir == "":
@@ -192,7 +192,7 @@ func (j job) noteIfFromOtherDir(p harness.Plan) {
 
 // checkFilesExist returns nil if the file that describes the store and the user's programs are
 // there.
-func (j job) checkFilesExist() error {
+func (j Job) checkFilesExist() error {
 	if j.Dir != "" {
 		if _, err := os.Stat(j.Dir); err != nil {
 			return engine.Invalidf("%w", err)

@@ -76,8 +76,7 @@ type FaultChoice struct {
 // Survey finds out which workloads and faults a target supports. It builds images, and may start a
 // compose file as a trial. The workload "all" stands for every supported one. The test's nemeses
 // limit the faults. Naming an unsupported workload or fault is an error.
-func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o Offer, err error) {
-	j := job{t, env}
+func Survey(ctx context.Context, j Job, workloads []string) (o Offer, err error) {
 	j.Results = ""
 	o.Traits = make(map[string]Traits)
 	if o.Workloads, err = j.supportedWorkloads(ctx, workloads, o.Traits); err != nil {
@@ -95,7 +94,7 @@ func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o 
 		return o, err
 	}
 
-	o.Store, o.Arguments = strings.Join(j.Attach, ","), Arguments(hidden.Test, env)[1:]
+	o.Store, o.Arguments = strings.Join(j.Attach, ","), hidden.Arguments()[1:]
 	j.Workload = o.Workloads[0]
 	if j.needsKubernetesDispatch() { // only the pod that runs the test can ask the cluster
 		for kind, names := range engine.ParseNemesisList(j.Nemesis) {
@@ -148,7 +147,7 @@ func Survey(ctx context.Context, t engine.Test, env Env, workloads []string) (o 
 
 // withStrongestValuesFirst moves the values of settings under which a store promises no stale reads
 // to the front. A run checks more with them.
-func (j job) withStrongestValuesFirst(ctx context.Context, values map[string][]string) map[string][]string {
+func (j Job) withStrongestValuesFirst(ctx context.Context, values map[string][]string) map[string][]string {
 	sorted := map[string][]string{}
 	for name, list := range values {
 		var strong, weak []string
@@ -166,7 +165,7 @@ func (j job) withStrongestValuesFirst(ctx context.Context, values map[string][]s
 
 // rulesOutStaleReads reports whether the store's model does that with a setting. If the setting is
 // refused, the run that has it will say so.
-func (j job) rulesOutStaleReads(ctx context.Context, setting string) bool {
+func (j Job) rulesOutStaleReads(ctx context.Context, setting string) bool {
 	j.Settings, j.Nemesis, j.Hooks = append([]string{setting}, j.Settings...), engine.NoNemesis, Hooks{}
 	p, err := j.resolve(ctx)
 	if err != nil {
@@ -189,7 +188,7 @@ func (p preparedJob) storeImageID(ctx context.Context) string {
 
 // withWorkloadsAndSecretReferences returns the job with the workloads as one list, and references
 // in place of its secrets.
-func (j job) withWorkloadsAndSecretReferences(workloads []string) (job, error) {
+func (j Job) withWorkloadsAndSecretReferences(workloads []string) (Job, error) {
 	j.Workload = strings.Join(workloads, ",")
 	secrets, err := j.secrets()
 	if err != nil {
@@ -201,7 +200,7 @@ func (j job) withWorkloadsAndSecretReferences(workloads []string) (job, error) {
 
 // supportedWorkloads returns the requested workloads, with "all" expanded to those that the target
 // supports. It adds their traits to a map.
-func (j job) supportedWorkloads(
+func (j Job) supportedWorkloads(
 	ctx context.Context, asked []string, traits map[string]Traits,
 ) (fit []string, err error) {
 	remote := j.needsKubernetesDispatch()

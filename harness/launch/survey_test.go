@@ -36,7 +36,7 @@ image: s
 promises: '{{if eq .Settings.reads "quorum"}}quorum{{else}}eventual{{end}}'
 settings: {reads: [one, two, quorum], log: [a, b]}
 `
-	var j job
+	var j Job
 	j.Dir, j.Target, j.Workload = t.TempDir(), "t.yaml", "register"
 	j.There = fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
 	if err := os.WriteFile(filepath.Join(j.Dir, j.Target), []byte(file), 0o644); err != nil {

@@ -12,10 +12,10 @@ import (
 )
 
 // upgradesFromImage reports whether the old version is named by an image, such as "shop:1".
-func (j job) upgradesFromImage() bool { return strings.ContainsAny(j.UpgradeFrom, ":/") }
+func (j Job) upgradesFromImage() bool { return strings.ContainsAny(j.UpgradeFrom, ":/") }
 
 // checkUpgrade returns nil unless the job asks for an upgrade that cannot be done.
-func (j job) checkUpgrade(s target.Store) error {
+func (j Job) checkUpgrade(s target.Store) error {
 	switch {
 	case j.UpgradeFrom == "":
 		return nil
@@ -32,7 +32,7 @@ func (j job) checkUpgrade(s target.Store) error {
 }
 
 // preUpgradeStore returns the job's store in the version from which it is upgraded.
-func (j job) preUpgradeStore() (target.Store, error) {
+func (j Job) preUpgradeStore() (target.Store, error) {
 	name, _ := target.Split(j.Target)
 	j.Target = name + ":" + j.UpgradeFrom
 	if _, version := target.Split(j.Target); version == "" || j.Store != nil {

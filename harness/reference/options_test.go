@@ -40,7 +40,7 @@ func TestWorkloadNameSetsRequestOptions(t *testing.T) {
 
 func TestRandomOptionsRoundTripAndPreserveGuarantees(t *testing.T) {
 	rapid.Check(t, func(t *rapid.T) {
-		w, _ := Workload(rapid.SampledFrom(PassingWorkloadNames(false)).Draw(t, "workload"))
+		w, _ := Workload(rapid.SampledFrom(PassingWorkloadNames()).Draw(t, "workload"))
 		a := randomRequestOptions(rand.New(rand.NewPCG(rapid.Uint64().Draw(t, "seed"), 0)), w)
 		got, err := Workload(w.Name + a.String())
 		want := a.applyTo(w)

@@ -39,7 +39,7 @@ func (s Store) Info() engine.StoreInfo {
 		Nodes:           s.Nodes,
 		NodesMin:        s.NodesMin,
 		Replicas:        s.Replicas,
-		Workloads:       func() []string { return PassingWorkloadNames(false) },
+		Workloads:       PassingWorkloadNames,
 		Recovery:        runner.Reported,
 		CanSimulate:     true,
 		FromSource:      true,

@@ -73,7 +73,7 @@ func NemesesForClusterSize(list string, nodes int) string {
 // three more, each with its own quorums, on nodes that have the settings of all of them. A
 // quarter of those also have bulk loads.
 func RandomWorkload(seed uint64) string {
-	all := PassingWorkloadNames(false)
+	all := PassingWorkloadNames()
 	if seed%2 == 0 {
 		return all[workloadAspect.clearOtherAspects(seed)/2%uint64(len(all))]
 	}

@@ -55,11 +55,18 @@ func withCommonCheckers(own []harness.Checker) []harness.Checker {
 // responseCheckers names the checkers that compare responses with previously acknowledged writes.
 var responseCheckers = []string{"causal", "linearizable", "mvr", "recency", "sessions", "staleness", "zones"}
 
-// PassingWorkloadNames lists the workloads that a correct store passes. If controls is set,
-// PassingWorkloadNames also lists the workloads that are expected to fail.
-func PassingWorkloadNames(controls bool) (names []string) {
+// WorkloadNames lists all workloads.
+func WorkloadNames() (names []string) {
 	for _, w := range Workloads() {
-		if controls || !w.Control {
+		names = append(names, w.Name)
+	}
+	return names
+}
+
+// PassingWorkloadNames lists the workloads that a correct store passes, which leaves out the controls.
+func PassingWorkloadNames() (names []string) {
+	for _, w := range Workloads() {
+		if !w.Control {
 			names = append(names, w.Name)
 		}
 	}
@@ -101,7 +108,7 @@ func findSingleWorkload(name string) (harness.Workload, error) {
 	i := slices.IndexFunc(all, func(w harness.Workload) bool { return w.Name == base })
 	if i < 0 {
 		return harness.Workload{}, engine.Invalidf("there is no workload %q, only %s",
-			base, strings.Join(PassingWorkloadNames(true), ", "))
+			base, strings.Join(WorkloadNames(), ", "))
 	}
 
 	w := all[i]
@@ -118,4 +125,19 @@ func findSingleWorkload(name string) (harness.Workload, error) {
 	}
 	w.Name = name
 	return a.applyTo(w), nil
+}
+
+// A MainWorkload is a workload with the question that it answers about the store.
+type MainWorkload struct{ Name, Question string }
+
+// MainWorkloads lists the workloads that most people want. The others are experiments.
+func MainWorkloads() []MainWorkload {
+	return []MainWorkload{
+		{"cart", "are acknowledged writes lost, and do all replicas agree in the end?"},
+		{"register", "does every read return the newest write (linearizable)?"},
+		{"session", "does a client see what it has written and read before?"},
+		{"counter", "is every acknowledged increment counted?"},
+		{"cart-deleted", "does what was deleted stay deleted?"},
+		{"register-weak", "does the harness detect a violation? R=W=1 is expected to fail"},
+	}
 }

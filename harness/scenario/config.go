@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/reference"
 	"cartwheel/harness/suite"
@@ -25,28 +26,28 @@ var Workloads = []string{"register", "unique", "delete", "scan", ttlWorkload, re
 // timeLimit is the default of Config.Time, which only limits a script.
 const timeLimit = 5 * time.Minute
 
-// Configure returns the settings with the defaults for a script. It refuses those that a script
-// would ignore.
-func Configure(k suite.Config) (suite.Config, error) {
-	var t engine.Test
-	if err := option.CopyConfigToTest(&t, &k); err != nil {
-		return k, err
+// NewJob returns the job for a script with these settings. It refuses those that a script would
+// ignore.
+func NewJob(k suite.Config) (launch.Job, error) {
+	j, err := suite.JobOf(k)
+	if err != nil {
+		return j, err
 	}
 
 	var p engine.Problems
 	for _, name := range RandomLoadFlags {
 		o, _ := option.Lookup(name)
-		p.Require(o.FieldInTest(&t).IsZero(),
-			"a scenario sends its own requests and injects its own faults: remove %s (--%s)", o.TestField, name)
+		p.Require(!o.IsSet(j.Test),
+			"a scenario sends its own requests and injects its own faults: remove its setting for --%s", name)
 	}
-	p.Require(!k.Control, "a scenario must be valid: remove Control")
-	p.Require(k.Workload == "" || slices.Contains(Workloads, k.Workload),
+	p.Require(!j.Control, "a scenario must be valid: remove Control")
+	p.Require(j.Workload == "" || slices.Contains(Workloads, j.Workload),
 		"the workload %q cannot check a scenario: remove Workload, or choose among %s",
-		k.Workload, strings.Join(Workloads, ", "))
+		j.Workload, strings.Join(Workloads, ", "))
 
-	if k.Nemesis == nemesis.PowerKind && suite.Simulated(k.Cluster) {
-		k.Nemesis = nemesis.KillKind // see [Cluster.kindOnCluster]
+	if j.Nemesis == nemesis.PowerKind && launch.Simulated(j.Cluster) {
+		j.Nemesis = nemesis.KillKind // see [Cluster.kindOnCluster]
 	}
-	k.Nemesis, k.Time = cmp.Or(k.Nemesis, engine.NoNemesis), cmp.Or(k.Time, timeLimit)
-	return k, p.Err()
+	j.Nemesis, j.Time = cmp.Or(j.Nemesis, engine.NoNemesis), cmp.Or(j.Time, timeLimit)
+	return j, p.Err()
 }

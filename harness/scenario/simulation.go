@@ -10,8 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/ctxtime"
 	"cartwheel/internal/gotest"
 )
@@ -23,26 +23,26 @@ const (
 	clockChecksMax     = 20
 )
 
-// RunSuite is [suite.Run] for a run with a script. It also ends a simulation whose script waits for
+// Run is [launch.Run] for a run with a script. It also ends a simulation whose script waits for
 // something outside it. That stops virtual time, and with it every limit within the simulation.
 // Such a run is left behind, which is harmless because its faults are simulated too.
-func RunSuite(ctx context.Context, k suite.Config, h suite.Hooks) (harness.Result, error) {
-	if !suite.Simulated(k.Cluster) {
+func Run(ctx context.Context, j launch.Job) (harness.Result, error) {
+	if !launch.Simulated(j.Cluster) {
 		gotest.DisableCache() // the store may change without any change to the module
-		return suite.Run(ctx, k, h)
+		return launch.Run(ctx, j)
 	}
 
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
 	var clock virtualClock
-	h.Script = clock.observe(h.Script)
+	j.Script = clock.observe(j.Script)
 	var res harness.Result
 	done := make(chan error, 1)
 	var simulation sync.WaitGroup
 	simulation.Go(func() {
 		var err error
-		res, err = suite.Run(ctx, k, h)
+		res, err = launch.Run(ctx, j)
 		done <- err
 	})
 
@@ -61,7 +61,7 @@ func RunSuite(ctx context.Context, k suite.Config, h suite.Hooks) (harness.Resul
 				"for a mutex, for real input, or for a channel or a context from outside the script",
 				script.ErrMistake, cmp.Or(clock.firstGoroutine().scriptLine(), unknownLine))
 			return harness.Result{
-				Verdict: harness.Unknown, Reasons: []string{err.Error()}, Plan: harness.Plan{Repeat: h.Repeat},
+				Verdict: harness.Unknown, Reasons: []string{err.Error()}, Plan: harness.Plan{Repeat: j.Repeat},
 			}, err
 		}
 	}

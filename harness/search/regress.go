@@ -14,12 +14,14 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
+	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
 )
 
 // RegressionsFolder is the default folder of regression tests.
@@ -34,7 +36,7 @@ const saveShrinkBudget = 4 * time.Minute
 
 // RegressionRunner saves and runs regression tests.
 type RegressionRunner struct {
-	suite.Replaying
+	replay.Options
 	Count            int // runs of each test; 0: as many as the test's failure rate requires
 	AtLeast          int // for Save, see [repro.Case]
 	Known            failure.Known
@@ -48,7 +50,7 @@ type RegressionTest struct {
 }
 
 func (r RegressionRunner) replayCase(ctx context.Context, c repro.Case) (harness.Result, error) {
-	res, err := suite.ReplayCase(ctx, c.Encode(), r.Replaying)
+	res, err := replay.RunCase(ctx, c.Encode(), r.Options)
 	if res.Dir != "" {
 		r.Progressf("  %s in %v: %s", story.Count(len(c.Faults), "fault", "faults"), c.Test.Time, res.Word())
 	}
@@ -94,7 +96,7 @@ func (r RegressionRunner) Save(ctx context.Context, run, anomaly, folder string)
 		return harness.Unknown, nil
 	}
 	r.Progressf("next: commit that file, fix the bug, and run:\n  %s regress %s",
-		suite.Quoted(cmp.Or(r.Program, "cartwheel")), suite.Quoted(file))
+		plaintext.ShellWord(cmp.Or(r.Program, "cartwheel")), plaintext.ShellWord(file))
 	return harness.Valid, err
 }
 
@@ -103,7 +105,7 @@ func (r RegressionRunner) caseFromStoredRun(dir, anomaly string) (c repro.Case, 
 	if err != nil {
 		return c, res, err
 	}
-	if suite.Simulated(res.Plan.World) || res.Plan.Repeat == "" {
+	if launch.Simulated(res.Plan.World) || res.Plan.Repeat == "" {
 		return c, res, errors.New("only a run of the command on real nodes can be saved; " +
 			"other runs are repeated by their seed")
 	}

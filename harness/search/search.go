@@ -1,22 +1,25 @@
 package search
 
 import (
+	"context"
 	"fmt"
 	"runtime/debug"
 	"slices"
 	"strings"
 	"time"
 
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 )
 
 // Settings determine which test each seed runs.
 type Settings struct {
-	Config    suite.Config
+	Job       launch.Job
 	GRPC      bool     // with real gRPC
 	Ties      bool     // with messages that arrive at the same instant
 	Workloads []string // a seed uses the workload with the index seed mod len
@@ -43,41 +46,52 @@ type Search struct {
 }
 
 // Check validates the test of one seed per workload.
-func (s Settings) Check(first uint64) error {
+func (s Settings) Check(ctx context.Context, first uint64) error {
 	if len(s.Workloads) == 0 {
 		return fmt.Errorf("%w: no workload", program.ErrUsage)
 	}
-	if _, err := suite.Tier(s.GRPC, s.Ties); err != nil {
-		return err
+	if s.GRPC && s.Ties {
+		return engine.Invalidf("--grpc and --ties cannot be combined")
 	}
 	for seed := range hunt.SeedRange(first, len(s.Workloads)) {
-		if err := suite.Check(s.TestForSeed(seed)); err != nil {
+		if err := launch.Check(ctx, s.JobForSeed(seed)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+func (s Settings) cluster() string {
+	switch {
+	case s.GRPC:
+		return sim.WorldGRPC
+	case s.Ties:
+		return sim.WorldTies
+	}
+	return sim.World
+}
+
 // When settings vary, one seed in grpcEvery uses real gRPC, which takes twice as long.
 const grpcEvery = 8
 
-// TestForSeed returns the test of a seed.
-func (s Settings) TestForSeed(seed uint64) suite.Config {
-	k := s.Config
-	k.Cluster, _ = suite.Tier(s.GRPC, s.Ties) // Check has already validated these flags
-	k.Seed, k.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
-	if k.Workload == "all" {
-		k.Workload = suite.Crowd(seed)
+// JobForSeed returns the job of a seed.
+func (s Settings) JobForSeed(seed uint64) launch.Job {
+	j := s.Job
+	j.Cluster = s.cluster()
+	varies := slices.Contains(j.Settings, reference.Vary+"=true")
+	j.Seed, j.Workload = seed, s.Workloads[seed%uint64(len(s.Workloads))]
+	if j.Workload == "all" {
+		j.Workload = reference.RandomWorkload(seed)
 	}
-	if k.Vary && k.Nemesis == suite.AllNemeses {
-		if k.Nemesis = suite.Swarm(seed, k.Workload); k.Nodes > 0 {
-			k.Nemesis = suite.Fitting(k.Nemesis, k.Nodes)
+	if varies && j.Nemesis == engine.AllNemeses {
+		if j.Nemesis = reference.RandomNemeses(seed, j.Workload); j.Nodes > 0 {
+			j.Nemesis = reference.NemesesForClusterSize(j.Nemesis, j.Nodes)
 		}
 	}
-	if k.Vary && k.Cluster == sim.World && seed%grpcEvery == grpcEvery-1 {
-		k.Cluster = sim.WorldGRPC
+	if varies && j.Cluster == sim.World && seed%grpcEvery == grpcEvery-1 {
+		j.Cluster = sim.WorldGRPC
 	}
-	return k
+	return j
 }
 
 // The default time limit is ample for a run of up to ordinaryRunOps operations and
@@ -85,18 +99,18 @@ func (s Settings) TestForSeed(seed uint64) suite.Config {
 const ordinaryRunOps, ordinaryRunNodeSeconds = 1000, 300
 
 // ScaleTimeLimit scales usual, the real-time limit for a run of ordinary size, up to the size of
-// test k.
-func ScaleTimeLimit(k suite.Config, usual time.Duration) time.Duration {
-	size := k.Time.Seconds() * max(k.Rate/ordinaryRunOps, float64(k.Nodes)/ordinaryRunNodeSeconds)
+// test t.
+func ScaleTimeLimit(t engine.Test, usual time.Duration) time.Duration {
+	size := t.Time.Seconds() * max(t.Rate/ordinaryRunOps, float64(t.Nodes)/ordinaryRunNodeSeconds)
 	return max(usual, time.Duration(float64(usual)*min(size, 1000)).Round(time.Second))
 }
 
 // repeatCommand returns the command line that repeats a seed. With --ties it repeats the load and
 // the faults, but not the order of events.
 func (s Search) repeatCommand(seed uint64) string {
-	k := s.TestForSeed(seed)
-	k.Mutant, k.Overlay = s.Bug.Mutant, s.Bug.Overlay
-	return k.Command()
+	j := s.JobForSeed(seed)
+	j.Mutant, j.Overlay = s.Bug.Mutant, s.Bug.Overlay
+	return j.CommandLine()
 }
 
 // SeedsPerEventMin is the value of hunt.Rules.Least for a search over all workloads. In such a
@@ -118,7 +132,7 @@ func (s Search) PrintPlan(first uint64, count int) {
 		s.Progressf("this build has no race detector, which sees most of what --ties can show: use make test-ties")
 	}
 	s.Progressf("%s from %d, %v each; workloads: %s; faults: %s",
-		formatSeedCount(count), first, s.Config.Time, strings.Join(s.Workloads, " and "), s.Config.Nemesis)
+		formatSeedCount(count), first, s.Job.Time, strings.Join(s.Workloads, " and "), s.Job.Nemesis)
 }
 
 func formatSeedCount(n int) string { return story.Count(n, "seed", "seeds") }

@@ -12,11 +12,12 @@ import (
 	"os"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/reference/sim/wire"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/seeds"
 	"cartwheel/harness/search/shrink"
-	"cartwheel/harness/suite"
 )
 
 // ServeAsWorker makes this process a worker: it runs or shrinks the seeds that it reads.
@@ -31,13 +32,13 @@ func (s Search) ServeAsWorker(ctx context.Context, in io.Reader, out io.Writer) 
 // runSeed reports the verdict of a seed, and a hash of its history and packets.
 func (s Search) runSeed(ctx context.Context, j seeds.Job) seeds.Report {
 	sum, lines := fnv.New64a(), hashingLineCounter{hash: fnv.New64a()}
-	res, err := suite.Run(ctx, s.TestForSeed(j.Seed), suite.Hooks{
-		Journal: &lines,
-		Packets: func(t wire.Tally) {
-			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Packets)) // a hash never fails
-			_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
-		},
-	})
+	run := s.JobForSeed(j.Seed)
+	run.Journal = &lines
+	run.Packets = func(t wire.Tally) {
+		_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Packets)) // a hash never fails
+		_, _ = sum.Write(binary.BigEndian.AppendUint64(nil, t.Sum))
+	}
+	res, err := launch.Run(ctx, run)
 
 	_, _ = sum.Write(lines.hash.Sum(nil))
 	r := seeds.Report{Sum: sum.Sum64(), Failed: res.Verdict == harness.Invalid || err != nil}
@@ -83,25 +84,25 @@ func (s Search) shrinkSeed(ctx context.Context, j seeds.Job) (r seeds.Report) {
 	return r
 }
 
-func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small suite.Shrunk, err error) {
-	k := s.TestForSeed(seed)
-	if k.Results, err = os.MkdirTemp(s.ShrinkDir, "seed-"); err != nil {
+func (s Search) findSmallestRun(ctx context.Context, seed uint64) (small replay.ShrinkResult, err error) {
+	j := s.JobForSeed(seed)
+	if j.Results, err = os.MkdirTemp(s.ShrinkDir, "seed-"); err != nil {
 		return small, err
 	}
-	defer func() { err = errors.Join(err, os.RemoveAll(k.Results)) }()
+	defer func() { err = errors.Join(err, os.RemoveAll(j.Results)) }()
 
-	res, err := suite.Run(ctx, k, suite.Hooks{})
+	res, err := launch.Run(ctx, j)
 	if err != nil {
 		return small, err
 	}
 
 	ctx, enough := context.WithCancel(ctx)
 	defer enough()
-	return suite.Shrink(ctx, suite.Shrinking{
-		Path:    res.Dir,
-		Results: k.Results,
-		Budget:  shrinkTimeoutFactor * s.SeedTimeLimit,
-		Progress: func(p shrink.Progress) {
+	return replay.Shrink(ctx, replay.ShrinkOptions{
+		Path:   res.Dir,
+		Env:    launch.Env{Results: j.Results},
+		Budget: shrinkTimeoutFactor * s.SeedTimeLimit,
+		OnTry: func(p shrink.Progress) {
 			if p.Tries >= shrinkTries {
 				enough()
 			}

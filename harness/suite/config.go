@@ -4,23 +4,17 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/engine"
-	"cartwheel/harness/launch"
-	"cartwheel/harness/launch/option"
-	"cartwheel/harness/target"
-	"cartwheel/internal/plaintext"
 )
 
 // A Config holds the settings of a run: the flags of "cartwheel test" as a struct. The zero value of a
-// field is its default. [Config.Command] prints them as a command line.
+// field is its default.
 type Config struct {
 	Suite    string // names the run and its folder; default: the workload's name
-	Workload string // see Workloads; default "cart"
-	Nemesis  string // see Nemeses, separated by commas; default "partition"
+	Workload string // default "cart"
+	Nemesis  string // kinds of fault, separated by commas; default "partition"
 	// how times between faults are drawn, see [schedule.Gaps]; default "uniform"
 	Gaps        string
-	Cluster     string        // see Clusters; default "docker"
+	Cluster     string        // "docker" (the default) or "sim"
 	Seed        uint64        // determines all random choices
 	Time        time.Duration // of the load; default 30s, or more for a store that is slow
 	Nodes       int           // default 5
@@ -43,10 +37,8 @@ type Config struct {
 	Vary       bool // the seed chooses the store's other settings
 
 	// Target is a built-in store, or a file that describes one; see package target. If it and the
-	// next six fields are empty, the run starts the reference store.
+	// next fields are empty, the run starts the reference store.
 	Target string
-	Store  *target.Store   `json:"-"` // replaces Target with a Go value; not printed
-	There  harness.Cluster `json:"-"` // nodes that the calling program runs; not printed
 	// command of a program that talks to the store, see package bridge; default: the store's own
 	Client string
 	// base folder for the target file and the client program; default: the current folder
@@ -65,9 +57,9 @@ type Config struct {
 	// the consistency model to check, see [harness.Claims]; default: the one that the store
 	// declares
 	Promises string
-	Settings string      // of the store: "NAME=VALUE,NAME=VALUE"
-	Pace     target.Pace // time limits that override the store's own
-	// commands that override the store's own, see [target.Store.WithCommands]
+	Settings string             // of the store: "NAME=VALUE,NAME=VALUE"
+	Pace     harness.TimeLimits // time limits that override the store's own
+	// commands that override the store's own
 	Ready, Quiescent string
 
 	// the version or image on which nodes start, before a rolling upgrade under load; for the
@@ -77,78 +69,15 @@ type Config struct {
 	Schedule string // file of faults to replay instead of planning them; see schedule.json of a run
 	Image    string // of the store, present in the engine; default: see [docker.StoreImage]
 	Overlay  string // file for "go build -overlay" when the image is built
-	Built    bool   // this program was built with the Overlay, which a simulation needs
-	Mutant   string // id of the seeded bug in the Overlay or this build, for Command
+	Mutant   string // id of the seeded bug in the Overlay
 	Control  bool   // expect a violation; control workloads imply this
 	Results  string // folder for results; empty: nothing is written
-	// tcpdump filter for the packets to record, or [CaptureAll]; containers only. Default: no
+	// tcpdump filter for the packets to record, or "all"; containers only. Default: no
 	// capture
 	Capture string
-	Keep    bool   // leave the cluster running
-	Program string // how this program is called, for Command; default "bin/cartwheel"
+	Keep    bool // leave the cluster running
 
 	// Flags has the values of flags that have no field here, in the syntax of a URL's query:
 	// "NAME=VALUE&NAME=VALUE".
 	Flags string
-
-	// Test, if it is not nil, resets all fields but Store, There, Built, Results, Keep and Program to
-	// their defaults.
-	//
-	// Deprecated: set the other fields instead.
-	Test *OpaqueTest `json:"-"`
-}
-
-// CaptureAll asks for the packets between nodes, and those of clients.
-const CaptureAll = docker.CaptureAll
-
-// ErrConfig reports invalid settings.
-var ErrConfig = engine.ErrInvalid
-
-// Command returns the command line that repeats the run from the same working directory. A run that
-// a program built from Go values has none.
-func (k Config) Command() string {
-	t, env, _ := k.toTest(Hooks{}) // [Check] reports the error
-	return launch.CommandLine(t, env)
-}
-
-// Arguments returns the command line of the run without the program's name. For brevity it omits
-// defaults and the results directory.
-func (k Config) Arguments() []string {
-	t, env, _ := k.toTest(Hooks{}) // [Check] reports the error
-	return launch.Arguments(t, env)
-}
-
-// Quoted quotes a word for a shell.
-func Quoted(s string) string { return plaintext.ShellWord(s) }
-
-// toTest converts the settings and the hooks to the arguments of [launch.Run]. An error is about
-// Config.Flags.
-func (k Config) toTest(h Hooks) (t engine.Test, env launch.Env, err error) {
-	env = launch.Env{
-		Hooks: launch.Hooks(h), Store: k.Store, There: k.There,
-		Results: k.Results, Keep: k.Keep, Built: k.Built, Program: k.Program,
-	}
-	if k.Test != nil {
-		return t, env, nil
-	}
-
-	for _, o := range option.Table {
-		if knob := o.FieldInConfig(&k); o.Group == option.ReferenceGroup && knob.IsValid() && !knob.IsZero() {
-			env.ReferenceFlags = append(env.ReferenceFlags, "--"+o.Name)
-		}
-	}
-
-	t.Name, t.Dir, t.Mutant, t.Control = k.Suite, k.Dir, k.Mutant, k.Control
-	err = option.CopyConfigToTest(&t, &k)
-	return t, env, err
-}
-
-// configOf is the inverse of [Config.toTest], for [Kubernetes]. All settings are in Config.Settings.
-func configOf(t engine.Test, env launch.Env) Config {
-	k := Config{
-		Suite: t.Name, Dir: t.Dir, Mutant: t.Mutant, Control: t.Control, Store: env.Store, There: env.There,
-		Results: env.Results, Keep: env.Keep, Built: env.Built, Program: env.Program,
-	}
-	option.CopyTestToConfig(&k, t)
-	return k
 }

@@ -1,7 +1,5 @@
-// Package suite runs, replays and shrinks tests of built-in stores, target files and client
-// programs.
+// Package suite has [Config], the settings with which a scenario or a Ginkgo spec describes its run.
 //
-// The command line and the Ginkgo suites fill in the settings, [Config], and call [Run]. The
-// settings become one serialisable test, which is stored in the run's folder for [Replay] and
-// [Shrink]. [Config.Command] returns the equivalent command line. There is no global registry.
+// A Config holds the flags of "cartwheel test" as a flat struct, which is easier to write in Go than
+// a test of package engine. [JobOf] turns it into what the same flags give on a command line.
 package suite

@@ -1,6 +1,7 @@
 package kv_test
 
 import (
+	"context"
 	"fmt"
 	"os"
 	"slices"
@@ -48,11 +49,11 @@ func allTrials(dir string) ([]trial, error) {
 		if slices.Contains(raceFindings, f.Name()) || f.Manual {
 			continue
 		}
-		k, err := f.Config(false, dir)
+		j, err := f.Job(context.Background(), false, dir)
 		if err != nil {
 			return nil, err
 		}
-		all = append(all, trial{"in " + f.Store + " " + f.What, f.Anomaly, k})
+		all = append(all, trial{"in " + f.Store + " " + f.What, f.Anomaly, suite.ConfigOf(j.Test)})
 	}
 	return all, err
 }

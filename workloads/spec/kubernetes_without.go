@@ -2,9 +2,7 @@
 
 package spec
 
-import "context"
+import "cartwheel/harness/launch"
 
-// withKubernetes does nothing, so that suites need not compile the Kubernetes client.
-func withKubernetes(ctx context.Context, _ func(string) (string, bool)) context.Context {
-	return ctx
-}
+// kubernetesFromEnv returns nil, so that suites need not compile the Kubernetes client.
+func kubernetesFromEnv(func(string) (string, bool)) launch.Kubernetes { return nil }

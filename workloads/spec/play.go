@@ -14,6 +14,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/checker/script"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
@@ -32,21 +35,25 @@ func Play(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Co
 func Find(ctx ginkgo.SpecContext, lookup func(string) (string, bool), k suite.Config, kinds ...string) harness.Result {
 	ginkgo.GinkgoHelper()
 	k, hooks, run := prepare(ctx, lookup, Current(lookup), k)
-	hooks.Expected = kinds
+	j, err := suite.JobOf(k)
+	if err != nil {
+		ginkgo.Fail(err.Error())
+	}
+	j.Hooks, j.Kubernetes = hooks, kubernetesFromEnv(lookup)
+	j.Expected = kinds
+
 	seeds := 1 // so that a plain "go test" always has the same result
 	if ginkgo.GinkgoLabelFilter() != "" {
 		seeds = seedsMax
 	}
 
-	runTest := func(k suite.Config) harness.Result {
-		return runAndPrint(withKubernetes(ctx, lookup), k, hooks, run)
-	}
+	runTest := func(j launch.Job) harness.Result { return runAndPrint(ctx, j, run) }
 	if isControl() {
-		if res, ok := tryShortControl(k, run, runTest, kinds); ok {
+		if res, ok := tryShortControl(j, run, runTest, kinds); ok {
 			return res
 		}
 	}
-	return runUntilConclusive(k, seeds, run, runTest, kinds...)
+	return runUntilConclusive(j, seeds, run, runTest, kinds...)
 }
 
 // Current returns the settings of the running spec, and fails the spec if they are invalid.
@@ -82,10 +89,10 @@ const (
 // prepare applies the settings to a test, or skips the spec if they do not suit it.
 func prepare(
 	ctx context.Context, lookup func(string) (string, bool), s Settings, k suite.Config,
-) (suite.Config, suite.Hooks, runEventPrinter) {
+) (suite.Config, launch.Hooks, runEventPrinter) {
 	ginkgo.GinkgoHelper()
-	s, warning := s.Settle(func(cluster string) error { return suite.Reach(ctx, cluster) })
-	simulated := suite.Simulated(s.Cluster)
+	s, warning := s.Settle(func() error { return docker.Reachable(ctx) })
+	simulated := launch.Simulated(s.Cluster)
 	Needs("CLUSTER=docker", !simulated || isReferenceStore(k))
 	k, needs := CurrentQuorums(lookup).applyTo(k)
 	Needs(needs, needs == "")
@@ -100,7 +107,7 @@ func prepare(
 		k.Image, _ = lookup(mark.StoreImage)
 	}
 
-	if s.Cluster != "sim" || !suite.Simulated(k.Cluster) { // a spec may choose the kind of simulation
+	if s.Cluster != "sim" || !launch.Simulated(k.Cluster) { // a spec may choose the kind of simulation
 		k.Cluster = s.Cluster
 	}
 	k.Seed, k.Time = s.seedFor(k.Suite), max(s.Time, k.Time)
@@ -120,7 +127,7 @@ func prepare(
 	title := strings.Replace(ginkgo.CurrentSpecReport().FullText(), k.Suite+": ", "", 1)
 	run.eventf("%s", title)
 	addHiddenEntry("run", run.run)
-	return k, suite.Hooks{Repeat: repeatCommand(lookup, s, k.Suite), Title: title}, run
+	return k, launch.Hooks{Repeat: repeatCommand(lookup, s, k.Suite), Title: title}, run
 }
 
 func hasLabel(label string) bool { return slices.Contains(ginkgo.CurrentSpecReport().Labels(), label) }
@@ -133,14 +140,14 @@ const shortLoadDuration = 10 * time.Second
 // tryShortControl runs a control with a short load, and reports whether that result is final. A
 // load is not cut off instead, because lost writes show only in the final reads.
 func tryShortControl(
-	k suite.Config, run runEventPrinter, runTest func(suite.Config) harness.Result, kinds []string,
+	j launch.Job, run runEventPrinter, runTest func(launch.Job) harness.Result, kinds []string,
 ) (res harness.Result, ok bool) {
-	full := k.Time
+	full := j.Time
 	if full <= shortLoadDuration {
 		return res, false
 	}
-	k.Time = shortLoadDuration
-	if res = runTest(k); isInconclusive(res, kinds) {
+	j.Time = shortLoadDuration
+	if res = runTest(j); isInconclusive(res, kinds) {
 		run.eventf("the run is inconclusive; trying %v of load", full)
 		return res, false
 	}
@@ -159,13 +166,13 @@ const seedsMax = 3
 // chance, such as a put that is in flight when a partition begins. Any other result is final, and
 // so is that of the last seed.
 func runUntilConclusive(
-	k suite.Config, seeds int, run runEventPrinter, runTest func(suite.Config) harness.Result, kinds ...string,
+	j launch.Job, seeds int, run runEventPrinter, runTest func(launch.Job) harness.Result, kinds ...string,
 ) harness.Result {
-	res := runTest(k)
+	res := runTest(j)
 	for ; isInconclusive(res, kinds) && seeds > 1; seeds-- {
-		k.Seed++
-		run.eventf("the run is inconclusive; trying seed %d", k.Seed)
-		res = runTest(k)
+		j.Seed++
+		run.eventf("the run is inconclusive; trying seed %d", j.Seed)
+		res = runTest(j)
 	}
 	return res
 }
@@ -190,29 +197,29 @@ func lacksExpectedAnomalies(res harness.Result, kinds []string) bool {
 }
 
 // runAndPrint runs a test and prints its progress and result.
-func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run runEventPrinter) harness.Result {
+func runAndPrint(ctx context.Context, j launch.Job, run runEventPrinter) harness.Result {
 	ginkgo.GinkgoHelper()
-	ginkgo.AddReportEntry("seed", k.Seed)
-	ginkgo.AddReportEntry("repeat", hooks.Repeat)
-	hooks.Note = func(text string) { run.eventf("%s", text) }
-	hooks.Progress = run.progressPrinter()
-	execute := scenario.RunSuite
-	if hooks.Script == nil {
-		execute = suite.Run
-		hooks.Planned = func(p harness.Plan, _ string) {
+	ginkgo.AddReportEntry("seed", j.Seed)
+	ginkgo.AddReportEntry("repeat", j.Repeat)
+	j.Note = func(text string) { run.eventf("%s", text) }
+	j.Progress = run.progressPrinter()
+	execute := scenario.Run
+	if j.Script == nil {
+		execute = launch.Run
+		j.Planned = func(p harness.Plan, _ string) {
 			run.eventf("%v of load on %s, seed %d, faults planned: %d", p.Time, p.World, p.Seed, len(p.Schedule))
 			failOnPrintError(report.WritePlan(ginkgo.GinkgoWriter, p))
 		}
 	}
 
-	res, err := execute(ctx, k, hooks)
+	res, err := execute(ctx, j)
 	addHiddenEntry("cause", causeOf(res))
 	addHiddenEntry("verdict", res.Word())
-	if k.Control || res.Plan.Control { // a run that could not start has no plan
+	if j.Control || res.Plan.Control { // a run that could not start has no plan
 		addHiddenEntry("control", "")
 	}
 	if res.Plan.ThirdParty() {
-		addHiddenEntry("store", thirdPartyCells(res.Plan, k.Settings))
+		addHiddenEntry("store", thirdPartyCells(res.Plan, strings.Join(j.Settings, ",")))
 	}
 
 	if res.Dir != "" {
@@ -234,10 +241,10 @@ func runAndPrint(ctx context.Context, k suite.Config, hooks suite.Hooks, run run
 		why := err.Error()
 		if ctx.Err() != nil {
 			why = "the run was stopped, so it has no verdict: " + why
-		} else if !errors.Is(err, script.ErrMistake) && !errors.Is(err, suite.ErrConfig) {
+		} else if !errors.Is(err, script.ErrMistake) && !errors.Is(err, engine.ErrInvalid) {
 			why = "the harness failed, so the run has no verdict: " + why
 		}
-		failWithVerdict(res, why+"\nrepeat: "+hooks.Repeat)
+		failWithVerdict(res, why+"\nrepeat: "+j.Repeat)
 	}
 	return res
 }

@@ -70,5 +70,5 @@ func (q Quorums) applyTo(k suite.Config) (_ suite.Config, needs string) {
 
 func isReferenceStore(k suite.Config) bool {
 	flags, _ := url.ParseQuery(k.Flags) // the run reports errors
-	return k.Target == "" && k.Store == nil && k.Client == "" && !flags.Has("compose")
+	return k.Target == "" && k.Client == "" && !flags.Has("compose")
 }

@@ -9,7 +9,7 @@ import (
 
 	"github.com/onsi/ginkgo/v2"
 
-	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 	"cartwheel/workloads/spec/mark"
 )
 
@@ -23,14 +23,14 @@ func repeatCommand(lookup func(string) (string, bool), s Settings, run string) s
 		if strings.HasPrefix(current.LeafNodeText, run+": ") {
 			focus = run
 		}
-		return fmt.Sprintf("make %s FOCUS=%s %s", target, suite.Quoted(focus), variables)
+		return fmt.Sprintf("make %s FOCUS=%s %s", target, plaintext.ShellWord(focus), variables)
 	}
 
 	dir, _ := os.Getwd() // if it is unknown, the command works in the suite's folder
 	command := fmt.Sprintf("%s go test %s -count=1 -ginkgo.focus=%s",
-		variables, suite.Quoted(cmp.Or(dir, ".")), suite.Quoted(regexp.QuoteMeta(focus)+"$"))
+		variables, plaintext.ShellWord(cmp.Or(dir, ".")), plaintext.ShellWord(regexp.QuoteMeta(focus)+"$"))
 	if labels := ginkgo.GinkgoLabelFilter(); labels != "" {
-		command += " -ginkgo.label-filter=" + suite.Quoted(labels)
+		command += " -ginkgo.label-filter=" + plaintext.ShellWord(labels)
 	}
 	return command
 }
@@ -42,7 +42,7 @@ func repeatVariables(lookup func(string) (string, bool), s Settings) string {
 	}
 	for _, name := range []string{"N", "R", "W", "TIME", "STORES"} {
 		if value, _ := lookup(name); value != "" {
-			variables += " " + name + "=" + suite.Quoted(value)
+			variables += " " + name + "=" + plaintext.ShellWord(value)
 		}
 	}
 	return variables

@@ -10,6 +10,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/reference"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/scenario"
@@ -23,19 +24,21 @@ func RunScript(
 	ginkgo.GinkgoHelper()
 	k, s, err := scriptSettings(lookup, ginkgo.GinkgoRandomSeed(), ginkgo.GinkgoLabelFilter(), countEntries("seed"), k)
 	failOnInvalidSettings(err)
-	Needs("Docker or the simulation", s.Cluster != suite.WorldKubernetes)
+	Needs("Docker or the simulation", s.Cluster != launch.KubernetesCluster)
 
 	prepared, hooks, run := prepare(ctx, lookup, s, k)
 	prepared.Seed, prepared.Time, prepared.Rate = cmp.Or(k.Seed, prepared.Seed), k.Time, k.Rate
-	if prepared, err = scenario.Configure(prepared); err != nil {
+	j, err := scenario.NewJob(prepared)
+	if err != nil {
 		ginkgo.Fail(err.Error())
 	}
 	if _, own := findModule(); !own {
 		defer awaitNextGinkgoSeed()
 	}
 
-	hooks.Script = script
-	return runAndPrint(ctx, prepared, hooks, run)
+	j.Hooks = hooks
+	j.Script = script
+	return runAndPrint(ctx, j, run)
 }
 
 // awaitNextGinkgoSeed returns once "ginkgo --repeat" would choose another seed. Its seed is the
@@ -59,21 +62,21 @@ func countEntries(name string) (count int) {
 // The default of SEED derives from random. variables repeat the run, if they precede its command.
 func ConfigureScript(
 	lookup func(string) (string, bool), random int64, k suite.Config,
-) (_ suite.Config, variables string, err error) {
+) (j launch.Job, variables string, err error) {
 	k, s, err := scriptSettings(lookup, random, "", 1, k)
 	q, quorumsErr := readQuorums(lookup)
 	if err := errors.Join(err, quorumsErr); err != nil {
-		return k, "", err
+		return j, "", err
 	}
 
 	k, needs := q.applyTo(k)
 	if needs != "" {
-		return k, "", fmt.Errorf("the scenario needs %s", needs)
+		return j, "", fmt.Errorf("the scenario needs %s", needs)
 	}
 
 	k.Cluster, k.Seed, k.Results = s.Cluster, cmp.Or(k.Seed, s.seedFor(k.Suite)), cmp.Or(k.Results, s.Results)
-	k, err = scenario.Configure(k)
-	return k, repeatVariables(lookup, s), err
+	j, err = scenario.NewJob(k)
+	return j, repeatVariables(lookup, s), err
 }
 
 // scriptSettings is [Read] for a script, and also returns k with a script's defaults. Without SEED,
@@ -92,7 +95,7 @@ func scriptSettings(
 
 	k.Suite = cmp.Or(k.Suite, "scenario")
 	cluster := cmp.Or(get("CLUSTER"), k.Cluster)
-	if cluster == "sim" && suite.Simulated(k.Cluster) { // a scenario may choose the kind of simulation
+	if cluster == "sim" && launch.Simulated(k.Cluster) { // a scenario may choose the kind of simulation
 		cluster = k.Cluster
 	}
 	if isReferenceStore(k) {
@@ -106,9 +109,9 @@ func scriptSettings(
 	_, own := findModule()
 	if !own {
 		k.Results, labels = cmp.Or(k.Results, get("RESULTS")), ""
-		p.Require(cluster != suite.WorldKubernetes, "CLUSTER=%s: scenarios do not run on Kubernetes", cluster)
+		p.Require(cluster != launch.KubernetesCluster, "CLUSTER=%s: scenarios do not run on Kubernetes", cluster)
 		p.Require(get("TIME") == "", "TIME: a scenario lasts as long as its steps")
-		p.Require(isReferenceStore(k) || !suite.Simulated(cluster),
+		p.Require(isReferenceStore(k) || !launch.Simulated(cluster),
 			"CLUSTER=%s: only the reference store can be simulated", cluster)
 		p.Require(isReferenceStore(k) || get("N")+get("R")+get("W") == "",
 			"N, R and W are for the reference store: put your store's own settings into the field Settings")

@@ -6,7 +6,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
@@ -20,8 +21,8 @@ func TestOnlyInconclusiveRunsAreRetriedWithTheNextSeed(t *testing.T) {
 		{thin, thin, thin},
 	} {
 		count := 0
-		got := runUntilConclusive(suite.Config{}, seedsMax, runEventPrinter{w: io.Discard},
-			func(k suite.Config) harness.Result { count++; return runs[k.Seed] })
+		got := runUntilConclusive(launch.Job{}, seedsMax, runEventPrinter{w: io.Discard},
+			func(k launch.Job) harness.Result { count++; return runs[k.Seed] })
 		if want := runs[len(runs)-1].Verdict; got.Verdict != want || count != len(runs) {
 			t.Errorf("%s after %d runs, want %s after %d", got.Verdict, count, want, len(runs))
 		}
@@ -63,8 +64,8 @@ func TestShortControlIsFinalUnlessInconclusive(t *testing.T) {
 		"without its required event": {found("a", "an event"), false},
 	} {
 		c.res.Plan.Control = true
-		_, final := tryShortControl(suite.Config{Time: time.Minute}, runEventPrinter{w: io.Discard},
-			func(k suite.Config) harness.Result {
+		_, final := tryShortControl(launch.Job{Test: engine.Test{Time: time.Minute}}, runEventPrinter{w: io.Discard},
+			func(k launch.Job) harness.Result {
 				if k.Time != shortLoadDuration {
 					t.Errorf("got %v of load, want %v", k.Time, shortLoadDuration)
 				}

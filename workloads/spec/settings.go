@@ -12,8 +12,8 @@ import (
 
 	"golang.org/x/mod/modfile"
 
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 // Settings are the environment variables that apply to all runs of a suite.
@@ -47,8 +47,8 @@ func Read(lookup func(string) (string, bool), random int64, labels string) (Sett
 	chosen := labels != ""
 	set("CLUSTER", func(v string) error {
 		s.Cluster, s.Insists, chosen = v, true, true
-		if !slices.Contains(suite.Clusters(), v) {
-			return errors.New("must be one of " + strings.Join(suite.Clusters(), ", "))
+		if !slices.Contains(launch.Clusters(), v) {
+			return errors.New("must be one of " + strings.Join(launch.Clusters(), ", "))
 		}
 		return nil
 	})
@@ -108,8 +108,8 @@ func (s Settings) seedFor(run string) uint64 {
 
 // Settle returns the settings for this machine. If Docker does not answer and was not asked for by
 // name, it switches to the simulation and returns a warning.
-func (s Settings) Settle(reach func(cluster string) error) (_ Settings, warning string) {
-	if s.Insists || reach(s.Cluster) == nil {
+func (s Settings) Settle(reachDocker func() error) (_ Settings, warning string) {
+	if s.Insists || s.Cluster != "docker" || reachDocker() == nil {
 		return s, ""
 	}
 	s.Cluster = "sim"

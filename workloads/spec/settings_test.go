@@ -57,11 +57,11 @@ func TestSettingsComeFromTheEnvironment(t *testing.T) {
 }
 
 func TestWithoutDockerRunsAreSimulatedUnlessCLUSTERIsSet(t *testing.T) {
-	none, some := func(string) error { return errors.New("no engine") }, func(string) error { return nil }
+	none, some := func() error { return errors.New("no engine") }, func() error { return nil }
 	for _, c := range []struct {
 		name  string
 		s     Settings
-		reach func(string) error
+		reach func() error
 		want  string
 		warns bool
 	}{

@@ -16,8 +16,10 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness"
 	"cartwheel/harness/cluster/docker"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 // serveImage starts a registry on loopback, which engines use without TLS, and returns the name of
@@ -74,8 +76,9 @@ func serveImage(t *testing.T, pause func()) string {
 func TestRunPullsTheImageThatItIsGiven(t *testing.T) {
 	docker.NeedEngine(t)
 	ref := serveImage(t, func() {})
-	_, ended := suite.Run(t.Context(), suite.Config{Target: "etcd", Nodes: 1, Nemesis: "none", Image: ref},
-		suite.Hooks{}) // the image has no store to start
+	_, ended := launch.Run(t.Context(), launch.Job{
+		Test: engine.Test{Where: harness.Where{Target: "etcd"}, Nodes: 1, Nemesis: "none", Image: ref},
+	}) // the image has no store to start
 	if _, err := docker.ImageContents(t.Context(), ref); err != nil {
 		t.Errorf("%v; the run ended with %v", err, ended)
 	}

@@ -10,7 +10,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/harness/cluster/ssh"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 // These are steps of TestHosts, for hosts that differ from a plain Debian.
@@ -24,11 +25,11 @@ func wantError(t *testing.T, err error, parts ...string) {
 	}
 }
 
-func (l lab) test(k suite.Config) harness.Result {
+func (l lab) test(k engine.Test) harness.Result {
 	l.Helper()
-	k.SSH, k.SSHConfig, k.Target, k.Results = hostList, l.config, targetFile, l.TempDir()
+	k.SSH, k.SSHConfig, k.Target = hostList, l.config, targetFile
 	k.Seed, k.Rate = 1, 30
-	res, err := suite.Run(l.Context(), k, suite.Hooks{})
+	res, err := launch.Run(l.Context(), launch.Job{Test: k, Env: launch.Env{Results: l.TempDir()}})
 	must(l.T, err)
 	return res
 }
@@ -68,7 +69,7 @@ func testIPv6(t *testing.T, l lab) {
 	l.startEtcd(peers, true)
 	defer l.startEtcd(l.ips, true)
 
-	res := l.test(suite.Config{Nemesis: "partition=isolate", Time: 10 * time.Second})
+	res := l.test(engine.Test{Nemesis: "partition=isolate", Time: 10 * time.Second})
 	if res.Verdict != harness.Valid || res.Faults[0].Evidence.Dropped == 0 {
 		t.Errorf("got %s with %+v: %s, want valid with dropped packets", res.Verdict, res.Faults, res.Reasons)
 	}
@@ -100,9 +101,9 @@ func testIPv6(t *testing.T, l lab) {
 func testUntouched(t *testing.T, l lab) {
 	l.startEtcd(l.ips, false)
 	defer l.startEtcd(l.ips, true)
-	res := l.test(suite.Config{
+	res := l.test(engine.Test{
 		Nemesis: "partition=isolate", Time: 10 * time.Second,
-		NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379"),
+		Where: harness.Where{NodesAt: fmt.Sprintf("n1=%[1]s,n2=%[1]s,n3=%[1]s,n4=%[1]s", l.ips[0]+":2379")},
 	})
 	if res.Verdict != harness.Unknown || !strings.HasPrefix(res.Reasons[0], "no partition dropped") {
 		t.Errorf("got %s: %s, want unknown because no partition dropped a packet", res.Verdict, res.Reasons)

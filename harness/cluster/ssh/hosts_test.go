@@ -19,8 +19,9 @@ import (
 	"cartwheel/harness/cluster/clustertest"
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/ssh"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 const (
@@ -227,7 +228,9 @@ func (l lab) awaitPristine() {
 func cluster(t *testing.T, config string) *ssh.Cluster { return clusterOf(t, config, targetFile) }
 
 func clusterOf(t *testing.T, config, file string) *ssh.Cluster {
-	c, _, err := suite.Hosts(t.Context(), suite.Config{SSH: hostList, SSHConfig: config, Target: file})
+	c, _, err := launch.Hosts(t.Context(), launch.Job{
+		Test: engine.Test{Where: harness.Where{SSH: hostList, SSHConfig: config, Target: file}},
+	})
 	must(t, err)
 	return c.(*ssh.Cluster)
 }
@@ -282,11 +285,11 @@ func TestHosts(t *testing.T) {
 	}
 
 	step("etcd is valid under all faults", func(t *testing.T, l lab) {
-		res, err := suite.Run(t.Context(), suite.Config{
-			SSH: hostList, SSHConfig: l.jump, Target: targetFile, Results: t.TempDir(),
+		res, err := launch.Run(t.Context(), launch.Job{Test: engine.Test{
+			Where:   harness.Where{SSH: hostList, SSHConfig: l.jump, Target: targetFile},
 			Nemesis: "partition,packet,pause,kill,clock,operator", Time: 40 * time.Second, Rate: 30,
 			Seed: 1,
-		}, suite.Hooks{})
+		}, Env: launch.Env{Results: t.TempDir()}})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Errorf("got %s, %v: %s; want valid", res.Verdict, err, res.Reasons)
 		}
@@ -301,14 +304,14 @@ func TestHosts(t *testing.T) {
 		const crashes = "echo 'Segmentation fault' >>/var/log/cartwheel-start.log"
 		l.on(0, crashes)
 		var once sync.Once
-		res, err := suite.Run(t.Context(), suite.Config{
-			SSH: hostList, SSHConfig: l.config, Target: targetFile, Results: t.TempDir(),
+		res, err := launch.Run(t.Context(), launch.Job{Test: engine.Test{
+			Where:   harness.Where{SSH: hostList, SSHConfig: l.config, Target: targetFile},
 			Nemesis: "none", Time: 3 * time.Second, Rate: 30, Seed: 1,
-		}, suite.Hooks{Progress: func(p runner.Progress) {
+		}, Env: launch.Env{Results: t.TempDir(), Hooks: launch.Hooks{Progress: func(p runner.Progress) {
 			if p.Phase == harness.Load {
 				once.Do(func() { l.on(1, crashes) })
 			}
-		}})
+		}}}})
 		if err != nil || !strings.Contains(res.Reasons[0], "crash freedom: n2 crashed by") {
 			t.Errorf("got %s, %v: %s; want a crash of n2", res.Verdict, err, res.Reasons)
 		}

@@ -15,11 +15,12 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/lab/anomaly"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/mutation"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -67,7 +68,7 @@ seeded in the store.`,
 			}
 
 			r.results = newResultsPath(results, "anomalies")
-			if err := suite.Check(suite.Config{Cluster: "sim", Time: r.time}); err != nil {
+			if err := launch.Check(c.Context(), launch.Job{Test: engine.Test{Cluster: "sim", Time: r.time}}); err != nil {
 				return err
 			}
 
@@ -129,37 +130,27 @@ func (r *scenarioRunner) runScenario(
 	ctx context.Context, checkout *program.Checkout, i int, overlay string, seed uint64,
 ) (o scenarioOutcome, err error) {
 	s := r.scenarios[i]
-	k := suite.Config{
-		Suite:         s.ID,
-		Workload:      s.Workload,
-		Nemesis:       s.Nemesis,
-		Cluster:       "sim",
-		Seed:          seed,
-		Time:          r.time,
-		R:             s.R,
-		W:             s.W,
-		Quorum:        s.Quorum,
-		Durability:    s.Durability,
-		FlushAfter:    s.FlushAfter,
-		NoAntiEntropy: s.NoAntiEntropy,
-		HintBytes:     s.HintBytes,
-		Overlay:       overlay,
-		Results:       filepath.Join(r.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed)),
+	j := launch.Job{
+		Test: engine.Test{
+			Name: s.ID, Workload: s.Workload, Nemesis: s.Nemesis, Settings: s.Settings,
+			Cluster: "sim", Seed: seed, Time: r.time, Overlay: overlay,
+		},
+		Env: launch.Env{Results: filepath.Join(r.results, fmt.Sprintf("%s-%d-%d", s.ID, i, seed))},
 	}
 
-	if err := os.MkdirAll(k.Results, 0o755); err != nil {
+	if err := os.MkdirAll(j.Results, 0o755); err != nil {
 		return o, fmt.Errorf("results: %w", err)
 	}
-	if k.Schedule, err = r.writeSchedule(s, k.Results); err != nil {
+	if j.Schedule, err = r.writeSchedule(s, j.Results); err != nil {
 		return o, err
 	}
 
-	res, err := checkout.Simulate(ctx, k)
+	res, err := checkout.Simulate(ctx, j)
 	if err != nil {
 		return o, fmt.Errorf("%s, seed %d: %w", s.ID, seed, err)
 	}
 	if o = (scenarioOutcome{s.Judge(res), i, mutation.FoundBy(res.Findings)}); len(o.Misses) == 0 {
-		err = os.RemoveAll(k.Results) // the folder of a run can have tens of megabytes
+		err = os.RemoveAll(j.Results) // the folder of a run can have tens of megabytes
 	}
 	return o, err
 }
@@ -167,7 +158,7 @@ func (r *scenarioRunner) runScenario(
 // writeSchedule writes the scenario's fixed faults to a file and returns its name. It returns "" if
 // the nemesis plans random faults.
 func (r *scenarioRunner) writeSchedule(s anomaly.Scenario, dir string) (string, error) {
-	faults := s.Schedule(suite.Nodes(5), r.time)
+	faults := s.Schedule(engine.NodeNames(5), r.time)
 	if faults == nil {
 		return "", nil
 	}

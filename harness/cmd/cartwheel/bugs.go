@@ -6,9 +6,9 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 )
 
 // addBugFlags adds the flags that choose a bug for the store.
@@ -23,9 +23,9 @@ const (
 )
 
 // addBuiltBugFlags adds the hidden flags that tell a binary which bug it was built with.
-func addBuiltBugFlags(f *pflag.FlagSet, k *suite.Config) {
-	f.StringVar(&k.Mutant, "planted", "", "the seeded bug that this binary was built with")
-	f.BoolVar(&k.Built, "built", false, "this binary was built with the overlay")
+func addBuiltBugFlags(f *pflag.FlagSet, j *launch.Job) {
+	f.StringVar(&j.Mutant, "planted", "", "the seeded bug that this binary was built with")
+	f.BoolVar(&j.Built, "built", false, "this binary was built with the overlay")
 	_ = f.MarkHidden("planted") // cannot fail: the flags exist
 	_ = f.MarkHidden("built")
 }

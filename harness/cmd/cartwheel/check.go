@@ -14,9 +14,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/history/batch"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target/thirdparty"
 	"cartwheel/harness/verdict/imported"
 )
@@ -139,7 +139,7 @@ func checkStoredRun(
 	ctx context.Context, path, workload string, quorum harness.ConsistencyModel, budget time.Duration,
 ) (harness.Result, *batch.History, error) {
 	if quorum == "" {
-		return runner.CheckDir(ctx, path, suite.StoredWorkload(ctx, path, workload), budget)
+		return runner.CheckDir(ctx, path, launch.StoredWorkload(ctx, path, workload), budget)
 	}
 	return runner.CheckDir(ctx, path, func(p harness.Plan) (harness.Workload, error) {
 		siblings := p.Terms.Promise.Base() == harness.SiblingsKept

@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"time"
 
@@ -14,9 +15,10 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target/rules"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/plaintext"
@@ -44,7 +46,7 @@ func (a *app) clientCheckCommand() *cobra.Command {
 	var at, set, listings []string
 	var claims rules.Claims
 	var startup time.Duration
-	var k, defaults suite.Config
+	var j launch.Job
 	var known knownFailureList
 	c := &cobra.Command{
 		Use:   "check [COMMAND]",
@@ -75,21 +77,23 @@ the address of the store.`,
 			if startup <= 0 {
 				return fmt.Errorf("%w: --startup %v: want a positive time", errUsage, startup)
 			}
-			if len(args) > 0 && k.Client != "" || len(at) > 0 && k.NodesAt != "" {
+			if len(args) > 0 && j.Client != "" || len(at) > 0 && j.NodesAt != "" {
 				return fmt.Errorf("%w: give only one of COMMAND and --client, and one of --at and --nodes-at", errUsage)
 			}
 
-			if k != defaults {
+			if len(storeFlagsOf(j.Test)) > 0 {
 				if len(listings) > 0 || claims.TTLGranularity != 0 {
 					return fmt.Errorf("%w: --listings and --ttl-granularity go only with COMMAND and --at: "+
 						"state them in the target file", errUsage)
 				}
-				k.Client, k.NodesAt = cmp.Or(k.Client, strings.Join(args, "")), cmp.Or(k.NodesAt, strings.Join(at, ","))
-				k.Settings = strings.Join(set, ",")
-				if c.Flags().Changed("startup") {
-					k.Pace.Startup = startup
+				j.Client, j.NodesAt = cmp.Or(j.Client, strings.Join(args, "")), cmp.Or(j.NodesAt, strings.Join(at, ","))
+				for _, list := range set {
+					j.Settings = append(j.Settings, strings.Split(list, ",")...)
 				}
-				return a.startStoreAndCheckClient(c.Context(), k, known)
+				if c.Flags().Changed("startup") {
+					j.Pace.Startup = startup
+				}
+				return a.startStoreAndCheckClient(c.Context(), j, known)
 			}
 
 			if len(args) == 0 {
@@ -119,9 +123,8 @@ the address of the store.`,
 		},
 	}
 
-	c.Flags().StringVar(&k.Target, "target", "", `a target file, or a store from "cartwheel targets"`)
-	runflags.Add(c.Flags(), &k, option.ClientCheck)
-	defaults = k
+	c.Flags().StringVar(&j.Target, "target", "", `a target file, or a store from "cartwheel targets"`)
+	runflags.Add(c.Flags(), &j, option.ClientCheck)
 	c.Flags().
 		StringSliceVar(&at, "at", nil, "addresses of the store's nodes, as NODE=HOST:PORT; most rules use the first")
 	c.Flags().
@@ -132,6 +135,16 @@ the address of the store.`,
 	c.Flags().DurationVar(&claims.TTLGranularity, "ttl-granularity", 0,
 		"how late the store may remove a value that has expired")
 	return c
+}
+
+// storeFlagsOf lists the flags of "client check" with which a test finds or starts its store.
+func storeFlagsOf(t engine.Test) (names []string) {
+	for _, o := range option.Table {
+		if (o.Name == "target" || o.In&option.ClientCheck != 0) && o.IsSet(t) {
+			names = append(names, o.Name)
+		}
+	}
+	return names
 }
 
 // parseListings parses --listings.
@@ -202,19 +215,19 @@ func helloFromAddresses(at []string) (bridge.Hello, error) {
 
 // startStoreAndCheckClient starts a store, and checks its client. The logs are kept only if that
 // goes wrong.
-func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Config, known knownFailureList) (err error) {
-	if k.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
+func (a *app) startStoreAndCheckClient(ctx context.Context, j launch.Job, known knownFailureList) (err error) {
+	if j.Results, err = os.MkdirTemp("", "cartwheel-client-"); err != nil {
 		return err
 	}
 
 	note := func(text string) { fmt.Fprintln(a.err, plaintext.EscapeAndIndent("  "+text, "  | ")) }
 	var dir string
-	hooks := suite.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
+	j.Hooks = launch.Hooks{Note: note, Planned: func(p harness.Plan, folder string) {
 		dir = folder
 		note("waiting for " + p.Target)
 	}}
 
-	err = suite.WithClient(ctx, k, hooks,
+	err = launch.WithClient(ctx, j,
 		func(ctx context.Context, o bridge.Options, h bridge.Hello, claims rules.Claims) error {
 			o.Stderr = a.err
 			return a.checkClient(ctx, o, h, claims, known)
@@ -228,12 +241,12 @@ func (a *app) startStoreAndCheckClient(ctx context.Context, k suite.Config, know
 
 	if err == nil && a.verdict != harness.Invalid {
 		next := `"cartwheel test" with the same flags for the store, its nodes and its client`
-		if k == (suite.Config{Target: k.Target, Results: k.Results, Pace: k.Pace}) {
-			next = "cartwheel test --target " + suite.Quoted(k.Target)
+		if len(j.Settings) == 0 && slices.Equal(storeFlagsOf(j.Test), []string{"target"}) {
+			next = "cartwheel test --target " + plaintext.ShellWord(j.Target)
 		}
 		a.print("Next, test the store under faults: %s", next)
 	}
-	return errors.Join(err, os.RemoveAll(k.Results))
+	return errors.Join(err, os.RemoveAll(j.Results))
 }
 
 // checkClient prints a line for each rule, and advice for those that are broken.

@@ -7,15 +7,15 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 func (a *app) compareCommand() *cobra.Command {
-	var k suite.Config
+	var j launch.Job
 	var rounds int
 	c := &cobra.Command{
 		Use:   "compare {FOLDER FOLDER | 'STORE [FLAG...]' 'STORE [FLAG...]'}",
@@ -43,24 +43,24 @@ the store cartwheel that is a commit, tag or branch of the checkout.`,
 				return err
 			}
 			if !c.Flags().Changed("seed") {
-				if k.Seed, err = runflags.NewSeed(); err != nil {
+				if j.Seed, err = runflags.NewSeed(); err != nil {
 					return err
 				}
 			}
 
-			a.print("SEED %d", k.Seed)
+			a.print("SEED %d", j.Seed)
 			return storeComparison{
 				app:         a,
 				configs:     [2]string(args),
 				commonFlags: changedFlagArgs(c.Flags()),
-				firstSeed:   k.Seed,
+				firstSeed:   j.Seed,
 				rounds:      rounds,
-				dir:         newResultsPath(k.Results, "compare"),
+				dir:         newResultsPath(j.Results, "compare"),
 			}.run(c.Context())
 		},
 	}
 
-	runflags.Add(c.Flags(), &k, option.Compare)
+	runflags.Add(c.Flags(), &j, option.Compare)
 	c.Flags().IntVar(&rounds, "count", 3, "runs of each store")
 	return c
 }

@@ -13,11 +13,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/secret"
 )
@@ -95,7 +95,7 @@ func (c storeComparison) maskedConfig(i int) string { return secret.RedactScript
 func (c storeComparison) prepareArguments(ctx context.Context) (args [2][]string, err error) {
 	var revisions [2]string
 	for i, config := range c.configs {
-		if args[i], revisions[i], err = c.testArguments(config); err != nil {
+		if args[i], revisions[i], err = c.testArguments(ctx, config); err != nil {
 			return args, fmt.Errorf("%q: %w", c.maskedConfig(i), err)
 		}
 	}
@@ -116,7 +116,9 @@ func (c storeComparison) prepareArguments(ctx context.Context) (args [2][]string
 
 // testArguments returns the arguments of "test" for one configuration, and the git revision of the
 // reference store if it names one.
-func (c storeComparison) testArguments(config string) (args []string, revision string, err error) {
+func (c storeComparison) testArguments(
+	ctx context.Context, config string,
+) (args []string, revision string, err error) {
 	words, err := bridge.Split(config)
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: name a store and its flags as in a shell, or a run's folder", errUsage)
@@ -128,14 +130,14 @@ func (c storeComparison) testArguments(config string) (args []string, revision s
 	}
 
 	args = slices.Concat([]string{"test", "--target", store}, c.commonFlags, words[1:])
-	k, err := runflags.Parse(args[1:], c.testCommand().Flags())
+	j, err := runflags.Parse(args[1:], c.testCommand().Flags())
 	if err != nil {
 		return nil, "", fmt.Errorf("%w: %w", errUsage, err)
 	}
-	if revision != "" && (suite.Simulated(k.Cluster) || k.Image+k.Attach+k.SSH+k.NodesAt != "") {
+	if revision != "" && (launch.Simulated(j.Cluster) || len(j.Attach) > 0 || j.Image+j.SSH+j.NodesAt != "") {
 		return nil, "", fmt.Errorf("%w: a revision runs only in new containers of its own image", errUsage)
 	}
-	return args, revision, suite.Check(k)
+	return args, revision, launch.Check(ctx, j)
 }
 
 // changedFlagArgs lists the flags that were set, as arguments.

@@ -7,8 +7,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target/scaffold"
+	"cartwheel/internal/plaintext"
 )
 
 // noteUnusedTargetFile says that a command tests the reference store, if no flag chooses a store
@@ -19,7 +19,7 @@ func (a *app) noteUnusedTargetFile(c *cobra.Command) {
 		return
 	}
 
-	program := suite.Quoted(cmp.Or(programName(os.Args[0]), "cartwheel"))
+	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
 	a.print("note: this is a %s of cartwheel's reference store, not of your store. To test yours:\n  %s %s --target %s",
 		c.Name(), program, c.Name(), scaffold.TargetFile)
 }

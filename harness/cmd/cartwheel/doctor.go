@@ -8,9 +8,9 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/plaintext"
 )
 
@@ -20,7 +20,7 @@ var errCannotRunContainers = errors.New(
 
 func (a *app) doctorCommand() *cobra.Command {
 	var at attachFlags
-	var hosts suite.Config
+	var hosts launch.Job
 	var kubernetes bool
 	c := &cobra.Command{
 		Use:   "doctor",
@@ -28,7 +28,7 @@ func (a *app) doctorCommand() *cobra.Command {
 		Args:  withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
 			if hosts.SSH+hosts.SSHConfig+hosts.Target != "" {
-				hosts.Port, hosts.Attach = at.port, strings.Join(at.selectors, ",")
+				hosts.Port, hosts.Attach = at.port, at.selectors
 				return a.printHostPlan(c.Context(), hosts)
 			}
 			if kubernetes || at.onKubernetes() {

@@ -13,7 +13,6 @@ import (
 	"cartwheel/harness/history"
 	"cartwheel/harness/history/edn"
 	"cartwheel/harness/scenario/export"
-	"cartwheel/harness/suite"
 	"cartwheel/store/build"
 )
 
@@ -53,7 +52,7 @@ tools can read. That format has no deletes and no siblings, so a history with ei
 				a.verdict, err = export.Write(c.Context(), a.out, scenario)
 				return err
 			case asIssue:
-				return suite.WriteIssue(a.out, args[0], "cartwheel "+build.Version())
+				return writeIssue(a.out, args[0], "cartwheel "+build.Version())
 			}
 
 			name := args[0]

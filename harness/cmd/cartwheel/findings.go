@@ -3,7 +3,6 @@ package main
 import (
 	"cmp"
 	"fmt"
-	"os"
 	"slices"
 
 	"github.com/spf13/cobra"
@@ -60,7 +59,7 @@ were inconclusive.`,
 			}
 
 			a.print("SEED %d", r.Seed)
-			r.Folder, r.Program = newResultsPath(results, "findings"), programName(os.Args[0])
+			r.Folder, r.Env = newResultsPath(results, "findings"), a.newEnv()
 			r.OnDone = func(f findings.Finding, row findings.Row) error {
 				a.printAndRecordFinding(f, row)
 				if record == "" {

@@ -8,14 +8,14 @@ import (
 	"strings"
 
 	"cartwheel/harness/cluster/ssh"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
 )
 
 // printHostPlan prints what a run would do on hosts, and where.
-func (a *app) printHostPlan(ctx context.Context, k suite.Config) error {
-	hosts, store, err := suite.Hosts(ctx, k)
+func (a *app) printHostPlan(ctx context.Context, j launch.Job) error {
+	hosts, store, err := launch.Hosts(ctx, j)
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func (a *app) printHostPlan(ctx context.Context, k suite.Config) error {
 	}
 	command := func(name string, words []string) {
 		for i, word := range words {
-			words[i] = suite.Quoted(secrets.Mask(word))
+			words[i] = plaintext.ShellWord(secrets.Mask(word))
 		}
 		if len(words) > 0 {
 			line(name, "%s", strings.Join(words, " "))

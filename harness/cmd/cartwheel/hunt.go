@@ -13,14 +13,15 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/plaintext"
 )
 
 // huntOptions say what a hunt searches, and where it runs.
@@ -82,7 +83,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 			} else if real {
 				return a.huntOnRealNodes(c.Context(), c.Flags(), h)
 			}
-			if err := errors.Join(a.prepareSearch(c.Flags(), s), h.validateAndSetDefaults(c.Flags())); err != nil {
+			if err := errors.Join(a.prepareSearch(c, s), h.validateAndSetDefaults(c.Flags())); err != nil {
 				return err
 			}
 
@@ -100,7 +101,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 	}
 
 	f := c.Flags()
-	addSearchFlags(c, s, option.Sim|option.Hunt)
+	a.addSearchFlags(c, s, option.Sim|option.Hunt)
 	f.Lookup("target").Usage = "search real nodes of this store: a name from " +
 		`"cartwheel targets", or a file that describes a store`
 	f.Lookup("workers").Usage = "worker processes (default: one for each core); on real nodes, " +
@@ -125,7 +126,7 @@ With --on k8s the parts run as a Job in the current context. See docs/dev/SIMULA
 	}
 
 	a.ci.addFlags(f)
-	s.Workloads, s.Config.Nemesis, s.Config.Time = []string{"all"}, suite.AllNemeses, 30*time.Second
+	s.Workloads, s.Job.Nemesis, s.Job.Time = []string{"all"}, engine.AllNemeses, 30*time.Second
 	for _, name := range []string{"workload", "nemesis", "time"} {
 		f.Lookup(name).DefValue = f.Lookup(name).Value.String()
 	}
@@ -165,7 +166,7 @@ func (h *huntOptions) validateAndSetDefaults(f *pflag.FlagSet) error {
 		return fmt.Errorf("%w: --on k8s takes no --part, and --pods above 0", errUsage)
 	case h.Bug.IsSet() && h.platform != "":
 		return fmt.Errorf("%w: %s does not go with --on", errUsage, h.Bug)
-	case h.platform != "" && h.Config.Schedule != "":
+	case h.platform != "" && h.Job.Schedule != "":
 		return fmt.Errorf("%w: --schedule: pods cannot read the file", errUsage)
 	case h.mergedElsewhere && (f.Changed("junit") || f.Changed("summary")):
 		return fmt.Errorf("%w: a part has no verdict: give --junit and --summary to \"hunt merge\"", errUsage)
@@ -206,7 +207,7 @@ func (a *app) finishHuntPart(ctx context.Context, h huntOptions, p hunt.Part, er
 
 	a.print("part %d of %d: %s, %d failed; for the verdict: %s hunt merge %s",
 		p.Number, h.Parts, story.Count(p.Tally.Seeds, "seed", "seeds"), p.Tally.Failures,
-		cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(h.Folder))
+		cmp.Or(programName(os.Args[0]), "cartwheel"), plaintext.ShellWord(h.Folder))
 	return nil
 }
 

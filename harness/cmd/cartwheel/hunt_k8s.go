@@ -58,7 +58,7 @@ func (a *app) huntOnKubernetes(ctx context.Context, h huntOptions) error {
 			Args: append([]string{
 				"hunt", "--pod-of=" + hunt.FormatRanges(numbers), "--folder=" + job.Scratch,
 				fmt.Sprint("--workers=", cores), fmt.Sprint("--limit=", h.SeedTimeLimit),
-				"--called-as=" + h.Config.Program,
+				"--called-as=" + h.Job.Program,
 			}, plan.Args()...),
 		})
 	}
@@ -84,7 +84,7 @@ func (a *app) huntInPod(ctx context.Context, h huntOptions) error {
 	}
 
 	h.Part = numbers[index]
-	h.Config.Program = h.calledAs // the path inside the image is useless in printed commands
+	h.Job.Program = h.calledAs // the path inside the image is useless in printed commands
 	p, err := h.RunPart(ctx)
 	if err == nil {
 		_, err = a.out.Write(p.Encode())

@@ -98,12 +98,15 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	}
 
 	for _, o := range option.Table {
-		if knob := o.FieldInConfig(&h.Config); knob.IsValid() && !f.Changed(o.Name) && o.Name != "nemesis" {
-			knob.SetZero()
+		if o.In&(option.Sim|option.Hunt) == 0 || o.Name == "nemesis" {
+			continue
+		}
+		if flag := f.Lookup(o.Name); !flag.Changed && flag.Value.String() != o.Unset() {
+			option.SetDefault(flag, o.Unset())
 		}
 	}
-	h.Config.Program, h.Progressf = programName(os.Args[0]), a.progressf
-	runflags.DefaultNoFaultsIfExternal(f, &h.Config)
+	h.Progressf = a.progressf
+	runflags.DefaultNoFaultsIfExternal(f, &h.Job)
 	if !f.Changed("shrink") {
 		h.Shrink = 1
 	}
@@ -115,6 +118,7 @@ func (a *app) huntOnRealNodes(ctx context.Context, f *pflag.FlagSet, h huntOptio
 	real := realnodes.Hunt{
 		Hunt: h.Hunt, Budget: h.Stop.Budget, Deadline: h.deadline, FailFast: h.Stop.FailFast,
 		KnownFile: h.known, StateFile: h.state, Baseline: h.baseline, Overtime: h.overtime,
+		PlainKeys: f.Changed("unusual-keys") && !h.Job.UnusualKeys,
 	}
 	return a.runRealNodesHunt(ctx, &real, h)
 }

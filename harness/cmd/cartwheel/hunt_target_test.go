@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
-	"cartwheel/harness/suite"
 )
 
 // cancelingWriter cancels a command when it prints a text.
@@ -77,7 +77,7 @@ func TestDefaultFaultsAreOffOnlyWhereNoneCanBeInjected(t *testing.T) {
 		"--nodes-at n1=db:2379 --ssh n1=db":         "partition",
 		"--nodes-at n1=db:2379 --nemesis ./move.sh": "./move.sh",
 	} {
-		var k suite.Config
+		var k launch.Job
 		f := pflag.NewFlagSet("hunt", pflag.ContinueOnError)
 		runflags.AddTestFlags(f, &k)
 		if err := f.Parse(strings.Fields(args)); err != nil {

@@ -6,8 +6,8 @@ import (
 
 	"github.com/spf13/cobra"
 
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target/scaffold"
+	"cartwheel/internal/plaintext"
 )
 
 func (a *app) initCommand() *cobra.Command {
@@ -72,7 +72,7 @@ func (a *app) printNextStepsAfterInit(r scaffold.Result) {
 		a.print("  example docs/examples/siblings_client.py in cartwheel's manual instead.")
 	}
 
-	program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), suite.Quoted(r.Target)
+	program, target := cmp.Or(programName(os.Args[0]), "cartwheel"), plaintext.ShellWord(r.Target)
 	a.print("- add the folder \"results\" to .gitignore and .dockerignore")
 	a.print("- check the client and the cluster, and run a first test:")
 	a.print("    %s client check --target %s", program, target)

@@ -10,8 +10,8 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
-	"cartwheel/harness/suite"
 )
 
 // printRoleAndAccessChecks prints the RBAC role that a run needs. Check results are printed as YAML
@@ -62,7 +62,7 @@ func (a *app) printRoleAndAccessChecks(ctx context.Context, at attachFlags) erro
 
 	w, err := k8s.Find(ctx, c, set, at.port)
 	if found("the pods of "+set, err); err == nil {
-		for i, n := range suite.Nodes(len(w.Pods)) {
+		for i, n := range engine.NodeNames(len(w.Pods)) {
 			a.print("#          %s is pod %s, container %s, port %d", n, w.Pods[i], w.Container, w.Port)
 		}
 	}

@@ -12,13 +12,14 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/mutants"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 )
 
 func (a *app) mutantsCommand() *cobra.Command {
-	s := mutants.CatalogueCampaign{Progressf: a.progressf}
+	s := mutants.CatalogueCampaign{Env: launch.Env{Kubernetes: a.k8s.Run}, Progressf: a.progressf}
 	var results, resume, document string
 	var gate, verbose bool
 	var budget mutantBudget
@@ -50,7 +51,7 @@ invalid, 2 the control has no verdict.`,
 			}
 
 			b := budget.orDefault(s.Cluster)
-			s.Runs, s.Time, s.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
+			s.Runs, s.Time, s.Env.Logger = b.runs, b.loadDuration, newLogger(a.err, verbose)
 			s.ResultsDir, s.Resume = cmp.Or(resume, newResultsPath(results, "mutants")), resume != ""
 			s.DefaultSelection = len(ids) == 0 && !gate
 			return a.testMutants(c.Context(), s, document)
@@ -58,7 +59,7 @@ invalid, 2 the control has no verdict.`,
 	}
 
 	f := c.Flags()
-	f.StringVar(&s.Cluster, "cluster", "sim", "where the store runs: "+strings.Join(suite.Clusters(), ", "))
+	f.StringVar(&s.Cluster, "cluster", "sim", "where the store runs: "+strings.Join(launch.Clusters(), ", "))
 	f.Var(&budget, "budget",
 		"maximum runs for each bug, and length of the load in each (default: 10x60s in simulation, 5x30s in containers)")
 	f.Uint64Var(&s.Seed, "seed", 1, "seed of the first run of each bug; the next run uses the next seed")
@@ -111,7 +112,7 @@ func (b *mutantBudget) orDefault(cluster string) mutantBudget {
 
 // testMutants prints the matrix of seeded bugs, and publishes it if there is a document.
 func (a *app) testMutants(ctx context.Context, s mutants.CatalogueCampaign, document string) error {
-	if err := suite.Check(suite.Config{Cluster: s.Cluster, Time: s.Time}); err != nil {
+	if err := launch.Check(ctx, launch.Job{Test: engine.Test{Cluster: s.Cluster, Time: s.Time}}); err != nil {
 		return err
 	}
 	return program.WithCheckout(ctx, func(checkout *program.Checkout) error {

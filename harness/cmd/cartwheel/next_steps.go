@@ -12,7 +12,7 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 )
 
 // printNextStepsAfterTest prints the commands that follow a test of a user's store.
@@ -33,7 +33,7 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 		return // the stored test lacks the flags that reach the cluster
 	}
 
-	program := suite.Quoted(cmp.Or(programName(os.Args[0]), "cartwheel"))
+	program := plaintext.ShellWord(cmp.Or(programName(os.Args[0]), "cartwheel"))
 	words := []string{program, "hunt"}
 	for _, o := range option.Table {
 		ofStore := slices.Contains([]string{option.StoreGroup, option.TimeoutsGroup, option.CrashesGroup}, o.Group)
@@ -41,9 +41,9 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 		if !flags.Changed(o.Name) || !ownWorkload && (!ofStore || o.In&option.Hunt == 0) {
 			continue
 		}
-		for _, value := range o.Values(&t) {
-			for _, word := range o.Arguments(value, flags.Lookup(o.Name).Value.Type() == "bool") {
-				words = append(words, suite.Quoted(word))
+		for _, value := range o.Values(t) {
+			for _, word := range o.Arguments(value) {
+				words = append(words, plaintext.ShellWord(word))
 			}
 		}
 	}
@@ -51,7 +51,7 @@ func (a *app) printNextStepsAfterTest(flags *pflag.FlagSet, res harness.Result) 
 	step := "next:"
 	if res.Verdict == harness.Invalid {
 		a.progressf("next: before you fix the bug, keep it as a test:\n  %s regress --save %s",
-			program, suite.Quoted(res.Dir))
+			program, plaintext.ShellWord(res.Dir))
 		step = "or"
 	}
 	a.progressf("%s search with all workloads and faults:\n  %s --budget 10m", step, strings.Join(words, " "))

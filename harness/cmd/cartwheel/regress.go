@@ -42,7 +42,7 @@ the run to measure how often it fails, so save it before you fix the bug.`,
 				paths = []string{search.RegressionsFolder}
 			}
 
-			r.Program = programName(os.Args[0])
+			r.Program, r.Kubernetes = programName(os.Args[0]), a.k8s.Run
 			switch saves := c.Flags().Changed("save"); {
 			case c.Flags().Changed("count") && r.Count < 1:
 				return fmt.Errorf("%w: --count %d: must be positive", errUsage, r.Count)

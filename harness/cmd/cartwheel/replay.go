@@ -13,19 +13,20 @@ import (
 	"github.com/spf13/cobra"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/search/replay"
 )
 
 // errHistoryDiffers means that a simulated run gave another history than before.
 var errHistoryDiffers = errors.New("the replay differs")
 
 func (a *app) replayCommand() *cobra.Command {
-	var r suite.Replaying
+	r := replay.Options{Env: a.newEnv()}
 	var s search.Settings
 	var p program.Bug
 	var verbose bool
@@ -47,7 +48,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
   cartwheel replay 7 --nemesis pause`,
 		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			r.Hooks = suite.Hooks{Note: func(text string) {
+			r.Hooks = launch.Hooks{Note: func(text string) {
 				a.progressf("  %s", text)
 			}, Logger: newLogger(a.err, verbose)}
 			seed, isSeed := parseSeed(args[0])
@@ -57,7 +58,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 				}
 			}
 
-			if isSeed && (r.Cluster != "" && !suite.Simulated(r.Cluster) || r.Image != "") {
+			if isSeed && (r.Cluster != "" && !launch.Simulated(r.Cluster) || r.Image != "") {
 				return fmt.Errorf("%w: a seed runs only on the simulated cluster", errUsage)
 			}
 			if store := thirdPartyStoreName(args[0]); p.IsSet() && !isSeed && store != "" {
@@ -70,7 +71,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 					"--verbose=" + strconv.FormatBool(verbose),
 				}
 				if isSeed {
-					again = append(again, simSettingsArgs(s)...)
+					again = append(again, simSettingsArgs(c.Flags())...)
 				}
 				return a.rebuildAndRunWithBug(c.Context(), p, append(again, "--", args[0])...)
 			}
@@ -78,7 +79,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 			if isSeed {
 				return a.runSeedTwiceAndCompare(c.Context(), s, seed, r)
 			}
-			r.Path, r.Overlay, r.Program = args[0], p.Overlay, programName(os.Args[0])
+			r.Path, r.Overlay = args[0], p.Overlay
 			return a.replayFolder(c.Context(), r)
 		},
 	}
@@ -87,7 +88,7 @@ The exit code is the verdict of the new run, or 255 if a simulated run gave anot
 	a.k8s.Flags(f)
 	ofSeed = addSimSettingsFlags(f, &s, option.Sim)
 	f.StringVar(&r.Cluster, "cluster", "",
-		"where to repeat it: "+strings.Join(suite.Clusters(), ", ")+" (default: where it ran before)")
+		"where to repeat it: "+strings.Join(launch.Clusters(), ", ")+" (default: where it ran before)")
 	f.StringVar(&r.Results, "results", "results", "folder for results")
 	f.StringVar(&r.Image, "image", "",
 		"container image of the store (default: that of the run; the reference store is rebuilt)")
@@ -112,12 +113,12 @@ func replaysInSimulation(dir, cluster string) bool {
 		stored, _ := runner.Stored(dir) // errors are reported when the run is replayed
 		cluster = stored.Plan.World
 	}
-	return suite.Simulated(cluster)
+	return launch.Simulated(cluster)
 }
 
 // replayFolder repeats the run of a folder.
-func (a *app) replayFolder(ctx context.Context, r suite.Replaying) error {
-	out, err := suite.Replay(ctx, r)
+func (a *app) replayFolder(ctx context.Context, r replay.Options) error {
+	out, err := replay.Run(ctx, r)
 	if err != nil {
 		return err
 	}
@@ -149,17 +150,18 @@ func (a *app) replayFolder(ctx context.Context, r suite.Replaying) error {
 
 // runSeedTwiceAndCompare runs a seed twice, the second time with another GOMAXPROCS, and compares
 // the histories.
-func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, seed uint64, r suite.Replaying) error {
-	if err := s.Check(0); err != nil {
+func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, seed uint64, r replay.Options) error {
+	if err := s.Check(ctx, 0); err != nil {
 		return err
 	}
 
 	runOnce := func(results string, procs int) (harness.Result, []byte, error) {
 		defer runtime.GOMAXPROCS(runtime.GOMAXPROCS(procs))
-		k, h := s.TestForSeed(seed), r.Hooks
+		j := s.JobForSeed(seed)
 		var got bytes.Buffer
-		k.Results, k.Program, h.Journal = results, programName(os.Args[0]), &got
-		res, err := suite.Run(ctx, k, h)
+		j.Env = r.Env
+		j.Results, j.Journal = results, &got
+		res, err := launch.Run(ctx, j)
 		return res, got.Bytes(), err
 	}
 
@@ -177,13 +179,13 @@ func (a *app) runSeedTwiceAndCompare(ctx context.Context, s search.Settings, see
 		a.verdict = res.Verdict
 		return err
 	}
-	if !suite.Exact(s.TestForSeed(seed).Cluster) {
+	if !launch.IsDeterministic(s.JobForSeed(seed).Cluster) {
 		a.print("not compared: with --ties the order of simultaneous events is not deterministic")
 		a.verdict = res.Verdict
 		return nil
 	}
 
-	if d := suite.Difference(first, second); d != "" {
+	if d := replay.Difference(first, second); d != "" {
 		a.print("DIFFERENT at %s", d)
 		return fmt.Errorf("%w: two runs of seed %d are not the same, which is a bug in the "+
 			"simulation or in the store", errHistoryDiffers, seed)

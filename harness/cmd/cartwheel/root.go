@@ -7,6 +7,7 @@ import (
 	"io"
 	"io/fs"
 	"log/slog"
+	"os"
 	"slices"
 	"strings"
 
@@ -14,12 +15,13 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/kubernetes"
 	"cartwheel/harness/launch/runflags"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/screen"
@@ -55,7 +57,7 @@ var errUsage = program.ErrUsage
 
 // errorPrefixStripper strips the prefixes of sentinel errors that only select the exit code,
 // leaving the cause.
-var errorPrefixStripper = strings.NewReplacer(errUsage.Error()+": ", "", suite.ErrConfig.Error()+": ", "")
+var errorPrefixStripper = strings.NewReplacer(errUsage.Error()+": ", "", engine.ErrInvalid.Error()+": ", "")
 
 // run runs one command and returns the exit code. If the verdict is invalid, the exit code says so
 // even if the harness failed, too: a bug that was found matters more.
@@ -63,7 +65,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 	a := &app{lookupEnv: lookup, out: screen.Plain(out, lookup), err: screen.Plain(stderr, lookup)}
 	root := a.rootCommand()
 	root.SetArgs(args)
-	c, err := root.ExecuteContextC(suite.WithKubernetes(ctx, a.k8s.Run))
+	c, err := root.ExecuteContextC(ctx)
 	skip := errors.Is(err, errSkip)
 
 	err = secret.Error(err, secret.FindInArguments(args).Mask)
@@ -82,7 +84,7 @@ func run(ctx context.Context, args []string, lookup func(string) (string, bool),
 		return exitBisectSkip
 	case storeerror.IsMarkedMismatch(err) && a.verdict == harness.Unknown:
 		return exitUnknown // the client cannot read the store's answers
-	case errors.Is(err, errUsage), errors.Is(err, suite.ErrConfig), storeerror.IsMarkedMismatch(err),
+	case errors.Is(err, errUsage), errors.Is(err, engine.ErrInvalid), storeerror.IsMarkedMismatch(err),
 		errors.Is(err, runner.ErrRefused), errors.Is(err, runner.ErrStored):
 		if (readsStoredRun(c) || c.Flags().Changed("save")) && errors.Is(err, fs.ErrNotExist) {
 			a.progressf("name a folder that \"cartwheel test\" has written; the newest is results/latest. " +
@@ -209,6 +211,11 @@ func (a *app) setFlagsFromEnv(flags *pflag.FlagSet, wanted func(*pflag.Flag) boo
 		}
 	})
 	return errors.Join(errs...)
+}
+
+// newEnv returns what the runs of all commands share.
+func (a *app) newEnv() launch.Env {
+	return launch.Env{Program: programName(os.Args[0]), Kubernetes: a.k8s.Run}
 }
 
 // progressf prints progress to standard error. It ignores errors: a closed terminal must not end a

@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"os"
 	"time"
 
 	"github.com/spf13/cobra"
@@ -16,8 +15,8 @@ import (
 	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/program"
+	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/shrink"
-	"cartwheel/harness/suite"
 )
 
 // realNodeShrinkBudget is the default time for shrinking on real nodes, where each try takes a
@@ -35,7 +34,7 @@ func thirdPartyStoreName(dir string) string {
 }
 
 func (a *app) shrinkCommand() *cobra.Command {
-	var s suite.Shrinking
+	s := replay.ShrinkOptions{Env: a.newEnv()}
 	var p program.Bug
 	c := &cobra.Command{
 		Use:   "shrink FOLDER",
@@ -59,7 +58,7 @@ nothing to shrink, 255 the harness itself failed.`,
   cartwheel shrink --budget 0s results/latest   # only repeat it`,
 		Args: withUsageError(cobra.ExactArgs(1)),
 		RunE: func(c *cobra.Command, args []string) error {
-			s.Path, s.Program = args[0], programName(os.Args[0])
+			s.Path = args[0]
 			if store := thirdPartyStoreName(s.Path); store != "" {
 				if p.IsSet() {
 					return bugInThirdPartyStoreError(p, store)
@@ -87,11 +86,11 @@ nothing to shrink, 255 the harness itself failed.`,
 	return c
 }
 
-func (a *app) shrinkRun(ctx context.Context, s suite.Shrinking) error {
+func (a *app) shrinkRun(ctx context.Context, s replay.ShrinkOptions) error {
 	var size shrink.Size
 	last := time.Now()
 	s.Note = func(text string) { a.progressf("  %s", text) }
-	s.Progress = func(p shrink.Progress) {
+	s.OnTry = func(p shrink.Progress) {
 		if p.Size == size && time.Since(last) < progress.LineInterval {
 			return
 		}
@@ -99,7 +98,7 @@ func (a *app) shrinkRun(ctx context.Context, s suite.Shrinking) error {
 		a.progressf("  try %-4d %-18s %s", p.Tries, p.Doing, p.Size)
 	}
 
-	out, err := suite.Shrink(ctx, s)
+	out, err := replay.Shrink(ctx, s)
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
 		return fmt.Errorf("%w: %w", errUsage, err)

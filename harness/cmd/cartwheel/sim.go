@@ -47,7 +47,7 @@ example that a write was hinted. Here it is enough if each happens in one of the
   cartwheel sim --mutant M48 --results results   # with a seeded bug, and a report of the failure`,
 		Args: withUsageError(cobra.NoArgs),
 		RunE: func(c *cobra.Command, _ []string) error {
-			if err := a.prepareSearch(c.Flags(), &s); err != nil {
+			if err := a.prepareSearch(c, &s); err != nil {
 				return err
 			}
 			if isWorker {
@@ -68,11 +68,11 @@ example that a write was hinted. Here it is enough if each happens in one of the
 	}
 
 	f := c.Flags()
-	addSearchFlags(c, &s, option.Sim)
+	a.addSearchFlags(c, &s, option.Sim)
 	a.ci.addFlags(f)
 	f.StringVar(&results, "results", "",
 		"folder for a report of the first seed of each kind of failure (default: none is made)")
-	addBuiltBugFlags(f, &s.Config)
+	addBuiltBugFlags(f, &s.Job)
 	f.BoolVar(&isWorker, "worker", false, "do jobs from standard input")
 	f.StringVar(&s.ShrinkDir, "shrink-in", "", "folder in which a worker shrinks its seeds")
 	_ = f.MarkHidden("shrink-in")
@@ -92,10 +92,10 @@ func (a *app) rerunFailuresForReports(ctx context.Context, s search.Search, r *h
 		if !g.Judged() {
 			continue
 		}
-		k := s.TestForSeed(g.First.Seed)
-		k.Overlay = s.Bug.Overlay
-		a.print("\n%s, in seed %d:", g.Kind, k.Seed)
-		args := slices.Concat(k.Arguments(), s.Bug.IdentifyingFlags(), []string{"--results", results})
+		j := s.JobForSeed(g.First.Seed)
+		j.Overlay = s.Bug.Overlay
+		a.print("\n%s, in seed %d:", g.Kind, j.Seed)
+		args := slices.Concat(j.Arguments(), s.Bug.IdentifyingFlags(), []string{"--results", results})
 		_, err := program.RunInOtherBuild(ctx, a.out, a.err, cmp.Or(s.Program, self), args...)
 		if err != nil {
 			return err

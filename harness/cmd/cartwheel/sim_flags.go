@@ -4,23 +4,24 @@ import (
 	"cmp"
 	"errors"
 	"fmt"
-	"os"
 	"strings"
 	"time"
 
 	"github.com/spf13/cobra"
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/search"
-	"cartwheel/harness/suite"
 )
 
 // addSearchFlags adds the flags of a search. The command then accepts every flag of "cartwheel
 // test", or explains why it does not apply to a simulation.
-func addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandSet) {
+func (a *app) addSearchFlags(c *cobra.Command, s *search.Search, commands option.CommandSet) {
+	s.Job.Env = a.newEnv()
 	f := c.Flags()
 	f.IntVar(&s.Seeds, "seeds", 100, "number of seeds")
 	f.Uint64Var(&s.First, "first", 0, "first seed; the next ones are counted up from it")
@@ -54,9 +55,10 @@ func flagNeedsRealNodesError(flag string) error {
 }
 
 // prepareSearch validates the flags of a search, and sets what depends on them.
-func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
+func (a *app) prepareSearch(c *cobra.Command, s *search.Search) error {
+	f := c.Flags()
 	if !f.Changed("limit") {
-		s.SeedTimeLimit = search.ScaleTimeLimit(s.Config, s.SeedTimeLimit)
+		s.SeedTimeLimit = search.ScaleTimeLimit(s.Job.Test, s.SeedTimeLimit)
 	}
 	if s.Seeds < 1 || s.Workers < 0 || s.SeedTimeLimit <= 0 {
 		return fmt.Errorf(
@@ -65,15 +67,14 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 	}
 
 	cluster := f.Lookup("cluster").Value.String()
-	if !suite.Simulated(cluster) {
+	if !launch.Simulated(cluster) {
 		return fmt.Errorf("%w: %w", errUsage, flagNeedsRealNodesError("--cluster "+cluster))
 	}
 
 	s.GRPC, s.Ties = s.GRPC || cluster == sim.WorldGRPC, s.Ties || cluster == sim.WorldTies
-	s.WorkerFlags = simSettingsArgs(s.Settings)
+	s.WorkerFlags = simSettingsArgs(f)
 	s.Progressf, s.Print, s.ReportMetric = a.progressf, a.print, a.printMeasurement
-	s.Config.Program = programName(os.Args[0])
-	return s.Check(s.First)
+	return s.Check(c.Context(), s.First)
 }
 
 // addSimSettingsFlags adds the flags that decide what a seed does. All commands that take a seed
@@ -81,7 +82,7 @@ func (a *app) prepareSearch(f *pflag.FlagSet, s *search.Search) error {
 func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.CommandSet) []string {
 	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
 	f.SetNormalizeFunc(runflags.NormalizeFlagName)
-	runflags.Add(own, &s.Config, commands)
+	runflags.Add(own, &s.Job, commands)
 	for name, value := range map[string]string{
 		"nemesis": "partition,pause", "time": "20s", "rate": "15", "nodes": "5", "vary": "true",
 	} {
@@ -92,7 +93,7 @@ func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.C
 	own.Lookup("rate").Usage = "operations per second, of all clients together"
 	own.Lookup("nodes").Usage = "number of nodes"
 	own.StringSliceVar(&s.Workloads, "workload", []string{"cart", "register"},
-		"what clients do; seeds alternate among them: "+strings.Join(suite.Workloads(), ", ")+
+		"what clients do; seeds alternate among them: "+strings.Join(reference.WorkloadNames(), ", ")+
 			", several at once and with other quorums as in cart.r1.w3+register, or \"all\" "+
 			"that a correct store passes")
 
@@ -106,24 +107,15 @@ func addSimSettingsFlags(f *pflag.FlagSet, s *search.Settings, commands option.C
 	return names
 }
 
-// simSettingsArgs returns the arguments that addSimSettingsFlags would parse to the same values.
-func simSettingsArgs(s search.Settings) (args []string) {
-	var same search.Settings
-	own := pflag.NewFlagSet("seed", pflag.ContinueOnError)
-	addSimSettingsFlags(own, &same, option.Sim)
-	same = s
-	own.VisitAll(func(g *pflag.Flag) {
-		o, _ := option.Lookup(g.Name)
-		values := runflags.Values(g)
-		if g.Name == "workload" {
-			values = []string{strings.Join(values, ",")}
+// simSettingsArgs returns the values that the flags of addSimSettingsFlags have in f, as arguments.
+func simSettingsArgs(f *pflag.FlagSet) (args []string) {
+	names := addSimSettingsFlags(pflag.NewFlagSet("seed", pflag.ContinueOnError), new(search.Settings), option.Sim)
+	for _, name := range names {
+		flag := f.Lookup(name)
+		value := strings.Join(runflags.Values(flag), ",")
+		if o, _ := option.Lookup(name); !o.CommandLineOnly || value != flag.DefValue { // workers ignore its variable
+			args = append(args, "--"+name+"="+value)
 		}
-		for _, value := range values {
-			if o.CommandLineOnly && value == g.DefValue { // workers ignore this flag's variable
-				continue
-			}
-			args = append(args, "--"+g.Name+"="+value)
-		}
-	})
+	}
 	return args
 }

@@ -10,8 +10,8 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"cartwheel/harness/engine"
 	"cartwheel/harness/search"
-	"cartwheel/harness/suite"
 )
 
 // If the variable beCartwheel is set, the test binary acts as the cartwheel command. A search
@@ -153,16 +153,16 @@ func TestHuntFindsASeededBug(t *testing.T) {
 
 func TestLimitOfASeedGrowsWithItsRun(t *testing.T) {
 	for _, c := range []struct {
-		knobs suite.Config
-		want  time.Duration
+		test engine.Test
+		want time.Duration
 	}{
-		{suite.Config{Time: 30 * time.Second, Nodes: 5, Rate: 15}, time.Minute},
-		{suite.Config{Time: 4 * time.Minute, Nodes: 5, Rate: 15}, 4 * time.Minute},
-		{suite.Config{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
-		{suite.Config{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
+		{engine.Test{Time: 30 * time.Second, Nodes: 5, Rate: 15}, time.Minute},
+		{engine.Test{Time: 4 * time.Minute, Nodes: 5, Rate: 15}, 4 * time.Minute},
+		{engine.Test{Time: 10 * time.Second, Nodes: 5, Rate: 1500}, 15 * time.Minute},
+		{engine.Test{Time: time.Hour, Nodes: 5, Rate: 1e9}, 1000 * time.Minute},
 	} {
-		if got := search.ScaleTimeLimit(c.knobs, time.Minute); got != c.want {
-			t.Errorf("%v at %v a second: %v, want %v", c.knobs.Time, c.knobs.Rate, got, c.want)
+		if got := search.ScaleTimeLimit(c.test, time.Minute); got != c.want {
+			t.Errorf("%v at %v a second: %v, want %v", c.test.Time, c.test.Rate, got, c.want)
 		}
 	}
 }

@@ -9,7 +9,6 @@ import (
 
 	"cartwheel/harness"
 	cartwheelstore "cartwheel/harness/reference/cartwheel"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
@@ -27,7 +26,7 @@ func (a *app) targetsCommand() *cobra.Command {
 				if err != nil {
 					return fmt.Errorf("%w: %w", errUsage, err)
 				}
-				describeStore(&b, s, suite.Quoted(args[0]))
+				describeStore(&b, s, plaintext.ShellWord(args[0]))
 			} else if err := listStores(&b); err != nil {
 				return err
 			}

@@ -5,14 +5,14 @@ import (
 	"strings"
 
 	"cartwheel/harness"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/reference"
 )
 
 // describeReferenceWorkloads writes what each workload of the reference store does and requires.
 func describeReferenceWorkloads(b *strings.Builder) {
 	b.WriteString("\nWorkloads, for --workload NAME; docs/store/WORKLOADS.md says how to vary and combine them\n")
-	for _, name := range suite.Workloads() {
-		w, _ := suite.Workload(name) // every listed workload exists
+	for _, name := range reference.WorkloadNames() {
+		w, _ := reference.Workload(name) // every listed workload exists
 		if w.Control {
 			name += " (expected failure)"
 		}

@@ -15,12 +15,15 @@ import (
 	"github.com/spf13/pflag"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
+	"cartwheel/harness/reference"
+	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/report"
 	"cartwheel/harness/report/progress"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/interrupt"
 	"cartwheel/internal/plaintext"
 	"cartwheel/internal/screen"
@@ -28,7 +31,7 @@ import (
 )
 
 func (a *app) testCommand() *cobra.Command {
-	var k suite.Config
+	j := launch.Job{Env: a.newEnv()}
 	var verbose, grpc bool
 	var count int
 	var mutant string
@@ -59,7 +62,7 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
   cartwheel test --cluster sim --workload register --seed 7         # simulated, without Docker
   cartwheel test --schedule results/latest/schedule.json --seed 7   # the same faults again`,
 		Args: withUsageError(func(c *cobra.Command, args []string) error {
-			if len(args) == 1 && k.Capture == suite.CaptureAll {
+			if len(args) == 1 && j.Capture == docker.CaptureAll {
 				return fmt.Errorf("write the filter after a =, as in --capture='%s'", args[0])
 			}
 			return cobra.NoArgs(c, args)
@@ -67,22 +70,21 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 		RunE: func(c *cobra.Command, _ []string) (err error) {
 			defer func() { err = errors.Join(err, a.writeCIFiles()) }()
 
-			if c.Flags().Changed("capture") && k.Capture == "" {
+			if c.Flags().Changed("capture") && j.Capture == "" {
 				return fmt.Errorf("%w: --capture= needs a filter: leave the = out to record all packets", errUsage)
 			}
 			if err := refuseZeroFlags(c.Flags(), "count"); err != nil {
 				return err
 			}
-			if err := runflags.SetDependentDefaults(c.Flags(), &k); err != nil {
+			if err := runflags.SetDependentDefaults(c.Flags(), &j); err != nil {
 				return err
 			}
 
-			k.Program = programName(os.Args[0])
 			if grpc {
-				if !suite.Simulated(k.Cluster) {
-					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway", errUsage, k.Cluster)
+				if !launch.Simulated(j.Cluster) {
+					return fmt.Errorf("%w: --grpc is for --cluster sim: on %s it is gRPC anyway", errUsage, j.Cluster)
 				}
-				k.Cluster, _ = suite.Tier(grpc, false)
+				j.Cluster = sim.WorldGRPC
 			}
 
 			a.noteUnusedTargetFile(c)
@@ -92,14 +94,14 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 			case count > 1 && mutant != "":
 				return fmt.Errorf("%w: --count cannot be combined with --mutant; use \"cartwheel mutants\"", errUsage)
 			case count > 1:
-				return a.repeatTest(c, k, count, verbose)
+				return a.repeatTest(c, j, count, verbose)
 			case mutant != "":
-				return a.testMutant(c, k, mutant, verbose)
-			case k.Overlay != "" && suite.Simulated(k.Cluster) && !k.Built:
-				return a.testMutantInSimulation(c.Context(), k, program.Bug{Overlay: k.Overlay}, verbose)
+				return a.testMutant(c, j, mutant, verbose)
+			case j.Overlay != "" && launch.Simulated(j.Cluster) && !j.Built:
+				return a.testMutantInSimulation(c.Context(), j, program.Bug{Overlay: j.Overlay}, verbose)
 			}
 
-			err = a.runTest(c, k, verbose)
+			err = a.runTest(c, j, verbose)
 			if err == nil {
 				a.printNextStepsAfterTest(c.Flags(), a.ci.results[0])
 			}
@@ -108,9 +110,9 @@ final state and checks it. Press it again to skip the final reads. A third Ctrl-
 	}
 
 	f := c.Flags()
-	runflags.AddTestFlags(f, &k)
+	runflags.AddTestFlags(f, &j)
 	f.StringVar(&mutant, "mutant", "", mutantUsage)
-	addBuiltBugFlags(f, &k)
+	addBuiltBugFlags(f, &j)
 	f.IntVar(&count, "count", 1, "repeat the run this many times, and print how often it fails")
 	f.BoolVar(&grpc, "grpc", false, "with --cluster sim: use real gRPC over simulated sockets")
 	f.BoolVar(&verbose, "verbose", false, "print the harness's log")
@@ -125,8 +127,8 @@ func workloadsHelp() string {
 	b.WriteString("Workloads for third-party stores:\n" + formatColumns(kv.Names()))
 	b.WriteString("  or a program of your own, such as ./my.py (docs/guides/EXTEND.md)\n")
 	b.WriteString("\nWorkloads for the reference store:\n")
-	for _, q := range suite.Questions() {
-		fmt.Fprintf(&b, "  %-15s %s\n", q.Workload, q.Asks)
+	for _, w := range reference.MainWorkloads() {
+		fmt.Fprintf(&b, "  %-15s %s\n", w.Name, w.Question)
 	}
 	b.WriteString(`"cartwheel targets cartwheel" lists its other workloads and its settings.`)
 	return b.String()
@@ -151,28 +153,28 @@ func programName(called string) string {
 
 // testMutant runs a test with a bug in the store. In containers the bug is in the store's image.
 // In a simulation the store is part of this program, which is therefore built again.
-func (a *app) testMutant(c *cobra.Command, k suite.Config, mutant string, verbose bool) error {
+func (a *app) testMutant(c *cobra.Command, j launch.Job, mutant string, verbose bool) error {
 	p := program.Bug{Mutant: mutant}
-	if k.Overlay != "" || k.Image != "" {
+	if j.Overlay != "" || j.Image != "" {
 		return fmt.Errorf("%w: --mutant cannot be combined with --overlay or --image", errUsage)
 	}
-	if suite.Simulated(k.Cluster) {
-		return a.testMutantInSimulation(c.Context(), k, p, verbose)
+	if launch.Simulated(j.Cluster) {
+		return a.testMutantInSimulation(c.Context(), j, p, verbose)
 	}
 
 	return program.WithCheckout(c.Context(), func(checkout *program.Checkout) (err error) {
-		if k.Overlay, err = checkout.Overlay(p); err != nil {
+		if j.Overlay, err = checkout.Overlay(p); err != nil {
 			return err
 		}
-		k.Mutant = mutant
-		return a.runTest(c, k, verbose)
+		j.Mutant = mutant
+		return a.runTest(c, j, verbose)
 	})
 }
 
 // testMutantInSimulation runs a simulation in a build of this program that has the bug.
-func (a *app) testMutantInSimulation(ctx context.Context, k suite.Config, p program.Bug, verbose bool) error {
-	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(k.Arguments(), p.IdentifyingFlags(), a.ci.arguments(),
-		[]string{"--results", k.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
+func (a *app) testMutantInSimulation(ctx context.Context, j launch.Job, p program.Bug, verbose bool) error {
+	return a.rebuildAndRunWithBug(ctx, p, slices.Concat(j.Arguments(), p.IdentifyingFlags(), a.ci.arguments(),
+		[]string{"--results", j.Results, "--verbose=" + strconv.FormatBool(verbose)})...)
 }
 
 // refuseZeroFlags is [runflags.RefuseZero] as a usage error.
@@ -184,11 +186,11 @@ func refuseZeroFlags(flags *pflag.FlagSet, names ...string) error {
 }
 
 // runTest prints the seed and the plan first, and the verdict with the path of the report last.
-func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
-	if err := suite.Check(k); err != nil {
+func (a *app) runTest(c *cobra.Command, j launch.Job, verbose bool) error {
+	if err := launch.Check(c.Context(), j); err != nil {
 		return err
 	}
-	if _, err := fmt.Fprintf(a.out, "SEED %d\n", k.Seed); interrupt.IgnoreClosedOutput(err) != nil {
+	if _, err := fmt.Fprintf(a.out, "SEED %d\n", j.Seed); interrupt.IgnoreClosedOutput(err) != nil {
 		return fmt.Errorf("print the seed: %w", err)
 	}
 
@@ -207,7 +209,7 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 	})
 
 	var printErr error
-	res, err := suite.Run(ctx, k, suite.Hooks{
+	j.Hooks = launch.Hooks{
 		Planned: func(p harness.Plan, dir string) {
 			runDir.Store(dir)
 			printErr = interrupt.IgnoreClosedOutput(d.PrintAbove(func() error { return a.printPlan(p, dir) }))
@@ -217,7 +219,8 @@ func (a *app) runTest(c *cobra.Command, k suite.Config, verbose bool) error {
 		}),
 		Note:   note,
 		Logger: newLogger(d, verbose),
-	})
+	}
+	res, err := launch.Run(ctx, j)
 
 	stopFollowing()
 	d.Close()

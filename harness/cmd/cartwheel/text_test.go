@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"cartwheel/harness/suite"
+	"cartwheel/internal/plaintext"
 )
 
 // staleRead is a history in which first is read after second has replaced it.
@@ -73,7 +73,7 @@ func TestUsersTextStaysTextInEveryOutput(t *testing.T) {
 }
 
 func TestPrintedCommandKeepsItsArguments(t *testing.T) {
-	if got, want := suite.Quoted("it's\x1b\n\\"), `$'it\'s\u001b\n\\'`; got != want {
+	if got, want := plaintext.ShellWord("it's\x1b\n\\"), `$'it\'s\u001b\n\\'`; got != want {
 		t.Errorf("got %s, want %s", got, want)
 	}
 }

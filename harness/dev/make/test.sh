@@ -11,7 +11,8 @@ export RAPID_SEED=${RAPID_SEED:-1}
 suites=$(go list ./workloads/... | grep -vxE 'cartwheel/workloads(/custom)?')
 # Packages whose tests do whole runs and commands, or compile the Kubernetes client.
 commands="./harness/cmd/cartwheel ./harness/cluster/k8s/... ./harness/launch/kubernetes/..."
-long="./harness/suite ./harness/search/shrink/trial ./harness/target/client/dynamotest ./workloads/spec/scenario
+long="./harness/launch ./harness/search/replay ./harness/search/shrink/trial
+	./harness/target/client/dynamotest ./workloads/spec/scenario
 	./harness/checker/property ./harness/verdict/imported ./harness/dev/compat ./harness/dev/guide $commands"
 # Packages for which the race detector is not worth ten times the CPU time: pure ones, which start
 # no goroutine, and whole simulated runs, whose parts are tested with it (store/node,
@@ -25,7 +26,7 @@ slow_race="./harness/reference/sim ./harness/target/client/columntest ./harness/
 # Packages that "make test" leaves to "make test-race".
 slow="$commands ./harness/dev/compat ./harness/target/rules ./store/cmd/..."
 # Packages that it leaves to "make test-sim": the simulator, whole runs, and tools that do many.
-simulated="$suites ./harness/reference/sim/... ./harness/suite ./harness/search/seeds
+simulated="$suites ./harness/reference/sim/... ./harness/launch ./harness/search/replay ./harness/search/seeds
 	./harness/search/shrink/trial ./harness/lab/... ./harness/search/mutation/... ./harness/search/realnodes
 	./harness/target/client/columntest ./harness/target/client/dynamotest ./harness/target/thirdparty"
 
@@ -102,7 +103,7 @@ changed)
 	else
 		echo "no package with tests differs from $2"
 	fi
-	go test -short -vet=off -run '^TestScheduleIsReplayed$' ./harness/suite # whole runs, in simulation
+	go test -short -vet=off -run '^TestScheduleIsReplayed$' ./harness/launch # whole runs, in simulation
 	;;
 exhaustive)
 	use_image_flags

@@ -15,17 +15,10 @@ type Scenario struct {
 	Title     string
 	Published string // the published result, with its source
 
-	Workload   string
-	Nemesis    string
-	R, W       int    // 0: the workload's
-	Quorum     string // "strict", "sloppy"; "": the workload's
-	Mutant     string // the seeded bug that the scenario needs; "": none
-	Durability string // of writes: "all", "one", "none"; "": the store's default
-	// how long a write may stay only in memory; 0: the store's default
-	FlushAfter    time.Duration
-	NoAntiEntropy bool
-	// bytes of hints that a node stores for others; 0: the store's default
-	HintBytes uint64
+	Workload string
+	Nemesis  string
+	Settings []string // of the store, each as NAME=VALUE
+	Mutant   string   // the seeded bug that the scenario needs; "": none
 	// how far the clock of the first coordinator is ahead, during the whole load
 	Skew time.Duration
 	// use the partition of the reference experiment, n1 n2 | n3 n4 n5, from a quarter to half of

@@ -8,7 +8,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/reference"
 	"cartwheel/nemesis/schedule"
 )
 
@@ -113,11 +114,11 @@ func TestReferencePartition(t *testing.T) {
 func TestScenariosReferToExistingNames(t *testing.T) {
 	for _, s := range Catalogue() {
 		t.Run(s.ID+" "+s.Title, func(t *testing.T) {
-			w, err := suite.Workload(s.Workload)
+			w, err := reference.Workload(s.Workload)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := suite.Nemesis(s.Nemesis); err != nil {
+			if _, err := engine.ComposeNemeses(s.Nemesis, "", schedule.Timing{}); err != nil {
 				t.Error(err)
 			}
 

@@ -47,9 +47,7 @@ func lastWriteWinsScenarios() []Scenario {
 			Published: "Riak, last write wins, perfect lock, R=W=PR=PW=quorum: 1971 acknowledged, 170 survivors, 1807 lost, 91.7 % (" + jepsen2013 + ")",
 			Workload:  "set-lww-locked",
 			Nemesis:   "partition",
-			Quorum:    "strict",
-			R:         2,
-			W:         2,
+			Settings:  []string{"read-quorum=2", "write-quorum=2", "quorum=strict"},
 			Split:     true,
 			Often:     true,
 			Verdict:   harness.Invalid,
@@ -58,8 +56,9 @@ func lastWriteWinsScenarios() []Scenario {
 		{
 			ID: "KA-04", Title: "last write wins with R=W=N: failed writes win by their timestamps",
 			Published: "Cassandra, R=W=all, even with a lock: 30 to 70 % lost (Jepsen, 2013)",
-			Workload:  "set-lww-locked", Nemesis: "partition", Quorum: "strict", R: 3, W: 3,
-			Split: true, Often: true, Verdict: harness.Invalid, Loss: 0.1,
+			Workload:  "set-lww-locked", Nemesis: "partition",
+			Settings: []string{"read-quorum=3", "write-quorum=3", "quorum=strict"},
+			Split:    true, Often: true, Verdict: harness.Invalid, Loss: 0.1,
 		},
 	}
 }
@@ -157,9 +156,7 @@ func clockSkewScenarios() []Scenario {
 			Published: "Scylla 4.2, inserts into a set with skewed stamps: acknowledged ones lost, the more the greater the skew, some from one second on (Jepsen's report)",
 			Workload:  "set-lww-locked",
 			Nemesis:   "clock",
-			Quorum:    "strict",
-			R:         2,
-			W:         2,
+			Settings:  []string{"read-quorum=2", "write-quorum=2", "quorum=strict"},
 			Skew:      10 * time.Second,
 			Verdict:   harness.Valid,
 			Want:      []Band{exactly("elements", "lost", 0)},
@@ -167,22 +164,25 @@ func clockSkewScenarios() []Scenario {
 		{
 			ID: "KA-13", Title: "timestamps only: correct clocks lose nothing",
 			Published: "the same",
-			Workload:  "set-lww-locked", Nemesis: "none", Quorum: "strict", R: 2, W: 2,
-			Mutant: "M101", Verdict: harness.Valid,
+			Workload:  "set-lww-locked", Nemesis: "none",
+			Settings: []string{"read-quorum=2", "write-quorum=2", "quorum=strict"},
+			Mutant:   "M101", Verdict: harness.Valid,
 			Want: []Band{exactly("elements", "lost", 0)},
 		},
 		{
 			ID:        "KA-13",
 			Title:     "timestamps only: a clock 1 s ahead loses most writes, which are less than 1 s apart",
 			Published: "the same",
-			Workload:  "set-lww-locked", Nemesis: "clock", Quorum: "strict", R: 2, W: 2,
-			Skew: time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.4,
+			Workload:  "set-lww-locked", Nemesis: "clock",
+			Settings: []string{"read-quorum=2", "write-quorum=2", "quorum=strict"},
+			Skew:     time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.4,
 		},
 		{
 			ID: "KA-13", Title: "timestamps only: a clock 10 s ahead also loses most writes",
 			Published: "the same",
-			Workload:  "set-lww-locked", Nemesis: "clock", Quorum: "strict", R: 2, W: 2,
-			Skew: 10 * time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.5,
+			Workload:  "set-lww-locked", Nemesis: "clock",
+			Settings: []string{"read-quorum=2", "write-quorum=2", "quorum=strict"},
+			Skew:     10 * time.Second, Mutant: "M101", Verdict: harness.Invalid, Loss: 0.5,
 		},
 	}
 }
@@ -192,27 +192,28 @@ func clockSkewScenarios() []Scenario {
 func durabilityScenarios() []Scenario {
 	return []Scenario{
 		{
-			ID:         "KA-25",
-			Title:      "writes acknowledged before fsync are lost in a power failure",
-			Published:  "NATS 2.12.1, flushed every two minutes: 49.7 % of what was acknowledged lost when the power fails (Jepsen's report)",
-			Workload:   "cart",
-			Nemesis:    "kill=all",
-			Durability: "none",
-			FlushAfter: 2 * time.Minute,
-			Verdict:    harness.Invalid,
-			Loss:       0.01,
+			ID:        "KA-25",
+			Title:     "writes acknowledged before fsync are lost in a power failure",
+			Published: "NATS 2.12.1, flushed every two minutes: 49.7 % of what was acknowledged lost when the power fails (Jepsen's report)",
+			Workload:  "cart",
+			Nemesis:   "kill=all",
+			Settings:  []string{"durability=none", "flush-after=2m"},
+			Verdict:   harness.Invalid,
+			Loss:      0.01,
 		},
 		{
 			ID: "KA-25", Title: "one copy on disk is enough, however late the others are",
 			Published: "the same: none lost where each write is synced",
-			Workload:  "cart", Nemesis: "kill=all", Durability: "one", FlushAfter: 2 * time.Minute,
-			Verdict: harness.Valid,
-			Want:    []Band{exactly("elements", "lost", 0), atLeast("elements", "acknowledged", 500)},
+			Workload:  "cart", Nemesis: "kill=all",
+			Settings: []string{"durability=one", "flush-after=2m"},
+			Verdict:  harness.Valid,
+			Want:     []Band{exactly("elements", "lost", 0), atLeast("elements", "acknowledged", 500)},
 		},
 		{
 			ID: "KA-25", Title: "every copy on disk: nothing is lost",
 			Published: "the same",
-			Workload:  "cart", Nemesis: "kill=all", Durability: "all", Verdict: harness.Valid,
+			Workload:  "cart", Nemesis: "kill=all",
+			Settings: []string{"durability=all"}, Verdict: harness.Valid,
 			Want: []Band{exactly("elements", "lost", 0), atLeast("elements", "acknowledged", 500)},
 		},
 		{
@@ -224,7 +225,8 @@ func durabilityScenarios() []Scenario {
 		{
 			ID: "KA-27", Title: "without hints and anti-entropy, owners stay stale",
 			Published: "the same",
-			Workload:  "cart-hints", Nemesis: "partition", HintBytes: 1, Split: true,
+			Workload:  "cart-hints", Nemesis: "partition",
+			Settings: []string{"hint-bytes=1"}, Split: true,
 			Verdict: harness.Invalid,
 		},
 		{
@@ -232,7 +234,8 @@ func durabilityScenarios() []Scenario {
 			Published: "the same",
 			// The verdict is unknown because no write was hinted. An anomaly would make it
 			// invalid.
-			Workload: "cart-full", Nemesis: "partition", HintBytes: 1, Split: true,
+			Workload: "cart-full", Nemesis: "partition",
+			Settings: []string{"hint-bytes=1"}, Split: true,
 			Verdict: harness.Unknown,
 			Want:    []Band{exactly("elements", "lost", 0)},
 		},

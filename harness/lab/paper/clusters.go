@@ -8,11 +8,13 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/history"
+	"cartwheel/harness/reference"
 	"cartwheel/harness/reference/cartwheel"
 	"cartwheel/harness/reference/sim"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
+	"cartwheel/nemesis/schedule"
 )
 
 // A simulatedLoad is a load on a simulated cluster of five nodes.
@@ -36,12 +38,12 @@ type opSample struct {
 
 // run lets clients fill carts and returns the results of all operations.
 func (l simulatedLoad) run(ctx context.Context, seed uint64) (out []opSample, err error) {
-	w, err := suite.Workload("cart")
+	w, err := reference.Workload("cart")
 	if err != nil {
 		return nil, err
 	}
 
-	faults, err := suite.Nemesis(l.nemesis)
+	faults, err := engine.ComposeNemeses(l.nemesis, "", schedule.Timing{})
 	if err != nil {
 		return nil, err
 	}

@@ -18,8 +18,9 @@ import (
 	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/cluster/k8s"
 	"cartwheel/harness/cluster/k8s/kube"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/kubernetes/remote"
-	"cartwheel/harness/suite"
 	"cartwheel/nemesis"
 )
 
@@ -50,8 +51,9 @@ var (
 	_ nemesis.Evictor = (*k8s.Attached)(nil)
 )
 
-// Run is a [suite.Kubernetes].
-func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (res harness.Result, err error) {
+// Run is a [launch.Kubernetes].
+func (o *Options) Run(ctx context.Context, order launch.Order) (res harness.Result, err error) {
+	h := &order.Job.Hooks
 	h.Logger = cmp.Or(h.Logger, slog.New(slog.DiscardHandler))
 	if h.Note == nil {
 		h.Note = func(string) {}
@@ -59,7 +61,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (re
 
 	files, err := remote.ReadFiles(append(slices.DeleteFunc(order.Files, isNotRegularFile), o.Copy...))
 	if err != nil {
-		return res, fmt.Errorf("%w: %w", suite.ErrConfig, err)
+		return res, fmt.Errorf("%w: %w", engine.ErrInvalid, err)
 	}
 
 	run, end, err := kube.Begin(ctx, "cartwheel-"+strings.ToLower(rand.Text()[:8]))
@@ -68,7 +70,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (re
 	}
 	defer end()
 
-	c, err := o.prepareCluster(ctx, run, order, h)
+	c, err := o.prepareCluster(ctx, run, order)
 	if err != nil {
 		return res, err
 	}
@@ -83,7 +85,7 @@ func (o *Options) Run(ctx context.Context, order suite.Order, h suite.Hooks) (re
 	if err != nil {
 		return res, err
 	}
-	return remote.Serve(ctx, pod, c, order.Knobs, files, h)
+	return remote.Serve(ctx, pod, c, order.Job, files)
 }
 
 func isNotRegularFile(word string) bool {
@@ -102,7 +104,7 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 		c, err = kube.Connect(options)
 	}
 	if err != nil {
-		return nil, "", fmt.Errorf("%w: %w", suite.ErrConfig, err)
+		return nil, "", fmt.Errorf("%w: %w", engine.ErrInvalid, err)
 	}
 	return c, set, nil
 }
@@ -110,9 +112,10 @@ func (o *Options) Connect(attach string) (c *kube.Client, set string, err error)
 // prepareCluster loads the images and returns a cluster that is not started. Quick checks come
 // before the slow image builds.
 func (o *Options) prepareCluster(
-	ctx context.Context, run kube.Run, order suite.Order, h suite.Hooks,
+	ctx context.Context, run kube.Run, order launch.Order,
 ) (clusterWithClientPod, error) {
-	client, set, err := o.Connect(order.Knobs.Attach)
+	h := order.Job.Hooks
+	client, set, err := o.Connect(strings.Join(order.Job.Attach, ","))
 	if err != nil {
 		return nil, err
 	}
@@ -125,7 +128,7 @@ func (o *Options) prepareCluster(
 		workload, err = k8s.Find(ctx, client, set, order.Store.Port)
 	}
 	if err != nil {
-		return nil, fmt.Errorf("%w: %w", suite.ErrConfig, err)
+		return nil, fmt.Errorf("%w: %w", engine.ErrInvalid, err)
 	}
 
 	h.Note(fmt.Sprintf("loading images into the context %q, for the namespace %q", client.Context, client.Namespace))
@@ -147,7 +150,7 @@ func (o *Options) prepareCluster(
 		return k8s.Attach(pods, workload), nil
 	}
 
-	ref, err := docker.ProgramImage(ctx, tools, docker.Build{Overlay: order.Knobs.Overlay})
+	ref, err := docker.ProgramImage(ctx, tools, docker.Build{Overlay: order.Job.Overlay})
 	if err != nil {
 		return nil, err
 	}

@@ -3,9 +3,7 @@ package option
 import (
 	"cmp"
 	"fmt"
-	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/spf13/pflag"
@@ -36,17 +34,13 @@ type Option struct {
 	Default      string // as it would be typed; empty: the zero value
 	NoOptDefault string // the value if none is given; empty: one is required
 
-	// TestField is the field of [engine.Test] that stores the value, such as "Pace.Settle". Its
-	// type is that of the flag. A []string gets one element each time the flag is given.
-	TestField string
-	// ConfigField is the field of suite.Config, if its name is not TestField. A new flag needs
-	// none: without such a field the value travels in Knobs.Flags.
-	ConfigField string
-	// Unset is the zero value of a setting's ConfigField as text, which means "not set".
-	Unset string
+	// Field returns a pointer to the field of a test that stores the value. Its type is that of the
+	// flag. A []string gets one element each time the flag is given. Field is nil for a flag that
+	// applies to one execution, and that a test therefore does not store.
+	Field func(*engine.Test) any
 
 	Setting       bool // the value goes into the test's Settings, as NAME=VALUE
-	List          bool // the flag may be repeated, and its values are joined with commas
+	List          bool // the flag may be repeated, and each value may be a list with commas
 	Positive      bool // 0 is refused, because it would silently mean the default
 	AlwaysPrinted bool // a printed command has the flag even with its default
 	// CommandLineOnly makes simulated searches ignore the flag's CARTWHEEL_ variable, which is
@@ -63,51 +57,33 @@ func Lookup(name string) (o Option, ok bool) {
 	return Table[i], true
 }
 
-// FieldInTest returns the flag's field of a test. It is not valid if the test does not store the
-// flag.
-func (o Option) FieldInTest(t *engine.Test) reflect.Value { return fieldByPath(t, o.TestField) }
-
-// FieldInConfig returns the flag's field of a *suite.Config. It is not valid if there is none.
-func (o Option) FieldInConfig(config any) reflect.Value {
-	return fieldByPath(config, cmp.Or(o.ConfigField, o.TestField))
-}
-
-func fieldByPath(structPtr any, path string) reflect.Value {
-	v := reflect.ValueOf(structPtr).Elem()
-	for name := range strings.SplitSeq(path, ".") {
-		if v = v.FieldByName(name); !v.IsValid() {
-			break
-		}
-	}
-	return v
-}
-
-// BindFlag returns the flag, bound to a field that it sets to the default.
-func (o Option) BindFlag(field reflect.Value) *pflag.Flag {
+// Flag returns the flag, bound to the variable that p points to. The variable keeps its value, which
+// becomes the flag's default.
+func (o Option) Flag(p any) *pflag.Flag {
 	f := pflag.NewFlagSet("", pflag.ContinueOnError)
-	if field.Kind() == reflect.String { // also of a type such as harness.ConsistencyModel
-		field = field.Addr().Convert(reflect.TypeFor[*string]()).Elem()
-	}
-
-	switch p := field.Addr().Interface().(type) {
+	switch p := p.(type) {
 	case *string:
 		if o.List {
 			f.Var((*commaJoinedFlag)(p), o.Name, "")
 		} else {
-			f.StringVar(p, o.Name, "", "")
+			f.StringVar(p, o.Name, *p, "")
 		}
 	case *[]string:
-		f.StringArrayVar(p, o.Name, nil, "")
+		if o.List {
+			f.Var((*commaSplitFlag)(p), o.Name, "")
+		} else {
+			f.StringArrayVar(p, o.Name, *p, "")
+		}
 	case *bool:
-		f.BoolVar(p, o.Name, false, "")
+		f.BoolVar(p, o.Name, *p, "")
 	case *int:
-		f.IntVar(p, o.Name, 0, "")
+		f.IntVar(p, o.Name, *p, "")
 	case *uint64:
-		f.Uint64Var(p, o.Name, 0, "")
+		f.Uint64Var(p, o.Name, *p, "")
 	case *float64:
-		f.Float64Var(p, o.Name, 0, "")
+		f.Float64Var(p, o.Name, *p, "")
 	case *time.Duration:
-		f.DurationVar(p, o.Name, 0, "")
+		f.DurationVar(p, o.Name, *p, "")
 	default:
 		panic(fmt.Sprintf("flag --%s has the unsupported type %T", o.Name, p))
 	}
@@ -115,10 +91,18 @@ func (o Option) BindFlag(field reflect.Value) *pflag.Flag {
 	flag := f.Lookup(o.Name)
 	flag.Shorthand, flag.Usage = o.Short, o.Usage
 	flag.NoOptDefVal = cmp.Or(o.NoOptDefault, flag.NoOptDefVal)
-	if o.Default != "" {
-		SetDefault(flag, o.Default)
-	}
 	return flag
+}
+
+// zeroFlag returns the flag of an empty test.
+func (o Option) zeroFlag() *pflag.Flag { return o.Flag(o.Field(new(engine.Test))) }
+
+// Unset returns the zero value of the flag's field as text, which means "not set".
+func (o Option) Unset() string { return o.zeroFlag().DefValue }
+
+// IsSet reports whether a test has a value for the flag.
+func (o Option) IsSet(t engine.Test) bool {
+	return o.Field != nil && o.Flag(o.Field(&t)).DefValue != o.Unset()
 }
 
 // SetDefault gives a flag another default, which must be valid.
@@ -129,40 +113,26 @@ func SetDefault(f *pflag.Flag, value string) {
 	f.DefValue = f.Value.String()
 }
 
-// Values returns the flag's values in a test as they would be typed, or nil for the zero value.
-func (o Option) Values(t *engine.Test) []string {
-	v := o.FieldInTest(t)
-	switch {
-	case !v.IsValid() || v.IsZero() && !o.AlwaysPrinted:
+// Values returns the flag's values in a test as they would be typed, or nil if it is not set.
+func (o Option) Values(t engine.Test) []string {
+	if !o.IsSet(t) && !o.AlwaysPrinted {
 		return nil
-	case v.Kind() == reflect.Slice:
-		return v.Interface().([]string)
 	}
-	return []string{fmt.Sprint(v)}
+	if list, ok := o.Field(&t).(*[]string); ok {
+		return *list
+	}
+	return []string{o.Flag(o.Field(&t)).DefValue}
 }
 
 // Arguments returns the words of a command line that give the flag a value.
-func (o Option) Arguments(value string, isBool bool) []string {
-	switch {
+func (o Option) Arguments(value string) []string {
+	switch bareValue := o.zeroFlag().NoOptDefVal; {
 	case value == o.Default && !o.AlwaysPrinted:
 		return nil
-	case isBool && value == "true", o.NoOptDefault != "" && value == o.NoOptDefault:
+	case bareValue == "":
+		return []string{"--" + o.Name, value}
+	case value == bareValue:
 		return []string{"--" + o.Name}
-	case isBool, o.NoOptDefault != "":
-		return []string{"--" + o.Name + "=" + value}
 	}
-	return []string{"--" + o.Name, value}
-}
-
-// A commaJoinedFlag is a flag that may be repeated. It joins its values with commas.
-type commaJoinedFlag string
-
-func (f *commaJoinedFlag) String() string { return string(*f) }
-func (f *commaJoinedFlag) Type() string   { return "strings" }
-func (f *commaJoinedFlag) Set(value string) error {
-	if *f != "" {
-		value = string(*f) + "," + value
-	}
-	*f = commaJoinedFlag(value)
-	return nil
+	return []string{"--" + o.Name + "=" + value}
 }

@@ -2,8 +2,10 @@ package option
 
 import (
 	"strings"
+	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/cluster/docker"
 	"cartwheel/harness/engine"
 	"cartwheel/nemesis/schedule"
 )
@@ -21,335 +23,375 @@ const (
 // Table lists all flags, in the order in which a command line prints them.
 var Table = []Option{
 	{
-		Name: "workload", TestField: "Workload", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Name: "workload", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Field: func(t *engine.Test) any { return &t.Workload },
 		Usage: "what clients do (default register for third-party stores, cart for the " +
 			`reference store); "cartwheel test --help" lists them`,
 	},
 	{
-		Name: "nemesis", TestField: "Nemesis", Group: LoadGroup, In: All, Default: "partition", AlwaysPrinted: true,
+		Name: "nemesis", Group: LoadGroup, In: All, Default: "partition", AlwaysPrinted: true,
+		Field: func(t *engine.Test) any { return &t.Nemesis },
 		Usage: "faults to inject, separated by commas: " + engine.NoNemesis + ", " +
 			strings.Join(engine.FaultKinds(), ", ") + ", a script such as ./fault.sh, or " + engine.AllNemeses,
 	},
 	{
-		Name: "time", TestField: "Time", Group: LoadGroup, In: All, Default: "30s", AlwaysPrinted: true,
-		Positive: true,
-		Usage:    "how long clients run; without this flag it grows if --notice needs more",
+		Name: "time", Group: LoadGroup, In: All, Default: "30s", AlwaysPrinted: true, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Time },
+		Usage: "how long clients run; without this flag it grows if --notice needs more",
 	},
 	{
-		Name: "seed", TestField: "Seed", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Name: "seed", Group: LoadGroup, In: Compare, AlwaysPrinted: true,
+		Field: func(t *engine.Test) any { return &t.Seed },
 		Usage: "random seed for operations and faults; the same seed repeats them (default: a " +
 			"new one, printed first)",
 	},
 	{
-		Name: "gaps", TestField: "Gaps", Group: LoadGroup, In: All, Default: schedule.GapsUniform,
+		Name: "gaps", Group: LoadGroup, In: All, Default: schedule.GapsUniform,
+		Field: func(t *engine.Test) any { return &t.Gaps },
 		Usage: "distribution of the times between faults: " + strings.Join(schedule.Gaps(), ", "),
 	},
 	{
-		Name: "overlap", TestField: "Overlap", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "overlap", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Overlap },
 		Usage: "how kinds of fault overlap: random (the default); none, so that they take turns; or " +
 			"windows, which also aims faults at moving data",
 	},
 	{
-		Name: "fault-time", TestField: "FaultTime", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "fault-time", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.FaultTime },
 		Usage: "mean length of a fault; 100ms restarts a killed node at once (default: a few " +
 			"seconds more than --notice)",
 	},
 	{
-		Name: "gap-time", TestField: "GapTime", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "gap-time", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.GapTime },
 		Usage: "mean time from the store's recovery to the next fault of a kind (default: 3s)",
 	},
 	{
-		Name: "unusual-keys", TestField: "UnusualKeys", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "unusual-keys", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.UnusualKeys },
 		Usage: "give the store keys and values with punctuation, Unicode and the like, as far as " +
 			"it accepts them",
 	},
 	{
-		Name: "faults-until", TestField: "FaultsUntil", Group: LoadGroup,
+		Name: "faults-until", Group: LoadGroup,
+		Field: func(t *engine.Test) any { return &t.FaultsUntil },
 		Usage: "begin no further fault after this time, as in the runs of a hunt",
 	},
 	{
-		Name: "ops-until", TestField: "OpsUntil", Group: LoadGroup,
+		Name: "ops-until", Group: LoadGroup,
+		Field: func(t *engine.Test) any { return &t.OpsUntil },
 		Usage: "after so many operations begin no further fault, and slow down to 100 a second",
 	},
 	{
-		Name: "placement", TestField: "Placement", Group: LoadGroup, CommandLineOnly: true,
+		Name: "placement", Group: LoadGroup, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return (*string)(&t.Placement) },
 		Usage: "reuse the keys' prefix and the nodes' addresses of a run; its test.json has the value",
 	},
 	{
-		Name: "cluster", TestField: "Cluster", Group: StoreGroup, In: Compare, Default: "docker",
+		Name: "cluster", Group: StoreGroup, In: Compare, Default: "docker",
+		Field: func(t *engine.Test) any { return &t.Cluster },
 		Usage: "where the nodes run: docker, sim, sim-grpc, sim-ties, k8s; only the reference " +
 			"store can be simulated",
 	},
 	{
-		Name: "target", TestField: "Target", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
+		Name: "target", Group: StoreGroup, In: Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Target },
 		Usage: `the store to test: a name from "cartwheel targets", or a file that describes a ` +
 			"store; a version may follow, as in etcd:3.5 (default cartwheel)",
 	},
 	{
-		Name: "compose", TestField: "Compose", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "compose", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Compose },
 		Usage: "start a private copy of the cluster in this compose file, or in the directory " +
 			"that has one; may be repeated; see docs/reference/COMPOSE.md",
 	},
 	{
-		Name: "service", TestField: "Services", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "service", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Services },
 		Usage: "with --compose: a service that is a node; may be repeated (default: those of " +
 			"the most used image that listen)",
 	},
 	{
-		Name: "without", TestField: "Without", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "without", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Without },
 		Usage: "with --compose: a service to leave out; may be repeated",
 	},
 	{
-		Name: "data", TestField: "Data", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "data", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Data },
 		Usage: "with --compose: the data directory in the nodes' containers (default: the " +
 			"volume that they write)",
 	},
 	{
-		Name: "attach", TestField: "Attach", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
-		List: true,
+		Name: "attach", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true, List: true,
+		Field: func(t *engine.Test) any { return &t.Attach },
 		Usage: "test containers that are running already: a compose project, PROJECT/SERVICE, a " +
 			"container's name, or a label KEY=VALUE; may be repeated. Or pods: " +
 			"k8s:NAMESPACE/statefulset/NAME",
 	},
 	{
-		Name: "ssh", TestField: "SSH", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true,
-		List: true,
+		Name: "ssh", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true, List: true,
+		Field: func(t *engine.Test) any { return &t.SSH },
 		Usage: "hosts on which the nodes are running, and which you can log in to: " +
 			"n1=[USER@]HOST[:PORT],n2=...; may be repeated; see docs/guides/REMOTE.md",
 	},
 	{
-		Name: "ssh-config", TestField: "SSHConfig", Group: StoreGroup, In: Hunt | Doctor | ClientCheck,
-		CommandLineOnly: true,
-		Usage:           "with --ssh: the configuration file of ssh (default: your own)",
+		Name: "ssh-config", Group: StoreGroup, In: Hunt | Doctor | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.SSHConfig },
+		Usage: "with --ssh: the configuration file of ssh (default: your own)",
 	},
 	{
-		Name: "nodes-at", TestField: "NodesAt", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "nodes-at", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.NodesAt },
 		Usage: "test nodes that are running anywhere, with only scripts as faults: n1=HOST:PORT,n2=HOST:PORT",
 	},
 	{
-		Name: "port", TestField: "Port", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "port", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Port },
 		Usage: "with --compose, --attach or --ssh: port for clients on the nodes (default: the " +
 			"target's, or the only exposed one)",
 	},
 	{
-		Name: "allow-damage", TestField: "AllowDamage", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
+		Name: "allow-damage", Group: LoadGroup, In: Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.AllowDamage },
 		Usage: "with --attach: the containers' data directory; disk faults may then destroy the " +
 			"data in it",
 	},
 	{
-		Name: "client", TestField: "Client", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "client", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Client },
 		Usage: "your client program for the store, such as ./client.py; see docs/guides/CLIENTS.md",
 	},
 	{
-		Name: "promises", TestField: "Model", ConfigField: "Promises", Group: StoreGroup, In: Hunt | ClientCheck,
-		CommandLineOnly: true,
+		Name: "promises", Group: StoreGroup, In: Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return (*string)(&t.Model) },
 		Usage: "the consistency model to check a third-party store against: " + consistencyModelNames() +
 			" (default: the target's)",
 	},
 	{
-		Name: "availability", TestField: "Availability", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "availability", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Availability },
 		Usage: "which nodes of a third-party store must serve under faults: majority, away=K, " +
 			"away=zone, live or none; a latency may follow, as in majority,p99.9=300ms " +
 			"(default: the target's)",
 	},
 	{
-		Name: "replica-repair", TestField: "ReplicaRepair", Group: StoreGroup, In: Compare | Hunt,
-		CommandLineOnly: true,
+		Name: "replica-repair", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.ReplicaRepair },
 		Usage: "how a third-party store repairs its replicas: automatic, never, or a hook or command " +
 			"that runs like --ready after the last fault (default: the target's, or automatic)",
 	},
 	{
-		Name: "durable-replicas", TestField: "DurableReplicas", Group: StoreGroup, In: Compare | Hunt,
-		CommandLineOnly: true, NoOptDefault: "true",
+		Name: "durable-replicas", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		NoOptDefault: "true",
+		Field:        func(t *engine.Test) any { return &t.DurableReplicas },
 		Usage: "a node of a third-party store must keep its own copy in a crash; needs a client " +
 			"with get-local (default: the target's)",
 	},
 	{
-		Name: "atomic-conditions", TestField: "AtomicConditions", Group: StoreGroup, In: Compare | Hunt,
-		CommandLineOnly: true, NoOptDefault: "true",
+		Name: "atomic-conditions", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		NoOptDefault: "true",
+		Field:        func(t *engine.Test) any { return &t.AtomicConditions },
 		Usage: "at most one conditional write of a third-party store may succeed on each condition, " +
 			"under any model (default: the target's)",
 	},
 	{
-		Name: "zones", TestField: "Zones", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "zones", Group: StoreGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Zones },
 		Usage: "the racks or datacenters of a third-party store's nodes, in rotation: with a,b " +
 			"n1 and n3 are in a (default: the target's)",
 	},
 	{
-		Name: "startup", TestField: "Pace.Startup", Group: TimeoutsGroup, In: All, CommandLineOnly: true,
-		Positive: true,
+		Name: "startup", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Pace.Startup },
 		Usage: "how long a node may take until it serves, at the start and after a restart " +
 			"(default: the store's, or 5m)",
 	},
 	{
-		Name: "timeout", TestField: "Pace.Timeout", Group: TimeoutsGroup, In: All, CommandLineOnly: true,
-		Positive: true,
-		Usage:    "how long a client waits for one operation (default: the store's, or 3s)",
+		Name: "timeout", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Pace.Timeout },
+		Usage: "how long a client waits for one operation (default: the store's, or 3s)",
 	},
 	{
-		Name: "notice", TestField: "Pace.Notice", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "notice", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Pace.Notice },
 		Usage: "how long nodes take to detect that another one is gone; faults last longer " +
 			"(default: the store's)",
 	},
 	{
-		Name: "settle", TestField: "Pace.Settle", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Name: "settle", Group: TimeoutsGroup, In: All, CommandLineOnly: true, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Pace.Settle },
 		Usage: "deadline for the nodes to converge after the last fault (default: the store's, " +
 			"or 30s)",
 	},
 	{
-		Name: "tombstones", TestField: "Pace.Tombstones", Group: TimeoutsGroup, In: Compare | Hunt,
-		CommandLineOnly: true,
-		Usage:           "how long the store keeps tombstones; --workload delete lets keys rest longer",
+		Name: "tombstones", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Pace.Tombstones },
+		Usage: "how long the store keeps tombstones; --workload delete lets keys rest longer",
 	},
 	{
-		Name: "ready", TestField: "Ready", Group: TimeoutsGroup, In: Compare | Hunt | ClientCheck,
-		CommandLineOnly: true,
+		Name: "ready", Group: TimeoutsGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Ready },
 		Usage: "command that exits with 0 once a node serves; it runs in each node's container, " +
 			"with --nodes-at on this machine",
 	},
 	{
-		Name: "quiescent", TestField: "Quiescent", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "quiescent", Group: TimeoutsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Quiescent },
 		Usage: "command that exits with 0 once a node has no handoff or repair left; it runs " +
 			"like --ready",
 	},
 	{
-		Name: "nodes", TestField: "Nodes", Group: StoreGroup, In: All, Positive: true,
+		Name: "nodes", Group: StoreGroup, In: All, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Nodes },
 		Usage: "number of nodes (default: 5, or as the target specifies)",
 	},
 	{
-		Name: "concurrency", TestField: "Concurrency", Group: LoadGroup, In: All, Positive: true,
+		Name: "concurrency", Group: LoadGroup, In: All, Positive: true,
+		Field: func(t *engine.Test) any { return &t.Concurrency },
 		Usage: "number of concurrent clients (default: twice the nodes; at least 10 for " +
 			"transactions)",
 	},
 	{
-		Name: "rate", TestField: "Rate", Group: LoadGroup, In: All,
+		Name: "rate", Group: LoadGroup, In: All,
+		Field: func(t *engine.Test) any { return &t.Rate },
 		Usage: "operations per second, of all clients together (default: the workload's)",
 	},
 	{
-		Name: harness.AdjustWrites, TestField: "Writes", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: harness.AdjustWrites, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Writes },
 		Usage: "percentage of a third-party store's operations that write (default 50)",
 	},
 	{
-		Name: harness.AdjustKeys, TestField: "Keys", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: harness.AdjustKeys, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Keys },
 		Usage: "keys of a third-party store that are in use at a time (default and minimum: one " +
 			"for five clients)",
 	},
 	{
-		Name: harness.AdjustValueSize, TestField: "ValueSize", Group: LoadGroup, In: Compare | Hunt,
-		CommandLineOnly: true,
+		Name: harness.AdjustValueSize, Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.ValueSize },
 		Usage: "size of the values in a third-party store, such as 64KB; reads verify their " +
 			"content (default: a few bytes)",
 	},
 	{
-		Name: "set", TestField: "Settings", Group: StoreGroup, In: Sim | Hunt, CommandLineOnly: true, List: true,
+		Name: "set", Group: StoreGroup, In: Sim | Hunt, CommandLineOnly: true, List: true,
+		Field: func(t *engine.Test) any { return &t.Settings },
 		Usage: "setting of any store, the reference store too, as NAME=VALUE; may be repeated; " +
 			`"cartwheel targets NAME" lists them`,
 	},
 	{
-		Name: "schedule", TestField: "Schedule", Group: LoadGroup, In: Compare | Sim,
+		Name: "schedule", Group: LoadGroup, In: Compare | Sim,
+		Field: func(t *engine.Test) any { return &t.Schedule },
 		Usage: "replay the faults in this file: the schedule.json of a run, which you may edit",
 	},
 	{
-		Name: "image", TestField: "Image", Group: StoreGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Name: "image", Group: StoreGroup, In: Compare | Hunt | ClientCheck, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Image },
 		Usage: "container image of the store (default: the target's own)",
 	},
 	{
-		Name: "upgrade-from", TestField: "UpgradeFrom", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "upgrade-from", Group: LoadGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.UpgradeFrom },
 		Usage: "start the nodes on this older version or image, and upgrade them one by one " +
 			"under load",
 	},
 	{
-		Name: "overlay", TestField: "Overlay", Group: ReferenceGroup, In: Compare,
+		Name: "overlay", Group: ReferenceGroup, In: Compare,
+		Field: func(t *engine.Test) any { return &t.Overlay },
 		Usage: `file for "go build -overlay", to build the store with a bug of your own`,
 	},
 	{
-		Name: "capture", TestField: "Capture", Group: ResultsGroup, NoOptDefault: "all",
+		Name: "capture", Group: ResultsGroup, NoOptDefault: docker.CaptureAll,
+		Field: func(t *engine.Test) any { return &t.Capture },
 		Usage: "record the packets of every node for Wireshark; --capture='FILTER' limits them, " +
 			"in tcpdump's syntax, such as 'tcp port 7070' or 'host n2'",
 	},
 	{
-		Name: "crash-pattern", TestField: "Crashes.Patterns", Group: CrashesGroup, In: Compare | Hunt,
-		CommandLineOnly: true,
+		Name: "crash-pattern", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Crashes.Patterns },
 		Usage: "regular expression for lines of the nodes' logs that are crashes, in addition to " +
 			"the built-in ones; may be repeated",
 	},
 	{
-		Name: "crash-ignore", TestField: "Crashes.Ignore", Group: CrashesGroup, In: Compare | Hunt,
-		CommandLineOnly: true,
+		Name: "crash-ignore", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Crashes.Ignore },
 		Usage: "regular expression for a line of a crash report or exception that is to be " +
 			"ignored; may be repeated",
 	},
 	{
-		Name: "crash-exit", TestField: "Crashes.Exits", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "crash-exit", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Crashes.Exits },
 		Usage: "regular expression for a line with which the store announces a deliberate exit; " +
 			"may be repeated",
 	},
 	{
-		Name: "log-file", TestField: "Crashes.Logs", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "log-file", Group: CrashesGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.Crashes.Logs },
 		Usage: "log file on the nodes to search and to keep, besides their output; may be repeated",
 	},
 	{
-		Name: "keep-data", TestField: "KeepData", Group: ResultsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Name: "keep-data", Group: ResultsGroup, In: Compare | Hunt, CommandLineOnly: true,
+		Field: func(t *engine.Test) any { return &t.KeepData },
 		Usage: "how much of each node's data directory a failed run keeps, compressed; 0: nothing " +
 			"(default " + engine.DefaultKeepData + ")",
 	},
 
 	// These apply to one execution, and are not stored in its test.
 	{
-		Name: "results", ConfigField: "Results", Group: ResultsGroup, In: Compare, Default: "results",
+		Name: "results", Group: ResultsGroup, In: Compare, Default: "results",
 		Usage: "folder for results",
 	},
 	{
-		Name: "keep", ConfigField: "Keep", Group: ResultsGroup,
+		Name: "keep", Group: ResultsGroup,
 		Usage: "leave the cluster running at the end; the next run on this engine removes it",
 	},
 
 	// Further settings of the reference store need no row, because --set reaches them.
 	referenceSettingOption(Option{
-		Name: "read-quorum", Short: "r", ConfigField: "R", Unset: "0", Positive: true,
+		Name: "read-quorum", Short: "r", Field: newVariable[int], Positive: true,
 		Usage: "replicas that must answer a read (R; default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "write-quorum", Short: "w", ConfigField: "W", Unset: "0", Positive: true,
+		Name: "write-quorum", Short: "w", Field: newVariable[int], Positive: true,
 		Usage: "replicas that must store a write (W; default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name:        "quorum",
-		ConfigField: "Quorum",
+		Name: "quorum", Field: newVariable[string],
 		Usage: "which nodes count for quorums: strict, only the key's owners; sloppy, also " +
 			"fallback nodes for owners that are down (default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "repair", ConfigField: "Repair",
+		Name: "repair", Field: newVariable[string],
 		Usage: "read repair: async, blocking, none, sampled (default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "no-anti-entropy", ConfigField: "NoAntiEntropy", Unset: "false",
+		Name: "no-anti-entropy", Field: newVariable[bool],
 		Usage: "switch anti-entropy off: only hints and read repair bring replicas up to date",
 	}),
 	referenceSettingOption(Option{
-		Name: "hint-bytes", ConfigField: "HintBytes", Unset: "0",
+		Name: "hint-bytes", Field: newVariable[uint64],
 		Usage: "bytes of hints that a node stores for others (default: the workload's, or else " +
 			"the store's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "hint-rate", ConfigField: "HintRate", Unset: "0",
+		Name: "hint-rate", Field: newVariable[int],
 		Usage: "bytes of hints per second that a node sends to one owner (default: the " +
 			"workload's, or else the store's)",
 	}),
 	referenceSettingOption(Option{
-		Name:        "durability",
-		ConfigField: "Durability",
+		Name: "durability", Field: newVariable[string],
 		Usage: "which replicas have a write on disk when it is acknowledged: all, one (the " +
 			"coordinator), none (experimental, needs --flush-after) (default: the workload's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "flush-after", ConfigField: "FlushAfter", Unset: "0s",
+		Name: "flush-after", Field: newVariable[time.Duration],
 		Usage: "how long a write may stay only in memory, where --durability allows it " +
 			"(default: the workload's, or else the store's)",
 	}),
 	referenceSettingOption(Option{
-		Name: "vary", ConfigField: "Vary", Unset: "false",
+		Name: "vary", Field: newVariable[bool],
 		Usage: "let the seed choose settings of the store, such as small limits on its memory",
 	}),
 }
@@ -360,6 +402,9 @@ func referenceSettingOption(o Option) Option {
 	o.Setting, o.Group, o.In = true, ReferenceGroup, Compare|Sim
 	return o
 }
+
+// newVariable is the [Option.Field] of a setting, which a test stores only as text.
+func newVariable[T any](*engine.Test) any { return new(T) }
 
 func consistencyModelNames() string {
 	var names []string

@@ -3,75 +3,70 @@ package runflags
 import (
 	"errors"
 	"fmt"
-	"net/url"
 	"slices"
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
-	"cartwheel/harness/suite"
 )
 
 // CommandLineOnly annotates a flag that is read only from the command line, because its CARTWHEEL_
 // variable is meant for other commands.
 const CommandLineOnly = "typed only"
 
-// AddTestFlags adds all flags, as "cartwheel test" has them.
-func AddTestFlags(f *pflag.FlagSet, k *suite.Config) {
-	f.SetNormalizeFunc(NormalizeFlagName)
+// Bind returns all flags, bound to the fields of an empty job. It sets no defaults.
+func Bind(j *launch.Job) *pflag.FlagSet {
+	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
+	settings := &settingFlags{job: j}
 	for _, o := range option.Table {
-		f.AddFlag(bindFlag(o, k))
+		switch {
+		case o.Name == "results":
+			f.AddFlag(o.Flag(&j.Results))
+		case o.Name == "keep":
+			f.AddFlag(o.Flag(&j.Keep))
+		case o.Name == "set" || o.Setting:
+			f.AddFlag(settings.add(o))
+		default:
+			f.AddFlag(o.Flag(o.Field(&j.Test)))
+		}
+	}
+	return f
+}
+
+// AddTestFlags adds all flags with their defaults, as "cartwheel test" has them.
+func AddTestFlags(f *pflag.FlagSet, j *launch.Job) {
+	bound := Bind(j)
+	for _, o := range option.Table {
+		addWithDefault(f, o, bound.Lookup(o.Name))
 	}
 }
 
-// Add adds the flags that at least one of the given commands takes.
-func Add(f *pflag.FlagSet, k *suite.Config, commands option.CommandSet) {
-	f.SetNormalizeFunc(NormalizeFlagName)
+// Add adds the flags that at least one of the given commands takes, with their defaults.
+func Add(f *pflag.FlagSet, j *launch.Job, commands option.CommandSet) {
+	bound := Bind(j)
 	for _, o := range option.Table {
 		if o.In&commands == 0 {
 			continue
 		}
-		flag := bindFlag(o, k)
+		flag := bound.Lookup(o.Name)
 		if o.CommandLineOnly && commands&(option.Sim|option.Hunt) != 0 || commands == option.ClientCheck {
 			flag.Annotations = map[string][]string{CommandLineOnly: nil}
 		}
-		f.AddFlag(flag)
+		addWithDefault(f, o, flag)
 	}
 }
 
-func bindFlag(o option.Option, k *suite.Config) *pflag.Flag {
-	if field := o.FieldInConfig(k); field.IsValid() {
-		return o.BindFlag(field)
+func addWithDefault(f *pflag.FlagSet, o option.Option, flag *pflag.Flag) {
+	if o.Default != "" {
+		option.SetDefault(flag, o.Default)
 	}
-	flag := o.BindFlag(o.FieldInTest(&engine.Test{}))
-	flag.Value = extraFlagValue{flag.Value, o.Name, &k.Flags}
-	return flag
-}
-
-// An extraFlagValue is the value of a flag that is stored in [suite.Config.Flags].
-type extraFlagValue struct {
-	pflag.Value // validates the value
-	name        string
-	query       *string
-}
-
-func (v extraFlagValue) Set(value string) error {
-	if err := v.Value.Set(value); err != nil {
-		return err
-	}
-	all, err := url.ParseQuery(*v.query)
-	all.Add(v.name, value)
-	*v.query = all.Encode()
-	return err
+	f.SetNormalizeFunc(NormalizeFlagName)
+	f.AddFlag(flag)
 }
 
 // Values returns the values that have been given to a flag, or else its default.
 func Values(f *pflag.Flag) []string {
-	if v, ok := f.Value.(extraFlagValue); ok {
-		all, _ := url.ParseQuery(*v.query) // Set has encoded it
-		return all[v.name]
-	}
 	if list, ok := f.Value.(pflag.SliceValue); ok {
 		return list.GetSlice()
 	}

@@ -8,8 +8,8 @@ import (
 	"testing"
 
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
-	"cartwheel/harness/suite"
 )
 
 func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
@@ -18,19 +18,19 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 		"uint64": "7", "float64": "7.5", "duration": "7s",
 	}
 	for _, o := range option.Table {
-		if o.TestField == "" && !o.Setting {
+		if o.Field == nil {
 			continue // not stored in the test
 		}
 		args := []string{
 			"--workload=w", "--time=1s", "--seed=1",
-			fmt.Sprintf("--%s=%s", o.Name, values[bindFlag(o, &suite.Config{}).Value.Type()]),
+			fmt.Sprintf("--%s=%s", o.Name, values[Bind(new(launch.Job)).Lookup(o.Name).Value.Type()]),
 		}
 		given, err := Parse(args)
 		if err != nil {
 			t.Fatalf("%q: %v", args, err)
 		}
 		printed := given.Arguments()
-		if again, err := Parse(printed[1:]); err != nil || again != given {
+		if again, err := Parse(printed[1:]); err != nil || !reflect.DeepEqual(again, given) {
 			t.Errorf("%q is printed as %q, which gives %+v, %v; want the same", args, printed, again, err)
 		}
 	}
@@ -38,9 +38,11 @@ func TestEveryFlagSurvivesThePrintedCommand(t *testing.T) {
 
 func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 	without := []string{"Name", "Dir", "Mutant", "Control", "Scripted"} // set by programs
-	for _, f := range reflect.VisibleFields(reflect.TypeFor[engine.Test]()) {
+	var test engine.Test
+	for _, f := range reflect.VisibleFields(reflect.TypeOf(test)) {
+		start := reflect.ValueOf(&test).Elem().FieldByIndex(f.Index).UnsafeAddr()
 		has := slices.ContainsFunc(option.Table, func(o option.Option) bool {
-			return o.TestField == f.Name || strings.HasPrefix(o.TestField, f.Name+".")
+			return o.Field != nil && reflect.ValueOf(o.Field(&test)).Pointer()-start < f.Type.Size()
 		})
 		if !has && !f.Anonymous && !slices.Contains(without, f.Name) {
 			t.Errorf("Test.%s has no row in option.Table", f.Name)
@@ -50,21 +52,23 @@ func TestEveryFieldOfATestHasAFlag(t *testing.T) {
 
 func TestNewFlagNeedsOnlyItsRow(t *testing.T) {
 	defer func(all []option.Option) { option.Table = all }(option.Table)
-	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", TestField: "Name"})
+	option.Table = append(slices.Clone(option.Table), option.Option{Name: "name", Field: func(t *engine.Test) any { return &t.Name }})
 	k, err := Parse([]string{"--name", "a&b=c"})
 	if got := k.Arguments(); err != nil || !slices.Equal(got[len(got)-2:], []string{"--name", "a&b=c"}) {
 		t.Errorf("the command is %q, %v; want it to end with --name a&b=c", got, err)
 	}
-	if err := suite.Check(suite.Config{Flags: "nope=1"}); err == nil {
-		t.Error("an unknown flag was accepted")
-	}
 }
 
 func TestHelpNamesAllClusters(t *testing.T) {
-	if o, _ := option.Lookup("cluster"); !strings.Contains(o.Usage, strings.Join(suite.Clusters(), ", ")) {
-		t.Errorf("%q lacks one of %q", o.Usage, suite.Clusters())
+	if o, _ := option.Lookup("cluster"); !strings.Contains(o.Usage, strings.Join(launch.Clusters(), ", ")) {
+		t.Errorf("%q lacks one of %q", o.Usage, launch.Clusters())
 	}
-	if o, _ := option.Lookup("capture"); o.NoOptDefault != suite.CaptureAll {
-		t.Errorf("--capture alone means %q, want %q", o.NoOptDefault, suite.CaptureAll)
+}
+
+func TestFlagsOfSettingsOverrideSet(t *testing.T) {
+	j, err := Parse([]string{"--vary", "-r", "1", "--set", "read-quorum=2,a=b", "--set=c=d", "--hint-rate=0"})
+	want := []string{"read-quorum=2", "a=b", "c=d", "read-quorum=1", "vary=true"}
+	if err != nil || !slices.Equal(j.Settings, want) {
+		t.Errorf("got the settings %q, %v; want %q", j.Settings, err, want)
 	}
 }

@@ -8,46 +8,46 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 )
 
 // Parse returns the run that the flags of [AddTestFlags] describe. It does not read the
 // environment. It also accepts the flags in others.
-func Parse(args []string, others ...*pflag.FlagSet) (k suite.Config, err error) {
+func Parse(args []string, others ...*pflag.FlagSet) (j launch.Job, err error) {
 	f := pflag.NewFlagSet("test", pflag.ContinueOnError)
 	f.SetOutput(io.Discard)
-	AddTestFlags(f, &k)
+	AddTestFlags(f, &j)
 	for _, more := range others {
 		f.AddFlagSet(more)
 	}
 
 	if err := f.Parse(args); err != nil {
-		return k, err
+		return j, err
 	}
 	if f.NArg() > 0 {
-		return k, fmt.Errorf("unexpected argument %s", f.Arg(0))
+		return j, fmt.Errorf("unexpected argument %s", f.Arg(0))
 	}
-	err = SetDependentDefaults(f, &k)
-	return k, err
+	err = SetDependentDefaults(f, &j)
+	return j, err
 }
 
 // SetDependentDefaults sets defaults that depend on other flags.
-func SetDependentDefaults(f *pflag.FlagSet, k *suite.Config) (err error) {
-	DefaultNoFaultsIfExternal(f, k)
+func SetDependentDefaults(f *pflag.FlagSet, j *launch.Job) (err error) {
+	DefaultNoFaultsIfExternal(f, j)
 	if !f.Changed("time") {
-		k.Time = 0 // a store that notices faults late gets a longer run
+		j.Time = 0 // a store that notices faults late gets a longer run
 	}
 	if !f.Changed("seed") {
-		k.Seed, err = NewSeed()
+		j.Seed, err = NewSeed()
 	}
 	return err
 }
 
 // DefaultNoFaultsIfExternal turns the default faults off for nodes that are known by address only:
 // the harness cannot inject any there.
-func DefaultNoFaultsIfExternal(f *pflag.FlagSet, k *suite.Config) {
-	if k.NodesAt != "" && k.SSH == "" && !f.Changed("nemesis") {
-		k.Nemesis = "none"
+func DefaultNoFaultsIfExternal(f *pflag.FlagSet, j *launch.Job) {
+	if j.NodesAt != "" && j.SSH == "" && !f.Changed("nemesis") {
+		j.Nemesis = "none"
 	}
 }
 

@@ -5,7 +5,6 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/launch/option"
 	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
@@ -15,11 +14,6 @@ import (
 // random load. Paths are relative to the working directory.
 func (d draft) config(t engine.Test, symptom string) suite.Config {
 	t = t.WithRelativePaths(t.Dir)
-	ofThatRun := []string{"nemesis", "time", "seed", "cluster", "capture"}
-	for _, name := range append(ofThatRun, scenario.RandomLoadFlags...) {
-		o, _ := option.Lookup(name)
-		o.FieldInTest(&t).SetZero()
-	}
 	t.Workload, t.Overlay = "", ""
 
 	var faults []harness.Fault
@@ -32,7 +26,7 @@ func (d draft) config(t engine.Test, symptom string) suite.Config {
 		}
 	}
 
-	k := suite.Config{Suite: failure.FileName(failure.Name(symptom, failure.FaultKinds(faults)))}
-	option.CopyTestToConfig(&k, t)
-	return k
+	t.Name = failure.FileName(failure.Name(symptom, failure.FaultKinds(faults)))
+	ofThatRun := []string{"nemesis", "time", "seed", "cluster", "capture"}
+	return suite.ConfigOf(t, append(ofThatRun, scenario.RandomLoadFlags...)...)
 }

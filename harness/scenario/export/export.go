@@ -17,10 +17,12 @@ import (
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/history/batch"
 	"cartwheel/harness/history/calls"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
 )
 
 // Options say which failure [Write] exports.
@@ -131,14 +133,15 @@ func examplesOf(symptom failure.Symptom, findings []harness.Finding) []harness.A
 }
 
 func (c candidate) run(ctx context.Context) (harness.Result, error) {
-	k, err := scenario.Configure(c.config)
+	j, err := scenario.NewJob(c.config)
 	if err != nil {
 		return harness.Result{}, err
 	}
 
-	res, err := suite.Run(ctx, k, suite.Hooks{Script: func(d *runner.Driver) ([]string, error) {
+	j.Script = func(d *runner.Driver) ([]string, error) {
 		return nil, scenario.NewSession(ctx, 0, scenario.Framework{}).Run(d, c.play)
-	}})
+	}
+	res, err := launch.Run(ctx, j)
 	if ctx.Err() == nil && res.Stats != (harness.Stats{}) && !errors.Is(err, runner.ErrNotCleanedUp) {
 		return res, nil // the verdict has the error, and another scenario may work
 	}
@@ -200,9 +203,9 @@ func (o Options) conclude(c candidate, all []candidate) harness.Verdict {
 }
 
 func (o Options) regressAdvice() string {
-	command := suite.Quoted(cmp.Or(o.Program, "cartwheel")) + " regress"
+	command := plaintext.ShellWord(cmp.Or(o.Program, "cartwheel")) + " regress"
 	if o.Anomaly != "" {
-		command += " --anomaly " + suite.Quoted(o.Anomaly)
+		command += " --anomaly " + plaintext.ShellWord(o.Anomaly)
 	}
-	return "keep the whole run as a test:\n  " + command + " --save " + suite.Quoted(o.Run)
+	return "keep the whole run as a test:\n  " + command + " --save " + plaintext.ShellWord(o.Run)
 }

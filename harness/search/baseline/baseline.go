@@ -10,9 +10,10 @@ import (
 	"strings"
 
 	"cartwheel/harness/engine"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/target"
 	"cartwheel/internal/git"
+	"cartwheel/internal/plaintext"
 )
 
 // ErrNoRevision means that a commit does not exist, even after fetching. Such an error is also
@@ -74,26 +75,19 @@ func AncestorCommits(ctx context.Context, n int) (commits []string) {
 	return commits
 }
 
-// Options are the optional arguments of [Prepare].
-type Options struct {
-	suite.Made
-	Results string       // the folder for results, which is no part of a build
-	Note    func(string) // reports the steps
-}
-
 // Prepare builds the store that t describes, and the baseline that old names. old is a Git
 // revision, an image with its tag, a version, or settings as NAME=VALUE,NAME=VALUE. If old is
 // empty, the store is its own baseline. The error for a bad argument is [engine.ErrInvalid]. The
-// error for a baseline that does not build is not.
-func Prepare(ctx context.Context, old string, t engine.Test, o Options) (*Build, error) {
-	if o.Note == nil {
-		o.Note = func(string) {}
+// error for a baseline that does not build is not. env.Results is no part of a build.
+func Prepare(ctx context.Context, old string, t engine.Test, env launch.Env) (*Build, error) {
+	if env.Note == nil {
+		env.Note = func(string) {}
 	}
 
 	// In a hunt, these fields list the choices for all runs. Such lists are not valid settings for
 	// a single run, so clear the fields.
 	t.Workload, t.Nemesis, t.UpgradeFrom = "", engine.NoNemesis, ""
-	p := preparation{Build: &Build{Name: "this build"}, current: t, Options: o, builder: buildStore}
+	p := preparation{Build: &Build{Name: "this build"}, current: t, Env: env, builder: buildStore}
 	if err := p.prepare(ctx, old); err != nil {
 		return nil, errors.Join(err, p.Close())
 	}
@@ -103,7 +97,7 @@ func Prepare(ctx context.Context, old string, t engine.Test, o Options) (*Build,
 // A preparation is one call of [Prepare].
 type preparation struct {
 	*Build
-	Options
+	launch.Env
 	current  engine.Test
 	checkout *checkout // nil unless the baseline is a revision of a user's project
 	builder  func(context.Context, engine.Test, func(string)) (builtStore, error)
@@ -200,8 +194,8 @@ func (p *preparation) resolveBaseline(ctx context.Context, old string) error {
 	}
 
 	if s.rebuild != "" {
-		p.RebuildCommand = fmt.Sprintf("(cd %s && sh -ec %s)", suite.Quoted(filepath.Dir(name)),
-			suite.Quoted(s.rebuild))
+		p.RebuildCommand = fmt.Sprintf("(cd %s && sh -ec %s)", plaintext.ShellWord(filepath.Dir(name)),
+			plaintext.ShellWord(s.rebuild))
 	}
 	return p.useRevision(ctx, old, s)
 }

@@ -11,6 +11,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/target"
 	"cartwheel/internal/git"
 	"cartwheel/internal/git/gittest"
@@ -45,7 +46,8 @@ func describeOnly(ctx context.Context, test engine.Test, _ func(string)) (s buil
 }
 
 func tryPrepare(t *testing.T, old string, test engine.Test) (*Build, error) {
-	p := preparation{Build: &Build{}, current: test, Options: Options{Note: func(string) {}}, builder: describeOnly}
+	p := preparation{Build: &Build{}, current: test, builder: describeOnly}
+	p.Note = func(string) {}
 	t.Cleanup(func() {
 		if err := p.Close(); err != nil || exists(p.tempDir) {
 			t.Errorf("the checkout was not removed: %v", err)
@@ -260,11 +262,11 @@ func TestImagesVersionsAndSettings(t *testing.T) {
 
 func TestRunningNodesTakeOnlySettings(t *testing.T) {
 	test := engine.Test{Where: harness.Where{Target: "etcd", NodesAt: "n1=127.0.0.1:1"}}
-	b, err := Prepare(t.Context(), "user=ann,password=opensesame", test, Options{})
+	b, err := Prepare(t.Context(), "user=ann,password=opensesame", test, launch.Env{})
 	if err != nil || b.Name != "settings user=ann,password=***" || b.ID+b.CurrentID != "" {
 		t.Errorf("got %+v, %v; want a name with a masked password, and no IDs", b, err)
 	}
-	if _, err := Prepare(t.Context(), "3.4", test, Options{}); !errors.Is(err, engine.ErrInvalid) {
+	if _, err := Prepare(t.Context(), "3.4", test, launch.Env{}); !errors.Is(err, engine.ErrInvalid) {
 		t.Errorf("got %v, want ErrInvalid", err)
 	}
 }

@@ -16,9 +16,9 @@ import (
 
 	"cartwheel/harness/bridge"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/internal/git"
+	"cartwheel/internal/plaintext"
 )
 
 // A checkout is a temporary directory with the files of a revision.
@@ -65,7 +65,7 @@ func (c *checkout) redirectTest(t *engine.Test) {
 			if own := c.mapPath(absolutePath(t.Dir, word)); isFile(own) {
 				word = own
 			}
-			words[i] = suite.Quoted(word)
+			words[i] = plaintext.ShellWord(word)
 		}
 		t.Client = strings.Join(words, " ")
 	}

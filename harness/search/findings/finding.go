@@ -2,6 +2,7 @@ package findings
 
 import (
 	"cmp"
+	"context"
 	"fmt"
 	"os"
 	"path"
@@ -11,10 +12,11 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/bridge"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/runflags"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/harness/verdict/failure"
+	"cartwheel/internal/plaintext"
 )
 
 // A Finding is a published result that a test reproduces.
@@ -109,35 +111,35 @@ func (f Finding) Flags(control bool) string {
 		version, more = cmp.Or(f.Fixed, version), f.Passes
 	}
 	name := strings.TrimSuffix(f.Target+":"+version, ":")
-	return strings.TrimSpace("--target " + suite.Quoted(name) + " " + f.Test + " " + more)
+	return strings.TrimSpace("--target " + plaintext.ShellWord(name) + " " + f.Test + " " + more)
 }
 
-// Config returns the test of the finding, or of its control. It writes the finding's schedule, if
+// Job returns the job of the finding, or of its control. It writes the finding's schedule, if
 // there is one, into dir.
-func (f Finding) Config(control bool, dir string) (k suite.Config, err error) {
+func (f Finding) Job(ctx context.Context, control bool, dir string) (j launch.Job, err error) {
 	args, err := bridge.Split(f.Flags(control))
 	if err == nil {
-		k, err = runflags.Parse(args)
-		k.Results = "" // the default of the flag would be relative to the folder of a suite
+		j, err = runflags.Parse(args)
+		j.Results = "" // the default of the flag would be relative to the folder of a suite
 	}
-	if k.Suite = f.Store + "-" + f.ID; control {
-		k.Suite += "-control"
+	if j.Name = f.Store + "-" + f.ID; control {
+		j.Name += "-control"
 	}
 
 	if err == nil && f.Schedule != "" {
-		k.Schedule = filepath.Join(dir, f.Store+"-"+f.ID+".json")
+		j.Schedule = filepath.Join(dir, f.Store+"-"+f.ID+".json")
 		if err = os.MkdirAll(dir, 0o755); err == nil {
-			err = os.WriteFile(k.Schedule, []byte(f.Schedule), 0o644)
+			err = os.WriteFile(j.Schedule, []byte(f.Schedule), 0o644)
 		}
 	}
 
 	if err == nil {
-		err = suite.Check(k)
+		err = launch.Check(ctx, j)
 	}
 	if err != nil {
-		return k, fmt.Errorf("%s: %w", f.Name(), err)
+		return j, fmt.Errorf("%s: %w", f.Name(), err)
 	}
-	return k, nil
+	return j, nil
 }
 
 // IsShownBy reports whether a run is invalid with the finding's anomaly.

@@ -91,12 +91,12 @@ func TestControlDiffersOnlyInItsVersionOrSetting(t *testing.T) {
 	var got []string
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
-			k, err := f.Config(control, dir)
+			k, err := f.Job(t.Context(), control, dir)
 			if err != nil {
 				t.Fatal(err)
 			}
 			got = append(got, strings.Join([]string{
-				k.Suite, strings.TrimPrefix(k.Target, file), k.Settings, k.Time.String(),
+				k.Name, strings.TrimPrefix(k.Target, file), strings.Join(k.Settings, ","), k.Time.String(),
 				strings.TrimPrefix(k.Schedule, dir),
 			}, "|"))
 		}
@@ -117,7 +117,7 @@ func TestBuiltinFindingsAreValidTests(t *testing.T) {
 	}
 	for _, f := range all {
 		for _, control := range []bool{false, true} {
-			if _, err := f.Config(control, t.TempDir()); err != nil {
+			if _, err := f.Job(t.Context(), control, t.TempDir()); err != nil {
 				t.Error(err)
 			}
 		}

@@ -10,22 +10,23 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/internal/secret"
 )
 
 // A Replayer runs findings and their controls.
 type Replayer struct {
 	Findings  []Finding
-	Count     int    // runs of each finding, and of each control
-	Seed      uint64 // of the first run; later runs count up from it
-	Workers   int    // findings at a time
-	Folder    string // gets a folder for each finding
-	Program   string // see suite.Config
+	Count     int        // runs of each finding, and of each control
+	Seed      uint64     // of the first run; later runs count up from it
+	Workers   int        // findings at a time
+	Folder    string     // gets a folder for each finding
+	Env       launch.Env // for the runs
 	Progressf func(format string, args ...any)
 	// OnDone receives the row of each finding that has ended, one at a time.
 	OnDone func(Finding, Row) error
@@ -41,18 +42,19 @@ type replayResult struct {
 // Run checks the flags of all findings, and then runs them. A store that cannot be built or started
 // does not keep the others from running.
 func (r Replayer) Run(ctx context.Context) error {
-	tests := map[Finding][]suite.Config{} // each finding's test, and then its control, if any
+	tests := map[Finding][]launch.Job{} // each finding's test, and then its control, if any
 	for _, f := range r.Findings {
 		for _, control := range []bool{false, true} {
 			if control && !f.HasControl() {
 				continue
 			}
-			k, err := f.Config(control, r.Folder)
+			j, err := f.Job(ctx, control, r.Folder)
 			if err != nil {
-				return fmt.Errorf("%w: %w", suite.ErrConfig, err)
+				return fmt.Errorf("%w: %w", engine.ErrInvalid, err)
 			}
-			k.Results, k.Program = filepath.Join(r.Folder, f.Store+"-"+f.ID), r.Program
-			tests[f] = append(tests[f], k)
+			j.Env = r.Env
+			j.Results = filepath.Join(r.Folder, f.Store+"-"+f.ID)
+			tests[f] = append(tests[f], j)
 		}
 	}
 
@@ -79,16 +81,17 @@ func (r Replayer) Run(ctx context.Context) error {
 }
 
 // alternateWithControl alternates between a finding and its control, with the same seeds.
-func (r Replayer) alternateWithControl(ctx context.Context, f Finding, tests []suite.Config) (row Row, err error) {
+func (r Replayer) alternateWithControl(ctx context.Context, f Finding, tests []launch.Job) (row Row, err error) {
 	isFinding := func(a harness.Anomaly) bool { return a.Kind == f.Anomaly }
 	for seed := range campaign.Range(r.Seed, r.Count) {
-		for i, k := range tests {
-			k.Seed = seed
-			r.Progressf("  %s, seed %d: starting", k.Suite, seed)
+		for i, j := range tests {
+			j.Seed = seed
+			r.Progressf("  %s, seed %d: starting", j.Name, seed)
 			res, err := repro.RunUntilFailure(ctx, isFinding, func(
 				ctx context.Context, watch func(runner.Progress),
 			) (harness.Result, error) {
-				return suite.Run(ctx, k, suite.Hooks{Progress: watch})
+				j.Progress = watch
+				return launch.Run(ctx, j)
 			})
 			if ctx.Err() != nil || err != nil && res.Verdict != harness.Invalid {
 				return row, errors.Join(context.Cause(ctx), err)
@@ -99,7 +102,7 @@ func (r Replayer) alternateWithControl(ctx context.Context, f Finding, tests []s
 			}
 			tally.Flags = secret.RedactScript(f.Flags(i > 0))
 			tally.add(res, expected, time.Since(res.Started))
-			r.Progressf("  %s, seed %d: %s, %s", k.Suite, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
+			r.Progressf("  %s, seed %d: %s, %s", j.Name, seed, res.Verdict, filepath.Join(res.Dir, report.IndexFile))
 		}
 	}
 	return row, nil

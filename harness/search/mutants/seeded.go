@@ -8,7 +8,6 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
-	"log/slog"
 	"os"
 	"path/filepath"
 	"runtime"
@@ -16,11 +15,12 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/campaign"
 	"cartwheel/harness/search/mutation"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 )
 
 // Files in the folder of results.
@@ -43,7 +43,7 @@ type CatalogueCampaign struct {
 	// DefaultSelection means that the user named no mutants. A resumed campaign then keeps its
 	// earlier selection.
 	DefaultSelection bool
-	Logger           *slog.Logger
+	Env              launch.Env // for the runs
 	Progressf        func(format string, args ...any)
 }
 
@@ -161,31 +161,31 @@ func (s CatalogueCampaign) loadCheckpoint(source string) (x mutation.Matrix, err
 func (s CatalogueCampaign) runTrial(
 	ctx context.Context, c *program.Checkout, t mutation.Trial,
 ) (res harness.Result, err error) {
-	k := suite.Config{
-		Suite:    t.Mutant,
+	j := launch.Job{Env: s.Env, Test: engine.Test{
+		Name:     t.Mutant,
 		Workload: t.Workload,
 		Nemesis:  t.Nemesis,
 		Cluster:  s.Cluster,
 		Seed:     t.Seed,
 		Time:     s.Time,
 		Overlay:  t.Overlay,
-		Results:  filepath.Join(s.ResultsDir, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed)),
-	}
+	}}
+	j.Results = filepath.Join(s.ResultsDir, fmt.Sprintf("%s-%s-%s-%d", t.Mutant, t.Workload, t.Nemesis, t.Seed))
 
 	// An interrupted campaign may have left files there.
-	if err := errors.Join(os.RemoveAll(k.Results), os.MkdirAll(k.Results, 0o755)); err != nil {
+	if err := errors.Join(os.RemoveAll(j.Results), os.MkdirAll(j.Results, 0o755)); err != nil {
 		return res, fmt.Errorf("results: %w", err)
 	}
 	if t.Overlay != "" {
-		k.Mutant = t.Mutant
+		j.Mutant = t.Mutant
 	}
 	if s.Cluster == "sim" {
-		res, err = c.Simulate(ctx, k)
+		res, err = c.Simulate(ctx, j)
 	} else {
-		res, err = suite.Run(ctx, k, suite.Hooks{Logger: s.Logger})
+		res, err = launch.Run(ctx, j)
 	}
 	if err == nil && res.Verdict == harness.Valid { // passing runs would fill the disk
-		res.Dir, err = "", os.RemoveAll(k.Results)
+		res.Dir, err = "", os.RemoveAll(j.Results)
 	}
 	return res, err
 }

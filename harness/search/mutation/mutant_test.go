@@ -13,7 +13,9 @@ import (
 	"github.com/google/go-cmp/cmp"
 
 	"cartwheel/harness"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/reference"
+	"cartwheel/nemesis/schedule"
 )
 
 const example = `# a comment
@@ -152,11 +154,11 @@ func TestCatalogueFitsTheStore(t *testing.T) {
 	root, all := loadCatalogue(t)
 	for _, m := range all {
 		t.Run(m.ID, func(t *testing.T) {
-			w, err := suite.Workload(m.Workload)
+			w, err := reference.Workload(m.Workload)
 			if err != nil {
 				t.Fatal(err)
 			}
-			if _, err := suite.Nemesis(m.Nemesis); err != nil {
+			if _, err := engine.ComposeNemeses(m.Nemesis, "", schedule.Timing{}); err != nil {
 				t.Fatal(err)
 			}
 			if !slices.ContainsFunc(w.Checkers, func(c harness.Checker) bool {

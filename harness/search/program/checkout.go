@@ -11,8 +11,8 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/mutation"
-	"cartwheel/harness/suite"
 )
 
 // Package is the command's package, relative to the root of a checkout.
@@ -90,12 +90,12 @@ func (c *Checkout) BuildWithOverlay(ctx context.Context, overlay string) (string
 }
 
 // Simulate runs a simulated test in a build with the test's overlay.
-func (c *Checkout) Simulate(ctx context.Context, k suite.Config) (harness.Result, error) {
-	binary, err := c.BuildWithOverlay(ctx, k.Overlay)
+func (c *Checkout) Simulate(ctx context.Context, j launch.Job) (harness.Result, error) {
+	binary, err := c.BuildWithOverlay(ctx, j.Overlay)
 	if err != nil {
 		return harness.Result{}, err
 	}
-	k.Overlay = "" // the build contains the bug
-	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(k.Arguments(), "--planted", k.Mutant)...),
-		k.Results)
+	j.Overlay = "" // the build contains the bug
+	return RunChildTest(ctx, CommandWithoutEnvConfig(ctx, binary, append(j.Arguments(), "--planted", j.Mutant)...),
+		j.Results)
 }

@@ -13,7 +13,6 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/search/baseline"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/secret"
 	"cartwheel/workloads/kv"
@@ -43,12 +42,10 @@ func (h *Hunt) prepareBaseline(ctx context.Context, p *hunt.Part, earlier baseli
 		return nil
 	}
 
-	options := baseline.Options{
-		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
-		Results: cmp.Or(h.Folder, h.Results), Note: h.printNoteOnce,
-	}
+	env := h.Job.Env
+	env.Results, env.Note = cmp.Or(h.Folder, h.Results), h.printNoteOnce
 	prepare := func(old string) (err error) {
-		h.baseline, err = baseline.Prepare(ctx, old, h.userTest, options)
+		h.baseline, err = baseline.Prepare(ctx, old, h.Job.Test, env)
 		return err
 	}
 

@@ -71,7 +71,7 @@ func TestBaselineRunThatCouldNotCheckIsNoEvidence(t *testing.T) {
 // huntWithBaseline hunts a store in which some builds lose a write after each restart.
 func huntWithBaseline(t *testing.T, old, stateFile string, faulty ...string) (hunt.Result, string) {
 	s, h := newFakeStore(), &Hunt{Baseline: "build=" + old, StateFile: stateFile}
-	h.Workloads, h.Config.Time = []string{"unique"}, 8*time.Second
+	h.Workloads, h.Job.Time = []string{"unique"}, 8*time.Second
 	s.dropsIn = map[string]func(string) bool{}
 	for _, build := range faulty {
 		s.dropsIn[build] = func(string) bool { return s.restarts.Swap(0) > 0 }
@@ -173,7 +173,7 @@ func TestBudgetDoesNotEndProof(t *testing.T) {
 	} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{Baseline: "build=old", Budget: 10 * time.Second, Overtime: overtime}
-			h.Workloads, h.Config.Time = []string{"unique"}, 10*time.Second
+			h.Workloads, h.Job.Time = []string{"unique"}, 10*time.Second
 			s.dropsIn = map[string]func(string) bool{"new": func(key string) bool { return isInShard(key, 4) }}
 
 			r, out := s.hunt(t, h, "none", 1)
@@ -188,7 +188,7 @@ func TestBudgetDoesNotEndProof(t *testing.T) {
 func TestRegressionIsProvenOnceAndShownByItsReplay(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-		h.Workloads, h.Config.Time = []string{"register+unique"}, 5*time.Second
+		h.Workloads, h.Job.Time = []string{"register+unique"}, 5*time.Second
 		s.dropsIn = map[string]func(string) bool{"new": func(key string) bool { return isInShard(key, 2) }}
 
 		r, out := s.hunt(t, h, "none", 1)

@@ -5,13 +5,13 @@ import (
 	"time"
 
 	"cartwheel/harness/engine"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 )
 
 func TestNoRoundBeginsThatWouldOutlastItsShareOfTheBudget(t *testing.T) {
 	for fails, want := range map[bool]int{false: 3, true: 2} {
 		o := testOffer(false)
-		o.Faults = []suite.FaultChoice{{Kind: engine.NoNemesis}}
+		o.Faults = []launch.FaultChoice{{Kind: engine.NoNemesis}}
 		p := newTestPlanner(o, engine.Test{}, 0, persistentState{})
 		p.part.Plan.Budget, p.part.Plan.Shrink = 36*time.Minute, 1
 		if fails {

@@ -10,16 +10,16 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 	"cartwheel/nemesis"
 )
 
 // sampleStores returns the offers of some typical stores, by name.
-func sampleStores() map[string]suite.Offer {
+func sampleStores() map[string]launch.Offer {
 	raft := testOffer(true)
 	raft.Faults, raft.Sizes, raft.Values, raft.ValueLimit = nil, nil, nil, 0
 	for _, kind := range nemesis.Kinds() {
-		choice := suite.FaultChoice{Kind: kind.Name}
+		choice := launch.FaultChoice{Kind: kind.Name}
 		for _, f := range kind.Faults {
 			if f.Name == harness.DiskRollback { // typical stores offer no disk fault from here on
 				break
@@ -40,7 +40,7 @@ func sampleStores() map[string]suite.Offer {
 	attached := testOffer(false)
 	attached.Faults, _ = splitFaultChoices(attached.Faults, "pause", "kill", "partition")
 	attached.Sizes, attached.Values = nil, nil
-	return map[string]suite.Offer{"raft": raft, "ring": ring, "slow": slow, "attached": attached}
+	return map[string]launch.Offer{"raft": raft, "ring": ring, "slow": slow, "attached": attached}
 }
 
 func TestScriptOfTheFirstChoices(t *testing.T) {

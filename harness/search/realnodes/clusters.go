@@ -12,7 +12,6 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/launch"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -75,7 +74,7 @@ func (c *pooledCluster) canRun(r round) bool {
 
 // clusterPool keeps track of the clusters of a hunt, and decides how many may run.
 type clusterPool struct {
-	offer             suite.Offer
+	offer             launch.Offer
 	fixedClusterCount int // fixed number of clusters; 0: as many as the machine has room for
 
 	capacity            clusterCountLimiter

@@ -22,7 +22,7 @@ func combinationName(f namedFault, condition string) string { return f.String() 
 
 // variedSettingRows returns the rows of all values among which the hunt chooses.
 func (h *Hunt) variedSettingRows() (rows []string) {
-	if h.userTest.Nodes == 0 {
+	if h.Job.Nodes == 0 {
 		for _, nodes := range h.offer.Sizes {
 			rows = append(rows, clusterSizeRow(nodes))
 		}

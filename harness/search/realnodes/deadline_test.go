@@ -36,8 +36,8 @@ func TestLastRunOfAHuntGetsItsTimeToConverge(t *testing.T) {
 				}
 
 				h := &Hunt{Budget: time.Minute, Deadline: c.deadline, Baseline: c.baseline, Overtime: hour}
-				h.Workloads, h.Config.Time, h.Config.Flags = []string{"unique"}, 12*second, "unusual-keys=0"
-				h.Config.Promises, h.Config.Pace.Settle = "eventual", 2*time.Minute
+				h.Workloads, h.Job.Time, h.PlainKeys = []string{"unique"}, 12*second, true
+				h.Job.Model, h.Job.Pace.Settle = "eventual", 2*time.Minute
 				r, out := s.hunt(t, h, "none", 100)
 
 				took := time.Since(began)
@@ -53,7 +53,7 @@ func TestBudgetAndDeadlineEndALongLoad(t *testing.T) {
 	for _, h := range []*Hunt{{Budget: 100 * time.Second}, {Deadline: 200 * time.Second}} {
 		synctest.Test(t, func(t *testing.T) {
 			began := time.Now()
-			h.Workloads, h.Config.Time = []string{"register"}, 50*time.Second
+			h.Workloads, h.Job.Time = []string{"register"}, 50*time.Second
 			r, out := newFakeStore().hunt(t, h, "none", 100)
 
 			took := time.Since(began)

@@ -64,10 +64,9 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 			t.Run(name+"/"+builds, func(t *testing.T) {
 				synctest.Test(t, func(t *testing.T) {
 					s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-					h.Workloads, h.Config.Time, h.Config.Flags = []string{c.workload}, 10*time.Second,
-						"availability=none"
+					h.Workloads, h.Job.Time, h.Job.Availability = []string{c.workload}, 10*time.Second, "none"
 					if name == "keys with spaces" {
-						h.Config.Flags += "&unusual-keys=true"
+						h.Job.UnusualKeys = true
 					}
 					s.drops = func(key string) bool { return strings.HasSuffix(key, "3") } // an old bug
 					s.refuses = func(client fakeClient, function, key string) bool {
@@ -90,7 +89,7 @@ func TestHuntComparesFailingCalls(t *testing.T) {
 func TestGridDoesNotVouchForFunctionThatNeverWorks(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
-		h.Workloads, h.Config.Time = []string{"delete+unique"}, 10*time.Second
+		h.Workloads, h.Job.Time = []string{"delete+unique"}, 10*time.Second
 		s.refuses = func(_ fakeClient, function, _ string) bool { return function == harness.Delete }
 
 		r, out := s.hunt(t, h, "none", 1)
@@ -115,7 +114,7 @@ func TestAcceptedDegradationPassesAndIsListed(t *testing.T) {
 
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old", KnownFile: file}
-		h.Workloads, h.Config.Time = []string{"delete+unique"}, 10*time.Second
+		h.Workloads, h.Job.Time = []string{"delete+unique"}, 10*time.Second
 		s.refuses = func(c fakeClient, function, _ string) bool {
 			return c.build == "new" && function == harness.Delete
 		}
@@ -132,7 +131,7 @@ func TestBuildThatDropsEmptyValuesIsARegression(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{Baseline: "build=old"}
 		s.dropsEmptyIn = "new"
-		h.Workloads, h.Config.Time, h.Config.Flags = []string{"register"}, 3*time.Second, "unusual-keys=true"
+		h.Workloads, h.Job.Time, h.Job.UnusualKeys = []string{"register"}, 3*time.Second, true
 		r, out := s.hunt(t, h, "none", 1)
 		if r.Verdict != harness.Invalid || !strings.Contains(r.Groups[0].Name, "empty values") {
 			t.Errorf("got %s with %+v, want a regression for empty values\n%s", r.Verdict, r.Groups, out)

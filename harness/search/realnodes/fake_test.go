@@ -187,8 +187,8 @@ func (s *fakeStore) huntUntil(
 	ctx, cancel := context.WithCancel(ctx)
 	defer cancel()
 
-	h.Config.There, h.Config.Store = s, s.describe()
-	h.Config.Nemesis, h.Config.Rate = nemesis, cmp.Or(h.Config.Rate, 30)
+	h.Job.There, h.Job.Store = s, s.describe()
+	h.Job.Nemesis, h.Job.Rate = nemesis, cmp.Or(h.Job.Rate, 30)
 	var out strings.Builder
 	h.Progressf = func(format string, args ...any) {
 		fmt.Fprintf(&out, format+"\n", args...)

@@ -13,16 +13,15 @@ import (
 	"sync"
 	"time"
 
-	"cartwheel/harness/engine"
-	"cartwheel/harness/launch/option"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/search"
 	"cartwheel/harness/search/baseline"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/program"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/plaintext"
 	"cartwheel/internal/secret"
 	"cartwheel/nemesis/crashpoint"
 )
@@ -36,12 +35,13 @@ var identifyOwnBinary = sync.OnceValues(func() (string, error) {
 // runsFolder is the subfolder of a hunt that keeps the runs that were not valid, or had a new lead.
 const runsFolder = "runs"
 
-// A Hunt is a hunt on real nodes of any store. Of its Search it uses Knobs, Workloads, First,
-// Seeds, Workers, UnknownOK and Say.
+// A Hunt is a hunt on real nodes of any store. Of its Search it uses Job, Workloads, First, Seeds,
+// Workers, UnknownOK and Progressf.
 type Hunt struct {
 	search.Hunt
 	Budget    time.Duration // see hunt.Plan
 	FailFast  bool
+	PlainKeys bool   // the user has switched --unusual-keys off, so no run draws it
 	KnownFile string // see failure.ReadKnown
 	StateFile string // optional
 	Baseline  string // optional: [LastGood], or see [baseline.Prepare]
@@ -54,8 +54,7 @@ type Hunt struct {
 	OnLogOpened func()
 
 	stopAt                 time.Time // when the deadline stops the runs; zero: never
-	offer                  suite.Offer
-	userTest               engine.Test       // what the flags say
+	offer                  launch.Offer
 	secretWorkloadCommands map[string]string // the workloads that have secrets, by their names in the offer
 	known                  failure.Known
 	baseline               *baseline.Build
@@ -150,12 +149,9 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 		return err
 	}
 
-	h.userTest.Dir = h.Config.Dir
-	if err := option.CopyConfigToTest(&h.userTest, &h.Config); err != nil {
-		return err
-	}
-
-	h.offer, err = suite.Survey(ctx, h.Config, h.Workloads, suite.Hooks{Note: h.printNoteOnce})
+	survey := h.Job
+	survey.Note = h.printNoteOnce
+	h.offer, err = launch.Survey(ctx, survey, h.Workloads)
 	switch {
 	case err != nil:
 		return err
@@ -169,12 +165,12 @@ func (h *Hunt) surveyStore(ctx context.Context) (err error) {
 		h.Workers = 1
 	}
 
-	if h.Workers == 1 || h.userTest.Nodes > 0 || len(h.offer.Sizes) > 0 || h.userTest.Availability != "" {
+	if h.Workers == 1 || h.Job.Nodes > 0 || len(h.offer.Sizes) > 0 || h.Job.Availability != "" {
 		h.offer.Smallest = 0 // the user has chosen the clusters, or what they must withstand
 	}
 
 	h.offer.Values = maps.Clone(h.offer.Values)
-	for _, setting := range slices.Concat(h.userTest.Settings, strings.Split(h.Baseline, ",")) {
+	for _, setting := range slices.Concat(h.Job.Settings, strings.Split(h.Baseline, ",")) {
 		name, _, _ := strings.Cut(setting, "=")
 		delete(h.offer.Values, name)
 	}
@@ -217,7 +213,7 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 		flag := o.Arguments[i]
 		if i+1 < len(o.Arguments) && !strings.HasPrefix(o.Arguments[i+1], "--") {
 			i++
-			flag += "=" + suite.Quoted(o.Arguments[i])
+			flag += "=" + plaintext.ShellWord(o.Arguments[i])
 		}
 		if !strings.HasPrefix(flag, "--seed=") {
 			p.Flags = append(p.Flags, flag)
@@ -244,7 +240,7 @@ func (h *Hunt) recordAndPrintOffer(p *hunt.Plan) {
 	for _, f := range faults {
 		p.Faults = append(p.Faults, f.String())
 	}
-	for _, s := range newPlanner(o, h.userTest, nil).possibleSituations(faults) {
+	for _, s := range newPlanner(o, h.Job.Test, nil).possibleSituations(faults) {
 		p.Offered = append(p.Offered, hunt.SituationRowName(s.name))
 	}
 

@@ -87,11 +87,11 @@ func TestFailFastEndsTheLoadAtTheFirstViolation(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s, h := newFakeStore(), &Hunt{FailFast: failFast}
 			s.drops = func(string) bool { return s.pauses.Load() > 0 }
-			h.Workloads, h.Config.Time = []string{"register"}, 2*time.Minute
+			h.Workloads, h.Job.Time = []string{"register"}, 2*time.Minute
 
 			began := time.Now()
 			r, out := s.hunt(t, h, "pause=one", 1)
-			if took := time.Since(began); r.Verdict != harness.Invalid || (took < h.Config.Time) != failFast {
+			if took := time.Since(began); r.Verdict != harness.Invalid || (took < h.Job.Time) != failFast {
 				t.Errorf("got %s after %v, want invalid, before the load's end: %t\n%s", r.Verdict, took, failFast, out)
 			}
 		})
@@ -114,7 +114,7 @@ func TestShortHuntHasBothControlRuns(t *testing.T) {
 func TestHuntEndsAtOnceIfTheStoreRefusesTheUsersValueSize(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{}
-		s.valueMax, h.Config.Flags = 1000, "value-size=2KB"
+		s.valueMax, h.Job.ValueSize = 1000, "2KB"
 
 		_, out, err := s.huntUntil(t.Context(), t, h, "pause", 5, "")
 		if !errors.Is(err, harness.ErrValueSize) || strings.Contains(err.Error(), "in a row") {
@@ -153,7 +153,7 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 	for _, faulty := range []bool{false, true} {
 		synctest.Test(t, func(t *testing.T) {
 			s, h, began := newFakeStore(), &Hunt{}, time.Now()
-			h.Workloads, h.Config.Rate = []string{"register"}, 10
+			h.Workloads, h.Job.Rate = []string{"register"}, 10
 			s.restarting = 4 * time.Minute
 			s.drops = func(string) bool { return faulty && time.Since(began) > faultFreeTime }
 			r, out := s.hunt(t, h, "kill=one", 1)
@@ -169,7 +169,7 @@ func TestOnlyARunWithANewFailureStopsWaitingForASlowStore(t *testing.T) {
 func TestRunsThatWereCutOffAfterAViolationDoNotStopTheHunt(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s, h := newFakeStore(), &Hunt{}
-		h.Workloads, h.Config.Rate = []string{"register"}, 10
+		h.Workloads, h.Job.Rate = []string{"register"}, 10
 		s.restarting = 4 * time.Minute
 		var puts atomic.Int32
 		s.drops = func(string) bool { return puts.Add(1)%2 == 0 }

@@ -10,7 +10,7 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
 )
@@ -38,7 +38,7 @@ func (h *Hunt) readKnownFailures() (err error) {
 		h.Progressf("%s lists %s", file, story.Count(n, "known failure", "known failures"))
 	}
 
-	rest, ok := strings.CutPrefix(h.Config.Nemesis, suite.AllNemeses+",-")
+	rest, ok := strings.CutPrefix(h.Job.Nemesis, engine.AllNemeses+",-")
 	if !ok {
 		return nil
 	}
@@ -46,16 +46,16 @@ func (h *Hunt) readKnownFailures() (err error) {
 	faults := map[string]string{}
 	for fault := range strings.SplitSeq(rest, ",-") {
 		if err := checkFaultName(fault); err != nil {
-			return engine.Invalidf("--nemesis %s: %w", h.Config.Nemesis, err)
+			return engine.Invalidf("--nemesis %s: %w", h.Job.Nemesis, err)
 		}
 		faults[fault] = "--nemesis excludes it"
 	}
 
 	maps.Copy(faults, h.known.Faults)
-	h.Config.Nemesis, h.known.Faults = suite.AllNemeses, faults
-	if h.Config.NodesAt != "" && h.Config.SSH == "" {
+	h.Job.Nemesis, h.known.Faults = engine.AllNemeses, faults
+	if h.Job.NodesAt != "" && h.Job.SSH == "" {
 		h.Progressf("nodes of --nodes-at get no faults other than scripts, so there is none to leave out")
-		h.Config.Nemesis = engine.NoNemesis
+		h.Job.Nemesis = engine.NoNemesis
 	}
 	return nil
 }
@@ -78,8 +78,8 @@ func (h *Hunt) addKnownOfTarget() error {
 		if err := checkFaultName(fault); err != nil {
 			return engine.Invalidf("%s: known: %w", h.offer.Store, err)
 		}
-		for listed, names := range engine.ParseNemesisList(h.Config.Nemesis) {
-			named, _ := splitFaultChoices([]suite.FaultChoice{{Kind: listed, Names: names}}, fault)
+		for listed, names := range engine.ParseNemesisList(h.Job.Nemesis) {
+			named, _ := splitFaultChoices([]launch.FaultChoice{{Kind: listed, Names: names}}, fault)
 			if len(named) > 0 {
 				delete(all.Faults, fault)
 			}
@@ -112,10 +112,10 @@ func checkFaultName(text string) error {
 func (h *Hunt) excludeFaults() error {
 	o := &h.offer
 	for _, fault := range slices.Sorted(maps.Keys(h.known.Faults)) {
-		if o.Faults[0].Kind == suite.AllNemeses {
+		if o.Faults[0].Kind == engine.AllNemeses {
 			return engine.Invalidf("to leave out %s on Kubernetes, list the others in --nemesis", fault)
 		}
-		var out []suite.FaultChoice
+		var out []launch.FaultChoice
 		if out, o.Faults = splitFaultChoices(o.Faults, fault); len(out) == 0 {
 			continue
 		}
@@ -132,9 +132,9 @@ func (h *Hunt) excludeFaults() error {
 }
 
 // splitFaultChoices divides choices into the given faults, each KIND or KIND=NAME, and the others.
-func splitFaultChoices(choices []suite.FaultChoice, faults ...string) (given, others []suite.FaultChoice) {
+func splitFaultChoices(choices []launch.FaultChoice, faults ...string) (given, others []launch.FaultChoice) {
 	for _, c := range choices {
-		in := suite.FaultChoice{Kind: c.Kind, Only: true}
+		in := launch.FaultChoice{Kind: c.Kind, Only: true}
 		out := in
 		for _, name := range c.Names {
 			if slices.Contains(faults, c.Kind+"="+name) ||

@@ -11,8 +11,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -59,8 +59,8 @@ func TestEverySecondRoundLeavesOutTheFaultsOfAKnownFailure(t *testing.T) {
 
 func TestExcludingPowerAlsoExcludesItAtCrashPoints(t *testing.T) {
 	var h Hunt
-	h.Config.Nemesis = "all,-power,-kill=all"
-	h.offer.Faults = []suite.FaultChoice{
+	h.Job.Nemesis = "all,-power,-kill=all"
+	h.offer.Faults = []launch.FaultChoice{
 		{Kind: "power"},
 		{Kind: "pause"},
 		{Kind: "kill", Names: []string{"one", "all"}},
@@ -109,7 +109,7 @@ func TestTargetFileLeavesOutOnlyFaultsThatTheUserDoesNotName(t *testing.T) {
 		"kill=one+all": "[power]",
 	} {
 		var h Hunt
-		h.Config.Nemesis = list
+		h.Job.Nemesis = list
 		h.offer.Known = failure.Known{
 			Faults:   map[string]string{"power": "r", "kill=all": "r"},
 			Failures: map[string]string{"divergent under kill": "r"},

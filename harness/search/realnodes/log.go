@@ -2,7 +2,6 @@ package realnodes
 
 import (
 	"maps"
-	"net/url"
 	"slices"
 	"time"
 
@@ -51,9 +50,8 @@ func (h *Hunt) openLog(claim *hunt.Claim, saved hunt.Part, earlier persistentSta
 		return err
 	}
 
-	p := newPlanner(h.offer, h.userTest, &h.log.Part)
-	given, _ := url.ParseQuery(h.Config.Flags) // surveyStore has parsed them too
-	p.known, p.plainKeys = h.known, given.Has("unusual-keys") && !h.userTest.UnusualKeys
+	p := newPlanner(h.offer, h.Job.Test, &h.log.Part)
+	p.known, p.plainKeys = h.known, h.PlainKeys
 	p.comparison, p.overtime = h.newComparison(), h.Overtime
 	for _, e := range h.log.Entries {
 		p.applyEntry(e)

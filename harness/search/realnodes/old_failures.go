@@ -10,8 +10,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/nemesis"
 )
@@ -59,7 +59,7 @@ func (p *planner) roundFromOldRun(old repro.Run) (round, error) {
 	}
 
 	for _, f := range old.Faults {
-		offered := slices.ContainsFunc(p.offer.Faults, func(c suite.FaultChoice) bool {
+		offered := slices.ContainsFunc(p.offer.Faults, func(c launch.FaultChoice) bool {
 			return f.Kind == nemesis.ScriptKind && f.Name == c.Kind ||
 				f.Kind == c.Kind && (p.offer.Own && !c.Only || slices.Contains(c.Names, f.Name))
 		})
@@ -93,7 +93,7 @@ func nemesisFlagFor(faults []harness.Fault) string {
 }
 
 // copyLoadFrom takes from a test what [planner.drawRound] would choose.
-func (r *round) copyLoadFrom(t engine.Test, offer suite.Offer) {
+func (r *round) copyLoadFrom(t engine.Test, offer launch.Offer) {
 	setDefault(&r.Rate, t.Rate)
 	setDefault(&r.Concurrency, t.Concurrency)
 	setDefault(&r.Writes, t.Writes)

@@ -17,7 +17,7 @@ func (h *Hunt) dropTTLWorkloadIfSlow() {
 	const ttl = "ttl"
 	o := &h.offer
 	at, needs := slices.Index(o.Workloads, ttl), o.Traits[ttl].Rest
-	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Config.Time, mixedExpiryLoadMax) {
+	if at < 0 || slices.Contains(h.Workloads, ttl) || needs <= max(h.Job.Time, mixedExpiryLoadMax) {
 		return
 	}
 	o.Workloads = slices.Delete(o.Workloads, at, at+1)

@@ -8,8 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 )
 
 func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
@@ -23,11 +23,11 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 		{"all", 12 * time.Minute, 12 * time.Minute, true},
 		{"ttl", 12 * time.Minute, 0, true},
 	} {
-		h := &Hunt{offer: suite.Offer{
-			Workloads: []string{"register", "ttl"}, Traits: map[string]suite.Traits{"ttl": {Rest: c.rest}},
+		h := &Hunt{offer: launch.Offer{
+			Workloads: []string{"register", "ttl"}, Traits: map[string]launch.Traits{"ttl": {Rest: c.rest}},
 		}}
 		h.Workloads = []string{c.named}
-		h.Config.Time = c.load
+		h.Job.Time = c.load
 		h.dropTTLWorkloadIfSlow()
 		said := strings.Contains(strings.Join(h.offer.Skipped, ""), "--workload ttl --time 12m")
 		if slices.Contains(h.offer.Workloads, "ttl") != c.kept || said == c.kept {
@@ -39,7 +39,7 @@ func TestHuntLeavesOutValuesThatCannotExpireWithinARound(t *testing.T) {
 
 // withFailedCalls returns the unchecked claims of a run in which all calls of a workload failed.
 func withFailedCalls(workload string, res harness.Result, earlier persistentState) []harness.ClaimResult {
-	h := &Hunt{offer: suite.Offer{Workloads: []string{"register", workload}}}
+	h := &Hunt{offer: launch.Offer{Workloads: []string{"register", workload}}}
 	h.planner, h.Progressf = newTestPlanner(h.offer, engine.Test{}, 0, earlier), func(string, ...any) {}
 	res.Stats.OK = 1
 	observer := newHistoryObserver(round{})

@@ -8,7 +8,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/launch"
 	"cartwheel/nemesis"
 	"cartwheel/workloads/kv"
 )
@@ -234,7 +234,7 @@ var (
 type namedFault struct{ kind, name string }
 
 // expandFaultChoices returns the single faults of some choices.
-func expandFaultChoices(choices []suite.FaultChoice) (all []namedFault) {
+func expandFaultChoices(choices []launch.FaultChoice) (all []namedFault) {
 	for _, c := range choices {
 		wholeKind := namedFault{kind: c.Kind}
 		// An offer does not list the hooks of a target file.
@@ -251,9 +251,9 @@ func expandFaultChoices(choices []suite.FaultChoice) (all []namedFault) {
 
 // parseFaultList returns the single faults of a list such as "kill=one+all,pause".
 func parseFaultList(list string) []namedFault {
-	var choices []suite.FaultChoice
+	var choices []launch.FaultChoice
 	for kind, names := range engine.ParseNemesisList(list) {
-		choices = append(choices, suite.FaultChoice{Kind: kind, Names: names, Only: true})
+		choices = append(choices, launch.FaultChoice{Kind: kind, Names: names, Only: true})
 	}
 	return expandFaultChoices(choices)
 }

@@ -7,15 +7,15 @@ import (
 	"time"
 
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 )
 
 // A planner has everything that sources may know. It is not safe for concurrent use.
 type planner struct {
 	// The setup. The offer shrinks as runs show what the store cannot do.
-	offer       suite.Offer
+	offer       launch.Offer
 	userChoices engine.Test // the choices that the user has made, which hold for all rounds
 	plainKeys   bool        // the user has turned unusual keys off
 	known       failure.Known
@@ -42,7 +42,7 @@ type planner struct {
 	firstDraw bool
 }
 
-func newPlanner(o suite.Offer, user engine.Test, part *hunt.Part) *planner {
+func newPlanner(o launch.Offer, user engine.Test, part *hunt.Part) *planner {
 	o.ValueLimit = cmp.Or(o.ValueLimit, defaultValueLimit)
 	return &planner{
 		offer: o, userChoices: withChoices(engine.Test{}, user), part: part,

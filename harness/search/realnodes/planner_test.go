@@ -10,23 +10,23 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/launch/option"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 )
 
-func testOffer(own bool) suite.Offer {
+func testOffer(own bool) launch.Offer {
 	all := []string{harness.AdjustWrites, harness.AdjustKeys, harness.AdjustValueSize}
-	return suite.Offer{
+	return launch.Offer{
 		Own: own, Turns: true, Nodes: 3,
 		Workloads: []string{"register", "unique", "delete", "bank"},
-		Traits: map[string]suite.Traits{
+		Traits: map[string]launch.Traits{
 			"register": {Adjustable: all, Mixable: true},
 			"unique":   {Adjustable: []string{all[0], all[2]}, Mixable: true},
 			"delete":   {Adjustable: all[2:], Rest: time.Minute, Mixable: true},
 		},
-		Faults: []suite.FaultChoice{
+		Faults: []launch.FaultChoice{
 			{Kind: "clock", Names: []string{"bump"}, Only: true},
 			{Kind: "pause", Names: []string{"one", "all", "stutter"}},
 			{Kind: "kill", Names: []string{"one", "all", "behind", "promote"}},
@@ -42,7 +42,7 @@ func testOffer(own bool) suite.Offer {
 }
 
 // newTestPlanner returns the planner of a hunt without a budget.
-func newTestPlanner(o suite.Offer, user engine.Test, first uint64, earlier persistentState) *planner {
+func newTestPlanner(o launch.Offer, user engine.Test, first uint64, earlier persistentState) *planner {
 	part := &hunt.Part{Plan: hunt.Plan{First: first, Seeds: 100_000, Parts: 1}}
 	part.Tally.Tried = map[string]hunt.Row{}
 	p := newPlanner(o, user, part)
@@ -76,7 +76,7 @@ func (p *planner) passSeed() round {
 	}
 }
 
-func drawRounds(o suite.Offer, user engine.Test) (all []round) {
+func drawRounds(o launch.Offer, user engine.Test) (all []round) {
 	p := newTestPlanner(o, user, 1000, persistentState{})
 	for range 1000 {
 		all = append(all, p.passSeed())
@@ -223,7 +223,7 @@ func TestRoundsVaryEverythingWithinItsLimits(t *testing.T) {
 	for _, r := range drawRounds(o, engine.Test{}) {
 		for _, flag := range option.Table {
 			name := flag.Name
-			if flag.Values(&r.Test) == nil {
+			if flag.Values(r.Test) == nil {
 				continue
 			}
 			seen[name] = true

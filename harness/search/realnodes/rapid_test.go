@@ -8,8 +8,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/nemesis"
 )
 
@@ -78,7 +78,7 @@ func TestRapidFaultsLeaveOutKindsThatFail(t *testing.T) {
 // On the smallest cluster every node is in each preference list, so the run would be refused.
 func TestRapidFaultsDoNotCutOffAPreferenceList(t *testing.T) {
 	p, seed := plannerInFirstSeed(engine.Test{}, time.Second)
-	p.offer.Faults = []suite.FaultChoice{
+	p.offer.Faults = []launch.FaultChoice{
 		{Kind: nemesis.PartitionKind, Names: []string{"isolate", harness.PreferenceList}},
 	}
 

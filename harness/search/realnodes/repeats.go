@@ -11,7 +11,6 @@ import (
 	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 )
 
 // The repeat of a spoiled round has at most gentleRate operations a second. On an overloaded
@@ -61,7 +60,7 @@ func (p *planner) planRepeat(e *logEntry, a *attempt) (message string) {
 }
 
 func isConfigRefusal(err error) bool {
-	return errors.Is(err, suite.ErrConfig) || errors.Is(err, runner.ErrRefused)
+	return errors.Is(err, engine.ErrInvalid) || errors.Is(err, runner.ErrRefused)
 }
 
 // dropRefusedChoice takes back a choice that the store or the cluster may have refused. It reports

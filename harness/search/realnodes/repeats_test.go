@@ -9,14 +9,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 )
 
 // newHuntWithLog returns a hunt with a log, whose runs the test makes up. Its budget is a minute.
 func newHuntWithLog(t *testing.T, user engine.Test) *Hunt {
-	h := &Hunt{offer: testOffer(true), userTest: user, abort: func(err error) { t.Error(err) }}
-	h.Folder, h.Progressf = t.TempDir(), t.Logf
+	h := &Hunt{offer: testOffer(true), abort: func(err error) { t.Error(err) }}
+	h.Job.Test, h.Folder, h.Progressf = user, t.TempDir(), t.Logf
 	claim, err := hunt.ClaimPart(h.Folder, 0)
 	if err == nil {
 		err = h.openLog(claim, hunt.Part{Plan: hunt.Plan{Seeds: 9, Parts: 1, Budget: time.Minute}}, persistentState{})
@@ -120,10 +120,10 @@ func TestNewFailureDoesNotHideAChangeThatDidNotFinish(t *testing.T) {
 func TestRoundWithoutLoadHasItsFaultsButWritesNothing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
-		k := suite.Config{
-			There: s, Store: s.describe(), Nemesis: "pause", Time: 20 * time.Second, Results: t.TempDir(),
-		}
-		_, err := new(suite.Rounds).Run(t.Context(), k, suite.Round{NoLoad: true}, suite.Hooks{})
+		_, err := launch.Run(t.Context(), launch.Job{
+			Test: engine.Test{Nemesis: "pause", Time: 20 * time.Second},
+			Env:  launch.Env{There: s, Store: s.describe(), Results: t.TempDir(), Series: new(launch.Series), NoLoad: true},
+		})
 		if err != nil || s.pauses.Load() == 0 || len(s.values) > 0 {
 			t.Errorf("got %d pauses, the values %v, and %v; want some pauses, no values and no error",
 				s.pauses.Load(), s.values, err)

@@ -9,8 +9,8 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
 	"cartwheel/harness/finding/story"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 	"cartwheel/workloads/together"
 )
@@ -129,14 +129,14 @@ func formatByteSize(bytes int) string { return fmt.Sprint(bytes, "B") }
 
 // useSmallestCluster moves the round to the smallest cluster. A claim of availability may count on
 // more nodes.
-func (r *round) useSmallestCluster(o suite.Offer) {
+func (r *round) useSmallestCluster(o launch.Offer) {
 	r.Nodes = o.Smallest
 	setDefault(&r.Availability, "none")
 }
 
 // useClusterSize moves the round to a cluster of the size that an earlier run had, if the hunt may
 // choose that size.
-func (r *round) useClusterSize(nodes int, o suite.Offer) {
+func (r *round) useClusterSize(nodes int, o launch.Offer) {
 	if slices.Contains(o.Sizes, nodes) {
 		r.Nodes = nodes
 	} else if o.Smallest > 0 && nodes == o.Smallest {

@@ -156,7 +156,7 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 		return
 	}
 
-	a.Result, err = launch.Run(ctx, t, h.newRunEnv(a, c))
+	a.Result, err = launch.Run(ctx, launch.Job{Test: t, Env: h.newRunEnv(a, c)})
 	presumed := verdict.Presume(a.Result)
 	a.Result, a.isPresumed = presumed, presumed.Verdict != a.Verdict
 	a.err = errors.Join(err, c.recordRun(r, a.Result, h.offer.Own))
@@ -174,16 +174,14 @@ func (h *Hunt) runAttempt(ctx context.Context, a *attempt, c *pooledCluster, sur
 // newRunEnv returns what the run of an attempt has besides its test.
 func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
 	r := a.round
-	env := launch.Env{
-		Store: h.Config.Store, There: h.Config.There, Program: h.Config.Program,
-		Results: filepath.Join(h.Folder, runsFolder), Series: &c.Series, NoLoad: r.Purpose == forStuckChange,
-		AlwaysReport: failure.IsDegradation(r.About) && !r.OnBaseline,
-		Hooks: launch.Hooks{
-			Journal:  a.observer,
-			Note:     a.observer.noteSetupStep,
-			Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
-			Progress: func(p runner.Progress) { h.onProgress(a, p) },
-		},
+	env := h.Job.Env
+	env.Results, env.Series, env.NoLoad = filepath.Join(h.Folder, runsFolder), &c.Series, r.Purpose == forStuckChange
+	env.AlwaysReport = failure.IsDegradation(r.About) && !r.OnBaseline
+	env.Hooks = launch.Hooks{
+		Journal:  a.observer,
+		Note:     a.observer.noteSetupStep,
+		Planned:  func(p harness.Plan, dir string) { a.Plan, a.Dir = p, dir },
+		Progress: func(p runner.Progress) { h.onProgress(a, p) },
 	}
 
 	mayBeAboutProbe := r.Purpose == forComparison && len(r.Faults) == 0
@@ -202,8 +200,8 @@ func (h *Hunt) newRunEnv(a *attempt, c *pooledCluster) launch.Env {
 // prepareTest returns the test of a round's run. If the round has a schedule, it writes that to a
 // file.
 func (h *Hunt) prepareTest(r round) (engine.Test, error) {
-	t := withChoices(h.userTest, r.Test)
-	t.Settings = slices.Concat(r.Settings, h.userTest.Settings)
+	t := withChoices(h.Job.Test, r.Test)
+	t.Settings = slices.Concat(r.Settings, h.Job.Settings)
 	t.Workload = cmp.Or(h.secretWorkloadCommands[t.Workload], t.Workload)
 	if len(r.Faults) > 0 {
 		t.Schedule = filepath.Join(h.Folder, fmt.Sprintf("faults-%s.json", r.testID()))
@@ -265,7 +263,7 @@ func (h *Hunt) finishAttempt(ctx context.Context, a *attempt) {
 	if a.Dir == "" && a.hadInfrastructureError() && !a.round.OnBaseline { // as when the engine is gone
 		h.abort(a.err)
 	}
-	if errors.Is(a.err, harness.ErrValueSize) && h.userTest.ValueSize != "" && !a.round.OnBaseline {
+	if errors.Is(a.err, harness.ErrValueSize) && h.Job.ValueSize != "" && !a.round.OnBaseline {
 		h.abort(a.err) // every other run would have values of that size too
 	}
 

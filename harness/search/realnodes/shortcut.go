@@ -6,8 +6,8 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 	"cartwheel/nemesis"
 )
 
@@ -82,7 +82,7 @@ func (s *suspect) setClosestFault(res harness.Result, id string) {
 
 // offersFault reports whether the hunt may inject a fault by its name.
 func (p *planner) offersFault(f harness.Fault) bool {
-	return slices.ContainsFunc(p.offer.Faults, func(c suite.FaultChoice) bool {
+	return slices.ContainsFunc(p.offer.Faults, func(c launch.FaultChoice) bool {
 		return c.Kind == f.Kind && slices.Contains(c.Names, f.Name)
 	})
 }

@@ -8,14 +8,14 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
-	"cartwheel/harness/suite"
 )
 
 var grossLoss = observedAnomaly{Symptom: "lost-write", Workload: "unique", Possible: []string{"kill"}, Size: 82}
 
 // plannerAfterRotatingKills returns a planner whose run has lost many writes under kill=rotating.
-func plannerAfterRotatingKills(offer suite.Offer) (*planner, *suspect) {
+func plannerAfterRotatingKills(offer launch.Offer) (*planner, *suspect) {
 	res := harness.Result{Plan: harness.Plan{Nodes: []harness.NodeID{"n1", "n2", "n3"}}}
 	s := suspect{Sighting: grossLoss}
 	s.Group.Name, s.Run.Test = "lost-write under kill in unique", engine.Test{Workload: "unique", Time: 21 * time.Second}

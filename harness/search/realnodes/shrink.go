@@ -11,9 +11,9 @@ import (
 	"cartwheel/harness"
 	"cartwheel/harness/finding/story"
 	"cartwheel/harness/search/hunt"
+	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/repro"
 	"cartwheel/harness/search/shrink"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -117,18 +117,12 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 	named := func(g hunt.Group) bool { return g.Name == r.About }
 	g := filter(p.log[r.Answers].failures(), named)[0]
 	dir := filepath.Join(h.Folder, filepath.FromSlash(g.First.Run))
-	s := suite.Shrinking{
-		Path:    dir,
-		Anomaly: g.Name,
-		Budget:  r.Time,
-		Results: filepath.Dir(dir),
-		Program: h.Config.Program,
-		Made:    suite.Made{Store: h.Config.Store, There: h.Config.There},
-		Note: func(text string) {
-			if _, printed := h.printedNotes.Load(text); !printed {
-				h.Progressf("    %s", text)
-			}
-		},
+	s := replay.ShrinkOptions{Path: dir, Anomaly: g.Name, Budget: r.Time, Env: h.Job.Env}
+	s.Results = filepath.Dir(dir)
+	s.Note = func(text string) {
+		if _, printed := h.printedNotes.Load(text); !printed {
+			h.Progressf("    %s", text)
+		}
 	}
 
 	// The run of a known failure may have the symptom of another of its names.
@@ -155,7 +149,7 @@ func (h *Hunt) shrinkFailure(ctx context.Context, r round) {
 }
 
 // findSmallestRun does the search, and leaves the smallest test in the round.
-func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking) hunt.Smallest {
+func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s replay.ShrinkOptions) hunt.Smallest {
 	name, first := r.About, h.planner.log[r.Answers].Round
 	small := hunt.Smallest{Shape: "not shrunk", Size: "the budget left too little time"}
 	if len(first.Faults) == 0 && len(first.workloads()) == 1 {
@@ -172,7 +166,7 @@ func (h *Hunt) findSmallestRun(ctx context.Context, r *round, s suite.Shrinking)
 	ctx, cancel := context.WithTimeout(ctx, s.Budget)
 	defer cancel()
 
-	out, err := suite.Shrink(ctx, s)
+	out, err := replay.Shrink(ctx, s)
 	smaller := out.Outcome.Case.Size() != out.From || out.Workload != ""
 	switch {
 	case err == nil && (smaller || out.Outcome.Minimal):

@@ -13,9 +13,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/search/hunt"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 	"cartwheel/harness/verdict/failure"
 )
 
@@ -34,9 +34,9 @@ type simulatedHunt struct {
 }
 
 func newSimulatedHunt(store simulatedStore, budget time.Duration, random *rand.Rand) *simulatedHunt {
-	offer := suite.Offer{Own: true, Repairs: true, Nodes: len(simulatedNodes), Workloads: simulatedWorkloads}
+	offer := launch.Offer{Own: true, Repairs: true, Nodes: len(simulatedNodes), Workloads: simulatedWorkloads}
 	for _, kind := range simulatedKinds {
-		offer.Faults = append(offer.Faults, suite.FaultChoice{Kind: kind, Names: []string{"one", "all"}})
+		offer.Faults = append(offer.Faults, launch.FaultChoice{Kind: kind, Names: []string{"one", "all"}})
 	}
 
 	h := &simulatedHunt{

@@ -231,7 +231,7 @@ func (h *Hunt) loadState(p *hunt.Plan) persistentState {
 		h.Progressf("ignoring the state in %s: %v", h.StateFile, err)
 	}
 	p.Image, p.EarlierImage = h.offer.Build, s.Image
-	if settings := h.Config.Settings; settings != "" && p.Image != "" { // they may have secrets
+	if settings := strings.Join(h.Job.Settings, ","); settings != "" && p.Image != "" { // they may have secrets
 		p.Image += fmt.Sprintf(" %04x", uint16(crc32.ChecksumIEEE([]byte(settings))))
 	}
 	p.Earlier = map[string]hunt.Seen{}

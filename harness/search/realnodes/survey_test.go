@@ -6,7 +6,8 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fixed"
-	"cartwheel/harness/suite"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 )
 
 // pausableCluster is a cluster that can be paused. A survey calls none of these methods.
@@ -17,9 +18,12 @@ type pausableCluster struct {
 
 func TestSurveyOffersWhatTheTargetSupports(t *testing.T) {
 	nodes := fixed.New(map[harness.NodeID]string{"n1": "", "n2": "", "n3": ""})
-	k := suite.Config{Target: "redis", There: pausableCluster{Cluster: nodes}, Nemesis: suite.AllNemeses}
-	o, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
-	if err != nil || len(o.Faults) != 1 || len(o.Skipped) != len(suite.Nemeses())-2 {
+	k := launch.Job{
+		Test: engine.Test{Where: harness.Where{Target: "redis"}, Nemesis: engine.AllNemeses},
+		Env:  launch.Env{There: pausableCluster{Cluster: nodes}},
+	}
+	o, err := launch.Survey(t.Context(), k, []string{"all"})
+	if err != nil || len(o.Faults) != 1 || len(o.Skipped) != len(engine.FaultKinds())-1 {
 		t.Fatalf("got %+v, %v; want one kind of fault, and the others skipped", o, err)
 	}
 
@@ -33,7 +37,7 @@ func TestSurveyOffersWhatTheTargetSupports(t *testing.T) {
 	}
 
 	k.Nemesis = "pause,kill"
-	if _, err := suite.Survey(t.Context(), k, []string{"set"}, suite.Hooks{}); err == nil {
+	if _, err := launch.Survey(t.Context(), k, []string{"set"}); err == nil {
 		t.Error("a fault that was named and is impossible was not refused")
 	}
 }

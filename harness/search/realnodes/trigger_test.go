@@ -10,8 +10,9 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
+	"cartwheel/harness/search/replay"
 	"cartwheel/harness/search/repro"
-	"cartwheel/harness/suite"
 )
 
 // FollowLog shows that n3 begins a handoff after two seconds.
@@ -38,8 +39,8 @@ func TestReplayedFaultWaitsForItsEvent(t *testing.T) {
 
 			store := s.describe()
 			store.Crashes.Events = map[string]string{"handoff": "from n3$"}
-			res, err := suite.ReplayCase(t.Context(), c.Encode(), suite.Replaying{
-				Made: suite.Made{Store: store, There: s},
+			res, err := replay.RunCase(t.Context(), c.Encode(), replay.Options{
+				Env: launch.Env{Store: store, There: s},
 			})
 			if err != nil || res.Verdict != harness.Valid {
 				t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
@@ -66,9 +67,10 @@ func (s slowHealCluster) Mend(ctx context.Context, fault string) error {
 func TestRotatingPartitionHasNoGapOnASlowMachine(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := newFakeStore()
-		res, err := suite.Run(t.Context(), suite.Config{
-			Store: s.describe(), There: slowHealCluster{s}, Nemesis: "partition=rotating", Rate: 10,
-		}, suite.Hooks{})
+		res, err := launch.Run(t.Context(), launch.Job{
+			Test: engine.Test{Nemesis: "partition=rotating", Rate: 10},
+			Env:  launch.Env{Store: s.describe(), There: slowHealCluster{s}},
+		})
 		if err != nil || res.Verdict != harness.Valid {
 			t.Fatalf("got %v, %q; want a valid run", err, res.Reasons)
 		}
@@ -94,10 +96,10 @@ func TestRotatingKillsHaveNoGapAndFindOnlyRealLosses(t *testing.T) {
 		synctest.Test(t, func(t *testing.T) {
 			s := newFakeStore()
 			s.undeletes = undeletes
-			res, err := suite.Run(t.Context(), suite.Config{
-				Store: s.describe(), There: slowRestartCluster{s},
-				Nemesis: "kill=rotating", Workload: "delete",
-			}, suite.Hooks{})
+			res, err := launch.Run(t.Context(), launch.Job{
+				Test: engine.Test{Nemesis: "kill=rotating", Workload: "delete"},
+				Env:  launch.Env{Store: s.describe(), There: slowRestartCluster{s}},
+			})
 			if err != nil || res.Verdict != want {
 				t.Fatalf("got %v, %q; want the verdict %s", err, res.Reasons, want)
 			}

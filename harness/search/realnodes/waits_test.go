@@ -14,7 +14,7 @@ import (
 
 func newShortHunt(folder string) *Hunt {
 	h := &Hunt{}
-	h.Folder, h.Workloads, h.Config.Time = folder, []string{"register"}, 15*time.Second
+	h.Folder, h.Workloads, h.Job.Time = folder, []string{"register"}, 15*time.Second
 	return h
 }
 

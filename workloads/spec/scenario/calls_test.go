@@ -8,6 +8,8 @@ import (
 	"testing"
 	"time"
 
+	"cartwheel/harness/search/replay"
+
 	. "github.com/onsi/gomega"
 
 	"cartwheel/harness"
@@ -186,7 +188,7 @@ func TestConcurrentStepsRepeatExactly(t *testing.T) {
 
 	first := simulate(t, suite.Config{Nodes: 3}, script)
 	for range 3 {
-		if diff := suite.Difference([]byte(first), []byte(simulate(t, suite.Config{Nodes: 3}, script))); diff != "" {
+		if diff := replay.Difference([]byte(first), []byte(simulate(t, suite.Config{Nodes: 3}, script))); diff != "" {
 			t.Fatalf("two runs of one seed differ in %s", diff)
 		}
 	}

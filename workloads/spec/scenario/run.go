@@ -13,11 +13,13 @@ import (
 	"github.com/onsi/ginkgo/v2/types"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/scenario"
 	"cartwheel/harness/suite"
 	"cartwheel/internal/gotest"
 	"cartwheel/internal/interrupt"
+	"cartwheel/internal/plaintext"
 	"cartwheel/workloads/spec"
 )
 
@@ -108,7 +110,7 @@ func endIfGinkgoPanicked(s *scenario.Session, p any, stack string) {
 // methods of t that end the test.
 func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	t.Helper()
-	configured, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().UnixNano(), k)
+	j, variables, err := spec.ConfigureScript(os.LookupEnv, time.Now().UnixNano(), k)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -138,10 +140,11 @@ func Test(t *testing.T, k suite.Config, script func(*Cluster)) {
 	}
 	defer restore()
 
-	res, err := scenario.RunSuite(running, configured, suite.Hooks{
-		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, suite.Quoted("^"+regexp.QuoteMeta(t.Name())+"$")),
+	j.Hooks = launch.Hooks{
+		Repeat: fmt.Sprintf("%s go test -count=1 -run %s", variables, plaintext.ShellWord("^"+regexp.QuoteMeta(t.Name())+"$")),
 		Script: func(d *runner.Driver) ([]string, error) { return nil, s.Run(d, script) },
-	})
+	}
+	res, err := scenario.Run(running, j)
 	switch {
 	case res.Verdict != harness.Valid:
 		t.Fatal(spec.Where(res))

@@ -15,16 +15,16 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/report"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 // Serve drives a run on a started cluster; [Play] executes it at the other end of pod. Serve
-// returns the result of [suite.Run] in the pod, and closes pod. When ctx ends, the run is
+// returns the result of [launch.Run] in the pod, and closes pod. When ctx ends, the run is
 // interrupted, but still heals its faults and sends its results.
 func Serve(
-	ctx context.Context, pod io.ReadWriteCloser, c Cluster, k suite.Config, files []File, hooks suite.Hooks,
+	ctx context.Context, pod io.ReadWriteCloser, c Cluster, j launch.Job, files []File,
 ) (harness.Result, error) {
 	defer func() { _ = pod.Close() }()
 	connected, lost := context.WithCancelCause(context.WithoutCancel(ctx))
@@ -32,9 +32,8 @@ func Serve(
 
 	s := &controllerService{
 		cluster:     c,
-		config:      k,
+		job:         j,
 		files:       files,
-		hooks:       hooks,
 		interrupted: ctx.Done(),
 		lost:        connected.Done(),
 		do:          func(q Call) (Answer, error) { return dispatchCall(connected, c, q) },
@@ -54,7 +53,7 @@ func Serve(
 	var err error
 	if res.Dir = s.dir; s.dir != "" {
 		runner.PointLatest(s.dir)
-		err = report.WriteRunList(k.Results)
+		err = report.WriteRunList(j.Results)
 	}
 	if s.resultEvent.Failure != nil {
 		err = errors.Join(s.resultEvent.Failure, err)
@@ -79,9 +78,8 @@ func (s errorReportingStream) Read(p []byte) (int, error) {
 // controllerService is the RPC service that the pod calls on the user's machine.
 type controllerService struct {
 	cluster           Cluster
-	config            suite.Config
+	job               launch.Job
 	files             []File
-	hooks             suite.Hooks
 	do                func(Call) (Answer, error)
 	interrupted, lost <-chan struct{}
 
@@ -92,9 +90,10 @@ type controllerService struct {
 
 func (s *controllerService) Job(_ bool, j *Job) (err error) {
 	*j = jobWithClusterInfo(s.cluster)
-	j.Files, j.Journal = s.files, s.hooks.Journal != nil
+	j.Files, j.Journal = s.files, s.job.Journal != nil
+	j.Results, j.Program = s.job.Results, s.job.Program
 	if j.Dir, err = os.Getwd(); err == nil {
-		j.Knobs, err = json.Marshal(s.config)
+		j.Test, err = json.Marshal(s.job.Test)
 	}
 	return err
 }
@@ -128,20 +127,20 @@ func (s *controllerService) Tell(text []byte, _ *bool) error {
 
 	switch {
 	case e.Plan != nil:
-		if name := filepath.Base(e.Dir); s.config.Results != "" && filepath.IsLocal(name) {
-			s.dir = filepath.Join(s.config.Results, name)
+		if name := filepath.Base(e.Dir); s.job.Results != "" && filepath.IsLocal(name) {
+			s.dir = filepath.Join(s.job.Results, name)
 		}
-		if s.hooks.Planned != nil {
-			s.hooks.Planned(*e.Plan, s.dir)
+		if s.job.Planned != nil {
+			s.job.Planned(*e.Plan, s.dir)
 		}
 	case e.Result != nil:
 		s.resultEvent = e
-	case e.Progress != nil && s.hooks.Progress != nil:
-		s.hooks.Progress(*e.Progress)
-	case e.Note != "" && s.hooks.Note != nil:
-		s.hooks.Note(e.Note)
-	case e.Log != nil && s.hooks.Logger != nil:
-		forwardLogLine(s.hooks.Logger, e.Log)
+	case e.Progress != nil && s.job.Progress != nil:
+		s.job.Progress(*e.Progress)
+	case e.Note != "" && s.job.Note != nil:
+		s.job.Note(e.Note)
+	case e.Log != nil && s.job.Logger != nil:
+		forwardLogLine(s.job.Logger, e.Log)
 	}
 	return nil
 }
@@ -161,10 +160,10 @@ func forwardLogLine(to *slog.Logger, line map[string]any) {
 
 // Journal receives lines of the history.
 func (s *controllerService) Journal(lines []byte, _ *bool) error {
-	if s.hooks.Journal == nil {
+	if s.job.Journal == nil {
 		return nil
 	}
-	_, err := s.hooks.Journal.Write(lines)
+	_, err := s.job.Journal.Write(lines)
 	return err
 }
 

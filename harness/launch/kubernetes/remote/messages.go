@@ -7,14 +7,16 @@ import (
 	"time"
 
 	"cartwheel/harness"
+	"cartwheel/harness/engine"
 	"cartwheel/harness/runner"
 	"cartwheel/harness/runner/monitor"
-	"cartwheel/harness/suite"
 )
 
 // A Job holds everything that the pod needs to start a run.
 type Job struct {
-	Knobs   []byte // the settings as JSON, since gob cannot encode them
+	Test    []byte // as in test.json, but with the values of its secrets
+	Results string // see launch.Env
+	Program string // likewise
 	Dir     string // the user's working directory, which the pod recreates
 	Files   []File // by their absolute paths
 	Journal bool   // send the lines of the history back
@@ -77,7 +79,7 @@ type podEvent struct {
 }
 
 // sentinelErrors are the errors that callers of a run test for.
-var sentinelErrors = []error{suite.ErrConfig, runner.ErrRefused, runner.ErrStalled}
+var sentinelErrors = []error{engine.ErrInvalid, runner.ErrRefused, runner.ErrStalled}
 
 // A runError is the error of a run.
 type runError struct {

@@ -14,8 +14,8 @@ import (
 	"sync"
 
 	"cartwheel/harness"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 // Play executes the run that [Serve] describes over conn, and closes conn. It writes the input
@@ -51,8 +51,8 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 		return res, err
 	}
 
-	var k suite.Config
-	err = errors.Join(json.Unmarshal(job.Knobs, &k), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
+	run := launch.Job{Env: launch.Env{Results: job.Results, Program: job.Program, Pods: newClusterProxy(controller, job)}}
+	err = errors.Join(json.Unmarshal(job.Test, &run.Test), os.MkdirAll(job.Dir, 0o755), os.Chdir(job.Dir))
 	for _, f := range job.Files {
 		err = errors.Join(err, f.write())
 	}
@@ -61,7 +61,7 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 	}
 
 	// Hooks cannot return errors. If the connection is lost, the run is interrupted instead.
-	hooks := suite.Hooks{
+	run.Hooks = launch.Hooks{
 		Note:     func(text string) { _ = controller.sendEvent(podEvent{Note: text}) },
 		Planned:  func(p harness.Plan, dir string) { _ = controller.sendEvent(podEvent{Plan: &p, Dir: dir}) },
 		Progress: func(p runner.Progress) { _ = controller.sendEvent(podEvent{Progress: &p}) },
@@ -70,10 +70,10 @@ func (controller controllerClient) runJob(ctx context.Context) (res harness.Resu
 
 	var journal bytes.Buffer // sent at the end, so that clients never wait for the connection
 	if job.Journal {
-		hooks.Journal = &journal
+		run.Journal = &journal
 	}
 
-	res, err = suite.RunInPod(ctx, k, newClusterProxy(controller, job), hooks)
+	res, err = launch.Run(ctx, run)
 	for part := range slices.Chunk(journal.Bytes(), fileChunkBytesMax) {
 		err = errors.Join(err, controller.Call("Home.Journal", part, new(bool)))
 	}

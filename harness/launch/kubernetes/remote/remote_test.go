@@ -14,12 +14,13 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/runner"
-	"cartwheel/harness/suite"
 )
 
 // serve runs [Serve] against a function that acts as the pod.
-func serve(ctx context.Context, c Cluster, k suite.Config, h suite.Hooks, pod func(net.Conn)) (harness.Result, error) {
+func serve(ctx context.Context, c Cluster, test engine.Test, pod func(net.Conn)) (harness.Result, error) {
 	here, there := net.Pipe()
 	done := make(chan struct{})
 	go func() {
@@ -28,7 +29,7 @@ func serve(ctx context.Context, c Cluster, k suite.Config, h suite.Hooks, pod fu
 		pod(there)
 	}()
 	defer func() { <-done }()
-	return Serve(ctx, here, c, k, nil, h)
+	return Serve(ctx, here, c, launch.Job{Test: test}, nil)
 }
 
 func TestProxyForwardsFaults(t *testing.T) {
@@ -36,7 +37,7 @@ func TestProxyForwardsFaults(t *testing.T) {
 	if err := c.Start(ctx); err != nil {
 		t.Fatal(err)
 	}
-	_, err := serve(ctx, c, suite.Config{}, suite.Hooks{}, func(conn net.Conn) {
+	_, err := serve(ctx, c, engine.Test{}, func(conn net.Conn) {
 		p := newClusterProxy(controllerClient{rpc.NewClient(conn)}, jobWithClusterInfo(c))
 		links := []harness.Link{{From: "n1", To: "n2"}, {From: "n2", To: "n1"}}
 		if err := errors.Join(p.Cut(ctx, "f1", links[:1]), p.Pause(ctx, "n3")); err != nil {
@@ -64,7 +65,7 @@ func (unrestorable) Restore(context.Context) error { return errors.New("db-1 is 
 
 func TestStopReportsAFailedRestore(t *testing.T) {
 	c := unrestorable{fake.New(3)}
-	_, _ = serve(t.Context(), c, suite.Config{}, suite.Hooks{}, func(conn net.Conn) {
+	_, _ = serve(t.Context(), c, engine.Test{}, func(conn net.Conn) {
 		err := newClusterProxy(controllerClient{rpc.NewClient(conn)}, jobWithClusterInfo(c)).Stop(t.Context())
 		if err == nil || err.Error() != "db-1 is down" {
 			t.Errorf("got %v, want the error of Restore", err)
@@ -73,8 +74,8 @@ func TestStopReportsAFailedRestore(t *testing.T) {
 }
 
 func TestSentinelErrorsSurviveRPC(t *testing.T) {
-	for nemesis, want := range map[string]error{"typo": suite.ErrConfig, "disk": runner.ErrRefused} {
-		_, err := serve(t.Context(), fake.New(5), suite.Config{Nemesis: nemesis}, suite.Hooks{},
+	for nemesis, want := range map[string]error{"typo": engine.ErrInvalid, "disk": runner.ErrRefused} {
+		_, err := serve(t.Context(), fake.New(5), engine.Test{Nemesis: nemesis},
 			func(conn net.Conn) { _ = Play(t.Context(), conn) }) // the other end gets the error
 		if !errors.Is(err, want) {
 			t.Errorf("%s: got %v, want %v", nemesis, err, want)

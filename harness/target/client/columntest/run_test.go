@@ -14,6 +14,8 @@ import (
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/register"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/engine"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/client/columntest"
@@ -49,7 +51,7 @@ func withServer(t *testing.T, name string, o columntest.Options) (target.Store, 
 		}
 	}
 
-	o.Nodes, o.Scylla = suite.Nodes(store.Nodes), name == "scylladb"
+	o.Nodes, o.Scylla = engine.NodeNames(store.Nodes), name == "scylladb"
 	if o.Schema == "" {
 		o.Schema = strings.Join(store.Prepare, "\n")
 	}
@@ -82,9 +84,8 @@ func runSuite(t *testing.T, name string, k suite.Config) (res harness.Result) {
 			},
 		})
 		store.Pace = nil // the fake server detects a partition at once
-		k.Store, k.There = &store, cluster
 		var err error
-		if res, err = suite.Run(t.Context(), k, suite.Hooks{}); err != nil {
+		if res, err = launch.Run(t.Context(), jobOn(t, store, cluster, k)); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -160,8 +161,8 @@ func TestSearchesAreOfferedFieldsAndZones(t *testing.T) {
 				}
 			}
 
-			k := suite.Config{Store: &store, There: fake.New(3), Nemesis: "partition,kill"}
-			offer, err := suite.Survey(t.Context(), k, []string{"all"}, suite.Hooks{})
+			k := jobOn(t, store, fake.New(3), suite.Config{Nemesis: "partition,kill"})
+			offer, err := launch.Survey(t.Context(), k, []string{"all"})
 			if err != nil || !offer.Traits["fields"].Mixable || len(offer.Faults) != 2 {
 				t.Fatalf("got %+v, %v; want a mixable fields workload and 2 faults", offer, err)
 			}
@@ -198,8 +199,8 @@ func TestSlowButCorrectCassandraPasses(t *testing.T) {
 				store, server := withServer(t, "cassandra", columntest.Options{
 					Send: cluster.Send, Startup: 90 * time.Second, Handoff: 30 * time.Second,
 				})
-				k.Store, k.There, k.Seed, k.Rate = &store, slowNodes{cluster, server}, 5, 10
-				res, err := suite.Run(t.Context(), k, suite.Hooks{})
+				k.Seed, k.Rate = 5, 10
+				res, err := launch.Run(t.Context(), jobOn(t, store, slowNodes{cluster, server}, k))
 				if err != nil || res.Verdict != harness.Valid || len(res.Faults) == 0 {
 					t.Errorf("got %s after %d faults: %v, %v; want valid after some",
 						res.Verdict, len(res.Faults), res.Reasons, err)
@@ -207,4 +208,14 @@ func TestSlowButCorrectCassandraPasses(t *testing.T) {
 			})
 		})
 	}
+}
+
+// jobOn returns the job of a test on nodes that this process runs.
+func jobOn(t *testing.T, store target.Store, nodes harness.Cluster, k suite.Config) launch.Job {
+	j, err := suite.JobOf(k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.Store, j.There = &store, nodes
+	return j
 }

@@ -13,6 +13,7 @@ import (
 	"cartwheel/harness/checker/datatype"
 	"cartwheel/harness/checker/replica"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target"
 	"cartwheel/harness/target/client/dynamotest"
@@ -64,9 +65,8 @@ func runSuite(t *testing.T, name string, k suite.Config, mistake string) (res ha
 			Nodes: nodes, Send: cluster.Send, Notice: 2 * time.Second, Handoff: 20 * time.Second,
 			Mistake: mistake, Secret: k2v.Secret,
 		}))
-		k.Store, k.There = &store, cluster
 		var err error
-		if res, err = suite.Run(t.Context(), k, suite.Hooks{}); err != nil {
+		if res, err = launch.Run(t.Context(), jobOn(t, store, cluster, k)); err != nil {
 			t.Fatal(err)
 		}
 	})
@@ -124,4 +124,14 @@ func TestRunsUnderPartitions(t *testing.T) {
 			}
 		})
 	}
+}
+
+// jobOn returns the job of a test on nodes that this process runs.
+func jobOn(t *testing.T, store target.Store, nodes harness.Cluster, k suite.Config) launch.Job {
+	j, err := suite.JobOf(k)
+	if err != nil {
+		t.Fatal(err)
+	}
+	j.Store, j.There = &store, nodes
+	return j
 }

@@ -13,6 +13,7 @@ import (
 
 	"cartwheel/harness"
 	"cartwheel/harness/cluster/fake"
+	"cartwheel/harness/launch"
 	"cartwheel/harness/suite"
 	"cartwheel/harness/target/client/dynamotest"
 )
@@ -60,10 +61,9 @@ func TestSlowButCorrectRiakPasses(t *testing.T) {
 					store.Quiescent = nil
 				}
 
-				res, err := suite.Run(t.Context(), suite.Config{
-					Store: &store, There: containers{cluster, riak}, Nemesis: c.nemesis,
-					Settings: c.settings, Seed: 5, Rate: 20,
-				}, suite.Hooks{})
+				res, err := launch.Run(t.Context(), jobOn(t, store, containers{cluster, riak}, suite.Config{
+					Nemesis: c.nemesis, Settings: c.settings, Seed: 5, Rate: 20,
+				}))
 				if err != nil || (res.Verdict == harness.Valid) != c.valid || len(res.Faults) == 0 {
 					t.Errorf("got %s after %d faults: %v, %v; want faults and valid = %t",
 						res.Verdict, len(res.Faults), res.Reasons, err, c.valid)

@@ -77,7 +77,7 @@ var _ = DescribeTable("settings", Label("mistakes"),
 	},
 	Entry("unknown: Nemesis names membership", suite.Config{Nemesis: "membership=join"}),
 	Entry("unknown: names ./cut.sh", suite.Config{Target: "mock.yaml", NodesAt: onMock.NodesAt, Nemesis: "./cut.sh"}),
-	Entry(": remove Rate", suite.Config{Rate: 10}),
+	Entry(": remove its setting for --rate", suite.Config{Rate: 10}),
 	Entry(": only the reference store can be simulated", suite.Config{Target: "etcd", Cluster: "sim"}),
 	Entry("unknown: missing.yaml", suite.Config{Target: "missing.yaml"}), // and is not skipped
 )
