@@ -43,7 +43,6 @@ require (
 	github.com/tarantool/go-iproto v1.1.0
 	github.com/tarantool/go-tarantool/v3 v3.0.2
 	go.yaml.in/yaml/v4 v4.0.0
-	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f
 	golang.org/x/mod v0.44.0
 	golang.org/x/net v0.65.0
 	golang.org/x/sync v0.25.0
@@ -75,6 +74,7 @@ require (
 	github.com/aws/aws-sdk-go-v2/service/internal/presigned-url v1.14.15 // indirect
 	github.com/aws/aws-sdk-go-v2/service/internal/s3shared v1.20.15 // indirect
 	github.com/google/go-cmp v0.7.0
+	golang.org/x/exp v0.0.0-20261211212107-2c960c75c82f // indirect
 )
 
 require (

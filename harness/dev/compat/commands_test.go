@@ -176,7 +176,7 @@ func listing(t *testing.T, folder string) (out []string) {
 	return out
 }
 
-// Every released command and flag is still accepted, with the same default.
+// Every command and flag of the last release is still accepted, with the same default.
 func TestCommandsKeepTheirFlags(t *testing.T) {
 	if testing.Short() {
 		t.Skip("SKIPPED: builds programs; 'make test-race' runs it")
@@ -186,7 +186,7 @@ func TestCommandsKeepTheirFlags(t *testing.T) {
 	}
 	folder := programs(t)
 	eachRelease(t, "commands.txt", func(t *testing.T, path string) {
-		allowed, now := exceptions(t), map[string]command{}
+		now := map[string]command{}
 		for _, line := range lines(t, path) {
 			name, rest, isFlag := strings.Cut(line, " --")
 			c, known := now[name]
@@ -194,7 +194,7 @@ func TestCommandsKeepTheirFlags(t *testing.T) {
 				c, _ = help(t, folder, name)
 				now[name] = c
 			}
-			change, advice := "", "keep the old form as deprecated"
+			change := ""
 			switch {
 			case !isFlag:
 				if _, ok := help(t, folder, name); !ok {
@@ -202,9 +202,10 @@ func TestCommandsKeepTheirFlags(t *testing.T) {
 				}
 			default:
 				change = c.flagChange(t, folder, parse(rest))
+				name += " --" + parse(rest).name
 			}
 			if change != "" {
-				allowed.complain(t, "command", line+": "+change, advice)
+				expectInChangelog(t, name, line+": "+change)
 			}
 		}
 	})
@@ -239,7 +240,7 @@ var samples = map[string]string{
 }
 
 // flagChange describes how a released flag has changed, or returns "". A flag that is missing from
-// the help may be hidden or deprecated, so it is tried on the command line.
+// the help may be hidden, so it is tried on the command line.
 func (c command) flagChange(t *testing.T, folder string, was option) string {
 	t.Helper()
 	for _, is := range c.flags {

@@ -24,15 +24,15 @@ func TestHTTPRoutesAreCompatible(t *testing.T) {
 		save(t, release, "http.txt", transcript)
 	}
 	eachRelease(t, "http.txt", func(t *testing.T, path string) {
-		c, allowed := newHTTPClient(t, programs(t)), exceptions(t)
+		c := newHTTPClient(t, programs(t))
 		var request string
 		var response []string
 		for _, line := range lines(t, path) {
 			if strings.HasPrefix(line, ">") {
 				request, response = line, c.send(t, line)
 			} else if !slices.Contains(response, line) {
-				allowed.complain(t, "http", request+" "+line,
-					fmt.Sprintf("the response is now %q", response))
+				route, _, _ := strings.Cut(strings.TrimPrefix(request, "> "), " | ")
+				expectInChangelog(t, route, fmt.Sprintf("%s: got %q, want %q", request, response, line))
 			}
 		}
 	})

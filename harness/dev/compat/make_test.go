@@ -40,10 +40,9 @@ func TestMakeKeepsItsTargets(t *testing.T) {
 	}
 	now := makefile(t, "../../../Makefile")
 	eachRelease(t, "make.txt", func(t *testing.T, path string) {
-		allowed := exceptions(t)
 		for _, line := range lines(t, path) {
 			if !slices.Contains(now, line) {
-				allowed.complain(t, "make", line, "keep the old target, depending on the new one")
+				expectInChangelog(t, line, line+" is gone")
 			}
 		}
 	})

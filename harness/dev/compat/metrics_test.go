@@ -22,10 +22,10 @@ func TestMetricsKeepTheirNames(t *testing.T) {
 	}
 	now := metrics(t, programs(t))
 	eachRelease(t, "metrics.txt", func(t *testing.T, path string) {
-		allowed := exceptions(t)
 		for _, line := range lines(t, path) {
 			if !slices.Contains(now, line) {
-				allowed.complain(t, "metric", line, "show it beside its successor")
+				name, _, _ := strings.Cut(line, "{")
+				expectInChangelog(t, name, "the metric "+line+" is gone")
 			}
 		}
 	})

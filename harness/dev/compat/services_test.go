@@ -35,12 +35,13 @@ func TestGRPCServicesAreCompatible(t *testing.T) {
 			wire(f, func(line string) { now[line] = true })
 			return true
 		})
-		allowed, found := exceptions(t), 0
+		found := 0
 		files.RangeFiles(func(f protoreflect.FileDescriptor) bool {
 			wire(f, func(line string) {
 				found++
 				if !now[line] {
-					allowed.complain(t, "service", line, "add new fields, and keep the old ones")
+					// A changelog cannot excuse this: two releases work together during an upgrade.
+					t.Errorf("%s is gone or has changed: add new fields, and keep the old ones", line)
 				}
 			})
 			return true

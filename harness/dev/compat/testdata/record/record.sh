@@ -1,5 +1,5 @@
 #!/bin/sh
-# Adds a release to what the tests of harness/dev/compat compare with:
+# Adds the newest release to what the tests of harness/dev/compat compare with:
 #
 #	harness/dev/compat/testdata/record/record.sh COMMIT [disks]
 #
@@ -27,7 +27,6 @@ pack() {
 	(cd "$1" && tar --hard-dereference --sort=name --owner=0 --group=0 --mtime=@0 -cf - -- *) | gzip -9n >"$2"
 }
 
-go run "$here/api.go" "$work/source" "$release/api.gz"
 (cd "$work/source" && go run "$here/services.go" "$release/services.binpb")
 (cd "$work/source" && go run "$here/data.go" "$work/programs/cartwheeld" "$work/data")
 pack "$work/data" "$release/data.tar.gz"
@@ -58,6 +57,8 @@ pack "$work/points/latest" "$release/points.tar.gz"
 
 "$here/claims.sh" "$work/programs" "$work/claims"
 pack "$work/claims" "$release/claims.tar.gz"
+"$here/examples.sh" "$work/programs" "$work/source" "$work/claims" "$work/examples"
+pack "$work/examples" "$release/examples.tar.gz"
 
 "$here/nights.sh" "$work/programs" "$work/nights"
 pack "$work/nights" "$release/nights.tar.gz"
@@ -65,5 +66,10 @@ pack "$work/nights" "$release/nights.tar.gz"
 pack "$work/baselines" "$release/baselines.tar.gz"
 "$here/runs.sh" "$work/programs" "$work/runs"
 pack "$work/runs" "$release/runs.tar.gz"
+
+# Only the last release keeps the snapshots of its interfaces.
+for file in commands.txt make.txt metrics.txt http.txt services.binpb examples.tar.gz; do
+	find "$here/.." -mindepth 2 -maxdepth 2 -name $file ! -path "*/$commit/$file" ! -path "*/../record/$file" -delete
+done
 go test ./harness/dev/compat -vet=off -count=1 -run "$tests" -record "$commit=$work/programs"
 ls -l "$release"
